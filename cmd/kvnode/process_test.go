@@ -88,11 +88,28 @@ func startBy(t *testing.T, launch func(*exec.Cmd) error, address string, variabl
 	return p
 }
 
+// signal sends a signal. After SIGSTOP it waits until the process stands: on a busy machine its
+// threads work on for some milliseconds, which is enough for a reshard.
 func (p *process) signal(t *testing.T, s os.Signal) {
 	t.Helper()
 	if err := p.command.Process.Signal(s); err != nil {
 		t.Error(err)
 	}
+	for begin := time.Now(); s == syscall.SIGSTOP && !p.stands(); time.Sleep(time.Millisecond) {
+		if time.Since(begin) > time.Minute {
+			t.Errorf("%s does not stand still", p.address)
+			return
+		}
+	}
+}
+
+// stands tells whether all threads of the process are stopped.
+func (p *process) stands() bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", p.command.Process.Pid)) // the pattern is valid
+	return !slices.ContainsFunc(threads, func(path string) bool {
+		status, err := os.ReadFile(path)
+		return err == nil && !bytes.Contains(status, []byte("State:\tT"))
+	})
 }
 
 // kill ends the process as a power failure would.
