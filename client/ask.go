@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -35,15 +37,16 @@ type answer struct {
 	Exists  bool   `json:"doesExist"`
 	Shard   string `json:"shard-id"`
 	Token   string `json:"causal-metadata"`
+	Expires time.Time
 	Next    string
+	Torn    bool
 	Keys    []listedKey
 	Entries []Entry
 	Reason  string `json:"error"`
 	Code    Code
 
 	status int
-	again  bool   // it says when to ask again
-	tag    string // of Value
+	again  bool // it says when to ask again
 }
 
 // outcome is how it went with one node.
@@ -87,8 +90,8 @@ func (s *Store) try(ctx context.Context, n *node, r *request, seen []string) out
 	path := r.path
 	if r.writes() {
 		if !s.nodes.isMet(n) { // its clock has to be known, and the connection serves the write, too
-			if _, err := s.status(n, "/sequitur/nodes"); err != nil {
-				return outcome{node: n, err: &Error{Code: Unavailable, Key: r.key, Node: n.base, Reason: "it does not answer: " + err.Error(), Cause: err}}
+			if _, err := s.status(ctx, n, "/sequitur/nodes"); err != nil {
+				return outcome{node: n, err: noAnswer(ctx, n, r.key, err)}
 			}
 		}
 		if until := s.nodes.until(n); until != "" && strings.Contains(path, "?") {
@@ -111,17 +114,14 @@ func (s *Store) try(ctx context.Context, n *node, r *request, seen []string) out
 		response.Body.Close()
 	}
 	if err != nil {
-		failure := &Error{Code: Unavailable, Key: r.key, Node: n.base, Reason: "it does not answer: " + err.Error(), Cause: err}
-		if cause := context.Cause(ctx); cause != nil {
-			failure.Reason, failure.Cause = cause.Error(), cause
-		}
+		failure := noAnswer(ctx, n, r.key, err)
 		if !dials.Load() && r.writes() {
 			failure.Code = Unknown
 		}
 		return outcome{node: n, sent: begin, err: failure}
 	}
-	s.nodes.readClock(n, response.Header)
-	a := &answer{status: response.StatusCode, again: response.Header.Get("Retry-After") != "", tag: response.Header.Get("ETag")}
+	s.nodes.heard(n, response.Header)
+	a := &answer{status: response.StatusCode, again: response.Header.Get("Retry-After") != ""}
 	if broken := json.Unmarshal(text, a); broken != nil && a.status < http.StatusBadRequest {
 		return outcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.base, Reason: "the answer is none of a store: " + broken.Error()}}
 	}
@@ -131,6 +131,19 @@ func (s *Store) try(ctx context.Context, n *node, r *request, seen []string) out
 		return outcome{node: n, answer: a}
 	}
 	return outcome{node: n, answer: a, err: &Error{Code: code, Key: r.key, Node: n.base, Reason: a.reason()}}
+}
+
+// noAnswer says why the answer of a node has not come.
+func noAnswer(ctx context.Context, n *node, key string, err error) *Error {
+	failure := &Error{Code: Unavailable, Key: key, Node: n.base, Cause: err}
+	if whole := (*url.Error)(nil); errors.As(err, &whole) {
+		err = whole.Err // the node and the key are named already
+	}
+	failure.Reason = "it does not answer: " + err.Error()
+	if cause := context.Cause(ctx); cause != nil {
+		failure.Reason, failure.Cause = cause.Error(), cause
+	}
+	return failure
 }
 
 func (a *answer) reason() string {
@@ -153,6 +166,8 @@ func (a *answer) code(r *request) Code {
 		return notFound
 	case a.status == http.StatusBadRequest && strings.HasPrefix(a.Reason, "causal-metadata "):
 		return dropMetadata
+	case a.status == http.StatusTooManyRequests || a.status == http.StatusRequestTimeout:
+		return Unavailable
 	case a.status < http.StatusInternalServerError:
 		return Invalid
 	case a.Token != "":
@@ -164,7 +179,7 @@ func (a *answer) code(r *request) Code {
 	}
 }
 
-// A node that holds a write up is asked now and then whether it lives. If not, its answer may never come.
+// A node that holds a write or a stream up is asked now and then whether it lives. If not, its answer may never come.
 const (
 	attendAfter = time.Second
 	attendTime  = time.Second
@@ -183,7 +198,7 @@ func (s *Store) attend(ctx context.Context, n *node, giveUp context.CancelCauseF
 			<-asked.Done() // it lives: the next question comes when this one's time is over
 		}
 		cancel()
-		if err != nil {
+		if err != nil && ctx.Err() == nil {
 			giveUp(silentError{})
 			return
 		}

@@ -18,7 +18,8 @@ func (s *Store) PutAll(ctx context.Context, values map[string]any, options ...Op
 	return each(slices.Collect(maps.Keys(values)), func(key string) error { return s.Put(ctx, key, values[key], options...) })
 }
 
-// GetAll reads several keys at a time. Those that do not exist are not in the result.
+// GetAll reads several keys at a time. Those that do not exist are not in the result. Each is a read of its own; Snapshot has
+// keys of one moment.
 func (s *Store) GetAll(ctx context.Context, keys ...string) (map[string]json.RawMessage, error) {
 	var mu sync.Mutex
 	values := make(map[string]json.RawMessage, len(keys))

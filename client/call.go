@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -18,10 +19,6 @@ const (
 func (s *Store) call(ctx context.Context, r *request) (*answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.patience)
 	defer cancel() // the other nodes of a read
-	if s.nodes.isDue() {
-		s.looking.Add(1)
-		go s.look()
-	}
 	if why := s.nodes.wrong(); why != "" {
 		return nil, &Error{Code: Invalid, Key: r.key, Reason: why}
 	}
@@ -62,7 +59,7 @@ type calling struct {
 	blind    bool     // that is nothing: the store cannot read some of it, and is not known well enough to say which
 	nodes    []*node  // to ask, in this round
 	asked    int      // of these
-	flying   int
+	flying   []*node  // whose answers are still to come, in the order in which they were asked
 	ended    chan outcome
 	over     chan struct{} // closed when nobody waits any more
 	patience time.Duration // before a read asks one more node
@@ -72,6 +69,7 @@ type calling struct {
 
 // begin begins a round.
 func (c *calling) begin() {
+	c.store.keepLooking()
 	c.nodes, c.asked, c.seen = c.store.nodes.order(c.request.slot), 0, nil
 	if !c.blind {
 		c.seen = c.store.brand.of(c.session.seen())
@@ -85,7 +83,7 @@ func (c *calling) next(ctx context.Context) {
 	}
 	n, r, seen := c.nodes[c.asked], c.request, c.seen
 	c.asked++
-	c.flying++
+	c.flying = append(c.flying, n)
 	go func() {
 		o := c.store.try(ctx, n, r, seen)
 		select {
@@ -99,28 +97,42 @@ func (c *calling) next(ctx context.Context) {
 func (c *calling) wait(ctx context.Context) (a *answer, done bool, err error) {
 	var timer <-chan time.Time
 	switch {
-	case c.flying == 0:
+	case len(c.flying) == 0:
 		timer = time.After(c.pause)
 	case !c.request.writes() && c.asked < len(c.nodes):
 		timer = time.After(c.patience)
 	}
 	var over <-chan struct{}
-	if c.flying == 0 || !c.request.writes() { // what has become of a write, its node or its connection says
+	if len(c.flying) == 0 || !c.request.writes() { // what has become of a write, its node or its connection says
 		over = ctx.Done()
 	}
 	select {
 	case o := <-c.ended:
-		c.flying--
+		i := slices.Index(c.flying, o.node)
+		if o.err == nil {
+			c.tooSlow(c.flying[:i])
+		}
+		c.flying = slices.Delete(c.flying, i, i+1)
 		return c.judge(ctx, &o)
 	case <-timer:
-		if c.flying == 0 {
+		if len(c.flying) == 0 {
 			c.pause = min(2*c.pause, lastPause)
 			c.begin()
 		}
 		c.patience *= 2
 		return nil, false, nil
 	case <-over:
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			c.tooSlow(c.flying)
+		}
 		return nil, true, c.outOfTime(ctx)
+	}
+}
+
+// tooSlow has other nodes asked first than those that have kept a read waiting.
+func (c *calling) tooSlow(nodes []*node) {
+	for _, n := range nodes {
+		c.store.nodes.failed(n, true)
 	}
 }
 
@@ -138,7 +150,12 @@ func (c *calling) judge(ctx context.Context, o *outcome) (a *answer, done bool, 
 		}
 		return o.answer, true, nil
 	}
-	c.last = o.err
+	if c.last == nil || c.last.Code != Unknown { // a write that may have been made stays one
+		c.last = o.err
+	}
+	if (o.err.Code == Unavailable || o.err.Code == Unknown) && !errors.Is(ctx.Err(), context.Canceled) {
+		c.store.nodes.failed(o.node, o.isSilence())
+	}
 	switch o.err.Code {
 	case dropMetadata:
 		if c.store.brand.forget() { // it was replaced, or its token was changed on its way: a session begins anew
@@ -163,17 +180,19 @@ func (c *calling) judge(ctx context.Context, o *outcome) (a *answer, done bool, 
 	default:
 		return nil, true, o.err
 	}
-	c.store.nodes.failed(o.node)
-	if distrusted := new(tls.CertificateVerificationError); errors.As(o.err.Cause, &distrusted) && c.asked == len(c.nodes) && c.flying == 0 {
+	if distrusted := new(tls.CertificateVerificationError); errors.As(o.err.Cause, &distrusted) && c.asked == len(c.nodes) && len(c.flying) == 0 {
 		return nil, true, o.err // of the last node, too: waiting does not help
 	}
 	return nil, false, nil
 }
 
+// isSilence tells of a failure whether the node has said nothing: at most a proxy has.
+func (o *outcome) isSilence() bool { return o.answer == nil || o.answer.Reason == "" }
+
 // settle waits until a write whose outcome is unknown has been made, or never will be: then it cannot undo what comes after it.
 func (o *outcome) settle(ctx context.Context) {
 	at := time.Now().Add(time.Second) // as nodes promise
-	if o.answer == nil {              // it may be on its way still
+	if o.isSilence() {                // it may be on its way still
 		at = o.sent.Add(lateAfter + time.Second)
 	}
 	select {

@@ -16,7 +16,8 @@
 // # Nodes
 //
 // A client learns the other nodes from those it is given. It asks the nearest one that has a key, and the next one if that fails. A read
-// whose node is slow is sent to another one as well. Only nodes that it reaches by the address that members know are learned: behind a
+// whose node is slow is sent to another one as well. A node that has fallen silent is asked last until it answers again.
+// Only nodes that it reaches by the address that members know are learned: behind a
 // balancer, or if ports are mapped, give all URLs that there are.
 //
 // # What is unknown
@@ -25,5 +26,7 @@
 // have written meanwhile: the error is Unknown. It comes when the write has been made or never will be, or when the context ends. So
 // read the key, and decide; as long as the node that took the write is away, a read may miss it. A write that may well be made twice says so by Repeatable.
 //
-// In this order read the code: store.go, keys.go, call.go, ask.go, nodes.go, session.go, pass.go, watch.go.
+// Package storetest has a store for tests, whose nodes can hang, be killed and be cut off.
+//
+// In this order read the code: store.go, keys.go, call.go, ask.go, nodes.go, session.go, pass.go, watch.go, stream.go.
 package client

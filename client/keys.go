@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -21,10 +23,23 @@ func (s *Store) Get(ctx context.Context, key string, into any) (exists bool, err
 	if err != nil || !a.Exists || into == nil {
 		return err == nil && a.Exists, err
 	}
-	if err := json.Unmarshal(a.Value, into); err != nil {
-		return true, &Error{Code: Invalid, Key: key, Reason: "its value does not fit: " + err.Error(), Cause: err}
+	return true, decode(key, a.Value, into)
+}
+
+func decode(key string, value json.RawMessage, into any) error {
+	if err := json.Unmarshal(value, into); err != nil {
+		return &Error{Code: Invalid, Key: key, Reason: "its value does not fit: " + err.Error(), Cause: err}
 	}
-	return true, nil
+	return nil
+}
+
+// GetEntry is Get with the time at which the key expires, and with the tag of its value.
+func (s *Store) GetEntry(ctx context.Context, key string) (entry Entry, exists bool, err error) {
+	a, err := s.call(ctx, s.onKey(http.MethodGet, key, nil))
+	if err != nil || !a.Exists {
+		return Entry{}, false, err
+	}
+	return Entry{Key: key, Value: a.Value, Expires: a.Expires}, true, nil
 }
 
 // Put writes a value, which encoding/json makes a text of. If it fails, errors.Is(err, Unknown) tells whether the value may have
@@ -55,7 +70,7 @@ func (s *Store) Delete(ctx context.Context, key string, options ...Option) (exis
 }
 
 func (s *Store) onKey(method, key string, options []Option) *request {
-	r := &request{method: method, path: keyPath + url.PathEscape(key), key: key, slot: int(shard.SlotOf(key))}
+	r := &request{method: method, path: keyPath + escape(key), key: key, slot: int(shard.SlotOf(key))}
 	query := url.Values{}
 	for _, option := range options {
 		if option.apply != nil {
@@ -66,6 +81,15 @@ func (s *Store) onKey(method, key string, options []Option) *request {
 		r.path += "?" + query.Encode()
 	}
 	return r
+}
+
+// escape writes a key as a path. Slashes stay, since Apache refuses %2F by default, unless a proxy would
+// tidy them up.
+func escape(key string) string {
+	if path.Clean("/"+key) != "/"+key {
+		return url.PathEscape(key)
+	}
+	return strings.ReplaceAll(url.PathEscape(key), "%2F", "/")
 }
 
 // Option is what a write is to have. The zero value is nothing.

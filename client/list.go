@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"iter"
 	"net/http"
@@ -20,6 +22,15 @@ type Entry struct {
 
 // Decode reads the value into what into points to, as encoding/json does.
 func (e *Entry) Decode(into any) error { return json.Unmarshal(e.Value, into) }
+
+// Tag names the value, for IfMatch. It is the ETag of the HTTP API, with its quotes.
+func (e *Entry) Tag() string { return tagOf(e.Value) }
+
+// tagOf computes a tag as SPEC §34 has it. Proxies change the header that tells it, or drop it.
+func tagOf(value json.RawMessage) string {
+	sum := sha256.Sum256(value)
+	return `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
+}
 
 // listedKey is a key as a listing has it: a text, or how a URL has it if it is none.
 type listedKey string
@@ -51,6 +62,9 @@ func (e *Entry) UnmarshalJSON(text []byte) error {
 }
 
 // Keys goes through the keys that begin with a prefix, in the order of their bytes. An error is the last thing that it yields.
+//
+// The keys come in pages of up to 1,000 keys or 1 MiB, and pages are of different moments: a reply may be listed without its post.
+// Snapshot has all keys of one moment.
 func (s *Store) Keys(ctx context.Context, prefix string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		for a, err := range s.pages(ctx, prefix, false) {
@@ -82,6 +96,25 @@ func (s *Store) Entries(ctx context.Context, prefix string) iter.Seq2[Entry, err
 			}
 		}
 	}
+}
+
+// Snapshot returns all keys that begin with a prefix as of one moment, in the order of their bytes: no
+// value is there without what it follows. If the store cannot tell that in time, the error is Unavailable.
+func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
+	for a, err := range s.pages(ctx, prefix, true) {
+		if err != nil {
+			return nil, err
+		}
+		if a.Next != "" || a.Torn {
+			break
+		}
+		return a.Entries, nil
+	}
+	w := &watch{Watcher: s.Watcher(prefix), until: time.Now().Add(s.patience)} // its first step has all keys, however many they are
+	for step, err := range w.steps(ctx) {
+		return step.entries(), err
+	}
+	return nil, &Error{Code: Unavailable, Reason: "no node has told all keys of one moment in time" + w.trouble, Cause: ctx.Err()}
 }
 
 func (s *Store) pages(ctx context.Context, prefix string, values bool) iter.Seq2[*answer, error] {

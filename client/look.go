@@ -25,9 +25,15 @@ type member struct {
 	Up      bool
 }
 
+// keepLooking has the members looked at, if it is time for that.
+func (s *Store) keepLooking() {
+	if s.nodes.isDue() {
+		s.looking.Go(s.look)
+	}
+}
+
 // look learns the members, and how near they are. A node that does not tell stays in use if the Config gave it.
 func (s *Store) look() {
-	defer s.looking.Done()
 	known := s.nodes.order(-1)
 	found := s.visit(known)
 	var cluster, by string
@@ -73,9 +79,9 @@ func (s *Store) visit(nodes []*node) []*status {
 	for i, n := range nodes {
 		asked.Go(func() {
 			begin := time.Now()
-			st, err := s.status(n, "/sequitur/nodes")
+			st, err := s.status(s.ctx, n, "/sequitur/nodes")
 			if st == nil && err == nil {
-				st, err = s.status(n, "/sequitur/status")
+				st, err = s.status(s.ctx, n, "/sequitur/status")
 			}
 			found[i] = st
 			s.nodes.measured(n, err == nil, time.Since(begin))
@@ -86,15 +92,15 @@ func (s *Store) visit(nodes []*node) []*status {
 }
 
 // status returns nil if a node answers, and does not tell.
-func (s *Store) status(n *node, path string) (st *status, err error) {
-	ctx, cancel := context.WithTimeout(s.ctx, lookTime)
+func (s *Store) status(ctx context.Context, n *node, path string) (st *status, err error) {
+	ctx, cancel := context.WithTimeout(ctx, lookTime)
 	defer cancel()
 	response, err := s.send(ctx, http.MethodGet, n.base+path, nil, nil, [2]string{})
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
-	s.nodes.readClock(n, response.Header)
+	s.nodes.heard(n, response.Header)
 	if response.StatusCode != http.StatusOK || json.NewDecoder(response.Body).Decode(&st) != nil || st == nil || st.Cluster == "" {
 		return nil, nil
 	}

@@ -2,7 +2,6 @@ package client_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"os"
 	"strconv"
@@ -11,7 +10,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
-	"github.com/sequitur-kv/sequitur/internal/storetest"
+	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
 var errNotMine = errors.New("somebody else has it")
@@ -19,15 +18,7 @@ var errNotMine = errors.New("somebody else has it")
 // coordinate is what docs/applications.md shows of locks, counters and queues, line by line.
 func coordinate(ctx context.Context, store *client.Store, me string) (has bool, err error) {
 	// A counter.
-	err = store.Update(ctx, "visits", func(old json.RawMessage) (any, error) {
-		n := 0
-		if old != nil {
-			if err := json.Unmarshal(old, &n); err != nil {
-				return nil, err
-			}
-		}
-		return n + 1, nil
-	})
+	_, err = client.Update(ctx, store, "visits", func(n int, _ bool) (int, error) { return n + 1, nil })
 	if err != nil {
 		return false, err
 	}
@@ -43,17 +34,17 @@ func coordinate(ctx context.Context, store *client.Store, me string) (has bool, 
 		return false, err
 	}
 	// A lock is taken like a job. Who has it lets it go, unless it has expired, and another one has it now.
-	err = store.Update(ctx, "lock", func(old json.RawMessage) (any, error) {
-		if string(old) != strconv.Quote(me) {
-			return nil, errNotMine
+	_, err = client.Update(ctx, store, "lock", func(holder string, _ bool) (string, error) {
+		if holder != me {
+			return "", errNotMine
 		}
-		return nil, nil // deleted
+		return "", client.ErrDelete
 	})
 	return true, err
 }
 
 func TestManual(t *testing.T) {
-	nodes := storetest.Start(t, 3, 1)
+	nodes := storetest.Start(t, 3, 1).Nodes
 	store := open(t, client.Config{Nodes: []string{nodes[0].Address}})
 	ctx := client.WithSession(t.Context())
 	for i, want := range []bool{true, false, false} {

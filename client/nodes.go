@@ -27,6 +27,7 @@ type node struct {
 	shard   string        // whose keys it has; "" for none, or not known
 	delay   time.Duration // of its answer to the last look
 	rest    time.Time     // others are asked first until then
+	silent  bool          // its last answer has not come: others are asked first until one does
 	clock   time.Duration // by which its clock is ahead, at least: an answer tells the second
 	clocked bool          // it has answered
 	rank    uint32        // drawn, so that clients divide themselves among nodes that are equally near
@@ -62,6 +63,9 @@ func (s *nodes) order(slot int) []*node {
 		}
 	}
 	cost := func(n *node) (c int) {
+		if n.silent {
+			c += 8
+		}
 		if n.rest.After(now) {
 			c += 4
 		}
@@ -98,30 +102,21 @@ func (s *nodes) until(n *node) string {
 	return time.Now().Add(n.clock + time.Second + lateAfter).UTC().Format(time.RFC3339Nano)
 }
 
-// readClock takes the time from the header of an answer.
-func (s *nodes) readClock(n *node, header http.Header) {
+// heard notes that a node has answered, and takes the time from the header.
+func (s *nodes) heard(n *node, header http.Header) {
 	date, err := http.ParseTime(header.Get("Date"))
-	if err != nil {
-		return
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n.clock, n.clocked = time.Until(date), true
+	if n.silent = false; err == nil {
+		n.clock, n.clocked = time.Until(date), true
+	}
 }
 
-// failed has others asked first for a while.
-func (s *nodes) failed(n *node) {
+// failed has others asked first for a while. A node that has not even answered stays last until it does.
+func (s *nodes) failed(n *node, silent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n.rest = time.Now().Add(restTime)
-	s.looked = minTime(s.looked, n.rest.Add(lookAgain-restTime-lookEvery))
-}
-
-func minTime(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
+	n.rest, n.silent = time.Now().Add(restTime), silent
 }
 
 // patience is how long a read waits for its first node before it asks another one, too.
@@ -131,11 +126,11 @@ func (s *nodes) patience() time.Duration {
 	return 4*s.typical + 30*time.Millisecond
 }
 
-// isMet tells whether a node has answered.
+// isMet tells whether a node has answered, the last time too.
 func (s *nodes) isMet(n *node) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return n.delay > 0
+	return (n.clocked || n.delay > 0) && !n.silent
 }
 
 // measured notes how long a node took to say where the others are.
@@ -144,12 +139,12 @@ func (s *nodes) measured(n *node, answers bool, took time.Duration) {
 	defer s.mu.Unlock()
 	n.delay = max(took, 1)
 	if !answers {
-		n.delay = 0
+		n.delay, n.silent = 0, true
 	}
 }
 
 // learn takes over what a look has found: nodes, what they tell, and the shards of members by address. What was learned before and does
-// not answer any more is dropped.
+// not answer any more is dropped, unless no node names members: then any of them may be the one that returns.
 func (s *nodes) learn(all []*node, found []*status, members map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -158,7 +153,7 @@ func (s *nodes) learn(all []*node, found []*status, members map[string]string) {
 		if found[i] != nil {
 			n.shard = members[found[i].Address]
 		}
-		if n.given || found[i] != nil {
+		if n.given || found[i] != nil || len(members) == 0 {
 			s.all = append(s.all, n)
 		}
 	}
@@ -183,7 +178,8 @@ func (s *nodes) wrong() string {
 func (s *nodes) isDue() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.looking || time.Since(s.looked) < lookEvery {
+	since := time.Since(s.looked)
+	if s.looking || since < lookAgain || since < lookEvery && !slices.ContainsFunc(s.all, func(n *node) bool { return n.rest.After(s.looked) }) {
 		return false
 	}
 	s.looking = true

@@ -27,8 +27,10 @@ func pass(next http.Handler, cookies bool) http.Handler {
 			if seen := Seen(ctx); seen != "" {
 				w.Header().Set(tokenHeader, seen)
 			}
+			w.Header().Add("Vary", tokenHeader) // an answer that a cache has kept is for this state of a session alone
 			if cookies {
-				jar.Keep(w.Header(), split(Seen(ctx)), kept)
+				w.Header().Add("Vary", "Cookie")
+				jar.Keep(w.Header(), r, split(Seen(ctx)), kept)
 			}
 		}}
 		defer p.once()

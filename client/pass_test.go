@@ -11,13 +11,13 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/client"
-	"github.com/sequitur-kv/sequitur/internal/storetest"
+	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
 // TestServices has a browser talk to a front service, which has another one write, and reads itself. Each has a client of its own, at
 // other nodes, and none knows of tokens.
 func TestServices(t *testing.T) {
-	nodes := storetest.Start(t, 6, 1)
+	nodes := storetest.Start(t, 6, 1).Nodes
 	writes, reads := open(t, client.Config{Nodes: []string{nodes[0].Address}}), open(t, client.Config{Nodes: []string{nodes[5].Address}})
 	back := httptest.NewServer(client.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := writes.Put(r.Context(), "order", json.RawMessage(r.URL.Query().Get("n"))); err != nil {

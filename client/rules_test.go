@@ -94,6 +94,7 @@ func TestWrites(t *testing.T) {
 		{"a node that is paused", []string{"silence", done}, true, nil, 1, client.Unknown, 3 * time.Second},
 		{"a node that is paused, and it may be repeated", []string{"silence", done}, true, []client.Option{client.Repeatable()}, 2, "", 3 * time.Second},
 		{"a node that is slow", []string{"silence"}, false, nil, 1, client.Unknown, 30 * time.Second},
+		{"nobody knows, and then nobody can", []string{perhaps, busy}, false, []client.Option{client.Repeatable()}, 0, client.Unknown, 30 * time.Second},
 		{"nobody can", []string{busy}, false, nil, 0, client.Unavailable, 30 * time.Second},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -49,7 +49,11 @@ func New(config Config) (*Store, error) {
 		},
 	}
 	if config.Transport == nil {
-		s.http.Transport = &http.Transport{TLSClientConfig: config.TLS, MaxIdleConnsPerHost: parallel, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment}
+		protocols := new(http.Protocols)
+		protocols.SetHTTP1(true) // a request that is given up takes its connection along; with HTTP/2 a dead one would stay in use
+		s.http.Transport = &http.Transport{
+			Protocols: protocols, TLSClientConfig: config.TLS, MaxIdleConnsPerHost: parallel, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment,
+		}
 	}
 	if secret := strings.TrimSpace(config.Secret); strings.ContainsFunc(secret, unicode.IsControl) {
 		return nil, errors.New("client: the secret has several lines; give that of one client")

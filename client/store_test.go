@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
-	"github.com/sequitur-kv/sequitur/internal/storetest"
+	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
 func open(t *testing.T, config client.Config) *client.Store {
@@ -32,7 +32,7 @@ type user struct {
 }
 
 func TestStore(t *testing.T) {
-	nodes := storetest.Start(t, 4, 2)
+	nodes := storetest.Start(t, 4, 2).Nodes
 	store := open(t, client.Config{Nodes: []string{nodes[0].Address}})
 	ctx := client.WithSession(t.Context())
 	want := map[string]any{"user/ada": user{"Ada", 36}, "user/bo": user{"Bo", 4}, "user/a b/%2F?": user{"C", 1}, "other": nil}
@@ -84,7 +84,7 @@ func TestStore(t *testing.T) {
 // TestSessions has a value written by one client and read by another one at once, at other nodes: without a word between them it may
 // be missed, and with one never.
 func TestSessions(t *testing.T) {
-	nodes := storetest.Start(t, 6, 2)
+	nodes := storetest.Start(t, 6, 2).Nodes
 	writer, reader := open(t, client.Config{Nodes: []string{nodes[0].Address}}), open(t, client.Config{Nodes: []string{nodes[5].Address}})
 	for i := range 300 {
 		key := "news/" + strconv.Itoa(i%7)
@@ -101,7 +101,7 @@ func TestSessions(t *testing.T) {
 
 // TestTwoStores gives nodes of two stores, by mistake.
 func TestTwoStores(t *testing.T) {
-	one, other := storetest.Start(t, 1, 1), storetest.Start(t, 1, 1)
+	one, other := storetest.Start(t, 1, 1).Nodes, storetest.Start(t, 1, 1).Nodes
 	store := open(t, client.Config{Nodes: []string{one[0].Address, other[0].Address}})
 	for {
 		_, err := store.Get(t.Context(), "x", nil)
@@ -117,7 +117,7 @@ func TestTwoStores(t *testing.T) {
 // TestNodesStop stops nodes one after the other under load. A call may fail only as one whose outcome is unknown, and what was
 // written stays.
 func TestNodesStop(t *testing.T) {
-	nodes := storetest.Start(t, 6, 2)
+	nodes := storetest.Start(t, 6, 2).Nodes
 	store := open(t, client.Config{Nodes: []string{nodes[0].Address, nodes[1].Address}})
 	type count struct{ written, unknown int }
 	counts := make(chan count)
@@ -157,6 +157,36 @@ func TestNodesStop(t *testing.T) {
 	for range 4 {
 		if c := <-counts; c.written == 0 || c.unknown > 2 {
 			t.Errorf("%d written, of %d nobody knows", c.written, c.unknown)
+		}
+	}
+}
+
+// TestSnapshot lists more than a page while a client writes the first key, and then the last one.
+func TestSnapshot(t *testing.T) {
+	t.Parallel()
+	nodes := storetest.Start(t, 4, 2)
+	store, values := nodes.Client(), map[string]any{"a": 0, "z": 0}
+	for i := range 1100 {
+		values[fmt.Sprint("m", i)] = i
+	}
+	if err := store.PutAll(t.Context(), values); err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	go func(writer *client.Store) {
+		for i := 1; writer.Put(ctx, "a", i) == nil && writer.Put(ctx, "z", i) == nil; {
+			i++
+		}
+	}(nodes.Client())
+	for range 5 {
+		all, err := store.Snapshot(ctx, "")
+		if len(all) != len(values) {
+			t.Fatalf("%d keys: %v", len(all), err)
+		}
+		var a, z int
+		if err := errors.Join(all[0].Decode(&a), all[len(all)-1].Decode(&z)); err != nil || z > a {
+			t.Errorf("z is %d, and a only %d: %v", z, a, err)
 		}
 	}
 }

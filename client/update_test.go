@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
-	"github.com/sequitur-kv/sequitur/internal/storetest"
+	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
 // TestUpdate has several clients count, take jobs, and hold a lock, each at a node of its own.
 func TestUpdate(t *testing.T) {
 	const clients, rounds = 6, 12
-	nodes := storetest.Start(t, 4, 2)
+	nodes := storetest.Start(t, 4, 2).Nodes
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var under sync.WaitGroup
@@ -83,4 +83,40 @@ func TestUpdate(t *testing.T) {
 
 func hold(ctx context.Context, store *client.Store, name string) bool {
 	return store.Put(ctx, "lock", name, client.IfAbsent()) == nil
+}
+
+// TestLookAtLease wants an update that changes nothing to leave a key as it is: with its expiry, or absent.
+func TestLookAtLease(t *testing.T) {
+	t.Parallel()
+	store, ctx := storetest.New(t).Client(), t.Context()
+	look := func(old json.RawMessage) (any, error) { return old, nil }
+	if err := store.Update(ctx, "lease", look); err != nil {
+		t.Fatal(err)
+	}
+	if err := store.Put(ctx, "lease", json.RawMessage(`{"more":1,"Name":"<me>"}`), client.IfAbsent(), client.TTL(time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	before, _, _ := store.GetEntry(ctx, "lease")
+	holder, err := client.Update(ctx, store, "lease", func(u user, _ bool) (user, error) { return u, nil })
+	if err := errors.Join(err, store.Update(ctx, "lease", look)); err != nil || holder.Name != "<me>" {
+		t.Fatal(holder, err)
+	}
+	after, _, err := store.GetEntry(ctx, "lease")
+	if time.Until(after.Expires) < 50*time.Minute || after.Expires.Sub(before.Expires) > 2*time.Second || after.Tag() != before.Tag() {
+		t.Errorf("%s after %s: %v", after, before, err)
+	}
+	if err := store.Update(ctx, "lease", look, client.TTL(2*time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	if renewed, _, err := store.GetEntry(ctx, "lease"); time.Until(renewed.Expires) < 110*time.Minute {
+		t.Errorf("renewed: %s, %v", renewed, err)
+	}
+	for _, want := range []error{nil, client.NotMet} {
+		if err := store.Put(ctx, "lease", "you", client.IfMatch(before.Tag())); !errors.Is(err, want) {
+			t.Errorf("%v, want %v", err, want)
+		}
+	}
+	if _, err := client.Update(ctx, store, "lease", func(n int, _ bool) (int, error) { return n + 1, nil }); !errors.Is(err, client.Invalid) {
+		t.Errorf("a text is taken for a number: %v", err)
+	}
 }

@@ -1,14 +1,15 @@
 package client
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
-	"io"
+	"errors"
 	"iter"
-	"net/http"
-	"net/url"
+	"maps"
+	"math"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -34,82 +35,109 @@ type Step struct {
 	Changes []Change
 }
 
-// watchSilence is after how long without a sign of life another node is asked: nodes give one every 15 seconds.
-const watchSilence = 40 * time.Second
+// entries are the keys that the changes leave, in order.
+func (s Step) entries() []Entry {
+	left := make(map[string]Entry, len(s.Changes))
+	for _, c := range s.Changes {
+		if left[c.Key] = c.Entry; c.Deleted {
+			delete(left, c.Key)
+		}
+	}
+	return slices.SortedFunc(maps.Values(left), func(a, b Entry) int { return strings.Compare(a.Key, b.Key) })
+}
 
 // Watch tells of the keys that begin with a prefix: first of all that there are, then of each change as it happens. Where a connection ends
-// it goes on at another node, and nothing is missed. It ends with the context, or with an error that says that it is of no use.
-// What it has told, the session of the context has seen.
+// or a node falls silent it goes on at another node, and nothing is missed. It ends with the context, or with an error that says that it is
+// of no use. It begins with what the session of the context has seen, and the session sees what it tells.
+//
+// A Watcher also tells how old all that is.
 func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq2[Step, error] {
+	return s.Watcher(prefix).Steps(ctx)
+}
+
+// Watcher is a Watch with an age.
+type Watcher struct {
+	store  *Store
+	prefix string
+	asOf   atomic.Pointer[time.Time] // nil: nothing was told
+}
+
+// Watcher returns a watcher of the keys that begin with a prefix. It asks nobody before Steps does.
+func (s *Store) Watcher(prefix string) *Watcher { return &Watcher{store: s, prefix: prefix} }
+
+// Steps is Store.Watch.
+func (w *Watcher) Steps(ctx context.Context) iter.Seq2[Step, error] {
+	return func(yield func(Step, error) bool) { (&watch{Watcher: w}).steps(ctx)(yield) }
+}
+
+// Age is how far the steps that were taken may be behind the store: about 2 s at most while all is well,
+// also if nothing changes. It grows while no node answers, the node is cut off, a shard is down, or the
+// loop over the steps falls behind. Before the first step it is the longest duration. Any goroutine may ask.
+func (w *Watcher) Age() time.Duration {
+	if asOf := w.asOf.Load(); asOf != nil {
+		return time.Since(*asOf)
+	}
+	return math.MaxInt64
+}
+
+// watch is where one loop over the steps stands.
+type watch struct {
+	*Watcher
+	yield   func(Step, error) bool
+	until   time.Time // after which no node is asked any more; zero: never
+	last    string    // id of the event that was applied
+	seen    string    // the token that the session has of this watch
+	pause   time.Duration
+	trouble string // with the last node, as the end of a sentence
+	over    bool
+}
+
+// steps goes from node to node.
+func (w *watch) steps(ctx context.Context) iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
-		w := &watch{store: s, path: listPath + "?" + url.Values{"prefix": {prefix}}.Encode(), yield: yield, pause: firstPause}
-		for ctx.Err() == nil && !w.over {
-			if s.nodes.isDue() {
-				s.looking.Add(1)
-				go s.look()
+		for w.yield = yield; ; {
+			w.store.keepLooking()
+			if why := w.store.nodes.wrong(); why != "" {
+				w.fail(&Error{Code: Invalid, Reason: why})
 			}
-			for _, n := range s.nodes.order(-1) {
-				if w.over || ctx.Err() != nil {
+			for _, n := range w.store.nodes.order(-1) {
+				if w.over || ctx.Err() != nil || !w.until.IsZero() && time.Now().After(w.until) {
 					return
 				}
-				w.listen(ctx, n)
+				if w.visit(ctx, n) {
+					break // other nodes may be known by now
+				}
 			}
+			if w.over {
+				return
+			}
+			w.pause = min(max(firstPause, 2*w.pause), lastPause)
 			select {
 			case <-ctx.Done():
 			case <-time.After(w.pause):
-				w.pause = min(2*w.pause, lastPause)
 			}
 		}
 	}
 }
 
-// watch is where a watch stands.
-type watch struct {
-	store *Store
-	path  string
-	yield func(Step, error) bool
-	last  string // event that was applied
-	pause time.Duration
-	over  bool
-}
-
-// listen takes what one node tells, until that ends.
-func (w *watch) listen(ctx context.Context, n *node) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	alive := time.AfterFunc(watchSilence, cancel)
-	defer alive.Stop()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.base+w.path, http.NoBody)
-	if err != nil {
-		w.fail(&Error{Code: Invalid, Node: n.base, Reason: err.Error()})
-		return
+// visit takes what one node tells, and learns from how that ends. It tells whether the node told anything.
+func (w *watch) visit(ctx context.Context, n *node) (told bool) {
+	before := w.asOf.Load()
+	err := w.listen(ctx, n, true)
+	if err != nil && err.Code == Invalid { // a node of an earlier release knows no pulse
+		err = w.listen(ctx, n, false)
 	}
-	if r.Header = w.store.header.Clone(); r.Header == nil {
-		r.Header = http.Header{}
+	switch told = w.asOf.Load() != before; {
+	case err == nil, told && ctx.Err() != nil, errors.Is(ctx.Err(), context.Canceled):
+	case err.Code == Invalid, err.Code == Denied:
+		w.fail(err)
+	case err.Code == dropMetadata: // the store is another one
+		w.last = ""
+	default:
+		w.trouble = ": " + n.base + ": " + err.Reason
+		w.store.nodes.failed(n, err.Cause != nil)
 	}
-	r.Header.Set("Accept", "text/event-stream")
-	if w.last != "" {
-		r.Header.Set("Last-Event-ID", w.last)
-	}
-	response, err := w.store.http.Do(r)
-	if err != nil {
-		return // the next node may answer
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		text, _ := io.ReadAll(io.LimitReader(response.Body, 64<<10))
-		a := &answer{status: response.StatusCode}
-		_ = json.Unmarshal(text, a) // else it has no words
-		switch code := a.code(&request{method: http.MethodGet}); code {
-		case Invalid, Denied:
-			w.fail(&Error{Code: code, Node: n.base, Reason: a.reason()})
-		case dropMetadata: // the store is another one
-			w.last = ""
-		default:
-		}
-		return
-	}
-	w.read(ctx, response.Body, func() { alive.Reset(watchSilence) })
+	return told
 }
 
 func (w *watch) fail(err *Error) {
@@ -117,45 +145,13 @@ func (w *watch) fail(err *Error) {
 	w.yield(Step{}, err)
 }
 
-// read takes events until the stream ends. What an event without an id tells counts once the one with the id is there.
-func (w *watch) read(ctx context.Context, stream io.Reader, alive func()) {
-	lines := bufio.NewReader(stream)
-	var step Step
-	id := ""
-	for {
-		line, err := lines.ReadString('\n')
-		if err != nil {
-			return
-		}
-		alive()
-		switch name, text, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ": "); name {
-		case "id":
-			id = text
-		case "data":
-			var event struct {
-				All, More bool
-				Entries   []Change
-				Token     string `json:"causal-metadata"`
-			}
-			if json.Unmarshal([]byte(text), &event) != nil {
-				return // it is none of a store
-			}
-			if event.All {
-				step = Step{All: true}
-			}
-			if step.Changes = append(step.Changes, event.Entries...); event.More {
-				continue
-			}
-			w.store.sessionOf(ctx).replace([]string{w.last}, event.Token) // which covers the last one
-			w.pause = firstPause
-			if w.over = !w.yield(step, nil); w.over {
-				return
-			}
-			step, w.last = Step{}, id
-		case "":
-			if len(step.Changes) == 0 && id != "" {
-				w.last = id // nothing has changed up to there
-			}
-		}
+// apply hands a step on, unless it is only a sign of life.
+func (w *watch) apply(ctx context.Context, step Step, token string, asOf time.Time) {
+	if step.All || len(step.Changes) > 0 {
+		w.store.sessionOf(ctx).replace([]string{w.seen}, token) // which covers the last one
+		w.seen, w.over = token, !w.yield(step, nil)
 	}
+	w.last, w.pause = token, 0
+	w.asOf.Store(&asOf)
+	w.store.keepLooking()
 }

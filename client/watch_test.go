@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
-	"github.com/sequitur-kv/sequitur/internal/storetest"
+	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
 // cache is what docs/applications.md shows of a cache, line by line.
@@ -50,7 +50,7 @@ func (c *cache) has(want map[string]string) bool {
 }
 
 func TestCache(t *testing.T) {
-	nodes := storetest.Start(t, 4, 2)
+	nodes := storetest.Start(t, 4, 2).Nodes
 	store := open(t, client.Config{Nodes: []string{nodes[0].Address}})
 	ctx, cancel := context.WithCancel(client.WithSession(t.Context()))
 	var c cache

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
+	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
 // snapshots is a Log that can be read while it is written; disk.Log says how.
@@ -46,10 +47,13 @@ func (b *backups) get(w http.ResponseWriter, r *http.Request, _ httprouter.Param
 		unavailable(w, r, "Another backup of this node is being read; try again later")
 		return
 	}
+	ctx, done := b.node.door.While(r, door.Read, "")
+	defer done()
 	var writer *backup.Writer
-	err := log.Snapshot(r.Context(), func(position core.Position) (err error) {
+	err := log.Snapshot(ctx, func(position core.Position) (err error) {
 		header := b.header(position)
 		w.Header()["Content-Type"] = []string{"application/octet-stream"}
+		keepNowhere(w.Header())
 		writer, err = backup.NewWriter(&patient{w, http.NewResponseController(w)}, header)
 		return err
 	}, func(record core.Record) error {

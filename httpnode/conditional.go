@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -16,6 +17,7 @@ import (
 const (
 	ifMatch     = "If-Match"
 	ifNoneMatch = "If-None-Match"
+	tagLetters  = 16 // for 12 bytes
 )
 
 // isConditional tells whether a request has one of them. Its answer may show the value.
@@ -24,7 +26,7 @@ func isConditional(header http.Header) bool { return len(header[ifMatch])+len(he
 // entityTag is the tag of a value as headers have it.
 func entityTag(value []byte) string {
 	tag := wire.TagOf(value)
-	var text [2 + 16]byte // 12 bytes take 16 letters
+	var text [2 + tagLetters]byte
 	text[0], text[len(text)-1] = '"', '"'
 	base64.RawURLEncoding.Encode(text[1:], tag[:])
 	return string(text[:])
@@ -33,41 +35,47 @@ func entityTag(value []byte) string {
 // showTag has an answer name the value that its key has.
 func showTag(w http.ResponseWriter, value []byte) { w.Header()["Etag"] = []string{entityTag(value)} }
 
-// readTag reads an entity-tag as entityTag makes them. Proxies that compress answers make tags weak, which changes nothing here. One
-// of another kind is a mistake: a write that depends on it would depend on nothing.
+// readTag reads an entity-tag; ok is false if the text is none. Proxies that compress answers make
+// tags weak, or append a word such as "-gzip": the tag names the same value then. A tag that no
+// store has made is read as foreignTag.
 func readTag(text string) (tag wire.Tag, ok bool) {
 	text = strings.TrimPrefix(strings.TrimPrefix(text, "W/"), "w/")
-	if len(text) < 2 || text[0] != '"' || text[len(text)-1] != '"' {
+	if len(text) < 2 || text[0] != '"' || text[len(text)-1] != '"' || text == `"*"` {
 		return tag, false
 	}
-	decoded, err := base64.RawURLEncoding.DecodeString(text[1 : len(text)-1])
-	return tag, err == nil && copy(tag[:], decoded) == len(decoded) && len(decoded) == len(tag)
+	text = text[1 : len(text)-1]
+	if len(text) > tagLetters && (text[tagLetters] == '-' || text[tagLetters] == ';') {
+		text = text[:tagLetters]
+	}
+	decoded, err := base64.RawURLEncoding.DecodeString(text)
+	if err != nil || len(decoded) != len(tag) {
+		return foreignTag, true
+	}
+	return wire.Tag(decoded), true
 }
 
-// conditionOf reads the headers that make a request depend on the value of its key. problem is a sentence for the client, "" for none.
-func conditionOf(header http.Header) (c core.Condition, problem string) {
-	if !isConditional(header) {
-		return core.Condition{}, ""
+// foreignTag is the hash of no value that anybody will find.
+var foreignTag wire.Tag
+
+const noTag = " is neither * nor a tag with its quotes, as this store gave it in ETag"
+
+// readCondition reads If-Match or If-None-Match. problem is a sentence for the client, "" for none.
+func readCondition(header http.Header, name string) (c core.Condition, problem string) {
+	if len(header[name]) == 0 {
+		return c, ""
 	}
-	match, none := header[ifMatch], header[ifNoneMatch]
-	if len(match) > 0 && len(none) > 0 {
-		return c, ifMatch + " and " + ifNoneMatch + " are both given; one of them is expected"
+	c.Asked, c.Not = true, name == ifNoneMatch
+	list := strings.Join(header[name], ",")
+	if strings.TrimSpace(list) == "*" {
+		return c, ""
 	}
-	name, texts := ifMatch, match
-	if c.Asked = true; len(none) > 0 {
-		name, texts, c.Not = ifNoneMatch, none, true
-	}
-	for text := range strings.SplitSeq(strings.Join(texts, ","), ",") {
-		text = strings.TrimSpace(text)
-		if text == "" { // lists may have empty places
+	for text := range strings.SplitSeq(list, ",") {
+		if text = strings.TrimSpace(text); text == "" { // lists may have empty places
 			continue
-		}
-		if text == "*" && len(texts) == 1 && strings.TrimSpace(texts[0]) == "*" {
-			return c, ""
 		}
 		tag, ok := readTag(text)
 		if !ok {
-			return c, name + " is neither * nor a tag with its quotes, as this store gave it in ETag"
+			return c, name + noTag
 		}
 		c.Tags = append(c.Tags, tag)
 	}
@@ -80,21 +88,38 @@ func conditionOf(header http.Header) (c core.Condition, problem string) {
 	return c, ""
 }
 
-// isNotWanted tells whether a read is answered without the value that it found, and how: the client has it already, or wants another one.
+// conditionOf reads the header that makes a write depend on the value of its key.
+func conditionOf(header http.Header) (c core.Condition, problem string) {
+	switch {
+	case len(header[ifNoneMatch]) == 0:
+		return readCondition(header, ifMatch)
+	case len(header[ifMatch]) > 0:
+		return c, ifMatch + " and " + ifNoneMatch + " are both given; one of them is expected"
+	}
+	c, problem = readCondition(header, ifNoneMatch)
+	if slices.Contains(c.Tags, foreignTag) { // the write would pass the value that it is meant to spare
+		problem = ifNoneMatch + noTag
+	}
+	return c, problem
+}
+
+// isNotWanted tells whether a read is answered without the value that it found, and how: the client
+// wants another one, or has it already. The order is that of RFC 9110, section 13.2.2.
 func isNotWanted(r *http.Request, value []byte) (status int, ok bool) {
-	c, problem := conditionOf(r.Header)
-	if !c.Asked || problem != "" || c.Holds(true, value) {
-		return 0, false
+	fails := func(name string) bool {
+		c, problem := readCondition(r.Header, name)
+		return c.Asked && problem == "" && !c.Holds(true, value)
 	}
-	if c.Not {
-		return http.StatusNotModified, true
+	if fails(ifMatch) {
+		return http.StatusPreconditionFailed, true
 	}
-	return http.StatusPreconditionFailed, true
+	return http.StatusNotModified, fails(ifNoneMatch)
 }
 
 // withhold answers a read whose condition does not hold.
 func (k *keys) withhold(w http.ResponseWriter, r *http.Request, status int, response *core.Response) {
 	if status == http.StatusNotModified {
+		keepNowhere(w.Header())
 		w.WriteHeader(status)
 		return
 	}
@@ -110,6 +135,8 @@ func unmetText(r *http.Request, response *core.Response) string {
 	switch {
 	case len(response.Value) == 0:
 		return "Condition does not hold: the key does not exist"
+	case len(c.Tags) == 1 && c.Tags[0] == foreignTag:
+		return "Condition does not hold: the tag is not one that this store gave in ETag"
 	case !c.Not:
 		return "Condition does not hold: the key has another value"
 	case len(c.Tags) == 0:

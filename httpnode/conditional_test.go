@@ -24,6 +24,8 @@ func TestConditionOf(t *testing.T) {
 		{ifMatch, []string{"W/" + entityTag([]byte("1")) + " ,  " + entityTag([]byte("2"))}, core.Condition{Asked: true, Tags: []wire.Tag{one, two}}},
 		{ifNoneMatch, []string{entityTag([]byte("1")), entityTag([]byte("2"))}, core.Condition{Asked: true, Not: true, Tags: []wire.Tag{one, two}}},
 		{ifMatch, []string{"w/" + entityTag([]byte("1")) + ","}, core.Condition{Asked: true, Tags: []wire.Tag{one}}},
+		{ifMatch, []string{entityTag([]byte("1"))[:17] + `-gzip"`}, core.Condition{Asked: true, Tags: []wire.Tag{one}}},
+		{ifMatch, []string{`"x", ` + entityTag([]byte("1"))}, core.Condition{Asked: true, Tags: []wire.Tag{foreignTag, one}}},
 	} {
 		got, problem := conditionOf(http.Header{test.name: test.text})
 		if diff := cmp.Diff(test.want, got); diff != "" || problem != "" {
@@ -47,6 +49,10 @@ func TestConditionalAnswers(t *testing.T) {
 	}{
 		{"read", "GET", nil, found, 200, five, `{"message":"Retrieved successfully","doesExist":true,"value":5,"shard-id":"1","causal-metadata":"T"}`},
 		{"nothing new", "GET", []string{ifNoneMatch, five}, found, 304, five, ``},
+		{"among foreign tags", "GET", []string{ifNoneMatch, `"x", ` + five}, found, 304, five, ``},
+		{"both headers", "GET", []string{ifMatch, five, ifNoneMatch, five}, found, 304, five, ``},
+		{"a foreign tag", "GET", []string{ifMatch, `"x"`}, found, 412, five,
+			`{"error":"Condition does not hold: the tag is not one that this store gave in ETag","code":"not-met","message":"Error in GET","causal-metadata":"T"}`},
 		{"something new", "GET", []string{ifNoneMatch, other}, found, 200, five, `{"message":"Retrieved successfully","doesExist":true,"value":5,"shard-id":"1","causal-metadata":"T"}`},
 		{"another one", "GET", []string{ifMatch, other}, found, 412, five,
 			`{"error":"Condition does not hold: the key has another value","code":"not-met","message":"Error in GET","causal-metadata":"T"}`},
@@ -64,6 +70,9 @@ func TestConditionalAnswers(t *testing.T) {
 		w := do(n.Handler(), test.method, "/key-value-store/x", map[string]string{"PUT": `{"value":7}`}[test.method], test.header...)
 		if w.Code != test.status || w.Header().Get("ETag") != test.tag || w.Body.String() != test.body {
 			t.Errorf("%s: %d %s %s", test.name, w.Code, w.Header().Get("ETag"), w.Body)
+		}
+		if w.Header().Get("Cache-Control") != "no-store" {
+			t.Errorf("%s: caches may keep the answer", test.name)
 		}
 		if len(asked) != 1 || asked[0].If.Asked != (test.method != "GET") {
 			t.Errorf("%s: the machine was asked %+v", test.name, asked)

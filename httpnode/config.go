@@ -1,6 +1,7 @@
 package httpnode
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"log/slog"
@@ -29,6 +30,11 @@ const (
 	LargestMaxKeyLength = 8 << 10 // bytes
 )
 
+// Dialer makes connections, as a *net.Dialer does.
+type Dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
+}
+
 // Config is what a node is started with.
 type Config struct {
 	// Machine configures the core. Address is required; Entropy, when zero, is drawn from the
@@ -39,6 +45,9 @@ type Config struct {
 	ListenAddress string
 	// Listener, if not nil, is used instead, and closed when Run ends.
 	Listener net.Listener
+
+	// Dialer, if not nil, makes the connections to peers.
+	Dialer Dialer
 
 	MaxKeyLength int // bytes of a key after decoding; 0: DefaultMaxKeyLength
 	MaxValueSize int // bytes of a value's JSON text without white space; 0: DefaultMaxValueSize

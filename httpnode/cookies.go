@@ -41,13 +41,13 @@ func (c *cookies) tokens() string {
 }
 
 // keep has the client keep the token of its answer, which covers what was sent.
-func (c *cookies) keep(w http.ResponseWriter, token []byte) {
+func (c *cookies) keep(w http.ResponseWriter, r *http.Request, token []byte) {
 	switch {
 	case !c.wanted && !c.begun:
 	case len(token) > 0:
-		jar.Keep(w.Header(), []string{string(token)}, c.sent)
+		jar.Keep(w.Header(), r, []string{string(token)}, c.sent)
 	case !c.begun:
-		jar.Begin(w.Header())
+		jar.Begin(w.Header(), r)
 	}
 }
 

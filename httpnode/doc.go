@@ -13,6 +13,7 @@
 //	api.go, reply.go, code.go how answers and errors are written, and which code an error has
 //	cookies.go                cookies of a client, as tokens of what it has seen
 //	listing.go, lister.go     a page of keys, and the link to the next one
+//	watching.go, stream.go    a client that is told of changes, and its events; hub.go follows the store for all of them
 //	transport.go, link.go     messages to peers; receive.go takes theirs
 //	doors.go, guard.go        who gets in; how many connections there may be
 //	node.go, stopping.go      a node from its start to its end; ready.go says when others may count on it

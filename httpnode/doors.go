@@ -70,15 +70,18 @@ func (n *Node) entrance(next http.Handler) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, _ := r.Context().Value(connKey{}).(*door.Conn)
+		if conn != nil {
+			r.TLS = conn.TLS() // the server does not know: the door speaks TLS for it
+		}
 		switch {
 		case r.URL.Path == peerPath:
-			if conn == nil || !conn.IsPeer() {
+			if conn == nil || r.ProtoMajor != 1 || !conn.IsPeer() {
 				n.denied[deniedPeer].Add(1)
 				w.Header().Set("Connection", "close") // its body may have no end
 				fail(w, r, http.StatusForbidden, "Peers have to prove that they belong to this store")
 				return
 			}
-		case !n.door.TakesPlain(r.URL.Path) && r.TLS == nil && (conn == nil || !conn.IsTLS()):
+		case !n.door.TakesPlain(r.URL.Path) && r.TLS == nil:
 			n.denied[deniedPlain].Add(1)
 			w.Header().Set("Connection", "close")
 			fail(w, r, http.StatusBadRequest, "This node speaks TLS: its URL begins with https://")
@@ -94,6 +97,9 @@ func (n *Node) admitted(t *route) httprouter.Handle {
 		return t.handle
 	}
 	return func(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+		if t.path == listingPath && watches(r) {
+			r = withSecretOfCookie(r)
+		}
 		prefix := ""
 		if t.prefix != nil {
 			prefix = t.prefix(r, params)
@@ -115,13 +121,27 @@ func (n *Node) admitted(t *route) httprouter.Handle {
 	}
 }
 
+// secretCookie has the secret of a client for an EventSource, which can send no header. It counts for
+// streams alone: browsers send cookies along with the requests of other sites, too, and those can
+// change nothing by a stream, nor read it.
+const secretCookie = "sequitur_secret"
+
+// withSecretOfCookie returns the request as if its cookie had come as Authorization.
+func withSecretOfCookie(r *http.Request) *http.Request {
+	if cookie, err := r.Cookie(secretCookie); err == nil && len(r.Header["Authorization"]) == 0 {
+		r = r.Clone(r.Context())
+		r.Header.Set("Authorization", "Bearer "+cookie.Value)
+	}
+	return r
+}
+
 // admit handles a request unless it is denied.
 func (n *Node) admit(w http.ResponseWriter, r *http.Request, params httprouter.Params, t *route, denied *door.Denial) {
 	if denied != nil {
 		why := deniedRight
 		if denied.Status == http.StatusUnauthorized {
 			why = deniedSecret
-			w.Header()["Www-Authenticate"] = []string{"Bearer"}
+			w.Header()["Www-Authenticate"] = []string{`Bearer realm="sequitur"`}
 		}
 		n.denied[why].Add(1)
 		fail(w, r, denied.Status, denied.Reason)

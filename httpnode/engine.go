@@ -10,35 +10,11 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/held"
 	"github.com/sequitur-kv/sequitur/internal/recording"
 )
-
-// machine is the part of core.Machine that the shell uses.
-type machine interface {
-	Step(input core.Input, output *core.Output)
-	Configuration() *view.Configuration
-	Obstacle() string
-	Unready() string
-	MayEnd() bool
-	Alone() string
-	Needed() string
-
-	// For figures.
-	Life() view.LifeID
-	Replica() causal.ReplicaID
-	Shard() shard.ID
-	Have() causal.Coverage
-	Figures() core.Figures
-	Up(member int) bool
-	Silent(member int) time.Duration
-	Unconfirmed(member int) uint64
-	Full(member int) bool
-}
 
 // engine steps a machine: it serializes the inputs, reads the clocks, arms the timer, and lets no
 // output out before the log is durable up to its After position.
@@ -48,6 +24,8 @@ type engine struct {
 	send   func(to string, message *wire.Message) // must not block
 	flush  func()                                 // nothing more follows send for now; must not block
 	follow func(members []string)                 // the configuration has other members now; must not block
+
+	refused func(machine) string // says that peers refuse the node, "" if they do not; must not block
 
 	mu      sync.Mutex
 	machine machine
@@ -96,7 +74,7 @@ func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *
 	return &engine{
 		log: log, logger: logger, send: send, flush: func() {}, follow: func([]string) {}, calls: make(map[core.RequestID]*call),
 		figures: newEngineFigures(), ready: make(chan struct{}), free: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recorded: make(chan struct{}),
-		memory: newMemory(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
+		refused: func(machine) string { return "" }, memory: newMemory(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,9 @@ import (
 type follower struct {
 	engine *engine
 	query  page.Query
+
+	began   time.Time
+	skipped bool // a shard has told nothing
 }
 
 // followed says how that ended.
@@ -24,6 +28,7 @@ type followed uint8
 
 const (
 	followDone      followed = iota
+	followSkipped            // one shard tells nothing now; the others go on without it
 	followFailed             // it may go better later
 	followForgotten          // nobody knows any more what was deleted since that state
 )
@@ -39,23 +44,68 @@ func (e *engine) currentConfiguration() (c *view.Configuration) {
 	return c
 }
 
-// follow asks for the changes on behalf of somebody who has seen some tokens. Whenever many have come, drain takes them, if it is not nil;
-// it returns false to end this.
-func (f *follower) follow(ctx context.Context, tokens string, drain func(*page.Page) bool) (*page.Page, followed) {
+// follow asks for the changes on behalf of somebody who has seen some tokens. After each part, between is called if it is not nil;
+// it returns false to end this. It fails if the changes of one shard follow those of another one that stays silent.
+func (f *follower) follow(ctx context.Context, tokens string, between func(*page.Page) bool) (*page.Page, followed) {
 	c := f.engine.currentConfiguration()
 	if c == nil {
 		return nil, followFailed
 	}
 	p := page.New(c, f.query, tokens)
-	for waits := true; waits; waits = p.Proceed(false) {
-		if outcome := f.fetch(ctx, p); outcome != followDone {
+	f.began = time.Now()
+	for answered := f.began; ; {
+		switch outcome := f.fetch(ctx, p); outcome {
+		case followDone:
+			answered = time.Now()
+		case followSkipped:
+			f.skipped = true
+		default:
 			return nil, outcome
 		}
-		if drain != nil && p.Size() > maxPageBytes && !drain(p) {
+		if !p.Proceed(false) {
+			return p, followDone
+		}
+		if time.Since(answered) > hubPatience+hubLook || between != nil && !between(p) {
 			return nil, followFailed
 		}
 	}
-	return p, followDone
+}
+
+// asOf is the time up to which all changes are known after follow; before is that time as it was. An
+// owner that answers may be cut off together with this node, so the silence of others counts, too.
+func (f *follower) asOf(before time.Time) time.Time {
+	if !f.skipped {
+		before = f.began
+	}
+	ofMost, ofShard := f.engine.silence()
+	now := time.Now()
+	return now.Add(-max(now.Sub(before), ofMost, ofShard))
+}
+
+// silence is for how long the node has not heard of more than half of the members, itself included,
+// and of any owner of some shard.
+func (e *engine) silence() (ofMost, ofShard time.Duration) {
+	e.inspect(func(m machine) {
+		c := m.Configuration()
+		if c == nil || m.Obstacle() != "" {
+			return
+		}
+		var all []time.Duration
+		for i := range c.Members {
+			if c.Members[i].Life != 0 { // else it is only invited
+				all = append(all, m.Silent(i))
+			}
+		}
+		slices.Sort(all)
+		ofMost = all[len(all)/2]
+		for i := range c.Shards {
+			if owners := c.Shards[i].Serving; len(owners) > 0 {
+				nearest := slices.MinFunc(owners, func(a, b int) int { return cmp.Compare(m.Silent(a), m.Silent(b)) })
+				ofShard = max(ofShard, m.Silent(nearest))
+			}
+		}
+	})
+	return ofMost, ofShard
 }
 
 // fetch gets one part of each shard that is to tell something.
@@ -96,7 +146,7 @@ func (f *follower) ask(ctx context.Context, p *page.Page, s *page.Source) (follo
 		}
 		p.Skip(s)
 		rest(ctx, time.Since(began)) // it is asked again if others follow what it has
-		return followDone, ""
+		return followSkipped, ""
 	case s.Take(c.response.Value, c.response.Have, c.response.Clock) != nil:
 		return followFailed, ""
 	}

@@ -147,7 +147,7 @@ var (
 	clientError      = []byte("HTTP/1.1 4")
 	serverError      = []byte("HTTP/1.1 5")
 	serversHeaders   = []byte("\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n")
-	unmetExpectation = []byte("HTTP/1.1 417 ")
+	unmetExpectation = []byte("HTTP/1.1 417 Expectation Failed\r\n")
 )
 
 // refusedByServer returns the same refusal with a JSON body, nil if p is something else. No response of a

@@ -16,8 +16,10 @@ import (
 // hub follows the changes of the whole store for all who watch it at this node. It keeps the last of them: who is slower than that, or
 // comes later, asks the owners itself for what it has missed.
 type hub struct {
-	engine  *engine
-	stopped func() bool // the node is to end
+	engine *engine
+	most   int             // who may watch: with HTTP/2, the limit of connections is none for them
+	open   context.Context // ends when the node does, and all streams with it
+	close  context.CancelFunc
 
 	mu      sync.Mutex
 	running bool
@@ -25,11 +27,11 @@ type hub struct {
 	woken   int               // by the last moment
 	topics  map[string]*topic // by prefix
 	now     moment            // without entries
+	changed time.Time         // when the last moment with entries came
 	moments []*moment
 	first   int // number of the first of them, from the start of the node on
 	began   int // number of the first one since the hub runs
 	size    int // of their keys and values
-	over    bool
 }
 
 // moment is a step from one state that is closed under causes to the next one.
@@ -37,6 +39,7 @@ type moment struct {
 	entries []wire.Entry // by time
 	known   page.Known   // after it
 	token   string       // of that
+	asOf    time.Time    // all that was written before is known then
 	topics  []*topic     // that it concerns
 	size    int
 }
@@ -54,28 +57,31 @@ const (
 	hubRest     = 5 * time.Millisecond   // between two moments: what changes meanwhile is one,
 	hubWake     = 20 * time.Microsecond  // and for each whom the last one woke
 	hubIdle     = 30 * time.Second       // after which it ends when nobody watches
-	hubLook     = 250 * time.Millisecond // for whether the node is to end
+	hubLook     = 250 * time.Millisecond // before a shard is asked again that has refused
+	hubPulse    = 500 * time.Millisecond // between two moments at most: the owner at which a question waits may hang
 	hubPatience = 2 * time.Second        // for a shard, before the others go on without it
 )
 
-func newHub(e *engine, stopped func() bool) *hub {
-	return &hub{engine: e, stopped: stopped, topics: make(map[string]*topic)}
+func newHub(e *engine, most int) *hub {
+	h := &hub{engine: e, most: most, topics: make(map[string]*topic)}
+	h.open, h.close = context.WithCancel(context.Background())
+	return h
 }
 
 // start has the hub go on from a state, if it does not run.
-func (h *hub) start(from page.Known, token string) {
-	if h.begin(from, token) {
+func (h *hub) start(from moment) {
+	if h.begin(from) {
 		go h.run()
 	}
 }
 
-func (h *hub) begin(from page.Known, token string) bool {
+func (h *hub) begin(from moment) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.running || h.over {
+	if h.running {
 		return false
 	}
-	h.running, h.now = true, moment{known: from, token: token}
+	h.running, h.now = true, from
 	h.first += len(h.moments) + 1 // who counts on an earlier one has missed something
 	h.moments, h.size, h.began = nil, 0, h.first
 	for _, t := range h.topics {
@@ -85,10 +91,10 @@ func (h *hub) begin(from page.Known, token string) bool {
 }
 
 // here is the number that the next moment will have, and what is known before it; ok is false while the hub does not run.
-func (h *hub) here() (next int, known page.Known, ok bool) {
+func (h *hub) here() (next int, now moment, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.first + len(h.moments), h.now.known, h.running
+	return h.first + len(h.moments), h.now, h.running
 }
 
 // after returns what has happened to a topic from a moment on; late: some of that is gone.
@@ -106,7 +112,8 @@ func (h *hub) after(t *topic, number int) (p progress, late bool) {
 	return p, false
 }
 
-// enter and leave count those who watch. All that happens after enter is told to whoever asks for it.
+// enter and leave count those who watch. All that happens after enter is told to whoever asks for it. ok is false if
+// they are too many.
 func (h *hub) enter(prefix string) (t *topic, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -116,7 +123,7 @@ func (h *hub) enter(prefix string) (t *topic, ok bool) {
 	}
 	t.watched++
 	h.watched++
-	return t, !h.over
+	return t, h.watched <= h.most
 }
 
 func (h *hub) leave(t *topic) {
@@ -135,22 +142,25 @@ func (h *hub) rest() time.Duration {
 	return hubRest + time.Duration(h.woken)*hubWake
 }
 
-// isOver tells whether the node is to end.
-func (h *hub) isOver() bool {
+// isApart tells whether the node hears too few members, and nothing was written on its side since. No
+// other node could go on with a stream that has seen such a write.
+func (h *hub) isApart() bool {
+	ofMost, _ := h.engine.silence()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.over
+	return ofMost >= watchApart && time.Since(h.changed) > ofMost-2*hubPulse
 }
 
 // publish adds a moment, and wakes those whom it concerns.
 func (h *hub) publish(m *moment) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.now, h.woken = moment{known: m.known, token: m.token}, 0
+	h.now, h.woken = moment{known: m.known, token: m.token, asOf: m.asOf}, 0
 	if len(m.entries) == 0 {
 		return
 	}
 	number := h.first + len(h.moments)
+	h.changed = time.Now()
 	h.moments, h.size = append(h.moments, m), h.size+m.size
 	m.topics = h.topicsOf(m)
 	for _, t := range m.topics {
@@ -169,10 +179,10 @@ func (h *hub) publish(m *moment) {
 }
 
 // end tells those who watch that no moment will come any more from here.
-func (h *hub) end(over bool) {
+func (h *hub) end() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.running, h.over = false, h.over || over
+	h.running = false
 	for _, t := range h.topics {
 		t.wake()
 	}
@@ -180,10 +190,11 @@ func (h *hub) end(over bool) {
 
 // run goes from moment to moment.
 func (h *hub) run() {
-	ctx, cancel := context.WithCancel(context.Background())
+	defer h.end() // everybody asks for what has been missed, and one of them begins anew, or learns why not
+	ctx, cancel := context.WithCancel(h.open)
 	defer cancel()
 	news := make(chan struct{}, 1)
-	ticker := time.NewTicker(hubLook)
+	ticker := time.NewTicker(hubPulse)
 	defer ticker.Stop()
 	var sentinels context.CancelFunc
 	var configuration *view.Configuration
@@ -197,8 +208,7 @@ func (h *hub) run() {
 			sentinels = h.post(ctx, c, news)
 		}
 		select {
-		case <-h.engine.ended:
-			h.end(true)
+		case <-ctx.Done():
 			return
 		case <-ticker.C:
 			h.mu.Lock()
@@ -206,20 +216,15 @@ func (h *hub) run() {
 				idle = time.Now()
 			}
 			h.mu.Unlock()
-			if h.stopped() || time.Since(idle) > hubIdle {
-				h.end(h.stopped())
+			if time.Since(idle) > hubIdle || h.engine.obstacle() != "" {
 				return
 			}
 		case <-news:
-			if !h.advance(ctx, news) {
-				h.end(false) // everybody asks for what has been missed, and one of them begins anew
-				return
-			}
-			select {
-			case <-h.engine.ended: // which is looked at next
-			case <-time.After(h.rest()):
-			}
 		}
+		if !h.advance(ctx, news) {
+			return
+		}
+		pause(ctx, h.rest())
 	}
 }
 
@@ -227,8 +232,8 @@ func (h *hub) run() {
 func (h *hub) advance(ctx context.Context, news chan<- struct{}) bool {
 	ctx, cancel := context.WithTimeout(ctx, 5*hubPatience)
 	defer cancel()
-	_, known, _ := h.here()
-	f := follower{engine: h.engine, query: page.Query{Since: &known, Values: true}}
+	_, now, _ := h.here()
+	f := follower{engine: h.engine, query: page.Query{Since: &now.known, Values: true}}
 	p, outcome := f.follow(ctx, "", nil)
 	switch outcome {
 	case followForgotten:
@@ -240,9 +245,9 @@ func (h *hub) advance(ctx context.Context, news chan<- struct{}) bool {
 		default:
 		}
 		return true
-	case followDone:
+	case followDone, followSkipped:
 	}
-	m := &moment{entries: p.Drain(), known: p.Known()}
+	m := &moment{entries: p.Drain(), known: p.Known(), asOf: f.asOf(now.asOf)}
 	slices.SortFunc(m.entries, byTime)
 	for i := range m.entries {
 		m.size += len(m.entries[i].Key) + len(m.entries[i].Value) + 100
@@ -268,7 +273,8 @@ func (h *hub) post(ctx context.Context, c *view.Configuration, news chan<- struc
 // wait notifies the hub when there may be something new in a shard.
 func (h *hub) wait(ctx context.Context, c *view.Configuration, id shard.ID, news chan<- struct{}) {
 	for ctx.Err() == nil {
-		_, known, _ := h.here()
+		_, now, _ := h.here()
+		known := now.known
 		question := wire.Listing{Epoch: c.Epoch, Since: &wire.Since{
 			Epoch: known.Epoch, Vector: known.Vector, Expired: known.Expired, Wait: true,
 		}}

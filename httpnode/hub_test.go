@@ -8,7 +8,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -16,8 +15,8 @@ import (
 // by those alone.
 func TestTopics(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := newHub(nil, nil)
-		h.begin(page.Known{}, "")
+		h := newHub(nil, 0)
+		h.begin(moment{})
 		type reader struct {
 			topic *topic
 			next  int
@@ -69,8 +68,8 @@ func TestTopics(t *testing.T) {
 				}
 			},
 			"begin anew": func(*rapid.T) {
-				h.end(false)
-				h.begin(page.Known{}, "")
+				h.end()
+				h.begin(moment{})
 				for _, r := range readers {
 					r.due = append(r.due, "missed")
 				}

@@ -59,7 +59,7 @@ func (k *keys) serve(w http.ResponseWriter, r *http.Request, request core.Reques
 	c := k.engine.ask(r.Context(), request) // the body's memory is free again: this may take long
 	defer c.release()
 	note(w, &request, c)
-	session.keep(w, c.response.Token)
+	session.keep(w, r, c.response.Token)
 	if s := c.response.Status; s == wire.StatusCreated || s == wire.StatusReplaced || s == wire.StatusUnconfirmed && request.Op == wire.OpPut {
 		showTag(w, request.Value)
 	}

@@ -30,7 +30,7 @@ const (
 type link struct {
 	address string
 	head    []byte // of every request
-	dialer  *net.Dialer
+	dialer  Dialer
 	alive   context.Context // its end breaks every delivery off
 	readers *sync.WaitGroup // of answers
 	returns *returns        // of the peer
@@ -43,7 +43,7 @@ type link struct {
 	left tally // of connections that were left
 }
 
-func newLink(alive context.Context, dialer *net.Dialer, readers *sync.WaitGroup, self, address string) *link {
+func newLink(alive context.Context, dialer Dialer, readers *sync.WaitGroup, self, address string) *link {
 	l := &link{address: address, dialer: dialer, alive: alive, readers: readers, returns: newReturns()}
 	l.peer = l.returns
 	l.head = fmt.Appendf(nil, "POST %s HTTP/1.1\r\nHost: %s\r\n%s: %s\r\nTransfer-Encoding: chunked\r\n\r\n", peerPath, address, fromHeader, self)

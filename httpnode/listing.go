@@ -14,6 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
 const listingPath = "/key-value-store-keys"
@@ -47,12 +48,13 @@ func askedAbout(r *http.Request, _ httprouter.Params) string {
 type pages struct {
 	*api
 	busy    chan struct{} // holds an element for each page that is being made
+	door    *door.Door
 	hub     *hub          // for those who watch
 	joining chan struct{} // holds an element for each of them that catches up
 }
 
-func newPages(a *api, stopped func() bool) *pages {
-	return &pages{api: a, busy: make(chan struct{}, pagesTogether), hub: newHub(a.engine, stopped), joining: make(chan struct{}, watchTogether)}
+func newPages(a *api, h *hub, d *door.Door) *pages {
+	return &pages{api: a, busy: make(chan struct{}, pagesTogether), door: d, hub: h, joining: make(chan struct{}, watchTogether)}
 }
 
 // pageQuery is what a client asks for.
@@ -62,13 +64,15 @@ type pageQuery struct {
 	cookie bool // the client wants to keep what it has seen as a cookie
 }
 
+const malformedQuery = "The query is malformed: %v; a percent sign is %%25, a semicolon %%3B"
+
 func parsePageQuery(raw string) (q pageQuery, problem string) {
 	q.Limit, q.Bytes = defaultPage, maxPageBytes
 	var rest []string // of the key that the prefix begins
 	others := false   // what says nothing of single keys
 	parameters, err := url.ParseQuery(raw)
 	if err != nil {
-		return q, fmt.Sprintf("The query is malformed: %v; a percent sign is %%25, a semicolon %%3B", err)
+		return q, fmt.Sprintf(malformedQuery, err)
 	}
 	for name, texts := range parameters {
 		text := texts[0]
@@ -141,6 +145,10 @@ func (q pageQuery) link(after string) string {
 var listingMembers = []string{"causal-metadata"}
 
 func (p *pages) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	if watches(r) {
+		p.watch(w, r)
+		return
+	}
 	q, problem := parsePageQuery(r.URL.RawQuery)
 	if problem != "" {
 		fail(w, r, http.StatusBadRequest, problem)
@@ -149,10 +157,6 @@ func (p *pages) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params)
 	session := cookies{wanted: q.cookie}
 	texts, ok := p.metadata(w, r, &session)
 	if !ok {
-		return
-	}
-	if watches(r) {
-		p.watch(w, r, q, texts)
 		return
 	}
 	if q.Keys == nil {
@@ -182,7 +186,7 @@ func (p *pages) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params)
 	case q.Keys != nil && l.torn:
 		unavailable(w, r, "These keys cannot be read as one now: a node lacks what others have, or runs an earlier release; try again later")
 	default:
-		session.keep(w, l.token)
+		session.keep(w, r, l.token)
 		p.respond(w, l)
 	}
 	*text = l.text

@@ -251,6 +251,9 @@ func (m metrics) members(out chan<- prometheus.Metric, s *snapshot) {
 
 func (m metrics) transport(out chan<- prometheus.Metric) {
 	for _, p := range m.node.transport.figures() {
+		if p.stranger { // its series would come and go
+			continue
+		}
 		gauge(out, queueMetric, p.queuedBytes, p.address)
 		gauge(out, queuedMetric, p.queued, p.address)
 		counter(out, sentMetric, p.sent, p.address)
@@ -287,5 +290,8 @@ func (n *Node) newMetrics() httprouter.Handle {
 		ErrorLog:            slog.NewLogLogger(n.logger.Handler(), slog.LevelWarn),
 		MaxRequestsInFlight: maxScrapes,
 	})
-	return func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) { handler.ServeHTTP(w, r) }
+	return func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+		keepNowhere(w.Header())
+		handler.ServeHTTP(w, r)
+	}
 }

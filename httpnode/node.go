@@ -25,6 +25,7 @@ type Node struct {
 	engine    *engine
 	transport *transport
 	clients   *api
+	hub       *hub
 	receiver  *receiver
 	handler   http.Handler
 	guard     atomic.Pointer[guard] // of the listener; nil until Run
@@ -50,11 +51,13 @@ func New(config Config) (*Node, error) {
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}
 	n.transport = newTransport(config.Machine.Address, n.logger)
-	n.transport.door = n.door
+	n.transport.door, n.transport.network = n.door, config.Dialer
 	n.engine = newEngine(config.Log, n.logger, n.transport.queue)
 	n.engine.memory = newMemory(config.MaxMemory)
 	n.engine.flush = n.transport.flush
 	n.engine.follow = n.transport.follow
+	n.engine.refused = n.transport.shutOut
+	n.hub = newHub(n.engine, config.MaxConnections)
 	n.clients = &api{engine: n.engine, figures: &n.engine.requests}
 	n.clients.bodies.limit = max(config.share(maxBodies), 8*int64(config.MaxValueSize))
 	n.receiver = newReceiver(n.engine, n.transport.heard, n.logger)
@@ -115,18 +118,12 @@ func (n *Node) boot() error {
 func (n *Node) Ready() <-chan struct{} { return n.engine.ready }
 
 // Obstacle says why the node does not serve, "" when it does.
-func (n *Node) Obstacle() string {
-	if err := n.engine.err(); err != nil {
-		return stopped(err)
-	}
-	var obstacle string
-	n.engine.inspect(func(m machine) { obstacle = m.Obstacle() })
-	return obstacle
-}
+func (n *Node) Obstacle() string { return n.engine.obstacle() }
 
 // Close stops the machine, tries to deliver what it has sent, and closes the log.
 func (n *Node) Close() error {
 	defer spool.Drain(n.logger)
+	n.hub.close()
 	n.door.Close()
 	n.engine.close()
 	n.transport.close(flushTime)
@@ -214,6 +211,3 @@ const (
 	giveUp    = 300 * time.Millisecond // for answering that they were given up
 	flushTime = 300 * time.Millisecond // for messages to peers
 )
-
-// isLeaving tells whether the node is to stop.
-func (n *Node) isLeaving() bool { return n.leaving.Load() || n.draining.Load() }

@@ -25,6 +25,7 @@ type peer struct {
 	address string
 
 	rested func(*peer) // called when a stranger has rested; nil: nothing more happens
+	met    bool        // a message of it has come; under the mutex of the transport
 
 	mu        sync.Mutex
 	queue     []queued
@@ -39,13 +40,14 @@ type peer struct {
 	told      uint64 // of these, what was logged
 	sent      uint64 // messages delivered
 	bodies    uint64 // in so many bodies
+	refusal   string // why the peer and this node did not accept each other at the last try
 	rest      *time.Timer
 
 	hurry chan struct{} // ends the pause of the sender; capacity 1
 
 	// Used by the sender only, and while there is none under the mutex.
 	link     *link
-	refusal  string    // what the peer last said against this node
+	refused  time.Time // when a refusal was last logged; zero: something has arrived since
 	failing  time.Time // since when nothing has arrived; zero: the last try was no failure
 	hopeless bool      // it was logged that the peer cannot be reached
 	reported time.Time // when losses were last logged
@@ -202,7 +204,8 @@ func (p *peer) count(unsent int) (arrives bool) {
 		return false
 	}
 	if arrives = arrived.bodies > 0; arrives {
-		p.refusal, p.failing, p.hopeless = "", time.Time{}, false
+		p.setRefusal("")
+		p.refused, p.failing, p.hopeless = time.Time{}, time.Time{}, false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -237,10 +240,16 @@ type peerFigures struct {
 	queued, queuedBytes int
 	sent, bodies        uint64
 	dropped             uint64
+	stranger            bool
+	refusal             string
+	met                 bool
 }
 
 func (p *peer) figures() peerFigures {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return peerFigures{address: p.address, queued: len(p.queue), queuedBytes: p.bytes, sent: p.sent, bodies: p.bodies, dropped: p.dropped}
+	return peerFigures{
+		address: p.address, queued: len(p.queue), queuedBytes: p.bytes, sent: p.sent, bodies: p.bodies, dropped: p.dropped,
+		stranger: p.stranger, refusal: p.refusal, met: p.met,
+	}
 }

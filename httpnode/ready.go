@@ -37,7 +37,7 @@ func (n *Node) startup(w http.ResponseWriter, r *http.Request, params httprouter
 }
 
 // unready says why others may not count on the node, "" if they may: it does not serve, does not hold its share of the copies, has
-// not brought what it is to restore into the store, or stops.
+// not brought what it is to restore into the store, is refused by its peers, or stops.
 func (n *Node) unready() (text string) {
 	if err := n.engine.err(); err != nil {
 		return stopped(err)
@@ -45,7 +45,7 @@ func (n *Node) unready() (text string) {
 	if n.leaving.Load() {
 		return sentence(errClosed)
 	}
-	n.engine.inspect(func(m machine) { text = m.Unready() })
+	n.engine.inspect(func(m machine) { text = cmp.Or(n.engine.refused(m), m.Unready()) })
 	return cmp.Or(text, n.restoring())
 }
 
@@ -77,5 +77,14 @@ func grouped(n uint64) string {
 	for at := len(text) - 3; at > 0; at -= 3 {
 		text = text[:at] + "," + text[at:]
 	}
+	return text
+}
+
+// obstacle says why the node does not serve, "" when it does.
+func (e *engine) obstacle() (text string) {
+	if err := e.err(); err != nil {
+		return stopped(err)
+	}
+	e.inspect(func(m machine) { text = m.Obstacle() })
 	return text
 }

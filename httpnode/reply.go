@@ -15,6 +15,7 @@ const tokenHeader = "X-Causal-Metadata"
 // Header values that many responses share; net/http does not modify them.
 var (
 	jsonType   = []string{"application/json"}
+	noStore    = []string{"no-store"}
 	retryAfter = []string{"1"} // seconds
 )
 
@@ -32,10 +33,15 @@ func giveBuffer(buf *[]byte) {
 	}
 }
 
+// keepNowhere forbids browsers and caches to keep an answer. A kept one would come back with its old
+// token, and in place of the newer value that the client has seen.
+func keepNowhere(header http.Header) { header["Cache-Control"] = noStore }
+
 // write sends body, a JSON text.
 func write(w http.ResponseWriter, status int, body []byte) {
 	header := w.Header()
 	header["Content-Type"] = jsonType
+	keepNowhere(header)
 	if len(body) > 1024 { // net/http counts short bodies itself, without an allocation here
 		header["Content-Length"] = []string{strconv.Itoa(len(body))}
 	}

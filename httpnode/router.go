@@ -28,7 +28,7 @@ func (n *Node) routes(a *api, peers *receiver) []route {
 		{get, keyPrefix + "*key", door.Read, one, false, k.get},
 		{put, keyPrefix + "*key", door.Write, one, false, k.put},
 		{del, keyPrefix + "*key", door.Write, one, false, k.delete},
-		{get, listingPath, door.Read, askedAbout, false, newPages(a, n.isLeaving).get},
+		{get, listingPath, door.Read, askedAbout, false, newPages(a, n.hub, n.door).get},
 
 		{get, "/key-value-store-view", door.Observe, nil, false, v.get},
 		{put, "/key-value-store-view", door.Administer, nil, true, v.put},

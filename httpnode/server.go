@@ -16,6 +16,11 @@ const (
 	writeTimeout      = 2 * time.Minute // from the end of the request's header
 	idleTimeout       = 2 * time.Minute
 	maxHeaderBytes    = 32 << 10 // net/http allows 4 KiB more
+
+	// Of one connection of HTTP/2.
+	maxStreams    = 250
+	maxUnread     = 256 << 10 // bytes of bodies
+	maxHTTP2Frame = 16 << 10
 )
 
 // runningServer is an http.Server with the context of its requests.
@@ -26,6 +31,9 @@ type runningServer struct {
 
 func (n *Node) newServer() runningServer {
 	ctx, cancel := context.WithCancel(context.Background())
+	protocols := new(http.Protocols)
+	protocols.SetHTTP1(true)
+	protocols.SetUnencryptedHTTP2(n.config.Doors.CertFile != "") // as the server sees it: the door takes TLS off
 	return runningServer{
 		Server: &http.Server{
 			Handler:                      n.handler,
@@ -35,9 +43,14 @@ func (n *Node) newServer() runningServer {
 			WriteTimeout:                 writeTimeout,
 			IdleTimeout:                  idleTimeout,
 			MaxHeaderBytes:               maxHeaderBytes,
-			BaseContext:                  func(net.Listener) context.Context { return ctx },
-			ConnContext:                  n.connContext(),
-			ErrorLog:                     slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug),
+			Protocols:                    protocols,
+			HTTP2: &http.HTTP2Config{
+				MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxHTTP2Frame, WriteByteTimeout: watchPatience,
+				MaxReceiveBufferPerConnection: maxUnread, MaxReceiveBufferPerStream: maxUnread,
+			},
+			BaseContext: func(net.Listener) context.Context { return ctx },
+			ConnContext: n.connContext(),
+			ErrorLog:    slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug),
 		},
 		giveUp: cancel,
 	}
@@ -46,7 +59,7 @@ func (n *Node) newServer() runningServer {
 // shutdown refuses new requests but goes on listening for peers, whose answers the requests in
 // flight wait for; then it gives up the rest of them, and closes.
 func (n *Node) shutdown(server runningServer) {
-	n.draining.Store(true)
+	n.turnClientsAway()
 	n.drain(drainTime)
 	server.giveUp()
 	n.drain(giveUp)

@@ -54,6 +54,8 @@ type Status struct {
 	Most  uint64 `json:"memory-most-bytes"` // alive, for taking values; 0 without a limit
 
 	ClockLead uint64 `json:"clock-lead-seconds"` // by which the newest write that it knows is ahead of its clock
+
+	CertificateEnd time.Time `json:"certificate-end,omitzero"` // zero: it has none
 }
 
 // ReshardStatus is how far the last reshard has come, in the whole store.
@@ -85,7 +87,8 @@ func (n *Node) Status() Status {
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
 		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.room.full, Free: s.room.free, Least: s.room.least,
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.most, ClockLead: uint64(s.ClockLead / time.Second),
-		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
+		CertificateEnd: n.door.Expires(),
+		Have:           make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
 	}
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
 	if s.life != 0 {

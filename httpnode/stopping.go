@@ -28,7 +28,7 @@ const farewell = 100 * time.Millisecond
 func (n *Node) leave() {
 	n.leaving.Store(true)
 	n.engine.wait(nil, n.config.Stop.After)
-	n.draining.Store(true)
+	n.turnClientsAway()
 	told := time.After(min(farewell, n.config.Stop.Within))
 	n.engine.stop()
 	n.engine.wait(n.engine.free, n.config.Stop.Within)
@@ -52,6 +52,12 @@ func (n *Node) leave() {
 	})
 }
 
+// turnClientsAway refuses new requests, and ends all streams of changes.
+func (n *Node) turnClientsAway() {
+	n.draining.Store(true)
+	n.hub.close()
+}
+
 // stop tells the machine that the process is to end.
 func (e *engine) stop() {
 	e.mu.Lock()
@@ -73,7 +79,7 @@ func (e *engine) wait(done <-chan struct{}, most time.Duration) {
 
 // tell closes the channels that others wait for, as soon as what they wait for is so.
 func (e *engine) tell() {
-	if !e.served && e.machine.Unready() == "" {
+	if !e.served && e.machine.Unready() == "" && e.refused(e.machine) == "" {
 		e.served = true
 		close(e.ready)
 	}

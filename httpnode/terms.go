@@ -142,8 +142,8 @@ func (t *terms) query(raw string) {
 
 // headers takes what the value of the key is to be, and refuses other conditions of writes.
 func (t *terms) headers(header http.Header) {
-	when, problem := conditionOf(header)
 	if t.op.Writes() {
+		when, problem := conditionOf(header)
 		if t.when = when; problem != "" {
 			t.refuse("%s", problem)
 		}

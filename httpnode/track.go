@@ -43,7 +43,7 @@ func (n *Node) track(next http.Handler) http.Handler {
 		if n.leaving.Load() || n.draining.Load() { // its client's next request could meet a closed connection
 			w.Header().Set("Connection", "close")
 		}
-		if n.draining.Load() {
+		if n.draining.Load() && (r.URL.Path != listingPath || !watches(r)) { // streams have a refusal of their own
 			unavailable(w, r, sentence(errClosed))
 			return
 		}

@@ -29,11 +29,12 @@ const (
 // transport delivers messages to peers over one persistent HTTP connection each. Delivery is a try:
 // what fails is lost, and the machine copes.
 type transport struct {
-	self   string
-	logger *slog.Logger
-	door   *door.Door      // to which peers have a proof, too; nil: none is needed
-	ctx    context.Context // ends all deliveries
-	cancel context.CancelFunc
+	self    string
+	logger  *slog.Logger
+	door    *door.Door      // to which peers have a proof, too; nil: none is needed
+	network Dialer          // nil: that of the system
+	ctx     context.Context // ends all deliveries
+	cancel  context.CancelFunc
 
 	mu      sync.Mutex
 	peers   map[string]*peer
@@ -53,7 +54,10 @@ func newTransport(self string, logger *slog.Logger) *transport {
 }
 
 // dialer is for one peer.
-func (t *transport) dialer(to string) *net.Dialer {
+func (t *transport) dialer(to string) Dialer {
+	if t.network != nil {
+		return t.network
+	}
 	d := &net.Dialer{Timeout: dialTimeout}
 	own, ok := loopback(t.self)
 	if _, near := loopback(to); ok && near { // from there nothing else is reached, ::1 neither
@@ -97,6 +101,9 @@ func (t *transport) heard(address string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[address]
+	if p != nil {
+		p.met = true
+	}
 	returned := p != nil && p.link.returns.hear()
 	if t.anybody.hear() {
 		for _, p := range t.peers {
@@ -250,14 +257,7 @@ func (t *transport) note(p *peer, err error) {
 		p.hopeless = true
 		t.logger.Warn("a peer cannot be reached from here", "peer", p.address, "reason", err)
 	}
-	if refused := (*refusal)(nil); errors.As(err, &refused) && !refused.temporary && refused.reason != p.refusal {
-		p.refusal = refused.reason
-		t.logger.Warn("a peer refuses the messages of this node", "peer", p.address, "reason", refused.reason)
-	}
-	if reason := door.Refusal(err); reason != "" && reason != p.refusal {
-		p.refusal = reason
-		t.logger.Warn("a peer and this node do not accept each other", "peer", p.address, "reason", reason)
-	}
+	t.noteRefusal(p, err)
 	t.logger.Debug("peer not reached", "peer", p.address, "error", err)
 }
 

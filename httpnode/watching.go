@@ -1,10 +1,10 @@
 package httpnode
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -12,135 +12,136 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
 // Limits of those who watch.
 const (
-	watchPatience = time.Minute      // for a client to take what it is sent
-	watchPulse    = 15 * time.Second // after which a client is told where it stands, though nothing has happened
 	watchAgain    = 250 * time.Millisecond
 	watchJoins    = time.Second // what takes longer has to be caught up with once more
 	watchTogether = 16          // catch up at a time, and the others wait for their turn
 	watchTurn     = 10 * time.Second
+	watchApart    = 3 * time.Second // for which a stream goes on at a node that is cut off
 )
 
-// watches tells whether a client wants to be told of changes.
-func watches(r *http.Request) bool {
-	return strings.Contains(r.Header.Get("Accept"), "text/event-stream")
-}
-
-// watcher tells one client of the changes of some keys, as server-sent events. After each event that has an id, what the client has been
-// told is closed under causes.
+// watcher tells one client of the changes of some keys. After each event that has an id, what the client has been told is closed under
+// causes.
 type watcher struct {
-	pages      *pages
-	w          http.ResponseWriter
-	controller *http.ResponseController
-	query      pageQuery
-	tokens     string // of what the client has seen elsewhere
+	*stream
+	pages  *pages
+	tokens string // of what the client has seen elsewhere
 
-	known  page.Known // by the client
-	token  string     // of that
-	all    bool       // the next event begins with everything
-	begun  bool       // an event was sent, so that the answer can be no other any more
-	turn   bool       // it is this one's turn to catch up
-	buffer []byte
+	known page.Known // by the client
+	token string     // of that
+	turn  bool       // it is this one's turn to catch up
 
 	topic  *topic
 	next   int                   // moment of the hub
 	newest map[string]wire.Entry // what the client knows and the hub did not when the client joined; nil: the hub knows all that
 }
 
-// watch answers with a stream of events, which ends when the client goes or the node does.
-func (p *pages) watch(w http.ResponseWriter, r *http.Request, q pageQuery, tokens string) {
-	given, _ := url.ParseQuery(r.URL.RawQuery) // it has been looked at
-	for name := range given {
-		if name != "prefix" && name != "values" {
-			fail(w, r, http.StatusBadRequest, "Changes are told of all keys that begin with a prefix; "+name+" is no parameter for that")
-			return
-		}
-	}
-	q.Values = given.Get("values") != "false"
-	t := &watcher{pages: p, w: w, controller: http.NewResponseController(w), query: q, tokens: tokens, all: true}
-	if id := r.Header.Get("Last-Event-ID"); id != "" {
-		c := p.engine.currentConfiguration()
-		if c == nil {
-			unavailable(w, r, "The store is not formed yet; try again later")
-			return
-		}
-		known, err := page.Resume(c, id)
-		if err != nil {
-			failAs(w, r, http.StatusBadRequest, codeDropMetadata, "Last-Event-ID: "+err.Error())
-			return
-		}
-		t.known, t.token, t.all = *known, id, false
-	}
-	var ok bool
-	t.topic, ok = p.hub.enter(q.Prefix)
-	defer p.hub.leave(t.topic)
-	if !ok {
-		unavailable(w, r, stopsWatching)
+// watch answers with a stream of events. It ends when the client goes or loses its right, and when the node cannot tell of changes any more.
+func (p *pages) watch(w http.ResponseWriter, r *http.Request) {
+	q, problem := parseStreamQuery(r)
+	if problem != "" {
+		fail(w, r, http.StatusBadRequest, problem)
 		return
 	}
-	// The time for a whole request and its answer does not count here. Where there are no deadlines, there is nothing to lift.
-	_ = t.controller.SetReadDeadline(time.Time{})
-	for t.catchUp(r.Context()) && t.live(r.Context()) {
+	tokens, ok := p.metadata(w, r, new(cookies))
+	if !ok {
+		return
 	}
-	if !t.begun {
-		unavailable(w, r, "The shards cannot tell all of their keys now; try again later")
+	ctx, end := p.door.While(r, door.Read, q.prefix)
+	defer end()
+	defer context.AfterFunc(p.hub.open, end)()
+	t := &watcher{stream: newStream(ctx, w, q), pages: p}
+	t.topic, ok = p.hub.enter(q.prefix)
+	defer p.hub.leave(t.topic)
+	switch obstacle := p.obstacle(); {
+	case obstacle != "":
+		t.refuse(r, obstacle)
+	case !ok:
+		t.refuse(r, "Too many clients watch at this node; try again later")
+	case r.Method == http.MethodHead:
+		t.begin()
+	default:
+		t.resume(tokens)
+		for t.catchUp(ctx) && t.live(ctx) {
+		}
+		t.refuse(r, cmp.Or(p.obstacle(), "The shards cannot tell all of their keys now; try again later"))
 	}
 }
 
-const stopsWatching = "This node stops; watch at another one"
+// obstacle says why nobody can watch at this node, "" if they can.
+func (p *pages) obstacle() string {
+	if p.hub.open.Err() != nil {
+		return "This node stops; watch at another one"
+	}
+	return p.engine.obstacle()
+}
+
+// resume takes what the client has seen. Ids and tokens of another store say nothing: a browser sends
+// them again and again, and could not obey a refusal.
+func (t *watcher) resume(tokens string) {
+	list := strings.Fields(strings.ReplaceAll(tokens+","+t.seen, ",", " "))
+	t.tokens = strings.Join(t.pages.engine.known(list), ",")
+	if c := t.pages.engine.currentConfiguration(); c != nil && t.last != "" {
+		if known, err := page.Resume(c, t.last); err == nil {
+			t.known, t.token, t.all = *known, t.last, false
+		}
+	}
+}
+
+// anew has the client told of all keys, none of them older than what it was told before.
+func (t *watcher) anew() {
+	if t.token != "" {
+		t.tokens += "," + t.token
+	}
+	t.known, t.token, t.all = page.Known{}, "", true
+}
 
 // catchUp tells the client what it has missed, and has it join the hub; false: the client is gone, or nothing can be told.
 func (t *watcher) catchUp(ctx context.Context) bool {
 	defer t.endTurn()
-	for ctx.Err() == nil && !t.pages.hub.isOver() {
-		if !t.awaitTurn(ctx) {
-			if !t.begun {
-				return false
-			}
-			continue
+	for inVain := time.Duration(0); inVain < hubPatience; {
+		if ctx.Err() != nil || t.pages.obstacle() != "" || !t.awaitTurn(ctx) {
+			return false
 		}
 		next, hub, running := t.pages.hub.here()
-		began, f := time.Now(), follower{engine: t.pages.engine, query: page.Query{Prefix: t.query.Prefix, Values: t.query.Values, Since: &t.known}}
+		began, f := time.Now(), follower{engine: t.pages.engine, query: page.Query{Prefix: t.prefix, Values: t.values, Since: &t.known}}
 		if running {
-			f.query.Least = &hub.Context
+			f.query.Least, t.asOf = &hub.known.Context, hub.asOf
 		}
 		t.newest = make(map[string]wire.Entry)
 		p, outcome := f.follow(ctx, t.tokens, func(p *page.Page) bool {
-			t.endTurn() // nobody waits for a client that takes its time
-			return t.send(t.take(p, hub.Vector, running), "", true) && t.awaitTurn(ctx)
-		})
-		switch {
-		case outcome == followForgotten, outcome == followFailed && len(t.known.Vector) == 0:
-			t.known, t.all = page.Known{}, true
-		}
-		if outcome != followDone {
-			if !t.begun && time.Since(began) > hubPatience {
-				return false
+			if p.Size() <= maxPageBytes && (f.skipped || time.Since(began) < watchJoins || time.Since(t.wrote) < watchJoins) {
+				return true
 			}
-			t.endTurn()
-			pause(ctx, watchAgain)
-			continue
-		}
+			t.endTurn() // nobody waits for a client that takes its time
+			return t.send(t.take(p, hub.known.Vector, running), "", true) && t.awaitTurn(ctx)
+		})
 		t.endTurn()
-		entries := t.take(p, hub.Vector, running)
-		_, _, token := p.End()
-		slices.SortFunc(entries, byTime)
-		if (len(entries) > 0 || t.all) && !t.send(entries, string(token), false) {
-			return false
-		}
-		t.known, t.token = p.Known(), string(token)
-		if !running {
-			t.pages.hub.start(t.known, t.token)
-			continue // the hub goes on from here, or from where somebody else was
-		}
-		if time.Since(began) > watchJoins {
+		if outcome != followDone {
+			if outcome == followForgotten || len(t.known.Vector) == 0 {
+				t.anew()
+			}
+			pause(ctx, watchAgain)
+			inVain += time.Since(began)
 			continue
 		}
-		t.next = next
-		return true
+		entries := t.take(p, hub.known.Vector, running)
+		slices.SortFunc(entries, byTime)
+		_, _, token := p.End()
+		t.known, t.token, t.asOf = p.Known(), string(token), f.asOf(t.asOf)
+		switch {
+		case !t.tell(entries, t.token):
+			return false
+		case !running:
+			t.pages.hub.start(moment{known: t.known, token: t.token, asOf: t.asOf}) // it goes on from here, or from where somebody else was
+		case time.Since(began) <= watchJoins:
+			t.next = next
+			return true
+		}
 	}
 	return false
 }
@@ -186,7 +187,7 @@ func pause(ctx context.Context, d time.Duration) {
 
 // live tells the client of each moment of the hub that concerns it; true: it was too slow, and has to catch up.
 func (t *watcher) live(ctx context.Context) bool {
-	pulse := time.NewTimer(rand.N(watchPulse)) // thousands who began together do not go on so
+	pulse := time.NewTimer(rand.N(t.pulse)) // thousands who began together do not go on so
 	defer pulse.Stop()
 	for quiet := false; ; {
 		news, late := t.pages.hub.after(t.topic, t.next)
@@ -203,11 +204,11 @@ func (t *watcher) live(ctx context.Context) bool {
 		}
 		if quiet {
 			t.reach(&news.now)
-			if !t.write(append(append(t.buffer[:0], ":\nid: "...), t.token+"\n\n"...)) {
+			if !t.tell(nil, t.token) || t.isCutOff() {
 				return false
 			}
 			quiet = false
-			pulse.Reset(watchPulse)
+			pulse.Reset(t.pulse)
 		}
 		select {
 		case <-ctx.Done():
@@ -219,10 +220,16 @@ func (t *watcher) live(ctx context.Context) bool {
 	}
 }
 
+// isCutOff tells whether the client is better off at another node.
+func (t *watcher) isCutOff() bool {
+	return time.Since(t.asOf) >= watchApart && time.Since(t.opened) >= watchApart && t.pages.hub.isApart()
+}
+
 // reach goes on to a moment, and returns what the client has to be told then.
 func (t *watcher) reach(m *moment) (entries []wire.Entry) {
+	t.asOf = m.asOf
 	for _, e := range m.entries {
-		if newest, ok := t.newest[string(e.Key)]; ok && byTime(e, newest) < 0 || !strings.HasPrefix(string(e.Key), t.query.Prefix) {
+		if newest, ok := t.newest[string(e.Key)]; ok && byTime(e, newest) < 0 || !strings.HasPrefix(string(e.Key), t.prefix) {
 			continue
 		}
 		entries = append(entries, e)
@@ -238,57 +245,4 @@ func (t *watcher) reach(m *moment) (entries []wire.Entry) {
 		t.token = string(text)
 	}
 	return entries
-}
-
-// send sends an event. Without a token there is more to come before what the client knows is closed.
-func (t *watcher) send(entries []wire.Entry, token string, more bool) bool {
-	out := t.buffer[:0]
-	if !more {
-		out = append(append(append(out, "id: "...), token...), '\n')
-	}
-	out = append(out, `data: {`...)
-	if t.all {
-		out = append(out, `"all":true,`...)
-	}
-	out = append(out, `"entries":[`...)
-	for i := range entries {
-		if i > 0 {
-			out = append(out, ',')
-		}
-		out = t.appendEntry(out, &entries[i])
-	}
-	if out = append(out, ']'); more {
-		out = append(out, `,"more":true`...)
-	} else {
-		out = append(append(append(out, `,"causal-metadata":"`...), token...), '"')
-	}
-	t.all = false
-	return t.write(append(out, "}\n\n"...))
-}
-
-func (t *watcher) appendEntry(out []byte, e *wire.Entry) []byte {
-	switch {
-	case e.Deleted:
-		return append(appendKey(append(out, `{"key":`...), e.Key), `,"deleted":true}`...)
-	case !t.query.Values:
-		return append(appendKey(append(out, `{"key":`...), e.Key), '}')
-	}
-	return AppendEntry(out, &Entry{Key: string(e.Key), Value: e.Value, Expires: timeOf(e.Expires).Truncate(time.Second)})
-}
-
-// write sends some bytes at once; false: the client is gone, or does not take them.
-func (t *watcher) write(out []byte) bool {
-	if !t.begun {
-		t.begun = true
-		header := t.w.Header()
-		header["Content-Type"], header["Cache-Control"] = []string{"text/event-stream"}, []string{"no-store"}
-		header["X-Accel-Buffering"] = []string{"no"} // else nginx keeps events back
-		t.w.WriteHeader(http.StatusOK)
-	}
-	_ = t.controller.SetWriteDeadline(time.Now().Add(watchPatience))
-	_, err := t.w.Write(out)
-	if t.buffer = out[:0]; cap(out) > maxPooled {
-		t.buffer = nil
-	}
-	return err == nil && t.controller.Flush() == nil
 }

@@ -34,6 +34,7 @@ const (
 	certName          = "tls.crt"
 	keyName           = "tls.key"
 	caName            = "ca.crt"
+	caKeyName         = "ca.key"
 	clientsName       = "clients"
 	clientSecretName  = "client-secret"
 )

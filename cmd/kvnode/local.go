@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"strings"
@@ -21,7 +20,7 @@ const maxLocal = 64
 
 type localOptions struct{ nodes, port int }
 
-// runLocal runs a whole store in this process until a signal comes.
+// runLocal runs a whole store until a signal comes: in this process, or with disks as a process for each node.
 func runLocal(cmd *cobra.Command, env environment, options localOptions) error {
 	outlive()
 	settings := source{cmd, env.getenv}
@@ -52,13 +51,6 @@ func runLocal(cmd *cobra.Command, env environment, options localOptions) error {
 		return err
 	}
 	defer spool.Drain(shared.Logger)
-	if address, _ := settings.text(debugAddress); address != "" {
-		stopDebug, err := serveDebug(address, shared.Logger)
-		if err != nil {
-			return err
-		}
-		defer stopDebug()
-	}
 	ctx, stop := untilSignal(cmd.Context())
 	defer stop()
 	begin := time.Now()
@@ -70,17 +62,25 @@ func runLocal(cmd *cobra.Command, env environment, options localOptions) error {
 	if err != nil {
 		return err
 	}
+	if root.dir != "" {
+		return runProcesses(ctx, settings, env, shared, root, addresses)
+	}
+	if address, _ := settings.text(debugAddress); address != "" {
+		stopDebug, err := serveDebug(address, shared.Logger)
+		if err != nil {
+			return err
+		}
+		defer stopDebug()
+	}
 	boundGarbage(shared.MaxMemory)
-	root.maxMemory = shared.MaxMemory
-	store, err := newLocalStore(shared, root, addresses)
+	store, err := newLocalStore(shared, addresses)
 	if err != nil {
 		return err
 	}
 	store.run(ctx)
 	if store.waitReady(ctx) {
-		took := time.Since(begin)
-		curl, scheme := settings.curl(&shared.Doors)
-		briefly(func() { store.announce(env.stdout, took, curl, scheme) })
+		text := settings.announcement(&shared.Doors, addresses, store.nodes[0].Shards(), "in memory", time.Since(begin))
+		briefly(func() { fmt.Fprint(env.stdout, text) })
 	}
 	return store.wait()
 }
@@ -94,7 +94,7 @@ type localStore struct {
 
 // newLocalStore listens on every address before it makes a node, so that a port in use is found
 // while nothing runs.
-func newLocalStore(shared httpnode.Config, root storage, addresses []string) (*localStore, error) {
+func newLocalStore(shared httpnode.Config, addresses []string) (*localStore, error) {
 	s := &localStore{}
 	shared.Stop.Together = true
 	var listeners []net.Listener
@@ -120,10 +120,6 @@ func newLocalStore(shared httpnode.Config, root storage, addresses []string) (*l
 	for i := range addresses {
 		config := localConfig(shared, addresses, i)
 		config.Listener = listeners[i]
-		var err error
-		if config.Log, err = root.of(addresses[i]).open(config.Logger); err != nil {
-			return fail(err)
-		}
 		node, err := httpnode.New(config)
 		if err != nil {
 			return fail(usageError{err})
@@ -188,18 +184,20 @@ func (s *localStore) wait() error {
 	return all
 }
 
-// announce prints where the store is and how to try it.
-func (s *localStore) announce(w io.Writer, took time.Duration, curl, scheme string) {
-	shards := s.nodes[0].Shards()
-	first, last := s.nodes[0].Address(), s.nodes[max(0, len(s.nodes)-2)].Address()
-	fmt.Fprintf(w, "%s, %s, in memory, ready in %.1f s           Ctrl-C stops all\n",
-		plural(len(s.nodes), "node"), plural(len(shards), "shard"), took.Seconds())
+// announcement says where a store on this machine is, and how to try it.
+func (s source) announcement(doors *httpnode.Doors, addresses []string, shards []httpnode.Shard, kept string, took time.Duration) string {
+	w := new(strings.Builder)
+	curl, scheme := s.curl(doors)
+	first, last := addresses[0], addresses[max(0, len(addresses)-2)]
+	fmt.Fprintf(w, "%s, %s, %s, ready in %.1f s           Ctrl-C stops all\n",
+		plural(len(addresses), "node"), plural(len(shards), "shard"), kept, took.Seconds())
 	for _, shard := range shards {
 		fmt.Fprintf(w, "  shard %-3s %s\n", shard.ID, strings.Join(shard.Members, "  "))
 	}
 	fmt.Fprintf(w, "try:\n  %s -X PUT -d '{\"value\":\"hello\",\"causal-metadata\":\"\"}' %s://%s/key-value-store/greeting\n", curl, scheme, first)
 	fmt.Fprintf(w, "  %s %s://%s/key-value-store/greeting\n", curl, scheme, last)
 	fmt.Fprintf(w, "or open %s://%s/ in a browser\n", scheme, first)
+	return w.String()
 }
 
 func plural(n int, noun string) string {

@@ -43,7 +43,7 @@ func (s source) curl(doors *httpnode.Doors) (command, scheme string) {
 // quoted is a word as a shell takes it.
 func quoted(text string) string {
 	if !strings.ContainsFunc(text, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("/._-", r)
+		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("/._-=:,", r)
 	}) {
 		return text
 	}

@@ -35,12 +35,17 @@ func runNode(cmd *cobra.Command, env environment) error {
 	}
 	boundGarbage(config.MaxMemory)
 	storage.maxMemory = config.MaxMemory
+	child := env.getenv(childVariable) != ""
+	config.Stop.Together = child
 	node, err := newNode(config, storage)
 	if err != nil {
 		return err
 	}
 	ctx, stop := untilSignal(cmd.Context())
 	defer stop()
+	if child {
+		ctx = obey(ctx, node, env.stdout)
+	}
 	if lonely {
 		config.Logger.Info("no SOCKET_ADDRESS is given: a store of one node on " + defaultAddress)
 	}

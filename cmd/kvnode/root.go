@@ -19,7 +19,8 @@ Without arguments it takes its settings from the environment, which suits contai
 its variable. Without a SOCKET_ADDRESS it is a store of one node on localhost:8085. Bytes can have a
 unit: 512M are 512 million, 512Mi or 512MiB are 512 times 2^20.
 
-kvnode --local 6 --shard-count 2 runs a whole store in one process, for trying it out.`,
+kvnode --local 6 --shard-count 2 runs a whole store in one process, for trying it out. With
+--data-dir each node is a process with a disk, which you can kill and start again.`,
 		Args:          noArguments,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -45,7 +46,7 @@ kvnode --local 6 --shard-count 2 runs a whole store in one process, for trying i
 		flags.Lookup(s.flag).NoOptDefVal = "true"
 	}
 	flags.BoolVar(&version, "version", false, "print the version")
-	flags.IntVar(&local.nodes, "local", 0, "run a store of this many nodes in this process, on 127.0.0.1")
+	flags.IntVar(&local.nodes, "local", 0, "run a store of this many nodes on 127.0.0.1: in this process, or with --data-dir as a process each")
 	flags.IntVar(&local.port, "port", 8081, "first port with --local")
 	root.AddCommand(newVersionCommand(env), newHealthcheckCommand(env), newStatusCommand(env), newDemoCommand(env), newBackupCommand(env), newRestoreCommand(env),
 		newExportCommand(env), newImportCommand(env), newClientCommand(env), newDoorsCommand(env))

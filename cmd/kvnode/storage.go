@@ -49,7 +49,7 @@ func (s source) storage(address string) (storage, error) {
 	return storage{dir: dir, setAside: setAside, minFree: free}, nil
 }
 
-// localStorage reads where the nodes of one process keep their data: nowhere if nothing is said, because
+// localStorage reads where the nodes of --local keep their data: nowhere if nothing is said, because
 // such a store is for trying out.
 func (s source) localStorage() (storage, error) {
 	if dir, _ := s.text(dataDir); dir == "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/fatih/color"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
 // colours tells whether output may be coloured: on a terminal, unless NO_COLOR is set.
@@ -144,6 +145,9 @@ func (n *nodeStatus) note(leader string) string {
 		}
 		if n.Status.KeptFor != "" {
 			notes = append(notes, "remembers "+deletedKeys(n.Status.Tombstones)+": "+n.Status.KeptFor+" "+n.Status.KeptWhy)
+		}
+		if end := n.Status.CertificateEnd; !end.IsZero() && time.Until(end) < door.Soon {
+			notes = append(notes, "certificate good until "+end.UTC().Format("2006-01-02 15:04 UTC"))
 		}
 		if n.Status.Copying {
 			notes = append(notes, "catching up")

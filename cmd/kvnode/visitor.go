@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"net"
 	"net/http"
@@ -29,6 +30,7 @@ var (
 type visitor struct {
 	secret string
 	trust  *tls.Config // nil: nodes are asked without TLS, if no URL says https
+	pinned []byte      // the certificate of the nodes of this environment, DER; nil: none
 	own    string      // address of the node of this environment, which its certificate names
 	near   string      // where that node is reached from here
 }
@@ -67,6 +69,11 @@ func (s source) visitor() (*visitor, error) {
 	certificate, err := s.doorFile(tlsCert, certName)
 	if err != nil || authorities == "" && certificate == "" {
 		return v, err
+	}
+	if text, err := os.ReadFile(certificate); err == nil { // else the authority is left
+		if block, _ := pem.Decode(bytes.TrimPrefix(text, []byte("\ufeff"))); block != nil {
+			v.pinned = block.Bytes
+		}
 	}
 	v.trust, err = trusting(authorities, certificate)
 	return v, err
@@ -121,19 +128,35 @@ func (v *visitor) base(address string) string {
 
 // client asks nodes over a transport, without the proxy of the environment, and follows nobody elsewhere.
 func (v *visitor) client(transport *http.Transport) *http.Client {
-	transport.TLSClientConfig = v.trust
-	if v.trust != nil && v.own != "" {
-		transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-			if address == v.own {
-				address = v.near
-			}
-			return new(net.Dialer).DialContext(ctx, network, address)
-		}
+	if v.trust != nil {
+		transport.DialTLSContext = v.dialTLS
 	}
 	return &http.Client{
 		Transport:     &introduced{transport, v.secret},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+}
+
+// dialTLS connects to a node. One that has the very certificate of this environment needs no authority
+// to speak for it: so it can be asked after the end of the certificate, and by a name that is not in it.
+func (v *visitor) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+	host, _, _ := net.SplitHostPort(address)                          // the transport has made it
+	config := &tls.Config{ServerName: host, InsecureSkipVerify: true} // VerifyConnection does it
+	config.VerifyConnection = func(c tls.ConnectionState) error {
+		if bytes.Equal(c.PeerCertificates[0].Raw, v.pinned) {
+			return nil
+		}
+		between := x509.NewCertPool()
+		for _, certificate := range c.PeerCertificates[1:] {
+			between.AddCert(certificate)
+		}
+		_, err := c.PeerCertificates[0].Verify(x509.VerifyOptions{DNSName: host, Roots: v.trust.RootCAs, Intermediates: between})
+		return err
+	}
+	if address == v.own {
+		address = v.near
+	}
+	return (&tls.Dialer{Config: config}).DialContext(ctx, network, address)
 }
 
 // introduced says who asks.

@@ -60,7 +60,7 @@ func badTokens(key string) []Row {
 // tooMuch are writes that ask for what no node can do, or for two things at once.
 func tooMuch(key string) []Row {
 	var rows []Row
-	for _, header := range []string{"If-None-Match: none", `If-Match: "x"`, "If-Unmodified-Since: Sat, 31 Jan 2026 12:00:00 GMT"} {
+	for _, header := range []string{"If-None-Match: none", `If-None-Match: "x"`, "If-Match: x", "If-Unmodified-Since: Sat, 31 Jan 2026 12:00:00 GMT"} {
 		rows = append(rows,
 			Row{Method: "PUT", Path: key, Body: `{"value":1}`, Header: header, Status: 400, Want: Refused("*", "PUT")},
 			Row{Method: "DELETE", Path: key, Header: header, Status: 400, Want: Refused("*", "DELETE")})

@@ -153,9 +153,9 @@ var table = []row{
 	{
 		packages:  "./client",
 		allow:     []string{"./core/shard", "./internal/jar"},
-		testAllow: []string{"./internal/storetest"},
+		testAllow: []string{"./client/storetest"},
 	},
-	{packages: "./internal/storetest", allow: []string{"./core", "./httpnode"}},
+	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode"}},
 	{packages: "./internal/lines"},
 	{packages: "./internal/docstest"},
 	{packages: "./internal/spool"},
@@ -244,7 +244,7 @@ var table = []row{
 	{packages: "./internal/dockertest", testAllow: []string{"./internal/apitest"}},
 	{
 		packages:  "./internal/browsertest",
-		testAllow: []string{"./netsim", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./internal/storetest"},
+		testAllow: []string{"./netsim", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./client/..."},
 	},
 	{packages: "./internal/archtest"},
 	{packages: "./internal/seeded", allow: []string{"pgregory.net/rapid"}},

@@ -42,7 +42,7 @@ type answer struct {
 }
 
 // launch starts Chromium with an empty page of a size.
-func launch(t *testing.T, width, height int) *browser {
+func launch(t *testing.T, width, height int, flags ...string) *browser {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("a browser takes its time")
@@ -73,7 +73,7 @@ func launch(t *testing.T, width, height int) *browser {
 	if os.Geteuid() == 0 {
 		args = append(args, "--no-sandbox") // which refuses to run as root
 	}
-	command := exec.Command(program, args...)
+	command := exec.Command(program, append(args, flags...)...)
 	command.ExtraFiles = []*os.File{toRead, fromWrite}
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
@@ -91,6 +91,15 @@ func launch(t *testing.T, width, height int) *browser {
 		b.wait.Wait()
 		fromRead.Close()
 	})
+	b.newTab()
+	b.call("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false}, nil)
+	return b
+}
+
+// newTab opens an empty tab, and returns its session. Commands go to the tab of b.session.
+func (b *browser) newTab() string {
+	b.t.Helper()
+	b.session = ""
 	var target struct{ TargetID string }
 	b.call("Target.createTarget", map[string]any{"url": "about:blank"}, &target)
 	var attached struct{ SessionID string }
@@ -99,8 +108,7 @@ func launch(t *testing.T, width, height int) *browser {
 	for _, domain := range []string{"Page", "Runtime", "Log"} {
 		b.call(domain+".enable", nil, nil)
 	}
-	b.call("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false}, nil)
-	return b
+	return b.session
 }
 
 // listen hands answers to who waits for them and keeps complaints.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/internal/storetest"
+	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
 // visit opens the page of a node.
@@ -25,7 +25,7 @@ func (b *browser) fill(selector, text string) {
 // TestNodePage uses a store with a browser alone: writes at one node, and reads at another one with the token.
 func TestNodePage(t *testing.T) {
 	b := launch(t, 1280, 1100)
-	nodes := storetest.Start(t, 6, 2)
+	nodes := storetest.Start(t, 6, 2).Nodes
 	visit(t, b, nodes[0].Address)
 	if got := ask[string](b, "document.querySelector('#address').textContent + ' ' + document.querySelector('#health').textContent"); !strings.HasPrefix(got, nodes[0].Address+" serves shard ") {
 		t.Errorf("the page is headed %q", got)

@@ -2,6 +2,7 @@ package door
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -51,6 +52,30 @@ func (d *Door) Admit(r *http.Request, right Right, prefix string) (*Client, *Den
 	default:
 		return client, &Denial{http.StatusForbidden, fmt.Sprintf("%s has no right to %s", client.Name, right)}
 	}
+}
+
+// While returns a context of a request that ends when its client loses a right: for answers that take
+// long. The caller cancels it.
+func (d *Door) While(r *http.Request, right Right, prefix string) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(r.Context())
+	if d == nil || d.config.ClientsFile == "" {
+		return ctx, cancel
+	}
+	go func() {
+		defer cancel()
+		for {
+			replaced := d.now.Load().replaced
+			if _, denied := d.Admit(r, right, prefix); denied != nil {
+				return
+			}
+			select {
+			case <-replaced:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return ctx, cancel
 }
 
 // bearer returns the secret of an Authorization header.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"sync"
 	"time"
 )
 
@@ -13,12 +14,51 @@ type Entry struct {
 	Status                       int // of the answer; 0: it was broken off
 }
 
+// auditFile is the file that has a path now, so that it can be rotated without a word to the node.
+type auditFile struct {
+	path string
+	mu   sync.Mutex
+	file *os.File
+}
+
 // openAudit opens the file of the audit log, and makes it if need be; nil if there is none.
-func openAudit(path string) (*os.File, error) {
+func openAudit(path string) (*auditFile, error) {
 	if path == "" {
 		return nil, nil
 	}
-	return os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+	a := &auditFile{path: path}
+	return a, a.follow()
+}
+
+// follow opens the file at the path, unless that one is open.
+func (a *auditFile) follow() (err error) {
+	if a.file != nil {
+		named, errNamed := os.Stat(a.path)
+		open, errOpen := a.file.Stat()
+		if errNamed == nil && errOpen == nil && os.SameFile(named, open) {
+			return nil
+		}
+		a.file.Close()
+	}
+	a.file, err = os.OpenFile(a.path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+	return err
+}
+
+// write appends a record, and tells whether the file is another one than before.
+func (a *auditFile) write(record slog.Record) (rotated bool, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	before := a.file
+	if err := a.follow(); err != nil {
+		return false, err
+	}
+	return a.file != before, slog.NewJSONHandler(a.file, nil).Handle(context.Background(), record)
+}
+
+func (a *auditFile) close() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.file.Close()
 }
 
 // Audit writes an entry to the audit log, or to that of the node if there is none, or it cannot be written.
@@ -29,8 +69,11 @@ func (d *Door) Audit(logger *slog.Logger, node string, e *Entry) {
 	if d.audit != nil {
 		record := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)
 		record.AddAttrs(append(attributes, slog.String("node", node))...)
-		err := slog.NewJSONHandler(d.audit, nil).Handle(context.Background(), record)
+		rotated, err := d.audit.write(record)
 		if err == nil {
+			if rotated { // so the removal of a file leaves a trace
+				logger.LogAttrs(context.Background(), slog.LevelInfo, "the audit log goes on in a new file, with this entry", attributes...)
+			}
 			return
 		}
 		logger.Error("the audit log cannot be written", "error", err)

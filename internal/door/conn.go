@@ -12,9 +12,15 @@ import (
 type Conn struct {
 	net.Conn
 	door    *Door
-	heard   bool      // the first byte, which Read looks at
-	admits  time.Time // when it was last that of a peer; who reads first and who calls IsPeer take turns
+	heard   bool // the first byte, which Read looks at
 	secured atomic.Pointer[tls.Conn]
+	agreed  atomic.Pointer[tls.ConnectionState]
+
+	// Of a peer. Who reads first and who calls IsPeer take turns.
+	proved time.Time // of the handshake
+	judge  *state    // by which the proof was last looked at,
+	holds  bool      // and what came of that
+	admits time.Time // when it last held
 }
 
 // Accept looks after a connection that was accepted.
@@ -77,19 +83,23 @@ func (c *Conn) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-// IsTLS tells whether the other side speaks TLS.
-func (c *Conn) IsTLS() bool { return c.secured.Load() != nil }
+// TLS is what both sides have agreed on once a request has come, nil if they speak no TLS.
+func (c *Conn) TLS() *tls.ConnectionState {
+	if secured := c.secured.Load(); secured != nil && c.agreed.Load() == nil {
+		c.agreed.Store(new(secured.ConnectionState()))
+	}
+	return c.agreed.Load()
+}
 
 // IsPeer tells whether peer messages are taken on the connection. One that was proved by what is not accepted any more goes
 // on for a moment: the other side may not have heard of the change, and loses nothing that way. The proof counts from the
 // handshake: what is accepted may change before the first request.
 func (c *Conn) IsPeer() bool {
-	protocol := ""
-	if secured := c.secured.Load(); secured != nil {
-		protocol = secured.ConnectionState().NegotiatedProtocol
+	if s := c.door.now.Load(); s != c.judge {
+		c.judge, c.holds = s, s.peers.admits(c.TLS(), c.proved)
 	}
 	now := time.Now()
-	if c.door.now.Load().peers.admits(protocol) {
+	if c.holds {
 		c.admits = now
 	}
 	return now.Sub(c.admits) < graceTime

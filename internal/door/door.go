@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,11 +19,13 @@ type Door struct {
 	doubt string // what was wrong at the last look, "" for nothing
 	said  string // what was last complained about
 
+	reminds time.Time // when the end of the certificate is next spoken of
+
 	watching sync.WaitGroup
 	end      chan struct{}
 
 	refused atomic.Uint64 // handshakes of peers
-	audit   *os.File      // nil: the log of the node gets it
+	audit   *auditFile    // nil: the log of the node gets it
 }
 
 // state is what the files say.
@@ -32,6 +33,8 @@ type state struct {
 	peers   peers
 	server  *server  // nil: no TLS for clients
 	clients *Clients // nil: everybody may do everything
+
+	replaced chan struct{} // closed when another state is in force
 }
 
 // lookTime is how often the files are looked at.
@@ -64,7 +67,7 @@ func New(config Config, logger *slog.Logger) (*Door, error) {
 
 // make makes a state of what was read.
 func (d *Door) make(text *texts) (*state, error) {
-	s := new(state)
+	s := &state{replaced: make(chan struct{})}
 	var err error
 	if s.server, err = newServer(&d.config, text); err != nil {
 		return nil, err
@@ -90,6 +93,7 @@ func (d *Door) Watch() {
 		ticker := time.NewTicker(lookTime)
 		defer ticker.Stop()
 		for {
+			d.remind(time.Now())
 			select {
 			case <-ticker.C:
 				d.look()
@@ -111,7 +115,7 @@ func (d *Door) Close() {
 		d.end = nil
 	}
 	if d.audit != nil {
-		d.audit.Close()
+		d.audit.close()
 	}
 }
 
@@ -124,8 +128,8 @@ func (d *Door) look() {
 		d.complain(err.Error())
 		return
 	case s != nil:
-		d.read = text
-		d.now.Store(s)
+		d.read, d.reminds = text, time.Time{}
+		close(d.now.Swap(s).replaced)
 		s.say(&d.config, d.logger, "who gets in was read again", false)
 	}
 	d.doubt, d.said = "", ""
@@ -161,7 +165,9 @@ func (d *Door) Announce(logger *slog.Logger, local bool) {
 
 // say logs who gets in.
 func (s *state) say(config *Config, logger *slog.Logger, message string, local bool) {
-	s.server.remind(logger)
+	if s.clients != nil && s.peers.open && config.Secret == "" && config.SecretFile == "" {
+		logger.Error("clients need a secret, and peers do not: whoever speaks as a peer reads and changes all keys; give the nodes a cluster-secret")
+	}
 	level := slog.LevelInfo
 	if open := len(s.peers.proofs) == 0 || s.peers.open || s.server == nil || config.PlainToo || s.clients == nil; open && !local {
 		level = slog.LevelWarn

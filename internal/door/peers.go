@@ -20,7 +20,7 @@ const peerProtocol = "sequitur-peer/"
 type proof struct {
 	protocol    string
 	certificate tls.Certificate
-	check       func(chain []*x509.Certificate) error // of the other side
+	check       func(chain []*x509.Certificate, at time.Time) error // of the other side
 }
 
 // peers says which peers are let in.
@@ -71,12 +71,12 @@ func proofByCertificate(config *Config, text *texts, s *server) (proof, error) {
 	if err != nil {
 		return proof{}, err
 	}
-	return proof{protocol: peerProtocol + "certificate", certificate: s.certificate, check: func(chain []*x509.Certificate) error {
+	return proof{protocol: peerProtocol + "certificate", certificate: s.certificate, check: func(chain []*x509.Certificate, at time.Time) error {
 		between := x509.NewCertPool()
 		for _, c := range chain[1:] {
 			between.AddCert(c)
 		}
-		_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+		_, err := chain[0].Verify(x509.VerifyOptions{CurrentTime: at, Roots: roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 		return err
 	}}, nil
 }
@@ -85,8 +85,12 @@ func (p *peers) has(protocol string) bool {
 	return slices.ContainsFunc(p.proofs, func(one proof) bool { return one.protocol == protocol })
 }
 
-// admits tells whether a connection with this protocol is that of a peer.
-func (p *peers) admits(protocol string) bool { return p.open || p.has(protocol) }
+// admits tells whether a connection is that of a peer, by what it showed at the time of its handshake.
+func (p *peers) admits(c *tls.ConnectionState, at time.Time) bool {
+	return p.open || c != nil && slices.ContainsFunc(p.proofs, func(one proof) bool {
+		return one.protocol == c.NegotiatedProtocol && one.check(c.PeerCertificates, at) == nil
+	})
+}
 
 func (p *peers) String() string {
 	text := fmt.Sprintf("those with one of %d proofs", len(p.proofs))
@@ -125,7 +129,7 @@ func (one *proof) config() *tls.Config {
 			if len(c.PeerCertificates) == 0 {
 				return errors.New("it shows no proof")
 			}
-			return one.check(c.PeerCertificates)
+			return one.check(c.PeerCertificates, time.Now())
 		},
 	}
 }
@@ -153,7 +157,7 @@ func (p *peers) asking() *tls.Config {
 		if agreed = chosen(c.NegotiatedProtocol); agreed == nil {
 			return errors.New("it asks for no proof")
 		}
-		return agreed.check(c.PeerCertificates)
+		return agreed.check(c.PeerCertificates, time.Now())
 	}
 	// Called after VerifyConnection: nothing is shown to who has not proved himself.
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {

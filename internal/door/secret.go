@@ -46,7 +46,7 @@ func proofOf(secret string) (proof, error) {
 	return proof{
 		protocol:    peerProtocol + hex.EncodeToString(name[:16]),
 		certificate: tls.Certificate{Certificate: [][]byte{certificate}, PrivateKey: private},
-		check: func(chain []*x509.Certificate) error {
+		check: func(chain []*x509.Certificate, _ time.Time) error {
 			if shown, ok := chain[0].PublicKey.(ed25519.PublicKey); !ok || !shown.Equal(public) {
 				return errors.New("it has not the secret of the cluster")
 			}

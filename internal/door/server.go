@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"time"
 )
@@ -28,21 +27,8 @@ func newServer(config *Config, text *texts) (*server, error) {
 	return &server{certificate, &tls.Config{
 		MinVersion:   tls.VersionTLS12,
 		Certificates: []tls.Certificate{certificate},
-		NextProtos:   []string{"http/1.1"},
+		NextProtos:   []string{"h2", "http/1.1"},
 	}}, nil
-}
-
-// shortly is how long before its end a certificate is complained about.
-const shortly = 7 * 24 * time.Hour
-
-// remind says that the certificate has ended, or will soon. It is used all the same: some clients may still take it.
-func (s *server) remind(logger *slog.Logger) {
-	if s == nil || s.certificate.Leaf == nil {
-		return
-	}
-	if end := s.certificate.Leaf.NotAfter; time.Until(end) < shortly {
-		logger.Error("the certificate of this node ends; put a new one in its place", "end", end.Format(time.RFC3339))
-	}
 }
 
 // Refused is how many handshakes have failed because a peer had no proof.
@@ -51,16 +37,6 @@ func (d *Door) Refused() uint64 {
 		return 0
 	}
 	return d.refused.Load()
-}
-
-// Expires is when the certificate for clients ends; the zero value: there is none.
-func (d *Door) Expires() (end time.Time) {
-	if d != nil {
-		if s := d.now.Load().server; s != nil && s.certificate.Leaf != nil {
-			end = s.certificate.Leaf.NotAfter
-		}
-	}
-	return end
 }
 
 // readRoots reads the certificates of authorities.
@@ -89,7 +65,7 @@ func (c *Conn) serverConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 				d.refused.Add(1)
 				return err
 			}
-			c.admits = time.Now()
+			c.admits, c.proved, c.judge, c.holds = time.Now(), time.Now(), s, true
 			return nil
 		}
 		return config, nil

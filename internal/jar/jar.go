@@ -41,19 +41,30 @@ func Wants(r *http.Request) bool {
 }
 
 // Begin has the client keep its session in cookies from now on.
-func Begin(header http.Header) {
-	header.Add("Set-Cookie", begun+"=cookie; Path=/; HttpOnly; SameSite=Lax")
+func Begin(header http.Header, r *http.Request) {
+	header.Add("Set-Cookie", begun+"=cookie"+attributes(r))
+}
+
+// attributes are those of a cookie for the sender of a request. A client that speaks TLS sends it back
+// by TLS alone. Behind a proxy, the proxy knows what the client speaks.
+func attributes(r *http.Request) string {
+	const always = "; Path=/; HttpOnly; SameSite=Lax"
+	scheme, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Proto"), ",")
+	if strings.EqualFold(scheme, "https") || scheme == "" && r.TLS != nil {
+		return always + "; Secure"
+	}
+	return always
 }
 
 // Keep has the client keep some tokens, in place of those that came with its request, which they cover. If one does not fit, the
 // client keeps what it has.
-func Keep(header http.Header, tokens, sent []string) {
+func Keep(header http.Header, r *http.Request, tokens, sent []string) {
 	if slices.ContainsFunc(tokens, func(token string) bool { return len(token) > MaxToken }) {
 		return
 	}
 	for _, token := range tokens {
 		if !slices.Contains(sent, token) {
-			header.Add("Set-Cookie", name(token)+"="+token+"; Path=/; HttpOnly; SameSite=Lax")
+			header.Add("Set-Cookie", name(token)+"="+token+attributes(r))
 		}
 	}
 	for _, old := range sent {

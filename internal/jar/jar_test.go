@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"net/http"
 	"net/http/cookiejar"
+	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
@@ -46,7 +47,7 @@ func TestNothingIsForgotten(t *testing.T) {
 				}
 			}
 			header := http.Header{}
-			Keep(header, tokensOf(seen), covered)
+			Keep(header, new(http.Request), tokensOf(seen), covered)
 			kept.SetCookies(at, (&http.Response{Header: header}).Cookies())
 			for c := range seen {
 				told[c] = true
@@ -97,7 +98,7 @@ func TestKeep(t *testing.T) {
 		{nil, []string{one}, []string{"sequitur--this-store=; Path=/; Max-Age=0"}},
 	} {
 		header := http.Header{}
-		Keep(header, test.tokens, test.covered)
+		Keep(header, new(http.Request), test.tokens, test.covered)
 		if got := header["Set-Cookie"]; !slices.Equal(got, test.want) {
 			t.Errorf("%.50q in place of %v: %q, want %q", test.tokens, test.covered, got, test.want)
 		}
@@ -109,5 +110,19 @@ func TestSent(t *testing.T) {
 	r := &http.Request{Header: http.Header{"Cookie": {`id=3; sequitur--this-store=a-token-of-this-store; sequitur-x=y`, "sequitur--this-store=changed"}}}
 	if got := Sent(r); !slices.Equal(got, []string{"a-token-of-this-store"}) {
 		t.Errorf("sent: %q", got)
+	}
+}
+
+// TestSecure wants a cookie to be for TLS alone if its client speaks TLS, whatever a proxy speaks.
+func TestSecure(t *testing.T) {
+	for _, test := range []struct {
+		url, forwarded string
+		secure         bool
+	}{{"http://a/", "", false}, {"https://a/", "", true}, {"http://a/", "HTTPS, http", true}, {"https://a/", "http", false}} {
+		r, header := httptest.NewRequest(http.MethodGet, test.url, nil), http.Header{}
+		r.Header.Set("X-Forwarded-Proto", test.forwarded)
+		if Keep(header, r, []string{"token"}, nil); strings.HasSuffix(header.Get("Set-Cookie"), "; Secure") != test.secure {
+			t.Errorf("%+v: %q", test, header)
+		}
 	}
 }

@@ -46,3 +46,17 @@ func TestServices(t *testing.T) {
 	p.Faults = faults()
 	breaks(t, p, 40, "stale")
 }
+
+// TestClientsMoveOn has one node hang, and later another one cut off from the others, while clients watch or write.
+func TestClientsMoveOn(t *testing.T) {
+	store := plan(t)
+	session := programtest.Build(t, "./testdata/session")
+	for role, met := range map[string]string{"watcher": "watch.old", "writer": "write.failed"} {
+		t.Run(role, func(t *testing.T) {
+			p := using(store, lab.Nodes("c", 4, session.With(role).Boot))
+			p.Script = "at 3s for 8s pause n1\nat 14s for 8s isolate n2 from n1,n3"
+			p.Heals, p.Ends, p.Sometimes = 22*netsim.Second, 23*netsim.Second, []string{met}
+			netsimtest.Sweep(t, 10, p)
+		})
+	}
+}

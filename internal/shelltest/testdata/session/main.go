@@ -1,6 +1,8 @@
 // Command session uses a store by package client, and says when a session goes back in time.
 //
 //	session counter       counts in a key of its own, and watches those of others
+//	session watcher       follows a key that it writes
+//	session writer        writes, and counts its failures
 //	session back          writes what it is asked to
 //	session front [plain] has back write, and reads itself; plain: without passing its session on
 package main
@@ -34,6 +36,10 @@ func main() {
 	switch os.Args[1] {
 	case "counter":
 		count(store, name)
+	case "watcher":
+		watch(store, name)
+	case "writer":
+		write(store, name)
 	case "back":
 		panic(http.ListenAndServe(":8080", client.Handler(back(store))))
 	case "front":

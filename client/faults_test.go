@@ -1,0 +1,170 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/client/storetest"
+)
+
+// hanging is a network in which the node that gets the first request about keys never answers again.
+type hanging struct {
+	mu   sync.Mutex
+	node string
+}
+
+func (h *hanging) RoundTrip(r *http.Request) (*http.Response, error) {
+	h.mu.Lock()
+	if strings.HasPrefix(r.URL.Path, "/key-value-store") && h.node == "" {
+		h.node = r.URL.Host
+	}
+	hangs := h.node == r.URL.Host
+	h.mu.Unlock()
+	if hangs {
+		<-r.Context().Done()
+		return nil, r.Context().Err()
+	}
+	body := "{}"
+	if r.Header.Get("Accept") != "" {
+		body = `data: {"all":true}` + "\n\n"
+	}
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(body))}, nil
+}
+
+// TestEachCallLearns wants a node that hangs to hold up one call, of whatever kind and patience.
+func TestEachCallLearns(t *testing.T) {
+	for name, call := range map[string]func(context.Context, *client.Store){
+		"Put":      func(ctx context.Context, s *client.Store) { _ = s.Put(ctx, "x", 1) },
+		"IfAbsent": func(ctx context.Context, s *client.Store) { _ = s.Put(ctx, "x", 1, client.IfAbsent()) },
+		"Delete":   func(ctx context.Context, s *client.Store) { _, _ = s.Delete(ctx, "x") },
+		"Get":      func(ctx context.Context, s *client.Store) { _, _ = s.Get(ctx, "x", nil) },
+		"Snapshot": func(ctx context.Context, s *client.Store) { _, _ = s.Snapshot(ctx, "") },
+		"Watch": func(ctx context.Context, s *client.Store) {
+			s.Watch(ctx, "")(func(client.Step, error) bool { return false })
+		},
+	} {
+		for _, patience := range []time.Duration{10 * time.Millisecond, time.Minute} {
+			synctest.Test(t, func(t *testing.T) {
+				h := new(hanging)
+				store := open(t, client.Config{Nodes: []string{"a", "b", "c"}, Transport: h})
+				for i := range 100 {
+					ctx, cancel := context.WithTimeout(t.Context(), patience)
+					begin := time.Now()
+					call(ctx, store)
+					cancel()
+					if took := time.Since(begin); took > 3*time.Second || i > 0 && took > 0 {
+						t.Fatalf("%s within %v: call %d takes %v", name, patience, i, took)
+					}
+					time.Sleep(time.Second)
+				}
+			})
+		}
+	}
+}
+
+func eventually(t *testing.T, what string, is func() bool) {
+	t.Helper()
+	for begin := time.Now(); !is(); time.Sleep(5 * time.Millisecond) {
+		if time.Since(begin) > time.Minute {
+			t.Fatalf("waited in vain for %s", what)
+		}
+	}
+}
+
+// TestAge wants the age of a watch to grow while its node is cut off, and while a shard is down.
+func TestAge(t *testing.T) {
+	for name, fault := range map[string]func(t *testing.T) (*storetest.Store, func()){
+		"cut": func(t *testing.T) (*storetest.Store, func()) {
+			s := storetest.New(t)
+			return s, func() { s.Cut(s.Nodes[0]) }
+		},
+		"shard": func(t *testing.T) (*storetest.Store, func()) {
+			s := storetest.Start(t, 6, 3)
+			return s, func() {
+				for _, n := range s.Nodes {
+					if n.Shard() == s.Nodes[0].Shard()%3+1 {
+						n.Hang()
+					}
+				}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			store, begin := fault(t)
+			c := store.Nodes[0].Client()
+			if err := c.Put(t.Context(), "x", 1); err != nil {
+				t.Fatal(err)
+			}
+			w := c.Watcher("")
+			go w.Steps(t.Context())(func(client.Step, error) bool { return true })
+			fresh := func() bool { return w.Age() < time.Second }
+			eventually(t, "the first step", fresh)
+			begin()
+			eventually(t, "an old watch", func() bool { return w.Age() > 3*time.Second })
+			store.Heal()
+			eventually(t, "a fresh watch", fresh)
+		})
+	}
+}
+
+// answering is a network whose nodes answer with a status and a body.
+type answering func(*http.Request) (int, string)
+
+func (a answering) RoundTrip(r *http.Request) (*http.Response, error) {
+	status, body := a(r)
+	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body))}, nil
+}
+
+// TestAgeOfSlowLoop has events wait in a buffer: they are as old as they are, not as they were.
+func TestAgeOfSlowLoop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(*http.Request) (int, string) {
+			return 200, strings.Repeat(`data: {"all":true,"age-ms":500,"elapsed-ms":0}`+"\n\n", 3)
+		})}).Watcher("")
+		var ages []time.Duration
+		for range w.Steps(t.Context()) {
+			if ages = append(ages, w.Age()); len(ages) == 3 {
+				break
+			}
+			time.Sleep(10 * time.Second)
+		}
+		if want := []time.Duration{math.MaxInt64, 10500 * time.Millisecond, 20500 * time.Millisecond}; !slices.Equal(ages, want) {
+			t.Errorf("%v, want %v", ages, want)
+		}
+	})
+}
+
+// TestSnapshotOfEarlierRelease meets a torn page, and a node that knows no pulse.
+func TestSnapshotOfEarlierRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(r *http.Request) (int, string) {
+			switch query := r.URL.Query(); {
+			case r.Header.Get("Accept") == "":
+				return 200, `{"torn":true,"entries":[{"key":"reply"}]}`
+			case query.Has("pulse"):
+				return 400, `{"error":"pulse is no parameter","code":"invalid"}`
+			case query.Get("prefix") == "down":
+				return 503, `{"error":"Shard is down","code":"unavailable"}`
+			}
+			return 200, `data: {"all":true,"more":true,"entries":[{"key":"reply"},{"key":"gone"}]}` + "\n\n" +
+				`data: {"entries":[{"key":"gone","deleted":true},{"key":"post"}]}` + "\n\n"
+		})})
+		if got, err := store.Snapshot(t.Context(), ""); len(got) != 2 || got[0].Key != "post" {
+			t.Errorf("%v, %v", got, err)
+		}
+		if got, err := store.Snapshot(t.Context(), "down"); !errors.Is(err, client.Unavailable) || !strings.Contains(err.Error(), "Shard is down") {
+			t.Errorf("%v, %v", got, err)
+		}
+	})
+}

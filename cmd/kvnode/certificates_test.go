@@ -1,0 +1,67 @@
+//go:build linux
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/door"
+)
+
+// TestCertificateOfOtherName has a node whose address came later than its certificate. Commands with
+// its directory reach it at once, and clients after a renewal, with the authority that they had.
+func TestCertificateOfOtherName(t *testing.T) {
+	t.Parallel()
+	dir, other, address := filepath.Join(t.TempDir(), "doors"), filepath.Join(t.TempDir(), "doors"), loopbackAddresses(t, 1)[0]
+	host, _, _ := strings.Cut(address, ":")
+	want := func(code int, text string, args ...string) {
+		t.Helper()
+		got, out, said := kvnodeSays(t, map[string]string{"SOCKET_ADDRESS": address}, args...)
+		if got != code || !strings.Contains(out+said, text) {
+			t.Fatalf("%q: exit code %d, want %d and %q\n%s%s", args, got, code, text, out, said)
+		}
+	}
+	want(exitOK, "two labels", "doors", dir, "*.nodes")
+	want(exitOK, "ca.key", "doors", other, host)
+	start(t, address, "SOCKET_ADDRESS="+address, "DOORS="+dir)
+	ready := func(a apitest.Answer) bool { return a.Status == 200 }
+	newClient(t).Until(t, 20*time.Second, "http://"+address, "/readyz", ready)
+	want(exitOK, "", "healthcheck", "--doors", dir)
+	want(exitOK, "certificate-end", "status", "--json", "--doors", dir)
+	want(exitFailed, "certificate", "healthcheck", "--tls-ca", filepath.Join(dir, caName))
+
+	client, _ := closedClient(t, dir)
+	want(exitOK, "*.nodes "+host, "doors", "--renew", dir, host)
+	client.Until(t, 20*time.Second, "https://"+address, "/readyz", ready)
+	want(exitFailed, "authority", "healthcheck", "--doors", other)
+	if err := os.Rename(filepath.Join(other, caKeyName), filepath.Join(dir, caKeyName)); err != nil {
+		t.Fatal(err)
+	}
+	want(exitUsage, "no authority with its key", "doors", "--renew", dir)
+	want(exitUsage, "no such file", "doors", "--renew", other)
+}
+
+// TestRefusedIsNotReady starts one of two nodes with a wrong secret. The other one stays ready.
+func TestRefusedIsNotReady(t *testing.T) {
+	t.Parallel()
+	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1", "CLUSTER_SECRET="+door.NewSecret())
+	ready := func(a apitest.Answer) bool { return a.Status == 200 }
+	c.until(t, 20*time.Second, 0, "/readyz", ready)
+	c.processes[1].terminate(t)
+	c.start(t, 1, "CLUSTER_SECRET="+door.NewSecret())
+	c.untilView(t, 1, c.viewWithout(0))
+	c.untilView(t, 0, c.viewWithout(1))
+	for _, path := range []string{"/readyz", "/startupz"} {
+		if a := c.ask(t, 1, "GET", path, ""); a.Status != 503 || !strings.Contains(a.Text, "refused by "+c.addresses[0]) {
+			t.Errorf("%s: %v", path, a)
+		}
+	}
+	c.until(t, 20*time.Second, 0, "/readyz", ready)
+	c.processes[0].kill()
+	c.until(t, 20*time.Second, 1, "/readyz", ready) // a peer that is down refuses nobody
+}

@@ -1,0 +1,179 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/httpnode"
+)
+
+// childVariable tells a node that kvnode --local has started it. Such a node prints its shards when it is
+// ready. It stops when a byte comes on its standard input, and ends at once when that input does.
+const childVariable = "KVNODE_OF_LOCAL"
+
+// obey is the side of a node in that. The context ends when the node is to stop.
+func obey(ctx context.Context, node *httpnode.Node, stdout io.Writer) context.Context {
+	ctx, stop := context.WithCancel(ctx)
+	go func() {
+		<-node.Ready()
+		_ = json.NewEncoder(stdout).Encode(node.Shards()) // else nobody listens any more
+	}()
+	go func() {
+		for {
+			if _, err := os.Stdin.Read(make([]byte, 1)); err != nil {
+				os.Exit(exitFailed) // the store was killed
+			}
+			stop()
+		}
+	}()
+	return ctx
+}
+
+// child is the process of one node of a store on this machine.
+type child struct {
+	address string
+	command *exec.Cmd
+	orders  io.Writer
+}
+
+// children are all of them.
+type children struct {
+	all     []*child
+	running int
+	ready   chan []httpnode.Shard
+	ended   chan *child
+}
+
+// runProcesses runs each node as a process, until ctx ends. Once the store is ready, the end of a node
+// does not end the others.
+func runProcesses(ctx context.Context, settings source, env environment, shared httpnode.Config, root storage, addresses []string) (err error) {
+	if err := localConfig(shared, addresses, 0).Check(); err != nil {
+		return usageError{err}
+	}
+	begin := time.Now()
+	c := &children{ready: make(chan []httpnode.Shard, len(addresses)), ended: make(chan *child, len(addresses))}
+	defer func() { err = cmp.Or(err, c.stop()) }()
+	for i, address := range addresses {
+		if err := c.start(address, settings.ofChild(root, addresses, i), env.stderr); err != nil {
+			return err
+		}
+	}
+	say := func(text string) { briefly(func() { fmt.Fprint(env.stdout, text) }) }
+	for missing := len(addresses); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case shards := <-c.ready:
+			if missing--; missing == 0 {
+				say(settings.announcement(&shared.Doors, addresses, shards, "in "+root.dir, time.Since(begin)) + c.String())
+			}
+		case one := <-c.ended:
+			if c.running--; missing > 0 && ctx.Err() == nil {
+				return one.failure()
+			}
+			if ctx.Err() == nil {
+				say(fmt.Sprintf("%v; this starts it again:\n  %s\n", one.failure(), one.commandLine()))
+			}
+		}
+	}
+}
+
+// ofChild are the arguments of one node: all that was set for the store, and what is its own.
+func (s source) ofChild(root storage, addresses []string, i int) (args []string) {
+	own := map[setting]string{
+		socketAddress: addresses[i], listenAddress: addresses[i], viewSetting: strings.Join(addresses, ","),
+		dataDir: root.of(addresses[i]).dir, recordAgain: "",
+	}
+	if i > 0 {
+		own[debugAddress] = ""
+	}
+	if level, _ := s.text(logLevel); level == "" {
+		own[logLevel] = "warn"
+	}
+	for _, one := range slices.Concat(allSettings, doorSettings) {
+		text, ok := own[one]
+		if !ok {
+			text, _ = s.text(one)
+		}
+		if text != "" || s.getenv(one.variable) != "" { // an empty flag beats the variable
+			args = append(args, "--"+one.flag+"="+text)
+		}
+	}
+	return args
+}
+
+func (c *children) start(address string, args []string, stderr io.Writer) error {
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	one := &child{address: address, command: exec.Command(program, args...)}
+	one.command.Env, one.command.Stderr = append(os.Environ(), childVariable+"=true"), stderr
+	if one.orders, err = one.command.StdinPipe(); err != nil {
+		return err
+	}
+	said, err := one.command.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := one.command.Start(); err != nil {
+		return err
+	}
+	c.all, c.running = append(c.all, one), c.running+1
+	go func() {
+		var shards []httpnode.Shard
+		if json.NewDecoder(said).Decode(&shards) == nil {
+			c.ready <- shards
+		}
+		_ = one.command.Wait() // its state says how it has ended
+		c.ended <- one
+	}()
+	return nil
+}
+
+// stop stops all nodes that run, and waits for them.
+func (c *children) stop() (err error) {
+	for _, one := range c.all {
+		_, _ = one.orders.Write([]byte{'\n'}) // else it has ended
+		wake(one.command.Process)
+	}
+	for ; c.running > 0; c.running-- {
+		if one := <-c.ended; one.command.ProcessState.ExitCode() > 0 {
+			err = one.failure()
+		}
+	}
+	return err
+}
+
+func (c *children) String() string {
+	text := "processes, for kill, kill -9 and kill -STOP:\n"
+	for _, one := range c.all {
+		text += fmt.Sprintf("  %s  %d\n", one.address, one.command.Process.Pid)
+	}
+	return text
+}
+
+// failure says how a node has ended. The node itself has said why.
+func (c *child) failure() error {
+	err := fmt.Errorf("%s has ended (%v)", c.address, c.command.ProcessState)
+	if c.command.ProcessState.ExitCode() == exitUsage {
+		return usageError{err}
+	}
+	return err
+}
+
+func (c *child) commandLine() string {
+	words := make([]string, len(c.command.Args))
+	for i, arg := range c.command.Args {
+		words[i] = quoted(arg)
+	}
+	return strings.Join(words, " ")
+}

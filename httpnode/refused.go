@@ -1,0 +1,63 @@
+package httpnode
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/door"
+)
+
+// A peer that refuses this node looks to the machine like one that is down. The transport knows better:
+// that peer runs, and takes writes that never come here.
+
+// noteRefusal keeps what a failed delivery says against this node, and logs it at most once in reportInterval.
+func (t *transport) noteRefusal(p *peer, err error) {
+	message, reason := "a peer and this node do not accept each other", door.Refusal(err)
+	if refused := (*refusal)(nil); errors.As(err, &refused) && !refused.temporary {
+		message, reason = "a peer refuses the messages of this node", refused.reason
+	}
+	if dial := (*net.OpError)(nil); reason != "" || errors.As(err, &dial) && dial.Op == "dial" { // a reset may hide a refusal
+		p.setRefusal(reason)
+	}
+	if reason != "" && time.Since(p.refused) >= reportInterval {
+		p.refused = time.Now()
+		t.logger.Warn(message, "peer", p.address, "reason", reason)
+	}
+}
+
+func (p *peer) setRefusal(reason string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.refusal = reason
+}
+
+// shutOut says that more members refuse this node than are on its side, "" if that is not so. Of two
+// equal sides, the one that came later is shut out: it has never heard the other one.
+func (t *transport) shutOut(m machine) string {
+	c := m.Configuration()
+	if c == nil {
+		return ""
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var against []string
+	with, reached, reason := 0, false, ""
+	for i := range c.Members {
+		var f peerFigures
+		if p := t.peers[c.Members[i].Address]; p != nil {
+			f = p.figures()
+		}
+		if f.refusal != "" {
+			against, reached, reason = append(against, f.address), reached || f.met, f.refusal
+		} else if m.Up(i) {
+			with++
+		}
+	}
+	if len(against) < max(1, with) || len(against) == with && reached {
+		return ""
+	}
+	return fmt.Sprintf("This node is refused by %s, and lacks what is written there: %s", strings.Join(against, ", "), reason)
+}

@@ -1,0 +1,89 @@
+package door
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// These tests are about what a node has to look at again while it runs.
+
+// certified writes the files of a node that has a certificate of a new authority.
+func certified(t *testing.T, dir string) Config {
+	t.Helper()
+	authority, err := NewAuthority()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cert, key, err := authority.Issue("node1")
+	c := Config{CertFile: filepath.Join(dir, "cert"), KeyFile: filepath.Join(dir, "key"), CAFile: filepath.Join(dir, "ca")}
+	if err := errors.Join(err, os.WriteFile(c.CertFile, cert, 0o600), os.WriteFile(c.KeyFile, key, 0o600), os.WriteFile(c.CAFile, authority.PEM, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func logging(t *testing.T, config Config) (*Door, *strings.Builder) {
+	t.Helper()
+	logged := new(strings.Builder)
+	d, err := New(config, slog.New(slog.NewTextHandler(logged, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(d.Close)
+	return d, logged
+}
+
+func TestRemindsEachDay(t *testing.T) {
+	d, logged := logging(t, certified(t, t.TempDir()))
+	if time.Until(d.Expires()) > 825*day {
+		t.Errorf("systems of Apple refuse a certificate that ends at %v", d.Expires())
+	}
+	for now := time.Now(); now.Before(d.Expires().Add(2 * day)); now = now.Add(time.Hour) {
+		d.remind(now)
+	}
+	if text := logged.String(); strings.Count(text, "level=WARN") != 23 || strings.Count(text, "level=ERROR") != 9 {
+		t.Errorf("want 23 days of warnings, then 9 of errors:\n%s", text)
+	}
+}
+
+func TestAuthorityIsReplaced(t *testing.T) {
+	dir := t.TempDir()
+	d, _ := logging(t, certified(t, dir))
+	conn := meet(t, d, d)
+	if conn.admits = conn.admits.Add(-graceTime); !conn.IsPeer() {
+		t.Error("a peer with a certificate is turned away")
+	}
+	certified(t, dir)
+	d.look()
+	if conn.admits = conn.admits.Add(-graceTime); conn.IsPeer() {
+		t.Error("a peer keeps its connection, though its authority is not trusted any more")
+	}
+}
+
+func TestAuditIsRotated(t *testing.T) {
+	dir := t.TempDir()
+	config := Config{ClientsFile: filepath.Join(dir, "clients"), AuditFile: filepath.Join(dir, "audit")}
+	if err := os.WriteFile(config.ClientsFile, []byte("anybody - read\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d, logged := logging(t, config)
+	for _, name := range []string{"first", "second"} {
+		d.Audit(d.logger, "node1", &Entry{Client: name})
+		rotated := filepath.Join(dir, name)
+		if err := os.Rename(config.AuditFile, rotated); err != nil {
+			t.Fatal(err)
+		}
+		if text, _ := os.ReadFile(rotated); !strings.Contains(string(text), name) {
+			t.Errorf("the %s file has %q", name, text)
+		}
+	}
+	d.Announce(d.logger, true)
+	if text := logged.String(); strings.Count(text, "new file") != 1 || !strings.Contains(text, "and peers do not") {
+		t.Errorf("the log has to tell of one rotation, and of the open door of peers:\n%s", text)
+	}
+}

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/netsim/program/sim"
+)
+
+// watch writes the time again and again, and follows its key. It is for runs in which one node at a time
+// hangs or is cut off: the watch has to leave that node, and to tell its age truly.
+func watch(store *client.Store, name string) {
+	// A watch cannot leave a node for another one that lacks its writes. So they are made where no fault is.
+	writer, err := client.New(client.Config{Nodes: []string{"n3:8085"}, Transport: &http.Transport{Proxy: http.ProxyURL(&url.URL{Scheme: "http", Host: "n3:8085"})}})
+	if err != nil {
+		panic(err)
+	}
+	var told atomic.Int64
+	w := store.Watcher(name)
+	go func() {
+		for step, err := range w.Steps(client.WithSession(context.Background())) {
+			sim.Always(err == nil, "ended", "the watch ends: %v", err)
+			for _, change := range step.Changes {
+				var at int64
+				sim.Always(change.Decode(&at) == nil && at >= told.Load(), "back in time", "told of %d after %d", at, told.Load())
+				told.Store(at)
+			}
+		}
+	}()
+	var mu sync.Mutex
+	var answered [][2]time.Time // values that most nodes have, and since when
+	go func() {
+		for ; ; time.Sleep(3 * pause) {
+			at := time.Now()
+			if writer.Put(context.Background(), name, at.UnixMilli(), client.OnMajority()) == nil {
+				mu.Lock()
+				answered = append(answered, [2]time.Time{at, time.Now()})
+				mu.Unlock()
+			}
+		}
+	}()
+	for told.Load() == 0 {
+		time.Sleep(pause)
+	}
+	for time.Sleep(pause); ; time.Sleep(pause) {
+		age := w.Age()
+		sim.Always(age < 6*time.Second, "silent", "the watch is %v old", age)
+		if age > 2500*time.Millisecond {
+			sim.Reached("watch.old")
+		}
+		mu.Lock()
+		for len(answered) > 0 && time.Since(answered[0][1]) > age+time.Second {
+			sim.Always(told.Load() >= answered[0][0].UnixMilli(), "too young", "the watch is %v old, and lacks a write of %v ago", age, time.Since(answered[0][1]))
+			answered = answered[1:]
+		}
+		mu.Unlock()
+	}
+}
+
+// write is for the same runs: a node that hangs may cost one write.
+func write(store *client.Store, name string) {
+	for failed := 0; ; time.Sleep(3 * pause) {
+		if err := store.Put(client.WithSession(context.Background()), name, 1); err != nil {
+			sim.Reached("write.failed")
+			failed++
+			sim.Always(failed == 1, "sticks", "a second write fails: %v", err)
+		}
+	}
+}
