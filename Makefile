@@ -15,7 +15,7 @@ ENCODINGS := ./core/causal ./core/codec ./core/heap ./core/hlc ./core/shard ./co
 DIGESTS := ./core/consensus ./internal/kvsim
 
 # Packages with goroutines. All others run in one, and archtest sees to that.
-CONCURRENT := ./client ./httpnode/... ./netsim/lab ./netsim/netsimtest
+CONCURRENT := ./client/... ./httpnode/... ./netsim/lab ./netsim/netsimtest
 
 FUZZTIME ?= 30s
 BENCH ?= .
@@ -37,7 +37,7 @@ TESTFLAGS ?=
 export CGO_ENABLED ?= 0
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test test-all check fmt lint race test-386 test-wasm test-shell check-pages test-browser test-upgrade test-docker test-kubernetes simulate-image bench bench-durable bench-restart bench-reshard bench-simulator bench-listing bench-deletions bench-recording bench-closed bench-earlier bench-watchers soak test-programs test-found test-versions sweep seeds hunt planted scorecard mutants fuzz cover clean
+.PHONY: help demo test test-all check fmt lint race test-386 test-wasm test-shell check-pages test-browser test-upgrade test-released test-docker test-kubernetes simulate-image bench bench-durable bench-restart bench-reshard bench-simulator bench-listing bench-deletions bench-recording bench-closed bench-earlier bench-watchers soak test-programs test-found test-versions sweep seeds hunt planted scorecard mutants fuzz cover clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -78,11 +78,14 @@ test-wasm: ## run what could differ as WebAssembly, in Node
 test-upgrade: ## let nodes of the releases and of this tree form one store
 	./scripts/test-upgrade
 
+test-released: ## compare exported names, commands and flags with those of each release
+	cd internal/released && go test -count=1
+
 check-pages: ## check the types of the programs in pages
 	./scripts/check-pages
 
-test-browser: ## open the picture of a run in Chromium
-	go test -count=1 ./internal/browsertest
+test-browser: ## open pages in Chromium, also behind nginx, Apache and haproxy
+	go test -count=1 -parallel 4 ./internal/browsertest
 
 test-docker: ## build the image, test real containers (about three minutes)
 	go test -tags docker -count=1 -timeout 10m -v ./internal/dockertest

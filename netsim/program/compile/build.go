@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -25,10 +26,33 @@ func Build(ctx context.Context, arguments ...string) (string, error) {
 	return construct(ctx, "build", arguments)
 }
 
-func construct(ctx context.Context, name string, arguments []string) (string, error) {
+// Command is the first go build that Build would run with these arguments. Build also mends what does not compile.
+func Command(ctx context.Context, arguments ...string) (*exec.Cmd, error) {
+	b, err := prepare(ctx, "build", arguments)
+	if err != nil {
+		return nil, err
+	}
+	points, err := b.g.points(ctx, b.cache, b.ported, b.interrupted, b.given)
+	if err != nil {
+		return nil, err
+	}
+	return b.g.command(ctx, "build", b.cache, b.ported, append([]string{"-overlay", points}, b.given...))
+}
+
+// prepared is what a build begins with.
+type prepared struct {
+	g           *goroot
+	cache       string
+	known       string              // the file of ported
+	ported      map[string][]string // packages by their module
+	interrupted []string            // other modules
+	given       []string            // arguments for the go command
+}
+
+func prepare(ctx context.Context, name string, arguments []string) (*prepared, error) {
 	g, err := find(ctx)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -36,33 +60,39 @@ func construct(ctx context.Context, name string, arguments []string) (string, er
 	}
 	cache = filepath.Join(cache, "netsim-overlay")
 	if err := errors.Join(g.leaveModules(cache), g.read(ctx)); err != nil {
-		return "", err
+		return nil, err
 	}
 	race, arguments := raced(arguments)
 	if race {
 		if g.compiler, err = g.raceCompiler(ctx, cache); err != nil {
-			return "", err
+			return nil, err
 		}
 	}
 	arguments, err = g.readOverlays(cache, arguments)
 	if err != nil {
+		return nil, err
+	}
+	b := &prepared{g: g, cache: cache, known: g.known(cache), ported: map[string][]string{}}
+	if text, err := os.ReadFile(b.known); err == nil && json.Unmarshal(text, &b.ported) != nil {
+		b.ported = map[string][]string{}
+	}
+	b.interrupted, b.given = split("interrupt", arguments)
+	g.tests, g.ported = name == "test", map[string]string{}
+	return b, nil
+}
+
+func construct(ctx context.Context, name string, arguments []string) (string, error) {
+	b, err := prepare(ctx, name, arguments)
+	if err != nil {
 		return "", err
 	}
-	known := g.known(cache)
-	ported := map[string][]string{} // packages by their module
-	if text, err := os.ReadFile(known); err == nil && json.Unmarshal(text, &ported) != nil {
-		ported = map[string][]string{}
-	}
-	others, arguments := split("interrupt", arguments)
-	g.tests, g.ported = name == "test", map[string]string{}
-	given := arguments
-	points := ""
+	g, cache, ported, points := b.g, b.cache, b.ported, ""
 	for changed := true; ; {
 		if changed { // there are other files than before
-			if points, err = g.points(ctx, cache, ported, others, given); err != nil {
+			if points, err = g.points(ctx, cache, ported, b.interrupted, b.given); err != nil {
 				return "", err
 			}
-			arguments = append([]string{"-overlay", points}, given...)
+			arguments = append([]string{"-overlay", points}, b.given...)
 		}
 		cmd, err := g.command(ctx, name, cache, ported, arguments)
 		if err != nil {
@@ -71,7 +101,7 @@ func construct(ctx context.Context, name string, arguments []string) (string, er
 		out, failed := cmd.CombinedOutput()
 		if failed == nil {
 			text, err := json.Marshal(ported)
-			return string(out), errors.Join(err, writeWhole(known, text))
+			return string(out), errors.Join(err, writeWhole(b.known, text))
 		}
 		said := original(string(out), points)
 		list, err := g.inTheWay(ctx, cache, said, ported, arguments)
@@ -240,15 +270,19 @@ func explain(list []obstacle, output string, failed error) error {
 			return fmt.Errorf("compile: %s%s does not build for a simulated machine: %s; %s/%s", o.path, importer, o.why, advice, o.path)
 		}
 	}
-	hint := ""
+	return fmt.Errorf("compile: it does not build for GOOS=wasip1 (%w):\n%s%s", failed, output, Explain(output))
+}
+
+// Explain says what the output of a build that failed means here; "" if it needs no words.
+func Explain(output string) string {
 	for _, known := range [][2]string{
 		{"requires exactly one main package", "a program is a package main, and one at a time\n"},
 		{"build constraints exclude all Go files", "simulated machines have no cgo, and nothing that is for other systems only\n"},
 		{"undefined: ", "what is there on other systems may be missing here: a file with //go:build wasip1 can do without it\n"},
 	} {
-		if hint == "" && strings.Contains(output, known[0]) {
-			hint = known[1]
+		if strings.Contains(output, known[0]) {
+			return known[1]
 		}
 	}
-	return fmt.Errorf("compile: it does not build for GOOS=wasip1 (%w):\n%s%s", failed, output, hint)
+	return ""
 }

@@ -3,6 +3,7 @@
 package compile
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -99,5 +100,23 @@ func TestJoinedOverlays(t *testing.T) {
 func TestLibrary(t *testing.T) {
 	if _, err := Program(context.Background(), "../sim"); err == nil || !strings.Contains(err.Error(), "one main package") {
 		t.Errorf("a library is taken for a program: %v", err)
+	}
+}
+
+func TestCommand(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles a program")
+	}
+	wasm := filepath.Join(t.TempDir(), "program.wasm")
+	command, err := Command(t.Context(), "-o", wasm, "../example/races")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out, err := command.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s%s", err, out, Explain(string(out)))
+	}
+	got, _ := os.ReadFile(wasm)
+	if want, err := Program(t.Context(), "../example/races"); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("Command makes another program than Program does: %v", err)
 	}
 }
