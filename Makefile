@@ -85,7 +85,7 @@ check-pages: ## check the types of the programs in pages
 	./scripts/check-pages
 
 test-browser: ## open pages in Chromium, also behind nginx, Apache and haproxy
-	go test -count=1 -parallel 4 ./internal/browsertest
+	go test -count=1 -parallel 4 ./internal/browsertest $(if $(TABS),-tabs $(TABS))
 
 test-docker: ## build the image, test real containers (about three minutes)
 	go test -tags docker -count=1 -timeout 10m -v ./internal/dockertest

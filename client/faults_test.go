@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// hanging is a network in which the node that gets the first request about keys never answers again.
+// hanging is a network in which the node that gets the first request about x never answers again.
 type hanging struct {
 	mu   sync.Mutex
 	node string
@@ -25,7 +25,7 @@ type hanging struct {
 
 func (h *hanging) RoundTrip(r *http.Request) (*http.Response, error) {
 	h.mu.Lock()
-	if strings.HasPrefix(r.URL.Path, "/key-value-store") && h.node == "" {
+	if strings.Contains(r.URL.RequestURI(), "x") && h.node == "" {
 		h.node = r.URL.Host
 	}
 	hangs := h.node == r.URL.Host
@@ -48,15 +48,19 @@ func TestEachCallLearns(t *testing.T) {
 		"IfAbsent": func(ctx context.Context, s *client.Store) { _ = s.Put(ctx, "x", 1, client.IfAbsent()) },
 		"Delete":   func(ctx context.Context, s *client.Store) { _, _ = s.Delete(ctx, "x") },
 		"Get":      func(ctx context.Context, s *client.Store) { _, _ = s.Get(ctx, "x", nil) },
-		"Snapshot": func(ctx context.Context, s *client.Store) { _, _ = s.Snapshot(ctx, "") },
+		"Snapshot": func(ctx context.Context, s *client.Store) { _, _ = s.Snapshot(ctx, "x") },
 		"Watch": func(ctx context.Context, s *client.Store) {
-			s.Watch(ctx, "")(func(client.Step, error) bool { return false })
+			s.Watch(ctx, "x")(func(client.Step, error) bool { return false })
 		},
 	} {
 		for _, patience := range []time.Duration{10 * time.Millisecond, time.Minute} {
 			synctest.Test(t, func(t *testing.T) {
 				h := new(hanging)
 				store := open(t, client.Config{Nodes: []string{"a", "b", "c"}, Transport: h})
+				if err := store.Put(t.Context(), "y", 1); err != nil {
+					t.Fatal(err)
+				}
+				synctest.Wait() // it has met all nodes, and they were well
 				for i := range 100 {
 					ctx, cancel := context.WithTimeout(t.Context(), patience)
 					begin := time.Now()
@@ -115,6 +119,31 @@ func TestAge(t *testing.T) {
 			store.Heal()
 			eventually(t, "a fresh watch", fresh)
 		})
+	}
+}
+
+// TestStreamAheadOfNode has a stream go on at a node that lacks a write which the stream has told. That
+// one is refused, and keeps nobody else from watching there.
+func TestStreamAheadOfNode(t *testing.T) {
+	t.Parallel()
+	store, ctx := storetest.New(t), client.WithSession(t.Context())
+	store.Cut(store.Nodes[0])
+	if err := store.Nodes[0].Client().Put(ctx, "x", 1); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		last   string
+		status int
+	}{{client.Seen(ctx), 503}, {"", 200}} {
+		r, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+store.Nodes[1].Address+"/key-value-store-keys", http.NoBody)
+		r.Header = http.Header{"Accept": {"text/event-stream"}, "Last-Event-Id": {test.last}}
+		answer, err := http.DefaultClient.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if answer.Body.Close(); answer.StatusCode != test.status {
+			t.Errorf("after %q: %s, want %d", test.last, answer.Status, test.status)
+		}
 	}
 }
 

@@ -5,8 +5,10 @@
 # and how to grow.
 #
 # Whoever reaches the ports reads and changes the store. This closes it from the beginning:
-#   kvnode doors doors sequitur '*.sequitur-nodes'
+#   kvnode doors doors sequitur '*.sequitur-nodes' '*.sequitur-nodes.default.svc'
+#   mv doors/ca.key .          # only a renewal needs it
 #   kubectl create secret generic sequitur-doors --from-file=doors --from-literal=directory=/doors
+# Clients that are no Go programs reach a single node by the longer name, with your namespace in it.
 
 # Where nodes find each other. A store serves when all its nodes have met, so their
 # names must be known before they are ready.

@@ -58,6 +58,9 @@ func (f *follower) follow(ctx context.Context, tokens string, between func(*page
 		case followDone:
 			answered = time.Now()
 		case followSkipped:
+			if _, ofShard := f.engine.silence(); ofShard < 3*hubPulse {
+				return nil, followFailed // no shard is down: its owners lack some of what is known already
+			}
 			f.skipped = true
 		default:
 			return nil, outcome

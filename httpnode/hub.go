@@ -59,6 +59,7 @@ const (
 	hubIdle     = 30 * time.Second       // after which it ends when nobody watches
 	hubLook     = 250 * time.Millisecond // before a shard is asked again that has refused
 	hubPulse    = 500 * time.Millisecond // between two moments at most: the owner at which a question waits may hang
+	hubStuck    = 5 * time.Second        // without a moment, after which it ends: it may know of writes that only a dead node has
 	hubPatience = 2 * time.Second        // for a shard, before the others go on without it
 )
 
@@ -198,7 +199,7 @@ func (h *hub) run() {
 	defer ticker.Stop()
 	var sentinels context.CancelFunc
 	var configuration *view.Configuration
-	idle := time.Now()
+	idle, advanced := time.Now(), time.Now()
 	for {
 		if c := h.engine.currentConfiguration(); c != configuration {
 			configuration = c
@@ -221,31 +222,27 @@ func (h *hub) run() {
 			}
 		case <-news:
 		}
-		if !h.advance(ctx, news) {
+		switch outcome := h.advance(ctx); {
+		case outcome == followDone:
+			advanced = time.Now()
+		case outcome == followForgotten, time.Since(advanced) > hubStuck:
 			return
+		default:
+			pause(ctx, hubLook)
 		}
 		pause(ctx, h.rest())
 	}
 }
 
-// advance gets what has changed since the last moment; false: some of that is forgotten.
-func (h *hub) advance(ctx context.Context, news chan<- struct{}) bool {
+// advance gets what has changed since the last moment.
+func (h *hub) advance(ctx context.Context) followed {
 	ctx, cancel := context.WithTimeout(ctx, 5*hubPatience)
 	defer cancel()
 	_, now, _ := h.here()
 	f := follower{engine: h.engine, query: page.Query{Since: &now.known, Values: true}}
 	p, outcome := f.follow(ctx, "", nil)
-	switch outcome {
-	case followForgotten:
-		return false
-	case followFailed:
-		pause(ctx, hubLook)
-		select {
-		case news <- struct{}{}: // once more
-		default:
-		}
-		return true
-	case followDone, followSkipped:
+	if outcome != followDone {
+		return outcome
 	}
 	m := &moment{entries: p.Drain(), known: p.Known(), asOf: f.asOf(now.asOf)}
 	slices.SortFunc(m.entries, byTime)
@@ -255,7 +252,7 @@ func (h *hub) advance(ctx context.Context, news chan<- struct{}) bool {
 	_, _, token := p.End()
 	m.token = string(token)
 	h.publish(m)
-	return true
+	return followDone
 }
 
 // post has one question wait for changes at each shard, so that news come at once and nobody asks in vain.

@@ -48,7 +48,6 @@ func newSite(t *testing.T, kvnode string, closed bool) *site {
 	}
 	s.command("doors", "doors", "127.0.0.1")
 	s.write("site.pem", s.read("doors/tls.crt")+s.read("doors/tls.key"))
-	s.start(0, 1, 2)
 	return s
 }
 
@@ -178,5 +177,4 @@ func (s *site) proxy(program string) {
 		s.write("nobody.asis", shipped("nobody.asis"))
 		s.serve(program, "-DFOREGROUND", "-d", s.dir, "-f", s.write("conf", text+"CacheRoot "+s.dir+"\nCacheEnable disk /\n"+site))
 	}
-	s.untilReady("https://" + s.address(-1))
 }

@@ -7,7 +7,9 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/base64"
+	"flag"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -15,14 +17,31 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// TestTabs has 20 tabs count and follow a key, at a closed node and behind each proxy, while the nodes are
+var tabCount = flag.Int("tabs", 20, "how many tabs TestTabs opens; more than six need HTTP/2")
+
+// TestTabs has many tabs count and follow a key, at a closed node and behind each proxy, while the nodes are
 // restarted in turns and the store is restored from a backup. No tab goes back in time, and each stream goes on.
 func TestTabs(t *testing.T) {
+	kvnode := program(t)
+	t.Run("closed", func(t *testing.T) {
+		s := newSite(t, kvnode, true)
+		s.start(0, 1, 2)
+		useTabs(s, "https://"+s.address(0), strings.TrimSpace(s.read("doors/client-secret")))
+	})
+	behindProxies(t, kvnode, func(s *site) {
+		s.start(0, 1, 2)
+		useTabs(s, "https://"+s.address(-1), "")
+	})
+}
+
+// program builds kvnode.
+func program(t *testing.T) string {
 	if testing.Short() {
 		t.Skip("a browser takes its time")
 	}
@@ -30,10 +49,11 @@ func TestTabs(t *testing.T) {
 	if out, err := exec.Command("go", "build", "-o", kvnode, "../../cmd/kvnode").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	t.Run("closed", func(t *testing.T) {
-		s := newSite(t, kvnode, true)
-		useTabs(s, "https://"+s.address(0), strings.TrimSpace(s.read("doors/client-secret")))
-	})
+	return kvnode
+}
+
+// behindProxies runs a test with each proxy. No node runs yet.
+func behindProxies(t *testing.T, kvnode string, test func(*site)) {
 	for _, proxy := range []string{"nginx", "apache2", "haproxy"} {
 		t.Run(proxy, func(t *testing.T) {
 			if _, err := exec.LookPath(proxy); err != nil {
@@ -41,7 +61,7 @@ func TestTabs(t *testing.T) {
 			}
 			s := newSite(t, kvnode, false)
 			s.proxy(proxy)
-			useTabs(s, "https://"+s.address(-1), "")
+			test(s)
 		})
 	}
 }
@@ -67,6 +87,7 @@ func useClient(s *site, url, secret string) {
 }
 
 func useTabs(s *site, url, secret string) {
+	s.untilReady(url)
 	useClient(s, url, secret)
 	page, err := os.ReadFile("testdata/tab.js")
 	s.must(err)
@@ -75,7 +96,7 @@ func useTabs(s *site, url, secret string) {
 	key := sha256.Sum256(pair.Leaf.RawSubjectPublicKeyInfo) // trusted so, the site gets the browser's cache, too
 	b := launch(s.t, 200, 200, "--process-per-site", "--disable-background-timer-throttling",
 		"--ignore-certificate-errors-spki-list="+base64.StdEncoding.EncodeToString(key[:]))
-	tabs := make([]string, 20)
+	tabs := make([]string, *tabCount)
 	for i := range tabs {
 		tabs[i] = b.newTab()
 		b.call("Page.navigate", map[string]any{"url": url + "/healthz"}, nil)
@@ -123,4 +144,37 @@ func useTabs(s *site, url, secret string) {
 	}
 	s.start(0, 1, 2)
 	count()
+}
+
+// TestProxiesWriteOnce has nodes take a write and end before their answer. No proxy may send it again.
+func TestProxiesWriteOnce(t *testing.T) {
+	behindProxies(t, program(t), func(s *site) {
+		var writes atomic.Int32
+		for i := range s.stops {
+			listener, err := net.Listen("tcp", s.address(i))
+			s.must(err)
+			server := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				if _, err := io.ReadAll(r.Body); err == nil && r.Method != http.MethodGet {
+					writes.Add(1)
+					panic(http.ErrAbortHandler)
+				}
+			})}
+			go func() { _ = server.Serve(listener) }() // until it is closed
+			defer server.Close()
+		}
+		asking := http.Client{Transport: &http.Transport{TLSClientConfig: s.trust(), DisableKeepAlives: true}}
+		for _, method := range []string{"PUT", "DELETE"} {
+			for range 6 { // connections to the nodes rest
+				s.untilReady("https://" + s.address(-1))
+			}
+			r, err := http.NewRequest(method, "https://"+s.address(-1)+"/key-value-store/x", strings.NewReader(map[string]string{"PUT": "{}"}[method]))
+			s.must(err)
+			if answer, err := asking.Do(r); err == nil {
+				answer.Body.Close()
+			}
+			if n := writes.Swap(0); n != 1 {
+				s.t.Errorf("a %s came %d times", method, n)
+			}
+		}
+	})
 }
