@@ -162,8 +162,8 @@ func TestAgeOfSlowLoop(t *testing.T) {
 			return 200, strings.Repeat(`data: {"all":true,"age-ms":500,"elapsed-ms":0}`+"\n\n", 3)
 		})}).Watcher("")
 		var ages []time.Duration
-		for range w.Steps(t.Context()) {
-			if ages = append(ages, w.Age()); len(ages) == 3 {
+		for _, err := range w.Steps(t.Context()) {
+			if ages = append(ages, w.Age()); len(ages) == 3 || err != nil {
 				break
 			}
 			time.Sleep(10 * time.Second)

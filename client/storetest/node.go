@@ -33,7 +33,8 @@ type process struct {
 	node  *httpnode.Node
 	port  *port
 	stop  context.CancelFunc
-	ended chan error
+	ended chan struct{}
+	err   error // why it has ended
 }
 
 // Client returns a new client that reaches this node alone, and is closed with the test.
@@ -82,8 +83,8 @@ func (n *Node) Stop() {
 	n.Resume()
 	n.end(func(p *process) {
 		p.stop()
-		if err := <-p.ended; err != nil {
-			n.store.t.Errorf("storetest: %s: %v", n.Address, err)
+		if <-p.ended; p.err != nil {
+			n.store.t.Errorf("storetest: %s: %v", n.Address, p.err)
 		}
 		p.port.unplug()
 	})
@@ -125,8 +126,11 @@ func (n *Node) run(listener net.Listener) {
 		return
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	p := &process{node: node, port: port, stop: stop, ended: make(chan error, 1)}
-	go func() { p.ended <- node.Run(ctx) }()
+	p := &process{node: node, port: port, stop: stop, ended: make(chan struct{})}
+	go func() {
+		defer close(p.ended)
+		p.err = node.Run(ctx)
+	}()
 	n.process = p
 }
 
