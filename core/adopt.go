@@ -271,7 +271,6 @@ func (m *Machine) reroute() {
 		switch c.state {
 		case callParked:
 			m.waiting.unpark(c)
-			m.waiting.recall(c)
 			m.route(c)
 		case callForwarded:
 			if life := c.latest(); m.configuration.MemberOf(life) < 0 {
@@ -298,8 +297,7 @@ func (m *Machine) readdress() {
 		switch {
 		case c.state != callForwarded:
 		case c.op == wire.OpGet && m.serving != nil && m.serving.Slots.Has(c.slot):
-			m.waiting.recall(c) // it is this node's own
-			m.route(c)
+			m.route(c) // it is this node's own; the answer that is under way may come first
 		case c.op.OnKey():
 			c.shard = m.configuration.Layout.Owner(c.slot)
 		case m.configuration.Shard(c.shard) == nil:

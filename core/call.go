@@ -45,6 +45,8 @@ type call struct {
 	listed   int           // place among those that wait for something else
 	epoch    uint64        // of the configuration that it needs at least
 	attempts []attempt     // forwards under way: any of them may bring the answer
+	forward  *wire.Forward // the last of them,
+	after    Position      // and what has to be durable before it leaves
 	tries    int           // forwards made
 	result   result        // of a write that waits for copies,
 	since    time.Duration // from when on,
@@ -135,8 +137,12 @@ func resultOf(status Status, v *store.Version, after Position) result {
 
 // keep moves a call that is about to wait in a state, for at most wait and acting first after next, out
 // of the working memory; one that waited elsewhere before keeps its deadline. It answers and returns
-// nil when too many wait already.
+// nil when too many wait already, or when the call would hold up a stop.
 func (m *Machine) keep(c *call, state callState, wait, next time.Duration) *call {
+	if state == callParked && m.stopping && !c.fromRestore() {
+		m.turnAway(c)
+		return nil
+	}
 	if !m.hasRoom(c, state) {
 		m.probe(ProbeOverloaded)
 		m.answer(c, result{status: wire.StatusOverloaded})
@@ -287,5 +293,7 @@ func (m *Machine) tryAgain(c *call) {
 		m.proxy(c)
 	case !c.op.Writes():
 		m.forwardElsewhere(c)
+	default:
+		m.repeat(c)
 	}
 }

@@ -2,7 +2,9 @@ package core
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -163,10 +165,13 @@ func (m *Machine) held() []byte {
 	return causal.AppendVector(nil, least)
 }
 
-// awaitChange has a question wait until something changes; false: it has waited long enough.
+// awaitChange has a question wait until something changes; false: it has waited long enough, or this node stops.
 func (m *Machine) awaitChange(c *call) bool {
+	if m.stopping {
+		return false
+	}
 	if c.state == callWatching {
-		return m.mono < c.deadline && !m.stopping
+		return m.mono < c.deadline
 	}
 	wait := m.config.DependencyWait / 2
 	if c = m.keep(c, callWatching, wait, wait); c == nil {
@@ -184,6 +189,15 @@ func (m *Machine) awaitChange(c *call) bool {
 	return true
 }
 
+// watches tells whether a call asks for the next change, however long that takes.
+func (c *call) watches() bool {
+	if c.op != wire.OpList {
+		return false
+	}
+	l, err := wire.ReadListing(c.value)
+	return err == nil && l.Since != nil && l.Since.Wait
+}
+
 // tellChanges answers the questions that wait for a change, if there is one.
 func (m *Machine) tellChanges() {
 	if m.waiting.watching.len() == 0 || m.store.Arrived() == m.changed {
@@ -195,6 +209,9 @@ func (m *Machine) tellChanges() {
 
 // checkWatching tells whether a question waits although something has changed.
 func (m *Machine) checkWatching() (err error) {
+	if m.stopping && slices.ContainsFunc(m.waiting.timers.Items(), (*call).watches) {
+		return errors.New("a question waits for changes, and this node stops")
+	}
 	for _, c := range m.waiting.watching.all() {
 		l, _ := wire.ReadListing(c.value)
 		since := l.Since

@@ -141,22 +141,30 @@ func (m *Machine) watchOwnClock() {
 func (m *Machine) tellNotice(member int, now wire.Stamp, asks bool) {
 	m.send(member, 0, &wire.Notice{
 		Wall: uint64(max(0, m.clocks.own+m.mono.Milliseconds())), Stamp: m.stamp(), Sent: now, Asked: asks, Stopping: m.stopping,
-		Parted: m.peers[member].stopping && !m.awaits(m.configuration.Members[member].Life),
+		Parted: m.peers[member].stopping && !m.needs(member),
 	})
 }
 
 // receiveNotice takes what a member says of itself. What time it is there is known only if the notice was not long under way.
 func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	p := &m.peers[from]
+	if age := p.final.Since(n.Stamp); n.Stopping && p.final != 0 && max(age, -age) < farOff.Milliseconds() {
+		return // of the process before the one that runs
+	}
 	older := p.latest.Since(n.Stamp)
 	overtaken := p.notices && older > 0 && older < farOff.Milliseconds()
 	if !overtaken && n.Stopping && !p.stopping {
+		p.stopsAt = m.mono
 		m.raft.Succeed(consensus.ID(m.configuration.Members[from].Life))
+	}
+	if p.stopping && !n.Stopping && max(older, -older) >= farOff.Milliseconds() {
+		p.final = p.latest
 	}
 	if !overtaken {
 		p.stopping = n.Stopping || older == 0 && p.stopping
-		p.notices, p.latest, p.parted = true, n.Stamp, n.Parted
+		p.notices, p.latest, p.parted, p.doubted = true, n.Stamp, n.Parted, false
 	}
+	p.knows = p.knows || m.isOfThisBoot(n.Sent)
 	if n.Asked {
 		m.tellNotice(from, n.Stamp, !p.noticed && p.asksBack(m.mono, m.config.HeartbeatInterval))
 	}

@@ -18,16 +18,22 @@ type Condition = wire.Condition
 
 // handsOn gives a conditional write to the owner that decides, if that is another one.
 func (m *Machine) handsOn(c *call) bool {
-	if c.here {
+	waited := c != &m.current
+	if c.here && (!waited || m.heir() < 0) {
 		return false // who has handed it on takes this node for that one
 	}
 	target := m.decides()
 	if target < 0 || target == m.self {
 		return false
 	}
-	m.probe(ProbeConditionHandedOn)
-	if c = m.keep(c, callForwarded, m.config.ForwardTimeout, m.config.ForwardTimeout); c != nil {
-		m.dispatch(c, target, true)
+	switch {
+	case waited && c.fromMember():
+		m.sendBack(c) // or its time there would be over before the answer comes
+	case !m.peers[target].notices:
+		return false // it may not run at all
+	default:
+		m.probe(ProbeConditionHandedOn)
+		m.handTo(c, target, true)
 	}
 	return true
 }
@@ -139,7 +145,7 @@ func (m *Machine) awaitVotes(c *call) {
 		return
 	}
 	if c = m.keep(c, callDeciding, m.patienceWithVotes(), m.config.HeartbeatInterval/4); c != nil {
-		c.deadline = min(c.deadline, m.mono+m.patienceWithVotes())
+		c.deadline = min(c.limit, m.mono+m.patienceWithVotes())
 		m.waiting.deciding.add(c)
 	}
 }
@@ -150,7 +156,7 @@ func (m *Machine) defers(c *call, r *result) bool {
 		return false // another owner has decided, or nobody
 	}
 	h := &m.decider.holder
-	c.decided, c.result = true, *r
+	c.decided, c.result, c.since = true, *r, m.mono
 	if !c.made() {
 		c.round = h.round + 1 // a vote from before this moment says nothing of it
 	} else if c.fromMember() {
@@ -160,6 +166,9 @@ func (m *Machine) defers(c *call, r *result) bool {
 		return false
 	}
 	h.wants++
+	if c.made() && c.state == callDeciding { // the wait for the mandate may have taken all its time
+		c.deadline = min(c.limit, c.deadline+m.config.ForwardTimeout/6)
+	}
 	m.awaitVotes(c)
 	m.askVoters()
 	return true

@@ -293,7 +293,7 @@ func (m *Machine) report() {
 		}
 	}
 	m.raft.awaited = wanted.Report || len(wanted.Seal) > 0 || len(wanted.Copy) > 0
-	if len(r.Sealed) == 0 && len(r.Ready) == 0 && !wanted.Report {
+	if len(r.Sealed) == 0 && len(r.Ready) == 0 && !wanted.Report || len(r.Sealed) > 0 && m.finishesWrites() {
 		return
 	}
 	r.Have = have.Clone()

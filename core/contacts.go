@@ -11,6 +11,6 @@ type contacts struct {
 	callers []string // who called while this node belongs to no store, the latest one last
 
 	strangers  []stranger
-	formers    []string      // addresses of former members, which may not know
+	formers    []former      // members of before, which may not know
 	nextSearch time.Duration // when one of them may be asked
 }

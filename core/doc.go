@@ -31,9 +31,10 @@
 //	transfer.go, install.go           copies for those that lack some
 //	founder.go, join.go, stage.go     how a node finds its store, and where its life stands
 //	outdated.go, caller.go, contacts.go, stranger.go  how a node that was away, or deleted, hears of it
-//	returning.go, stopping.go, late.go  a node that comes back, ends, or stood still
+//	returning.go, ready.go, stopping.go, late.go  a node that comes back, is ready, ends, or stood still
 //	clocks.go                         by which time a node goes when clocks differ
 //	conditional.go, mandate.go, holder.go  writes that depend on the value of their key, and who decides on them
+//	succession.go                     how the mandate goes from one owner to the next
 //	confirm.go, expire.go, collect.go answers that wait for replicas; keys that expire; how deletions are forgotten
 //	configlog.go, administration.go   the log of who belongs to the store, and requests to change that; watchReshard rolls one back
 //	adopt.go                          the one place where a node changes over to a new configuration

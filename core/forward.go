@@ -59,12 +59,21 @@ func (m *Machine) forward(c *call) {
 		m.answer(c, result{status: wire.StatusNoMajority, reason: m.olderAt(target) + nothingWritten})
 		return
 	}
-	next := m.config.ForwardTimeout
-	if !c.op.Writes() {
-		next = m.config.RetryInterval
+	m.handTo(c, target, false)
+}
+
+// handTo has a call wait for the answer of a member. A write gets the same time for that wherever it has waited before, and is not sent
+// if less is left: it would end in doubt.
+func (m *Machine) handTo(c *call, target int, final bool) {
+	if c.op.Writes() && c != &m.current {
+		if m.mono+m.config.ForwardTimeout > c.limit {
+			m.answer(c, result{status: wire.StatusUnsatisfied})
+			return
+		}
+		c.deadline = m.mono + m.config.ForwardTimeout
 	}
-	if c = m.keep(c, callForwarded, m.config.ForwardTimeout, next); c != nil {
-		m.dispatch(c, target, false)
+	if c = m.keep(c, callForwarded, m.config.ForwardTimeout, m.config.RetryInterval); c != nil {
+		m.dispatch(c, target, final)
 	}
 }
 
@@ -76,10 +85,26 @@ func (m *Machine) dispatch(c *call, target int, final bool) {
 	if c.fromMember() {
 		origin, client = c.origin, c.life
 	}
-	m.send(target, after, &wire.Forward{
+	if c.fromMember() && c.op.Writes() { // or another copy of its forward could be handed on, or refused, after a crash
+		after = m.recordExecuted(c.life, c.counter)
+	}
+	c.after, c.forward = after, &wire.Forward{
 		Counter: counter, Request: origin, Final: final, Op: c.op, Key: c.key, Value: c.value, Shard: c.shard, Context: c.context, Time: c.time, TTL: c.ttl,
 		Sent: m.stampFor(c, target), If: c.when, Client: client,
-	})
+	}
+	m.send(target, after, c.forward)
+}
+
+// repeat sends the forward of a write once more, to the same life and under the same counter, so that it runs once at most. The first
+// one may have gone to a process that was not listening yet.
+func (m *Machine) repeat(c *call) {
+	m.waiting.reschedule(c, c.deadline)
+	if c.fromRestore() || c.when.Asked && !c.forward.Final {
+		return // a restore tries again by itself; an earlier release hands a conditional write on without a mark on record
+	}
+	if target := m.configuration.MemberOf(c.latest()); target >= 0 && m.detector.Up(target) && m.isAwake() {
+		m.send(target, c.after, c.forward)
+	}
 }
 
 // forwardElsewhere tries a read at another owner. Those asked before may answer still: on slow links
@@ -225,10 +250,11 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		return
 	}
 	switch {
+	case reply.Status == wire.StatusWaiting && c.state == callParked: // it waits here as well, by its own deadline
 	case reply.Status == wire.StatusWaiting:
 		c.deadline = min(m.mono+m.config.DependencyWait+m.config.ForwardTimeout, c.limit)
 		m.waiting.reschedule(c, c.deadline)
-	case c.state == callParked && !reply.Status.Succeeded():
+	case c.state == callParked && !reply.Status.Succeeded(), c.op == wire.OpGet && reply.Status == wire.StatusUncovered:
 		m.probe(ProbeProxyUncovered)
 		m.waiting.drop(c, reply.Counter)
 	case c.op == wire.OpList && reply.Status == wire.StatusAnswered && len(reply.Value) == 0:
@@ -246,7 +272,7 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	case reply.Status == wire.StatusFull && c.op.Writes() && reply.Reason == "": // the disk is, not the memory
 		m.noteFull(from, true)
 		m.answer(c, result{status: wire.StatusUnknown}) // another copy of the forward may run when there is room
-	case reply.Status == wire.StatusRefused && c.tries < len(m.configuration.Shard(c.shard).Serving):
+	case reply.Status == wire.StatusRefused && (m.peers[from].stopping || c.tries < len(m.configuration.Shard(c.shard).Serving)):
 		m.waiting.drop(c, reply.Counter)
 		m.forwardElsewhere(c)
 	default:

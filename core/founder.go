@@ -19,7 +19,7 @@ func (m *Machine) obstacle() (Status, string) {
 	switch {
 	case m.stage.refuses():
 		return wire.StatusRefused, m.refusal
-	case m.stopping:
+	case m.ends:
 		return wire.StatusForming, stopsNow
 	case m.configuration != nil:
 		if elsewhere := m.elsewhere(); elsewhere != "" {
@@ -132,7 +132,8 @@ func (m *Machine) hail() {
 		}
 		if m.detector.Up(i) {
 			alone = false // or nobody knows yet
-		} else {
+		}
+		if !m.detector.Up(i) || m.peers[i].doubted {
 			m.sendForming(m.configuration.Members[i].Address, 0, m.adoptedAt, hello)
 		}
 	}

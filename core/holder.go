@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/mandate"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -15,11 +16,12 @@ import (
 // holder is what a node knows that has the mandate, or wants it.
 type holder struct {
 	ballot     mandate.Ballot // zero: it does not
+	owners     uint64         // among whom, as a hash
 	floor      hlc.Time       // the next ballot is later than this
 	round      uint64         // number of the last question
 	wants      uint64         // times that somebody began to wait for votes
 	knows      bool           // what more than half of the owners had when they voted
-	superseded bool           // somebody votes for a later ballot
+	superseded bool           // it decides nothing more, and waits for the votes on what it has made
 	votes      []vote         // of the other owners
 	rest       time.Duration  // before which this node does not ask for another ballot
 }
@@ -27,10 +29,12 @@ type holder struct {
 // vote is what another owner has answered.
 type vote struct {
 	replica causal.ReplicaID
+	life    view.LifeID
 	round   uint64          // of the last question that it has answered; zero: none
 	until   hlc.Time        // up to which it has lent the mandate
 	before  hlc.Time        // up to which it had lent it to others
 	refuses bool            // it votes for a later ballot
+	last    bool            // its replica id is closed, as it knows: it votes no more among these owners
 	first   causal.Coverage // what it had when it first voted for this ballot
 	have    causal.Coverage
 	asked   time.Duration // when it was last asked
@@ -93,17 +97,13 @@ func (m *Machine) knowsEnough() bool {
 			continue
 		}
 		if missing, slot, lacks := m.missingOf(v.first); lacks {
-			m.pull(missing, slot, m.memberOf(v.replica))
+			m.pull(missing, slot, m.configuration.MemberOf(v.life))
 		} else {
 			know++
 		}
 	}
 	h.knows = 2*know > len(h.votes)+1
 	return h.knows
-}
-
-func (m *Machine) memberOf(replica causal.ReplicaID) int {
-	return m.configuration.MemberOf(m.configuration.Assignment(replica).Life)
 }
 
 // seekMandate asks the other owners for the mandate, or to have it for longer.
@@ -114,13 +114,17 @@ func (m *Machine) seekMandate() {
 		return
 	}
 	if d.holder.ballot == (mandate.Ballot{}) {
+		if m.ends || m.heir() >= 0 || !m.hasWay() {
+			return
+		}
+		d.succession = succession{}
 		h := holder{
 			ballot: mandate.Ballot{Time: m.clock.Next(m.wall, max(d.Ballot.Time, d.holder.floor)), Replica: m.replica},
-			round:  d.holder.round, wants: d.holder.wants,
+			owners: d.owners, round: d.holder.round, wants: d.holder.wants,
 		}
 		for _, member := range m.home.Serving {
 			if member != m.self {
-				h.votes = append(h.votes, vote{replica: m.configuration.Members[member].Replica})
+				h.votes = append(h.votes, vote{replica: m.configuration.Members[member].Replica, life: m.configuration.Members[member].Life})
 			}
 		}
 		d.holder = h
@@ -137,17 +141,21 @@ func (m *Machine) askVoters() {
 	if h.ballot == (mandate.Ballot{}) || m.noRoom || len(h.votes) > 0 && !slices.ContainsFunc(h.votes, m.isDue) {
 		return
 	}
-	until, now := d.Until, max(hlc.At(m.wall), m.clock.Highest())
-	if lends := m.lends().Milliseconds(); until.Millis()-now.Millis() < lends/2 {
-		until = now + hlc.At(lends)
+	if !h.superseded {
+		until, now := d.Until, max(hlc.At(m.wall), m.clock.Highest())
+		if lends := m.lends().Milliseconds(); until.Millis()-now.Millis() < lends/2 {
+			until = now + hlc.At(lends)
+		}
+		m.lend(h.ballot, until)
 	}
-	m.lend(h.ballot, until)
 	h.round, _ = m.nextCounter() // an answer to a process before this one is an answer to nothing that this one asks
-	question := &wire.Mandate{Owners: d.owners, Round: h.round, Ballot: h.ballot, Until: until}
+	question := &wire.Mandate{Owners: h.owners, Round: h.round, Ballot: h.ballot, Until: d.Until}
 	for i := range h.votes {
 		if v := &h.votes[i]; m.isDue(*v) {
 			v.asked, v.silent, v.wants = m.mono, true, h.wants
-			m.send(m.memberOf(v.replica), m.latest(), question)
+			if member := m.configuration.MemberOf(v.life); member >= 0 {
+				m.send(member, m.latest(), question)
+			}
 		}
 	}
 }
@@ -158,35 +166,37 @@ func (m *Machine) isDue(v vote) bool {
 }
 
 // receiveVote takes an answer. One for another ballot says that somebody else has the mandate.
-func (m *Machine) receiveVote(from int, said *wire.Mandate) {
+func (m *Machine) receiveVote(from int, epoch uint64, said *wire.Mandate) {
 	h := &m.decider.holder
 	if said.Ballot != h.ballot {
 		h.floor = max(h.floor, said.Ballot.Time)
 		if h.ballot != (mandate.Ballot{}) && said.Ballot.Compare(h.ballot) > 0 {
-			m.refuse(m.configuration.Members[from].Replica)
+			m.refuse(m.configuration.Members[from].Life)
 		}
 		return
 	}
 	for i := range h.votes {
 		v := &h.votes[i]
-		if v.replica != m.configuration.Members[from].Replica || said.Round <= v.round {
+		if v.life != m.configuration.Members[from].Life || said.Round <= v.round {
 			continue
 		}
 		if v.round == 0 {
 			v.first = said.Have
 		}
 		v.round, v.until, v.before, v.have, v.silent = said.Round, said.Until, said.Before, said.Have, false
+		a := m.configuration.Assignment(v.replica)
+		v.last = epoch >= m.configuration.Epoch && (a == nil || a.Stage == view.Closed)
 	}
 	m.countVotes()
 	m.stepDown()
 }
 
 // refuse notes that an owner votes for a later ballot. The others may be enough still for what has been made.
-func (m *Machine) refuse(replica causal.ReplicaID) {
+func (m *Machine) refuse(life view.LifeID) {
 	h, left := &m.decider.holder, 1
 	for i := range h.votes {
 		v := &h.votes[i]
-		v.refuses = v.refuses || v.replica == replica
+		v.refuses = v.refuses || v.life == life
 		if !v.refuses {
 			left++
 		}
@@ -196,34 +206,6 @@ func (m *Machine) refuse(replica causal.ReplicaID) {
 		m.resign()
 	}
 	m.stepDown()
-}
-
-// stepDown gives up a mandate that is not the latest one, once nobody waits for what was made under it.
-func (m *Machine) stepDown() {
-	if !m.decider.holder.superseded {
-		return
-	}
-	for _, c := range m.waiting.deciding.all() {
-		if c.waits() && c.made() {
-			return
-		}
-	}
-	m.resign()
-}
-
-// resign gives the mandate up, as somebody else has it, or the owners are others. What was made under it may hold or not.
-func (m *Machine) resign() {
-	h := &m.decider.holder
-	if h.ballot == (mandate.Ballot{}) {
-		return
-	}
-	m.probe(ProbeMandateLost)
-	*h = holder{round: h.round, wants: h.wants, floor: h.floor, rest: m.mono + time.Duration(m.random.Uint64()%uint64(m.config.HeartbeatInterval/4))}
-	for _, c := range m.waiting.deciding.all() {
-		if c.waits() && c.decided {
-			m.giveUpDeciding(c)
-		}
-	}
 }
 
 // hasVotes tells whether more than half of the owners have what a call has met or made, and vote for this node still.
@@ -237,7 +219,15 @@ func (m *Machine) hasVotes(c *call) bool {
 		}
 		if _, lacks := m.configuration.Missing(c.slot, v.have.At(c.slot), causal.Vector{c.result.dot}); !lacks || c.result.dot.Seq == 0 {
 			votes++
+		} else if v.last && m.isInherited(c) {
+			votes++ // a former owner takes no more writes, and no later holder can have its vote
 		}
 	}
 	return 2*votes > len(h.votes)+1
+}
+
+// isInherited tells whether more than half of the replicas of now are known to have what a call has made.
+func (m *Machine) isInherited(c *call) bool {
+	have, _ := m.copiesOf(c, &c.result)
+	return 2*have > len(m.replicasOf(c))
 }

@@ -192,7 +192,7 @@ func (m *Machine) startOver(c *view.Configuration) {
 	fresh := newMachine(m.config, m.random)
 	fresh.position, fresh.dirty, fresh.newborn = m.position, m.dirty, true
 	fresh.step = m.step
-	fresh.nextBeat, fresh.lastStep, fresh.stopping = m.mono, m.lastStep, m.stopping
+	fresh.nextBeat, fresh.lastStep, fresh.ends, fresh.stopping = m.mono, m.lastStep, m.ends, m.stopping
 	fresh.beget()
 	fresh.imports = m.imports
 	fresh.imports.paced = 0

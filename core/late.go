@@ -43,6 +43,12 @@ func (m *Machine) isOld(sent wire.Stamp) bool {
 	return age < -patience || age > m.config.RetryInterval
 }
 
+// isOfThisBoot tells whether a time that another member gives back is one of this process.
+func (m *Machine) isOfThisBoot(sent wire.Stamp) bool {
+	age := time.Duration(m.stamp().Since(sent)) * time.Millisecond
+	return sent != 0 && age >= -patience && age <= farOff
+}
+
 // isLate sends a forwarded write back that was long under way, or has waited here for long.
 func (m *Machine) isLate(c *call) bool {
 	if c.sent == 0 || c.state == callDeciding || !m.isOld(c.sent) { // whoever waits for votes has been heard in time
@@ -65,12 +71,13 @@ func (m *Machine) sendBack(c *call) {
 // when a machine was suspended. Then its clients' writes wait a moment, in which it hears who of them is gone.
 func (m *Machine) noticePause(wall int64) {
 	gap := time.Duration(wall-m.mono.Milliseconds()-m.clocks.own) * time.Millisecond
-	if m.dueAt == 0 || m.mono-m.dueAt <= patience && gap <= time.Second {
+	late := m.mono - max(m.dueAt, m.lastStep) // a wake-up may be asked for a time that is long over
+	if m.dueAt == 0 || late <= patience && gap <= time.Second {
 		return
 	}
 	m.awakeAt = m.mono + m.config.HeartbeatInterval/4
 	m.disk.since = 0 // it may have done its work meanwhile
-	if max(m.mono-m.dueAt, gap) > m.config.SuspectAfter && m.configuration != nil {
+	if max(late, gap) > m.config.SuspectAfter && m.configuration != nil {
 		// The others did without it meanwhile.
 		for i := range m.peers {
 			m.peers[i].stale = true

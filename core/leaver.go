@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -9,6 +10,16 @@ import (
 
 // A member that is to leave goes when all who serve its slots hold what it held. One of them that is down does not keep
 // it, if the others do: it gets the rest from them when it is back.
+
+// leavesNow refuses a write: the answer of its owner might come when this node is no member any more.
+const leavesNow = "This node is being deleted from the view; ask another one. Nothing was done"
+
+// finishesWrites tells whether writes would end in doubt if the closed replica ids of this life retired now: conditional ones that wait
+// for the votes of former owners, and all that a leaving member has handed on.
+func (m *Machine) finishesWrites() bool {
+	return m.decider.holder.superseded || m.configuration.Members[m.self].Leaving &&
+		slices.ContainsFunc(m.waiting.timers.Items(), func(c *call) bool { return c.op.Writes() && !c.repeats() })
+}
 
 // absentees lists those whom a leaving member waits for, if all of them are down and have been for a while. Otherwise
 // there is nobody, or one who will report soon.

@@ -101,8 +101,10 @@ type presence struct {
 	awakeAt  time.Duration // until when writes of clients wait after this node has stood still
 	missed   bool          // this node was away, and may lack what was written meanwhile
 	returnBy time.Duration // when writes wait for that no longer
+	backed   bool          // its shard has been able to decide with it, in this process
 	heldBack bool          // some calls wait until it is back
-	stopping bool          // the process is to end
+	ends     bool          // the process is to end,
+	stopping bool          // and has told the others
 	partAt   time.Duration // then it waits no longer for members that have sent no notice, as in earlier releases
 }
 
@@ -230,8 +232,10 @@ func (m *Machine) Step(input Input, output *Output) {
 	case InputMessage:
 		m.receive(input.Message)
 	case InputStop:
-		m.stop()
+		m.ends = true
+		m.supersede()
 	}
+	m.stop()
 	if m.stage == ending && !m.noRoom {
 		m.startOver(m.configuration)
 	}
@@ -242,6 +246,10 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.importSome()
 	m.dropTombstones()
 	m.runLog()
+	m.finishMandate()
+	m.makeWay()
+	m.noteBacked()
+	m.leaveChanges()
 	m.lastStep = m.mono
 	if m.dirty {
 		m.position++
@@ -324,16 +332,18 @@ func (m *Machine) receive(message *wire.Message) {
 	}
 }
 
-// heard notes that a member gave a sign of life.
+// heard notes that a member gave a sign of life. That of a member that has stopped may be a late message: it gets no request before a
+// notice, or the answer to a Hello, shows a new process.
 func (m *Machine) heard(from int) {
 	if !m.contacts.reached || len(m.contacts.strangers) > 0 {
 		m.reach(m.configuration.Members[from].Address)
 	}
+	p := &m.peers[from]
 	if m.detector.Heard(from, m.mono) {
-		m.peers[from].stopping, m.peers[from].parted = false, false
+		p.doubted, p.parted = p.stopping, false
 		m.probe(ProbePeerReturned)
 		m.log("%s is up again", m.configuration.Members[from].Address)
-		if !m.peers[from].noticed {
+		if !p.noticed || p.stopping {
 			m.tellNotice(from, 0, true) // it may not have heard the question
 		}
 	}
@@ -358,7 +368,7 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	case *wire.Notice:
 		m.receiveNotice(from, body)
 	case *wire.Mandate:
-		m.receiveMandate(from, body)
+		m.receiveMandate(from, message.Epoch, body)
 	case *wire.Raft:
 		m.receiveRaft(message.From, body)
 	case *wire.Propose:

@@ -24,6 +24,7 @@ type decider struct {
 	open          bool   // nothing of former owners is to come
 	level         bool   // this node has all that those of now had when they became owners
 	holder        holder
+	succession    succession
 }
 
 // adoptOwners finds out who the owners are whose votes count.
@@ -35,7 +36,8 @@ func (m *Machine) adoptOwners() {
 	}
 	if owners != d.owners {
 		d.owners, d.level = owners, owners != 0 && (owners == d.voted || m.isFirst())
-		m.resign()
+		d.succession = succession{}
+		m.supersede()
 	}
 	d.open = owners != 0
 	if d.open {
@@ -45,7 +47,8 @@ func (m *Machine) adoptOwners() {
 	}
 	if !d.open {
 		d.level = false // more is to come
-		m.resign()
+		d.succession = succession{}
+		m.supersede()
 	}
 }
 
@@ -100,6 +103,9 @@ func (m *Machine) isLevel() bool {
 
 // decides is the member that decides on conditional writes of the own shard, as far as this node knows; -1 for none.
 func (m *Machine) decides() int {
+	if heir := m.heir(); heir >= 0 {
+		return heir
+	}
 	if a := m.configuration.Assignment(m.decider.Ballot.Replica); a != nil && a.Stage == view.Serving && m.decider.voted == m.decider.owners {
 		if member := m.configuration.MemberOf(a.Life); member == m.self || m.takes(member) && !m.peers[member].full {
 			return member
@@ -128,21 +134,37 @@ func (m *Machine) lend(b mandate.Ballot, until hlc.Time) bool {
 }
 
 // receiveMandate takes a question of an owner that decides, or an answer to one.
-func (m *Machine) receiveMandate(from int, said *wire.Mandate) {
+func (m *Machine) receiveMandate(from int, epoch uint64, said *wire.Mandate) {
 	d := &m.decider
 	switch {
-	case d.owners == 0 || said.Owners != d.owners || m.stage != member:
+	case m.stage != member || said.Owners == 0:
+		m.probe(ProbeMandateForeign)
+	case said.Answer && said.Owners == d.holder.owners:
+		m.receiveVote(from, epoch, said)
+	case !said.Answer && said.Owners == d.voted && said.Ballot == d.Ballot && (d.voted != d.owners || !d.open):
+		// The holder finishes what it made before the owners changed. It is lent nothing more.
+		m.tellVote(from, d.voted, said.Round, d.Voter)
+	case said.Owners != d.owners:
 		m.probe(ProbeMandateForeign)
 	case said.Answer:
-		m.receiveVote(from, said)
+		if said.Round == d.succession.round {
+			m.receiveWay(from, said)
+		}
+	case said.Ballot == mandate.Ballot{}:
+		m.receiveAnnouncement(from, said.Round)
 	case m.isLevel():
 		if m.lend(said.Ballot, said.Until) && said.Ballot != d.holder.ballot {
 			m.resign()
 		}
-		m.send(from, m.latest(), &wire.Mandate{
-			Owners: d.owners, Round: said.Round, Ballot: d.Ballot, Until: d.Until, Answer: true, Before: d.Before, Have: m.store.Have().Clone(),
-		})
+		m.tellVote(from, d.owners, said.Round, d.Voter)
 	}
+}
+
+// tellVote answers a question with what this node has lent among some owners, and with what it has.
+func (m *Machine) tellVote(member int, owners, round uint64, lent mandate.Voter) {
+	m.send(member, m.latest(), &wire.Mandate{
+		Owners: owners, Round: round, Ballot: lent.Ballot, Until: lent.Until, Answer: true, Before: lent.Before, Have: m.store.Have().Clone(),
+	})
 }
 
 func (m *Machine) recordMandate() {

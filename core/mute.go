@@ -27,10 +27,9 @@ func (m *Machine) mute() string {
 
 // whoHoldsUp names a member that is down and has to tell first what it has, since the owners are others now; "" for none.
 func (m *Machine) whoHoldsUp() string {
-	d := &m.decider
 	for i := range m.configuration.Members {
 		life := m.configuration.Members[i].Life
-		if life == 0 || m.detector.Up(i) || d.open && d.level {
+		if life == 0 || m.detector.Up(i) || m.isLevel() {
 			continue
 		}
 		for _, a := range m.configuration.AssignmentsOf(life) {
@@ -69,9 +68,9 @@ func (m *Machine) whoIsMute() string {
 
 // votesFor tells whether another owner, by its place among those that serve, has voted lately.
 func (m *Machine) votesFor(place int) bool {
-	replica := m.configuration.Members[m.home.Serving[place]].Replica
+	life := m.configuration.Members[m.home.Serving[place]].Life
 	for i := range m.decider.holder.votes {
-		if v := &m.decider.holder.votes[i]; v.replica == replica {
+		if v := &m.decider.holder.votes[i]; v.life == life {
 			return !v.silent
 		}
 	}

@@ -16,29 +16,49 @@ const (
 	// searchEvery is how many heartbeat intervals lie between two questions to former members: most are gone for good, and a
 	// shell is to forget their connections in between.
 	searchEvery = 16
+	// eagerSearches is how many questions an address gets at that pace. After them each pause is twice the one before,
+	eagerSearches = 8
+	// up to so many times the first one.
+	longestPause = 128
 	// maxFormer bounds the addresses of former members that are asked; the latest ones are kept.
 	maxFormer = 64
 )
 
+// former is the address of a member of before.
+type former struct {
+	address string
+	rounds  int // of the search since it was noted
+}
+
+// isDue tells whether it is asked in this round. The search has no end: a node may return after any time.
+func (f *former) isDue() bool {
+	late := f.rounds - eagerSearches
+	return late <= 0 || late&(late-1) == 0 || late%longestPause == 0
+}
+
 // noteFormer notes addresses that may have a node which takes itself for a member of the store and is none any more.
 func (m *Machine) noteFormer(addresses ...string) {
 	for _, address := range addresses {
-		if address != m.founder.Address && m.configuration.MemberAt(address) < 0 && !slices.Contains(m.contacts.formers, address) {
-			m.contacts.formers = append(m.contacts.formers, address)
+		if address != m.founder.Address && m.configuration.MemberAt(address) < 0 {
+			m.endSearch(address)
+			m.contacts.formers = append(m.contacts.formers, former{address: address})
 		}
 	}
 	m.contacts.formers = slices.Delete(m.contacts.formers, 0, max(0, len(m.contacts.formers)-maxFormer))
 }
 
-// search asks the former members from time to time who they are, each until it has said that it knows.
+// search asks the former members ever more seldom who they are, each until it has said that it knows.
 func (m *Machine) search() {
 	if m.mono < m.contacts.nextSearch {
 		return
 	}
 	m.deferSearch()
-	m.contacts.formers = slices.DeleteFunc(m.contacts.formers, func(address string) bool { return m.configuration.MemberAt(address) >= 0 })
-	for _, address := range m.contacts.formers {
-		m.sendForming(address, 0, m.adoptedAt, m.greeting())
+	m.contacts.formers = slices.DeleteFunc(m.contacts.formers, func(f former) bool { return m.configuration.MemberAt(f.address) >= 0 })
+	for i := range m.contacts.formers {
+		f := &m.contacts.formers[i]
+		if f.rounds++; f.isDue() {
+			m.sendForming(f.address, 0, m.adoptedAt, m.greeting())
+		}
 	}
 }
 
@@ -48,7 +68,7 @@ func (m *Machine) deferSearch() {
 
 // endSearch ends the search at an address.
 func (m *Machine) endSearch(address string) {
-	m.contacts.formers = slices.DeleteFunc(m.contacts.formers, func(a string) bool { return a == address })
+	m.contacts.formers = slices.DeleteFunc(m.contacts.formers, func(f former) bool { return f.address == address })
 }
 
 // update hands the configuration to a peer that has answered with an older one of this store, or with none (epoch 0) though

@@ -16,14 +16,18 @@ type peer struct {
 	lastHave causal.Coverage // the one before
 	copied   uint64          // keys, by full copies since the last reshard began
 	toCopy   uint64
-	full     bool // its disk is full: it would not take a write
-	heard    bool // it has told what follows
-	restores bool // it has keys from a backup that are not in the store yet
-	stopping bool // its process is about to end: it takes nothing more
-	parted   bool // it knows the same of this node, and waits for no answer
+	full     bool          // its disk is full: it would not take a write
+	heard    bool          // it has told what follows
+	restores bool          // it has keys from a backup that are not in the store yet
+	stopping bool          // its process is about to end: it takes nothing more
+	parted   bool          // it knows the same of this node, and waits for no answer
+	stopsAt  time.Duration // when it was heard to stop
+	doubted  bool          // it was heard again after it had stopped, and has sent no notice since
 
+	knows   bool       // it has had a notice of this process
 	notices bool       // it sends notices, which earlier releases do not
 	latest  wire.Stamp // of its last one
+	final   wire.Stamp // of the last one of a process that has stopped, once another one has followed
 	noticed bool       // it has told what follows
 	clock   int64      // its wall clock, as what is to be added to the monotonic clock here, in milliseconds
 	stamp   wire.Stamp // the same of its stamps

@@ -112,6 +112,13 @@ func describeState(b *wire.State) string {
 }
 
 func describeMandate(b *wire.Mandate) string {
+	switch {
+	case b.Ballot.Replica != 0:
+	case b.Answer:
+		return "mandate of nobody"
+	default:
+		return "mandate: make way"
+	}
 	text := fmt.Sprintf("mandate of replica %d, up to %s", b.Ballot.Replica, clockText(b.Until))
 	if !b.Answer {
 		return text + "?"

@@ -28,6 +28,10 @@ func (m *Machine) request(r *Request) {
 		m.question(c, r.Shard)
 		return
 	}
+	if r.Op.Writes() && m.configuration.Members[m.self].Leaving {
+		m.answer(c, result{status: wire.StatusForming, reason: leavesNow})
+		return
+	}
 	c.shard = r.Shard               // OpList; the others follow from their key
 	c.context.Vector = m.vector[:0] // reused: whatever outlives this Step is copied
 	var err error
@@ -57,6 +61,8 @@ func (m *Machine) route(c *call) {
 		return
 	}
 	switch {
+	case m.stopping && c.when.Asked:
+		m.turnAway(c)
 	case !c.fromMember() && c.op.Writes() && !c.repeats() && !m.isAwake():
 		m.holdBack(c, m.config.RetryInterval)
 	case m.noRoom && c.op.Writes():

@@ -15,45 +15,10 @@ import (
 // Whoever restarts nodes in turns takes one away when the last one is back. That is safe for what is stored, whatever becomes of the
 // disks, if a node says that it is back only when it holds its share of the copies, and if it goes only when others hold what it has.
 
-// Unready says why others may not count on this node yet, "" if they may.
-func (m *Machine) Unready() string {
-	if obstacle := m.Obstacle(); obstacle != "" {
-		return obstacle
-	}
-	for _, a := range m.own {
-		if a.Stage == view.Learning && !a.Target {
-			return "This node copies its shard from others"
-		}
-	}
-	switch {
-	case m.hangs:
-		return m.fullAt(m.self)
-	case !m.clocks.sure:
-		return "This node compares its clock with those of others"
-	case m.missed:
-		return "This node gets what was written while it was away"
-	case !m.votes():
-		return "This node has no vote yet in changes of members and shards"
-	}
-	return ""
-}
-
-// votes tells whether the majority that decides can do without somebody else as soon as this node is there: it votes, and nobody who is
-// gone does. Where enough others vote, it need not. One of two has to know that they are two for good, or it could not decide alone.
-func (m *Machine) votes() bool {
-	status := m.raft.Status()
-	voters := status.Voters
-	if len(voters) == 2 && !status.Settled {
-		return false
-	}
-	gone := slices.ContainsFunc(voters, func(id consensus.ID) bool { return m.configuration.MemberOf(view.LifeID(id)) < 0 })
-	leaving := m.configuration.Members[m.self].Leaving
-	return !gone && (leaving || len(voters) >= consensus.MaxVoters || slices.Contains(voters, consensus.ID(m.founder.Life)))
-}
-
 // stop begins to end the process: the others hand this node nothing more, and what waits here, and has not been made, is asked of them.
+// They would take the mandate at once, so its conditional writes get their votes first.
 func (m *Machine) stop() {
-	if m.stopping {
+	if !m.ends || m.stopping || m.hasUnconfirmed() {
 		return
 	}
 	m.stopping, m.nextBeat, m.partAt = true, m.mono, m.mono+m.config.HeartbeatInterval/2
@@ -62,15 +27,39 @@ func (m *Machine) stop() {
 	}
 	m.lookAgain()
 	for _, c := range m.waiting.all() {
-		if c.state != callParked || !c.waits() {
-			continue
-		}
-		if c.fromMember() {
-			m.sendBack(c)
-		} else if !c.fromRestore() {
-			m.answer(c, result{status: wire.StatusForming, reason: stopsNow})
+		if c.waits() && !c.fromRestore() && (c.state == callParked || c.state == callDeciding || c.watches()) {
+			m.turnAway(c)
 		}
 	}
+}
+
+// turnAway has a call that has not run asked of another node.
+func (m *Machine) turnAway(c *call) {
+	switch {
+	case !c.fromMember():
+		m.answer(c, result{status: wire.StatusForming, reason: stopsNow})
+	case c.op == wire.OpList: // "moved" would be taken for another layout, or an earlier release
+		m.answer(c, result{status: wire.StatusRefused, reason: stopsNow})
+	default:
+		m.sendBack(c)
+	}
+}
+
+// leaveChanges answers the requests for changes of members and shards when the process may end. The changes go on without it.
+func (m *Machine) leaveChanges() {
+	if len(m.administration.requests) == 0 || !m.MayEnd() {
+		return
+	}
+	for _, p := range m.administration.requests {
+		response := Response{Status: wire.StatusForming, Reason: stopsNow}
+		if p.decided {
+			response = Response{Status: wire.StatusUnfinished, Outcome: p.outcome, Reason: "this node stops"}
+		} else if p.offered {
+			response = Response{Status: wire.StatusUnknown, Reason: "this node stops"}
+		}
+		m.answerAdministrator(p, response)
+	}
+	m.administration.requests = nil
 }
 
 const stopsNow = "This node stops; ask another one. Nothing was done"
@@ -96,9 +85,14 @@ func (m *Machine) MayEnd() bool {
 	return m.waiting.len() == 0 && m.position <= m.durable && (slots.IsEmpty() || !taken)
 }
 
-// awaits tells whether this node waits for an answer of a life.
-func (m *Machine) awaits(life view.LifeID) bool {
-	return slices.ContainsFunc(m.waiting.timers.Items(), func(c *call) bool { return c.latest() == life })
+// needs tells whether a member that stops is to stay for this node: to answer a call, to vote on what was decided before it said so, or
+// to tell what it has after a change of owners.
+func (m *Machine) needs(member int) bool {
+	life, since := m.configuration.Members[member].Life, m.peers[member].stopsAt
+	waits := func(c *call) bool {
+		return c.latest() == life || c.state == callDeciding && c.decided && c.since <= since
+	}
+	return slices.ContainsFunc(m.waiting.timers.Items(), waits) || m.mono-since < m.config.ForwardTimeout && m.getsLevel()
 }
 
 // Alone says what nobody else holds of what this node has, and why, "" if others hold everything.

@@ -34,6 +34,9 @@ func (m *Machine) hailedBy(message *wire.Message, w *wire.Welcome) {
 		m.update(w.Address, message.From, 0)
 	case message.Cluster == m.configuration.Cluster:
 		m.reach(w.Address)
+		if i := m.configuration.MemberOf(message.From); i >= 0 && m.peers[i].doubted {
+			m.peers[i].stopping, m.peers[i].doubted = false, false
+		}
 		m.told(message, w)
 		if m.configuration != nil {
 			m.update(w.Address, message.From, message.Epoch)

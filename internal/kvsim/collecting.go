@@ -24,7 +24,7 @@ func collecting(s Scenario, name string) Scenario {
 
 // Collecting is the scenario of those who run the store, with a store that forgets what was deleted.
 func Collecting() Scenario {
-	s := collecting(Membership(), "collecting")
+	s := collecting(changing(), "collecting")
 	s.Promises = append([]string{string(core.ProbeCopyWithheld)}, s.Promises...)
 	return s
 }

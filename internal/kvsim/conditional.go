@@ -40,7 +40,9 @@ func Conditional() Scenario {
 }
 
 // ConditionalMembership does the same while owners change and lose their memories.
-func ConditionalMembership() Scenario { return conditional(Membership(), "conditional-membership") }
+func ConditionalMembership() Scenario {
+	return withTurns(conditional(changing(), "conditional-membership"))
+}
 
 // ConditionalDisks has crashes at any write as well.
 func ConditionalDisks() Scenario { return conditional(DisksMembership(), "conditional-disks") }

@@ -12,7 +12,7 @@ import (
 // Crowded has many keys in few slots, while shards split and merge: copies and pages go through a slot in many parts. Clients write
 // the same keys for seconds, for hours and for good, and want more replicas to have some of that.
 func Crowded() Scenario {
-	s := collecting(Membership(), "crowded")
+	s := collecting(changing(), "crowded")
 	s.Workload.Names = crowdedKeys()
 	s.Workload.Keys = len(s.Workload.Names)
 	s.Workload.Puts = netsim.Ratio{Num: 40, Den: 100}

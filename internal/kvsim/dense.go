@@ -38,7 +38,7 @@ func Contended() Scenario {
 	s.Promises = probeNames([]core.Probe{
 		core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeConditionAnew, core.ProbeMandateLost,
 	})
-	return s
+	return withTurns(s)
 }
 
 // Watching has clients follow the changes of two shards, and delete as much as they write.
@@ -52,7 +52,7 @@ func Watching() Scenario {
 	s.Core.Limits.Changes = 2
 	s.Core.DependencyWait = 2 * time.Second // and half of that for the next change, so that some wait in vain
 	s.Promises = append(probeNames([]core.Probe{core.ProbeCollected, core.ProbeExpired}), ProbePageCloses, ProbeWaitsForChange)
-	return s
+	return withTurns(s)
 }
 
 // Paging has clients read pages, or begin to follow all keys, while others write the same few keys: what the shards tell comes one key

@@ -17,7 +17,7 @@ import (
 
 // Expiring has clients that write many keys for a few seconds only, on nodes whose clocks differ.
 func Expiring() Scenario {
-	s := collecting(Membership(), "expiring")
+	s := collecting(changing(), "expiring")
 	s.Workload.Puts = netsim.Ratio{Num: 45, Den: 100}
 	s.Workload.Expiring = netsim.Ratio{Num: 3, Den: 5}
 	s.Promises = append([]string{string(core.ProbeExpired)}, s.Promises...)

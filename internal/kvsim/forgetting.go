@@ -14,7 +14,7 @@ import (
 // their memory while others have begun to copy it; in the other half all founders are deleted and die, and the store
 // lives on in nodes whose VIEW names nobody else.
 func Forgetting() Scenario {
-	s := Membership()
+	s := changing()
 	s.Name = "forgetting"
 	s.Forgets = true
 	s.Servers, s.Founders, s.Shards = 9, 4, 2

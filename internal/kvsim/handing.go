@@ -93,6 +93,9 @@ func ownersAskForWhatIsThere(r *run, o *observation) error {
 	}
 	for i := range r.output.Sends {
 		if f, ok := r.output.Sends[i].Message.Body.(*wire.Forward); ok && !f.Final && f.Op.OnKey() && s.owns(shard.SlotOf(f.Key)) {
+			if _, again := r.forwards[forward{s.life, f.Counter}]; again {
+				continue // it was no owner the first time
+			}
 			return fmt.Errorf("%s owns %s, and has %s answer a %s", r.names[s.index], f.Key, r.output.Sends[i].To, f.Op)
 		}
 	}

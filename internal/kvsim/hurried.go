@@ -9,7 +9,7 @@ import (
 
 // Hurried has the store change all the time, in a short time, while messages arrive once more that belong to what it was before.
 func Hurried() Scenario {
-	s := collecting(Membership(), "hurried")
+	s := collecting(changing(), "hurried")
 	administration := s.Administration
 	s = dense(s)
 	s.Servers, s.Founders = 6, 5

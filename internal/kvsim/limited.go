@@ -11,7 +11,7 @@ import (
 // Limited is aimed at what fills up: each node has settings of its own, with limits that are a hundredth of the usual ones,
 // and at times little memory.
 func Limited() Scenario {
-	s := Membership()
+	s := changing()
 	s.Name = "limited"
 	s.Varies = true
 	s.Workload.Keys = 16

@@ -19,7 +19,7 @@ import (
 
 // Listing has clients that list keys page by page, each page at another node, while shards split and merge.
 func Listing() Scenario {
-	s := collecting(Membership(), "listing")
+	s := collecting(changing(), "listing")
 	s.Workload.Keys = 24
 	s.Workload.Listing, s.Workload.Waiting = netsim.Ratio{Num: 1, Den: 2}, netsim.Ratio{Num: 1, Den: 2}
 	s.Workload.Puts = netsim.Ratio{Num: 40, Den: 100}
@@ -29,7 +29,7 @@ func Listing() Scenario {
 	s.Promises = []string{
 		string(core.ProbeCollected), string(core.ProbeExpired), ProbeReshardSwitched, ProbeNextPage, ProbePageAnew,
 	}
-	return s
+	return withTurns(s)
 }
 
 // lists makes an operation one that lists keys, if its train does that.

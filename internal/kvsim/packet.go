@@ -106,6 +106,9 @@ func describeMessage(m *wire.Message) string {
 	case *wire.Holdings:
 		return fmt.Sprintf("holdings, has %s, promise %s, ready %t, wanted %t, watermark %s in epoch %d over %s", b.Have, b.Promise, b.Ready, b.Wanted, b.Watermark.Clock, b.Watermark.Epoch, b.Watermark.Vector)
 	case *wire.Mandate:
+		if !b.Answer && b.Ballot.Replica == 0 {
+			return fmt.Sprintf("mandate, make way, question %d", b.Round)
+		}
 		if b.Answer {
 			return fmt.Sprintf("mandate, lent to replica %d since %s until %s, after %s, has %s, answer %d", b.Ballot.Replica, b.Ballot.Time, b.Until, b.Before, b.Have, b.Round)
 		}

@@ -10,7 +10,7 @@ import (
 // while others join, and the founders besides it are deleted, lose their memory, or never come back. What the nodes
 // were started with names the founders only.
 func Replaced() Scenario {
-	s := Membership()
+	s := changing()
 	s.Name = "replaced"
 	s.Servers, s.Founders, s.Shards = 6, 3, 1
 	s.Late = netsim.Range{Min: 7 * netsim.Second, Max: 26 * netsim.Second}

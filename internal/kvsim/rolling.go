@@ -19,10 +19,7 @@ func Rolling() Scenario {
 	s.Workload.To = 108 * netsim.Second
 	s.Workload.MinTimeout = 6 * netsim.Second
 	s.Workload.Confirmed = netsim.Ratio{Num: 1, Den: 4}
-	s.Faults = netsim.Swarm{
-		Count: 8, Strongest: 200 * netsim.Millisecond,
-		Kinds: []netsim.FaultKind{netsim.Delay, netsim.Reorder, netsim.Duplicate, netsim.Slow},
-	}
+	s.Faults = s.slowness()
 	s.Lags = netsim.Swarm{}
 	s.Phases = lab.Phases{ChaosEnd: 110 * netsim.Second, Settled: 140 * netsim.Second, End: 150 * netsim.Second}
 	s.MaxEvents = 150_000

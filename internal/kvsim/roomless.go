@@ -14,7 +14,7 @@ import (
 // Roomless has memory get full where a node copies a shard, or where others write: what comes then is lost on its way, and has to be
 // got later.
 func Roomless() Scenario {
-	s := Membership()
+	s := changing()
 	s.Name = "roomless"
 	s.Workload.Keys = 16
 	s.Workload.Puts = netsim.Ratio{Num: 40, Den: 100}

@@ -22,29 +22,33 @@ type run struct {
 	invariants [moments][]invariant
 	waitLimit  int
 
-	world      *netsim.World[Packet]
-	seed       netsim.Seed
-	inside     netsim.Seed // draws after which steps a machine is looked into
-	plan       []Operation // the workload, then the audit
-	repairs    int32       // where in plan the world has healed
-	audits     int32       // where the audit begins in plan
-	fates      []fate      // by operation
-	asks       []ask       // likewise
-	servers    []*server   // the current boots
-	clients    []client
-	removing   []bool                         // by server: a deletion of it was asked for and not declined
-	leaves     []netsim.Time                  // by server: since when it is to leave the store; zero: it is not
-	lastChance bool                           // what must be over before the world heals has been judged
-	ruinous    bool                           // the faults take something away for good
-	inOrder    bool                           // nodes are stopped in order, one at a time, and nothing else takes anything away
-	replaces   bool                           // the disks of some are lost then
-	turned     bool                           // somebody has been stopped
-	began      map[electorate]causal.Coverage // what owners had when they became that
-	unasked    map[electorate]netsim.Time     // and when that was, unless they founded the store
-	onlyPauses bool                           // nodes stand still, and nothing else is in anybody's way
-	heedsReady bool                           // a fault waits for a node to be ready
-	stuck      bool                           // too much is lost for good to decide anything, as the audit found
-	repaired   bool                           // somebody deletes the nodes that never come back
+	world       *netsim.World[Packet]
+	seed        netsim.Seed
+	inside      netsim.Seed // draws after which steps a machine is looked into
+	plan        []Operation // the workload, then the audit
+	repairs     int32       // where in plan the world has healed
+	audits      int32       // where the audit begins in plan
+	fates       []fate      // by operation
+	asks        []ask       // likewise
+	servers     []*server   // the current boots
+	clients     []client
+	removing    []bool                         // by server: a deletion of it was asked for and not declined
+	leaves      []netsim.Time                  // by server: since when it is to leave the store; zero: it is not
+	lastChance  bool                           // what must be over before the world heals has been judged
+	ruinous     bool                           // the faults take something away for good
+	inOrder     bool                           // nodes are stopped in order, one at a time, and nothing else takes anything away
+	replaces    bool                           // the disks of some are lost then
+	turned      bool                           // somebody has been stopped
+	began       map[electorate]causal.Coverage // what owners had when they became that
+	unasked     map[electorate]netsim.Time     // and when that was, unless they founded the store
+	onlyPauses  bool                           // nodes stand still, and nothing else is in anybody's way
+	heedsReady  bool                           // a fault waits for a node to be ready
+	heedsTurn   bool                           // or for all of them,
+	nextTurn    netsim.Time                    // which is told from then on; zero: it has been told
+	rearranging bool                           // owners change,
+	rearranged  netsim.Time                    // or did so until then
+	stuck       bool                           // too much is lost for good to decide anything, as the audit found
+	repaired    bool                           // somebody deletes the nodes that never come back
 
 	backups        backups
 	transfers      transfers
@@ -103,18 +107,13 @@ type run struct {
 
 // newRun prepares what all seeds of a scenario share.
 func newRun(s *Scenario) *run {
-	r := &run{
+	return &run{
 		scenario: s, forwards: make(map[forward]route), names: append(s.names(), "repairer"), keys: s.Workload.keys(), invariants: invariants(),
 		servers: make([]*server, s.Servers), decoders: make([]wire.Decoder, s.Servers), removing: make([]bool, s.Servers), leaves: make([]netsim.Time, s.Servers),
-		clients:   make([]client, s.Workload.Clients+max(1, s.Administration.Clients)),
-		again:     messageAgain,
-		knows:     token.Codec.Knows,
-		waitLimit: 2 * s.Core.MaxWaiting, // for dependencies, and for other nodes
+		clients: make([]client, s.Workload.Clients+max(1, s.Administration.Clients)),
+		again:   messageAgain,
+		knows:   token.Codec.Knows,
 	}
-	if r.waitLimit == 0 {
-		r.waitLimit = 2 * 10_000 // the default of core.Config
-	}
-	return r
 }
 
 // reset makes the run ready for a seed and its faults. A nil plan means the one that the seed draws.
@@ -122,9 +121,15 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.seed, r.inside, r.world = seed, seed.Key("inside"), nil
 	r.ruinous = ruinous(schedule)
 	r.inOrder, r.replaces, r.heedsReady = stopsInOrder(schedule), takes(schedule, netsim.Replace), heeds(schedule, ProbeReady)
+	r.rearranging, r.rearranged = false, 0
 	r.onlyPauses = onlyPauses(schedule)
 	r.began, r.unasked = make(map[electorate]causal.Coverage), make(map[electorate]netsim.Time)
-	r.turned = false
+	r.turned, r.heedsTurn, r.nextTurn = false, heeds(schedule, ProbeTurn), 0
+	r.heedsReady = r.heedsReady || r.heedsTurn
+	r.waitLimit = 2 * r.settings().MaxWaiting // for dependencies, and for other nodes
+	if r.waitLimit == 0 {
+		r.waitLimit = 2 * 10_000 // the default of core.Config
+	}
 	r.repaired = r.scenario.Administration.Clients > 0 || takes(schedule, netsim.Kill)
 	if plan == nil {
 		r.plan = r.scenario.Plan(seed, r.plan[:0])
@@ -334,6 +339,9 @@ func (r *run) noteRoute(s *server, m *wire.Message) {
 		way := route{op: b.Op, request: r.origin(m.From, b.Request), sent: r.world.Now()}
 		if question, err := wire.ReadListing(b.Value); b.Op == wire.OpList && err == nil {
 			way.listing = &question
+		}
+		if first := r.forwards[forward{m.From, b.Counter}]; first.request == way.request {
+			way.gone = first.gone // it is sent once more, and may have been answered
 		}
 		r.forwards[forward{m.From, b.Counter}] = way
 		if number := int(way.request) - 1; number >= 0 && number < len(r.fates) {

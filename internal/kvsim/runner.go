@@ -66,7 +66,7 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 			run.tells = options.Tell
 			return netsim.Config[Packet]{
 				Seed: netsim.Seed(seed), Branches: options.Branches, Names: run.inhabitants(), Boot: run.boot,
-				Network: s.Network, Disk: s.disk(netsim.Seed(seed)), Schedule: schedule,
+				Network: s.Network, Disk: run.diskModel(), Schedule: schedule,
 				StartWithin: s.StartWithin, StartAt: s.startAt(netsim.Seed(seed)), Stored: run.disks(), ChaosEnd: s.ChaosEnd, End: s.End,
 				Encode: encodePacket, Describe: describePacket, Invariant: run.invariant,
 			}

@@ -1,7 +1,6 @@
 package kvsim
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -62,6 +61,8 @@ type Scenario struct {
 	Hanging netsim.Time
 	// More draws further faults; nil: none.
 	More disturber
+	// Turns is the share of the seeds that have stops in turns, and slowness, in the place of all other faults.
+	Turns netsim.Ratio
 
 	StartWithin netsim.Time // how far apart the nodes start
 	lab.Phases
@@ -235,7 +236,10 @@ func Single() Scenario {
 
 // Membership is the scenario of those who run the store: nodes join, are deleted, lose their memory and
 // never come back, shards split and merge, while sessions go on and everything fails.
-func Membership() Scenario {
+func Membership() Scenario { return withTurns(changing()) }
+
+// changing is what all scenarios begin with in which members and shards change.
+func changing() Scenario {
 	s := Standard()
 	s.Name = "membership"
 	s.Servers, s.Founders = 7, 6
@@ -263,7 +267,7 @@ func Membership() Scenario {
 
 // DisksMembership is Disks for those who run the store: what the configuration log must not forget.
 func DisksMembership() Scenario {
-	s := Membership()
+	s := changing()
 	s.Name = "disks-membership"
 	disks := Disks()
 	s.Faults = disks.Faults
@@ -353,41 +357,4 @@ func (s *Scenario) disk(seed netsim.Seed) netsim.DiskModel {
 		return s.SlowDisk
 	}
 	return s.Disk
-}
-
-// Schedule draws the faults of a seed.
-func (s *Scenario) Schedule(seed netsim.Seed) netsim.Schedule {
-	schedule := append(s.drawn(s.Faults, seed, netsim.FirstNodes(s.Servers)), s.Losses.draw(seed, s)...)
-	schedule = append(schedule, s.drawReplacement(seed)...)
-	schedule = append(schedule, s.drawForgetting(seed)...)
-	if s.More != nil {
-		schedule = append(schedule, s.More.draw(s, seed)...)
-	}
-	schedule = append(schedule, s.drawLies(seed)...)
-	if s.Lags.Count == 0 {
-		return schedule
-	}
-	// Shards are filled with contiguous groups of the founders, the larger ones first.
-	small, more := s.founders()/s.Shards, s.founders()%s.Shards
-	first := 0
-	for shard := range s.Shards {
-		size := small
-		if shard < more {
-			size++
-		}
-		members := netsim.FirstNodes(first+size) &^ netsim.FirstNodes(first)
-		schedule = append(schedule, s.drawn(s.Lags, netsim.Seed(seed.Draw("lags", uint64(shard))), members)...)
-		first += size
-	}
-	slices.SortStableFunc(schedule, func(a, b netsim.Fault) int { return cmp.Compare(a.At, b.At) })
-	return schedule
-}
-
-func (s *Scenario) drawn(swarm netsim.Swarm, seed netsim.Seed, targets netsim.NodeSet) netsim.Schedule {
-	if swarm.Count == 0 {
-		return nil
-	}
-	swarm.Targets = targets
-	swarm.Begin, swarm.End = 0, s.ChaosEnd
-	return swarm.Draw(seed)
 }

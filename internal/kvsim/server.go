@@ -77,7 +77,7 @@ var (
 
 // bootServer makes the process of a store node from what its disk kept.
 func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
-	config := r.scenario.Core
+	config := r.settings()
 	config.Address = r.names[boot.ID]
 	config.View, config.ShardCount = r.names[:r.scenario.founders()], r.scenario.Shards
 	if int(boot.ID) >= r.scenario.founders() {
@@ -121,6 +121,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 
 // Start implements netsim.Node.
 func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
+	s.run.planTurn()
 	if s.unsynced {
 		out.Probe(ProbeCrashUnsynced)
 	}

@@ -13,7 +13,7 @@ import (
 // Sparse has few nodes, one of which never starts: whoever runs the store invites it all the same, and asks for more shards than there
 // are nodes for.
 func Sparse() Scenario {
-	s := collecting(Membership(), "sparse")
+	s := collecting(changing(), "sparse")
 	s.Servers, s.Founders = 7, 5
 	s.More = neverStarts{}
 	s.Administration.Operations = 40

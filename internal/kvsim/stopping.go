@@ -26,15 +26,15 @@ const stopPatience = 10 * netsim.Second
 
 // stopping is what the process of a server knows of its end.
 type stopping struct {
-	ready bool        // others could count on it once
-	asked bool        // it is to end
-	since netsim.Time // when it heard that
+	readyAt netsim.Time // when others could first count on it; zero: not yet
+	asked   bool        // it is to end
+	since   netsim.Time // when it heard that
 }
 
 // Stop implements netsim.Stopper.
 func (s *server) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.stopping.asked, s.stopping.since = true, now.Mono
-	if s.adopted == nil || !s.run.allCount(s) { // who does not know the store that it has founded tells nobody there
+	if s.adopted == nil && s.run.belongs(s.index) || !s.run.allCount(s) { // who does not know the store that it has founded tells nobody there
 		s.run.disorder()
 	}
 	s.run.turned = true
@@ -43,10 +43,13 @@ func (s *server) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
 
 // proceed says that a server has become ready, and ends a process that may end.
 func (s *server) proceed(now netsim.Clock, out *netsim.Outbox[Packet]) {
-	if s.run.heedsReady && !s.stopping.ready && s.machine.Unready() == "" {
-		s.stopping.ready = true
+	if s.run.heedsReady && s.stopping.readyAt == 0 && s.machine.Unready() == "" {
+		s.stopping.readyAt = max(1, s.run.world.Now())
 		out.Probe(ProbeReady)
 	}
+	s.run.callTurn(out)
+	s.run.noteDeletions()
+	s.run.noteRearranging()
 	if s.stopping.asked && len(s.listings) == 0 && s.machine.MayEnd() {
 		s.shell.leave = 0
 		s.depart(now, 0, out)
@@ -63,9 +66,24 @@ func (r *run) counts(s *server) bool {
 	return s != nil && r.world.Up(s.id()) && s.stepped && !s.stopping.asked && s.machine.Unready() == ""
 }
 
-// allCount tells whether others may count on all servers but one.
+// allCount tells whether others may count on all members but one.
 func (r *run) allCount(but *server) bool {
-	return !slices.ContainsFunc(r.servers, func(s *server) bool { return s != but && !r.counts(s) })
+	for i, s := range r.servers {
+		if s != but && !r.counts(s) && r.belongs(i) {
+			return false
+		}
+	}
+	return true
+}
+
+// belongs tells whether the store has a place at the address of a server that some life has taken, or is still to be formed.
+func (r *run) belongs(server int) bool {
+	c := r.shadow.newest
+	if c == nil {
+		return true
+	}
+	at := c.MemberAt(r.names[server])
+	return at >= 0 && c.Members[at].Life != 0
 }
 
 // countsOn tells whether a server is to serve clients, whoever else is stopped: once all have been there.
@@ -189,7 +207,7 @@ func nothingLostInOrder(r *run, _ *observation) error {
 // stopped itself may send its clients away, but not leave them in doubt.
 func (r *run) judgeEnding(number int32, status wire.Status) {
 	f, plan := &r.fates[number], &r.plan[number]
-	if !r.inOrder || f.process == nil || !plan.Op.OnKey() || r.isAudit(number) || f.ending == succeeded || r.disturbed(f.invoked) {
+	if !r.inOrder || f.process == nil || !plan.Op.Follows() || r.isAudit(number) || f.ending == succeeded || r.disturbed(f.invoked) {
 		return
 	}
 	name := r.names[f.server]
@@ -202,6 +220,7 @@ func (r *run) judgeEnding(number int32, status wire.Status) {
 			complain("stop.answers_its_clients", "%s is stopped in order itself, and answers %s with \"%s\"", status.String())
 		}
 	case !f.counted || r.servers[f.server] != f.process:
+	case f.ending == refused && r.mayRefuse(number, status):
 	case f.ending == expired:
 		if plan.Copies == core.CopiesOne && f.returned-f.invoked >= 5*netsim.Second {
 			complain("stop.disturbs_nobody", "%s was up all the time, and had no answer to %s for %s", seconds(f.returned-f.invoked))

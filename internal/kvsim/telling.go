@@ -13,7 +13,7 @@ import (
 // What an owner tells of its keys costs it time, and the network. So it tells what is wanted, and nobody has to ask in vain.
 
 // partHasWhatIsWanted: a part has no more keys than its page may. One of changes has what the other one does not know, as far as a step may
-// look. Who waits for a change gets one, unless that takes long.
+// look. Who waits for a change gets one, unless that takes long, or the owner stops.
 func partHasWhatIsWanted(r *run, o *observation) error {
 	part, err := wire.ReadPart(o.response.Value)
 	if err != nil {
@@ -39,7 +39,8 @@ func partHasWhatIsWanted(r *run, o *observation) error {
 		return fmt.Errorf("a part has %s, and the page is to have %d at most", words.Counted(keys, "key"), r.plan[o.number].Count)
 	case most != 0 && fresh > most && len(o.question.Keys) == 0:
 		return fmt.Errorf("a part tells of %s that have changed, and a step may look at %d", words.Counted(fresh, "key"), most)
-	case since != nil && since.Wait && keys == 0 && part.Last && o.waited < netsim.Time(o.server.settings.DependencyWait)/4:
+	case since != nil && since.Wait && keys == 0 && part.Last && o.waited < netsim.Time(o.server.settings.DependencyWait)/4 &&
+		!r.answererStops(o.server):
 		return fmt.Errorf("%s waits for a change, and is told too early that there is none", r.names[o.server.index])
 	}
 	return nil

@@ -33,7 +33,7 @@ func (b *ballots) follow(r *run) {
 	}
 	for i := range r.output.Sends {
 		question, ok := r.output.Sends[i].Message.Body.(*wire.Mandate)
-		if !ok || question.Answer {
+		if !ok || question.Answer || question.Ballot == (mandate.Ballot{}) {
 			continue
 		}
 		if b.asked = question.Round; b.ballot != question.Ballot {
@@ -116,6 +116,9 @@ func votersAreLevel(r *run, o *observation) error {
 		vote, ok := r.output.Sends[i].Message.Body.(*wire.Mandate)
 		if !ok || !vote.Answer || c == nil || c.Shard(s.machine.Shard()) == nil {
 			continue
+		}
+		if owners, _ := s.machine.Mandate(); vote.Owners != owners {
+			continue // it repeats a vote among former owners
 		}
 		home := c.Shard(s.machine.Shard())
 		since, isNew := r.unasked[electorate{vote.Owners, s.life}]
