@@ -130,7 +130,7 @@ func (s *Store) try(ctx context.Context, n *node, r *request, seen []string) out
 	if code == "" || code == notFound && r.key != "" {
 		return outcome{node: n, answer: a}
 	}
-	return outcome{node: n, answer: a, err: &Error{Code: code, Key: r.key, Node: n.base, Reason: a.reason()}}
+	return outcome{node: n, sent: begin, answer: a, err: &Error{Code: code, Key: r.key, Node: n.base, Reason: a.reason()}}
 }
 
 // noAnswer says why the answer of a node has not come.

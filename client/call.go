@@ -5,7 +5,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 )
 
 // Between rounds in which nobody could answer.
@@ -24,6 +26,9 @@ func (s *Store) call(ctx context.Context, r *request) (*answer, error) {
 	}
 	if r.slot >= 0 && r.key == "" {
 		return nil, &Error{Code: Invalid, Reason: "the key is empty"}
+	}
+	if strings.ContainsFunc(r.condition[1], unicode.IsControl) {
+		return nil, &Error{Code: Invalid, Key: r.key, Reason: "the tag is none that Entry.Tag gives"}
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, &Error{Code: Unavailable, Key: r.key, Reason: "the call was over before it began: " + err.Error(), Cause: err}
@@ -101,6 +106,8 @@ func (c *calling) wait(ctx context.Context) (a *answer, done bool, err error) {
 		timer = time.After(c.pause)
 	case !c.request.writes() && c.asked < len(c.nodes):
 		timer = time.After(c.patience)
+	case len(c.nodes) == 1 && c.request.key != "" && !c.request.writes(): // a balancer may choose another node
+		timer = time.After(lastPause << (len(c.flying) - 1))
 	}
 	var over <-chan struct{}
 	if len(c.flying) == 0 || !c.request.writes() { // what has become of a write, its node or its connection says
@@ -117,6 +124,8 @@ func (c *calling) wait(ctx context.Context) (a *answer, done bool, err error) {
 	case <-timer:
 		if len(c.flying) == 0 {
 			c.pause = min(2*c.pause, lastPause)
+		}
+		if len(c.flying) == 0 || c.asked == len(c.nodes) {
 			c.begin()
 		}
 		c.patience *= 2

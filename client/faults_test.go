@@ -159,6 +159,7 @@ func (a answering) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestAgeOfSlowLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(*http.Request) (int, string) {
+			time.Sleep(900 * time.Millisecond) // a slow beginning makes nothing older
 			return 200, strings.Repeat(`data: {"all":true,"age-ms":500,"elapsed-ms":0}`+"\n\n", 3)
 		})}).Watcher("")
 		var ages []time.Duration

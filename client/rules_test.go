@@ -34,7 +34,7 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, io.ErrUnexpectedEOF
 	}
 	status, body, _ := strings.Cut(line, " ")
-	answer := &http.Response{StatusCode: map[string]int{"200": 200, "400": 400, "404": 404, "503": 503}[status], Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body))}
+	answer := &http.Response{StatusCode: map[string]int{"200": 200, "400": 400, "404": 404, "502": 502, "503": 503}[status], Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body))}
 	return answer, nil
 }
 
@@ -87,6 +87,8 @@ func TestWrites(t *testing.T) {
 		{"nobody knows", []string{perhaps, done}, false, nil, 1, client.Unknown, time.Second},
 		{"nobody knows, of the first release", []string{oldPerhaps, done}, false, nil, 1, client.Unknown, time.Second},
 		{"nobody knows, and it may be repeated", []string{perhaps, done}, false, []client.Option{client.Repeatable()}, 2, "", time.Second},
+		{"a proxy has no answer", []string{"502 <html>", done}, false, nil, 1, client.Unknown, 3 * time.Second},
+		{"no tag", []string{done}, false, []client.Option{client.IfMatch("\n")}, 0, client.Invalid, 0},
 		{"broken off", []string{"broken", done}, false, nil, 1, client.Unknown, 3 * time.Second},
 		{"made, with fewer replicas", []string{fewer, done}, false, []client.Option{client.OnAll()}, 1, client.TookEffect, 0},
 		{"wrong", []string{wrong, done}, false, nil, 1, client.Invalid, 0},
@@ -137,6 +139,16 @@ func TestReadAsksOthers(t *testing.T) {
 			if exists, err := store.Get(t.Context(), "x", &n); !exists || err != nil || n != 7 || time.Since(begin) > 100*time.Millisecond {
 				t.Errorf("%d %t %v after %v", n, exists, err, time.Since(begin))
 			}
+		}
+	})
+}
+
+// TestReadAsksBalancerAgain has the only URL lead to a node that hangs, and then to another one.
+func TestReadAsksBalancerAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, begin := open(t, client.Config{Nodes: []string{"a"}, Transport: &script{lines: map[string][]string{"a": {"silence", done}}}}), time.Now()
+		if _, err := store.Get(t.Context(), "x", nil); err != nil || time.Since(begin) != time.Second {
+			t.Errorf("%v after %v", err, time.Since(begin))
 		}
 	})
 }

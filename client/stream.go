@@ -22,7 +22,7 @@ const (
 func (w *watch) listen(ctx context.Context, n *node, pulse bool) *Error {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	query, in := url.Values{"prefix": {w.prefix}}, &stream{patience: oldSilence, began: time.Now()}
+	query, in := url.Values{"prefix": {w.prefix}}, &stream{patience: oldSilence}
 	if pulse {
 		query.Set("pulse", "1")
 		in.patience = firstSilence
@@ -111,7 +111,7 @@ type stream struct {
 	patience time.Duration
 	pulses   func() // says that the stream itself shows from now on whether its node lives
 
-	began   time.Time     // by the clock of this process, no later than at the node
+	began   time.Time     // by the clock of this process; zero before the first event
 	elapsed time.Duration // at the node, until its last event
 }
 
@@ -133,6 +133,9 @@ func (s *stream) asOf(e *event) time.Time {
 	}
 	const drift = 1000 // two clocks differ by less than one part in so many
 	elapsed := time.Duration(e.Elapsed) * time.Millisecond
+	if s.began.IsZero() {
+		s.began = now.Add(-elapsed)
+	}
 	late := max(0, now.Sub(s.began)-elapsed-(elapsed-s.elapsed)/drift)
 	s.began, s.elapsed = now.Add(-elapsed-late), elapsed
 	return now.Add(-late - time.Duration(*e.Age)*time.Millisecond)

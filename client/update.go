@@ -83,7 +83,8 @@ func isSame(a, b any) bool {
 var ErrDelete = errors.New("client: delete the key")
 
 // Update is Store.Update for values of one type. change gets the zero value for a key that does not
-// exist; if it returns ErrDelete, the key has no value afterwards. The result is the value that holds.
+// exist. If it returns what it gets, the key stays as it is, also an absent one. If it returns ErrDelete,
+// the key has no value afterwards. The result is the value that holds.
 func Update[T any](ctx context.Context, s *Store, key string, change func(old T, exists bool) (T, error), options ...Option) (T, error) {
 	var result, none T
 	err := s.Update(ctx, key, func(text json.RawMessage) (value any, err error) {
@@ -97,8 +98,8 @@ func Update[T any](ctx context.Context, s *Store, key string, change func(old T,
 		case errors.Is(err, ErrDelete):
 			result = none
 			return nil, nil
-		case text != nil && isSame(&result, &before):
-			return text, err // with the fields that T does not have
+		case isSame(&result, &before):
+			return text, err // absent, or with the fields that T does not have
 		default:
 			return &result, err
 		}

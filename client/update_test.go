@@ -90,7 +90,8 @@ func TestLookAtLease(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t).Client(), t.Context()
 	look := func(old json.RawMessage) (any, error) { return old, nil }
-	if err := store.Update(ctx, "lease", look); err != nil {
+	_, err := client.Update(ctx, store, "lease", func(u user, _ bool) (user, error) { return u, nil })
+	if err := errors.Join(err, store.Update(ctx, "lease", look)); err != nil {
 		t.Fatal(err)
 	}
 	if err := store.Put(ctx, "lease", json.RawMessage(`{"more":1,"Name":"<me>"}`), client.IfAbsent(), client.TTL(time.Hour)); err != nil {

@@ -50,6 +50,7 @@ func (s Step) entries() []Entry {
 // or a node falls silent it goes on at another node, and nothing is missed. It ends with the context, or with an error that says that it is
 // of no use. It begins with what the session of the context has seen, and the session sees what it tells.
 //
+// No node goes on that lacks a write, of whatever key, which the last one had: then the watch waits for that write.
 // A Watcher also tells how old all that is.
 func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq2[Step, error] {
 	return s.Watcher(prefix).Steps(ctx)

@@ -27,6 +27,7 @@ func TestCertificateOfOtherName(t *testing.T) {
 		}
 	}
 	want(exitOK, "two labels", "doors", dir, "*.nodes")
+	want(exitUsage, "no name", "doors", "--renew", dir, "a b")
 	want(exitOK, "ca.key", "doors", other, host)
 	start(t, address, "SOCKET_ADDRESS="+address, "DOORS="+dir)
 	ready := func(a apitest.Answer) bool { return a.Status == 200 }

@@ -38,6 +38,9 @@ without a restart, and clients keep their ca.crt.`,
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			for _, host := range args[1:] {
+				if host == "" || strings.ContainsAny(host, " \t\r\n,/") {
+					return usagef("%q is no name or IP address; give each one as an argument of its own", host)
+				}
 				if rest, wild := strings.CutPrefix(host, "*."); wild && !strings.Contains(rest, ".") {
 					fmt.Fprintf(env.stderr, "kvnode: only Go programs take %s; curl, Python and browsers want two labels behind a star\n", host)
 				}

@@ -80,7 +80,7 @@ func runProcesses(ctx context.Context, settings source, env environment, shared 
 				return one.failure()
 			}
 			if ctx.Err() == nil {
-				say(fmt.Sprintf("%v; this starts it again:\n  %s\n", one.failure(), one.commandLine()))
+				say(fmt.Sprintf("%v; this starts it again, as a process that you stop yourself:\n  %s\n", one.failure(), one.commandLine()))
 			}
 		}
 	}
