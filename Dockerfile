@@ -4,10 +4,9 @@ FROM golang:1.26 AS build
 WORKDIR /src
 COPY . .
 # No step of its own for the modules: the build fetches the few that kvnode
-# needs, "go mod download" would fetch those of tests and tools as well. Nodes
-# speak HTTP/1.1 alone, so HTTP/2 stays out. Nothing is inlined where speed does
-# not matter, which keeps the image below 20 MB.
-RUN CGO_ENABLED=0 go build -tags=nethttpomithttp2 -trimpath -ldflags="-s -w" \
+# needs, "go mod download" would fetch those of tests and tools as well. Nothing
+# is inlined where speed does not matter, which keeps the image below 21 MB.
+RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" \
 	-gcflags='google.golang.org/protobuf/...=-l' -gcflags='github.com/gogo/protobuf/...=-l' \
 	-gcflags='github.com/spf13/...=-l' -o /image/kvnode ./cmd/kvnode \
 	&& mkdir /image/data /image/doors

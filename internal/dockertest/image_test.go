@@ -4,9 +4,14 @@ package dockertest
 
 import (
 	"archive/tar"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,7 +31,7 @@ func TestImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("the image has %.1f MB", float64(size)/1e6)
-	if size > 20e6 {
+	if size > 21e6 {
 		t.Errorf("the image has %d bytes", size)
 	}
 	for format, want := range map[string]string{
@@ -104,6 +109,25 @@ func TestOneNode(t *testing.T) {
 	rig.docker(t, "start", rig.name("one"))
 	c.Until(t, viewTime, url, key, func(a apitest.Answer) bool { return a.Members["value"] == "1" })
 	rig.stop(t, rig.name("one"))
+}
+
+// TestClosedNode wants a closed container to speak HTTP/2, and to be healthy though its certificate lacks its name.
+func TestClosedNode(t *testing.T) {
+	port := strconv.Itoa(freePort(t))
+	rig.run(t, t, "doors", "-v", "/doors", rig.image, "doors", "/doors", "127.0.0.1")
+	rig.docker(t, "wait", rig.name("doors"))
+	rig.run(t, t, "closed", "-p", port+":8085", "--volumes-from", rig.name("doors"), "-e", "DOORS=/doors", rig.image)
+	file := filepath.Join(t.TempDir(), "ca.crt")
+	rig.docker(t, "cp", rig.name("doors")+":/doors/ca.crt", file)
+	roots := x509.NewCertPool()
+	if text, err := os.ReadFile(file); err != nil || !roots.AppendCertsFromPEM(text) {
+		t.Fatalf("no authority: %v", err)
+	}
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, Protocols: new(http.Protocols)}
+	transport.Protocols.SetHTTP2(true)
+	defer transport.CloseIdleConnections()
+	apitest.NewClient(rig.ctx, transport).Until(t, 20*time.Second, "https://127.0.0.1:"+port, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
+	rig.docker(t, "exec", rig.name("closed"), "/kvnode", "healthcheck")
 }
 
 // TestFullDisk writes to a node until its disk is full: it goes on with reading.
