@@ -52,6 +52,7 @@ type answer struct {
 // outcome is how it went with one node.
 type outcome struct {
 	node   *node
+	seen   []string // what this request was sent with: its answer covers no more
 	sent   time.Time
 	answer *answer // nil: none came
 	err    *Error  // nil: the request was answered

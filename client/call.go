@@ -91,6 +91,7 @@ func (c *calling) next(ctx context.Context) {
 	c.flying = append(c.flying, n)
 	go func() {
 		o := c.store.try(ctx, n, r, seen)
+		o.seen = seen
 		select {
 		case c.ended <- o:
 		case <-c.over:
@@ -148,7 +149,7 @@ func (c *calling) tooSlow(nodes []*node) {
 // judge decides whether an outcome is the answer.
 func (c *calling) judge(ctx context.Context, o *outcome) (a *answer, done bool, err error) {
 	if o.answer != nil && o.answer.Token != "" {
-		c.session.replace(c.seen, o.answer.Token)
+		c.session.replace(o.seen, o.answer.Token)
 		c.store.brand.learn(o.answer.Token)
 	}
 	if o.err == nil {
@@ -168,7 +169,7 @@ func (c *calling) judge(ctx context.Context, o *outcome) (a *answer, done bool, 
 	switch o.err.Code {
 	case dropMetadata:
 		if c.store.brand.forget() { // it was replaced, or its token was changed on its way: a session begins anew
-			c.session.replace(c.seen)
+			c.session.replace(o.seen)
 		}
 		c.blind = true
 		c.begin()

@@ -198,3 +198,24 @@ func TestSnapshotOfEarlierRelease(t *testing.T) {
 		}
 	})
 }
+
+// TestLateAnswerKeepsSession has a session write while a read of it waits, and is sent again. The answer
+// to the first request knows nothing of that write.
+func TestLateAnswerKeepsSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(r *http.Request) (int, string) {
+			if strings.HasSuffix(r.URL.Path, "/slow") {
+				time.Sleep(1500 * time.Millisecond)
+			}
+			return 200, `{"causal-metadata":"store-one-xy-` + r.Method + `"}`
+		})})
+		ctx := client.WithSession(t.Context())
+		go func() { _, _ = store.Get(ctx, "slow", nil) }()
+		synctest.Wait()
+		err := store.Put(ctx, "x", 1)
+		time.Sleep(3 * time.Second)
+		if seen := client.Seen(ctx); seen != "store-one-xy-PUT,store-one-xy-GET" {
+			t.Errorf("the session has seen %q: %v", seen, err)
+		}
+	})
+}
