@@ -139,7 +139,7 @@ func releasedProgram(t *testing.T) func(*exec.Cmd) error {
 	t.Helper()
 	program := os.Getenv("RELEASED")
 	if program == "" {
-		t.Skip("RELEASED names no program; make test-upgrade does")
+		t.Skip("RELEASED names no program; make test-releases does")
 	}
 	return func(command *exec.Cmd) error {
 		command.Path, command.Args[0] = program, program

@@ -3,7 +3,7 @@
 // Package dockertest builds the image from the Dockerfile and tests real
 // containers: the API against six of them, and what happens when networks and
 // nodes fail. It needs a Docker engine and its command line program; run it
-// with "make test-docker".
+// with "make test-with WHAT=docker".
 //
 // Everything that it makes on the engine bears a prefix of its own and is
 // removed in the end.
@@ -20,7 +20,7 @@ import (
 )
 
 // maxDuration bounds a run. It is shorter than the time-out of "make
-// test-docker", which would leave everything behind.
+// test-with WHAT=docker", which would leave everything behind.
 const maxDuration = 8 * time.Minute
 
 // rig is what all tests share.
