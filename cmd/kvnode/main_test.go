@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 // scratch is a directory for what the tests share; it is removed in the end.
@@ -117,7 +119,7 @@ func TestUsageErrors(t *testing.T) {
 func TestVersionAndHelp(t *testing.T) {
 	for _, arg := range []string{"version", "--version"} {
 		code, stdout, stderr := execute(context.Background(), nil, arg)
-		if code != exitOK || !strings.HasPrefix(stdout, "kvnode ") || !strings.Contains(stdout, "peer protocol 1") || stderr != "" {
+		if code != exitOK || !strings.HasPrefix(stdout, "kvnode "+release.Current.String()) || !strings.Contains(stdout, "peer protocol 1") || stderr != "" {
 			t.Errorf("%s: %d %q %q", arg, code, stdout, stderr)
 		}
 	}

@@ -18,10 +18,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// testdata/released is a store of four nodes in two shards as release 931a961 left it: data directories, a backup of
+// testdata/released is a store of four nodes in two shards as 0.1.0 left it: data directories, a backup of
 // each shard, and in store.json what it held, with a token of the client that wrote it.
 const released = "testdata/released"
 
@@ -147,10 +148,15 @@ func releasedProgram(t *testing.T) func(*exec.Cmd) error {
 	}
 }
 
-// TestBackToTheRelease starts the released program with data of this one. As long as no deletion is forgotten, and no key can
+func releasedNumber() release.Number { return release.Parse(os.Getenv("RELEASED_NUMBER")) }
+
+// TestBackToTheRelease starts the program of 0.1.0 with data of this one. As long as no deletion is forgotten, and no key can
 // expire, it goes on; else it says that the format is another one, and the data stays.
 func TestBackToTheRelease(t *testing.T) {
 	old := releasedProgram(t)
+	if releasedNumber() != release.V010 {
+		t.Skip("later releases read these formats")
+	}
 	c := newClusterIn(t, t.TempDir(), 1, "KEEP_DELETIONS=true")
 	request := func(method, key, body string, status int) {
 		t.Helper()
@@ -198,8 +204,7 @@ func TestBackToTheRelease(t *testing.T) {
 }
 
 // TestBesideTheRelease forms one store of nodes of the release and of this program, and replaces one after the other.
-// RELEASED is the released program; scripts/test-upgrade builds it. RELEASED_COLLECTS says that it forgets deletions, and knows keys
-// that expire, as all do since 8fa7afb.
+// RELEASED is the released program; scripts/test-upgrade builds it. RELEASED_NUMBER is its release.
 func TestBesideTheRelease(t *testing.T) {
 	old := releasedProgram(t)
 	c := &cluster{owner: t, addresses: loopbackAddresses(t, 4), processes: make([]*process, 4), data: t.TempDir(), client: newClient(t)}
@@ -259,7 +264,7 @@ func TestBesideTheRelease(t *testing.T) {
 			t.Fatalf("%s: %v, %v", key, put, gone)
 		}
 	}
-	collects := os.Getenv("RELEASED_COLLECTS") != ""
+	collects := releasedNumber() >= release.V020 // and knows keys that expire
 	c.until(t, time.Minute, 0, "/sequitur/status", func(a apitest.Answer) bool {
 		s := statusOf(t, a)
 		return collects && s.Tombstones == 0 || s.Tombstones > 0 && s.KeptWhy == "runs an earlier release"

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/version"
 )
 
 // setting is a flag with the environment variable that stands in for it.
@@ -204,7 +205,7 @@ func (s source) shared(config *httpnode.Config) (err error) {
 // recording reads where, and how much, the nodes record.
 func (s source) recording() (r httpnode.Recording, err error) {
 	r.Dir, _ = s.text(record)
-	r.Program = programVersion()
+	r.Program = version.Text()
 	most, err := s.size(math.MaxInt64, recordSize)
 	if err != nil {
 		return r, err

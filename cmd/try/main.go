@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/internal/version"
 )
 
 // Exit codes.
@@ -50,12 +52,17 @@ else from the routes in the source.
   try ./cmd/server
   try --request "curl -X PUT -d hello localhost:8080/value" ./cmd/server -listen :8080
   try --name front --with "back ./cmd/store" ./cmd/front -store back1:9000
+  try --version
 
 Exit codes: 0 all held; 1 a failure was found; 2 bad usage, or it does not build; 3 it tested too little.`
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if len(args) > 0 && args[0] == "test" {
 		return ended(runTests(ctx, args[1:], stdout, stderr), stderr)
+	}
+	if len(args) == 1 && (args[0] == "version" || args[0] == "--version") {
+		_, err := io.WriteString(stdout, version.Line("try"))
+		return ended(err, stderr)
 	}
 	t := trial{out: stdout, progress: stderr}
 	command := &cobra.Command{

@@ -99,7 +99,7 @@ func (t *tests) keep(p *gotest.Package, results []gotest.Result) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(test, keptSource, beside.Name.Name, version())
+	_, err = fmt.Fprintf(test, keptSource, beside.Name.Name, moduleVersion())
 	return errors.Join(err, test.Close())
 }
 
@@ -124,8 +124,8 @@ func TestLateRuns(t *testing.T) {
 }
 `
 
-// version is that of this command, for who calls it again.
-func version() string {
+// moduleVersion is the version by which "go run" finds this command again.
+func moduleVersion() string {
 	if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Main.Version, "v") && !strings.Contains(info.Main.Version, "+") {
 		return info.Main.Version
 	}

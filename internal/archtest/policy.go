@@ -147,7 +147,8 @@ var table = []row{
 		never: portable,
 	},
 	{packages: "./internal/words"},
-	{packages: "./internal/earlier"},
+	{packages: "./internal/earlier", allow: []string{"./core/release"}},
+	{packages: "./internal/version/...", allow: []string{"./core/release"}},
 	{packages: "./internal/door"},
 	{packages: "./internal/jar"},
 	{
@@ -194,7 +195,7 @@ var table = []row{
 	},
 	{
 		packages: "./cmd/simulate/...",
-		allow:    append([]string{"./checker", "./internal/earlier", "./internal/kvsim", "./internal/lines", "./internal/recording", "./internal/words", "./core/...", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
+		allow:    append([]string{"./checker", "./internal/earlier", "./internal/kvsim", "./internal/lines", "./internal/recording", "./internal/version", "./internal/words", "./core/...", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
 		never:    portable,
 	},
 	{packages: "./cmd/tab/store", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
@@ -202,7 +203,7 @@ var table = []row{
 	{
 		// It is a program of its own, since it runs WebAssembly.
 		packages: "./cmd/try/...",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./internal/words", "go.yaml.in/yaml/v3"}, terminal...),
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./internal/version", "./internal/words", "go.yaml.in/yaml/v3"}, terminal...),
 	},
 	{
 		packages: "./internal/recording",
@@ -226,13 +227,13 @@ var table = []row{
 	},
 	{
 		packages:  "./cmd/kvnode/...",
-		allow:     append([]string{"./httpnode/...", "./core/...", "./internal/door", "./internal/lines", "./internal/spool", "./cmd/kvnode/..."}, terminal...),
+		allow:     append([]string{"./httpnode/...", "./core/...", "./internal/door", "./internal/lines", "./internal/spool", "./internal/version", "./internal/words", "./cmd/kvnode/..."}, terminal...),
 		testAllow: []string{"./internal/apitest", "./internal/recording"},
 	},
 	{
 		// It measures programs, not packages, and judges what they answered.
 		packages: "./internal/loadtest",
-		allow:    []string{"./checker", "./internal/earlier", "./internal/words", router},
+		allow:    []string{"./checker", "./core/release", "./internal/earlier", "./internal/words", router},
 	},
 	{packages: "./internal/simbench", allow: []string{"./internal/earlier"}},
 	{packages: "./internal/apitest"},

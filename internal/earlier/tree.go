@@ -8,10 +8,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+
+	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// Tree checks a commit out to a directory of its own, which is gone once use returns.
+// Tree checks a commit out to a directory of its own, which is gone once use returns. The number of
+// a release stands for its commit.
 func Tree(ctx context.Context, commit string, use func(dir string) error) (err error) {
+	for _, r := range release.Earlier() {
+		if commit == r.Number.String() {
+			commit = r.Commit
+		}
+	}
 	parent, err := os.MkdirTemp("", "earlier")
 	if err != nil {
 		return err

@@ -35,6 +35,6 @@ func sinceCommit(o options, w io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	p := pair{does: "is of commit " + o.base + ", and one of today", names: [2]string{"earlier", "today"}, bars: [2]float64{minSince, minSince}}
+	p := pair{does: "is of " + o.base + ", and one of today", names: [2]string{"earlier", "today"}, bars: [2]float64{minSince, minSince}}
 	return p.run(o, w, before, o)
 }

@@ -59,6 +59,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 // options are what a run can be told.
@@ -142,7 +144,8 @@ func main() {
 		case watchersCommand:
 			flags.IntVar(&o.keys, "watchers", 10_000, "clients that watch")
 		case earlierCommand:
-			flags.StringVar(&o.base, "base", "8fa7afb", "the earlier commit")
+			before := release.Earlier()
+			flags.StringVar(&o.base, "base", before[len(before)-1].Number.String(), "the earlier release or commit")
 		}
 		args = args[1:]
 		flags.IntVar(&o.rounds, "rounds", 7, "rounds; the median counts")

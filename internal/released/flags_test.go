@@ -17,8 +17,8 @@ var write = flag.Bool("write", false, "build the programs of all releases, and w
 // releases are in testdata, since they never change and take minutes to build.
 func TestFlags(t *testing.T) {
 	now := understood(t, today)
-	for _, commit := range releases {
-		file := filepath.Join("testdata", commit+".txt")
+	for name, commit := range releases() {
+		file := filepath.Join("testdata", name+".txt")
 		if *write {
 			if err := os.WriteFile(file, []byte(strings.Join(understood(t, tree(t, commit)), "\n")+"\n"), 0o644); err != nil {
 				t.Fatal(err)
@@ -30,7 +30,7 @@ func TestFlags(t *testing.T) {
 		}
 		for line := range strings.Lines(string(then)) {
 			if line = strings.TrimSpace(line); !slices.Contains(now, line) {
-				t.Errorf("since %s: %s is gone", commit, line)
+				t.Errorf("since %s: %s is gone", name, line)
 			}
 		}
 	}

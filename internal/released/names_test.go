@@ -18,16 +18,16 @@ import (
 // accepted are the differences that stay, each with its reason.
 var accepted = map[string]string{
 	"./httpnode/backup.Format: value changed from 1 to 2": "it names the newest format, and both are read",
-	"./core/wire.Listing: old is comparable, new is not":  "1a87b9e has released its field Keys, a slice: no type can have both",
+	"./core/wire.Listing: old is comparable, new is not":  "0.3.0 has released its field Keys, a slice: no type can have both",
 }
 
 // TestNames wants each exported name of each release to be there, with a type that fits.
 func TestNames(t *testing.T) {
 	now, unused := load(t, today), maps.Clone(accepted)
-	for _, commit := range releases {
+	for name, commit := range releases() {
 		for _, change := range apidiff.ModuleChanges(load(t, tree(t, commit)), now).Changes {
 			if delete(unused, change.Message); !change.Compatible && accepted[change.Message] == "" {
-				t.Errorf("since %s: %s", commit, change.Message)
+				t.Errorf("since %s: %s", name, change.Message)
 			}
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 const (
@@ -14,8 +16,14 @@ const (
 	today  = "../.."
 )
 
-// releases are the released commits. After adding one, run go test -write.
-var releases = []string{"931a961", "47f359b", "8fa7afb", "1a87b9e"}
+// releases returns the commits to compare with, by name. After adding a release, run go test -write.
+func releases() map[string]string {
+	commits := map[string]string{"47f359b": "47f359b"} // between 0.1.0 and 0.2.0, without a number
+	for _, r := range release.Earlier() {
+		commits[r.Number.String()] = r.Commit
+	}
+	return commits
+}
 
 // run returns what a program prints that has to succeed.
 func run(t *testing.T, dir, program string, args ...string) string {

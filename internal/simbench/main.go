@@ -29,7 +29,7 @@ type load struct {
 }
 
 func main() {
-	base := flag.String("base", "", "the `commit` to compare with; none: the present tree alone")
+	base := flag.String("base", "", "the release or `commit` to compare with; none: the present tree alone")
 	turns := flag.Int("turns", 7, "how often each is run; the medians count")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)

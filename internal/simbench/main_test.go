@@ -7,14 +7,14 @@ import (
 
 func TestReport(t *testing.T) {
 	now := &program{name: "this tree", took: map[string][]figures{"standard": {{90, 500_000}, {100, 550_000}, {30, 160_000}}}}
-	base := &program{name: "931a961", took: map[string][]figures{"standard": {{45, 250_000}, {40, 220_000}, {15, 80_000}}}}
+	base := &program{name: "0.1.0", took: map[string][]figures{"standard": {{45, 250_000}, {40, 220_000}, {15, 80_000}}}}
 	var out strings.Builder
 	report(&out, []*program{now, base}, []load{{"standard", 200}}, 500e6)
 	const want = `on one core, which makes 500 million steps of the calibrated loop a second; medians of 3 turns
 
 scenario                   seeds/s   events/s    seeds/billion steps
 standard     this tree        90.0     500000                  180.0
-standard     931a961          40.0     220000                   80.0
+standard     0.1.0            40.0     220000                   80.0
                              2.00 ×
 `
 	if out.String() != want {

@@ -1,0 +1,17 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/version"
+)
+
+func TestVersion(t *testing.T) {
+	for _, arg := range []string{"version", "--version"} {
+		var out strings.Builder
+		if code := run(t.Context(), []string{arg}, &out, &out); code != exitHolds || !strings.HasPrefix(out.String(), "try "+version.Text()+", go") {
+			t.Errorf("%s: exit code %d, %s", arg, code, &out)
+		}
+	}
+}

@@ -1,0 +1,69 @@
+// Package release is the table of releases. Programs print their number from it, nodes compare
+// their numbers by it, and tools find the commit of an earlier release in it.
+package release
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// Number is the number of a release: major, minor and patch, three decimal digits each. A later
+// release has a greater number. Zero means that no number is known.
+type Number uint32
+
+// The numbers of the releases.
+const (
+	V010 Number = 1_000
+	V020 Number = 2_000
+	V030 Number = 3_000
+	V040 Number = 4_000
+
+	// Current is the release of this tree.
+	Current = V040
+)
+
+// Release is a row of the table.
+type Release struct {
+	Number Number
+	Commit string // "" for Current: a commit cannot name itself
+	Date   string
+}
+
+// All returns the releases, the oldest first. A new release needs a row here, the commit of the
+// release before it, a heading in CHANGELOG.md, and "go test -write" in internal/released.
+func All() []Release {
+	return []Release{
+		{V010, "931a961", "2026-11-29"},
+		{V020, "8fa7afb", "2026-12-20"},
+		{V030, "1a87b9e", "2026-12-21"},
+		{V040, "", "2026-12-25"},
+	}
+}
+
+// Earlier returns the releases before Current, the oldest first.
+func Earlier() []Release {
+	all := All()
+	return all[:len(all)-1]
+}
+
+// Tag is the name of the git tag of a release.
+func (r Release) Tag() string { return "v" + r.Number.String() }
+
+// String writes a number as "0.4.0".
+func (n Number) String() string {
+	return fmt.Sprintf("%d.%d.%d", n/1_000_000, n/1000%1000, n%1000)
+}
+
+// Parse reads what String wrote, also for a release that the table does not have yet. It returns
+// zero for any other text.
+func Parse(text string) (n Number) {
+	for part := range strings.SplitSeq(text, ".") {
+		digits, _ := strconv.ParseUint(part, 10, 16) // the comparison below finds every error
+		n = n*1000 + Number(digits)
+	}
+	if n.String() != text {
+		return 0
+	}
+	return n
+}

@@ -1,0 +1,2 @@
+// Package version has what was.
+package version
