@@ -16,7 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
-// The metrics of a node; docs/operating.md says what they mean.
+// The metrics of a node; docs/reference.md says what they mean.
 var (
 	requestsMetric      = metric("requests_total", "Requests of clients, by what they asked for and how they ended.", "operation", "outcome")
 	durationMetric      = metric("request_duration_seconds", "Time from a valid request to its answer.", "operation")

@@ -113,15 +113,15 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// TestMetricsInText wants every metric named in docs/operating.md, and every name there to exist.
+// TestMetricsInText wants every metric named in docs/reference.md, and every name there to exist.
 func TestMetricsInText(t *testing.T) {
-	spec, err := os.ReadFile("../docs/operating.md")
+	spec, err := os.ReadFile("../docs/reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(spec), "\n## Metrics\n")
 	if !found {
-		t.Fatal("docs/operating.md has no section on metrics")
+		t.Fatal("docs/reference.md has no section on metrics")
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	var named []string
@@ -143,7 +143,7 @@ func TestMetricsInText(t *testing.T) {
 	}
 	for _, name := range exported {
 		if !slices.Contains(named, name) {
-			t.Errorf("docs/operating.md does not name %s", name)
+			t.Errorf("docs/reference.md does not name %s", name)
 		}
 	}
 	// Those of peers come with the first one.
