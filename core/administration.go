@@ -69,7 +69,7 @@ func (m *Machine) administer(r *Request) {
 func (m *Machine) up() (addresses []string) {
 	for i := range m.configuration.Members {
 		if m.detector.Up(i) {
-			addresses = append(addresses, m.configuration.Members[i].Address)
+			addresses = append(addresses, m.addressOf(i))
 		}
 	}
 	return addresses
@@ -78,7 +78,7 @@ func (m *Machine) up() (addresses []string) {
 // down lists the lives of the members that are not up, ascending. One that came since then is none of them.
 func (m *Machine) down() (lives []view.LifeID) {
 	for i := range m.configuration.Members {
-		if life := m.configuration.Members[i].Life; life != 0 && !m.detector.Up(i) {
+		if life := m.lifeOf(i); life != 0 && !m.detector.Up(i) {
 			lives = append(lives, life)
 		}
 	}
@@ -139,7 +139,7 @@ func (m *Machine) awaitsMember(p *adminRequest) bool {
 		return false
 	}
 	i := m.configuration.MemberAt(operation.Address)
-	return i >= 0 && m.configuration.Members[i].Life == 0
+	return i >= 0 && m.lifeOf(i) == 0
 }
 
 // complete answers a decided request once it has come to its end, and tells whether it has.
@@ -232,8 +232,8 @@ func (m *Machine) assignedBy(p *adminRequest, c *view.Configuration) causal.Repl
 
 // everybodyKnows tells whether all members that are up have this configuration or a newer one.
 func (m *Machine) everybodyKnows() bool {
-	for i := range m.configuration.Members {
-		if i != m.self && m.configuration.Members[i].Life != 0 && m.detector.Up(i) && m.peers[i].epoch < m.configuration.Epoch {
+	for _, i := range m.others {
+		if m.detector.Up(i) && m.peers[i].epoch < m.configuration.Epoch {
 			return false
 		}
 	}
@@ -339,7 +339,7 @@ func (m *Machine) insist() {
 		if at < 0 || m.detector.Up(at) || m.Silent(at) < m.config.ForwardTimeout {
 			continue
 		}
-		if !m.propose(view.Expel{Life: m.configuration.Members[at].Life}) {
+		if !m.propose(view.Expel{Life: m.lifeOf(at)}) {
 			continue
 		}
 		p.due = m.mono + m.config.RetryInterval

@@ -183,11 +183,7 @@ func (m *Machine) adoptSlots(old *view.Configuration) {
 	m.based = m.based.Minus(&stale)
 	m.based = m.based.Intersect(&kept)
 	m.based = m.based.Union(&ready)
-	m.written = 0
-	if m.serving != nil {
-		slot, _ := m.serving.Slots.First()
-		m.written = m.store.Have().At(slot).Get(m.replica)
-	}
+	m.written = m.lastWrite()
 	if had != held || m.based != based || m.dirty {
 		m.recordState()
 	}
@@ -201,13 +197,14 @@ func knewSince(old *view.Configuration, a *view.Assignment) bool {
 
 // adoptSiblings finds out who holds some of the same slots.
 func (m *Machine) adoptSiblings() {
-	m.audience, m.sources = m.audience[:0], m.sources[:0]
+	m.others, m.audience, m.sources = m.others[:0], m.audience[:0], m.sources[:0]
 	held := m.store.Have().Slots()
 	for i := range m.configuration.Members {
-		life := m.configuration.Members[i].Life
+		life := m.lifeOf(i)
 		if i == m.self || life == 0 {
 			continue
 		}
+		m.others = append(m.others, i)
 		source, listener := sibling{member: i}, sibling{member: i}
 		for _, a := range m.configuration.AssignmentsOf(life) {
 			common := a.Slots.Intersect(&held)
@@ -296,7 +293,7 @@ func (m *Machine) readdress() {
 	for _, c := range m.waiting.all() {
 		switch {
 		case c.state != callForwarded:
-		case c.op == wire.OpGet && m.serving != nil && m.serving.Slots.Has(c.slot):
+		case c.op == wire.OpGet && m.serves(c.slot):
 			m.route(c) // it is this node's own; the answer that is under way may come first
 		case c.op.OnKey():
 			c.shard = m.configuration.Layout.Owner(c.slot)
@@ -313,8 +310,8 @@ func (m *Machine) behind() {
 	}
 	m.nextAsk = m.mono + m.config.HeartbeatInterval/8
 	b := m.pulse()
-	for i := range m.configuration.Members {
-		if i != m.self && m.configuration.Members[i].Life != 0 && m.detector.Up(i) {
+	for _, i := range m.others {
+		if m.detector.Up(i) {
 			m.send(i, 0, b)
 		}
 	}

@@ -75,7 +75,7 @@ func (m *Machine) checkExecutedAgain(next *Machine) error {
 		return nil
 	}
 	for i := range m.configuration.Members {
-		life := m.configuration.Members[i].Life
+		life := m.lifeOf(i)
 		here, there := m.executedBy(life), next.executedBy(life)
 		for counter := max(there.highest, there.window) - there.window + 1; counter <= there.highest; counter++ {
 			if there.has(counter) && !here.tooOld(counter) && !here.has(counter) {

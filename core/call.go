@@ -116,9 +116,6 @@ type result struct {
 
 // resultOf describes a version with a status.
 func resultOf(status Status, v *store.Version, after Position) result {
-	if v == nil {
-		return result{status: status, after: after}
-	}
 	r := result{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after}
 	switch {
 	case v.TTL == 0:
@@ -133,6 +130,16 @@ func resultOf(status Status, v *store.Version, after Position) result {
 		r.value = v.Value
 	}
 	return r
+}
+
+// found is the result of a call that has met a version, or nothing, not even a tombstone. One may have been
+// there: a node that was deleted from the view before may still have an older version, and not know that it
+// serves no more. So the session has to know the epoch.
+func (m *Machine) found(status Status, v *store.Version, after Position) result {
+	if v == nil {
+		return result{status: status, context: m.collector.absence, after: after}
+	}
+	return resultOf(status, v, after)
 }
 
 // keep moves a call that is about to wait in a state, for at most wait and acting first after next, out
@@ -189,11 +196,16 @@ func (m *Machine) cancel(id RequestID) {
 	}
 }
 
-// answer ends a call.
-func (m *Machine) answer(c *call, r result) {
-	if m.defers(c, &r) || m.confirms(c, &r) {
-		return
+// conclude takes the result of a call that has run. The answer may have to wait: that of a conditional
+// write for a quorum, that of any write for the replicas that its client asked for.
+func (m *Machine) conclude(c *call, r result) {
+	if !m.defers(c, &r) && !m.confirms(c, &r) {
+		m.answer(c, r)
 	}
+}
+
+// answer ends a call, always.
+func (m *Machine) answer(c *call, r result) {
 	m.release(c)
 	r.after = max(r.after, m.adoptedAt)
 	switch {

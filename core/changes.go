@@ -183,9 +183,7 @@ func (m *Machine) awaitChange(c *call) bool {
 		m.changed = m.store.Arrived() // the others have not looked at what has arrived in this step
 	}
 	m.waiting.watching.add(c)
-	if c.fromMember() {
-		m.replyTo(c, &wire.Reply{Counter: c.counter, Status: wire.StatusWaiting}, 0)
-	}
+	m.sayWaiting(c)
 	return true
 }
 

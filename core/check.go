@@ -33,13 +33,17 @@ func (m *Machine) Check() error {
 
 // checkWritten compares the number of the last own write with what is here.
 func (m *Machine) checkWritten() error {
-	last := uint64(0)
-	if m.serving != nil {
-		slot, _ := m.serving.Slots.First()
-		last = m.store.Have().At(slot).Get(m.replica)
-	}
-	if m.written != last {
+	if last := m.lastWrite(); m.written != last {
 		return fmt.Errorf("the last own write is said to be number %d, and is %d", m.written, last)
 	}
 	return nil
+}
+
+// lastWrite is the number of the last own write that the store has.
+func (m *Machine) lastWrite() uint64 {
+	if m.serving == nil {
+		return 0
+	}
+	slot, _ := m.serving.Slots.First()
+	return m.store.Have().At(slot).Get(m.replica)
 }

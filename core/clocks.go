@@ -75,9 +75,9 @@ func (m *Machine) doubtClock() {
 func (m *Machine) compareClocks() {
 	c := &m.clocks
 	known, absent := append(c.spare[:0], c.own), 0
-	for i := range m.peers {
+	for _, i := range m.others {
 		switch p := &m.peers[i]; {
-		case i == m.self || m.configuration.Members[i].Life == 0 || !m.detector.Up(i):
+		case !m.detector.Up(i):
 		case p.noticed:
 			known = append(known, p.clock)
 		default:
@@ -114,10 +114,8 @@ func (m *Machine) tellNotices() {
 	if doubtful {
 		c.next = m.mono
 	}
-	for i := range m.configuration.Members {
-		if i != m.self && m.configuration.Members[i].Life != 0 {
-			m.tellNotice(i, m.stampOf(i), doubtful || m.stopping || !m.peers[i].noticed)
-		}
+	for _, i := range m.others {
+		m.tellNotice(i, m.peers[i].stampAt(m.mono), doubtful || m.stopping || !m.peers[i].noticed)
 	}
 }
 
@@ -148,21 +146,14 @@ func (m *Machine) tellNotice(member int, now wire.Stamp, asks bool) {
 // receiveNotice takes what a member says of itself. What time it is there is known only if the notice was not long under way.
 func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	p := &m.peers[from]
-	if age := p.final.Since(n.Stamp); n.Stopping && p.final != 0 && max(age, -age) < farOff.Milliseconds() {
-		return // of the process before the one that runs
+	if p.isOfStoppedProcess(n) {
+		return
 	}
-	older := p.latest.Since(n.Stamp)
-	overtaken := p.notices && older > 0 && older < farOff.Milliseconds()
-	if !overtaken && n.Stopping && !p.stopping {
+	wasStopping := p.stopping
+	overtaken := !p.takeNotice(n)
+	if p.stopping && !wasStopping {
 		p.stopsAt = m.mono
-		m.raft.Succeed(consensus.ID(m.configuration.Members[from].Life))
-	}
-	if p.stopping && !n.Stopping && max(older, -older) >= farOff.Milliseconds() {
-		p.final = p.latest
-	}
-	if !overtaken {
-		p.stopping = n.Stopping || older == 0 && p.stopping
-		p.notices, p.latest, p.parted, p.doubted = true, n.Stamp, n.Parted, false
+		m.raft.Succeed(consensus.ID(m.lifeOf(from)))
 	}
 	p.knows = p.knows || m.isOfThisBoot(n.Sent)
 	if n.Asked {
@@ -171,19 +162,6 @@ func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	if overtaken || n.Sent == 0 || m.isOld(n.Sent) {
 		return
 	}
-	p.noticed = true
-	p.clock = int64(min(n.Wall, 1<<48)) - m.mono.Milliseconds()
-	p.stamp = n.Stamp - wire.Stamp(m.mono.Milliseconds())
+	p.takeTime(n, m.mono)
 	m.compareClocks()
-}
-
-// asksBack tells whether an answer may ask for the time, too. Where messages take long no answer says what time it is, and without a
-// bound two nodes would ask each other as fast as they can, once more for each message that was held back.
-func (p *peer) asksBack(now, interval time.Duration) bool {
-	const most = 8 // in an interval
-	if now >= p.asksUntil {
-		p.asksUntil, p.asks = now+interval, 0
-	}
-	p.asks++
-	return p.asks <= most
 }

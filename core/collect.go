@@ -55,10 +55,8 @@ func (m *Machine) tellHoldings() {
 	}
 	m.noteReady()
 	said := m.ownHoldings(false)
-	for i := range m.configuration.Members {
-		if i != m.self && m.configuration.Members[i].Life != 0 {
-			m.send(i, m.latest(), said)
-		}
+	for _, i := range m.others {
+		m.send(i, m.latest(), said)
 	}
 	m.moveWatermark()
 }
@@ -76,14 +74,25 @@ func (m *Machine) ownHoldings(asks bool) *wire.Holdings {
 	return said
 }
 
+// sendHoldings tells a member what this node holds, and may ask for the same in return.
+func (m *Machine) sendHoldings(member int, asks bool) {
+	m.send(member, m.latest(), m.ownHoldings(asks))
+}
+
+// askHoldings is sendHoldings with a question that counts as open until the member has answered.
+func (m *Machine) askHoldings(member int) {
+	m.peers[member].asked, m.peers[member].silent = m.mono, true
+	m.sendHoldings(member, true)
+}
+
 // isReady tells whether this node lets tombstones go: it makes no writes under old times any more.
 func (m *Machine) isReady() bool { return !m.config.KeepTombstones && !m.imports.whole }
 
 // noteReady finds out whether all members have said that they make no writes under old times any more.
 func (m *Machine) noteReady() {
 	ready := m.isReady()
-	for i := range m.configuration.Members {
-		ready = ready && (i == m.self || m.configuration.Members[i].Life == 0 || m.peers[i].ready)
+	for _, i := range m.others {
+		ready = ready && m.peers[i].ready
 	}
 	m.collector.ready = ready
 }
@@ -96,10 +105,8 @@ func (m *Machine) receiveHoldings(from int, epoch uint64, said *wire.Holdings) {
 	if epoch != m.configuration.Epoch {
 		return // what is covered where is a matter of one epoch
 	}
-	p, c := &m.peers[from], &m.collector
-	p.said, p.ready, p.silent = said, p.ready || said.Ready, false
-	p.stale = p.stale && !m.isAwake() // it may have waited here while this node stood still
-	p.told, p.earlier = m.mono, false
+	c := &m.collector
+	m.peers[from].takeHoldings(said, m.mono, m.isAwake())
 	if m.rolledBack(said.Have) {
 		return
 	}
@@ -119,7 +126,7 @@ func (m *Machine) receiveHoldings(from int, epoch uint64, said *wire.Holdings) {
 		m.recordState()
 	}
 	if said.Asked {
-		m.send(from, m.latest(), m.ownHoldings(false))
+		m.sendHoldings(from, false)
 	}
 	if t := m.copier.full; raised && t != nil && m.detector.Up(t.source) {
 		m.askAgain(t.source) // it may have withheld the copy until now
@@ -211,7 +218,7 @@ func (m *Machine) nextWatermark() causal.Context {
 // everybodyCovers tells whether all members hold durably what a vector names of their slots.
 func (m *Machine) everybodyCovers(vector causal.Vector) bool {
 	for i := range m.configuration.Members {
-		if m.configuration.Members[i].Life != 0 && !m.memberCovers(i, vector) {
+		if m.lifeOf(i) != 0 && !m.memberCovers(i, vector) {
 			return false
 		}
 	}
@@ -263,10 +270,7 @@ func (m *Machine) setWatermark(to causal.Context) {
 func (m *Machine) agreeOnWatermark() {
 	c := &m.collector
 	lowest := c.watermark
-	for i := range m.configuration.Members {
-		if i == m.self || m.configuration.Members[i].Life == 0 {
-			continue
-		}
+	for _, i := range m.others {
 		said := m.peers[i].said
 		if said == nil {
 			return
@@ -320,7 +324,7 @@ func (m *Machine) withholds(from int, pull *wire.Pull) bool {
 			return false
 		}
 	case pull.Full: // an earlier release
-		if p.said != nil && p.said.Watermark.Clock >= c.watermark.Clock {
+		if p.hasWatermark(c.watermark.Clock) {
 			return false
 		}
 	case pull.Boot == m.boot:
@@ -331,7 +335,7 @@ func (m *Machine) withholds(from int, pull *wire.Pull) bool {
 		}
 	}
 	m.probe(ProbeCopyWithheld)
-	m.send(from, m.latest(), m.ownHoldings(true))
+	m.sendHoldings(from, true)
 	return true
 }
 
@@ -340,13 +344,6 @@ func (m *Machine) answersCounts(from int) {
 	p := &m.peers[from]
 	p.earlier, p.told, p.silent = true, 0, false
 	m.runExpiring()
-}
-
-// nothing is the result of a read that finds no version, not even a tombstone: one may have been there. Who was deleted from the view
-// before that may have an older version still, and does not know that it serves no more; so whoever follows this read must
-// know the epoch.
-func (m *Machine) nothing(status Status, after Position) result {
-	return result{status: status, context: m.collector.absence, after: after}
 }
 
 // checkWatermark compares what follows from the watermark with it.

@@ -76,22 +76,15 @@ func (m *Machine) decideOn(c *call) {
 	switch {
 	case !holds:
 		m.probe(ProbeConditionUnmet)
-		m.answer(c, m.found(wire.StatusUnmet, current, after))
+		m.conclude(c, m.found(wire.StatusUnmet, current, after))
 	case !writes:
-		m.answer(c, m.found(wire.StatusNotFound, current, after))
+		m.conclude(c, m.found(wire.StatusNotFound, current, after))
 	default:
-		status := wire.StatusDeleted
-		if c.op == wire.OpPut {
-			status = wire.StatusCreated
-		}
-		if exists && c.op == wire.OpPut {
-			status = wire.StatusReplaced
-		}
 		if current != nil { // it follows what it takes the place of
 			c.context = c.context.Clone() // the message that brought it stays as it is
 			current.Context.MergeInto(&c.context)
 		}
-		m.write(c, status)
+		m.write(c, current)
 	}
 }
 
@@ -124,14 +117,6 @@ func (m *Machine) writeAnew(c *call, v *store.Version) (*store.Version, Position
 	c.context = context
 	m.out.Accepted = append(m.out.Accepted, Accepted{Dot: again.Dot, Life: m.founder.Life, Anew: again})
 	return again, position
-}
-
-// found is the result of a call that has met a version, or nothing.
-func (m *Machine) found(status Status, v *store.Version, after Position) result {
-	if v == nil {
-		return m.nothing(status, after)
-	}
-	return resultOf(status, v, after)
 }
 
 const nothingWritten = ". Nothing was written"
@@ -184,7 +169,7 @@ func (m *Machine) countVotes() {
 				m.serve(c)
 			}
 		case m.hasVotes(c):
-			m.answer(c, c.result)
+			m.conclude(c, c.result)
 		}
 	}
 	if m.waiting.deciding.len() > 0 {

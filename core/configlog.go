@@ -236,8 +236,7 @@ func (m *Machine) restores(life view.LifeID) bool {
 	if i == m.self {
 		return m.imports.whole
 	}
-	p := &m.peers[i]
-	return p.restores || !p.heard && m.detector.Up(i)
+	return m.peers[i].mayRestore(m.detector.Up(i))
 }
 
 // majority tells whether a majority of the voters seems to be up, or as many as can do without one, and
@@ -252,7 +251,7 @@ func (m *Machine) majority() (up bool, missing string) {
 	for _, id := range status.Voters {
 		i, name := m.configuration.MemberOf(view.LifeID(id)), "a former member"
 		if i >= 0 {
-			name = m.configuration.Members[i].Address
+			name = m.addressOf(i)
 		}
 		switch {
 		case status.Lost && m.raft.Buried(id):

@@ -56,7 +56,7 @@ func (m *Machine) copiesOf(c *call, r *result) (have, want int) {
 	retired := writer == nil && r.dot.Replica < m.configuration.NextReplica
 	everywhere := retired && (found || c.writer != 0 && !m.configuration.HasEnded(c.writer))
 	for _, i := range replicas {
-		if everywhere || writer != nil && (m.configuration.Members[i].Life == writer.Life || m.holdsDurably(i, c, r.dot)) {
+		if everywhere || writer != nil && (m.lifeOf(i) == writer.Life || m.holdsDurably(i, c, r.dot)) {
 			have++
 		}
 	}
@@ -77,8 +77,7 @@ func (m *Machine) holdsDurably(member int, c *call, dot causal.Dot) bool {
 	if member == m.self {
 		return m.claim.have.At(c.slot).Covers(dot)
 	}
-	p := &m.peers[member]
-	return p.have.At(c.slot).Covers(dot) || p.said != nil && p.said.Have.At(c.slot).Covers(dot)
+	return m.peers[member].holds(c.slot, dot)
 }
 
 // askForCopies asks those replicas that have not told of a write to do so: one question at a time for all that waits, and then
@@ -92,8 +91,7 @@ func (m *Machine) askForCopies(c *call) {
 		}
 		again := m.mono - p.asked
 		if again >= m.config.RetryInterval || !p.silent && (c.since > p.asked || again >= m.config.HeartbeatInterval/4) {
-			p.asked, p.silent = m.mono, true
-			m.send(i, m.latest(), m.ownHoldings(true))
+			m.askHoldings(i)
 		}
 	}
 }

@@ -41,8 +41,8 @@ func (m *Machine) Delay() (address, reason string) {
 			}
 		}
 	}
-	for i := range members {
-		if i != m.self && members[i].Life != 0 && (m.peers[i].said == nil || !m.memberCovers(i, m.collector.next.Vector)) {
+	for _, i := range m.others {
+		if m.peers[i].said == nil || !m.memberCovers(i, m.collector.next.Vector) {
 			return members[i].Address, "lacks writes"
 		}
 	}

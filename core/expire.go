@@ -84,21 +84,20 @@ func (m *Machine) expiryIsKnown(c *call) bool {
 		c.since = m.mono
 	}
 	waits := false
-	for i := range m.configuration.Members {
-		member, p := &m.configuration.Members[i], &m.peers[i]
-		if i == m.self || member.Life == 0 || p.told != 0 && m.mono-p.told < m.config.SuspectAfter {
+	for _, i := range m.others {
+		p := &m.peers[i]
+		if p.toldWithin(m.mono, m.config.SuspectAfter) {
 			continue
 		}
-		if m.detector.Up(i) && (p.asked == 0 || m.mono-p.asked >= m.config.RetryInterval) {
-			p.asked, p.silent = m.mono, true
-			m.send(i, m.latest(), m.ownHoldings(true))
+		if m.detector.Up(i) && !p.askedWithin(m.mono, m.config.RetryInterval) {
+			m.askHoldings(i)
 		}
 		switch {
 		case p.silent && m.detector.Up(i) && m.mono-c.since < m.config.RetryInterval:
 			waits = true
 		case p.earlier:
 			m.answer(c, result{status: wire.StatusRefused, reason: fmt.Sprintf(
-				"No key can expire yet: %s runs an earlier release, which would keep it; update it. Nothing was written", member.Address)})
+				"No key can expire yet: %s runs an earlier release, which would keep it; update it. Nothing was written", m.addressOf(i))})
 			return false
 		}
 	}

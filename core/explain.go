@@ -64,7 +64,7 @@ func (m *Machine) askedFor(c *call) string {
 	var addresses []string
 	for _, a := range c.attempts {
 		if i := m.configuration.MemberOf(a.target); i >= 0 {
-			addresses = append(addresses, m.configuration.Members[i].Address)
+			addresses = append(addresses, m.addressOf(i))
 		}
 	}
 	return strings.Join(addresses, " or ")
@@ -75,7 +75,7 @@ func (m *Machine) nameOf(dot causal.Dot) string {
 	text := "write " + dot.String()
 	if a := m.configuration.Assignment(dot.Replica); a != nil {
 		if i := m.configuration.MemberOf(a.Life); i >= 0 {
-			text += " of " + m.configuration.Members[i].Address
+			text += " of " + m.addressOf(i)
 		}
 	}
 	return text

@@ -58,7 +58,7 @@ func (m *Machine) figuresOfLog(f *Figures) {
 	f.Progress = m.progressOfReshard()
 	status := m.raft.Status()
 	if leader := m.configuration.MemberOf(view.LifeID(status.Leader)); status.Leader != 0 && leader >= 0 {
-		f.Leader = m.configuration.Members[leader].Address
+		f.Leader = m.addressOf(leader)
 	}
 	f.Voters = len(status.Voters)
 	for _, id := range status.Voters {

@@ -40,7 +40,7 @@ func (m *Machine) owner(c *call, tries int) (owner, full int) {
 // forward hands a call to an owner of its key.
 func (m *Machine) forward(c *call) {
 	target, full := m.owner(c, 0)
-	if m.serving != nil && m.serving.Slots.Has(c.slot) {
+	if m.serves(c.slot) {
 		full = m.self // or it would make a write itself
 	}
 	if full >= 0 && c.op.Writes() {
@@ -80,7 +80,7 @@ func (m *Machine) handTo(c *call, target int, final bool) {
 // dispatch sends a call to a member. final asks for an answer from what is there.
 func (m *Machine) dispatch(c *call, target int, final bool) {
 	counter, after := m.counterFor(c.op)
-	m.waiting.forward(c, attempt{counter: counter, target: m.configuration.Members[target].Life})
+	m.waiting.forward(c, attempt{counter: counter, target: m.lifeOf(target)})
 	origin, client := uint64(c.request), view.LifeID(0)
 	if c.fromMember() {
 		origin, client = c.origin, c.life
@@ -168,7 +168,7 @@ func (m *Machine) lost(life view.LifeID) {
 // receiveForward runs the call of another member's client. A write runs at most once: its triple is
 // remembered, durably together with its effect.
 func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
-	life := m.configuration.Members[from].Life
+	life := m.lifeOf(from)
 	if f.Op.Writes() {
 		taken := m.executedBy(life)
 		switch {
@@ -238,6 +238,13 @@ func (m *Machine) replyTo(c *call, reply *wire.Reply, after Position) {
 	}
 }
 
+// sayWaiting tells the member that forwarded a call, if one did, that the answer takes a while.
+func (m *Machine) sayWaiting(c *call) {
+	if c.fromMember() {
+		m.replyTo(c, &wire.Reply{Counter: c.counter, Status: wire.StatusWaiting}, 0)
+	}
+}
+
 // receiveReply takes the answer to a forward. The header repeats the lives, the body the counter.
 func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	if reply.Counter == 0 {
@@ -245,7 +252,7 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		return
 	}
 	c := m.waiting.forwarded[reply.Counter]
-	if c == nil || !slices.Contains(c.attempts, attempt{counter: reply.Counter, target: m.configuration.Members[from].Life}) {
+	if c == nil || !slices.Contains(c.attempts, attempt{counter: reply.Counter, target: m.lifeOf(from)}) {
 		m.probe(ProbeReplyUnexpected)
 		return
 	}
@@ -283,7 +290,7 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		if c.op.OnKey() {
 			r.count, r.expires = 0, hlc.Time(reply.Count)
 		}
-		m.answer(c, r)
+		m.conclude(c, r)
 	}
 }
 

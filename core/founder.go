@@ -76,7 +76,7 @@ func (m *Machine) pledge() {
 		m.probe(ProbeFormLifeChanged)
 	}
 	if fresh {
-		m.recordPledge(founding)
+		m.record(recordPledge, nil, view.AppendFounding(nil, founding))
 	}
 	for _, f := range founding.Founders {
 		if f.Address != m.founder.Address {
@@ -134,7 +134,7 @@ func (m *Machine) hail() {
 			alone = false // or nobody knows yet
 		}
 		if !m.detector.Up(i) || m.peers[i].doubted {
-			m.sendForming(m.configuration.Members[i].Address, 0, m.adoptedAt, hello)
+			m.sendForming(m.addressOf(i), 0, m.adoptedAt, hello)
 		}
 	}
 	if !alone {

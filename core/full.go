@@ -65,7 +65,7 @@ func (m *Machine) overhear(message *wire.Message) {
 	if from := m.configuration.MemberOf(message.From); from >= 0 && from != m.self {
 		m.heard(from)
 		if said, ok := message.Body.(*wire.Holdings); ok && said.Asked {
-			m.send(from, m.latest(), m.ownHoldings(false))
+			m.sendHoldings(from, false)
 		}
 	}
 }
@@ -80,7 +80,7 @@ func (m *Machine) noteFull(from int, full bool) {
 	if full {
 		m.log("%s: others take the writes meanwhile", m.fullAt(from))
 	} else {
-		m.log("%s has room on its disk again", m.configuration.Members[from].Address)
+		m.log("%s has room on its disk again", m.addressOf(from))
 	}
 }
 
@@ -117,7 +117,7 @@ func (m *Machine) refuseValue(c *call) {
 func (m *Machine) fullAt(member int) string {
 	address, what, state := m.config.Address, "disk", "is full"
 	if m.configuration != nil {
-		address = m.configuration.Members[member].Address
+		address = m.addressOf(member)
 	}
 	switch {
 	case address != m.config.Address:

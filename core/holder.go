@@ -26,6 +26,9 @@ type holder struct {
 	rest       time.Duration  // before which this node does not ask for another ballot
 }
 
+// isActive tells whether this node has the lease, or asks for votes.
+func (h *holder) isActive() bool { return h.ballot != mandate.Ballot{} }
+
 // vote is what another owner has answered.
 type vote struct {
 	replica causal.ReplicaID
@@ -45,7 +48,7 @@ type vote struct {
 // mayDecide tells whether this node may decide on a call now.
 func (m *Machine) mayDecide(c *call) bool {
 	h := &m.decider.holder
-	if h.ballot == (mandate.Ballot{}) || h.superseded || !m.knowsEnough() {
+	if !h.isActive() || h.superseded || !m.knowsEnough() {
 		return false
 	}
 	date := m.dateOf(c)
@@ -58,9 +61,6 @@ func (m *Machine) mayDecide(c *call) bool {
 	}
 	return date <= m.lentUntil()
 }
-
-// lends is for how long the mandate is lent at a time.
-func (m *Machine) lends() time.Duration { return m.config.RetryInterval }
 
 // lentUntil is the time up to which this node may date what it decides.
 func (m *Machine) lentUntil() hlc.Time {
@@ -113,7 +113,7 @@ func (m *Machine) seekMandate() {
 	if m.noRoom || m.mono < d.holder.rest || !m.isLevel() {
 		return
 	}
-	if d.holder.ballot == (mandate.Ballot{}) {
+	if !d.holder.isActive() {
 		if m.ends || m.heir() >= 0 || !m.hasWay() {
 			return
 		}
@@ -124,7 +124,7 @@ func (m *Machine) seekMandate() {
 		}
 		for _, member := range m.home.Serving {
 			if member != m.self {
-				h.votes = append(h.votes, vote{replica: m.configuration.Members[member].Replica, life: m.configuration.Members[member].Life})
+				h.votes = append(h.votes, vote{replica: m.configuration.Members[member].Replica, life: m.lifeOf(member)})
 			}
 		}
 		d.holder = h
@@ -138,13 +138,13 @@ func (m *Machine) seekMandate() {
 // since.
 func (m *Machine) askVoters() {
 	d, h := &m.decider, &m.decider.holder
-	if h.ballot == (mandate.Ballot{}) || m.noRoom || len(h.votes) > 0 && !slices.ContainsFunc(h.votes, m.isDue) {
+	if !h.isActive() || m.noRoom || len(h.votes) > 0 && !slices.ContainsFunc(h.votes, m.isDue) {
 		return
 	}
 	if !h.superseded {
 		until, now := d.Until, max(hlc.At(m.wall), m.clock.Highest())
-		if lends := m.lends().Milliseconds(); until.Millis()-now.Millis() < lends/2 {
-			until = now + hlc.At(lends)
+		if term := m.config.RetryInterval.Milliseconds(); until.Millis()-now.Millis() < term/2 {
+			until = now + hlc.At(term)
 		}
 		m.lend(h.ballot, until)
 	}
@@ -170,14 +170,14 @@ func (m *Machine) receiveVote(from int, epoch uint64, said *wire.Mandate) {
 	h := &m.decider.holder
 	if said.Ballot != h.ballot {
 		h.floor = max(h.floor, said.Ballot.Time)
-		if h.ballot != (mandate.Ballot{}) && said.Ballot.Compare(h.ballot) > 0 {
-			m.refuse(m.configuration.Members[from].Life)
+		if h.isActive() && said.Ballot.Compare(h.ballot) > 0 {
+			m.refuse(m.lifeOf(from))
 		}
 		return
 	}
 	for i := range h.votes {
 		v := &h.votes[i]
-		if v.life != m.configuration.Members[from].Life || said.Round <= v.round {
+		if v.life != m.lifeOf(from) || said.Round <= v.round {
 			continue
 		}
 		if v.round == 0 {

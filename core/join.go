@@ -119,7 +119,7 @@ func foundersOf(c *view.Configuration) (founders []view.Founder) {
 // message is: the log need not wait for its vote.
 func (m *Machine) receiveEnter(life view.LifeID, e *wire.Enter) {
 	if m.configuration.MemberOf(life) < 0 {
-		if at := m.configuration.MemberAt(e.Address); at >= 0 && m.configuration.Members[at].Life == e.Instead {
+		if at := m.configuration.MemberAt(e.Address); at >= 0 && m.lifeOf(at) == e.Instead {
 			m.raft.Bury(consensus.ID(e.Instead))
 		}
 		if slices.Contains(m.raft.Status().Voters, consensus.ID(e.Instead)) {
@@ -148,16 +148,12 @@ func (m *Machine) exclude(c *view.Configuration) {
 	if left := m.imports.left(); left > 0 {
 		m.log("the restore is not done: %d keys of it stay on record here, and come into the store once this node is put back", left)
 	}
-	m.remember(c)
+	m.config.know(addressesOf(c)) // it must find this store and found no other, whoever is left of its VIEW
 	m.former = forming.New(m.founder, m.config.View, m.config.ShardCount, view.Founding{})
 	m.configuration, m.raft, m.contacts.strangers = nil, configLog{}, nil
 	m.copier = copier{begun: m.copier.begun}
 	m.nextBeat = m.mono
 }
-
-// remember adds the members of a store to whom this node asks when it is no part of one: it must find that store, and
-// found no other, though nobody whom its VIEW names may be left there.
-func (m *Machine) remember(c *view.Configuration) { m.config.know(addressesOf(c)) }
 
 // abandon answers a waiting call of a node that does not belong to the store any more.
 func (m *Machine) abandon(c *call) {
@@ -188,7 +184,7 @@ func (m *Machine) startOver(c *view.Configuration) {
 		m.abandon(call)
 	}
 	m.abandonAdministration()
-	m.remember(c)
+	m.config.know(addressesOf(c))
 	fresh := newMachine(m.config, m.random)
 	fresh.position, fresh.dirty, fresh.newborn = m.position, m.dirty, true
 	fresh.step = m.step

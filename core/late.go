@@ -20,20 +20,12 @@ const maxStamped = 3
 // earlier one looks old.
 func (m *Machine) stamp() wire.Stamp { return wire.StampAt(m.boot + uint64(m.mono.Milliseconds())) }
 
-// stampOf is the time of now by the clock of a member; zero if it is not known.
-func (m *Machine) stampOf(member int) wire.Stamp {
-	if p := &m.peers[member]; p.noticed {
-		return wire.StampAt(uint64(p.stamp + wire.Stamp(m.mono.Milliseconds())))
-	}
-	return 0
-}
-
-// stampFor is that for a write that is forwarded.
+// stampFor is the time of now by the clock of the member that a write is forwarded to; zero: none is told.
 func (m *Machine) stampFor(c *call, member int) wire.Stamp {
 	if !c.op.Writes() || c.repeats() || c.tries > maxStamped {
 		return 0
 	}
-	return m.stampOf(member)
+	return m.peers[member].stampAt(m.mono)
 }
 
 // isOld tells whether what was sent at a time of this node was long under way. What was sent later than now was sent while this node and
@@ -62,7 +54,7 @@ func (m *Machine) isLate(c *call) bool {
 // sendBack has the member that forwarded a call ask again, here or elsewhere, if anybody waits for the answer still.
 func (m *Machine) sendBack(c *call) {
 	if from := m.configuration.MemberOf(c.life); from >= 0 {
-		m.tellNotice(from, m.stampOf(from), false) // so that it knows better
+		m.tellNotice(from, m.peers[from].stampAt(m.mono), false) // so that it knows better
 	}
 	m.answer(c, result{status: wire.StatusMoved})
 }

@@ -62,7 +62,7 @@ func (m *Machine) copyNew() {
 			return
 		case !more.IsEmpty():
 			awaited = awaited.Union(&more)
-			down = append(down, m.configuration.Members[s.member].Address)
+			down = append(down, m.addressOf(s.member))
 		}
 	}
 	m.tellAwaited(down, awaited.Len())

@@ -30,7 +30,7 @@ func (m *Machine) absentees(leaver view.LifeID) (lives []view.LifeID, addresses 
 		if m.detector.Up(i) || m.Silent(i) < m.config.ForwardTimeout {
 			return nil, nil
 		}
-		addresses = append(addresses, m.configuration.Members[i].Address)
+		addresses = append(addresses, m.addressOf(i))
 	}
 	return lives, addresses
 }
@@ -65,7 +65,7 @@ func (m *Machine) delayed(p *adminRequest) string {
 	if at < 0 {
 		return ""
 	}
-	leaver := m.configuration.Members[at].Life
+	leaver := m.lifeOf(at)
 	lives, addresses := m.absentees(leaver)
 	if len(addresses) == 0 {
 		return ""

@@ -204,7 +204,7 @@ func (m *Machine) listElsewhere(c *call) {
 		m.forward(c)
 		return
 	}
-	reason := m.configuration.Members[m.self].Address + " may lack keys that it had no room for"
+	reason := m.addressOf(m.self) + " may lack keys that it had no room for"
 	if m.isShort() {
 		reason = m.fullAt(m.self)
 	}
@@ -244,5 +244,5 @@ func (m *Machine) unlisted(c *call, from int) {
 		return
 	}
 	m.answer(c, result{status: wire.StatusRefused, reason: fmt.Sprintf(
-		"Shard %v cannot list its keys: %s runs an earlier release; update it", c.shard, m.configuration.Members[from].Address)})
+		"Shard %v cannot list its keys: %s runs an earlier release; update it", c.shard, m.addressOf(from))})
 }

@@ -336,13 +336,13 @@ func (m *Machine) receive(message *wire.Message) {
 // notice, or the answer to a Hello, shows a new process.
 func (m *Machine) heard(from int) {
 	if !m.contacts.reached || len(m.contacts.strangers) > 0 {
-		m.reach(m.configuration.Members[from].Address)
+		m.reach(m.addressOf(from))
 	}
 	p := &m.peers[from]
 	if m.detector.Heard(from, m.mono) {
 		p.doubted, p.parted = p.stopping, false
 		m.probe(ProbePeerReturned)
-		m.log("%s is up again", m.configuration.Members[from].Address)
+		m.log("%s is up again", m.addressOf(from))
 		if !p.noticed || p.stopping {
 			m.tellNotice(from, 0, true) // it may not have heard the question
 		}

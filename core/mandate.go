@@ -85,9 +85,8 @@ func (m *Machine) isLevel() bool {
 		p := &m.peers[member]
 		if p.said == nil {
 			level = false
-			if p.asked == 0 || m.mono-p.asked >= m.config.RetryInterval/4 {
-				p.asked, p.silent = m.mono, true
-				m.send(member, m.latest(), m.ownHoldings(true))
+			if !p.askedWithin(m.mono, m.config.RetryInterval/4) {
+				m.askHoldings(member)
 			}
 		} else if missing, slot, lacks := m.missingOf(p.said.Have); lacks {
 			level = false
@@ -107,12 +106,12 @@ func (m *Machine) decides() int {
 		return heir
 	}
 	if a := m.configuration.Assignment(m.decider.Ballot.Replica); a != nil && a.Stage == view.Serving && m.decider.voted == m.decider.owners {
-		if member := m.configuration.MemberOf(a.Life); member == m.self || m.takes(member) && !m.peers[member].full {
+		if member := m.configuration.MemberOf(a.Life); member == m.self || m.takesWrites(member) {
 			return member
 		}
 	}
 	for _, member := range m.home.Serving {
-		if member == m.self || m.takes(member) && !m.peers[member].full {
+		if member == m.self || m.takesWrites(member) {
 			return member
 		}
 	}

@@ -28,14 +28,14 @@ func (m *Machine) mute() string {
 // whoHoldsUp names a member that is down and has to tell first what it has, since the owners are others now; "" for none.
 func (m *Machine) whoHoldsUp() string {
 	for i := range m.configuration.Members {
-		life := m.configuration.Members[i].Life
+		life := m.lifeOf(i)
 		if life == 0 || m.detector.Up(i) || m.isLevel() {
 			continue
 		}
 		for _, a := range m.configuration.AssignmentsOf(life) {
 			if a.Slots.Intersects(&m.home.Slots) && (a.Stage == view.Closed || a.Stage == view.Serving) {
 				return fmt.Sprintf("The replicas of the key have changed, and %s, which is down, may have writes that the others lack: bring it back, or delete it",
-					m.configuration.Members[i].Address)
+					m.addressOf(i))
 			}
 		}
 	}
@@ -45,7 +45,7 @@ func (m *Machine) whoHoldsUp() string {
 // olderAt says that a member does not know conditional writes, as far as it has told.
 func (m *Machine) olderAt(member int) string {
 	return fmt.Sprintf("%s has not said that it knows conditional writes: it does not answer, has just started, or runs an earlier release",
-		m.configuration.Members[member].Address)
+		m.addressOf(member))
 }
 
 // whoIsMute names the owners that do not vote.
@@ -56,7 +56,7 @@ func (m *Machine) whoIsMute() string {
 	names := ""
 	for i, member := range m.home.Serving {
 		if member != m.self && (!m.takes(member) || !m.votesFor(i)) {
-			names += ", " + m.configuration.Members[member].Address
+			names += ", " + m.addressOf(member)
 		}
 	}
 	if names == "" {

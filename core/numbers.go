@@ -1,6 +1,10 @@
 package core
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+)
 
 // numbers are those of the forwards that this life makes, and of what it asks other owners for. None is ever used twice, crashes included.
 type numbers struct {
@@ -38,7 +42,7 @@ func (m *Machine) reserveCounters() {
 	}
 	n.before, n.beforeAt = n.reserved, n.reservedAt
 	n.reserved = max(n.last, n.reserved) + more
-	n.reservedAt = m.recordCounters(n.reserved)
+	n.reservedAt = m.record(recordCounters, nil, codec.AppendUint(nil, n.reserved))
 }
 
 // counterFor is nextCounter for a forward. Without room a read gets a number of this boot that no reservation

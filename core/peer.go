@@ -1,9 +1,11 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -43,6 +45,89 @@ type peer struct {
 	earlier bool           // it runs a release that does not tell what it holds when it is asked
 	asked   time.Duration  // when it was last asked for what it holds
 	silent  bool           // and has not answered since
+}
+
+// holds tells whether the peer has said that a write is durable there.
+func (p *peer) holds(slot shard.Slot, dot causal.Dot) bool {
+	return p.have.At(slot).Covers(dot) || p.said != nil && p.said.Have.At(slot).Covers(dot)
+}
+
+// coverage is all that the peer has said that it holds. A slot may be in two of its parts.
+func (p *peer) coverage() causal.Coverage {
+	if p.said == nil {
+		return p.have
+	}
+	return slices.Concat(p.have, p.said.Have)
+}
+
+// hasFreshHoldings tells whether the holdings are of this epoch, and from after the last pause of this node.
+func (p *peer) hasFreshHoldings() bool { return p.said != nil && !p.stale }
+
+func (p *peer) hasWatermark(t hlc.Time) bool { return p.said != nil && p.said.Watermark.Clock >= t }
+
+func (p *peer) toldWithin(now, d time.Duration) bool { return p.told != 0 && now-p.told < d }
+
+func (p *peer) askedWithin(now, d time.Duration) bool { return p.asked != 0 && now-p.asked < d }
+
+// mayRestore tells whether the peer has keys from a backup that are not in the store yet, or is up and has not said.
+func (p *peer) mayRestore(up bool) bool { return p.restores || !p.heard && up }
+
+// stampAt is a time of this node by the clock of the peer; zero if that clock is not known.
+func (p *peer) stampAt(now time.Duration) wire.Stamp {
+	if !p.noticed {
+		return 0
+	}
+	return wire.StampAt(uint64(p.stamp + wire.Stamp(now.Milliseconds())))
+}
+
+// isOfStoppedProcess tells whether a notice is a late one of the process before the one that runs.
+func (p *peer) isOfStoppedProcess(n *wire.Notice) bool {
+	return n.Stopping && p.final != 0 && !apart(p.final.Since(n.Stamp), 0)
+}
+
+// asksBack tells whether an answer may ask for the time, too. Where messages take long no answer says what time it is, and without a
+// bound two nodes would ask each other as fast as they can, once more for each message that was held back.
+func (p *peer) asksBack(now, interval time.Duration) bool {
+	const most = 8 // in an interval
+	if now >= p.asksUntil {
+		p.asksUntil, p.asks = now+interval, 0
+	}
+	p.asks++
+	return p.asks <= most
+}
+
+func (p *peer) takeHeartbeat(b *wire.Heartbeat) {
+	p.lastHave, p.have, p.copied, p.toCopy = p.have, b.Have, b.Copied, b.ToCopy
+	if !b.Full {
+		p.heard, p.restores = true, b.Restoring
+	}
+}
+
+// takeHoldings leaves them stale until this node is awake: the message may have waited here during the pause.
+func (p *peer) takeHoldings(said *wire.Holdings, now time.Duration, awake bool) {
+	p.said, p.ready, p.stale = said, p.ready || said.Ready, p.stale && !awake
+	p.told, p.earlier, p.silent = now, false, false
+}
+
+// takeNotice notes whether the peer stops; false: a later notice has overtaken this one.
+func (p *peer) takeNotice(n *wire.Notice) bool {
+	older := p.latest.Since(n.Stamp)
+	if p.notices && older > 0 && !apart(older, 0) {
+		return false
+	}
+	if p.stopping && !n.Stopping && apart(older, 0) {
+		p.final = p.latest
+	}
+	p.stopping = n.Stopping || older == 0 && p.stopping
+	p.notices, p.latest, p.parted, p.doubted = true, n.Stamp, n.Parted, false
+	return true
+}
+
+// takeTime notes the clocks of the peer, from a notice that was not long under way.
+func (p *peer) takeTime(n *wire.Notice, now time.Duration) {
+	p.noticed = true
+	p.clock = int64(min(n.Wall, 1<<48)) - now.Milliseconds()
+	p.stamp = n.Stamp - wire.Stamp(now.Milliseconds())
 }
 
 // sibling is a member that holds some of the same slots.

@@ -24,9 +24,24 @@ type place struct {
 	growing       shard.Set          // slots that this node keeps: held by an assignment that has not closed
 	audience      []sibling          // who gets this node's writes
 	sources       []sibling          // who else holds some of the slots held here
+	others        []int              // members that have a life, without this node
 	peers         []peer             // by member
 	detector      *view.Detector
 }
+
+func (m *Machine) addressOf(member int) string { return m.configuration.Members[member].Address }
+
+func (m *Machine) lifeOf(member int) view.LifeID { return m.configuration.Members[member].Life }
+
+// serves tells whether this node is an owner of a slot.
+func (m *Machine) serves(slot shard.Slot) bool { return m.serving != nil && m.serving.Slots.Has(slot) }
+
+// takes tells whether another member is up, and does not stop.
+func (m *Machine) takes(member int) bool {
+	return member != m.self && m.detector.Up(member) && !m.peers[member].stopping
+}
+
+func (m *Machine) takesWrites(member int) bool { return m.takes(member) && !m.peers[member].full }
 
 // checkPlace compares what this node knows of its place with what the configuration says.
 func (m *Machine) checkPlace() error {
@@ -45,7 +60,7 @@ func (m *Machine) checkPlace() error {
 	switch {
 	case !bytes.Equal(m.encoded, view.AppendConfiguration(make([]byte, 0, len(m.encoded)), m.configuration)):
 		return errors.New("the configuration is handed to others as another one than is in force")
-	case m.self != again.self || len(m.peers) != len(m.configuration.Members):
+	case m.self != again.self || !slices.Equal(m.others, again.others) || len(m.peers) != len(m.configuration.Members):
 		return fmt.Errorf("this node takes itself for member %d of %d, and is member %d of %d", m.self, len(m.peers), again.self, len(m.configuration.Members))
 	case !slices.Equal(m.own, again.own) || m.serving != again.serving || m.home != again.home || m.replica != again.replica:
 		return fmt.Errorf("this node takes itself for replica id %d, and is %d, or is wrong about its shard", m.replica, again.replica)

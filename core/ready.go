@@ -37,9 +37,8 @@ func (m *Machine) noteBacked() {
 	if m.backed || m.configuration == nil || m.missed || !m.clocks.sure || m.isLearning() {
 		return
 	}
-	for i := range m.peers {
-		p := &m.peers[i]
-		if m.takes(i) && m.configuration.Members[i].Life != 0 && !p.knows && m.mono-m.clocks.doubts < m.config.SuspectAfter {
+	for _, i := range m.others {
+		if m.takes(i) && !m.peers[i].knows && m.mono-m.clocks.doubts < m.config.SuspectAfter {
 			return
 		}
 	}
@@ -53,7 +52,7 @@ func (m *Machine) getsLevel() bool {
 	}
 	for i := range m.peers {
 		// A replica id may wait for any member before it retires.
-		needed := slices.Contains(m.home.Serving, i) || !m.decider.open && m.configuration.Members[i].Life != 0
+		needed := slices.Contains(m.home.Serving, i) || !m.decider.open && m.lifeOf(i) != 0
 		if p := &m.peers[i]; needed && (!m.detector.Up(i) || p.earlier || p.full) {
 			return false
 		}

@@ -76,10 +76,6 @@ func (m *Machine) recordAddresses() {
 	m.record(recordAddresses, nil, value)
 }
 
-func (m *Machine) recordPledge(f view.Founding) Position {
-	return m.record(recordPledge, nil, view.AppendFounding(nil, f))
-}
-
 // recordRaft puts the records of the configuration log on record.
 func (m *Machine) recordRaft(records []consensus.Record) {
 	for _, r := range records {
@@ -141,10 +137,6 @@ func (m *Machine) dropper() func(key string) {
 		slab = append(append(slab, recordVersion), key...)
 		m.out.Records = append(m.out.Records, Record{Key: slab[begin:len(slab):len(slab)]})
 	}
-}
-
-func (m *Machine) recordCounters(ceiling uint64) Position {
-	return m.record(recordCounters, nil, codec.AppendUint(nil, ceiling))
 }
 
 // recordExecuted puts on record that a forward was taken. It replaces the record of the counter that

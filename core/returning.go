@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // A node that has restarted may lack writes that others made meanwhile, and what it writes could be dated before them: if a
@@ -25,8 +24,8 @@ func (m *Machine) comeBack(by time.Duration) {
 // askWhatIsMissed asks those who have not said what they hold.
 func (m *Machine) askWhatIsMissed() {
 	for i := range m.sources {
-		if p := &m.peers[m.sources[i].member]; m.missed && (p.said == nil || p.stale) && !p.earlier {
-			m.send(m.sources[i].member, m.latest(), m.ownHoldings(true))
+		if p := &m.peers[m.sources[i].member]; m.missed && !p.hasFreshHoldings() && !p.earlier {
+			m.sendHoldings(m.sources[i].member, true)
 		}
 	}
 }
@@ -43,7 +42,7 @@ func (m *Machine) catchUp() {
 		switch {
 		case !m.detector.Up(m.sources[i].member):
 			continue
-		case p.said != nil && !p.stale:
+		case p.hasFreshHoldings():
 			told = p.said.Have
 		case !p.earlier:
 			return
@@ -78,9 +77,7 @@ func (m *Machine) holdBack(c *call, next time.Duration) {
 	}
 	m.heldBack = m.heldBack || !m.isBack()
 	m.waiting.park(c, causal.Dot{})
-	if c.fromMember() {
-		m.replyTo(c, &wire.Reply{Counter: c.counter, Status: wire.StatusWaiting}, 0)
-	}
+	m.sayWaiting(c)
 }
 
 // resume runs the calls that waited, once this node is back.

@@ -68,11 +68,11 @@ func (m *Machine) route(c *call) {
 	case m.noRoom && c.op.Writes():
 		m.forwardFull(c)
 	case max(c.epoch, c.context.Epoch) > m.configuration.Epoch:
-		if m.serving != nil && m.serving.Slots.Has(c.slot) {
+		if m.serves(c.slot) {
 			m.probe(ProbeTokenNewerAtOwner)
 		}
 		m.park(c, causal.Dot{})
-	case m.serving != nil && m.serving.Slots.Has(c.slot):
+	case m.serves(c.slot):
 		if c.op.Writes() && !c.repeats() && !m.isBack() {
 			m.holdBack(c, m.config.RetryInterval)
 			return
@@ -115,29 +115,29 @@ func (m *Machine) execute(c *call) {
 	switch {
 	case c.repeats() && current != nil && current.Clock() >= c.time:
 		m.probe(ProbeImportSuperseded)
-		m.answer(c, resultOf(wire.StatusAnswered, current, after))
+		m.conclude(c, resultOf(wire.StatusAnswered, current, after))
 	case c.op == wire.OpPut && m.memory != MemoryFree:
 		m.refuseValue(c)
 	case c.op == wire.OpPut:
-		status := wire.StatusCreated
-		if current != nil && !current.Deleted {
-			status = wire.StatusReplaced
-		}
-		m.write(c, status)
-	case !c.repeats() && current == nil:
-		m.answer(c, m.nothing(wire.StatusNotFound, after))
-	case !c.repeats() && current.Deleted: // an import deletes what may be about to come, too
-		m.answer(c, resultOf(wire.StatusNotFound, current, after))
+		m.write(c, current)
+	case !c.repeats() && (current == nil || current.Deleted): // an import deletes what may be about to come, too
+		m.conclude(c, m.found(wire.StatusNotFound, current, after))
 	case c.op == wire.OpDelete:
-		m.write(c, wire.StatusDeleted)
+		m.write(c, current)
 	default:
-		m.answer(c, resultOf(wire.StatusFound, current, after))
+		m.conclude(c, resultOf(wire.StatusFound, current, after))
 	}
 }
 
 // write mints the next dot of this replica for a call. The version is above everything that this
 // node has seen and that the call depends on; that of an import depends on nothing and has the time of long ago.
-func (m *Machine) write(c *call, status Status) {
+func (m *Machine) write(c *call, current *store.Version) {
+	status := wire.StatusReplaced
+	if c.op == wire.OpDelete {
+		status = wire.StatusDeleted
+	} else if current == nil || current.Deleted {
+		status = wire.StatusCreated
+	}
 	v, position := m.mint(c, c.value, c.op == wire.OpDelete, c.ttl)
 	accepted := Accepted{Dot: v.Dot, Life: m.founder.Life, Request: c.request}
 	if c.fromMember() {
@@ -147,7 +147,7 @@ func (m *Machine) write(c *call, status Status) {
 		}
 	}
 	m.out.Accepted = append(m.out.Accepted, accepted)
-	m.answer(c, resultOf(status, v, position))
+	m.conclude(c, resultOf(status, v, position))
 }
 
 // mint makes a version of the key of a call, and sends it to all who hold it.
@@ -210,7 +210,7 @@ func (m *Machine) park(c *call, missing causal.Dot) {
 	m.probe(ProbeParked)
 	if c.fromMember() {
 		m.probe(ProbeForwardWaiting)
-		m.replyTo(c, &wire.Reply{Counter: c.counter, Status: wire.StatusWaiting}, 0)
+		m.sayWaiting(c)
 	}
 	if missing != (causal.Dot{}) {
 		m.proxy(c)
@@ -238,7 +238,7 @@ func (m *Machine) wake(replica causal.ReplicaID) {
 // goOn serves a call that waited, unless its key has moved: what comes with a new configuration may be all that the call waited for. Nor
 // is it served before this node is awake, as its client may be gone.
 func (m *Machine) goOn(c *call) {
-	if m.isAwake() && m.serving != nil && m.serving.Slots.Has(c.slot) {
+	if m.isAwake() && m.serves(c.slot) {
 		m.serve(c)
 	} else {
 		m.route(c)
@@ -247,16 +247,11 @@ func (m *Machine) goOn(c *call) {
 
 // question answers what does not concern a key.
 func (m *Machine) question(c *call, id shard.ID) {
-	r := result{status: wire.StatusAnswered}
-	response := Response{ID: c.request, Status: r.status, After: m.adoptedAt}
+	response := Response{ID: c.request, Status: wire.StatusAnswered, After: m.adoptedAt}
 	members := m.configuration.Members
 	switch c.op {
 	case wire.OpView:
-		for i := range members {
-			if m.detector.Up(i) {
-				response.Members = append(response.Members, members[i].Address)
-			}
-		}
+		response.Members = m.up()
 	case wire.OpShardIDs:
 		for i := range m.configuration.Shards {
 			response.Members = append(response.Members, m.configuration.Shards[i].ID.String())

@@ -88,7 +88,7 @@ func (m *Machine) MayEnd() bool {
 // needs tells whether a member that stops is to stay for this node: to answer a call, to vote on what was decided before it said so, or
 // to tell what it has after a change of owners.
 func (m *Machine) needs(member int) bool {
-	life, since := m.configuration.Members[member].Life, m.peers[member].stopsAt
+	life, since := m.lifeOf(member), m.peers[member].stopsAt
 	waits := func(c *call) bool {
 		return c.latest() == life || c.state == callDeciding && c.decided && c.since <= since
 	}
@@ -107,7 +107,7 @@ func (m *Machine) Alone() string {
 	var away, behind []string
 	for i := range m.sources {
 		s := &m.sources[i]
-		switch address := m.configuration.Members[s.member].Address; {
+		switch address := m.addressOf(s.member); {
 		case !s.slots.Intersects(&slots):
 		case m.takes(s.member):
 			behind = append(behind, address)
@@ -135,7 +135,7 @@ func (m *Machine) Needed() string {
 	up := func(id consensus.ID) bool {
 		i := m.configuration.MemberOf(view.LifeID(id))
 		if i >= 0 && !m.takes(i) {
-			away = append(away, m.configuration.Members[i].Address)
+			away = append(away, m.addressOf(i))
 		}
 		return i >= 0 && m.takes(i)
 	}
@@ -147,11 +147,6 @@ func (m *Machine) Needed() string {
 	}
 	slices.Sort(away)
 	return "Too few other voting members are up to let it in again; not up: " + strings.Join(away, ", ")
-}
-
-// takes tells whether a member may get what this node has.
-func (m *Machine) takes(member int) bool {
-	return member != m.self && m.detector.Up(member) && !m.peers[member].stopping
 }
 
 // heldAlone finds the slots of which nobody else serves all that this node has, and tells whether somebody is up who could.
@@ -188,11 +183,7 @@ func (m *Machine) notTaken(slots *shard.Set, have causal.Vector) shard.Set {
 		if !m.takes(s.member) {
 			continue
 		}
-		p := &m.peers[s.member]
-		told := p.have
-		if p.said != nil {
-			told = slices.Concat(told, p.said.Have)
-		}
+		told := m.peers[s.member].coverage()
 		for j := range told {
 			common := told[j].Slots.Intersect(&left)
 			common = common.Intersect(&s.serves)
@@ -211,7 +202,7 @@ func (m *Machine) handOver() {
 	alone, _ := m.heldAlone()
 	for i := range m.sources {
 		if s := &m.sources[i]; m.takes(s.member) && s.slots.Intersects(&alone) {
-			m.send(s.member, m.latest(), m.ownHoldings(true))
+			m.sendHoldings(s.member, true)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func (m *Machine) spread(v *store.Version, position Position) {
 // belongs to is pulled: the stream does not repeat itself.
 func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	s := m.streamOf(b.Replica)
-	if s == nil || m.configuration.Members[from].Life != s.life {
+	if s == nil || m.lifeOf(from) != s.life {
 		m.probe(ProbeForeignMessage)
 		return
 	}

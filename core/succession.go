@@ -34,7 +34,7 @@ func (m *Machine) hasWay() bool {
 	}
 	due, all := s.asked == 0 || m.mono-s.asked >= m.config.RetryInterval/4, true
 	for _, member := range m.home.Serving {
-		if !m.takes(member) || m.peers[member].full || slices.Contains(s.answered, m.configuration.Members[member].Life) {
+		if !m.takesWrites(member) || slices.Contains(s.answered, m.lifeOf(member)) {
 			continue
 		}
 		if all = false; due {
@@ -51,14 +51,14 @@ func (m *Machine) receiveAnnouncement(from int, round uint64) {
 	if d.succession.round != 0 && m.self < from && m.waiting.deciding.len() > 0 {
 		return
 	}
-	d.succession = succession{heir: m.configuration.Members[from].Life, heirUntil: m.mono + m.config.RetryInterval/2, owed: round}
+	d.succession = succession{heir: m.lifeOf(from), heirUntil: m.mono + m.config.RetryInterval/2, owed: round}
 	m.supersede()
 }
 
 // makeWay answers an announcement as soon as this node holds no mandate, and may vote.
 func (m *Machine) makeWay() {
 	d, s := &m.decider, &m.decider.succession
-	if s.owed == 0 || m.configuration == nil || m.noRoom || d.holder.ballot != (mandate.Ballot{}) || !m.isLevel() {
+	if s.owed == 0 || m.configuration == nil || m.noRoom || d.holder.isActive() || !m.isLevel() {
 		return
 	}
 	if heir := m.configuration.MemberOf(s.heir); heir >= 0 {
@@ -75,7 +75,7 @@ func (m *Machine) makeWay() {
 func (m *Machine) receiveWay(from int, said *wire.Mandate) {
 	d := &m.decider
 	d.holder.floor = max(d.holder.floor, said.Ballot.Time)
-	d.succession.answered = append(d.succession.answered, m.configuration.Members[from].Life)
+	d.succession.answered = append(d.succession.answered, m.lifeOf(from))
 	if m.waiting.deciding.len() > 0 {
 		m.seekMandate()
 	}
@@ -94,7 +94,7 @@ func (m *Machine) heir() int {
 // supersede has this node decide nothing more under its mandate.
 func (m *Machine) supersede() {
 	h := &m.decider.holder
-	h.superseded = h.ballot != (mandate.Ballot{})
+	h.superseded = h.isActive()
 	m.forgetFindings()
 	m.stepDown()
 }
@@ -137,7 +137,7 @@ func (m *Machine) hasUnconfirmed() bool {
 // resign gives the mandate up. What was made under it may hold or not.
 func (m *Machine) resign() {
 	h := &m.decider.holder
-	if h.ballot == (mandate.Ballot{}) {
+	if !h.isActive() {
 		return
 	}
 	m.probe(ProbeMandateLost)

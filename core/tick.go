@@ -52,10 +52,10 @@ func (m *Machine) detect() {
 	m.expired = m.detector.Expire(m.self, m.mono, m.expired[:0])
 	for _, member := range m.expired {
 		m.probe(ProbePeerDown)
-		m.log("%s is down: silent for more than %v", m.configuration.Members[member].Address, m.config.SuspectAfter)
+		m.log("%s is down: silent for more than %v", m.addressOf(member), m.config.SuspectAfter)
 	}
 	for _, member := range m.expired {
-		m.lost(m.configuration.Members[member].Life)
+		m.lost(m.lifeOf(member))
 	}
 }
 
@@ -73,10 +73,8 @@ func (m *Machine) beat() {
 		return
 	}
 	b := m.pulse()
-	for i := range m.configuration.Members {
-		if i != m.self && m.configuration.Members[i].Life != 0 {
-			m.send(i, 0, b)
-		}
+	for _, i := range m.others {
+		m.send(i, 0, b)
 	}
 	m.tellNotices()
 	m.watchClock()
@@ -108,14 +106,10 @@ func (m *Machine) pulse() *wire.Heartbeat {
 // mean that its stream will not bring it.
 func (m *Machine) heartbeat(from int, b *wire.Heartbeat) {
 	p := &m.peers[from]
-	p.lastHave, p.have = p.have, b.Have
+	p.takeHeartbeat(b)
 	m.news = true
-	p.copied, p.toCopy = b.Copied, b.ToCopy
 	m.noteFull(from, b.Full)
-	if !b.Full {
-		p.heard, p.restores = true, b.Restoring
-	}
-	m.raft.Exhume(consensus.ID(m.configuration.Members[from].Life))
+	m.raft.Exhume(consensus.ID(m.lifeOf(from)))
 	if m.rolledBack(b.Have) {
 		return
 	}

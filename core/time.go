@@ -44,7 +44,7 @@ func (m *Machine) watchClock() {
 	m.lead.told = true
 	whose := ""
 	if i := m.configuration.MemberOf(m.lead.by); i >= 0 {
-		whose = " of " + m.configuration.Members[i].Address
+		whose = " of " + m.addressOf(i)
 	}
 	m.alarm("The newest write%s is %v ahead of the clock of %s: one of the clocks is wrong, or was. Set it right. All later writes are "+
 		"dated after that one; a write that is made where it has not arrived yet loses against it",

@@ -162,7 +162,7 @@ func (m *Machine) sourceFor(missing causal.Dot, slot shard.Slot) *sibling {
 // writes tells whether a replica id is one of a member.
 func (m *Machine) writes(member int, replica causal.ReplicaID) bool {
 	a := m.configuration.Assignment(replica)
-	return a != nil && a.Life == m.configuration.Members[member].Life
+	return a != nil && a.Life == m.lifeOf(member)
 }
 
 // pullPart asks for the next part of a copy under way.
