@@ -10,14 +10,22 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// administration is what those who run the store have asked this node for.
+// administration is what operators have asked this node for.
 type administration struct {
-	requests []*adminRequest
-	watched  stalled
+	*env
+	*journal
+	*place
+	raft    *configLog
+	copier  *copier
+	numbers *numbers
+
+	requests  []*adminRequest
+	watched   stalled
+	dismissed view.LifeID // the last leaver that was to go, as others have all that it held
 }
 
 // adminRequest is an administrative request on its way: proposed until the log has decided it, then
-// waiting until everybody who is up knows of it.
+// waiting until all members that are up know of it.
 type adminRequest struct {
 	request   RequestID // zero: of the node's own
 	op        Op
@@ -33,130 +41,109 @@ type adminRequest struct {
 	skipped   bool       // or may have, in a configuration that this node was not told
 }
 
-// administer takes an administrative request. A node has one of them decided at a time. It says who is up
+// request takes an administrative request. A node has one of them decided at a time. It says who is up
 // as it sees them; what that means for the request is decided where the log has it.
-func (m *Machine) administer(r *Request) {
-	p := &adminRequest{request: r.ID, op: r.Op, deadline: m.mono + m.config.AdministrationWait}
+func (ad *administration) request(r *Request) {
+	p := &adminRequest{request: r.ID, op: r.Op, deadline: ad.mono + ad.config.AdministrationWait}
 	switch r.Op {
 	case wire.OpInvite:
 		p.operation = view.Invite{Address: r.Member}
 	case wire.OpRemove:
-		p.operation = view.Remove{Address: r.Member, Down: m.down()}
+		p.operation = view.Remove{Address: r.Member, Down: ad.down()}
 	case wire.OpAddMember:
-		p.operation = view.AddMember{Address: r.Member, Shard: r.Shard, Down: m.down()}
+		p.operation = view.AddMember{Address: r.Member, Shard: r.Shard, Down: ad.down()}
 	case wire.OpReshard:
-		p.operation = view.StartReshard{Count: r.Count, Up: m.up()}
+		p.operation = view.StartReshard{Count: r.Count, Up: ad.up()}
 	default:
 	}
-	switch up, missing := m.majority(); {
-	case m.noRoom:
-		m.probe(ProbeFullRefused)
-		m.answerAdministrator(p, Response{Status: wire.StatusFull, Reason: m.fullAt(m.self) + "; nothing was changed. Ask another node, or make room"})
+	switch up, missing := ad.raft.majority(); {
+	case ad.readOnly:
+		ad.probe(ProbeFullRefused)
+		ad.answer(p, Response{Status: wire.StatusFull, Reason: ad.fullAt(ad.self) + "; nothing was changed. Ask another node, or make room"})
 		return
-	case len(m.administration.requests) >= m.config.Limits.AdminRequests:
-		m.probe(ProbeOverloaded)
-		m.answerAdministrator(p, Response{Status: wire.StatusOverloaded})
+	case len(ad.requests) >= ad.config.Limits.AdminRequests:
+		ad.probe(ProbeOverloaded)
+		ad.answer(p, Response{Status: wire.StatusOverloaded})
 		return
 	case !up:
-		m.noMajority(p, missing)
+		ad.noMajority(p, missing)
 		return
 	}
-	m.administration.requests = append(m.administration.requests, p)
-	m.pursue()
+	ad.requests = append(ad.requests, p)
+	ad.advance()
 }
 
-// up lists the members that are up, sorted by address.
-func (m *Machine) up() (addresses []string) {
-	for i := range m.configuration.Members {
-		if m.detector.Up(i) {
-			addresses = append(addresses, m.addressOf(i))
-		}
-	}
-	return addresses
-}
-
-// down lists the lives of the members that are not up, ascending. One that came since then is none of them.
-func (m *Machine) down() (lives []view.LifeID) {
-	for i := range m.configuration.Members {
-		if life := m.lifeOf(i); life != 0 && !m.detector.Up(i) {
-			lives = append(lives, life)
-		}
-	}
-	slices.Sort(lives)
-	return lives
-}
-
-// pursue brings the requests forward.
-func (m *Machine) pursue() {
-	kept := m.administration.requests[:0]
+// advance brings the requests forward.
+func (ad *administration) advance() {
+	kept := ad.requests[:0]
 	undecided := false
-	for _, p := range m.administration.requests {
+	for _, p := range ad.requests {
 		if !p.decided && !undecided {
-			undecided = !m.decide(p)
+			undecided = !ad.decide(p)
 		}
-		if p.decided && m.complete(p) || m.mono >= p.deadline && m.tooLate(p) {
+		if p.decided && ad.answerIfOver(p) || ad.mono >= p.deadline && ad.tooLate(p) {
 			continue
 		}
 		kept = append(kept, p)
 	}
-	clear(m.administration.requests[len(kept):])
-	m.administration.requests = kept
+	clear(ad.requests[len(kept):])
+	ad.requests = kept
 }
 
 // decide proposes a request, again and again until the configuration shows that it was applied, and
 // tells whether it was.
-func (m *Machine) decide(p *adminRequest) bool {
-	own := &m.configuration.Members[m.self]
+func (ad *administration) decide(p *adminRequest) bool {
+	own := &ad.configuration.Members[ad.self]
 	if p.number != 0 && own.LastRequest >= p.number {
 		p.decided, p.outcome = true, own.LastOutcome
-		p.deadline = m.mono + m.config.ReshardPatience
+		p.deadline = ad.mono + ad.config.ReshardPatience
 		return true
 	}
-	if m.mono < p.due || m.noRoom {
+	if ad.mono < p.due || ad.readOnly {
 		return false
 	}
 	if p.number == 0 {
-		if m.awaitsMember(p) {
-			p.due = m.mono + m.config.HeartbeatInterval/4
+		if ad.awaitsMember(p) {
+			p.due = ad.mono + ad.config.HeartbeatInterval/4
 			return false
 		}
-		p.number, _ = m.nextCounter()
+		p.number, _ = ad.numbers.next()
 	}
-	p.due = m.mono + m.config.RetryInterval/2
-	if m.propose(view.Request{By: m.founder.Life, Number: p.number, Operation: p.operation}) {
+	p.due = ad.mono + ad.config.RetryInterval/2
+	if ad.raft.propose(view.Request{By: ad.founder.Life, Number: p.number, Operation: p.operation}) {
 		p.offered = true
 	} else {
-		p.due = m.mono + m.config.HeartbeatInterval/4 // there is no leader: look again soon
+		p.due = ad.mono + ad.config.HeartbeatInterval/4 // there is no leader: look again soon
 	}
 	return false
 }
 
 // awaitsMember tells whether a shard is asked for a node that was added to the view and has not come yet. Many ask for both at
 // once, so it is waited for, though not for long.
-func (m *Machine) awaitsMember(p *adminRequest) bool {
+func (ad *administration) awaitsMember(p *adminRequest) bool {
 	operation, ok := p.operation.(view.AddMember)
-	if !ok || m.mono >= p.deadline-m.config.AdministrationWait+m.config.SuspectAfter {
+	if !ok || ad.mono >= p.deadline-ad.config.AdministrationWait+ad.config.SuspectAfter {
 		return false
 	}
-	i := m.configuration.MemberAt(operation.Address)
-	return i >= 0 && m.lifeOf(i) == 0
+	i := ad.configuration.MemberAt(operation.Address)
+	return i >= 0 && ad.lifeOf(i) == 0
 }
 
-// complete answers a decided request once it has come to its end, and tells whether it has.
-func (m *Machine) complete(p *adminRequest) bool {
+// answerIfOver answers a decided request once it has come to its end, and tells whether it has.
+func (ad *administration) answerIfOver(p *adminRequest) bool {
 	response := Response{Status: wire.StatusAnswered, Outcome: p.outcome}
 	switch p.outcome.Result {
 	case view.Done:
-		if finished, status := m.finished(p); !finished {
+		if finished, status := ad.finished(p); !finished {
 			return false
 		} else if status != 0 {
 			response.Status = status
 		}
 		if response.Status == wire.StatusRolledBack {
-			response.Reason = m.whoIsFull()
+			response.Reason = ad.whoIsFull()
 		}
 		if response.Status == wire.StatusUnknown {
-			m.probe(ProbeAdministrationUnknown)
+			ad.probe(ProbeAdministrationUnknown)
 			response.Reason = "another reshard has begun since"
 			if p.op == wire.OpAddMember {
 				response.Reason = "the node's part in the shard has ended since"
@@ -166,24 +153,24 @@ func (m *Machine) complete(p *adminRequest) bool {
 	default:
 		response.Status = wire.StatusDeclined
 	}
-	m.answerAdministrator(p, response)
+	ad.answer(p, response)
 	return true
 }
 
 // finished tells whether what a request set off is over, and how if not as it should be.
-func (m *Machine) finished(p *adminRequest) (over bool, status Status) {
+func (ad *administration) finished(p *adminRequest) (over bool, status Status) {
 	switch operation := p.operation.(type) {
 	case view.Remove:
-		at := m.configuration.MemberAt(operation.Address)
-		return at < 0 || !m.configuration.Members[at].Leaving, 0
+		at := ad.configuration.MemberAt(operation.Address)
+		return at < 0 || !ad.configuration.Members[at].Leaving, 0
 	case view.AddMember:
-		a := m.configuration.Assignment(p.outcome.Replica)
+		a := ad.configuration.Assignment(p.outcome.Replica)
 		switch closed := a == nil || a.Stage == view.Closed; {
 		case !closed:
-			return a.Stage == view.Serving && m.everybodyKnows(), 0
-		case p.served || a != nil && (!a.Fixed || len(a.Finals) > 0): // only who has served may have written something
+			return a.Stage == view.Serving && ad.everybodyKnows(), 0
+		case p.served || a != nil && (!a.Fixed || len(a.Finals) > 0): // only a replica that has served may have written something
 			return true, 0 // what ended it came later
-		case p.skipped && (a == nil || a.Claimed != 0): // who has not copied has not served
+		case p.skipped && (a == nil || a.Claimed != 0): // a replica that has not copied has not served
 			return true, wire.StatusUnknown
 		}
 		return true, wire.StatusRolledBack
@@ -191,10 +178,10 @@ func (m *Machine) finished(p *adminRequest) (over bool, status Status) {
 		switch {
 		case p.phase == view.Aborted:
 			return true, wire.StatusRolledBack
-		case p.phase != view.Switched && m.configuration.Reshard.Started != p.outcome.Index:
+		case p.phase != view.Switched && ad.configuration.Reshard.Started != p.outcome.Index:
 			return true, wire.StatusUnknown // it has ended in a configuration that this node was never told
 		}
-		return p.phase == view.Switched && m.everybodyKnows(), 0
+		return p.phase == view.Switched && ad.everybodyKnows(), 0
 	default:
 		return true, 0
 	}
@@ -204,17 +191,17 @@ func (m *Machine) finished(p *adminRequest) (over bool, status Status) {
 // the next one may speak of another reshard, and not at all of an assignment. handed tells whether others may have come
 // before it that this node was not told. However long the copies of a reshard took, there is time at the switch for
 // everybody to learn of the new layout.
-func (m *Machine) noteProgress(c *view.Configuration, handed bool) {
+func (ad *administration) noteProgress(c *view.Configuration, handed bool) {
 	reshard := &c.Reshard
-	for _, p := range m.administration.requests {
-		if reshard.By == m.founder.Life && reshard.Number == p.number {
+	for _, p := range ad.requests {
+		if reshard.By == ad.founder.Life && reshard.Number == p.number {
 			if p.phase == view.Copying && reshard.Phase == view.Switched {
-				p.deadline = m.mono + m.config.ReshardPatience
+				p.deadline = ad.mono + ad.config.ReshardPatience
 			}
 			p.phase = reshard.Phase
 		}
 		if p.op == wire.OpAddMember {
-			a := c.Assignment(m.assignedBy(p, c))
+			a := c.Assignment(ad.assignedBy(p, c))
 			p.served = p.served || a != nil && a.Stage == view.Serving
 			p.skipped = (p.skipped || handed) && (a == nil || a.Stage != view.Learning) // a stage never comes back
 		}
@@ -222,130 +209,103 @@ func (m *Machine) noteProgress(c *view.Configuration, handed bool) {
 }
 
 // assignedBy is the replica id that a request led to, zero for none that is known.
-func (m *Machine) assignedBy(p *adminRequest, c *view.Configuration) causal.ReplicaID {
+func (ad *administration) assignedBy(p *adminRequest, c *view.Configuration) causal.ReplicaID {
 	outcome := p.outcome
-	if i := c.MemberOf(m.founder.Life); !p.decided && p.number != 0 && i >= 0 && c.Members[i].LastRequest == p.number {
+	if i := c.MemberOf(ad.founder.Life); !p.decided && p.number != 0 && i >= 0 && c.Members[i].LastRequest == p.number {
 		outcome = c.Members[i].LastOutcome
 	}
 	return outcome.Replica
 }
 
 // everybodyKnows tells whether all members that are up have this configuration or a newer one.
-func (m *Machine) everybodyKnows() bool {
-	for _, i := range m.others {
-		if m.detector.Up(i) && m.peers[i].epoch < m.configuration.Epoch {
-			return false
-		}
-	}
-	return true
+func (ad *administration) everybodyKnows() bool {
+	return !slices.ContainsFunc(ad.others, func(i int) bool { return ad.detector.Up(i) && ad.peers[i].epoch < ad.configuration.Epoch })
 }
 
 // tooLate answers a request that waited long enough; it tells whether it did.
-func (m *Machine) tooLate(p *adminRequest) bool {
-	up, missing := m.majority()
+func (ad *administration) tooLate(p *adminRequest) bool {
+	up, missing := ad.raft.majority()
 	if up {
 		missing = "" // it does without
 	}
 	switch {
 	case p.decided && p.phase == view.Copying:
-		return false // whoever leads the log rolls it back when it makes no progress
+		return false // the leader rolls it back when it makes no progress
 	case p.decided:
-		m.answerAdministrator(p, Response{Status: wire.StatusUnfinished, Outcome: p.outcome, Reason: m.delayed(p)})
+		ad.answer(p, Response{Status: wire.StatusUnfinished, Outcome: p.outcome, Reason: ad.delayed(p)})
 	case p.offered:
 		reason := ""
 		if missing != "" {
 			reason = "missing " + missing
 		}
-		m.probe(ProbeAdministrationUnknown)
-		m.answerAdministrator(p, Response{Status: wire.StatusUnknown, Reason: reason})
+		ad.probe(ProbeAdministrationUnknown)
+		ad.answer(p, Response{Status: wire.StatusUnknown, Reason: reason})
 	default:
-		m.noMajority(p, missing)
+		ad.noMajority(p, missing)
 	}
 	return true
 }
 
-func (m *Machine) noMajority(p *adminRequest, missing string) {
-	m.probe(ProbeNoMajority)
+func (ad *administration) noMajority(p *adminRequest, missing string) {
+	ad.probe(ProbeNoMajority)
 	reason := "No majority of the voting members: nobody leads them at the moment"
 	switch {
-	case len(m.raft.Status().Voters) == 0:
+	case len(ad.raft.Status().Voters) == 0:
 		reason = "No majority of the voting members: this node has not been told yet who they are; ask another one"
 	case missing != "":
 		reason = fmt.Sprintf("No majority of the voting members; missing %s", missing)
 	}
-	m.answerAdministrator(p, Response{Status: wire.StatusNoMajority, Reason: reason})
+	ad.answer(p, Response{Status: wire.StatusNoMajority, Reason: reason})
 }
 
-func (m *Machine) answerAdministrator(p *adminRequest, response Response) {
+func (ad *administration) answer(p *adminRequest, response Response) {
 	if p.request == 0 {
 		return // of the node's own
 	}
 	response.ID = p.request
-	response.After = m.latest()
-	m.out.Replies = append(m.out.Replies, response)
+	response.After = ad.latest()
+	ad.out.Replies = append(ad.out.Replies, response)
 }
 
-// abandonAdministration answers the administrative requests of a node that does not belong to the store any more. If
+// abandon answers the administrative requests of a node that does not belong to the store any more. If
 // that is what one of them was for, it is done.
-func (m *Machine) abandonAdministration() {
-	for _, p := range m.administration.requests {
-		response := Response{Status: wire.StatusUnknown, Reason: m.refusal}
+func (ad *administration) abandon() {
+	for _, p := range ad.requests {
+		response := Response{Status: wire.StatusUnknown, Reason: ad.refusal}
 		removal, _ := p.operation.(view.Remove)
-		if p.decided && p.outcome.Result == view.Done && removal.Address == m.founder.Address {
+		if p.decided && p.outcome.Result == view.Done && removal.Address == ad.founder.Address {
 			response = Response{Status: wire.StatusAnswered, Outcome: p.outcome}
 		}
-		m.answerAdministrator(p, response)
+		ad.answer(p, response)
 	}
-	m.administration.requests = nil
+	ad.requests = nil
 }
 
-// watchReshard rolls a reshard back that makes no progress, if this node leads the log. Entries that change neither who
+// abortStalledReshard rolls a reshard back that makes no progress, if this node leads the log. Entries that change neither who
 // owns what nor how far the reshard is are none: requests that are declined since it copies, above all.
-func (m *Machine) watchReshard() {
-	reshard := &m.configuration.Reshard
+func (ad *administration) abortStalledReshard() {
+	reshard := &ad.configuration.Reshard
 	if reshard.Phase != view.Copying {
-		m.administration.watched = stalled{}
+		ad.watched = stalled{}
 		return
 	}
 	now := stalled{
-		started: reshard.Started, epoch: m.configuration.Epoch, prepared: m.configuration.Prepared(), copied: m.copying().Moved,
-		since: m.administration.watched.since,
+		started: reshard.Started, epoch: ad.configuration.Epoch, prepared: ad.configuration.Prepared(), copied: ad.copier.progress().Moved,
+		since: ad.watched.since,
 	}
-	if now != m.administration.watched {
-		m.administration.watched, m.administration.watched.since = now, m.mono
+	if now != ad.watched {
+		ad.watched, ad.watched.since = now, ad.mono
 		return
 	}
-	if m.mono-m.administration.watched.since < m.config.ReshardPatience || !m.raft.Leading() {
+	if ad.mono-ad.watched.since < ad.config.ReshardPatience || !ad.raft.Leading() {
 		return
 	}
-	m.administration.watched.since = m.mono
-	m.probe(ProbeReshardGivenUp)
-	m.log("the reshard makes no progress: it is rolled back")
-	m.administration.requests = append(m.administration.requests, &adminRequest{
-		operation: view.Abort{Started: reshard.Started}, deadline: m.mono + m.config.AdministrationWait,
+	ad.watched.since = ad.mono
+	ad.probe(ProbeReshardGivenUp)
+	ad.log("the reshard makes no progress: it is rolled back")
+	ad.requests = append(ad.requests, &adminRequest{
+		operation: view.Abort{Started: reshard.Started}, deadline: ad.mono + ad.config.AdministrationWait,
 	})
-}
-
-// insist has leavers that fell silent deleted, if that was asked for here: whoever was asked just
-// after they went could not know, and they will not hand over anything. A short silence is waited out, for the sake
-// of what only they hold.
-func (m *Machine) insist() {
-	for _, p := range m.administration.requests {
-		removal, ok := p.operation.(view.Remove)
-		if !ok || !p.decided || m.mono < p.due {
-			continue
-		}
-		at := m.configuration.MemberAt(removal.Address)
-		if at < 0 || m.detector.Up(at) || m.Silent(at) < m.config.ForwardTimeout {
-			continue
-		}
-		if !m.propose(view.Expel{Life: m.lifeOf(at)}) {
-			continue
-		}
-		p.due = m.mono + m.config.RetryInterval
-		m.probe(ProbeLeaverSilent)
-		m.log("%s was to leave and is down: it is deleted without what only it held", removal.Address)
-	}
 }
 
 // stalled is how far a reshard had come when it was last seen to move.
@@ -356,30 +316,16 @@ type stalled struct {
 	since          time.Duration
 }
 
-// copying sums up what all members say of their full copies.
-func (m *Machine) copying() Progress {
-	p := Progress{Moved: m.copier.copied, ToMove: m.copier.toCopy}
-	for i := range m.peers {
-		p.Moved += m.peers[i].copied
-		p.ToMove += m.peers[i].toCopy
-	}
-	return p
-}
-
-// progress says how far the last reshard has come.
-func (m *Machine) progressOfReshard() Progress {
-	p := m.copying()
-	switch m.configuration.Reshard.Phase {
-	case view.Copying:
-		p.Phase = PhaseCopying
-	case view.Switched:
-		for i := range m.configuration.Assignments {
-			if m.configuration.Assignments[i].Stage == view.Closed {
-				p.Phase = PhaseSwitched
-			}
+// stop answers the requests for changes of members and shards when the process may end. The changes go on without it.
+func (ad *administration) stop() {
+	for _, p := range ad.requests {
+		response := Response{Status: wire.StatusForming, Reason: stopsNow}
+		if p.decided {
+			response = Response{Status: wire.StatusUnfinished, Outcome: p.outcome, Reason: "this node stops"}
+		} else if p.offered {
+			response = Response{Status: wire.StatusUnknown, Reason: "this node stops"}
 		}
-	case view.NoReshard, view.Aborted:
+		ad.answer(p, response)
 	}
-	p.ToMove = max(p.ToMove, p.Moved)
-	return p
+	ad.requests = nil
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -19,7 +18,7 @@ func (m *Machine) adopt(next *view.Configuration) {
 	if next != m.restored {
 		m.adoptedAt = m.record(recordConfiguration, nil, m.scratch)
 		if old == nil {
-			m.reserveCounters() // when the disk hangs it is too late
+			m.numbers.reserve() // when the disk hangs it is too late
 		}
 	}
 	m.restored = nil
@@ -39,46 +38,34 @@ func (m *Machine) adopt(next *view.Configuration) {
 		}
 	}
 	m.self = next.MemberOf(m.founder.Life)
-	m.farewell(old)
+	m.contacts.dismissRemoved(old)
 	m.adoptPeers(old)
 	m.adoptAssignments()
 	m.adoptSlots(old)
-	m.adoptSiblings()
-	m.adoptOwners()
+	m.adoptSiblings(m.store.Have().Slots())
+	m.lease.adopt()
 	m.adoptStreams()
 	if old == nil {
-		m.doubtClock()
+		m.clocks.doubt()
 	}
 	if old == nil || old.Epoch != next.Epoch {
 		if m.copier.repair.started() || m.copier.full.started() {
 			m.probe(ProbeCopyVoided)
 		}
-		m.copier.repair = nil // a copy is between nodes of one epoch
-		m.giveUpCopy()
+		m.copier.giveUp() // a copy is between nodes of one epoch
 		m.collector.next, m.collector.ready = causal.Context{}, false
 	}
 	if old == nil || old.Reshard.Started != next.Reshard.Started {
 		m.copier.copied, m.copier.toCopy, m.copier.lapsed = 0, 0, 0
 	}
 	m.raft.awaited, m.raft.nextReport = true, m.mono
-	m.buryEnded()
-	m.seen = slices.DeleteFunc(m.seen, func(e *executed) bool { return next.HasEnded(e.life) })
-	if m.missed {
-		m.comeBack(m.returnBy) // anew: a copy is between nodes of one epoch, and so is what they have said
+	m.raft.buryEnded()
+	m.dedup.seen = slices.DeleteFunc(m.dedup.seen, func(e *executed) bool { return next.HasEnded(e.life) })
+	if m.lagging {
+		m.beginCatchUp(m.catchUpBy) // anew: a copy is between nodes of one epoch, and so is what they have said
 	}
 	m.reroute()
-	m.learn()
-}
-
-// buryEnded tells the log who is over: it need not wait for their votes. That is safe even if one of
-// them still runs and does not know: see package consensus.
-func (m *Machine) buryEnded() {
-	if m.raft.Log == nil {
-		return
-	}
-	for _, life := range m.configuration.Ended {
-		m.raft.Bury(consensus.ID(life))
-	}
+	m.copier.learn()
 }
 
 // leave ends the part of this life in a store that does not name it as a member any more.
@@ -90,61 +77,8 @@ func (m *Machine) leave(next *view.Configuration) {
 	}
 }
 
-// farewell tells the lives that are members no more: nobody else will speak to them. Those who do not hear it now are
-// looked for.
-func (m *Machine) farewell(old *view.Configuration) {
-	if old == nil {
-		m.deferSearch()
-		m.noteFormer(m.config.View...)
-		return
-	}
-	for i := range old.Members {
-		gone := &old.Members[i]
-		if gone.Life == 0 || m.configuration.MemberOf(gone.Life) >= 0 {
-			continue
-		}
-		m.noteFormer(gone.Address)
-		m.deferSearch()
-		if m.detector.Up(i) {
-			m.partWith(gone.Address, gone.Life)
-		}
-	}
-}
-
-// adoptPeers keeps what is known of the lives that were members already.
-func (m *Machine) adoptPeers(old *view.Configuration) {
-	members := m.configuration.Members
-	peers := make([]peer, len(members))
-	before := make([]int, len(members))
-	for i := range members {
-		before[i] = -1
-		if old == nil || members[i].Life == 0 {
-			continue
-		}
-		if before[i] = old.MemberOf(members[i].Life); before[i] >= 0 {
-			peers[i] = m.peers[before[i]]
-			if old.Epoch != m.configuration.Epoch { // what it said and gave before says nothing of now
-				peers[i].said, peers[i].gave = nil, shard.Set{}
-			}
-		}
-	}
-	m.peers = peers
-	m.detector = view.NewDetector(len(members), m.config.SuspectAfter, m.mono).Following(m.detector, before)
-}
-
-// adoptAssignments finds out what this node is in charge of.
-func (m *Machine) adoptAssignments() {
-	m.own = m.configuration.AssignmentsOf(m.founder.Life)
-	m.serving, m.home, m.replica = nil, nil, 0
-	for _, a := range m.own {
-		if a.Stage == view.Serving {
-			m.serving, m.home, m.replica = a, m.configuration.Shard(a.Shard), a.Replica
-		}
-	}
-}
-
 // adoptSlots holds the slots that this node is in charge of, and no others. Of a retired replica
-// nothing needs to be said any more by those who are ready: they hold all that it wrote. Whoever learns
+// nothing needs to be said any more by replicas that are ready: they hold all that it wrote. A learner
 // begins a full copy anew when the configuration says that the one before does not count any more.
 func (m *Machine) adoptSlots(old *view.Configuration) {
 	var held, kept, ready, stale shard.Set
@@ -166,7 +100,7 @@ func (m *Machine) adoptSlots(old *view.Configuration) {
 		}
 		m.growing = m.growing.Union(&a.Slots)
 	}
-	had, based := m.store.Have().Slots(), m.based
+	had, complete := m.store.Have().Slots(), m.complete
 	if surplus := had.Minus(&kept); !surplus.IsEmpty() {
 		m.probe(ProbeSlotsDropped)
 		m.store.Drop(&surplus, m.dropper())
@@ -180,11 +114,11 @@ func (m *Machine) adoptSlots(old *view.Configuration) {
 	if old != nil && len(old.Retirements) != len(m.configuration.Retirements) {
 		m.change()
 	}
-	m.based = m.based.Minus(&stale)
-	m.based = m.based.Intersect(&kept)
-	m.based = m.based.Union(&ready)
+	m.complete = m.complete.Minus(&stale)
+	m.complete = m.complete.Intersect(&kept)
+	m.complete = m.complete.Union(&ready)
 	m.written = m.lastWrite()
-	if had != held || m.based != based || m.dirty {
+	if had != held || m.complete != complete || m.dirty {
 		m.recordState()
 	}
 }
@@ -193,37 +127,6 @@ func (m *Machine) adoptSlots(old *view.Configuration) {
 func knewSince(old *view.Configuration, a *view.Assignment) bool {
 	was := old.Assignment(a.Replica)
 	return was != nil && was.Since == a.Since
-}
-
-// adoptSiblings finds out who holds some of the same slots.
-func (m *Machine) adoptSiblings() {
-	m.others, m.audience, m.sources = m.others[:0], m.audience[:0], m.sources[:0]
-	held := m.store.Have().Slots()
-	for i := range m.configuration.Members {
-		life := m.lifeOf(i)
-		if i == m.self || life == 0 {
-			continue
-		}
-		m.others = append(m.others, i)
-		source, listener := sibling{member: i}, sibling{member: i}
-		for _, a := range m.configuration.AssignmentsOf(life) {
-			common := a.Slots.Intersect(&held)
-			source.slots = source.slots.Union(&common)
-			if a.Stage == view.Serving {
-				source.serves = source.serves.Union(&common)
-			}
-			if m.serving != nil && a.Stage != view.Closed {
-				common = a.Slots.Intersect(&m.serving.Slots)
-				listener.slots = listener.slots.Union(&common)
-			}
-		}
-		if !source.slots.IsEmpty() {
-			m.sources = append(m.sources, source)
-		}
-		if !listener.slots.IsEmpty() {
-			m.audience = append(m.audience, listener)
-		}
-	}
 }
 
 // adoptStreams keeps what waits of the streams that go on. Of an ended life nothing is taken any more.
@@ -271,7 +174,7 @@ func (m *Machine) reroute() {
 			m.route(c)
 		case callForwarded:
 			if life := c.latest(); m.configuration.MemberOf(life) < 0 {
-				m.lost(life)
+				m.settleForwardsTo(life)
 			}
 		case callWatching:
 			if c.epoch != m.configuration.Epoch { // else the owners are the same
@@ -284,7 +187,7 @@ func (m *Machine) reroute() {
 		case callRunning, callConfirming:
 		}
 	}
-	m.news = true // other owners may be asked now
+	m.confirmer.news = true // other owners may be asked now
 	m.waiting.tidy()
 }
 
@@ -301,40 +204,4 @@ func (m *Machine) readdress() {
 			m.answer(c, result{status: wire.StatusNoShard})
 		}
 	}
-}
-
-// behind asks those who have a newer configuration for it: a heartbeat shows them that this node has not.
-func (m *Machine) behind() {
-	if m.mono < m.nextAsk || m.noRoom {
-		return
-	}
-	m.nextAsk = m.mono + m.config.HeartbeatInterval/8
-	b := m.pulse()
-	for _, i := range m.others {
-		if m.detector.Up(i) {
-			m.send(i, 0, b)
-		}
-	}
-}
-
-// compareEpochs hands the configuration to one who has an older one, and asks one who has a newer one.
-// It tells whether a member has just come to have the one of this node.
-func (m *Machine) compareEpochs(from int, epoch uint64) (caughtUp bool) {
-	p := &m.peers[from]
-	caughtUp = p.epoch != 0 && p.epoch < epoch && epoch == m.configuration.Epoch
-	p.epoch = max(p.epoch, epoch)
-	switch {
-	case epoch > m.configuration.Epoch:
-		m.behind()
-	case epoch < m.configuration.Epoch && m.mono >= p.handed:
-		p.handed = m.mono + m.config.HeartbeatInterval/8
-		m.hand(from)
-	}
-	return caughtUp
-}
-
-// hand gives the configuration to a member that has an older one.
-func (m *Machine) hand(member int) {
-	m.probe(ProbeConfigurationHanded)
-	m.send(member, m.latest(), &wire.Configuration{Encoded: m.encoded})
 }

@@ -95,10 +95,6 @@ func (c *call) size() int { return len(c.key) + len(c.value) }
 // waits tells whether the call waits still.
 func (c *call) waits() bool { return c.timer >= 0 }
 
-func callBefore(a, b *call) bool { return a.due < b.due }
-
-func callTimer(c *call) *int { return &c.timer }
-
 // result is what a call comes to.
 type result struct {
 	status  Status
@@ -119,7 +115,7 @@ func resultOf(status Status, v *store.Version, after Position) result {
 	r := result{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after}
 	switch {
 	case v.TTL == 0:
-	case v.Deleted: // whoever hears that must know that it is that late
+	case v.Deleted: // a session that hears that must know that it is that late
 		context := v.Context.Unpack()
 		context.Clock = v.Known()
 		r.context = causal.Pack(context)
@@ -142,10 +138,10 @@ func (m *Machine) found(status Status, v *store.Version, after Position) result 
 	return resultOf(status, v, after)
 }
 
-// keep moves a call that is about to wait in a state, for at most wait and acting first after next, out
+// suspend moves a call that is about to wait in a state, for at most wait and acting first after next, out
 // of the working memory; one that waited elsewhere before keeps its deadline. It answers and returns
 // nil when too many wait already, or when the call would hold up a stop.
-func (m *Machine) keep(c *call, state callState, wait, next time.Duration) *call {
+func (m *Machine) suspend(c *call, state callState, wait, next time.Duration) *call {
 	if state == callParked && m.stopping && !c.fromRestore() {
 		m.turnAway(c)
 		return nil
@@ -199,7 +195,7 @@ func (m *Machine) cancel(id RequestID) {
 // conclude takes the result of a call that has run. The answer may have to wait: that of a conditional
 // write for a quorum, that of any write for the replicas that its client asked for.
 func (m *Machine) conclude(c *call, r result) {
-	if !m.defers(c, &r) && !m.confirms(c, &r) {
+	if !m.awaitsQuorum(c, &r) && !m.confirmer.awaits(c, &r) {
 		m.answer(c, r)
 	}
 }
@@ -213,7 +209,7 @@ func (m *Machine) answer(c *call, r result) {
 		m.answerForward(c, r)
 		return
 	case c.fromRestore():
-		m.imported(c, r)
+		m.imports.finish(c, r)
 		return
 	}
 	response := Response{
@@ -267,11 +263,11 @@ func (m *Machine) expireCalls() {
 func (m *Machine) giveUp(c *call) {
 	switch {
 	case c.state == callConfirming:
-		m.giveUpConfirming(c)
+		m.confirmer.giveUp(c)
 	case c.state == callWatching:
-		m.lookFor(c)
+		m.lister.lookFor(c)
 	case c.state == callDeciding:
-		m.giveUpDeciding(c)
+		m.lease.giveUp(c)
 	case c.state == callParked:
 		m.probe(ProbeUnsatisfied)
 		m.answer(c, result{status: wire.StatusUnsatisfied})
@@ -290,18 +286,18 @@ func (m *Machine) tryAgain(c *call) {
 	switch {
 	case c.state == callConfirming:
 		m.waiting.reschedule(c, m.mono+m.config.HeartbeatInterval/4)
-		m.askForCopies(c)
+		m.confirmer.ask(c)
 	case c.state == callDeciding:
 		m.waiting.reschedule(c, m.mono+m.config.HeartbeatInterval/4)
 		if !c.decided {
-			m.route(c) // somebody else may have the mandate by now
+			m.route(c) // another owner may have the lease by now
 		}
-		m.countVotes()
+		m.lease.countVotes()
 	case c.state == callParked && c.missing == causal.Dot{} && c.ttl != 0:
 		m.route(c)
 	case c.state == callParked && c.missing == causal.Dot{}: // heartbeats show others that this node needs their configuration
 	case c.state == callParked:
-		m.pull(c.missing, c.slot, -1)
+		m.copier.pull(c.missing, c.slot, -1)
 		m.proxy(c)
 	case !c.op.Writes():
 		m.forwardElsewhere(c)

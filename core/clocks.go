@@ -1,11 +1,14 @@
 package core
 
 import (
+	"fmt"
+	"math"
 	"slices"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 )
 
 // The time of a write, and the end of a key that expires, cannot be taken back. So no node goes by its own clock alone: if that is
@@ -21,64 +24,66 @@ const (
 // clocks is what a node knows of the wall clocks of the members. They are told by what is to be added to its monotonic
 // clock, in milliseconds: that one does not jump.
 type clocks struct {
-	own    int64 // the wall clock of this node
-	store  int64 // what it goes by: where half of the clocks say one thing and half another, the earlier one
-	begun  bool
-	sure   bool          // nobody who could has anything against this time
-	doubts time.Duration // since when it is not sure, or the own clock jumped last
-	by     time.Duration // until when writes wait for it to be sure
-	told   bool          // the operator knows that the own clock is wrong
-	next   time.Duration // when the others get the next notice
-	spare  []int64
+	*contents
+	local    int64 // the wall clock of this node
+	agreed   int64 // what it goes by: where half of the clocks say one thing and half another, the earlier one
+	begun    bool
+	sure     bool          // nobody who could has anything against this time
+	doubts   time.Duration // since when it is not sure, or the own clock jumped last
+	by       time.Duration // until when writes wait for it to be sure
+	reported bool          // the operator knows that the own clock is wrong
+	next     time.Duration // when the others get the next notice
+	spare    []int64
+
+	leadBy       view.LifeID // whose write brought the hybrid clock far ahead
+	leadReported bool
 }
 
 func apart(a, b int64) bool { return max(a-b, b-a) >= farOff.Milliseconds() }
 
-// tellTime sets the time that this Step goes by. The own clock is followed as long as it runs evenly; others have to confirm a
+// read sets the time that this Step goes by. The own clock is followed as long as it runs evenly; others have to confirm a
 // jump, if there are any who can.
-func (m *Machine) tellTime(wall int64) {
-	c, before := &m.clocks, m.clocks.own
-	c.own = wall - m.mono.Milliseconds()
-	if !c.begun || c.isWrong() && !m.clocksAreKnown() {
-		c.store, c.begun = c.own, true
+func (c *clocks) read(wall int64) {
+	before := c.local
+	c.local = wall - c.mono.Milliseconds()
+	if !c.begun || c.isWrong() && !c.othersAreKnown() {
+		c.agreed, c.begun = c.local, true
 	}
-	m.follow()
-	if c.isWrong() && apart(c.own, before) {
-		c.doubts, c.next, m.nextBeat = m.mono, m.mono, m.mono // it has just jumped: others know how that is to be taken
+	c.follow()
+	if c.isWrong() && apart(c.local, before) {
+		c.doubts, c.next, c.nextBeat = c.mono, c.mono, c.mono // it has just jumped: others know how that is to be taken
 	}
 }
 
 // follow has the time be that of the own clock, where it is near it, from now on.
-func (m *Machine) follow() {
-	c := &m.clocks
-	if !apart(c.own, c.store) {
-		c.store = c.own
+func (c *clocks) follow() {
+	if !apart(c.local, c.agreed) {
+		c.agreed = c.local
 	}
-	m.wall = c.store + m.mono.Milliseconds()
+	c.wall = c.agreed + c.mono.Milliseconds()
 }
 
 // isWrong tells whether the own clock is not gone by.
-func (c *clocks) isWrong() bool { return c.store != c.own }
+func (c *clocks) isWrong() bool { return c.agreed != c.local }
 
-// clocksAreKnown tells whether another member has told its time.
-func (m *Machine) clocksAreKnown() bool {
-	return m.configuration != nil && slices.ContainsFunc(m.peers, func(p peer) bool { return p.noticed })
+// othersAreKnown tells whether another member has told its time.
+func (c *clocks) othersAreKnown() bool {
+	return c.configuration != nil && slices.ContainsFunc(c.peers, func(p peer) bool { return p.clockKnown })
 }
 
-// doubtClock has this node ask the others for the time, and not be sure of its own until they have answered.
-func (m *Machine) doubtClock() {
-	m.clocks.sure, m.clocks.doubts, m.clocks.next = len(m.configuration.Members) == 1, m.mono, m.mono
-	m.clocks.by = m.mono + m.config.HeartbeatInterval
+// doubt has this node ask the others for the time, and not be sure of its own until they have answered.
+func (c *clocks) doubt() {
+	c.sure, c.doubts, c.next = len(c.configuration.Members) == 1, c.mono, c.mono
+	c.by = c.mono + c.config.HeartbeatInterval
 }
 
-// compareClocks finds the time of most members that are up.
-func (m *Machine) compareClocks() {
-	c := &m.clocks
-	known, absent := append(c.spare[:0], c.own), 0
-	for _, i := range m.others {
-		switch p := &m.peers[i]; {
-		case !m.detector.Up(i):
-		case p.noticed:
+// compare finds the time of most members that are up.
+func (c *clocks) compare() {
+	known, absent := append(c.spare[:0], c.local), 0
+	for _, i := range c.others {
+		switch p := &c.peers[i]; {
+		case !c.detector.Up(i):
+		case p.clockKnown:
 			known = append(known, p.clock)
 		default:
 			absent++
@@ -87,81 +92,96 @@ func (m *Machine) compareClocks() {
 	c.spare = known
 	if others := known[1:]; !c.sure && len(others) > 0 { // too early a time can be mended, too late a one cannot
 		slices.Sort(others)
-		c.store = min(c.store, others[(len(others)-1)/2])
-		m.follow()
+		c.agreed = min(c.agreed, others[(len(others)-1)/2])
+		c.follow()
 	}
 	slices.Sort(known)
 	earlier, later := known[(len(known)-1)/2], known[len(known)/2]
-	if open := absent >= len(known) || absent > 0 && apart(earlier, later); open && m.mono-c.doubts < m.config.SuspectAfter {
+	if open := absent >= len(known) || absent > 0 && apart(earlier, later); open && c.mono-c.doubts < c.config.SuspectAfter {
 		return // later it is decided without them: they may run an earlier release, which tells no time
 	}
-	c.sure, c.store = true, earlier
-	m.follow()
+	c.sure, c.agreed = true, earlier
+	c.follow()
 }
 
-// tellNotices tells the others what they are to know of this node now and then, and asks them for the time if that here is in doubt.
-func (m *Machine) tellNotices() {
-	c := &m.clocks
+// noticesDue tells whether the others get a notice now, and whether the time here is in doubt.
+func (c *clocks) noticesDue() (due, doubtful bool) {
 	if !c.sure {
-		m.compareClocks()
+		c.compare()
 	}
-	m.watchOwnClock()
-	if m.mono < c.next && !m.stopping {
-		return
+	c.reportOwn()
+	if c.mono < c.next && !c.stopping {
+		return false, false
 	}
-	doubtful := !c.sure || c.isWrong()
-	c.next = m.mono + noticeEvery*m.config.HeartbeatInterval
-	if doubtful {
-		c.next = m.mono
+	c.next = c.mono
+	if doubtful = !c.sure || c.isWrong(); !doubtful {
+		c.next += noticeEvery * c.config.HeartbeatInterval
 	}
-	for _, i := range m.others {
-		m.tellNotice(i, m.peers[i].stampAt(m.mono), doubtful || m.stopping || !m.peers[i].noticed)
-	}
+	return true, doubtful
 }
 
-// watchOwnClock tells the operator, once, that the clock of this node is wrong.
-func (m *Machine) watchOwnClock() {
-	c, told := &m.clocks, m.clocks.told
-	if c.told = c.isWrong(); !c.told || told {
+// reportOwn tells the operator, once, that the clock of this node is wrong.
+func (c *clocks) reportOwn() {
+	told := c.reported
+	if c.reported = c.isWrong(); !c.reported || told {
 		return
 	}
-	off, which := time.Duration(c.own-c.store)*time.Millisecond, "ahead of"
+	off, which := time.Duration(c.local-c.agreed)*time.Millisecond, "ahead of"
 	if off < 0 {
 		off, which = -off, "behind"
 	}
-	m.probe(ProbeClockOff)
-	m.alarm("The clock of %s is %v %s those of other nodes. Set it right; until then the store goes by what most nodes say",
-		m.founder.Address, span(off), which)
+	c.probe(ProbeClockOff)
+	c.alarm("The clock of %s is %v %s those of other nodes. Set it right; until then the store goes by what most nodes say",
+		c.founder.Address, span(off), which)
 }
 
-// tellNotice tells a member, for whom it is some time now, what it is to know of this node. Its own clock is told as it is: the others
-// count it like theirs.
-func (m *Machine) tellNotice(member int, now wire.Stamp, asks bool) {
-	m.send(member, 0, &wire.Notice{
-		Wall: uint64(max(0, m.clocks.own+m.mono.Milliseconds())), Stamp: m.stamp(), Sent: now, Asked: asks, Stopping: m.stopping,
-		Parted: m.peers[member].stopping && !m.needs(member),
-	})
+// now is the time that keys expire by. Writes that are dated far ahead say nothing of it, nor does a clock that others have not confirmed.
+func (c *clocks) now() hlc.Time {
+	if !c.sure {
+		return min(hlc.At(c.wall), c.clock.Highest())
+	}
+	return max(hlc.At(c.wall), min(hlc.At(c.wall+farAhead.Milliseconds()), c.clock.Highest()))
 }
 
-// receiveNotice takes what a member says of itself. What time it is there is known only if the notice was not long under way.
-func (m *Machine) receiveNotice(from int, n *wire.Notice) {
-	p := &m.peers[from]
-	if p.isOfStoppedProcess(n) {
+// farAhead is by how much a write may be ahead of the clock of a node before the operator is told.
+const farAhead = time.Minute
+
+func (c *clocks) lead() time.Duration {
+	const most = int64(math.MaxInt64 / time.Millisecond) // some 292 years
+	return time.Duration(min(max(0, c.clock.Highest().Millis()-c.wall), most)) * time.Millisecond
+}
+
+// observe takes notice of the time of a write of a sibling, and of who made it if that is far ahead.
+func (c *clocks) observe(v *store.Version) {
+	before := c.lead()
+	c.clock.Observe(v.Known())
+	if a := c.configuration.Assignment(v.Dot.Replica); a != nil && before < farAhead && c.lead() >= farAhead {
+		c.leadBy = a.Life
+	}
+}
+
+// reportLead tells the operator, once, that writes have come that are far ahead of the clock here.
+func (c *clocks) reportLead() {
+	lead := c.lead()
+	if told := c.leadReported; lead < farAhead || told {
+		c.leadReported = told && lead >= farAhead/2
 		return
 	}
-	wasStopping := p.stopping
-	overtaken := !p.takeNotice(n)
-	if p.stopping && !wasStopping {
-		p.stopsAt = m.mono
-		m.raft.Succeed(consensus.ID(m.lifeOf(from)))
+	c.leadReported = true
+	whose := ""
+	if i := c.configuration.MemberOf(c.leadBy); i >= 0 {
+		whose = " of " + c.addressOf(i)
 	}
-	p.knows = p.knows || m.isOfThisBoot(n.Sent)
-	if n.Asked {
-		m.tellNotice(from, n.Stamp, !p.noticed && p.asksBack(m.mono, m.config.HeartbeatInterval))
+	c.alarm("The newest write%s is %v ahead of the clock of %s: one of the clocks is wrong, or was. Set it right. All later writes are "+
+		"dated after that one; a write that is made where it has not arrived yet loses against it",
+		whose, span(lead), c.founder.Address)
+}
+
+// span is a duration for people: 1m30s, 10950 days.
+func span(d time.Duration) string {
+	const day = 24 * time.Hour
+	if d >= 2*day {
+		return fmt.Sprintf("%d days", d/day)
 	}
-	if overtaken || n.Sent == 0 || m.isOld(n.Sent) {
-		return
-	}
-	p.takeTime(n, m.mono)
-	m.compareClocks()
+	return d.Round(time.Second).String()
 }

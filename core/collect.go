@@ -2,12 +2,14 @@ package core
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -16,7 +18,10 @@ import (
 
 // collector is what a node knows of the watermark.
 type collector struct {
-	watermark causal.Context // on record; its vector is covered durably by whoever holds the slots; zero: none yet
+	*contents
+	imports *imports
+
+	watermark causal.Context // on record; its vector is covered durably by all replicas; zero: none yet
 	raised    Position       // where it is on record
 	absence   causal.Packed  // what a read depends on that finds nothing
 	next      causal.Context // the watermark to be, once everybody covers its vector; zero: none
@@ -25,7 +30,7 @@ type collector struct {
 
 	// Tombstones may go that all members know to be under the watermark.
 	epoch    uint64
-	clock    hlc.Time
+	below    hlc.Time
 	dropping bool
 	again    bool          // once more from the beginning: there are new tombstones under that time
 	from     shard.Slot    // where dropping goes on
@@ -37,202 +42,75 @@ type collector struct {
 // maxDropped bounds the tombstones that are looked at in one step, beyond those of one slot.
 const maxDropped = 1024
 
-// wantsCollection tells whether there are tombstones here that should go.
-func (m *Machine) wantsCollection() bool {
-	return !m.config.KeepTombstones && m.store.Tombstones() > 0
-}
-
-// tellHoldings tells the others what they need to know to move the watermark, while anybody has tombstones.
-func (m *Machine) tellHoldings() {
-	c := &m.collector
-	if m.wantsCollection() {
-		c.until = m.mono + 4*m.config.HeartbeatInterval
-	} else {
-		c.moved = m.mono
-	}
-	if m.mono >= c.until {
-		return
-	}
-	m.noteReady()
-	said := m.ownHoldings(false)
-	for _, i := range m.others {
-		m.send(i, m.latest(), said)
-	}
-	m.moveWatermark()
-}
-
-// ownHoldings is what this node says of itself. It is true once the state of now is durable.
-func (m *Machine) ownHoldings(asks bool) *wire.Holdings {
-	c := &m.collector
-	said := &wire.Holdings{
-		Have: m.store.Have().Clone(), Ready: m.isReady(), Wanted: m.wantsCollection(), Asked: asks,
-		Watermark: c.watermark,
-	}
-	if m.promises() {
-		said.Promise = m.clock.Highest()
-	}
-	return said
-}
-
-// sendHoldings tells a member what this node holds, and may ask for the same in return.
-func (m *Machine) sendHoldings(member int, asks bool) {
-	m.send(member, m.latest(), m.ownHoldings(asks))
-}
-
-// askHoldings is sendHoldings with a question that counts as open until the member has answered.
-func (m *Machine) askHoldings(member int) {
-	m.peers[member].asked, m.peers[member].silent = m.mono, true
-	m.sendHoldings(member, true)
+// wants tells whether there are tombstones here that should go.
+func (c *collector) wants() bool {
+	return !c.config.KeepTombstones && c.store.Tombstones() > 0
 }
 
 // isReady tells whether this node lets tombstones go: it makes no writes under old times any more.
-func (m *Machine) isReady() bool { return !m.config.KeepTombstones && !m.imports.whole }
-
-// noteReady finds out whether all members have said that they make no writes under old times any more.
-func (m *Machine) noteReady() {
-	ready := m.isReady()
-	for _, i := range m.others {
-		ready = ready && m.peers[i].ready
-	}
-	m.collector.ready = ready
-}
+func (c *collector) isReady() bool { return !c.config.KeepTombstones && !c.imports.whole }
 
 // promises tells whether what this node says that it has comes with a promise: all its later writes are dated after it.
-func (m *Machine) promises() bool { return m.collector.ready && m.configuration.Settled() }
-
-// receiveHoldings takes what another member says of itself.
-func (m *Machine) receiveHoldings(from int, epoch uint64, said *wire.Holdings) {
-	if epoch != m.configuration.Epoch {
-		return // what is covered where is a matter of one epoch
-	}
-	c := &m.collector
-	m.peers[from].takeHoldings(said, m.mono, m.isAwake())
-	if m.rolledBack(said.Have) {
-		return
-	}
-	m.runExpiring()
-	m.news = true
-	if said.Wanted {
-		c.until = m.mono + 4*m.config.HeartbeatInterval
-	}
-	m.noteReady()
-	raised := m.raiseWatermark(said.Watermark)
-	if missing, ok := m.lacks(c.watermark.Vector); ok {
-		m.rollback(missing)
-		return
-	}
-	if said.Promise > m.clock.Highest() { // a clock that is slow would hold the watermark back
-		m.clock.Observe(said.Promise)
-		m.recordState()
-	}
-	if said.Asked {
-		m.sendHoldings(from, false)
-	}
-	if t := m.copier.full; raised && t != nil && m.detector.Up(t.source) {
-		m.askAgain(t.source) // it may have withheld the copy until now
-	}
-	m.moveWatermark()
-}
-
-// lacks finds a write that this node must have told others it holds, and does not hold. That proves that its disk lied. Where all
-// owners forgot it may have begun with less than they held: nothing is proven until it is known what counts of the dead.
-func (m *Machine) lacks(vector causal.Vector) (missing causal.Dot, ok bool) {
-	complete := m.based.Intersect(&m.growing)
-	for i := range m.store.Have() {
-		p := &m.store.Have()[i]
-		common := p.Slots.Intersect(&complete)
-		if missing, ok = m.missingIn(&common, p.Vector, vector, false); ok {
-			return missing, true
-		}
-	}
-	return causal.Dot{}, false
-}
-
-// missingIn is view.Configuration.Missing for all of some slots of which the same is held. open says whether a write of a dead
-// replica id is missing of which it is not known yet whether it counts.
-func (m *Machine) missingIn(slots *shard.Set, have, need causal.Vector, open bool) (missing causal.Dot, ok bool) {
-	for _, dot := range need {
-		a := m.configuration.Assignment(dot.Replica)
-		if a == nil || have.Covers(dot) {
-			continue
-		}
-		if !a.Fixed && (open || !a.Dead) && a.Slots.Intersects(slots) {
-			return dot, true
-		}
-		for i := range a.Finals {
-			counts := causal.Dot{Replica: dot.Replica, Seq: min(dot.Seq, a.Finals[i].Seq)}
-			if a.Finals[i].Slots.Intersects(slots) && !have.Covers(counts) {
-				return counts, true
-			}
-		}
-	}
-	return causal.Dot{}, false
-}
+func (c *collector) promises() bool { return c.ready && c.configuration.Settled() }
 
 // moveWatermark looks whether the watermark can rise, and what can go by now.
-func (m *Machine) moveWatermark() {
-	if m.noRoom {
+func (c *collector) moveWatermark() {
+	if c.readOnly {
 		return
 	}
-	c := &m.collector
 	if c.next.Clock == 0 {
-		c.next = m.nextWatermark()
+		c.next = c.nextWatermark()
 	}
-	if c.next.Clock != 0 && m.everybodyCovers(c.next.Vector) {
-		m.raiseWatermark(c.next)
+	if c.next.Clock != 0 && c.everybodyCovers(c.next.Vector) {
+		c.raiseWatermark(c.next)
 		c.next = causal.Context{}
 	}
-	m.agreeOnWatermark()
+	c.agreeOnWatermark()
 }
 
 // nextWatermark is the time up to which all members promise to write nothing more, with all that they had written when they
 // did; the zero value if one of them does not, or if that is no progress.
-func (m *Machine) nextWatermark() causal.Context {
-	if !m.promises() {
+func (c *collector) nextWatermark() causal.Context {
+	if !c.promises() {
 		return causal.Context{}
 	}
-	next := causal.Context{Epoch: m.configuration.Epoch, Clock: m.clock.Highest()}
-	for i := range m.configuration.Members {
-		member, have := &m.configuration.Members[i], m.store.Have()
+	next := causal.Context{Epoch: c.configuration.Epoch, Clock: c.clock.Highest()}
+	for i := range c.configuration.Members {
+		member, have := &c.configuration.Members[i], c.store.Have()
 		if member.Life == 0 {
 			continue
 		}
-		if i != m.self {
-			said := m.peers[i].said
+		if i != c.self {
+			said := c.peers[i].holdings
 			if said == nil || said.Promise == 0 {
 				return causal.Context{}
 			}
 			next.Clock, have = min(next.Clock, said.Promise), said.Have
 		}
-		if a := m.configuration.Assignment(member.Replica); a != nil {
+		if a := c.configuration.Assignment(member.Replica); a != nil {
 			slot, _ := a.Slots.First()
 			next.Vector = next.Vector.Raise(causal.Dot{Replica: a.Replica, Seq: have.At(slot).Get(a.Replica)})
 		}
 	}
-	if next.Clock <= m.collector.watermark.Clock {
+	if next.Clock <= c.watermark.Clock {
 		return causal.Context{}
 	}
 	return next
 }
 
 // everybodyCovers tells whether all members hold durably what a vector names of their slots.
-func (m *Machine) everybodyCovers(vector causal.Vector) bool {
-	for i := range m.configuration.Members {
-		if m.lifeOf(i) != 0 && !m.memberCovers(i, vector) {
-			return false
-		}
-	}
-	return true
+func (c *collector) everybodyCovers(vector causal.Vector) bool {
+	return c.memberCovers(c.self, vector) && !slices.ContainsFunc(c.others, func(i int) bool { return !c.memberCovers(i, vector) })
 }
 
-func (m *Machine) memberCovers(member int, vector causal.Vector) bool {
-	have := m.store.Have() // the watermark is on record after it
-	if member != m.self {
-		have = m.peers[member].said.Have
+func (c *collector) memberCovers(member int, vector causal.Vector) bool {
+	have := c.store.Have() // the watermark is on record after it
+	if member != c.self {
+		have = c.peers[member].holdings.Have
 	}
 	for i := range have {
 		slot, _ := have[i].Slots.First() // slots do not move now, so that those of one part are of one shard
-		if _, lacks := m.configuration.Missing(slot, have[i].Vector, vector); lacks {
+		if _, lacks := c.configuration.Missing(slot, have[i].Vector, vector); lacks {
 			return false
 		}
 	}
@@ -240,38 +118,32 @@ func (m *Machine) memberCovers(member int, vector causal.Vector) bool {
 }
 
 // raiseWatermark takes a watermark if it is higher than the own one.
-func (m *Machine) raiseWatermark(to causal.Context) bool {
-	c := &m.collector
-	if to.Clock <= c.watermark.Clock || m.noRoom {
+func (c *collector) raiseWatermark(to causal.Context) bool {
+	if to.Clock <= c.watermark.Clock || c.readOnly {
 		return false
 	}
-	m.needSchema(watermarkSchema)
-	m.scratch = causal.AppendContext(m.scratch[:0], to)
-	m.record(recordWatermark, nil, m.scratch)
-	m.setWatermark(to)
-	if to.Clock > m.clock.Highest() {
-		m.clock.Observe(to.Clock)
-		m.recordState()
-	}
-	c.raised = m.latest()
+	c.needSchema(watermarkSchema)
+	c.scratch = causal.AppendContext(c.scratch[:0], to)
+	c.record(recordWatermark, nil, c.scratch)
+	c.setWatermark(to)
+	c.raised = c.advance(to.Clock)
 	return true
 }
 
-func (m *Machine) setWatermark(to causal.Context) {
-	m.collector.watermark = to
+func (c *collector) setWatermark(to causal.Context) {
+	c.watermark = to
 	if to.Epoch > 1 { // nobody was deleted from the view before
-		m.collector.absence = causal.Pack(causal.Context{Epoch: to.Epoch})
+		c.absence = causal.Pack(causal.Context{Epoch: to.Epoch})
 	}
-	m.store.SetWatermark(to.Epoch, to.Clock)
+	c.store.SetWatermark(to.Epoch, to.Clock)
 }
 
-// agreeOnWatermark finds the lowest watermark that a member has on record. Tombstones under it may go: whoever has one still
+// agreeOnWatermark finds the lowest watermark that a member has on record. Tombstones under it may go: a replica that still has one
 // knows that it does not count.
-func (m *Machine) agreeOnWatermark() {
-	c := &m.collector
+func (c *collector) agreeOnWatermark() {
 	lowest := c.watermark
-	for _, i := range m.others {
-		said := m.peers[i].said
+	for _, i := range c.others {
+		said := c.peers[i].holdings
 		if said == nil {
 			return
 		}
@@ -279,87 +151,112 @@ func (m *Machine) agreeOnWatermark() {
 			lowest = said.Watermark
 		}
 	}
-	if lowest.Clock > c.clock && !m.config.KeepTombstones {
-		c.epoch, c.clock = lowest.Epoch, lowest.Clock
-		c.dropping, c.from, c.due, c.moved = true, 0, m.mono, m.mono
+	if lowest.Clock > c.below && !c.config.KeepTombstones {
+		c.epoch, c.below = lowest.Epoch, lowest.Clock
+		c.dropping, c.from, c.due, c.moved = true, 0, c.mono, c.mono
 	}
 }
 
-// dropTombstones drops some of those that may go.
-func (m *Machine) dropTombstones() {
-	c := &m.collector
+// run drops some of those that may go.
+func (c *collector) run() {
 	if !c.dropping && c.again {
 		c.dropping, c.again, c.from = true, false, 0
 	}
-	if !c.dropping || m.mono < c.due || m.noRoom || m.configuration == nil {
+	if !c.dropping || c.mono < c.due || c.readOnly || c.configuration == nil {
 		return
 	}
-	before := len(m.out.Collected)
-	c.from, c.dropping = m.store.Collect(c.epoch, c.clock, c.from, maxDropped, m.dropTombstone)
-	c.due = m.mono + m.config.CopyPause
-	if len(m.out.Collected) > before {
-		m.probe(ProbeCollected)
+	before := len(c.out.Collected)
+	c.from, c.dropping = c.store.Collect(c.epoch, c.below, c.from, maxDropped, c.dropTombstone)
+	c.due = c.mono + c.config.CopyPause
+	if len(c.out.Collected) > before {
+		c.probe(ProbeCollected)
 	}
 }
 
-func (m *Machine) dropTombstone(v *store.Version) {
-	m.change()
-	m.collector.lapsed = max(m.collector.lapsed, v.Expires())
-	m.out.Collected = append(m.out.Collected, Collected{Key: v.Key, Dot: v.Dot, Clock: v.Clock()})
-	if !m.config.Volatile {
-		m.recordDropped(v.Key)
-	}
+func (c *collector) dropTombstone(v *store.Version) {
+	c.lapsed = max(c.lapsed, v.Expires())
+	c.out.Collected = append(c.out.Collected, Collected{Key: v.Key, Dot: v.Dot, Clock: v.Clock()})
+	c.record(recordVersion, []byte(v.Key), nil)
 }
 
-// withholds tells whether a pull is not answered. Who begins with what others have must know up to where tombstones are
-// missing there. And who lacks writes under the watermark, which it had said that it holds, must learn that it has lost them: what
-// it would get does not name them. A copy that goes on has been through this.
-func (m *Machine) withholds(from int, pull *wire.Pull) bool {
-	c, p := &m.collector, &m.peers[from]
-	switch {
-	case c.watermark.Clock == 0 || p.earlier || pull.Cursor != 0:
-		return false
-	case pull.Watermark != 0: // what it said before counts for nothing: its disk may have lost that since
-		if pull.Watermark >= c.watermark.Clock {
-			return false
-		}
-	case pull.Full: // an earlier release
-		if p.hasWatermark(c.watermark.Clock) {
-			return false
-		}
-	case pull.Boot == m.boot:
-		return false
-	default:
-		if _, lacks := m.missingIn(&pull.Slots, pull.Have, c.watermark.Vector, true); !lacks {
-			return false
-		}
-	}
-	m.probe(ProbeCopyWithheld)
-	m.sendHoldings(from, true)
-	return true
-}
-
-// answersCounts notes that a member runs a release that collects no tombstones: it has answered as to a key count.
-func (m *Machine) answersCounts(from int) {
-	p := &m.peers[from]
-	p.earlier, p.told, p.silent = true, 0, false
-	m.runExpiring()
-}
-
-// checkWatermark compares what follows from the watermark with it.
-func (m *Machine) checkWatermark() error {
-	c := &m.collector
+// check compares what follows from the watermark with it.
+func (c *collector) check() error {
 	absence := causal.Context{}
 	if c.watermark.Epoch > 1 {
 		absence.Epoch = c.watermark.Epoch
 	}
-	switch epoch, clock := m.store.Watermark(); {
+	switch epoch, clock := c.store.Watermark(); {
 	case epoch != c.watermark.Epoch || clock != c.watermark.Clock:
 		return fmt.Errorf("the watermark is %s of epoch %d, the store has %s of epoch %d", c.watermark.Clock, c.watermark.Epoch, clock, epoch)
 	case c.absence.Epoch() != absence.Epoch:
 		return fmt.Errorf("who finds nothing is to know epoch %d, and is told %d", absence.Epoch, c.absence.Epoch())
-	case c.clock > c.watermark.Clock:
-		return fmt.Errorf("tombstones are dropped up to %s, and the watermark is %s", c.clock, c.watermark.Clock)
+	case c.below > c.watermark.Clock:
+		return fmt.Errorf("tombstones are dropped up to %s, and the watermark is %s", c.below, c.watermark.Clock)
 	}
 	return nil
+}
+
+func (c *collector) delay() (address, reason string) {
+	if c.configuration == nil || c.store.Tombstones() == 0 {
+		return "", ""
+	}
+	members := c.configuration.Members
+	if c.config.KeepTombstones {
+		return members[c.self].Address, "is to keep them"
+	}
+	if c.mono-c.moved < 20*c.config.HeartbeatInterval {
+		return "", ""
+	}
+	for i := range members {
+		p := &c.peers[i]
+		switch {
+		case members[i].Life == 0:
+		case c.isFull(i):
+			return members[i].Address, "has no room for writes"
+		case i == c.self:
+		case !c.detector.Up(i):
+			return members[i].Address, "is down"
+		case p.earlier:
+			return members[i].Address, "runs an earlier release"
+		case p.restores:
+			return members[i].Address, "restores a backup"
+		case p.holdings != nil && !p.holdings.Ready:
+			return members[i].Address, "is to keep them"
+		}
+	}
+	if c.imports.whole {
+		return members[c.self].Address, "restores a backup"
+	}
+	for i := range c.configuration.Assignments {
+		if a := &c.configuration.Assignments[i]; a.Stage != view.Serving {
+			if at := c.configuration.MemberOf(a.Life); at >= 0 {
+				return members[at].Address, "gets or gives up keys"
+			}
+		}
+	}
+	for _, i := range c.others {
+		if c.peers[i].holdings == nil || !c.memberCovers(i, c.next.Vector) {
+			return members[i].Address, "lacks writes"
+		}
+	}
+	return "", ""
+}
+
+// hasForgotten tells whether tombstones may be gone of deletions that a subscriber does not know. Of those that a replica id wrote which has
+// retired since, the watermark of a later epoch says nothing.
+func (c *collector) hasForgotten(since *wire.Since) bool {
+	w := &c.watermark
+	if w.Clock == 0 {
+		return false
+	}
+	if since.Expired < c.lapsed {
+		return true
+	}
+	for _, r := range c.configuration.Retirements {
+		if r.Epoch > since.Epoch && (r.Epoch <= w.Epoch || !since.Vector.Covers(causal.Dot{Replica: r.Replica, Seq: w.Vector.Get(r.Replica)})) {
+			return true
+		}
+	}
+	_, lacks := c.missingIn(&c.home.Slots, since.Vector, w.Vector, true)
+	return lacks
 }

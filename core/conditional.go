@@ -1,28 +1,24 @@
 package core
 
 import (
-	"fmt"
-	"time"
-
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A conditional write is made if its key has a value that the client names, or has none. One owner decides on all of a shard, as long
-// as it has the mandate for that (mandate.go). It makes the write like any other, and answers when more than half of the owners have it
-// and vote for the mandate still. That nothing was written is answered likewise: somebody else may have decided since.
+// A conditional write is made if its key has a value that the client names, or has none. The leaseholder (lease.go) decides
+// for a whole shard. It makes the write like any other, and answers when a quorum of the owners has the write and still votes
+// for the lease. "Nothing was written" waits for a quorum, too: another owner may have decided since.
 
 // Condition is what must hold of a key, or its write is not made.
 type Condition = wire.Condition
 
-// handsOn gives a conditional write to the owner that decides, if that is another one.
-func (m *Machine) handsOn(c *call) bool {
+// forwardsToLeaseholder gives a conditional write to the owner that decides, if that is another one.
+func (m *Machine) forwardsToLeaseholder(c *call) bool {
 	waited := c != &m.current
-	if c.here && (!waited || m.heir() < 0) {
-		return false // who has handed it on takes this node for that one
+	if c.here && (!waited || m.lease.successor() < 0) {
+		return false // the owner that has handed it on takes this node for that one
 	}
-	target := m.decides()
+	target := m.lease.leaseholder()
 	if target < 0 || target == m.self {
 		return false
 	}
@@ -33,31 +29,27 @@ func (m *Machine) handsOn(c *call) bool {
 		return false // it may not run at all
 	default:
 		m.probe(ProbeConditionHandedOn)
-		m.handTo(c, target, true)
+		m.forwardTo(c, target, true)
 	}
 	return true
 }
 
-// decideOn makes a conditional write, or finds that its condition does not hold, if this node has the mandate; else the call waits for
-// that.
+// decideOn makes a conditional write, or finds that its condition does not hold. Without the lease the call waits.
 func (m *Machine) decideOn(c *call) {
 	if !m.hasRoom(c, callDeciding) {
 		m.probe(ProbeOverloaded)
 		m.answer(c, result{status: wire.StatusOverloaded})
 		return
 	}
-	if reason := m.mute(); reason != "" {
+	if reason := m.lease.obstacle(); reason != "" {
 		m.answer(c, result{status: wire.StatusNoMajority, reason: reason + nothingWritten})
 		return
 	}
-	if !m.mayDecide(c) {
-		m.decider.holder.wants++
-		if m.seekMandate(); !m.mayDecide(c) {
-			m.awaitVotes(c)
-			return
-		}
+	if !m.lease.acquire(c) {
+		m.awaitVotes(c)
+		return
 	}
-	current, after := m.lookup(c)
+	current, after := m.expirer.lookup(c)
 	exists := current != nil && !current.Deleted
 	var value []byte
 	if exists {
@@ -88,14 +80,14 @@ func (m *Machine) decideOn(c *call) {
 	}
 }
 
-// mayBeOvertaken tells whether somebody who had the mandate before may have written a key after the version that is here, without
-// anybody's vote. That would win over the version once it arrives.
+// mayBeOvertaken tells whether an earlier leaseholder may have written a key after the version that is here,
+// without any vote. That write would win once it arrives.
 func (m *Machine) mayBeOvertaken(v *store.Version) bool {
 	date := m.collector.watermark.Clock
 	if v != nil {
 		date = max(date, v.Clock())
 	}
-	return date <= m.begins()
+	return date <= m.lease.start()
 }
 
 // writeAnew writes what a key has once more, or that it has nothing, so that it stays so.
@@ -121,88 +113,41 @@ func (m *Machine) writeAnew(c *call, v *store.Version) (*store.Version, Position
 
 const nothingWritten = ". Nothing was written"
 
-// patienceWithVotes is for how long a call waits for other owners: the node that forwarded it still waits then.
-func (m *Machine) patienceWithVotes() time.Duration { return m.config.ForwardTimeout * 3 / 5 }
-
 // awaitVotes has a call wait for what other owners say.
 func (m *Machine) awaitVotes(c *call) {
 	if c.state == callDeciding {
 		return
 	}
-	if c = m.keep(c, callDeciding, m.patienceWithVotes(), m.config.HeartbeatInterval/4); c != nil {
-		c.deadline = min(c.limit, m.mono+m.patienceWithVotes())
+	wait := m.config.ForwardTimeout * 3 / 5 // the node that forwarded the call still waits then
+	if c = m.suspend(c, callDeciding, wait, m.config.HeartbeatInterval/4); c != nil {
+		c.deadline = min(c.limit, m.mono+wait)
 		m.waiting.deciding.add(c)
 	}
 }
 
-// defers holds the result of a conditional write back until enough owners vote for it. That it was made is on record with it.
-func (m *Machine) defers(c *call, r *result) bool {
+// awaitsQuorum holds the result of a conditional write back until enough owners vote for it. That it was made is on record with it.
+func (m *Machine) awaitsQuorum(c *call, r *result) bool {
 	if !c.when.Asked || c.decided || r.merged || !r.status.Succeeded() && r.status != wire.StatusUnmet {
 		return false // another owner has decided, or nobody
 	}
-	h := &m.decider.holder
 	c.decided, c.result, c.since = true, *r, m.mono
 	if !c.made() {
-		c.round = h.round + 1 // a vote from before this moment says nothing of it
+		c.round = m.lease.nextRound() // a vote from before this moment says nothing of it
 	} else if c.fromMember() {
-		m.recordExecuted(c.life, c.counter)
+		m.dedup.persist(c.life, c.counter)
 	}
-	if m.hasVotes(c) {
+	if m.lease.hasQuorum(c) {
 		return false
 	}
-	h.wants++
-	if c.made() && c.state == callDeciding { // the wait for the mandate may have taken all its time
+	if c.made() && c.state == callDeciding { // the wait for the lease may have taken all its time
 		c.deadline = min(c.limit, c.deadline+m.config.ForwardTimeout/6)
 	}
 	m.awaitVotes(c)
-	m.askVoters()
+	m.lease.wantVotes()
 	return true
-}
-
-// countVotes answers the calls that have enough votes, and decides on those that have waited for the mandate.
-func (m *Machine) countVotes() {
-	for _, c := range m.waiting.deciding.all() {
-		switch {
-		case !c.waits():
-		case !c.decided:
-			if m.mayDecide(c) {
-				m.serve(c)
-			}
-		case m.hasVotes(c):
-			m.conclude(c, c.result)
-		}
-	}
-	if m.waiting.deciding.len() > 0 {
-		m.askVoters()
-	}
-}
-
-// checkDeciding tells whether a call waits though enough owners have voted for its result.
-func (m *Machine) checkDeciding() error {
-	for _, c := range m.waiting.deciding.all() {
-		if c.waits() && c.decided && m.hasVotes(c) {
-			return fmt.Errorf("a call for %q waits for votes, and has enough", c.key)
-		}
-	}
-	return nil
-}
-
-// giveUpDeciding answers a call for which too few owners have voted.
-func (m *Machine) giveUpDeciding(c *call) {
-	if c.made() {
-		m.probe(ProbeConditionUnknown)
-		m.answer(c, result{status: wire.StatusUnknown})
-		return
-	}
-	m.answer(c, result{status: wire.StatusNoMajority, reason: m.whoIsMute() + nothingWritten})
 }
 
 // made tells whether a conditional write has been made, though not enough owners may have voted for it.
 func (c *call) made() bool {
 	return c.result.status >= wire.StatusCreated && c.result.status <= wire.StatusDeleted
-}
-
-// dateOf is a time that a write for a call would not be dated before.
-func (m *Machine) dateOf(c *call) hlc.Time {
-	return max(hlc.At(m.wall), m.clock.Highest()+1, c.context.Clock+1)
 }

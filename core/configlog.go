@@ -18,8 +18,15 @@ import (
 
 // configLog is this node's part of the configuration log.
 type configLog struct {
+	*contents
+	imports *imports
+	logState
+}
+
+// logState ends with the membership of this node.
+type logState struct {
 	*consensus.Log // nil until this node belongs to a store
-	out            consensus.Output
+	output         consensus.Output
 	committed      *view.Configuration // as of the entries that the log has handed out; the one in force may be newer. Nil: the log has no beginning yet
 	compactDue     bool                // the log asked for compaction
 
@@ -27,39 +34,38 @@ type configLog struct {
 	nextReport time.Duration // when it may be reported again
 	proposer   int           // member that was asked last to propose something
 	nextUnseat time.Duration // when the log may be told again who lost its vote
-	dismissed  view.LifeID   // the last one that was to go, as others have all that it held
 }
 
-// openLog makes this node's part of the configuration log: from the records of an earlier boot, as one
+// open makes this node's part of the configuration log: from the records of an earlier boot, as one
 // of the founders, or as one who waits to be told the state.
-func (m *Machine) openLog(founders []view.Founder, records []consensus.Record) error {
+func (l *configLog) open(founders []view.Founder, records []consensus.Record) error {
 	config := consensus.Config{
-		Self: consensus.ID(m.founder.Life), Random: rand.New(rand.NewPCG(m.random.Uint64(), m.random.Uint64())),
-		HeartbeatInterval: m.config.HeartbeatInterval,
-		ElectionTimeout:   max(m.config.SuspectAfter, 2*m.config.HeartbeatInterval),
-		CompactAfter:      m.config.Limits.Entries,
+		Self: consensus.ID(l.founder.Life), Random: rand.New(rand.NewPCG(l.random.Uint64(), l.random.Uint64())),
+		HeartbeatInterval: l.config.HeartbeatInterval,
+		ElectionTimeout:   max(l.config.SuspectAfter, 2*l.config.HeartbeatInterval),
+		CompactAfter:      l.config.Limits.Entries,
 	}
 	for _, f := range founders {
 		config.Founders = append(config.Founders, consensus.ID(f.Life))
 	}
 	slices.Sort(config.Founders)
 	if founders != nil {
-		config.Genesis = m.encoded
+		config.Genesis = l.encoded
 	}
 	log, err := consensus.New(config, records)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	m.raft.Log, m.raft.committed = log, nil
+	l.Log, l.committed = log, nil
 	return nil
 }
 
-// beginLog is openLog without records, which cannot fail.
-func (m *Machine) beginLog(founders []view.Founder) {
-	if err := m.openLog(founders, nil); err != nil {
+// begin is open without records, which cannot fail.
+func (l *configLog) begin(founders []view.Founder) {
+	if err := l.open(founders, nil); err != nil {
 		panic(err)
 	}
-	m.raft.Tick(m.mono)
+	l.Tick(l.mono)
 }
 
 // receiveRaft takes a message of the configuration log.
@@ -76,18 +82,18 @@ func (m *Machine) receiveRaft(from view.LifeID, r *wire.Raft) {
 // runLog carries out what the configuration log wants done, and what the entries it has committed lead
 // to. Its messages wait for all records of the step: see package consensus.
 func (m *Machine) runLog() {
-	if m.raft.Log == nil || m.noRoom {
+	if m.raft.Log == nil || m.readOnly {
 		return
 	}
-	m.compactLog()
+	m.raft.compact()
 	for m.raft.HasReady() {
-		out := &m.raft.out
+		out := &m.raft.output
 		out.Reset()
 		m.raft.Ready(out)
 		if len(out.Records)+len(out.Messages)+len(out.Committed) == 0 && out.Installed.Index == 0 && !out.Compact {
 			return
 		}
-		m.recordRaft(out.Records)
+		m.raft.persist(out.Records)
 		for _, message := range out.Messages {
 			if to := m.configuration.MemberOf(view.LifeID(message.To)); to >= 0 && to != m.self {
 				m.send(to, m.latest(), &wire.Raft{Payload: message.Payload})
@@ -108,26 +114,26 @@ func (m *Machine) runLog() {
 		}
 		m.raft.compactDue = out.Compact
 		if m.raft.Leading() && len(out.Committed) > 0 {
-			m.reconcile()
+			m.raft.reconcile()
 		}
 	}
 }
 
-// compactLog replaces the older part of the log by the configuration as of the rest if the log asked for that, in a
+// compact replaces the older part of the log by the configuration as of the rest if the log asked for that, in a
 // step before this one: so no message leaves before a record of its step, whatever that tells. It never waits for the
-// log to catch up with the configuration in force: who needs the shorter log to follow may be whom that waits for.
-func (m *Machine) compactLog() {
-	if !m.raft.compactDue || m.raft.committed == nil {
+// log to catch up with the configuration in force: that may wait for a follower that needs the shorter log.
+func (l *configLog) compact() {
+	if !l.compactDue || l.committed == nil {
 		return
 	}
-	m.raft.compactDue = false
-	m.raft.out.Reset()
-	state := m.encoded
-	if m.raft.committed != m.configuration {
-		state = view.AppendConfiguration(nil, m.raft.committed)
+	l.compactDue = false
+	l.output.Reset()
+	state := l.encoded
+	if l.committed != l.configuration {
+		state = view.AppendConfiguration(nil, l.committed)
 	}
-	m.raft.Compact(state, &m.raft.out)
-	m.recordRaft(m.raft.out.Records)
+	l.Compact(state, &l.output)
+	l.persist(l.output.Records)
 }
 
 // applyEntries applies committed entries. Only what they lead to together is put in force, if nothing newer was handed
@@ -141,7 +147,7 @@ func (m *Machine) applyEntries(entries []consensus.Entry) {
 		if entry := view.ReadEntry(&r); r.Close() == nil {
 			m.raft.committed, _ = m.raft.committed.Apply(entries[i].Index, entry)
 			if m.raft.committed.Index > m.configuration.Index {
-				m.noteProgress(m.raft.committed, false)
+				m.administration.noteProgress(m.raft.committed, false)
 			}
 		}
 	}
@@ -162,7 +168,7 @@ func (m *Machine) adoptEncoded(encoded []byte) {
 
 // adoptHanded adopts a newer configuration that did not come as entries.
 func (m *Machine) adoptHanded(next *view.Configuration) {
-	m.noteProgress(next, true)
+	m.administration.noteProgress(next, true)
 	m.adopt(next)
 }
 
@@ -190,24 +196,24 @@ func (m *Machine) knows(encoded []byte) bool {
 	r := codec.NewReader(encoded)
 	cluster, index := view.ReadHeading(&r)
 	if m.configuration == nil {
-		return m.stage == deleted && cluster == m.deletion.from && index <= m.deletion.index
+		return m.stage == deleted && cluster == m.deletedFrom && index <= m.deletedBy
 	}
 	return cluster == m.configuration.Cluster && index <= m.configuration.Index
 }
 
 // propose hands an entry to the leader of the log; false: surely not.
-func (m *Machine) propose(entry view.Entry) bool {
-	m.scratch = view.AppendEntry(m.scratch[:0], entry)
-	return m.raft.Propose(bytes.Clone(m.scratch))
+func (l *configLog) propose(entry view.Entry) bool {
+	l.scratch = view.AppendEntry(l.scratch[:0], entry)
+	return l.Propose(bytes.Clone(l.scratch))
 }
 
-// reconcile lets the members of the log follow those of the store, if this node leads it. Who is to
+// reconcile lets the members of the log follow those of the store, if this node leads it. A member that is to
 // leave the store leaves the log first: see view.Unseat.
-func (m *Machine) reconcile() {
-	if !m.raft.Leading() {
+func (l *configLog) reconcile() {
+	if !l.Leading() {
 		return
 	}
-	members := slices.Clone(m.configuration.Members)
+	members := slices.Clone(l.configuration.Members)
 	slices.SortStableFunc(members, func(a, b view.Member) int { return cmp.Compare(a.Joined, b.Joined) })
 	desired := make([]consensus.ID, 0, len(members))
 	for i := range members {
@@ -215,50 +221,50 @@ func (m *Machine) reconcile() {
 			desired = append(desired, consensus.ID(members[i].Life))
 		}
 	}
-	m.raft.Reconcile(desired)
-	if m.mono < m.raft.nextUnseat {
+	l.Reconcile(desired)
+	if l.mono < l.nextUnseat {
 		return
 	}
-	status := m.raft.Status()
+	status := l.Status()
 	for i := range members {
 		life := members[i].Life
-		if members[i].Leaving && !members[i].Unseated && !slices.Contains(status.Voters, consensus.ID(life)) && !m.restores(life) {
-			m.propose(view.Unseat{Life: life})
-			m.raft.nextUnseat = m.mono + m.config.HeartbeatInterval/2
+		if members[i].Leaving && !members[i].Unseated && !slices.Contains(status.Voters, consensus.ID(life)) && !l.restores(life) {
+			l.propose(view.Unseat{Life: life})
+			l.nextUnseat = l.mono + l.config.HeartbeatInterval/2
 		}
 	}
 }
 
 // restores tells whether a member has keys from a backup that are not in the store yet, or may have, as it has said nothing of
 // that so far: it does not leave before they are.
-func (m *Machine) restores(life view.LifeID) bool {
-	i := m.configuration.MemberOf(life)
-	if i == m.self {
-		return m.imports.whole
+func (l *configLog) restores(life view.LifeID) bool {
+	i := l.configuration.MemberOf(life)
+	if i == l.self {
+		return l.imports.whole
 	}
-	return m.peers[i].mayRestore(m.detector.Up(i))
+	return l.peers[i].mayRestore(l.detector.Up(i))
 }
 
 // majority tells whether a majority of the voters seems to be up, or as many as can do without one, and
 // says who is missing.
-func (m *Machine) majority() (up bool, missing string) {
+func (l *configLog) majority() (up bool, missing string) {
 	var dead, away []string // who lost their memory, if those are too many; and all others
 	seen := func(id consensus.ID) bool {
-		i := m.configuration.MemberOf(view.LifeID(id))
-		return i >= 0 && m.detector.Up(i) && !m.peers[i].full
+		i := l.configuration.MemberOf(view.LifeID(id))
+		return i >= 0 && l.detector.Up(i) && !l.peers[i].full
 	}
-	status := m.raft.Status()
+	status := l.Status()
 	for _, id := range status.Voters {
-		i, name := m.configuration.MemberOf(view.LifeID(id)), "a former member"
+		i, name := l.configuration.MemberOf(view.LifeID(id)), "a former member"
 		if i >= 0 {
-			name = m.addressOf(i)
+			name = l.addressOf(i)
 		}
 		switch {
-		case status.Lost && m.raft.Buried(id):
+		case status.Lost && l.Buried(id):
 			dead = append(dead, name)
-		case i >= 0 && m.peers[i].full:
+		case i >= 0 && l.peers[i].full:
 			away = append(away, name+" (its disk is full)")
-		case m.raft.Buried(id) || !seen(id):
+		case l.Buried(id) || !seen(id):
 			away = append(away, name)
 		}
 	}
@@ -272,56 +278,87 @@ func (m *Machine) majority() (up bool, missing string) {
 	default:
 		missing += " for now, and " + strings.Join(dead, ", ") + " for good: too many lost their memory"
 	}
-	return len(status.Voters) == 0 || m.raft.Decides(seen), missing
+	return len(status.Voters) == 0 || l.Decides(seen), missing
 }
 
-// report tells the log what it waits for from this life. What it tells is durable before anybody
+// report tells the log what it waits for from this life. What it tells is durable before another node
 // learns of it: the proposal waits like everything else.
-func (m *Machine) report() {
-	m.raft.nextReport = m.mono + m.config.HeartbeatInterval/8
-	have := m.store.Have()
-	wanted := m.configuration.Awaits(m.founder.Life, have)
-	r := view.Report{Life: m.founder.Life, Epoch: m.configuration.Epoch}
+func (l *configLog) report(finishesWrites bool) {
+	l.nextReport = l.mono + l.config.HeartbeatInterval/8
+	have := l.store.Have()
+	wanted := l.configuration.Awaits(l.founder.Life, have)
+	r := view.Report{Life: l.founder.Life, Epoch: l.configuration.Epoch}
 	for _, replica := range wanted.Seal {
-		slot, _ := m.configuration.Assignment(replica).Slots.First()
+		slot, _ := l.configuration.Assignment(replica).Slots.First()
 		r.Sealed = append(r.Sealed, causal.Dot{Replica: replica, Seq: have.At(slot).Get(replica)})
 	}
 	for _, replica := range wanted.Copy {
-		if m.based.Contains(&m.configuration.Assignment(replica).Slots) {
+		if l.complete.Contains(&l.configuration.Assignment(replica).Slots) {
 			r.Ready = append(r.Ready, replica)
 		}
 	}
-	m.raft.awaited = wanted.Report || len(wanted.Seal) > 0 || len(wanted.Copy) > 0
-	if len(r.Sealed) == 0 && len(r.Ready) == 0 && !wanted.Report || len(r.Sealed) > 0 && m.finishesWrites() {
+	l.awaited = wanted.Report || len(wanted.Seal) > 0 || len(wanted.Copy) > 0
+	if len(r.Sealed) == 0 && len(r.Ready) == 0 && !wanted.Report || len(r.Sealed) > 0 && finishesWrites {
 		return
 	}
 	r.Have = have.Clone()
-	m.raft.nextReport = m.mono + m.config.HeartbeatInterval/2
-	if !m.propose(r) && !m.raft.Leading() { // a leader is only waiting for the members to change
-		m.askToPropose(r)
+	l.nextReport = l.mono + l.config.HeartbeatInterval/2
+	if !l.propose(r) && !l.Leading() { // a leader is only waiting for the members to change
+		l.askToPropose(r)
 	}
 }
 
 // askToPropose hands an entry to one of the members that are up, another one each time.
-func (m *Machine) askToPropose(entry view.Entry) {
-	members := m.configuration.Members
+func (l *configLog) askToPropose(entry view.Entry) {
+	members := l.configuration.Members
 	for range members {
-		m.raft.proposer = (m.raft.proposer + 1) % len(members)
-		if i := m.raft.proposer; i != m.self && members[i].Life != 0 && m.detector.Up(i) {
-			m.probe(ProbeProposedByPeer)
-			m.send(i, m.latest(), &wire.Propose{Entry: view.AppendEntry(nil, entry)})
+		l.proposer = (l.proposer + 1) % len(members)
+		if i := l.proposer; i != l.self && members[i].Life != 0 && l.detector.Up(i) {
+			l.probe(ProbeProposedByPeer)
+			l.send(i, l.latest(), &wire.Propose{Entry: view.AppendEntry(nil, entry)})
 			return
 		}
 	}
 }
 
 // receivePropose proposes an entry for a member.
-func (m *Machine) receivePropose(p *wire.Propose) {
+func (l *configLog) receivePropose(p *wire.Propose) {
 	r := codec.NewReader(p.Entry)
 	view.ReadEntry(&r)
 	if r.Close() != nil {
-		m.probe(ProbeForeignMessage)
+		l.probe(ProbeForeignMessage)
 		return
 	}
-	m.raft.Propose(p.Entry)
+	l.Propose(p.Entry)
+}
+
+// hasVote tells whether the majority that decides can do without another voter as soon as this node is there: it votes, and no life that is
+// gone does. Where enough others vote, it need not. One of two has to know that they are two for good, or it could not decide alone.
+func (l *configLog) hasVote() bool {
+	status := l.Status()
+	voters := status.Voters
+	if len(voters) == 2 && !status.Settled {
+		return false
+	}
+	gone := slices.ContainsFunc(voters, func(id consensus.ID) bool { return l.configuration.MemberOf(view.LifeID(id)) < 0 })
+	leaving := l.configuration.Members[l.self].Leaving
+	return !gone && (leaving || len(voters) >= consensus.MaxVoters || slices.Contains(voters, consensus.ID(l.founder.Life)))
+}
+
+// buryEnded tells the log who is over: it need not wait for their votes. That is safe even if one of
+// them still runs and does not know: see package consensus.
+func (l *configLog) buryEnded() {
+	if l.Log == nil {
+		return
+	}
+	for _, life := range l.configuration.Ended {
+		l.Bury(consensus.ID(life))
+	}
+}
+
+// persist puts the records of the configuration log on record.
+func (l *configLog) persist(records []consensus.Record) {
+	for _, r := range records {
+		l.record(recordLog, r.Key, r.Value)
+	}
 }

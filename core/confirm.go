@@ -21,42 +21,57 @@ const (
 	CopiesAll             // every replica, and those that are down, too
 )
 
-// confirms takes the result of a write that has been made, and tells whether its answer has to wait for other replicas. Who
+// confirmer holds answers back until enough replicas have their writes.
+type confirmer struct {
+	*contents
+	host interface {
+		hasRoom(*call, callState) bool
+		suspend(c *call, state callState, wait, next time.Duration) *call
+		answer(*call, result)
+	}
+	waiting   *waiting
+	collector *collector
+
+	news bool          // more may be durable elsewhere, or here, than at the last look
+	due  time.Duration // of the next look, at the earliest
+}
+
+// awaits takes the result of a write that has been made, and tells whether its answer has to wait for other replicas. A client that
 // repeats a deletion finds nothing, and wants to know that this will stay so.
-func (m *Machine) confirms(c *call, r *result) (waits bool) {
+func (cf *confirmer) awaits(c *call, r *result) (waits bool) {
 	if c.copies == CopiesOne || c.state == callConfirming || r.status > wire.StatusDeleted {
 		return false
 	}
-	if have, want := m.copiesOf(c, r); have >= want {
+	if have, want := cf.copiesOf(c, r); have >= want {
 		return false
 	}
-	if !m.hasRoom(c, callConfirming) {
-		m.unconfirmed(c, r)
+	if !cf.host.hasRoom(c, callConfirming) {
+		cf.unconfirmed(c, r)
 		return false
 	}
-	c.result, c.since = *r, m.mono
-	m.waiting.recall(c)
-	c = m.keep(c, callConfirming, m.config.ForwardTimeout, m.config.HeartbeatInterval/4)
-	c.deadline = m.mono + m.config.ForwardTimeout // also if it has waited for its owner
-	m.waiting.confirming = append(m.waiting.confirming, c)
-	m.probe(ProbeConfirming)
-	m.askForCopies(c)
+	c.result, c.since = *r, cf.mono
+	cf.waiting.recall(c)
+	c = cf.host.suspend(c, callConfirming, cf.config.ForwardTimeout, cf.config.HeartbeatInterval/4)
+	c.deadline = cf.mono + cf.config.ForwardTimeout // also if it has waited for its owner
+	cf.waiting.confirming = append(cf.waiting.confirming, c)
+	cf.probe(ProbeConfirming)
+	cf.ask(c)
 	return true
 }
 
 // copiesOf counts the replicas of a key that are known to hold a write durably, and says how many a call wants. A write of a replica
 // id that has retired is everywhere, unless its life ended before the answer: then it may have been lost.
-func (m *Machine) copiesOf(c *call, r *result) (have, want int) {
-	replicas := m.replicasOf(c)
-	writer := m.configuration.Assignment(r.dot.Replica)
+func (cf *confirmer) copiesOf(c *call, r *result) (have, want int) {
+	replicas := cf.replicasOf(c)
+	writer := cf.configuration.Assignment(r.dot.Replica)
 	if writer != nil {
 		c.writer = writer.Life
 	}
 	found := c.writer == 0 && r.status == wire.StatusNotFound // a deletion from before that replica id retired
-	retired := writer == nil && r.dot.Replica < m.configuration.NextReplica
-	everywhere := retired && (found || c.writer != 0 && !m.configuration.HasEnded(c.writer))
+	retired := writer == nil && r.dot.Replica < cf.configuration.NextReplica
+	everywhere := retired && (found || c.writer != 0 && !cf.configuration.HasEnded(c.writer))
 	for _, i := range replicas {
-		if everywhere || writer != nil && (m.lifeOf(i) == writer.Life || m.holdsDurably(i, c, r.dot)) {
+		if everywhere || writer != nil && (cf.lifeOf(i) == writer.Life || cf.holdsDurably(i, c, r.dot)) {
 			have++
 		}
 	}
@@ -67,66 +82,61 @@ func (m *Machine) copiesOf(c *call, r *result) (have, want int) {
 	return have, want
 }
 
-// replicasOf are the members that are to hold the key of a call, by their indices: its owners, and who copies it still.
-func (m *Machine) replicasOf(c *call) []int {
-	return m.configuration.Shard(m.configuration.Layout.Owner(c.slot)).Members
-}
-
 // holdsDurably tells whether a member has told that it holds a write. What this node has not made itself may not be durable yet.
-func (m *Machine) holdsDurably(member int, c *call, dot causal.Dot) bool {
-	if member == m.self {
-		return m.claim.have.At(c.slot).Covers(dot)
+func (cf *confirmer) holdsDurably(member int, c *call, dot causal.Dot) bool {
+	if member == cf.self {
+		return cf.claim.have.At(c.slot).Covers(dot)
 	}
-	return m.peers[member].holds(c.slot, dot)
+	return cf.peers[member].holds(c.slot, dot)
 }
 
-// askForCopies asks those replicas that have not told of a write to do so: one question at a time for all that waits, and then
-// at once for what has come since. Who lacks a write still when it answers tells of it with its next heartbeat, as do those who run
-// an earlier release.
-func (m *Machine) askForCopies(c *call) {
-	for _, i := range m.replicasOf(c) {
-		p := &m.peers[i]
-		if i == m.self || p.earlier || m.holdsDurably(i, c, c.result.dot) {
+// ask asks the replicas that have not told of a write: one question at a time for all that waits, and then at once
+// for what has come since. A replica that lacks the write when it answers, or runs an earlier release, tells of it
+// with its next heartbeat.
+func (cf *confirmer) ask(c *call) {
+	for _, i := range cf.replicasOf(c) {
+		p := &cf.peers[i]
+		if i == cf.self || p.earlier || cf.holdsDurably(i, c, c.result.dot) {
 			continue
 		}
-		again := m.mono - p.asked
-		if again >= m.config.RetryInterval || !p.silent && (c.since > p.asked || again >= m.config.HeartbeatInterval/4) {
-			m.askHoldings(i)
+		again := cf.mono - p.asked
+		if again >= cf.config.RetryInterval || !p.unanswered && (c.since > p.asked || again >= cf.config.HeartbeatInterval/4) {
+			cf.collector.askHoldings(i)
 		}
 	}
 }
 
-// confirm answers the writes that enough replicas have by now, and asks on for the others.
-func (m *Machine) confirm() {
-	if !m.news || len(m.waiting.confirming) == 0 || m.mono < m.confirmAt {
+// run answers the writes that enough replicas have by now, and asks on for the others.
+func (cf *confirmer) run() {
+	if !cf.news || len(cf.waiting.confirming) == 0 || cf.mono < cf.due {
 		return
 	}
-	m.news = false
-	waiting := m.waiting.confirming
-	m.waiting.confirming = nil
+	cf.news = false
+	waiting := cf.waiting.confirming
+	cf.waiting.confirming = nil
 	for _, c := range waiting {
 		if c.state != callConfirming || !c.waits() {
 			continue // it has been answered, or nobody waits for it any more
 		}
-		if have, want := m.copiesOf(c, &c.result); have >= want {
-			m.answer(c, c.result)
+		if have, want := cf.copiesOf(c, &c.result); have >= want {
+			cf.host.answer(c, c.result)
 			continue
 		}
-		m.waiting.confirming = append(m.waiting.confirming, c)
-		m.askForCopies(c)
+		cf.waiting.confirming = append(cf.waiting.confirming, c)
+		cf.ask(c)
 	}
-	if n := len(m.waiting.confirming); n > manyConfirming {
-		m.confirmAt = m.mono + time.Duration(n)*time.Microsecond
+	if n := len(cf.waiting.confirming); n > manyConfirming {
+		cf.due = cf.mono + time.Duration(n)*time.Microsecond
 	}
 }
 
-// checkConfirming tells whether a write waits though enough replicas are known to have it.
-func (m *Machine) checkConfirming() error {
-	for _, c := range m.waiting.confirming {
-		if c.state != callConfirming || !c.waits() || m.news {
+// check tells whether a write waits though enough replicas are known to have it.
+func (cf *confirmer) check() error {
+	for _, c := range cf.waiting.confirming {
+		if c.state != callConfirming || !c.waits() || cf.news {
 			continue
 		}
-		if have, want := m.copiesOf(c, &c.result); have >= want {
+		if have, want := cf.copiesOf(c, &c.result); have >= want {
 			return fmt.Errorf("a write of %q waits for replicas: %d have it, and %d are wanted", c.key, have, want)
 		}
 	}
@@ -137,24 +147,24 @@ func (m *Machine) checkConfirming() error {
 const manyConfirming = 100
 
 // unconfirmed makes the result of a write one that says how far it has come.
-func (m *Machine) unconfirmed(c *call, r *result) {
-	have, want := m.copiesOf(c, r)
-	m.probe(ProbeUnconfirmed)
+func (cf *confirmer) unconfirmed(c *call, r *result) {
+	have, want := cf.copiesOf(c, r)
+	cf.probe(ProbeUnconfirmed)
 	r.status = wire.StatusUnconfirmed
 	r.reason = fmt.Sprintf("The write took effect, and %d of its %s known to have it; %d were asked for. It may still spread",
-		have, replicasAre(len(m.replicasOf(c))), want)
-	if have == 0 && m.configuration.HasEnded(c.writer) {
+		have, replicasAre(len(cf.replicasOf(c))), want)
+	if have == 0 && cf.configuration.HasEnded(c.writer) {
 		r.reason = mayBeLost
 	}
 }
 
 const mayBeLost = "The write took effect, and the replica that took it is gone; it may be lost"
 
-// giveUpConfirming answers a write that too few replicas have confirmed.
-func (m *Machine) giveUpConfirming(c *call) {
+// giveUp answers a write that too few replicas have confirmed.
+func (cf *confirmer) giveUp(c *call) {
 	r := c.result
-	m.unconfirmed(c, &r)
-	m.answer(c, r)
+	cf.unconfirmed(c, &r)
+	cf.host.answer(c, r)
 }
 
 func replicasAre(n int) string {

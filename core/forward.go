@@ -14,8 +14,8 @@ import (
 // stays up, another one with each try. One whose disk is full gets no writes, and reads only when there is
 // nobody else, as it may lag. It returns -1 when all are down, and for a write when none has room; full is
 // then one that has not, or -1.
-func (m *Machine) owner(c *call, tries int) (owner, full int) {
-	members := m.configuration.Shard(c.shard).Serving
+func (pl *place) owner(c *call, tries int) (owner, full int) {
+	members := pl.configuration.Shard(c.shard).Serving
 	start := int(c.slot) + tries
 	if c.when.Asked {
 		start = 0 // one of them decides on all keys
@@ -24,8 +24,8 @@ func (m *Machine) owner(c *call, tries int) (owner, full int) {
 	for i := range members {
 		member := members[(start+i)%len(members)]
 		switch {
-		case !m.takes(member):
-		case !m.peers[member].full:
+		case !pl.available(member):
+		case !pl.peers[member].full:
 			return member, full
 		case full < 0:
 			full = member
@@ -59,12 +59,12 @@ func (m *Machine) forward(c *call) {
 		m.answer(c, result{status: wire.StatusNoMajority, reason: m.olderAt(target) + nothingWritten})
 		return
 	}
-	m.handTo(c, target, false)
+	m.forwardTo(c, target, false)
 }
 
-// handTo has a call wait for the answer of a member. A write gets the same time for that wherever it has waited before, and is not sent
+// forwardTo has a call wait for the answer of a member. A write gets the same time for that wherever it has waited before, and is not sent
 // if less is left: it would end in doubt.
-func (m *Machine) handTo(c *call, target int, final bool) {
+func (m *Machine) forwardTo(c *call, target int, final bool) {
 	if c.op.Writes() && c != &m.current {
 		if m.mono+m.config.ForwardTimeout > c.limit {
 			m.answer(c, result{status: wire.StatusUnsatisfied})
@@ -72,21 +72,21 @@ func (m *Machine) handTo(c *call, target int, final bool) {
 		}
 		c.deadline = m.mono + m.config.ForwardTimeout
 	}
-	if c = m.keep(c, callForwarded, m.config.ForwardTimeout, m.config.RetryInterval); c != nil {
+	if c = m.suspend(c, callForwarded, m.config.ForwardTimeout, m.config.RetryInterval); c != nil {
 		m.dispatch(c, target, final)
 	}
 }
 
 // dispatch sends a call to a member. final asks for an answer from what is there.
 func (m *Machine) dispatch(c *call, target int, final bool) {
-	counter, after := m.counterFor(c.op)
+	counter, after := m.numbers.nextFor(c.op)
 	m.waiting.forward(c, attempt{counter: counter, target: m.lifeOf(target)})
 	origin, client := uint64(c.request), view.LifeID(0)
 	if c.fromMember() {
 		origin, client = c.origin, c.life
 	}
 	if c.fromMember() && c.op.Writes() { // or another copy of its forward could be handed on, or refused, after a crash
-		after = m.recordExecuted(c.life, c.counter)
+		after = m.dedup.persist(c.life, c.counter)
 	}
 	c.after, c.forward = after, &wire.Forward{
 		Counter: counter, Request: origin, Final: final, Op: c.op, Key: c.key, Value: c.value, Shard: c.shard, Context: c.context, Time: c.time, TTL: c.ttl,
@@ -146,9 +146,9 @@ func (m *Machine) proxy(c *call) {
 	}
 }
 
-// lost settles the calls that went to a life that fell silent or ended: a write may have run there, a
+// settleForwardsTo settles the calls that went to a life that fell silent or ended: a write may have run there, a
 // read goes elsewhere.
-func (m *Machine) lost(life view.LifeID) {
+func (m *Machine) settleForwardsTo(life view.LifeID) {
 	var affected []*call
 	for _, c := range m.waiting.timers.Items() {
 		if c.state == callForwarded && c.latest() == life {
@@ -170,7 +170,7 @@ func (m *Machine) lost(life view.LifeID) {
 func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	life := m.lifeOf(from)
 	if f.Op.Writes() {
-		taken := m.executedBy(life)
+		taken := m.dedup.of(life)
 		switch {
 		case taken.tooOld(f.Counter):
 			m.probe(ProbeForwardTooOld)
@@ -208,11 +208,11 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 // answerForward sends the result of a call to the member that forwarded it.
 func (m *Machine) answerForward(c *call, r result) {
 	switch {
-	case c.op.Writes() && m.noRoom: // that it will not run cannot be put on record, so it is no promise
+	case c.op.Writes() && m.readOnly: // that it will not run cannot be put on record, so it is no promise
 		m.probe(ProbeFullForwarded)
 		r = result{status: wire.StatusFull}
 	case c.op.Writes():
-		r.after = max(r.after, m.recordExecuted(c.life, c.counter))
+		r.after = max(r.after, m.dedup.persist(c.life, c.counter))
 	}
 	reply := &wire.Reply{
 		Counter: c.counter, Status: r.status, Value: r.value, Clock: r.clock, Dot: r.dot, Count: r.count, Reason: r.reason, Have: r.have,
@@ -232,16 +232,16 @@ func (m *Machine) answerForward(c *call, r result) {
 }
 
 // replyTo answers the member that forwarded a call, if it is one still.
-func (m *Machine) replyTo(c *call, reply *wire.Reply, after Position) {
-	if member := m.configuration.MemberOf(c.life); member >= 0 {
-		m.send(member, after, reply)
+func (pl *place) replyTo(c *call, reply *wire.Reply, after Position) {
+	if member := pl.configuration.MemberOf(c.life); member >= 0 {
+		pl.send(member, after, reply)
 	}
 }
 
 // sayWaiting tells the member that forwarded a call, if one did, that the answer takes a while.
-func (m *Machine) sayWaiting(c *call) {
+func (pl *place) sayWaiting(c *call) {
 	if c.fromMember() {
-		m.replyTo(c, &wire.Reply{Counter: c.counter, Status: wire.StatusWaiting}, 0)
+		pl.replyTo(c, &wire.Reply{Counter: c.counter, Status: wire.StatusWaiting}, 0)
 	}
 }
 
@@ -272,7 +272,7 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		m.unlisted(c, from)
 	case reply.Status == wire.StatusMoved:
 		m.waiting.drop(c, reply.Counter)
-		m.moved(c, epoch)
+		m.followMove(c, epoch)
 	case reply.Status == wire.StatusRefused && c.op.Writes():
 		// The disk that lost writes may have lost the mark that it ran this one, under another copy of the forward.
 		m.answer(c, result{status: wire.StatusUnknown})
@@ -294,9 +294,9 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	}
 }
 
-// moved goes on with a call that a node with the configuration of an epoch did not run, as it is no
+// followMove goes on with a call that a node with the configuration of an epoch did not run, as it is no
 // owner there.
-func (m *Machine) moved(c *call, epoch uint64) {
+func (m *Machine) followMove(c *call, epoch uint64) {
 	if c.epoch = max(c.epoch, epoch); c.epoch > m.configuration.Epoch { // it waits for that one
 		c.deadline = min(m.mono+m.config.DependencyWait, c.limit)
 	}

@@ -1,25 +1,31 @@
 package core
 
 import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // A copy comes part by part, and becomes a part of the store once it is whole.
 
 // receiveState takes one part of a copy under way, and installs the copy when it is whole.
-func (m *Machine) receiveState(from int, epoch uint64, s *wire.State) {
-	t := m.copier.find(s.Transfer)
+func (c *copier) receiveState(from int, epoch uint64, s *wire.State) {
+	t := c.find(s.Transfer)
 	switch {
-	case t == nil || t.source != from || t.cursor != s.Asked || epoch != m.configuration.Epoch:
+	case t == nil || t.source != from || t.cursor != s.Asked || epoch != c.configuration.Epoch:
 		return // late, or repeated
 	case s.First && t.ending && s.Boot != t.boot:
-		t.asked, t.due = maxAsked, m.mono // what it told before it restarted is no part of this copy: another one begins
+		t.asked, t.due = maxAsked, c.mono // what it told before it restarted is no part of this copy: another one begins
 		return
 	case s.First:
 		if told := s.To.Slots(); !told.Contains(&t.slots) {
-			m.probe(ProbeSlotSet) // it says nothing about some of the slots, which may not count as copied
+			c.probe(ProbeSlotSet) // it says nothing about some of the slots, which may not count as copied
 			return
 		}
 		if t.ending {
@@ -28,7 +34,7 @@ func (m *Machine) receiveState(from int, epoch uint64, s *wire.State) {
 		}
 		t.boot, t.staged, t.wanted = s.Boot, store.NewCopy(s.To.Within(&t.slots)), false
 		t.whole = s.Whole.Intersect(&t.slots)
-		m.countCopy(t, s.Keys, 0)
+		c.count(t, s.Keys, 0)
 	case s.Boot != t.boot:
 		return
 	}
@@ -37,37 +43,37 @@ func (m *Machine) receiveState(from int, epoch uint64, s *wire.State) {
 		t.wanted = t.wanted || s.Versions[i].Dot == t.want
 	}
 	if !t.ending {
-		m.countCopy(t, t.keys, t.copied+uint64(len(s.Versions)))
+		c.count(t, t.keys, t.copied+uint64(len(s.Versions)))
 	}
 	t.cursor, t.asked = s.Cursor, 0
-	if t.full && !t.ending && !s.Last && t.staged.Bytes() >= m.config.CopyBytes {
-		m.putOff(t, s.Versions)
+	if t.full && !t.ending && !s.Last && t.staged.Bytes() >= c.config.CopyBytes {
+		c.putOff(t, s.Versions)
 	}
 	switch {
-	case s.Last && !s.First && t.staged.Overtaken(m.gone):
-		m.overtaken(t)
+	case s.Last && !s.First && t.staged.Overtaken(c.gone):
+		c.overtaken(t)
 	case s.Last && t.full:
 		if t.rest {
-			m.copier.lapsed += t.keys - t.copied // the next copy says anew how many are left
+			c.lapsed += t.keys - t.copied // the next copy says anew how many are left
 		} else {
-			m.countCopy(t, t.copied, t.copied) // some keys may have been deleted meanwhile, and some come
+			c.count(t, t.copied, t.copied) // some keys may have been deleted meanwhile, and some come
 		}
-		m.copier.full = nil
-		m.install(t)
+		c.full = nil
+		c.install(t)
 	case s.Last:
-		m.copier.repair = nil
-		m.noteVain(t)
-		m.install(t)
+		c.repair = nil
+		c.noteVain(t)
+		c.install(t)
 	case t.full && !t.ending:
-		m.rest(t)
+		c.pause(t)
 	default:
-		m.pullPart(t)
+		c.pullPart(t)
 	}
 }
 
 // putOff leaves the slots that a large copy has not come to for another one: each is put on record as a whole, which takes memory
 // and time. A source goes from slot to slot, so that all up to the one of the last version have come, or begun to.
-func (m *Machine) putOff(t *transfer, last []store.Version) {
+func (c *copier) putOff(t *transfer, last []store.Version) {
 	if len(last) == 0 {
 		return
 	}
@@ -76,91 +82,221 @@ func (m *Machine) putOff(t *transfer, last []store.Version) {
 	if slots == t.slots {
 		return
 	}
-	m.probe(ProbeCopySplit)
+	c.probe(ProbeCopySplit)
 	t.slots, t.rest = slots, true
 	t.whole = t.whole.Intersect(&slots)
 	t.staged.Restrict(&slots)
 }
 
 // noteVain notes whether a copy brings anything.
-func (m *Machine) noteVain(t *transfer) {
-	if v := &m.copier.vain; t.staged.Len() > 0 || !m.store.Have().CoversAll(t.staged.To()) {
-		*v = vain{}
+func (c *copier) noteVain(t *transfer) {
+	if t.staged.Len() > 0 || !c.store.Have().CoversAll(t.staged.To()) {
+		c.vain, c.vainUntil = 0, 0
 	} else {
-		v.times, v.until = v.times+1, m.mono+m.config.HeartbeatInterval/4
+		c.vain, c.vainUntil = c.vain+1, c.mono+c.config.HeartbeatInterval/4
 	}
 }
 
-// giveUpCopy ends the full copy that is under way, if there is one. What it was to bring is still to be copied: the next
+// giveUpFull ends the full copy that is under way, if there is one. What it was to bring is still to be copied: the next
 // one says anew how much that is.
-func (m *Machine) giveUpCopy() {
-	if t := m.copier.full; t != nil {
-		m.copier.copied -= t.copied
-		m.copier.lapsed += t.keys
+func (c *copier) giveUpFull() {
+	if t := c.full; t != nil {
+		c.copied -= t.copied
+		c.lapsed += t.keys
 	}
-	m.copier.full = nil
+	c.full = nil
 }
 
-// countCopy notes how far a copy has come that moves slots, in the place of what was noted of it before: a copy that is
+func (c *copier) giveUp() {
+	c.repair = nil
+	c.giveUpFull()
+}
+
+// count notes how far a copy has come that moves slots, in the place of what was noted of it before: a copy that is
 // made anew counts once.
-func (m *Machine) countCopy(t *transfer, keys, copied uint64) {
+func (c *copier) count(t *transfer, keys, copied uint64) {
 	if !t.moves {
 		return
 	}
-	m.copier.toCopy += keys - t.keys - m.copier.lapsed
-	m.copier.copied += copied - t.copied
-	t.keys, t.copied, m.copier.lapsed = keys, copied, 0
+	c.toCopy += keys - t.keys - c.lapsed
+	c.copied += copied - t.copied
+	t.keys, t.copied, c.lapsed = keys, copied, 0
 }
 
 // overtaken goes on with a copy to which the source added, while it made it, what the vector of the copy does
 // not cover, until nothing is missing that the source has when it makes the last part. To install it
 // as it is would show versions of which this node does not say that it has them: if their writers forget,
 // nobody would count them, and nobody else get them.
-func (m *Machine) overtaken(t *transfer) {
-	m.probe(ProbeInstallOvertaken)
+func (c *copier) overtaken(t *transfer) {
+	c.probe(ProbeInstallOvertaken)
 	t.ending, t.have, t.cursor = true, t.staged.To().Least(&t.slots), 0
-	m.begin(t)
+	c.begin(t)
 }
 
-// rest lets a full copy pause before its next part: nobody waits for it, and requests want to be served
+// pause lets a full copy pause before its next part: nobody waits for it, and requests want to be served
 // meanwhile. Where nodes are busy, parts take long and pauses are long.
-func (m *Machine) rest(t *transfer) {
+func (c *copier) pause(t *transfer) {
 	const times = 8 // as long as the last part took
-	took := m.mono - (t.due - m.config.RetryInterval)
-	t.due = m.mono + min(times*took, m.config.CopyPause)
+	took := c.mono - (t.due - c.config.RetryInterval)
+	t.due = c.mono + min(times*took, c.config.CopyPause)
 }
 
 // install makes a whole copy part of the store, as one unit of the log.
-func (m *Machine) install(t *transfer) {
+func (c *copier) install(t *transfer) {
 	to := t.staged.To()
-	if m.rolledBack(to) {
+	if c.host.rolledBack(to) {
 		return
 	}
-	had := m.store.Have().At(t.at).Covers(t.want)
-	if m.store.Have().CoversAll(to) && t.staged.Len() == 0 && !t.full {
+	had := c.store.Have().At(t.at).Covers(t.want)
+	if c.store.Have().CoversAll(to) && t.staged.Len() == 0 && !t.full {
 		return
 	}
-	position := m.change()
-	m.copier.installed = position
-	m.clock.Observe(t.staged.Clock())
-	m.raft.nextReport = m.mono
+	position := c.change()
+	c.installed = position
+	c.clock.Observe(t.staged.Clock())
 	if t.full {
-		m.based = m.based.Union(&t.whole)
-		m.collector.lapsed = max(m.collector.lapsed, m.collector.watermark.Clock) // the source may have dropped them
-		gave := &m.peers[t.source].gave
+		c.complete = c.complete.Union(&t.whole)
+		c.collector.lapsed = max(c.collector.lapsed, c.collector.watermark.Clock) // the source may have dropped them
+		gave := &c.peers[t.source].gave
 		*gave = gave.Union(&t.slots)
 	}
-	n := m.store.Install(t.staged, m.gone, t.full, uint64(position), m.recorder())
-	m.recordState()
+	n := c.store.Install(t.staged, c.gone, t.full, uint64(position), c.recorder())
+	c.recordState()
 	if n.Skipped {
-		m.probe(ProbeInstallCovered)
+		c.probe(ProbeInstallCovered)
 	}
 	if !t.full && !t.wanted && !had && to.At(t.at).Covers(t.want) {
-		m.probe(ProbePullOverwritten)
+		c.probe(ProbePullOverwritten)
 	}
+	c.host.installed()
+	c.learn()
+}
+
+// installed goes on with what may have waited for a copy: the configuration log, streams and calls.
+func (m *Machine) installed() {
+	m.raft.nextReport = m.mono
 	m.drain()
 	for _, list := range m.waiting.missing {
 		m.wake(list.replica)
 	}
-	m.learn()
+}
+
+// learn goes on with what this node has to get before it may serve: a full copy of the slots that
+// are new here, then what closed replicas wrote last.
+func (c *copier) learn() {
+	if c.readOnly {
+		return
+	}
+	if c.full == nil {
+		c.copyNew()
+	}
+	if c.repair != nil {
+		return
+	}
+	if missing, slot, ok := c.unfinished(); ok {
+		if c.configuration.Assignment(missing.Replica).Dead {
+			c.probe(ProbeFinalRaised)
+		}
+		c.pull(missing, slot, -1)
+	}
+}
+
+// copyNew begins a full copy of slots that are new here: from an owner, or if nobody serves a slot from all
+// who hold it, one after the other, until one of them has everything. If none has, what they have together
+// is what is left. One that is down may be the only one to have a write of a replica that retired, and is
+// waited for.
+func (c *copier) copyNew() {
+	fresh := c.growing.Minus(&c.complete)
+	if fresh.IsEmpty() { // nearly always
+		return
+	}
+	orphans, awaited, down := fresh, shard.Set{}, []string(nil)
+	for i := range c.configuration.Assignments {
+		if a := &c.configuration.Assignments[i]; a.Stage == view.Serving {
+			orphans = orphans.Minus(&a.Slots)
+		}
+	}
+	for i := range c.sources {
+		s := &c.sources[(i+int(c.begun%uint64(len(c.sources))))%len(c.sources)]
+		more := s.slots.Intersect(&orphans)
+		more = more.Minus(&c.peers[s.member].gave)
+		slots := s.serves.Intersect(&fresh)
+		if slots.IsEmpty() {
+			slots = more
+		}
+		switch {
+		case slots.IsEmpty():
+		case c.detector.Up(s.member):
+			c.full = &transfer{full: true, source: s.member, slots: slots}
+			c.classify(c.full)
+			c.begin(c.full)
+			return
+		case !more.IsEmpty():
+			awaited = awaited.Union(&more)
+			down = append(down, c.addressOf(s.member))
+		}
+	}
+	c.reportAwaited(down, awaited.Len())
+	if left := orphans.Minus(&awaited); !left.IsEmpty() {
+		c.change()
+		c.complete = c.complete.Union(&left)
+		c.recordState()
+		c.probe(ProbeStartedEmpty)
+		c.alarm("nobody has a full copy of %s any more: this node starts them from what is left of them", counted(left.Len(), "slot"))
+	}
+}
+
+// reportAwaited logs for whom slots wait that nobody serves.
+func (c *copier) reportAwaited(down []string, slots int) {
+	if len(down) == 0 {
+		return
+	}
+	slices.Sort(down)
+	text := fmt.Sprintf("nobody has a full copy of %s any more; what is left of them may be with %s: this node waits until that is up again, or deleted",
+		counted(slots, "slot"), strings.Join(down, ", "))
+	if text != c.logged {
+		c.logged = text
+		c.alarm("%s", text)
+	}
+}
+
+// classify makes a full copy one of slots that a reshard brings here or one of those that this node has to hold anyway,
+// as after a loss of its memory; those first.
+func (c *copier) classify(t *transfer) {
+	var brought shard.Set
+	for _, a := range c.configuration.AssignmentsOf(c.founder.Life) {
+		if a.Target {
+			brought = brought.Union(&a.Slots)
+		}
+	}
+	for _, a := range c.configuration.AssignmentsOf(c.founder.Life) {
+		if !a.Target && a.Stage != view.Closed {
+			brought = brought.Minus(&a.Slots)
+		}
+	}
+	if rest := t.slots.Minus(&brought); !rest.IsEmpty() {
+		t.slots = rest
+		return
+	}
+	t.moves = true
+}
+
+// unfinished finds a write of a closed replica that counts and that is missing here.
+func (c *copier) unfinished() (missing causal.Dot, slot shard.Slot, ok bool) {
+	for i := range c.configuration.Assignments {
+		a := &c.configuration.Assignments[i]
+		for j := range a.Finals { // of one that has closed, once it is known what counts
+			f := &a.Finals[j]
+			for k := range c.store.Have() {
+				p := &c.store.Have()[k]
+				common := p.Slots.Intersect(&f.Slots)
+				common = common.Intersect(&c.complete)
+				common = common.Intersect(&c.growing)
+				if slot, ok = common.First(); ok && p.Vector.Get(a.Replica) < f.Seq {
+					return causal.Dot{Replica: a.Replica, Seq: f.Seq}, slot, true
+				}
+			}
+		}
+	}
+	return causal.Dot{}, 0, false
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// told takes the configuration of a store that a peer belongs to. If this life is a member, it takes
+// learnOfStore takes the configuration of a store that a peer belongs to. If this life is a member, it takes
 // up its place; else it asks to be entered, in the place of the life that the store knows at its
 // address.
-func (m *Machine) told(message *wire.Message, w *wire.Welcome) {
+func (m *Machine) learnOfStore(message *wire.Message, w *wire.Welcome) {
 	if m.knows(w.Store) {
 		return
 	}
@@ -26,7 +26,7 @@ func (m *Machine) told(message *wire.Message, w *wire.Welcome) {
 	}
 	switch {
 	case m.configuration != nil && m.configuration.Cluster != c.Cluster:
-		m.meetStranger(w.Address, c)
+		m.contacts.meetStranger(w.Address, c)
 	case m.isKnownIn(c):
 	case m.configuration == nil:
 		instead := view.LifeID(0)
@@ -37,7 +37,7 @@ func (m *Machine) told(message *wire.Message, w *wire.Welcome) {
 			Cluster: c.Cluster, Epoch: c.Epoch, From: m.founder.Life, To: message.From,
 			Body: &wire.Enter{Address: m.founder.Address, Instead: instead},
 		}})
-		m.introduce(c)
+		m.contacts.introduce(c)
 	}
 }
 
@@ -52,17 +52,6 @@ func (m *Machine) isKnownIn(c *view.Configuration) bool {
 		return false
 	}
 	return true
-}
-
-// introduce has all members of the store that this life is to join asked, whoever its VIEW names, so that each hears that
-// the life before it is over: where half of the voters forgot, the log goes on once all others know. Whoever runs at an
-// address can vouch for that at any time, since one life follows the other there.
-func (m *Machine) introduce(c *view.Configuration) {
-	for _, address := range addressesOf(c) {
-		if !slices.Contains(m.contacts.hosts, address) {
-			m.contacts.hosts = append(m.contacts.hosts, address)
-		}
-	}
 }
 
 func addressesOf(c *view.Configuration) []string {
@@ -84,13 +73,13 @@ func (m *Machine) enter(c *view.Configuration) {
 		return
 	}
 	m.contacts.reached, m.contacts.hosts, m.contacts.callers = true, nil, nil
-	m.noteProgress(c, true)
+	m.administration.noteProgress(c, true)
 	m.adopt(c)
 	if !joined || m.configuration == nil {
 		return
 	}
 	m.probe(ProbeJoined)
-	m.beginLog(foundersOf(c))
+	m.raft.begin(foundersOf(c))
 	home := "no shard"
 	if own := m.configuration.Members[m.self].Shard; own != 0 {
 		home = "shard " + own.String()
@@ -99,14 +88,11 @@ func (m *Machine) enter(c *view.Configuration) {
 	m.beat()
 }
 
-// foundingIndex is the index in the configuration log of the founding.
-const foundingIndex = 1
-
 // foundersOf are the founders of a store whose configuration is still that of its founding: a founder
 // that is told of it begins with the same log as the others, or they might lack a majority that knows
 // that it has votes. It is nil later, when the log has what it needs: a majority has decided something.
 func foundersOf(c *view.Configuration) (founders []view.Founder) {
-	if c.Index != foundingIndex {
+	if c.Index != 1 { // the founding is the first entry of the log
 		return nil
 	}
 	for i := range c.Members {
@@ -125,7 +111,7 @@ func (m *Machine) receiveEnter(life view.LifeID, e *wire.Enter) {
 		if slices.Contains(m.raft.Status().Voters, consensus.ID(e.Instead)) {
 			m.probe(ProbeAmnesiacVoter)
 		}
-		m.propose(view.Enter{Address: e.Address, Life: life, Instead: e.Instead})
+		m.raft.propose(view.Enter{Address: e.Address, Life: life, Instead: e.Instead})
 	}
 }
 
@@ -133,7 +119,7 @@ func (m *Machine) receiveEnter(life view.LifeID, e *wire.Enter) {
 // that it learns when it is wanted again.
 func (m *Machine) exclude(c *view.Configuration) {
 	again := m.stage == deleted
-	m.stage, m.deletion = deleted, deletion{from: c.Cluster, index: c.Index}
+	m.stage, m.deletedFrom, m.deletedBy = deleted, c.Cluster, c.Index
 	if again {
 		return
 	}
@@ -141,37 +127,37 @@ func (m *Machine) exclude(c *view.Configuration) {
 	m.refusal = fmt.Sprintf("%s was deleted from the view of the store; put it back with PUT /key-value-store-view at one of its members", m.founder.Address)
 	m.log("%s", m.refusal)
 	m.logged = m.refusal
-	for _, call := range m.waiting.all() {
-		m.abandon(call)
-	}
-	m.abandonAdministration()
+	m.abandonAll()
 	if left := m.imports.left(); left > 0 {
 		m.log("the restore is not done: %d keys of it stay on record here, and come into the store once this node is put back", left)
 	}
-	m.config.know(addressesOf(c)) // it must find this store and found no other, whoever is left of its VIEW
+	m.config.know(addressesOf(c)) // it must find this store and found no other, whatever is left of its VIEW
 	m.former = forming.New(m.founder, m.config.View, m.config.ShardCount, view.Founding{})
-	m.configuration, m.raft, m.contacts.strangers = nil, configLog{}, nil
-	m.copier = copier{begun: m.copier.begun}
+	m.configuration, m.contacts.strangers = nil, nil
+	m.raft.logState, m.copier.copies = logState{}, copies{begun: m.copier.begun}
 	m.nextBeat = m.mono
 }
 
-// abandon answers a waiting call of a node that does not belong to the store any more.
-func (m *Machine) abandon(c *call) {
-	switch {
-	case c.fromMember():
-		m.release(c) // nobody listens
-	case c.state == callConfirming:
-		r := c.result
-		m.unconfirmed(c, &r)
-		if have, _ := m.copiesOf(c, &r); have <= 1 && c.writer == m.founder.Life {
-			r.reason = mayBeLost // nobody else has it, and this life gives it to nobody any more
+// abandonAll answers all that waits at a node that does not belong to the store any more.
+func (m *Machine) abandonAll() {
+	for _, c := range m.waiting.all() {
+		switch {
+		case c.fromMember():
+			m.release(c) // nobody listens
+		case c.state == callConfirming:
+			r := c.result
+			m.confirmer.unconfirmed(c, &r)
+			if have, _ := m.confirmer.copiesOf(c, &r); have <= 1 && c.writer == m.founder.Life {
+				r.reason = mayBeLost // nobody else has it, and this life gives it to nobody any more
+			}
+			m.answer(c, r)
+		case c.made(), c.op.Writes() && len(c.attempts) > 0:
+			m.answer(c, result{status: wire.StatusUnknown})
+		default:
+			m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
 		}
-		m.answer(c, r)
-	case c.made(), c.op.Writes() && len(c.attempts) > 0:
-		m.answer(c, result{status: wire.StatusUnknown})
-	default:
-		m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
 	}
+	m.administration.abandon()
 }
 
 // startOver begins a new life: the store, whose configuration is c, counts this one as over, and has a place for the
@@ -180,25 +166,46 @@ func (m *Machine) startOver(c *view.Configuration) {
 	if !m.stage.refuses() {
 		m.refusal = fmt.Sprintf("%s starts over with an empty memory: try again", m.founder.Address)
 	}
-	for _, call := range m.waiting.all() {
-		m.abandon(call)
-	}
-	m.abandonAdministration()
+	m.abandonAll()
 	m.config.know(addressesOf(c))
-	fresh := newMachine(m.config, m.random)
-	fresh.position, fresh.dirty, fresh.newborn = m.position, m.dirty, true
-	fresh.step = m.step
-	fresh.nextBeat, fresh.lastStep, fresh.ends, fresh.stopping = m.mono, m.lastStep, m.ends, m.stopping
-	fresh.beget()
-	fresh.imports = m.imports
-	fresh.imports.paced = 0
-	*m = *fresh
+	position, dirty, imports := m.position, m.dirty, m.imports
+	m.reset(m.env)
+	m.position, m.dirty, m.imports = position, dirty, imports
+	m.nextBeat, m.imports.paced = m.mono, 0
+	m.newLife()
 	m.probe(ProbeStartedOver)
 	m.out.Forget = true
 	m.out.Records = m.out.Records[:0]
 	m.recordLife()
 	m.recordAddresses()
-	m.recordImports()
-	m.seek(view.Founding{})
+	m.imports.persist()
+	m.seekStore(view.Founding{})
 	m.log("%s starts over as a new life, with an empty memory", m.founder.Address)
+}
+
+// receiveAdmission takes the configuration of a store that this life belongs to, or did, and has not heard of: it pledged the
+// founding, or asked to be let in, and all whom it asked may be gone.
+func (m *Machine) receiveAdmission(message *wire.Message) {
+	handed, ok := message.Body.(*wire.Configuration)
+	if !ok || message.To != m.founder.Life || m.knows(handed.Encoded) {
+		return
+	}
+	r := codec.NewReader(handed.Encoded)
+	c, told := view.ReadConfiguration(&r), m.stage == deleted
+	if r.Close() == nil && c != nil && m.isKnownIn(c) && m.stage == deleted && !told {
+		m.recordAddresses() // whom it is to ask from now on, after a restart as well
+	}
+}
+
+// receiveCallerWelcome takes the answer of a caller. Only a store that has a member at the address of this node is its own; all
+// others are none of its business.
+func (m *Machine) receiveCallerWelcome(message *wire.Message, w *wire.Welcome) {
+	r := codec.NewReader(w.Store)
+	c := view.ReadConfiguration(&r)
+	if !w.Formed || r.Close() != nil || c == nil || c.MemberAt(m.founder.Address) < 0 {
+		m.contacts.callers = slices.DeleteFunc(m.contacts.callers, func(a string) bool { return a == w.Address })
+		return
+	}
+	m.former.Met(w)
+	m.learnOfStore(message, w)
 }

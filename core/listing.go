@@ -12,27 +12,45 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The keys of a store are listed part by part, each by an owner of a shard in one short step, which keeps no memory of who
-// asks: a part says where the next one begins. Who asks joins the parts of all shards of one configuration.
+// The keys of a store are listed part by part, each by an owner of a shard in one short step. The owner remembers no
+// client: a part says where the next one begins. The shell joins the parts of all shards of one configuration.
 
-// orderKept is for how long the keys stay in order after somebody has listed them.
+// lister makes the parts of listings, and of the changes that subscribers ask for.
+type lister struct {
+	*contents
+	host interface {
+		suspend(c *call, state callState, wait, next time.Duration) *call
+		answer(*call, result)
+	}
+	waiting   *waiting
+	collector *collector
+	clocks    *clocks
+
+	listed  time.Duration  // when keys were last listed here; zero: their order is not kept
+	changed uint64         // how much had arrived in the store when the subscribers were looked at
+	short   bool           // writes of others found no room here, and not everything is known to be here since
+	missed  causal.Context // writes that others were known to have meanwhile
+	spare   causal.Vector  // working memory
+}
+
+// orderKept is for how long the keys stay in order after a listing.
 const orderKept = time.Minute
 
 // forgetOrder frees the memory of the order when nobody lists keys any more.
-func (m *Machine) forgetOrder() {
-	if m.listed != 0 && m.mono-m.listed > orderKept {
-		m.listed = 0
-		m.store.Unlist()
-		m.store.Unwatch()
+func (l *lister) forgetOrder() {
+	if l.listed != 0 && l.mono-l.listed > orderKept {
+		l.listed = 0
+		l.store.Unlist()
+		l.store.Unwatch()
 	}
 }
 
 // checkOrder tells whether the order is kept although nobody lists keys.
-func (m *Machine) checkOrder() error {
+func (l *lister) checkOrder() error {
 	switch {
-	case m.listed == 0 && m.store.IsFollowed():
+	case l.listed == 0 && l.store.IsFollowed():
 		return errors.New("nobody lists keys, and they are kept in order")
-	case m.listed != 0 && m.mono-m.listed > orderKept+2*m.config.HeartbeatInterval:
+	case l.listed != 0 && l.mono-l.listed > orderKept+2*l.config.HeartbeatInterval:
 		return errors.New("nobody has listed keys for long, and they are said to be in order still")
 	}
 	return nil
@@ -57,16 +75,16 @@ func (m *Machine) routeListing(c *call) {
 // list answers with a part as soon as everything that the call depends on is here, in whatever slot. A part of another
 // configuration than the one that was asked about would not fit the others.
 func (m *Machine) list(c *call) {
-	l, err := wire.ReadListing(c.value)
-	if err != nil || m.home == nil || m.home.ID != c.shard || l.Epoch != m.configuration.Epoch {
+	q, err := wire.ReadListing(c.value)
+	if err != nil || m.home == nil || m.home.ID != c.shard || q.Epoch != m.configuration.Epoch {
 		m.answer(c, result{status: wire.StatusMoved})
 		return
 	}
-	if !m.isBack() { // it may lack keys that have existed for long
-		m.holdBack(c, m.config.RetryInterval)
+	if !m.acceptsWrites() { // it may lack keys that have existed for long
+		m.postpone(c, m.config.RetryInterval)
 		return
 	}
-	if m.lacksKeys(c) {
+	if m.lister.lacksKeys(c) {
 		m.listElsewhere(c)
 		return
 	}
@@ -75,18 +93,22 @@ func (m *Machine) list(c *call) {
 		m.park(c, missing)
 		return
 	}
-	if l.Since != nil {
-		m.changes(c, &l)
-		return
+	if q.Since != nil {
+		m.lister.changes(c, &q)
+	} else {
+		m.lister.keys(c, &q)
 	}
-	m.listed = max(m.mono, 1)
-	met := causal.Context{Epoch: m.collector.absence.Epoch(), Vector: m.spare[:0]}
+}
+
+// keys answers with a part of the keys in the shard of this node.
+func (l *lister) keys(c *call, q *wire.Listing) {
+	l.listed = max(l.mono, 1)
+	met := causal.Context{Epoch: l.collector.absence.Epoch(), Vector: l.spare[:0]}
 	// It is kept until it is sent, and as large as a part gets where keys are short.
-	part := make([]byte, 0, min(m.config.ChunkBytes, 32*l.Limit)+64)
+	part := make([]byte, 0, min(l.config.ChunkBytes, 32*q.Limit)+64)
 	count, after := 0, Position(0)
-	now, expired := max(m.now(), c.context.Clock), hlc.Time(0)
-	have := m.held()
-	up, last := m.listIn(&l, func(v *store.Version, position uint64) bool {
+	now, expired := max(l.clocks.now(), c.context.Clock), hlc.Time(0)
+	up, last := l.listIn(q, func(v *store.Version, position uint64) bool {
 		switch {
 		case v.Deleted || v.ExpiredBy(now):
 			if v.TTL != 0 {
@@ -94,10 +116,10 @@ func (m *Machine) list(c *call) {
 			}
 		default:
 			var value []byte
-			if l.Values {
+			if q.Values {
 				value = v.Value
 			}
-			if count > 0 && (count >= l.Limit || len(part)+len(v.Key)+len(value) > m.config.ChunkBytes) {
+			if count > 0 && (count >= q.Limit || len(part)+len(v.Key)+len(value) > l.config.ChunkBytes) {
 				return false
 			}
 			part = wire.AppendEntry(part, v.Key, value, v.Expires())
@@ -108,29 +130,32 @@ func (m *Machine) list(c *call) {
 		after = max(after, Position(position))
 		return true
 	})
+	l.answer(c, result{value: wire.AppendEnd(part, up, last), after: after, clock: now}, met, expired)
+}
+
+// answer sends a part. The session depends on all that the part has met, and on the time by which keys have expired.
+func (l *lister) answer(c *call, r result, met causal.Context, expired hlc.Time) {
 	if expired != 0 {
-		met.Clock, after = max(met.Clock, expired), m.advance(expired)
+		met.Clock, r.after = max(met.Clock, expired), l.advance(expired)
 	}
 	met.Merge(c.context)
-	met.Vector = m.configuration.Trim(met.Vector, met.Epoch)
-	m.answer(c, result{
-		status: wire.StatusAnswered, value: wire.AppendEnd(part, up, last), context: causal.Pack(met), merged: true, after: after,
-		have: have, clock: now,
-	})
-	m.spare = met.Vector
+	met.Vector = l.configuration.Trim(met.Vector, met.Epoch)
+	r.status, r.context, r.merged, r.have = wire.StatusAnswered, causal.Pack(met), true, l.coverage()
+	l.host.answer(c, r)
+	l.spare = met.Vector
 }
 
 // listIn goes through the keys that a question is about.
-func (m *Machine) listIn(l *wire.Listing, yield func(*store.Version, uint64) bool) (up string, last bool) {
-	if len(l.Keys) == 0 {
-		return m.store.List(&m.home.Slots, l.Prefix, l.After, yield)
+func (l *lister) listIn(q *wire.Listing, yield func(*store.Version, uint64) bool) (up string, last bool) {
+	if len(q.Keys) == 0 {
+		return l.store.List(&l.home.Slots, q.Prefix, q.After, yield)
 	}
-	up = l.After
-	for _, key := range l.Keys {
-		if key <= l.After || !m.home.Slots.Has(shard.SlotOf(key)) {
+	up = q.After
+	for _, key := range q.Keys {
+		if key <= q.After || !l.home.Slots.Has(shard.SlotOf(key)) {
 			continue
 		}
-		if v, position := m.store.Lookup(key); v != nil && !yield(v, position) {
+		if v, position := l.store.Lookup(key); v != nil && !yield(v, position) {
 			return up, false
 		}
 		up = key
@@ -138,21 +163,12 @@ func (m *Machine) listIn(l *wire.Listing, yield func(*store.Version, uint64) boo
 	return up, true
 }
 
-// shortage is what this node knows of writes of others that it had no room for.
-type shortage struct {
-	lasts  bool           // there was none, and not everything is known to be here since
-	missed causal.Context // writes that others were known to have meanwhile
-}
-
-// isShort tells whether there is no room here for what others write.
-func (m *Machine) isShort() bool { return m.noRoom || m.memory == MemoryFull }
-
-// watchRoom notes that there is no room, if that is so. Listings that wait for what does not come then go elsewhere.
-func (m *Machine) watchRoom() {
+// rerouteListings notes that there is no room, if that is so. Listings that wait for what does not come then go elsewhere.
+func (m *Machine) rerouteListings() {
 	if !m.isShort() {
 		return
 	}
-	m.shortage.lasts = true
+	m.lister.short = true
 	for _, c := range m.waiting.all() {
 		if c.op == wire.OpList && c.state == callParked && c.waits() {
 			m.route(c)
@@ -161,39 +177,37 @@ func (m *Machine) watchRoom() {
 }
 
 // noteMissed notes of which writes a message tells that is dropped for want of room.
-func (m *Machine) noteMissed(message *wire.Message) {
-	m.shortage.lasts = true
+func (l *lister) noteMissed(message *wire.Message) {
+	l.short = true
 	b, ok := message.Body.(*wire.Batch)
-	if ok && m.configuration != nil && message.Cluster == m.configuration.Cluster && message.To == m.founder.Life {
-		missed := &m.shortage.missed
-		missed.Epoch = max(missed.Epoch, message.Epoch)
-		missed.Vector = missed.Vector.Raise(causal.Dot{Replica: b.Replica, Seq: b.To})
+	if ok && l.configuration != nil && message.Cluster == l.configuration.Cluster && message.To == l.founder.Life {
+		l.missed.Epoch = max(l.missed.Epoch, message.Epoch)
+		l.missed.Vector = l.missed.Vector.Raise(causal.Dot{Replica: b.Replica, Seq: b.To})
 	}
 }
 
 // lacksKeys tells whether a part would not be whole, since there was no room here for something that it is to show. What the
 // client or another owner is known to have counts; an owner that has said nothing since this node started may have anything.
-func (m *Machine) lacksKeys(c *call) bool {
-	if !m.shortage.lasts { // nearly always
+func (l *lister) lacksKeys(c *call) bool {
+	if !l.short { // nearly always
 		return false
 	}
-	missed := &m.shortage.missed
-	missed.Merge(c.context)
-	for i := range m.sources {
-		s := &m.sources[i]
-		p := &m.peers[s.member]
+	l.missed.Merge(c.context)
+	for i := range l.sources {
+		s := &l.sources[i]
+		p := &l.peers[s.member]
 		if told := p.have.Slots(); !told.Contains(&s.serves) {
 			return true
 		}
-		missed.Epoch = max(missed.Epoch, p.epoch)
+		l.missed.Epoch = max(l.missed.Epoch, p.epoch)
 		for j := range p.have {
-			missed.Vector = missed.Vector.RaiseAll(p.have[j].Vector)
+			l.missed.Vector = l.missed.Vector.RaiseAll(p.have[j].Vector)
 		}
 	}
-	if _, _, lacks := m.missingAnywhere(&m.home.Slots, missed.Vector); lacks || missed.Epoch > m.configuration.Epoch {
+	if _, _, lacks := l.missingAnywhere(&l.home.Slots, l.missed.Vector); lacks || l.missed.Epoch > l.configuration.Epoch {
 		return true
 	}
-	m.shortage = shortage{}
+	l.short, l.missed = false, causal.Context{}
 	return false
 }
 
@@ -212,28 +226,13 @@ func (m *Machine) listElsewhere(c *call) {
 		"%s, and no other node can list all keys of shard %v", reason, c.shard)})
 }
 
-// missingAnywhere returns a slot and a write that a context needs there and that is not here.
-func (m *Machine) missingAnywhere(slots *shard.Set, needs causal.Vector) (slot shard.Slot, missing causal.Dot, waits bool) {
-	if len(needs) == 0 {
-		return 0, causal.Dot{}, false
-	}
-	for slot := range shard.Slot(shard.Slots) {
-		if slots.Has(slot) {
-			if missing, waits = m.configuration.Missing(slot, m.store.Have().At(slot), needs); waits {
-				return slot, missing, true
-			}
-		}
-	}
-	return 0, causal.Dot{}, false
-}
-
 // isTooNew tells whether an owner has refused a question that it would have answered, did it not run an earlier release.
 func (m *Machine) isTooNew(c *call, epoch uint64) bool {
 	if c.op != wire.OpList || epoch != m.configuration.Epoch {
 		return false
 	}
-	l, err := wire.ReadListing(c.value)
-	return err == nil && l.IsLater() && l.Epoch == epoch
+	q, err := wire.ReadListing(c.value)
+	return err == nil && q.IsLater() && q.Epoch == epoch
 }
 
 // unlisted goes on with a call that an owner has answered as an earlier release does, which lists no keys: another owner may

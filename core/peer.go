@@ -12,60 +12,65 @@ import (
 
 // peer is what is known of another member.
 type peer struct {
-	epoch    uint64          // of the newest configuration that it is known to have
-	handed   time.Duration   // when it may be handed a configuration again
-	have     causal.Coverage // the last durable one it told
-	lastHave causal.Coverage // the one before
-	copied   uint64          // keys, by full copies since the last reshard began
-	toCopy   uint64
-	full     bool          // its disk is full: it would not take a write
-	heard    bool          // it has told what follows
-	restores bool          // it has keys from a backup that are not in the store yet
-	stopping bool          // its process is about to end: it takes nothing more
-	parted   bool          // it knows the same of this node, and waits for no answer
-	stopsAt  time.Duration // when it was heard to stop
-	doubted  bool          // it was heard again after it had stopped, and has sent no notice since
+	epoch  uint64        // of the newest configuration that it is known to have
+	handed time.Duration // when it may be handed a configuration again
+	gave   shard.Set     // slots that it gave all it has of, in this epoch
 
-	knows   bool       // it has had a notice of this process
-	notices bool       // it sends notices, which earlier releases do not
-	latest  wire.Stamp // of its last one
-	final   wire.Stamp // of the last one of a process that has stopped, once another one has followed
-	noticed bool       // it has told what follows
-	clock   int64      // its wall clock, as what is to be added to the monotonic clock here, in milliseconds
-	stamp   wire.Stamp // the same of its stamps
-	gave    shard.Set  // slots that it gave all it has of, in this epoch
+	// From its heartbeats.
+	have, lastHave causal.Coverage // durable; as of the last one, and of the one before
+	copied, toCopy uint64          // keys, by full copies since the last reshard began
+	full           bool            // its disk is full: it would not take a write
+	heard          bool            // it has told what follows
+	restores       bool            // it has keys from a backup that are not in the store yet
 
-	asks      int // answers to it that asked for the time, in the interval that ends then
-	asksUntil time.Duration
+	// From its notices.
+	notices    bool          // it sends them, which earlier releases do not
+	latest     wire.Stamp    // of the last one
+	final      wire.Stamp    // of the last one of a process that has stopped, once another one has followed
+	stopping   bool          // its process is about to end: it takes nothing more
+	stopsAt    time.Duration // when it was heard to stop
+	unverified bool          // it was heard again after it had stopped, and has sent no notice since
+	releasedUs bool          // it knows that this node stops, and waits for no answer
+	knowsUs    bool          // it has had a notice of this process
+	clockKnown bool          // it has told what follows
+	clock      int64         // its wall clock, as what is to be added to the monotonic clock here, in milliseconds
+	stamp      wire.Stamp    // the same of its stamps
+	asks       int           // answers to it that asked for the time, in the interval that ends then
+	asksUntil  time.Duration
 
-	said    *wire.Holdings // the last one of this epoch; nil: none
-	stale   bool           // and from before this node stood still
-	ready   bool           // it makes no writes under old times any more
-	told    time.Duration  // when it last told what it holds, and so that it runs this release; 0: never
-	earlier bool           // it runs a release that does not tell what it holds when it is asked
-	asked   time.Duration  // when it was last asked for what it holds
-	silent  bool           // and has not answered since
+	// From its holdings.
+	holdings   *wire.Holdings // the last ones of this epoch; nil: none
+	stale      bool           // they are from before a pause of this node
+	holdingsAt time.Duration  // when it last told them, and so that it runs this release; 0: never
+	ready      bool           // it makes no writes under old times any more
+	earlier    bool           // it runs a release that does not tell them when it is asked
+	asked      time.Duration  // when it was last asked for them
+	unanswered bool           // and has not answered since
 }
 
 // holds tells whether the peer has said that a write is durable there.
 func (p *peer) holds(slot shard.Slot, dot causal.Dot) bool {
-	return p.have.At(slot).Covers(dot) || p.said != nil && p.said.Have.At(slot).Covers(dot)
+	return p.have.At(slot).Covers(dot) || p.holdings != nil && p.holdings.Have.At(slot).Covers(dot)
 }
 
 // coverage is all that the peer has said that it holds. A slot may be in two of its parts.
 func (p *peer) coverage() causal.Coverage {
-	if p.said == nil {
+	if p.holdings == nil {
 		return p.have
 	}
-	return slices.Concat(p.have, p.said.Have)
+	return slices.Concat(p.have, p.holdings.Have)
 }
 
 // hasFreshHoldings tells whether the holdings are of this epoch, and from after the last pause of this node.
-func (p *peer) hasFreshHoldings() bool { return p.said != nil && !p.stale }
+func (p *peer) hasFreshHoldings() bool { return p.holdings != nil && !p.stale }
 
-func (p *peer) hasWatermark(t hlc.Time) bool { return p.said != nil && p.said.Watermark.Clock >= t }
+func (p *peer) hasWatermark(t hlc.Time) bool {
+	return p.holdings != nil && p.holdings.Watermark.Clock >= t
+}
 
-func (p *peer) toldWithin(now, d time.Duration) bool { return p.told != 0 && now-p.told < d }
+func (p *peer) toldWithin(now, d time.Duration) bool {
+	return p.holdingsAt != 0 && now-p.holdingsAt < d
+}
 
 func (p *peer) askedWithin(now, d time.Duration) bool { return p.asked != 0 && now-p.asked < d }
 
@@ -74,7 +79,7 @@ func (p *peer) mayRestore(up bool) bool { return p.restores || !p.heard && up }
 
 // stampAt is a time of this node by the clock of the peer; zero if that clock is not known.
 func (p *peer) stampAt(now time.Duration) wire.Stamp {
-	if !p.noticed {
+	if !p.clockKnown {
 		return 0
 	}
 	return wire.StampAt(uint64(p.stamp + wire.Stamp(now.Milliseconds())))
@@ -105,8 +110,8 @@ func (p *peer) takeHeartbeat(b *wire.Heartbeat) {
 
 // takeHoldings leaves them stale until this node is awake: the message may have waited here during the pause.
 func (p *peer) takeHoldings(said *wire.Holdings, now time.Duration, awake bool) {
-	p.said, p.ready, p.stale = said, p.ready || said.Ready, p.stale && !awake
-	p.told, p.earlier, p.silent = now, false, false
+	p.holdings, p.ready, p.stale = said, p.ready || said.Ready, p.stale && !awake
+	p.holdingsAt, p.earlier, p.unanswered = now, false, false
 }
 
 // takeNotice notes whether the peer stops; false: a later notice has overtaken this one.
@@ -119,13 +124,13 @@ func (p *peer) takeNotice(n *wire.Notice) bool {
 		p.final = p.latest
 	}
 	p.stopping = n.Stopping || older == 0 && p.stopping
-	p.notices, p.latest, p.parted, p.doubted = true, n.Stamp, n.Parted, false
+	p.notices, p.latest, p.releasedUs, p.unverified = true, n.Stamp, n.Parted, false
 	return true
 }
 
 // takeTime notes the clocks of the peer, from a notice that was not long under way.
 func (p *peer) takeTime(n *wire.Notice, now time.Duration) {
-	p.noticed = true
+	p.clockKnown = true
 	p.clock = int64(min(n.Wall, 1<<48)) - now.Milliseconds()
 	p.stamp = n.Stamp - wire.Stamp(now.Milliseconds())
 }

@@ -5,14 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // place is the configuration in force, and what follows from it for this node. Only adopt and leave change it.
 type place struct {
+	*env
 	configuration *view.Configuration // nil until this node belongs to a store
 	encoded       []byte
 	adoptedAt     Position           // log position of the configuration
@@ -22,33 +25,191 @@ type place struct {
 	home          *view.Shard        // that it serves; nil: none
 	replica       causal.ReplicaID   // of serving; zero: none
 	growing       shard.Set          // slots that this node keeps: held by an assignment that has not closed
-	audience      []sibling          // who gets this node's writes
-	sources       []sibling          // who else holds some of the slots held here
+	recipients    []sibling          // members that get this node's writes
+	sources       []sibling          // other members that hold some of the slots held here
 	others        []int              // members that have a life, without this node
 	peers         []peer             // by member
 	detector      *view.Detector
 }
 
-func (m *Machine) addressOf(member int) string { return m.configuration.Members[member].Address }
+func (pl *place) addressOf(member int) string { return pl.configuration.Members[member].Address }
 
-func (m *Machine) lifeOf(member int) view.LifeID { return m.configuration.Members[member].Life }
+func (pl *place) lifeOf(member int) view.LifeID { return pl.configuration.Members[member].Life }
 
 // serves tells whether this node is an owner of a slot.
-func (m *Machine) serves(slot shard.Slot) bool { return m.serving != nil && m.serving.Slots.Has(slot) }
+func (pl *place) serves(slot shard.Slot) bool { return pl.serving != nil && pl.serving.Slots.Has(slot) }
 
-// takes tells whether another member is up, and does not stop.
-func (m *Machine) takes(member int) bool {
-	return member != m.self && m.detector.Up(member) && !m.peers[member].stopping
+// available tells whether another member is up, and does not stop.
+func (pl *place) available(member int) bool {
+	return member != pl.self && pl.detector.Up(member) && !pl.peers[member].stopping
 }
 
-func (m *Machine) takesWrites(member int) bool { return m.takes(member) && !m.peers[member].full }
+func (pl *place) takesWrites(member int) bool { return pl.available(member) && !pl.peers[member].full }
+
+// adoptAssignments finds out what this node is in charge of.
+func (pl *place) adoptAssignments() {
+	pl.own = pl.configuration.AssignmentsOf(pl.founder.Life)
+	pl.serving, pl.home, pl.replica = nil, nil, 0
+	for _, a := range pl.own {
+		if a.Stage == view.Serving {
+			pl.serving, pl.home, pl.replica = a, pl.configuration.Shard(a.Shard), a.Replica
+		}
+	}
+}
+
+// adoptSiblings finds out who holds some of the same slots.
+func (pl *place) adoptSiblings(held shard.Set) {
+	pl.others, pl.recipients, pl.sources = pl.others[:0], pl.recipients[:0], pl.sources[:0]
+	for i := range pl.configuration.Members {
+		life := pl.lifeOf(i)
+		if i == pl.self || life == 0 {
+			continue
+		}
+		pl.others = append(pl.others, i)
+		source, listener := sibling{member: i}, sibling{member: i}
+		for _, a := range pl.configuration.AssignmentsOf(life) {
+			common := a.Slots.Intersect(&held)
+			source.slots = source.slots.Union(&common)
+			if a.Stage == view.Serving {
+				source.serves = source.serves.Union(&common)
+			}
+			if pl.serving != nil && a.Stage != view.Closed {
+				common = a.Slots.Intersect(&pl.serving.Slots)
+				listener.slots = listener.slots.Union(&common)
+			}
+		}
+		if !source.slots.IsEmpty() {
+			pl.sources = append(pl.sources, source)
+		}
+		if !listener.slots.IsEmpty() {
+			pl.recipients = append(pl.recipients, listener)
+		}
+	}
+}
+
+// adoptPeers keeps what is known of the lives that were members already.
+func (pl *place) adoptPeers(old *view.Configuration) {
+	members := pl.configuration.Members
+	peers := make([]peer, len(members))
+	before := make([]int, len(members))
+	for i := range members {
+		before[i] = -1
+		if old == nil || members[i].Life == 0 {
+			continue
+		}
+		if before[i] = old.MemberOf(members[i].Life); before[i] >= 0 {
+			peers[i] = pl.peers[before[i]]
+			if old.Epoch != pl.configuration.Epoch { // what it said and gave before says nothing of now
+				peers[i].holdings, peers[i].gave = nil, shard.Set{}
+			}
+		}
+	}
+	pl.peers = peers
+	pl.detector = view.NewDetector(len(members), pl.config.SuspectAfter, pl.mono).Following(pl.detector, before)
+}
+
+// send hands a message for a member to the shell, which holds it until the log is durable up to after.
+func (pl *place) send(member int, after Position, body wire.Body) {
+	to := &pl.configuration.Members[member]
+	pl.out.Sends = append(pl.out.Sends, Send{To: to.Address, After: max(after, pl.adoptedAt), Message: &wire.Message{
+		Cluster: pl.configuration.Cluster, Epoch: pl.configuration.Epoch, From: pl.founder.Life, To: to.Life, Body: body,
+	}})
+}
+
+// up lists the members that are up, sorted by address.
+func (pl *place) up() (addresses []string) {
+	for i := range pl.configuration.Members {
+		if pl.detector.Up(i) {
+			addresses = append(addresses, pl.addressOf(i))
+		}
+	}
+	return addresses
+}
+
+// down lists the lives of the members that are not up, ascending. One that came since then is none of them.
+func (pl *place) down() (lives []view.LifeID) {
+	for i := range pl.configuration.Members {
+		if life := pl.lifeOf(i); life != 0 && !pl.detector.Up(i) {
+			lives = append(lives, life)
+		}
+	}
+	slices.Sort(lives)
+	return lives
+}
+
+// isUpAt tells whether a member has an address that is up.
+func (pl *place) isUpAt(address string) bool {
+	i := pl.configuration.MemberAt(address)
+	return i >= 0 && pl.detector.Up(i)
+}
+
+func (pl *place) silence(member int) time.Duration {
+	if member == pl.self {
+		return 0
+	}
+	return max(0, pl.mono-pl.detector.LastHeard(member))
+}
+
+func (pl *place) isFull(member int) bool {
+	if member == pl.self {
+		return pl.readOnly
+	}
+	return pl.peers[member].full
+}
+
+// gone tells whether a replica id has retired: every replica of one of its slots has all that it wrote there.
+func (pl *place) gone(replica causal.ReplicaID) bool {
+	return pl.configuration.Assignment(replica) == nil
+}
+
+// writes tells whether a replica id is one of a member.
+func (pl *place) writes(member int, replica causal.ReplicaID) bool {
+	a := pl.configuration.Assignment(replica)
+	return a != nil && a.Life == pl.lifeOf(member)
+}
+
+// siblingAt is the source that a member is for a slot, nil if it is none now.
+func (pl *place) siblingAt(member int, slot shard.Slot) *sibling {
+	for i := range pl.sources {
+		if s := &pl.sources[i]; s.member == member && pl.detector.Up(member) && s.slots.Has(slot) {
+			return s
+		}
+	}
+	return nil
+}
+
+// replicasOf are the members that are to hold the key of a call, by their indices: its owners and learners.
+func (pl *place) replicasOf(c *call) []int {
+	return pl.configuration.Shard(pl.configuration.Layout.Owner(c.slot)).Members
+}
+
+// missingIn is view.Configuration.Missing for all of some slots of which the same is held. open says whether a write of a dead
+// replica id is missing of which it is not known yet whether it counts.
+func (pl *place) missingIn(slots *shard.Set, have, need causal.Vector, open bool) (missing causal.Dot, ok bool) {
+	for _, dot := range need {
+		a := pl.configuration.Assignment(dot.Replica)
+		if a == nil || have.Covers(dot) {
+			continue
+		}
+		if !a.Fixed && (open || !a.Dead) && a.Slots.Intersects(slots) {
+			return dot, true
+		}
+		for i := range a.Finals {
+			counts := causal.Dot{Replica: dot.Replica, Seq: min(dot.Seq, a.Finals[i].Seq)}
+			if a.Finals[i].Slots.Intersects(slots) && !have.Covers(counts) {
+				return counts, true
+			}
+		}
+	}
+	return causal.Dot{}, false
+}
 
 // checkPlace compares what this node knows of its place with what the configuration says.
 func (m *Machine) checkPlace() error {
-	again := Machine{founder: m.founder, contents: contents{store: m.store}}
-	again.configuration, again.self = m.configuration, m.configuration.MemberOf(m.founder.Life)
+	has := m.store.Have().Slots()
+	again := place{env: &m.env, configuration: m.configuration, self: m.configuration.MemberOf(m.founder.Life)}
 	again.adoptAssignments()
-	again.adoptSiblings()
+	again.adoptSiblings(has)
 	var held, growing shard.Set
 	for _, a := range again.own {
 		held = held.Union(&a.Slots)
@@ -56,7 +217,6 @@ func (m *Machine) checkPlace() error {
 			growing = growing.Union(&a.Slots)
 		}
 	}
-	has := m.store.Have().Slots()
 	switch {
 	case !bytes.Equal(m.encoded, view.AppendConfiguration(make([]byte, 0, len(m.encoded)), m.configuration)):
 		return errors.New("the configuration is handed to others as another one than is in force")
@@ -68,10 +228,10 @@ func (m *Machine) checkPlace() error {
 		return fmt.Errorf("this node holds %d slots, and is in charge of %d, or of others", has.Len(), held.Len())
 	case m.growing != growing:
 		return fmt.Errorf("this node takes writes for %d slots, and is to keep %d, or others", m.growing.Len(), growing.Len())
-	case !has.Contains(&m.based):
+	case !has.Contains(&m.complete):
 		return errors.New("this node says that it is complete in slots that it does not hold")
-	case !slices.Equal(m.audience, again.audience):
-		return fmt.Errorf("this node sends its writes to %v, and is to send them to %v", m.audience, again.audience)
+	case !slices.Equal(m.recipients, again.recipients):
+		return fmt.Errorf("this node sends its writes to %v, and is to send them to %v", m.recipients, again.recipients)
 	case !slices.Equal(m.sources, again.sources):
 		return fmt.Errorf("this node takes copies from %v, and can have them from %v", m.sources, again.sources)
 	}

@@ -29,7 +29,7 @@ const (
 	recordExecuted      = 'x' // + life + place in the window: the counter of a forward that may not run again
 	recordVersion       = 'v' // + key: the current version of a key
 	recordWatermark     = 'w' // up to where tombstones have been dropped, or may be
-	recordMandate       = 'q' // what this node has lent for conditional writes
+	recordLease         = 'q' // what this node has granted for conditional writes
 	recordImport        = 'i' // + number: what is to be imported from a backup; without one: how many these were
 )
 
@@ -38,34 +38,15 @@ const (
 	firstSchema     = 1
 	watermarkSchema = 2 // tombstones are dropped
 	expiringSchema  = 3 // keys expire
-	// There are conditional writes: an earlier release would forget what its node has lent.
+	// There are conditional writes: an earlier release would forget what its node has granted.
 	conditionalSchema = 4
 	recordSchema      = conditionalSchema
 )
-
-// record changes durable state: the record joins those of this Step, with a copy of id and value.
-func (m *Machine) record(kind byte, id []byte, value []byte) Position {
-	position := m.change()
-	if !m.config.Volatile {
-		n := 1 + len(id)
-		both := append(append(append(make([]byte, 0, n+len(value)), kind), id...), value...)
-		m.out.Records = append(m.out.Records, Record{Key: both[:n:n], Value: both[n:]})
-	}
-	return position
-}
 
 func (m *Machine) recordLife() {
 	m.newborn = false
 	m.needSchema(firstSchema)
 	m.bornAt = m.record(recordLife, nil, append(codec.AppendFixed64(nil, uint64(m.founder.Life)), m.founder.Key[:]...))
-}
-
-// needSchema puts on record that what follows takes a release that knows a schema.
-func (m *Machine) needSchema(version uint64) {
-	if m.schema < version {
-		m.schema = version
-		m.record(recordFormat, nil, codec.AppendUint(nil, version))
-	}
 }
 
 func (m *Machine) recordAddresses() {
@@ -74,83 +55,6 @@ func (m *Machine) recordAddresses() {
 		value = codec.AppendString(value, address)
 	}
 	m.record(recordAddresses, nil, value)
-}
-
-// recordRaft puts the records of the configuration log on record.
-func (m *Machine) recordRaft(records []consensus.Record) {
-	for _, r := range records {
-		m.record(recordLog, r.Key, r.Value)
-	}
-}
-
-// recordState persists have and the clock's floor; without the floor a restart with a slow clock
-// would write below a version that is kept elsewhere.
-func (m *Machine) recordState() {
-	if m.config.Volatile {
-		m.change()
-		return
-	}
-	m.scratch = codec.AppendUint(m.scratch[:0], uint64(m.clock.Highest()))
-	m.scratch = shard.AppendSet(m.scratch, &m.based)
-	m.scratch = causal.AppendCoverage(m.scratch, m.store.Have())
-	m.record(recordState, nil, m.scratch)
-}
-
-// recordDropped removes the record of a key that this node gave up.
-func (m *Machine) recordDropped(key string) {
-	m.change()
-	m.out.Records = append(m.out.Records, Record{Key: append([]byte{recordVersion}, key...)})
-}
-
-func (m *Machine) recordVersion(v *store.Version) {
-	if m.config.Volatile {
-		m.change()
-		return
-	}
-	if v.TTL != 0 {
-		m.needSchema(expiringSchema)
-	}
-	m.scratch = store.AppendVersion(m.scratch[:0], v)
-	m.record(recordVersion, []byte(v.Key), m.scratch)
-}
-
-// recorder puts versions on record, nil where nothing is: many keys then change in no time.
-func (m *Machine) recorder() func(*store.Version) {
-	if m.config.Volatile {
-		return nil
-	}
-	return m.recordVersion
-}
-
-// dropper is recordDropped for many keys, nil where nothing is on record.
-func (m *Machine) dropper() func(key string) {
-	if m.config.Volatile {
-		return nil
-	}
-	const slabSize = 64 << 10 // an allocation for each key would take longer than all else
-	var slab []byte
-	return func(key string) {
-		if cap(slab)-len(slab) <= len(key) {
-			slab = make([]byte, 0, max(slabSize, len(key)+1))
-		}
-		begin := len(slab)
-		slab = append(append(slab, recordVersion), key...)
-		m.out.Records = append(m.out.Records, Record{Key: slab[begin:len(slab):len(slab)]})
-	}
-}
-
-// recordExecuted puts on record that a forward was taken. It replaces the record of the counter that
-// shares its place in the window and is too old by it. One that has become too old itself while it waited would replace
-// a later one: what tells that it may not run any more is the highest.
-func (m *Machine) recordExecuted(life view.LifeID, counter uint64) Position {
-	if m.config.Volatile {
-		return m.change()
-	}
-	if taken := m.executedBy(life); taken.tooOld(counter) {
-		counter = taken.highest
-	}
-	id := codec.AppendUint(codec.AppendFixed64(nil, uint64(life)), counter%uint64(m.config.Limits.Executed))
-	return m.record(recordExecuted, id, codec.AppendUint(nil, counter))
 }
 
 // restore applies the records of earlier boots.
@@ -193,7 +97,7 @@ func (m *Machine) restore(records []Record) error {
 	if err := m.checkRestored(); err != nil || m.restored == nil {
 		return err
 	}
-	return m.openLog(nil, log)
+	return m.raft.open(nil, log)
 }
 
 // lastOfKeys finds the last record of each key; nil if no key is there twice, as in what is read from a disk, by key.
@@ -283,19 +187,19 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		r, id = codec.NewReader(nil), codec.NewReader(nil)
 	case recordState:
 		m.clock.Observe(hlc.Time(r.Uint()))
-		m.based = shard.ReadSet(&r)
+		m.complete = shard.ReadSet(&r)
 		*have = causal.ReadCoverage(&r)
 	case recordWatermark:
-		m.setWatermark(causal.ReadContext(&r, nil))
+		m.collector.setWatermark(causal.ReadContext(&r, nil))
 		m.collector.lapsed = m.collector.watermark.Clock
-	case recordMandate:
-		m.decider.restore(&r)
+	case recordLease:
+		m.lease.restore(&r)
 	case recordCounters:
 		m.numbers.reserved = r.Uint()
 	case recordExecuted:
 		life := view.LifeID(id.Fixed64())
 		id.Uint() // the place in the window
-		m.executedBy(life).take(r.Uint())
+		m.dedup.of(life).take(r.Uint())
 	case recordImport:
 		if len(record.Key) == 1 {
 			m.imports.whole, m.imports.total = true, r.Uint()

@@ -21,11 +21,11 @@ func (m *Machine) request(r *Request) {
 	}
 	c.slot = shard.SlotOf(c.key)
 	if r.Op.Administers() {
-		m.administer(r)
+		m.administration.request(r)
 		return
 	}
 	if !r.Op.Follows() {
-		m.question(c, r.Shard)
+		m.answerQuery(c, r.Shard)
 		return
 	}
 	if r.Op.Writes() && m.configuration.Members[m.self].Leaving {
@@ -47,6 +47,15 @@ func (m *Machine) request(r *Request) {
 	m.route(c)
 }
 
+// importKey takes a write that this node asks for itself, to bring a key from a backup.
+func (m *Machine) importKey(id RequestID, s Saved) {
+	m.current = call{op: wire.OpPut, key: s.Key, value: s.Value, time: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), timer: -1, inLine: -1}
+	if s.Deleted {
+		m.current.op = wire.OpDelete
+	}
+	m.route(&m.current)
+}
+
 // route sends a call on a key to where it can be answered in the configuration of now.
 func (m *Machine) route(c *call) {
 	if c.op == wire.OpList {
@@ -64,8 +73,8 @@ func (m *Machine) route(c *call) {
 	case m.stopping && c.when.Asked:
 		m.turnAway(c)
 	case !c.fromMember() && c.op.Writes() && !c.repeats() && !m.isAwake():
-		m.holdBack(c, m.config.RetryInterval)
-	case m.noRoom && c.op.Writes():
+		m.postpone(c, m.config.RetryInterval)
+	case m.readOnly && c.op.Writes():
 		m.forwardFull(c)
 	case max(c.epoch, c.context.Epoch) > m.configuration.Epoch:
 		if m.serves(c.slot) {
@@ -73,11 +82,11 @@ func (m *Machine) route(c *call) {
 		}
 		m.park(c, causal.Dot{})
 	case m.serves(c.slot):
-		if c.op.Writes() && !c.repeats() && !m.isBack() {
-			m.holdBack(c, m.config.RetryInterval)
+		if c.op.Writes() && !c.repeats() && !m.acceptsWrites() {
+			m.postpone(c, m.config.RetryInterval)
 			return
 		}
-		if c.when.Asked && m.handsOn(c) {
+		if c.when.Asked && m.forwardsToLeaseholder(c) {
 			return
 		}
 		m.serve(c)
@@ -111,7 +120,7 @@ func (m *Machine) execute(c *call) {
 		m.decideOn(c)
 		return
 	}
-	current, after := m.lookup(c)
+	current, after := m.expirer.lookup(c)
 	switch {
 	case c.repeats() && current != nil && current.Clock() >= c.time:
 		m.probe(ProbeImportSuperseded)
@@ -150,7 +159,7 @@ func (m *Machine) write(c *call, current *store.Version) {
 	m.conclude(c, resultOf(status, v, position))
 }
 
-// mint makes a version of the key of a call, and sends it to all who hold it.
+// mint makes a version of the key of a call, and sends it to all replicas.
 func (m *Machine) mint(c *call, value []byte, deleted bool, ttl uint32) (*store.Version, Position) {
 	m.written++
 	dot := causal.Dot{Replica: m.replica, Seq: m.written}
@@ -173,14 +182,14 @@ func (m *Machine) mint(c *call, value []byte, deleted bool, ttl uint32) (*store.
 	m.store.Offer(v, uint64(position))
 	m.recordVersion(v)
 	m.recordState()
-	m.spread(v, position)
+	m.replicate(v, position)
 	return v, position
 }
 
 // park makes a call wait for a write that is not here, or for a newer configuration if missing is
 // zero, and goes to get it. A read may be answered by a sibling in the meantime.
 func (m *Machine) park(c *call, missing causal.Dot) {
-	if m.ownWrite(missing) { // the token proves it: tokens cannot be forged
+	if m.lostOwnWrite(missing) { // the token proves it: tokens cannot be forged
 		if c == &m.current { // else it is answered already
 			m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
 		}
@@ -194,15 +203,15 @@ func (m *Machine) park(c *call, missing causal.Dot) {
 	if again {
 		m.probe(ProbeParkedTwice)
 	}
-	if c = m.keep(c, callParked, m.config.DependencyWait, m.config.RetryInterval); c == nil {
+	if c = m.suspend(c, callParked, m.config.DependencyWait, m.config.RetryInterval); c == nil {
 		return
 	}
 	m.waiting.park(c, missing)
 	if missing == (causal.Dot{}) {
 		m.probe(ProbeTokenNewer)
-		m.behind()
+		m.requestConfiguration()
 	} else {
-		m.pull(missing, c.slot, -1)
+		m.copier.pull(missing, c.slot, -1)
 	}
 	if again {
 		return
@@ -224,20 +233,20 @@ func (m *Machine) wake(replica causal.ReplicaID) {
 		for len(list.calls.Items()) > 0 && m.store.Have().At(list.calls.Items()[0].slot).Covers(list.calls.Items()[0].missing) {
 			c := list.calls.Items()[0]
 			list.calls.Remove(0)
-			m.goOn(c)
+			m.proceed(c)
 		}
 		return
 	}
 	for _, c := range slices.Clone(list.calls.Items()) {
 		if c.inLine >= 0 && c.missing.Replica == replica && m.store.Have().At(c.slot).Covers(c.missing) {
-			m.goOn(c)
+			m.proceed(c)
 		}
 	}
 }
 
-// goOn serves a call that waited, unless its key has moved: what comes with a new configuration may be all that the call waited for. Nor
+// proceed serves a call that waited, unless its key has moved: what comes with a new configuration may be all that the call waited for. Nor
 // is it served before this node is awake, as its client may be gone.
-func (m *Machine) goOn(c *call) {
+func (m *Machine) proceed(c *call) {
 	if m.isAwake() && m.serves(c.slot) {
 		m.serve(c)
 	} else {
@@ -245,8 +254,8 @@ func (m *Machine) goOn(c *call) {
 	}
 }
 
-// question answers what does not concern a key.
-func (m *Machine) question(c *call, id shard.ID) {
+// answerQuery answers what does not concern a key.
+func (m *Machine) answerQuery(c *call, id shard.ID) {
 	response := Response{ID: c.request, Status: wire.StatusAnswered, After: m.adoptedAt}
 	members := m.configuration.Members
 	switch c.op {
@@ -257,7 +266,7 @@ func (m *Machine) question(c *call, id shard.ID) {
 			response.Members = append(response.Members, m.configuration.Shards[i].ID.String())
 		}
 	case wire.OpProgress:
-		response.Progress = m.progressOfReshard()
+		response.Progress = m.copier.progressOfReshard()
 	case wire.OpNodeShard:
 		if response.Shard = members[m.self].Shard; response.Shard == 0 {
 			response.Status = wire.StatusNoShard

@@ -12,20 +12,20 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Whoever restarts nodes in turns takes one away when the last one is back. That is safe for what is stored, whatever becomes of the
-// disks, if a node says that it is back only when it holds its share of the copies, and if it goes only when others hold what it has.
+// A rolling restart stops a node when the one before is ready. That is safe for what is stored, whatever becomes of the
+// disks, if a node is ready only when it holds its share of the copies, and ends only when others hold what it has.
 
 // stop begins to end the process: the others hand this node nothing more, and what waits here, and has not been made, is asked of them.
-// They would take the mandate at once, so its conditional writes get their votes first.
+// They would take the lease at once, so its conditional writes get their votes first.
 func (m *Machine) stop() {
-	if !m.ends || m.stopping || m.hasUnconfirmed() {
+	if !m.ends || m.stopping || m.lease.hasUnconfirmed() {
 		return
 	}
-	m.stopping, m.nextBeat, m.partAt = true, m.mono, m.mono+m.config.HeartbeatInterval/2
+	m.stopping, m.nextBeat, m.releaseBy = true, m.mono, m.mono+m.config.HeartbeatInterval/2
 	if m.configuration != nil {
-		m.tellNotices() // at once: it may end in this very step
+		m.sendNotices() // at once: it may end in this very step
 	}
-	m.lookAgain()
+	m.lister.lookAgain()
 	for _, c := range m.waiting.all() {
 		if c.waits() && !c.fromRestore() && (c.state == callParked || c.state == callDeciding || c.watches()) {
 			m.turnAway(c)
@@ -45,26 +45,9 @@ func (m *Machine) turnAway(c *call) {
 	}
 }
 
-// leaveChanges answers the requests for changes of members and shards when the process may end. The changes go on without it.
-func (m *Machine) leaveChanges() {
-	if len(m.administration.requests) == 0 || !m.MayEnd() {
-		return
-	}
-	for _, p := range m.administration.requests {
-		response := Response{Status: wire.StatusForming, Reason: stopsNow}
-		if p.decided {
-			response = Response{Status: wire.StatusUnfinished, Outcome: p.outcome, Reason: "this node stops"}
-		} else if p.offered {
-			response = Response{Status: wire.StatusUnknown, Reason: "this node stops"}
-		}
-		m.answerAdministrator(p, response)
-	}
-	m.administration.requests = nil
-}
-
 const stopsNow = "This node stops; ask another one. Nothing was done"
 
-// declines tells whether a forwarded call is to be asked of somebody else, as this node stops. A member of an earlier release would ask
+// declines tells whether a forwarded call is to be asked of another owner, as this node stops. A member of an earlier release would ask
 // again here.
 func (m *Machine) declines(c *call) bool {
 	from := m.configuration.MemberOf(c.life)
@@ -77,7 +60,7 @@ func (m *Machine) MayEnd() bool {
 		return m.stopping
 	}
 	for i := range m.peers {
-		if p := &m.peers[i]; m.takes(i) && !p.parted && (p.notices || m.mono < m.partAt) {
+		if p := &m.peers[i]; m.available(i) && !p.releasedUs && (p.notices || m.mono < m.releaseBy) {
 			return false // what it has handed to this node may be on its way
 		}
 	}
@@ -85,14 +68,14 @@ func (m *Machine) MayEnd() bool {
 	return m.waiting.len() == 0 && m.position <= m.durable && (slots.IsEmpty() || !taken)
 }
 
-// needs tells whether a member that stops is to stay for this node: to answer a call, to vote on what was decided before it said so, or
+// stillNeeds tells whether a member that stops is to stay for this node: to answer a call, to vote on what was decided before it said so, or
 // to tell what it has after a change of owners.
-func (m *Machine) needs(member int) bool {
+func (m *Machine) stillNeeds(member int) bool {
 	life, since := m.lifeOf(member), m.peers[member].stopsAt
 	waits := func(c *call) bool {
 		return c.latest() == life || c.state == callDeciding && c.decided && c.since <= since
 	}
-	return slices.ContainsFunc(m.waiting.timers.Items(), waits) || m.mono-since < m.config.ForwardTimeout && m.getsLevel()
+	return slices.ContainsFunc(m.waiting.timers.Items(), waits) || m.mono-since < m.config.ForwardTimeout && m.lease.isSyncing()
 }
 
 // Alone says what nobody else holds of what this node has, and why, "" if others hold everything.
@@ -109,7 +92,7 @@ func (m *Machine) Alone() string {
 		s := &m.sources[i]
 		switch address := m.addressOf(s.member); {
 		case !s.slots.Intersects(&slots):
-		case m.takes(s.member):
+		case m.available(s.member):
 			behind = append(behind, address)
 		default:
 			away = append(away, address)
@@ -134,10 +117,10 @@ func (m *Machine) Needed() string {
 	var away []string
 	up := func(id consensus.ID) bool {
 		i := m.configuration.MemberOf(view.LifeID(id))
-		if i >= 0 && !m.takes(i) {
+		if i >= 0 && !m.available(i) {
 			away = append(away, m.addressOf(i))
 		}
-		return i >= 0 && m.takes(i)
+		return i >= 0 && m.available(i)
 	}
 	if m.raft.Spares(self, up) {
 		return ""
@@ -149,7 +132,7 @@ func (m *Machine) Needed() string {
 	return "Too few other voting members are up to let it in again; not up: " + strings.Join(away, ", ")
 }
 
-// heldAlone finds the slots of which nobody else serves all that this node has, and tells whether somebody is up who could.
+// heldAlone finds the slots of which nobody else serves all that this node has, and tells whether a sibling is up that could.
 func (m *Machine) heldAlone() (alone shard.Set, taken bool) {
 	for i := range m.store.Have() {
 		p := &m.store.Have()[i]
@@ -158,7 +141,7 @@ func (m *Machine) heldAlone() (alone shard.Set, taken bool) {
 		}
 	}
 	for i := range m.sources {
-		taken = taken || m.takes(m.sources[i].member) && m.sources[i].slots.Intersects(&alone)
+		taken = taken || m.available(m.sources[i].member) && m.sources[i].slots.Intersects(&alone)
 	}
 	return alone, taken
 }
@@ -180,7 +163,7 @@ func (m *Machine) notTaken(slots *shard.Set, have causal.Vector) shard.Set {
 	left := *slots
 	for i := range m.sources {
 		s := &m.sources[i]
-		if !m.takes(s.member) {
+		if !m.available(s.member) {
 			continue
 		}
 		told := m.peers[s.member].coverage()
@@ -197,12 +180,12 @@ func (m *Machine) notTaken(slots *shard.Set, have causal.Vector) shard.Set {
 	return left
 }
 
-// handOver asks those who may lack something that only this node has what they hold. The heartbeats that go with it have them get the rest.
+// handOver asks the siblings that may lack something that only this node has what they hold. The heartbeats that go with it have them get the rest.
 func (m *Machine) handOver() {
 	alone, _ := m.heldAlone()
 	for i := range m.sources {
-		if s := &m.sources[i]; m.takes(s.member) && s.slots.Intersects(&alone) {
-			m.sendHoldings(s.member, true)
+		if s := &m.sources[i]; m.available(s.member) && s.slots.Intersects(&alone) {
+			m.collector.sendHoldings(s.member, true)
 		}
 	}
 }

@@ -38,13 +38,13 @@ func (m *Machine) streamOf(replica causal.ReplicaID) *stream {
 	return nil
 }
 
-// spread sends an own write to those who hold its slots and are up; the others catch up when they
+// replicate sends an own write to the replicas of its slots that are up; the others catch up when they
 // return. One that holds some of the slots only is told of every write, or its stream would have gaps.
-func (m *Machine) spread(v *store.Version, position Position) {
+func (m *Machine) replicate(v *store.Version, position Position) {
 	slot := shard.SlotOf(v.Key)
 	var whole *wire.Batch
-	for i := range m.audience {
-		a := &m.audience[i]
+	for i := range m.recipients {
+		a := &m.recipients[i]
 		if !m.detector.Up(a.member) {
 			continue
 		}
@@ -68,15 +68,15 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 		m.probe(ProbeForeignMessage)
 		return
 	}
-	b = m.wanted(b)
+	b = m.trimBatch(b)
 	switch m.progress(b) {
-	case elsewhere:
+	case otherSlots:
 		m.probe(ProbeSlotSet) // it says nothing about the slots here, so have may not grow by it
 		return
-	case behind:
+	case applied:
 		m.probe(ProbeStreamRepeated)
 		return
-	case beyond, next:
+	case gap, inOrder:
 	}
 	if m.configuration.Assignment(b.Replica).Stage == view.Closed {
 		m.probe(ProbeUnawareOwner) // its own seal counts this write, whatever others know
@@ -99,7 +99,7 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	m.drain()
 	switch {
 	case len(s.held) == 0:
-	case m.progress(s.held[0]) == beyond:
+	case m.progress(s.held[0]) == gap:
 		m.probe(ProbeStreamGap)
 		m.pullBatch(s.held[0], from)
 	default:
@@ -107,12 +107,12 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	}
 }
 
-// wanted is a batch without slots that are given up here, and, if it begins below the watermark, without those that wait for
+// trimBatch is a batch without slots that are given up here, and, if it begins below the watermark, without those that wait for
 // their first whole copy: it was under way since this node had them before, and what has deleted its keys may be forgotten by now.
-func (m *Machine) wanted(b *wire.Batch) *wire.Batch {
+func (m *Machine) trimBatch(b *wire.Batch) *wire.Batch {
 	slots := &m.growing
 	if b.From < m.collector.watermark.Vector.Get(b.Replica) {
-		complete := m.growing.Intersect(&m.based)
+		complete := m.growing.Intersect(&m.complete)
 		slots = &complete
 	}
 	if slots.Contains(&b.Slots) {
@@ -128,9 +128,9 @@ func (m *Machine) pullBatch(b *wire.Batch, from int) {
 	for i := range m.store.Have() {
 		p := &m.store.Have()[i]
 		common := p.Slots.Intersect(&b.Slots)
-		if p.Vector.Get(b.Replica) < b.To && common.Intersects(&m.based) {
+		if p.Vector.Get(b.Replica) < b.To && common.Intersects(&m.complete) {
 			slot, _ := common.First()
-			m.pull(causal.Dot{Replica: b.Replica, Seq: max(b.From, 1)}, slot, from)
+			m.copier.pull(causal.Dot{Replica: b.Replica, Seq: max(b.From, 1)}, slot, from)
 			return
 		}
 	}
@@ -140,16 +140,16 @@ func (m *Machine) pullBatch(b *wire.Batch, from int) {
 type progress uint8
 
 const (
-	elsewhere progress = iota // it is about other slots
-	behind                    // everything in it is here
-	beyond                    // something is missing before it
-	next                      // somewhere it is what comes next
+	otherSlots progress = iota // it is about other slots
+	applied                    // everything in it is here
+	gap                        // something is missing before it
+	inOrder                    // somewhere it is what comes next
 )
 
 // progress compares a batch with what is here. Slots that wait for their first whole copy miss
 // nothing in particular: whatever a stream would have brought, the copy brings.
 func (m *Machine) progress(b *wire.Batch) progress {
-	place := elsewhere
+	place := otherSlots
 	for i := range m.store.Have() {
 		p := &m.store.Have()[i]
 		if !p.Slots.Intersects(&b.Slots) {
@@ -157,11 +157,11 @@ func (m *Machine) progress(b *wire.Batch) progress {
 		}
 		switch have := p.Vector.Get(b.Replica); {
 		case have >= b.To:
-			place = max(place, behind)
+			place = max(place, applied)
 		case have >= b.From:
-			return next
-		case p.Slots.Intersects(&m.based):
-			place = max(place, beyond)
+			return inOrder
+		case p.Slots.Intersects(&m.complete):
+			place = max(place, gap)
 		}
 	}
 	return place
@@ -180,12 +180,12 @@ func (m *Machine) drain() {
 
 func (m *Machine) drainStream(s *stream) (moved bool) {
 	for len(s.held) > 0 {
-		b := m.wanted(s.held[0])
+		b := m.trimBatch(s.held[0])
 		place := m.progress(b)
-		if place == beyond {
+		if place == gap {
 			break
 		}
-		if place == next {
+		if place == inOrder {
 			done, changed := m.applyBatch(b)
 			moved = moved || changed
 			if !done {
@@ -215,11 +215,11 @@ func (m *Machine) applyBatch(b *wire.Batch) (done, changed bool) {
 			continue // here already, or part of what is copied
 		}
 		if v.Context.Epoch() > m.configuration.Epoch {
-			return false, changed // whoever answers with it must know what had retired by then
+			return false, changed // a replica that answers with it must know what had retired by then
 		}
 		for dot := range v.Context.Dots {
 			if dot.Replica != b.Replica && m.configuration.Need(slot, dot) > have.Get(dot.Replica) {
-				m.ownWrite(dot)
+				m.lostOwnWrite(dot)
 				return false, changed
 			}
 		}
@@ -236,7 +236,7 @@ func (m *Machine) applyBatch(b *wire.Batch) (done, changed bool) {
 
 // apply takes a write of a sibling into the store.
 func (m *Machine) apply(v *store.Version) {
-	m.observe(v)
+	m.clocks.observe(v)
 	position := m.change()
 	switch m.store.Offer(v, uint64(position)) {
 	case store.Stored:

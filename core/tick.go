@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -16,16 +14,16 @@ func (m *Machine) tick() {
 		m.nextBeat = m.mono
 		if m.restored != nil {
 			m.adopt(m.restored)
-			m.comeBack(m.mono + m.config.HeartbeatInterval)
+			m.beginCatchUp(m.mono + m.config.HeartbeatInterval)
 		} else {
-			m.seek(m.pledgeOnRecord)
+			m.seekStore(m.pledgeOnRecord)
 		}
 	}
 	if m.configuration != nil {
-		if !m.noRoom && !m.stopping { // others are to lead
+		if !m.readOnly && !m.stopping { // others are to lead
 			m.raft.Tick(m.mono)
 		}
-		m.detect()
+		m.detectFailures()
 	}
 	if m.mono >= m.nextBeat {
 		m.beat()
@@ -33,19 +31,19 @@ func (m *Machine) tick() {
 	if m.configuration == nil {
 		return
 	}
-	m.expireCopies()
+	m.copier.retry()
 	m.expireCalls()
-	if m.raft.awaited && m.mono >= m.raft.nextReport && !m.noRoom {
-		m.report()
+	if m.raft.awaited && m.mono >= m.raft.nextReport && !m.readOnly {
+		m.raft.report(m.finishesWrites())
 	}
 	if len(m.administration.requests) > 0 {
-		m.pursue()
+		m.administration.advance()
 	}
 }
 
-// detect looks for members that fell silent. A node that was paused itself has heard nobody: it
+// detectFailures looks for members that fell silent. A node that was paused itself has heard nobody: it
 // takes the others for up until it had time to listen.
-func (m *Machine) detect() {
+func (m *Machine) detectFailures() {
 	if m.mono-m.lastStep > m.config.SuspectAfter/2 {
 		m.detector.Excuse(m.mono)
 	}
@@ -55,7 +53,7 @@ func (m *Machine) detect() {
 		m.log("%s is down: silent for more than %v", m.addressOf(member), m.config.SuspectAfter)
 	}
 	for _, member := range m.expired {
-		m.lost(m.lifeOf(member))
+		m.settleForwardsTo(m.lifeOf(member))
 	}
 }
 
@@ -67,94 +65,55 @@ func (m *Machine) beat() {
 		m.nextBeat = m.mono + m.config.HeartbeatInterval/8
 	}
 	if m.configuration == nil {
-		if !m.noRoom {
-			m.ask()
+		if !m.readOnly {
+			m.askFounders()
 		}
 		return
 	}
-	b := m.pulse()
+	b := m.heartbeat()
 	for _, i := range m.others {
 		m.send(i, 0, b)
 	}
-	m.tellNotices()
-	m.watchClock()
-	m.forgetOrder()
-	m.watchRoom()
-	if m.noRoom {
+	m.sendNotices()
+	m.clocks.reportLead()
+	m.lister.forgetOrder()
+	m.rerouteListings()
+	if m.readOnly {
 		return
 	}
-	m.tellHoldings()
-	m.askWhatIsMissed()
+	m.collector.announce()
+	m.askSiblings()
 	if m.stopping {
 		m.handOver()
 	}
-	m.hail()           // members that are silent
-	m.learn()          // copies of what is new here
-	m.report()         // to the configuration, what it waits for
-	m.reconcile()      // the members of the log with those of the store
-	m.dismissLeavers() // who have handed over what they held
-	m.watchReshard()   // that does not get on
-	m.insist()         // that leavers who fell silent are deleted
+	m.contacts.greetSilent()
+	m.copier.learn()                  // copies of what is new here
+	m.raft.report(m.finishesWrites()) // to the configuration, what it waits for
+	m.raft.reconcile()                // the members of the log with those of the store
+	m.administration.expelRedundantLeavers()
+	m.administration.abortStalledReshard()
+	m.administration.expelSilentLeavers()
 }
 
-// pulse is what the node says of itself. The coverage is durable already, so that it need not wait for the disk.
-func (m *Machine) pulse() *wire.Heartbeat {
-	return &wire.Heartbeat{Have: m.claim.have.Clone(), Copied: m.copier.copied, ToCopy: m.copier.toCopy, Full: m.noRoom, Restoring: m.imports.whole}
-}
-
-// heartbeat takes what a peer says it holds. Two beats in a row that name the same missing write
-// mean that its stream will not bring it.
-func (m *Machine) heartbeat(from int, b *wire.Heartbeat) {
-	p := &m.peers[from]
-	p.takeHeartbeat(b)
-	m.news = true
-	m.noteFull(from, b.Full)
-	m.raft.Exhume(consensus.ID(m.lifeOf(from)))
-	if m.rolledBack(b.Have) {
-		return
-	}
-	if missing, slot, ok := m.missingOf(p.lastHave); ok && p.have.At(slot).Covers(missing) {
-		m.pull(missing, slot, from)
-	}
-}
-
-// missingOf finds a write that others hold, in slots that this node keeps, and that is not here.
-func (m *Machine) missingOf(told causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
-	for i := range told {
-		theirs := &told[i]
-		for j := range m.store.Have() {
-			ours := &m.store.Have()[j]
-			if ours.Vector.CoversAll(theirs.Vector) { // nearly always
-				continue
-			}
-			common := ours.Slots.Intersect(&theirs.Slots)
-			common = common.Intersect(&m.growing)
-			common = common.Intersect(&m.based) // slots that are new here get a copy of everything
-			if slot, ok = common.First(); !ok {
-				continue
-			}
-			if missing, ok = m.configuration.Missing(slot, ours.Vector, theirs.Vector); ok {
-				return missing, slot, true
-			}
-		}
-	}
-	return causal.Dot{}, 0, false
+// heartbeat is what the node says of itself. The coverage is durable already, so that it need not wait for the disk.
+func (m *Machine) heartbeat() *wire.Heartbeat {
+	return &wire.Heartbeat{Have: m.claim.have.Clone(), Copied: m.copier.copied, ToCopy: m.copier.toCopy, Full: m.readOnly, Restoring: m.imports.whole}
 }
 
 // rolledBack tells whether a coverage proves that this node has forgotten writes of its own; if so,
 // it stops serving.
 func (m *Machine) rolledBack(told causal.Coverage) bool {
 	for i := range told {
-		if m.ownWrite(causal.Dot{Replica: m.replica, Seq: told[i].Vector.Get(m.replica)}) {
+		if m.lostOwnWrite(causal.Dot{Replica: m.replica, Seq: told[i].Vector.Get(m.replica)}) {
 			return true
 		}
 	}
 	return false
 }
 
-// ownWrite tells whether a dot that others know is one that this node should have made and knows
+// lostOwnWrite tells whether a dot that others know is one that this node should have made and knows
 // nothing of; if so, it stops serving.
-func (m *Machine) ownWrite(known causal.Dot) bool {
+func (m *Machine) lostOwnWrite(known causal.Dot) bool {
 	if known.Replica != m.replica || known.Seq <= m.written {
 		return false
 	}
@@ -192,7 +151,7 @@ func (m *Machine) lostLog() string {
 // nextWake is when the machine must be stepped again.
 func (m *Machine) nextWake() time.Duration {
 	next := m.nextBeat
-	if m.raft.Log != nil && !m.noRoom && !m.stopping {
+	if m.raft.Log != nil && !m.readOnly && !m.stopping {
 		next = min(next, m.raft.Due())
 		if m.raft.awaited {
 			next = min(next, m.raft.nextReport)
@@ -216,17 +175,17 @@ func (m *Machine) nextWake() time.Duration {
 	if m.copier.full != nil {
 		next = min(next, m.copier.full.due)
 	}
-	if by := m.backBy(); by > m.mono && m.heldBack {
+	if by := m.acceptsWritesAt(); by > m.mono && m.postponed {
 		next = min(next, by)
 	}
-	if m.news && len(m.waiting.confirming) > 0 {
-		next = min(next, m.confirmAt)
+	if m.confirmer.news && len(m.waiting.confirming) > 0 {
+		next = min(next, m.confirmer.due)
 	}
-	next = min(next, m.expiresAt())
-	if m.collector.dropping && !m.noRoom {
+	next = min(next, m.expirer.due())
+	if m.collector.dropping && !m.readOnly {
 		next = min(next, m.collector.due)
 	}
-	if due, ok := m.importsDue(); ok {
+	if due, ok := m.imports.due(); ok {
 		next = min(next, due)
 	}
 	return next

@@ -7,27 +7,37 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// copier is what this node copies from others.
+// copier gets from other replicas what this node lacks, and answers their pulls.
 type copier struct {
+	*contents
+	host interface {
+		rolledBack(causal.Coverage) bool
+		installed()
+	}
+	collector *collector
+	logged    string // the last alarm about slots that nobody serves
+	copies
+}
+
+// copies are those that this node makes. They end with its membership.
+type copies struct {
 	begun  uint64    // number of the last copy, not used by an earlier boot
 	repair *transfer // of what is missing here and there, nil for none
 	full   *transfer // of everything in slots that are new here, nil for none
 
 	installed Position // of the last one that came; zero for none
-	vain      vain
+
+	// Copies in a row that brought nothing: the replica that has the write may be away. Each source is asked at once, then all rest.
+	vain      int
+	vainUntil time.Duration
 
 	// Keys that the last reshard made necessary to copy.
 	copied, toCopy uint64
 	lapsed         uint64 // of toCopy, those of copies that were given up and have not been begun anew
-}
-
-// vain counts copies in a row that brought nothing: who has what is missing may be away. Each source is asked at once, then all rest.
-type vain struct {
-	times int
-	until time.Duration
 }
 
 // transfer is a copy under way: state and coverage of one source in one of its boots, staged until
@@ -57,7 +67,7 @@ type transfer struct {
 
 // check compares what is to be copied with what has been: the difference is what the copy under way has yet to bring, and what
 // others did not come to. And a copy brings what it was begun for.
-func (c *copier) check() error {
+func (c *copies) check() error {
 	left := c.lapsed
 	if t := c.full; t != nil {
 		left += t.keys - t.copied
@@ -94,167 +104,166 @@ const maxAsked = 4
 // pull begins a copy to get a write that is missing in a slot: from preferred, if that is not -1;
 // else from one that told that it has it, or its origin, or any. One such copy goes on at a time:
 // what still misses something when it ends asks again.
-func (m *Machine) pull(missing causal.Dot, slot shard.Slot, preferred int) {
-	if m.noRoom || m.copier.repair != nil || !m.based.Has(slot) || !m.growing.Has(slot) {
+func (c *copier) pull(missing causal.Dot, slot shard.Slot, preferred int) {
+	if c.readOnly || c.repair != nil || !c.complete.Has(slot) || !c.growing.Has(slot) {
 		return // a slot that is new here gets a full copy, one that is given up nothing more
 	}
-	if v := &m.copier.vain; preferred < 0 && v.times >= len(m.sources) && m.mono < v.until {
+	if preferred < 0 && c.vain >= len(c.sources) && c.mono < c.vainUntil {
 		return
 	}
-	source := m.siblingAt(preferred, slot)
+	source := c.siblingAt(preferred, slot)
 	if source == nil {
-		source = m.sourceFor(missing, slot)
+		source = c.sourceFor(missing, slot)
 	}
 	if source == nil {
 		return
 	}
 	t := &transfer{source: source.member, want: missing, at: slot}
-	for i := range m.store.Have() {
-		if p := &m.store.Have()[i]; p.Slots.Has(slot) {
+	for i := range c.store.Have() {
+		if p := &c.store.Have()[i]; p.Slots.Has(slot) {
 			t.slots = p.Slots.Intersect(&source.slots)
-			t.slots = t.slots.Intersect(&m.based) // it brings nothing of what retired, which slots that are new lack
+			t.slots = t.slots.Intersect(&c.complete) // it brings nothing of what retired, which slots that are new lack
 		}
 	}
 	// What is durable is not sent again, and the pull leaves at once. Only for what a copy has just brought it waits: that takes less
 	// than to get it once more.
-	t.have = m.claim.have.Least(&t.slots)
-	if m.copier.installed > m.claim.at {
-		t.have, t.after = m.store.Have().Least(&t.slots), m.latest()
+	t.have = c.claim.have.Least(&t.slots)
+	if c.installed > c.claim.at {
+		t.have, t.after = c.store.Have().Least(&t.slots), c.latest()
 	}
-	m.copier.repair = t
-	m.begin(t)
+	c.repair = t
+	c.begin(t)
 }
 
 // begin asks for the first part of a copy.
-func (m *Machine) begin(t *transfer) {
-	m.copier.begun++
-	t.id = m.copier.begun
-	m.pullPart(t)
-}
-
-// siblingAt is the source that a member is for a slot, nil if it is none now.
-func (m *Machine) siblingAt(member int, slot shard.Slot) *sibling {
-	for i := range m.sources {
-		if s := &m.sources[i]; s.member == member && m.detector.Up(member) && s.slots.Has(slot) {
-			return s
-		}
-	}
-	return nil
+func (c *copier) begin(t *transfer) {
+	c.begun++
+	t.id = c.begun
+	c.pullPart(t)
 }
 
 // sourceFor picks a source that is up; nil when there is none. Each copy begins its search at
 // another one, so that a bad choice is not made again and again.
-func (m *Machine) sourceFor(missing causal.Dot, slot shard.Slot) *sibling {
+func (c *copier) sourceFor(missing causal.Dot, slot shard.Slot) *sibling {
 	var found *sibling
-	for i := range m.sources {
-		s := &m.sources[(i+int(m.copier.begun%uint64(len(m.sources))))%len(m.sources)]
+	for i := range c.sources {
+		s := &c.sources[(i+int(c.begun%uint64(len(c.sources))))%len(c.sources)]
 		switch {
-		case !m.detector.Up(s.member) || !s.slots.Has(slot):
-		case m.peers[s.member].have.At(slot).Covers(missing):
+		case !c.detector.Up(s.member) || !s.slots.Has(slot):
+		case c.peers[s.member].have.At(slot).Covers(missing):
 			return s
-		case found == nil || m.writes(s.member, missing.Replica):
+		case found == nil || c.writes(s.member, missing.Replica):
 			found = s
 		}
 	}
 	return found
 }
 
-// writes tells whether a replica id is one of a member.
-func (m *Machine) writes(member int, replica causal.ReplicaID) bool {
-	a := m.configuration.Assignment(replica)
-	return a != nil && a.Life == m.lifeOf(member)
-}
-
 // pullPart asks for the next part of a copy under way.
-func (m *Machine) pullPart(t *transfer) {
+func (c *copier) pullPart(t *transfer) {
 	t.asked++
-	t.due = m.mono + m.config.RetryInterval
+	t.due = c.mono + c.config.RetryInterval
 	pull := &wire.Pull{Transfer: t.id, Full: t.full && !t.ending, Slots: t.slots, Have: t.have, Boot: t.boot, Cursor: t.cursor}
 	if pull.Full && pull.Cursor == 0 {
-		pull.Watermark, t.after = max(m.collector.watermark.Clock, 1), m.collector.raised
+		pull.Watermark, t.after = max(c.collector.watermark.Clock, 1), c.collector.raised
 	}
-	m.send(t.source, t.after, pull)
+	c.send(t.source, t.after, pull)
 }
 
 // askAgain repeats a question that a source may not have answered because its configuration was older.
-func (m *Machine) askAgain(source int) {
-	for _, t := range []*transfer{m.copier.repair, m.copier.full} {
+func (c *copier) askAgain(source int) {
+	for _, t := range []*transfer{c.repair, c.full} {
 		if t != nil && t.source == source && t.boot == 0 && t.asked < maxAsked {
-			m.pullPart(t)
+			c.pullPart(t)
 		}
 	}
 }
 
-// expireCopies asks again for parts that do not come, and after a while looks for other sources.
-func (m *Machine) expireCopies() {
-	if t := m.copier.repair; t != nil && m.mono >= t.due {
+// retry asks again for parts that do not come, and after a while looks for other sources.
+func (c *copier) retry() {
+	if t := c.repair; t != nil && c.mono >= t.due {
 		switch {
-		case m.detector.Up(t.source) && t.asked < maxAsked:
-			m.pullPart(t)
+		case c.detector.Up(t.source) && t.asked < maxAsked:
+			c.pullPart(t)
 		default:
-			m.copier.repair = nil
-			if m.store.Have().At(t.at).Covers(t.want) {
+			c.repair = nil
+			if c.store.Have().At(t.at).Covers(t.want) {
 				break
 			}
-			if source := m.sourceFor(t.want, t.at); source != nil && source.member != t.source {
-				m.probe(ProbePullOtherSource)
+			if source := c.sourceFor(t.want, t.at); source != nil && source.member != t.source {
+				c.probe(ProbePullOtherSource)
 			}
-			m.pull(t.want, t.at, -1)
+			c.pull(t.want, t.at, -1)
 		}
 	}
-	if t := m.copier.full; t != nil && m.mono >= t.due {
-		if m.detector.Up(t.source) && t.asked < maxAsked {
-			m.pullPart(t)
+	if t := c.full; t != nil && c.mono >= t.due {
+		if c.detector.Up(t.source) && t.asked < maxAsked {
+			c.pullPart(t)
 			return
 		}
-		m.giveUpCopy()
-		m.learn()
+		c.giveUpFull()
+		c.learn()
 	}
 }
 
 // answerPull sends one part of a copy. It keeps no memory of the requester: the cursor says where
 // to go on, and a cursor of an earlier boot starts the copy anew. Between nodes of different epochs
 // the one may have retired a replica that the other one asks about, so they agree on the epoch first.
-func (m *Machine) answerPull(from int, epoch uint64, p *wire.Pull) {
-	held := m.store.Have().Slots()
-	if epoch != m.configuration.Epoch || p.Slots.IsEmpty() || !held.Contains(&p.Slots) {
-		m.probe(ProbeSlotSet)
+func (c *copier) answerPull(from int, epoch uint64, p *wire.Pull) {
+	held := c.store.Have().Slots()
+	if epoch != c.configuration.Epoch || p.Slots.IsEmpty() || !held.Contains(&p.Slots) {
+		c.probe(ProbeSlotSet)
 		return
 	}
-	if m.withholds(from, p) {
+	if c.collector.withholds(from, p) {
 		return
 	}
 	request := store.Request{Slots: p.Slots, Have: p.Have}
 	if !p.Full {
-		request.Gone = m.gone
+		request.Gone = c.gone
 	}
-	state := &wire.State{Transfer: p.Transfer, Asked: p.Cursor, Boot: m.boot}
+	state := &wire.State{Transfer: p.Transfer, Asked: p.Cursor, Boot: c.boot}
 	cursor := p.Cursor
-	if p.Boot != m.boot || cursor == 0 {
+	if p.Boot != c.boot || cursor == 0 {
 		state.First = true
-		state.To = m.store.Have().Within(&p.Slots)
-		state.Keys = m.store.LiveIn(&p.Slots)
+		state.To = c.store.Have().Within(&p.Slots)
+		state.Keys = c.store.LiveIn(&p.Slots)
 		if p.Full {
-			state.Whole = m.based.Intersect(&p.Slots)
+			state.Whole = c.complete.Intersect(&p.Slots)
 		}
 		cursor = 0
 		if p.Cursor != 0 {
-			m.probe(ProbePullRestarted)
+			c.probe(ProbePullRestarted)
 		}
 	}
-	state.Versions, state.Cursor, state.Last = m.store.Part(cursor, &request, m.config.ChunkBytes)
-	m.send(from, m.latest(), state)
+	state.Versions, state.Cursor, state.Last = c.store.Part(cursor, &request, c.config.ChunkBytes)
+	c.send(from, c.latest(), state)
 }
 
-// gone tells whether a replica id has retired: whoever holds one of its slots has all that it wrote there.
-func (m *Machine) gone(replica causal.ReplicaID) bool {
-	return m.configuration.Assignment(replica) == nil
-}
-
-// latest is the position of all state up to now, that of this Step included.
-func (m *Machine) latest() Position {
-	if m.dirty {
-		return m.position + 1
+// progress sums up what all members say of their full copies.
+func (c *copier) progress() Progress {
+	p := Progress{Moved: c.copied, ToMove: c.toCopy}
+	for i := range c.peers {
+		p.Moved += c.peers[i].copied
+		p.ToMove += c.peers[i].toCopy
 	}
-	return m.position
+	return p
+}
+
+// progress says how far the last reshard has come.
+func (c *copier) progressOfReshard() Progress {
+	p := c.progress()
+	switch c.configuration.Reshard.Phase {
+	case view.Copying:
+		p.Phase = PhaseCopying
+	case view.Switched:
+		for i := range c.configuration.Assignments {
+			if c.configuration.Assignments[i].Stage == view.Closed {
+				p.Phase = PhaseSwitched
+			}
+		}
+	case view.NoReshard, view.Aborted:
+	}
+	p.ToMove = max(p.ToMove, p.Moved)
+	return p
 }

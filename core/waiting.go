@@ -1,6 +1,7 @@
 package core
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,7 +17,7 @@ type waiting struct {
 	forwarded  map[uint64]*call    // by counter of their forward
 	timers     heap.Heap[*call]    // all, by the time of their next step
 	missing    []*waitList         // those that wait for a write, by its replica
-	ahead      callList            // those that wait for a newer configuration, or until this node is back
+	ahead      callList            // those that wait for a newer configuration, or are postponed
 	confirming []*call             // writes that wait for other replicas, and some that do no more
 	deciding   callList            // conditional writes that wait for the votes of other owners
 	watching   callList            // questions that wait for a change
@@ -25,7 +26,8 @@ type waiting struct {
 }
 
 func newWaiting() waiting {
-	return waiting{own: make(map[RequestID]*call), forwarded: make(map[uint64]*call), timers: heap.New(callBefore, callTimer)}
+	timers := heap.New(func(a, b *call) bool { return a.due < b.due }, func(c *call) *int { return &c.timer })
+	return waiting{own: make(map[RequestID]*call), forwarded: make(map[uint64]*call), timers: timers}
 }
 
 // load counts waiting calls and the bytes of their keys and values.
@@ -160,7 +162,7 @@ func (l *callList) add(c *call) {
 
 // remove takes a call out, if it is in the list.
 func (l *callList) remove(c *call) {
-	if c.listed >= len(l.calls) || l.calls[c.listed] != c {
+	if !l.has(c) {
 		return
 	}
 	l.calls[c.listed] = nil
@@ -179,6 +181,10 @@ func (l *callList) remove(c *call) {
 
 func (l *callList) len() int { return len(l.calls) - l.gone }
 
+func (l *callList) has(c *call) bool { return c.listed < len(l.calls) && l.calls[c.listed] == c }
+
+func (l *callList) isCounted() bool { return l.len() == len(l.all()) }
+
 // all is in a slice of the caller's own, as calls may leave while it is gone through.
 func (l *callList) all() []*call {
 	return slices.DeleteFunc(slices.Clone(l.calls), func(c *call) bool { return c == nil })
@@ -190,20 +196,14 @@ type waitList struct {
 	calls   heap.Heap[*call]
 }
 
-func newWaitList(replica causal.ReplicaID) *waitList {
-	return &waitList{replica: replica, calls: heap.New(
-		func(a, b *call) bool { return a.missing.Seq < b.missing.Seq },
-		func(c *call) *int { return &c.inLine },
-	)}
-}
-
 func (w *waiting) listOf(replica causal.ReplicaID) *waitList {
 	for _, list := range w.missing {
 		if list.replica == replica {
 			return list
 		}
 	}
-	w.missing = append(w.missing, newWaitList(replica))
+	calls := heap.New(func(a, b *call) bool { return a.missing.Seq < b.missing.Seq }, func(c *call) *int { return &c.inLine })
+	w.missing = append(w.missing, &waitList{replica: replica, calls: calls})
 	return w.missing[len(w.missing)-1]
 }
 
@@ -234,12 +234,12 @@ func (w *waiting) check() error {
 			parked++
 		case c.state == callParked:
 			ahead++
-			if c.listed >= len(w.ahead.calls) || w.ahead.calls[c.listed] != c {
+			if !w.ahead.has(c) {
 				return fmt.Errorf("a call for %q waits for a newer configuration, and is not listed there", c.key)
 			}
-		case c.state == callDeciding && (c.listed >= len(w.deciding.calls) || w.deciding.calls[c.listed] != c):
+		case c.state == callDeciding && !w.deciding.has(c):
 			return fmt.Errorf("a conditional write of %q waits for votes, and nobody counts them", c.key)
-		case c.state == callWatching && (c.listed >= len(w.watching.calls) || w.watching.calls[c.listed] != c):
+		case c.state == callWatching && !w.watching.has(c):
 			return fmt.Errorf("a question waits for changes, and nobody tells it of any")
 		case c.inLine >= 0:
 			return fmt.Errorf("a call for %q waits elsewhere, and for the write %s as well", c.key, c.missing)
@@ -256,16 +256,17 @@ func (w *waiting) check() error {
 			return fmt.Errorf("calls that wait for writes of replica id %d: %w", list.replica, err)
 		}
 	}
-	switch gone := len(w.ahead.calls) - len(w.ahead.all()); {
+	switch {
+	case !w.ahead.isCounted() || !w.deciding.isCounted() || !w.watching.isCounted():
+		return errors.New("a list of calls is wrong about how many have left it")
 	case len(w.own) != own:
 		return fmt.Errorf("%d requests of own clients are found by their numbers, %d wait", len(w.own), own)
 	case len(w.forwarded) != forwarded:
 		return fmt.Errorf("%d answers of other nodes are waited for, calls wait for %d", len(w.forwarded), forwarded)
 	case parked != 0:
 		return fmt.Errorf("%d calls wait for writes, and are not listed there", parked)
-	case w.ahead.gone != gone || len(w.ahead.calls)-gone != ahead:
-		return fmt.Errorf("%d calls wait for a newer configuration, %d are listed; %d have left, and the list says %d",
-			ahead, len(w.ahead.calls)-gone, gone, w.ahead.gone)
+	case w.ahead.len() != ahead:
+		return fmt.Errorf("%d calls wait for a newer configuration, %d are listed", ahead, w.ahead.len())
 	case w.parked != loads[&w.parked] || w.elsewhere != loads[&w.elsewhere]:
 		return fmt.Errorf("calls and their bytes are counted as %v here and %v with other nodes, and are %v and %v",
 			w.parked, w.elsewhere, loads[&w.parked], loads[&w.elsewhere])
@@ -282,7 +283,7 @@ func (m *Machine) checkParked() error {
 			return fmt.Errorf("a call for %q waits here for what it depends on, and this node stops", c.key)
 		case c.inLine >= 0 && m.store.Have().At(c.slot).Covers(c.missing):
 			return fmt.Errorf("a call for %q waits for the write %s, which is here", c.key, c.missing)
-		case c.inLine < 0 && (!m.heldBack || m.isBack()) && c.ttl == 0 && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
+		case c.inLine < 0 && (!m.postponed || m.acceptsWrites()) && c.ttl == 0 && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
 			return fmt.Errorf("a call for %q waits for this node to be back, or for the configuration of epoch %d: it is, and that of epoch %d is in force",
 				c.key, max(c.epoch, c.context.Epoch), m.configuration.Epoch)
 		}

@@ -1,5 +1,12 @@
 // Package store holds the versions of one replica: what it serves, what it covers, and the order in
-// which things arrived, from which catch-up is answered.
+// which things arrived, from which catch-up is answered. Read in this order:
+//
+//	version.go              a write, and which of two wins: Compare
+//	store.go                Offer, Cover, Lookup; Part and Install, the two ends of a copy
+//	shelf.go, shelves.go    the versions of one slot; the shelves of all slots
+//	copy.go                 a copy that is under way
+//	listing.go, changes.go  keys in order; what has changed since a vector
+//	expire.go, collect.go   keys that expire; tombstones under the watermark
 package store
 
 import (

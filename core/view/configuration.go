@@ -1,4 +1,13 @@
-// Package view knows who belongs to the store (Configuration) and who of them is up (Detector).
+// Package view knows who belongs to the store (Configuration) and who of them is up (Detector). Read in this order:
+//
+//	configuration.go, assignment.go  members, shards, and who is in charge of which slots under which replica id
+//	founding.go, entry.go            the first configuration; the entries of the log, which lead to the next ones
+//	apply.go, outcome.go             what a request changes, and how it is answered
+//	lives.go, reshard.go, report.go  entries in detail: lives that come and end, a new layout, what members hold
+//	settle.go                        what follows from every entry: learners serve, replica ids retire
+//	await.go, handover.go            what the log waits for from a member; when a leaver may go
+//	detector.go                      the failure detector
+//	encoding.go, news.go             a configuration as bytes; its changes as lines of a log
 package view
 
 import (

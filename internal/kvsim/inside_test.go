@@ -11,10 +11,10 @@ import (
 // facts are the fields that follow from nothing else in a machine, by their types: what happened, or what others told. A new
 // field needs a line here, or a check beside its type.
 var facts = map[string][]string{
-	"place":   {"configuration", "adoptedAt", "detector"},
+	"place":   {"env", "configuration", "adoptedAt", "detector"},
 	"waiting": nil,
 	"claim":   nil,
-	"copier":  {"begun", "repair", "installed", "vain"},
+	"copies":  {"begun", "repair", "installed", "vain", "vainUntil"},
 	"stream":  nil,
 	"Store":   {"next", "growth", "expected", "listing"},
 	"shelf":   {"floor", "gone"},
@@ -72,7 +72,7 @@ func partsOf(v reflect.Value, found func(reflect.Value)) {
 		if _, known := facts[v.Type().Name()]; known {
 			found(v)
 		}
-		if name := v.Type().Name(); name == "Machine" || name == "Store" {
+		if name := v.Type().Name(); name == "Machine" || name == "Store" || name == "contents" || name == "copier" {
 			for i := range v.NumField() {
 				partsOf(v.Field(i), found)
 			}

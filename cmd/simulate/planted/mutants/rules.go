@@ -63,10 +63,9 @@ func (c *changer) isForOthers(n ast.Node) bool {
 	case "clear":
 		_, slice := c.info.TypeOf(call.Args[0]).Underlying().(*types.Slice)
 		return slice
-	case "m.probe", "m.log", "m.alarm", "say":
-		return true
 	default:
-		return strings.HasPrefix(name, "fmt.")
+		_, method, _ := strings.Cut(name, ".")
+		return method == "probe" || method == "log" || method == "alarm" || name == "say" || strings.HasPrefix(name, "fmt.")
 	}
 }
 

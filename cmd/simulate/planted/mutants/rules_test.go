@@ -5,6 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -31,7 +32,7 @@ func TestRules(t *testing.T) {
 		"said twice":       {"n++; n++", []string{"without n++", "without n++ (2)"}},
 		"heads of an if":   {"if n = 3; a { f(1, 2) }", []string{"not a", "without f(1, 2)"}},
 		"shifts":           {"u = 1<<n - 1", []string{"without u = 1<<n - 1", "without 1: 1<<n - 1"}},
-		"what is reported": {"m2.probe(1); m := m2; m.probe(1)", []string{"without m2.probe(1)"}},
+		"what is reported": {"m2.probe(1); f(1, 1)", []string{"without f(1, 1)"}},
 		"memory let go":    {"clear(s); clear(k)", []string{"without clear(k)"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,4 +92,25 @@ func checkTypes(t *testing.T, text string) (*token.FileSet, *ast.File, *types.In
 		t.Fatalf("%v in\n%s", err, text)
 	}
 	return set, file, info
+}
+
+// TestHarmlessMutantsExist: harmless.txt follows the code when files and functions get other names.
+func TestHarmlessMutantsExist(t *testing.T) {
+	root, err := filepath.Abs("../../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	changed, err := plant(t.Context(), root, "core")
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := harmless(filepath.Join(root, harmlessFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range all {
+		if !slices.ContainsFunc(changed.mutants, func(m mutant) bool { return all[i : i+1].explain(m.name) }) {
+			t.Errorf("no mutant is called %q", all[i].name)
+		}
+	}
 }

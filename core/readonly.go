@@ -10,31 +10,30 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A node whose disk is full goes on with what leaves no record: it answers reads, says that it lives, and hands writes to others, for
-// which it reserves numbers once in a million. What it misses meanwhile reaches it afterwards, as after any gap. In the configuration
-// log it takes no part, as if it could not be reached: the others elect another leader.
+// A node whose disk is full, or hangs, is read-only. It answers reads, sends heartbeats, and forwards writes, for
+// which it reserves numbers once in a million. What it misses meanwhile reaches it afterwards, as after any gap.
+// It takes no part in the configuration log: the others elect another leader.
 
-// makeRoom begins and ends the time in which nothing may be put on record, as the disk is full, or hangs. The others are told at once.
-func (m *Machine) makeRoom(full bool) {
+// checkDisk makes this node read-only while its disk is full, or hangs. The others are told at once.
+func (m *Machine) checkDisk(full bool) {
 	m.hangs = m.disk.hangs(m.position, m.durable, m.mono, m.config.SuspectAfter)
-	if full = full || m.hangs; full == m.noRoom {
+	if full = full || m.hangs; full == m.readOnly {
 		return
 	}
-	m.noRoom = full
+	m.readOnly = full
 	m.nextBeat = m.mono
 	if m.hangs {
 		m.probe(ProbeDiskHangs)
 	}
 	if full {
 		m.probe(ProbeFull)
-		m.copier.repair = nil // there is nowhere to put what it brings
-		m.giveUpCopy()
+		m.copier.giveUp() // there is nowhere to put what they bring
 	}
 }
 
-// needsRoom tells whether there is no use for a message without room: all that it could lead to is a
+// needsDisk tells whether there is no use for a message at a read-only node: all that it could lead to is a
 // change of durable state. It is lost then, like any message may be.
-func (m *Machine) needsRoom(body wire.Body) bool {
+func (m *Machine) needsDisk(body wire.Body) bool {
 	switch body.(type) {
 	case *wire.Heartbeat, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice:
 		return false
@@ -65,7 +64,7 @@ func (m *Machine) overhear(message *wire.Message) {
 	if from := m.configuration.MemberOf(message.From); from >= 0 && from != m.self {
 		m.heard(from)
 		if said, ok := message.Body.(*wire.Holdings); ok && said.Asked {
-			m.sendHoldings(from, false)
+			m.collector.sendHoldings(from, false)
 		}
 	}
 }
@@ -84,7 +83,7 @@ func (m *Machine) noteFull(from int, full bool) {
 	}
 }
 
-// forwardFull is route for a write without room: to another owner. If that one says that the key has moved, only a newer configuration
+// forwardFull is route for a write at a read-only node: to another owner. If that one says that the key has moved, only a newer configuration
 // tells where, and there is nowhere to put it.
 func (m *Machine) forwardFull(c *call) {
 	switch {
@@ -106,7 +105,7 @@ func (m *Machine) refuseFull(c *call, member int) {
 // refuseValue answers a PUT for which there is no memory.
 func (m *Machine) refuseValue(c *call) {
 	reason := m.fullAt(m.self) + "; nothing was written. Reading and deleting go on: delete keys, or give the nodes of the shard more memory"
-	if address, why := m.Delay(); address != "" {
+	if address, why := m.collector.delay(); address != "" {
 		reason += fmt.Sprintf(". Deleted keys take memory, too, as long as %s %s", address, why)
 	}
 	m.answer(c, result{status: wire.StatusFull, reason: reason})
@@ -114,40 +113,31 @@ func (m *Machine) refuseValue(c *call) {
 
 // fullAt says whose disk is full, or memory, which only the own node is known by. A node without a store has no other
 // member to speak of.
-func (m *Machine) fullAt(member int) string {
-	address, what, state := m.config.Address, "disk", "is full"
-	if m.configuration != nil {
-		address = m.addressOf(member)
+func (pl *place) fullAt(member int) string {
+	address, what, state := pl.config.Address, "disk", "is full"
+	if pl.configuration != nil {
+		address = pl.addressOf(member)
 	}
 	switch {
-	case address != m.config.Address:
+	case address != pl.config.Address:
 		state = "is full, or hangs"
-	case !m.noRoom:
+	case !pl.readOnly:
 		what = "memory"
-	case m.hangs:
+	case pl.hangs:
 		state = "hangs"
 	}
 	return fmt.Sprintf("The %s of %s %s", what, address, state)
 }
 
 // whoIsFull names the members that have no room, "" if all have.
-func (m *Machine) whoIsFull() string {
+func (pl *place) whoIsFull() string {
 	var full []string
-	for i := range m.configuration.Members {
-		if m.Full(i) {
-			full = append(full, m.fullAt(i))
+	for i := range pl.configuration.Members {
+		if pl.isFull(i) {
+			full = append(full, pl.fullAt(i))
 		}
 	}
 	return strings.Join(full, ". ")
-}
-
-// Full tells whether a member, by its index in the configuration, says that its disk is full. The store must have
-// formed.
-func (m *Machine) Full(member int) bool {
-	if member == m.self {
-		return m.noRoom
-	}
-	return m.peers[member].full
 }
 
 // diskWatch is how the disk gets on with what it was given.
@@ -156,7 +146,7 @@ type diskWatch struct {
 	since   time.Duration // when it last made something durable, or got something to do; zero: nothing is to be done
 }
 
-// hangs tells whether nothing has become durable for a while, although something is to. Whoever was asked to wait for it waits on; all
+// hangs tells whether nothing has become durable for a while, although something is to. Answers that wait for the disk wait on; all
 // others are better served elsewhere.
 func (d *diskWatch) hangs(position, durable Position, now, patience time.Duration) bool {
 	if durable > d.durable || d.since == 0 {

@@ -6,11 +6,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A client that gives up on a write goes on, and may write the key elsewhere. If the first write were made after that, it would
-// win. So nothing that has waited for long, while this node stood still or on its way here, is made as if it were new: who
-// forwarded it is asked to do so again, if anybody waits for it still.
+// A client that gives up on a write goes on, and may write the key elsewhere. If the first write were made after
+// that, it would win. So a write that was long under way, or has waited through a pause of this node, is not made:
+// the member that forwarded it is asked to do so again, if its client still waits.
 
-// patience is how late a wake-up may come before this node has stood still.
+// patience is how late a wake-up may come before this node counts as paused.
 const patience = 250 * time.Millisecond
 
 // maxStamped is how often a forward is refused for its age: on a link that is so slow, it would be refused for ever.
@@ -18,7 +18,7 @@ const maxStamped = 3
 
 // stamp is the time of now as others give it back with what they forward. It begins anywhere in each boot: a forward to an
 // earlier one looks old.
-func (m *Machine) stamp() wire.Stamp { return wire.StampAt(m.boot + uint64(m.mono.Milliseconds())) }
+func (e *env) stamp() wire.Stamp { return wire.StampAt(e.boot + uint64(e.mono.Milliseconds())) }
 
 // stampFor is the time of now by the clock of the member that a write is forwarded to; zero: none is told.
 func (m *Machine) stampFor(c *call, member int) wire.Stamp {
@@ -30,20 +30,20 @@ func (m *Machine) stampFor(c *call, member int) wire.Stamp {
 
 // isOld tells whether what was sent at a time of this node was long under way. What was sent later than now was sent while this node and
 // its clock stood still, or to an earlier boot.
-func (m *Machine) isOld(sent wire.Stamp) bool {
-	age := time.Duration(m.stamp().Since(sent)) * time.Millisecond
-	return age < -patience || age > m.config.RetryInterval
+func (e *env) isOld(sent wire.Stamp) bool {
+	age := time.Duration(e.stamp().Since(sent)) * time.Millisecond
+	return age < -patience || age > e.config.RetryInterval
 }
 
 // isOfThisBoot tells whether a time that another member gives back is one of this process.
-func (m *Machine) isOfThisBoot(sent wire.Stamp) bool {
-	age := time.Duration(m.stamp().Since(sent)) * time.Millisecond
+func (e *env) isOfThisBoot(sent wire.Stamp) bool {
+	age := time.Duration(e.stamp().Since(sent)) * time.Millisecond
 	return sent != 0 && age >= -patience && age <= farOff
 }
 
 // isLate sends a forwarded write back that was long under way, or has waited here for long.
 func (m *Machine) isLate(c *call) bool {
-	if c.sent == 0 || c.state == callDeciding || !m.isOld(c.sent) { // whoever waits for votes has been heard in time
+	if c.sent == 0 || c.state == callDeciding || !m.isOld(c.sent) { // a call that waits for votes has been heard in time
 		return false
 	}
 	m.probe(ProbeForwardLate)
@@ -51,18 +51,18 @@ func (m *Machine) isLate(c *call) bool {
 	return true
 }
 
-// sendBack has the member that forwarded a call ask again, here or elsewhere, if anybody waits for the answer still.
+// sendBack has the member that forwarded a call ask again, here or elsewhere, if its client still waits.
 func (m *Machine) sendBack(c *call) {
 	if from := m.configuration.MemberOf(c.life); from >= 0 {
-		m.tellNotice(from, m.peers[from].stampAt(m.mono), false) // so that it knows better
+		m.sendNotice(from, m.peers[from].stampAt(m.mono), false) // so that it knows better
 	}
 	m.answer(c, result{status: wire.StatusMoved})
 }
 
-// noticePause finds out whether this node has stood still: it is woken late, or its wall clock has gone on without the monotonic one, as
-// when a machine was suspended. Then its clients' writes wait a moment, in which it hears who of them is gone.
-func (m *Machine) noticePause(wall int64) {
-	gap := time.Duration(wall-m.mono.Milliseconds()-m.clocks.own) * time.Millisecond
+// detectPause finds out whether this node was paused: it is woken late, or its wall clock has gone on without the
+// monotonic one, as after a suspend. Then writes wait a moment, in which the node hears which clients are gone.
+func (m *Machine) detectPause(wall int64) {
+	gap := time.Duration(wall-m.mono.Milliseconds()-m.clocks.local) * time.Millisecond
 	late := m.mono - max(m.dueAt, m.lastStep) // a wake-up may be asked for a time that is long over
 	if m.dueAt == 0 || late <= patience && gap <= time.Second {
 		return
@@ -74,7 +74,7 @@ func (m *Machine) noticePause(wall int64) {
 		for i := range m.peers {
 			m.peers[i].stale = true
 		}
-		m.comeBack(m.awakeAt)
+		m.beginCatchUp(m.awakeAt)
 	}
 }
 

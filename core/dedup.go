@@ -1,0 +1,140 @@
+package core
+
+import (
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/view"
+)
+
+// executed remembers which forwards of writes of one life have been taken. A forward that was overtaken by as many as
+// the window is long is refused without a word, as its sender will have given up.
+type executed struct {
+	life    view.LifeID
+	highest uint64
+	window  uint64   // how many counters below the highest one are told apart
+	taken   []uint64 // a ring of bits, by counter modulo the window
+}
+
+// dedup has that for each life that forwards writes to this node.
+type dedup struct {
+	*journal
+	seen []*executed
+}
+
+func newExecuted(life view.LifeID, window int) *executed {
+	return &executed{life: life, window: uint64(window), taken: make([]uint64, (window+63)/64)}
+}
+
+// of is the memory for a life, made when first asked for.
+func (d *dedup) of(life view.LifeID) *executed {
+	for _, e := range d.seen {
+		if e.life == life {
+			return e
+		}
+	}
+	e := newExecuted(life, d.config.Limits.Executed)
+	d.seen = append(d.seen, e)
+	return e
+}
+
+// bit is where a counter has its place in the ring.
+func (e *executed) bit(counter uint64) (word *uint64, bit uint64) {
+	place := counter % e.window
+	return &e.taken[place/64], 1 << (place % 64)
+}
+
+func (e *executed) tooOld(counter uint64) bool { return counter+e.window <= e.highest }
+
+// has tells whether a counter was taken; the counter is not too old.
+func (e *executed) has(counter uint64) bool {
+	word, bit := e.bit(counter)
+	return counter <= e.highest && *word&bit != 0
+}
+
+// take notes that a counter was taken; one that is too old changes nothing.
+func (e *executed) take(counter uint64) {
+	if e.tooOld(counter) {
+		return
+	}
+	// What the window leaves behind makes room.
+	for next := e.highest + 1; next <= min(counter, e.highest+e.window); next++ {
+		word, bit := e.bit(next)
+		*word &^= bit
+	}
+	e.highest = max(e.highest, counter)
+	word, bit := e.bit(counter)
+	*word |= bit
+}
+
+// persist puts on record that a forward was taken. It replaces the record of the counter that
+// shares its place in the window and is too old by it. One that has become too old itself while it waited would replace
+// a later one: what tells that it may not run any more is the highest.
+func (d *dedup) persist(life view.LifeID, counter uint64) Position {
+	if d.config.Volatile {
+		return d.change()
+	}
+	if taken := d.of(life); taken.tooOld(counter) {
+		counter = taken.highest
+	}
+	id := codec.AppendUint(codec.AppendFixed64(nil, uint64(life)), counter%uint64(d.config.Limits.Executed))
+	return d.record(recordExecuted, id, codec.AppendUint(nil, counter))
+}
+
+// numbers are those of the forwards that this life makes, and of what it asks other owners for. None is ever used twice, crashes included.
+type numbers struct {
+	*journal
+	last       uint64
+	reserved   uint64   // up to here they may be used without a record,
+	reservedAt Position // of the log position that reserved them
+	before     uint64   // up to here an earlier one did,
+	beforeAt   Position // so that nobody waits for the later one
+	passing    uint64   // of the last read that was forwarded without room for a reservation
+}
+
+// readOnlyCounters is how many numbers a read-only node reserves: writes of its clients go on at others, and this is the
+// only record that it makes for that.
+const readOnlyCounters = 1 << 20
+
+// next returns a number that this life never used, and the position that makes it certain. It reserves more while half of
+// them are left: when the disk hangs it is too late.
+func (n *numbers) next() (counter uint64, after Position) {
+	n.last++
+	if left := n.reserved - min(n.last, n.reserved); n.last > n.reserved || !n.readOnly && left < uint64(n.config.Limits.Counters)/2 {
+		n.reserve()
+	}
+	if n.last <= n.before {
+		return n.last, n.beforeAt
+	}
+	return n.last, n.reservedAt
+}
+
+// reserve puts on record that the next numbers may be used.
+func (n *numbers) reserve() {
+	more := uint64(n.config.Limits.Counters)
+	if n.readOnly {
+		more = readOnlyCounters
+	}
+	n.before, n.beforeAt = n.reserved, n.reservedAt
+	n.reserved = max(n.last, n.reserved) + more
+	n.reservedAt = n.record(recordCounters, nil, codec.AppendUint(nil, n.reserved))
+}
+
+// nextFor is next for a forward. At a read-only node a read gets a number of this boot that no reservation
+// covers: the owner keeps no account of reads, and that an answer to an earlier boot has just that number is as
+// likely as that two lives are the same.
+func (n *numbers) nextFor(op Op) (counter uint64, after Position) {
+	if !n.readOnly || op.Writes() {
+		return n.next()
+	}
+	n.passing++
+	return 1<<63 | (n.boot + n.passing), 0
+}
+
+// check tells whether a number was used that a restart would use again.
+func (n *numbers) check() error {
+	if n.last > n.reserved || n.before > n.reserved || n.beforeAt > n.reservedAt {
+		return fmt.Errorf("numbers up to %d are used, and up to %d reserved; before, up to %d", n.last, n.reserved, n.before)
+	}
+	return nil
+}

@@ -1,0 +1,138 @@
+package core
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// noteReady finds out whether all members have said that they make no writes under old times any more.
+func (c *collector) noteReady() {
+	c.ready = c.isReady() && !slices.ContainsFunc(c.others, func(i int) bool { return !c.peers[i].ready })
+}
+
+// announce tells the others what they need to know to move the watermark, while any member has tombstones.
+func (c *collector) announce() {
+	if c.wants() {
+		c.until = c.mono + 4*c.config.HeartbeatInterval
+	} else {
+		c.moved = c.mono
+	}
+	if c.mono >= c.until {
+		return
+	}
+	c.noteReady()
+	said := c.holdings(false)
+	for _, i := range c.others {
+		c.send(i, c.latest(), said)
+	}
+	c.moveWatermark()
+}
+
+// holdings is what this node says of itself. It is true once the state of now is durable.
+func (c *collector) holdings(asks bool) *wire.Holdings {
+	said := &wire.Holdings{
+		Have: c.store.Have().Clone(), Ready: c.isReady(), Wanted: c.wants(), Asked: asks,
+		Watermark: c.watermark,
+	}
+	if c.promises() {
+		said.Promise = c.clock.Highest()
+	}
+	return said
+}
+
+// sendHoldings tells a member what this node holds, and may ask for the same in return.
+func (c *collector) sendHoldings(member int, asks bool) {
+	c.send(member, c.latest(), c.holdings(asks))
+}
+
+// askHoldings is sendHoldings with a question that counts as open until the member has answered.
+func (c *collector) askHoldings(member int) {
+	c.peers[member].asked, c.peers[member].unanswered = c.mono, true
+	c.sendHoldings(member, true)
+}
+
+// takeHoldings takes from the holdings of a member what concerns the watermark, and tells whether that has risen.
+func (c *collector) takeHoldings(said *wire.Holdings) (raised bool) {
+	if said.Wanted {
+		c.until = c.mono + 4*c.config.HeartbeatInterval
+	}
+	c.noteReady()
+	return c.raiseWatermark(said.Watermark)
+}
+
+// receiveHoldings takes what another member says of itself.
+func (m *Machine) receiveHoldings(from int, epoch uint64, said *wire.Holdings) {
+	if epoch != m.configuration.Epoch {
+		return // what is covered where is a matter of one epoch
+	}
+	m.peers[from].takeHoldings(said, m.mono, m.isAwake())
+	if m.rolledBack(said.Have) {
+		return
+	}
+	m.runExpiring()
+	m.confirmer.news = true
+	raised := m.collector.takeHoldings(said)
+	if missing, ok := m.lacks(m.collector.watermark.Vector); ok {
+		m.rollback(missing)
+		return
+	}
+	m.advance(said.Promise) // a clock that is slow would hold the watermark back
+	if said.Asked {
+		m.collector.sendHoldings(from, false)
+	}
+	if t := m.copier.full; raised && t != nil && m.detector.Up(t.source) {
+		m.copier.askAgain(t.source) // it may have withheld the copy until now
+	}
+	m.collector.moveWatermark()
+}
+
+// lacks finds a write that this node must have told others it holds, and does not hold. That proves that its disk lied. Where all
+// owners forgot it may have begun with less than they held: nothing is proven until it is known what counts of the dead.
+func (m *Machine) lacks(vector causal.Vector) (missing causal.Dot, ok bool) {
+	complete := m.complete.Intersect(&m.growing)
+	for i := range m.store.Have() {
+		p := &m.store.Have()[i]
+		common := p.Slots.Intersect(&complete)
+		if missing, ok = m.missingIn(&common, p.Vector, vector, false); ok {
+			return missing, true
+		}
+	}
+	return causal.Dot{}, false
+}
+
+// answersCounts notes that a member runs a release that collects no tombstones: it has answered as to a key count.
+func (m *Machine) answersCounts(from int) {
+	p := &m.peers[from]
+	p.earlier, p.holdingsAt, p.unanswered = true, 0, false
+	m.runExpiring()
+}
+
+// withholds tells whether a pull is not answered. A new replica must know up to where tombstones are missing in
+// its copy. And a replica that has lost writes under the watermark must learn of that: the copy would not name
+// them. A copy that goes on has been through this.
+func (c *collector) withholds(from int, pull *wire.Pull) bool {
+	p := &c.peers[from]
+	switch {
+	case c.watermark.Clock == 0 || p.earlier || pull.Cursor != 0:
+		return false
+	case pull.Watermark != 0: // what it said before counts for nothing: its disk may have lost that since
+		if pull.Watermark >= c.watermark.Clock {
+			return false
+		}
+	case pull.Full: // an earlier release
+		if p.hasWatermark(c.watermark.Clock) {
+			return false
+		}
+	case pull.Boot == c.boot:
+		return false
+	default:
+		if _, lacks := c.missingIn(&pull.Slots, pull.Have, c.watermark.Vector, true); !lacks {
+			return false
+		}
+	}
+	c.probe(ProbeCopyWithheld)
+	c.sendHoldings(from, true)
+	return true
+}

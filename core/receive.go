@@ -1,0 +1,199 @@
+package core
+
+import (
+	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// receive takes a message of a peer. Messages of other stores, of ended lives and of strangers are
+// dropped: the sender is told what it must know by the answer to its next Hello.
+func (m *Machine) receive(message *wire.Message) {
+	if m.readOnly && m.needsDisk(message.Body) || m.memory == MemoryFull && needsMemory(message.Body) {
+		m.overhear(message)
+		m.lister.noteMissed(message)
+		return
+	}
+	switch body := message.Body.(type) {
+	case *wire.Hello:
+		m.answerHello(message.From, body)
+		return
+	case *wire.Welcome:
+		m.receiveWelcome(message, body)
+		return
+	case *wire.Pledge:
+		m.receivePledge(message, body)
+		return
+	}
+	if m.configuration == nil {
+		m.receiveAdmission(message) // others are from one that formed a moment earlier
+		return
+	}
+	if handed, ok := message.Body.(*wire.Configuration); ok && message.Cluster == m.configuration.Cluster && message.To == m.founder.Life {
+		m.adoptEncoded(handed.Encoded)
+		return
+	}
+	if message.Cluster != m.configuration.Cluster || message.To != m.founder.Life {
+		m.probe(ProbeForeignMessage)
+		if _, ok := message.Body.(*wire.Reply); ok {
+			m.probe(ProbeReplyEarlierLife)
+		}
+		return
+	}
+	from := m.configuration.MemberOf(message.From)
+	if enter, ok := message.Body.(*wire.Enter); ok {
+		m.receiveEnter(message.From, enter)
+		return
+	}
+	if from < 0 || from == m.self {
+		m.probe(ProbeForeignMessage)
+		if m.configuration.HasEnded(message.From) {
+			m.probe(ProbeEndedLife)
+		}
+		return
+	}
+	m.heard(from)
+	caughtUp := m.compareEpochs(from, message.Epoch)
+	m.dispatchMessage(from, message)
+	if caughtUp {
+		m.copier.askAgain(from)
+	}
+}
+
+// heard notes that a member gave a sign of life. That of a member that has stopped may be a late message: it gets no request before a
+// notice, or the answer to a Hello, shows a new process.
+func (m *Machine) heard(from int) {
+	if !m.contacts.reached || len(m.contacts.strangers) > 0 {
+		m.contacts.noteReached(m.addressOf(from))
+	}
+	p := &m.peers[from]
+	if m.detector.Heard(from, m.mono) {
+		p.unverified, p.releasedUs = p.stopping, false
+		m.probe(ProbePeerReturned)
+		m.log("%s is up again", m.addressOf(from))
+		if !p.clockKnown || p.stopping {
+			m.sendNotice(from, 0, true) // it may not have heard the question
+		}
+	}
+}
+
+func (m *Machine) dispatchMessage(from int, message *wire.Message) {
+	switch body := message.Body.(type) {
+	case *wire.Heartbeat:
+		m.receiveHeartbeat(from, body)
+	case *wire.Batch:
+		m.receiveBatch(from, body)
+	case *wire.Pull:
+		m.copier.answerPull(from, message.Epoch, body)
+	case *wire.State:
+		m.copier.receiveState(from, message.Epoch, body)
+	case *wire.Forward:
+		m.receiveForward(from, message.Epoch, body)
+	case *wire.Holdings:
+		m.receiveHoldings(from, message.Epoch, body)
+	case *wire.Reply:
+		m.receiveReply(from, message.Epoch, body)
+	case *wire.Notice:
+		m.receiveNotice(from, body)
+	case *wire.Mandate:
+		m.lease.receive(from, message.Epoch, body)
+	case *wire.Raft:
+		m.receiveRaft(message.From, body)
+	case *wire.Propose:
+		m.raft.receivePropose(body)
+	}
+}
+
+// receiveHeartbeat takes what a peer says it holds. Two beats in a row that name the same missing write
+// mean that its stream will not bring it.
+func (m *Machine) receiveHeartbeat(from int, b *wire.Heartbeat) {
+	p := &m.peers[from]
+	p.takeHeartbeat(b)
+	m.confirmer.news = true
+	m.noteFull(from, b.Full)
+	m.raft.Exhume(consensus.ID(m.lifeOf(from)))
+	if m.rolledBack(b.Have) {
+		return
+	}
+	if missing, slot, ok := m.missingOf(p.lastHave); ok && p.have.At(slot).Covers(missing) {
+		m.copier.pull(missing, slot, from)
+	}
+}
+
+// compareEpochs hands the configuration to a member that has an older one, and asks one that has a newer one.
+// It tells whether a member has just come to have the one of this node.
+func (m *Machine) compareEpochs(from int, epoch uint64) (caughtUp bool) {
+	p := &m.peers[from]
+	caughtUp = p.epoch != 0 && p.epoch < epoch && epoch == m.configuration.Epoch
+	p.epoch = max(p.epoch, epoch)
+	switch {
+	case epoch > m.configuration.Epoch:
+		m.requestConfiguration()
+	case epoch < m.configuration.Epoch && m.mono >= p.handed:
+		p.handed = m.mono + m.config.HeartbeatInterval/8
+		m.sendConfiguration(from)
+	}
+	return caughtUp
+}
+
+// requestConfiguration asks the members for a newer configuration: a heartbeat shows them which one this node has.
+func (m *Machine) requestConfiguration() {
+	if m.mono < m.nextAsk || m.readOnly {
+		return
+	}
+	m.nextAsk = m.mono + m.config.HeartbeatInterval/8
+	b := m.heartbeat()
+	for _, i := range m.others {
+		if m.detector.Up(i) {
+			m.send(i, 0, b)
+		}
+	}
+}
+
+// sendConfiguration gives the configuration to a member that has an older one.
+func (m *Machine) sendConfiguration(member int) {
+	m.probe(ProbeConfigurationHanded)
+	m.send(member, m.latest(), &wire.Configuration{Encoded: m.encoded})
+}
+
+// sendNotices tells the others what they are to know of this node now and then, and asks them for the time if that here is in doubt.
+func (m *Machine) sendNotices() {
+	due, doubtful := m.clocks.noticesDue()
+	if !due {
+		return
+	}
+	for _, i := range m.others {
+		m.sendNotice(i, m.peers[i].stampAt(m.mono), doubtful || m.stopping || !m.peers[i].clockKnown)
+	}
+}
+
+// sendNotice tells a member, for whom it is some time now, what it is to know of this node. Its own clock is told as it is: the others
+// count it like theirs.
+func (m *Machine) sendNotice(member int, now wire.Stamp, asks bool) {
+	m.send(member, 0, &wire.Notice{
+		Wall: uint64(max(0, m.clocks.local+m.mono.Milliseconds())), Stamp: m.stamp(), Sent: now, Asked: asks, Stopping: m.stopping,
+		Parted: m.peers[member].stopping && !m.stillNeeds(member),
+	})
+}
+
+// receiveNotice takes what a member says of itself. What time it is there is known only if the notice was not long under way.
+func (m *Machine) receiveNotice(from int, n *wire.Notice) {
+	p := &m.peers[from]
+	if p.isOfStoppedProcess(n) {
+		return
+	}
+	wasStopping := p.stopping
+	overtaken := !p.takeNotice(n)
+	if p.stopping && !wasStopping {
+		p.stopsAt = m.mono
+		m.raft.Succeed(consensus.ID(m.lifeOf(from)))
+	}
+	p.knowsUs = p.knowsUs || m.isOfThisBoot(n.Sent)
+	if n.Asked {
+		m.sendNotice(from, n.Stamp, !p.clockKnown && p.asksBack(m.mono, m.config.HeartbeatInterval))
+	}
+	if overtaken || n.Sent == 0 || m.isOld(n.Sent) {
+		return
+	}
+	p.takeTime(n, m.mono)
+	m.clocks.compare()
+}
