@@ -157,8 +157,8 @@ func (c *collector) agreeOnWatermark() {
 	}
 }
 
-// run drops some of those that may go.
-func (c *collector) run() {
+// dropSome drops some of those that may go.
+func (c *collector) dropSome() {
 	if !c.dropping && c.again {
 		c.dropping, c.again, c.from = true, false, 0
 	}

@@ -106,8 +106,8 @@ func (cf *confirmer) ask(c *call) {
 	}
 }
 
-// run answers the writes that enough replicas have by now, and asks on for the others.
-func (cf *confirmer) run() {
+// answerConfirmed answers the writes that enough replicas have by now, and asks on for the others.
+func (cf *confirmer) answerConfirmed() {
 	if !cf.news || len(cf.waiting.confirming) == 0 || cf.mono < cf.due {
 		return
 	}

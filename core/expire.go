@@ -33,8 +33,8 @@ func (e *expirer) lookup(c *call) (*store.Version, Position) {
 	return v.Expired(), e.advance(v.Expires())
 }
 
-// run gives up some of the keys that have expired.
-func (e *expirer) run() {
+// expireSome gives up some of the keys that have expired.
+func (e *expirer) expireSome() {
 	if due := e.store.Due(); due == 0 || due > e.clocks.now() || e.mono < e.resume || e.readOnly {
 		return
 	}
@@ -52,7 +52,7 @@ func (e *expirer) run() {
 	}
 }
 
-// due is when run has something to do, but not later than the next heartbeat, which looks again.
+// due is when expireSome has something to do, but not later than the next heartbeat, which looks again.
 func (e *expirer) due() time.Duration {
 	due := e.store.Due()
 	if due == 0 || e.readOnly {

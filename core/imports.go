@@ -50,8 +50,8 @@ func (i *imports) mayRun() bool {
 	return i.whole && i.stage == member && i.durable >= i.paced && !i.readOnly && !i.stopping
 }
 
-// run begins imports, as many as clients do not notice, once this node belongs to a store.
-func (i *imports) run() {
+// importSome begins imports, as many as clients do not notice, once this node belongs to a store.
+func (i *imports) importSome() {
 	if !i.mayRun() {
 		return
 	}
@@ -76,7 +76,7 @@ func (i *imports) run() {
 	}
 }
 
-// due is when run may have something to do that no other input tells of.
+// due is when importSome may have something to do that no other input tells of.
 func (i *imports) due() (due time.Duration, ok bool) {
 	switch {
 	case !i.mayRun() || i.active >= importWindow:

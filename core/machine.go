@@ -156,7 +156,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	}
 	m.confirmer.news = m.claim.follow(m.store.Have(), m.position, m.durable) || m.confirmer.news
 	m.tick()
-	m.expirer.run()
+	m.expirer.expireSome()
 	switch input.Kind {
 	case InputWake:
 	case InputRequest:
@@ -175,10 +175,10 @@ func (m *Machine) Step(input Input, output *Output) {
 	}
 	m.endCatchUp()
 	m.resume()
-	m.confirmer.run()
+	m.confirmer.answerConfirmed()
 	m.lister.notify()
-	m.imports.run()
-	m.collector.run()
+	m.imports.importSome()
+	m.collector.dropSome()
 	m.runLog()
 	m.lease.finish()
 	m.lease.yield()

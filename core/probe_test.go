@@ -2,8 +2,9 @@ package core_test
 
 import (
 	"os"
+	"regexp"
 	"slices"
-	"strings"
+	"strconv"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -25,38 +26,15 @@ func TestProbes(t *testing.T) {
 	}
 }
 
-// TestSpecificationNamesProbes compares the constants with the table in SPEC.md, §25, in both directions.
-func TestSpecificationNamesProbes(t *testing.T) {
-	text, err := os.ReadFile("../SPEC.md")
+// TestProbesAreExplained keeps probe.go fit to be the reference that SPEC §25 names.
+func TestProbesAreExplained(t *testing.T) {
+	text, err := os.ReadFile("probe.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, ok := strings.Cut(string(text), "\n## 25. Situations\n")
-	if !ok {
-		t.Fatal("SPEC.md has no §25")
-	}
-	section, _, _ = strings.Cut(section, "\n## ")
-	var named []core.Probe
-	for row := range strings.Lines(section) {
-		cells := strings.Split(row, "|")
-		if len(cells) < 3 {
-			continue
-		}
-		for i, name := range strings.Split(cells[1], "`") {
-			if i%2 == 1 {
-				named = append(named, core.Probe(name))
-			}
-		}
-	}
-	declared := declaredProbes(t)
-	for _, p := range declared {
-		if !slices.Contains(named, p) {
-			t.Errorf("SPEC.md does not name %s", p)
-		}
-	}
-	for _, p := range named {
-		if !slices.Contains(declared, p) {
-			t.Errorf("SPEC.md names %s, which no machine reports", p)
+	for _, p := range declaredProbes(t) {
+		if !regexp.MustCompile(regexp.QuoteMeta(strconv.Quote(string(p))) + ` +// \w`).Match(text) {
+			t.Errorf("no comment says what %s means", p)
 		}
 	}
 }

@@ -72,4 +72,11 @@
 // it has the entry that removed it, all of R will have what R decides, and a majority with
 // such lives in it needs somebody of R, who votes for nobody that lacks it. Only if all of
 // R lose their memory, too, may those lives decide as if nothing had happened since.
+//
+// # Reading order
+//
+//	consensus.go, timer.go  a Log and its doors; when it acts by itself
+//	members.go, deaths.go   who votes; lives that are over
+//	message.go, judge.go    messages as bytes; which of them the library may see
+//	storage.go, again.go    what is on record, and the check of that. logger.go drops the log of the library
 package consensus

@@ -1,5 +1,7 @@
 // Package store holds the versions of one replica: what it serves, what it covers, and the order in
-// which things arrived, from which catch-up is answered. Read in this order:
+// which things arrived, from which catch-up is answered.
+//
+// # Reading order
 //
 //	version.go              a write, and which of two wins: Compare
 //	store.go                Offer, Cover, Lookup; Part and Install, the two ends of a copy

@@ -1,4 +1,6 @@
-// Package view knows who belongs to the store (Configuration) and who of them is up (Detector). Read in this order:
+// Package view knows who belongs to the store (Configuration) and who of them is up (Detector).
+//
+// # Reading order
 //
 //	configuration.go, assignment.go  members, shards, and who is in charge of which slots under which replica id
 //	founding.go, entry.go            the first configuration; the entries of the log, which lead to the next ones
