@@ -50,16 +50,6 @@ func isHostByte(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '-' || c == '_'
 }
 
-// loopback returns the IP address of an address in 127.0.0.0/8.
-func loopback(address string) (netip.Addr, bool) {
-	host, _, err := splitAddress(address)
-	if err != nil {
-		return netip.Addr{}, false
-	}
-	ip, err := netip.ParseAddr(host)
-	return ip, err == nil && ip.Is4() && ip.IsLoopback()
-}
-
 // DefaultListenAddress is where the node of an address listens when nothing else is said: on every
 // interface, so that losing and regaining one is survived; but on the loopback alone if the address is
 // there, and on exactly that IP address, so that several nodes on one machine share a port. The address must

@@ -5,13 +5,14 @@ import (
 	"net/http"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
 // api is what the handlers of all resources share.
 type api struct {
 	engine  *engine
 	figures *requestFigures
-	bodies  budget
+	bodies  budget.Budget
 }
 
 // refuse answers for every status that is not a success of its operation.

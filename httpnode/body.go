@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
 // Errors of reading a body; each becomes a response.
@@ -31,7 +33,7 @@ const maxDiscarded = 64 << 20
 // body is the memory that a request's body is read into. Spans of it are valid until release.
 type body struct {
 	buf    *[]byte
-	budget *budget
+	budget *budget.Budget
 	held   int64 // of the budget
 }
 
@@ -39,7 +41,7 @@ func (a *api) takeBody() body { return body{buf: takeBuffer(), budget: &a.bodies
 
 func (b *body) release() {
 	giveBuffer(b.buf)
-	b.budget.give(&b.held)
+	b.budget.Give(&b.held)
 }
 
 // read reads the whole body.
@@ -80,7 +82,7 @@ func (b *body) read(r *http.Request, limit int64) error {
 
 // grow makes room for size bytes in all; false when too much is in use already.
 func (b *body) grow(size int64) bool {
-	if !b.budget.take(&b.held, size) {
+	if !b.budget.Take(&b.held, size) {
 		return false
 	}
 	*b.buf = append(make([]byte, 0, size), *b.buf...)

@@ -20,6 +20,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
 // guests is a list of clients with one right each, on all keys, and their secrets.
@@ -45,7 +46,7 @@ func TestEveryRouteIsClosed(t *testing.T) {
 		}
 	}}
 	n := fakeNode(t, m, Config{Doors: Doors{ClientsFile: file, Secret: door.NewSecret(), OpenPaths: []string{}}})
-	routes := n.routes(n.clients, n.receiver)
+	routes := n.routes(n.clients)
 	if len(routes) < 20 {
 		t.Fatalf("%d routes", len(routes))
 	}
@@ -63,7 +64,7 @@ func TestEveryRouteIsClosed(t *testing.T) {
 					t.Errorf("%s %s %.30q: %d %s", method, path, header, w.Code, w.Body)
 				}
 			}
-			if one.path == peerPath {
+			if one.path == peers.Path {
 				for _, secret := range secrets {
 					refused(http.StatusForbidden, "Authorization", "Bearer "+secret)
 				}
@@ -218,13 +219,13 @@ func TestStrangersAmongPeers(t *testing.T) {
 			_, address := served(t, m, Config{Doors: test.doors})
 			var logged lockedBuffer
 			logger := slog.New(slog.NewTextHandler(&logged, nil))
-			tr := newTransport(testAddress, logger)
-			defer tr.close(0)
-			var err error
-			if tr.door, err = door.New(test.sender, logger); err != nil {
+			d, err := door.New(test.sender, logger)
+			if err != nil {
 				t.Fatal(err)
 			}
-			tr.send(address, heartbeat(7))
+			tr := peers.NewTransport(testAddress, logger, d, nil)
+			defer tr.Close(0)
+			sendTo(tr, address, heartbeat(7))
 			if test.accepted {
 				if epoch := <-taken; epoch != 7 {
 					t.Errorf("epoch %d", epoch)
@@ -265,16 +266,17 @@ func TestNothingToCopy(t *testing.T) {
 		go func() { _, _ = io.Copy(conn, node) }()
 		_, _ = io.Copy(node, io.TeeReader(conn, &said))
 	}()
-	tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
-	var err error
-	if tr.door, err = door.New(Doors{Secret: secret}, tr.logger); err != nil {
+	logger := slog.New(slog.DiscardHandler)
+	d, err := door.New(Doors{Secret: secret}, logger)
+	if err != nil {
 		t.Fatal(err)
 	}
-	tr.send(between.Addr().String(), heartbeat(7))
+	tr := peers.NewTransport(testAddress, logger, d, nil)
+	sendTo(tr, between.Addr().String(), heartbeat(7))
 	<-taken
-	tr.close(plenty)
+	tr.Close(plenty)
 	text := said.String()
-	if text == "" || strings.Contains(text, peerPath) || strings.Contains(text, secret) {
+	if text == "" || strings.Contains(text, peers.Path) || strings.Contains(text, secret) {
 		t.Errorf("%q goes over the wire", text)
 	}
 	conn, err := net.Dial("tcp", address)

@@ -9,6 +9,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
 // Doors says who gets in; the zero value lets everybody in. Peers can prove themselves to a node that runs by Run, not to one whose
@@ -74,7 +75,7 @@ func (n *Node) entrance(next http.Handler) http.Handler {
 			r.TLS = conn.TLS() // the server does not know: the door speaks TLS for it
 		}
 		switch {
-		case r.URL.Path == peerPath:
+		case r.URL.Path == peers.Path:
 			if conn == nil || r.ProtoMajor != 1 || !conn.IsPeer() {
 				n.denied[deniedPeer].Add(1)
 				w.Header().Set("Connection", "close") // its body may have no end

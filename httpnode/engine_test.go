@@ -14,6 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
@@ -332,7 +333,7 @@ func TestBeforeStart(t *testing.T) {
 	}
 	wantJSON(t, do(n.Handler(), "PUT", "/key-value-store/x", `{"value":1}`), 503, `{"error":"The node is starting","message":"Error in PUT"}`)
 	wantJSON(t, do(n.Handler(), "GET", "/key-value-store-view", ""), 503, `{"error":"The node is starting","message":"Error in GET"}`)
-	wantJSON(t, do(n.Handler(), "POST", peerPath, ""), 503, `{"error":"The node is starting","message":"Error in POST"}`)
+	wantJSON(t, do(n.Handler(), "POST", peers.Path, ""), 503, `{"error":"The node is starting","message":"Error in POST"}`)
 	wantJSON(t, do(n.Handler(), "GET", "/healthz", ""), 200, `{"message":"OK"}`)
 	if err := n.Close(); err != nil {
 		t.Error(err)

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
 // severable is a store whose nodes hear nothing of each other while it is cut.
@@ -51,8 +52,8 @@ func newSeverable(t *testing.T, count int, machine core.Config) *severable {
 	for _, n := range s.nodes {
 		whole := n.handler
 		n.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == peerPath {
-				from := r.Header.Get(fromHeader)
+			if r.URL.Path == peers.Path {
+				from := r.Header.Get(peers.FromHeader)
 				r.Body = severedBody{r.Body, func() bool { return s.cut.Load() && s.severs(from, n) }}
 			}
 			whole.ServeHTTP(w, r)

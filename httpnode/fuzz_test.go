@@ -2,7 +2,9 @@ package httpnode
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -13,6 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
 // wantDecent fails for what no client may ever get: a 500, or a body that is not JSON.
@@ -48,8 +51,7 @@ func FuzzHandler(f *testing.F) {
 	f.Add("POST", "/sequitur/peer", "\x00\x00\x00\x02\x01\x01", "")
 	f.Add("HEAD", "/healthz", ``, "")
 	f.Add("OPTIONS", "*", ``, "")
-	n := realNode(f, Config{MaxValueSize: 1 << 12})
-	n.transport.cancel() // whoever is added to the view is not looked for
+	n := realNode(f, Config{MaxValueSize: 1 << 12, Dialer: noNetwork{}})
 	f.Fuzz(func(t *testing.T, method, target, body, token string) {
 		u, err := url.ParseRequestURI(target)
 		if err != nil || method == "" {
@@ -73,8 +75,7 @@ func FuzzAdmin(f *testing.F) {
 	f.Add(uint8(3), "", `{"shard-count":99999999999999999999}`)
 	f.Add(uint8(4), "%00", ``)
 	f.Add(uint8(5), "1/../2", `null`)
-	n := realNode(f, Config{})
-	n.transport.cancel()
+	n := realNode(f, Config{Dialer: noNetwork{}})
 	const shards = "/key-value-store-shard/"
 	targets := []struct{ method, path string }{
 		{"PUT", "/key-value-store-view"}, {"DELETE", "/key-value-store-view"}, {"PUT", shards + "add-member/"},
@@ -127,22 +128,29 @@ func FuzzPeer(f *testing.F) {
 		&wire.Batch{Replica: 1, To: 1, Writes: []store.Version{{Key: "x", Value: []byte("1"), Dot: causal.Dot{Replica: 1, Seq: 1}}}},
 		&wire.Forward{Counter: 1, Op: wire.OpPut, Key: "x", Value: []byte("1")}, &wire.Reply{Counter: 1, Status: wire.StatusFound},
 	} {
-		frame, _ := appendFrame(nil, &wire.Message{Epoch: 1, From: 1, To: 2, Body: body})
+		frame, _ := peers.AppendFrame(nil, &wire.Message{Epoch: 1, From: 1, To: 2, Body: body})
 		f.Add(frame)
 		f.Add(append(frame, frame[:len(frame)-1]...))
 	}
 	f.Add([]byte("\x7f\xff\xff\xff"))
 	n := realNode(f, Config{})
 	f.Fuzz(func(t *testing.T, body []byte) {
-		r := httptest.NewRequest("POST", peerPath, bytes.NewReader(body))
+		r := httptest.NewRequest("POST", peers.Path, bytes.NewReader(body))
 		w := httptest.NewRecorder()
 		n.Handler().ServeHTTP(w, r)
 		wantDecent(t, r, w)
 		if w := do(n.Handler(), "PUT", "/key-value-store/x", `{"value":1}`); w.Code >= 300 {
 			t.Errorf("after %q: %d %s", body, w.Code, w.Body)
 		}
-		if used := n.receiver.frames.used.Load(); used != 0 {
+		if used := n.receiver.Frames.Used(); used != 0 {
 			t.Errorf("%d bytes of frames are not given back", used)
 		}
 	})
+}
+
+// noNetwork keeps a node from looking for the addresses that a fuzzer adds to the view.
+type noNetwork struct{}
+
+func (noNetwork) DialContext(context.Context, string, string) (net.Conn, error) {
+	return nil, context.Canceled
 }

@@ -50,9 +50,9 @@ func (n *Node) newGuard(listener net.Listener) *guard {
 	return g
 }
 
-// complain says that connections cannot be accepted, at most once in reportInterval: the server tries again and again.
+// complain says that connections cannot be accepted, at most once a minute: the server tries again and again.
 func (g *guard) complain(err error) {
-	if now := time.Now(); !errors.Is(err, net.ErrClosed) && now.Sub(g.warned) >= reportInterval {
+	if now := time.Now(); !errors.Is(err, net.ErrClosed) && now.Sub(g.warned) >= time.Minute {
 		g.warned = now
 		g.logger.Warn("connections cannot be accepted", "error", err, "open", g.open.Load())
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
 // client is a connection on which a test writes what it likes.
@@ -218,7 +219,7 @@ func (n *notify) Close() error { return nil }
 func TestBodyBudget(t *testing.T) {
 	var asked []core.Request
 	n := fakeNode(t, answering(core.Response{Status: wire.StatusCreated, Shard: 1}, &asked), Config{})
-	n.clients.bodies.limit = 1 << 20
+	n.clients.bodies.Limit = 1 << 20
 	reading := make(chan struct{})
 	half, rest := io.Pipe()
 	var status atomic.Int64
@@ -252,7 +253,7 @@ func TestBodyBudget(t *testing.T) {
 	if status.Load() != 201 {
 		t.Errorf("the first large request: %d", status.Load())
 	}
-	if used := n.clients.bodies.used.Load(); used != 0 {
+	if used := n.clients.bodies.Used(); used != 0 {
 		t.Errorf("%d bytes are not given back", used)
 	}
 	if w := do(n.Handler(), "PUT", "/key-value-store/x", large); w.Code != 201 {
@@ -297,17 +298,17 @@ func TestSlowHeader(t *testing.T) {
 func TestFrameBudget(t *testing.T) {
 	received := make(chan uint64, 3)
 	n := fakeNode(t, epochsOf(received), Config{})
-	n.receiver.frames.limit = 64 << 10
-	large, _ := appendFrame(nil, &wire.Message{Epoch: 1, From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, 100<<10)}})
-	small, _ := appendFrame(nil, heartbeat(2))
-	w := do(n.Handler(), "POST", peerPath, string(small)+string(large))
+	n.receiver.Frames.Limit = 64 << 10
+	large, _ := peers.AppendFrame(nil, &wire.Message{Epoch: 1, From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, 100<<10)}})
+	small, _ := peers.AppendFrame(nil, heartbeat(2))
+	w := do(n.Handler(), "POST", peers.Path, string(small)+string(large))
 	wantJSON(t, w, 503, `{"error":"Too many large frames are under way; try again later","message":"Error in POST"}`)
 	if got := <-received; got != 2 {
 		t.Errorf("received %d", got)
 	}
 	for range 2 { // what the first one took is free again
-		n.receiver.frames.limit = int64(len(large))
-		if w := do(n.Handler(), "POST", peerPath, string(large)); w.Code != http.StatusNoContent || <-received != 1 {
+		n.receiver.Frames.Limit = int64(len(large))
+		if w := do(n.Handler(), "POST", peers.Path, string(large)); w.Code != http.StatusNoContent || <-received != 1 {
 			t.Errorf("%d %s", w.Code, w.Body)
 		}
 	}

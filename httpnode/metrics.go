@@ -250,15 +250,15 @@ func (m metrics) members(out chan<- prometheus.Metric, s *snapshot) {
 }
 
 func (m metrics) transport(out chan<- prometheus.Metric) {
-	for _, p := range m.node.transport.figures() {
-		if p.stranger { // its series would come and go
+	for _, p := range m.node.transport.Figures() {
+		if p.Stranger { // its series would come and go
 			continue
 		}
-		gauge(out, queueMetric, p.queuedBytes, p.address)
-		gauge(out, queuedMetric, p.queued, p.address)
-		counter(out, sentMetric, p.sent, p.address)
-		counter(out, bodiesMetric, p.bodies, p.address)
-		counter(out, droppedMetric, p.dropped, p.address)
+		gauge(out, queueMetric, p.QueuedBytes, p.Address)
+		gauge(out, queuedMetric, p.Queued, p.Address)
+		counter(out, sentMetric, p.Sent, p.Address)
+		counter(out, bodiesMetric, p.Bodies, p.Address)
+		counter(out, droppedMetric, p.Dropped, p.Address)
 	}
 	if g := m.node.guard.Load(); g != nil {
 		gauge(out, connectionsMetric, g.open.Load())

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
@@ -23,10 +24,10 @@ type Node struct {
 	made      time.Time
 	logger    *slog.Logger
 	engine    *engine
-	transport *transport
+	transport *peers.Transport
 	clients   *api
 	hub       *hub
-	receiver  *receiver
+	receiver  *peers.Receiver
 	handler   http.Handler
 	guard     atomic.Pointer[guard] // of the listener; nil until Run
 	door      *door.Door            // nil: everybody gets in
@@ -50,19 +51,12 @@ func New(config Config) (*Node, error) {
 	if n.door, err = door.New(config.Doors, n.logger); err != nil {
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}
-	n.transport = newTransport(config.Machine.Address, n.logger)
-	n.transport.door, n.transport.network = n.door, config.Dialer
-	n.engine = newEngine(config.Log, n.logger, n.transport.queue)
+	n.connect()
 	n.engine.memory = newMemory(config.MaxMemory)
-	n.engine.flush = n.transport.flush
-	n.engine.follow = n.transport.follow
-	n.engine.refused = n.transport.shutOut
 	n.hub = newHub(n.engine, config.MaxConnections)
 	n.clients = &api{engine: n.engine, figures: &n.engine.requests}
-	n.clients.bodies.limit = max(config.share(maxBodies), 8*int64(config.MaxValueSize))
-	n.receiver = newReceiver(n.engine, n.transport.heard, n.logger)
-	n.receiver.frames.limit = max(config.share(maxFrames), 8*int64(config.MaxValueSize))
-	n.handler = n.entrance(n.track(n.newRouter(n.routes(n.clients, n.receiver))))
+	n.clients.bodies.Limit = max(config.share(maxBodies), 8*int64(config.MaxValueSize))
+	n.handler = n.entrance(n.track(n.newRouter(n.routes(n.clients))))
 	n.start = n.boot
 	return n, nil
 }
@@ -126,7 +120,7 @@ func (n *Node) Close() error {
 	n.hub.close()
 	n.door.Close()
 	n.engine.close()
-	n.transport.close(flushTime)
+	n.transport.Close(flushTime)
 	n.engine.stopRecording()
 	if err := n.config.Log.Close(); err != nil {
 		return fmt.Errorf("httpnode: cannot close the log: %w", err)

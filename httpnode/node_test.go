@@ -15,6 +15,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
 // realNode is a store of one node with the real machine.
@@ -252,8 +253,8 @@ func TestStopFinishesRequests(t *testing.T) {
 	for !n.draining.Load() {
 		runtime.Gosched()
 	}
-	body, _ := appendFrame(nil, heartbeat(1))
-	w, err := client.Post("http://"+n.Address()+peerPath, "", bytes.NewReader(body))
+	body, _ := peers.AppendFrame(nil, heartbeat(1))
+	w, err := client.Post("http://"+n.Address()+peers.Path, "", bytes.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}

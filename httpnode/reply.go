@@ -93,7 +93,7 @@ func succeed(w http.ResponseWriter, message string, members []byte) {
 // sentence makes an error text fit for a client: without the package prefix, with a capital letter.
 func sentence(err error) string {
 	text := err.Error()
-	for _, prefix := range []string{"httpnode: ", "wire: ", "codec: "} {
+	for _, prefix := range []string{"httpnode: ", "peers: ", "wire: ", "codec: "} {
 		text = strings.TrimPrefix(text, prefix)
 	}
 	first, size := utf8.DecodeRuneInString(text)

@@ -6,6 +6,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
 // route is what a node understands, and the right that a client needs for it.
@@ -18,7 +19,7 @@ type route struct {
 }
 
 // routes are all there are.
-func (n *Node) routes(a *api, peers *receiver) []route {
+func (n *Node) routes(a *api) []route {
 	const get, put, del, post = http.MethodGet, http.MethodPut, http.MethodDelete, http.MethodPost
 	const shards = "/key-value-store-shard/"
 	k := &keys{api: a, maxKeyLength: n.config.MaxKeyLength, maxValueSize: n.config.MaxValueSize}
@@ -48,7 +49,7 @@ func (n *Node) routes(a *api, peers *receiver) []route {
 		{get, nodesPath, door.Known, nil, false, n.nodes},
 		{get, metricsPath, door.Observe, nil, false, n.newMetrics()},
 		{get, backupPath, door.Read, nil, true, (&backups{node: n, busy: make(chan struct{}, 1)}).get},
-		{post, peerPath, door.Free, nil, false, peers.serve}, // entrance looks at who sends it
+		{post, peers.Path, door.Free, nil, false, n.servePeer}, // entrance looks at who sends it
 	}
 }
 

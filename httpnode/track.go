@@ -8,12 +8,13 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
 // apart tells which paths are answered in any state of the node, and are no requests of clients.
 func apart(path string) bool {
 	switch path {
-	case peerPath, healthPath, readyPath, startupPath, metricsPath, statusPath, nodesPath, backupPath:
+	case peers.Path, healthPath, readyPath, startupPath, metricsPath, statusPath, nodesPath, backupPath:
 		return true
 	default:
 		return false

@@ -76,7 +76,7 @@ func TestMetrics(t *testing.T) {
 	if strings.Contains(wantMetrics(t, n), "127.0.0.1:1\"") {
 		t.Error("a peer that is no member has series")
 	}
-	n.transport.follow([]string{"127.0.0.1:1"})
+	n.transport.Follow([]string{"127.0.0.1:1"})
 	text := wantMetrics(t, n,
 		`requests_total{operation="get",outcome="found"} 1`, `requests_total{operation="get",outcome="bad_token"} 1`,
 		`requests_total{operation="put",outcome="outcome_unknown"} 1`, `requests_total{operation="put",outcome="created"} 1`,

@@ -151,6 +151,8 @@ var table = []row{
 	{packages: "./internal/version/...", allow: []string{"./core/release"}},
 	{packages: "./internal/door"},
 	{packages: "./internal/jar"},
+	{packages: "./internal/budget"},
+	{packages: "./internal/peers", allow: []string{"./core/...", "./internal/budget", "./internal/door"}},
 	{
 		packages:  "./client",
 		allow:     []string{"./core/shard", "./internal/jar"},
@@ -212,7 +214,7 @@ var table = []row{
 	},
 	{
 		packages: "./httpnode",
-		allow:    []string{"./core/...", "./httpnode/backup", "./internal/door", "./internal/held", "./internal/jar", "./internal/recording", "./internal/spool", router, metrics},
+		allow:    []string{"./core/...", "./httpnode/backup", "./internal/budget", "./internal/door", "./internal/held", "./internal/jar", "./internal/peers", "./internal/recording", "./internal/spool", router, metrics},
 		// Its tests cut the power of nodes.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/apitest"},
 	},

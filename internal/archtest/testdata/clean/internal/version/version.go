@@ -1,2 +1,2 @@
-// Package version has what was.
+// Package version imports nothing.
 package version

@@ -1,4 +1,4 @@
-package httpnode
+package peers
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
@@ -14,7 +15,7 @@ import (
 // that peer runs, and takes writes that never come here.
 
 // noteRefusal keeps what a failed delivery says against this node, and logs it at most once in reportInterval.
-func (t *transport) noteRefusal(p *peer, err error) {
+func (t *Transport) noteRefusal(p *peer, err error) {
 	message, reason := "a peer and this node do not accept each other", door.Refusal(err)
 	if refused := (*refusal)(nil); errors.As(err, &refused) && !refused.temporary {
 		message, reason = "a peer refuses the messages of this node", refused.reason
@@ -34,10 +35,19 @@ func (p *peer) setRefusal(reason string) {
 	p.refusal = reason
 }
 
-// shutOut says that more members refuse this node than are on its side, "" if that is not so. Of two
+// lastRefusal is "" for a peer that has not refused this node, also for a nil peer.
+func (p *peer) lastRefusal() string {
+	if p == nil {
+		return ""
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.refusal
+}
+
+// ShutOut says that more members refuse this node than are on its side, "" if that is not so. Of two
 // equal sides, the one that came later is shut out: it has never heard the other one.
-func (t *transport) shutOut(m machine) string {
-	c := m.Configuration()
+func (t *Transport) ShutOut(c *view.Configuration, up func(member int) bool) string {
 	if c == nil {
 		return ""
 	}
@@ -46,13 +56,10 @@ func (t *transport) shutOut(m machine) string {
 	var against []string
 	with, reached, reason := 0, false, ""
 	for i := range c.Members {
-		var f peerFigures
-		if p := t.peers[c.Members[i].Address]; p != nil {
-			f = p.figures()
-		}
-		if f.refusal != "" {
-			against, reached, reason = append(against, f.address), reached || f.met, f.refusal
-		} else if m.Up(i) {
+		p := t.peers[c.Members[i].Address]
+		if refusal := p.lastRefusal(); refusal != "" {
+			against, reached, reason = append(against, p.address), reached || p.met, refusal
+		} else if up(i) {
 			with++
 		}
 	}

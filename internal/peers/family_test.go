@@ -1,4 +1,4 @@
-package httpnode
+package peers
 
 import (
 	"context"
@@ -25,7 +25,7 @@ func TestTransportFamilies(t *testing.T) {
 			t.Fatal(err)
 		}
 		received := make(chan uint64, 10)
-		server := httptest.NewUnstartedServer(fakeNode(t, epochsOf(received), Config{}).Handler())
+		server := httptest.NewUnstartedServer(fakeNode(t, epochsOf(received)))
 		server.Listener.Close()
 		server.Listener = listener
 		server.Start()
@@ -40,7 +40,7 @@ func TestTransportFamilies(t *testing.T) {
 			for _, name := range names[at] {
 				tr := newTransport(self, slog.New(slog.DiscardHandler))
 				tr.send(name+":"+port, heartbeat(1))
-				tr.close(plenty)
+				tr.Close(plenty)
 				if len(received) != 1 {
 					t.Errorf("%s does not reach %s", self, name)
 					continue
@@ -75,7 +75,7 @@ func TestTransportHopeless(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			lines := new(logLines)
 			tr := newTransport("a:1", lines.logger())
-			defer tr.close(0)
+			defer tr.Close(0)
 			p := newPeer("b:1", newLink(tr.ctx, tr.dialer("b:1"), &tr.readers, "a:1", "b:1"))
 			fail := func(want int) {
 				t.Helper()

@@ -1,11 +1,13 @@
-package httpnode
+package peers
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -39,7 +41,7 @@ func TestTransportReturns(t *testing.T) {
 
 func testReturn(t *testing.T, itself bool) {
 	received := make(chan uint64, 10)
-	peer := fakeNode(t, epochsOf(received), Config{})
+	peer := fakeNode(t, epochsOf(received))
 	stuck, loose := make(chan struct{}), make(chan struct{})
 	var requests atomic.Int64
 	to := serving(t, func(w http.ResponseWriter, r *http.Request) {
@@ -47,9 +49,9 @@ func testReturn(t *testing.T, itself bool) {
 			close(stuck)
 			<-loose
 		}
-		peer.Handler().ServeHTTP(w, r)
+		peer.ServeHTTP(w, r)
 	})
-	n := fakeNode(t, &fakeMachine{}, Config{})
+	n := fakeNode(t, ignore)
 	n.transport.send(to, heartbeat(1))
 	<-stuck
 	from := "other:1"
@@ -57,8 +59,10 @@ func testReturn(t *testing.T, itself bool) {
 		from = to
 		n.transport.anybody.hear() // another one, all the time
 	}
-	frame, _ := appendFrame(nil, heartbeat(0))
-	if w := do(n.Handler(), "POST", peerPath, string(frame), fromHeader, from); w.Code != http.StatusNoContent {
+	frame, _ := AppendFrame(nil, heartbeat(0))
+	w, r := httptest.NewRecorder(), httptest.NewRequest("POST", Path, bytes.NewReader(frame))
+	r.Header.Set(FromHeader, from)
+	if n.ServeHTTP(w, r); w.Code != http.StatusNoContent {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 	n.transport.send(to, heartbeat(2))
@@ -143,6 +147,6 @@ func TestTransportPauseEnds(t *testing.T) {
 		if took := time.Since(begin); took != maxPause/2 {
 			t.Errorf("the pause took %v", took)
 		}
-		tr.close(0)
+		tr.Close(0)
 	})
 }

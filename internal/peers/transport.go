@@ -1,10 +1,11 @@
-package httpnode
+package peers
 
 import (
 	"context"
 	"errors"
 	"log/slog"
 	"net"
+	"net/netip"
 	"runtime"
 	"sync"
 	"syscall"
@@ -14,9 +15,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
+// What a request between peers looks like in HTTP.
 const (
-	peerPath       = "/sequitur/peer"
-	fromHeader     = "Sequitur-Node" // address of the sending node, for logs and for transport.heard
+	Path       = "/sequitur/peer"
+	FromHeader = "Sequitur-Node" // address of the sending node, for logs and for Transport.Heard
+)
+
+const (
 	dialTimeout    = time.Second
 	deliverTimeout = 3 * time.Second  // for a body to be written, and for an answer
 	reportInterval = time.Minute      // lost messages are logged at most this often for each peer
@@ -26,9 +31,9 @@ const (
 	maxPeers       = 1024             // addresses remembered; idle ones are forgotten above
 )
 
-// transport delivers messages to peers over one persistent HTTP connection each. Delivery is a try:
+// Transport delivers messages to peers over one persistent HTTP connection each. Delivery is a try:
 // what fails is lost, and the machine copes.
-type transport struct {
+type Transport struct {
 	self    string
 	logger  *slog.Logger
 	door    *door.Door      // to which peers have a proof, too; nil: none is needed
@@ -47,35 +52,43 @@ type transport struct {
 	readers sync.WaitGroup // of answers
 }
 
-func newTransport(self string, logger *slog.Logger) *transport {
-	t := &transport{self: self, logger: logger, peers: make(map[string]*peer), closing: make(chan struct{})}
+// Dialer makes connections, as a *net.Dialer does.
+type Dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// NewTransport makes the transport of the node at the address self. door and network may be nil.
+func NewTransport(self string, logger *slog.Logger, door *door.Door, network Dialer) *Transport {
+	t := &Transport{self: self, logger: logger, door: door, network: network, peers: make(map[string]*peer), closing: make(chan struct{})}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t
 }
 
 // dialer is for one peer.
-func (t *transport) dialer(to string) Dialer {
+func (t *Transport) dialer(to string) Dialer {
 	if t.network != nil {
 		return t.network
 	}
 	d := &net.Dialer{Timeout: dialTimeout}
-	own, ok := loopback(t.self)
-	if _, near := loopback(to); ok && near { // from there nothing else is reached, ::1 neither
+	if own := loopback(t.self); own != nil && loopback(to) != nil { // from there nothing else is reached, ::1 neither
 		// Nodes on 127.x.y.z then see each other under the addresses that they go by.
-		d.LocalAddr = &net.TCPAddr{IP: own.AsSlice()}
+		d.LocalAddr = &net.TCPAddr{IP: own}
 	}
 	return d
 }
 
-// send queues a message; it never blocks on the network.
-func (t *transport) send(to string, message *wire.Message) {
-	t.queue(to, message)
-	t.flush()
+// loopback returns the IP address of an address in 127.0.0.0/8, and nil for any other.
+func loopback(address string) net.IP {
+	at, err := netip.ParseAddrPort(address)
+	if err != nil || !at.Addr().Is4() || !at.Addr().IsLoopback() {
+		return nil
+	}
+	return at.Addr().AsSlice()
 }
 
-// queue is send, but the message may rest until the next flush: so what is sent together travels
-// together.
-func (t *transport) queue(to string, message *wire.Message) {
+// Queue queues a message, and never blocks on the network. The message may rest until the next
+// Flush, so that messages sent together travel together.
+func (t *Transport) Queue(to string, message *wire.Message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[to]
@@ -95,9 +108,9 @@ func (t *transport) queue(to string, message *wire.Message) {
 	}
 }
 
-// heard says that a message of a peer has come: what waits for the peer is tried at once if it was silent before. If
+// Heard says that a message of a peer has come: what waits for the peer is tried at once if it was silent before. If
 // everybody was, this node was cut off, and all are tried.
-func (t *transport) heard(address string) {
+func (t *Transport) Heard(address string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[address]
@@ -114,9 +127,9 @@ func (t *transport) heard(address string) {
 	}
 }
 
-// follow names the members from now on. The connections to all others are closed soon: not at once,
+// Follow names the members from now on. The connections to all others are closed soon: not at once,
 // because the last message to one of them tells it that it is no member any more.
-func (t *transport) follow(members []string) {
+func (t *Transport) Follow(members []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.members = make(map[string]struct{}, len(members))
@@ -128,13 +141,13 @@ func (t *transport) follow(members []string) {
 	}
 }
 
-func (t *transport) isStranger(address string) bool {
+func (t *Transport) isStranger(address string) bool {
 	_, member := t.members[address]
 	return t.members != nil && !member
 }
 
 // forget frees a stranger that has rested.
-func (t *transport) forget(p *peer) {
+func (t *Transport) forget(p *peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.peers[p.address] == p && t.isStranger(p.address) && p.retire() {
@@ -142,8 +155,8 @@ func (t *transport) forget(p *peer) {
 	}
 }
 
-// flush starts, or wakes up, the senders of what was queued.
-func (t *transport) flush() {
+// Flush starts, or wakes up, the senders of what was queued.
+func (t *Transport) Flush() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, p := range t.waiting {
@@ -156,7 +169,7 @@ func (t *transport) flush() {
 }
 
 // forgetIdle makes room when there are too many peers: addresses come from messages, too.
-func (t *transport) forgetIdle() {
+func (t *Transport) forgetIdle() {
 	if len(t.peers) < maxPeers {
 		return
 	}
@@ -167,12 +180,12 @@ func (t *transport) forgetIdle() {
 	}
 }
 
-// close delivers what is queued, for at most the given time, and frees everything.
-func (t *transport) close(timeout time.Duration) {
+// Close delivers what is queued, for at most the given time, and frees everything.
+func (t *Transport) Close(timeout time.Duration) {
 	t.mu.Lock()
 	t.closed = true
 	t.mu.Unlock()
-	t.flush()
+	t.Flush()
 	close(t.closing)
 	give := time.AfterFunc(timeout, t.cancel)
 	t.senders.Wait()
@@ -187,7 +200,7 @@ func (t *transport) close(timeout time.Duration) {
 }
 
 // deliver sends what is queued for a peer until nothing has been for a while.
-func (t *transport) deliver(p *peer) {
+func (t *Transport) deliver(p *peer) {
 	for pause := firstPause; ; {
 		// Whoever is about to send something does it first, if anybody is: bodies grow with the load.
 		runtime.Gosched()
@@ -220,7 +233,7 @@ func (t *transport) deliver(p *peer) {
 
 // pass sends what was taken. So many messages are not sent: after an error the rest would arrive late, and the machine
 // sends again what still matters.
-func (t *transport) pass(p *peer) (unsent int, err error) {
+func (t *Transport) pass(p *peer) (unsent int, err error) {
 	rest := p.batch
 	for len(rest) > 0 && err == nil {
 		n := t.encode(p, rest)
@@ -235,12 +248,12 @@ func (t *transport) pass(p *peer) (unsent int, err error) {
 }
 
 // encode makes one body of the first n messages.
-func (t *transport) encode(p *peer, messages []queued) (n int) {
+func (t *Transport) encode(p *peer, messages []queued) (n int) {
 	p.body = p.body[:0]
 	for n < len(messages) && len(p.body) < batchBytes {
 		message, joined := p.joiner.join(messages[n:])
 		var ok bool
-		if p.body, ok = appendFrame(p.body, message); !ok {
+		if p.body, ok = AppendFrame(p.body, message); !ok {
 			t.logger.Error("a message is too large for the peer protocol", "bytes", weight(message))
 		}
 		n += joined
@@ -249,7 +262,7 @@ func (t *transport) encode(p *peer, messages []queued) (n int) {
 }
 
 // note logs what went wrong; once what the peer says against this node, or why it cannot be reached from here.
-func (t *transport) note(p *peer, err error) {
+func (t *Transport) note(p *peer, err error) {
 	if p.failing.IsZero() {
 		p.failing = time.Now()
 	}
@@ -270,7 +283,7 @@ func isLocal(err error) bool {
 }
 
 // wait pauses until the peer returns. It does not when the transport ends: what is queued then gets one try.
-func (t *transport) wait(pause time.Duration, returned <-chan struct{}) {
+func (t *Transport) wait(pause time.Duration, returned <-chan struct{}) {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
@@ -282,7 +295,7 @@ func (t *transport) wait(pause time.Duration, returned <-chan struct{}) {
 
 // report logs losses, at most once in reportInterval. Those of a peer that was never reached are none: it
 // has not started yet, which the machine says better.
-func (t *transport) report(p *peer) {
+func (t *Transport) report(p *peer) {
 	if !p.reached() {
 		return
 	}
@@ -294,11 +307,11 @@ func (t *transport) report(p *peer) {
 	}
 }
 
-// figures are those of all peers.
-func (t *transport) figures() []peerFigures {
+// Figures are those of all peers.
+func (t *Transport) Figures() []Figures {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	all := make([]peerFigures, 0, len(t.peers))
+	all := make([]Figures, 0, len(t.peers))
 	for _, p := range t.peers {
 		all = append(all, p.figures())
 	}

@@ -1,4 +1,4 @@
-package httpnode
+package peers
 
 import (
 	"github.com/sequitur-kv/sequitur/core/store"

@@ -1,4 +1,4 @@
-package httpnode
+package peers
 
 import (
 	"context"
@@ -46,7 +46,7 @@ type link struct {
 func newLink(alive context.Context, dialer Dialer, readers *sync.WaitGroup, self, address string) *link {
 	l := &link{address: address, dialer: dialer, alive: alive, readers: readers, returns: newReturns()}
 	l.peer = l.returns
-	l.head = fmt.Appendf(nil, "POST %s HTTP/1.1\r\nHost: %s\r\n%s: %s\r\nTransfer-Encoding: chunked\r\n\r\n", peerPath, address, fromHeader, self)
+	l.head = fmt.Appendf(nil, "POST %s HTTP/1.1\r\nHost: %s\r\n%s: %s\r\nTransfer-Encoding: chunked\r\n\r\n", Path, address, FromHeader, self)
 	return l
 }
 

@@ -1,4 +1,4 @@
-package httpnode
+package peers
 
 import (
 	"bufio"
@@ -58,7 +58,7 @@ func TestLinkStreams(t *testing.T) {
 	arrived, requests := make(chan string, 100), make(chan string, 100)
 	answer := make(chan struct{})
 	l := testLink(t, serving(t, func(w http.ResponseWriter, r *http.Request) {
-		requests <- r.Header.Get(fromHeader)
+		requests <- r.Header.Get(FromHeader)
 		for buf := make([]byte, 100); ; {
 			n, err := r.Body.Read(buf)
 			if n > 0 {
@@ -163,7 +163,7 @@ func TestLinkRefused(t *testing.T) {
 			t.Error(err)
 		}
 		w.Header().Set("Connection", "close")
-		fail(w, r, http.StatusBadRequest, <-refusing)
+		fail(w, http.StatusBadRequest, <-refusing)
 	}))
 	refused := new(refusal)
 	refusing <- "it is wrong"
@@ -319,10 +319,10 @@ func TestTransportPauses(t *testing.T) {
 		}
 		more.Stop()
 		took := time.Since(begin)
-		tr.close(time.Second)
+		tr.Close(time.Second)
 		listener.Close()
 		server.Wait()
-		if got := tr.figures()[0]; took < (dials-1)*firstPause || got.sent != 0 || got.dropped != messages {
+		if got := tr.Figures()[0]; took < (dials-1)*firstPause || got.Sent != 0 || got.Dropped != messages {
 			t.Errorf("%q: dialled %d times in %v, %d messages, figures %+v", words, dials, took, messages, got)
 		}
 	}
@@ -332,16 +332,16 @@ func TestTransportPauses(t *testing.T) {
 // connection.
 func TestTransportKeepsUntried(t *testing.T) {
 	received, refuse := make(chan uint64, 10), make(chan struct{})
-	n := fakeNode(t, epochsOf(received), Config{})
+	n := fakeNode(t, epochsOf(received))
 	var requests atomic.Int64
 	to := serving(t, func(w http.ResponseWriter, r *http.Request) {
 		if requests.Add(1) == 1 {
 			<-refuse
 			w.Header().Set("Connection", "close")
-			unavailable(w, r, "it starts")
+			fail(w, http.StatusServiceUnavailable, "it starts")
 			return
 		}
-		n.Handler().ServeHTTP(w, r)
+		n.ServeHTTP(w, r)
 	})
 	tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
 	tr.send(to, heartbeat(1))
@@ -354,13 +354,13 @@ func TestTransportKeepsUntried(t *testing.T) {
 	for !lingers() {
 		runtime.Gosched()
 	}
-	tr.queue(to, heartbeat(2)) // the sender is not told of it, but of the refusal
+	tr.Queue(to, heartbeat(2)) // the sender is not told of it, but of the refusal
 	close(refuse)
 	if got := <-received; got != 2 {
 		t.Errorf("received %d", got)
 	}
-	tr.close(plenty)
-	if got := tr.figures()[0]; got.sent != 1 || got.dropped != 1 {
+	tr.Close(plenty)
+	if got := tr.Figures()[0]; got.Sent != 1 || got.Dropped != 1 {
 		t.Errorf("figures %+v", got)
 	}
 }
@@ -368,14 +368,14 @@ func TestTransportKeepsUntried(t *testing.T) {
 // TestPeerStops ends the contexts of all requests, as a node does that stops: a request without an end does not hold it up.
 func TestPeerStops(t *testing.T) {
 	received := make(chan uint64, 1)
-	n := fakeNode(t, epochsOf(received), Config{})
+	n := fakeNode(t, epochsOf(received))
 	ctx, cancel := context.WithCancel(context.Background())
-	server := httptest.NewUnstartedServer(n.Handler())
+	server := httptest.NewUnstartedServer(n)
 	server.Config.BaseContext = func(net.Listener) context.Context { return ctx }
 	server.Start()
 	defer server.Close()
 	l := testLink(t, server.Listener.Addr().String())
-	frame, _ := appendFrame(nil, heartbeat(1))
+	frame, _ := AppendFrame(nil, heartbeat(1))
 	if err := l.send(frame, 1, plenty); err != nil {
 		t.Fatal(err)
 	}
@@ -413,13 +413,13 @@ func TestLinkLastAnswer(t *testing.T) {
 // after the last one.
 func TestTransportLingers(t *testing.T) {
 	received, ended := make(chan uint64, 10), make(chan struct{}, 10)
-	n := fakeNode(t, epochsOf(received), Config{})
+	n := fakeNode(t, epochsOf(received))
 	to := serving(t, func(w http.ResponseWriter, r *http.Request) {
-		n.Handler().ServeHTTP(w, r)
+		n.ServeHTTP(w, r)
 		ended <- struct{}{}
 	})
 	tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
-	defer tr.close(time.Second)
+	defer tr.Close(time.Second)
 	last, late := time.Now(), 0
 	for i := range uint64(5) {
 		tr.send(to, heartbeat(i))
@@ -432,7 +432,7 @@ func TestTransportLingers(t *testing.T) {
 		last = time.Now()
 	}
 	tr.senders.Wait()
-	if got := tr.figures()[0]; got.sent != 5 || got.bodies != 5 || got.dropped != 0 || len(ended) == 0 || len(ended) > 1+late {
+	if got := tr.Figures()[0]; got.Sent != 5 || got.Bodies != 5 || got.Dropped != 0 || len(ended) == 0 || len(ended) > 1+late {
 		t.Errorf("figures %+v, %d requests, %d of them because messages came late", got, len(ended), late)
 	}
 }
@@ -440,12 +440,12 @@ func TestTransportLingers(t *testing.T) {
 // TestTransportTooLarge has a message that no frame holds among others.
 func TestTransportTooLarge(t *testing.T) {
 	received := make(chan uint64, 10)
-	n := fakeNode(t, epochsOf(received), Config{})
-	to := serving(t, n.Handler().ServeHTTP)
+	n := fakeNode(t, epochsOf(received))
+	to := serving(t, n.ServeHTTP)
 	tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
 	large := &wire.Message{From: 1, To: 2, Body: &wire.Reply{Value: make([]byte, maxFrame)}}
 	for i := range uint64(3) {
-		for tr.send(to, large); tr.figures()[0].queued > 0; { // until its sender has taken it alone
+		for tr.send(to, large); tr.Figures()[0].Queued > 0; { // until its sender has taken it alone
 			time.Sleep(time.Millisecond)
 		}
 		for epoch := range uint64(2) {
@@ -455,73 +455,20 @@ func TestTransportTooLarge(t *testing.T) {
 			}
 		}
 	}
-	tr.close(plenty)
-	if got := tr.figures()[0]; got.sent != 6 || got.dropped != 3 {
+	tr.Close(plenty)
+	if got := tr.Figures()[0]; got.Sent != 6 || got.Dropped != 3 {
 		t.Errorf("figures %+v", got)
-	}
-}
-
-// TestPeerStream feeds a node messages of a request without an end, until the node stops.
-func TestPeerStream(t *testing.T) {
-	received := make(chan uint64, 10)
-	n := fakeNode(t, epochsOf(received), Config{})
-	to := serving(t, n.Handler().ServeHTTP)
-	body, more := io.Pipe()
-	said := make(chan *http.Response, 1)
-	var client sync.WaitGroup
-	client.Go(func() {
-		w, err := http.Post("http://"+to+peerPath, "", body)
-		if err != nil {
-			t.Error(err)
-		}
-		said <- w
-	})
-	write := func(text []byte) {
-		if _, err := more.Write(text); err != nil {
-			t.Error(err)
-		}
-	}
-	for i := range uint64(3) {
-		frame, _ := appendFrame(nil, heartbeat(i))
-		write(frame[:7])
-		write(frame[7:])
-		if got := <-received; got != i {
-			t.Errorf("received %d, want %d", got, i)
-		}
-	}
-	large, _ := appendFrame(nil, &wire.Message{Epoch: 3, From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, 10*frameBuffer)}})
-	small, _ := appendFrame(nil, heartbeat(4))
-	write(append(large, small...))
-	if first, second := <-received, <-received; first != 3 || second != 4 {
-		t.Errorf("received %d and %d", first, second)
-	}
-	n.engine.close()
-	write(small)
-	w := <-said
-	if err := more.Close(); err != nil {
-		t.Error(err)
-	}
-	client.Wait()
-	if w == nil {
-		return
-	}
-	defer w.Body.Close()
-	if text, err := io.ReadAll(w.Body); w.StatusCode != http.StatusServiceUnavailable || !w.Close || err != nil {
-		t.Errorf("%s %s, %v", w.Status, text, err)
-	}
-	if len(received) > 0 {
-		t.Error("a node that has stopped takes messages")
 	}
 }
 
 // TestPeerPaused has a sender that falls asleep in the middle of a request, and of a message: when it wakes up it is told
 // nothing that would count against its messages.
 func TestPeerPaused(t *testing.T) {
-	n := fakeNode(t, &fakeMachine{}, Config{})
+	n := fakeNode(t, ignore)
 	n.receiver.timeout = 20 * time.Millisecond
-	frame, _ := appendFrame(nil, heartbeat(1))
+	frame, _ := AppendFrame(nil, heartbeat(1))
 	for _, part := range [][]byte{frame, frame[:7]} {
-		l := testLink(t, serving(t, n.Handler().ServeHTTP))
+		l := testLink(t, serving(t, n.ServeHTTP))
 		if err := l.send(part, 1, plenty); err != nil {
 			t.Fatal(err)
 		}
@@ -546,7 +493,7 @@ func TestLinkRenewsInVain(t *testing.T) {
 		}
 	}
 	pass()
-	d, err := door.New(Doors{SecretFile: put(t, t.TempDir(), "secret", []byte(door.NewSecret()))}, slog.New(slog.DiscardHandler))
+	d, err := door.New(door.Config{Secret: door.NewSecret()}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

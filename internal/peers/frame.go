@@ -1,4 +1,4 @@
-package httpnode
+package peers
 
 import (
 	"bufio"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
 // A body of the peer transport is a sequence of frames: the length of a message in four bytes, most
@@ -22,13 +23,15 @@ const (
 )
 
 var (
-	errFrame      = errors.New("httpnode: malformed frame from a peer")
-	errFramesBusy = errors.New("httpnode: too many large frames are under way; try again later")
+	errFrame = errors.New("peers: malformed frame from a peer")
+
+	// ErrBusy reports a frame that the budget of a Receiver has no room for.
+	ErrBusy = errors.New("peers: too many large frames are under way; try again later")
 )
 
-// appendFrame appends message as one frame. ok is false, and buf unchanged, when the message is too
+// AppendFrame appends message as one frame. ok is false, and buf unchanged, when the message is too
 // large to be sent.
-func appendFrame(buf []byte, message *wire.Message) (_ []byte, ok bool) {
+func AppendFrame(buf []byte, message *wire.Message) (_ []byte, ok bool) {
 	start := len(buf)
 	buf = wire.Append(append(buf, 0, 0, 0, 0), message)
 	size := len(buf) - start - frameHeader
@@ -55,8 +58,8 @@ var (
 )
 
 // release gives back what the last frame needed.
-func (f *frames) release(b *budget) {
-	b.give(&f.held)
+func (f *frames) release(b *budget.Budget) {
+	b.Give(&f.held)
 	if f.large != nil && f.large.Cap() <= batchBytes {
 		largePool.Put(f.large)
 	}
@@ -73,7 +76,7 @@ func (f *frames) ready() bool {
 }
 
 // next reads one frame, whose bytes are valid until it is called again. The error is
-// io.EOF at the end, errFrame for anything malformed or cut off, errFramesBusy when allow does not
+// io.EOF at the end, errFrame for anything malformed or cut off, ErrBusy when allow does not
 // grant a frame its size, that of the reader when its time is over.
 func (f *frames) next(allow func(size int64) bool) ([]byte, error) {
 	header, err := f.reader.Peek(frameHeader)
@@ -89,7 +92,7 @@ func (f *frames) next(allow func(size int64) bool) ([]byte, error) {
 	}
 	whole := f.ready()
 	if !allow(size) {
-		return nil, errFramesBusy
+		return nil, ErrBusy
 	}
 	_, _ = f.reader.Discard(frameHeader) // which is there
 	if whole {

@@ -1,4 +1,4 @@
-package httpnode
+package peers
 
 import (
 	"bufio"
@@ -18,10 +18,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -46,26 +44,17 @@ func (l *logLines) count(part string) int {
 
 func (l *logLines) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
-// epochsOf makes a machine that passes on the epochs of the messages it receives.
-func epochsOf(received chan<- uint64) *fakeMachine {
-	return &fakeMachine{onStep: func(input core.Input, _ *core.Output) {
-		if input.Kind == core.InputMessage {
-			received <- input.Message.Epoch
-		}
-	}}
-}
-
 func TestTransportDelivers(t *testing.T) {
 	const messages = 10_000
 	received := make(chan uint64, messages)
-	n := fakeNode(t, epochsOf(received), Config{})
+	n := fakeNode(t, epochsOf(received))
 	var mu sync.Mutex
 	remotes := map[string]bool{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		remotes[r.RemoteAddr] = true
 		mu.Unlock()
-		n.Handler().ServeHTTP(w, r)
+		n.ServeHTTP(w, r)
 	}))
 	defer server.Close()
 	tr := newTransport("127.3.2.1:1", slog.New(slog.DiscardHandler))
@@ -78,7 +67,7 @@ func TestTransportDelivers(t *testing.T) {
 			}
 		}
 	}
-	tr.close(10 * time.Second)
+	tr.Close(10 * time.Second)
 	close(received)
 	want := uint64(messages - 999)
 	for epoch := range received {
@@ -102,35 +91,23 @@ func TestTransportDelivers(t *testing.T) {
 	}
 }
 
-// TestTransportOtherVersion has a peer of another release on each side.
+// TestTransportOtherVersion sends to a peer that speaks another version.
 func TestTransportOtherVersion(t *testing.T) {
-	lines := new(logLines)
-	n := fakeNode(t, &fakeMachine{}, Config{Logger: lines.logger()})
-	frame := []byte{0, 0, 0, 2, wire.Version + 1, 1}
-	const want = `{"error":"The peer speaks version 2 of the peer protocol, this node version 1; run the same release everywhere","message":"Error in POST"}`
-	for range 3 {
-		wantJSON(t, do(n.Handler(), "POST", peerPath, string(frame), fromHeader, "b:1"), 400, want)
-	}
-	wantJSON(t, do(n.Handler(), "POST", peerPath, string(frame), fromHeader, "c:1"), 400, want)
-	spool.Drain(n.logger)
-	if got := lines.count("run the same release"); got != 2 {
-		t.Errorf("logged %d times, want once for each peer: %s", got, lines.text.String())
-	}
-
+	const want = `{"error":"The peer speaks version 2; run the same release everywhere"}`
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
 			t.Error(err)
 		}
-		write(w, http.StatusBadRequest, []byte(want))
+		http.Error(w, want, http.StatusBadRequest)
 	}))
 	defer server.Close()
-	lines = new(logLines)
+	lines := new(logLines)
 	tr := newTransport("a:1", lines.logger())
 	for range 3 {
 		tr.send(server.Listener.Addr().String(), heartbeat(1))
 		tr.senders.Wait()
 	}
-	tr.close(time.Second)
+	tr.Close(time.Second)
 	if got := lines.count("run the same release"); got != 1 {
 		t.Errorf("the sender logged %d times, want once: %s", got, lines.text.String())
 	}
@@ -152,10 +129,10 @@ func TestTransportLosses(t *testing.T) {
 		tr.senders.Wait()
 		status.Store(http.StatusServiceUnavailable)
 	}
-	if got := tr.figures()[0]; got.sent != 1 || got.bodies != 1 || got.dropped != 3 {
+	if got := tr.Figures()[0]; got.Sent != 1 || got.Bodies != 1 || got.Dropped != 3 {
 		t.Errorf("figures %+v", got)
 	}
-	tr.close(time.Second)
+	tr.Close(time.Second)
 	if got := lines.count("messages=1"); got != 1 {
 		t.Errorf("losses logged %d times within a minute, want once: %s", got, lines.text.String())
 	}
@@ -164,22 +141,22 @@ func TestTransportLosses(t *testing.T) {
 // TestTransportTogether wants what is queued before a flush in one body.
 func TestTransportTogether(t *testing.T) {
 	received := make(chan uint64, 10)
-	n := fakeNode(t, epochsOf(received), Config{})
-	server := httptest.NewServer(n.Handler())
+	n := fakeNode(t, epochsOf(received))
+	server := httptest.NewServer(n)
 	defer server.Close()
 	tr := newTransport("a:1", slog.New(slog.DiscardHandler))
 	for i := range uint64(10) {
-		tr.queue(server.Listener.Addr().String(), heartbeat(i))
+		tr.Queue(server.Listener.Addr().String(), heartbeat(i))
 	}
 	if tr.peers[server.Listener.Addr().String()].bodies != 0 {
 		t.Error("delivered before the flush")
 	}
-	tr.flush()
+	tr.Flush()
 	tr.senders.Wait()
-	if got := tr.figures()[0]; got.sent != 10 || got.bodies != 1 {
-		t.Errorf("%d messages in %d bodies, want 10 in 1", got.sent, got.bodies)
+	if got := tr.Figures()[0]; got.Sent != 10 || got.Bodies != 1 {
+		t.Errorf("%d messages in %d bodies, want 10 in 1", got.Sent, got.Bodies)
 	}
-	tr.close(time.Second)
+	tr.Close(time.Second)
 }
 
 // TestLinkStale closes the connection under a link that rests: the next body arrives over a new one.
@@ -187,7 +164,7 @@ func TestLinkStale(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
 	defer server.Close()
 	tr := newTransport("a:1", slog.New(slog.DiscardHandler))
-	defer tr.close(time.Second)
+	defer tr.Close(time.Second)
 	to := server.Listener.Addr().String()
 	for range 2 {
 		tr.send(to, heartbeat(1))
@@ -198,45 +175,12 @@ func TestLinkStale(t *testing.T) {
 		}
 	}
 	p := tr.peers[to]
-	if got := p.figures(); got.sent != 2 || got.dropped != 0 {
-		t.Errorf("%d delivered, %d lost; want 2, 0", got.sent, got.dropped)
+	if got := p.figures(); got.Sent != 2 || got.Dropped != 0 {
+		t.Errorf("%d delivered, %d lost; want 2, 0", got.Sent, got.Dropped)
 	}
 	p.closeIdle()
 	if p.link.conn != nil {
 		t.Error("a connection that rests too long stays open")
-	}
-}
-
-// TestCloseDelivers closes a node while a message is under way and another waits for it.
-func TestCloseDelivers(t *testing.T) {
-	entered, leave := make(chan struct{}, 2), make(chan struct{})
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, err := io.Copy(io.Discard, r.Body) // the first request ends when nothing more comes
-		if entered <- struct{}{}; err != nil {
-			t.Error(err)
-		}
-		<-leave
-		w.WriteHeader(http.StatusNoContent)
-	}))
-	defer server.Close()
-	n, err := New(Config{Machine: core.Config{Address: testAddress}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	n.transport.send(server.Listener.Addr().String(), heartbeat(1))
-	<-entered
-	n.transport.send(server.Listener.Addr().String(), heartbeat(2))
-	closed := make(chan error, 1)
-	go func() { closed <- n.Close() }()
-	<-n.transport.closing
-	close(leave)
-	if err := <-closed; err != nil {
-		t.Error(err)
-	}
-	select {
-	case <-entered:
-	default:
-		t.Error("what had been sent was not delivered")
 	}
 }
 
@@ -247,7 +191,7 @@ func TestTransportNoNode(t *testing.T) {
 	tr := newTransport("a:1", lines.logger())
 	tr.send(server.Listener.Addr().String(), heartbeat(1))
 	tr.senders.Wait()
-	tr.close(time.Second)
+	tr.Close(time.Second)
 	if lines.count("HTTP status 404") != 1 {
 		t.Errorf("log: %s", lines.text.String())
 	}
@@ -278,7 +222,7 @@ func TestTransportHanging(t *testing.T) {
 		t.Errorf("%d queued, %d dropped, newest %d", queued, dropped, newest)
 	}
 	begin = time.Now()
-	tr.close(50 * time.Millisecond)
+	tr.Close(50 * time.Millisecond)
 	if took := time.Since(begin); took > time.Second {
 		t.Errorf("closing took %v", took)
 	}
@@ -307,8 +251,8 @@ func TestPeerQueueBytes(t *testing.T) {
 
 // countingServer is a node that passes on the epochs it receives, and counts its connections.
 func countingServer(t *testing.T, received chan<- uint64, open *atomic.Int64) (address string) {
-	n := fakeNode(t, epochsOf(received), Config{})
-	server := httptest.NewUnstartedServer(n.Handler())
+	n := fakeNode(t, epochsOf(received))
+	server := httptest.NewUnstartedServer(n)
 	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
 		switch state {
 		case http.StateNew:
@@ -330,7 +274,7 @@ func TestTransportFollows(t *testing.T) {
 	received := make(chan uint64, 10)
 	stays, goes := countingServer(t, received, &open), countingServer(t, received, &open)
 	tr := newTransport("a:1", slog.New(slog.DiscardHandler))
-	defer tr.close(time.Second)
+	defer tr.Close(time.Second)
 	both := func() {
 		tr.send(stays, heartbeat(1))
 		tr.send(goes, heartbeat(2))
@@ -354,14 +298,14 @@ func TestTransportFollows(t *testing.T) {
 	if len(received) != 2 || peer(goes) != first {
 		t.Fatalf("%d received, the peer is %v", len(received), peer(goes))
 	}
-	tr.follow([]string{stays, goes})
+	tr.Follow([]string{stays, goes})
 	both()
-	tr.follow([]string{stays})
+	tr.Follow([]string{stays})
 	tr.send(goes, heartbeat(3))
 	tr.senders.Wait()
 	rest()
-	if len(received) != 5 || peer(goes) != nil || peer(stays) == nil || len(tr.figures()) != 1 {
-		t.Errorf("%d received; peers %v", len(received), tr.figures())
+	if len(received) != 5 || peer(goes) != nil || peer(stays) == nil || len(tr.Figures()) != 1 {
+		t.Errorf("%d received; peers %v", len(received), tr.Figures())
 	}
 	for deadline := time.Now().Add(5 * time.Second); open.Load() > 0 && time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)
@@ -374,7 +318,7 @@ func TestTransportFollows(t *testing.T) {
 	if p := peer(goes); p == nil || !p.stranger {
 		t.Errorf("the peer is %+v", p)
 	}
-	tr.follow([]string{stays, goes})
+	tr.Follow([]string{stays, goes})
 	rest()
 	if p := peer(goes); p == nil || p.stranger {
 		t.Errorf("a member is forgotten: %+v", p)
@@ -390,14 +334,14 @@ func TestTransportPeersBounded(t *testing.T) {
 	if len(tr.peers) > maxPeers {
 		t.Errorf("%d peers are remembered", len(tr.peers))
 	}
-	tr.close(0)
+	tr.Close(0)
 	tr.send("127.0.0.1:1", heartbeat(1)) // after close: nothing
 }
 
 func TestFrames(t *testing.T) {
 	var body []byte
 	for i := range uint64(3) {
-		body, _ = appendFrame(body, heartbeat(i))
+		body, _ = AppendFrame(body, heartbeat(i))
 	}
 	all := func(int64) bool { return true }
 	in := &frames{reader: bufio.NewReader(bytes.NewReader(body))}
@@ -421,36 +365,5 @@ func TestFrames(t *testing.T) {
 		if in.large.Cap() > 1<<10 {
 			t.Errorf("%q made the reader allocate %d bytes", bad, in.large.Cap())
 		}
-	}
-}
-
-func TestPeerGarbage(t *testing.T) {
-	n := fakeNode(t, &fakeMachine{}, Config{})
-	for _, body := range []string{"x", "\x00\x00\x00\x02\x01\xff", "\x00\x00\x00\x00"} {
-		w := do(n.Handler(), "POST", peerPath, body)
-		if w.Code != http.StatusBadRequest || w.Header().Get("Content-Type") != "application/json" {
-			t.Errorf("%q: %d %s", body, w.Code, w.Body)
-		}
-	}
-}
-
-// TestRefusedWhileDraining checks what a stopping node still does.
-func TestRefusedWhileDraining(t *testing.T) {
-	received := make(chan uint64, 1)
-	n := fakeNode(t, epochsOf(received), Config{})
-	n.leaving.Store(true)
-	w := do(n.Handler(), "GET", "/", "")
-	if w.Code == http.StatusServiceUnavailable || w.Header().Get("Connection") != "close" {
-		t.Errorf("before it drains: %d, connection %q", w.Code, w.Header().Get("Connection"))
-	}
-	n.draining.Store(true)
-	w = do(n.Handler(), "GET", "/key-value-store/x", "")
-	wantJSON(t, w, 503, `{"error":"The node is shutting down","message":"Error in GET"}`)
-	if w.Header().Get("Connection") != "close" {
-		t.Error("the connection is kept")
-	}
-	body, _ := appendFrame(nil, heartbeat(7))
-	if w := do(n.Handler(), "POST", peerPath, string(body)); w.Code != http.StatusNoContent || <-received != 7 {
-		t.Errorf("peers are refused: %d %s", w.Code, w.Body)
 	}
 }

@@ -1,4 +1,4 @@
-package httpnode
+package peers
 
 import (
 	"time"

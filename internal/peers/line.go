@@ -1,4 +1,4 @@
-package httpnode
+package peers
 
 import (
 	"bufio"
@@ -58,12 +58,12 @@ type refusal struct {
 	temporary bool
 }
 
-func (r *refusal) Error() string { return "httpnode: the peer answers: " + r.reason }
+func (r *refusal) Error() string { return "peers: the peer answers: " + r.reason }
 
 var (
-	errSilent  = errors.New("httpnode: the peer does not answer")
-	errUnasked = errors.New("httpnode: the peer answers what was not asked")
-	errOverdue = errors.New("httpnode: the peer is back, and has not answered")
+	errSilent  = errors.New("peers: the peer does not answer")
+	errUnasked = errors.New("peers: the peer answers what was not asked")
+	errOverdue = errors.New("peers: the peer is back, and has not answered")
 )
 
 const endOfRequest = "0\r\n\r\n"

@@ -1,4 +1,4 @@
-package httpnode
+package peers
 
 import (
 	"sync"
@@ -11,6 +11,7 @@ import (
 const (
 	maxQueued      = 4096
 	maxQueuedBytes = 64 << 20
+	maxPooled      = 64 << 10 // of a buffer that is kept for the next body
 )
 
 // How long a sender pauses after its first failure in a row, and at most.
@@ -234,22 +235,20 @@ func (p *peer) takeDropped() uint64 {
 	return n
 }
 
-// peerFigures are counts of one peer's transport.
-type peerFigures struct {
-	address             string
-	queued, queuedBytes int
-	sent, bodies        uint64
-	dropped             uint64
-	stranger            bool
-	refusal             string
-	met                 bool
+// Figures are the counts of the way to one peer.
+type Figures struct {
+	Address             string
+	Queued, QueuedBytes int
+	Sent, Bodies        uint64 // messages that were delivered, in so many bodies
+	Dropped             uint64
+	Stranger            bool // the peer is no member
 }
 
-func (p *peer) figures() peerFigures {
+func (p *peer) figures() Figures {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return peerFigures{
-		address: p.address, queued: len(p.queue), queuedBytes: p.bytes, sent: p.sent, bodies: p.bodies, dropped: p.dropped,
-		stranger: p.stranger, refusal: p.refusal, met: p.met,
+	return Figures{
+		Address: p.address, Queued: len(p.queue), QueuedBytes: p.bytes, Sent: p.sent, Bodies: p.bodies, Dropped: p.dropped,
+		Stranger: p.stranger,
 	}
 }

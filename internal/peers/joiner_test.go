@@ -1,4 +1,4 @@
-package httpnode
+package peers
 
 import (
 	"bytes"
@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -93,32 +92,28 @@ func TestTransportJoins(t *testing.T) {
 	var peers []string
 	var received [2][]*wire.Message
 	for i := range received {
-		n := fakeNode(t, &fakeMachine{onStep: func(input core.Input, _ *core.Output) {
-			if input.Kind == core.InputMessage {
-				received[i] = append(received[i], input.Message)
-			}
-		}}, Config{})
-		server := httptest.NewServer(n.Handler())
+		n := fakeNode(t, func(m *wire.Message) { received[i] = append(received[i], m) })
+		server := httptest.NewServer(n)
 		defer server.Close()
 		peers = append(peers, server.Listener.Addr().String())
 	}
 	for seq := range uint64(writes) {
 		m := piece(seq, seq+1, 1)
 		for _, peer := range peers {
-			tr.queue(peer, m)
+			tr.Queue(peer, m)
 			if seq == 9 {
-				tr.queue(peer, heartbeat(9))
+				tr.Queue(peer, heartbeat(9))
 			}
 		}
 	}
-	tr.flush()
+	tr.Flush()
 	tr.senders.Wait()
-	for _, f := range tr.figures() {
-		if f.sent != writes+1 || f.bodies != 1 || f.dropped != 0 {
-			t.Errorf("%d messages in %d bodies, %d dropped", f.sent, f.bodies, f.dropped)
+	for _, f := range tr.Figures() {
+		if f.Sent != writes+1 || f.Bodies != 1 || f.Dropped != 0 {
+			t.Errorf("%d messages in %d bodies, %d dropped", f.Sent, f.Bodies, f.Dropped)
 		}
 	}
-	tr.close(time.Second)
+	tr.Close(time.Second)
 	for i := range received {
 		var counts []int
 		var seq uint64

@@ -1,0 +1,36 @@
+package httpnode
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/julienschmidt/httprouter"
+
+	"github.com/sequitur-kv/sequitur/internal/peers"
+)
+
+// connect gives the engine its ways to and from the peers.
+func (n *Node) connect() {
+	n.transport = peers.NewTransport(n.Address(), n.logger, n.door, n.config.Dialer)
+	n.engine = newEngine(n.config.Log, n.logger, n.transport.Queue)
+	n.engine.flush = n.transport.Flush
+	n.engine.follow = n.transport.Follow
+	n.engine.refused = func(m machine) string { return n.transport.ShutOut(m.Configuration(), m.Up) }
+	n.receiver = peers.NewReceiver(n.transport, n.engine.receive)
+	n.receiver.Frames.Limit = max(n.config.share(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
+}
+
+// servePeer answers 204 when every message of a peer was fed to the machine.
+func (n *Node) servePeer(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	err := n.receiver.Receive(w, r)
+	switch stopped := n.engine.err(); {
+	case stopped != nil:
+		refuseStopped(w, r, stopped)
+	case errors.Is(err, peers.ErrBusy):
+		unavailable(w, r, sentence(err))
+	case err != nil:
+		fail(w, r, http.StatusBadRequest, sentence(err))
+	default:
+		w.WriteHeader(http.StatusNoContent)
+	}
+}

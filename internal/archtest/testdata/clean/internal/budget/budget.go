@@ -1,0 +1,2 @@
+// Package budget imports nothing.
+package budget

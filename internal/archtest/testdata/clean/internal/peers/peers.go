@@ -1,0 +1,2 @@
+// Package peers imports nothing.
+package peers
