@@ -15,6 +15,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 // backupPatience is how long nothing may come of a backup.
@@ -98,7 +99,7 @@ func (r *fileReport) sentence() string {
 		origin += " of store " + r.Cluster
 	}
 	return fmt.Sprintf("%s: %s keys and %s deletions of %s at %s, %.1f MiB",
-		r.File, thousands(r.Keys), thousands(r.Deletions), origin, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
+		r.File, words.Grouped(r.Keys), words.Grouped(r.Deletions), origin, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
 }
 
 // reserve keeps other backups away from a name until it is released.

@@ -22,6 +22,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 // command runs a command line in this process.
@@ -243,7 +244,7 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 			live++
 		}
 	}
-	if want := fmt.Sprintf("standard output: %s keys", thousands(uint64(live))); live == 0 || !strings.HasPrefix(say, want) {
+	if want := fmt.Sprintf("standard output: %s keys", words.Grouped(uint64(live))); live == 0 || !strings.HasPrefix(say, want) {
 		t.Errorf("a backup to the standard output says %q, want %q", say, want)
 	}
 	if sent, say := command(t, exitFailed, "backup", elsewhere.Listener.Addr().String(), "-"); sent != "" || !strings.Contains(say, "name the node itself") {

@@ -11,9 +11,12 @@ import (
 	"time"
 )
 
-// serveDebug serves profiles of this process under /debug/pprof/ until stop is called. They are for
-// whoever runs the node: on an address that others reach, that is logged as a warning.
+// serveDebug serves profiles of this process under /debug/pprof/ until stop is called; nothing
+// without an address. Profiles are for the operator, so an address that others reach gets a warning.
 func serveDebug(address string, logger *slog.Logger) (stop func(), err error) {
+	if address == "" {
+		return func() {}, nil
+	}
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("cannot serve profiles on %s: %w", address, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 // The store of the demonstration.
@@ -54,7 +55,7 @@ func runDemo(parent context.Context, env environment) error {
 	store.run(ctx)
 	if store.waitReady(ctx) {
 		fmt.Fprintf(env.stdout, "%s in %s on %s to %s, ready in %.1f s\n",
-			plural(demoNodes, "node"), plural(demoShards, "shard"), addresses[0], addresses[demoNodes-1], time.Since(begin).Seconds())
+			words.Counted(demoNodes, "node"), words.Counted(demoShards, "shard"), addresses[0], addresses[demoNodes-1], time.Since(begin).Seconds())
 		t := newTour(ctx, env.stdout, addresses)
 		defer t.close()
 		t.walk(store)

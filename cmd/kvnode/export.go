@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 func newExportCommand(env environment) *cobra.Command {
@@ -75,7 +76,7 @@ func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer
 			if ctx.Err() != nil {
 				err = errors.New("interrupted")
 			}
-			return fmt.Errorf("%s keys are exported, the rest is missing: %w", thousands(keys), err)
+			return fmt.Errorf("%s keys are exported, the rest is missing: %w", words.Grouped(keys), err)
 		}
 		var entries [][]byte
 		if entries, next, err = splitPage(text); err != nil {
@@ -87,7 +88,7 @@ func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer
 		}
 		keys += uint64(len(entries))
 	}
-	_, err := fmt.Fprintf(env.stderr, "%s keys are exported\n", thousands(keys))
+	_, err := fmt.Fprintf(env.stderr, "%s keys are exported\n", words.Grouped(keys))
 	return err
 }
 

@@ -22,6 +22,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/lines"
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 const (
@@ -130,14 +131,14 @@ func (i *importing) run(ctx context.Context, file io.Reader) error {
 		}
 		if time.Since(i.told) > importNews {
 			i.told = time.Now()
-			fmt.Fprintf(i.env.stderr, "%s: line %s\n", i.name, thousands(i.done))
+			fmt.Fprintf(i.env.stderr, "%s: line %s\n", i.name, words.Grouped(i.done))
 		}
 	}
 	if err := text.Err(); err != nil {
 		return i.interrupted(ctx, fmt.Errorf("%s cannot be read: %w", i.name, err))
 	}
 	if i.from > i.line+1 {
-		return usagef("%s ends with line %s; there is none to go on with", i.name, thousands(i.line))
+		return usagef("%s ends with line %s; there is none to go on with", i.name, words.Grouped(i.line))
 	}
 	fmt.Fprintf(i.env.stdout, "%s: %s imported\n", i.name, linesAre(i.written))
 	switch i.expired {
@@ -145,7 +146,7 @@ func (i *importing) run(ctx context.Context, file io.Reader) error {
 	case 1:
 		fmt.Fprintf(i.env.stdout, "%s: 1 line has expired, so its key is deleted\n", i.name)
 	default:
-		fmt.Fprintf(i.env.stdout, "%s: %s lines have expired, so their keys are deleted\n", i.name, thousands(i.expired))
+		fmt.Fprintf(i.env.stdout, "%s: %s lines have expired, so their keys are deleted\n", i.name, words.Grouped(i.expired))
 	}
 	if n := i.store.unknown.Load(); n > 0 {
 		fmt.Fprintf(i.env.stderr, "%s: %s again, as a node had not said whether it made them. If it was paused it may make them late, "+
@@ -173,14 +174,14 @@ func linesAre(n uint64) string {
 	if n == 1 {
 		return "1 line is"
 	}
-	return thousands(n) + " lines are"
+	return words.Grouped(n) + " lines are"
 }
 
 func linesWere(n int64) string {
 	if n == 1 {
 		return "1 line was written"
 	}
-	return thousands(uint64(n)) + " lines were written"
+	return words.Grouped(uint64(n)) + " lines were written"
 }
 
 // interrupted says what is known of an import that ended before its file.

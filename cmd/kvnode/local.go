@@ -13,6 +13,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/spool"
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 // maxLocal bounds the nodes of one process.
@@ -21,59 +22,56 @@ const maxLocal = 64
 type localOptions struct{ nodes, port int }
 
 // runLocal runs a whole store until a signal comes: in this process, or with disks as a process for each node.
-func runLocal(cmd *cobra.Command, env environment, options localOptions) error {
+func runLocal(cmd *cobra.Command, env environment, local localOptions) error {
 	outlive()
 	settings := source{cmd, env.getenv}
-	for _, s := range []setting{socketAddress, listenAddress, viewSetting} {
-		if cmd.Flags().Changed(s.flag) {
-			return usagef("--%s is for one node; with --local it follows from --port", s.flag)
+	for _, flag := range []string{socketAddress, listenAddress, viewFlag} {
+		if cmd.Flags().Changed(flag) {
+			return usagef("--%s is for one node; with --local it follows from --port", flag)
 		}
 	}
-	if cmd.Flags().Changed(recordAgain.flag) {
+	if cmd.Flags().Changed(recordAgain) {
 		return usagef("--record-again is for one node; with --local none starts again by itself")
 	}
-	if options.nodes < 1 || options.nodes > maxLocal {
-		return usagef("--local is %d; 1 to %d nodes fit into one process", options.nodes, maxLocal)
+	if local.nodes < 1 || local.nodes > maxLocal {
+		return usagef("--local is %d; 1 to %d nodes fit into one process", local.nodes, maxLocal)
 	}
-	if options.port < 1 || options.port+options.nodes-1 > 65535 {
-		return usagef("--port is %d; ports %d to %d would be needed", options.port, options.port, options.port+options.nodes-1)
+	if local.port < 1 || local.port+local.nodes-1 > 65535 {
+		return usagef("--port is %d; ports %d to %d would be needed", local.port, local.port, local.port+local.nodes-1)
 	}
 	if err := settings.localDoors(); err != nil {
 		return err
 	}
-	var shared httpnode.Config
-	if err := settings.shared(&shared); err != nil {
+	o, err := settings.options()
+	if err == nil && o.storage.dir != "" { // else it keeps nothing: such a store is for trying out
+		err = settings.completeStorage(o, "")
+	}
+	if err != nil {
 		return err
 	}
+	shared := &o.Config
 	shared.Recording.Again = false
-	var err error
-	if shared.Logger, err = newLogger(settings, env.stderr, slog.LevelWarn); err != nil {
+	if shared.Logger, err = settings.newLogger(o, env.stderr, slog.LevelWarn); err != nil {
 		return err
 	}
 	defer spool.Drain(shared.Logger)
 	ctx, stop := untilSignal(cmd.Context())
 	defer stop()
 	begin := time.Now()
-	addresses := make([]string, options.nodes)
+	addresses := make([]string, local.nodes)
 	for i := range addresses {
-		addresses[i] = localAddress(options.port + i)
+		addresses[i] = localAddress(local.port + i)
 	}
-	root, err := settings.localStorage()
+	if o.storage.dir != "" {
+		return runProcesses(ctx, settings, env, *shared, o.storage, addresses)
+	}
+	stopDebug, err := serveDebug(o.debugAddress, shared.Logger)
 	if err != nil {
 		return err
 	}
-	if root.dir != "" {
-		return runProcesses(ctx, settings, env, shared, root, addresses)
-	}
-	if address, _ := settings.text(debugAddress); address != "" {
-		stopDebug, err := serveDebug(address, shared.Logger)
-		if err != nil {
-			return err
-		}
-		defer stopDebug()
-	}
+	defer stopDebug()
 	boundGarbage(shared.MaxMemory)
-	store, err := newLocalStore(shared, addresses)
+	store, err := newLocalStore(*shared, addresses)
 	if err != nil {
 		return err
 	}
@@ -84,6 +82,14 @@ func runLocal(cmd *cobra.Command, env environment, options localOptions) error {
 	}
 	return store.wait()
 }
+
+// localConfig is the configuration of one of the nodes at addresses.
+func localConfig(config httpnode.Config, addresses []string, i int) httpnode.Config {
+	config.Machine.Address, config.Machine.View, config.ListenAddress = addresses[i], addresses, ""
+	return config
+}
+
+func localAddress(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
 
 // localStore is a store in one process: nodes with a listener each, that talk over HTTP.
 type localStore struct {
@@ -190,7 +196,7 @@ func (s source) announcement(doors *httpnode.Doors, addresses []string, shards [
 	curl, scheme := s.curl(doors)
 	first, last := addresses[0], addresses[max(0, len(addresses)-2)]
 	fmt.Fprintf(w, "%s, %s, %s, ready in %.1f s           Ctrl-C stops all\n",
-		plural(len(addresses), "node"), plural(len(shards), "shard"), kept, took.Seconds())
+		words.Counted(len(addresses), "node"), words.Counted(len(shards), "shard"), kept, took.Seconds())
 	for _, shard := range shards {
 		fmt.Fprintf(w, "  shard %-3s %s\n", shard.ID, strings.Join(shard.Members, "  "))
 	}
@@ -198,11 +204,4 @@ func (s source) announcement(doors *httpnode.Doors, addresses []string, shards [
 	fmt.Fprintf(w, "  %s %s://%s/key-value-store/greeting\n", curl, scheme, last)
 	fmt.Fprintf(w, "or open %s://%s/ in a browser\n", scheme, first)
 	return w.String()
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

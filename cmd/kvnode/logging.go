@@ -34,20 +34,18 @@ func briefly(write func()) {
 func outlive() { signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) }
 
 // newLogger makes the logger that the settings ask for. Logs go to the standard error stream, and nobody waits for it.
-func newLogger(s source, w io.Writer, level slog.Level) (*slog.Logger, error) {
-	if text, name := s.text(logLevel); text != "" {
-		if err := level.UnmarshalText([]byte(text)); err != nil {
-			return nil, usagef("%s is %q; debug, info, warn or error is expected", name, text)
-		}
+func (s source) newLogger(o *options, w io.Writer, level slog.Level) (*slog.Logger, error) {
+	if o.logLevel != "" && level.UnmarshalText([]byte(o.logLevel)) != nil {
+		return nil, s.refuse(logLevel, "debug, info, warn or error is expected")
 	}
 	options := &slog.HandlerOptions{Level: level}
-	switch text, name := s.text(logFormat); {
+	switch text := o.logFormat; {
 	case strings.EqualFold(text, "text") || text == "" && isTerminal(w):
 		return spool.Logger(slog.New(slog.NewTextHandler(w, options))), nil
 	case strings.EqualFold(text, "json") || text == "":
 		return spool.Logger(slog.New(slog.NewJSONHandler(w, options))), nil
 	default:
-		return nil, usagef("%s is %q; text or json is expected", name, text)
+		return nil, s.refuse(logFormat, "text or json is expected")
 	}
 }
 

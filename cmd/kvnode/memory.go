@@ -9,17 +9,10 @@ import (
 	"strings"
 )
 
-// memory reads how many bytes the process may take: what is given, or else what its container may; 0: no limit.
-func (s source) memory() (uint64, error) {
-	most, err := s.size(math.MaxInt64, maxMemory)
-	if err != nil || most > 0 {
-		return most, err
-	}
-	groups, err := os.ReadFile("/proc/self/cgroup")
-	if err != nil { // no Linux
-		return 0, nil
-	}
-	return containerMemory("/sys/fs/cgroup", string(groups)), nil
+// memoryLimit is how many bytes the container of the process may take; 0: no limit.
+func memoryLimit() uint64 {
+	groups, _ := os.ReadFile("/proc/self/cgroup") // none outside of Linux
+	return containerMemory("/sys/fs/cgroup", string(groups))
 }
 
 // containerMemory is the least limit of memory of the control groups that a process is in; 0: none. root is where they are

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -18,26 +19,25 @@ import (
 func runNode(cmd *cobra.Command, env environment) error {
 	outlive()
 	settings := source{cmd, env.getenv}
-	config, lonely, err := settings.node()
+	o, err := settings.options()
 	if err != nil {
 		return err
 	}
-	if config.Logger, err = newLogger(settings, env.stderr, slog.LevelInfo); err != nil {
+	lonely := o.Machine.Address == ""
+	if err := cmp.Or(settings.completeAddresses(o), settings.completeStorage(o, o.Machine.Address)); err != nil {
 		return err
 	}
-	defer spool.Drain(config.Logger)
-	storage, err := settings.storage(config.Machine.Address)
-	if err != nil {
-		return err
-	}
-	if config.Recording.Again && storage.dir == "" {
+	if o.Recording.Again && o.storage.dir == "" {
 		return usagef("--record-again is given to a node that keeps nothing on disk; it would forget everything when it starts again")
 	}
-	boundGarbage(config.MaxMemory)
-	storage.maxMemory = config.MaxMemory
+	if o.Logger, err = settings.newLogger(o, env.stderr, slog.LevelInfo); err != nil {
+		return err
+	}
+	defer spool.Drain(o.Logger)
+	boundGarbage(o.MaxMemory)
 	child := env.getenv(childVariable) != ""
-	config.Stop.Together = child
-	node, err := newNode(config, storage)
+	o.Stop.Together = child
+	node, err := newNode(o.Config, o.storage)
 	if err != nil {
 		return err
 	}
@@ -47,20 +47,18 @@ func runNode(cmd *cobra.Command, env environment) error {
 		ctx = obey(ctx, node, env.stdout)
 	}
 	if lonely {
-		config.Logger.Info("no SOCKET_ADDRESS is given: a store of one node on " + defaultAddress)
+		o.Logger.Info("no SOCKET_ADDRESS is given: a store of one node on " + defaultAddress)
 	}
-	if address, _ := settings.text(debugAddress); address != "" {
-		stopDebug, err := serveDebug(address, config.Logger)
-		if err != nil {
-			return err
-		}
-		defer stopDebug()
+	stopDebug, err := serveDebug(o.debugAddress, o.Logger)
+	if err != nil {
+		return err
 	}
+	defer stopDebug()
 	for {
 		if err = node.Run(ctx); !errors.Is(err, httpnode.ErrRecorded) {
 			return err
 		}
-		if node, err = newNode(config, storage); err != nil {
+		if node, err = newNode(o.Config, o.storage); err != nil {
 			return err
 		}
 	}

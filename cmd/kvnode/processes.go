@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"time"
 
@@ -88,8 +87,8 @@ func runProcesses(ctx context.Context, settings source, env environment, shared 
 
 // ofChild are the arguments of one node: all that was set for the store, and what is its own.
 func (s source) ofChild(root storage, addresses []string, i int) (args []string) {
-	own := map[setting]string{
-		socketAddress: addresses[i], listenAddress: addresses[i], viewSetting: strings.Join(addresses, ","),
+	own := map[string]string{
+		socketAddress: addresses[i], listenAddress: addresses[i], viewFlag: strings.Join(addresses, ","),
 		dataDir: root.of(addresses[i]).dir, recordAgain: "",
 	}
 	if i > 0 {
@@ -98,12 +97,12 @@ func (s source) ofChild(root storage, addresses []string, i int) (args []string)
 	if level, _ := s.text(logLevel); level == "" {
 		own[logLevel] = "warn"
 	}
-	for _, one := range slices.Concat(allSettings, doorSettings) {
-		text, ok := own[one]
+	for _, one := range new(options).settings() {
+		text, ok := own[one.flag]
 		if !ok {
-			text, _ = s.text(one)
+			text, _ = s.text(one.flag)
 		}
-		if text != "" || s.getenv(one.variable) != "" { // an empty flag beats the variable
+		if text != "" || s.getenv(variableOf(one.flag)) != "" { // an empty flag beats the variable
 			args = append(args, "--"+one.flag+"="+text)
 		}
 	}

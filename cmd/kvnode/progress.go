@@ -6,6 +6,8 @@ import (
 
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
+
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 // bar is the line that a terminal shows while keys are read; elsewhere there is none.
@@ -29,7 +31,7 @@ func newBar(env environment, what string, keys uint64) *bar {
 		mpb.BarRemoveOnComplete(),
 		mpb.PrependDecorators(decor.Name(what+"  ")),
 		mpb.AppendDecorators(decor.Percentage(decor.WCSyncSpace), decor.Any(func(s decor.Statistics) string {
-			return fmt.Sprintf("   %s keys", thousands(uint64(s.Current)))
+			return fmt.Sprintf("   %s keys", words.Grouped(uint64(s.Current)))
 		})),
 	)
 	return b

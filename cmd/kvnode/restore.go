@@ -47,7 +47,7 @@ from all of them, and the others with empty directories.`,
 			var report *restoreReport
 			var err error
 			if check {
-				if cmd.Flags().Changed(dataDir.flag) {
+				if cmd.Flags().Changed(dataDir) {
 					return usagef("--check writes nothing, so --data-dir has no use; leave one of them out")
 				}
 				report, err = checkBackups(ctx, env, args)
@@ -65,9 +65,7 @@ from all of them, and the others with empty directories.`,
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&check, "check", false, "only check the FILEs, and write nothing")
-	for _, s := range []setting{dataDir, socketAddress} {
-		command.Flags().String(s.flag, "", s.usage+" ["+s.variable+"]")
-	}
+	addFlags(command, only(new(options).settings(), dataDir, socketAddress))
 	return command
 }
 
@@ -101,19 +99,21 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 
 // restoreHere restores into the directory that the settings name.
 func restoreHere(ctx context.Context, env environment, settings source, files []string) (*restoreReport, error) {
-	address, _ := settings.text(socketAddress)
-	address = cmp.Or(address, defaultAddress)
+	o := new(options)
+	if err := settings.fill(only(o.settings(), socketAddress, dataDir, inMemory)); err != nil {
+		return nil, err
+	}
+	address := cmp.Or(o.Machine.Address, defaultAddress)
 	if err := httpnode.CheckAddress(address); err != nil {
 		return nil, usageError{fmt.Errorf("%w; got %q", err, address)}
 	}
-	place, err := settings.storage(address)
-	switch {
+	switch err := settings.completeStorage(o, address); {
 	case err != nil:
 		return nil, err
-	case place.dir == "":
+	case o.storage.dir == "":
 		return nil, usagef("the node keeps nothing on disk, so there is nothing to restore into; leave IN_MEMORY out")
 	}
-	return restore(ctx, env, files, place.dir)
+	return restore(ctx, env, files, o.storage.dir)
 }
 
 // restore checks all files before it writes anything.

@@ -40,11 +40,7 @@ kvnode --local 6 --shard-count 2 runs a whole store in one process, for trying i
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	root.CompletionOptions.HiddenDefaultCmd = true
 	flags := root.Flags()
-	addFlags(root, allSettings...)
-	addFlags(root, doorSettings...)
-	for _, s := range []setting{inMemory, replace, keepDeletions, noPage, recordHidden, recordAgain, tlsOptional} {
-		flags.Lookup(s.flag).NoOptDefVal = "true"
-	}
+	addFlags(root, new(options).settings())
 	flags.BoolVar(&version, "version", false, "print the version")
 	flags.IntVar(&local.nodes, "local", 0, "run a store of this many nodes on 127.0.0.1: in this process, or with --data-dir as a process each")
 	flags.IntVar(&local.port, "port", 8081, "first port with --local")

@@ -19,19 +19,6 @@ var units = map[string]uint64{
 
 const wantedSize = "a number of bytes is expected, such as 100000000, 96MiB or 1.5G (M is a million, Mi is 2^20)"
 
-// size returns a number of bytes of at least 1, or 0 when it is not given.
-func (s source) size(most uint64, of setting) (uint64, error) {
-	text, name := s.text(of)
-	if text == "" {
-		return 0, nil
-	}
-	n, ok := readSize(text)
-	if !ok || n < 1 || n > most {
-		return 0, usagef("%s is %q; %s", name, text, wantedSize)
-	}
-	return n, nil
-}
-
 // readSize reads a number of bytes as people write it. Less than a byte is cut off.
 func readSize(text string) (bytes uint64, ok bool) {
 	number := strings.TrimRight(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")

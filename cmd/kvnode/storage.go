@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"log/slog"
-	"math"
 	"path/filepath"
 	"strings"
 
@@ -23,39 +22,17 @@ type storage struct {
 	maxMemory uint64 // of the process, in bytes; 0: no limit
 }
 
-// storage reads where the node at an address keeps its data.
-func (s source) storage(address string) (storage, error) {
-	memory, err := s.yes(inMemory)
-	if err != nil {
-		return storage{}, err
+// completeStorage finds out where the node at an address keeps its data.
+func (s source) completeStorage(o *options, address string) error {
+	switch _, name := s.text(dataDir); {
+	case o.inMemory && strings.HasPrefix(name, "--") && o.storage.dir != "":
+		return usagef("--data-dir is given to a node that keeps nothing on disk; leave one of --data-dir and --in-memory out")
+	case o.inMemory:
+		o.storage.dir = ""
+	case o.storage.dir == "":
+		o.storage.dir = filepath.Join(dataRoot, directoryOf(address))
 	}
-	setAside, err := s.yes(replace)
-	if err != nil {
-		return storage{}, err
-	}
-	free, err := s.size(math.MaxUint64, minFree)
-	if err != nil {
-		return storage{}, err
-	}
-	dir, name := s.text(dataDir)
-	switch {
-	case memory && strings.HasPrefix(name, "--") && dir != "":
-		return storage{}, usagef("--data-dir is given to a node that keeps nothing on disk; leave one of --data-dir and --in-memory out")
-	case memory:
-		return storage{}, nil
-	case dir == "":
-		dir = filepath.Join(dataRoot, directoryOf(address))
-	}
-	return storage{dir: dir, setAside: setAside, minFree: free}, nil
-}
-
-// localStorage reads where the nodes of --local keep their data: nowhere if nothing is said, because
-// such a store is for trying out.
-func (s source) localStorage() (storage, error) {
-	if dir, _ := s.text(dataDir); dir == "" {
-		return storage{}, nil
-	}
-	return s.storage("")
+	return nil
 }
 
 // of is the part of the storage for the node at an address.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 // colours tells whether output may be coloured: on a terminal, unless NO_COLOR is set.
@@ -40,7 +41,7 @@ func printStatus(w io.Writer, s *storeStatus, coloured bool) error {
 		leader = ", leader " + s.Leader
 	}
 	if _, err := fmt.Fprintf(w, "cluster %s epoch %d, %s, %s%s%s        reshard: %s\n",
-		s.Cluster, s.Epoch, plural(len(s.Nodes), "node"), plural(s.Shards, "shard"), memory, leader, s.progress()); err != nil {
+		s.Cluster, s.Epoch, words.Counted(len(s.Nodes), "node"), words.Counted(s.Shards, "shard"), memory, leader, s.progress()); err != nil {
 		return err
 	}
 	rows := [][]string{{"shard", "node", "up", "keys", "replicas behind", "waiting", "note"}}
@@ -70,7 +71,7 @@ func (s *storeStatus) progress() string {
 	if s.Reshard.Phase == core.PhaseIdle.String() {
 		return s.Reshard.Phase
 	}
-	return fmt.Sprintf("%s, %s of %s keys", s.Reshard.Phase, thousands(s.Reshard.Moved), thousands(s.Reshard.ToMove))
+	return fmt.Sprintf("%s, %s of %s keys", s.Reshard.Phase, words.Grouped(s.Reshard.Moved), words.Grouped(s.Reshard.ToMove))
 }
 
 // align pads all cells to their column, without blanks at the end.
@@ -101,7 +102,7 @@ func (n *nodeStatus) row(leader string) []string {
 			behind++
 		}
 	}
-	return []string{shard, n.Address, up, thousands(n.Status.Keys), strconv.Itoa(behind), strconv.Itoa(n.Status.Waiting), n.note(leader)}
+	return []string{shard, n.Address, up, words.Grouped(n.Status.Keys), strconv.Itoa(behind), strconv.Itoa(n.Status.Waiting), n.note(leader)}
 }
 
 // farAhead is how many seconds a write is ahead of the clock of a node when that is worth a word, as in its log.
@@ -132,7 +133,7 @@ func (n *nodeStatus) note(leader string) string {
 			notes = append(notes, why)
 		}
 		if n.Status.ToRestore > 0 {
-			notes = append(notes, fmt.Sprintf("restoring, %s of %s keys", thousands(n.Status.Restored), thousands(n.Status.ToRestore)))
+			notes = append(notes, fmt.Sprintf("restoring, %s of %s keys", words.Grouped(n.Status.Restored), words.Grouped(n.Status.ToRestore)))
 		}
 		if n.Status.Full {
 			notes = append(notes, "disk full: reads only")
@@ -144,7 +145,7 @@ func (n *nodeStatus) note(leader string) string {
 			notes = append(notes, "clock "+ago(lead)+" behind the newest write")
 		}
 		if n.Status.KeptFor != "" {
-			notes = append(notes, "remembers "+deletedKeys(n.Status.Tombstones)+": "+n.Status.KeptFor+" "+n.Status.KeptWhy)
+			notes = append(notes, "remembers "+words.Counted(n.Status.Tombstones, "deleted key")+": "+n.Status.KeptFor+" "+n.Status.KeptWhy)
 		}
 		if end := n.Status.CertificateEnd; !end.IsZero() && time.Until(end) < door.Soon {
 			notes = append(notes, "end of certificate: "+end.UTC().Format("2006-01-02 15:04 UTC"))
@@ -156,28 +157,12 @@ func (n *nodeStatus) note(leader string) string {
 	return strings.Join(notes, "; ")
 }
 
-func deletedKeys(n uint64) string {
-	if n == 1 {
-		return "1 deleted key"
-	}
-	return thousands(n) + " deleted keys"
-}
-
 // waitForIt says how many writes a node has not confirmed.
 func waitForIt(writes uint64) string {
 	if writes == 1 {
 		return "1 write of one sibling waits for it"
 	}
-	return thousands(writes) + " writes of one sibling wait for it"
-}
-
-// thousands writes a number with commas.
-func thousands(n uint64) string {
-	text := strconv.FormatUint(n, 10)
-	for i := len(text) - 3; i > 0; i -= 3 {
-		text = text[:i] + "," + text[i:]
-	}
-	return text
+	return words.Grouped(writes) + " writes of one sibling wait for it"
 }
 
 // ago writes seconds in the unit that suits them.

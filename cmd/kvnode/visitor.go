@@ -18,13 +18,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
-// Settings of commands that ask nodes.
-var (
-	clientSecret     = setting{"", "CLIENT_SECRET", ""} // a flag would show it to whoever lists processes
-	clientSecretFile = setting{"client-secret-file", "CLIENT_SECRET_FILE", "file with the secret that says who asks; CLIENT_SECRET holds the secret itself"}
-	visitedDoors     = setting{doorsDir.flag, doorsDir.variable, "directory with the secret and the authority that a closed store needs, as kvnode doors makes it"}
-	visitedCA        = setting{tlsCA.flag, tlsCA.variable, "file with the authority of the nodes' certificates, PEM: they are asked by TLS"}
-)
+const clientSecretFile = "client-secret-file"
 
 // visitor is how a command gets into nodes.
 type visitor struct {
@@ -35,8 +29,13 @@ type visitor struct {
 	near   string      // where that node is reached from here
 }
 
+// addVisitorFlags adds the settings of commands that ask nodes.
 func addVisitorFlags(command *cobra.Command) {
-	addFlags(command, visitedDoors, clientSecretFile, visitedCA)
+	addFlags(command, []setting{
+		{flag: doorsDir, usage: "directory with the secret and the authority that a closed store needs, as kvnode doors makes it"},
+		{flag: clientSecretFile, usage: "file with the secret that says who asks; CLIENT_SECRET holds the secret itself"},
+		{flag: tlsCA, usage: "file with the authority of the nodes' certificates, PEM: they are asked by TLS"},
+	})
 }
 
 // visitor reads how nodes are asked.
@@ -47,7 +46,7 @@ func (s source) visitor() (*visitor, error) {
 		}
 	}
 	v := new(visitor)
-	v.secret, _ = s.text(clientSecret)
+	v.secret, _ = s.text("client-secret") // no flag has it: a list of processes would show it
 	file, err := s.doorFile(clientSecretFile, clientSecretName)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,27 @@
+package main
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
+
+// TestEverySetting gives each setting alone, as a variable: it has to change the options, to stand in
+// the help, and to reach the nodes of --local.
+func TestEverySetting(t *testing.T) {
+	_, help, _ := execute(t.Context(), nil, "--help")
+	for _, one := range new(options).settings() {
+		variable := variableOf(one.flag)
+		s := source{newRootCommand(environment{}), func(name string) string { return map[string]string{variable: "1"}[name] }}
+		o := new(options)
+		if err := s.fill(o.settings()); err != nil || reflect.DeepEqual(o, new(options)) {
+			t.Errorf("%s=1 changes nothing: %v", variable, err)
+		}
+		if !strings.Contains(help, "--"+one.flag+" ") || !strings.Contains(help, "["+variable+"]") {
+			t.Errorf("the help lacks --%s or %s", one.flag, variable)
+		}
+		if args := strings.Join(s.ofChild(storage{}, []string{"a:1"}, 0), " "); !strings.Contains(args, "--"+one.flag+"=") {
+			t.Errorf("with %s=1 a node of --local gets %s", variable, args)
+		}
+	}
+}

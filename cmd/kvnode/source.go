@@ -1,0 +1,120 @@
+package main
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// setting is a flag, and the variable of the environment that stands in for it.
+type setting struct {
+	flag  string
+	field any // where the value goes: see source.fill
+	usage string
+}
+
+func variableOf(flag string) string { return strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) }
+
+// addFlags gives a command the flags of settings.
+func addFlags(command *cobra.Command, settings []setting) {
+	for _, s := range settings {
+		command.Flags().String(s.flag, "", s.usage+" ["+variableOf(s.flag)+"]")
+		if _, ok := s.field.(*bool); ok {
+			command.Flags().Lookup(s.flag).NoOptDefVal = "true"
+		}
+	}
+}
+
+// only picks some settings by their flags.
+func only(settings []setting, flags ...string) []setting {
+	return slices.DeleteFunc(settings, func(s setting) bool { return !slices.Contains(flags, s.flag) })
+}
+
+// source finds the value of settings: a flag beats a variable. Quotes around a value, as
+// some container tools leave them, are dropped, and what else a file leaves around it.
+type source struct {
+	cmd    *cobra.Command
+	getenv func(string) string
+}
+
+// text returns the value, "" when neither is given, and the name under which it was given.
+func (s source) text(flag string) (value, name string) {
+	if f := s.cmd.Flags().Lookup(flag); f != nil && f.Changed {
+		return unquote(f.Value.String()), "--" + flag
+	}
+	return unquote(s.getenv(variableOf(flag))), variableOf(flag)
+}
+
+// refuse is the error for a value that is not as expected.
+func (s source) refuse(flag, expected string) error {
+	text, name := s.text(flag)
+	return usagef("%s is %q; %s", name, text, expected)
+}
+
+// fill reads each setting that is given into its field.
+func (s source) fill(settings []setting) error {
+	for _, one := range settings {
+		if text, _ := s.text(one.flag); text != "" {
+			if expected, ok := parse(text, one.field); !ok {
+				return s.refuse(one.flag, expected)
+			}
+		}
+	}
+	return nil
+}
+
+// parse reads a value by the type of its field, and says what such a value looks like.
+func parse(text string, field any) (expected string, ok bool) {
+	var err error
+	switch field := field.(type) {
+	case *string:
+		*field = text
+	case *[]string:
+		for item := range strings.SplitSeq(text, ",") {
+			if item = strings.TrimSpace(item); item != "" && !slices.Contains(*field, item) {
+				*field = append(*field, item)
+			}
+		}
+	case *bool:
+		*field, err = strconv.ParseBool(text)
+		return "true or false is expected", err == nil
+	case *int:
+		*field, err = strconv.Atoi(text)
+		return "a whole number from 1 is expected", err == nil && *field >= 1
+	case *time.Duration:
+		*field, err = time.ParseDuration(text)
+		if seconds, bad := strconv.ParseFloat(text, 64); bad == nil && seconds <= 1e9 {
+			*field, err = time.Duration(seconds*float64(time.Second)), nil
+		}
+		return "a time like 8s, 500ms or 1m is expected", err == nil && *field >= 0
+	default:
+		n, ok := readSize(text)
+		return wantedSize, ok && n >= 1 && field.(sizeField)(n)
+	}
+	return "", true
+}
+
+// sizeField stores a number of bytes, and tells whether it fits.
+type sizeField func(bytes uint64) bool
+
+// size marks a field as a number of bytes, which can have a unit.
+func size[T int | int64 | uint64](field *T) sizeField {
+	return func(bytes uint64) bool {
+		*field = T(bytes)
+		return bytes <= math.MaxInt64 && uint64(*field) == bytes
+	}
+}
+
+func unquote(text string) string {
+	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")) // of a file in UTF-8
+	for _, quote := range []string{`"`, `'`} {
+		if len(text) >= 2 && strings.HasPrefix(text, quote) && strings.HasSuffix(text, quote) {
+			return strings.TrimSpace(text[1 : len(text)-1])
+		}
+	}
+	return text
+}
