@@ -49,6 +49,18 @@
 // among the writes of the key by the reader's session, in its place. What an adopted write hides, an
 // edge of its reader restores, so cycles are found without another dimension in the clocks.
 //
+// # Reading order
+//
+//	history.go, verdict.go  what goes in, and what comes out
+//	check.go                CheckCausal: the steps from a history to a verdict
+//	index.go, lists.go      the history, checked and indexed; the writes of each key by session
+//	sweep.go, clocks.go     the one pass, which finds a stale read (compare, readNothing); its vector clocks
+//	edges.go, scc.go        the order that reads force on writes, and cycles in it
+//	witness.go, search.go   the shortest path that shows a violation
+//	explain.go, words.go    a verdict in words
+//	agreement.go            CheckAgreement: do the replicas hold the same?
+//	final.go, losses.go     CheckNothingLost: has each acknowledged write had its effect? The answer in words
+//
 // # Sources
 //
 // A. Bouajjani, C. Enea, R. Guerraoui, J. Hamza: On Verifying Causal Consistency, POPL 2017 (the

@@ -28,5 +28,14 @@
 //
 // Package storetest has a store for tests, whose nodes can hang, be killed and be cut off.
 //
-// In this order read the code: store.go, keys.go, call.go, ask.go, nodes.go, session.go, pass.go, watch.go, stream.go.
+// # Reading order
+//
+//	store.go, errors.go   Store, and what its errors say
+//	keys.go, update.go    reads and writes of a key; conditional writes
+//	list.go, batch.go     pages of keys; many keys at once
+//	call.go, ask.go       a call over several rounds, and one request: what is safe to repeat
+//	nodes.go, look.go     which node to ask; how nodes are learned
+//	session.go, brand.go  the tokens of a session; which store a token belongs to
+//	pass.go               sessions between services, and in cookies
+//	watch.go, stream.go   subscribers to changes; the event stream
 package client

@@ -14,6 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/held"
 	"github.com/sequitur-kv/sequitur/internal/recording"
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 // engine steps a machine: it serializes the inputs, reads the clocks, arms the timer, and lets no
@@ -42,7 +43,7 @@ type engine struct {
 	durable  core.Position // of the log
 	replies  held.Queue[core.Position, core.Response]
 	sends    held.Queue[core.Position, core.Send]
-	room     room
+	space    diskSpace
 	memory   memory
 
 	recording *recording.File // nil: none
@@ -67,7 +68,7 @@ type engine struct {
 	halted   chan struct{} // closed when fault is set
 
 	ended   chan struct{} // closed by close
-	watched chan struct{} // closed when nobody looks at the free space and the memory any more; nil: nobody did
+	checked chan struct{} // closed when checkLimits has ended; nil: it never ran
 }
 
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
@@ -82,13 +83,13 @@ func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *
 func (e *engine) start(m machine, position core.Position) {
 	e.log.Start(e.advanced)
 	if log, bounded := e.log.(Bounded); bounded {
-		e.room.log = log
+		e.space.log = log
 	}
-	if e.room.log != nil || e.memory.most > 0 {
-		e.look()
-		e.weigh()
-		e.watched = make(chan struct{})
-		go e.watchRoom()
+	if e.space.log != nil || e.memory.most > 0 {
+		e.checkSpace()
+		e.checkMemory()
+		e.checked = make(chan struct{})
+		go e.checkLimits()
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -110,8 +111,8 @@ func (e *engine) close() {
 		e.timer.Stop()
 	}
 	e.mu.Unlock()
-	if e.watched != nil {
-		<-e.watched
+	if e.checked != nil {
+		<-e.checked
 	}
 }
 
@@ -219,7 +220,7 @@ func (e *engine) why() error {
 func (e *engine) starting() error {
 	if log, ok := e.log.(interface{ Restored() uint64 }); ok {
 		if n := log.Restored(); n > 0 {
-			return fmt.Errorf("%w: %s records are read back", errNotStarted, grouped(n))
+			return fmt.Errorf("%w: %s records are read back", errNotStarted, words.Grouped(n))
 		}
 	}
 	return errNotStarted
@@ -267,7 +268,7 @@ func (e *engine) feed(input core.Input) {
 	now := time.Now()
 	input.Wall = now.UnixMilli()
 	input.Mono = now.Sub(e.origin) + time.Nanosecond // never zero
-	input.Durable, input.Full, input.Memory = e.durable, e.room.full, e.memory.state
+	input.Durable, input.Full, input.Memory = e.durable, e.space.full, e.memory.state
 	out := &e.output
 	if e.recording != nil {
 		e.recording.Input(&input)
@@ -276,11 +277,11 @@ func (e *engine) feed(input core.Input) {
 	if e.recording != nil {
 		e.observe()
 	}
-	e.watch()
+	e.followMembers()
 
 	if out.Position != e.position {
 		e.position = out.Position
-		e.room.spend(out.Records)
+		e.space.spend(out.Records)
 		e.memory.spend(out.Records)
 		e.advance(e.log.Append(out.Forget, out.Records, out.Position))
 	}
@@ -308,14 +309,14 @@ func (e *engine) feed(input core.Input) {
 	}
 	e.tell()
 	e.arm(input.Mono, out.WakeAt)
-	if e.room.log != nil && e.room.left < 0 {
+	if e.space.log != nil && e.space.left < 0 {
 		e.setFull(true)
 	}
 }
 
-// watch tells when a step has put another configuration in force. Sends of the same step are for its
+// followMembers tells the transport of a new configuration. Sends of the same step are for its
 // members.
-func (e *engine) watch() {
+func (e *engine) followMembers() {
 	configuration := e.machine.Configuration()
 	if configuration == nil || configuration == e.configuration {
 		return

@@ -84,7 +84,7 @@ func TestRefusedByServer(t *testing.T) {
 		{"long line", "GET /" + strings.Repeat("x", 64<<10) + " HTTP/1.1\r\nHost: n\r\n\r\n", 431, "Header Fields Too Large"},
 		{"two lengths", "PUT /key-value-store/x HTTP/1.1\r\nHost: n\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", 400, "not valid HTTP"},
 		{"encoding", "PUT /key-value-store/x HTTP/1.1\r\nHost: n\r\nTransfer-Encoding: gzip\r\n\r\n", 501, "transfer encoding"},
-		{"expectation", "GET /key-value-store/x HTTP/1.1\r\nHost: n\r\nExpect: wonders\r\n\r\n", 417, "Expect"},
+		{"expectation", "GET /key-value-store/x HTTP/1.1\r\nHost: n\r\nExpect: needsCollection\r\n\r\n", 417, "Expect"},
 		{"too large, if it may be sent", "PUT /key-value-store/x HTTP/1.1\r\nHost: n\r\nExpect: 100-Continue\r\nContent-Length: 9999999\r\n\r\n", 413, "Body is too large"},
 		{"chunk", "PUT /key-value-store/x HTTP/1.1\r\nHost: n\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n", 400, "Body ended"},
 		{"body cut off", "PUT /key-value-store/x HTTP/1.1\r\nHost: n\r\nContent-Length: 9\r\n\r\n{}", 400, "Body ended"},

@@ -77,8 +77,8 @@ func (m *memory) take(live, cycle uint64) {
 	m.fresh = 0
 }
 
-// wonders tells whether only a collection can say how much is alive.
-func (m *memory) wonders(now time.Time) bool {
+// needsCollection tells whether only a collection can say how much is alive.
+func (m *memory) needsCollection(now time.Time) bool {
 	if m.state != core.MemoryFree && !m.guessed {
 		return m.changed && now.After(m.patient)
 	}
@@ -101,15 +101,15 @@ func (m *memory) judge() core.Memory {
 	}
 }
 
-// short tells whether the node takes no values, since its memory is full.
-func (e *engine) short() bool {
+// isMemoryFull tells whether the node takes no values, since its memory is full.
+func (e *engine) isMemoryFull() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.memory.state != core.MemoryFree
 }
 
-// weigh looks at how much memory is taken, before the machine boots and from time to time.
-func (e *engine) weigh() {
+// checkMemory looks at how much memory is taken, before the machine boots and from time to time.
+func (e *engine) checkMemory() {
 	m := &e.memory
 	if m.most == 0 {
 		return
@@ -118,7 +118,7 @@ func (e *engine) weigh() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	m.take(live, cycle)
-	if m.wonders(time.Now()) {
+	if m.needsCollection(time.Now()) {
 		m.changed = false
 		e.mu.Unlock()
 		begin := time.Now()
@@ -135,15 +135,15 @@ func (e *engine) weigh() {
 	}
 	m.state, m.guessed = state, false
 	if state != before {
-		e.tellMemory()
+		e.logMemory()
 	}
 	if state != told {
 		e.step(core.Input{Kind: core.InputWake})
 	}
 }
 
-// tellMemory logs the state of the memory. The caller holds the mutex.
-func (e *engine) tellMemory() {
+// logMemory logs the state of the memory. The caller holds the mutex.
+func (e *engine) logMemory() {
 	switch m := &e.memory; m.state {
 	case core.MemoryFree:
 		e.logger.Info("there is memory again: the node takes values again", "live", m.live, "most", m.most)

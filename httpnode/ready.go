@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"strconv"
 
 	"github.com/julienschmidt/httprouter"
+
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 // Paths for those who watch a node. They answer in every state of the store.
@@ -54,7 +55,7 @@ func (n *Node) ready(w http.ResponseWriter, r *http.Request, _ httprouter.Params
 	switch unready := n.unready(); {
 	case unready != "":
 		unavailable(w, r, unready)
-	case n.engine.short():
+	case n.engine.isMemoryFull():
 		write(w, http.StatusOK, []byte(`{"message":"OK, but the memory is full: the node reads and deletes, and takes no values"}`))
 	default:
 		write(w, http.StatusOK, []byte(`{"message":"OK"}`))
@@ -65,18 +66,9 @@ func (n *Node) ready(w http.ResponseWriter, r *http.Request, _ httprouter.Params
 func (n *Node) restoring() (text string) {
 	n.engine.inspect(func(m machine) {
 		if f := m.Figures(); f.ToRestore > 0 {
-			text = fmt.Sprintf("Node is restoring: %s of %s keys are in the store", grouped(f.Restored), grouped(f.ToRestore))
+			text = fmt.Sprintf("Node is restoring: %s of %s keys are in the store", words.Grouped(f.Restored), words.Grouped(f.ToRestore))
 		}
 	})
-	return text
-}
-
-// grouped writes a number with commas.
-func grouped(n uint64) string {
-	text := strconv.FormatUint(n, 10)
-	for at := len(text) - 3; at > 0; at -= 3 {
-		text = text[:at] + "," + text[at:]
-	}
 	return text
 }
 

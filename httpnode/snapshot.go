@@ -28,7 +28,7 @@ type snapshot struct {
 	engineFigures
 	position, durable core.Position
 	held              int // outputs that wait for the log
-	room              room
+	space             diskSpace
 	memory            memory
 	recorded          bool // all that happens is
 }
@@ -52,7 +52,7 @@ func (e *engine) snapshot() snapshot {
 	e.inspect(func(m machine) {
 		s = snapshot{
 			obstacle: m.Obstacle(), life: m.Life(), Figures: m.Figures(), engineFigures: e.figures,
-			position: e.position, durable: e.durable, held: len(e.replies) + len(e.sends), room: e.room, memory: e.memory,
+			position: e.position, durable: e.durable, held: len(e.replies) + len(e.sends), space: e.space, memory: e.memory,
 			recorded: e.recording != nil,
 		}
 		s.probes = slices.Clone(s.probes)

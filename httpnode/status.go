@@ -85,7 +85,7 @@ func (n *Node) Status() Status {
 		Serving: s.obstacle == "", Obstacle: s.obstacle, Unready: n.unready(), Volatile: n.config.Machine.Volatile,
 		Epoch: s.epoch, Leader: s.Leader, Voters: s.Voters, Shards: s.shards, Replica: uint32(s.replica), Keys: s.Keys, Tombstones: s.Tombstones, KeptFor: s.KeptFor, KeptWhy: s.KeptWhy,
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
-		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.room.full, Free: s.room.free, Least: s.room.least,
+		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.full, Free: s.space.free, Least: s.space.least,
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.most, ClockLead: uint64(s.ClockLead / time.Second),
 		CertificateEnd: n.door.Expires(),
 		Have:           make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),

@@ -85,4 +85,20 @@
 // Digest condenses a run into 64 bits; equal digests mean equal runs. Package
 // netsimtest sweeps seeds in a go test, and example/gossip is a machine with its
 // test to copy from.
+//
+// # Reading order
+//
+//	config.go, world.go              the description of a world; World, and its loop
+//	node.go, outbox.go               what a node is, and how it acts (timers.go, buggify.go, probe.go, interrupt.go)
+//	event.go, queue.go               events, and their order
+//	process.go, stop.go              the life of a node's process; an orderly stop
+//	link.go, disk.go, clock.go       the network, the disks and the wall clocks
+//	fault.go, kind.go                a fault, and the table of its kinds; running.go begins and ends it
+//	schedule.go, trigger.go          faults as text; faults that wait for a situation
+//	swarm.go, swarm_trigger.go       drawing faults from a seed
+//	random.go, branch.go             keyed randomness; another future for a run
+//	choice.go                        every order instead of a drawn one
+//	violation.go, digest.go          how a run fails; a run in 64 bits
+//	trace.go, observe.go, inside.go  a run as text, as data, and at one moment
+//	time.go, nodeset.go              virtual time; sets of nodes
 package netsim

@@ -2,14 +2,21 @@
 //
 // # Reading order
 //
-//	main.go, root.go          the commands, and what they take from their surroundings
-//	settings.go               every setting, as flag and as variable of the environment: a new one has its line there
-//	node.go, storage.go       a node of its own: its directory, its signals
-//	local.go, demo.go         a store on one machine; tour.go and stops.go are the tour of the demo
-//	processes.go              the same with disks, as a process for each node
-//	status.go, healthcheck.go what a running node says of itself
-//	backup.go, restore.go     keys of a shard in a file; export.go and import.go do the same for people
-//	doors.go, client.go       secrets and certificates; makedoors.go makes them
+//	main.go, root.go            exit codes and commands; version.go prints the release
+//	settings.go                 the table of settings: a new setting is one row there
+//	source.go, size.go          how a flag or a variable is read; units of bytes
+//	node.go                     a single node, from its start to the signal that stops it
+//	storage.go, memory.go       its data directory; the memory limit of its container
+//	logging.go, debug.go        its log; its profiles
+//	doors.go, makedoors.go      the files of a closed store, and the command that makes them; client.go adds a client
+//	local.go, localdoors.go     --local: a store in one process, and its doors
+//	processes.go                --local with disks: a process for each node (wake_unix.go, wake_other.go)
+//	demo.go, tour.go, stops.go  the demo: its store, how it asks, what it asks
+//	visitor.go                  how the commands below get into a node
+//	status.go, table.go         kvnode status, and its table; healthcheck.go asks one node
+//	backup.go, restore.go       a shard in a file; progress.go draws the bar
+//	alone.go                    one backup to a file at a time (lock_unix.go, lock_other.go)
+//	export.go, import.go        keys as JSON lines; endpoint.go asks the store, objects.go splits the input
 //
 // What a node does is in package httpnode, and what a store is in package core.
 package main

@@ -1,6 +1,3 @@
-// Command try runs a Go program in a simulated world and says whether it keeps what it answered.
-//
-//	go run github.com/sequitur-kv/sequitur/cmd/try@latest ./cmd/server
 package main
 
 import (

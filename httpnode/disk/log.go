@@ -3,6 +3,15 @@
 //
 // When a write or a sync fails, the log writes nothing more and says so: the node halts (advanced in httpnode/engine.go), and its
 // process ends.
+//
+// # Reading order
+//
+//	log.go, group.go          Log: appends, and one sync for the records of many steps
+//	directory.go              the data directory: its marker, its format, and when it is refused
+//	watermark.go              what is known to be durable, so that a lost end of the log is noticed
+//	pebble.go, filesystem.go  Pebble, and the file system below it: errors, locks, a full disk
+//	chores.go                 what Pebble does in the background, and what happens when that fails
+//	snapshot.go, fill.go      reading all records for a backup; filling a directory for a restore
 package disk
 
 import (
@@ -237,7 +246,7 @@ func (l *Log) Start(advanced func(core.Position, error)) {
 	l.advanced = advanced
 	l.written = make(chan struct{})
 	go l.write()
-	go l.watch()
+	go l.reportFailure()
 }
 
 // DefaultMinFree is Options.MinFree on a large disk: what was appended within a second, and what Pebble needs to
@@ -322,8 +331,8 @@ func (l *Log) take(g *group) (position core.Position, more bool) {
 	return l.end, l.end != l.durable
 }
 
-// watch tells of a failure: Pebble may find one with locks of its own held, so it is told from here.
-func (l *Log) watch() {
+// reportFailure tells of a failure: Pebble may find one with locks of its own held, so it is told from here.
+func (l *Log) reportFailure() {
 	select {
 	case <-l.store.failed:
 	case <-l.written:
@@ -349,7 +358,7 @@ func (l *Log) closeStore() error {
 		return nil
 	}
 	l.shut = true
-	_ = l.store.guard(func() error { // watch tells of the error
+	_ = l.store.guard(func() error { // reportFailure tells of the error
 		if l.written != nil {
 			<-l.written
 		}

@@ -1,6 +1,15 @@
 // Package apitest holds what every store must answer through the HTTP API, as
 // data, for tests of real nodes: whoever has started six of them plays the
 // rows. It knows neither how they were started nor how they are built.
+//
+// # Reading order
+//
+//	row.go                a request and what must come back, and how rows are played
+//	client.go, answer.go  asking a node; comparing its answer
+//	store.go              the rows for a whole store; sentences.go has answers that many rows share
+//	keys.go, listing.go   the rows for keys, and for pages of keys
+//	badinput.go           the rows for wrong requests
+//	ledger.go             a session that knows what its keys must hold
 package apitest
 
 import (

@@ -3,8 +3,13 @@
 // Package archtest guards the architecture: who may import whom, and what the
 // deterministic packages may not contain. Its test runs inside go test ./...
 //
-// policy.go is the law, as data. The other files only apply it:
-// load.go reads a tree, imports.go judges imports, purity.go judges code.
+// # Reading order
+//
+//	policy.go             the law, as data; the other files only apply it
+//	check.go, finding.go  applying the law to a tree; a breach
+//	load.go, golist.go    reading a tree; typecheck.go adds the types
+//	imports.go            who may import whom
+//	purity.go             what pure code may not contain: typeset.go, address.go, globals.go, mutation.go
 //
 // It has a build constraint because it runs the go command, which WebAssembly
 // cannot.
@@ -214,7 +219,7 @@ var table = []row{
 	},
 	{
 		packages: "./httpnode",
-		allow:    []string{"./core/...", "./httpnode/backup", "./internal/budget", "./internal/door", "./internal/held", "./internal/jar", "./internal/peers", "./internal/recording", "./internal/spool", router, metrics},
+		allow:    []string{"./core/...", "./httpnode/backup", "./internal/budget", "./internal/door", "./internal/held", "./internal/jar", "./internal/peers", "./internal/recording", "./internal/spool", "./internal/words", router, metrics},
 		// Its tests cut the power of nodes.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/apitest"},
 	},

@@ -23,6 +23,8 @@ import (
 // capsules is where those of failures are kept, in the folder of the test.
 const capsules = "testdata/netsim"
 
+const notDeterministic = "netsim: seed 1 gives two different runs; the machine draws on something that is not in its inputs (map order, time.Now, a random source, memory shared by two runs)"
+
 // Sweep looks for a seed that breaks a system, on all processors. It replays what
 // was found before, then runs the seeds 1 to seeds, and stops the test at the first
 // that fails: shrunk, told and kept as a capsule in testdata/netsim. It also fails
@@ -47,7 +49,7 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	replayAll(t, system)
 	first := system.Draw(1)
 	if difference := lab.FirstDifference(system, &first); difference != "" {
-		t.Fatalf("netsim: seed 1 gives two different runs; the machine draws on something that is not in its inputs (map order, time.Now, a random source, memory shared by two runs):\n  %s", difference)
+		t.Fatalf("%s:\n  %s", notDeterministic, difference)
 	}
 	options := lab.SweepOptions{First: 1, Last: uint64(seeds), Workers: runtime.GOMAXPROCS(0), FirstFailure: true}
 	if asked := number(seedsFlag); asked != 0 {

@@ -53,5 +53,25 @@
 // (fuel.go). There is no cgo, no other process to start, and no user. A process has up to 1 GiB
 // of memory.
 //
+// # Reading order
+//
+//	program.go, node.go          a compiled program; a machine that runs it
+//	message.go, request.go       what travels between nodes; a request of a client without TCP
+//	process.go, module.go        one run of a program; its compiled code (split.go, fuel.go rewrite that)
+//	memory.go                    the memory of a process (memory_mapped.go, memory_copied.go)
+//	calls.go, errno.go           all system calls, and their errors
+//	calls_fd.go, descriptor.go   calls on descriptors; poll.go waits for them, output.go takes what is printed
+//	stack.go, conn.go            ports and TCP; segment.go is what travels, datagram.go is UDP
+//	calls_file.go, file.go       calls on files; an open file
+//	directory.go, attributes.go  listing a directory; owners and modes
+//	lock.go, map.go              flock and fcntl; mmap
+//	disk.go, record.go           the file system of a machine, and its records in the log of the node
+//	promise.go, loss.go          what a power loss leaves (remains), and the story of what it took
+//	given.go, files.go, tree.go  files that a machine has from the start
+//	points.go, path.go           interrupts between statements (reach); the way of a process through its source
+//	races.go                     -race
+//	deed.go, condition.go        for stories: what a process did to files; why it does not answer
+//	inside.go, goroutines.go     for inspect: files and goroutines of a machine that stands still
+//
 // It has a build constraint because it maps memory, which WebAssembly cannot.
 package program

@@ -6,6 +6,17 @@
 //		…
 //		os.Exit(command.Main(command.Program{Name: "simulate", Systems: []lab.System{system}}))
 //	}
+//
+// # Reading order
+//
+//	program.go, root.go        Program, exit codes, and the flags that all commands share
+//	run.go, sweep.go, hunt.go  one seed; many seeds; fresh seeds of all systems
+//	merge.go                   the results of several sweeps as one
+//	replay.go, shrink.go       a capsule again; a capsule made small
+//	explain.go, inspect.go     its story and its picture; what is inside at one moment
+//	explore.go                 every order
+//	capsule.go                 where capsules are written
+//	report.go, progress.go     what is printed
 package command
 
 import (

@@ -9,13 +9,15 @@
 // A run is decided by a seed, and by the goroutines that are held back: whichever comes to a point, for so long. The same
 // Run has the same Outcome.
 //
-//   - list.go: the packages and what is known of them before they are built
-//   - suite.go: a built package, and a run of some of its tests
-//   - words.go: what a test binary prints, taken apart
-//   - search.go: which goroutines are held back, and where
-//   - least.go: the shortest delay that is enough
-//   - order.go: tests that fail once others have run
-//   - blame.go: who was late, and who did not wait for it
+// # Reading order
+//
+//	list.go             the packages, and what is known of them before they are built
+//	suite.go            a built package, and a run of some of its tests
+//	words.go            what a test binary prints, taken apart
+//	search.go           which goroutines are held back, and where
+//	least.go            the shortest delay that is enough
+//	order.go, dates.go  tests that fail after other tests; tests that fail at some time of day
+//	blame.go            the goroutine that was late, and the place that did not wait for it
 //
 // It has a build constraint because it runs WebAssembly, and the go command.
 package gotest

@@ -16,14 +16,14 @@ type Bounded interface {
 	Space() (free, least uint64, err error)
 }
 
-// lookInterval is how often a node looks at the free space. What it appends meanwhile is counted.
-const lookInterval = 250 * time.Millisecond
+// checkInterval is how often a node looks at the free space. What it appends meanwhile is counted.
+const checkInterval = 250 * time.Millisecond
 
 // recordOverhead is about what a record takes beside its key and value, in bytes.
 const recordOverhead = 32
 
-// room is what the engine knows of the free space.
-type room struct {
+// diskSpace is what the engine knows of the free space.
+type diskSpace struct {
 	log         Bounded // nil: there is no bound
 	free, least uint64
 	left        int64 // what may be appended before the next look
@@ -31,15 +31,15 @@ type room struct {
 	blind       bool // the last look failed
 }
 
-// look asks for the free space before the machine boots, and from time to time until the engine is closed.
-func (e *engine) look() {
-	if e.room.log == nil {
+// checkSpace asks for the free space before the machine boots, and from time to time until the engine is closed.
+func (e *engine) checkSpace() {
+	if e.space.log == nil {
 		return
 	}
-	free, least, err := e.room.log.Space()
+	free, least, err := e.space.log.Space()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	r := &e.room
+	r := &e.space
 	if err != nil {
 		if !r.blind {
 			e.logger.Warn("the free space of the data directory is unknown", "error", err)
@@ -58,7 +58,7 @@ func (e *engine) look() {
 
 // setFull begins or ends the time in which the node writes nothing. The caller holds the mutex.
 func (e *engine) setFull(full bool) {
-	r := &e.room
+	r := &e.space
 	if r.full == full {
 		return
 	}
@@ -72,7 +72,7 @@ func (e *engine) setFull(full bool) {
 }
 
 // spend counts what was appended since the last look.
-func (r *room) spend(records []core.Record) {
+func (r *diskSpace) spend(records []core.Record) {
 	if r.log == nil {
 		return
 	}
@@ -81,16 +81,16 @@ func (r *room) spend(records []core.Record) {
 	}
 }
 
-// watchRoom looks at the free space and the memory until the engine ends.
-func (e *engine) watchRoom() {
-	defer close(e.watched)
-	ticker := time.NewTicker(lookInterval)
+// checkLimits looks at the free space and the memory until the engine ends.
+func (e *engine) checkLimits() {
+	defer close(e.checked)
+	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			e.look()
-			e.weigh()
+			e.checkSpace()
+			e.checkMemory()
 		case <-e.ended:
 			return
 		case <-e.halted:

@@ -52,14 +52,14 @@ func TestRoom(t *testing.T) {
 			full bool
 		}{{4500, true}, {5000, false}, {4500, false}, {4000, false}, {3999, true}, {6000, false}} {
 			log.free.Store(step.free)
-			time.Sleep(lookInterval)
+			time.Sleep(checkInterval)
 			expect("after a look", step.full)
 		}
 		for range 3 {
 			e.ask(t.Context(), core.Request{Op: wire.OpPut}).release()
 		}
 		expect("when 2,000 bytes were left and 3,000 are appended", true)
-		time.Sleep(lookInterval)
+		time.Sleep(checkInterval)
 		expect("when they turn out to take less", false)
 	})
 }

@@ -1,0 +1,101 @@
+package netsimtest
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Case is one run to judge.
+//
+// Deprecated: describe the system once as a lab.Plan, and give it to Sweep.
+type Case[M any] struct {
+	Config netsim.Config[M]
+	// Check judges the world after its run ended without a violation: liveness,
+	// agreement. Nil: nothing more to check.
+	Check func(w *netsim.World[M]) error
+	// Situations are the probes that a sweep has to reach at least once; a sweep
+	// that misses one has not tested what it promised, and fails.
+	Situations []string
+}
+
+// Run builds and runs the cases of the seeds 1, 2, … up to seeds, and stops the
+// test at the first that fails. It runs seed 1 twice, to find machines that are
+// not deterministic.
+//
+// Deprecated: Sweep does more with less: it also makes a failure small, tells it, and keeps it.
+func Run[M any](t testing.TB, seeds int, build func(seed netsim.Seed) Case[M]) {
+	t.Helper()
+	if only := netsim.Seed(number(seedFlag)); only != 0 {
+		c := build(only)
+		if flagValue(traceFlag) == "true" {
+			c.Config.Trace = func(line string) { t.Log(line) }
+		}
+		c.run(t, only)
+		return
+	}
+	last := cmp.Or(number(seedsFlag), uint64(seeds))
+	var events uint64
+	var faults, effective int
+	var promised []string
+	reached := map[string]bool{}
+	for seed := netsim.Seed(1); seed <= netsim.Seed(last); seed++ {
+		c := build(seed)
+		w := c.run(t, seed)
+		if seed == 1 && build(1).run(t, 1).Digest() != w.Digest() {
+			t.Fatal(notDeterministic)
+		}
+		events, faults, effective = events+w.Events(), faults+len(w.Faults()), effective+len(touching(w))
+		promised = append(promised, c.Situations...)
+		for _, probe := range w.Probes() {
+			reached[probe.Name] = true
+		}
+	}
+	t.Logf("netsim: %d seeds, %d events, %d of %d faults touched something", last, events, effective, faults)
+	slices.Sort(promised)
+	if missed := slices.DeleteFunc(slices.Compact(promised), func(name string) bool { return reached[name] }); len(missed) > 0 {
+		t.Fatalf("netsim: %d seeds never reached %s: sweep more of them, or make the faults bite", last, strings.Join(missed, ", "))
+	}
+}
+
+// run runs the world of a case, and stops the test if that fails.
+func (c Case[M]) run(t testing.TB, seed netsim.Seed) *netsim.World[M] {
+	t.Helper()
+	w, err := netsim.New(c.Config)
+	more := ""
+	if err == nil {
+		defer w.Close()
+		if err = w.Run(); err == nil && c.Check != nil {
+			err = c.Check(w)
+		}
+		if err == nil {
+			return w
+		}
+		more = "\ntrace:     the same with -v -" + traceFlag + "\nfaults that touched something:"
+		for line := range strings.Lines(touching(w).Format(w.Names())) {
+			more += "\n  " + strings.TrimSpace(line)
+		}
+	}
+	if violation := (*netsim.Violation)(nil); errors.As(err, &violation) && violation.Panic {
+		more += fmt.Sprintf("\n%s", violation.Stack)
+	}
+	t.Fatalf("netsim: seed %d: %s\nreproduce: go test -run '%s' -%s=%d%s",
+		seed, strings.TrimPrefix(err.Error(), "netsim: "), regexp.QuoteMeta(t.Name()), seedFlag, seed, more)
+	return nil
+}
+
+// touching are the faults of a run that touched something.
+func touching[M any](w *netsim.World[M]) (faults netsim.Schedule) {
+	for _, report := range w.Faults() {
+		if report.Touched > 0 {
+			faults = append(faults, report.Fault)
+		}
+	}
+	return faults
+}
