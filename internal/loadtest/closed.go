@@ -3,11 +3,8 @@ package main
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
-	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 )
@@ -28,8 +25,8 @@ type doors struct {
 // makeDoors has kvnode make what closes a store.
 func makeDoors(kvnode, dir string) (d doors, err error) {
 	d.dir = dir
-	if text, err := exec.Command(kvnode, "doors", dir, "127.0.0.1").CombinedOutput(); err != nil {
-		return d, fmt.Errorf("kvnode doors: %w\n%s", err, text)
+	if err := execute(kvnode, "doors", dir, "127.0.0.1"); err != nil {
+		return d, err
 	}
 	authority, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
 	if err != nil {
@@ -47,13 +44,8 @@ func makeDoors(kvnode, dir string) (d doors, err error) {
 
 // whileClosed has a store that is closed and one that is open take turns.
 func whileClosed(o options, w io.Writer) (err error) {
-	parent, err := os.MkdirTemp("", "loadtest-doors")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(parent)) }()
 	closed := o
-	if closed.doors, err = makeDoors(o.kvnode, filepath.Join(parent, "doors")); err != nil {
+	if closed.doors, err = makeDoors(o.kvnode, filepath.Join(o.scratch, "doors")); err != nil {
 		return err
 	}
 	p := pair{does: "has TLS, a secret and clients with rights", names: [2]string{"open", "closed"}, bars: [2]float64{minClosedGet, minClosedPut}}

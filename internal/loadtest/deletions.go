@@ -21,21 +21,13 @@ const (
 )
 
 // whileDeleting has as many keys written and deleted as there are, and looks at what is left of them.
-func whileDeleting(o options, w io.Writer) (err error) {
-	s, err := startStore(o, deletionsNodes, deletionsShards)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, s.stop()) }()
-	keys := newKeyspace(o.keys)
-	clients, err := s.connectAll(listingClients)
-	defer closeAll(clients)
-	if err == nil {
-		err = keys.load(clients)
-	}
-	if err != nil {
-		return err
-	}
+func whileDeleting(o options, w io.Writer) error {
+	return withKeys(o, deletionsNodes, deletionsShards, func(s *store, _ *keyspace, clients []*client) error {
+		return measureDeletions(o, s, clients, w)
+	})
+}
+
+func measureDeletions(o options, s *store, clients []*client, w io.Writer) error {
 	before, err := s.liveHeap()
 	if err != nil {
 		return err
@@ -65,10 +57,7 @@ func whileDeleting(o options, w io.Writer) (err error) {
 	fmt.Fprintf(w, "no tombstone is left %.1f s after the last deletion (%d are; bar %v)\n", took.Seconds(), left, maxUntilForgotten)
 	fmt.Fprintf(w, "live heap of a node: %.0f MiB before, %.0f MiB then, %.0f MiB in the end, %.2f times that before (bar %.2f)\n",
 		before/mebibyte, full/mebibyte, after/mebibyte, after/before, maxHeapAfter)
-	if o.strict && (left > 0 || took > maxUntilForgotten || after > maxHeapAfter*before) {
-		return errors.New("a bar is missed")
-	}
-	return nil
+	return missedIf(left > 0 || took > maxUntilForgotten || after > maxHeapAfter*before)
 }
 
 // tombstones counts those of all nodes.

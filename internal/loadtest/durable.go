@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -20,9 +21,8 @@ const (
 )
 
 const (
-	durableClients = 32   // of the reads beside writes, half of them write
-	durableKeys    = 2000 // likewise
-	syncs          = 200
+	durableKeys = 2000 // of the reads beside writes
+	syncs       = 200
 )
 
 // whatIsDurable measures a durable store.
@@ -30,18 +30,11 @@ func whatIsDurable(o options, w io.Writer) error {
 	if err := measureSync(o.data, w); err != nil {
 		return err
 	}
-	writes, err := measureWrites(o, w)
-	if err != nil {
-		return err
+	writes := withStore(o, ceilingNodes, ceilingShards, func(s *store) error { return measureWrites(o, s, w) })
+	if writes != nil && !errors.Is(writes, errMissed) {
+		return writes
 	}
-	reads, err := measureReads(o, w)
-	if err != nil {
-		return err
-	}
-	if o.strict && !(writes && reads) {
-		return errors.New("a bar is missed")
-	}
-	return nil
+	return cmp.Or(measureReads(o, w), writes)
 }
 
 // measureSync tells how long it takes to make 200 bytes more of a file durable.
@@ -84,33 +77,19 @@ const (
 	ofConditions
 )
 
-// times is the median of how many answers it gives for each one of another.
-func (c *contender) times(other *contender) float64 {
-	ratios := make([]float64, len(c.rates))
-	for i := range ratios {
-		ratios[i] = c.rates[i] / other.rates[i]
-	}
-	return median(ratios)
-}
-
-// measureWrites has the ceiling, the store and its rivals take turns; met tells whether the bars are.
-func measureWrites(o options, w io.Writer) (met bool, err error) {
-	s, err := startStore(o, ceilingNodes, ceilingShards)
-	if err != nil {
-		return false, err
-	}
-	defer func() { err = errors.Join(err, s.stop()) }()
+// measureWrites has the ceiling, the store and its rivals take turns.
+func measureWrites(o options, s *store, w io.Writer) (err error) {
 	rivals, err := startRivals(o.data, w)
-	defer func() { err = errors.Join(err, stopRivals(rivals)) }()
+	defer func() { err = cmp.Or(stopRivals(rivals), err) }()
 	if err != nil {
-		return false, err
+		return err
 	}
 	contenders, err := o.contenders(s, rivals)
 	for _, c := range contenders {
 		defer c.load.close()
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
 	for round := -1; round < o.rounds; round++ { // one more to warm up
 		for _, c := range contenders {
@@ -121,14 +100,14 @@ func measureWrites(o options, w io.Writer) (met bool, err error) {
 			rate, err := c.load.send(c.requests, o.turn)
 			done()
 			if err != nil {
-				return false, fmt.Errorf("%s: %w", c.name, err)
+				return fmt.Errorf("%s: %w", c.name, err)
 			}
 			if round >= 0 {
 				c.rates = append(c.rates, rate)
 			}
 		}
 		if _, err := s.settle(); err != nil {
-			return false, err
+			return err
 		}
 	}
 	return o.reportWrites(contenders, w)
@@ -183,21 +162,16 @@ func (o *options) contenders(s *store, rivals []*rival) (all []*contender, err e
 	return all, nil
 }
 
-func (o *options) reportWrites(contenders []*contender, w io.Writer) (met bool, err error) {
+func (o *options) reportWrites(contenders []*contender, w io.Writer) error {
 	fmt.Fprintf(w, "%d connections to one process; %d rounds of %v, medians\n\n", o.connections, o.rounds, o.turn)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "durable writes\tper second\tthe store gives\tso many times that\tbar\t")
-	met = true
+	missed := false
 	for _, c := range contenders {
 		store := contenders[c.beside]
-		times, bar, verdict := store.times(c), "–", ""
-		if c.bar > 0 {
-			bar, verdict = fmt.Sprintf("%.2f", c.bar), "met"
-			if times < c.bar {
-				verdict, met = "missed", false
-			}
-		}
-		fmt.Fprintf(table, "%s\t%.0f\t%s\t%.2f\t%s\t%s\n", c.name, median(c.rates), store.name, times, bar, verdict)
+		times := medianRatio(store.rates, c.rates)
+		missed = missed || times < c.bar
+		fmt.Fprintf(table, "%s\t%.0f\t%s\t%s\n", c.name, median(c.rates), store.name, besideBar(times, c.bar))
 	}
-	return met, table.Flush()
+	return cmp.Or(table.Flush(), missedIf(missed))
 }

@@ -2,11 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
-	"os"
-	"os/exec"
 	"path/filepath"
 
 	"github.com/sequitur-kv/sequitur/internal/earlier"
@@ -16,21 +12,11 @@ import (
 const minSince = 0.98
 
 // sinceCommit has a store of an earlier commit and one of today take turns.
-func sinceCommit(o options, w io.Writer) (err error) {
-	dir, err := os.MkdirTemp("", "loadtest-earlier")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+func sinceCommit(o options, w io.Writer) error {
 	before := o
-	before.kvnode = filepath.Join(dir, "kvnode")
-	err = earlier.Tree(context.Background(), o.base, func(tree string) error {
-		build := exec.Command("go", "build", "-o", before.kvnode, "./cmd/kvnode")
-		build.Dir = tree
-		if text, err := build.CombinedOutput(); err != nil {
-			return fmt.Errorf("go build of %s: %w\n%s", o.base, err, text)
-		}
-		return nil
+	before.kvnode = filepath.Join(o.scratch, "earlier-kvnode")
+	err := earlier.Tree(context.Background(), o.base, func(tree string) error {
+		return execute("go", "-C", tree, "build", "-o", before.kvnode, "./cmd/kvnode")
 	})
 	if err != nil {
 		return err

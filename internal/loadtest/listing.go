@@ -1,8 +1,6 @@
 package main
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,10 +12,9 @@ import (
 
 // The store whose keys are listed.
 const (
-	listingNodes   = 6
-	listingShards  = 2
-	listingClients = 32
-	listingPath    = "/key-value-store-keys"
+	listingNodes  = 6
+	listingShards = 2
+	listingPath   = "/key-value-store-keys"
 )
 
 // maxSlowerListed is the bar of a listing: times the 99th percentile of reads without it.
@@ -30,30 +27,19 @@ type span struct {
 	cpu      time.Duration // of the nodes
 }
 
-func whileListing(o options, w io.Writer) (err error) {
-	s, err := startStore(o, listingNodes, listingShards)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, s.stop()) }()
-	keys := newKeyspace(o.keys)
-	clients, err := s.connectAll(listingClients)
-	defer closeAll(clients)
-	if err == nil {
-		err = keys.load(clients)
-	}
-	if err == nil {
-		_, err = s.settle()
-	}
-	if err != nil {
-		return err
-	}
+func whileListing(o options, w io.Writer) error {
+	return withKeys(o, listingNodes, listingShards, func(s *store, keys *keyspace, clients []*client) error {
+		return measureListings(o, s, keys, clients, w)
+	})
+}
+
+func measureListings(o options, s *store, keys *keyspace, clients []*client, w io.Writer) (err error) {
 	before := s.memory()
 	load := startSessions(keys, clients, o.rate, oneInFive, w)
 	time.Sleep(warmUp)
 	var spans []span
 	for round := 0; round < o.rounds && err == nil; round++ {
-		done := s.profile(o, listingCommand, round)
+		done := s.profile(o, "listing", round)
 		var once []span
 		once, err = s.listInTurns(o, load.now, w)
 		done()
@@ -67,9 +53,9 @@ func whileListing(o options, w io.Writer) (err error) {
 		return err
 	}
 	fmt.Fprintf(w, "%d processes on %d processors, %d keys, %d requests/s from %d sessions, one in five writes; all keys are listed %d times, in turns of %v with rest\n",
-		listingNodes, runtime.NumCPU(), o.keys, o.rate, listingClients, o.rounds, o.turn)
+		listingNodes, runtime.NumCPU(), o.keys, o.rate, keyClients, o.rounds, o.turn)
 	fmt.Fprintf(w, "memory of a node: loaded %v; listed %v\n\n", before, s.memory())
-	return reportListings(o, w, samples, spans)
+	return reportListings(w, samples, spans)
 }
 
 // listInTurns lists all keys, and rests as long as it lists in between, so that both see the same moods of the machine.
@@ -94,7 +80,7 @@ func (s *store) listInTurns(o options, now func() time.Duration, w io.Writer) (s
 	return spans, err
 }
 
-func reportListings(o options, w io.Writer, samples []sample, spans []span) error {
+func reportListings(w io.Writer, samples []sample, spans []span) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\ttime\tprocessors that the nodes used\tGET\tmedian\t99 %\t99.9 %\tworst\t99 % of the median turn")
 	var slow [2]float64 // it does not matter to them that the machine stood still once
@@ -118,10 +104,7 @@ func reportListings(o options, w io.Writer, samples []sample, spans []span) erro
 	}
 	slower := slow[1] / max(slow[0], 1)
 	fmt.Fprintf(w, "\n99th percentile of GET during a listing: %.2f times that without (bar %.1f)\n", slower, maxSlowerListed)
-	if o.strict && slower > maxSlowerListed {
-		return errors.New("a bar is missed")
-	}
-	return nil
+	return missedIf(slower > maxSlowerListed)
 }
 
 // list lists all keys at the first node, and checks that each is there once. It calls between after each page.
@@ -132,9 +115,8 @@ func (s *store) list(keys int, between func(last bool)) error {
 			Keys []string `json:"keys"`
 			Next string   `json:"next"`
 		}
-		code, text, err := s.ask(http.MethodGet, s.addresses[0], next, "")
-		if err != nil || code != http.StatusOK || json.Unmarshal(text, &page) != nil {
-			return fmt.Errorf("keys after %s: %d %.200s: %w", last, code, text, err)
+		if err := s.askFor(&page, http.MethodGet, s.addresses[0], next, ""); err != nil {
+			return err
 		}
 		for _, key := range page.Keys {
 			if key <= last {

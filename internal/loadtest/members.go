@@ -27,19 +27,15 @@ func measureMembers(s *store, keys int, w io.Writer) error {
 		return err
 	}
 	s.nodes = append(s.nodes, node)
-	joined, err := within(memberTime, "the new node is in no view", func() (bool, error) {
-		_, text, err := s.ask(http.MethodGet, s.addresses[0], "/key-value-store-view", "")
-		return bytes.Contains(text, []byte(address)), err
-	})
+	joined, err := s.awaitInView(s.addresses[0], address)
 	if err != nil {
 		return err
 	}
 	begin := time.Now()
-	code, text, err := s.ask(http.MethodPut, s.addresses[0], shardPath+"add-member/"+memberShard, fmt.Sprintf(`{"socket-address":%q}`, address))
-	added := time.Since(begin)
-	if err != nil || code != http.StatusOK {
-		return fmt.Errorf("add-member: %d %s: %w", code, text, err)
+	if err := s.askFor(nil, http.MethodPut, s.addresses[0], shardPath+"add-member/"+memberShard, fmt.Sprintf(`{"socket-address":%q}`, address)); err != nil {
+		return err
 	}
+	added := time.Since(begin)
 	if err := kill(node); err != nil {
 		return err
 	}
@@ -59,18 +55,10 @@ func measureMembers(s *store, keys int, w io.Writer) error {
 	return nil
 }
 
-// within waits until done says so, and tells how long that took.
-func within(limit time.Duration, complaint string, done func() (bool, error)) (time.Duration, error) {
-	begin := time.Now()
-	for {
-		ok, err := done()
-		took := time.Since(begin)
-		if ok || err != nil {
-			return took, err
-		}
-		if took > limit {
-			return took, fmt.Errorf("%s after %v", complaint, limit)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+// awaitInView waits until a new node is in the view of another one.
+func (s *store) awaitInView(asked, address string) (time.Duration, error) {
+	return within(memberTime, "the new node is in no view", func() (bool, error) {
+		_, text, err := s.ask(http.MethodGet, asked, "/key-value-store-view", "")
+		return bytes.Contains(text, []byte(address)), err
+	})
 }

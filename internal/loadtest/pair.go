@@ -1,7 +1,7 @@
 package main
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
 	"text/tabwriter"
@@ -17,39 +17,22 @@ type pair struct {
 	clients [2]*load
 }
 
-// start starts a store with each of the options.
-func (p *pair) start(o ...options) (err error) {
-	for i := range p.stores {
-		if p.stores[i], err = startStore(o[i], ceilingNodes, ceilingShards); err != nil {
-			return err
-		}
-	}
-	return nil
+// with runs a store for each of two options while use does.
+func (p *pair) with(first, second options, use func() error) error {
+	return withStore(first, ceilingNodes, ceilingShards, func(s *store) error {
+		return withStore(second, ceilingNodes, ceilingShards, func(other *store) error {
+			p.stores = [2]*store{s, other}
+			return use()
+		})
+	})
 }
 
-func (p *pair) stop() (err error) {
-	for i := range p.stores {
-		if p.clients[i] != nil {
-			p.clients[i].close()
-		}
-		if p.stores[i] != nil {
-			err = errors.Join(err, p.stores[i].stop())
-		}
-	}
-	return err
-}
-
-// run starts the two, compares them, and stops them.
-func (p *pair) run(o options, w io.Writer, of ...options) (err error) {
-	defer func() { err = errors.Join(err, p.stop()) }()
-	if err := p.start(of...); err != nil {
-		return err
-	}
-	missed, err := p.compare(o, w)
-	if err == nil && o.strict && missed {
-		err = errors.New("a bar is missed")
-	}
-	return err
+// run starts the two stores, compares them, and stops them.
+func (p *pair) run(o options, w io.Writer, first, second options) error {
+	return p.with(first, second, func() error {
+		missed, err := p.compare(o, w)
+		return cmp.Or(err, missedIf(missed))
+	})
 }
 
 // compare sends each kind of request to the two in turn.
@@ -64,6 +47,7 @@ func (p *pair) compare(o options, w io.Writer) (missed bool, err error) {
 		if p.clients[i], err = dial(s.addresses[0], o.connections, s.doors.trust); err != nil {
 			return false, err
 		}
+		defer p.clients[i].close()
 	}
 	fmt.Fprintf(w, "two stores of %d processes, one of which %s; %d connections to one node of each; %d rounds of %v, medians\n\n",
 		ceilingNodes, p.does, o.connections, o.rounds, o.turn)
@@ -82,7 +66,6 @@ func (p *pair) compare(o options, w io.Writer) (missed bool, err error) {
 // measure prints the line of one kind of request.
 func (p *pair) measure(o options, table io.Writer, requests ...workload) (missed bool, err error) {
 	var rates [2][]float64
-	var shares []float64
 	var counts [2]float64
 	var used [2]time.Duration
 	for round := -1; round < o.rounds; round++ { // one more to warm up
@@ -102,18 +85,14 @@ func (p *pair) measure(o options, table io.Writer, requests ...workload) (missed
 		}
 		if round >= 0 {
 			rates[0], rates[1] = append(rates[0], turn[0]), append(rates[1], turn[1])
-			shares = append(shares, turn[1]/turn[0])
 		}
 	}
 	bar := p.bars[0]
 	if requests[0].writes {
 		bar = p.bars[1]
 	}
-	share, verdict := median(shares), "met"
-	if missed = share < bar; missed {
-		verdict = "missed"
-	}
-	fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%.2f\t%.2f\t%s\t%s\t%s\n", requests[0].name, median(rates[0]), median(rates[1]), share, bar, verdict,
+	share := medianRatio(rates[1], rates[0])
+	fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\n", requests[0].name, median(rates[0]), median(rates[1]), besideBar(share, bar),
 		perRequest(used[0], counts[0]), perRequest(used[1], counts[1]))
-	return missed, nil
+	return share < bar, nil
 }

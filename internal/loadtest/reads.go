@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -16,25 +15,6 @@ type readSide struct {
 	clients []*client
 	slow    []float64 // 99th percentile of GET by round, in ms
 	busy    []float64 // processors that the nodes used, by round
-}
-
-func startReadSide(o options) (r *readSide, err error) {
-	r = &readSide{keys: newKeyspace(durableKeys)}
-	if r.store, err = startStore(o, ceilingNodes, ceilingShards); err != nil {
-		return nil, err
-	}
-	if r.clients, err = r.store.connectAll(durableClients); err == nil {
-		err = r.keys.load(r.clients)
-	}
-	if err != nil {
-		return nil, errors.Join(err, r.stop())
-	}
-	return r, nil
-}
-
-func (r *readSide) stop() error {
-	closeAll(r.clients)
-	return r.store.stop()
 }
 
 // measure has half of the sessions write, the others read.
@@ -53,38 +33,32 @@ func (r *readSide) measure(o options, w io.Writer) error {
 	return nil
 }
 
-// measureReads compares reads beside durable writes with those beside as many in memory; the two stores
-// take turns. It tells whether the bar is met.
-func measureReads(o options, w io.Writer) (met bool, err error) {
+// measureReads compares reads beside durable writes with those beside as many in memory.
+func measureReads(o options, w io.Writer) error {
+	o.keys = durableKeys
 	volatile, durable := o, o
 	volatile.data, durable.data = "", filepath.Join(o.data, "reads")
-	var sides []*readSide
-	for _, options := range []options{volatile, durable} {
-		side, err := startReadSide(options)
-		if err != nil {
-			return false, err
-		}
-		defer func() { err = errors.Join(err, side.stop()) }()
-		sides = append(sides, side)
-	}
+	return withKeys(volatile, ceilingNodes, ceilingShards, func(s *store, keys *keyspace, clients []*client) error {
+		inMemory := &readSide{store: s, keys: keys, clients: clients}
+		return withKeys(durable, ceilingNodes, ceilingShards, func(s *store, keys *keyspace, clients []*client) error {
+			return compareReads(o, w, inMemory, &readSide{store: s, keys: keys, clients: clients})
+		})
+	})
+}
+
+// compareReads has the two stores take turns.
+func compareReads(o options, w io.Writer, sides ...*readSide) error {
 	for range o.rounds {
 		for _, side := range sides {
 			if err := side.measure(o, w); err != nil {
-				return false, err
+				return err
 			}
 		}
 	}
 	memory, disk := sides[0].slow, sides[1].slow
-	ratios := make([]float64, o.rounds)
-	for i := range ratios {
-		ratios[i] = disk[i] / max(memory[i], 0.001)
-	}
-	slower, verdict := median(ratios), "met"
-	if slower > maxSlowerRead {
-		verdict = "missed"
-	}
+	slower := medianRatio(disk, memory)
 	fmt.Fprintf(w, "\nGET while %d PUTs come in a second, %d rounds of %v: 99 %% %.2f ms in memory, %.2f ms on disk, %.2f times (bar %.1f: %s)\n",
-		o.rate/2, o.rounds, o.period, median(memory), median(disk), slower, maxSlowerRead, verdict)
+		o.rate/2, o.rounds, o.period, median(memory), median(disk), slower, maxSlowerRead, verdict(slower > maxSlowerRead))
 	fmt.Fprintf(w, "processors that the nodes used meanwhile: %.2f in memory, %.2f on disk, of %d\n", median(sides[0].busy), median(sides[1].busy), runtime.NumCPU())
-	return slower <= maxSlowerRead, nil
+	return missedIf(slower > maxSlowerRead)
 }

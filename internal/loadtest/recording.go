@@ -1,8 +1,8 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -18,31 +18,18 @@ const (
 )
 
 // whileRecording has a store that records itself and one that does not take turns, and replays the recording of a node.
-func whileRecording(o options, w io.Writer) (err error) {
-	dir, err := os.MkdirTemp("", "loadtest-recording")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+func whileRecording(o options, w io.Writer) error {
 	recorded := o
-	recorded.record = dir
+	recorded.record = filepath.Join(o.scratch, "recordings")
 	p := pair{does: "records itself", names: [2]string{"unrecorded", "recorded"}, bars: [2]float64{minRecorded, minRecorded}}
-	defer func() { err = errors.Join(err, p.stop()) }()
-	if err := p.start(o, recorded); err != nil {
-		return err
-	}
-	missed, err := p.compare(o, w)
-	if err != nil {
-		return err
-	}
-	if err := p.stores[1].end(0, syscall.SIGTERM); err != nil {
-		return err
-	}
-	slow, err := replayNode(filepath.Join(dir, "0"), w)
-	if err == nil && o.strict && (slow || missed) {
-		err = errors.New("a bar is missed")
-	}
-	return err
+	return p.with(o, recorded, func() error {
+		missed, err := p.compare(o, w)
+		if err = cmp.Or(err, p.stores[1].end(0, syscall.SIGTERM)); err != nil {
+			return err
+		}
+		slow, err := replayNode(filepath.Join(recorded.record, "0"), w)
+		return cmp.Or(err, missedIf(slow || missed))
+	})
 }
 
 // replayNode replays the recording of a node, and tells whether that is slow.

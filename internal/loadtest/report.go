@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -24,36 +23,47 @@ func report(w io.Writer, o options, results []result) error {
 	fmt.Fprintln(table, "request\tper second\tceiling\tshare\tbar\t\tCPU\tof ceiling\treplicas equal after")
 	var slow, missed bool
 	for _, r := range results {
-		shares := make([]float64, len(r.rates))
-		for i := range shares {
-			shares[i] = r.rates[i] / r.ceilings[i]
-		}
-		share := median(shares)
-		bar, verdict, settled := "–", "", "–"
-		if r.bar > 0 {
-			bar, verdict = fmt.Sprintf("%.2f", r.bar), "met"
-			if share < r.bar {
-				verdict, missed = "missed", true
-			}
-		}
+		share, settled := medianRatio(r.rates, r.ceilings), "–"
+		missed = missed || share < r.bar
 		if r.writes {
 			worst := slices.Max(r.settled)
 			settled = fmt.Sprintf("%d ms at most", worst.Milliseconds())
 			slow = slow || worst > maxSettle
 		}
-		fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%.2f\t%s\t%s\t%s\t%s\t%s\n", r.name, median(r.rates), median(r.ceilings), share, bar, verdict,
+		fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\t%s\n", r.name, median(r.rates), median(r.ceilings), besideBar(share, r.bar),
 			perRequest(r.cpu, r.count*o.turn.Seconds()), perRequest(r.ceilingCPU, r.ceilingCount*o.turn.Seconds()), settled)
 	}
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	switch {
-	case slow:
+	if slow {
 		return fmt.Errorf("replicas were not equal %v after the last write", maxSettle)
-	case missed && o.strict:
-		return errors.New("a bar is missed")
 	}
-	return nil
+	return missedIf(missed)
+}
+
+// besideBar is three cells of a table: a figure, the least that it should be (0: no bar), and whether it is.
+func besideBar(figure, bar float64) string {
+	if bar == 0 {
+		return fmt.Sprintf("%.2f\t–\t", figure)
+	}
+	return fmt.Sprintf("%.2f\t%.2f\t%s", figure, bar, verdict(figure < bar))
+}
+
+func verdict(missed bool) string {
+	if missed {
+		return "missed"
+	}
+	return "met"
+}
+
+// medianRatio divides the figures of each round, and returns the median.
+func medianRatio(figures, others []float64) float64 {
+	ratios := make([]float64, len(figures))
+	for i := range ratios {
+		ratios[i] = figures[i] / max(others[i], 0.001)
+	}
+	return median(ratios)
 }
 
 // perRequest is processor time for one request.

@@ -1,8 +1,7 @@
 package main
 
 import (
-	"encoding/json"
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,13 +13,12 @@ import (
 
 // The store that is measured while its shards change.
 const (
-	reshardNodes   = 7
-	reshardFrom    = 2
-	reshardTo      = 3
-	reshardClients = 32
-	warmUp         = 2 * time.Second
-	reshardTime    = 3 * time.Minute // until everything has settled
-	shardPath      = "/key-value-store-shard/"
+	reshardNodes = 7
+	reshardFrom  = 2
+	reshardTo    = 3
+	warmUp       = 2 * time.Second
+	reshardTime  = 3 * time.Minute // until everything has settled
+	shardPath    = "/key-value-store-shard/"
 )
 
 // The bars of a reshard.
@@ -40,36 +38,18 @@ type reshardResult struct {
 	before, after       memory
 }
 
-func whileResharding(o options, w io.Writer) (err error) {
-	s, err := startStore(o, reshardNodes, reshardFrom)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, s.stop()) }()
-	keys := newKeyspace(o.keys)
-	r, err := measureReshard(o, s, keys, w)
-	if err != nil {
-		return err
-	}
-	verdict := r.report(o, w)
-	if err := measureMembers(s, o.keys/reshardTo, w); err != nil {
-		return err
-	}
-	return verdict
+func whileResharding(o options, w io.Writer) error {
+	return withKeys(o, reshardNodes, reshardFrom, func(s *store, keys *keyspace, clients []*client) error {
+		r, err := measureReshard(o, s, keys, clients, w)
+		if err != nil {
+			return err
+		}
+		verdict := r.report(o, w)
+		return cmp.Or(measureMembers(s, o.keys/reshardTo, w), verdict)
+	})
 }
 
-func measureReshard(o options, s *store, keys *keyspace, w io.Writer) (r reshardResult, err error) {
-	clients, err := s.connectAll(reshardClients)
-	defer closeAll(clients)
-	if err != nil {
-		return r, err
-	}
-	if err := keys.load(clients); err != nil {
-		return r, err
-	}
-	if _, err := s.settle(); err != nil {
-		return r, err
-	}
+func measureReshard(o options, s *store, keys *keyspace, clients []*client, w io.Writer) (r reshardResult, err error) {
 	r.before = s.memory()
 	shards := slices.Clone(keys.shards)
 
@@ -104,25 +84,16 @@ func measureReshard(o options, s *store, keys *keyspace, w io.Writer) (r reshard
 // reshard changes the number of shards, and tells when that was answered and when nothing of it was left
 // to do, by a clock.
 func (s *store) reshard(now func() time.Duration) (answered, settled time.Duration, err error) {
-	code, text, err := s.ask(http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
-	answered = now()
-	if err != nil || code != http.StatusOK {
-		return answered, 0, fmt.Errorf("reshard: %d %s: %w", code, text, err)
+	err = s.askFor(nil, http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
+	if answered = now(); err != nil {
+		return answered, 0, err
 	}
-	for now()-answered < reshardTime {
-		var progress struct {
-			Phase string `json:"phase"`
-		}
-		code, text, err = s.ask(http.MethodGet, s.addresses[0], shardPath+"reshard", "")
-		if err != nil || json.Unmarshal(text, &progress) != nil {
-			return answered, 0, fmt.Errorf("progress of the reshard: %d %s: %w", code, text, err)
-		}
-		if progress.Phase == "idle" {
-			return answered, now(), nil
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	return answered, 0, fmt.Errorf("the reshard has not settled %v after its answer: %s", reshardTime, text)
+	_, err = within(reshardTime, "the reshard has not settled", func() (bool, error) {
+		var progress struct{ Phase string }
+		err := s.askFor(&progress, http.MethodGet, s.addresses[0], shardPath+"reshard", "")
+		return progress.Phase == "idle", err
+	})
+	return answered, now(), err
 }
 
 // counted compares the keys that the members of each shard hold with those that there are.
@@ -148,28 +119,10 @@ func (s *store) counted(keys int) error {
 	return nil
 }
 
-// connectAll makes clients of all nodes in turn.
-func (s *store) connectAll(n int) (clients []*client, err error) {
-	for i := range n {
-		c, err := connect(s.addresses[i%len(s.addresses)], nil)
-		if err != nil {
-			return clients, err
-		}
-		clients = append(clients, c)
-	}
-	return clients, nil
-}
-
-func closeAll(clients []*client) {
-	for _, c := range clients {
-		c.conn.Close()
-	}
-}
-
 // report prints the figures, and returns an error when something failed or was lost.
 func (r *reshardResult) report(o options, w io.Writer) error {
 	fmt.Fprintf(w, "%d processes, %d keys, %d requests/s from %d sessions, one in five writes; latencies since a request was due\n",
-		reshardNodes, r.keys, o.rate, reshardClients)
+		reshardNodes, r.keys, o.rate, keyClients)
 	fmt.Fprintf(w, "%d shards became %d in %.2f s; nothing was left to do after %.2f s\n\n",
 		reshardFrom, reshardTo, (r.answered - r.began).Seconds(), (r.settled - r.began).Seconds())
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -198,11 +151,8 @@ func (r *reshardResult) report(o options, w io.Writer) error {
 	fmt.Fprintf(w, "failed requests: %d; lost keys: %d (bar 0)\n", r.failed, r.lost)
 	fmt.Fprintf(w, "processors that the nodes used before: %.2f of %d\n", r.cpu.Seconds()/o.period.Seconds(), runtime.NumCPU())
 	fmt.Fprintf(w, "memory of a node: loaded %v; after the reshard %v\n", r.before, r.after)
-	switch {
-	case r.failed > 0 || r.lost > 0:
+	if r.failed > 0 || r.lost > 0 {
 		return fmt.Errorf("%d requests failed, %d keys are lost", r.failed, r.lost)
-	case o.strict && (slower > maxSlower || moved > maxMoved):
-		return errors.New("a bar is missed")
 	}
-	return nil
+	return missedIf(slower > maxSlower || moved > maxMoved)
 }

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"time"
 )
@@ -17,20 +16,11 @@ const maxRestart = 5 * time.Second
 const restartRounds = 3
 
 // whileRestarting measures how soon a node with many keys serves again, and then a backup of it, and a node that restores that.
-func whileRestarting(o options, w io.Writer) (err error) {
-	s, err := startStore(o, 1, 1)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, s.stop()) }()
-	clients, err := s.connectAll(reshardClients)
-	if err == nil {
-		err = newKeyspace(o.keys).load(clients)
-	}
-	closeAll(clients)
-	if err != nil {
-		return err
-	}
+func whileRestarting(o options, w io.Writer) error {
+	return withKeys(o, 1, 1, func(s *store, _ *keyspace, _ []*client) error { return measureRestarts(o, s, w) })
+}
+
+func measureRestarts(o options, s *store, w io.Writer) error {
 	best := time.Duration(0)
 	for range restartRounds {
 		took, err := s.restart()
@@ -49,10 +39,7 @@ func whileRestarting(o options, w io.Writer) (err error) {
 	if err := s.backUp(o, w); err != nil {
 		return err
 	}
-	if best > maxRestart && o.strict {
-		return errors.New("a bar is missed")
-	}
-	return nil
+	return missedIf(best > maxRestart)
 }
 
 // restart kills the node, and starts it again.
@@ -72,12 +59,12 @@ func (s *store) restart() (took time.Duration, err error) {
 func (s *store) backUp(o options, w io.Writer) error {
 	file, dir := filepath.Join(s.data, "backup"), filepath.Join(s.data, "restored")
 	begin := time.Now()
-	if output, err := exec.Command(s.kvnode, "backup", s.addresses[0], file).CombinedOutput(); err != nil {
-		return fmt.Errorf("backup: %w\n%s", err, output)
+	if err := execute(s.kvnode, "backup", s.addresses[0], file); err != nil {
+		return err
 	}
 	saved := time.Now()
-	if output, err := exec.Command(s.kvnode, "restore", "--data-dir", dir, file).CombinedOutput(); err != nil {
-		return fmt.Errorf("restore: %w\n%s", err, output)
+	if err := execute(s.kvnode, "restore", "--data-dir", dir, file); err != nil {
+		return err
 	}
 	restored := time.Now()
 	if err := kill(s.nodes[0]); err != nil {
@@ -92,23 +79,12 @@ func (s *store) backUp(o options, w io.Writer) error {
 	if s.nodes[0], err = s.startNode(0); err != nil {
 		return err
 	}
-	if err := s.ready(s.addresses[0]); err != nil {
+	if _, err := within(reshardTime, "the restored node is not ready", func() (bool, error) {
+		return s.askFor(nil, http.MethodGet, s.addresses[0], "/readyz", "") == nil, nil
+	}); err != nil {
 		return err
 	}
 	fmt.Fprintf(w, "backup %.1f s, restore %.1f s, all keys in a new store %.1f s after its start (%.1f s of processor time); memory %v\n",
 		saved.Sub(begin).Seconds(), restored.Sub(saved).Seconds(), time.Since(started).Seconds(), s.cpuTime().Seconds(), s.memory())
 	return s.counted(o.keys)
-}
-
-// ready returns when a node has brought what it restores into the store.
-func (s *store) ready(address string) error {
-	for deadline := time.Now().Add(reshardTime); ; time.Sleep(20 * time.Millisecond) {
-		status, text, err := s.ask(http.MethodGet, address, "/readyz", "")
-		if err == nil && status == http.StatusOK {
-			return nil
-		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("%s is not ready: %s, %w", address, text, err)
-		}
-	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -32,24 +31,26 @@ func (s *status) serves(address string) bool {
 }
 
 func (s *store) status(address string) (told status, err error) {
-	code, text, err := s.ask(http.MethodGet, address, "/sequitur/status", "")
-	if err == nil && json.Unmarshal(text, &told) != nil {
-		err = fmt.Errorf("status of %s: %d %s", address, code, text)
-	}
+	err = s.askFor(&told, http.MethodGet, address, "/sequitur/status", "")
 	return told, err
 }
 
 // settle waits until the members of each shard have applied the same writes, and tells how long that took.
 func (s *store) settle() (time.Duration, error) {
+	return within(10*maxSettle, "the replicas are not equal", s.equal)
+}
+
+// within waits until done says so, and tells how long that took.
+func within(limit time.Duration, complaint string, done func() (bool, error)) (time.Duration, error) {
 	begin := time.Now()
 	for {
-		equal, err := s.equal()
+		ok, err := done()
 		took := time.Since(begin)
-		if err != nil || equal {
+		if ok || err != nil {
 			return took, err
 		}
-		if took > 10*maxSettle {
-			return took, fmt.Errorf("the replicas are not equal %v after the last write", took)
+		if took > limit {
+			return took, fmt.Errorf("%s after %v", complaint, limit)
 		}
 		time.Sleep(5 * time.Millisecond)
 	}

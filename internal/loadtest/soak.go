@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -38,7 +39,7 @@ func whileSoaking(o options, w io.Writer) (err error) {
 	if s.store, err = startStore(o, soakNodes, soakShards); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, s.stop()) }()
+	defer func() { err = cmp.Or(s.stop(), err) }()
 	s.client.Transport = &http.Transport{MaxIdleConnsPerHost: soakSessions}
 	fmt.Fprintf(w, "%d processes, %d sessions, about %d requests/s, for %v; a line for each disturbance\n", soakNodes, soakSessions, o.rate, o.period)
 	s.begin = time.Now()
@@ -65,12 +66,16 @@ func whileSoaking(o options, w io.Writer) (err error) {
 	} else {
 		fmt.Fprintf(w, "\n%s shows it\n", o.picture)
 	}
-	return errors.Join(failed, s.judge(o.strict))
+	judged := s.judge()
+	if failed != nil && errors.Is(judged, errMissed) {
+		return failed // which counts without -strict, too
+	}
+	return errors.Join(failed, judged)
 }
 
 // restAndRead waits until nothing is left to do, and has every session read all keys that are shared.
 func (s *soak) restAndRead(sessions []*soakSession) error {
-	if _, err := within(2*time.Minute, "the replicas are not equal", func() (bool, error) { return s.equal() }); err != nil {
+	if _, err := within(2*time.Minute, "the replicas are not equal", s.equal); err != nil {
 		return err
 	}
 	for i, session := range sessions {
@@ -93,7 +98,7 @@ func (s *soak) note(format string, args ...any) {
 }
 
 // judge says whether the store kept its promises, and whether it grew.
-func (s *soak) judge(strict bool) error {
+func (s *soak) judge() error {
 	fmt.Fprintf(s.told, "%d operations on shared keys, %d on keys of one session; %d without success\n", len(s.operations), s.owned, s.unavailable)
 	grown := s.reportGrowth()
 	history := checker.History{Operations: s.operations}
@@ -110,8 +115,5 @@ func (s *soak) judge(strict bool) error {
 		return fmt.Errorf("%d answers were wrong", len(s.violations))
 	}
 	fmt.Fprintln(s.told, "no violation: the history is causally convergent, and every session read what it wrote")
-	if strict && grown {
-		return errors.New("a bar is missed")
-	}
-	return nil
+	return missedIf(grown)
 }

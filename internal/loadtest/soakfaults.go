@@ -113,11 +113,7 @@ func (s *soak) replace(i, shards int) error {
 	if err := s.startAgain(i); err != nil {
 		return err
 	}
-	_, err := within(memberTime, "the new node is in no view", func() (bool, error) {
-		_, text, err := s.ask(http.MethodGet, other, "/key-value-store-view", "")
-		return strings.Contains(string(text), address), err
-	})
-	if err != nil {
+	if _, err := s.awaitInView(other, address); err != nil {
 		return err
 	}
 	return s.changeShards(shards) // it has no shard yet

@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,8 +18,9 @@ import (
 )
 
 const (
-	keysPath  = "/key-value-store/"
-	startTime = 20 * time.Second
+	keysPath   = "/key-value-store/"
+	startTime  = 20 * time.Second
+	keyClients = 32 // of withKeys
 )
 
 // store is nodes, and perhaps the ceiling beside them, a process each.
@@ -58,6 +61,39 @@ func startStore(o options, nodes, shards int) (*store, error) {
 		return nil, errors.Join(err, s.stop())
 	}
 	return s, nil
+}
+
+// withStore runs a store while use does.
+func withStore(o options, nodes, shards int, use func(*store) error) error {
+	s, err := startStore(o, nodes, shards)
+	if err != nil {
+		return err
+	}
+	err = use(s)
+	return cmp.Or(s.stop(), err)
+}
+
+// withKeys runs a store that has o.keys keys on all replicas, and clients of all nodes.
+func withKeys(o options, nodes, shards int, use func(*store, *keyspace, []*client) error) error {
+	return withStore(o, nodes, shards, func(s *store) error {
+		var clients load
+		defer clients.close()
+		for i := range keyClients {
+			c, err := connect(s.addresses[i%nodes], nil)
+			if err != nil {
+				return err
+			}
+			clients.clients = append(clients.clients, c)
+		}
+		keys := newKeyspace(o.keys)
+		if err := keys.load(clients.clients); err != nil {
+			return err
+		}
+		if _, err := s.settle(); err != nil {
+			return err
+		}
+		return use(s, keys, clients.clients)
+	})
 }
 
 // startNode starts the node that has address i.
@@ -133,17 +169,12 @@ func kill(p *exec.Cmd) error {
 
 // wait returns when all addresses serve.
 func (s *store) wait(addresses ...string) error {
-	deadline := time.Now().Add(startTime)
 	for _, address := range addresses {
-		for {
+		if _, err := within(startTime, address+" does not serve", func() (bool, error) {
 			status, _, err := s.ask(http.MethodGet, address, keysPath+"x", "")
-			if err == nil && status < http.StatusInternalServerError {
-				break
-			}
-			if time.Now().After(deadline) {
-				return errors.Join(fmt.Errorf("%s does not serve after %v: status %d", address, startTime, status), err)
-			}
-			time.Sleep(20 * time.Millisecond)
+			return err == nil && status < http.StatusInternalServerError, nil
+		}); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -169,6 +200,18 @@ func (s *store) ask(method, address, path, body string) (status int, text []byte
 	defer response.Body.Close()
 	text, err = io.ReadAll(response.Body)
 	return response.StatusCode, bytes.TrimSpace(text), err
+}
+
+// askFor sends a request that has to succeed, and decodes its answer unless into is nil.
+func (s *store) askFor(into any, method, address, path, body string) error {
+	status, text, err := s.ask(method, address, path, body)
+	if err == nil && (status/100 != 2 || into != nil && json.Unmarshal(text, into) != nil) {
+		err = fmt.Errorf("%d %.200s", status, text)
+	}
+	if err != nil {
+		return fmt.Errorf("%s %s at %s: %w", method, path, address, err)
+	}
+	return nil
 }
 
 // freeAddresses are addresses of 127.0.0.1 that nobody listens on.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,15 +16,15 @@ const minWatched = 0.95
 const watchedPause = 10 * time.Millisecond
 
 // whileWatched has a store that many watch and one that nobody watches take turns.
-func whileWatched(o options, w io.Writer) (err error) {
+func whileWatched(o options, w io.Writer) error {
 	p := pair{
 		does: fmt.Sprintf("has %d clients that watch keys of their own, of which one changes each %v", o.keys, watchedPause), names: [2]string{"unwatched", "watched"},
 		bars: [2]float64{minWatched, minWatched},
 	}
-	defer func() { err = errors.Join(err, p.stop()) }()
-	if err := p.start(o, o); err != nil {
-		return err
-	}
+	return p.with(o, o, func() error { return p.compareWatched(o, w) })
+}
+
+func (p *pair) compareWatched(o options, w io.Writer) error {
 	s := p.stores[1]
 	watchers, err := dial(s.addresses[0], o.keys, nil)
 	if err != nil {
@@ -48,10 +49,7 @@ func whileWatched(o options, w io.Writer) (err error) {
 	missed, err := p.compare(o, w)
 	changes.Stop()
 	close(over)
-	if err = errors.Join(err, <-told); err == nil && o.strict && missed {
-		err = errors.New("a bar is missed")
-	}
-	return err
+	return cmp.Or(errors.Join(err, <-told), missedIf(missed))
 }
 
 func watchedKey(i int) string { return fmt.Sprintf("watched/%d/", i) }
@@ -66,8 +64,8 @@ func change(stores [2]*store, watchers []*client, ticks <-chan time.Time, over <
 		}
 		k := i % len(watchers)
 		for _, s := range stores {
-			if status, text, err := s.ask("PUT", s.addresses[0], keysPath+watchedKey(k)+"x", fmt.Sprintf(`{"value":%d}`, i)); err != nil || status >= 300 {
-				return fmt.Errorf("PUT of a watched key: %d %s: %w", status, text, err)
+			if err := s.askFor(nil, "PUT", s.addresses[0], keysPath+watchedKey(k)+"x", fmt.Sprintf(`{"value":%d}`, i)); err != nil {
+				return err
 			}
 		}
 		want := fmt.Appendf(nil, `"value":%d`, i)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 )
@@ -34,25 +33,21 @@ func (s *store) putBar() float64 {
 func workloads(s *store) ([]workload, error) {
 	own, other := make([]string, 0, keyCount), make([]string, 0, keyCount)
 	tokens := make(map[string]string)
-	home, err := shardOf(s)
+	home, err := s.status(s.addresses[0])
 	if err != nil {
 		return nil, err
 	}
 	for i := 0; len(own) < keyCount || len(other) < keyCount; i++ {
 		key := fmt.Sprintf("key-%d", i)
-		_, text, err := s.ask(http.MethodPut, s.addresses[0], keysPath+key, value)
-		if err != nil {
-			return nil, err
-		}
 		var answer struct {
 			Shard string `json:"shard-id"`
 			Token string `json:"causal-metadata"`
 		}
-		if err := json.Unmarshal(text, &answer); err != nil || answer.Shard == "" {
-			return nil, fmt.Errorf("PUT %s: %s: %w", key, text, err)
+		if err := s.askFor(&answer, http.MethodPut, s.addresses[0], keysPath+key, value); err != nil {
+			return nil, err
 		}
 		list := &own
-		if answer.Shard != home {
+		if answer.Shard != home.Shard {
 			list = &other
 		}
 		if len(*list) < keyCount {
@@ -75,17 +70,4 @@ func workloads(s *store) ([]workload, error) {
 		}
 	}
 	return all, nil
-}
-
-// shardOf is the shard of the first node.
-func shardOf(s *store) (string, error) {
-	_, text, err := s.ask(http.MethodGet, s.addresses[0], "/key-value-store-shard/node-shard-id", "")
-	if err != nil {
-		return "", err
-	}
-	var answer struct {
-		Shard string `json:"shard-id"`
-	}
-	err = json.Unmarshal(text, &answer)
-	return answer.Shard, err
 }
