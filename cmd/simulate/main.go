@@ -28,14 +28,14 @@ partitions, lost messages and wrong clocks, and checks what its clients saw.
 
 Alone it sweeps 1,000 fresh seeds. The same seed is the same run, everywhere. A seed that
 fails is written as a capsule: a text file that replay runs again and shrink makes small.`,
-		Systems:    kvsim.Systems(),
+		Systems: kvsim.Systems(), Find: kvsim.Find,
 		Explorable: kvsim.Reshards(), ExploreFlag: "reshard",
 		Judge: kvsim.Linearizability, JudgeHelp: "judge linearizability too, which the store does not promise",
 		Figures: func() command.Figures { return &figures{} },
 		Draw: func(w io.Writer, system lab.System, seed uint64) error {
 			return kvsim.Visualize(w, system, seed)
 		},
-		More: []*cobra.Command{newJudge(), newReplayNode(), newVersion()},
+		More: []*cobra.Command{newRules(), newScenarios(), newJudge(), newReplayNode(), newVersion()},
 	}))
 }
 

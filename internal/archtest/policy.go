@@ -196,7 +196,7 @@ var table = []row{
 	},
 	{
 		packages:  "./internal/kvsim/...",
-		allow:     []string{"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/kvsim/...", "./internal/words", porcupine},
+		allow:     []string{"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/kvsim/...", "./internal/words"},
 		testAllow: []string{"./netsim/netsimtest/..."},
 		never:     portable,
 	},

@@ -74,7 +74,7 @@ const (
 
 // planRepairs appends them.
 func (r *run) planRepairs(plan []Operation) []Operation {
-	if !r.repaired {
+	if !r.harm.repaired {
 		return plan
 	}
 	client := r.scenario.Workload.Clients
@@ -143,9 +143,6 @@ func (r *run) removable(server int) bool {
 	return left >= r.scenario.Administration.LeastMembers && (own == 0 || serving[own] >= 2)
 }
 
-// dead tells whether a node never comes back.
-func (r *run) dead(server int) bool { return r.world.Killed().Has(netsim.NodeID(server)) }
-
 // target is the server that an operation is for: the planned one, but after the world has healed the next
 // one that belongs to the store.
 func (r *run) target(number int32) int {
@@ -159,12 +156,6 @@ func (r *run) target(number int32) int {
 		}
 	}
 	return node
-}
-
-// isMember tells whether the life of a server belongs to the store.
-func (r *run) isMember(server int) bool {
-	s := r.servers[server]
-	return s != nil && !r.dead(server) && r.shadow.newest != nil && r.shadow.newest.MemberOf(s.machine.Life()) >= 0
 }
 
 // administered notes how an administrative request ended.

@@ -27,7 +27,7 @@ type asked struct {
 // administered makes a run of the six founders whose administration is given. What is left of it in the
 // end is that nothing of the first layout has changed, unless leaves says which node is gone.
 func administered(requests []asked, gone int) *run {
-	s := Membership()
+	s := scenarioNamed("membership")
 	r := newRun(&s)
 	c := &view.Configuration{Shards: make([]view.Shard, 2)}
 	for i := range 6 {
@@ -150,7 +150,7 @@ func TestAdministrationIsLinearizable(t *testing.T) {
 // TestAdministrationCanFail is the negative control on real runs: an answer that is turned around does not
 // go unnoticed.
 func TestAdministrationCanFail(t *testing.T) {
-	runner := NewRunner(Membership())
+	runner := NewRunner(scenarioNamed("membership"))
 	turned, noticed := 0, 0
 	tried := seeds(12)
 	for seed := range tried {
@@ -180,7 +180,7 @@ func TestAdministrationCanFail(t *testing.T) {
 
 // TestMembershipBites: those who run the store get everything done, and what they do hits the sessions.
 func TestMembershipBites(t *testing.T) {
-	s := sweep(t, Membership(), seeds(30))
+	s := sweep(t, scenarioNamed("membership"), seeds(30))
 	x := s.Stats
 	if x.Admin < 15*s.Seeds || x.AdminDone*5 < x.Admin || x.AdminDeclined*20 < x.Admin || x.AdminRefused == 0 || x.AdminUnknown == 0 {
 		t.Errorf("of the administrative requests too few end in one way: %+v", x)
@@ -243,7 +243,7 @@ func TestSeedsThatFoundMistakes(t *testing.T) {
 	}{
 		{700000089690, "a node that passed a read on put retired replica ids back into the token, whose epoch it did not know yet"},
 	} {
-		if result := NewRunner(Membership()).Run(test.seed); result.Verdict != lab.Holds {
+		if result := NewRunner(scenarioNamed("membership")).Run(test.seed); result.Verdict != lab.Holds {
 			t.Errorf("seed %d: %s: %s", test.seed, test.why, result.Failure.Headline())
 		}
 	}
@@ -251,7 +251,7 @@ func TestSeedsThatFoundMistakes(t *testing.T) {
 
 // TestManyUnknownOutcomes has a run in which so much may have happened, or not, that only few of all orders can be tried.
 func TestManyUnknownOutcomes(t *testing.T) {
-	if result := NewRunner(Expiring()).Run(5012078); result.Verdict != lab.Holds {
+	if result := NewRunner(scenarioNamed("expiring")).Run(5012078); result.Verdict != lab.Holds {
 		t.Error(result.Failure.Headline())
 	}
 }
@@ -273,7 +273,7 @@ func TestSeedsThatWereMisjudged(t *testing.T) {
 		{373383, "the only owner of a slot lost its memory after it had reported that it has all, and then the others gave the slot up"},
 		{700000059811, "a node came back without a write that nobody had seen, and gave its name to another one, while only a dead node knew that its life had ended"},
 	} {
-		if result := NewRunner(Membership()).Run(test.seed); result.Verdict != lab.Holds {
+		if result := NewRunner(scenarioNamed("membership")).Run(test.seed); result.Verdict != lab.Holds {
 			t.Errorf("seed %d: %s: %s", test.seed, test.why, result.Failure.Headline())
 		}
 	}

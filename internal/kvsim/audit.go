@@ -1,13 +1,9 @@
 package kvsim
 
 import (
-	"fmt"
-	"slices"
-
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -102,45 +98,12 @@ func (r *run) beginAudit() {
 		return
 	}
 	r.settled = true
-	r.goesOn = false // a run that has failed already has shown what it can
+	r.findings.goesOn = false // a run that has failed already has shown what it can
 	if r.unformable() {
 		return
 	}
 	r.mourn()
-	for _, promise := range settledPromises() {
-		if r.failure != nil {
-			return
-		}
-		if promise.atRest && r.unfinished() || r.betrayed && trusting[promise.name] {
-			continue
-		}
-		if err := promise.check(r, nil); err != nil {
-			r.fail(promise.name, err.Error())
-		}
-	}
-}
-
-// auditAnswered judges the answer to a question of the audit.
-func (r *run) auditAnswered(number int32, response *core.Response) {
-	plan := &r.plan[number]
-	node := r.names[r.fates[number].asks]
-	unknown := int(plan.Shard) >= len(r.live) // there are fewer shards now
-	switch {
-	case r.excused(number, response.Status) && (!response.Status.Succeeded() || plan.Op == wire.OpKeyCount):
-	case plan.Op == wire.OpKeyCount && unknown:
-		if response.Status != wire.StatusNoShard {
-			r.fail("audit.key_counts_are_right", fmt.Sprintf("%s answers \"%s\" about shard %s, which does not exist", node, response.Status, plan.Shard))
-		}
-	case plan.Op.Writes() && r.mayBeDeclined(plan, response.Status):
-	case !response.Status.Succeeded():
-		r.fail("audit.every_question_is_answered", fmt.Sprintf("%s answers \"%s\" to the question for %s after everything healed%s",
-			node, response.Status, questionInWords(plan), because(response.Reason)))
-	case plan.Op == wire.OpView && !slices.Equal(response.Members, r.members()):
-		r.fail("audit.views_are_complete", fmt.Sprintf("the view of %s is %s; members are %s", node, words.List(response.Members), words.List(r.members())))
-	case plan.Op == wire.OpKeyCount && (response.Count > r.live[plan.Shard]+r.mostAdded() || response.Count+r.passing[plan.Shard] < r.live[plan.Shard]):
-		r.fail("audit.key_counts_are_right", fmt.Sprintf("%s counts %s in shard %s, there are %d",
-			node, words.Counted(int(response.Count), "key"), plan.Shard, r.live[plan.Shard]))
-	}
+	r.judge(atSettled, observation{})
 }
 
 // mayBeDeclined tells whether a write may end like that, though everything has healed.
@@ -168,34 +131,4 @@ func (r *run) crowds(last *Operation) bool {
 		}
 	}
 	return together > r.scenario.Core.MaxWaiting
-}
-
-// mostAdded is how many keys the writes of the audit can have added.
-func (r *run) mostAdded() (n uint64) {
-	for number := r.audits; number < r.backups.first; number++ {
-		if r.plan[number].Op.Writes() && r.fates[number].asked {
-			n++
-		}
-	}
-	return n
-}
-
-// members lists the addresses of all who belong to the store and are not lost: what a view shows.
-func (r *run) members() (addresses []string) {
-	for i := range r.shadow.newest.Members {
-		if m := &r.shadow.newest.Members[i]; !r.isLost(m) && (m.Life != 0 || !r.stuck && !r.neverFound(r.servers[r.serverAt(m.Address)])) {
-			addresses = append(addresses, m.Address)
-		}
-	}
-	return addresses
-}
-
-// auditExpired: silence is no answer either.
-func (r *run) auditExpired(number int32) {
-	if r.excused(number, 0) {
-		return
-	}
-	plan := &r.plan[number]
-	r.fail("audit.every_question_is_answered", fmt.Sprintf("%s does not answer the question for %s within %s, though everything healed",
-		r.names[r.fates[number].asks], questionInWords(plan), seconds(plan.Timeout)))
 }

@@ -40,8 +40,6 @@ type fate struct {
 	server  int         // that got the request
 	life    view.LifeID // of that server then
 	process *server     // of that server then
-	round   uint64      // number of the last question that it had asked those who vote on its mandate
-	counted bool        // others could count on it then, as far as anybody looks at that
 
 	invoked, returned netsim.Time
 	ending            ending
@@ -53,12 +51,11 @@ type fate struct {
 	need              causal.Context // what the tokens of the request meant
 	token             string         // of the answer
 	got               causal.Context // what that token means
+	unreadable        error          // why the token means nothing
 	vanished          bool           // the answer found nothing, where there had been a deletion
 	expects           string         // of a conditional write: the value that the key must have; "": none
 	met               string         // value that the answer shows the key to have; "": none
-	copies            int            // of a write: replicas that have confirmed it, if that was wanted
 	keys              int            // on a page
-	floor             []order        // of a listing: by key, what whoever may answer had when it was asked for
 }
 
 // client is one client of the store: a sequence of sessions, one operation after the other. Faults do
@@ -77,8 +74,6 @@ type client struct {
 	walk         walk
 	copy         keptCopy
 }
-
-var _ netsim.Node[Packet] = (*client)(nil)
 
 // Start implements netsim.Node.
 func (c *client) Start(now netsim.Clock, out *netsim.Outbox[Packet]) { c.proceed(now, out) }
@@ -147,8 +142,7 @@ func (c *client) ask(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 		r.beginAudit()
 		c.last, c.before = r.collectedFor(number), -1
 	} else if plan.Fresh && c.last >= 0 {
-		c.session = len(r.sessions)
-		r.sessions = append(r.sessions, sessionName(c.index, c.session))
+		c.session = r.history.begin(sessionName(c.index, len(r.history.sessions)))
 		c.last, c.before = -1, -1
 	}
 	tokens := ""
@@ -173,6 +167,7 @@ func (c *client) ask(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 		c.asksForPage(number)
 	}
 	c.asksWith(number)
+	r.judge(atAsk, observation{number: number})
 	out.Send(netsim.NodeID(node), Packet{ask: &r.asks[number]}, 0)
 	return true
 }
@@ -211,10 +206,9 @@ func sessionName(client, session int) string {
 // expire gives up on the current operation.
 func (c *client) expire(now netsim.Clock) {
 	number := c.finish(now, expired)
-	c.run.judgeEnding(number, 0)
-	c.run.judgeHang(number, 0)
+	c.run.ended(number, nil)
 	if c.run.isAudit(number) {
-		c.run.auditExpired(number)
+		c.run.judge(atAudit, observation{number: number})
 	} else if c.run.plan[number].Op.Writes() {
 		c.run.record(c.session, number, nil, checker.Indeterminate)
 	}
@@ -276,8 +270,7 @@ func (c *client) conclude(now netsim.Clock, server int, answer *answer) {
 	if r.scenario.Workload.Conditional > 0 && how == succeeded {
 		c.sees(number, response)
 	}
-	r.judgeEnding(number, response.Status)
-	r.judgeHang(number, response.Status)
+	r.ended(number, response)
 	r.answered(server, number, answer)
 	if how == succeeded && r.plan[number].Op == wire.OpList && r.plan[number].Kind == ofRange {
 		c.hasPage(number, response)
@@ -285,5 +278,33 @@ func (c *client) conclude(now netsim.Clock, server int, answer *answer) {
 	if how == succeeded && !r.stopped() && !r.isAudit(number) {
 		c.before, c.last = c.last, number
 		r.collected = append(r.collected, number)
+	}
+}
+
+// hangsUp tells whether clients close their connections.
+func (s *Scenario) hangsUp() bool {
+	return s.Varies || s.GivenUp > 0 || s.Workload.Listing.Num > 0 || s.Workload.Conditional > 0
+}
+
+// hangUp tells the server that is asked that nobody waits for the answer.
+func (c *client) hangUp(out *netsim.Outbox[Packet]) {
+	if number := c.operations[c.next]; c.run.scenario.hangsUp() {
+		out.Send(netsim.NodeID(c.run.fates[number].asks), Packet{cancelled: core.RequestID(number + 1)}, 0)
+	}
+}
+
+// overhears takes an answer that comes when its client has hung up. It is as true as any.
+func (c *client) overhears(response *core.Response) {
+	r, number := c.run, int32(response.ID)-1
+	if r.scenario.hangsUp() {
+		r.judge(atLateAnswer, observation{number: number, response: response})
+		r.fates[number].denied = r.fates[number].denied || outcomeOf(response.Status) == refused
+	}
+}
+
+// ended tells the rules that an operation is over; the response is nil if the client gave up.
+func (r *run) ended(number int32, response *core.Response) {
+	if s := r.fates[number].process; s != nil && !r.isAudit(number) {
+		r.judge(atEnding, observation{server: s, number: number, response: response})
 	}
 }

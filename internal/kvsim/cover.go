@@ -2,6 +2,7 @@ package kvsim
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -92,10 +93,17 @@ func leastBefore(have causal.Coverage, slots *shard.Set, of causal.ReplicaID) ui
 func equalInCommon(a, b causal.Coverage) bool {
 	for i := range a {
 		for j := range b {
-			if a[i].Slots.Intersects(&b[j].Slots) && !sameVector(a[i].Vector, b[j].Vector) {
+			if a[i].Slots.Intersects(&b[j].Slots) && !slices.Equal(a[i].Vector, b[j].Vector) {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// holdsAs tells whether a life holds a slot and has come to a stage, as a configuration says.
+func holdsAs(c *view.Configuration, life view.LifeID, slot shard.Slot, from view.Stage) bool {
+	return c != nil && slices.ContainsFunc(c.AssignmentsOf(life), func(a *view.Assignment) bool {
+		return a.Stage >= from && a.Stage != view.Closed && a.Slots.Has(slot)
+	})
 }

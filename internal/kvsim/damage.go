@@ -2,10 +2,11 @@ package kvsim
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -17,49 +18,11 @@ const damagedEvery = 32
 // damagedInside is how often what travels inside of such a message is damaged: it has many parts, and there is little of it.
 const damagedInside = 20
 
-// damageIsNoticed: a message that is not what it was is refused, or is another one that somebody could have sent: it has one encoding.
-// The same holds for what travels inside of messages.
-func damageIsNoticed(r *run, o *observation) error {
-	draw, ok := r.damages(o.server)
-	if !ok {
-		return nil
-	}
-	r.scratch = wire.Append(r.scratch[:0], r.received)
-	noticed := oneEncoding(&draw, r.scratch, r.again, 2)
-	if nonsense := senseless(&draw, r.received); nonsense != nil {
-		if _, ok := r.again(wire.Append(nil, nonsense)); ok {
-			return fmt.Errorf("%s would take a message that says what nobody means, such as a write that does not follow itself", r.names[o.server.index])
-		}
-	}
-	switch b := r.received.Body.(type) {
-	case *wire.Propose:
-		noticed = noticed && oneEncoding(&draw, b.Entry, func(data []byte) ([]byte, bool) {
-			reader := codec.NewReader(data)
-			entry := view.ReadEntry(&reader)
-			if reader.Close() != nil {
-				return nil, false
-			}
-			return view.AppendEntry(nil, entry), true
-		}, damagedInside)
-	case *wire.Configuration:
-		noticed = noticed && oneEncoding(&draw, b.Encoded, configurationAgain, damagedInside)
-	case *wire.Welcome:
-		if b.Formed {
-			noticed = noticed && oneEncoding(&draw, b.Store, configurationAgain, damagedInside)
-		}
-	default:
-	}
-	if !noticed {
-		return fmt.Errorf("%s would take a message that was damaged on its way, and read it as another one than it is now", r.names[o.server.index])
-	}
-	return nil
-}
+// decoding is how a message is read and written anew, if a test puts something else in the place of messageAgain.
+type decoding struct{ again func([]byte) ([]byte, bool) }
 
 // damages draws whether the message of a step is looked at, and what is wrong with it then.
 func (r *run) damages(s *server) (draw netsim.Stream, ok bool) {
-	if r.received == nil {
-		return draw, false
-	}
 	draw = netsim.Seed(r.inside.At(uint64(s.index), uint64(r.world.Now()))).Stream("damage")
 	return draw, draw.Below(damagedEvery) == 0
 }
@@ -120,4 +83,69 @@ func damage(draw *netsim.Stream, data []byte) []byte {
 		changed[at] ^= 1 << draw.Below(8)
 	}
 	return changed
+}
+
+// senseless returns a message with one thing changed to what nobody ever says: a number that names nothing, or two things that do not go
+// together. It is nil if there is nothing to change.
+func senseless(draw *netsim.Stream, m *wire.Message) *wire.Message {
+	changed := *m
+	switch b := m.Body.(type) {
+	case *wire.Batch:
+		body := *b
+		body.Writes = senselessWrites(draw, b.Writes)
+		changed.Body = &body
+	case *wire.State:
+		body := *b
+		body.Versions = senselessWrites(draw, b.Versions)
+		changed.Body = &body
+	case *wire.Forward:
+		body := *b
+		switch draw.Below(4) {
+		case 0:
+			body.Op, body.Value, body.TTL, body.If = wire.Op(draw.Below(256)), nil, 0, wire.Condition{}
+			if body.Op.OnKey() || body.Op == wire.OpKeyCount || body.Op == wire.OpList {
+				body.Op = wire.OpView
+			}
+		case 1:
+			body.Op, body.If = wire.OpGet, wire.Condition{Asked: true}
+		case 2:
+			body.Op, body.If, body.TTL, body.Time = wire.OpGet, wire.Condition{}, 0, 1
+		default:
+			body.Op, body.If, body.TTL, body.Time = wire.OpKeyCount, wire.Condition{}, 0, 1
+		}
+		changed.Body = &body
+	case *wire.Reply:
+		body := *b
+		body.Status = []wire.Status{0, wire.StatusUnconfirmed, wire.StatusUnmet + 1, 255}[draw.Below(4)]
+		changed.Body = &body
+	case *wire.Notice:
+		body := *b
+		if draw.Below(2) == 0 {
+			body.Stamp = 0
+		} else {
+			body.Sent = 1
+		}
+		changed.Body = &body
+	default:
+		return nil
+	}
+	return &changed
+}
+
+// senselessWrites has one of some writes name none, or another one than it says it follows.
+func senselessWrites(draw *netsim.Stream, writes []store.Version) []store.Version {
+	if len(writes) == 0 {
+		return []store.Version{{Key: "k"}}
+	}
+	writes = slices.Clone(writes)
+	w := &writes[draw.Below(uint64(len(writes)))]
+	switch draw.Below(3) {
+	case 0:
+		w.Dot = causal.Dot{Seq: w.Dot.Seq}
+	case 1:
+		w.Dot.Seq = 0
+	default:
+		w.Dot.Seq++
+	}
+	return writes
 }

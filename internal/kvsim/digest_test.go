@@ -21,7 +21,7 @@ func golden() string {
 	for _, table := range []struct {
 		scenario Scenario
 		seeds    uint64
-	}{{Standard(), 10}, {Disks(), 5}, {Membership(), 5}, {Limited(), 2}, {Forgetting(), 2}, {Rolling(), 2}, {Clocks(), 2}} {
+	}{{Standard(), 10}, {scenarioNamed("disks"), 5}, {scenarioNamed("membership"), 5}, {scenarioNamed("limited"), 2}, {scenarioNamed("forgetting"), 2}, {scenarioNamed("rolling"), 2}, {scenarioNamed("clocks"), 2}} {
 		r := NewRunner(table.scenario)
 		for seed := range table.seeds {
 			fmt.Fprintf(&b, "%s %d %016x\n", table.scenario.Name, seed, r.Run(seed).Digest)

@@ -9,7 +9,7 @@ import (
 
 // TestDisksBite: processes end at each point of a disk's work, and find more on their disks than they knew of.
 func TestDisksBite(t *testing.T) {
-	r := NewRunner(Disks())
+	r := NewRunner(scenarioNamed("disks"))
 	met, kinds := make(map[string]int), make(map[netsim.FaultKind]int)
 	ended, more := 0, uint64(0)
 	for seed := range seeds(60) {
@@ -31,7 +31,7 @@ func TestDisksBite(t *testing.T) {
 			}
 		}
 		for _, p := range result.Probes {
-			if p.Name == ProbeTailKept {
+			if p.Name == probeTailKept {
 				more += p.Count
 			}
 		}

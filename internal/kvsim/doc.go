@@ -1,19 +1,60 @@
 // Package kvsim joins the core of the store to the simulated world of netsim: nodes, client
-// sessions, faults, invariants that are judged after every event, and the verdict of the checker on
-// what the sessions saw.
+// sessions, faults, and the rules that judge them. A run is a pure function of scenario and seed.
 //
 // # Reading order
 //
-// A run is a pure function of (scenario, seed).
+// What happens:
 //
-//	scenario.go, system.go    what happens: the scenarios, as package lab takes them
-//	run.go, runner.go         a run, from its configuration to its verdict (conclude)
-//	server.go, shell.go       a node: the core, and what httpnode does around it
-//	client.go, asking.go      the sessions, and what they ask
-//	shadow.go                 what only the harness knows: the whole truth
-//	invariants.go             what must hold after every event, and where a new rule goes
-//	settled.go, audit.go      what must hold once the faults are over
-//	situations.go, promises.go  the rare events that runs have to bring about
+//	scenarios.go, additions.go  the table: a scenario is one row, a base with additions
+//	scenario.go, system.go      what a row comes to, and how package lab takes it
+//	operation.go, request.go    the workload that a seed draws; an operation as a line of a capsule
+//	faults.go, founders.go      the faults that a seed draws; the plans that take founders away
+//	turns.go                    stops in turns, and how long a run is in order
+//	administration.go           the requests of operators
+//	backups.go                  what nodes import
+//	explore.go                  the small worlds of which every order is tried
 //
-// Each other file has the rules and the faults of one feature, and is named after it.
+// A run:
+//
+//	runner.go, run.go           from a seed to its result
+//	server.go, shell.go         a node: the core, and what httpnode does around it
+//	pages.go, waits.go          the pages that a node makes; the requests that wait there
+//	client.go, knowledge.go     a session; what it knows of keys
+//	packet.go, arena.go         what travels, and its memory
+//	audit.go                    the questions to a store that has healed
+//	situations.go               rare events that only the harness sees
+//
+// What must hold:
+//
+//	rule.go                     a rule is one value; the moments at which rules look; their memory
+//	observe.go, judge.go        when those moments come; what follows from a breach
+//	rules_sessions.go           causality, tokens, true answers, w=
+//	rules_requests.go           one answer in time; forwards
+//	rules_conditions.go         conditional writes and leases
+//	rules_listings.go           pages and subscribers
+//	rules_expiry.go             times to live, wrong clocks, tombstones
+//	rules_durability.go         crashes, the order of writing, full disks and memory
+//	rules_replication.go        dots, coverage, copies
+//	rules_messages.go           encoding, purpose, and how often nodes ask
+//	rules_stops.go              stops in turns, readiness
+//	rules_backups.go            restores
+//	rules_configuration.go      forming, the configuration log, administrative requests
+//	rules_members.go            joins, deletions, deaths
+//	rules_owners.go             reshards and handovers
+//
+// The evidence that rules share:
+//
+//	shadow.go, history.go       every write that was made; what the sessions saw
+//	ledger.go, cover.go         the records of a process; comparisons of coverage
+//	entries.go, reports.go      the configuration log entry by entry, also made up; what its reports say
+//	losses.go, namesakes.go     writes that count no more; two writes with one dot
+//	ruin.go                     faults beyond what the store promises to survive
+//	damage.go                   damaged and senseless messages
+//	administration_judge.go, administration_model.go, administration_search.go, decisions.go
+//	                            whether the requests of operators are linearizable
+//
+// What people read:
+//
+//	story.go, explaining.go     a run in sentences; why an answer was given
+//	words.go, stats.go          the words for that; the figures of a sweep
 package kvsim

@@ -1,12 +1,15 @@
 package kvsim
 
 import (
-	"bytes"
+	"cmp"
 	"fmt"
+	"hash/crc32"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -30,23 +33,21 @@ func (r *run) followLog(s *server, before, now *view.Configuration) {
 			return
 		}
 		c = next
-		r.logged = append(r.logged, entry)
-		if !r.judge(atEntry, r.late(s, c)) {
+		logged := ofRun[[]view.Entry](r)
+		*logged = append(*logged, entry)
+		if !r.judge(atEntry, r.late(s, c, *logged)) {
 			return
 		}
 	}
-	r.scratch = view.AppendConfiguration(r.scratch[:0], c)
-	if r.hashScratch = view.AppendConfiguration(r.hashScratch[:0], now); !bytes.Equal(r.scratch, r.hashScratch) {
-		r.fail("configuration.follows_from_its_log", fmt.Sprintf("%s has a configuration of index %d in force to which its log does not lead", r.names[s.index], now.Index))
-		return
+	if r.judge(atReplay, observation{server: s, after: c}) {
+		r.walk(now)
 	}
-	r.walk(now)
 }
 
 // late has an entry of before come once more, or as it would be of a life that has come and gone in between.
-func (r *run) late(s *server, c *view.Configuration) observation {
+func (r *run) late(s *server, c *view.Configuration, logged []view.Entry) observation {
 	draw := netsim.Seed(r.inside.At(c.Index)).Stream("late entry")
-	entry := r.logged[draw.Below(uint64(len(r.logged)))]
+	entry := logged[draw.Below(uint64(len(logged)))]
 	if enter, ok := entry.(view.Enter); ok && draw.Below(2) == 0 {
 		enter.Life++
 		entry = enter
@@ -56,17 +57,6 @@ func (r *run) late(s *server, c *view.Configuration) observation {
 	}
 	after, _ := c.Apply(c.Index+1, entry)
 	return observation{server: s, before: c, after: after, entry: entry}
-}
-
-// staleEntryDoesNothing: an entry that comes twice, late, or for somebody else changes nothing.
-func staleEntryDoesNothing(_ *run, o *observation) error {
-	if o.before == o.after {
-		return nil
-	}
-	if why := stale(o.before, o.entry); why != "" {
-		return fmt.Errorf("entry %d of the log has changed the configuration, though %s", o.after.Index, why)
-	}
-	return nil
 }
 
 // stale says why an entry is of no effect, "" if it may have one.
@@ -104,71 +94,264 @@ func stale(c *view.Configuration, entry view.Entry) string {
 	return ""
 }
 
-// reportOf is the last report of a life, nil for none.
-func reportOf(c *view.Configuration, life view.LifeID) *view.Reported {
-	if i := slices.IndexFunc(c.Reports, func(r view.Reported) bool { return r.Life == life }); i >= 0 {
-		return &c.Reports[i]
-	}
-	return nil
+// version is a configuration that a server has put in force.
+type version struct {
+	index, epoch    uint64
+	content, owners uint32 // hashes
 }
 
-// reportsCountWhereHeld: what a life has reported counts in the slots that it has held all the time since, and for replica ids that
-// have not retired.
-func reportsCountWhereHeld(_ *run, o *observation) error {
-	for i := range o.after.Reports {
-		r := &o.after.Reports[i]
-		held := heldSince(o.after, r.Life, r.Epoch)
-		for _, part := range r.Have {
-			if !held.Contains(&part.Slots) {
-				return fmt.Errorf("after entry %d, a report of %s counts for slots that it has not held since", o.after.Index, r.Life)
-			}
-			for _, dot := range part.Vector {
-				if assignmentOf(o.after, dot.Replica) == nil {
-					return fmt.Errorf("after entry %d, a report of %s names replica id %d, which has retired", o.after.Index, r.Life, dot.Replica)
-				}
-			}
+// versions are the configurations that servers have put in force, by index.
+type versions []version
+
+// add notes a configuration that a server has put in force. The error says where two differ that
+// should not: those of one index are the same, those of one epoch have the same members and owners.
+func (all *versions) add(c *view.Configuration, scratch *[]byte) error {
+	*scratch = view.AppendConfiguration((*scratch)[:0], c)
+	v := version{index: c.Index, epoch: c.Epoch, content: crc32.ChecksumIEEE(*scratch)}
+	at, known := slices.BinarySearchFunc(*all, v.index, func(v version, index uint64) int {
+		return int(int64(v.index) - int64(index))
+	})
+	if known {
+		if (*all)[at].content != v.content {
+			return fmt.Errorf("there are two configurations of index %d", v.index)
 		}
-	}
-	return nil
-}
-
-// targetsEndWithReshard: what a reshard has assigned is in force when it is over, or closed.
-func targetsEndWithReshard(_ *run, o *observation) error {
-	copying := o.after.Reshard.Phase == view.Copying
-	for i := range o.after.Assignments {
-		if a := &o.after.Assignments[i]; a.Target && (!copying || a.Stage == view.Closed) || a.Stage == view.Prepared && !a.Target {
-			return fmt.Errorf("after entry %d, replica id %d is one of a layout to come, and no reshard copies to that", o.after.Index, a.Replica)
-		}
-	}
-	if copying != (o.after.Target != nil) {
-		return fmt.Errorf("after entry %d, there is a layout to come: %t; a reshard copies: %t", o.after.Index, o.after.Target != nil, copying)
-	}
-	return nil
-}
-
-// changeIsKnown: after the answer to a change of owners, everybody who is up acts on it.
-func changeIsKnown(r *run, o *observation) error {
-	op, outcome := r.plan[o.number].Op, &o.response.Outcome
-	if op != wire.OpAddMember && op != wire.OpReshard || o.response.Status != wire.StatusAnswered || outcome.Result != view.Done || o.server.adopted == nil {
 		return nil
 	}
-	if added := assignmentOf(o.server.adopted, outcome.Replica); op == wire.OpAddMember && (added == nil || added.Stage != view.Serving) {
-		return nil // it has served, and that is over
-	}
-	for i := range o.server.adopted.Members {
-		life := o.server.adopted.Members[i].Life
-		if life == 0 || life == o.server.life || !o.server.machine.Up(i) || r.received != nil && r.received.From == life {
-			continue // that one may have been heard again in this very step, after the answer
-		}
-		s := r.servers[r.shadow.serverOf(life)]
-		if s == nil || s.life != life || s.adopted == nil {
+	*scratch = appendOwners((*scratch)[:0], c)
+	v.owners = crc32.ChecksumIEEE(*scratch)
+	for _, neighbour := range []int{at - 1, at} {
+		if neighbour < 0 || neighbour >= len(*all) {
 			continue
 		}
-		reshard, a := &s.adopted.Reshard, assignmentOf(s.adopted, outcome.Replica)
-		if op == wire.OpReshard && (reshard.Started < outcome.Index || reshard.Started == outcome.Index && reshard.Phase != view.Switched) ||
-			op == wire.OpAddMember && (s.adopted.NextReplica <= outcome.Replica || a != nil && a.Stage < view.Serving) {
-			return fmt.Errorf("%s answers that %s is done, and %s, which is up, does not know of it", r.names[o.server.index], op, r.names[s.index])
+		n := (*all)[neighbour]
+		switch {
+		case n.epoch == v.epoch && n.owners != v.owners:
+			return fmt.Errorf("the configurations of index %d and %d, both of epoch %d, have different owners", n.index, v.index, v.epoch)
+		case n.index < v.index && n.epoch > v.epoch, n.index > v.index && n.epoch < v.epoch:
+			return fmt.Errorf("the epoch of index %d is %d, that of index %d is %d", n.index, n.epoch, v.index, v.epoch)
+		}
+	}
+	*all = slices.Insert(*all, at, v)
+	return nil
+}
+
+// appendOwners appends who belongs to the store and who owns what.
+func appendOwners(buf []byte, c *view.Configuration) []byte {
+	for i := range c.Members {
+		m := &c.Members[i]
+		buf = codec.AppendString(buf, m.Address)
+		buf = codec.AppendFixed64(buf, uint64(m.Life))
+		buf = codec.AppendBool(buf, m.Leaving)
+	}
+	buf = shard.AppendLayout(buf, c.Layout)
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		buf = codec.AppendUint(buf, uint64(a.Replica))
+		buf = codec.AppendFixed64(buf, uint64(a.Life))
+		buf = shard.AppendSet(buf, &a.Slots)
+		buf = codec.AppendBool(buf, a.Stage == view.Serving)
+		buf = codec.AppendBool(buf, a.Stage == view.Closed)
+	}
+	return buf
+}
+
+// A run has few of the orders in which entries can come. So the harness goes on from some of its configurations by entries that nobody has
+// made, and judges each like any other. In the end everybody tells what the log waits for, and the configuration has to come to rest.
+
+const (
+	walkedEvery = 16 // changes of the configuration
+	walkedSteps = 40
+)
+
+// walker is who makes such entries up.
+type walker struct {
+	run   *run
+	draw  netsim.Stream
+	c     *view.Configuration
+	wrote map[causal.ReplicaID]uint64
+	born  view.LifeID // the last life that was made up
+}
+
+// walk goes on from a configuration.
+func (r *run) walk(c *view.Configuration) {
+	w := walker{run: r, draw: netsim.Seed(r.inside.At(c.Index)).Stream("walk"), c: c, wrote: make(map[causal.ReplicaID]uint64), born: 1 << 40}
+	if w.draw.Below(walkedEvery) != 0 {
+		return
+	}
+	for range walkedSteps {
+		if !w.step(w.entry()) {
+			return
+		}
+	}
+	w.rest()
+}
+
+// step applies an entry and judges what it leads to; false: the run is to stop.
+func (w *walker) step(entry view.Entry) bool {
+	if entry == nil {
+		return true
+	}
+	after, _ := w.c.Apply(w.c.Index+1, entry)
+	ok := w.run.judge(atEntry, observation{before: w.c, after: after, entry: entry})
+	w.c = after
+	if !ok && w.run.findings.failure != nil {
+		w.run.findings.failure.Explanation += "\nThe entry is one that nobody has made, but could have"
+	}
+	return ok
+}
+
+// rest has everybody tell what is waited for, until nothing is.
+func (w *walker) rest() {
+	for range 40 {
+		before := w.c
+		for _, m := range before.Members {
+			if m.Leaving && !m.Unseated {
+				if !w.step(view.Unseat{Life: m.Life}) {
+					return
+				}
+			}
+			if m.Life == 0 || w.c.MemberOf(m.Life) < 0 {
+				continue
+			}
+			report := w.report(m.Life, true)
+			wanted := w.c.Awaits(m.Life, report.Have)
+			report.Ready = wanted.Copy
+			if len(wanted.Seal)+len(wanted.Copy) == 0 && !wanted.Report {
+				continue
+			}
+			if !w.step(report) {
+				return
+			}
+		}
+		if w.c == before {
+			break
+		}
+	}
+	w.run.judge(atWalk, observation{after: w.c})
+}
+
+// unsettled says what is open in a configuration, "" if nothing is, or nobody is left who could end it.
+func unsettled(c *view.Configuration) string {
+	var kept shard.Set
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; a.Stage != view.Closed {
+			kept = kept.Union(&a.Slots)
+		}
+	}
+	if kept != shard.All() {
+		return "" // a shard has lost all its members
+	}
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; a.Stage != view.Serving {
+			return fmt.Sprintf("replica id %d neither serves nor retires", a.Replica)
+		}
+	}
+	if i := slices.IndexFunc(c.Members, func(m view.Member) bool { return m.Leaving }); i >= 0 {
+		return c.Members[i].Address + " does not leave"
+	}
+	return ""
+}
+
+// entry makes one up, nil for none.
+func (w *walker) entry() view.Entry {
+	m := &w.c.Members[w.draw.Below(uint64(len(w.c.Members)))]
+	switch w.draw.Below(24) {
+	case 0, 1:
+		if by := w.c.MemberOf(m.Life); by >= 0 {
+			return view.Request{By: m.Life, Number: m.LastRequest + 1, Operation: w.operation()}
+		}
+	case 2:
+		w.born++
+		return view.Enter{Address: m.Address, Life: w.born, Instead: m.Life}
+	case 3:
+		if m.Leaving && w.draw.Below(4) == 0 {
+			return view.Expel{Life: m.Life}
+		}
+	case 4, 5:
+		return view.Unseat{Life: m.Life}
+	default:
+		if m.Life != 0 {
+			return w.report(m.Life, false)
 		}
 	}
 	return nil
+}
+
+func (w *walker) operation() view.Operation {
+	var down []view.LifeID
+	var up []string
+	for i := range w.c.Members {
+		if m := &w.c.Members[i]; w.draw.Below(8) == 0 {
+			down = append(down, m.Life)
+		} else {
+			up = append(up, m.Address)
+		}
+	}
+	slices.Sort(down)
+	address := w.c.Members[w.draw.Below(uint64(len(w.c.Members)))].Address
+	switch w.draw.Below(6) {
+	case 0:
+		return view.Invite{Address: fmt.Sprintf("m%d", w.draw.Below(4))}
+	case 1:
+		return view.Remove{Address: address, Down: down}
+	case 2:
+		return view.AddMember{Address: address, Shard: shard.ID(1 + w.draw.Below(uint64(len(w.c.Shards)))), Down: down}
+	case 3:
+		return view.Abort{Started: w.c.Reshard.Started}
+	}
+	return view.StartReshard{Count: int(1 + w.draw.Below(3)), Up: up}
+}
+
+// last is how many writes a replica id has made, and was ever to make.
+func (w *walker) last(a *view.Assignment) uint64 {
+	if n, ok := w.wrote[a.Replica]; ok {
+		return n
+	}
+	n := uint64(0)
+	if a.Stage == view.Serving || a.Stage == view.Closed && !(a.Fixed && len(a.Finals) == 0) {
+		n = w.draw.Below(4)
+		for i := range w.c.Reports {
+			for _, part := range w.c.Reports[i].Have {
+				n = max(n, part.Vector.Get(a.Replica))
+			}
+		}
+		for _, e := range a.Finals {
+			n = max(n, e.Seq)
+		}
+	} else if a.Stage != view.Closed {
+		return 0 // it may serve later
+	}
+	w.wrote[a.Replica] = n
+	return n
+}
+
+// report is what a life could tell: all that there is, or some of it, perhaps before it has heard of the last change.
+func (w *walker) report(life view.LifeID, all bool) view.Report {
+	e := view.Report{Life: life, Epoch: w.c.Epoch}
+	if last := reportOf(w.c, life); !all && w.draw.Below(4) == 0 && (last == nil || last.Epoch < e.Epoch) {
+		e.Epoch--
+	}
+	held := heldSince(w.c, life, e.Epoch)
+	e.Have = e.Have.Hold(&held)
+	for i := range w.c.Assignments {
+		a := &w.c.Assignments[i]
+		own, n := a.Life == life, w.last(a)
+		if common := a.Slots.Intersect(&held); !common.IsEmpty() && n > 0 {
+			if !own && !all && w.draw.Below(3) == 0 {
+				n = w.draw.Below(n + 1)
+			}
+			if n > 0 {
+				e.Have, _ = e.Have.Raise(&common, 0, causal.Dot{Replica: a.Replica, Seq: n})
+			}
+		}
+		switch {
+		case !own || a.Born > e.Epoch:
+		case a.Stage == view.Closed && !a.Fixed && a.Round <= e.Epoch:
+			e.Sealed = append(e.Sealed, causal.Dot{Replica: a.Replica, Seq: n})
+		case a.Stage == view.Learning && a.Since <= e.Epoch && !all && w.draw.Below(2) == 0:
+			e.Ready = append(e.Ready, a.Replica)
+		}
+	}
+	slices.SortFunc(e.Sealed, func(a, b causal.Dot) int { return cmp.Compare(a.Replica, b.Replica) })
+	return e
 }

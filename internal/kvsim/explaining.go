@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -23,23 +24,23 @@ type reason struct {
 
 // explains tells whether somebody wants to hear why an operation is answered as it is.
 func (r *run) explains(number int32) bool {
-	return r.tells && number >= 0 && number < r.repairs && r.plan[number].Op.OnKey()
+	return r.telling.wanted && number >= 0 && number < r.repairs && r.plan[number].Op.OnKey()
 }
 
 // explain notes a reason, if it is a new one.
 func (r *run) explain(number int32, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	if !slices.ContainsFunc(r.reasons, func(other reason) bool { return other.number == number && other.text == text }) {
-		r.reasons = append(r.reasons, reason{number, r.world.Now(), text})
+	if !slices.ContainsFunc(r.telling.reasons, func(other reason) bool { return other.number == number && other.text == text }) {
+		r.telling.reasons = append(r.telling.reasons, reason{number, r.world.Now(), text})
 	}
 }
 
 // why are the reasons for the answer to an operation, in the order of time.
 func (r *run) why(number int32) *[]lab.Sentence {
 	var all []lab.Sentence
-	for i := range r.reasons {
-		if r.reasons[i].number == number {
-			all = append(all, lab.Sentence{At: r.reasons[i].at, Text: r.reasons[i].text})
+	for i := range r.telling.reasons {
+		if r.telling.reasons[i].number == number {
+			all = append(all, lab.Sentence{At: r.telling.reasons[i].at, Text: r.telling.reasons[i].text})
 		}
 	}
 	if len(all) == 0 {
@@ -50,8 +51,8 @@ func (r *run) why(number int32) *[]lab.Sentence {
 
 // tellReasons has a node tell what was noted during its step.
 func (r *run) tellReasons(outbox *netsim.Outbox[Packet]) {
-	for ; r.reasonsTold < len(r.reasons); r.reasonsTold++ {
-		outbox.Tell(r.reasons[r.reasonsTold].text)
+	for ; r.telling.told < len(r.telling.reasons); r.telling.told++ {
+		outbox.Tell(r.telling.reasons[r.telling.told].text)
 	}
 }
 
@@ -150,7 +151,7 @@ func (s *server) explainAnswer(number int32, status wire.Status, why string) {
 		return
 	}
 	name, plan := r.names[s.index], &r.plan[number]
-	_, passed := r.receivedReply()
+	_, passed := received[*wire.Reply](r)
 	switch {
 	case passed:
 		r.explain(number, "%s passes the answer on", name)
@@ -163,15 +164,6 @@ func (s *server) explainAnswer(number int32, status wire.Status, why string) {
 	default:
 		r.explain(number, "%s answers as soon as its disk has the write; the others of its shard get it meanwhile", name)
 	}
-}
-
-// receivedReply is the answer of another node that a server handles, if it does.
-func (r *run) receivedReply() (*wire.Reply, bool) {
-	if r.received == nil {
-		return nil, false
-	}
-	reply, ok := r.received.Body.(*wire.Reply)
-	return reply, ok
 }
 
 // String is what a server has, for those who watch it.
@@ -197,4 +189,42 @@ func (c *client) String() string {
 		}
 	}
 	return strings.Join(seen, ", ")
+}
+
+var (
+	_ lab.Insider = (*server)(nil)
+	_ lab.Insider = (*client)(nil)
+)
+
+// Inside implements lab.Insider.
+func (s *server) Inside() []string {
+	m := s.machine
+	serves := "serves no shard"
+	if why := m.Obstacle(); why != "" {
+		serves = "does not serve: " + why
+	} else if m.Shard() != 0 {
+		serves = fmt.Sprintf("serves shard %s as replica %d", m.Shard(), m.Replica())
+	}
+	figures := m.Figures()
+	all := []string{fmt.Sprintf("%s; holds %s and %s, writes up to %s", serves,
+		words.Counted(figures.Keys, "key"), words.Counted(figures.Tombstones, "tombstone"), m.Have())}
+	for _, key := range s.run.keys {
+		if v := m.Lookup(key); v != nil {
+			value := string(v.Value)
+			if value == "" {
+				value = "deleted"
+			}
+			all = append(all, fmt.Sprintf("%s = %s, write %s", key, value, v.Dot))
+		}
+	}
+	return all
+}
+
+// Inside implements lab.Insider.
+func (c *client) Inside() []string {
+	if !c.waiting {
+		return nil
+	}
+	number := c.operations[c.next]
+	return []string{fmt.Sprintf("waits since %.6f s: %s", c.run.fates[number].invoked.Duration().Seconds(), c.run.operationInWords(number))}
 }

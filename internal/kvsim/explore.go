@@ -38,7 +38,7 @@ func (x resharding) Name() string { return x.kind }
 
 // Situations implements lab.Explorable: in the order in which a reshard comes to them.
 func (x resharding) Situations() []string {
-	return []string{ProbeReshardStarted, ProbeReshardSwitched, ProbeRetired}
+	return []string{probeReshardStarted, probeReshardSwitched, probeRetired}
 }
 
 // exploredSeed decides everything that is not explored.
@@ -59,7 +59,7 @@ func (x resharding) Explore(from string, depth, departures int) lab.Exploration 
 	s.Network = netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond, Max: 2 * netsim.Millisecond}}
 	s.Disk = netsim.DiskModel{Sync: netsim.Range{Min: netsim.Millisecond, Max: netsim.Millisecond}}
 	s.SlowDisks, s.StartWithin = netsim.Ratio{}, 0
-	s.Faults, s.Lags, s.Losses, s.Promises = netsim.Swarm{}, netsim.Swarm{}, Losses{}, nil
+	s.Faults, s.Lags, s.Losses, s.Reaches = netsim.Swarm{}, netsim.Swarm{}, Losses{}, nil
 	s.Phases = lab.Phases{ChaosEnd: 10 * netsim.Second, Settled: 24 * netsim.Second, End: 28 * netsim.Second}
 	x.Scenario, x.from = s, from
 	orders := lab.Exploration{
@@ -135,16 +135,21 @@ func (x *resharding) walk(r *Runner, e *explore.Explorer, plan []Operation, path
 		done.Trail = explore.Walk(w, e, path)
 		return done.Trail.Joined
 	}})
-	done.Met = slices.Clone(r.run.down)
+	done.Met = *ofRun[outages](r.run)
 	return done
 }
 
-// metWhileDown notes that a situation was met while a node was down.
+// outages are the situations of the configuration that were met while a node was down.
+type outages []string
+
+// metWhileDown notes a situation for each node that is down.
 func (r *run) metWhileDown(probe string) {
 	for i := range r.servers {
-		name := probe + " while " + r.names[i] + " is down"
-		if !r.world.Up(netsim.NodeID(i)) && !slices.Contains(r.down, name) {
-			r.down = append(r.down, name)
+		if r.world.Up(netsim.NodeID(i)) {
+			continue
+		}
+		if met, name := ofRun[outages](r), probe+" while "+r.names[i]+" is down"; !slices.Contains(*met, name) {
+			*met = append(*met, name)
 		}
 	}
 }

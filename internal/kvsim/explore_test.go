@@ -27,19 +27,19 @@ func TestReshardInEveryOrder(t *testing.T) {
 		reached           []string
 	}{
 		{
-			name: "one crash at any place", kind: merge, from: ProbeReshardStarted, depth: 125, states: 15_000,
+			name: "one crash at any place", kind: merge, from: probeReshardStarted, depth: 125, states: 15_000,
 			reached: []string{
-				ProbeReshardSwitched, ProbeReshardAborted, ProbeRetired, ProbeKilled, ProbeCrashUnsynced,
-				ProbeReshardSwitched + " while n2 is down",
+				probeReshardSwitched, probeReshardAborted, probeRetired, probeKilled, probeCrashUnsynced,
+				probeReshardSwitched + " while n2 is down",
 			},
 		},
 		{
-			name: "one message late", kind: split, from: ProbeReshardStarted, depth: 60, departures: 1, calm: true, states: 5_000,
-			reached: []string{ProbeReshardSwitched, "write.after_switch_by_unaware_owner"},
+			name: "one message late", kind: split, from: probeReshardStarted, depth: 60, departures: 1, calm: true, states: 5_000,
+			reached: []string{probeReshardSwitched, "write.after_switch_by_unaware_owner"},
 		},
 		{
-			name: "every order of the next", kind: merge, from: ProbeReshardSwitched, depth: 2, departures: 2, states: 150,
-			reached: []string{ProbeReshardSwitched, ProbeRetired},
+			name: "every order of the next", kind: merge, from: probeReshardSwitched, depth: 2, departures: 2, states: 150,
+			reached: []string{probeReshardSwitched, probeRetired},
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -72,7 +72,7 @@ func TestReshardInEveryOrder(t *testing.T) {
 
 // TestExplorationRepeats: any number of workers finds the same, and a path is the same run again.
 func TestExplorationRepeats(t *testing.T) {
-	x := reshard(merge, ProbeReshardSwitched, 15, 0)
+	x := reshard(merge, probeReshardSwitched, 15, 0)
 	one := lab.Explore(context.Background(), x, lab.ExploreOptions{Workers: 1, Budget: 100})
 	three := lab.Explore(context.Background(), x, lab.ExploreOptions{Workers: 3, Budget: 100})
 	if !reflect.DeepEqual(one, three) {
@@ -94,7 +94,7 @@ func TestExplorationRepeats(t *testing.T) {
 
 // TestUnfinishedExplorations are undecided.
 func TestUnfinishedExplorations(t *testing.T) {
-	x := reshard(merge, ProbeReshardStarted, 30, 0)
+	x := reshard(merge, probeReshardStarted, 30, 0)
 	short := lab.Explore(context.Background(), x, lab.ExploreOptions{Budget: 10})
 	if short.Verdict() != lab.Undecided || short.Walked != 10 || short.Left == 0 {
 		t.Errorf("after its budget it is %s with %+v", short.Verdict(), short.Progress)
@@ -104,7 +104,7 @@ func TestUnfinishedExplorations(t *testing.T) {
 	if nothing := lab.Explore(ended, x, lab.ExploreOptions{}); nothing.Verdict() != lab.Undecided {
 		t.Errorf("of nothing the verdict is %s", nothing.Verdict())
 	}
-	x.From = ProbeFinalLowered
+	x.From = probeFinalLowered
 	if never := lab.Explore(context.Background(), x, lab.ExploreOptions{}); never.Verdict() != lab.Undecided {
 		t.Errorf("of what never begins the verdict is %s", never.Verdict())
 	}

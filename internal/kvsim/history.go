@@ -1,11 +1,45 @@
 package kvsim
 
 import (
+	"io"
+	"slices"
+	"strings"
+
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
+
+// history is what the sessions saw, as the checker takes it.
+type history struct {
+	operations []checker.Operation
+	of         []int32      // by entry of operations: the operation of the plan
+	versions   []causal.Dot // likewise: the version that it names
+	sessions   []string
+	expiries   []causal.Dot // writes of which it tells that they have expired
+}
+
+// reset begins with a session for each client.
+func (h *history) reset(clients int) {
+	*h = history{h.operations[:0], h.of[:0], h.versions[:0], h.sessions[:0], h.expiries[:0]}
+	for i := range clients {
+		h.begin(clientName(i))
+	}
+}
+
+// begin adds a session, and returns its number.
+func (h *history) begin(name string) int {
+	h.sessions = append(h.sessions, name)
+	return len(h.sessions) - 1
+}
+
+func (h *history) add(o checker.Operation, number int32, version causal.Dot) {
+	h.operations, h.of, h.versions = append(h.operations, o), append(h.of, number), append(h.versions, version)
+}
 
 // record adds an operation to the history.
 func (r *run) record(session int, number int32, response *core.Response, outcome checker.Outcome) {
@@ -22,7 +56,9 @@ func (r *run) record(session int, number int32, response *core.Response, outcome
 	default:
 		o.Kind = checker.Delete
 	}
-	if response != nil && response.Dot != (causal.Dot{}) {
+	version := causal.Dot{}
+	if response != nil && response.Dot != version {
+		version = response.Dot
 		o.Version = response.Dot.String()
 		o.Stamp = stampOf(order{response.Clock, response.Dot})
 		if shown(response.Status, response.Value) == wire.StatusFound {
@@ -33,35 +69,29 @@ func (r *run) record(session int, number int32, response *core.Response, outcome
 			o.Version, o.Stamp = expiredName(response.Dot), expiredStamp(order{response.Clock, response.Dot})
 		}
 	}
-	r.history = append(r.history, o)
-	r.historyOf = append(r.historyOf, number)
-	version := causal.Dot{}
-	if response != nil {
-		version = response.Dot
-	}
-	r.versions = append(r.versions, version)
+	r.history.add(o, number, version)
 }
 
 // judged is the history without the writes that are lost and what read them, and up to the crash that showed a disk
 // to have lied: of all else nothing is promised any more. of says which operations are left.
 func (r *run) judged() (kept []checker.Operation, of []int32) {
-	if !r.betrayed && !r.shadow.anyLost() {
-		return r.history, r.historyOf
+	if !r.harm.betrayed && !r.shadow.anyLost() {
+		return r.history.operations, r.history.of
 	}
-	for i := range r.history {
-		version := r.versions[i]
-		if r.history[i].Outcome == checker.Indeterminate {
-			version = r.shadow.dotOf[r.historyOf[i]]
+	for i := range r.history.operations {
+		version := r.history.versions[i]
+		if r.history.operations[i].Outcome == checker.Indeterminate {
+			version = r.shadow.dotOf[r.history.of[i]]
 		}
-		o := r.history[i]
-		if r.betrayed && o.Returned >= int64(r.betrayedAt) { // nothing is promised of what was seen since
-			if o.Invoked >= int64(r.betrayedAt) || o.Kind == checker.Read {
+		o := r.history.operations[i]
+		if r.harm.betrayed && o.Returned >= int64(r.harm.betrayedAt) { // nothing is promised of what was seen since
+			if o.Invoked >= int64(r.harm.betrayedAt) || o.Kind == checker.Read {
 				continue
 			}
 			o.Outcome = checker.Indeterminate
 		}
 		if version == (causal.Dot{}) || !r.shadow.erased(version) {
-			kept, of = append(kept, o), append(of, r.historyOf[i])
+			kept, of = append(kept, o), append(of, r.history.of[i])
 		}
 	}
 	return kept, of
@@ -74,13 +104,172 @@ func stampOf(o order) checker.Stamp {
 // complete names the writes of the history whose clients never learned their dots.
 func (r *run) complete() {
 	r.tellImports()
-	for i := range r.history {
-		o := &r.history[i]
+	for i := range r.history.operations {
+		o := &r.history.operations[i]
 		if o.Outcome != checker.Indeterminate {
 			continue
 		}
-		if w := r.shadow.lookup(r.shadow.dotOf[r.historyOf[i]]); w != nil {
+		if w := r.shadow.lookup(r.shadow.dotOf[r.history.of[i]]); w != nil {
 			o.Version, o.Stamp = w.order.dot.String(), stampOf(w.order)
 		}
 	}
+}
+
+// closeHistory adds the writes that are under way when a run ends: they may have happened.
+func (r *run) closeHistory() {
+	for i := range r.clients {
+		c := &r.clients[i]
+		if number := c.current(); number >= 0 && !r.isAudit(number) && r.plan[number].Op.Writes() {
+			r.record(c.session, number, nil, checker.Indeterminate)
+		}
+	}
+	r.complete()
+}
+
+// tellImports has the history tell which writes come from backups: each is that of somebody who has seen nothing.
+func (r *run) tellImports() {
+	if r.backups.told == nil {
+		return
+	}
+	for _, dots := range r.shadow.byKey {
+		for _, dot := range dots {
+			if w := r.shadow.lookup(dot); w != nil && r.isImport(w.operation) && !r.backups.told[dot] {
+				r.backups.told[dot] = true
+				r.tellImport(dot, w)
+			}
+		}
+	}
+}
+
+func (r *run) tellImport(dot causal.Dot, w *write) {
+	plan := &r.plan[w.operation]
+	o := checker.Operation{
+		Session: len(r.history.sessions), Kind: checker.Write, Key: w.key, Value: plan.Value, Version: dot.String(),
+		Stamp: stampOf(w.order), Outcome: checker.Acknowledged,
+	}
+	if plan.Value == "" {
+		o.Kind = checker.Delete
+	}
+	from := "the backup of "
+	if r.isAnew(w.operation) {
+		from = "the lease of "
+	}
+	r.history.begin(from + r.names[plan.Node])
+	r.history.add(o, w.operation, dot)
+}
+
+// expiredName is what the history calls the deletion that a write becomes when it expires.
+func expiredName(dot causal.Dot) string { return dot.String() + " expired" }
+
+// expiredStamp puts it between the write and all that are later.
+func expiredStamp(o order) checker.Stamp {
+	stamp := stampOf(o)
+	stamp.Tie++
+	return stamp
+}
+
+// noteExpiry has the history tell that a write has expired: somebody who has read it alone deletes the key.
+func (r *run) noteExpiry(dot causal.Dot) {
+	w := r.shadow.lookup(dot)
+	if w == nil || slices.Contains(r.history.expiries, dot) {
+		return
+	}
+	r.history.expiries = append(r.history.expiries, dot)
+	session := r.history.begin("the expiry of " + w.key)
+	o := checker.Operation{
+		Session: session, Kind: checker.Read, Key: w.key, Value: r.plan[w.operation].Value, Version: dot.String(),
+		Stamp: stampOf(w.order), Outcome: checker.Acknowledged,
+	}
+	gone := o
+	gone.Kind, gone.Value, gone.Version, gone.Stamp = checker.Delete, "", expiredName(dot), expiredStamp(w.order)
+	r.history.add(o, w.operation, dot)
+	r.history.add(gone, w.operation, dot)
+}
+
+// entries lists what a server holds, sorted by key, with the tombstones that it has dropped.
+func (r *run) entries(s *server) []checker.Entry {
+	var list []checker.Entry
+	for _, key := range r.keys {
+		if gone := r.vanished(s, key); gone != nil && s.machine.Lookup(key) == nil {
+			list = append(list, r.deletion(key, gone.order, r.expires(gone) != 0))
+		}
+	}
+	s.machine.Versions(func(v *store.Version) bool {
+		if v.Deleted {
+			list = append(list, r.deletion(v.Key, orderOf(v), v.TTL != 0))
+			return true
+		}
+		list = append(list, checker.Entry{
+			Key: v.Key, Version: v.Dot.String(), Value: string(v.Value), Stamp: stampOf(orderOf(v)),
+		})
+		return true
+	})
+	slices.SortFunc(list, func(a, b checker.Entry) int { return strings.Compare(a.Key, b.Key) })
+	return list
+}
+
+// deletion is the entry of a key that was deleted by a write, or by itself.
+func (r *run) deletion(key string, o order, expired bool) checker.Entry {
+	if !expired {
+		return checker.Entry{Key: key, Version: o.dot.String(), Stamp: stampOf(o), Deleted: true}
+	}
+	r.noteExpiry(o.dot)
+	return checker.Entry{Key: key, Version: expiredName(o.dot), Stamp: expiredStamp(o), Deleted: true}
+}
+
+// final is what the shards hold in the end, sorted by key.
+func (r *run) final() (final []checker.Final) {
+	seen := make([]bool, len(r.shadow.newest.Shards)+1)
+	for i, s := range r.servers {
+		id := s.machine.Shard()
+		if !r.isMember(i) || id == 0 || seen[id] {
+			continue
+		}
+		seen[id] = true
+		for _, e := range r.entries(s) {
+			if gone := r.vanished(s, e.Key); e.Deleted && gone != nil && r.shadow.erased(gone.order.dot) {
+				continue // of what was there before, nobody has anything
+			}
+			final = append(final, checker.Final{Key: e.Key, Version: e.Version, Stamp: e.Stamp})
+		}
+	}
+	slices.SortFunc(final, func(a, b checker.Final) int { return strings.Compare(a.Key, b.Key) })
+	return final
+}
+
+// accesses is the history as what was done to registers.
+func (r *run) accesses() (all []lab.Access) {
+	for i := range r.history.operations {
+		o := &r.history.operations[i]
+		if o.Outcome == checker.Failed {
+			continue
+		}
+		number := r.history.of[i]
+		a := lab.Access{
+			Key: o.Key, Value: o.Value, Write: o.Kind != checker.Read, Unknown: o.Outcome == checker.Indeterminate,
+			Client: r.plan[number].Client, Operation: int(number) + 1, Node: o.Node,
+			Invoked: netsim.Time(o.Invoked), Returned: netsim.Time(o.Returned),
+		}
+		if o.Kind == checker.Delete {
+			a.Value = ""
+		}
+		all = append(all, a)
+	}
+	return all
+}
+
+func (r *run) clientNames() []string {
+	names := make([]string, len(r.clients))
+	for i := range names {
+		names[i] = clientName(i)
+	}
+	return names
+}
+
+// Visualize writes an HTML page of the history of a seed, by porcupine, with the faults that touched something
+// as annotations.
+func Visualize(w io.Writer, s lab.System, seed uint64) error {
+	r := s.Runner().(*Runner)
+	result := r.Run(seed)
+	return lab.DrawRegisters(w, r.run.accesses(), r.run.scenario.End, result.Faults, r.run.names)
 }

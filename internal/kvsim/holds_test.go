@@ -34,7 +34,7 @@ func TestHolds(t *testing.T) {
 // TestReplaced: whoever was away while everybody else was replaced finds the store again, and half of the voters are enough
 // though most of them are unknown to the new lives.
 func TestReplaced(t *testing.T) {
-	if s := sweep(t, Replaced(), seeds(150)); s.Stats.Operations == 0 {
+	if s := sweep(t, scenarioNamed("replaced"), seeds(150)); s.Stats.Operations == 0 {
 		t.Error("nobody uses the store")
 	}
 }
@@ -57,7 +57,7 @@ func TestDisputedKeysAreFew(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := CollectingLying()
+	s := scenarioNamed("collecting-lying")
 	s.Audits = 0 // which writes these keys anew
 	runner := NewRunner(s)
 	runner.Replay(&capsule.Case, lab.Options{})

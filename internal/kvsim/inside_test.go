@@ -101,13 +101,9 @@ func TestDerivedFieldsAreChecked(t *testing.T) {
 		})
 		return m.Check()
 	}
-	for _, scenario := range []Scenario{Membership(), Expiring(), Confirming(), Listing()} {
+	for _, scenario := range []Scenario{scenarioNamed("membership"), scenarioNamed("expiring"), scenarioNamed("confirming"), scenarioNamed("listing")} {
 		runner := NewRunner(scenario)
-		for i := range runner.run.invariants[atStep] {
-			if row := &runner.run.invariants[atStep][i]; row.name == "machine.agrees_with_itself" {
-				row.check = look
-			}
-		}
+		runner.run.panel = newPanel(&runner.scenario, []*rule{{name: "disturbs", at: atStep, check: look}})
 		for seed := range uint64(4) {
 			if result := runner.Run(seed); result.Failure != nil {
 				t.Fatalf("%s, seed %d: %s", scenario.Name, seed, result.Failure.Headline())

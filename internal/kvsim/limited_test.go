@@ -11,7 +11,7 @@ import (
 // TestNodesDiffer: a node has the same settings at each start, others than the next one, and some founder says how many shards
 // there are to be.
 func TestNodesDiffer(t *testing.T) {
-	s := Limited()
+	s := scenarioNamed("limited")
 	names := s.names()[:s.founders()]
 	settings := func(seed netsim.Seed, node int) core.Config {
 		c := s.Core
@@ -43,14 +43,14 @@ func TestNodesDiffer(t *testing.T) {
 
 // TestLimited: little is enough.
 func TestLimited(t *testing.T) {
-	if s := sweep(t, Limited(), seeds(40)); s.Seeds >= 40 && len(s.Unreached) > 1 {
+	if s := sweep(t, scenarioNamed("limited"), seeds(40)); s.Seeds >= 40 && len(s.Unreached) > 1 {
 		t.Errorf("situations never reached: %v", s.Unreached)
 	}
 }
 
 // TestForgetting: what is left goes on.
 func TestForgetting(t *testing.T) {
-	if s := sweep(t, Forgetting(), seeds(40)); s.Seeds >= 40 && len(s.Unreached) > 2 {
+	if s := sweep(t, scenarioNamed("forgetting"), seeds(40)); s.Seeds >= 40 && len(s.Unreached) > 2 {
 		t.Errorf("situations never reached: %v", s.Unreached)
 	}
 }

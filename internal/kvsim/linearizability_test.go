@@ -10,7 +10,7 @@ import (
 
 // TestSingleNodeIsLinearizable is the positive control.
 func TestSingleNodeIsLinearizable(t *testing.T) {
-	s := sweep(t, Single(), seeds(300))
+	s := sweep(t, scenarioNamed("single"), seeds(300))
 	if s.Passed != s.Seeds || s.Stats.Overlapping*100 < 30*s.Stats.Operations {
 		t.Errorf("%d of %d seeds passed, %d of %d operations overlap a fault", s.Passed, s.Seeds, s.Stats.Overlapping, s.Stats.Operations)
 	}

@@ -1,93 +1,224 @@
 package kvsim
 
-import "github.com/sequitur-kv/sequitur/netsim"
+import (
+	"slices"
 
-// Losses are faults that nothing undoes. A run has those of one kind at most, and few: what the store
-// promises ends where a majority of its members has lost its memory.
-type Losses struct {
-	Wipes int          // at most so many nodes lose their disks and restart with an empty memory
-	Share netsim.Ratio // of the runs that have them
-	Kills netsim.Ratio // share of the other runs in which one node never comes back
-	Alone netsim.Ratio // share of the losses that hit a node which has been cut off for a while: it takes writes along
-}
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
 
-// draw draws the losses of a seed.
-func (l *Losses) draw(seed netsim.Seed, s *Scenario) (schedule netsim.Schedule) {
-	choice := seed.Stream("losses")
-	switch {
-	case l.Wipes > 1 && choice.Chance(l.Share) && choice.Chance(netsim.Ratio{Num: 1, Den: 4}):
-		return l.pair(&choice, s)
-	case choice.Chance(l.Share):
-		for i := range 1 + choice.Below(uint64(max(1, l.Wipes))) {
-			draw := seed.Stream("wipe", i)
-			f := netsim.Fault{Kind: netsim.Wipe, For: draw.Between(100*netsim.Millisecond, 8*netsim.Second)}
-			f.Nodes = netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
-			if draw.Below(2) == 0 {
-				f.At = draw.Between(0, s.ChaosEnd*9/10)
-				schedule = append(schedule, l.alone(&draw, s, f.Nodes, f.At)...)
-			} else {
-				l.trigger(&draw, &f)
-			}
-			schedule = append(schedule, f)
+// Which writes count no more, and which deletions are there without a tombstone.
+
+// noteFinals notes what a configuration says of the writes of dead replicas.
+func (g *shadow) noteFinals(c *view.Configuration) {
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		if !a.Dead || !a.Fixed {
+			continue
 		}
-	case choice.Chance(l.Kills):
-		// Not before the store has formed, which needs all of its founders.
-		draw := seed.Stream("kill")
-		f := netsim.Fault{Kind: netsim.Kill, Nodes: netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))}
-		l.trigger(&draw, &f)
-		schedule = append(schedule, f)
+		of := &g.replicas[a.Replica]
+		if of.fixed && !slices.Equal(of.finals, a.Finals) {
+			g.lowered = true
+		}
+		of.fixed, of.finals = true, a.Finals
 	}
-	return schedule
 }
 
-// alone may cut nodes off for a while before a loss: they still serve their clients.
-func (l *Losses) alone(draw *netsim.Stream, s *Scenario, nodes netsim.NodeSet, loss netsim.Time) netsim.Schedule {
-	before := min(loss, draw.Between(100*netsim.Millisecond, 4*netsim.Second))
-	if !draw.Chance(l.Alone) || before == 0 {
+// noteRetiredDead notes what counts of the writes of dead replicas that have retired, for those where it was
+// settled and acted on at once, so that no configuration says it: what the members held.
+func (r *run) noteRetiredDead(before, now *view.Configuration) {
+	for i := range before.Assignments {
+		id := before.Assignments[i].Replica
+		of := r.shadow.replica(id)
+		if of.fixed || now.Assignment(id) != nil || !now.HasEnded(of.life) {
+			continue
+		}
+		of.fixed, of.finals = true, []view.Extent{{Slots: shard.All(), Seq: r.shadow.made(id)}}
+		for seq := uint64(1); seq <= r.shadow.made(id); seq++ {
+			dot := causal.Dot{Replica: id, Seq: seq}
+			w := r.shadow.lookup(dot)
+			w.destroyed = w.destroyed || !slices.ContainsFunc(r.servers, func(s *server) bool {
+				return s != nil && now.MemberOf(s.life) >= 0 && !s.wiped() && s.have.At(w.slot).Covers(dot)
+			})
+		}
+	}
+}
+
+// lost tells whether a write counts no more: the store has found out that nobody who is left holds it, or
+// the world has destroyed every copy.
+func (g *shadow) lost(dot causal.Dot) bool {
+	w := g.lookup(dot)
+	return w != nil && (w.destroyed || g.givenUp(dot, w))
+}
+
+// givenUp tells whether the store has found out that nobody who is left holds a write.
+func (g *shadow) givenUp(dot causal.Dot, w *write) bool {
+	of := g.replica(dot.Replica)
+	if of == nil || !of.fixed {
+		return false
+	}
+	for i := range of.finals {
+		if of.finals[i].Slots.Has(w.slot) {
+			return dot.Seq > of.finals[i].Seq
+		}
+	}
+	return true
+}
+
+// erased tells whether the history is judged without a write: it is lost, and was no deletion that has done its work. What such a
+// one has removed stays away, whoever loses the memory of it later.
+func (g *shadow) erased(dot causal.Dot) bool { return g.lost(dot) && !g.lookup(dot).collected }
+
+// anyLost tells whether there are writes that count no more.
+func (g *shadow) anyLost() bool {
+	for id := range g.writes {
+		for i := range g.writes[id] {
+			if g.lost(causal.Dot{Replica: causal.ReplicaID(id), Seq: uint64(i + 1)}) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// noteDestroyed marks the writes of which no durable copy is left. It is called when a memory has been
+// lost: by a fault, or because its node was deleted.
+func (r *run) noteDestroyed() {
+	for id := range r.shadow.writes {
+		for i := range r.shadow.writes[id] {
+			w := &r.shadow.writes[id][i]
+			dot := causal.Dot{Replica: causal.ReplicaID(id), Seq: uint64(i + 1)}
+			w.destroyed = w.destroyed || !slices.ContainsFunc(r.servers, func(s *server) bool { return r.survives(s, w, dot) })
+		}
+	}
+}
+
+// survives tells whether a server surely holds a write, or what beats it, for as long as it lives.
+func (r *run) survives(s *server, w *write, dot causal.Dot) bool {
+	if s == nil || r.dead(s.index) || r.shadow.newest == nil || r.shadow.newest.HasEnded(s.life) || !r.keepsSlot(s, w.slot) {
+		return false
+	}
+	if s.synced.At(w.slot).Covers(dot) {
+		return true
+	}
+	if of := r.shadow.replica(dot.Replica); of != nil && of.life == s.life && r.world.Up(s.id()) && s.machine.Have().At(w.slot).Covers(dot) {
+		return true // just made: if a crash takes it, nobody has seen it
+	}
+	c := s.syncedUnder
+	if c == nil || dot.Replica >= c.NextReplica || c.Assignment(dot.Replica) != nil {
+		return false
+	}
+	// It has retired: whoever is ready has it all. Of what is closed nobody can tell whether it ever was.
+	for _, a := range c.AssignmentsOf(s.life) {
+		if a.Slots.Has(w.slot) && (a.Stage == view.Serving || a.Stage == view.Prepared) {
+			return true
+		}
+	}
+	return false
+}
+
+// keepsSlot tells whether a server goes on holding a slot when it learns of the newest configuration. What has retired
+// there it gives up, though it does not know yet: who serves the slot has said that it has all of it, and may have
+// lost its memory since.
+func (r *run) keepsSlot(s *server, slot shard.Slot) bool {
+	return s.adopted != nil && slices.ContainsFunc(r.shadow.newest.AssignmentsOf(s.life), func(a *view.Assignment) bool {
+		return a.Slots.Has(slot) && s.adopted.Assignment(a.Replica) != nil
+	})
+}
+
+// vanished is the deletion that it stands for when a server has nothing for a key: the last one whose tombstone it has dropped,
+// or has not got from somebody who had. It is nil if there is none.
+func (r *run) vanished(s *server, key string) (last *write) {
+	if r.scenario.Core.KeepTombstones {
 		return nil
 	}
-	rest := netsim.FirstNodes(s.Servers) &^ nodes
-	return netsim.Schedule{{Kind: netsim.Partition, At: loss - before, For: before + netsim.Millisecond, Groups: []netsim.NodeSet{nodes, rest}}}
+	for _, dot := range r.shadow.collected[r.keyIndex(key)] {
+		w := r.shadow.lookup(dot)
+		if w != nil && (last == nil || last.order.compare(w.order) < 0) && hasApplied(s.machine, w, dot) {
+			last = w
+		}
+	}
+	return last
 }
 
-// pair takes the memory of two nodes of a shard that have been cut off together: of the second one when
-// it has just said what it holds of the first one's writes.
-func (l *Losses) pair(draw *netsim.Stream, s *Scenario) (schedule netsim.Schedule) {
-	size := s.founders() / s.Shards
-	first := size * int(draw.Below(uint64(s.Shards)))
-	one := int(draw.Below(uint64(size)))
-	other := (one + 1 + int(draw.Below(uint64(size-1)))) % size
-	both := netsim.Nodes(netsim.NodeID(first+one), netsim.NodeID(first+other))
-	at := draw.Between(8*netsim.Second, s.ChaosEnd*3/4)
-	schedule = l.alone(draw, s, both, at)
-	for i, node := range []int{one, other} {
-		f := netsim.Fault{
-			Kind: netsim.Wipe, At: at, For: draw.Between(100*netsim.Millisecond, 3*netsim.Second),
-			Nodes: netsim.Nodes(netsim.NodeID(first + node)),
-		}
-		if i == 1 {
-			f.At, f.When = 0, netsim.Trigger{Probe: ProbeRoundComplete}
-			if draw.Below(2) == 0 {
-				f.When.After = draw.Between(0, 50*netsim.Millisecond)
+// hasApplied tells whether a machine holds a write, or what beats it, as far as it says itself.
+func hasApplied(m *core.Machine, w *write, dot causal.Dot) bool {
+	c := m.Configuration()
+	if c == nil { // it does not belong to the store any more, and says nothing
+		return true
+	}
+	return m.Have().At(w.slot).Covers(dot) || dot.Replica < c.NextReplica && c.Assignment(dot.Replica) == nil && holds(m, w.slot)
+}
+
+// hasAtLeast tells whether a server holds a write, or what beats it.
+func (r *run) hasAtLeast(s *server, w *write) bool {
+	if v := s.machine.Lookup(w.key); v != nil {
+		return orderOf(v).compare(w.order) >= 0
+	}
+	gone := r.vanished(s, w.key)
+	return gone != nil && gone.order.compare(w.order) >= 0
+}
+
+// standsFor notes which deletion an answer stands for that says "nothing": what the server that ran the request would say, had it
+// kept the tombstone.
+func (s *server) standsFor(response *core.Response) {
+	r := s.run
+	if shown(response.Status, response.Value) != wire.StatusNotFound || response.Dot != (causal.Dot{}) {
+		return
+	}
+	if r.received != nil {
+		if b, ok := r.received.Body.(*wire.Reply); ok && shown(b.Status, b.Value) == wire.StatusNotFound {
+			if f := r.forwards[forward{s.life, b.Counter}]; f.request == uint64(response.ID) {
+				s.say(response, f.gone)
+				return
 			}
 		}
-		schedule = append(schedule, f)
 	}
-	return schedule
+	if gone := r.vanished(s, r.plan[response.ID-1].Key); gone != nil {
+		s.say(response, gone.order.dot)
+	}
 }
 
-// trigger makes a loss wait for a change of the configuration, and sometimes hit the node that met it.
-func (l *Losses) trigger(draw *netsim.Stream, f *netsim.Fault) {
-	situations := situations()
-	f.At = 0
-	f.When = netsim.Trigger{Probe: situations[draw.Below(uint64(len(situations)))]}
-	if draw.Below(3) == 0 {
-		f.When.Skip = uint32(draw.Below(6))
+func (s *server) say(response *core.Response, gone causal.Dot) {
+	if w := s.run.shadow.lookup(gone); w != nil {
+		response.Dot, response.Clock = gone, w.order.clock
+		s.run.fates[response.ID-1].vanished = true
 	}
-	if draw.Below(2) == 0 {
-		f.When.After = draw.Between(0, 3*netsim.Second)
+}
+
+// noteReply is standsFor for what a server answers another one.
+func (s *server) noteReply(m *wire.Message, b *wire.Reply) {
+	r := s.run
+	if shown(b.Status, b.Value) != wire.StatusNotFound || b.Dot != (causal.Dot{}) {
+		return
 	}
-	if draw.Below(3) == 0 {
-		f.Nodes = netsim.Met
+	at := forward{m.To, b.Counter}
+	f := r.forwards[at]
+	if gone := r.vanished(s, r.plan[f.request-1].Key); gone != nil {
+		f.gone = gone.order.dot
+		r.forwards[at] = f
 	}
+}
+
+// expires is when a write expires; zero: never.
+func (r *run) expires(w *write) hlc.Time {
+	if ttl := r.plan[w.operation].TTL; ttl != 0 {
+		return w.order.clock + hlc.At(int64(ttl)*1000)
+	}
+	return 0
+}
+
+// hasExpired tells whether an answer that finds nothing names a value: one that has expired. Who deletes a key may also hear that few
+// replicas know of that.
+func (r *run) hasExpired(response *core.Response) bool {
+	w := r.shadow.lookup(response.Dot)
+	if w == nil || r.expires(w) == 0 {
+		return false
+	}
+	asked := r.plan[response.ID-1].Op
+	return shown(response.Status, response.Value) == wire.StatusNotFound || response.Status == wire.StatusUnconfirmed && asked == wire.OpDelete
 }

@@ -2,7 +2,9 @@ package kvsim
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -186,4 +188,111 @@ func Keys(count int) []string {
 		keys[i] = "k" + strconv.Itoa(i)
 	}
 	return keys
+}
+
+// copiesOf draws how many replicas an operation wants.
+func (w *Workload) copiesOf(seed netsim.Seed, client, number int) core.Copies {
+	draw := seed.Stream("copies", uint64(client), uint64(number))
+	if !draw.Chance(w.Confirmed) {
+		return core.CopiesOne
+	}
+	if draw.Below(4) == 0 {
+		return core.CopiesAll
+	}
+	return core.CopiesMajority
+}
+
+// ttlOf draws for how many seconds a value is written; 0: for good.
+func (w *Workload) ttlOf(seed netsim.Seed, client, number int) uint32 {
+	draw := seed.Stream("time to live", uint64(client), uint64(number))
+	if !draw.Chance(w.Expiring) {
+		return 0
+	}
+	if w.Lasting.Num > 0 && draw.Chance(w.Lasting) {
+		return uint32(1000 + draw.Below(6000))
+	}
+	return uint32(1 + draw.Below(1+draw.Below(15))) // most for a short time
+}
+
+// condition says what must hold for a planned write to be made.
+type condition uint8
+
+const (
+	always condition = iota
+	ifNone           // the key has no value
+	ifSeen           // it has the value that the client saw there last, or none if it saw none
+)
+
+// isConditional tells whether a key is written under conditions only.
+func (w *Workload) isConditional(key string) bool {
+	return slices.Contains(w.keys()[:w.Conditional], key)
+}
+
+// conditionOf draws the condition of a write.
+func (w *Workload) conditionOf(seed netsim.Seed, client, number int) condition {
+	if draw := seed.Stream("condition", uint64(client), uint64(number)); draw.Below(4) == 0 {
+		return ifNone
+	}
+	return ifSeen
+}
+
+// passes tells whether values of a key that is written under conditions are written for some seconds, as locks are: of every other one.
+func (w *Workload) passes(key string) bool { return slices.Index(w.keys()[:w.Conditional], key)%2 == 1 }
+
+// lockFor draws for how many seconds such a value is written; 0: for good.
+func (w *Workload) lockFor(seed netsim.Seed, client, number int) uint32 {
+	draw := seed.Stream("lock", uint64(client), uint64(number))
+	return uint32(draw.Below(8))
+}
+
+// questionKind says what an operation that lists keys wants of them.
+type questionKind uint8
+
+const (
+	ofRange   questionKind = iota // the next page
+	ofSeveral                     // the keys that are named, and nothing else
+	ofChanges                     // what has changed
+)
+
+// lists makes an operation one that lists keys, if its train does that.
+func (w *Workload) lists(seed netsim.Seed, client, train int, o *Operation) {
+	draw := seed.Stream("listing", uint64(client), uint64(train))
+	if !draw.Chance(w.Listing) {
+		return
+	}
+	o.Op, o.Value, o.Copies, o.TTL = wire.OpList, "", core.CopiesOne, 0
+	o.Key = "k"
+	if draw.Below(4) == 0 {
+		o.Key = "k1"
+	}
+	o.Count = int(1 + draw.Below(12))
+}
+
+// asksAnew makes an operation that lists keys one of the other kinds.
+func (w *Workload) asksAnew(seed netsim.Seed, client, train, number int, keys []string, o *Operation) {
+	draw := seed.Stream("watching", uint64(client), uint64(train))
+	switch kind := draw.Below(4); {
+	case w.Watches, kind == 1:
+		o.Kind, o.Key = ofChanges, "k"
+		o.Waits = draw.Chance(w.Waiting)
+	case kind == 0:
+		draw = seed.Stream("several", uint64(client), uint64(number))
+		var several []string
+		for range 2 + draw.Below(4) {
+			several = append(several, keys[draw.Below(uint64(len(keys)))])
+		}
+		slices.Sort(several)
+		o.Kind, o.Key = ofSeveral, strings.Join(slices.Compact(several), ",")
+	}
+	if o.Kind != ofRange {
+		o.Count = len(keys)
+	}
+}
+
+// isAbout tells whether a page says something of a key that is in its range.
+func (o *Operation) isAbout(key string) bool {
+	if o.Kind == ofSeveral {
+		return slices.Contains(strings.Split(o.Key, ","), key)
+	}
+	return strings.HasPrefix(key, o.Key)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -49,9 +50,9 @@ type listing struct {
 func (s *server) receiveListing(now netsim.Clock, number int32, request *core.Request, out *netsim.Outbox[Packet]) {
 	l := &listing{number: number, request: request, since: now.Mono}
 	s.restart(l)
-	s.listings = append(s.listings, l)
+	s.shell.listings = append(s.shell.listings, l)
 	if len(request.Value) > 0 {
-		out.Probe(ProbeNextPage)
+		out.Probe(probeNextPage)
 	}
 	if s.run.plan[number].Waits && request.Member != "" && s.machine.Configuration() != nil { // else there is something to tell
 		s.awaitChange(now, l, out)
@@ -73,22 +74,20 @@ func (s *server) restart(l *listing) {
 
 // turnPages goes on with all pages, as far as that is possible without waiting.
 func (s *server) turnPages(now netsim.Clock, out *netsim.Outbox[Packet]) {
-	if s.turning || len(s.listings) == 0 {
+	if s.shell.turning || len(s.shell.listings) == 0 {
 		return
 	}
-	s.turning = true
-	received := s.run.received
-	s.run.received = nil
-	for _, l := range slices.Clone(s.listings) {
+	s.shell.turning = true
+	for _, l := range slices.Clone(s.shell.listings) {
 		if !s.turn(now, l, out) {
 			continue
 		}
-		s.listings = slices.DeleteFunc(s.listings, func(other *listing) bool { return other == l })
+		s.shell.listings = slices.DeleteFunc(s.shell.listings, func(other *listing) bool { return other == l })
 		s.finish(l, out)
 	}
-	s.run.received, s.turning = received, false
+	s.shell.turning = false
 	wake := netsim.Time(s.waits.wake)
-	for _, l := range s.listings {
+	for _, l := range s.shell.listings {
 		if l.after > s.durable {
 			continue // until the disk has written
 		}
@@ -105,9 +104,9 @@ func (s *server) turnPages(now netsim.Clock, out *netsim.Outbox[Packet]) {
 // awaitChange asks all shards at once to tell when something changes, as a real node does for those who watch.
 func (s *server) awaitChange(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) {
 	for i := range l.page.Sources {
-		l.waits = append(l.waits, firstPart+core.RequestID(s.parted)+core.RequestID(i))
+		l.waits = append(l.waits, firstPart+core.RequestID(s.shell.parted)+core.RequestID(i))
 	}
-	s.parted += uint64(len(l.waits))
+	s.shell.parted += uint64(len(l.waits))
 	for i, id := range slices.Clone(l.waits) {
 		if l.changed {
 			return // a node that knows of a change answers at once
@@ -115,7 +114,7 @@ func (s *server) awaitChange(now netsim.Clock, l *listing, out *netsim.Outbox[Pa
 		source := &l.page.Sources[i]
 		question := l.page.Question(source)
 		question.Since.Wait = true
-		out.Probe(ProbeWaitsForChange)
+		out.Probe(probeWaitsForChange)
 		s.step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
 			ID: id, Op: wire.OpList, Shard: source.Shard, Value: wire.AppendListing(nil, &question),
 		}}, out)
@@ -142,7 +141,7 @@ func (s *server) turn(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) 
 		s.restart(l)
 	}
 	if l.resumes != 0 && now.Mono >= l.resumes {
-		out.Probe(ProbePageAnew)
+		out.Probe(probePageAnew)
 		s.restart(l)
 	}
 	for range mostTurns {
@@ -193,10 +192,10 @@ func (s *server) askForPart(now netsim.Clock, l *listing, source int, out *netsi
 	question := l.page.Question(&l.page.Sources[source])
 	if question.Since != nil && l.closes == 0 {
 		l.closes = now.Mono + closePatience
-		out.Probe(ProbePageCloses)
+		out.Probe(probePageCloses)
 	}
-	l.asked[source] = firstPart + core.RequestID(s.parted)
-	s.parted++
+	l.asked[source] = firstPart + core.RequestID(s.shell.parted)
+	s.shell.parted++
 	s.step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
 		ID: l.asked[source], Op: wire.OpList, Shard: l.page.Sources[source].Shard, Tokens: l.page.Tokens(), Value: wire.AppendListing(nil, &question),
 	}}, out)
@@ -204,7 +203,7 @@ func (s *server) askForPart(now netsim.Clock, l *listing, source int, out *netsi
 
 // takePart takes a part from the machine.
 func (s *server) takePart(now netsim.Clock, response *core.Response) {
-	for _, l := range s.listings {
+	for _, l := range s.shell.listings {
 		if at := slices.Index(l.waits, response.ID); at >= 0 {
 			if l.waits[at], l.changed = 0, true; response.Status == wire.StatusAnswered {
 				question := l.page.Question(&l.page.Sources[at])
@@ -237,7 +236,7 @@ func (s *server) takePart(now netsim.Clock, response *core.Response) {
 			return
 		}
 		s.run.judge(atPart, observation{server: s, response: response, number: l.number, question: &question})
-		if err := from.Take(s.run.arena.keep(response.Value), s.run.arena.keep(response.Have), response.Clock); err != nil {
+		if err := from.Take(s.run.buffers.arena.keep(response.Value), s.run.buffers.arena.keep(response.Have), response.Clock); err != nil {
 			panic(fmt.Errorf("a part of a listing does not decode: %w", err))
 		}
 		l.page.See(string(response.Token))
@@ -268,7 +267,7 @@ func (s *server) finish(l *listing, out *netsim.Outbox[Packet]) {
 		response.Value, response.Token = wire.AppendEnd(text, up, !more), token
 		if l.page.Torn() {
 			response.Reason = tornPage
-			out.Probe(ProbePageTorn)
+			out.Probe(probePageTorn)
 		}
 	}
 	f := &s.run.fates[l.number]
@@ -278,11 +277,25 @@ func (s *server) finish(l *listing, out *netsim.Outbox[Packet]) {
 
 // dropListing forgets a page whose client is gone.
 func (s *server) dropListing(now netsim.Clock, number int32, out *netsim.Outbox[Packet]) {
-	at := slices.IndexFunc(s.listings, func(l *listing) bool { return l.number == number })
+	at := slices.IndexFunc(s.shell.listings, func(l *listing) bool { return l.number == number })
 	if at < 0 {
 		return // a process before this one was asked
 	}
-	l := s.listings[at]
-	s.listings = slices.Delete(s.listings, at, at+1)
+	l := s.shell.listings[at]
+	s.shell.listings = slices.Delete(s.shell.listings, at, at+1)
 	s.cancelParts(now, slices.Concat(l.asked, l.waits), out)
+}
+
+// query is what the page of an operation is to have.
+func (l *listing) query(o *Operation) page.Query {
+	q := page.Query{Prefix: l.request.Key, After: string(l.request.Value), Limit: l.request.Count, Values: true}
+	switch o.Kind {
+	case ofSeveral:
+		q.Prefix, q.Keys = "", strings.Split(o.Key, ",")
+		q.Limit = len(q.Keys)
+	case ofChanges:
+		q.After, q.Since = "", &page.Known{}
+	case ofRange:
+	}
+	return q
 }

@@ -15,25 +15,38 @@ import (
 // A person who writes faults can do more to a store than it promises to survive. What that takes away is not
 // demanded any more; everything else is, and the result says so.
 
-// ruinous tells whether a schedule takes something away for good.
-func ruinous(schedule netsim.Schedule) bool {
-	return takes(schedule, netsim.Kill) || takes(schedule, netsim.Wipe)
+// harm is what the faults of a run have taken away, or may.
+type harm struct {
+	schedule netsim.Schedule
+	healed   bool // the faults are over
+	ruinous  bool // they take something away for good
+	repaired bool // an operator deletes the nodes that never come back
+	stuck    bool // too much is lost to decide anything, as the audit found
+	wipes    int  // disks that were lost
+
+	// A crash took back what a disk had called durable. Its node may then give one dot to two writes, lack what it had
+	// revealed, and run a forward again, until it learns of that from others. Trusting rules are not judged any more.
+	betrayed   bool
+	betrayedAt netsim.Time
+	namesakes  []namesake // since then
 }
 
-// takes tells whether a schedule has a fault of a kind.
-func takes(schedule netsim.Schedule, kind netsim.FaultKind) bool {
-	for i := range schedule {
-		if schedule[i].Kind == kind {
-			return true
-		}
+func harmOf(s *Scenario, schedule netsim.Schedule) harm {
+	return harm{
+		schedule: schedule, ruinous: takes(schedule, netsim.Kill, netsim.Wipe),
+		repaired: s.Administration.Clients > 0 || takes(schedule, netsim.Kill),
 	}
-	return false
+}
+
+// takes tells whether a schedule has a fault of one of some kinds.
+func takes(schedule netsim.Schedule, kinds ...netsim.FaultKind) bool {
+	return slices.ContainsFunc(schedule, func(f netsim.Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
 // forgotten tells whether nobody is left who knows of the store that was founded: they are dead, or have lost
 // their memory, be it that a disk lied to the only one who knew yet.
 func (r *run) forgotten() bool {
-	return (r.ruinous || r.betrayed) && r.shadow.founded && !slices.ContainsFunc(r.servers, func(s *server) bool {
+	return (r.harm.ruinous || r.harm.betrayed) && r.shadow.founded && !slices.ContainsFunc(r.servers, func(s *server) bool {
 		return s == nil || s.adopted != nil && !r.dead(s.index) && !s.wiped()
 	})
 }
@@ -62,8 +75,8 @@ func (r *run) unformable() bool {
 // undecidable tells whether too few voters are left to decide anything: who belongs to the store and who owns what
 // stays as it is.
 func (r *run) undecidable() bool {
-	if r.shadow.newest == nil || r.stuck || r.inOrder {
-		return r.stuck
+	if r.shadow.newest == nil || r.harm.stuck || r.turns.inOrder {
+		return r.harm.stuck
 	}
 	lost, voters, dead, open := r.voters()
 	// Half of them, all together, can take in again those that lost their memory, but no dead, and not while it is
@@ -118,7 +131,7 @@ func (r *run) crippled() bool {
 // abandoned tells whether everybody is lost for good who serves a shard, or could begin to.
 func (r *run) abandoned(id shard.ID) bool {
 	c := r.shadow.newest
-	if int(id) > len(c.Shards) || id == 0 || r.inOrder {
+	if int(id) > len(c.Shards) || id == 0 || r.turns.inOrder {
 		return false
 	}
 	undecidable := r.undecidable()
@@ -175,7 +188,7 @@ func (r *run) ruin() string {
 	case r.gone():
 		return fmt.Sprintf("everybody who knew of the store was dead or had lost its memory at %s: the run ends there, what came before is judged",
 			seconds(r.world.Now()))
-	case !r.ruinous:
+	case !r.harm.ruinous:
 		return ""
 	case r.unformable():
 		return "a founder died before the store had formed, which takes all of them: nothing is asked of it"
@@ -210,10 +223,10 @@ func (r *run) mourn() {
 			})
 		}
 	}
-	if !r.ruinous || g.newest == nil {
+	if !r.harm.ruinous || g.newest == nil {
 		return
 	}
-	if r.stuck = r.undecidable(); r.stuck {
+	if r.harm.stuck = r.undecidable(); r.harm.stuck {
 		var known *view.Configuration
 		for i, s := range r.servers {
 			if c := s.machine.Configuration(); c != nil && !r.dead(i) && (known == nil || c.Index > known.Index) {
@@ -225,4 +238,11 @@ func (r *run) mourn() {
 	if r.world.Killed() != 0 {
 		r.noteDestroyed()
 	}
+}
+
+// neverFound tells whether a server was never part of the store, and cannot find it: all others are dead whom its VIEW names.
+func (r *run) neverFound(s *server) bool {
+	return s != nil && s.index >= r.scenario.founders() && s.knowsNobody() && !slices.ContainsFunc(r.shadow.births, func(b birth) bool {
+		return b.server == s.index && b.joined != span{}
+	})
 }

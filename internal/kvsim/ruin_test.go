@@ -45,7 +45,7 @@ func TestWhatIsGoneWithEveryCopy(t *testing.T) {
 			if !strings.Contains(result.Ruin, test.ruin) || test.ruin == "" && result.Ruin != "" {
 				t.Errorf("seed %d, %s: %q", seed, test.faults, result.Ruin)
 			}
-			if len(r.run.history) == 0 && test.faults != "at 10ms kill n3" {
+			if len(r.run.history.operations) == 0 && test.faults != "at 10ms kill n3" {
 				t.Errorf("seed %d, %s: no history is left to judge", seed, test.faults)
 			}
 		}
@@ -86,10 +86,13 @@ func TestTheDeadAreDeleted(t *testing.T) {
 	}
 }
 
-// TestRuinExcusesNothingElse breaks the promises in a run that has lost half of its nodes.
+// TestRuinExcusesNothingElse breaks the rules of a settled store in a run that has lost half of its nodes.
 func TestRuinExcusesNothingElse(t *testing.T) {
-	for _, promise := range settledPromises() {
-		switch promise.name { // see TestEverySettledPromiseCanFail
+	for _, rule := range rules {
+		if rule.at != atSettled {
+			continue
+		}
+		switch rule.name { // see TestEveryWreckIsNoticed
 		case "settled.all_formed":
 			continue // a node without a memory stays outside of such a store
 		case "settled.nodes_say_what_is_so":
@@ -108,12 +111,12 @@ func TestRuinExcusesNothingElse(t *testing.T) {
 		if r.run.unfinished() {
 			t.Fatal("a change is under way, so that less is judged")
 		}
-		if err := promise.check(r.run, nil); err != nil {
-			t.Fatalf("%s fails: %v", promise.name, err)
+		if err := rule.check(r.run, nil); err != nil {
+			t.Fatalf("%s fails: %v", rule.name, err)
 		}
-		promiseBreaches[promise.name](t, r.run)
-		if promise.check(r.run, nil) == nil {
-			t.Errorf("a breach of %s goes unnoticed", promise.name)
+		wreckOf[rule.name](t, r.run)
+		if rule.check(r.run, nil) == nil {
+			t.Errorf("a breach of %s goes unnoticed", rule.name)
 		}
 	}
 }

@@ -3,6 +3,9 @@ package kvsim
 import (
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -13,4 +16,75 @@ func TestStandardHolds(t *testing.T) {
 			t.Errorf("seed %d: %s\n%s", seed, result.Failure.Headline(), result.Failure.Explanation)
 		}
 	}
+}
+
+// TestAuditIsAsked makes sure that the questions really reach the nodes, with tokens.
+func TestAuditIsAsked(t *testing.T) {
+	r := finished(t)
+	reads, tokens := 0, 0
+	for number := r.audits; int(number) < len(r.plan); number++ {
+		f := &r.fates[number]
+		if f.ending != succeeded {
+			t.Errorf("question %d ended as %d", number, f.ending)
+		}
+		if r.plan[number].Op == wire.OpGet {
+			reads++
+			if len(f.need.Vector) > 0 {
+				tokens++
+			}
+		}
+	}
+	if want := r.scenario.Audits * r.scenario.Workload.Clients; reads != want || tokens < want*9/10 {
+		t.Errorf("%d reads, %d of them with a token; want %d", reads, tokens, want)
+	}
+	if live := ofRun[census](r).live; len(live) != r.scenario.Shards+1 || live[1]+live[2] == 0 {
+		t.Errorf("live keys by shard: %v", live)
+	}
+}
+
+func TestShadowRefusesDots(t *testing.T) {
+	var g shadow
+	g.reset(6, 2, 10)
+	for seq := uint64(1); seq <= 3; seq++ {
+		g.mint(causal.Dot{Replica: 2, Seq: seq}, write{operation: int32(seq)}, 0)
+	}
+	for _, dot := range []causal.Dot{{Replica: 2, Seq: 3}, {Replica: 2, Seq: 5}, {Replica: 0, Seq: 1}, {Replica: 2, Seq: 0}} {
+		if g.admits(dot) == nil {
+			t.Errorf("dot %s is accepted", dot)
+		}
+	}
+	g.dotOf[3] = causal.Dot{Replica: 2, Seq: 3}
+	g.forget(2, 2)
+	if g.lookup(causal.Dot{Replica: 2, Seq: 3}) != nil || g.dotOf[3] != (causal.Dot{}) || len(g.byKey[0]) != 2 {
+		t.Error("what a crash took is remembered")
+	}
+	if err := g.admits(causal.Dot{Replica: 2, Seq: 3}); err != nil {
+		t.Errorf("a dot that nobody saw cannot be used again: %v", err)
+	}
+}
+
+// TestNothingToFind: without what they are about, these scenarios hold.
+func TestNothingToFind(t *testing.T) {
+	abandoned := scenarioNamed("abandoned")
+	abandoned.GivenUp = 30 * netsim.Second // longer than any pause
+	rolling := scenarioNamed("rolling")
+	rolling.More = []disturber{stopsNobody} // clients are judged as if somebody were stopped
+	scenarios := []Scenario{abandoned, rolling}
+	for _, s := range []Scenario{scenarioNamed("abandoned"), scenarioNamed("clocks"), scenarioNamed("hanging")} {
+		s.More = nil
+		scenarios = append(scenarios, s)
+	}
+	for _, s := range scenarios {
+		runner := NewRunner(s)
+		for seed := range seeds(20) {
+			if result := runner.Run(seed); result.Failure != nil {
+				t.Errorf("%s, seed %d: %s", s.Name, seed, result.Failure.Headline())
+			}
+		}
+	}
+}
+
+// stopsNobody waits for what never happens.
+func stopsNobody(*Scenario, netsim.Seed) netsim.Schedule {
+	return netsim.Schedule{{Kind: netsim.Replace, When: netsim.Trigger{Probe: "never"}, Nodes: netsim.Nodes(0), For: netsim.Second}}
 }

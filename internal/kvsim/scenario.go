@@ -3,7 +3,6 @@ package kvsim
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -59,8 +58,8 @@ type Scenario struct {
 	Tolerance netsim.Time
 	// Hanging is how long nodes may take to do without one whose disk hangs; zero: nobody looks at that.
 	Hanging netsim.Time
-	// More draws further faults; nil: none.
-	More disturber
+	// More draw further faults.
+	More []disturber
 	// Turns is the share of the seeds that have stops in turns, and slowness, in the place of all other faults.
 	Turns netsim.Ratio
 
@@ -72,16 +71,13 @@ type Scenario struct {
 
 	Linearizable bool // the history is judged as if there were one copy of everything
 
-	// Promises are the probes that a sweep of this scenario must reach, or it decides nothing.
-	Promises []string
+	// Reaches are the situations that a sweep of this scenario must reach, or it decides nothing.
+	Reaches []core.Probe
+
+	Has []string // the names of its additions
 }
 
-// disturber draws the faults that a scenario is about.
-type disturber interface {
-	draw(s *Scenario, seed netsim.Seed) netsim.Schedule
-}
-
-// Standard is the scenario that every change is judged by.
+// Standard is the scenario that every change is judged by, and the base of all others.
 func Standard() Scenario {
 	return Scenario{
 		Name:    "standard",
@@ -101,45 +97,51 @@ func Standard() Scenario {
 			ChunkBytes:  300,
 			// Long, so that much happens between two parts.
 			CopyPause:      150 * time.Millisecond,
-			KeepTombstones: true, // see collecting
+			KeepTombstones: true, // see the addition deletions
 		},
 		Workload: Workload{
 			Clients:    6,
 			Operations: 300,
 			Keys:       10,
-			From:       2500 * netsim.Millisecond,
-			To:         58 * netsim.Second,
-			MinTimeout: netsim.Second,
-			MaxTimeout: 12 * netsim.Second,
+			From:       2500 * milli,
+			To:         58 * second,
+			MinTimeout: second,
+			MaxTimeout: 12 * second,
 
-			Gets:         netsim.Ratio{Num: 50, Den: 100},
-			Puts:         netsim.Ratio{Num: 40, Den: 100},
-			AtFavourite:  netsim.Ratio{Num: 30, Den: 100},
-			Hot:          netsim.Ratio{Num: 40, Den: 100},
-			InStep:       netsim.Ratio{Num: 1, Den: 2},
-			Follows:      netsim.Ratio{Num: 1, Den: 2},
-			ForgetsToken: netsim.Ratio{Num: 3, Den: 100},
-			SendsBoth:    netsim.Ratio{Num: 1, Den: 10},
+			Gets:         share(50, 100),
+			Puts:         share(40, 100),
+			AtFavourite:  share(30, 100),
+			Hot:          share(40, 100),
+			InStep:       share(1, 2),
+			Follows:      share(1, 2),
+			ForgetsToken: share(3, 100),
+			SendsBoth:    share(1, 10),
 		},
 		Network: netsim.Network{
-			Latency:   netsim.Range{Min: 200 * netsim.Microsecond, Max: 15 * netsim.Millisecond},
-			Jitter:    4 * netsim.Millisecond,
-			Duplicate: netsim.Ratio{Num: 1, Den: 100},
+			Latency:   within(200*netsim.Microsecond, 15*milli),
+			Jitter:    4 * milli,
+			Duplicate: share(1, 100),
 			Reorder:   true,
 		},
-		Disk:        netsim.DiskModel{Sync: netsim.Range{Min: 200 * netsim.Microsecond, Max: 12 * netsim.Millisecond}},
-		SlowDisk:    netsim.DiskModel{Sync: netsim.Range{Min: 2 * netsim.Millisecond, Max: 400 * netsim.Millisecond}},
-		SlowDisks:   netsim.Ratio{Num: 2, Den: 5},
-		StartWithin: 2 * netsim.Second,
-		Faults:      netsim.Swarm{Count: 16, Kinds: kindsOfStandard(), Situations: situationsToMeet()},
+		Disk:        netsim.DiskModel{Sync: within(200*netsim.Microsecond, 12*milli)},
+		SlowDisk:    netsim.DiskModel{Sync: within(2*milli, 400*milli)},
+		SlowDisks:   share(2, 5),
+		StartWithin: 2 * second,
+		Faults:      netsim.Swarm{Count: 16, Kinds: kindsOfStandard(), Situations: ofExchanges()},
 		Lags: netsim.Swarm{
 			Count: 4, Kinds: []netsim.FaultKind{netsim.Delay, netsim.Reorder, netsim.Clog},
-			Longest: 30 * netsim.Second, Strongest: 3 * netsim.Second,
+			Longest: 30 * second, Strongest: 3 * second,
 		},
-		Phases:    lab.Phases{ChaosEnd: 60 * netsim.Second, Settled: 80 * netsim.Second, End: 90 * netsim.Second},
+		Phases:    phases(60, 80, 90),
 		MaxEvents: 60_000,
 		Audits:    6,
-		Promises:  promisesOfStandard(),
+		Reaches: []core.Probe{
+			probeCrashUnsynced, core.ProbeForwardDuplicate, core.ProbeReplyUnexpected, core.ProbeForwardRetried, core.ProbeForwardUnknown,
+			core.ProbeForwardWaiting, core.ProbeShardDown, core.ProbeParked, core.ProbeParkedTwice, core.ProbeUnsatisfied, core.ProbeOverloaded,
+			core.ProbeProxied, core.ProbeProxyUncovered, core.ProbeStreamGap, core.ProbeStreamRepeated, core.ProbeStreamHeld, core.ProbeStreamOverflow,
+			core.ProbePullOverwritten, core.ProbePullOtherSource, core.ProbeInstallCovered, core.ProbeInstallOvertaken, core.ProbeClockFloor,
+			core.ProbeConcurrentResolved, core.ProbePeerDown, core.ProbePeerReturned,
+		},
 	}
 }
 
@@ -148,168 +150,6 @@ func kindsOfStandard() []netsim.FaultKind {
 	return slices.DeleteFunc(netsim.Recoverable(), func(k netsim.FaultKind) bool {
 		return k == netsim.Tear || k == netsim.FailDisk || k == netsim.FillDisk
 	})
-}
-
-// Restarts is aimed at what a restart must not forget: short crashes, one after the other, while copies of
-// messages stay under way for seconds and clocks jump.
-func Restarts() Scenario {
-	s := Standard()
-	s.Name = "restarts"
-	s.Faults = netsim.Swarm{
-		Count: 60, Longest: 5 * netsim.Second, Strongest: 3 * netsim.Second,
-		Kinds: []netsim.FaultKind{
-			netsim.Crash, netsim.Duplicate, netsim.Reorder, netsim.Delay, netsim.Clog, netsim.Loss, netsim.Skew, netsim.Jump,
-		},
-	}
-	s.Lags = netsim.Swarm{}
-	s.SlowDisks = netsim.Ratio{}
-	s.Core.ChunkBytes = 100
-	s.Promises = []string{
-		ProbeCrashUnsynced, string(core.ProbeForwardDuplicate), string(core.ProbeReplyUnexpected),
-		string(core.ProbePullRestarted), string(core.ProbeClockFloor), string(core.ProbePeerReturned),
-	}
-	return s
-}
-
-// Disks is aimed at what is on a disk when a process ends there: before and after each write and each sync, with
-// the tail whole, torn or gone, on disks that fail, fill up and are slow.
-func Disks() Scenario {
-	s := Standard()
-	s.Name = "disks"
-	s.Faults = netsim.Swarm{
-		Count: 60, Longest: 4 * netsim.Second, Strongest: 2 * netsim.Second,
-		Kinds: []netsim.FaultKind{
-			netsim.Crash, netsim.Tear, netsim.FailDisk, netsim.FillDisk, netsim.SlowSync, netsim.Pause,
-			netsim.Duplicate, netsim.Delay, netsim.Isolate, netsim.Jump,
-		},
-		Situations: netsim.DiskPoints(), Triggered: netsim.Ratio{Num: 2, Den: 3},
-	}
-	s.Lags = netsim.Swarm{}
-	s.Disk.Write = netsim.Range{Max: 2 * netsim.Millisecond}
-	s.SlowDisk.Write = netsim.Range{Max: 50 * netsim.Millisecond}
-	s.Core.ChunkBytes = 100
-	s.Promises = []string{
-		ProbeCrashUnsynced, ProbeTailKept, string(core.ProbeForwardDuplicate), string(core.ProbePullRestarted), string(core.ProbePeerReturned),
-	}
-	return s
-}
-
-// Lying is the standard scenario with a node whose disk lies about its syncs, and which crashes. What is promised
-// then is less, see trusting.
-func Lying() Scenario {
-	s := Standard()
-	s.Name = "lying"
-	s.Liar = netsim.Swarm{
-		Count: 14, Kinds: []netsim.FaultKind{netsim.FalseSync, netsim.Tear}, Longest: 10 * netsim.Second,
-		Situations: netsim.DiskPoints(), Triggered: netsim.Ratio{Num: 1, Den: 4},
-	}
-	s.Lags.Count = 2
-	s.Promises = []string{ProbeBetrayed, string(core.ProbeRollback), string(core.ProbeStartedOver)}
-	return s
-}
-
-// Situations is the standard scenario with half of the faults aimed at situations: as soon as a node meets
-// one, that node or all others are paused, cut off, crashed, …
-func Situations() Scenario {
-	s := Standard()
-	s.Name = "situations"
-	s.Faults.Kinds = append(s.Faults.Kinds, netsim.Stop)
-	s.Faults.Triggered = netsim.Ratio{Num: 1, Den: 2}
-	return s
-}
-
-// Single is one node alone, which is linearizable: the positive control of that judge.
-func Single() Scenario {
-	s := Standard()
-	s.Name = "single"
-	s.Servers, s.Shards = 1, 1
-	s.Workload.Operations, s.Workload.MaxTimeout = 200, 4*netsim.Second // nobody else answers while it is down
-	s.Core.MaxWaiting = 0
-	s.Faults.Kinds = []netsim.FaultKind{
-		netsim.Pause, netsim.Slow, netsim.Crash, netsim.Stop, netsim.Skew, netsim.Jump, netsim.Freeze, netsim.SlowSync,
-	}
-	s.Lags = netsim.Swarm{}
-	s.Linearizable = true
-	s.Promises = []string{ProbeCrashUnsynced, string(core.ProbeClockFloor)}
-	return s
-}
-
-// Membership is the scenario of those who run the store: nodes join, are deleted, lose their memory and
-// never come back, shards split and merge, while sessions go on and everything fails.
-func Membership() Scenario { return withTurns(changing()) }
-
-// changing is what all scenarios begin with in which members and shards change.
-func changing() Scenario {
-	s := Standard()
-	s.Name = "membership"
-	s.Servers, s.Founders = 7, 6
-	s.Late = netsim.Range{Min: 4 * netsim.Second, Max: 30 * netsim.Second}
-	s.Core.MaxWaiting, s.Core.MaxBuffered = 30, 8
-	s.Core.ReshardPatience = 6 * time.Second
-	s.Core.Limits.AdminRequests = 2 // so that it is met
-	s.Administration = Administration{
-		Clients: 2, Operations: 28,
-		From: 4 * netsim.Second, To: 58 * netsim.Second,
-		MinTimeout: netsim.Second, MaxTimeout: 20 * netsim.Second,
-		InStep:     netsim.Ratio{Num: 1, Den: 3},
-		MostShards: 3, LeastMembers: 5,
-	}
-	s.Faults = netsim.Swarm{Count: 12, Kinds: kindsOfStandard(), Situations: situations(), Triggered: netsim.Ratio{Num: 1, Den: 2}}
-	s.Lags.Count = 2
-	s.Losses = Losses{
-		Wipes: 2, Share: netsim.Ratio{Num: 3, Den: 5}, Kills: netsim.Ratio{Num: 1, Den: 2}, Alone: netsim.Ratio{Num: 2, Den: 3},
-	}
-	s.Phases = lab.Phases{ChaosEnd: 60 * netsim.Second, Settled: 105 * netsim.Second, End: 120 * netsim.Second}
-	s.MaxEvents = 150_000
-	s.Promises = promisesOfMembership()
-	return s
-}
-
-// DisksMembership is Disks for those who run the store: what the configuration log must not forget.
-func DisksMembership() Scenario {
-	s := changing()
-	s.Name = "disks-membership"
-	disks := Disks()
-	s.Faults = disks.Faults
-	s.Faults.Count = 40
-	s.Faults.Situations = slices.Concat(netsim.DiskPoints(), situations())
-	s.Disk, s.SlowDisk = disks.Disk, disks.SlowDisk
-	s.Losses = Losses{}
-	s.Promises = []string{
-		ProbeCrashUnsynced, ProbeTailKept, ProbeReshardStarted, ProbeReshardSwitched, ProbeReshardAborted, ProbeMemberJoined, ProbeMemberLeft,
-		ProbeLearns, ProbeServes, ProbeRetired,
-	}
-	return s
-}
-
-// scenarios is the registry, by name.
-func scenarios() []Scenario {
-	return []Scenario{
-		Standard(), Restarts(), Single(), Situations(), Disks(), Lying(), Membership(), DisksMembership(), Replaced(), Limited(), Forgetting(),
-		Collecting(), CollectingDisks(), CollectingLying(), CollectingForgetting(), Confirming(), Expiring(),
-		Rolling(), RollingThree(), RollingTwo(), Abandoned(), Clocks(), Hanging(), Listing(), Crowded(), Sparse(), Roomless(), ClocksForgetting(),
-		Restoring(), CollectingRestoring(), Conditional(), ConditionalMembership(), ConditionalDisks(),
-		Contended(), Watching(), Paging(), Hurried(),
-	}
-}
-
-// ScenarioNames lists them.
-func ScenarioNames() []string {
-	var names []string
-	for _, s := range scenarios() {
-		names = append(names, s.Name)
-	}
-	return names
-}
-
-// ScenarioNamed returns a registered scenario. The error lists the names there are.
-func ScenarioNamed(name string) (Scenario, error) {
-	for _, s := range scenarios() {
-		if s.Name == name {
-			return s, nil
-		}
-	}
-	return Scenario{}, fmt.Errorf("kvsim: no scenario is named %q; known are: %s", name, strings.Join(ScenarioNames(), ", "))
 }
 
 // names lists the nodes of the world: servers, then clients.

@@ -8,64 +8,50 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// server is one boot of a store node: the shell around a core.Machine, as httpnode is in the real
-// world, and the place where the harness watches it.
+// server is one process of a store node: the shell around a core.Machine, as httpnode is in the real
+// world. What one rule needs alone is not here: see ofProcess.
 type server struct {
-	run         *run
-	index       int   // of the node; also its netsim.NodeID
-	wall        int64 // of its clock when it made its last step, in milliseconds
-	machine     *core.Machine
-	durable     core.Position   // told to the machine
-	position    core.Position   // of the disk
-	have        causal.Coverage // what the machine covered after the latest step
-	unsynced    bool            // the process before this one had applied what its disk lost
-	betrayed    bool            // it had been told that what the disk lost was durable
-	reborn      bool            // it has learned that only after the world had settled, and begun a new life
-	more        bool            // it had not known that all of this was durable
-	stepped     bool
-	life        view.LifeID         // after the latest step
-	adopted     *view.Configuration // in force after the latest step, nil for none
-	former      *view.Configuration // in force before it
+	run      *run
+	index    int // of the node; also its netsim.NodeID
+	settings core.Config
+	machine  *core.Machine
+	inherits []core.Probe // situations of the crash before it
+	shell    shell
+	waits    waits
+	stopping stopping
+	memory   memory
+
+	// The latest step.
+	stepped    bool
+	input      core.Input
+	times      times
+	life       view.LifeID
+	formerLife view.LifeID         // before the step
+	adopted    *view.Configuration // in force after it, nil for none
+	former     *view.Configuration // in force before it
+	have       causal.Coverage     // what the machine covered after it
+	reborn     bool                // it has learned only after the world had settled that its disk had lied
+
+	// The disk.
+	position    core.Position
+	durable     core.Position // told to the machine
+	ledger      ledger
 	synced      causal.Coverage     // of what the machine covers, that surely is on the disk
 	syncedUnder *view.Configuration // in force then
-	deleted     bool                // it has said that it was deleted from the view
-	leads       bool                // the configuration log
-	ledger      ledger
-	settings    core.Config // that it was started with
-	memory      core.Memory // that it was told of in the latest step
-	stuck       netsim.Time // since when its disk has finished nothing, though it has something to do; zero: it has not
-	waits       waits
-	shell       shell
-	parts       parts
-	copying     copying
-	complete    shard.Set              // of which it had everything after the latest step
-	gave        map[view.LifeID]uint64 // who has given it a whole copy, by the epoch
-	toldTime    bool                   // by others, in this process
-	begun       view.LifeID            // that had its first step in this process
-	stopping    stopping
-	began       netsim.Time // its first step
-	entered     netsim.Time // it belongs to the store, in this process
-	missed      []before    // what others had when it began or went on, until it is ready
-	misdates    bool        // its clock is wrong
-	mail        mail
-	naps        naps
-	stirred     netsim.Time // another one fell silent, or was heard again
-	adoptedAt   netsim.Time // it got to its epoch
-	changed     netsim.Time // it got its configuration
-	handed      netsim.Time // it got a configuration without the entries before it
-	listings    []*listing
-	parted      uint64 // questions for parts of listings so far
-	turning     bool   // it goes on with its listings
-	met         met
-	sure        bool // it has been ready in this process
-	said        echo
-	traces
+}
+
+// times say when things last happened to a process.
+type times struct {
+	stepped netsim.Time
+	gap     netsim.Time // between that step and the one before
+	entered netsim.Time // it came to belong to the store
+	epoch   netsim.Time // it got to its epoch
+	stirred netsim.Time // a member fell silent, or was heard again
 }
 
 var (
@@ -102,34 +88,17 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	s := &server{
 		run: r, index: int(boot.ID), machine: machine, life: machine.Life(),
 		durable: core.Position(boot.Position), position: core.Position(boot.Position), settings: config,
-		complete: machine.Complete(), gave: make(map[view.LifeID]uint64),
-	}
-	wiped := false
-	if old := r.servers[s.index]; old != nil {
-		s.betrayed = boot.Synced > boot.Position
-		s.unsynced, s.more = old.position > s.position, old.durable < s.position
-		if wiped = boot.Wiped && (old.durable > 0 || r.shadow.lifeShown[s.index]); wiped { // else nobody knows of what was there
-			r.spills(old)
-		}
-		r.followed(old, boot.Ended)
 	}
 	s.ledger.have = s.ledger.have.Join(machine.Have())
-	r.servers[s.index] = s
-	r.booted(s, wiped)
+	r.booted(s, r.servers[s.index], &boot)
 	return s
 }
 
 // Start implements netsim.Node.
 func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.run.planTurn()
-	if s.unsynced {
-		out.Probe(ProbeCrashUnsynced)
-	}
-	if s.betrayed {
-		out.Probe(ProbeBetrayed)
-	}
-	if s.more {
-		out.Probe(ProbeTailKept)
+	for _, probe := range s.inherits {
+		out.Probe(string(probe))
 	}
 	s.step(now, core.Input{Kind: core.InputWake}, out)
 }
@@ -137,12 +106,12 @@ func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
 // Wake implements netsim.Node.
 func (s *server) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.step(now, core.Input{Kind: core.InputWake}, out)
-	s.naps.note(s.run, s)
+	s.run.judge(atTimer, observation{server: s})
 }
 
 // Synced implements netsim.Syncer.
 func (s *server) Synced(now netsim.Clock, upTo netsim.Position, out *netsim.Outbox[Packet]) {
-	s.durable, s.stuck = core.Position(upTo), 0
+	s.durable = core.Position(upTo)
 	s.ledger.synced(s.durable)
 	if s.durable == s.position {
 		s.noteSynced()
@@ -165,130 +134,116 @@ func (s *server) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, ou
 		panic(fmt.Errorf("a peer sent what does not decode: %w", err))
 	}
 	s.run.shadow.overhear(int(from), message)
-	if b, ok := message.Body.(*wire.Batch); ok && s.run.betrayed {
+	if b, ok := message.Body.(*wire.Batch); ok && s.run.harm.betrayed {
 		s.run.noteNamesakes(b)
-	}
-	s.run.received, s.run.receiver, s.run.first = message, s.machine.Life(), s.run.handsOn(message)
-	if _, ok := message.Body.(*wire.Notice); ok {
-		s.toldTime = true
 	}
 	s.receives(message, packet.frame)
 	s.step(now, core.Input{Kind: core.InputMessage, Message: message}, out)
-	s.run.received = nil
 }
 
 // receiveAsk takes a client's request. It came over a connection of its own, so a copy of it is an
 // artefact of the simulated network and not delivered.
 func (s *server) receiveAsk(now netsim.Clock, ask *ask, out *netsim.Outbox[Packet]) {
-	f := &s.run.fates[ask.request.ID-1]
+	number := int32(ask.request.ID) - 1
+	f := &s.run.fates[number]
 	if f.delivered {
 		return
 	}
 	f.delivered, f.server, f.life = true, s.index, s.machine.Life()
-	f.round = s.ballots.asked
-	f.process, f.counted = s, s.run.inOrder && s.run.countsOn(s)
+	f.process = s
+	s.run.judge(atRequest, observation{server: s, number: number})
 	waiting := s.machine.Waiting()
-	s.run.explainToken(int32(ask.request.ID) - 1)
+	s.run.explainToken(number)
 	if ask.request.Op == wire.OpList {
-		s.receiveListing(now, int32(ask.request.ID)-1, &ask.request, out)
+		s.receiveListing(now, number, &ask.request, out)
 	} else {
 		s.step(now, core.Input{Kind: core.InputRequest, Request: ask.request}, out)
 	}
 	f.waited = f.replies == 0 && !f.forwarded && s.machine.Waiting() > waiting
-	if f.waited && s.run.explains(int32(ask.request.ID)-1) {
-		s.explainWait(int32(ask.request.ID) - 1)
+	if f.waited && s.run.explains(number) {
+		s.explainWait(number)
 		s.run.tellReasons(out)
 	}
 	if f.replies == 0 {
-		s.waits.begin(int32(ask.request.ID) - 1)
-		s.run.judge(atWait, observation{server: s, number: int32(ask.request.ID) - 1, full: out.DiskFull()})
+		s.waits.begin(number)
+		out.DiskFull() // a full disk has touched the request that waits, and digests count that
+		s.run.judge(atWait, observation{server: s, number: number})
 	}
 	if f.hungUp {
 		s.receiveCancel(now, ask.request.ID, out)
 	}
 }
 
-// step feeds the machine, judges what it did and carries it out.
+// receiveCancel takes note of a client that is gone.
+func (s *server) receiveCancel(now netsim.Clock, id core.RequestID, out *netsim.Outbox[Packet]) {
+	f, number := &s.run.fates[id-1], int32(id)-1
+	f.hungUp = s.run.scenario.GivenUp > 0 // a connection keeps its order: the request is read before its end
+	if !f.delivered || f.server != s.index || f.replies > 0 {
+		return
+	}
+	s.waits.open = slices.DeleteFunc(s.waits.open, func(request wait) bool { return request.number == number })
+	if s.run.plan[number].Op == wire.OpList {
+		s.dropListing(now, number, out)
+		return
+	}
+	s.step(now, core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}}, out)
+}
+
+// step feeds the machine, has the rules look at what it did, and carries that out.
 func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[Packet]) {
 	r, out := s.run, &s.run.output
-	input.Wall = floorDivide(now.Wall, int64(netsim.Millisecond))
-	input.Mono = now.Mono.Duration()
-	s.misdates = wrong(now)
-	input.Durable = s.durable
-	input.Full = outbox.DiskFull()
-	s.wall = input.Wall
-	s.memory = memoryOf(outbox)
-	input.Memory = s.memory
-	s.looksBefore(&input)
+	input.Wall, input.Mono = floorDivide(now.Wall, int64(netsim.Millisecond)), now.Mono.Duration()
+	input.Durable, input.Full, input.Memory = s.durable, outbox.DiskFull(), memoryOf(outbox)
+	s.input, r.received = input, input.Message
+	r.judge(atInput, observation{server: s})
 	s.machine.Step(input, out)
-	r.latest = max(r.latest, input.Wall, s.machine.Wall())
-
-	o := observation{server: s, position: s.position, full: input.Full}
-	s.ledger.before = s.position
-	if len(out.Records) > 0 {
-		r.scratch = r.scratch[:0]
-		if out.Forget {
-			r.scratch = appendRecords(r.scratch, []core.Record{{}})
-			s.ledger = ledger{before: s.position} // what was before is void, and nobody tells of it any more
-		}
-		r.scratch = appendRecords(r.scratch, out.Records)
-		s.position = core.Position(outbox.Append(r.scratch))
-		r.records = readRecords(r.arena.keep(r.scratch), r.records[:0])
-		s.ledger.append(s.position, r.records)
-		o.position = s.position
-	}
-	if s.durable >= s.position {
-		s.stuck = 0
-	} else if s.stuck == 0 {
-		s.stuck = now.Mono
-	}
-	if s.life != s.machine.Life() {
-		r.reborn(s)
-	}
-	s.noteConfiguration(now, outbox)
-	s.goesOn()
-	if !s.stepped {
-		s.stepped = true
-		r.restored(s)
-		s.have = s.machine.Have().CopyInto(s.have)
-		s.noteSynced()
-	}
-	r.judge(atStep, o)
-	for i := range out.Accepted {
-		r.minted(s, &out.Accepted[i])
-	}
-	r.collects(s, out.Collected)
-	if have := s.machine.Have(); !s.have.Equal(have) || s.adopted != s.former {
-		if r.tells {
-			r.noteArrivals(s.index, s.have, have)
-		}
-		s.copying.note(r.received, s.have, have)
-		r.judge(atCover, o)
-		s.have = have.CopyInto(s.have)
-	}
-	if len(out.Sends) > 0 {
-		r.judge(atSend, o)
-	}
+	s.store(out, outbox)
+	s.observe(outbox)
 	s.carryOut(now, out, outbox)
-	outbox.WakeAt(s.depart(now, netsim.Time(out.WakeAt), outbox))
 	s.turnPages(now, outbox)
-	s.judgeWaits(input.Full)
-	s.proceed(now, outbox)
+	s.judgeWaits()
+	s.takeTurn(now, outbox)
+}
+
+// memoryOf is what a node is told of its memory.
+func memoryOf(outbox *netsim.Outbox[Packet]) core.Memory {
+	switch {
+	case outbox.MemoryFull():
+		return core.MemoryFull
+	case outbox.MemoryShort():
+		return core.MemoryShort
+	default:
+		return core.MemoryFree
+	}
+}
+
+// store appends the records of a step to the disk.
+func (s *server) store(out *core.Output, outbox *netsim.Outbox[Packet]) {
+	b := &s.run.buffers
+	if s.ledger.before = s.position; len(out.Records) == 0 {
+		return
+	}
+	b.scratch = b.scratch[:0]
+	if out.Forget {
+		b.scratch = appendRecords(b.scratch, []core.Record{{}})
+		s.ledger = ledger{before: s.position} // what was before is void, and no output tells of it any more
+	}
+	b.scratch = appendRecords(b.scratch, out.Records)
+	s.position = core.Position(outbox.Append(b.scratch))
+	b.records = readRecords(b.arena.keep(b.scratch), b.records[:0])
+	s.ledger.append(s.position, b.records)
 }
 
 // carryOut does what the machine asks for.
 func (s *server) carryOut(now netsim.Clock, out *core.Output, outbox *netsim.Outbox[Packet]) {
 	r := s.run
 	s.waits.step(now, out)
-	for _, line := range slices.Concat(out.Logs, out.Alarms) {
-		s.said.add(line, r.world.Now(), s.settings.HeartbeatInterval)
-	}
-	s.noteNodes(now, out, outbox)
-	s.shell.told = s.shell.told[:0]
+	s.report(ofAnswers, outbox)
+	s.shell.frames = s.shell.frames[:0]
 	for i := range out.Sends {
 		s.send(now, &out.Sends[i], outbox)
 		r.noteRoute(s, out.Sends[i].Message)
-		if r.tells {
+		if r.telling.wanted {
 			s.explainSend(out.Sends[i].To, out.Sends[i].Message)
 		}
 	}
@@ -301,21 +256,13 @@ func (s *server) carryOut(now netsim.Clock, out *core.Output, outbox *netsim.Out
 		s.reply(&out.Replies[i], outbox)
 	}
 	r.tellReasons(outbox)
-	if r.scenario.Administration.Clients > 0 {
-		if leads := view.LifeID(s.machine.LogStatus().Leader) == s.life; leads != s.leads {
-			s.leads = leads
-			if leads {
-				outbox.Probe(ProbeLeads)
-			}
-		}
-	}
+	s.report(ofLeaders, outbox)
 	for _, probe := range out.Probes {
-		s.deleted = s.deleted || probe == core.ProbeExcluded
 		outbox.Probe(string(probe))
 	}
-	s.recognize(out, outbox)
-	s.noteRestore(outbox)
+	s.report(ofSteps, outbox)
 	s.reuse(out.Records)
+	outbox.WakeAt(s.depart(now, netsim.Time(out.WakeAt), outbox))
 }
 
 // reply sends an answer to the client that asked.
@@ -335,7 +282,7 @@ func (s *server) reply(response *core.Response, outbox *netsim.Outbox[Packet]) {
 	if s.adopted != nil {
 		kept.epoch = s.adopted.Epoch
 	}
-	kept.response.Token = r.arena.keep(response.Token)
+	kept.response.Token = r.buffers.arena.keep(response.Token)
 	outbox.Send(r.clientNode(r.plan[number].Client), Packet{answer: kept}, netsim.Position(response.After))
 }
 
@@ -376,18 +323,6 @@ func readRecords(step []byte, records []core.Record) []core.Record {
 		records = append(records, record)
 	}
 	return records
-}
-
-func sameVector(a, b causal.Vector) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if a[i] != b[i] {
-			return false
-		}
-	}
-	return true
 }
 
 func floorDivide(a, b int64) int64 {

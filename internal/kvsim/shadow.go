@@ -25,7 +25,6 @@ type write struct {
 	context   causal.Context // as stored; zero if it was overwritten in its own step, unseen
 	at        core.Position  // of the step that made it, on the disk of its node
 	made      netsim.Time    // when its node made it
-	misdated  bool           // at a time at which the clock of its node was wrong
 	told      bool           // to a client
 	destroyed bool           // every durable copy was, by intention
 	collected bool           // somebody dropped its tombstone: all who serve its slot have nothing left that it beats
@@ -60,12 +59,12 @@ type shadow struct {
 	expired [][]causal.Dot // by server: versions that its present life has called expired
 	dotOf   []causal.Dot   // by operation: the write it became, zero for none
 
+	clock     int64               // the latest time that a server has gone by, or its clock has shown, in milliseconds
 	lives     []view.LifeID       // by server: the present one
 	lifeShown []bool              // by server: somebody received a message of that life
 	births    []birth             // of all lives, in the order in which they began
 	replicas  []replica           // by replica id: every one that ever was assigned
 	newest    *view.Configuration // of all that any server has put in force
-	versions  []version           // of all that any server has put in force, by index
 	rulings   []ruling            // in the order in which they were seen
 	reshards  []reshardSeen       // changes of the last reshard, likewise
 	lowered   bool                // the newest one takes back what was said of the writes of a dead replica
@@ -124,7 +123,7 @@ func (g *shadow) reset(servers, keys, operations int) {
 	g.lives = resize(g.lives, servers)
 	clear(g.lives)
 	g.births, g.replicas, g.newest = g.births[:0], g.replicas[:0], nil
-	g.versions, g.rulings, g.reshards, g.lowered = g.versions[:0], g.rulings[:0], g.reshards[:0], false
+	g.clock, g.rulings, g.reshards, g.lowered = 0, g.rulings[:0], g.reshards[:0], false
 	g.founded, g.founder, g.witnessed, g.cluster, g.tokens = false, 0, false, 0, token.Codec{}
 }
 
@@ -165,24 +164,27 @@ func (g *shadow) serverOf(life view.LifeID) int {
 	return -1
 }
 
-// adopted notes what a configuration says that a server has put in force. The error names what a
-// correct store never does.
-func (g *shadow) adopted(server int, c *view.Configuration) error {
-	if !g.founded || server == g.founder && !g.witnessed && c.Cluster != g.cluster {
-		g.founder, g.founded, g.cluster, g.tokens = server, true, c.Cluster, c.Tokens
-		g.witnessed = false
-		for id := range g.writes { // of a store that nobody knows any more: its ids begin anew
-			g.forget(causal.ReplicaID(id), 0)
-		}
-		g.replicas, g.newest, g.versions = g.replicas[:0], nil, g.versions[:0]
-		g.rulings, g.reshards = g.rulings[:0], g.reshards[:0]
-		for i := range g.births {
-			g.births[i].joined, g.births[i].unseen = span{}, false
-		}
+// founds begins anew if a server forms a store, and tells whether it does.
+func (g *shadow) founds(server int, c *view.Configuration) bool {
+	if g.founded && (server != g.founder || g.witnessed || c.Cluster == g.cluster) {
+		return false
 	}
+	g.founder, g.founded, g.witnessed, g.cluster, g.tokens = server, true, false, c.Cluster, c.Tokens
+	for id := range g.writes { // of a store that no node knows any more: its ids begin anew
+		g.forget(causal.ReplicaID(id), 0)
+	}
+	g.replicas, g.newest, g.rulings, g.reshards = g.replicas[:0], nil, g.rulings[:0], g.reshards[:0]
+	for i := range g.births {
+		g.births[i].joined, g.births[i].unseen = span{}, false
+	}
+	return true
+}
+
+// adopted notes what a configuration says that a server has put in force.
+func (g *shadow) adopted(server int, c *view.Configuration) {
 	g.witnessed = g.witnessed || server != g.founder
 	if c.Cluster != g.cluster || g.newest != nil && c.Index <= g.newest.Index {
-		return nil
+		return
 	}
 	g.newest = c
 	for i := range c.Assignments {
@@ -190,15 +192,10 @@ func (g *shadow) adopted(server int, c *view.Configuration) error {
 		for int(a.Replica) >= len(g.replicas) {
 			g.replicas = append(g.replicas, replica{})
 		}
-		switch of := &g.replicas[a.Replica]; of.life {
-		case 0:
+		if of := &g.replicas[a.Replica]; of.life == 0 {
 			*of = replica{life: a.Life, server: g.serverOf(a.Life)}
-		case a.Life:
-		default:
-			return fmt.Errorf("replica id %d was that of life %s and is given to life %s", a.Replica, of.life, a.Life)
 		}
 	}
-	return nil
 }
 
 // replica returns the history of a replica id, nil if nobody was ever assigned it.
@@ -225,23 +222,25 @@ func (g *shadow) lookup(dot causal.Dot) *write {
 	return &g.writes[dot.Replica][dot.Seq-1]
 }
 
-// mint notes a write. The error names what a correct machine never does.
-func (g *shadow) mint(dot causal.Dot, w write, key int) error {
+// admits tells why a dot cannot be that of the next write.
+func (g *shadow) admits(dot causal.Dot) error {
+	switch made := g.made(dot.Replica); {
+	case dot.Replica == 0 || dot.Seq == 0:
+		return fmt.Errorf("a write is named %s, which is no name", dot)
+	case dot.Seq <= made:
+		return fmt.Errorf("the name %s is given to two writes", dot)
+	case dot.Seq != made+1:
+		return fmt.Errorf("a write is named %s, but only %s came before it", dot, words.Counted(int(made), "write"))
+	}
+	return nil
+}
+
+// mint notes a write whose dot is admitted.
+func (g *shadow) mint(dot causal.Dot, w write, key int) {
 	for int(dot.Replica) >= len(g.writes) {
 		g.writes = append(g.writes, nil)
 	}
-	stream := &g.writes[dot.Replica]
-	switch {
-	case dot.Replica == 0 || dot.Seq == 0:
-		return fmt.Errorf("a write is named %s, which is no name", dot)
-	case dot.Seq <= uint64(len(*stream)):
-		return fmt.Errorf("the name %s is given to two writes", dot)
-	case dot.Seq != uint64(len(*stream))+1:
-		return fmt.Errorf("a write is named %s, but only %s came before it", dot, words.Counted(len(*stream), "write"))
-	}
-	*stream = append(*stream, w)
-	g.byKey[key] = append(g.byKey[key], dot)
-	return nil
+	g.writes[dot.Replica], g.byKey[key] = append(g.writes[dot.Replica], w), append(g.byKey[key], dot)
 }
 
 // forget drops the writes of a replica beyond seq: a crash took them before anybody saw them.
@@ -363,34 +362,4 @@ func (g *shadow) overhear(from int, m *wire.Message) {
 	case *wire.Reply:
 		g.seePacked(b.Context)
 	}
-}
-
-// mintedVersion finds what a step made of a dot: stored, or overwritten within the same step and
-// then perhaps among what the step sends.
-func mintedVersion(m *core.Machine, out *core.Output, dot causal.Dot, key string) (causal.Context, order) {
-	if v := m.Lookup(key); v != nil && v.Dot == dot {
-		return v.Context.Unpack(), orderOf(v)
-	}
-	for i := range out.Sends {
-		batch, ok := out.Sends[i].Message.Body.(*wire.Batch)
-		if !ok {
-			continue
-		}
-		for j := range batch.Writes {
-			if v := &batch.Writes[j]; v.Dot == dot {
-				return v.Context.Unpack(), orderOf(v)
-			}
-		}
-	}
-	for i := range out.Replies {
-		if out.Replies[i].Dot == dot {
-			return causal.Context{}, order{out.Replies[i].Clock, dot}
-		}
-	}
-	for i := range out.Sends {
-		if reply, ok := out.Sends[i].Message.Body.(*wire.Reply); ok && reply.Dot == dot {
-			return causal.Context{}, order{reply.Clock, dot}
-		}
-	}
-	return causal.Context{}, order{dot: dot}
 }

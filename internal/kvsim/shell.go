@@ -1,9 +1,8 @@
 package kvsim
 
 import (
-	"bytes"
-	"fmt"
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -24,11 +23,15 @@ const (
 type shell struct {
 	gathered []core.Send // a batch for a peer at most
 	leave    netsim.Time // when they do, at the latest
-	told     []told      // by the latest step
+	frames   []framed    // of the latest step
+
+	listings []*listing
+	parted   uint64 // questions for parts of listings so far
+	turning  bool   // it goes on with its listings
 }
 
-// told is a message as it was when the machine gave it away.
-type told struct {
+// framed is a message as it was when the machine gave it away.
+type framed struct {
 	message *wire.Message
 	frame   []byte
 }
@@ -36,11 +39,11 @@ type told struct {
 // decode reads a message. Its memory is used for something else at once if the scenario says so.
 func (r *run) decode(from netsim.NodeID, frame []byte) (*wire.Message, error) {
 	if !r.scenario.Varies {
-		return r.decoders[from].Decode(frame)
+		return r.buffers.decoders[from].Decode(frame)
 	}
-	r.scratch = append(r.scratch[:0], frame...)
-	message, err := wire.Decode(r.scratch)
-	overwrite(r.scratch)
+	r.buffers.scratch = append(r.buffers.scratch[:0], frame...)
+	message, err := wire.Decode(r.buffers.scratch)
+	overwrite(r.buffers.scratch)
 	return message, err
 }
 
@@ -65,7 +68,7 @@ func (s *server) reuse(records []core.Record) {
 // receives notes a message that the machine is about to get.
 func (s *server) receives(message *wire.Message, frame []byte) {
 	if s.run.scenario.Varies {
-		s.shell.told = append(s.shell.told, told{message, frame})
+		s.shell.frames = append(s.shell.frames, framed{message, frame})
 	}
 }
 
@@ -76,8 +79,8 @@ func (s *server) send(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[P
 		s.transmit(send, outbox)
 		return
 	}
-	r.scratch = wire.Append(r.scratch[:0], send.Message)
-	s.shell.told = append(s.shell.told, told{send.Message, r.arena.keep(r.scratch)})
+	r.buffers.scratch = wire.Append(r.buffers.scratch[:0], send.Message)
+	s.shell.frames = append(s.shell.frames, framed{send.Message, r.buffers.arena.keep(r.buffers.scratch)})
 	at := slices.IndexFunc(s.shell.gathered, func(g core.Send) bool { return g.To == send.To })
 	if at >= 0 {
 		if join(&s.shell.gathered[at], send) {
@@ -100,11 +103,11 @@ func (s *server) send(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[P
 func (s *server) transmit(send *core.Send, outbox *netsim.Outbox[Packet]) {
 	r := s.run
 	if r.scenario.Varies { // bodies change when they are joined
-		r.scratch = wire.Append(r.scratch[:0], send.Message)
+		r.buffers.scratch = wire.Append(r.buffers.scratch[:0], send.Message)
 	} else {
-		r.scratch = r.encoder.Append(r.scratch[:0], send.Message)
+		r.buffers.scratch = r.buffers.encoder.Append(r.buffers.scratch[:0], send.Message)
 	}
-	outbox.Send(r.serverAt(send.To), Packet{frame: r.arena.keep(r.scratch)}, netsim.Position(send.After))
+	outbox.Send(r.serverAt(send.To), Packet{frame: r.buffers.arena.keep(r.buffers.scratch)}, netsim.Position(send.After))
 }
 
 // depart sends what has been gathered for long enough, and tells when that is to be looked at again: not after next.
@@ -138,13 +141,52 @@ func join(waiting, next *core.Send) bool {
 	return true
 }
 
-// messageStays: what a machine has given away, or was given, it does not change.
-func messageStays(r *run, o *observation) error {
-	for _, t := range o.server.shell.told {
-		if r.scratch = wire.Append(r.scratch[:0], t.message); !bytes.Equal(r.scratch, t.frame) {
-			return fmt.Errorf("a message that %s got or sent in the step before this one, %s, has become %s", r.names[o.server.index],
-				describePacket(Packet{frame: t.frame}), describeMessage(t.message))
-		}
+// vary changes the settings of a node, always in the same way. What is as long for all nodes in practice differs, too: no node
+// knows how long others wait.
+func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
+	if !s.Varies {
+		return
 	}
-	return nil
+	draw := seed.Stream("settings", uint64(node))
+	for _, length := range []struct {
+		field *time.Duration
+		least time.Duration // at most, what the scenario has
+	}{
+		{&c.HeartbeatInterval, 500 * time.Millisecond},
+		{&c.SuspectAfter, 2500 * time.Millisecond},
+		{&c.DependencyWait, 2 * time.Second},
+		{&c.ForwardTimeout, time.Second},
+		{&c.RetryInterval, 200 * time.Millisecond},
+		{&c.AdministrationWait, 3 * time.Second},
+		{&c.ReshardPatience, 4 * time.Second},
+		{&c.CopyPause, time.Millisecond},
+	} {
+		*length.field = draw.Between(netsim.Time(length.least), netsim.Time(*length.field)).Duration()
+	}
+	for _, limit := range []struct {
+		field       *int
+		least, most uint64
+	}{
+		{&c.MaxWaiting, 3, uint64(c.MaxWaiting)},
+		{&c.MaxWaitingBytes, 20, 400},
+		{&c.MaxBuffered, mostJoined, 3 * mostJoined},
+		{&c.MaxBufferedSize, 1, 200},
+		{&c.ChunkBytes, 1, 300},
+		{&c.Limits.Growth, 4, 40},
+		{&c.Limits.Entries, 4, 60},
+		{&c.Limits.Counters, 1, 20},
+		{&c.Limits.Executed, 1, 4},
+		{&c.Limits.AdminRequests, 2, 6},
+	} {
+		*limit.field = int(limit.least + draw.Below(limit.most-limit.least+1))
+	}
+	// Only somebody has to say how many shards there are to be, and a VIEW is a set that the node itself is part of.
+	if node != int(seed.Draw("says how many shards")%uint64(s.founders())) && draw.Below(2) == 0 {
+		c.ShardCount = 0
+	}
+	c.View = slices.Clone(c.View)
+	slices.Reverse(c.View)
+	if draw.Below(2) == 0 && len(c.View) > 1 {
+		c.View = slices.DeleteFunc(c.View, func(address string) bool { return address == c.Address })
+	}
 }

@@ -4,89 +4,214 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Situations that a machine does not name, but which the world sees in what it gets and gives. Scenarios that promise them
-// look for them; in others nobody does.
+// Situations that no machine names, but which the harness sees. docs/simulator.md explains them.
 const (
-	// ProbeLongCopy is met by who gets the last part of a copy in more than four.
-	ProbeLongCopy = "copy.in_many_parts"
-	// ProbeCopyingSource is met by who is asked for everything in slots of which it has not got everything.
-	ProbeCopyingSource = "copy.from_who_copies"
-	// ProbeShardForgot is met by who learns first that nobody serves a shard any more.
-	ProbeShardForgot = "shard.nobody_serves"
-	// ProbeViewGone is met by a process or a life that begins when nobody is left of the others whom its VIEW names.
-	ProbeViewGone = "view.nobody_left"
-	// ProbeNextPage is met by who is asked for another page of keys than the first one.
-	ProbeNextPage = "listing.next_page"
-	// ProbePageAnew is met by who begins a page anew, since owners have changed.
-	ProbePageAnew = "listing.begun_anew"
-	// ProbeWaitsForChange is met by who has a question wait until something changes.
-	ProbeWaitsForChange = "changes.awaited"
-	// ProbePageCloses is met by who makes a page of which one shard has told less than what another one's keys follow.
-	ProbePageCloses = "listing.closes"
-	// ProbePageTorn is met by who cannot close it in time.
-	ProbePageTorn = "listing.torn"
-	// ProbeInvitedInVain is met by who adds a node to the view that never starts.
-	ProbeInvitedInVain = "view.invited_in_vain"
-	// ProbeTooFew is met by who is asked for a reshard for which there are too few nodes.
-	ProbeTooFew = "reshard.too_few_nodes"
-	// ProbeCompacted is met by who drops entries of the configuration log, since they are part of its snapshot.
-	ProbeCompacted = "log.compacted"
+	probeCrashUnsynced = "crash.with_unsynced_applied"
+	probeTailKept      = "crash.with_more_than_known"
+	probeBetrayed      = "crash.betrayed"
+
+	// Of the configuration, met by the first node that puts it in force: mostly the leader of the log.
+	probeEpoch           = "configuration.epoch_begins"
+	probeReshardStarted  = "reshard.started"
+	probeReshardSwitched = "reshard.switched"
+	probeReshardAborted  = "reshard.aborted"
+	probeReshardPending  = "reshard.with_unretired"
+	probeMemberJoined    = "view.member_joined"
+	probeMemberLeft      = "view.member_left"
+	probeLearns          = "assignment.learns"
+	probeServes          = "assignment.serves"
+	probeRetired         = "rid.retired"
+	probeKilled          = "rid.killed"
+	probeKilledSealed    = "kill.sealed_rid"
+	probeRoundComplete   = "rid.final_of_the_dead"
+	probeFinalLowered    = "final.lowered_again"
+	probeFinalBelow      = "rid.writes_lost"
+
+	// Of steps, see sightings.
+	probeLeads         = "log.leads"
+	probeCompacted     = "log.compacted"
+	probeLongCopy      = "copy.in_many_parts"
+	probeCopyingSource = "copy.from_who_copies"
+	probeShardForgot   = "shard.nobody_serves"
+	probeViewGone      = "view.nobody_left"
+	probeInvitedInVain = "view.invited_in_vain"
+	probeTooFew        = "reshard.too_few_nodes"
+	probeRestores      = "restore.goes_on"
+
+	// Of the shell that makes pages.
+	probeNextPage       = "listing.next_page"
+	probePageAnew       = "listing.begun_anew"
+	probePageCloses     = "listing.closes"
+	probePageTorn       = "listing.torn"
+	probeWaitsForChange = "changes.awaited"
+
+	// Of stops in turns. They are reported only if a fault waits for one of the first two.
+	probeReady = "node.ready"
+	probeTurn  = "store.next_turn"
+	probeLeft  = "node.left_in_order"
 )
 
-// parts counts those of the copy that a server gets.
-type parts struct {
-	transfer uint64
-	count    int
+// ofExchanges are situations that faults wait for: an exchange between nodes has begun and is not over,
+// or something was lost just now.
+func ofExchanges() []string {
+	return probeNames(probeCrashUnsynced, core.ProbeForwardWaiting, core.ProbeForwardRetried, core.ProbeReplyUnexpected,
+		core.ProbeParked, core.ProbeProxied, core.ProbeStreamGap, core.ProbeStreamHeld, core.ProbePullOverwritten,
+		core.ProbePullRestarted, core.ProbePullOtherSource, core.ProbeInstallOvertaken, core.ProbePeerReturned)
 }
 
-// recognize names the situations of a step that the scenario promises.
-func (s *server) recognize(output *core.Output, outbox *netsim.Outbox[Packet]) {
-	r := s.run
-	if !r.scenario.Varies && !r.scenario.Forgets {
-		return
+// ofConfigurations are those of members and shards.
+func ofConfigurations() []string {
+	return probeNames(probeEpoch, probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeMemberJoined,
+		probeMemberLeft, probeLearns, probeServes, probeRetired, probeKilled, probeRoundComplete, probeLeads)
+}
+
+// ofLeases are those of conditional writes.
+func ofLeases() []string {
+	return probeNames(core.ProbeMandateSought, core.ProbeConditionHandedOn, core.ProbeConditionUnmet, core.ProbePeerDown)
+}
+
+func probeNames(probes ...core.Probe) []string {
+	names := make([]string, len(probes))
+	for i, p := range probes {
+		names[i] = string(p)
 	}
-	when := func(probe string, met func() bool) {
-		if slices.Contains(r.scenario.Promises, probe) && met() {
-			outbox.Probe(probe)
-		}
+	return names
+}
+
+// probesOfCrash are the situations that the end of an old process was, as the next one finds the disk.
+func probesOfCrash(old, s *server, boot *netsim.Boot[Packet]) (met []core.Probe) {
+	if old.position > s.position {
+		met = append(met, probeCrashUnsynced)
 	}
-	when(ProbeCompacted, func() bool {
+	if boot.Synced > boot.Position {
+		met = append(met, probeBetrayed)
+	}
+	if old.durable < s.position {
+		met = append(met, probeTailKept)
+	}
+	return met
+}
+
+// sighting is a situation that shows in a step.
+type sighting struct {
+	probe core.Probe
+	turn  int
+	times func(s *server, out *core.Output) int // that the step meets it
+}
+
+// The turns in which sightings are reported among the outputs of a step. Digests cover that order.
+const (
+	ofAnswers = iota // before the messages
+	ofLeaders        // before the situations that the machine names
+	ofSteps          // after them
+	sightingTurns
+)
+
+// sightings are looked for in the scenarios that have to reach them; leaders, wherever a store is administered.
+var sightings = []sighting{
+	{probeTooFew, ofAnswers, eachReply(func(_ *run, response *core.Response) bool { return response.Outcome.Result == view.TooFew })},
+	{probeInvitedInVain, ofAnswers, eachReply(func(r *run, response *core.Response) bool {
+		return response.ID <= core.RequestID(len(r.plan)) && r.plan[response.ID-1].Op == wire.OpInvite &&
+			response.Status == wire.StatusAnswered && r.dead(int(r.serverAt(r.fates[response.ID-1].about)))
+	})},
+	{probeLeads, ofLeaders, once(func(s *server, _ *core.Output) bool {
+		l := ofProcess[leadership](s)
+		before := l.leads
+		l.leads = view.LifeID(s.machine.LogStatus().Leader) == s.life
+		return l.leads && !before
+	})},
+	{probeCompacted, ofSteps, once(func(_ *server, out *core.Output) bool {
 		snapshot, dropped := false, false
-		for _, record := range output.Records {
+		for _, record := range out.Records {
 			log := len(record.Key) > 1 && record.Key[0] == recordLog
 			snapshot = snapshot || log && record.Key[1] == 's'
 			dropped = dropped || log && record.Key[1] == 'e' && len(record.Value) == 0
 		}
 		return snapshot && dropped
-	})
-	when(ProbeShardForgot, func() bool {
+	})},
+	{probeShardForgot, ofSteps, once(func(s *server, _ *core.Output) bool {
 		return s.adopted != nil && s.adopted != s.former && slices.ContainsFunc(s.adopted.Shards, func(now view.Shard) bool {
 			return len(now.Serving) == 0 && (s.former == nil || s.former.Shard(now.ID) == nil || len(s.former.Shard(now.ID).Serving) > 0)
 		})
-	})
-	if s.begun != s.life {
-		s.begun = s.life
-		when(ProbeViewGone, s.knowsNobody)
-	}
-	if r.received == nil {
-		return
-	}
-	switch b := r.received.Body.(type) {
-	case *wire.State:
-		when(ProbeLongCopy, func() bool { return s.parts.last(b) && s.parts.count > 4 })
-	case *wire.Pull:
-		when(ProbeCopyingSource, func() bool {
-			return b.Full && slices.ContainsFunc(output.Sends, func(send core.Send) bool {
-				part, ok := send.Message.Body.(*wire.State)
-				return ok && part.First && !part.Whole.Contains(&b.Slots)
-			})
+	})},
+	{probeViewGone, ofSteps, once(func(s *server, _ *core.Output) bool {
+		type begun struct{ life view.LifeID }
+		b := ofProcess[begun](s)
+		before := b.life
+		b.life = s.life
+		return before != s.life && s.knowsNobody()
+	})},
+	{probeLongCopy, ofSteps, once(func(s *server, _ *core.Output) bool {
+		type counted struct{ transfer, parts uint64 }
+		part, ok := received[*wire.State](s.run)
+		if !ok {
+			return false
+		}
+		c := ofProcess[counted](s)
+		if c.transfer != part.Transfer || part.First {
+			*c = counted{transfer: part.Transfer}
+		}
+		c.parts++
+		return part.Last && c.parts > 4
+	})},
+	{probeCopyingSource, ofSteps, once(func(s *server, out *core.Output) bool {
+		pull, ok := received[*wire.Pull](s.run)
+		return ok && pull.Full && slices.ContainsFunc(out.Sends, func(send core.Send) bool {
+			part, ok := send.Message.Body.(*wire.State)
+			return ok && part.First && !part.Whole.Contains(&pull.Slots)
 		})
-	default:
+	})},
+	{probeRestores, ofSteps, once(func(s *server, _ *core.Output) bool {
+		from, to := s.run.importsAt(s.index)
+		return from < to && s.adopted != nil && s.machine.Figures().ToRestore != 0
+	})},
+}
+
+// leadership is whether a process led the configuration log after its latest step.
+type leadership struct{ leads bool }
+
+func once(met func(s *server, out *core.Output) bool) func(*server, *core.Output) int {
+	return func(s *server, out *core.Output) int {
+		if met(s, out) {
+			return 1
+		}
+		return 0
+	}
+}
+
+func eachReply(meets func(r *run, response *core.Response) bool) func(*server, *core.Output) int {
+	return func(s *server, out *core.Output) (n int) {
+		for i := range out.Replies {
+			if meets(s.run, &out.Replies[i]) {
+				n++
+			}
+		}
+		return n
+	}
+}
+
+// sightingsOf picks those that a scenario looks for, by turn.
+func sightingsOf(s *Scenario) (picked [sightingTurns][]sighting) {
+	for _, sight := range sightings {
+		if slices.Contains(s.Reaches, sight.probe) || sight.probe == probeLeads && s.Administration.Clients > 0 {
+			picked[sight.turn] = append(picked[sight.turn], sight)
+		}
+	}
+	return picked
+}
+
+// report tells the world which situations of a turn the step has met.
+func (s *server) report(turn int, outbox *netsim.Outbox[Packet]) {
+	for _, sight := range s.run.panel.sightings[turn] {
+		for range sight.times(s, &s.run.output) {
+			outbox.Probe(string(sight.probe))
+		}
 	}
 }
 
@@ -98,11 +223,56 @@ func (s *server) knowsNobody() bool {
 	})
 }
 
-// last counts a part, and tells whether it is the last one.
-func (p *parts) last(part *wire.State) bool {
-	if p.transfer != part.Transfer || part.First {
-		*p = parts{transfer: part.Transfer}
+// meet tells the world which situations a new configuration is.
+func (r *run) meet(before, now *view.Configuration, outbox *netsim.Outbox[Packet]) {
+	when := func(met bool, probe string) {
+		if met {
+			r.metWhileDown(probe)
+			outbox.Probe(probe)
+		}
 	}
-	p.count++
-	return part.Last
+	when(now.Epoch != before.Epoch, probeEpoch)
+	started := now.Reshard.Started != before.Reshard.Started
+	phase := started || now.Reshard.Phase != before.Reshard.Phase
+	when(started, probeReshardStarted)
+	when(started && slices.ContainsFunc(before.Assignments, func(a view.Assignment) bool { return a.Stage == view.Closed }), probeReshardPending)
+	when(phase && now.Reshard.Phase == view.Switched, probeReshardSwitched)
+	when(phase && now.Reshard.Phase == view.Aborted, probeReshardAborted)
+	when(len(now.Members) > len(before.Members), probeMemberJoined)
+	when(len(now.Members) < len(before.Members), probeMemberLeft)
+	when(len(now.Retirements) > len(before.Retirements), probeRetired)
+	var learns, serves, killed, sealed, complete, below bool
+	for i := range now.Assignments {
+		a := &now.Assignments[i]
+		was := before.Assignment(a.Replica)
+		if was == nil {
+			was = &view.Assignment{Stage: view.Closed + 1}
+		}
+		learns = learns || a.Stage == view.Learning && was.Stage != view.Learning
+		serves = serves || a.Stage == view.Serving && was.Stage != view.Serving
+		killed = killed || a.Dead && !was.Dead
+		sealed = sealed || a.Dead && !was.Dead && was.Stage == view.Closed
+		if a.Dead && a.Fixed && !was.Fixed {
+			complete = true
+			below = below || r.someLost(a)
+		}
+	}
+	when(learns, probeLearns)
+	when(serves, probeServes)
+	when(killed, probeKilled)
+	when(sealed, probeKilledSealed)
+	when(complete, probeRoundComplete)
+	when(below, probeFinalBelow)
+	when(r.shadow.lowered, probeFinalLowered)
+	r.shadow.lowered = false
+}
+
+// someLost tells whether writes of a dead replica do not count.
+func (r *run) someLost(a *view.Assignment) bool {
+	for seq := uint64(1); seq <= r.shadow.made(a.Replica); seq++ {
+		if r.shadow.lost(causal.Dot{Replica: a.Replica, Seq: seq}) {
+			return true
+		}
+	}
+	return false
 }

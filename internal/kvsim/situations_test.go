@@ -7,7 +7,9 @@ import (
 	"testing"
 )
 
-var declaredSituation = regexp.MustCompile(`(?m)^(?:const|\t)\s*Probe\w+\s*= "([a-z_.]+)"`)
+var declaredSituation = regexp.MustCompile(`(?m)^(?:const|\t)\s*probe\w+\s*= "([a-z_.]+)"`)
+
+var named = regexp.MustCompile("`([^`]+)`")
 
 // TestEverySituationIsOnThePage compares the situations that the simulator adds with their table in docs/simulator.md.
 func TestEverySituationIsOnThePage(t *testing.T) {

@@ -111,7 +111,7 @@ func (r *run) stats(faults []netsim.FaultReport) Stats {
 			}
 		}
 	}
-	s.Tokens, s.Session = uint64(len(r.collected)), uint64(len(r.sessions))
+	s.Tokens, s.Session = uint64(len(r.collected)), uint64(len(r.history.sessions))
 	return s
 }
 

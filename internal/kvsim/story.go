@@ -15,6 +15,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
+// telling is what a run keeps for its story.
+type telling struct {
+	wanted   bool
+	arrivals []arrival
+	reasons  []reason
+	told     int         // of the reasons, by the nodes
+	matters  netsim.Time // the story tells where writes were at this time
+}
+
 // arrival is the moment at which a server came to cover a write.
 type arrival struct {
 	dot    causal.Dot
@@ -32,12 +41,12 @@ func (r *run) story(result *lab.Result) []lab.Sentence {
 		}
 	}
 	culprit := int32(-1)
-	r.matters = r.scenario.Settled
+	r.telling.matters = r.scenario.Settled
 	if failure := result.Failure; failure != nil {
 		if culprit = int32(failure.Operation) - 1; culprit >= 0 {
-			r.matters = r.fates[culprit].invoked
+			r.telling.matters = r.fates[culprit].invoked
 		} else if failure.At != 0 {
-			r.matters = failure.At
+			r.telling.matters = failure.At
 		}
 	}
 	for number := range r.fates {
@@ -171,9 +180,9 @@ func (r *run) writeInWords(number int32) string {
 	}
 	var at, elsewhere []string
 	slot := shard.SlotOf(r.plan[number].Key)
-	for i := range r.arrivals {
-		a := &r.arrivals[i]
-		if !a.slots.Has(slot) || a.dot.Replica != dot.Replica || a.dot.Seq < dot.Seq || a.at > r.matters {
+	for i := range r.telling.arrivals {
+		a := &r.telling.arrivals[i]
+		if !a.slots.Has(slot) || a.dot.Replica != dot.Replica || a.dot.Seq < dot.Seq || a.at > r.telling.matters {
 			continue
 		}
 		name := r.names[a.server]
@@ -209,12 +218,23 @@ func endingInWords(f *fate) string {
 
 // noteArrivals notes what a step came to cover.
 func (r *run) noteArrivals(server int, before, now causal.Coverage) {
+	if !r.telling.wanted {
+		return
+	}
 	for i := range now {
 		p := &now[i]
 		for _, dot := range p.Vector {
 			if leastBefore(before, &p.Slots, dot.Replica) < dot.Seq {
-				r.arrivals = append(r.arrivals, arrival{dot: dot, slots: p.Slots, server: server, at: r.world.Now()})
+				r.telling.arrivals = append(r.telling.arrivals, arrival{dot: dot, slots: p.Slots, server: server, at: r.world.Now()})
 			}
 		}
 	}
+}
+
+// pageInWords says what a client got.
+func pageInWords(f *fate) string {
+	if f.ending != succeeded {
+		return endingInWords(f)
+	}
+	return words.Counted(f.keys, "key")
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -15,7 +16,7 @@ func brief() Scenario {
 	s.Workload.Operations, s.Workload.To = 12, 5*netsim.Second
 	s.Faults.Count, s.Lags.Count = 2, 0
 	s.ChaosEnd, s.Settled, s.End = 6*netsim.Second, 20*netsim.Second, 28*netsim.Second
-	s.Promises = nil
+	s.Reaches = nil
 	return s
 }
 
@@ -34,9 +35,9 @@ func TestSweepDoesNotDependOnWorkers(t *testing.T) {
 // has not tested it.
 func TestUnreachedPromiseIsUndecided(t *testing.T) {
 	s := brief()
-	s.Promises = []string{"never.met"}
+	s.Reaches = []core.Probe{"never.met"}
 	short := RunSweep(context.Background(), s, lab.SweepOptions{First: 1, Last: 3})
-	if short.Verdict() != lab.Holds || !slices.Equal(short.Unreached, s.Promises) {
+	if short.Verdict() != lab.Holds || !slices.Equal(short.Unreached, []string{"never.met"}) {
 		t.Errorf("a short sweep is %v, unreached %v", short.Verdict(), short.Unreached)
 	}
 	long := short

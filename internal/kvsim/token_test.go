@@ -21,7 +21,7 @@ const (
 // Before and after that, a fresh session at each node reads what the one before it wrote last and writes to
 // both shards: the token of the last one has seen all nodes.
 func churn() (s Scenario, o Options, before, after []int32) {
-	s = Membership()
+	s = scenarioNamed("membership")
 	s.Name = "churn"
 	s.Founders, s.Workload.Clients, s.Workload.Keys, s.Audits, s.MaxEvents = 0, 6, 4, 20, 400_000
 	s.Servers, s.Administration.Clients = 6, 1
@@ -89,7 +89,7 @@ func TestTokensDoNotGrow(t *testing.T) {
 		}
 		return result.Probes[i].Count
 	}
-	if n := probes(ProbeReshardSwitched); n != churnReshards {
+	if n := probes(probeReshardSwitched); n != churnReshards {
 		t.Errorf("%d reshards came into force, want %d", n, churnReshards)
 	}
 	if n := len(r.shadow.newest.Ended); n != churnWipes {

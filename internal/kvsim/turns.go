@@ -4,29 +4,200 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Stops in turns are an ingredient that any scenario can have. A seed with them has no other faults but slowness, so the rules of
-// stopping.go forgive nothing in it.
+// Stops in turns: an operator restarts one node after the other, and waits for each to be ready. A run is in
+// order as long as nothing else takes anything away. rules_stops.go forgives nothing until then.
 
-// ProbeTurn is met when the next node may be stopped: the last one is back, and all members are ready. Faults can wait for it; nobody
-// else hears of it.
-const ProbeTurn = "store.next_turn"
-
-// withTurns has a quarter of the seeds of a scenario restart its nodes in turns.
-func withTurns(s Scenario) Scenario {
-	s.Turns = netsim.Ratio{Num: 1, Den: 4}
-	s.Promises = append(slices.Clone(s.Promises), ProbeLeft)
-	return s
+// turns is what a run knows of its stops.
+type turns struct {
+	inOrder    bool
+	replaces   bool        // disks are lost on the way
+	begun      bool        // a node has been stopped
+	heedsReady bool        // a fault waits for a node to be ready,
+	heedsTurn  bool        // or for all of them,
+	next       netsim.Time // which is reported from then on; zero: it has been reported
 }
 
-// drawTurns draws all faults of such a seed. The stops are those of Rolling, at the pace of the scenario, and each waits for all members:
+// turnsOf is how a run with some faults begins.
+func turnsOf(schedule netsim.Schedule) turns {
+	heeds := func(probe string) bool {
+		return slices.ContainsFunc(schedule, func(f netsim.Fault) bool { return f.When.Probe == probe })
+	}
+	return turns{
+		inOrder:  takes(schedule, netsim.Stop, netsim.Replace) && !takes(schedule, netsim.Kill, netsim.Wipe, netsim.FalseSync),
+		replaces: takes(schedule, netsim.Replace), heedsReady: heeds(probeReady) || heeds(probeTurn), heedsTurn: heeds(probeTurn),
+	}
+}
+
+// stopping is what the process of a server knows of its end.
+type stopping struct {
+	readyAt netsim.Time // when others could first count on it; zero: not yet
+	asked   bool        // it is to end
+	since   netsim.Time // when it heard that
+}
+
+// Stop implements netsim.Stopper.
+func (s *server) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
+	s.stopping.asked, s.stopping.since = true, now.Mono
+	if s.adopted == nil && s.run.belongs(s.index) || !s.run.allCount(s) { // who does not know the store that it has founded tells nobody there
+		s.run.disorder()
+	}
+	s.run.turns.begun = true
+	s.step(now, core.Input{Kind: core.InputStop}, out)
+}
+
+// takeTurn reports that a server has become ready, and ends a process that may end.
+func (s *server) takeTurn(now netsim.Clock, out *netsim.Outbox[Packet]) {
+	r := s.run
+	if r.turns.heedsReady && s.stopping.readyAt == 0 && s.machine.Unready() == "" {
+		s.stopping.readyAt = max(1, r.world.Now())
+		out.Probe(probeReady)
+	}
+	if r.turns.next != 0 && r.world.Now() >= r.turns.next && r.allCount(nil) {
+		r.turns.next = 0
+		out.Probe(probeTurn)
+	}
+	r.noteDeletions()
+	if !s.stopping.asked || len(s.shell.listings) > 0 || !s.machine.MayEnd() {
+		return
+	}
+	s.shell.leave = 0
+	s.depart(now, 0, out)
+	if r.disturbed(s.stopping.since) {
+		r.disorder()
+	}
+	r.judge(atExit, observation{server: s})
+	if r.turns.heedsReady && r.turns.inOrder {
+		out.Probe(probeLeft)
+	}
+	out.Exit()
+}
+
+// planTurn draws, when a process starts, how soon the next one may be stopped: half of the time at once.
+func (r *run) planTurn() {
+	if !r.turns.heedsTurn {
+		return
+	}
+	r.turns.next = max(r.world.Now(), r.scenario.Workload.From+netsim.Second)
+	if draw := r.seed.Stream("next turn", uint64(r.world.Now())); draw.Below(2) == 0 {
+		r.turns.next += draw.Between(0, r.scenario.ChaosEnd/15)
+	}
+}
+
+// counts tells whether others may count on a server.
+func (r *run) counts(s *server) bool {
+	return s != nil && r.world.Up(s.id()) && s.stepped && !s.stopping.asked && s.machine.Unready() == ""
+}
+
+// allCount tells whether others may count on all members but one.
+func (r *run) allCount(but *server) bool {
+	for i, s := range r.servers {
+		if s != but && !r.counts(s) && r.belongs(i) {
+			return false
+		}
+	}
+	return true
+}
+
+// belongs tells whether the store has a place at the address of a server that some life has taken, or is still to be formed.
+func (r *run) belongs(server int) bool {
+	c := r.shadow.newest
+	if c == nil {
+		return true
+	}
+	at := c.MemberAt(r.names[server])
+	return at >= 0 && c.Members[at].Life != 0
+}
+
+// disorder notes that a node was stopped in a way that takes more than the store promises to survive.
+func (r *run) disorder() {
+	r.harm.ruinous = r.harm.ruinous || r.turns.inOrder && r.turns.replaces
+	r.turns.inOrder = false
+}
+
+// noteDeletions takes two kinds of deletion for disorder. One leaves a server that is stopped as the only owner of its shard. The other
+// ends the life of a server that is down, which hands nothing over, and may come back and take writes before it hears of that.
+func (r *run) noteDeletions() {
+	c := r.shadow.newest
+	if !r.turns.inOrder || !r.turns.begun || c == nil || r.scenario.Administration.Clients == 0 {
+		return
+	}
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		alone := a.Stage == view.Serving && len(c.Shard(a.Shard).Serving) == 1
+		if (alone || a.Dead) && slices.ContainsFunc(r.servers, func(s *server) bool { return s != nil && s.life == a.Life && (a.Dead || s.stopping.asked) }) {
+			r.disorder()
+		}
+	}
+}
+
+// disturbed tells whether anything but slowness was in the way of a process since a time, or so shortly before that nodes may take others
+// for down still.
+func (r *run) disturbed(since netsim.Time) bool {
+	return slices.ContainsFunc(r.world.Faults(), func(f netsim.FaultReport) bool {
+		switch f.Effect.Kind {
+		case 0, netsim.Stop, netsim.Replace, netsim.Delay, netsim.Reorder, netsim.Duplicate, netsim.Slow, netsim.SlowSync,
+			netsim.Skew, netsim.Jump, netsim.Freeze:
+			return false
+		default:
+			return f.Ended == 0 || f.Ended+netsim.Second >= since
+		}
+	})
+}
+
+// restartsInTurns stops all nodes, one after the other, and may take their disks. Half of the seeds are in a hurry: no node
+// is away for longer than it needs, and the next one follows at once.
+func restartsInTurns(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
+	draw := seed.Stream("turns")
+	lost := min(draw.Below(4), 2) // 0: no disk, 1: some, 2: all
+	hurries := draw.Below(2) == 0
+	order := s.drawOrder(&draw)
+	for i, node := range order {
+		f := netsim.Fault{Kind: netsim.Stop, Nodes: netsim.Nodes(node), For: 2 * netsim.Second, When: netsim.Trigger{Probe: probeReady}}
+		if lost == 2 || lost == 1 && draw.Below(2) == 0 {
+			f.Kind = netsim.Replace
+		}
+		if !hurries {
+			f.For <<= draw.Below(4)
+		}
+		if i == 0 { // once all have formed the store
+			f.When.By, f.When.After = netsim.Nodes(node), draw.Between(5*netsim.Second, 12*netsim.Second)
+		} else {
+			f.When.By, f.When.Skip = netsim.Nodes(order[i-1]), 1
+			if !hurries && draw.Below(2) == 0 {
+				f.When.After = draw.Between(0, 4*netsim.Second)
+			}
+		}
+		schedule = append(schedule, f)
+	}
+	return schedule
+}
+
+// drawOrder draws the order of the servers: any, or that of their names, which leads through one shard after the other.
+func (s *Scenario) drawOrder(draw *netsim.Stream) []netsim.NodeID {
+	order := make([]netsim.NodeID, s.Servers)
+	for i := range order {
+		order[i] = netsim.NodeID(i)
+	}
+	if draw.Below(2) == 0 {
+		return order
+	}
+	for i := range order {
+		j := i + int(draw.Below(uint64(len(order)-i)))
+		order[i], order[j] = order[j], order[i]
+	}
+	return order
+}
+
+// drawTurns draws all faults of such a seed. The stops are those of restartsInTurns, at the pace of the scenario, and each waits for all members:
 // some may have come or gone since the last one.
 func (s *Scenario) drawTurns(seed netsim.Seed) netsim.Schedule {
-	stops := turns{}.draw(s, seed)
+	stops := restartsInTurns(s, seed)
 	for i := range stops {
-		stops[i].When = netsim.Trigger{Probe: ProbeTurn, Skip: uint32(i)}
+		stops[i].When = netsim.Trigger{Probe: probeTurn, Skip: uint32(i)}
 		stops[i].For = s.ChaosEnd/15 + stops[i].For/8
 	}
 	return append(s.drawn(s.slowness(), seed, netsim.FirstNodes(s.Servers)), stops...)
@@ -40,30 +211,11 @@ func (s *Scenario) slowness() netsim.Swarm {
 	}
 }
 
-// planTurn draws, when a process starts, how soon the next one may be stopped: half of the time at once.
-func (r *run) planTurn() {
-	if !r.heedsTurn {
-		return
-	}
-	r.nextTurn = max(r.world.Now(), r.scenario.Workload.From+netsim.Second)
-	if draw := r.seed.Stream("next turn", uint64(r.world.Now())); draw.Below(2) == 0 {
-		r.nextTurn += draw.Between(0, r.scenario.ChaosEnd/15)
-	}
-}
-
-// callTurn says once that the next node may be stopped.
-func (r *run) callTurn(out *netsim.Outbox[Packet]) {
-	if r.nextTurn != 0 && r.world.Now() >= r.nextTurn && r.allCount(nil) {
-		r.nextTurn = 0
-		out.Probe(ProbeTurn)
-	}
-}
-
 // diskModel is that of the seed. A change of the mandate, or a page, takes some ten syncs in a row: with stops in turns these have to
 // fit into the time that a request may take.
 func (r *run) diskModel() netsim.DiskModel {
 	disk := r.scenario.disk(r.seed)
-	if r.heedsTurn {
+	if r.turns.heedsTurn {
 		disk.Sync.Max = min(disk.Sync.Max, 30*netsim.Millisecond)
 	}
 	return disk
@@ -72,7 +224,7 @@ func (r *run) diskModel() netsim.DiskModel {
 // settings are those of the machines. With stops in turns every refusal is judged, so none is to come of a small limit.
 func (r *run) settings() core.Config {
 	config := r.scenario.Core
-	if r.heedsTurn {
+	if r.turns.heedsTurn {
 		config.MaxWaiting = 0
 	}
 	return config

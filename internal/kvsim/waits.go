@@ -1,14 +1,10 @@
 package kvsim
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -71,66 +67,10 @@ func (w *waits) step(now netsim.Clock, output *core.Output) {
 }
 
 // judgeWaits judges what still waits after a step: what it waited for may have come.
-func (s *server) judgeWaits(full bool) {
+func (s *server) judgeWaits() {
 	for _, request := range s.waits.open {
 		if f := &s.run.fates[request.number]; f.replies == 0 && !f.forwarded && !f.hungUp {
-			s.run.judge(atWait, observation{server: s, number: request.number, full: full})
+			s.run.judge(atWait, observation{server: s, number: request.number})
 		}
 	}
-}
-
-// needsNobody: an owner answers at once if it has all that the request depends on, whoever else is there. Only its first writes
-// after a restart wait for what it missed, those after it stood still until it has heard who gave up, and a full disk takes none.
-// Before a key expires, all have to say that they know of that, as far as they answer in time.
-func needsNobody(r *run, o *observation) error {
-	s, plan, need := o.server, &r.plan[o.number], &r.fates[o.number].need
-	c, slot := s.machine.Configuration(), shard.SlotOf(plan.Key)
-	wakes := s.waits.awake != 0 && s.waits.now < s.waits.awake+s.settings.HeartbeatInterval/4
-	full := c != nil && s.machine.Full(c.MemberOf(s.life)) // also if the disk hangs
-	writes := plan.Op.Writes() && (full || wakes || s.waits.now < s.waits.first+s.settings.HeartbeatInterval)
-	asks := plan.TTL != 0 && s.waits.now < s.waits.sinceOf(o.number)+s.settings.RetryInterval
-	if c == nil || s.stopping.asked || !plan.Op.OnKey() || plan.If != always || plan.Copies != core.CopiesOne || asks || writes || need.Epoch > c.Epoch {
-		return nil
-	}
-	for _, a := range c.AssignmentsOf(s.life) {
-		if _, lacks := c.Missing(slot, s.machine.Have().At(slot), need.Vector); a.Stage == view.Serving && a.Slots.Has(slot) && !lacks {
-			return fmt.Errorf("%s lets %s wait, though it owns %s and has all that the request depends on", r.names[s.index], plan.name(), plan.Key)
-		}
-	}
-	return nil
-}
-
-// patience is how long a request may wait at a node: for an owner to take it, for what it depends on, and for the answer. A
-// change waits to be decided, and then for the rest of it. False: there is no bound, as for a reshard, which copies for as long
-// as that takes.
-func patience(c *core.Config, op core.Op) (time.Duration, bool) {
-	switch {
-	case op == wire.OpReshard:
-		return 0, false
-	case op.Administers():
-		return c.AdministrationWait + c.ReshardPatience + c.HeartbeatInterval/2, true // it looks for what is over so often
-	case op == wire.OpList: // the last part is asked for by then
-		return pagePatience.Duration() + c.DependencyWait + 2*c.ForwardTimeout, true
-	default:
-		return c.DependencyWait + 2*c.ForwardTimeout, true
-	}
-}
-
-// waitEnds: a request is answered in time, and until then the node asks to be woken in time. It is judged by how things
-// stood after the step before this one.
-func waitEnds(r *run, o *observation) error {
-	w := &o.server.waits
-	w.open = slices.DeleteFunc(w.open, func(request wait) bool { return r.fates[request.number].replies > 0 })
-	for _, request := range w.open {
-		most, bounded := patience(&o.server.settings, r.plan[request.number].Op)
-		if r.plan[request.number].Copies != core.CopiesOne {
-			most += o.server.settings.ForwardTimeout
-		}
-		end := request.since + most + w.slept - request.slept
-		if bounded && (w.now > end || w.wake > end) {
-			return fmt.Errorf("%s waits at %s for %s without an answer, and %s is the most", r.plan[request.number].name(),
-				r.names[o.server.index], seconds(netsim.Time(max(w.now, w.wake)-request.since)), seconds(netsim.Time(most)))
-		}
-	}
-	return nil
 }

@@ -49,6 +49,8 @@ type Program struct {
 	Short   string // what it does, in a line
 	Long    string // and in some more, without the exit codes
 	Systems []lab.System
+	// Find returns the system of a name, where there are more than Systems; nil: there are not.
+	Find func(name string) (lab.System, error)
 	// Explorable are those of which every order can be tried; nil: the systems that can.
 	Explorable []lab.Explorable
 	// ExploreFlag chooses one of them; default: "scenario".
@@ -117,6 +119,9 @@ func bare(err error) string {
 
 // find returns the system of a name.
 func (p *Program) find(name string) (lab.System, error) {
+	if p.Find != nil {
+		return p.Find(name)
+	}
 	names := make([]string, len(p.Systems))
 	for i, s := range p.Systems {
 		if names[i] = s.Name(); names[i] == name {

@@ -21,7 +21,9 @@ import (
 // Lab is what the page offers.
 type Lab struct {
 	Systems []lab.System // lab.New makes one of a plan
-	Lessons []Lesson     // small runs with a few words; may be empty
+	// Find returns the system that a capsule names, where there are more than Systems; nil: there are not.
+	Find    func(name string) (lab.System, error)
+	Lessons []Lesson // small runs with a few words; may be empty
 	// Requests are what clients can ask for, as a capsule has it. The page offers to add one; may be empty. A comment is shown in
 	// place of the request: "get k0 fresh # get k0 without a token".
 	Requests []string
@@ -149,6 +151,9 @@ func (l *Lab) answer(q *question) (a answer, err error) {
 }
 
 func (l *Lab) find(name string) (lab.System, error) {
+	if l.Find != nil {
+		return l.Find(name)
+	}
 	names := make([]string, len(l.Systems))
 	for i, s := range l.Systems {
 		if names[i] = s.Name(); names[i] == name {

@@ -1,0 +1,157 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/words"
+)
+
+func newRules() *cobra.Command {
+	return &cobra.Command{
+		Use:   "rules [WORD…]",
+		Short: "List what must hold in every run",
+		Long: `rules lists the rules by promise: each with its section of SPEC.md, the scenario that aims at it,
+and what must hold. Every scenario judges all rules that it can meet. With words, only rules are
+listed that have all of them. The rules of a promise stand in internal/kvsim/rules_PROMISE.go.`,
+		Example: "  simulate rules have.never_falls\n  simulate rules tombstone\n  simulate rules §34",
+		RunE: func(c *cobra.Command, wanted []string) error {
+			found := slices.DeleteFunc(kvsim.Rules(), func(r kvsim.Rule) bool {
+				text := strings.ToLower(strings.Join([]string{r.Name, r.Promise, r.Scenario, r.Says, remarks(r)}, " "))
+				return slices.ContainsFunc(wanted, func(word string) bool {
+					return word != "§"+strconv.Itoa(r.Spec) && !strings.Contains(text, strings.ToLower(word))
+				})
+			})
+			if len(found) == 0 {
+				return fmt.Errorf("no rule has %q in its name or its sentence", strings.Join(wanted, " "))
+			}
+			return show(c, found, func(w io.Writer) {
+				for i, r := range found {
+					if i == 0 || r.Promise != found[i-1].Promise {
+						fmt.Fprintf(w, "%s\n", r.Promise)
+					}
+					hang(w, fmt.Sprintf("  %-38s §%-3d", r.Name, r.Spec), r.Says+" ("+remarks(r)+")")
+				}
+			})
+		},
+	}
+}
+
+// remarks say where a rule is met, and how it differs from most.
+func remarks(r kvsim.Rule) string {
+	text := r.Scenario
+	if r.Lesser {
+		text += "; named only if nothing worse follows"
+	}
+	if r.Trusting {
+		text += "; not judged after a disk has lied"
+	}
+	return text
+}
+
+func newScenarios() *cobra.Command {
+	var seeds bool
+	command := &cobra.Command{
+		Use:   "scenarios [NAME]",
+		Short: "List the scenarios and the additions, or describe one scenario",
+		Long: `scenarios lists each scenario with the seeds that "make seeds" runs, its purpose, and its base and
+additions. A mix is a scenario too: a name, and additions joined by "+". With a name or a mix, the
+command prints the phases, the kinds of faults, and the situations that sweeps have to reach.`,
+		Example: "  simulate scenarios contended\n  simulate sweep --scenario membership+conditions+lying-disk",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				return describe(c, args[0])
+			}
+			rows, additions := kvsim.Rows(), kvsim.Additions()
+			return show(c, map[string]any{"scenarios": rows, "additions": additions}, func(w io.Writer) {
+				if seeds {
+					for _, row := range slices.DeleteFunc(rows, func(row kvsim.Row) bool { return row.Seeds == 0 }) {
+						fmt.Fprintln(w, row.Name, row.Seeds)
+					}
+					return
+				}
+				fmt.Fprintf(w, "%-23s %5s  purpose (base and additions)\n", "scenario", "seeds")
+				for _, row := range rows {
+					count := cmp.Or(strings.TrimLeft(strconv.Itoa(row.Seeds), "0"), "hunts")
+					hang(w, fmt.Sprintf("%-23s %5s ", row.Name, count), row.Purpose+" ("+cmp.Or(row.Of, "the base")+")")
+				}
+				fmt.Fprintf(w, "\n%-15s what it adds\n", "addition")
+				for _, a := range additions {
+					hang(w, fmt.Sprintf("%-15s", a.Name), a.Says)
+				}
+			})
+		},
+	}
+	command.Flags().BoolVar(&seeds, "seeds", false, `print only the names and the seeds that "make seeds" runs`)
+	return command
+}
+
+// sampled seeds tell which faults a scenario draws.
+const sampled = 500
+
+// describe prints what a scenario comes to.
+func describe(c *cobra.Command, name string) error {
+	system, err := kvsim.Find(name)
+	if err != nil {
+		return err
+	}
+	drawn, faults := map[string]uint64{}, 0
+	for seed := range uint64(sampled) {
+		var kinds []string
+		for _, f := range system.Draw(seed).Faults {
+			kinds = append(kinds, f.Kind.String())
+		}
+		faults += len(kinds)
+		slices.Sort(kinds)
+		for _, kind := range slices.Compact(kinds) {
+			drawn[kind]++
+		}
+	}
+	p, situations := system.Draw(0).Phases, system.Cast().Sometimes
+	heals, settles, ends := words.Seconds(p.ChaosEnd.Duration()), words.Seconds(p.Settled.Duration()), words.Seconds(p.End.Duration())
+	about := map[string]any{"name": name, "heals": heals, "settles": settles, "ends": ends, "sampled": sampled, "faults": drawn, "situations": situations}
+	return show(c, about, func(w io.Writer) {
+		var kinds []string
+		for kind, seeds := range drawn {
+			kinds = append(kinds, kind+" "+strings.ReplaceAll(percent(seeds, sampled), " ", ""))
+		}
+		slices.Sort(kinds)
+		fmt.Fprintln(w, system)
+		hang(w, "  phases    ", fmt.Sprintf("heals at %s, is settled at %s, ends at %s", heals, settles, ends))
+		hang(w, "  faults    ", fmt.Sprintf("about %d in a run; share of the runs with each kind: %s", faults/sampled, strings.Join(kinds, ", ")))
+		hang(w, "  situations", strings.Join(situations, ", "))
+	})
+}
+
+// show prints data as JSON if that is asked for, else as text.
+func show(c *cobra.Command, data any, text func(w io.Writer)) error {
+	if asked, _ := c.Flags().GetBool("json"); asked {
+		return json.NewEncoder(c.OutOrStdout()).Encode(data)
+	}
+	var b strings.Builder
+	text(&b)
+	_, err := io.WriteString(c.OutOrStdout(), b.String())
+	return err
+}
+
+// hang prints a text beside a head, in lines of about 120 columns.
+func hang(w io.Writer, head, text string) {
+	line, indent := head, len([]rune(head))
+	for word := range strings.FieldsSeq(text) {
+		if length := len([]rune(line)); length > indent && length+len(word) >= 120 {
+			fmt.Fprintln(w, line)
+			line = strings.Repeat(" ", indent)
+		}
+		line += " " + word
+	}
+	fmt.Fprintln(w, line)
+}

@@ -1,0 +1,179 @@
+package kvsim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// addition is a feature, or a kind of faults, that any scenario can have.
+type addition struct {
+	name, says string
+	apply      func(s *Scenario)
+}
+
+// additions are applied in this order, whatever the order in which they are named.
+var additions = []addition{
+	{"administration", "two operators add and delete nodes, and reshard; a node joins late; nodes lose their disks or never come back", func(s *Scenario) {
+		s.Servers, s.Founders, s.Late = 7, 6, within(4*second, 30*second)
+		s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.ReshardPatience = 30, 8, 6*time.Second
+		s.Core.Limits.AdminRequests = 2 // so that it is met
+		s.Administration = Administration{
+			Clients: 2, Operations: 28, From: 4 * second, To: 58 * second, MinTimeout: second, MaxTimeout: 20 * second,
+			InStep: share(1, 3), MostShards: 3, LeastMembers: 5,
+		}
+		s.Faults = netsim.Swarm{Count: 12, Kinds: kindsOfStandard(), Situations: ofConfigurations(), Triggered: share(1, 2)}
+		s.Lags.Count = 2
+		s.Losses = Losses{Wipes: 2, Share: share(3, 5), Kills: share(1, 2), Alone: share(2, 3)}
+		s.Phases, s.MaxEvents = phases(60, 105, 120), 150_000
+		s.Reaches = []core.Probe{
+			probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeReshardPending, probeMemberJoined, probeMemberLeft,
+			probeLearns, probeServes, probeRetired, probeKilled, probeKilledSealed, probeRoundComplete, probeFinalBelow,
+			core.ProbeTokenNewer, core.ProbeForwardMoved, core.ProbeSlotsDropped, core.ProbeStreamEnded, core.ProbeConfigurationHanded,
+			core.ProbeJoined, core.ProbeExcluded, core.ProbeStartedOver, core.ProbeNoMajority, core.ProbeAdministrationUnknown,
+			core.ProbeReshardGivenUp,
+		}
+	}},
+	{"disk-faults", "in place of the other faults: torn writes, and disks that fail, fill up or are slow, mostly in the middle of their work", func(s *Scenario) {
+		s.Faults = netsim.Swarm{
+			Count: 60, Longest: 4 * second, Strongest: 2 * second, Situations: netsim.DiskPoints(), Triggered: share(2, 3),
+			Kinds: kinds{
+				netsim.Crash, netsim.Tear, netsim.FailDisk, netsim.FillDisk, netsim.SlowSync, netsim.Pause,
+				netsim.Duplicate, netsim.Delay, netsim.Isolate, netsim.Jump,
+			},
+		}
+		s.Disk.Write, s.SlowDisk.Write = within(0, 2*milli), within(0, 50*milli)
+		s.reach(probeCrashUnsynced, probeTailKept)
+	}},
+	{"deletions", "clients delete more, and nodes drop tombstones; without it they keep them for ever", func(s *Scenario) {
+		s.Core.KeepTombstones = false
+		s.Core.ChunkBytes, s.Core.CopyBytes = 100, 500 // copies are split
+		s.Workload.Puts = share(28, 100)
+		s.reach(core.ProbeCollected)
+	}},
+	{"conditions", "half of the keys, the hottest among them, get conditional writes only; every other one of these is a lock that expires", func(s *Scenario) {
+		s.Workload.Conditional, s.Workload.Puts = s.Workload.Keys/2, share(40, 100)
+		s.MaxEvents *= 2
+		s.reach(core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeConditionAnew, core.ProbeMandateLost)
+	}},
+	{"quorums", "half of the writes wait for a majority of the replicas, or for all", func(s *Scenario) {
+		s.Workload.Confirmed = share(1, 2)
+		s.reach(core.ProbeConfirming, core.ProbeUnconfirmed)
+	}},
+	{"expiry", "most values are written for some seconds only", func(s *Scenario) {
+		s.Workload.Puts, s.Workload.Expiring = share(45, 100), share(3, 5)
+		s.reach(core.ProbeExpired)
+	}},
+	{"listings", "half of the time clients list keys page by page, read several keys as one, or follow the changes", func(s *Scenario) {
+		s.Workload.Listing = share(1, 2)
+		s.MaxEvents *= 2
+		s.reach(probeNextPage)
+	}},
+	{"watches", "half of the time clients follow the changes, or wait for the next one", func(s *Scenario) {
+		s.Workload.Watches = s.Workload.Listing.Num == 0 // beside listings, a quarter of those
+		s.Workload.Listing, s.Workload.Waiting = share(1, 2), share(1, 2)
+		s.MaxEvents *= 2
+		s.reach(probePageCloses, probeWaitsForChange)
+	}},
+	{"backups", "a third of the nodes start with a backup to import, and faults wait for that", func(s *Scenario) {
+		s.Restores, s.More = share(1, 3), append(s.More, interruptions)
+		s.reach(probeRestores, core.ProbeImportSuperseded)
+	}},
+	{"limits", "each node has its own time-outs and very low limits, and a busy shell that reuses memory and joins messages", func(s *Scenario) {
+		s.Varies, s.MaxEvents = true, 2*s.MaxEvents
+		s.reach(core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow)
+	}},
+	{"haste", "a third of the time: 70 faults of less than a second, and nodes that miss each other after 300 ms", func(s *Scenario) {
+		s.Phases, s.MaxEvents = phases(20, 34, 42), max(s.MaxEvents, 200_000)
+		s.Workload.Operations, s.Workload.To, s.Workload.MaxTimeout = 500, 18*second, 3*second
+		s.Core.HeartbeatInterval, s.Core.SuspectAfter = 100*time.Millisecond, 300*time.Millisecond
+		s.SlowDisk.Sync.Max, s.Lags = 30*milli, netsim.Swarm{}
+		s.Faults = netsim.Swarm{
+			Count: 70, Longest: second, Strongest: 500 * milli,
+			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Block, netsim.Clog, netsim.Pause, netsim.Pause, netsim.Crash, netsim.Delay},
+		}
+	}},
+	{"lying-disk", "the disk of one node reports syncs that it has not done, and the node crashes", func(s *Scenario) {
+		s.Liar = netsim.Swarm{
+			Count: 14, Kinds: kinds{netsim.FalseSync, netsim.Tear}, Longest: 10 * second, Situations: netsim.DiskPoints(), Triggered: share(1, 4),
+		}
+		s.reach(probeBetrayed, core.ProbeRollback, core.ProbeStartedOver)
+	}},
+	{"wrong-clock", "the clock of one node is off by minutes or hours", func(s *Scenario) {
+		s.More = append(s.More, wrongClock)
+		s.reach(core.ProbeClockFloor)
+	}},
+	{"echoes", "messages arrive once more, up to 8 s late", func(s *Scenario) { s.More = append(s.More, echoes) }},
+	{"turns", "a quarter of the seeds restart all nodes in turns, with slowness in place of all other faults", func(s *Scenario) {
+		s.Turns = share(1, 4)
+		s.reach(probeLeft)
+	}},
+}
+
+// Shorthands of the tables.
+const (
+	second = netsim.Second
+	milli  = netsim.Millisecond
+)
+
+type kinds = []netsim.FaultKind
+
+func share(num, den uint32) netsim.Ratio { return netsim.Ratio{Num: num, Den: den} }
+
+func within(least, most netsim.Time) netsim.Range { return netsim.Range{Min: least, Max: most} }
+
+// phases takes seconds.
+func phases(heals, settles, ends netsim.Time) lab.Phases {
+	return lab.Phases{ChaosEnd: heals * second, Settled: settles * second, End: ends * second}
+}
+
+// reach adds situations that sweeps have to reach.
+func (s *Scenario) reach(probes ...core.Probe) {
+	for _, probe := range probes {
+		if !slices.Contains(s.Reaches, probe) {
+			s.Reaches = append(s.Reaches, probe)
+		}
+	}
+}
+
+// add applies additions by their names.
+func (s *Scenario) add(names []string) error {
+	var known []string
+	for _, a := range additions {
+		known = append(known, a.name)
+	}
+	for i, name := range names {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("kvsim: no addition is named %q; known are: %s", name, strings.Join(known, ", "))
+		}
+		if slices.Contains(s.Has, name) || slices.Contains(names[:i], name) {
+			return fmt.Errorf("kvsim: %s has %s already", s.Name, name)
+		}
+	}
+	for _, a := range additions {
+		if slices.Contains(names, a.name) {
+			a.apply(s)
+			s.Has = append(s.Has, a.name)
+		}
+	}
+	return nil
+}
+
+// Addition describes an addition for people.
+type Addition struct {
+	Name string `json:"name"`
+	Says string `json:"says"`
+}
+
+// Additions describes all of them.
+func Additions() (all []Addition) {
+	for _, a := range additions {
+		all = append(all, Addition{a.name, a.says})
+	}
+	return all
+}

@@ -1,0 +1,187 @@
+package kvsim
+
+import (
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Two plans take the founders of a store away: see the scenarios forgetting and replaced.
+
+// forgets tells whether a shard forgets in a seed, and which; else the founders go.
+func (s *Scenario) forgets(seed netsim.Seed) (id shard.ID, ok bool) {
+	draw := seed.Stream("forgets")
+	ok = draw.Below(2) == 0
+	return shard.ID(1 + draw.Below(uint64(s.Shards))), ok
+}
+
+// foundersOf are the founders that serve a shard in the beginning: contiguous groups of equal size.
+func (s *Scenario) foundersOf(id shard.ID) netsim.NodeSet {
+	size := s.founders() / s.Shards
+	return netsim.FirstNodes(size*int(id)) &^ netsim.FirstNodes(size*int(id-1))
+}
+
+// planForgetting appends the requests: nodes that came later take part, then the founders are deleted, or the shards change.
+// Each is made several times, at any node: some come too early.
+func (s *Scenario) planForgetting(seed netsim.Seed, into []Operation) []Operation {
+	if !s.Forgets {
+		return into
+	}
+	first := len(into)
+	add := func(rounds int, operations ...Operation) {
+		for range rounds {
+			into = append(into, operations...)
+		}
+	}
+	late := s.founders()
+	last := s.Servers - 1
+	if id, ok := s.forgets(seed); ok {
+		draw := seed.Stream("learners")
+		for node := late; node < last; node++ {
+			to := id
+			if draw.Below(3) == 0 {
+				to = shard.ID(1 + draw.Below(uint64(s.Shards)))
+			}
+			add(1, Operation{Op: wire.OpAddMember, Member: node, Shard: to})
+		}
+		add(1, Operation{Op: wire.OpReshard, Count: int(1 + draw.Below(uint64(s.Shards)))})
+		add(2, Operation{Op: wire.OpAddMember, Member: last, Shard: id}, Operation{Op: wire.OpReshard, Count: s.Shards})
+	} else {
+		var join, leave []Operation
+		for node := late; node < last; node++ {
+			join = append(join, Operation{Op: wire.OpAddMember, Member: node, Shard: shard.ID(1 + node%s.Shards)})
+		}
+		for node := range late {
+			leave = append(leave, Operation{Op: wire.OpRemove, Member: node})
+		}
+		add(2, join...)
+		add(3, leave...)
+		add(2, Operation{Op: wire.OpRemove, Member: last}, Operation{Op: wire.OpInvite, Member: last})
+	}
+	s.spread(into[first:], seed, "forgetting", s.ChaosEnd*9/10)
+	return into
+}
+
+// drawForgetting draws the faults that take a memory, or a founder that has learned that it was deleted. One node that came
+// later is away meanwhile, in some seeds.
+func (s *Scenario) drawForgetting(seed netsim.Seed) (schedule netsim.Schedule) {
+	if !s.Forgets {
+		return nil
+	}
+	draw := seed.Stream("forgetters")
+	if id, ok := s.forgets(seed); ok {
+		when := netsim.Trigger{Probe: probeLearns, Skip: uint32(draw.Below(3))}
+		for node := range netsim.NodeID(s.founders()) {
+			if !s.foundersOf(id).Has(node) {
+				continue
+			}
+			when.After = draw.Between(0, 600*netsim.Millisecond)
+			schedule = append(schedule, netsim.Fault{
+				Kind: netsim.Wipe, When: when, Nodes: netsim.Nodes(node), For: draw.Between(700*netsim.Millisecond, 4*netsim.Second),
+			})
+		}
+		if draw.Below(2) == 0 { // so is one that may have copied some of it
+			when.After = draw.Between(0, 600*netsim.Millisecond)
+			away := netsim.NodeID(s.founders() + int(draw.Below(uint64(s.Servers-s.founders()))))
+			schedule = append(schedule, netsim.Fault{
+				Kind: netsim.Crash, When: when, Nodes: netsim.Nodes(away), For: draw.Between(4*netsim.Second, 15*netsim.Second),
+			})
+		}
+		return schedule
+	}
+	for node := range netsim.NodeID(s.founders()) {
+		schedule = append(schedule, netsim.Fault{
+			Kind: netsim.Kill, Nodes: netsim.Nodes(node),
+			When: netsim.Trigger{Probe: string(core.ProbeExcluded), By: netsim.Nodes(node), After: draw.Between(0, 2*netsim.Second)},
+		})
+	}
+	if draw.Below(2) == 0 {
+		away := netsim.NodeID(s.founders() + int(draw.Below(uint64(s.Servers-s.founders()))))
+		at := draw.Between(s.Late.Max, s.ChaosEnd/2)
+		schedule = append(schedule, netsim.Fault{Kind: netsim.Crash, Nodes: netsim.Nodes(away), At: at, For: s.ChaosEnd - at})
+	}
+	return schedule
+}
+
+// replacement says who of the founders is away, and how the others go.
+type replacement struct {
+	away   int
+	others []int
+	way    uint64 // 0: deleted, 1: they lose their memory, 2: they never come back
+}
+
+func (s *Scenario) replacement(seed netsim.Seed) replacement {
+	draw := seed.Stream("replaced")
+	r := replacement{away: int(draw.Below(uint64(s.founders()))), way: draw.Below(3)}
+	for i := range s.founders() {
+		if i != r.away {
+			r.others = append(r.others, i)
+		}
+	}
+	return r
+}
+
+// planReplacement appends the requests that put the others to work, and delete the founders that are to go. Each is made
+// several times, at any node: some come too early.
+func (s *Scenario) planReplacement(seed netsim.Seed, into []Operation) []Operation {
+	if !s.Replaces {
+		return into
+	}
+	const rounds = 3
+	r, first := s.replacement(seed), len(into)
+	for range rounds {
+		for late := s.founders(); late < s.Servers; late++ {
+			into = append(into, Operation{Op: wire.OpAddMember, Member: late, Shard: 1})
+		}
+		for _, founder := range r.others {
+			if r.way == 0 {
+				into = append(into, Operation{Op: wire.OpRemove, Member: founder})
+			}
+		}
+	}
+	s.spread(into[first:], seed, "replacement", s.ChaosEnd)
+	return into
+}
+
+// spread gives the requests of an administrator their times, one after the other, from when the late nodes are there until
+// end, and each a node that it asks.
+func (s *Scenario) spread(requests []Operation, seed netsim.Seed, stream string, end netsim.Time) {
+	begin := s.Late.Min + 2*netsim.Second
+	length := (end - begin) / netsim.Time(len(requests))
+	for number := range requests {
+		draw := seed.Stream(stream, uint64(number))
+		o := &requests[number]
+		o.Client, o.Number, o.Node = s.Workload.Clients, number, int(draw.Below(uint64(s.Servers)))
+		o.At = begin + length*netsim.Time(number) + draw.Between(0, length)
+		o.Timeout = draw.Between(netsim.Second, 6*netsim.Second)
+	}
+}
+
+// drawReplacement draws the faults that take a founder away, until the world heals, and those that take the others.
+func (s *Scenario) drawReplacement(seed netsim.Seed) (schedule netsim.Schedule) {
+	if !s.Replaces {
+		return nil
+	}
+	r := s.replacement(seed)
+	draw := seed.Stream("away")
+	away := netsim.Nodes(netsim.NodeID(r.away))
+	f := netsim.Fault{Kind: netsim.Crash, Nodes: away, At: draw.Between(4*netsim.Second, s.Late.Min)}
+	if draw.Below(2) == 0 { // it serves its clients meanwhile
+		f.Kind, f.Peers = netsim.Isolate, netsim.FirstNodes(s.Servers)&^away
+	}
+	f.For = s.ChaosEnd - f.At
+	schedule = append(schedule, f)
+	if r.way == 0 {
+		return schedule
+	}
+	for _, founder := range r.others {
+		loss := netsim.Fault{Nodes: netsim.Nodes(netsim.NodeID(founder)), At: draw.Between(s.Late.Min+netsim.Second, s.ChaosEnd*9/10)}
+		loss.Kind = netsim.Kill
+		if r.way == 1 {
+			loss.Kind, loss.For = netsim.Wipe, draw.Between(100*netsim.Millisecond, 4*netsim.Second)
+		}
+		schedule = append(schedule, loss)
+	}
+	return schedule
+}

@@ -1,0 +1,205 @@
+package kvsim
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/words"
+)
+
+// What the reports in the configuration log say up to an entry: the evidence for its consequences, SPEC §17.
+
+// reportOf is the last report of a life, nil for none.
+func reportOf(c *view.Configuration, life view.LifeID) *view.Reported {
+	if i := slices.IndexFunc(c.Reports, func(r view.Reported) bool { return r.Life == life }); i >= 0 {
+		return &c.Reports[i]
+	}
+	return nil
+}
+
+// assignmentOf is that of a replica id, nil if it has retired.
+func assignmentOf(c *view.Configuration, replica causal.ReplicaID) *view.Assignment {
+	if i := slices.IndexFunc(c.Assignments, func(a view.Assignment) bool { return a.Replica == replica }); i >= 0 {
+		return &c.Assignments[i]
+	}
+	return nil
+}
+
+// heldSince is the set of the slots that a life has been in charge of since an epoch.
+func heldSince(c *view.Configuration, life view.LifeID, epoch uint64) (held shard.Set) {
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; a.Life == life && a.Born <= epoch {
+			held = held.Union(&a.Slots)
+		}
+	}
+	return held
+}
+
+// said is the last that a life has said, up to and with an entry.
+func said(o *observation, life view.LifeID) (epoch uint64, have causal.Coverage) {
+	if r := reportOf(o.before, life); r != nil {
+		epoch, have = r.Epoch, r.Have.Clone()
+	}
+	if e, ok := o.entry.(view.Report); ok && e.Life == life {
+		held := heldSince(o.before, life, e.Epoch)
+		epoch, have = max(epoch, e.Epoch), have.Join(e.Have.Within(&held))
+	}
+	return epoch, have
+}
+
+// covers tells whether somebody has a write in all of some slots.
+func covers(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
+	for i := range have {
+		if have[i].Vector.Covers(dot) {
+			slots = slots.Minus(&have[i].Slots)
+		}
+	}
+	return dot.Seq == 0 || slots.IsEmpty()
+}
+
+func finalOfTheLiving(o *observation, a *view.Assignment) error {
+	e, ok := o.entry.(view.Report)
+	if !ok || e.Life != a.Life || e.Epoch < a.Round {
+		return errors.New("its life has not told that since it closed")
+	}
+	at := slices.IndexFunc(e.Sealed, func(dot causal.Dot) bool { return dot.Replica == a.Replica })
+	if slot, _ := a.Slots.First(); at < 0 || a.Final(slot) != e.Sealed[at].Seq {
+		return errors.New("its life has told something else")
+	}
+	return nil
+}
+
+func finalOfTheDead(o *observation, a *view.Assignment) error {
+	most, retired := make(map[shard.Slot]uint64), false
+	for i := range o.before.Assignments {
+		holder := &o.before.Assignments[i]
+		if holder.Dead || o.after.HasEnded(holder.Life) || holder.Born >= a.Round || !holder.Slots.Intersects(&a.Slots) {
+			continue
+		}
+		if assignmentOf(o.after, holder.Replica) == nil { // in this entry, perhaps before anybody was asked
+			retired = true
+			continue
+		}
+		epoch, have := said(o, holder.Life)
+		if epoch < a.Round {
+			return fmt.Errorf("%s may hold some of it, and has not said so since", holder.Life)
+		}
+		for slot := range shard.Slot(shard.Slots) {
+			if a.Slots.Has(slot) {
+				most[slot] = max(most[slot], have.At(slot).Get(a.Replica))
+			}
+		}
+	}
+	for slot := range shard.Slot(shard.Slots) {
+		if !retired && a.Slots.Has(slot) && a.Final(slot) != most[slot] {
+			return fmt.Errorf("%d writes count in slot %d, and somebody has told of %d", a.Final(slot), slot, most[slot])
+		}
+	}
+	return nil
+}
+
+// coversFinals tells whether somebody has all that counts of a closed replica id in some slots.
+func coversFinals(have causal.Coverage, a *view.Assignment, slots *shard.Set) bool {
+	return !slices.ContainsFunc(a.Finals, func(e view.Extent) bool {
+		return !covers(have, e.Slots.Intersect(slots), causal.Dot{Replica: a.Replica, Seq: e.Seq})
+	})
+}
+
+func inherited(o *observation, a *view.Assignment) error {
+	dead := a.Dead || endedBy(o.entry, a.Life, o.before)
+	epoch, left := said(o, a.Life)
+	switch {
+	case !dead && a.Stage == view.Closed && epoch < a.Round:
+		return errors.New("its life has not said what it holds since that closed")
+	case a.Stage != view.Closed && a.Stage != view.Learning:
+		return errors.New("it was in force until then")
+	}
+	unserved := a.Slots
+	for i := range o.after.Assignments {
+		heir := &o.after.Assignments[i]
+		common := heir.Slots.Intersect(&a.Slots)
+		if common.IsEmpty() {
+			continue
+		}
+		if heir.Stage == view.Learning && heir.Since != o.after.Epoch {
+			return fmt.Errorf("the copy of %d, which began before, counts", heir.Replica)
+		}
+		if heir.Stage == view.Serving {
+			unserved = unserved.Minus(&heir.Slots)
+		}
+		if heir.Stage != view.Serving && heir.Stage != view.Prepared {
+			continue
+		}
+		_, have := said(o, heir.Life)
+		if a.Fixed && !coversFinals(have, a, &common) {
+			return fmt.Errorf("%s has not said that it has all of it", heir.Life)
+		}
+		if !dead {
+			if err := handedOver(o, a, left, epoch, have, common); err != nil {
+				return fmt.Errorf("%s %w", heir.Life, err)
+			}
+		}
+	}
+	if !unserved.IsEmpty() {
+		return errors.New("nobody serves some of its slots")
+	}
+	return nil
+}
+
+// handedOver: an heir has what a life holds in the slots that it leaves, of replica ids that are in force.
+func handedOver(o *observation, a *view.Assignment, left causal.Coverage, epoch uint64, have causal.Coverage, common shard.Set) error {
+	for i := range o.after.Assignments {
+		if kept := &o.after.Assignments[i]; kept.Life == a.Life && kept.Stage != view.Closed && kept.Born <= epoch {
+			common = common.Minus(&kept.Slots)
+		}
+	}
+	for _, part := range left {
+		slots := part.Slots.Intersect(&common)
+		for _, dot := range part.Vector {
+			of := assignmentOf(o.after, dot.Replica)
+			if of == nil || of.Stage == view.Closed {
+				continue
+			}
+			if !covers(have, slots.Intersect(&of.Slots), dot) {
+				return fmt.Errorf("has not said that it has %s, which that life holds", dot)
+			}
+		}
+	}
+	return nil
+}
+
+// endedBy tells whether an entry says that a life is over, or is not to be waited for.
+func endedBy(entry view.Entry, life view.LifeID, c *view.Configuration) bool {
+	at := c.MemberOf(life)
+	switch e := entry.(type) {
+	case view.Enter:
+		return at >= 0 && e.Address == c.Members[at].Address
+	case view.Expel:
+		return e.Life == life
+	case view.Request:
+		remove, ok := e.Operation.(view.Remove)
+		return ok && at >= 0 && remove.Address == c.Members[at].Address && slices.Contains(remove.Down, life)
+	}
+	return false
+}
+
+// withinFinals tells where a coverage has more writes of a dead replica id than count.
+func withinFinals(have causal.Coverage, a *view.Assignment) error {
+	for i := range have {
+		beyond := have[i].Slots.Intersect(&a.Slots)
+		has := have[i].Vector.Get(a.Replica)
+		for k := range a.Finals {
+			if has <= a.Finals[k].Seq {
+				beyond = beyond.Minus(&a.Finals[k].Slots)
+			}
+		}
+		if slot, some := beyond.First(); some && has > 0 {
+			return fmt.Errorf("of the dead replica %d it covers %s at slot %d, but only %d count", a.Replica, words.Counted(int(has), "write"), slot, a.Final(slot))
+		}
+	}
+	return nil
+}

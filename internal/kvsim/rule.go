@@ -1,0 +1,201 @@
+package kvsim
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// rule is something that must hold in every run. A new rule is one value in the file of its promise,
+// rules_*.go, and a breach in the test of that file, which shows that the rule can fail.
+type rule struct {
+	name     string // capsules expect it, so it never changes
+	spec     int    // the section of SPEC.md that makes the promise
+	says     string // what must hold, as "simulate rules" prints it
+	scenario string // aims at the rule, and is where its breaches are planted; "": standard
+
+	at    moment // when check is called: one moment or several
+	check func(r *run, o *observation) error
+	// notes keep the memory of the rule, a type of its own that ofRun or ofProcess hold. All notes of a
+	// moment are taken before its checks, also when the rule is not judged any more.
+	notes notes
+
+	only     func(s *Scenario) bool // the scenarios in which it has anything to judge; nil: all
+	weight   weight
+	trusting bool // it is owed only until a crash takes back what a disk had called durable
+	atRest   bool // it is not owed where a change of the configuration cannot end, see unfinished
+
+	promise promise // set by define
+}
+
+// notes say what a rule remembers at which moments.
+type notes map[moment]func(r *run, o *observation)
+
+// weight says what follows from a breach, and with that in which order the rules of a moment are judged.
+type weight int8
+
+const (
+	guard  weight = iota - 1 // the run stops; the other rules of the moment rely on this one
+	stop                     // the run stops
+	goesOn                   // the run has failed and goes on: what the sessions see next tells the failure better
+	lesser                   // the run goes on, and the breach is named only if nothing worse follows
+)
+
+// promise is a group of rules, and the name of their file.
+type promise string
+
+// moment is a set of the occasions at which rules look. The comments name the fields of the observation
+// that are set; server is, wherever an event has a node.
+type moment uint64
+
+const (
+	atInput     moment = 1 << iota // a machine is about to take server.input
+	atStep                         // it has made a step,
+	atReceive                      // which took a message (run.received),
+	atRecord                       // made records (run.output),
+	atReplies                      // answers,
+	atSituation                    // met situations,
+	atLog                          // wrote lines for the operator,
+	atCover                        // changed what the machine covers (server.have is that of before),
+	atSend                         // or sends messages
+	atTimer                        // the step was one that the machine had asked for
+	atMint                         // a client's write got its dot: accepted, minted
+	atImport                       // so did a write from a backup, or one that a leaseholder made anew
+	atCollect                      // a machine dropped a tombstone: minted
+
+	atBoot     // a process was made from what its disk kept
+	atRestored // it made its first step
+	atNewLife  // it began a new life, as the store had ended the old one
+	atExit     // it ends in order
+	atKill     // it was killed or has crashed, and the next one starts
+	atWipe     // it has lost a disk that others knew of, and the next one starts
+
+	atFounding // the first node forms a store
+	atAdopt    // a node put a configuration in force: server.former, server.adopted
+	atChange   // that one is newer than all before: before, and shadow.newest
+	atEntry    // an entry of the log is applied: before, entry, after; without a server if it is made up
+	atReplay   // all entries up to a change were applied: after
+	atWalk     // made-up entries have led to a configuration in which nothing is awaited: after
+
+	atAsk        // a client sends a request: number
+	atRequest    // a server takes it: number
+	atWait       // it has not answered in a step: number
+	atPart       // a machine gives its shell a part of a page: number, question, response, waited
+	atReply      // a machine answers a client: number, response
+	atEnding     // an operation of the workload ends that a server had taken: number; response, unless the client gave up
+	atAnswer     // a client gets the answer that it waits for: number, response, token
+	atPage       // that answer is a page of keys
+	atLateAnswer // a client gets an answer after it has hung up: number, response
+	atAudit      // a question of the audit ends: number; response, unless the client gave up
+
+	atOverrun // the run has had more events than its scenario allows
+	atHeal    // the faults end
+	atSettled // the store has had time to settle, and the audit begins
+	atHistory // the run is over, also by a failure
+	atEnd     // the run is over, and nothing has failed
+
+	moments = iota
+)
+
+// observation is what a rule looks at, beside the run.
+type observation struct {
+	moment moment
+	server *server
+
+	before, after *view.Configuration
+	entry         view.Entry
+	accepted      *core.Accepted
+	minted        *write
+
+	number   int32 // of the operation in run.plan and run.fates
+	response *core.Response
+	token    *causal.Context // what the token of the response means
+	question *wire.Listing
+	waited   netsim.Time // since the part was asked for, at most
+}
+
+// status is that of the response, zero for none.
+func (o *observation) status() wire.Status {
+	if o.response == nil {
+		return 0
+	}
+	return o.response.Status
+}
+
+// received is the body of the message that the current step has taken, if it is of that kind.
+func received[B wire.Body](r *run) (body B, ok bool) {
+	if r.received != nil {
+		body, ok = r.received.Body.(B)
+	}
+	return body, ok
+}
+
+// answers tells whether a step sends such a message to whom it has got one from.
+func (r *run) answers(such func(wire.Body) bool) bool {
+	return slices.ContainsFunc(r.output.Sends, func(s core.Send) bool { return s.Message.To == r.received.From && such(s.Message.Body) })
+}
+
+// rules are all rules, in the order of their definitions. Nothing changes them after the start.
+var rules []*rule
+
+// define adds a rule.
+func (p promise) define(r rule) *rule {
+	r.promise = p
+	rules = append(rules, &r)
+	return &r
+}
+
+// Rule describes a rule for people.
+type Rule struct {
+	Name     string `json:"name"`
+	Promise  string `json:"promise"`
+	Spec     int    `json:"spec"`
+	Says     string `json:"says"`
+	Scenario string `json:"scenario"`
+	Lesser   bool   `json:"lesser"`   // a breach is named only if nothing worse follows
+	Trusting bool   `json:"trusting"` // not judged after a disk has lied
+}
+
+// Rules describes all rules, promise by promise.
+func Rules() (all []Rule) {
+	for _, r := range rules {
+		all = append(all, Rule{r.name, string(r.promise), r.spec, r.says, cmp.Or(r.scenario, "standard"), r.weight == lesser, r.trusting})
+	}
+	slices.SortStableFunc(all, func(a, b Rule) int { return strings.Compare(a.Promise, b.Promise) })
+	return all
+}
+
+// memory holds one value of each type that is asked for.
+type memory []any
+
+// recall finds the value of a type; at first it is the zero value.
+func recall[T any](m *memory) *T {
+	for _, kept := range *m {
+		if value, ok := kept.(*T); ok {
+			return value
+		}
+	}
+	value := new(T)
+	*m = append(*m, value)
+	return value
+}
+
+// ofRun is the memory of a rule that lasts as long as the run.
+func ofRun[T any](r *run) *T { return recall[T](&r.memory) }
+
+// ofProcess is the memory of a rule that ends with the process of a server.
+func ofProcess[T any](s *server) *T { return recall[T](&s.memory) }
+
+// put sets an element of a map that may be nil.
+func put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
+	if *m == nil {
+		*m = make(M)
+	}
+	(*m)[key] = value
+}

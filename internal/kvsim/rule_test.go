@@ -1,0 +1,210 @@
+package kvsim
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// breach falsifies what a rule looks at, at a moment of a real run where the rule holds. It returns how
+// to take that back, nil where the moment does not suit it.
+type breach func(r *run, o *observation) (undo func())
+
+// wreck falsifies a run that is over, for good.
+type wreck func(t *testing.T, r *run)
+
+// What shows that a rule can fail, by its name: at least one for each way in which it can.
+var (
+	breachesOf = map[string][]breach{}
+	wreckOf    = map[string]wreck{}
+)
+
+func breaks(name string, breaches ...breach) bool {
+	breachesOf[name] = append(breachesOf[name], breaches...)
+	return true
+}
+
+func wrecks(name string, w wreck) bool {
+	wreckOf[name] = w
+	return true
+}
+
+func ruleNamed(name string) *rule {
+	return rules[slices.IndexFunc(rules, func(r *rule) bool { return r.name == name })]
+}
+
+// scenarioNamed is a row or a mix that exists.
+func scenarioNamed(name string) Scenario {
+	s, err := ScenarioNamed(name)
+	if err != nil {
+		panic(err)
+	}
+	return s
+}
+
+// TestRulesAreWhole: each rule has a name of its own, a section of SPEC.md, a sentence, a scenario and a breach.
+func TestRulesAreWhole(t *testing.T) {
+	spec, names, covered := read(t, "../../SPEC.md"), map[string]bool{}, map[string]bool{}
+	for _, r := range rules {
+		s, err := ScenarioNamed(cmp.Or(r.scenario, "standard"))
+		switch {
+		case names[r.name]:
+			t.Errorf("two rules are called %s", r.name)
+		case !strings.Contains(spec, fmt.Sprintf("\n## %d. ", r.spec)):
+			t.Errorf("%s: SPEC.md has no section %d", r.name, r.spec)
+		case !strings.HasSuffix(r.says, ".") || r.at == 0 || r.check == nil:
+			t.Errorf("%s lacks its sentence, its moments or its check", r.name)
+		case err != nil || r.only != nil && !r.only(&s):
+			t.Errorf("%s is not judged in the scenario that aims at it: %v", r.name, err)
+		case len(breachesOf[r.name]) == 0 && wreckOf[r.name] == nil:
+			t.Errorf("%s has no breach that shows that it can fail: add one to rules_%s_test.go", r.name, r.promise)
+		}
+		names[r.name], covered[strconv.Itoa(r.spec)] = true, true
+	}
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(breachesOf)), slices.Collect(maps.Keys(wreckOf))) {
+		if !names[name] {
+			t.Errorf("%s has a breach, and is no rule", name)
+		}
+	}
+	// Words and situations are no promises. Tests of httpnode stand for the doors.
+	withoutRules := []string{"1", "25", "33"}
+	for _, section := range regexp.MustCompile(`(?m)^## (\d+)\. `).FindAllStringSubmatch(spec, -1) {
+		if !covered[section[1]] && !slices.Contains(withoutRules, section[1]) {
+			t.Errorf("no rule stands for §%s of SPEC.md", section[1])
+		}
+	}
+}
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// TestEveryRuleCanFail plants each breach at the first suitable moment, in the scenario that aims at its rule.
+// The rule has to hold before it, fail with it, and hold again without it.
+func TestEveryRuleCanFail(t *testing.T) {
+	lengthy(t)
+	for _, name := range ScenarioNames() {
+		open, planted := map[string][]breach{}, slices.Clone(rules)
+		for i, r := range rules {
+			if cmp.Or(r.scenario, "standard") == name && len(breachesOf[r.name]) > 0 {
+				open[r.name] = breachesOf[r.name]
+				planted[i] = withBreaches(t, r, open)
+			}
+		}
+		runner := NewRunner(scenarioNamed(name))
+		runner.run.panel = newPanel(&runner.scenario, planted)
+		for seed := uint64(0); seed < 200 && len(open) > 0; seed++ {
+			if result := runner.Run(seed); result.Failure != nil {
+				t.Fatalf("%s, seed %d: %s\n%s", name, seed, result.Failure.Headline(), result.Failure.Explanation)
+			}
+		}
+		for rule, left := range open {
+			t.Errorf("%s: %d of its breaches never met a suitable moment in %s", rule, len(left), name)
+		}
+	}
+}
+
+// withBreaches is a rule that tries its open breaches whenever it is judged.
+func withBreaches(t *testing.T, original *rule, open map[string][]breach) *rule {
+	hooked := *original
+	hooked.check = func(r *run, o *observation) error {
+		err := original.check(r, o)
+		var left []breach
+		for _, plant := range open[hooked.name] {
+			undo := plant(r, o)
+			if undo == nil {
+				left = append(left, plant)
+				continue
+			}
+			mustFail(t, original, r, o)
+			undo()
+			if again := original.check(r, o); again != nil {
+				t.Errorf("%s fails without its breach: %v", hooked.name, again)
+			}
+		}
+		if open[hooked.name] = left; len(left) == 0 {
+			delete(open, hooked.name)
+		}
+		return err
+	}
+	return &hooked
+}
+
+func mustFail(t *testing.T, rule *rule, r *run, o *observation) {
+	t.Helper()
+	if err := rule.check(r, o); err == nil {
+		t.Errorf("%s: a breach goes unnoticed", rule.name)
+	} else {
+		plainWords(t, err.Error())
+	}
+}
+
+// TestEveryWreckIsNoticed breaks a rule in a run that has kept them all.
+func TestEveryWreckIsNoticed(t *testing.T) {
+	for name, wreck := range wreckOf {
+		t.Run(name, func(t *testing.T) {
+			rule := ruleNamed(name)
+			s := scenarioNamed(cmp.Or(rule.scenario, "standard"))
+			s.Audits = 0 // what the store has is judged as it was when it had settled
+			r := finishedOf(t, s)
+			o := &observation{moment: rule.at, server: r.servers[0]}
+			if err := rule.check(r, o); err != nil {
+				t.Fatalf("it fails in a healthy run: %v", err)
+			}
+			wreck(t, r)
+			mustFail(t, rule, r, o)
+		})
+	}
+}
+
+// TestEveryMomentComes: a rule whose moment never comes cannot fail.
+func TestEveryMomentComes(t *testing.T) {
+	var come moment
+	listens := []*rule{{notes: notes{1<<moments - 1: func(_ *run, o *observation) { come |= o.moment }}}}
+	for _, name := range []string{"listing", "restoring", "rolling-two", "abandoned", "membership"} {
+		runner := NewRunner(scenarioNamed(name))
+		runner.run.panel = newPanel(&runner.scenario, listens)
+		for seed := range uint64(4) {
+			runner.Run(seed)
+		}
+	}
+	if missed := (1<<moments - 1) &^ come &^ atOverrun; missed != 0 { // see TestBreedingMessagesAreNoticed
+		t.Errorf("the moments %b never come", missed)
+	}
+}
+
+// TestWeights: what a breach does to the run, and which one is named.
+func TestWeights(t *testing.T) {
+	fails := func(name string, w weight, at moment) *rule {
+		return &rule{name: name, weight: w, at: at, check: func(*run, *observation) error { return errors.New("it is broken") }}
+	}
+	for _, test := range []struct {
+		rules   []*rule
+		named   string
+		settles bool
+	}{
+		{[]*rule{fails("a", stop, atStep), fails("b", guard, atStep)}, "b", false},
+		{[]*rule{fails("a", goesOn, atStep), fails("b", stop, atMint)}, "a", true},
+		{[]*rule{fails("a", lesser, atStep), fails("b", stop, atMint)}, "b", false},
+		{[]*rule{fails("a", lesser, atStep)}, "a", true},
+	} {
+		runner := NewRunner(brief())
+		runner.run.panel = newPanel(&runner.scenario, test.rules)
+		result := runner.Run(1)
+		if settled := runner.run.world.Now() >= runner.scenario.Settled; result.Failure == nil || result.Failure.Name != test.named || settled != test.settles {
+			t.Errorf("want %s, and the run to settle: %t; got %v, %t", test.named, test.settles, result.Failure, settled)
+		}
+	}
+}

@@ -1,0 +1,365 @@
+package kvsim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/mandate"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Conditions: the conditional writes of a key are linearizable. One owner, the leaseholder, decides
+// them, with the votes of a quorum.
+const conditionsRules promise = "conditions"
+
+var _ = conditionsRules.define(rule{
+	name: "write.takes_the_place_it_names", spec: 34, scenario: "contended", at: atEnd,
+	says: "In the order of their times, each acknowledged conditional write replaces the value that it expected. " +
+		"This is not judged once an acknowledged write is lost.",
+	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
+	check: func(r *run, _ *observation) error {
+		if !r.keepsRegisters() {
+			return nil
+		}
+		for _, key := range r.keys[:r.scenario.Workload.Conditional] {
+			if err := r.takesItsPlace(key); err != nil {
+				return err
+			}
+		}
+		return nil
+	},
+})
+
+var _ = conditionsRules.define(rule{
+	name: "linearizability", spec: 34, scenario: "contended", at: atEnd,
+	says: "A key with conditional writes only is a linearizable register, by porcupine. So is every key in the " +
+		"scenario single, and under --linearizability.",
+	check: func(r *run, _ *observation) error {
+		switch {
+		case r.scenario.Linearizable:
+			return r.atItsClient(lab.CheckRegisters(r.accesses(), r.clientNames(), r.scenario.End))
+		case r.scenario.Workload.Conditional > 0 && r.keepsRegisters():
+			return r.atItsClient(lab.CheckRegisters(r.registers(), r.clientNames(), r.scenario.End))
+		}
+		return nil
+	},
+})
+
+// keepsRegisters tells whether all acknowledged writes are left: no quorum has lost its disks.
+func (r *run) keepsRegisters() bool {
+	return !r.harm.betrayed && r.ruin() == "" && !slices.ContainsFunc(r.fates, func(f fate) bool {
+		return f.dot != (causal.Dot{}) && f.ending == succeeded && r.shadow.erased(f.dot)
+	})
+}
+
+// registers are the keys that were written under conditions only, and for good, as what clients did to them. The reads of the audit come after all that,
+// when the store has settled.
+func (r *run) registers() (all []lab.Access) {
+	for number := range r.fates[:r.backups.first] {
+		plan, f := &r.plan[number], &r.fates[number]
+		if !f.asked || !plan.Op.OnKey() || !r.scenario.Workload.isConditional(plan.Key) || r.scenario.Workload.passes(plan.Key) || plan.Op == wire.OpGet && !r.isAudit(int32(number)) {
+			continue
+		}
+		a := lab.Access{
+			Key: plan.Key, Client: plan.Client, Operation: number + 1, Node: r.names[f.asks],
+			Invoked: f.invoked, Returned: f.returned,
+		}
+		switch {
+		case f.ending == refused || plan.Op == wire.OpGet && f.ending != succeeded:
+			continue
+		case f.ending == succeeded && (f.status == wire.StatusUnmet || !plan.Op.Writes() || f.status == wire.StatusNotFound):
+			a.Value = f.met
+		default:
+			a.Write, a.If, a.Expects, a.Unknown = true, true, f.expects, f.ending != succeeded
+			if plan.Op == wire.OpPut {
+				a.Value = plan.Value
+			}
+		}
+		all = append(all, a)
+	}
+	return all
+}
+
+// takesItsPlace goes through the writes of a key that is written under conditions only, in the order that decides which one stays: each
+// that its client knows to hold has taken the place of the value that it was to replace, or that had expired.
+func (r *run) takesItsPlace(key string) error {
+	dots := slices.Clone(r.shadow.byKey[r.keyIndex(key)])
+	slices.SortFunc(dots, func(a, b causal.Dot) int { return r.shadow.lookup(a).order.compare(r.shadow.lookup(b).order) })
+	var last *write // nil: nothing was there, or nobody knows what held
+	sure := true
+	for _, dot := range dots {
+		w := r.shadow.lookup(dot)
+		f := &r.fates[w.operation]
+		holds := f.ending == succeeded && f.dot == dot
+		if holds && sure {
+			there := ""
+			if last != nil {
+				there = r.plan[last.operation].Value
+			}
+			if ends := r.endsBetween(last, w); there != f.expects && (ends == no || f.expects != "") {
+				return fmt.Errorf("%s was to take the place of %s, and took that of %s", r.plan[w.operation].name(), valueInWords(f.expects), valueInWords(there))
+			} else if ends == yes && f.expects != "" {
+				return fmt.Errorf("%s took the place of %s, which had expired", r.plan[w.operation].name(), valueInWords(there))
+			}
+		}
+		last, sure = w, holds
+	}
+	return nil
+}
+
+// likelihood is what can be said of the end of a key.
+type likelihood uint8
+
+const (
+	no likelihood = iota
+	perhaps
+	yes
+)
+
+// endsBetween tells whether a write had expired when another one was made. By a second or so a node may go by another time than it writes.
+func (r *run) endsBetween(earlier, later *write) likelihood {
+	if earlier == nil || r.expires(earlier) == 0 {
+		return no
+	}
+	switch left := r.expires(earlier).Millis() - later.order.clock.Millis(); {
+	case left > 1000:
+		return no
+	case left < -1000:
+		return yes
+	default:
+		return perhaps
+	}
+}
+
+// tenure is the span of the times of the writes under one lease.
+type tenure struct {
+	owners      uint64
+	ballot      mandate.Ballot
+	first, last hlc.Time
+}
+
+var _ = conditionsRules.define(rule{
+	name: "write.is_later_than_earlier_mandates", spec: 34, scenario: "contended", at: atMint, trusting: true,
+	says: "A write under a later lease beats all writes under earlier leases, also those of a leaseholder that has " +
+		"not noticed the end of its lease.",
+	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
+	check: func(r *run, o *observation) error {
+		owners, ballot := o.server.machine.Mandate()
+		number := int32(o.accepted.Request) - 1
+		if ballot == (mandate.Ballot{}) || o.accepted.Anew == nil && (number < 0 || r.plan[number].If == always) {
+			return nil
+		}
+		tenures, date, own := ofRun[[]tenure](r), o.minted.order.clock, -1
+		for i := range *tenures {
+			switch other := &(*tenures)[i]; {
+			case other.owners != owners:
+			case other.ballot == ballot:
+				own = i
+			case other.ballot.Replica == ballot.Replica: // what is left of its own writes it knows; a crash may have taken some
+			case other.ballot.Compare(ballot) < 0 && date <= other.last, other.ballot.Compare(ballot) > 0 && date >= other.first:
+				return fmt.Errorf("%s dates a conditional write %s, and its lease is that of %s; under the one of %s, writes are dated %s to %s",
+					r.names[o.server.index], date, ballot.Time, other.ballot.Time, other.first, other.last)
+			}
+		}
+		if own < 0 {
+			*tenures = append(*tenures, tenure{owners, ballot, date, date})
+		} else {
+			t := &(*tenures)[own]
+			t.first, t.last = min(t.first, date), max(t.last, date)
+		}
+		return nil
+	},
+})
+
+var _ = conditionsRules.define(rule{
+	name: "write.anew_changes_nothing", spec: 34, scenario: "contended", at: atImport, trusting: true,
+	says: "A value that a new leaseholder rewrites is the value of the key, and expires at most a second later.",
+	check: func(r *run, o *observation) error {
+		v := o.accepted.Anew
+		if v == nil || v.Deleted {
+			return nil
+		}
+		var was *write // that had this value last
+		for _, dot := range r.shadow.byKey[r.keyIndex(v.Key)] {
+			w := r.shadow.lookup(dot)
+			if r.plan[w.operation].Op == wire.OpPut && r.plan[w.operation].Value == string(v.Value) && w.order.compare(o.minted.order) < 0 &&
+				(was == nil || was.order.compare(w.order) < 0) {
+				was = w
+			}
+		}
+		switch {
+		case was == nil:
+			return fmt.Errorf("%s writes %s = %s anew, which nobody has written", r.names[o.server.index], v.Key, v.Value)
+		case (v.TTL == 0) != (r.expires(was) == 0), v.TTL != 0 && v.Expires() > r.expires(was)+hlc.At(1000):
+			return fmt.Errorf("%s writes %s anew, and it expires at %s then, instead of at %s", r.names[o.server.index], was.order.dot, v.Expires(), r.expires(was))
+		}
+		return nil
+	},
+})
+
+// ballots is what a process has heard of the lease that it asked for last.
+type ballots struct {
+	ballot   mandate.Ballot
+	asked    uint64                 // number of its last question
+	answered map[view.LifeID]uint64 // the last question that a voter has answered
+	refused  map[view.LifeID]bool   // voters for a later ballot
+	before   map[int32]uint64       // by operation: the last question before it came
+}
+
+// follow notes what a step takes and sends.
+func (b *ballots) follow(r *run) {
+	if said, ok := received[*wire.Mandate](r); ok && said.Answer && b.answered != nil {
+		if said.Ballot == b.ballot {
+			b.answered[r.received.From] = max(b.answered[r.received.From], said.Round)
+		} else if said.Ballot.Compare(b.ballot) > 0 {
+			b.refused[r.received.From] = true
+		}
+	}
+	for i := range r.output.Sends {
+		question, ok := r.output.Sends[i].Message.Body.(*wire.Mandate)
+		if !ok || question.Answer || question.Ballot == (mandate.Ballot{}) {
+			continue
+		}
+		if b.asked = question.Round; b.ballot != question.Ballot {
+			b.ballot, b.answered, b.refused = question.Ballot, make(map[view.LifeID]uint64), make(map[view.LifeID]bool)
+		}
+	}
+}
+
+// owners is how many nodes own what a server does.
+func (s *server) owners() int {
+	if s.adopted == nil || s.adopted.Shard(s.machine.Shard()) == nil {
+		return 0
+	}
+	return len(s.adopted.Shard(s.machine.Shard()).Serving)
+}
+
+var _ = conditionsRules.define(rule{
+	name: "condition.is_judged_with_fresh_votes", spec: 34, scenario: "contended", at: atReply,
+	says: "A leaseholder answers that a condition does not hold only after a quorum has confirmed its lease since " +
+		"the request came.",
+	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
+	notes: notes{
+		atStep:    func(r *run, o *observation) { ofProcess[ballots](o.server).follow(r) },
+		atNewLife: func(_ *run, o *observation) { *ofProcess[ballots](o.server) = ballots{} },
+		atRequest: func(_ *run, o *observation) {
+			b := ofProcess[ballots](o.server)
+			put(&b.before, o.number, b.asked)
+		},
+	},
+	check: func(r *run, o *observation) error {
+		s, f, plan := o.server, &r.fates[o.number], &r.plan[o.number]
+		status := o.response.Status
+		if plan.If == always || f.forwarded || f.proxied || status != wire.StatusUnmet && status != wire.StatusNotFound {
+			return nil
+		}
+		b, fresh := ofProcess[ballots](s), 1
+		for _, round := range b.answered {
+			if round > b.before[o.number] {
+				fresh++
+			}
+		}
+		if owners := s.owners(); 2*fresh <= owners {
+			return fmt.Errorf("%s answers %s with \"%s\", and of %d owners only %d have confirmed its lease since it was asked",
+				r.names[s.index], plan.name(), status, owners, fresh)
+		}
+		return nil
+	},
+})
+
+var _ = conditionsRules.define(rule{
+	name: "mandate.is_kept", spec: 34, scenario: "contended", at: atReceive,
+	says: "A leaseholder does not give up a write that it has made while a quorum may still vote for it.",
+	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
+	check: func(r *run, o *observation) error {
+		s := o.server
+		said, ok := received[*wire.Mandate](r)
+		lost := slices.Index(r.output.Probes, core.ProbeMandateLost)
+		if !ok || !said.Answer || lost < 0 || !slices.Contains(r.output.Probes[lost:], core.ProbeConditionUnknown) {
+			return nil
+		}
+		if owners, refused := s.owners(), len(ofProcess[ballots](s).refused); 2*(owners-refused) > owners {
+			return fmt.Errorf("%s gives up what it has made under its lease, and only %d of %d owners vote for somebody else", r.names[s.index], refused, owners)
+		}
+		return nil
+	},
+})
+
+// electorate is an owner among others.
+type electorate struct {
+	owners uint64
+	life   view.LifeID
+}
+
+// voters is what servers had when they became owners.
+type voters struct {
+	had   map[electorate]causal.Coverage // on disk
+	since map[electorate]netsim.Time     // when that was, unless they founded the store
+}
+
+// heardHoldings is when a process last heard what another life holds, by its own life and that one.
+type heardHoldings map[[2]view.LifeID]netsim.Time
+
+var _ = conditionsRules.define(rule{
+	name: "vote.is_of_who_has_everything", spec: 34, scenario: "contended", at: atSend, trusting: true,
+	says: "A voter has all writes that the other owners had when they became owners, and has heard from them what " +
+		"these are.",
+	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
+	notes: notes{
+		atAdopt: func(r *run, o *observation) {
+			s, v := o.server, ofRun[voters](r)
+			owners, _ := s.machine.Mandate()
+			at := electorate{owners, s.life}
+			if _, known := v.had[at]; owners != 0 && !known {
+				put(&v.had, at, s.synced.Clone())
+				if s.adopted.Epoch > 1 {
+					put(&v.since, at, r.world.Now())
+				}
+			}
+		},
+		atReceive: func(r *run, o *observation) {
+			s, m := o.server, r.received
+			if _, ok := m.Body.(*wire.Holdings); ok && s.adopted != nil && m.Epoch == s.adopted.Epoch && m.To == s.life {
+				put(ofProcess[heardHoldings](s), [2]view.LifeID{s.life, m.From}, r.world.Now())
+			}
+		},
+	},
+	check: func(r *run, o *observation) error {
+		s, c := o.server, o.server.adopted
+		for i := range r.output.Sends {
+			vote, ok := r.output.Sends[i].Message.Body.(*wire.Mandate)
+			if !ok || !vote.Answer || c == nil || c.Shard(s.machine.Shard()) == nil {
+				continue
+			}
+			if owners, _ := s.machine.Mandate(); vote.Owners != owners {
+				continue // it repeats a vote among former owners
+			}
+			home := c.Shard(s.machine.Shard())
+			since, isNew := ofRun[voters](r).since[electorate{vote.Owners, s.life}]
+			for _, member := range home.Serving {
+				life := c.Members[member].Life
+				if isNew && since > ofProcess[comeback](s).at && life != s.life && (*ofProcess[heardHoldings](s))[[2]view.LifeID{s.life, life}] < since {
+					return fmt.Errorf("%s votes on who decides, and %s has not told what it holds since both are owners", r.names[s.index], c.Members[member].Address)
+				}
+				for _, p := range ofRun[voters](r).had[electorate{vote.Owners, life}] {
+					common := p.Slots.Intersect(&home.Slots)
+					slot, some := common.First()
+					if !some {
+						continue
+					}
+					if dot, lacks := c.Missing(slot, s.machine.Have().At(slot), p.Vector); lacks {
+						return fmt.Errorf("%s votes on who decides, and lacks the write %s, which %s had when it became an owner",
+							r.names[s.index], dot, c.Members[member].Address)
+					}
+				}
+			}
+		}
+		return nil
+	},
+})

@@ -1,0 +1,334 @@
+package kvsim
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Configuration: one store forms, all members agree on its configuration, and changes of it are
+// linearizable.
+const configurationRules promise = "configuration"
+
+var _ = configurationRules.define(rule{
+	name: "form.one_founding", spec: 4, at: atStep,
+	says: "One store forms, and all nodes belong to that one.",
+	check: func(r *run, o *observation) error {
+		c := o.server.machine.Configuration()
+		if c != nil && r.shadow.cluster != c.Cluster {
+			return fmt.Errorf("%s formed the store %016x, others formed %016x", r.names[o.server.index], c.Cluster, r.shadow.cluster)
+		}
+		return nil
+	},
+})
+
+// deletion is whether a process has said that it was deleted from the view.
+type deletion struct{ known bool }
+
+var _ = configurationRules.define(rule{
+	name: "settled.all_formed", spec: 4, at: atSettled, weight: guard,
+	says: "Every node of a settled store serves. A deleted node says that it was deleted.",
+	notes: notes{
+		atAdopt: func(_ *run, o *observation) { ofProcess[deletion](o.server).known = false },
+		atSituation: func(r *run, o *observation) {
+			if slices.Contains(r.output.Probes, core.ProbeExcluded) {
+				ofProcess[deletion](o.server).known = true
+			}
+		},
+	},
+	check: func(r *run, _ *observation) error {
+		for i, s := range r.servers {
+			if r.dead(i) {
+				continue
+			}
+			c, obstacle := s.machine.Configuration(), s.machine.Obstacle()
+			deleted := r.shadow.newest != nil && r.shadow.newest.MemberAt(r.names[i]) < 0
+			switch {
+			case obstacle != "" && r.neverFound(s):
+			case !r.isMember(i) && r.undecidable():
+				if obstacle == "" || c != nil {
+					return fmt.Errorf("%s is no member of the store any more, cannot become one, and does not say so: it %s", r.names[i], saying(obstacle))
+				}
+			case deleted && (c != nil || obstacle == "" || !ofProcess[deletion](s).known):
+				return fmt.Errorf("%s was deleted from the view and does not know: it %s", r.names[i], saying(obstacle))
+			case !deleted && (c == nil || obstacle != ""):
+				return fmt.Errorf("%s does not serve: it %s", r.names[i], saying(obstacle))
+			}
+		}
+		return nil
+	},
+})
+
+var _ = configurationRules.define(rule{
+	name: "settled.configurations_agree", spec: 17, at: atSettled, weight: guard,
+	says: "All members of a settled store have the same configuration. Nothing in it copies, leaves or waits to " +
+		"retire.",
+	check: func(r *run, _ *observation) error {
+		c := r.shadow.newest
+		if c == nil {
+			return nil // no store has formed, and whoever could form one is gone
+		}
+		for i, s := range r.servers {
+			if own := s.machine.Configuration(); r.isMember(i) && own != nil && own.Index != c.Index && (own.Epoch != c.Epoch || !r.crippled()) {
+				return fmt.Errorf("the newest configuration is that of index %d, epoch %d; %s has that of index %d, epoch %d",
+					c.Index, c.Epoch, r.names[i], own.Index, own.Epoch)
+			}
+		}
+		if r.undecidable() || r.unfinished() {
+			return nil
+		}
+		for i := range c.Members {
+			m := &c.Members[i]
+			at := int(r.serverAt(m.Address))
+			if m.Life == 0 && r.neverFound(r.servers[at]) {
+				continue
+			}
+			if (m.Leaving || r.dead(at) || r.servers[at].machine.Life() != m.Life) && !r.abandoned(m.Shard) {
+				return errors.New(r.memberInWords(m))
+			}
+		}
+		for i := range c.Assignments {
+			if a := &c.Assignments[i]; a.Stage != view.Serving || a.Target {
+				return errors.New(r.assignmentInWords(a))
+			}
+		}
+		for i := range c.Shards {
+			if len(c.Shards[i].Serving) == 0 {
+				return fmt.Errorf("nobody serves shard %s", c.Shards[i].ID)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = configurationRules.define(rule{
+	name: "replica.has_one_life", spec: 17, at: atAdopt,
+	says: "A replica id belongs to one life for ever.",
+	check: func(r *run, o *observation) error {
+		c := o.server.adopted
+		for i := range c.Assignments {
+			if a, of := &c.Assignments[i], r.shadow.replica(c.Assignments[i].Replica); c == r.shadow.newest && of.life != a.Life {
+				return fmt.Errorf("replica id %d was that of life %s and is given to life %s", a.Replica, of.life, a.Life)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = configurationRules.define(rule{
+	name: "configuration.is_the_same_everywhere", spec: 17, at: atAdopt,
+	says: "Configurations of one index are equal byte by byte. Those of one epoch have the same members, layout and " +
+		"owners.",
+	notes: notes{atFounding: func(r *run, _ *observation) { *ofRun[versions](r) = nil }},
+	check: func(r *run, o *observation) error {
+		if o.server.adopted.Cluster != r.shadow.cluster {
+			return nil // form.one_founding says so
+		}
+		return ofRun[versions](r).add(o.server.adopted, &r.buffers.scratch)
+	},
+})
+
+var _ = configurationRules.define(rule{
+	name: "configuration.follows_from_its_log", spec: 17, scenario: "membership", at: atReplay,
+	says: "The entries of the log, applied one by one, lead to the configuration that a node has in force.",
+	check: func(r *run, o *observation) error {
+		if !bytes.Equal(view.AppendConfiguration(nil, o.after), view.AppendConfiguration(nil, o.server.adopted)) {
+			return fmt.Errorf("%s has a configuration of index %d in force to which its log does not lead", r.names[o.server.index], o.server.adopted.Index)
+		}
+		return nil
+	},
+})
+
+var _ = configurationRules.define(rule{
+	name: "configuration.comes_to_rest", spec: 17, scenario: "membership", at: atWalk,
+	says: "A configuration comes to rest once all members have reported what it waits for. From one configuration " +
+		"in 16, 40 made-up entries lead there first.",
+	check: func(_ *run, o *observation) error {
+		if why := unsettled(o.after); why != "" {
+			return errors.New("by entries that nobody has made, but could have, a configuration is reached in which everybody has told what is waited for, and " + why)
+		}
+		return nil
+	},
+})
+
+var _ = configurationRules.define(rule{
+	name: "entry.counts_once", spec: 17, scenario: "membership", at: atEntry,
+	says: "An entry that comes twice, late, or for another life changes nothing.",
+	check: func(_ *run, o *observation) error {
+		if o.before == o.after {
+			return nil
+		}
+		if why := stale(o.before, o.entry); why != "" {
+			return fmt.Errorf("entry %d of the log has changed the configuration, though %s", o.after.Index, why)
+		}
+		return nil
+	},
+})
+
+// logBefore is the configuration log of a process after its previous step.
+type logBefore struct {
+	open              bool
+	applied, snapshot uint64
+}
+
+var _ = configurationRules.define(rule{
+	name: "log.is_shortened", spec: 18, at: atStep,
+	says: "A configuration log that has grown too long is compacted in the next step.",
+	check: func(r *run, o *observation) error {
+		s, now, kept := o.server, o.server.machine.LogStatus(), ofProcess[logBefore](o.server)
+		before := *kept
+		*kept = logBefore{len(now.Voters) > 0, now.Applied, now.Snapshot}
+		if s.input.Full || s.adopted == nil || !before.open || now.Snapshot != before.snapshot {
+			return nil
+		}
+		if long, most := before.applied-before.snapshot, uint64(cmp.Or(s.settings.Limits.Entries, 1024)); long >= most {
+			return fmt.Errorf("the log of %s has %d entries that count, may have %d, and is not shortened", r.names[s.index], long, most)
+		}
+		return nil
+	},
+})
+
+var _ = configurationRules.define(rule{
+	name: "administration", spec: 23, scenario: "membership", at: atEnd,
+	says: "The administrative requests are linearizable: one order of them explains all answers, and the members " +
+		"and shards in the end.",
+	only:  func(s *Scenario) bool { return s.Administration.Clients > 0 },
+	check: func(r *run, _ *observation) error { return asError(r.checkAdministration()) },
+})
+
+var _ = configurationRules.define(rule{
+	name: "change.is_known_to_all", spec: 23, scenario: "membership", at: atReply,
+	says: "When a new member or layout is answered as done, every member that is up knows of it, as the answering " +
+		"node sees them.",
+	check: func(r *run, o *observation) error {
+		op, outcome := r.plan[o.number].Op, &o.response.Outcome
+		if op != wire.OpAddMember && op != wire.OpReshard || o.response.Status != wire.StatusAnswered || outcome.Result != view.Done || o.server.adopted == nil {
+			return nil
+		}
+		if added := assignmentOf(o.server.adopted, outcome.Replica); op == wire.OpAddMember && (added == nil || added.Stage != view.Serving) {
+			return nil // it has served, and that is over
+		}
+		for i := range o.server.adopted.Members {
+			life := o.server.adopted.Members[i].Life
+			if life == 0 || life == o.server.life || !o.server.machine.Up(i) || r.received != nil && r.received.From == life {
+				continue // that one may have been heard again in this very step, after the answer
+			}
+			s := r.servers[r.shadow.serverOf(life)]
+			if s == nil || s.life != life || s.adopted == nil {
+				continue
+			}
+			reshard, a := &s.adopted.Reshard, assignmentOf(s.adopted, outcome.Replica)
+			if op == wire.OpReshard && (reshard.Started < outcome.Index || reshard.Started == outcome.Index && reshard.Phase != view.Switched) ||
+				op == wire.OpAddMember && (s.adopted.NextReplica <= outcome.Replica || a != nil && a.Stage < view.Serving) {
+				return fmt.Errorf("%s answers that %s is done, and %s, which is up, does not know of it", r.names[o.server.index], op, r.names[s.index])
+			}
+		}
+		return nil
+	},
+})
+
+var _ = configurationRules.define(rule{
+	name: "change.is_refused_at_once", spec: 23, scenario: "membership", at: atWait,
+	says: "A node that misses a quorum of the voters refuses a change at once.",
+	check: func(r *run, o *observation) error {
+		if !r.plan[o.number].Op.Administers() || o.server.adopted == nil || o.server.waits.sinceOf(o.number) < o.server.waits.now {
+			return nil // or a majority was there when the change was asked for
+		}
+		missing, present, over := o.server.missesVoters()
+		if present+over >= len(missing) { // half of them may do, if the others are over
+			return nil
+		}
+		return fmt.Errorf("%s lets %s wait, though it misses %s", r.names[o.server.index], r.plan[o.number].name(), words.List(missing))
+	},
+})
+
+var _ = configurationRules.define(rule{
+	name: "change.says_who_is_missing", spec: 23, scenario: "membership", at: atReply,
+	says: "A refusal for want of a quorum names all missing voters, and no refusal names any if a quorum is up.",
+	check: func(r *run, o *observation) error {
+		response := o.response
+		undecided := response.Status == wire.StatusNoMajority || response.Status == wire.StatusUnknown && response.Outcome == view.Outcome{}
+		if !undecided || !r.plan[o.number].Op.Administers() || o.server.adopted == nil || r.received != nil || o.server.stopping.asked {
+			return nil
+		}
+		missing, present, over := o.server.missesVoters()
+		unnamed := slices.ContainsFunc(missing, func(name string) bool { return !strings.Contains(response.Reason, name) })
+		switch {
+		case present+over < len(missing) && unnamed:
+			return fmt.Errorf("%s misses %s, and its answer to %s does not name them all", r.names[o.server.index], words.List(missing), r.plan[o.number].name())
+		case present > len(missing)+over && strings.Contains(response.Reason, "missing"):
+			return errors.New("more than half of the voters are up, and " + r.names[o.server.index] + " says: " + response.Reason)
+		}
+		return nil
+	},
+})
+
+// missesVoters lists the voters that a node misses, or that have no room, as it sees them, and counts those that it does not miss. Of a life
+// that is over it may have heard, or not: such a voter is neither. All that it knew when it began the latest step must be as it is now.
+func (s *server) missesVoters() (missing []string, present, over int) {
+	c := s.adopted
+	for _, id := range s.machine.LogStatus().Voters {
+		switch i := c.MemberOf(view.LifeID(id)); {
+		case i < 0:
+			missing = append(missing, "a former member")
+		case s.run.isLost(&c.Members[i]) && s.machine.Silent(i) <= s.settings.SuspectAfter:
+			over++
+		case view.LifeID(id) != s.life && (s.machine.Silent(i) > s.settings.SuspectAfter || s.machine.Full(i)):
+			missing = append(missing, c.Members[i].Address)
+		default:
+			present++
+		}
+	}
+	return missing, present, over
+}
+
+// skippedEntries is when a process last got a configuration without the entries that led to it.
+type skippedEntries struct{ at netsim.Time }
+
+var _ = configurationRules.define(rule{
+	name: "change.outcome_is_known", spec: 23, scenario: "membership", at: atReply,
+	says: "A node that has seen every entry of the log since a request came says how that request ended.",
+	notes: notes{atAdopt: func(r *run, o *observation) {
+		_, handed := received[*wire.Configuration](r)
+		_, welcomed := received[*wire.Welcome](r)
+		if s := o.server; handed || welcomed || s.former == nil || s.machine.LogStatus().Snapshot > s.former.Index {
+			ofProcess[skippedEntries](s).at = r.world.Now()
+		}
+	}},
+	check: func(r *run, o *observation) error {
+		if o.response.Status != wire.StatusUnknown || o.response.Outcome.Result != view.Done || ofProcess[skippedEntries](o.server).at >= r.fates[o.number].invoked {
+			return nil
+		}
+		return fmt.Errorf("%s has seen all that became of %s, and does not say how it ended", r.names[o.server.index], r.plan[o.number].name())
+	},
+})
+
+var _ = configurationRules.define(rule{
+	name: "audit.views_are_complete", spec: 19, at: atAudit,
+	says: "The view of a healed node lists exactly the members.",
+	check: func(r *run, o *observation) error {
+		if r.plan[o.number].Op == wire.OpView && o.status().Succeeded() && !slices.Equal(o.response.Members, r.members()) {
+			return fmt.Errorf("the view of %s is %s; members are %s", r.names[r.fates[o.number].asks], words.List(o.response.Members), words.List(r.members()))
+		}
+		return nil
+	},
+})
+
+// members lists the addresses of all who belong to the store and are not lost: what a view shows.
+func (r *run) members() (addresses []string) {
+	for i := range r.shadow.newest.Members {
+		if m := &r.shadow.newest.Members[i]; !r.isLost(m) && (m.Life != 0 || !r.harm.stuck && !r.neverFound(r.servers[r.serverAt(m.Address)])) {
+			addresses = append(addresses, m.Address)
+		}
+	}
+	return addresses
+}

@@ -1,0 +1,362 @@
+package kvsim
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Durability: a crash takes nothing back that a client or a node has seen.
+const durabilityRules promise = "durability"
+
+var _ = durabilityRules.define(rule{
+	name: "settled.nothing_lost", spec: 24, at: atSettled, trusting: true, atRest: true,
+	says: "Every acknowledged write is there in the end, or a later write of its key.",
+	check: func(r *run, _ *observation) error {
+		final := r.final()
+		r.complete()
+		operations, _ := r.judged()
+		history := checker.History{Operations: operations, Sessions: r.history.sessions}
+		losses, err := checker.CheckNothingLost(history, final)
+		if err != nil {
+			return err
+		}
+		if losses.Status == checker.Violated {
+			return explained(func(w io.Writer) error { return losses.Explain(w, history) })
+		}
+		return nil // undecided: the verdict on causal consistency says why
+	},
+})
+
+var _ = durabilityRules.define(rule{
+	name: "crash.keeps_its_life", spec: 10, at: atBoot, trusting: true,
+	says: "A node that restarts with its disk is the same life, once another node has seen that life.",
+	check: func(r *run, o *observation) error {
+		old, life := r.shadow.lives[o.server.index], o.server.machine.Life()
+		if old == life || !r.shadow.lifeShown[o.server.index] {
+			return nil
+		}
+		return fmt.Errorf("%s was life %s and restarts as life %s", r.names[o.server.index], old, life)
+	},
+})
+
+var _ = durabilityRules.define(rule{
+	name: "crash.keeps_what_was_shown", spec: 3, at: atRestored, trusting: true,
+	says: "A restarted node has all state that other nodes have seen of it.",
+	check: func(r *run, o *observation) error {
+		s, g := o.server, &r.shadow
+		if g.newest != nil && g.newest.HasEnded(s.life) {
+			return nil // the store has given up what it held
+		}
+		c, have := s.machine.Configuration(), s.machine.Have()
+		if err := keeps(s.machine, g.shown[s.index], have); err != nil {
+			return fmt.Errorf("after its crash %s covers %s, but it had shown that it covers %s: %w", r.names[s.index], inWords(have), inWords(g.shown[s.index]), err)
+		}
+		for id := range g.replicas {
+			of, own := &g.replicas[id], causal.ReplicaID(id)
+			if of.life != s.machine.Life() || of.shown == 0 || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
+				continue // another's, or it has retired
+			}
+			if c == nil || c.Assignment(own) == nil {
+				return fmt.Errorf("after its crash %s knows nothing of replica id %d, under which it wrote", r.names[s.index], id)
+			}
+			if has, held := leastOf(have, c.Assignment(own)); held && has < of.shown {
+				return fmt.Errorf("after its crash %s has %s of its own replica id %d, but it had shown %d", r.names[s.index], words.Counted(int(has), "write"), id, of.shown)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = durabilityRules.define(rule{
+	name: "crash.keeps_what_was_answered", spec: 2, at: atRestored, trusting: true,
+	says: "A restarted node has every version that it has answered with.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		for _, dot := range r.shadow.answers[s.index] {
+			w := r.shadow.lookup(dot)
+			if w == nil || s.machine.Have().At(w.slot) == nil && !holds(s.machine, w.slot) {
+				continue // said elsewhere; or it is in charge of other slots now
+			}
+			if !r.hasAtLeast(s, w) {
+				return fmt.Errorf("after its crash %s does not have %s, a write of %s that it had answered with", r.names[s.index], dot, w.key)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = durabilityRules.define(rule{
+	name: "log.positions_coincide", spec: 3, at: atStep,
+	says: "The machine counts its changes as the disk counts its records.",
+	check: func(r *run, o *observation) error {
+		if o.server.position == r.output.Position {
+			return nil
+		}
+		return fmt.Errorf("the machine of %s is at position %d, its disk at %d", r.names[o.server.index], r.output.Position, o.server.position)
+	},
+})
+
+var _ = durabilityRules.define(rule{
+	name: "log.waits_for_what_exists", spec: 3, at: atSend | atReplies,
+	says: "No output waits for a position beyond the end of the log.",
+	check: func(r *run, o *observation) error {
+		for i := range r.output.Sends {
+			if after := r.output.Sends[i].After; after > r.output.Position {
+				return fmt.Errorf("a message of %s waits for position %d, its log ends at %d", r.names[o.server.index], after, r.output.Position)
+			}
+		}
+		for i := range r.output.Replies {
+			if after := r.output.Replies[i].After; after > r.output.Position {
+				return fmt.Errorf("a reply of %s waits for position %d, its log ends at %d", r.names[o.server.index], after, r.output.Position)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = durabilityRules.define(rule{
+	name: "order.answer_waits_for_what_it_tells", spec: 3, at: atReply,
+	says: "An answer waits until its version and its configuration are durable. The records of the step show that, " +
+		"without a crash.",
+	check: func(r *run, o *observation) error {
+		s, response := o.server, o.response
+		plan := &r.plan[o.number]
+		if err := s.configurationWaits(response.After, 0); err != nil {
+			return err
+		}
+		if own := !r.fates[o.number].forwarded; own && plan.Op == wire.OpKeyCount && response.Status == wire.StatusAnswered {
+			return s.everythingWaits(response.After, "the number of its keys")
+		}
+		own := r.shadow.replica(response.Dot.Replica)
+		confirmed := plan.Copies != core.CopiesOne && own != nil && own.life != s.life // its owner answered long ago
+		if response.Dot == (causal.Dot{}) || r.relays(response.Dot) || r.fates[o.number].vanished || confirmed {
+			return nil
+		}
+		return s.versionWaits(r, response.After, response.Dot)
+	},
+})
+
+var _ = durabilityRules.define(rule{
+	name: "order.message_waits_for_what_it_tells", spec: 3, scenario: "membership", at: atSend,
+	says: "A message waits until all that it reveals of its sender is durable.",
+	check: func(r *run, o *observation) error {
+		for i := range r.output.Sends {
+			send := &r.output.Sends[i]
+			if i > 0 && tellsTheSame(&r.output.Sends[i-1], send) {
+				continue
+			}
+			if err := o.server.messageWaits(r, send.After, send.Message); err != nil {
+				return fmt.Errorf("%s sends %s to %s too early: %w", r.names[o.server.index], bodyInWords(send.Message.Body), send.To, err)
+			}
+		}
+		return nil
+	},
+})
+
+// tellsTheSame tells whether two messages differ in their receivers only. To whom an answer goes matters.
+func tellsTheSame(a, b *core.Send) bool {
+	redirected := *a.Message
+	redirected.To = b.Message.To
+	_, answer := b.Message.Body.(*wire.Reply)
+	return redirected == *b.Message && a.After == b.After && !answer
+}
+
+var _ = durabilityRules.define(rule{
+	name: "order.part_waits_for_what_it_tells", spec: 3, scenario: "listing", at: atPart,
+	says: "A part of a listing waits until its keys, and the deletions that it leaves out, are durable.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		if _, passed := received[*wire.Reply](r); passed {
+			return nil // by another node, on whose disk all of it was
+		}
+		if err := s.configurationWaits(o.response.After, 0); err != nil {
+			return err
+		}
+		return s.listingWaits(o.response.After, o.question, o.response.Value)
+	},
+})
+
+var _ = durabilityRules.define(rule{
+	name: "disk.full_writes_nothing", spec: 3, at: atRecord,
+	says: "A node with a full disk records nothing but a reservation of numbers for its forwards.",
+	check: func(r *run, o *observation) error {
+		if !o.server.input.Full || len(r.output.Records) == 1 && string(r.output.Records[0].Key) == "c" {
+			return nil
+		}
+		return fmt.Errorf("%s was told that its disk is full and puts %s on record, the first with key %q", r.names[o.server.index],
+			words.Counted(len(r.output.Records), "record"), r.output.Records[0].Key)
+	},
+})
+
+var _ = durabilityRules.define(rule{
+	name: "disk.is_blamed_rightly", spec: 8, at: atSituation, trusting: true,
+	says: "A node gives up its data for a disk that lost durable records only if that disk has lied.",
+	check: func(r *run, o *observation) error {
+		if slices.Contains(r.output.Probes, core.ProbeRollback) {
+			return fmt.Errorf("%s says that its disk has lost what was durable, and gives up all that it holds; its disk has kept everything",
+				r.names[o.server.index])
+		}
+		return nil
+	},
+})
+
+var _ = durabilityRules.define(rule{
+	name: "memory.short_makes_no_values", spec: 3, at: atMint | atImport,
+	says: "A node that is short of memory writes no value for a client.",
+	check: func(r *run, o *observation) error {
+		if o.server.input.Memory == core.MemoryFree || r.plan[o.accepted.Request-1].Op != wire.OpPut {
+			return nil
+		}
+		return fmt.Errorf("%s was told that its memory is short and writes a value of %s", r.names[o.server.index], o.minted.key)
+	},
+})
+
+var _ = durabilityRules.define(rule{
+	name: "memory.full_takes_no_values", spec: 3, at: atRecord,
+	says: "A node whose memory is full takes no value from other nodes either.",
+	check: func(r *run, o *observation) error {
+		if o.server.input.Memory != core.MemoryFull || r.received == nil {
+			return nil
+		}
+		var came []store.Version
+		switch b := r.received.Body.(type) {
+		case *wire.Batch:
+			came = b.Writes
+		case *wire.State:
+			came = b.Versions
+		default:
+		}
+		for _, record := range r.output.Records {
+			if record.Key[0] != recordVersion || len(record.Value) == 0 {
+				continue
+			}
+			reader := codec.NewReader(record.Value)
+			v := store.ReadVersion(&reader)
+			if !v.Deleted && slices.ContainsFunc(came, func(other store.Version) bool { return other.Dot == v.Dot }) {
+				return fmt.Errorf("%s was told that its memory is full, and takes the value %s of %s", r.names[o.server.index], v.Dot, v.Key)
+			}
+		}
+		return nil
+	},
+})
+
+// hanging is since when the disk of a process has finished nothing, though it has work.
+type hanging struct {
+	durable core.Position
+	since   netsim.Time // zero: it does not hang
+}
+
+var _ = durabilityRules.define(rule{
+	name: "hang.others_serve", spec: 3, scenario: "hanging", at: atEnding, weight: lesser,
+	says: "While a disk hangs, requests at other nodes are answered within 5 s. They succeed once the disk has hung " +
+		"for 5 s.",
+	only: func(s *Scenario) bool { return s.Hanging > 0 },
+	notes: notes{atStep: func(r *run, o *observation) {
+		s, h := o.server, ofProcess[hanging](o.server)
+		if s.durable >= s.position {
+			*h = hanging{}
+		} else if h.since == 0 || h.durable != s.durable {
+			*h = hanging{s.durable, netsim.Time(s.input.Mono)}
+		}
+	}},
+	check: func(r *run, o *observation) error {
+		f, plan, most := &r.fates[o.number], &r.plan[o.number], r.scenario.Hanging
+		if !r.shadow.witnessed || !plan.Op.OnKey() || f.ending == succeeded || f.waited { // forming takes the disks of all founders
+			return nil
+		}
+		hangs, known := false, false
+		for _, s := range r.servers {
+			since := ofProcess[hanging](s).since
+			known = known || since != 0 && f.invoked >= since+most
+		}
+		for _, fault := range r.world.Faults() {
+			if fault.Effect.Kind != netsim.SlowSync || f.returned < fault.Began || fault.Ended != 0 && fault.Ended+netsim.Second < f.invoked {
+				continue
+			}
+			if fault.Effect.Nodes.Has(netsim.NodeID(f.server)) {
+				return nil
+			}
+			hangs = true
+		}
+		switch name := r.names[f.server]; {
+		case hangs && f.ending == expired && f.returned-f.invoked > most:
+			return fmt.Errorf("%s had no answer to %s for %s, though only the disk of another node hangs", name, plan.name(), seconds(f.returned-f.invoked))
+		case hangs && known && f.ending != expired:
+			return fmt.Errorf("%s answers %s with \"%s\", though the disk of another node has hung for more than %s", name, plan.name(), o.status(), seconds(most))
+		}
+		return nil
+	},
+})
+
+// insideEvery is in how many steps of a machine one is followed by a look at everything inside: that takes as long as many steps. What
+// is wrong there mostly stays wrong.
+const insideEvery = 128
+
+// looksInside draws whether a machine is looked into after a step: by the time, so that it does not depend on what came before.
+func (r *run) looksInside(s *server) bool {
+	return r.inside.At(uint64(s.index), uint64(r.world.Now()))%insideEvery == 0
+}
+
+var _ = durabilityRules.define(rule{
+	name: "machine.agrees_with_itself", spec: 3, at: atStep, weight: lesser,
+	says: "The counts, heaps and lists of a machine follow from the rest of its state. One step in 128 is tried.",
+	check: func(r *run, o *observation) error {
+		if !r.looksInside(o.server) {
+			return nil
+		}
+		if err := o.server.machine.Check(); err != nil {
+			return fmt.Errorf("%s contradicts itself: %w", r.names[o.server.index], err)
+		}
+		return nil
+	},
+})
+
+// restartedEvery is in how many steps of a machine one is followed by a restart beside it, which reads all that is on its disk.
+const restartedEvery = 1024
+
+// restarts draws whether that is done after a step. It always is if somebody was told that a key has expired, which must not be forgotten.
+func (r *run) restarts(s *server) bool {
+	if s.position == 0 {
+		return false
+	}
+	for i := range r.output.Replies {
+		if reply := &r.output.Replies[i]; int(reply.ID) <= len(r.plan) && r.hasExpired(reply) {
+			return true
+		}
+	}
+	return r.inside.At(uint64(s.index), uint64(r.world.Now()))%restartedEvery == 0
+}
+
+var _ = durabilityRules.define(rule{
+	name: "machine.agrees_with_its_records", spec: 10, at: atStep, weight: lesser,
+	says: "A process that starts from the records of a node has its durable state, field by field. One step in " +
+		"1,024 is tried.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		if !r.restarts(s) {
+			return nil
+		}
+		var records []core.Record
+		for _, step := range r.world.Log(s.id()) {
+			records = readRecords(step, records)
+		}
+		next, err := core.New(s.settings, records, s.position)
+		if err == nil {
+			err = s.machine.CheckAgain(next)
+		}
+		if err != nil {
+			return fmt.Errorf("%s would not go on after a restart as it is: %w", r.names[s.index], err)
+		}
+		return nil
+	},
+})

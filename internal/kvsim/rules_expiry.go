@@ -1,0 +1,300 @@
+package kvsim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Expiry: a key exists until its time is over, one wrong clock changes nothing about that, and a
+// tombstone is dropped only when no older write can come back.
+const expiryRules promise = "expiry"
+
+var _ = expiryRules.define(rule{
+	name: "key.expires_on_time", spec: 30, scenario: "expiring", at: atReply,
+	says: "A key exists until its time is over by at least one clock. A node does not return it once its own clock " +
+		"and half of all clocks are past that time, nor after it has called the key expired.",
+	only: func(s *Scenario) bool { return s.Tolerance == 0 },
+	check: func(r *run, o *observation) error {
+		w := r.shadow.lookup(o.response.Dot)
+		if w == nil || r.expires(w) == 0 {
+			return nil
+		}
+		s, at := o.server, r.expires(w)
+		switch shown(o.response.Status, o.response.Value) {
+		case wire.StatusFound:
+			if f := &r.fates[o.number]; f.forwarded || f.proxied || o.response.Status == wire.StatusUnmet {
+				return nil // the owner goes by what it knows, and others have to confirm that first
+			}
+			// Whoever has just come back is not sure what time it is.
+			unsure := s.waits.now < s.waits.first+s.settings.SuspectAfter+s.settings.HeartbeatInterval
+			if !unsure && hlc.At(min(s.input.Wall, r.earlierHalf())) >= at {
+				return fmt.Errorf("%s answers with %s at %d ms of its clock, which expired at %d ms", r.names[s.index], w.order.dot, s.input.Wall, at.Millis())
+			}
+			if slices.Contains(r.shadow.expired[s.index], w.order.dot) {
+				return fmt.Errorf("%s answers with %s, and had answered that it has expired", r.names[s.index], w.order.dot)
+			}
+		case wire.StatusNotFound:
+			if at.Millis() > r.shadow.clock {
+				return fmt.Errorf("%s answers that %s has expired, %d ms before any clock says so", r.names[s.index], w.order.dot, at.Millis()-r.shadow.clock)
+			}
+		default:
+		}
+		return nil
+	},
+})
+
+// earlierHalf is a time that half of the clocks show, or have gone past, some seconds ago: a node goes by what the others told last.
+func (r *run) earlierHalf() int64 {
+	const told = 20 * time.Second
+	clocks := make([]int64, len(r.servers))
+	for i := range clocks {
+		clocks[i] = floorDivide(r.world.Clock(netsim.NodeID(i)).Wall, int64(netsim.Millisecond))
+	}
+	slices.Sort(clocks)
+	return clocks[(len(clocks)-1)/2] - told.Milliseconds()
+}
+
+var _ = expiryRules.define(rule{
+	name: "key.stays_expired", spec: 30, scenario: "expiring", at: atAnswer, weight: goesOn,
+	says: "A key does not come back for a client whose token has passed the time of its expiry.",
+	check: func(r *run, o *observation) error {
+		w := r.shadow.lookup(o.response.Dot)
+		if w == nil || shown(o.response.Status, o.response.Value) != wire.StatusFound || r.expires(w) == 0 || r.expires(w) > r.fates[o.number].need.Clock {
+			return nil
+		}
+		return fmt.Errorf("a read of %s returned %s, and its token knows a time at which that has expired", w.key, w.order.dot)
+	},
+})
+
+var _ = expiryRules.define(rule{
+	name: "key.says_when_it_expires", spec: 30, scenario: "expiring", at: atAnswer,
+	says: "An answer about a value says when that value expires, whatever the key had before.",
+	check: func(r *run, o *observation) error {
+		w, status := r.shadow.lookup(o.response.Dot), o.response.Status
+		if w == nil || status != wire.StatusFound && status != wire.StatusCreated && status != wire.StatusReplaced {
+			return nil
+		}
+		if want := r.expires(w); o.response.Expires != want {
+			return fmt.Errorf("the answer to %s says that %s expires at %s, and it does at %s", r.plan[o.number].name(), w.key, o.response.Expires, want)
+		}
+		return nil
+	},
+})
+
+// misdated are the writes whose times promise nothing: their node had a wrong clock, and no member
+// could tell it. Hybrid time never goes back, so later writes inherit such a time until it is reached.
+type misdated struct {
+	writes map[causal.Dot]bool
+	until  int64 // in milliseconds
+}
+
+var _ = expiryRules.define(rule{
+	name: "key.lives_its_time", spec: 31, scenario: "clocks", at: atReply,
+	says: "With one wrong clock, a key still lives its time, within 10 s. Writes of a node that could not know of " +
+		"its wrong clock are not judged.",
+	only: func(s *Scenario) bool { return s.Tolerance > 0 },
+	notes: notes{atMint | atImport: func(r *run, o *observation) {
+		m, in := ofRun[misdated](r), &o.server.input
+		now := floorDivide(netsim.DefaultEpoch+int64(r.world.Now()), int64(netsim.Millisecond))
+		wrong := max(in.Wall-now, now-in.Wall) > time.Second.Milliseconds() && o.server.hearsNobody()
+		if wrong {
+			m.until = max(m.until, o.minted.order.clock.Millis())
+		}
+		put(&m.writes, o.accepted.Dot, wrong || now < m.until)
+	}},
+	check: func(r *run, o *observation) error {
+		w := r.shadow.lookup(o.response.Dot)
+		if w == nil || ofRun[misdated](r).writes[o.response.Dot] || r.plan[w.operation].TTL == 0 {
+			return nil
+		}
+		lived, life := r.world.Now()-w.made, netsim.Time(r.plan[w.operation].TTL)*netsim.Second
+		switch {
+		case o.response.Status == wire.StatusNotFound && lived < life-r.scenario.Tolerance:
+			return fmt.Errorf("%s says that %s has expired, which was written for %s, %s ago", r.names[o.server.index], w.key, seconds(life), seconds(lived))
+		case o.response.Status == wire.StatusFound && lived > life+r.scenario.Tolerance:
+			return fmt.Errorf("%s returns %s, which was written for %s, %s ago", r.names[o.server.index], w.key, seconds(life), seconds(lived))
+		}
+		return nil
+	},
+})
+
+// hearsNobody tells whether no other member is up for a server, or none has been heard of although it has waited for that.
+func (s *server) hearsNobody() bool {
+	m, belongs := s.machine, (s.run.world.Now() - s.times.entered).Duration()
+	for i := range m.Configuration().Members {
+		life := m.Configuration().Members[i].Life
+		if life != 0 && life != m.Life() && m.Up(i) && (m.Silent(i) < belongs || belongs < s.settings.HeartbeatInterval/2) {
+			return false
+		}
+	}
+	return true
+}
+
+// timeKnown is how far a process is with the time.
+type timeKnown struct {
+	heard bool // from another node
+	sure  bool // it has been ready
+}
+
+var _ = expiryRules.define(rule{
+	name: "write.waits_for_the_time", spec: 31, at: atMint,
+	says: "A node that has just come makes no write before another member has confirmed its clock, for half a " +
+		"heartbeat interval.",
+	notes: notes{atReceive: func(r *run, o *observation) {
+		if _, ok := received[*wire.Notice](r); ok {
+			ofProcess[timeKnown](o.server).heard = true
+		}
+	}},
+	check: func(r *run, o *observation) error {
+		s := o.server
+		if ofProcess[timeKnown](s).heard || s.adopted == nil || r.world.Now()-s.times.entered >= netsim.Time(s.settings.HeartbeatInterval)/2 {
+			return nil
+		}
+		for i := range s.adopted.Members {
+			if life := s.adopted.Members[i].Life; life != 0 && life != s.life && s.machine.Up(i) {
+				return fmt.Errorf("%s makes a write, and nobody has confirmed its clock, though %s is up", r.names[s.index], s.adopted.Members[i].Address)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = expiryRules.define(rule{
+	name: "clock.is_sure_in_time", spec: 31, at: atStep,
+	says: "A node that is back decides what time it is, also if no member tells it.",
+	check: func(r *run, o *observation) error {
+		s, known := o.server, ofProcess[timeKnown](o.server)
+		since := r.world.Now() - max(s.times.entered, netsim.Time(s.waits.awake))
+		if known.sure || s.adopted == nil || s.times.gap > netsim.Time(s.settings.HeartbeatInterval) || since <= netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval*5/4) {
+			return nil
+		}
+		why := s.machine.Unready()
+		if known.sure = why == ""; strings.HasPrefix(why, "This node compares its clock") {
+			return fmt.Errorf("%s is back for %s, and says: %s", r.names[s.index], seconds(since), why)
+		}
+		return nil
+	},
+})
+
+var _ = expiryRules.define(rule{
+	name: "tombstone.did_its_work", spec: 29, scenario: "confirming", at: atCollect, trusting: true,
+	says: "A tombstone is dropped only when all owners of its slot have it, and all writes that it beats.",
+	check: func(r *run, o *observation) error {
+		c, gone := o.server.machine.Configuration(), o.minted
+		for i := range c.Assignments {
+			a := &c.Assignments[i]
+			if a.Stage != view.Serving || !a.Slots.Has(gone.slot) {
+				continue
+			}
+			s := r.servers[r.shadow.serverOf(a.Life)]
+			if s == nil || s.life != a.Life || s.wiped() || r.dead(s.index) || r.shadow.newest.HasEnded(a.Life) || !r.keepsSlot(s, gone.slot) {
+				continue
+			}
+			for _, dot := range r.shadow.byKey[r.keyIndex(gone.key)] {
+				if c.Assignment(dot.Replica) == nil {
+					continue // it has retired: see servingHoldsRetired
+				}
+				if w := r.shadow.lookup(dot); w.order.compare(gone.order) <= 0 && !r.shadow.lost(dot) &&
+					!s.ledger.have.At(w.slot).Covers(dot) && !r.survives(s, w, dot) {
+					return fmt.Errorf("%s drops the tombstone %s of %s, though %s may lack %s",
+						r.names[o.server.index], gone.order.dot, gone.key, r.names[s.index], dot)
+				}
+			}
+		}
+		return nil
+	},
+})
+
+var _ = expiryRules.define(rule{
+	name: "tombstone.outlives_its_key", spec: 29, scenario: "expiring", at: atCollect,
+	says: "The remains of an expired key are dropped only when all members have passed its time.",
+	check: func(r *run, o *observation) error {
+		if at := r.expires(o.minted); at > o.server.machine.Watermark().Clock {
+			return fmt.Errorf("%s drops what is left of %s, which expires at %s; all others are known to have come to %s",
+				r.names[o.server.index], o.minted.key, at, o.server.machine.Watermark().Clock)
+		}
+		return nil
+	},
+})
+
+var _ = expiryRules.define(rule{
+	name: "write.is_later_than_what_was_dropped", spec: 29, scenario: "confirming", at: atMint, trusting: true,
+	says: "No member makes a write that a dropped tombstone would have beaten.",
+	check: func(r *run, o *observation) error {
+		if r.shadow.newest.HasEnded(o.server.life) {
+			return nil // it does not know that it serves no more
+		}
+		if o.minted.order.clock == 0 {
+			return nil // it was replaced in the same step, and nobody was told when it was made
+		}
+		for _, dot := range r.shadow.collected[r.keyIndex(o.minted.key)] {
+			if gone := r.shadow.lookup(dot); gone != nil && o.minted.order.compare(gone.order) < 0 {
+				return fmt.Errorf("%s writes %s as %s, dated before the deletion %s, whose tombstone has been dropped",
+					r.names[o.server.index], o.minted.key, o.accepted.Dot, dot)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = expiryRules.define(rule{
+	name: "copy.begins_at_the_watermark", spec: 29, scenario: "collecting", at: atSend,
+	says: "The receiver of a copy knows beforehand up to which time the source has dropped tombstones.",
+	only: func(s *Scenario) bool { return !s.Core.KeepTombstones },
+	check: func(r *run, o *observation) error {
+		pull, ok := received[*wire.Pull](r)
+		if !ok {
+			return nil
+		}
+		from, own := r.servers[r.shadow.serverOf(r.received.From)], o.server.machine.Watermark()
+		if pull.Cursor != 0 || pull.Boot != 0 || from == nil || from.life != r.received.From || o.server.adopted == nil ||
+			pull.Full && from.machine.Watermark().Clock >= own.Clock || !pull.Full && !lacksDropped(o.server.adopted, pull, own.Vector) {
+			return nil
+		}
+		for i := range r.output.Sends {
+			if _, copies := r.output.Sends[i].Message.Body.(*wire.State); copies && r.output.Sends[i].Message.To == from.life {
+				return fmt.Errorf("%s copies from %s, which has dropped tombstones up to %s, and does not know that",
+					r.names[from.index], r.names[o.server.index], own.Clock)
+			}
+		}
+		return nil
+	},
+})
+
+// lacksDropped tells whether somebody asks for writes whose tombstones may be gone: all had said that they have these.
+func lacksDropped(c *view.Configuration, pull *wire.Pull, vector causal.Vector) bool {
+	return slices.ContainsFunc(vector, func(dot causal.Dot) bool {
+		a := c.Assignment(dot.Replica)
+		return a != nil && !a.Fixed && a.Slots.Intersects(&pull.Slots) && !pull.Have.Covers(dot)
+	})
+}
+
+var _ = expiryRules.define(rule{
+	name: "promise.waits_for_restores", spec: 29, scenario: "collecting-restoring", at: atSend,
+	says: "No member promises later times for its writes while another member restores a backup.",
+	only: func(s *Scenario) bool { return s.Restores.Num > 0 },
+	check: func(r *run, o *observation) error {
+		if o.server.adopted == nil {
+			return nil
+		}
+		for i := range r.output.Sends {
+			if said, ok := r.output.Sends[i].Message.Body.(*wire.Holdings); !ok || said.Promise == 0 {
+				continue
+			}
+			for _, s := range r.servers {
+				if s != nil && o.server.adopted.MemberOf(s.life) >= 0 && s.machine.Figures().ToRestore != 0 {
+					return fmt.Errorf("%s promises to write nothing under old times, and %s restores a backup", r.names[o.server.index], r.names[s.index])
+				}
+			}
+		}
+		return nil
+	},
+})

@@ -1,0 +1,161 @@
+package kvsim
+
+import (
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+var _ = breaks("key.expires_on_time", expiryBreaches()...)
+
+// expiryBreaches are of what is answered about a key that expires.
+func expiryBreaches() []breach {
+	on := func(status wire.Status, falsify func(r *run, o *observation, w *write) func()) breach {
+		return func(r *run, o *observation) func() {
+			w := r.shadow.lookup(o.response.Dot)
+			if w == nil || o.response.Status != status || r.expires(w) == 0 || r.fates[o.number].forwarded || r.fates[o.number].proxied {
+				return nil
+			}
+			return falsify(r, o, w)
+		}
+	}
+	return []breach{
+		on(wire.StatusFound, func(r *run, o *observation, w *write) func() { // its time is over
+			if o.server.waits.now < time.Minute { // it may not be sure what time it is
+				return nil
+			}
+			return replace(&w.order.clock, hlc.At(o.server.input.Wall-3*time.Hour.Milliseconds()))
+		}),
+		on(wire.StatusFound, func(r *run, o *observation, w *write) func() { // it comes back
+			return replace(&r.shadow.expired[o.server.index], []causal.Dot{w.order.dot})
+		}),
+		on(wire.StatusNotFound, func(r *run, _ *observation, w *write) func() { // its time has not come
+			return replace(&r.shadow.clock, r.expires(w).Millis()-1)
+		}),
+	}
+}
+
+var _ = breaks("key.stays_expired", knowsBetter)
+
+// knowsBetter has a client know a time at which what it reads has expired.
+func knowsBetter(r *run, o *observation) func() {
+	w := r.shadow.lookup(o.response.Dot)
+	if w == nil || o.response.Status != wire.StatusFound || r.expires(w) == 0 {
+		return nil
+	}
+	return replace(&r.fates[o.number].need.Clock, r.expires(w))
+}
+
+var _ = breaks("key.says_when_it_expires", endsLater)
+
+// endsLater has an answer name another end of a key.
+func endsLater(r *run, o *observation) func() {
+	if r.shadow.lookup(o.response.Dot) == nil || o.response.Status != wire.StatusFound {
+		return nil
+	}
+	return replace(&o.response.Expires, o.response.Expires+1)
+}
+
+var _ = breaks("key.lives_its_time", livesFor(wire.StatusFound, -3*3600*netsim.Second), livesFor(wire.StatusNotFound, 3600*netsim.Second))
+
+// livesFor has a value be made some time from now on, and answered about with a status.
+func livesFor(status wire.Status, in netsim.Time) breach {
+	return func(r *run, o *observation) func() {
+		w := r.shadow.lookup(o.response.Dot)
+		if w == nil || o.response.Status != status || r.plan[w.operation].TTL == 0 {
+			return nil
+		}
+		return all(replace(&r.scenario.Tolerance, netsim.Second), replace(&ofRun[misdated](r).writes, nil), replace(&w.made, r.world.Now()+in))
+	}
+}
+
+var _ = breaks("write.waits_for_the_time", func(r *run, o *observation) func() {
+	s := o.server
+	if s.adopted == nil || !s.machine.Up((s.adopted.MemberOf(s.life)+1)%len(s.adopted.Members)) {
+		return nil
+	}
+	back := replace(&ofProcess[timeKnown](s).heard, false)
+	undo := replace(&s.times.entered, r.world.Now())
+	return func() {
+		undo()
+		back()
+	}
+})
+
+var _ = breaks("clock.is_sure_in_time", func(r *run, o *observation) func() {
+	s := o.server
+	undo := all(replace(&ofProcess[timeKnown](s).sure, false), replace(&s.times.entered, -3600*netsim.Second), replace(&s.waits.awake, -time.Hour), replace(&s.settings.HeartbeatInterval, time.Minute))
+	return ifJudged("clock.is_sure_in_time", r, o, undo)
+})
+
+var _ = breaks("tombstone.did_its_work", isUnderWay)
+
+// isUnderWay has an older write of a key that nobody has applied when its tombstone is dropped.
+func isUnderWay(r *run, o *observation) func() {
+	owner := o.server.machine.Replica()
+	if a := o.server.machine.Configuration().Assignment(owner); a == nil || !a.Slots.Has(o.minted.slot) {
+		return nil
+	}
+	key, dot := r.keyIndex(o.minted.key), causal.Dot{Replica: owner, Seq: r.shadow.made(owner) + 1}
+	forget := replace(&r.shadow.writes[owner], append(r.shadow.writes[owner], write{key: o.minted.key, slot: o.minted.slot, order: order{clock: 1, dot: dot}}))
+	unlist := replace(&r.shadow.byKey[key], append(r.shadow.byKey[key], dot))
+	return func() {
+		unlist()
+		forget()
+	}
+}
+
+var _ = breaks("tombstone.outlives_its_key", expiresLater)
+
+// expiresLater has a key live on when what is left of it is dropped.
+func expiresLater(r *run, o *observation) func() {
+	if r.expires(o.minted) == 0 {
+		return nil
+	}
+	return replace(&r.plan[o.minted.operation].TTL, 1<<30)
+}
+
+var _ = breaks("write.is_later_than_what_was_dropped", datedBefore)
+
+// datedBefore has a write of a key that was deleted, and forgotten, dated before everything.
+func datedBefore(r *run, o *observation) func() {
+	if len(r.shadow.collected[r.keyIndex(o.minted.key)]) == 0 {
+		return nil
+	}
+	return replace(&o.minted.order.clock, 1)
+}
+
+var _ = breaks("copy.begins_at_the_watermark", copiesEarly)
+
+// copiesEarly has a node ask for all that another one has before it knows the watermark.
+func copiesEarly(r *run, o *observation) func() {
+	if o.server.machine.Watermark().Clock == 0 {
+		return nil
+	}
+	for _, s := range r.servers {
+		if s == nil || s.machine.Watermark().Clock >= o.server.machine.Watermark().Clock {
+			continue
+		}
+		undo := replace(&r.output.Sends, []core.Send{{Message: &wire.Message{To: s.life, Body: &wire.State{}}}})
+		back := replace(&r.received, &wire.Message{From: s.life, Body: &wire.Pull{Full: true}})
+		return func() {
+			undo()
+			back()
+		}
+	}
+	return nil
+}
+
+var _ = breaks("promise.waits_for_restores", promisesEarly)
+
+// promisesEarly has a node promise something while another one restores a backup.
+func promisesEarly(r *run, o *observation) func() {
+	if r.scenario.Restores.Num == 0 || o.server.adopted == nil || o.server.machine.Figures().ToRestore == 0 {
+		return nil
+	}
+	return replace(&r.output.Sends, []core.Send{{Message: &wire.Message{Body: &wire.Holdings{Promise: 1}}}})
+}

@@ -1,0 +1,316 @@
+package kvsim
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Listings: a page is a read of every key in its range. The copy that a subscriber keeps is held to
+// the rules of a page with all keys.
+const listingsRules promise = "listings"
+
+var _ = listingsRules.define(rule{
+	name: "listing.has_what_was_asked_for", spec: 28, scenario: "listing", at: atPage,
+	says: "A page has keys with the requested prefix, in byte order, each once, after the previous page, and no " +
+		"more than requested.",
+	check: func(r *run, o *observation) error {
+		plan, before := &r.plan[o.number], r.pageAfter(o.number)
+		list, up, last := r.listed(o.response)
+		for _, l := range list {
+			switch {
+			case l.key <= before:
+				return fmt.Errorf("a page lists %q behind %q", l.key, before)
+			case !plan.isAbout(l.key):
+				return fmt.Errorf("a page of %s lists %q", plan.Key, l.key)
+			}
+			before = l.key
+		}
+		switch {
+		case len(list) > plan.Count:
+			return fmt.Errorf("a page lists %d keys, where at most %d were asked for", len(list), plan.Count)
+		case !last && up < before:
+			return fmt.Errorf("a page ends with %q, and the next one is to begin behind %q", before, up)
+		}
+		return nil
+	},
+})
+
+var _ = listingsRules.define(rule{
+	name: "listing.tells_the_truth", spec: 28, scenario: "listing", at: atPage, trusting: true,
+	says: "Every value on a page was written, with that time to live.",
+	check: func(r *run, o *observation) error {
+		list, _, _ := r.listed(o.response)
+		for _, l := range list {
+			if l.w == nil {
+				return fmt.Errorf("a page shows a value of %q that nobody wrote, or another end of it", l.key)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = listingsRules.define(rule{
+	name: "listing.follows_its_token", spec: 28, scenario: "listing", at: atPage, trusting: true,
+	says: "A page shows at least what the token of its request covers.",
+	check: func(r *run, o *observation) error {
+		need := r.fates[o.number].need.Vector
+		err := r.eachOnPage(o, func(key int) *write { return r.shadow.latest(key, need) }, notOlder)
+		if err != nil {
+			return fmt.Errorf("a page does not have what its token covers: %w", err)
+		}
+		return nil
+	},
+})
+
+// floors are, by operation and key, what all possible sources of a page had when it was requested.
+type floors map[int32][]order
+
+var _ = listingsRules.define(rule{
+	name: "listing.leaves_nothing_out", spec: 28, scenario: "listing", at: atPage, trusting: true,
+	says: "A page shows at least what all owners had when it was requested. So a key that exists throughout is " +
+		"listed.",
+	notes: notes{atAsk: func(r *run, o *observation) {
+		if r.plan[o.number].Op == wire.OpList {
+			put(ofRun[floors](r), o.number, r.floor())
+		}
+	}},
+	check: func(r *run, o *observation) error {
+		err := r.eachOnPage(o, r.floorOf(o.number), notOlder)
+		if err != nil {
+			return fmt.Errorf("a page does not have what all had when it was asked for: %w", err)
+		}
+		return nil
+	},
+})
+
+// floor is, by key, what all servers have that may be asked for it, or may be soon: no page shows less.
+func (r *run) floor() []order {
+	floor := make([]order, len(r.keys))
+	for i, key := range r.keys {
+		slot, first := shard.SlotOf(key), true
+		for _, s := range r.servers {
+			if s == nil || !holdsAs(s.machine.Configuration(), s.life, slot, view.Learning) && !holdsAs(r.shadow.newest, s.life, slot, view.Learning) {
+				continue
+			}
+			if has := r.newestOf(s, key); first || has.compare(floor[i]) < 0 {
+				floor[i], first = has, false
+			}
+		}
+	}
+	return floor
+}
+
+// floorOf finds the writes of the floor of an operation, nil for none.
+func (r *run) floorOf(number int32) func(key int) *write {
+	floor := (*ofRun[floors](r))[number]
+	return func(key int) *write {
+		dot := floor[key].dot
+		if r.shadow.lost(dot) {
+			return nil
+		}
+		return r.shadow.lookup(dot)
+	}
+}
+
+// newestOf is the order of the newest write of a key that a server has on disk, zero for none.
+func (r *run) newestOf(s *server, key string) order {
+	if v := s.machine.Lookup(key); v != nil {
+		if s.synced.At(shard.SlotOf(key)).Covers(v.Dot) {
+			return orderOf(v)
+		}
+		return order{}
+	}
+	if gone := r.vanished(s, key); gone != nil {
+		return gone.order
+	}
+	return order{}
+}
+
+var _ = listingsRules.define(rule{
+	name: "token.covers_its_page", spec: 28, scenario: "listing", at: atPage, trusting: true,
+	says: "The token of a page covers all of the page, also the deletions of the keys that it leaves out.",
+	check: func(r *run, o *observation) error {
+		covers := func(w *write) bool {
+			return o.token.Vector.Covers(w.order.dot) || r.shadow.newest.Retired(w.order.dot.Replica, o.token.Epoch)
+		}
+		need := &r.fates[o.number].need
+		if o.token.Epoch < need.Epoch || o.token.Clock < need.Clock {
+			return fmt.Errorf("the token of a page means epoch %d, %s; that of its request meant epoch %d, %s",
+				o.token.Epoch, o.token.Clock, need.Epoch, need.Clock)
+		}
+		return r.eachOnPage(o, r.floorOf(o.number), func(key string, least, shown, _ *write) error {
+			if shown != nil && !covers(shown) {
+				return fmt.Errorf("a page shows %s of %s, and its token does not cover that", shown.order.dot, key)
+			}
+			if at := r.keyIndex(key); shown == nil && least != nil && len(r.shadow.collected[at]) == 0 &&
+				!slices.ContainsFunc(r.shadow.byKey[at], func(dot causal.Dot) bool {
+					w := r.shadow.lookup(dot)
+					gone := r.plan[w.operation].Op == wire.OpDelete || r.expires(w) != 0 && r.expires(w) <= o.token.Clock
+					return gone && w.order.compare(least.order) >= 0 && covers(w)
+				}) {
+				return fmt.Errorf("a page leaves out %s, and its token covers no deletion after %s", key, least.order.dot)
+			}
+			return nil
+		})
+	},
+})
+
+var _ = listingsRules.define(rule{
+	name: "listing.is_closed", spec: 35, scenario: "listing", at: atPage, trusting: true,
+	says: "A page shows the writes that its values follow, in any shard, or says that it is torn.",
+	check: func(r *run, o *observation) error {
+		if o.response.Reason == tornPage {
+			return nil
+		}
+		err := r.eachOnPage(o, func(key int) *write { return r.shadow.latest(key, o.token.Vector) }, notOlder)
+		if err != nil {
+			return fmt.Errorf("a page lacks what another key on it follows: %w", err)
+		}
+		return nil
+	},
+})
+
+var _ = listingsRules.define(rule{
+	name: "watch.tells_what_expired", spec: 35, scenario: "listing", at: atPage,
+	says: "A subscriber hears of every key that expires, unless the key was written again or is lost.",
+	check: func(r *run, o *observation) error {
+		if r.plan[o.number].Kind != ofChanges {
+			return nil
+		}
+		list, _, _ := r.listed(o.response)
+		for _, l := range list {
+			if at := r.expires(l.w); at != 0 && at <= o.response.Clock && !r.isReplaced(l.key, l.w) && !r.shadow.lost(l.w.order.dot) {
+				return fmt.Errorf("nobody has told that %s expired at %s, and it is told what did until %s", l.key, at, hlc.Time(o.response.Clock))
+			}
+		}
+		return nil
+	},
+})
+
+// isReplaced tells whether a key was written again.
+func (r *run) isReplaced(key string, w *write) bool {
+	return slices.ContainsFunc(r.shadow.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
+		return r.shadow.lookup(dot).order.compare(w.order) > 0
+	})
+}
+
+var _ = listingsRules.define(rule{
+	name: "part.has_what_is_wanted", spec: 35, scenario: "listing", at: atPart, weight: lesser,
+	says: "An owner sends no more keys than requested, and no change that the subscriber knows. It ends a wait for " +
+		"a change early only when it stops.",
+	check: func(r *run, o *observation) error {
+		part, err := wire.ReadPart(o.response.Value)
+		if err != nil {
+			return err
+		}
+		since, keys, fresh := o.question.Since, 0, 0
+		for e, ok := part.Next(); ok; e, ok = part.Next() {
+			keys++
+			if since == nil {
+				continue
+			}
+			w := r.shadow.lookup(e.Dot)
+			switch {
+			case !since.Vector.Covers(e.Dot) && !r.shadow.newest.Retired(e.Dot.Replica, since.Epoch):
+				fresh++
+			case w != nil && r.expires(w) <= since.Expired:
+				return fmt.Errorf("%s is told of %s, %s, and has known that", r.names[o.server.index], e.Key, e.Dot)
+			}
+		}
+		most := o.server.settings.Limits.Changes
+		switch {
+		case since == nil && keys > r.plan[o.number].Count:
+			return fmt.Errorf("a part has %s, and the page is to have %d at most", words.Counted(keys, "key"), r.plan[o.number].Count)
+		case most != 0 && fresh > most && len(o.question.Keys) == 0:
+			return fmt.Errorf("a part tells of %s that have changed, and a step may look at %d", words.Counted(fresh, "key"), most)
+		case since != nil && since.Wait && keys == 0 && part.Last && o.waited < netsim.Time(o.server.settings.DependencyWait)/4 &&
+			!r.answererStops(o.server):
+			return fmt.Errorf("%s waits for a change, and is told too early that there is none", r.names[o.server.index])
+		}
+		return nil
+	},
+})
+
+// answererStops tells whether the part that a server has just got was made by a process that is to end.
+func (r *run) answererStops(s *server) bool {
+	if _, passed := received[*wire.Reply](r); passed {
+		return slices.ContainsFunc(r.servers, func(other *server) bool {
+			return other != nil && other.life == r.received.From && other.stopping.asked
+		}) || s.stopping.asked
+	}
+	return s.stopping.asked
+}
+
+var _ = listingsRules.define(rule{
+	name: "refusal.is_true", spec: 28, at: atReplies, weight: lesser,
+	says: "No refusal says falsely that a node runs an earlier release, or that no other node can list the keys.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		for i := range r.output.Replies {
+			reason := r.output.Replies[i].Reason
+			if strings.Contains(reason, "runs an earlier release") && strings.Contains(reason, "update it") {
+				return errors.New("a node is said to run an earlier release, and does not: " + reason)
+			}
+			if _, passed := received[*wire.Reply](r); passed || s.adopted == nil || !strings.Contains(reason, "no other node can list") {
+				continue
+			}
+			at := s.adopted.Shard(r.output.Replies[i].Shard)
+			for _, member := range at.Serving {
+				if s.adopted.Members[member].Life != s.life && s.machine.Up(member) {
+					return fmt.Errorf("%s is up and has not been asked: %s", s.adopted.Members[member].Address, reason)
+				}
+			}
+		}
+		return nil
+	},
+})
+
+// eachOnPage compares what a page says of each key in its range with what it has to know of it at least. gone is the newest
+// write that explains why the key is not there.
+func (r *run) eachOnPage(o *observation, least func(key int) *write, judge func(key string, least, shown, gone *write) error) error {
+	list, up, last := r.listed(o.response)
+	for i, key := range r.keys {
+		if key <= r.pageAfter(o.number) || !last && key > up || !r.plan[o.number].isAbout(key) {
+			continue
+		}
+		var shown, gone *write
+		if at := slices.IndexFunc(list, func(l listed) bool { return l.key == key }); at >= 0 {
+			shown = list[at].w
+		} else {
+			for _, dot := range r.shadow.byKey[i] {
+				w := r.shadow.lookup(dot)
+				deleted := r.plan[w.operation].Op == wire.OpDelete || r.expires(w) != 0 && r.expires(w).Millis() <= r.shadow.clock
+				if deleted && (gone == nil || gone.order.compare(w.order) < 0) {
+					gone = w
+				}
+			}
+		}
+		if err := judge(key, least(i), shown, gone); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// notOlder tells whether a page shows less of a key than it has to know.
+func notOlder(key string, least, shown, gone *write) error {
+	switch {
+	case least == nil:
+		return nil
+	case shown != nil && shown.order.compare(least.order) < 0:
+		return fmt.Errorf("it shows the value that %s gave to %s, which %s had replaced", shown.order.dot, key, least.order.dot)
+	case shown == nil && (gone == nil || gone.order.compare(least.order) < 0):
+		return fmt.Errorf("it leaves out %s, which %s wrote and nobody has deleted", key, least.order.dot)
+	}
+	return nil
+}

@@ -1,0 +1,405 @@
+package kvsim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Members: nodes join, lose their disks and leave, and all writes count that a member still holds.
+const membersRules promise = "members"
+
+// quest is whom a server has been told of, while it belongs to no store.
+type quest struct {
+	left  []string    // members that it has not asked since
+	since netsim.Time // when it was told
+	most  netsim.Time // how long it may take to ask them
+}
+
+var _ = membersRules.define(rule{
+	name: "search.asks_all_members", spec: 19, at: atStep,
+	says: "A node that learns that it is no member goes on to ask all members, whatever its VIEW names.",
+	check: func(r *run, o *observation) error {
+		s, now := o.server, r.world.Now()
+		if s.adopted != nil {
+			return nil
+		}
+		q := ofProcess[quest](s)
+		if s.former != nil {
+			q.left = nil
+		}
+		for i := range r.output.Sends {
+			if _, ok := r.output.Sends[i].Message.Body.(*wire.Hello); ok {
+				q.left = slices.DeleteFunc(q.left, func(address string) bool { return address == r.output.Sends[i].To })
+			}
+		}
+		beat := netsim.Time(s.settings.HeartbeatInterval)
+		if o.server.input.Full || s.times.gap > 2*beat {
+			q.since = now
+		}
+		if len(q.left) > 0 {
+			if now-q.since > q.most {
+				return fmt.Errorf("%s looks for its store, and has not asked %s for %s, of whom it was told", r.names[s.index], q.left[0], seconds(now-q.since))
+			}
+			return nil
+		}
+		if c := r.toldOf(); c != nil {
+			for i := range c.Members {
+				if c.Members[i].Address != r.names[s.index] {
+					q.left = append(q.left, c.Members[i].Address)
+				}
+			}
+			q.since, q.most = now, 3*beat
+			if slices.Contains(r.output.Probes, core.ProbeStartedOver) { // it asks at once, and before anybody tells it more
+				q.most = beat / 2
+			}
+		}
+		return nil
+	},
+})
+
+// toldOf is the configuration by which a server learns in a step that it is no member; nil if it does not.
+func (r *run) toldOf() *view.Configuration {
+	learns := slices.Contains(r.output.Probes, core.ProbeStartedOver) || slices.Contains(r.output.Probes, core.ProbeExcluded) ||
+		slices.ContainsFunc(r.output.Sends, func(s core.Send) bool { _, ok := s.Message.Body.(*wire.Enter); return ok })
+	if r.received == nil || !learns {
+		return nil
+	}
+	var encoded []byte
+	switch b := r.received.Body.(type) {
+	case *wire.Welcome:
+		encoded = b.Store
+	case *wire.Configuration:
+		encoded = b.Encoded
+	default:
+		return nil
+	}
+	reader := codec.NewReader(encoded)
+	return view.ReadConfiguration(&reader)
+}
+
+var _ = membersRules.define(rule{
+	name: "place.is_taken_once", spec: 19, scenario: "membership", at: atSituation,
+	says: "A life whose disk has forgotten the store does not take its place there again.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		if s.adopted != nil && slices.Contains(r.output.Probes, core.ProbeJoined) && s.adopted.HasReported(s.life) {
+			return fmt.Errorf("%s takes the place of its life in the store with nothing on its disk, and has told of it before", r.names[s.index])
+		}
+		return nil
+	},
+})
+
+var _ = membersRules.define(rule{
+	name: "leaver.hands_over", spec: 19, scenario: "membership", at: atEntry,
+	says: "A member leaves only when it has no replica id and no vote left, unless an entry declares its life over.",
+	check: func(_ *run, o *observation) error {
+		for i := range o.before.Members {
+			m := &o.before.Members[i]
+			if m.Life == 0 || o.after.MemberOf(m.Life) >= 0 || endedBy(o.entry, m.Life, o.before) {
+				continue
+			}
+			unseat, _ := o.entry.(view.Unseat)
+			if !m.Leaving || !m.Unseated && unseat.Life != m.Life || slices.ContainsFunc(o.after.Assignments, func(a view.Assignment) bool { return a.Life == m.Life }) {
+				return fmt.Errorf("entry %d ends life %s, which was to hand over first", o.after.Index, m.Life)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = membersRules.define(rule{
+	name: "leaver.is_waited_for", spec: 19, scenario: "membership", at: atSituation,
+	says: "A leaving member that falls silent is expelled only after a time-out.",
+	check: func(r *run, o *observation) error {
+		c, s := o.server.adopted, o.server
+		if c == nil || !slices.Contains(r.output.Probes, core.ProbeLeaverSilent) {
+			return nil
+		}
+		longest := time.Duration(-1)
+		for i := range c.Members {
+			if c.Members[i].Leaving {
+				longest = max(longest, s.machine.Silent(i))
+			}
+		}
+		if longest < 0 || longest >= s.settings.ForwardTimeout {
+			return nil
+		}
+		return fmt.Errorf("%s has a member deleted that is to hand over what it holds, and was silent for %s only", r.names[s.index], seconds(netsim.Time(longest)))
+	},
+})
+
+var _ = membersRules.define(rule{
+	name: "owner.is_not_the_last", spec: 19, scenario: "membership", at: atEntry,
+	says: "A deletion never takes the last member of a shard, its last owner, or its last owner that is up.",
+	check: func(_ *run, o *observation) error {
+		request, _ := o.entry.(view.Request)
+		remove, ok := request.Operation.(view.Remove)
+		at := o.before.MemberAt(remove.Address)
+		if !ok || at < 0 || o.before.Members[at].Life == 0 || o.before.Members[at].Leaving {
+			return nil
+		}
+		life := o.before.Members[at].Life
+		if still := o.after.MemberOf(life); still >= 0 && !o.after.Members[still].Leaving {
+			return nil
+		}
+		inForce := func(a *view.Assignment) bool { return a.Stage != view.Closed && !a.Target }
+		down := func(life view.LifeID) bool { return slices.Contains(remove.Down, life) }
+		var own *view.Assignment
+		for i := range o.before.Assignments {
+			if a := &o.before.Assignments[i]; a.Life == life && inForce(a) {
+				own = a
+			}
+		}
+		if own == nil {
+			return nil
+		}
+		for i := range o.before.Assignments {
+			a := &o.before.Assignments[i]
+			if a.Life != life && a.Shard == own.Shard && inForce(a) && (own.Stage != view.Serving || a.Stage == view.Serving && (down(life) || !down(a.Life))) {
+				return nil
+			}
+		}
+		return fmt.Errorf("entry %d deletes %s, which leaves shard %s to nobody", o.after.Index, remove.Address, own.Shard)
+	},
+})
+
+// leaverPatience is how long a deletion may take while nothing happens but that nodes are away: they have to be silent for
+// a while, and the others to get what the leaving one holds.
+const leaverPatience = 15 * netsim.Second
+
+// leavers are since when members are to leave, by address.
+type leavers map[string]netsim.Time
+
+var _ = membersRules.define(rule{
+	name: "deletion.waits_for_nobody_absent", spec: 19, scenario: "replaced", at: atHeal,
+	says: "A deletion is over within 15 s though a member is absent, if the others hold everything.",
+	only: func(s *Scenario) bool { return s.Replaces },
+	notes: notes{atChange: func(r *run, _ *observation) {
+		kept, c := ofRun[leavers](r), r.shadow.newest
+		before := *kept
+		*kept = nil
+		for i := range c.Members {
+			if m := &c.Members[i]; m.Leaving {
+				put(kept, m.Address, cmp.Or(before[m.Address], r.world.Now()))
+			}
+		}
+	}},
+	check: func(r *run, _ *observation) error {
+		since, c := r.scenario.ChaosEnd-leaverPatience, r.shadow.newest
+		absent, calm := r.absent(since)
+		if !calm || c == nil || !r.decides(absent) {
+			return nil
+		}
+		serves := func(member int) bool { return !absent.Has(r.serverAt(c.Members[member].Address)) }
+		for server, name := range r.names[:len(r.servers)] {
+			if at := (*ofRun[leavers](r))[name]; at != 0 && at < since && !absent.Has(netsim.NodeID(server)) && slices.ContainsFunc(c.Shards[0].Serving, serves) {
+				return fmt.Errorf("%s was deleted at %s and is still a member at %s, though others serve its shard", name, seconds(at), seconds(r.world.Now()))
+			}
+		}
+		return nil
+	},
+})
+
+// absent tells who has been away since a moment, until the world healed; calm is false if anything else has happened
+// since, as somebody's return, or if somebody is cut off from some only.
+func (r *run) absent(since netsim.Time) (nodes netsim.NodeSet, calm bool) {
+	for _, f := range r.world.Faults() {
+		switch kind := f.Effect.Kind; {
+		case kind == 0 || f.Ended != 0 && f.Ended <= since:
+		case f.Ended != 0 && f.Ended < r.scenario.ChaosEnd:
+			return nodes, false
+		case f.Began <= since && (kind == netsim.Crash || kind == netsim.Kill || kind == netsim.Isolate && f.Effect.Peers == 0):
+			nodes |= f.Effect.Nodes
+		default:
+			return nodes, false
+		}
+	}
+	return nodes, true
+}
+
+// decides tells whether the store has a leader, and a majority of its voters, without those who are absent.
+func (r *run) decides(absent netsim.NodeSet) bool {
+	return slices.ContainsFunc(r.servers, func(s *server) bool {
+		if s == nil || absent.Has(s.id()) {
+			return false
+		}
+		f := s.machine.Figures()
+		return f.Leader == r.names[s.index] && 2*f.VotersUp > f.Voters
+	})
+}
+
+var _ = membersRules.define(rule{
+	name: "final.is_the_last_write", spec: 20, scenario: "membership", at: atChange, trusting: true,
+	says: "The final of a closed replica id is the number of its last write. The final of a dead one is no higher.",
+	check: func(r *run, o *observation) error {
+		c := r.shadow.newest
+		for i := range c.Assignments {
+			a := &c.Assignments[i]
+			was := o.before.Assignment(a.Replica)
+			if a.Stage != view.Closed || !a.Fixed || was != nil && was.Fixed {
+				continue
+			}
+			made := r.shadow.made(a.Replica)
+			if a.Dead {
+				for k := range a.Finals {
+					if a.Finals[k].Seq > made {
+						return fmt.Errorf("of the dead replica %d, %s are said to count, it made %d", a.Replica, words.Counted(int(a.Finals[k].Seq), "write"), made)
+					}
+				}
+				continue
+			}
+			slot, _ := a.Slots.First()
+			if final := a.Final(slot); final != made {
+				return fmt.Errorf("replica %d is said to have made %s, it made %d", a.Replica, words.Counted(int(final), "write"), made)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = membersRules.define(rule{
+	name: "final.counts_all_copies", spec: 20, scenario: "membership", at: atChange, trusting: true,
+	says: "The final of a dead replica id includes every write that a member holds.",
+	check: func(r *run, o *observation) error {
+		c := r.shadow.newest
+		for i := range c.Assignments {
+			a := &c.Assignments[i]
+			was := o.before.Assignment(a.Replica)
+			if !a.Dead || !a.Fixed || was != nil && was.Fixed {
+				continue
+			}
+			for j, s := range r.servers {
+				if s == nil || c.MemberOf(s.life) < 0 || s.wiped() {
+					continue
+				}
+				have := s.machine.Have()
+				if !r.world.Up(s.id()) { // what it had not synced is gone
+					have = s.synced
+				}
+				for _, own := range c.AssignmentsOf(s.life) {
+					if err := withinFinals(have.Within(&own.Slots), a); err != nil && own.Born < a.Round {
+						return fmt.Errorf("%s: %w", r.names[j], err)
+					}
+				}
+			}
+		}
+		return nil
+	},
+})
+
+var _ = membersRules.define(rule{
+	name: "have.within_finals", spec: 20, scenario: "membership", at: atCover, trusting: true,
+	says: "No node covers more writes of a dead replica id than its final.",
+	check: func(r *run, o *observation) error {
+		c, have := o.server.machine.Configuration(), o.server.machine.Have()
+		if c == nil {
+			return nil
+		}
+		for i := range c.Assignments {
+			a := &c.Assignments[i]
+			if !a.Dead || !a.Fixed {
+				continue
+			}
+			if err := withinFinals(have, a); err != nil {
+				return fmt.Errorf("%s: %w", r.names[o.server.index], err)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = membersRules.define(rule{
+	name: "final.is_told_by_who_knows", spec: 20, scenario: "membership", at: atEntry,
+	says: "A final comes from the life of its replica id. If that life is over, it comes from all members that may " +
+		"hold its writes.",
+	check: func(_ *run, o *observation) error {
+		for i := range o.after.Assignments {
+			a := &o.after.Assignments[i]
+			was := assignmentOf(o.before, a.Replica)
+			switch {
+			case !a.Fixed || was == nil || was.Fixed && was.Dead == a.Dead && was.Round == a.Round:
+				continue // nothing new
+			case len(a.Finals) == 0 && (was.Fixed && len(was.Finals) == 0 || was.Stage != view.Serving && was.Stage != view.Closed):
+				continue // it never wrote
+			}
+			var err error
+			if a.Dead {
+				err = finalOfTheDead(o, a)
+			} else {
+				err = finalOfTheLiving(o, a)
+			}
+			if err != nil {
+				return fmt.Errorf("entry %d settles what replica id %d wrote: %w", o.after.Index, a.Replica, err)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = membersRules.define(rule{
+	name: "final.opens_at_a_death", spec: 20, scenario: "membership", at: atEntry,
+	says: "A death reopens the finals of earlier deaths in the same slots: the dead member may have been the only " +
+		"holder of a write.",
+	check: func(_ *run, o *observation) error {
+		for i := range o.before.Assignments {
+			lost := &o.before.Assignments[i]
+			if o.before.HasEnded(lost.Life) || !o.after.HasEnded(lost.Life) {
+				continue
+			}
+			for k := range o.after.Assignments {
+				a := &o.after.Assignments[k]
+				was := assignmentOf(o.before, a.Replica)
+				if a.Dead && a.Slots.Intersects(&lost.Slots) && a.Round != o.after.Epoch && !(was != nil && was.Fixed && len(was.Finals) == 0) {
+					return fmt.Errorf("entry %d ends life %s, and nobody is asked what is left of replica id %d", o.after.Index, lost.Life, a.Replica)
+				}
+			}
+		}
+		return nil
+	},
+})
+
+// sources is what a process knows of the slots that it has in full.
+type sources struct {
+	complete shard.Set              // before the step
+	gave     map[view.LifeID]uint64 // in which epoch a member has given it a whole copy
+}
+
+var _ = membersRules.define(rule{
+	name: "slot.begins_with_all_that_is_left", spec: 20, scenario: "forgetting", at: atSituation,
+	says: "The first owner of a slot that no member serves has asked all members that may hold some of it.",
+	notes: notes{
+		atInput: func(_ *run, o *observation) { ofProcess[sources](o.server).complete = o.server.machine.Complete() },
+		atReceive: func(r *run, o *observation) {
+			if state, ok := received[*wire.State](r); ok && state.Last {
+				put(&ofProcess[sources](o.server).gave, r.received.From, r.received.Epoch)
+			}
+		},
+	},
+	check: func(r *run, o *observation) error {
+		s := o.server
+		if s.adopted == nil || !slices.Contains(r.output.Probes, core.ProbeStartedEmpty) {
+			return nil
+		}
+		known, complete := ofProcess[sources](s), s.machine.Complete()
+		begun := complete.Minus(&known.complete)
+		for i := range s.adopted.Assignments {
+			a := &s.adopted.Assignments[i]
+			member := s.adopted.MemberOf(a.Life)
+			if member < 0 || a.Life == s.life || !a.Slots.Intersects(&begun) || s.machine.Up(member) || known.gave[a.Life] == s.adopted.Epoch {
+				continue
+			}
+			return fmt.Errorf("%s begins slots with what is left, and has not heard what %s holds, which is down", r.names[s.index], s.adopted.Members[member].Address)
+		}
+		return nil
+	},
+})

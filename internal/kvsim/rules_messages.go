@@ -1,0 +1,363 @@
+package kvsim
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Messages: each one has one meaning, one receiver and a purpose, and a quiet store stays quiet.
+const messagesRules promise = "messages"
+
+var _ = messagesRules.define(rule{
+	name: "message.is_for_one_life", spec: 11, at: atReceive,
+	says: "A node neither answers nor applies a message for one of its earlier lives.",
+	check: func(r *run, o *observation) error {
+		if r.received.To == o.server.formerLife {
+			return nil
+		}
+		name := r.names[o.server.index]
+		switch b := r.received.Body.(type) {
+		case *wire.Forward:
+			if r.answers(func(body wire.Body) bool { reply, ok := body.(*wire.Reply); return ok && reply.Counter == b.Counter }) {
+				return fmt.Errorf("%s answers forward %d, which was for a life before", name, b.Counter)
+			}
+		case *wire.Pull:
+			if r.answers(func(body wire.Body) bool { _, ok := body.(*wire.State); return ok }) {
+				return fmt.Errorf("%s answers a pull, which was for a life before", name)
+			}
+		case *wire.Batch:
+			if last := (causal.Dot{Replica: b.Replica, Seq: b.To}); coversAnywhere(o.server.machine.Have(), last) && !coversAnywhere(o.server.have, last) {
+				return fmt.Errorf("%s takes writes up to %s, which were for a life before", name, last)
+			}
+		default:
+		}
+		return nil
+	},
+})
+
+func coversAnywhere(have causal.Coverage, dot causal.Dot) bool {
+	return slices.ContainsFunc(have, func(p causal.Part) bool { return p.Vector.Covers(dot) })
+}
+
+var _ = messagesRules.define(rule{
+	name: "message.stays_as_it_is", spec: 11, scenario: "limited", at: atStep,
+	says: "Neither the sender nor the receiver changes a message afterwards.",
+	only: func(s *Scenario) bool { return s.Varies },
+	check: func(r *run, o *observation) error {
+		for _, t := range o.server.shell.frames {
+			if r.buffers.scratch = wire.Append(r.buffers.scratch[:0], t.message); !bytes.Equal(r.buffers.scratch, t.frame) {
+				return fmt.Errorf("a message that %s got or sent in the step before this one, %s, has become %s", r.names[o.server.index],
+					describePacket(Packet{frame: t.frame}), describeMessage(t.message))
+			}
+		}
+		return nil
+	},
+})
+
+var _ = messagesRules.define(rule{
+	name: "message.has_one_encoding", spec: 11, at: atReceive, weight: lesser,
+	says: "A damaged message is refused, or encodes to exactly the damaged bytes. So do the entries and " +
+		"configurations inside. One message in 32 is tried.",
+	check: func(r *run, o *observation) error {
+		draw, ok := r.damages(o.server)
+		if !ok {
+			return nil
+		}
+		again := messageAgain
+		if instead := ofRun[decoding](r).again; instead != nil {
+			again = instead
+		}
+		r.buffers.scratch = wire.Append(r.buffers.scratch[:0], r.received)
+		noticed := oneEncoding(&draw, r.buffers.scratch, again, 2)
+		if nonsense := senseless(&draw, r.received); nonsense != nil {
+			if _, ok := again(wire.Append(nil, nonsense)); ok {
+				return fmt.Errorf("%s would take a message that says what nobody means, such as a write that does not follow itself", r.names[o.server.index])
+			}
+		}
+		switch b := r.received.Body.(type) {
+		case *wire.Propose:
+			noticed = noticed && oneEncoding(&draw, b.Entry, func(data []byte) ([]byte, bool) {
+				reader := codec.NewReader(data)
+				entry := view.ReadEntry(&reader)
+				if reader.Close() != nil {
+					return nil, false
+				}
+				return view.AppendEntry(nil, entry), true
+			}, damagedInside)
+		case *wire.Configuration:
+			noticed = noticed && oneEncoding(&draw, b.Encoded, configurationAgain, damagedInside)
+		case *wire.Welcome:
+			if b.Formed {
+				noticed = noticed && oneEncoding(&draw, b.Store, configurationAgain, damagedInside)
+			}
+		default:
+		}
+		if !noticed {
+			return fmt.Errorf("%s would take a message that was damaged on its way, and read it as another one than it is now", r.names[o.server.index])
+		}
+		return nil
+	},
+})
+
+var _ = messagesRules.define(rule{
+	name: "message.is_for_somebody_else", spec: 8, at: atSend, weight: lesser,
+	says: "No message between members is addressed to its sender, or to no life.",
+	check: func(r *run, o *observation) error {
+		for i := range r.output.Sends {
+			m := r.output.Sends[i].Message
+			if _, ok := m.Body.(*wire.Hello); !ok && (m.To == 0 || m.To == m.From) {
+				return fmt.Errorf("%s sends a message to %s, and nobody else is there", r.names[o.server.index], r.output.Sends[i].To)
+			}
+		}
+		return nil
+	},
+})
+
+// asking is what a message asks for, or tells without having been asked.
+type asking struct {
+	what string // "": it is not counted
+	of   uint64 // which one, if there are several at a time
+	most int    // from one node to another within a heartbeat interval, in one epoch: two or three times what is usual under faults
+}
+
+// askingOf tells what a message is for.
+func askingOf(m *wire.Message, c *view.Configuration) asking {
+	switch b := m.Body.(type) {
+	case *wire.Hello:
+		return asking{what: "who it is", most: 8}
+	case *wire.Enter:
+		return asking{what: "to be let in", most: 40} // each welcome is answered, and many may have been held back
+	case *wire.Pledge:
+		return asking{what: "to form the store", most: 40}
+	case *wire.Heartbeat:
+		return asking{what: "whether it is there", most: 20}
+	case *wire.Propose:
+		return asking{what: "to propose an entry", most: 8}
+	case *wire.Forward:
+		return asking{what: "to run a request", of: b.Request, most: 10}
+	case *wire.Pull:
+		switch {
+		case b.Boot == 0 && b.Full:
+			return asking{what: "for a copy", most: 16}
+		case b.Boot == 0:
+			return asking{what: "for what is missing", most: 16}
+		}
+		return asking{what: "for a part of a copy", of: b.Transfer<<32 ^ b.Cursor, most: 8}
+	case *wire.Holdings:
+		if b.Asked {
+			return asking{what: "what it holds", most: 20}
+		}
+	case *wire.Notice:
+		if b.Asked {
+			return asking{what: "what time it is", most: 40}
+		}
+	case *wire.Configuration:
+		if c != nil && c.MemberOf(m.To) >= 0 {
+			return asking{what: "to take a configuration", most: 12}
+		}
+	default:
+	}
+	return asking{}
+}
+
+// letter is a kind of messages that are counted together.
+type letter struct {
+	to    string
+	epoch uint64
+	asking
+}
+
+// mail counts what the process of a server has sent in a heartbeat interval.
+type mail struct {
+	interval netsim.Time // which one
+	sent     map[letter]int
+}
+
+var _ = messagesRules.define(rule{
+	name: "message.is_asked_seldom", spec: 8, at: atSend, weight: lesser,
+	says: "A node sends another node a bounded number of questions of each kind within a heartbeat interval, and " +
+		"one greeting in a step.",
+	check: func(r *run, o *observation) error {
+		m := ofProcess[mail](o.server)
+		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); m.sent == nil {
+			m.interval, m.sent = now, make(map[letter]int)
+		} else if now != m.interval {
+			m.interval = now
+			clear(m.sent)
+		}
+		for i := range r.output.Sends {
+			send := &r.output.Sends[i]
+			l := letter{send.To, send.Message.Epoch, askingOf(send.Message, o.server.adopted)}
+			if l.what == "" {
+				continue
+			}
+			if _, ok := send.Message.Body.(*wire.Hello); ok && slices.ContainsFunc(r.output.Sends[:i], func(before core.Send) bool {
+				_, again := before.Message.Body.(*wire.Hello)
+				return again && before.To == send.To
+			}) {
+				return fmt.Errorf("%s asks %s twice at once who it is", r.names[o.server.index], send.To)
+			}
+			if m.sent[l]++; m.sent[l] > l.most {
+				return fmt.Errorf("%s has asked %s %s %s within a heartbeat interval", r.names[o.server.index], send.To, l.what, words.Counted(m.sent[l], "time"))
+			}
+		}
+		return nil
+	},
+})
+
+// part is a part of a copy, by the number of that and by where it begins.
+type part struct{ transfer, cursor uint64 }
+
+// partsCame is when the parts of copies came to a process that had room for them.
+type partsCame map[part]netsim.Time
+
+var _ = messagesRules.define(rule{
+	name: "message.serves_a_purpose", spec: 8, scenario: "membership", at: atSend, weight: lesser,
+	says: "A node sends requests and writes only to members that it takes for up. It proposes no entry without " +
+		"effect, asks for no part of a copy twice, and begins one full copy at a time.",
+	notes: notes{atReceive: func(r *run, o *observation) {
+		s := o.server
+		b, ok := received[*wire.State](r)
+		if !ok || s.input.Memory == core.MemoryFull || s.adopted == nil || r.received.Epoch != s.adopted.Epoch || s.machine.Full(s.adopted.MemberOf(s.life)) {
+			return
+		}
+		came, asked := ofProcess[partsCame](s), b.Asked
+		if b.First { // whatever was asked for: a source that has restarted begins anew
+			maps.DeleteFunc(*came, func(p part, _ netsim.Time) bool { return p.transfer == b.Transfer })
+			asked = 0
+		}
+		put(came, part{b.Transfer, asked}, r.world.Now())
+	}},
+	check: func(r *run, o *observation) error {
+		s, c := o.server, o.server.adopted
+		if c == nil || c != s.former {
+			return nil // what went out before this step got its configuration was right then
+		}
+		copied, noticed := uint64(0), slices.Contains(r.output.Probes, core.ProbePeerDown) // perhaps after it had sent something
+		for i := range r.output.Sends {
+			send := &r.output.Sends[i]
+			name, what := r.names[s.index], ""
+			switch b := send.Message.Body.(type) {
+			case *wire.Forward:
+				what = "a request"
+			case *wire.Batch:
+				what = "a write"
+			case *wire.Pull:
+				what = "a question for a copy"
+				if at, came := (*ofProcess[partsCame](s))[part{b.Transfer, b.Cursor}]; came && at < s.times.stepped {
+					return fmt.Errorf("%s asks again for a part of copy %d that has come", name, b.Transfer)
+				}
+				if b.Full && b.Boot == 0 {
+					if copied != 0 && copied != b.Transfer {
+						return fmt.Errorf("%s begins two copies of everything at once, and can use one", name)
+					}
+					copied = b.Transfer
+				}
+			case *wire.Propose:
+				what = "an entry to propose"
+				reader := codec.NewReader(b.Entry)
+				if next, _ := c.Apply(c.Index+1, view.ReadEntry(&reader)); next == c {
+					return fmt.Errorf("%s wants an entry proposed that would change nothing", name)
+				}
+			default:
+				continue
+			}
+			if member := c.MemberOf(send.Message.To); !noticed && member >= 0 && !s.machine.Up(member) && s.machine.Silent(member) > s.settings.SuspectAfter {
+				return fmt.Errorf("%s sends %s %s, which it takes for down", name, send.To, what)
+			}
+		}
+		return nil
+	},
+})
+
+// echo is the last line of a log, and how many times it came in a row.
+type echo struct {
+	line   string
+	times  int
+	at     netsim.Time
+	thrice string // a line of the latest step that came for the third time
+}
+
+func (s *echo) add(line string, now netsim.Time, beat time.Duration) {
+	if line != s.line || now-s.at > netsim.Time(beat)*3/2 {
+		s.times = 0
+	}
+	s.line, s.at = line, now
+	if s.times++; s.times > 2 {
+		s.thrice = line
+	}
+}
+
+var _ = messagesRules.define(rule{
+	name: "log.goes_on", spec: 8, at: atLog, weight: lesser,
+	says: "No node logs the same line three times in a row, each within one and a half heartbeat intervals.",
+	notes: notes{atLog: func(r *run, o *observation) {
+		said := ofProcess[echo](o.server)
+		said.thrice = ""
+		for _, line := range slices.Concat(r.output.Logs, r.output.Alarms) {
+			said.add(line, r.world.Now(), o.server.settings.HeartbeatInterval)
+		}
+	}},
+	check: func(r *run, o *observation) error {
+		if line := ofProcess[echo](o.server).thrice; line != "" {
+			return fmt.Errorf("%s says for the third time in a row: %s", r.names[o.server.index], line)
+		}
+		return nil
+	},
+})
+
+var _ = messagesRules.define(rule{
+	name: "world.is_quiet", spec: 8, at: atOverrun,
+	says: "A run stays within its number of events: messages do not breed messages.",
+	check: func(r *run, _ *observation) error {
+		if r.world.Events() > r.scenario.MaxEvents {
+			return fmt.Errorf("%d events by %s: messages breed messages", r.world.Events(), seconds(r.world.Now()))
+		}
+		return nil
+	},
+})
+
+// mostNaps is how often a node may wake up for nothing within a heartbeat interval once all is done.
+const mostNaps = 4
+
+// naps counts how often the process of a server wakes up for nothing.
+type naps struct {
+	interval  netsim.Time // which heartbeat interval it is
+	now, last int         // in it, and in the one before
+}
+
+var _ = messagesRules.define(rule{
+	name: "settled.nodes_sleep", spec: 8, at: atSettled,
+	says: "A settled node wakes up for nothing at most four times within a heartbeat interval.",
+	notes: notes{atTimer: func(r *run, o *observation) {
+		n := ofProcess[naps](o.server)
+		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); now != n.interval {
+			n.interval, n.last, n.now = now, n.now, 0
+		}
+		if out := &r.output; len(out.Sends)+len(out.Replies)+len(out.Records) == 0 {
+			n.now++
+		}
+	}},
+	check: func(r *run, _ *observation) error {
+		if r.crippled() || r.unfinished() {
+			return nil
+		}
+		for i, s := range r.servers {
+			if last := ofProcess[naps](s).last; r.isMember(i) && last > mostNaps {
+				return fmt.Errorf("nothing is left to do, and %s wakes up for nothing %s within a heartbeat interval", r.names[i], words.Counted(last, "time"))
+			}
+		}
+		return nil
+	},
+})

@@ -1,0 +1,167 @@
+package kvsim
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+var _ = breaks("reshard.has_enough_nodes", hasFewer)
+
+// hasFewer starts a reshard with one node.
+func hasFewer(r *run, o *observation) func() {
+	c := r.shadow.newest
+	if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started {
+		return nil
+	}
+	return replace(&c.Reshard.Require, c.Reshard.Require[:1])
+}
+
+var _ = breaks("reshard.is_refused_rightly", seesEnough)
+
+// seesEnough has somebody have asked for fewer shards than are refused.
+func seesEnough(r *run, o *observation) func() {
+	s, f := o.server, &r.fates[o.number]
+	if o.response.Outcome.Result != view.TooFew || s.times.stirred >= f.invoked || s.adopted == nil || s.times.epoch >= f.invoked {
+		return nil
+	}
+	return replace(&r.plan[o.number].Count, 0)
+}
+
+var _ = breaks("reshard.moves_the_fewest", movesMore, crowds)
+
+// crowds puts a member into another shard.
+func crowds(r *run, o *observation) func() {
+	c := r.shadow.newest
+	if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started || c.Reshard.Count != 2 || len(c.Reshard.Require)%2 != 0 {
+		return nil
+	}
+	a := c.Assignment(c.Reshard.Require[0])
+	return replace(&a.Shard, 3-a.Shard)
+}
+
+// movesMore starts a reshard with another layout than the one that is next to that of before.
+func movesMore(r *run, o *observation) func() {
+	c := r.shadow.newest
+	if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started {
+		return nil
+	}
+	if other := shard.Initial(c.Reshard.Count); shard.Moves(c.Layout, other) > c.Reshard.Moves {
+		return replace(&c.Target, other)
+	}
+	return nil
+}
+
+var _ = breaks("reshard.is_given_up", func(_ *run, o *observation) func() {
+	if s := o.server; ofProcess[pace](s).started != 0 && s.times.gap <= netsim.Time(s.settings.HeartbeatInterval) {
+		return replace(&ofProcess[pace](s).since, ofProcess[pace](s).since-3600*netsim.Second)
+	}
+	return nil
+})
+
+var _ = breaks("reshard.leaves_nothing_behind", func(_ *run, o *observation) func() {
+	if o.after.Reshard.Phase == view.Copying {
+		return nil
+	}
+	return replace(&o.after.Assignments[0].Target, true)
+})
+
+var _ = breaks("layout.waits_for_all", func(_ *run, o *observation) func() {
+	if o.before.Reshard.Phase != view.Copying || o.after.Reshard.Phase != view.Switched {
+		return nil
+	}
+	return replace(&assignmentOf(o.after, o.before.Reshard.Require[0]).Claimed, 0)
+})
+
+var _ = breaks("owner.has_copied_all", ofChanged(func(was, a *view.Assignment) func() {
+	if was.Stage != view.Learning || a.Stage != view.Serving && a.Stage != view.Prepared {
+		return nil
+	}
+	return replace(&a.Claimed, 0)
+}))
+
+var _ = breaks("learner.copies_anew", func(r *run, o *observation) func() {
+	if e, ok := o.entry.(view.Report); ok && o.server != nil && len(e.Ready) > 0 {
+		if a := assignmentOf(o.before, e.Ready[0]); a != nil && a.Stage == view.Learning && a.Since != a.Born && e.Epoch >= a.Since {
+			return replace(ofRun[fullCopies](r), nil)
+		}
+	}
+	return nil
+})
+
+var _ = breaks("report.counts_where_slots_stay", reportsMore)
+
+// reportsMore has a life tell of a replica id that nobody has.
+func reportsMore(_ *run, o *observation) func() {
+	i := slices.IndexFunc(o.after.Reports, func(r view.Reported) bool { return len(r.Have) > 0 })
+	if i < 0 {
+		return nil
+	}
+	have := o.after.Reports[i].Have.Clone()
+	have[0].Vector = have[0].Vector.Raise(causal.Dot{Replica: 1 << 30, Seq: 1})
+	return replace(&o.after.Reports[i].Have, have)
+}
+
+var _ = breaks("retired.is_inherited", func(_ *run, o *observation) func() {
+	if i := retiredIn(o); i >= 0 {
+		return replace(&o.before.Assignments[i].Stage, view.Serving)
+	}
+	return nil
+}, func(_ *run, o *observation) func() {
+	i := retiredIn(o)
+	if i < 0 || o.before.Assignments[i].Dead || o.after.HasEnded(o.before.Assignments[i].Life) || o.before.Assignments[i].Stage != view.Closed {
+		return nil
+	}
+	return replace(&o.before.Assignments[i].Round, 1<<40)
+})
+
+var _ = breaks("serving.holds_what_retired", retiredLater)
+
+// retiredLater puts something into the past of an owner that it has never seen.
+func retiredLater(r *run, o *observation) func() {
+	c := r.shadow.newest
+	if c.Epoch == o.before.Epoch || len(c.Retirements) == len(o.before.Retirements) {
+		return nil
+	}
+	for _, retired := range c.Retirements {
+		for seq := uint64(1); seq <= r.shadow.made(retired.Replica); seq++ {
+			dot := causal.Dot{Replica: retired.Replica, Seq: seq}
+			w := r.shadow.lookup(dot)
+			for i := range c.Assignments {
+				a := &c.Assignments[i]
+				s := r.servers[r.shadow.serverOf(a.Life)]
+				if a.Stage == view.Serving && a.Slots.Has(w.slot) && !r.shadow.lost(dot) && s.life == a.Life && !s.wiped() {
+					return replace(&w.order.clock, 1<<62)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+var _ = wrecks("settled.coverage_is_tidy", func(t *testing.T, r *run) {
+	s := r.servers[0]
+	c := s.machine.Configuration()
+	kept := c.AssignmentsOf(s.life)[0]
+	rest := shard.All()
+	rest = rest.Minus(&kept.Slots)
+	for slot := range shard.Slot(shard.Slots) {
+		if rest.Has(slot) {
+			kept.Slots.Add(slot) // nobody told it
+		}
+	}
+})
+
+var _ = breaks("audit.key_counts_are_right", ofAudit(wire.OpKeyCount, func(r *run, o *observation) func() {
+	return replace(&o.response.Count, ofRun[census](r).live[r.plan[o.number].Shard]+r.mostAdded()+1)
+}), ofAudit(wire.OpKeyCount, func(r *run, o *observation) func() {
+	if live := ofRun[census](r).live[r.plan[o.number].Shard]; live > 0 {
+		return replace(&o.response.Count, live-1)
+	}
+	return nil
+}), ofAudit(wire.OpKeyCount, func(r *run, o *observation) func() { return replace(&r.plan[o.number].Shard, 3) }))

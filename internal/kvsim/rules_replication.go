@@ -1,0 +1,468 @@
+package kvsim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/words"
+)
+
+// Replication: every write has one name and reaches all replicas, and a node has the writes that it
+// claims. Claims are judged slot by slot: a node may give up slots, and forget retired replica ids.
+const replicationRules promise = "replication"
+
+var _ = replicationRules.define(rule{
+	name: "dot.belongs_to_its_minter", spec: 8, at: atMint | atImport, weight: guard,
+	says: "A node writes only under its own replica id.",
+	check: func(r *run, o *observation) error {
+		life := o.server.machine.Life()
+		if of := r.shadow.replica(o.accepted.Dot.Replica); of == nil || of.life != life {
+			return fmt.Errorf("%s, life %s, made the write %s under a replica id that is not its own", r.names[o.server.index], life, o.accepted.Dot)
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "dot.is_an_owners", spec: 8, at: atMint | atImport, weight: guard,
+	says: "A node writes only in slots that it owns, by the configuration before or after the step.",
+	check: func(r *run, o *observation) error {
+		dot := o.accepted.Dot
+		for _, c := range []*view.Configuration{o.server.machine.Configuration(), o.server.former} {
+			if c == nil {
+				continue
+			}
+			if a := c.Assignment(dot.Replica); a != nil && a.Stage == view.Serving && a.Life == o.server.life && a.Slots.Has(o.minted.slot) {
+				return nil
+			}
+		}
+		return fmt.Errorf("%s writes %s as %s, but does not own slot %d", r.names[o.server.index], o.minted.key, dot, o.minted.slot)
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "dot.follows_a_request", spec: 8, at: atMint, weight: guard,
+	says: "A write comes from a client's request, at the node that the write names.",
+	check: func(r *run, o *observation) error {
+		number := int(o.accepted.Request) - 1
+		switch {
+		case number < 0 || number >= len(r.plan):
+			return fmt.Errorf("the write %s comes from a request, number %d, that nobody made", o.accepted.Dot, o.accepted.Request)
+		case !r.fates[number].delivered || !r.plan[number].Op.Writes():
+			return fmt.Errorf("the write %s comes from %s, which is no write that was delivered", o.accepted.Dot, r.plan[number].name())
+		case r.fates[number].life != o.accepted.Life:
+			return fmt.Errorf("the write %s comes from %s as asked of life %s, but it was asked of life %s", o.accepted.Dot, r.plan[number].name(),
+				o.accepted.Life, r.fates[number].life)
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "dot.is_new", spec: 8, at: atMint | atImport, trusting: true,
+	says:  "A dot names one write, and the writes of a replica id are numbered without gaps.",
+	check: func(r *run, o *observation) error { return r.shadow.admits(o.accepted.Dot) },
+})
+
+var _ = replicationRules.define(rule{
+	name: "write.is_sent_to_every_holder", spec: 22, at: atMint | atImport,
+	says: "The step that makes a write also sends it to all holders of its slot that are up, as the writer sees " +
+		"them.",
+	check: func(r *run, o *observation) error {
+		s, dot := o.server, o.accepted.Dot
+		c := s.adopted
+		if c == nil || c != s.former || slices.Contains(r.output.Probes, core.ProbePeerReturned) {
+			return nil // it is not known which configuration the write was made in, and who was up then
+		}
+		for i := range c.Assignments {
+			a := &c.Assignments[i]
+			member := c.MemberOf(a.Life)
+			if a.Life == s.life || a.Stage == view.Closed || member < 0 || !a.Slots.Has(o.minted.slot) || !s.machine.Up(member) {
+				continue
+			}
+			address := c.Members[member].Address
+			if !slices.ContainsFunc(r.output.Sends, func(send core.Send) bool {
+				batch, ok := send.Message.Body.(*wire.Batch)
+				return ok && send.To == address && batch.Replica == dot.Replica && batch.Slots.Has(o.minted.slot) &&
+					slices.ContainsFunc(batch.Writes, func(v store.Version) bool { return v.Dot == dot })
+			}) {
+				return fmt.Errorf("%s writes %s as %s and does not send that to %s, which is up and holds the slot", r.names[s.index], o.minted.key, dot, address)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "write.is_of_a_known_epoch", spec: 8, at: atReceive,
+	says: "A node takes a write only if it knows the epoch of that write.",
+	check: func(r *run, o *observation) error {
+		batch, ok := received[*wire.Batch](r)
+		if !ok || o.server.adopted == nil {
+			return nil
+		}
+		for i := range batch.Writes {
+			w := &batch.Writes[i]
+			if w.Context.Epoch() <= o.server.adopted.Epoch {
+				continue
+			}
+			if v := o.server.machine.Lookup(w.Key); v != nil && v.Dot == w.Dot {
+				return fmt.Errorf("%s takes %s, of epoch %d, and knows epoch %d", r.names[o.server.index], w.Dot, w.Context.Epoch(), o.server.adopted.Epoch)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "have.never_falls", spec: 8, at: atCover,
+	says: "A process keeps the writes that it covers, as long as they count.",
+	check: func(r *run, o *observation) error {
+		have := o.server.machine.Have()
+		if o.server.machine.Configuration() == nil {
+			return nil // its life has ended
+		}
+		if err := keeps(o.server.machine, o.server.have, have); err != nil {
+			return fmt.Errorf("%s covered %s and now covers %s: %w", r.names[o.server.index], inWords(o.server.have), inWords(have), err)
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "have.is_applied", spec: 8, at: atCover, trusting: true,
+	says: "A node holds every write that it covers, or a later write of that key.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		have := s.machine.Have()
+		for i := range have {
+			for _, dot := range have[i].Vector {
+				from := leastBefore(s.have, &have[i].Slots, dot.Replica)
+				if err := r.isApplied(s, &have[i].Slots, from, dot); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	},
+})
+
+// isApplied judges the writes of a replica beyond from up to a dot that fall into some slots.
+func (r *run) isApplied(s *server, slots *shard.Set, from uint64, dot causal.Dot) error {
+	for seq := from + 1; seq <= dot.Seq; seq++ {
+		covered := causal.Dot{Replica: dot.Replica, Seq: seq}
+		w := r.shadow.lookup(covered)
+		switch {
+		case w == nil:
+			return fmt.Errorf("%s covers %s, which nobody wrote", r.names[s.index], covered)
+		case !slots.Has(w.slot) || s.have.At(w.slot).Covers(covered):
+			continue
+		}
+		v := s.machine.Lookup(w.key)
+		switch {
+		case r.hasAtLeast(s, w):
+		case v == nil:
+			return fmt.Errorf("%s covers %s, a write of %s, but holds nothing for that key", r.names[s.index], covered, w.key)
+		default:
+			return fmt.Errorf("%s covers %s, a write of %s, but holds the older %s", r.names[s.index], covered, w.key, v.Dot)
+		}
+	}
+	return nil
+}
+
+var _ = replicationRules.define(rule{
+	name: "have.covers_what_is_held", spec: 8, at: atCover,
+	says: "After a copy, a node covers all versions that it holds.",
+	check: func(r *run, o *observation) error {
+		part, ok := received[*wire.State](r)
+		c := o.server.adopted
+		if !ok || !part.Last || c == nil {
+			return nil
+		}
+		for _, key := range r.keys {
+			v := o.server.machine.Lookup(key)
+			if v == nil || c.Assignment(v.Dot.Replica) == nil {
+				continue // nobody speaks any more of who has retired
+			}
+			if !o.server.machine.Have().At(shard.SlotOf(key)).Covers(v.Dot) {
+				return fmt.Errorf("%s has copied %s, a write of %s, and does not say that it has it", r.names[o.server.index], v.Dot, key)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "have.own_is_last_write", spec: 8, at: atCover, trusting: true,
+	says: "A node covers exactly its own writes, in every slot of their replica id.",
+	check: func(r *run, o *observation) error {
+		m := o.server.machine
+		c, have := m.Configuration(), m.Have()
+		if c == nil || r.shadow.newest.HasEnded(m.Life()) {
+			return nil // the store has given up what it held
+		}
+		for i := range c.Assignments {
+			a := &c.Assignments[i]
+			if a.Life != m.Life() {
+				continue
+			}
+			minted := r.shadow.made(a.Replica)
+			for j := range have {
+				if own := have[j].Vector.Get(a.Replica); have[j].Slots.Intersects(&a.Slots) && own != minted {
+					return fmt.Errorf("%s covers %d of the %s that it made as replica %d", r.names[o.server.index], own, words.Counted(int(minted), "write"), a.Replica)
+				}
+			}
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "message.tells_what_is_here", spec: 8, at: atSend,
+	says: "A heartbeat claims only writes that its sender has.",
+	check: func(r *run, o *observation) error {
+		c := o.server.adopted
+		if c == nil || c != o.server.former { // what it gave up in this step it had before
+			return nil
+		}
+		var last wire.Body
+		for i := range r.output.Sends {
+			beat, ok := r.output.Sends[i].Message.Body.(*wire.Heartbeat)
+			if !ok || last == wire.Body(beat) {
+				continue
+			}
+			last = beat
+			said := beat.Have.Clone().Forget(func(replica causal.ReplicaID) bool { return c.Assignment(replica) == nil })
+			if has := o.server.machine.Have(); !has.CoversAll(said) {
+				return fmt.Errorf("%s says that it has %s, and has %s", r.names[o.server.index], inWords(said), inWords(has))
+			}
+		}
+		return nil
+	},
+})
+
+// copying is what a life has got by copies.
+type copying struct {
+	transfer uint64
+	to       causal.Coverage // that the copy under way will cover
+	came     causal.Coverage // that the last installed copy covered
+}
+
+var _ = replicationRules.define(rule{
+	name: "copy.brings_nothing_twice", spec: 8, at: atSend,
+	says: "A node does not ask again for a write that a copy has brought.",
+	notes: notes{
+		atCover: func(r *run, o *observation) {
+			part, ok := received[*wire.State](r)
+			if !ok {
+				return
+			}
+			s, c := o.server, ofProcess[copying](o.server)
+			if part.First {
+				c.transfer, c.to = part.Transfer, part.To.CopyInto(c.to)
+			}
+			if part.Last && part.Transfer == c.transfer && !s.have.CoversAll(c.to) && s.machine.Have().CoversAll(c.to) {
+				c.came = c.to.CopyInto(c.came)
+			}
+		},
+		atAdopt: func(_ *run, o *observation) {
+			c, left := ofProcess[copying](o.server), o.server.slotsLeft()
+			c.came = c.came.Drop(&left)
+		},
+		atNewLife: func(_ *run, o *observation) { *ofProcess[copying](o.server) = copying{} },
+	},
+	check: func(r *run, o *observation) error {
+		s := o.server
+		for i := range r.output.Sends {
+			pull, ok := r.output.Sends[i].Message.Body.(*wire.Pull)
+			if !ok || pull.Full || pull.Boot != 0 || s.adopted == nil || pull.Transfer == ofProcess[copying](s).transfer {
+				continue // the answer came in the step in which it was asked for again
+			}
+			for _, part := range ofProcess[copying](s).came {
+				slot, ok := pull.Slots.First()
+				if !ok || !part.Slots.Contains(&pull.Slots) { // a question about more slots names what is held in all of them
+					continue
+				}
+				if again, lacks := s.adopted.Missing(slot, pull.Have, part.Vector); lacks {
+					return fmt.Errorf("%s has copied everything up to %s, and asks for all beyond %s: %s would come again",
+						r.names[s.index], part.Vector, pull.Have, again)
+				}
+			}
+		}
+		return nil
+	},
+})
+
+// transfer is the name of a copy: who asks for it, and its number there.
+type transfer struct {
+	by     view.LifeID
+	number uint64
+}
+
+// transfers is what is known of the copies of a run.
+type transfers struct {
+	asked map[transfer]*server   // by which process
+	lacks map[transfer]shard.Set // where it is to bring what is missing
+	begun map[transfer]*server   // which process gives it
+}
+
+var _ = replicationRules.define(rule{
+	name: "copy.is_of_one_source", spec: 8, at: atSend,
+	says: "A copy goes from one process to one process, in one epoch, and covers the same slots throughout.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		for i := range r.output.Sends {
+			m := r.output.Sends[i].Message
+			switch b := m.Body.(type) {
+			case *wire.Pull:
+				t, name := ofRun[transfers](r), transfer{m.From, b.Transfer}
+				if by := t.asked[name]; by != nil && by != s {
+					return fmt.Errorf("%s calls a copy number %d, as the process before it called another one", r.names[s.index], b.Transfer)
+				}
+				put(&t.asked, name, s)
+				if slots, goesOn := t.lacks[name]; goesOn && !b.Full && slots != b.Slots {
+					return fmt.Errorf("%s goes on with copy %d in other slots than those where something is missing", r.names[s.index], b.Transfer)
+				}
+				if !b.Full {
+					put(&t.lacks, name, b.Slots)
+				}
+			case *wire.State:
+				t, name := ofRun[transfers](r), transfer{m.To, b.Transfer}
+				if b.First {
+					put(&t.begun, name, s)
+				}
+				if t.begun[name] != s {
+					return fmt.Errorf("%s goes on with copy %d, which another process has begun", r.names[s.index], b.Transfer)
+				}
+				if pull, ok := received[*wire.Pull](r); ok && pull.Transfer == b.Transfer && r.received.Epoch != m.Epoch {
+					return fmt.Errorf("%s, in epoch %d, gives a copy to a node that asked in epoch %d", r.names[s.index], m.Epoch, r.received.Epoch)
+				}
+			default:
+			}
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "copy.mends_what_is_complete", spec: 8, at: atSend, trusting: true,
+	says: "A node asks for missing writes only in slots that it has once copied in full.",
+	check: func(r *run, o *observation) error {
+		if o.server.adopted != o.server.former {
+			return nil // it has asked before a copy was voided
+		}
+		complete := o.server.machine.Complete()
+		for i := range r.output.Sends {
+			if pull, ok := r.output.Sends[i].Message.Body.(*wire.Pull); ok && !pull.Full && pull.Boot == 0 && !complete.Contains(&pull.Slots) {
+				return fmt.Errorf("%s asks for what it lacks in slots that it has never copied", r.names[o.server.index])
+			}
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "slot.begins_anew", spec: 8, scenario: "membership", at: atStep,
+	says: "A node that gains a slot begins with a full copy, even if it had the slot before.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		if s.former == nil || s.adopted == s.former || s.adopted == nil || slices.Contains(r.output.Probes, core.ProbeStartedEmpty) {
+			return nil
+		}
+		var gained, kept shard.Set
+		for _, a := range s.adopted.AssignmentsOf(s.life) {
+			switch {
+			case a.Born <= s.former.Epoch || a.Stage != view.Learning:
+				kept = kept.Union(&a.Slots)
+			default:
+				gained = gained.Union(&a.Slots)
+			}
+		}
+		gained = gained.Minus(&kept)
+		if complete := s.machine.Complete(); gained.Intersects(&complete) {
+			return fmt.Errorf("%s gets slots, and takes what it had there before for all that there is", r.names[s.index])
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "settled.vectors_are_equal", spec: 2, at: atSettled, atRest: true,
+	says: "All holders of a slot cover the same writes there.",
+	check: func(r *run, _ *observation) error {
+		for i, s := range r.servers {
+			for j, other := range r.servers[:i] {
+				if r.isMember(i) && r.isMember(j) && !equalInCommon(s.machine.Have(), other.machine.Have()) {
+					return fmt.Errorf("%s and %s do not cover the same writes of what both hold: %s covers %s, %s covers %s",
+						r.names[i], r.names[j], r.names[i], inWords(s.machine.Have()), r.names[j], inWords(other.machine.Have()))
+				}
+			}
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "settled.vectors_are_complete", spec: 2, at: atSettled, trusting: true, atRest: true,
+	says: "Every write that counts has reached all holders of its slot.",
+	check: func(r *run, _ *observation) error {
+		for i, s := range r.servers {
+			if !r.isMember(i) {
+				continue
+			}
+			c, have := s.machine.Configuration(), s.machine.Have()
+			for j := range c.Assignments {
+				a := &c.Assignments[j]
+				if r.undecidable() && c.MemberOf(a.Life) >= 0 && r.isLost(&c.Members[c.MemberOf(a.Life)]) {
+					continue // nobody can say any more how many of them count
+				}
+				made := r.shadow.made(a.Replica)
+				for k := range have {
+					common := have[k].Slots.Intersect(&a.Slots)
+					slot, ok := common.First()
+					if !ok {
+						continue
+					}
+					need := c.Need(slot, causal.Dot{Replica: a.Replica, Seq: made})
+					if has := have[k].Vector.Get(a.Replica); has != need {
+						return fmt.Errorf("%s made %s as replica %d, %s has %d of them",
+							r.names[r.shadow.serverOf(a.Life)], words.Counted(int(made), "write"), a.Replica, r.names[i], has)
+					}
+				}
+			}
+		}
+		return nil
+	},
+})
+
+var _ = replicationRules.define(rule{
+	name: "settled.replicas_agree", spec: 7, at: atSettled, atRest: true,
+	says: "The replicas of a shard hold the same versions. After a disk has lied, they may differ in the keys of " +
+		"two writes with one dot.",
+	check: func(r *run, _ *observation) error {
+		var replicas []checker.Replica
+		for i, s := range r.servers {
+			if r.isMember(i) && s.machine.Shard() != 0 {
+				replicas = append(replicas, checker.Replica{Name: r.names[i], Shard: s.machine.Shard().String(), Entries: r.undisputed(r.entries(s))})
+			}
+		}
+		if len(replicas) == 0 && r.ruin() != "" {
+			return nil
+		}
+		agreement, err := checker.CheckAgreement(replicas)
+		if err != nil {
+			return err
+		}
+		if !agreement.OK() {
+			return explained(agreement.Explain)
+		}
+		return nil
+	},
+})

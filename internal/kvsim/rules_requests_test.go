@@ -1,0 +1,136 @@
+package kvsim
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+var _ = breaks("reply.answers_an_open_request", func(r *run, o *observation) func() {
+	return replace(&r.fates[o.number].replies, 1)
+}, func(r *run, o *observation) func() {
+	return replace(&r.fates[o.number].server, o.server.index+1)
+}, func(_ *run, o *observation) func() {
+	return replace(&o.response.ID, 1<<40)
+})
+
+var _ = breaks("reply.is_for_clients", func(_ *run, o *observation) func() {
+	return replace(&o.response.Status, wire.StatusWaiting)
+}, func(_ *run, o *observation) func() {
+	return replace(&o.response.Status, wire.StatusUncovered)
+})
+
+var _ = breaks("answer.needs_nobody_else", dependsOnNothing)
+
+// dependsOnNothing takes away what a request waits for at an owner.
+func dependsOnNothing(r *run, o *observation) func() {
+	slot, need := shard.SlotOf(r.plan[o.number].Key), &r.fates[o.number].need
+	c := o.server.machine.Configuration()
+	if c == nil || r.plan[o.number].Op != wire.OpGet || need.Epoch > c.Epoch || o.server.machine.Shard() != c.Layout.Owner(slot) {
+		return nil
+	}
+	return replace(&need.Vector, nil)
+}
+
+var _ = breaks("wait.is_bounded", func(_ *run, o *observation) func() { return replace(&o.server.settings.MaxWaiting, -1) })
+
+var _ = breaks("wait.ends_in_time", waitedSince, sleepsLonger)
+
+// sleepsLonger has the node woken long after a request should have ended.
+func sleepsLonger(r *run, o *observation) func() {
+	open := o.server.waits.open
+	if len(open) == 0 || r.plan[open[0].number].Op == wire.OpReshard {
+		return nil
+	}
+	return replace(&o.server.waits.wake, time.Hour)
+}
+
+// waitedSince lets a request wait for an hour more.
+func waitedSince(r *run, o *observation) func() {
+	open := o.server.waits.open
+	if len(open) == 0 || r.plan[open[0].number].Op == wire.OpReshard {
+		return nil
+	}
+	return replace(&open[0].since, open[0].since-time.Hour)
+}
+
+var _ = breaks("shard.is_down_when_it_says_so", func(r *run, o *observation) func() {
+	return ifJudged("shard.is_down_when_it_says_so", r, o, replace(&o.response.Status, wire.StatusShardDown))
+})
+
+var _ = breaks("forward.has_an_answer", func(r *run, o *observation) func() {
+	return ifJudged("forward.has_an_answer", r, o, replace(&r.output.Sends, nil))
+})
+
+var _ = breaks("reply.is_passed_on", func(r *run, o *observation) func() {
+	return ifJudged("reply.is_passed_on", r, o, replace(&r.output.Replies, nil))
+})
+
+var _ = breaks("forward.ends_at_an_owner", func(r *run, o *observation) func() {
+	if f := sent[*wire.Forward](r, -1); f != nil {
+		return ifJudged("forward.ends_at_an_owner", r, o, replace(&f.Message.Body.(*wire.Forward).Final, false))
+	}
+	return nil
+})
+
+var _ = breaks("forward.runs_once", func(r *run, o *observation) func() {
+	return replace(&r.shadow.dotOf[o.accepted.Request-1], causal.Dot{Replica: 1, Seq: 1})
+})
+
+var _ = breaks("forward.is_marked_with_its_write", func(r *run, o *observation) func() {
+	if r.fates[o.accepted.Request-1].life == o.server.life {
+		return nil
+	}
+	return replace(&o.server.ledger.pending, nil)
+})
+
+var _ = breaks("forward.stays_marked", func(r *run, o *observation) func() {
+	at := slices.IndexFunc(r.output.Records, func(record core.Record) bool { return record.Key[0] == recordExecuted })
+	if at < 0 {
+		return nil
+	}
+	key := string(r.output.Records[at].Key)
+	before := (*ofProcess[marks](o.server))[key]
+	(*ofProcess[marks](o.server))[key] = before + 1
+	return func() { (*ofProcess[marks](o.server))[key] = before }
+})
+
+var _ = breaks("write.comes_in_time", comesLate)
+
+// comesLate has the client of a write gone a second ago, where half of that is allowed.
+func comesLate(r *run, o *observation) func() {
+	f := &r.fates[o.minted.operation]
+	return all(replace(&r.scenario.GivenUp, netsim.Second/2), replace(&f.ending, expired), replace(&f.returned, r.world.Now()-netsim.Second))
+}
+
+var _ = breaks("write.beats_nothing_newer", beatsNewer)
+
+// beatsNewer has a write lose against one whose client had gone before.
+func beatsNewer(r *run, o *observation) func() {
+	for _, dot := range r.shadow.byKey[r.keyIndex(o.minted.key)] {
+		w := r.shadow.lookup(dot)
+		f := &r.fates[w.operation]
+		return all(replace(&r.scenario.GivenUp, 1), replace(&f.ending, unknown), replace(&f.returned, 0), replace(&w.order.clock, 1<<62))
+	}
+	return nil
+}
+
+var _ = wrecks("settled.every_operation_ended", func(_ *testing.T, r *run) { r.fates[7].ending = pending })
+
+var _ = wrecks("settled.nothing_waits", func(_ *testing.T, r *run) {
+	future := causal.Context{Epoch: 1, Clock: hlc.At(1), Vector: causal.Vector{{Replica: r.servers[1].machine.Replica(), Seq: 1 << 40}}}
+	token, _ := r.shadow.tokens.Append(nil, nil, future)
+	requestOf(r, 0, core.Request{ID: 1, Op: wire.OpGet, Key: owned(r, 0), Tokens: string(token)})
+})
+
+var _ = breaks("audit.every_question_is_answered", ofAudit(wire.OpGet, answersWith(wire.StatusUnsatisfied)),
+	ofAudit(wire.OpKeyCount, func(_ *run, o *observation) func() { return replace(&o.response, nil) }))
+
+var _ = wrecks("audit.is_finished", func(_ *testing.T, r *run) { r.clients[2].next-- })

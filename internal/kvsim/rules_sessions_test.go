@@ -1,0 +1,181 @@
+package kvsim
+
+import (
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+var _ = wrecks("causal", func(_ *testing.T, r *run) {
+	r.history.add(checker.Operation{Kind: checker.Read, Key: r.keys[0], Value: "never written", Version: "1.99999", Outcome: checker.Acknowledged}, 0, causal.Dot{})
+})
+
+var _ = breaks("read.follows_its_token", func(r *run, o *observation) func() {
+	read := o.response.Status == wire.StatusFound || o.response.Status == wire.StatusNotFound
+	if !read || r.isAudit(o.number) || r.shadow.latest(r.keyIndex(r.plan[o.number].Key), r.fates[o.number].need.Vector) == nil {
+		return nil
+	}
+	return replace(&o.response.Clock, 0)
+})
+
+var _ = breaks("answer.has_what_it_depends_on", func(r *run, o *observation) func() {
+	f, s := &r.fates[o.number], o.server
+	if !r.plan[o.number].Op.OnKey() || !o.response.Status.Succeeded() || f.forwarded || f.proxied || s.adopted != s.former || r.isImport(o.number) {
+		return nil
+	}
+	own := s.machine.Replica()
+	if a := s.adopted.Assignment(own); a == nil || !a.Slots.Has(shard.SlotOf(r.plan[o.number].Key)) {
+		return nil
+	}
+	return replace(&f.need.Vector, beyond(s.machine.Have().At(shard.SlotOf(r.plan[o.number].Key)), own))
+})
+
+var _ = breaks("token.is_readable", func(r *run, o *observation) func() {
+	if !r.shadow.founded {
+		return nil
+	}
+	var meant causal.Context
+	_, _, err := r.shadow.tokens.Merge(&meant, r.fates[o.number].token+"x", nil, nil)
+	return replace(&r.fates[o.number].unreadable, err)
+})
+
+var _ = breaks("answer.accepts_honest_tokens", func(_ *run, o *observation) func() {
+	return replace(&o.response.Status, wire.StatusBadToken)
+})
+
+var _ = breaks("token.is_refused_when_forged", func(r *run, o *observation) func() {
+	if _, ok := r.forges(o.number); !ok {
+		return nil
+	}
+	return replace(&ofRun[forgeries](r).knows, func(string) bool { return true })
+})
+
+var _ = breaks("answer.tells_the_truth", truthBreaches()...)
+
+func truthBreaches() []breach {
+	on := func(status wire.Status, falsify func(r *run, o *observation) func()) breach {
+		return func(r *run, o *observation) func() {
+			if o.response.Status != status || o.response.Dot == (causal.Dot{}) || !r.plan[o.number].Op.OnKey() {
+				return nil
+			}
+			return falsify(r, o)
+		}
+	}
+	return []breach{
+		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Value, []byte("false")) }),
+		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Dot, causal.Dot{}) }),
+		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Dot.Seq, 1<<40) }),
+		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Clock, o.response.Clock+1) }),
+		on(wire.StatusFound, func(r *run, o *observation) func() { return replace(&r.shadow.lookup(o.response.Dot).key, "other") }),
+		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Status, wire.StatusNotFound) }),
+		on(wire.StatusNotFound, func(_ *run, o *observation) func() { return replace(&o.response.Status, wire.StatusFound) }),
+		on(wire.StatusCreated, func(r *run, o *observation) func() {
+			return replace(&r.shadow.lookup(o.response.Dot).operation, o.number+1)
+		}),
+	}
+}
+
+var _ = breaks("answer.refused_did_not_run", func(r *run, o *observation) func() {
+	if r.shadow.dotOf[o.number] == (causal.Dot{}) {
+		return nil
+	}
+	return replace(&o.response.Status, wire.StatusOverloaded)
+})
+
+var _ = breaks("refusal.is_final", func(r *run, o *observation) func() {
+	return replace(&r.fates[o.accepted.Request-1].ending, refused)
+})
+
+var _ = breaks("token.is_request_and_version", tokenBreaches()...)
+
+func tokenBreaches() []breach {
+	on := func(falsify func(r *run, o *observation) func()) breach {
+		return func(r *run, o *observation) func() {
+			if !o.response.Status.Succeeded() || !r.plan[o.number].Op.OnKey() {
+				return nil
+			}
+			return falsify(r, o)
+		}
+	}
+	return []breach{
+		on(func(_ *run, o *observation) func() { return replace(&o.token.Clock, o.token.Clock+1) }),
+		on(func(r *run, o *observation) func() {
+			if r.shadow.lookup(o.response.Dot) == nil || r.fates[o.number].vanished { // a later epoch is fine where nothing is
+				return nil
+			}
+			return replace(&o.token.Epoch, o.token.Epoch+1)
+		}),
+		on(func(_ *run, o *observation) func() { return replace(&o.token.Vector, beyond(o.token.Vector, 1)) }),
+	}
+}
+
+var _ = breaks("clock.above_its_past", clockBreaches()...)
+
+func clockBreaches() []breach {
+	return []breach{
+		func(r *run, o *observation) func() { // not above the token
+			return replace(&r.fates[o.accepted.Request-1].need.Clock, o.minted.context.Clock)
+		},
+		func(r *run, o *observation) func() { // less than the token
+			return replace(&r.fates[o.accepted.Request-1].need.Vector, beyond(o.minted.context.Vector, 1))
+		},
+		func(r *run, o *observation) func() { // not above what it follows
+			for _, past := range o.minted.context.Vector {
+				if past != o.accepted.Dot {
+					return replace(&r.shadow.lookup(past).order.clock, o.minted.context.Clock)
+				}
+			}
+			return nil
+		},
+		func(_ *run, o *observation) func() { // it follows what nobody wrote
+			return replace(&o.minted.context.Vector, beyond(o.minted.context.Vector, 99))
+		},
+	}
+}
+
+var _ = breaks("write.replaces_what_was_there", func(_ *run, o *observation) func() {
+	return replace(&o.minted.key, "a key that nobody wrote")
+}, func(_ *run, o *observation) func() {
+	return replace(&o.accepted.Dot.Seq, o.accepted.Dot.Seq+100)
+})
+
+var _ = breaks("write.says_what_it_replaced", func(r *run, o *observation) func() {
+	was := ofRun[overwritten](r)
+	return ifJudged("write.says_what_it_replaced", r, o, replace(&was.there, !was.there))
+})
+
+var _ = breaks("write.has_the_copies_it_wants", isElsewhere)
+
+// isElsewhere has a write that others have confirmed fall into a slot of another shard.
+func isElsewhere(r *run, o *observation) func() {
+	w := r.shadow.lookup(o.response.Dot)
+	if w == nil || r.plan[o.number].Copies != core.CopiesMajority || o.response.Status < wire.StatusCreated || o.response.Status > wire.StatusDeleted {
+		return nil
+	}
+	for _, s := range o.server.machine.Configuration().Shards {
+		if slot, _ := s.Slots.First(); !s.Slots.Has(w.slot) {
+			return replace(&w.slot, slot)
+		}
+	}
+	return nil
+}
+
+var _ = breaks("write.is_confirmed_when_all_have_it", func(r *run, o *observation) func() {
+	return ifJudged("write.is_confirmed_when_all_have_it", r, o, replace(&o.response.Status, wire.StatusUnconfirmed))
+})
+
+var _ = wrecks("write.outlives_fewer_losses", func(t *testing.T, r *run) {
+	for number := range r.fates[:r.audits] {
+		if f := &r.fates[number]; r.shadow.lookup(f.dot) != nil {
+			put(ofRun[quorums](r), int32(number), 100)
+			of := r.shadow.replica(f.dot.Replica)
+			of.fixed, of.finals = true, nil
+			return
+		}
+	}
+	t.Fatal("nothing was written")
+})

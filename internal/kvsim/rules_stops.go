@@ -1,0 +1,344 @@
+package kvsim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Stops: an operator who restarts the nodes in turns, and waits for each to be ready, loses no write
+// and disturbs no client, even if all disks are replaced. These rules forgive nothing while the run is
+// in order (turns.go).
+const stopsRules promise = "stops"
+
+var _ = stopsRules.define(rule{
+	name: "stop.loses_nothing", spec: 32, scenario: "rolling-three", at: atSettled,
+	says: "Stops in turns lose no write that a client was told of.",
+	check: func(r *run, _ *observation) error {
+		if !r.turns.inOrder {
+			return nil
+		}
+		var lost []string
+		r.eachTold(func(w *write, dot causal.Dot) {
+			if !r.somebodyHas(w, func(s *server) bool { return r.isMember(s.index) }) {
+				lost = append(lost, fmt.Sprintf("%s of %s", dot, w.key))
+			}
+		})
+		if len(lost) == 0 {
+			return nil
+		}
+		return fmt.Errorf("nodes were only stopped in order, one at a time, and %s that clients know of are lost: %s",
+			words.Counted(len(lost), "write"), words.List(lost))
+	},
+})
+
+var _ = stopsRules.define(rule{
+	name: "stop.is_heard", spec: 32, scenario: "rolling-three", at: atExit, weight: lesser,
+	says: "A process that ends at once has told all members that are up.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		c, took := s.machine.Configuration(), r.world.Now()-s.stopping.since
+		if c == nil || took >= netsim.Time(s.settings.HeartbeatInterval)/2 {
+			return nil // it need not wait for longer
+		}
+		for _, other := range r.servers {
+			if other == nil || other == s || !r.world.Up(other.id()) || other.adopted == nil {
+				continue
+			}
+			own, its := other.adopted.MemberOf(s.life), c.MemberOf(other.life)
+			if own >= 0 && its >= 0 && s.machine.Up(its) && other.machine.Up(own) {
+				return fmt.Errorf("%s ends %s after it was asked to, and %s has not heard that it stops", r.names[s.index], seconds(took), r.names[other.index])
+			}
+		}
+		return nil
+	},
+})
+
+var _ = stopsRules.define(rule{
+	name: "stop.answers_its_clients", spec: 32, scenario: "rolling-three", at: atExit | atEnding, weight: lesser,
+	says: "A process that stops in order answers all its clients first. It may refuse, but leaves no outcome " +
+		"unknown.",
+	check: func(r *run, o *observation) error {
+		s, name := o.server, r.names[o.server.index]
+		if o.moment == atEnding {
+			if s.stopping.asked && r.fates[o.number].ending == unknown && r.failedInOrder(o.number) {
+				return fmt.Errorf("%s is stopped in order itself, and answers %s with \"%s\"", name, r.plan[o.number].name(), o.status())
+			}
+			return nil
+		}
+		for _, request := range s.waits.open {
+			if f := &r.fates[request.number]; r.turns.inOrder && f.replies == 0 && f.ending == pending {
+				return fmt.Errorf("%s ends in order, and %s has no answer", name, r.plan[request.number].name())
+			}
+		}
+		return nil
+	},
+})
+
+var _ = stopsRules.define(rule{
+	name: "stop.leaves_nothing_behind", spec: 32, scenario: "rolling-three", at: atExit, weight: lesser,
+	says: "When a process ends in order, a ready node has every write that clients were told of.",
+	check: func(r *run, o *observation) (err error) {
+		if !r.turns.inOrder || len(r.servers) == 1 {
+			return nil
+		}
+		r.eachTold(func(w *write, dot causal.Dot) {
+			if err == nil && !r.shadow.lost(dot) && !r.somebodyHas(w, func(other *server) bool { return other != o.server && r.counts(other) }) {
+				err = fmt.Errorf("%s ends in order, and nobody else who is ready has %s, a write of %s that clients know of", r.names[o.server.index], dot, w.key)
+			}
+		})
+		return err
+	},
+})
+
+// eachTold looks at all writes of which the store has told a client.
+func (r *run) eachTold(look func(w *write, dot causal.Dot)) {
+	for id := range r.shadow.writes {
+		for i := range r.shadow.writes[id] {
+			if w := &r.shadow.writes[id][i]; w.told {
+				look(w, causal.Dot{Replica: causal.ReplicaID(id), Seq: uint64(i + 1)})
+			}
+		}
+	}
+}
+
+// somebodyHas tells whether one of some servers has a write, or what beats it.
+func (r *run) somebodyHas(w *write, among func(s *server) bool) bool {
+	return slices.ContainsFunc(r.servers, func(s *server) bool { return among(s) && r.hasAtLeast(s, w) })
+}
+
+// stopPatience is how long a process may take to end when nothing keeps it from that.
+const stopPatience = 10 * netsim.Second
+
+var _ = stopsRules.define(rule{
+	name: "stop.ends_in_time", spec: 32, scenario: "rolling-three", at: atKill,
+	says: "A process ends within 10 s of the request to stop, if no fault is in its way.",
+	check: func(r *run, o *observation) error {
+		stop := &o.server.stopping
+		if took := r.world.Now() - stop.since; r.turns.inOrder && stop.asked && took >= stopPatience && !r.disturbed(stop.since) {
+			return fmt.Errorf("%s was asked to end, had not done so after %s, and was killed", r.names[o.server.index], seconds(took))
+		}
+		return nil
+	},
+})
+
+// service is what clients could expect during stops in turns.
+type service struct {
+	owed        map[int32]bool // by operation: its node was ready when the request came
+	rearranging bool           // owners change: the configuration is not at rest, or has not reached all members,
+	rearranged  netsim.Time    // or they did so until then
+}
+
+var _ = stopsRules.define(rule{
+	name: "stop.disturbs_nobody", spec: 32, scenario: "rolling-three", at: atEnding, weight: lesser,
+	says: "A ready node serves its clients while other nodes stop in order. SPEC lists the refusals that are " +
+		"allowed; none leaves a write in doubt.",
+	notes: notes{
+		atRequest: func(r *run, o *observation) {
+			if r.turns.inOrder && r.counts(o.server) && (r.turns.begun || r.allCount(o.server)) {
+				put(&ofRun[service](r).owed, o.number, true)
+			}
+		},
+		atStep: func(r *run, _ *observation) {
+			c := r.shadow.newest
+			if !r.turns.inOrder || c == nil || r.scenario.Workload.Conditional == 0 || r.scenario.Administration.Clients == 0 {
+				return
+			}
+			m := ofRun[service](r)
+			if m.rearranging = !c.Settled() || r.changedSince(r.world.Now()) || m.rearranging && !r.allCount(nil); m.rearranging {
+				m.rearranged = r.world.Now()
+			}
+		},
+	},
+	check: func(r *run, o *observation) error {
+		s, f, plan := o.server, &r.fates[o.number], &r.plan[o.number]
+		const others = "others were only stopped in order"
+		switch {
+		case !r.failedInOrder(o.number), s.stopping.asked, !ofRun[service](r).owed[o.number], r.servers[s.index] != s:
+		case f.ending == refused && r.mayRefuse(o.number, o.status()):
+		case f.ending != expired:
+			return fmt.Errorf("%s was up all the time, and answers %s with \"%s\"; %s", r.names[s.index], plan.name(), o.status(), others)
+		case plan.Copies == core.CopiesOne && f.returned-f.invoked >= 5*netsim.Second:
+			return fmt.Errorf("%s was up all the time, and had no answer to %s for %s; %s", r.names[s.index], plan.name(), seconds(f.returned-f.invoked), others)
+		}
+		return nil
+	},
+})
+
+// failedInOrder tells whether an operation has failed with nothing in its way but stops in order.
+func (r *run) failedInOrder(number int32) bool {
+	f := &r.fates[number]
+	return r.turns.inOrder && r.plan[number].Op.Follows() && f.ending != succeeded && !r.disturbed(f.invoked)
+}
+
+// mayRefuse tells whether a server that was up all the time may answer that an operation was not done.
+func (r *run) mayRefuse(number int32, status wire.Status) bool {
+	f, plan := &r.fates[number], &r.plan[number]
+	c := r.shadow.newest
+	switch status {
+	case wire.StatusForming, wire.StatusRefused: // it is being deleted
+		member := c.MemberOf(f.life)
+		return member < 0 || c.Members[member].Leaving
+	case wire.StatusUncovered: // deletions are forgotten: the client begins with all keys
+		return plan.Kind == ofChanges
+	case wire.StatusMoved, wire.StatusNoShard: // the parts would be of two epochs: the client asks again
+		return plan.Op == wire.OpList && r.changedSince(f.invoked)
+	case wire.StatusNoMajority:
+		owners := c.Shard(c.Layout.Owner(shard.SlotOf(plan.Key))).Members
+		return ofRun[service](r).rearranged >= f.invoked || len(owners) == 2 && slices.ContainsFunc(owners, func(i int) bool { return r.awaySince(c.Members[i].Address, f.invoked) })
+	default:
+		return false
+	}
+}
+
+// changedSince tells whether a server has got to another epoch since a time, or is still to get to the newest.
+func (r *run) changedSince(since netsim.Time) bool {
+	return slices.ContainsFunc(r.servers, func(s *server) bool {
+		return s != nil && s.adopted != nil && r.world.Up(s.id()) && (s.times.epoch >= since || s.adopted.Epoch < r.shadow.newest.Epoch)
+	})
+}
+
+// awaySince tells whether others could not count on the server at an address, at some moment since a time.
+func (r *run) awaySince(address string, since netsim.Time) bool {
+	s := r.servers[r.serverAt(address)]
+	return !r.counts(s) || s.stopping.readyAt >= since
+}
+
+// comeback is what a process may have missed when it started, or went on after a long pause.
+type comeback struct {
+	at     netsim.Time
+	missed []held // until it is ready
+}
+
+// held is what another process had on its disk.
+type held struct {
+	by   *server
+	have causal.Coverage
+}
+
+var _ = stopsRules.define(rule{
+	name: "ready.has_what_it_missed", spec: 32, at: atStep,
+	says: "A node that calls itself ready has what the reachable members had when it came back. This is judged " +
+		"where nodes are only stopped in turns, or only paused.",
+	notes: notes{
+		atRestored: comesBack,
+		atStep: func(r *run, o *observation) {
+			if s := o.server; s.times.gap > netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval) && r.onlyPauses() {
+				comesBack(r, o)
+			}
+		},
+	},
+	check: func(r *run, o *observation) error {
+		s, back := o.server, ofProcess[comeback](o.server)
+		if back.missed == nil || s.machine.Unready() != "" {
+			return nil
+		}
+		missed, c := back.missed, s.machine.Configuration()
+		back.missed = nil
+		if !r.turns.inOrder && !r.onlyPauses() || s.times.stirred > back.at {
+			return nil
+		}
+		for _, a := range c.AssignmentsOf(s.life) {
+			slot, ok := a.Slots.First()
+			if a.Stage != view.Serving || !ok {
+				continue
+			}
+			for _, b := range missed {
+				if member := c.MemberOf(b.by.life); member < 0 || !s.machine.Up(member) || r.servers[b.by.index] != b.by {
+					continue
+				}
+				if dot, lacks := c.Missing(slot, s.machine.Have().At(slot), b.have.At(slot)); lacks {
+					return fmt.Errorf("%s says that it is ready, and lacks the write %s, which %s had when it started", r.names[s.index], dot, r.names[b.by.index])
+				}
+			}
+		}
+		return nil
+	},
+})
+
+// comesBack notes what a process may have missed.
+func comesBack(r *run, o *observation) {
+	back := ofProcess[comeback](o.server)
+	*back = comeback{at: r.world.Now()}
+	if !r.turns.inOrder && !r.onlyPauses() || o.server.machine.Configuration() == nil {
+		return
+	}
+	for _, other := range r.servers {
+		if other != nil && other != o.server && other.stepped && r.world.Up(other.id()) {
+			back.missed = append(back.missed, held{other, other.synced.Clone()})
+		}
+	}
+}
+
+// onlyPauses tells whether the run has no other faults than pauses.
+func (r *run) onlyPauses() bool {
+	return !slices.ContainsFunc(r.harm.schedule, func(f netsim.Fault) bool { return f.Kind != netsim.Pause })
+}
+
+var _ = stopsRules.define(rule{
+	name: "ready.counts_on_votes", spec: 32, at: atStep,
+	says: "No node calls itself ready while a former member still votes in the configuration log.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		if s.adopted == nil {
+			return nil
+		}
+		for _, id := range s.machine.LogStatus().Voters {
+			if life := view.LifeID(id); s.adopted.MemberOf(life) < 0 && s.machine.Unready() == "" {
+				return fmt.Errorf("%s says that it is ready, and life %s votes still, which is gone", r.names[s.index], life)
+			}
+		}
+		return nil
+	},
+})
+
+var _ = stopsRules.define(rule{
+	name: "settled.nodes_say_what_is_so", spec: 32, at: atSettled,
+	says: "In a settled store all members say that they are ready, that all voters are up, and that others have " +
+		"their writes.",
+	check: func(r *run, _ *observation) error {
+		if r.crippled() || r.unfinished() {
+			return nil
+		}
+		for i, s := range r.servers {
+			if !r.isMember(i) {
+				continue
+			}
+			if wrong := r.complains(s); wrong != "" {
+				return fmt.Errorf("all is well, and %s says: %s", r.names[i], wrong)
+			}
+		}
+		return nil
+	},
+})
+
+// complains is what a member has to say against the store or itself, "" for nothing.
+func (r *run) complains(s *server) string {
+	m, c := s.machine, s.machine.Configuration()
+	if why := m.Unready(); why != "" {
+		return why
+	}
+	f := m.Figures()
+	switch {
+	case f.Leader == "":
+		return "nobody leads the configuration log"
+	case f.VotersUp < f.Voters:
+		return fmt.Sprintf("%d of %d voters are up", f.VotersUp, f.Voters)
+	case f.KeptWhy == "is down" || f.KeptWhy == "has no room for writes" || f.KeptWhy == "runs an earlier release" || f.KeptWhy == "restores a backup":
+		return f.KeptFor + " " + f.KeptWhy
+	}
+	if why := m.Needed(); why != "" {
+		return why
+	}
+	if shard := m.Shard(); shard != 0 && len(c.Shards[shard-1].Serving) > 1 {
+		return m.Alone()
+	}
+	return ""
+}

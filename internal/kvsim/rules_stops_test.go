@@ -1,0 +1,111 @@
+package kvsim
+
+import (
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+var _ = wrecks("stop.loses_nothing", func(_ *testing.T, r *run) {
+	r.turns.inOrder = true
+	loseOne(r)
+})
+
+// loseOne makes a write that clients know of later than all that anybody has.
+func loseOne(r *run) (undo func()) {
+	r.eachTold(func(w *write, _ causal.Dot) {
+		if undo == nil {
+			undo = replace(&w.order.clock, 1<<62)
+		}
+	})
+	return undo
+}
+
+var _ = wrecks("stop.is_heard", func(_ *testing.T, r *run) { r.servers[0].stopping.since = r.world.Now() })
+
+var _ = breaks("stop.answers_its_clients", func(r *run, o *observation) func() {
+	if o.moment != atExit || !r.turns.inOrder {
+		return nil
+	}
+	f := &r.fates[0]
+	return all(replace(&o.server.waits.open, []wait{{number: 0}}), replace(&f.replies, 0), replace(&f.ending, pending))
+}, endsInOrder(unknown, func(_ *run, o *observation) func() { return replace(&o.server.stopping.asked, true) }))
+
+// endsInOrder has an operation end otherwise, at a ready node of a run that is in order.
+func endsInOrder(how ending, more breach) breach {
+	return func(r *run, o *observation) func() {
+		if o.moment != atEnding || !r.turns.inOrder || !ofRun[service](r).owed[o.number] || o.server.stopping.asked || r.plan[o.number].Op != wire.OpGet {
+			return nil
+		}
+		return all(replace(&r.fates[o.number].ending, how), more(r, o))
+	}
+}
+
+var _ = wrecks("stop.leaves_nothing_behind", func(_ *testing.T, r *run) { loseOne(r) })
+
+var _ = wrecks("stop.ends_in_time", func(_ *testing.T, r *run) {
+	r.servers[0].stopping = stopping{asked: true, since: r.world.Now() - stopPatience}
+})
+
+var _ = breaks("stop.disturbs_nobody", endsInOrder(unknown, answersWith(wire.StatusUnknown)), endsInOrder(refused, answersWith(wire.StatusShardDown)),
+	endsInOrder(expired, func(r *run, o *observation) func() {
+		f := &r.fates[o.number]
+		return replace(&f.returned, f.invoked+6*netsim.Second)
+	}))
+
+var _ = breaks("ready.has_what_it_missed", missedMore)
+
+// missedMore has a ready server have missed a write that another one had.
+func missedMore(r *run, o *observation) func() {
+	s := o.server
+	if s.machine.Configuration() == nil || s.machine.Unready() != "" {
+		return nil
+	}
+	for _, other := range r.servers {
+		if other == nil || other == s || other.machine.Shard() != s.machine.Shard() || !s.machine.Up(s.machine.Configuration().MemberOf(other.life)) {
+			continue
+		}
+		have := other.machine.Have().Clone()
+		for i := range have {
+			have[i].Vector = have[i].Vector.Raise(causal.Dot{Replica: other.machine.Replica(), Seq: 1 << 40})
+		}
+		return all(replace(&ofProcess[comeback](s).missed, []held{{other, have}}), replace(&r.turns.inOrder, true), replace(&s.times.stirred, 0))
+	}
+	return nil
+}
+
+var _ = breaks("ready.counts_on_votes", countsOnNobody)
+
+// countsOnNobody has all voters be gone of whom a ready node knows.
+func countsOnNobody(_ *run, o *observation) func() {
+	if o.server.adopted == nil || o.server.machine.Unready() != "" {
+		return nil
+	}
+	return replace(&o.server.adopted, &view.Configuration{})
+}
+
+var _ = wrecks("settled.nodes_say_what_is_so", unheardWrite)
+
+// TestOrder: who stops one node at a time, when all others are ready, is forgiven nothing.
+func TestOrder(t *testing.T) {
+	for faults, inOrder := range map[string]bool{
+		"at 20s for 1s stop n1":                                                                  true,
+		"at 20s for 1s replace n1":                                                               true,
+		"when node.ready at n2 then after 15s replace n2 for 1s":                                 true,
+		"at 20s for 1s replace n1\nat 20s for 20s delay 50ms all":                                true,
+		"at 20s for 1s replace n1,n4":                                                            false,
+		"at 20s for 5s replace n1\nat 22s for 1s replace n4":                                     false,
+		"at 20s for 1s replace n1\nat 19s for 5s isolate n4":                                     false,
+		"at 20s for 1s replace n1\nat 40s for 5s wipe n4":                                        false,
+		"at 20s for 1s replace n1\nat 19s for 5s crash n4":                                       false,
+		"at 20s for 1s replace n1\nat 19s for 5s pause n1":                                       false, // killed, as it did not hear
+		"at 20s for 1s replace n1\nat 19s for 5s slow-sync 5s n1\nat 19s for 500ms skew +1ms n1": true,
+	} {
+		if r, result := stopsOf(t, faults); r.turns.inOrder != inOrder {
+			t.Errorf("%q: in order is %t: %v", faults, r.turns.inOrder, result.Failure)
+		}
+	}
+}

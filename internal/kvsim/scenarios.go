@@ -1,0 +1,257 @@
+package kvsim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Row is a scenario as the table has it. A new scenario is one more row.
+type Row struct {
+	Name    string            `json:"name"`
+	Of      string            `json:"of"`    // the base, an earlier row, and the additions: "standard+deletions"
+	Seeds   int               `json:"seeds"` // that "make seeds" runs, from 1 on; zero: it is left to hunts
+	Purpose string            `json:"purpose"`
+	tune    func(s *Scenario) // after the additions; nil: nothing
+}
+
+// Rows is the table of the scenarios.
+func Rows() []Row { return slices.Clone(rows) }
+
+// The digests of a released row, and so its capsules, change with any of its values.
+var rows = []Row{
+	{"standard", "", 300, "every change: all faults that nodes get over, but those of disks", nil},
+	{"restarts", "standard", 90, "what a restart must not forget: 60 short crashes, late messages and jumping clocks", func(s *Scenario) {
+		s.Faults = netsim.Swarm{
+			Count: 60, Longest: 5 * second, Strongest: 3 * second,
+			Kinds: kinds{netsim.Crash, netsim.Duplicate, netsim.Reorder, netsim.Delay, netsim.Clog, netsim.Loss, netsim.Skew, netsim.Jump},
+		}
+		s.Lags, s.SlowDisks, s.Core.ChunkBytes = netsim.Swarm{}, netsim.Ratio{}, 100
+		s.Reaches = []core.Probe{
+			probeCrashUnsynced, core.ProbeForwardDuplicate, core.ProbeReplyUnexpected, core.ProbePullRestarted, core.ProbeClockFloor, core.ProbePeerReturned,
+		}
+	}},
+	{"single", "standard", 60, "the control of the judge of linearizability: one node has it in every seed", func(s *Scenario) {
+		s.Servers, s.Shards, s.Core.MaxWaiting = 1, 1, 0
+		s.Workload.Operations, s.Workload.MaxTimeout = 200, 4*second // no other node answers while it is down
+		s.Faults.Kinds = kinds{netsim.Pause, netsim.Slow, netsim.Crash, netsim.Stop, netsim.Skew, netsim.Jump, netsim.Freeze, netsim.SlowSync}
+		s.Lags, s.Linearizable = netsim.Swarm{}, true
+		s.Reaches = []core.Probe{probeCrashUnsynced, core.ProbeClockFloor}
+	}},
+	{"situations", "standard", 150, "rare interleavings: half of the faults wait for a situation", func(s *Scenario) {
+		s.Faults.Kinds, s.Faults.Triggered = append(s.Faults.Kinds, netsim.Stop), share(1, 2)
+	}},
+	{"disks", "standard+disk-faults", 150, "what is on a disk when a process ends", func(s *Scenario) {
+		s.Lags, s.Core.ChunkBytes = netsim.Swarm{}, 100
+		s.Reaches = []core.Probe{probeCrashUnsynced, probeTailKept, core.ProbeForwardDuplicate, core.ProbePullRestarted, core.ProbePeerReturned}
+	}},
+	{"lying", "standard+lying-disk", 90, "what holds even after a disk has lied", func(s *Scenario) {
+		s.Lags.Count, s.Reaches = 2, []core.Probe{probeBetrayed, core.ProbeRollback, core.ProbeStartedOver}
+	}},
+	{"membership", "standard+administration+turns", 150, "joins, deaths and reshards", nil},
+	{"disks-membership", "standard+administration+disk-faults", 60, "what the configuration log must not forget", func(s *Scenario) {
+		s.Faults.Count, s.Faults.Situations, s.Losses = 40, slices.Concat(netsim.DiskPoints(), ofConfigurations()), Losses{}
+		s.Reaches = []core.Probe{
+			probeCrashUnsynced, probeTailKept, probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeMemberJoined,
+			probeMemberLeft, probeLearns, probeServes, probeRetired,
+		}
+	}},
+	{"replaced", "standard+administration", 60, "a founder returns when all members that it knew are deleted, wiped or dead", func(s *Scenario) {
+		s.Servers, s.Founders, s.Shards, s.Late, s.Replaces = 6, 3, 1, within(7*second, 26*second), true
+		s.Workload.Operations, s.Workload.To = 150, 38*second
+		s.Administration = Administration{Clients: 1, MostShards: 1, LeastMembers: 2}
+		s.Faults.Count, s.Lags.Count, s.Losses, s.Phases = 4, 0, Losses{}, phases(40, 80, 95)
+		s.Reaches = []core.Probe{probeMemberJoined, probeMemberLeft, probeLearns, probeServes, probeKilled}
+	}},
+	{"limited", "standard+administration+limits", 40, "limits that are reached, little memory, and memory that is used again", func(s *Scenario) {
+		s.Workload.Keys, s.Workload.Confirmed, s.Workload.Expiring = 16, share(1, 4), share(1, 4)
+		s.Faults.Count, s.Faults.Strongest, s.Losses.Share.Num, s.MaxEvents = 16, 3*second, 1, 400_000
+		s.Faults.Kinds = append(kindsOfStandard(), netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory)
+		s.Reaches = []core.Probe{core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow, probeCompacted, probeLongCopy}
+	}},
+	{"forgetting", "standard+administration", 40, "all founders of a shard lose their disks while others copy it; or all founders are deleted and die", func(s *Scenario) {
+		s.Servers, s.Founders, s.Shards, s.Late, s.Forgets = 9, 4, 2, within(3*second, 7*second), true
+		s.Core.ChunkBytes, s.Workload.Operations, s.Workload.To = 60, 200, 48*second
+		s.Administration = Administration{Clients: 1, MostShards: 2, LeastMembers: 4}
+		s.Faults.Count, s.Lags.Count, s.Losses, s.Phases, s.MaxEvents = 5, 0, Losses{}, phases(50, 95, 110), 300_000
+		s.Reaches = []core.Probe{
+			core.ProbeStartedEmpty, probeCopyingSource, probeShardForgot, probeViewGone, probeMemberJoined, probeMemberLeft, probeServes, core.ProbeExcluded,
+		}
+	}},
+	{"collecting", "standard+administration+deletions", 90, "what only a tombstone holds back", func(s *Scenario) { s.reach(core.ProbeCopyWithheld) }},
+	{"collecting-disks", "disks-membership+deletions", 40, "tombstones, with crashes at any write", nil},
+	{"collecting-lying", "lying+deletions", 40, "a disk loses a tombstone that no other node keeps any more", nil},
+	{"collecting-forgetting", "forgetting+deletions", 40, "less is left of a shard than all had when tombstones were dropped", nil},
+	{"confirming", "standard+deletions+quorums", 90, "what a confirmed write survives when a node loses its disk", func(s *Scenario) {
+		s.Losses, s.MaxEvents = Losses{Wipes: 1, Share: share(4, 5), Alone: share(2, 3)}, 100_000
+		s.Reaches = []core.Probe{core.ProbeConfirming, core.ProbeUnconfirmed, core.ProbeCollected, probeFinalBelow}
+	}},
+	{"expiring", "standard+administration+deletions+expiry", 60, "when a key is gone, and for which client, on nodes whose clocks differ", nil},
+	{"rolling", "standard", 40, "updates and new volumes: all nodes are stopped in turns, and may lose their disks", func(s *Scenario) {
+		s.More, s.Faults, s.Lags = []disturber{restartsInTurns}, s.slowness(), netsim.Swarm{}
+		s.Core.MaxWaiting, s.Core.MaxBuffered = 0, 0          // a request should fail for one reason only
+		s.Core.ChunkBytes, s.Core.CopyPause = 60, time.Second // a copy takes its time
+		s.Workload.Keys, s.Workload.To, s.Workload.MinTimeout, s.Workload.Confirmed = 40, 108*second, 6*second, share(1, 4)
+		s.Phases, s.MaxEvents = phases(110, 140, 150), 150_000
+		s.Reaches = []core.Probe{probeReady, probeLeft, probeLearns, probeServes}
+	}},
+	{"rolling-three", "rolling", 90, "three nodes: each stop leaves just a quorum", func(s *Scenario) { s.Servers, s.Shards = 3, 1 }},
+	{"rolling-two", "rolling", 150, "two nodes: a lost disk takes half of the votes, and the other node decides alone", func(s *Scenario) {
+		s.Servers, s.Shards, s.Workload.Confirmed = 2, 1, netsim.Ratio{}
+	}},
+	{"abandoned", "standard", 90, "writes that come too late: nodes are paused, clients hang up, others write the same keys", func(s *Scenario) {
+		s.GivenUp, s.More, s.Faults, s.Lags = 3*second, []disturber{pauses}, netsim.Swarm{}, netsim.Swarm{} // clocks agree
+		s.Workload.Keys, s.Workload.Gets, s.Workload.Puts = 4, share(35, 100), share(60, 100)
+		s.Workload.MinTimeout, s.Workload.MaxTimeout = 300*milli, 3*second
+		s.Core.MaxWaiting, s.Core.MaxBuffered = 0, 0
+		s.Reaches = []core.Probe{core.ProbePeerDown, core.ProbePeerReturned, core.ProbeForwardUnknown}
+	}},
+	{"clocks", "standard+expiry+wrong-clock", 90, "when a key is gone if one clock is wrong and all others agree", clocks},
+	{"hanging", "standard", 60, "disks hang for 3 to 15 s, one at a time, and the other nodes do without them", func(s *Scenario) {
+		s.Hanging, s.More, s.Lags, s.SlowDisks = 5*second, []disturber{hangs}, netsim.Swarm{}, netsim.Ratio{}
+		s.Workload.MinTimeout, s.Core.MaxWaiting, s.Core.MaxBuffered = 6*second, 0, 0
+		s.Faults = netsim.Swarm{Count: 6, Strongest: 200 * milli, Kinds: kinds{netsim.Delay, netsim.Reorder, netsim.Duplicate, netsim.Slow}}
+		s.Reaches = []core.Probe{core.ProbeForwardRetried}
+	}},
+	{"listing", "standard+administration+deletions+expiry+listings+watches+turns", 60, "order, completeness and tokens of pages while owners change", func(s *Scenario) {
+		s.Workload.Keys, s.Workload.Puts, s.Workload.Hot = 24, share(40, 100), share(1, 10)
+		s.Workload.Expiring, s.Workload.Lasting, s.MaxEvents = share(1, 4), share(1, 2), 250_000
+		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeExpired, probeReshardSwitched, probeNextPage, probePageAnew, probeLeft}
+	}},
+	{"crowded", "standard+administration+deletions+quorums+expiry+listings", 60, "20 keys in two slots: copies and pages divide a slot, and times to live change", func(s *Scenario) {
+		w := &s.Workload
+		w.Names = strings.Fields("k1 k0 k28 k585 k2167 k2222 k2283 k3053 k3318 k3356 k3360 k3766 k5310 k6995 k41 k3196 k3631 k4174 k4394 k8760")
+		w.Keys, w.Puts, w.Hot, w.Confirmed = len(w.Names), share(40, 100), share(1, 5), share(1, 3)
+		w.Expiring, w.Lasting, w.Listing = share(2, 3), share(1, 2), share(1, 5)
+		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeExpired, core.ProbeConfirming, core.ProbeUnconfirmed, probeReshardSwitched, probeNextPage}
+	}},
+	{"sparse", "standard+administration+deletions", 60, "reshards with too few nodes, and an invited node that never starts", func(s *Scenario) {
+		s.Founders, s.More, s.Losses = 5, []disturber{neverStarts}, Losses{}
+		s.Administration.Operations, s.Administration.LeastMembers = 40, 4
+		s.Reaches = []core.Probe{probeReshardStarted, probeReshardSwitched, probeMemberJoined, probeMemberLeft, probeInvitedInVain, probeTooFew}
+	}},
+	{"roomless", "standard+administration+listings", 60, "memory fills up while a node copies or catches up, and what it drops has to come later", func(s *Scenario) {
+		s.Workload.Keys, s.Workload.Puts, s.Workload.Listing = 16, share(40, 100), share(1, 5)
+		s.Core.ChunkBytes, s.Losses.Kills, s.MaxEvents = 60, netsim.Ratio{}, 150_000
+		s.Faults = netsim.Swarm{
+			Count: 20, Longest: 8 * second, Triggered: share(2, 3),
+			Kinds: kinds{netsim.FillMemory, netsim.FillMemory, netsim.ShortMemory, netsim.Delay, netsim.Crash},
+			Situations: probeNames(probeLearns, probeReshardStarted, probeReshardSwitched, core.ProbeStreamGap, core.ProbePeerReturned,
+				core.ProbeInstallOvertaken),
+		}
+		s.Reaches = []core.Probe{probeReshardSwitched, probeLearns, probeServes, core.ProbeStreamGap}
+	}},
+	{"clocks-forgetting", "standard+expiry", 60, "a node loses its disk while its clock is slow: no record tells it the time", func(s *Scenario) {
+		clocks(s)
+		s.More, s.Faults.Count, s.Core.KeepTombstones = []disturber{slowAmnesiac}, 3, false
+		s.Reaches = []core.Probe{core.ProbeExpired, probeKilled, probeServes}
+	}},
+	{"restoring", "standard+expiry+backups", 60, "what becomes of a backup, and of what clients write meanwhile, while nodes are deleted or wiped", func(s *Scenario) {
+		s.Founders, s.Late, s.MaxEvents = 5, within(4*second, 30*second), 100_000
+		s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.RetryInterval, s.Core.ReshardPatience = 0, 0, 2*time.Second, 6*time.Second
+		s.Workload.Puts, s.Workload.Expiring = share(40, 100), share(1, 5)
+		s.Administration = Administration{ // while there is something to import
+			Clients: 1, Operations: 16, From: 3 * second, To: 30 * second, MinTimeout: second, MaxTimeout: 20 * second, MostShards: 2, LeastMembers: 4,
+		}
+		s.Losses = Losses{Wipes: 1, Share: share(1, 4), Alone: share(2, 3)}
+		s.Reaches = []core.Probe{probeRestores, core.ProbeImportSuperseded, core.ProbeImportFailed, core.ProbeExpired, probeCrashUnsynced}
+	}},
+	{"collecting-restoring", "restoring+deletions", 0, "tombstones stay while founders bring backups into the store", func(s *Scenario) {
+		s.Founders, s.Late = 0, netsim.Range{}
+	}},
+	{"conditional", "standard+deletions+conditions", 120, "two writes want to replace the same value, while faults wait for the leaseholder", func(s *Scenario) {
+		s.Servers, s.MaxEvents = 5, 200_000 // shards of three and of two
+		w := &s.Workload
+		w.Conditional, w.Gets, w.Puts, w.Hot, w.InStep = 2, share(25, 100), share(70, 100), share(70, 100), share(3, 4)
+		// Others take over before a lease has ended, on disks that are fast enough for an election.
+		s.Core.HeartbeatInterval, s.Core.SuspectAfter, s.Core.RetryInterval = 400*time.Millisecond, 1200*time.Millisecond, 2*time.Second
+		s.Lags.Longest, s.SlowDisk.Sync.Max = 10*second, 100*milli
+		s.Faults = netsim.Swarm{
+			Count: 40, Longest: 6 * second, Strongest: 2 * second, Situations: ofLeases(), Triggered: share(1, 2),
+			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause, netsim.Crash, netsim.Skew, netsim.Delay, netsim.Reorder, netsim.Duplicate},
+		}
+		s.Reaches = slices.DeleteFunc(s.Reaches, func(p core.Probe) bool { return p == core.ProbeProxyUncovered })
+	}},
+	{"conditional-membership", "membership+deletions+conditions", 40, "conditional writes while owners change and lose their disks", nil},
+	{"conditional-disks", "disks-membership+deletions+conditions", 40, "conditional writes, with crashes at any write", nil},
+	{"contended", "standard+deletions+conditions+haste+turns", 300, "two of three nodes both take themselves for the leaseholder of two keys", func(s *Scenario) {
+		s.Servers, s.Shards, s.Faults.Situations, s.Faults.Triggered = 3, 1, ofLeases(), share(1, 2)
+		w := &s.Workload
+		w.Clients, w.Keys, w.Conditional = 5, 2, 2
+		w.Gets, w.Puts, w.Hot, w.InStep = share(15, 100), share(75, 100), share(90, 100), share(3, 4)
+		s.Reaches = []core.Probe{
+			core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeConditionAnew, core.ProbeMandateLost, probeLeft,
+		}
+	}},
+	{"watching", "standard+deletions+expiry+watches+haste+turns", 150, "what the copy of a subscriber lacks, or keeps", func(s *Scenario) {
+		s.Servers, s.Workload.Keys, s.Core.Limits.Changes = 4, 12, 2
+		s.Workload.Gets, s.Workload.Puts, s.Workload.Expiring = share(10, 100), share(50, 100), share(1, 4)
+		s.Core.DependencyWait = 2 * time.Second // and half of that for the next change, so that some wait in vain
+		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeExpired, probePageCloses, probeWaitsForChange, probeLeft}
+	}},
+	{"paging", "standard+deletions+listings+haste", 40, "a key changes between two parts of a page: nodes send one key at a time, on slower links", func(s *Scenario) {
+		s.Servers, s.Faults.Count, s.Network.Latency.Max = 4, 20, 30*milli
+		w := &s.Workload
+		w.Keys, w.Forgetful, w.Gets, w.Puts, w.InStep = 8, true, share(10, 100), share(60, 100), share(9, 10)
+		s.Core.HeartbeatInterval, s.Core.SuspectAfter = 200*time.Millisecond, 800*time.Millisecond
+		s.Core.ChunkBytes, s.Core.Limits.Changes = 1, 1
+		s.Reaches = []core.Probe{core.ProbeCollected, probeNextPage, probePageCloses}
+	}},
+	{"hurried", "standard+administration+deletions+haste+echoes", 40, "messages arrive for a node, a life or an owner of before", func(s *Scenario) {
+		s.Servers, s.Founders, s.Late = 6, 5, within(second, 8*second)
+		s.Workload.Clients, s.Workload.Operations = 5, 300
+		c, a := &s.Core, &s.Administration
+		c.HeartbeatInterval, c.SuspectAfter = 200*time.Millisecond, 600*time.Millisecond
+		c.DependencyWait, c.ForwardTimeout, c.RetryInterval = 2*time.Second, time.Second, 300*time.Millisecond
+		c.AdministrationWait, c.ReshardPatience, c.CopyPause = 3*time.Second, 1500*time.Millisecond, 50*time.Millisecond
+		a.Operations, a.LeastMembers, a.From, a.To, a.MinTimeout, a.MaxTimeout = 40, 4, 3*second, 19*second, 500*milli, 5*second
+		s.Faults.Count, s.Faults.Situations, s.Faults.Triggered = 30, ofConfigurations(), share(1, 2)
+		s.Faults.Kinds = kinds{netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause, netsim.Crash, netsim.Delay, netsim.Reorder}
+		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeForeignMessage, probeReshardSwitched, probeMemberJoined, probeMemberLeft, probeKilled}
+	}},
+}
+
+// clocks has all clocks agree but one, so that the end of each key is known. The tolerance is what nodes
+// need to find out whose clock is wrong.
+func clocks(s *Scenario) {
+	w := &s.Workload
+	w.Keys, w.Expiring, w.Lasting = 16, share(9, 10), share(1, 2)
+	w.To = 48 * second   // what is written for a short time is over when all must be settled
+	w.Hot = share(1, 10) // else a value is seldom there for as long as it may
+	s.Tolerance, s.Lags, s.Core.MaxWaiting, s.Core.MaxBuffered = 10*second, netsim.Swarm{}, 0, 0
+	s.Faults = netsim.Swarm{Count: 4, Strongest: second, Kinds: kinds{netsim.Delay, netsim.Reorder, netsim.Crash, netsim.Isolate}}
+	s.Reaches = []core.Probe{core.ProbeExpired, core.ProbeClockFloor}
+}
+
+// ScenarioNamed returns the scenario of a row, or a mix: a row and additions, as in "lying+conditions+turns".
+func ScenarioNamed(name string) (Scenario, error) {
+	parts := strings.Split(name, "+")
+	at := slices.IndexFunc(rows, func(row Row) bool { return row.Name == parts[0] })
+	if at < 0 {
+		return Scenario{}, fmt.Errorf("kvsim: no scenario is named %q; known are: %s", parts[0], strings.Join(ScenarioNames(), ", "))
+	}
+	s, err := Standard(), error(nil)
+	if row := &rows[at]; row.Of != "" {
+		if s, err = ScenarioNamed(row.Of); err != nil {
+			return Scenario{}, err
+		}
+		if s.Name = row.Name; row.tune != nil {
+			row.tune(&s)
+		}
+	}
+	err = s.add(parts[1:])
+	s.Name = name
+	return s, err
+}
+
+// ScenarioNames lists the rows.
+func ScenarioNames() (names []string) {
+	for _, row := range rows {
+		names = append(names, row.Name)
+	}
+	return names
+}
