@@ -1,6 +1,7 @@
 package kvsim
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -27,7 +28,7 @@ func TestCapsuleIsTheSeed(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s, seed %d: %v\n%s", name, seed, err, text)
 			}
-			if diff := cmp.Diff(recorded, parsed); diff != "" {
+			if diff := cmp.Diff(recorded, parsed, sameDisturber); diff != "" {
 				t.Errorf("%s, seed %d: it reads back differently: %s", name, seed, diff)
 			}
 			again := parsed.Run(nil)
@@ -212,3 +213,6 @@ func FuzzCapsule(f *testing.F) {
 		}
 	})
 }
+
+// sameDisturber compares functions, which cmp takes for different otherwise.
+var sameDisturber = cmp.Comparer(func(a, b disturber) bool { return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer() })
