@@ -65,7 +65,12 @@ func hidePart(value []byte) []byte {
 	}
 	var hidden []byte
 	for entry, ok := part.Next(); ok; entry, ok = part.Next() {
-		hidden = wire.AppendEntry(hidden, string(entry.Key), hide(entry.Value), entry.Expires)
+		entry.Value = hide(entry.Value)
+		if entry.Deleted || entry.Clock != 0 {
+			hidden = wire.AppendChange(hidden, &entry)
+		} else {
+			hidden = wire.AppendEntry(hidden, string(entry.Key), entry.Value, entry.Expires)
+		}
 	}
 	return wire.AppendEnd(hidden, part.Up, part.Last)
 }
