@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -26,7 +27,7 @@ func (m *Machine) beginCatchUp(by time.Duration) {
 // askSiblings asks the siblings that have not said what they hold.
 func (m *Machine) askSiblings() {
 	for i := range m.sources {
-		if p := &m.peers[m.sources[i].member]; m.lagging && !p.hasFreshHoldings() && !p.earlier {
+		if p := &m.peers[m.sources[i].member]; m.lagging && !p.hasFreshHoldings() && p.release != release.V010 {
 			m.collector.sendHoldings(m.sources[i].member, true)
 		}
 	}
@@ -46,7 +47,7 @@ func (m *Machine) endCatchUp() {
 			continue
 		case p.hasFreshHoldings():
 			told = p.holdings.Have
-		case !p.earlier:
+		case p.release != release.V010:
 			return
 		}
 		if _, _, lacks := m.missingOf(told); lacks || told == nil {

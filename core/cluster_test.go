@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/held"
@@ -227,7 +229,7 @@ func (c *cluster) sync(name string) {
 
 func (c *cluster) flush(n *node) {
 	n.sends.Release(n.durable, func(s *core.Send) bool {
-		e := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body), data: wire.Append(nil, s.Message)}
+		e := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body), data: c.encode(s)}
 		unknown := n.earlier && (e.kind == "holdings" || e.kind == "notice")
 		if !e.in(c.cut) && !unknown {
 			c.inflight = append(c.inflight, e)
@@ -246,6 +248,25 @@ func (c *cluster) flush(n *node) {
 	})
 }
 
+// encode writes a message in the form that its receiver reads. The other form has to say the same.
+func (c *cluster) encode(s *core.Send) []byte {
+	plain, disguised := wire.AppendFor(nil, s.Message, release.Current), wire.Append(nil, s.Message)
+	m, err := wire.Decode(plain)
+	if err != nil {
+		c.t.Fatalf("%+v: %v", s.Message.Body, err)
+	}
+	if f, ok := m.Body.(*wire.Forward); ok && f.Sent != 0 {
+		f.Shard = 0 // the receiver works it out from the key
+	}
+	if other, err := wire.Decode(disguised); err != nil || !bytes.Equal(wire.AppendFor(nil, other, release.Current), wire.AppendFor(nil, m, release.Current)) {
+		c.t.Fatalf("in disguise %+v says something else: %v", m.Body, err)
+	}
+	if to := c.nodes[s.To]; to != nil && to.earlier {
+		return disguised
+	}
+	return plain
+}
+
 // deliver delivers one message.
 func (c *cluster) deliver(e envelope) {
 	m, err := wire.Decode(e.data)
@@ -253,7 +274,7 @@ func (c *cluster) deliver(e envelope) {
 		c.t.Fatalf("%s: %v", e.link(), err)
 	}
 	if _, ok := m.Body.(*wire.Holdings); ok && c.nodes[e.to] != nil && c.nodes[e.to].earlier {
-		answer := wire.Append(nil, &wire.Message{Cluster: m.Cluster, Epoch: m.Epoch, From: m.To, To: m.From, Body: &wire.Reply{Status: wire.StatusAnswered}})
+		answer := wire.Append(nil, &wire.Message{Cluster: m.Cluster, Epoch: m.Epoch, From: m.To, To: m.From, Body: &wire.NotUnderstood{}})
 		c.inflight = append(c.inflight, envelope{from: e.to, to: e.from, kind: "reply", data: answer})
 		return
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -216,7 +217,7 @@ func (c *collector) delay() (address, reason string) {
 		case i == c.self:
 		case !c.detector.Up(i):
 			return members[i].Address, "is down"
-		case p.earlier:
+		case p.release == release.V010:
 			return members[i].Address, "runs an earlier release"
 		case p.restores:
 			return members[i].Address, "restores a backup"

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -25,7 +26,7 @@ func (m *Machine) forwardsToLeaseholder(c *call) bool {
 	switch {
 	case waited && c.fromMember():
 		m.sendBack(c) // or its time there would be over before the answer comes
-	case !m.peers[target].notices:
+	case m.peers[target].release < release.V030:
 		return false // it may not run at all
 	default:
 		m.probe(ProbeConditionHandedOn)

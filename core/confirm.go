@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -96,7 +97,7 @@ func (cf *confirmer) holdsDurably(member int, c *call, dot causal.Dot) bool {
 func (cf *confirmer) ask(c *call) {
 	for _, i := range cf.replicasOf(c) {
 		p := &cf.peers[i]
-		if i == cf.self || p.earlier || cf.holdsDurably(i, c, c.result.dot) {
+		if i == cf.self || p.release == release.V010 || cf.holdsDurably(i, c, c.result.dot) {
 			continue
 		}
 		again := cf.mono - p.asked

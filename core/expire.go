@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -86,7 +87,7 @@ func (m *Machine) expiryIsKnown(c *call) bool {
 		switch {
 		case p.unanswered && m.detector.Up(i) && m.mono-c.since < m.config.RetryInterval:
 			waits = true
-		case p.earlier:
+		case p.release == release.V010:
 			m.answer(c, result{status: wire.StatusRefused, reason: fmt.Sprintf(
 				"No key can expire yet: %s runs an earlier release, which would keep it; update it. Nothing was written", m.addressOf(i))})
 			return false

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -55,7 +55,7 @@ func (m *Machine) forward(c *call) {
 		m.answer(c, result{status: wire.StatusShardDown})
 		return
 	}
-	if c.when.Asked && !m.peers[target].notices {
+	if c.when.Asked && m.peers[target].release < release.V030 {
 		m.answer(c, result{status: wire.StatusNoMajority, reason: m.olderAt(target) + nothingWritten})
 		return
 	}
@@ -216,9 +216,7 @@ func (m *Machine) answerForward(c *call, r result) {
 	}
 	reply := &wire.Reply{
 		Counter: c.counter, Status: r.status, Value: r.value, Clock: r.clock, Dot: r.dot, Count: r.count, Reason: r.reason, Have: r.have,
-	}
-	if c.op.OnKey() {
-		reply.Count = uint64(r.expires)
+		Expires: r.expires,
 	}
 	switch {
 	case !r.status.Tells():
@@ -247,10 +245,6 @@ func (pl *place) sayWaiting(c *call) {
 
 // receiveReply takes the answer to a forward. The header repeats the lives, the body the counter.
 func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
-	if reply.Counter == 0 {
-		m.answersCounts(from)
-		return
-	}
 	c := m.waiting.forwarded[reply.Counter]
 	if c == nil || !slices.Contains(c.attempts, attempt{counter: reply.Counter, target: m.lifeOf(from)}) {
 		m.probe(ProbeReplyUnexpected)
@@ -264,12 +258,9 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	case c.state == callParked && !reply.Status.Succeeded(), c.op == wire.OpGet && reply.Status == wire.StatusUncovered:
 		m.probe(ProbeProxyUncovered)
 		m.waiting.drop(c, reply.Counter)
-	case c.op == wire.OpList && reply.Status == wire.StatusAnswered && len(reply.Value) == 0:
+	case c.op == wire.OpList && m.cannotList(c, epoch, reply):
 		m.waiting.drop(c, reply.Counter)
-		m.unlisted(c, from)
-	case reply.Status == wire.StatusMoved && m.isTooNew(c, epoch):
-		m.waiting.drop(c, reply.Counter)
-		m.unlisted(c, from)
+		m.askLaterRelease(c, from)
 	case reply.Status == wire.StatusMoved:
 		m.waiting.drop(c, reply.Counter)
 		m.followMove(c, epoch)
@@ -283,14 +274,10 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		m.waiting.drop(c, reply.Counter)
 		m.forwardElsewhere(c)
 	default:
-		r := result{
+		m.conclude(c, result{
 			status: reply.Status, value: reply.Value, context: reply.Context, merged: true, clock: reply.Clock,
-			dot: reply.Dot, count: reply.Count, reason: reply.Reason, have: reply.Have,
-		}
-		if c.op.OnKey() {
-			r.count, r.expires = 0, hlc.Time(reply.Count)
-		}
-		m.conclude(c, r)
+			dot: reply.Dot, count: reply.Count, reason: reply.Reason, have: reply.Have, expires: reply.Expires,
+		})
 	}
 }
 

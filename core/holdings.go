@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -102,10 +103,10 @@ func (m *Machine) lacks(vector causal.Vector) (missing causal.Dot, ok bool) {
 	return causal.Dot{}, false
 }
 
-// answersCounts notes that a member runs a release that collects no tombstones: it has answered as to a key count.
-func (m *Machine) answersCounts(from int) {
+// receiveNotUnderstood notes that a member runs a release that tells no holdings.
+func (m *Machine) receiveNotUnderstood(from int) {
 	p := &m.peers[from]
-	p.earlier, p.holdingsAt, p.unanswered = true, 0, false
+	p.release, p.holdingsAt, p.unanswered = release.V010, 0, false
 	m.runExpiring()
 }
 
@@ -115,13 +116,13 @@ func (m *Machine) answersCounts(from int) {
 func (c *collector) withholds(from int, pull *wire.Pull) bool {
 	p := &c.peers[from]
 	switch {
-	case c.watermark.Clock == 0 || p.earlier || pull.Cursor != 0:
+	case c.watermark.Clock == 0 || p.release == release.V010 || pull.Cursor != 0:
 		return false
 	case pull.Watermark != 0: // what it said before counts for nothing: its disk may have lost that since
 		if pull.Watermark >= c.watermark.Clock {
 			return false
 		}
-	case pull.Full: // an earlier release
+	case pull.Full: // before 0.3.0 a pull has no watermark
 		if p.hasWatermark(c.watermark.Clock) {
 			return false
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/mandate"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -190,7 +191,7 @@ func (l *lease) isSyncing() bool {
 	for i := range l.peers {
 		// A replica id may wait for any member before it retires.
 		needed := slices.Contains(l.home.Serving, i) || !l.open && l.lifeOf(i) != 0
-		if p := &l.peers[i]; needed && (!l.detector.Up(i) || p.earlier || p.full) {
+		if p := &l.peers[i]; needed && (!l.detector.Up(i) || p.release == release.V010 || p.full) {
 			return false
 		}
 	}
@@ -204,7 +205,7 @@ func (l *lease) obstacle() string {
 		if member == l.self || l.available(member) {
 			up++
 		}
-		if member != l.self && l.detector.Up(member) && !l.peers[member].notices {
+		if member != l.self && l.detector.Up(member) && l.peers[member].release < release.V030 {
 			return l.olderAt(member)
 		}
 	}

@@ -226,18 +226,18 @@ func (m *Machine) listElsewhere(c *call) {
 		"%s, and no other node can list all keys of shard %v", reason, c.shard)})
 }
 
-// isTooNew tells whether an owner has refused a question that it would have answered, did it not run an earlier release.
-func (m *Machine) isTooNew(c *call, epoch uint64) bool {
-	if c.op != wire.OpList || epoch != m.configuration.Epoch {
-		return false
+// cannotList tells whether the reply to a listing shows that its owner does not know such a question:
+// the answer has no part, or is "moved" although the owner has the configuration that was asked about.
+func (m *Machine) cannotList(c *call, epoch uint64, reply *wire.Reply) bool {
+	if reply.Status != wire.StatusMoved {
+		return reply.Status == wire.StatusAnswered && len(reply.Value) == 0
 	}
 	q, err := wire.ReadListing(c.value)
-	return err == nil && q.IsLater() && q.Epoch == epoch
+	return err == nil && q.Epoch == epoch && epoch == m.configuration.Epoch
 }
 
-// unlisted goes on with a call that an owner has answered as an earlier release does, which lists no keys: another owner may
-// run this one.
-func (m *Machine) unlisted(c *call, from int) {
+// askLaterRelease goes on with a listing that an owner cannot answer: another owner may run a later release.
+func (m *Machine) askLaterRelease(c *call, from int) {
 	if c.tries < len(m.configuration.Shard(c.shard).Serving) {
 		m.forwardElsewhere(c)
 		return

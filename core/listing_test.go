@@ -21,15 +21,15 @@ func (c *cluster) part(name string, l wire.Listing) core.RequestID {
 }
 
 // answerAsEarlier changes the answers to listings into those of a release that does not know them: the number of keys
-// alone.
-func (c *cluster) answerAsEarlier(t *testing.T, names ...string) {
+// alone, as 0.1.0 answers, or "moved", as 0.2.0 answers a question for changes.
+func (c *cluster) answerAsEarlier(t *testing.T, status wire.Status, names ...string) {
 	for i, e := range c.inflight {
 		m, err := wire.Decode(e.data)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if reply, ok := m.Body.(*wire.Reply); ok && slices.Contains(names, e.from) {
-			reply.Value, reply.Context, reply.Count = nil, nil, 7
+			reply.Status, reply.Value, reply.Context, reply.Count = status, nil, nil, 7
 			c.inflight[i].data = wire.Append(nil, m)
 		}
 	}
@@ -38,6 +38,11 @@ func (c *cluster) answerAsEarlier(t *testing.T, names ...string) {
 // While a store is being updated, an owner of the new release lists the keys; where there is none that has them, the answer
 // says so.
 func TestListingAmongEarlierReleases(t *testing.T) {
+	t.Run("count", func(t *testing.T) { listAmongEarlier(t, wire.StatusAnswered) })
+	t.Run("moved", func(t *testing.T) { listAmongEarlier(t, wire.StatusMoved) })
+}
+
+func listAmongEarlier(t *testing.T, status wire.Status) {
 	for _, test := range []struct{ asked, earlier, full, want string }{
 		{"n1", "n3", "", "answered"},
 		{"n1", "n3 n4", "", "refused: Shard 2 cannot list its keys: "},
@@ -57,7 +62,7 @@ func TestListingAmongEarlierReleases(t *testing.T) {
 		id := c.part(test.asked, wire.Listing{Limit: 10})
 		for range 4 {
 			c.settle()
-			c.answerAsEarlier(t, strings.Fields(test.earlier)...)
+			c.answerAsEarlier(t, status, strings.Fields(test.earlier)...)
 			held := c.inflight
 			c.inflight = nil
 			for _, e := range held {

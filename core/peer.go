@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -16,6 +17,10 @@ type peer struct {
 	handed time.Duration // when it may be handed a configuration again
 	gave   shard.Set     // slots that it gave all it has of, in this epoch
 
+	// The least release that its messages have shown: holdings take 0.2.0, and notices 0.3.0. A peer
+	// that does not understand holdings is at 0.1.0, also if it was further before. Zero: not known.
+	release release.Number
+
 	// From its heartbeats.
 	have, lastHave causal.Coverage // durable; as of the last one, and of the one before
 	copied, toCopy uint64          // keys, by full copies since the last reshard began
@@ -24,7 +29,6 @@ type peer struct {
 	restores       bool            // it has keys from a backup that are not in the store yet
 
 	// From its notices.
-	notices    bool          // it sends them, which earlier releases do not
 	latest     wire.Stamp    // of the last one
 	final      wire.Stamp    // of the last one of a process that has stopped, once another one has followed
 	stopping   bool          // its process is about to end: it takes nothing more
@@ -41,9 +45,8 @@ type peer struct {
 	// From its holdings.
 	holdings   *wire.Holdings // the last ones of this epoch; nil: none
 	stale      bool           // they are from before a pause of this node
-	holdingsAt time.Duration  // when it last told them, and so that it runs this release; 0: never
+	holdingsAt time.Duration  // when it last told them, and so which release it runs; 0: never
 	ready      bool           // it makes no writes under old times any more
-	earlier    bool           // it runs a release that does not tell them when it is asked
 	asked      time.Duration  // when it was last asked for them
 	unanswered bool           // and has not answered since
 }
@@ -111,20 +114,20 @@ func (p *peer) takeHeartbeat(b *wire.Heartbeat) {
 // takeHoldings leaves them stale until this node is awake: the message may have waited here during the pause.
 func (p *peer) takeHoldings(said *wire.Holdings, now time.Duration, awake bool) {
 	p.holdings, p.ready, p.stale = said, p.ready || said.Ready, p.stale && !awake
-	p.holdingsAt, p.earlier, p.unanswered = now, false, false
+	p.holdingsAt, p.release, p.unanswered = now, max(p.release, release.V020), false
 }
 
 // takeNotice notes whether the peer stops; false: a later notice has overtaken this one.
 func (p *peer) takeNotice(n *wire.Notice) bool {
 	older := p.latest.Since(n.Stamp)
-	if p.notices && older > 0 && !apart(older, 0) {
+	if p.latest != 0 && older > 0 && !apart(older, 0) {
 		return false
 	}
 	if p.stopping && !n.Stopping && apart(older, 0) {
 		p.final = p.latest
 	}
 	p.stopping = n.Stopping || older == 0 && p.stopping
-	p.notices, p.latest, p.releasedUs, p.unverified = true, n.Stamp, n.Parted, false
+	p.release, p.latest, p.releasedUs, p.unverified = release.V030, n.Stamp, n.Parted, false
 	return true
 }
 

@@ -90,6 +90,8 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 		m.receiveForward(from, message.Epoch, body)
 	case *wire.Holdings:
 		m.receiveHoldings(from, message.Epoch, body)
+	case *wire.NotUnderstood:
+		m.receiveNotUnderstood(from)
 	case *wire.Reply:
 		m.receiveReply(from, message.Epoch, body)
 	case *wire.Notice:

@@ -49,6 +49,8 @@ func (s *script) describe(m *wire.Message) string {
 			text += "; and you?"
 		}
 		return text
+	case *wire.NotUnderstood:
+		return "not understood"
 	case *wire.Notice:
 		text := "notice: it is " + clockText(hlc.At(int64(b.Wall)))
 		if b.Stopping {
@@ -176,8 +178,8 @@ func describeReply(b *wire.Reply) string {
 		text += " " + b.Dot.String()
 	}
 	switch {
-	case b.Count > 0 && b.Dot.Seq > 0:
-		text += " until " + clockText(hlc.Time(b.Count))
+	case b.Expires > 0:
+		text += " until " + clockText(b.Expires)
 	case b.Count > 0:
 		text += " " + strconv.FormatUint(b.Count, 10)
 	}

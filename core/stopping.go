@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -51,7 +52,7 @@ const stopsNow = "This node stops; ask another one. Nothing was done"
 // again here.
 func (m *Machine) declines(c *call) bool {
 	from := m.configuration.MemberOf(c.life)
-	return m.stopping && c.op.OnKey() && from >= 0 && m.peers[from].notices
+	return m.stopping && c.op.OnKey() && from >= 0 && m.peers[from].release >= release.V030
 }
 
 // MayEnd tells whether a machine that was asked to stop (InputStop) has nothing left to do for others.
@@ -60,7 +61,7 @@ func (m *Machine) MayEnd() bool {
 		return m.stopping
 	}
 	for i := range m.peers {
-		if p := &m.peers[i]; m.available(i) && !p.releasedUs && (p.notices || m.mono < m.releaseBy) {
+		if p := &m.peers[i]; m.available(i) && !p.releasedUs && (p.release >= release.V030 || m.mono < m.releaseBy) {
 			return false // what it has handed to this node may be on its way
 		}
 	}

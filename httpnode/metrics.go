@@ -35,6 +35,7 @@ var (
 	movedMetric         = metric("reshard_keys_moved", "Keys that the members have copied for the last reshard.")
 	toMoveMetric        = metric("reshard_keys_to_move", "Keys that the members are to copy for it, as far as they know.")
 	membersMetric       = metric("members", "Members of the store, by what they are in the configuration.", "state")
+	releaseMetric       = metric("member_release", "1 for the release of each member that was heard: a number, or earlier before 0.4.0.", "member", "release")
 	votersMetric        = metric("voters", "Members that vote on the configuration.")
 	votersUpMetric      = metric("voters_up", "Members that vote and that this node presumes up, itself included.")
 	leaderMetric        = metric("leader", "1 while the node leads those that vote, else 0.")
@@ -65,6 +66,7 @@ var (
 	sentMetric          = metric("peer_messages_total", "Messages delivered to a peer.", "peer")
 	bodiesMetric        = metric("peer_bodies_total", "Chunks of HTTP requests that delivered them.", "peer")
 	droppedMetric       = metric("peer_messages_dropped_total", "Messages to a peer that were given up.", "peer")
+	unknownMetric       = metric("peer_messages_unknown_total", "Messages of a later release that were passed over.")
 	connectionsMetric   = metric("connections", "Open connections of clients and peers.")
 	linesLostMetric     = metric("log_lines_lost_total", "Lines of the log that could not be written.")
 	deniedMetric        = metric("denied_total", "Requests that were not let in, by why.", "reason")
@@ -226,6 +228,9 @@ func (m metrics) members(out chan<- prometheus.Metric, s *snapshot) {
 	for _, member := range s.members {
 		up += truth(member.up)
 		states[member.state]++
+		if runs := m.node.releaseOf(member.Address); runs != "" {
+			gauge(out, releaseMetric, 1, member.Address, runs)
+		}
 		if member.Address == m.node.Address() {
 			continue
 		}
@@ -260,6 +265,7 @@ func (m metrics) transport(out chan<- prometheus.Metric) {
 		counter(out, bodiesMetric, p.Bodies, p.Address)
 		counter(out, droppedMetric, p.Dropped, p.Address)
 	}
+	counter(out, unknownMetric, m.node.receiver.Unknown.Load())
 	if g := m.node.guard.Load(); g != nil {
 		gauge(out, connectionsMetric, g.open.Load())
 		counter(out, turnedAwayMetric, g.refused.Load())

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
@@ -253,7 +254,7 @@ func TestStopFinishesRequests(t *testing.T) {
 	for !n.draining.Load() {
 		runtime.Gosched()
 	}
-	body, _ := peers.AppendFrame(nil, heartbeat(1))
+	body, _ := peers.AppendFrame(nil, heartbeat(1), release.Current)
 	w, err := client.Post("http://"+n.Address()+peers.Path, "", bytes.NewReader(body))
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
@@ -33,4 +34,19 @@ func (n *Node) servePeer(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	default:
 		w.WriteHeader(http.StatusNoContent)
 	}
+}
+
+// releaseOf names the release of a member: its number, "earlier" before 0.4.0, and "" if nothing
+// was heard of the member.
+func (n *Node) releaseOf(address string) string {
+	runs, heard := n.transport.Release(address)
+	switch {
+	case address == n.Address():
+		return release.Current.String()
+	case !heard:
+		return ""
+	case runs == 0:
+		return "earlier"
+	}
+	return runs.String()
 }

@@ -15,6 +15,7 @@ import (
 type Status struct {
 	Message  string  `json:"message"`
 	Address  string  `json:"address"`
+	Release  string  `json:"release"` // "" in the status of a release before 0.4.0
 	Uptime   float64 `json:"uptime-seconds"`
 	Serving  bool    `json:"serving"`
 	Obstacle string  `json:"obstacle"` // why it does not serve
@@ -75,13 +76,14 @@ type MemberStatus struct {
 	Silent      uint64 `json:"silent-seconds"` // since it was last heard of
 	Full        bool   `json:"disk-full"`      // it takes no writes
 	Unconfirmed uint64 `json:"unconfirmed"`    // writes of the node that answers which the member has not told it holds
+	Release     string `json:"release"`        // as it has last told: a number, "earlier" before 0.4.0, "" if it was not heard
 }
 
 // Status looks at the node.
 func (n *Node) Status() Status {
 	s := n.engine.snapshot()
 	status := Status{
-		Message: "Status retrieved successfully", Address: n.Address(), Uptime: time.Since(n.made).Seconds(),
+		Message: "Status retrieved successfully", Address: n.Address(), Release: n.releaseOf(n.Address()), Uptime: time.Since(n.made).Seconds(),
 		Serving: s.obstacle == "", Obstacle: s.obstacle, Unready: n.unready(), Volatile: n.config.Machine.Volatile,
 		Epoch: s.epoch, Leader: s.Leader, Voters: s.Voters, Shards: s.shards, Replica: uint32(s.replica), Keys: s.Keys, Tombstones: s.Tombstones, KeptFor: s.KeptFor, KeptWhy: s.KeptWhy,
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
@@ -105,6 +107,7 @@ func (n *Node) Status() Status {
 	}
 	for i, m := range s.members {
 		status.Members[i] = MemberStatus{Address: m.Address, State: string(m.state), Replica: uint32(m.Replica), Up: m.up, Silent: uint64(m.silent / time.Second), Unconfirmed: m.unconfirmed, Full: m.full}
+		status.Members[i].Release = n.releaseOf(m.Address)
 		if m.Shard != 0 {
 			status.Members[i].Shard = m.Shard.String()
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -169,7 +170,7 @@ func TestStatus(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	want := []MemberStatus{
-		{Address: testAddress, State: "serving", Shard: "1", Replica: 1, Up: true},
+		{Address: testAddress, State: "serving", Shard: "1", Replica: 1, Up: true, Release: release.Current.String()},
 		{Address: "a:1", State: "serving", Shard: "1", Replica: 2, Silent: 1, Full: true, Unconfirmed: 10},
 		{Address: "b:1", State: "serving", Shard: "1", Replica: 3, Up: true, Silent: 2, Unconfirmed: 20},
 	}

@@ -38,7 +38,8 @@ when a node is down, does not answer, does not serve, or does not hold its share
 
 Columns: "keys" are those that the node holds; "replicas behind" is the number of other nodes that have not yet
 confirmed all that was written at this one (0 at rest; a node that is down counts until it is back or deleted);
-"waiting" are requests that wait there, for what they depend on or for another node.`,
+"waiting" are requests that wait there, for what they depend on or for another node; "release" is "earlier"
+for a node before 0.4.0.`,
 		Args: atMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			v, address, err := visit(source{cmd, env.getenv}, args)
@@ -88,6 +89,7 @@ type nodeStatus struct {
 	Up      bool             `json:"up"`             // in the view of the node that was asked
 	Silent  uint64           `json:"silent-seconds"` // there
 	Missing uint64           `json:"missing"`        // writes that others wait for it to confirm, at most
+	Release string           `json:"release"`        // a number, "earlier" before 0.4.0; "": not known
 	Error   string           `json:"error,omitempty"`
 	Status  *httpnode.Status `json:"status"` // what it says itself; null: no answer
 }
@@ -112,7 +114,7 @@ func askStore(ctx context.Context, v *visitor, address string) (*storeStatus, er
 	var asking sync.WaitGroup
 	for i, member := range first.Members {
 		node := &report.Nodes[i]
-		*node = nodeStatus{Address: member.Address, Shard: member.Shard, State: member.State, Up: member.Up, Silent: member.Silent}
+		*node = nodeStatus{Address: member.Address, Shard: member.Shard, State: member.State, Up: member.Up, Silent: member.Silent, Release: member.Release}
 		if member.Address == first.Address {
 			node.Status = first
 			continue
@@ -143,6 +145,9 @@ func (s *storeStatus) complete() {
 	for i := range s.Nodes {
 		node := &s.Nodes[i]
 		node.Missing = missing[node.Address]
+		if node.Status != nil {
+			node.Release = cmp.Or(node.Status.Release, "earlier")
+		}
 		s.Serving = s.Serving && node.serves()
 	}
 	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.place(), b.place()) })

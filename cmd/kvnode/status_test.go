@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
@@ -56,11 +57,11 @@ func TestStatus(t *testing.T) {
 	if code != exitOK || stderr != "" || len(lines) != 6 || !strings.Contains(lines[0], " epoch 1, 4 nodes, 2 shards, in memory, leader 127.0.0.1:") {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	if want := "  shard  node            up   keys  replicas behind  waiting  note"; lines[1] != want {
+	if want := "  shard  node            up   keys  replicas behind  waiting  release  note"; lines[1] != want {
 		t.Errorf("%q\nwant\n%q", lines[1], want)
 	}
 	for i, shard := range []string{"1", "1", "2", "2"} {
-		if want := "  " + shard + "      " + addresses[i] + "  yes  0     0                0"; strings.TrimSuffix(lines[i+2], "        leader") != want {
+		if want := "  " + shard + "      " + addresses[i] + "  yes  0     0                0        " + release.Current.String(); strings.TrimSuffix(lines[i+2], "    leader") != want {
 			t.Errorf("%q\nwant\n%q", lines[i+2], want)
 		}
 	}
@@ -84,7 +85,7 @@ func TestStatus(t *testing.T) {
 			t.Fatalf("the node is still up: %s", stdout)
 		}
 	}
-	if _, stdout, _ = execute(context.Background(), nil, "status", addresses[0]); !strings.Contains(stdout, addresses[3]+"  no   –     –                –        down ") {
+	if _, stdout, _ = execute(context.Background(), nil, "status", addresses[0]); !strings.Contains(stdout, addresses[3]+"  no   –     –                –        "+release.Current.String()+"    down ") {
 		t.Errorf("the lost node is not shown as down:\n%s", stdout)
 	}
 }
@@ -147,13 +148,13 @@ func TestTable(t *testing.T) {
 	}}
 	s.complete()
 	want := `cluster 7f3a000000000000 epoch 4, 6 nodes, 2 shards, leader 10.10.0.2:8085        reshard: copying, 1,204 of 9,000 keys
-  shard  node            up   keys     replicas behind  waiting  note
-  1      10.10.0.2:8085  yes  301,204  1                2        leader; catching up
-  2      10.10.0.5:8085  no   –        –                –        down 2 h; 1,204 writes of one sibling wait for it
-  2      i:1             yes  –        –                –        leaving; no answer
-  10     k:1             yes  0        1                0        learning; clock 2 d behind the newest write
-  –      j:1             no   –        –                –        was never seen
-  –      h:1             yes  0        0                0        it lost its memory; remembers 1,500 deleted keys: 10.10.0.5:8085 is down
+  shard  node            up   keys     replicas behind  waiting  release  note
+  1      10.10.0.2:8085  yes  301,204  1                2        earlier  leader; catching up
+  2      10.10.0.5:8085  no   –        –                –        –        down 2 h; 1,204 writes of one sibling wait for it
+  2      i:1             yes  –        –                –        –        leaving; no answer
+  10     k:1             yes  0        1                0        earlier  learning; clock 2 d behind the newest write
+  –      j:1             no   –        –                –        –        was never seen
+  –      h:1             yes  0        0                0        earlier  it lost its memory; remembers 1,500 deleted keys: 10.10.0.5:8085 is down
 `
 	var plain, coloured bytes.Buffer
 	if err := printStatus(&plain, s, false); err != nil || plain.String() != want {

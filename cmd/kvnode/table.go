@@ -44,7 +44,7 @@ func printStatus(w io.Writer, s *storeStatus, coloured bool) error {
 		s.Cluster, s.Epoch, words.Counted(len(s.Nodes), "node"), words.Counted(s.Shards, "shard"), memory, leader, s.progress()); err != nil {
 		return err
 	}
-	rows := [][]string{{"shard", "node", "up", "keys", "replicas behind", "waiting", "note"}}
+	rows := [][]string{{"shard", "node", "up", "keys", "replicas behind", "waiting", "release", "note"}}
 	for i := range s.Nodes {
 		rows = append(rows, s.Nodes[i].row(s.Leader))
 	}
@@ -94,7 +94,7 @@ func (n *nodeStatus) row(leader string) []string {
 		up = "no"
 	}
 	if n.Status == nil {
-		return []string{shard, n.Address, up, unknown, unknown, unknown, n.note(leader)}
+		return []string{shard, n.Address, up, unknown, unknown, unknown, cmp.Or(n.Release, unknown), n.note(leader)}
 	}
 	behind := 0
 	for _, member := range n.Status.Members {
@@ -102,7 +102,7 @@ func (n *nodeStatus) row(leader string) []string {
 			behind++
 		}
 	}
-	return []string{shard, n.Address, up, words.Grouped(n.Status.Keys), strconv.Itoa(behind), strconv.Itoa(n.Status.Waiting), n.note(leader)}
+	return []string{shard, n.Address, up, words.Grouped(n.Status.Keys), strconv.Itoa(behind), strconv.Itoa(n.Status.Waiting), cmp.Or(n.Release, unknown), n.note(leader)}
 }
 
 // farAhead is how many seconds a write is ahead of the clock of a node when that is worth a word, as in its log.

@@ -6,8 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// Holdings is what a node holds, and promises, so that tombstones can be dropped and writes confirmed. Between nodes it is a key
-// count with a key, which has none otherwise: a node of an earlier release answers with the count, to forward 0.
+// Holdings is what a node holds, and promises, so that tombstones can be dropped and writes confirmed.
 type Holdings struct {
 	Have      causal.Coverage // what the sender holds durably
 	Promise   hlc.Time        // writes of the sender that Have does not cover will have a later time; zero: it promises nothing
@@ -17,33 +16,19 @@ type Holdings struct {
 	Watermark causal.Context  // the highest one that the sender has on record; zero for none
 }
 
-// holdingsKey marks a key count that is a Holdings.
-const holdingsKey = "holdings"
-
-func (*Holdings) kind() kind { return kindForward }
+func (*Holdings) kind() kind { return kindHoldings }
 
 func (b *Holdings) append(buf []byte) []byte {
-	value := causal.AppendCoverage(nil, b.Have)
-	value = codec.AppendUint(value, uint64(b.Promise))
-	value = codec.AppendBool(value, b.Ready)
-	value = codec.AppendBool(value, b.Wanted)
-	value = codec.AppendBool(value, b.Asked)
-	value = causal.AppendContext(value, b.Watermark)
-	return (&Forward{Op: OpKeyCount, Key: holdingsKey, Value: value}).append(buf)
+	buf = causal.AppendCoverage(buf, b.Have)
+	buf = codec.AppendUint(buf, uint64(b.Promise))
+	buf = codec.AppendBool(buf, b.Ready)
+	buf = codec.AppendBool(buf, b.Wanted)
+	buf = codec.AppendBool(buf, b.Asked)
+	return causal.AppendContext(buf, b.Watermark)
 }
 
 func (b *Holdings) read(r *codec.Reader) {
-	var f Forward
-	f.read(r)
-	value := codec.NewReader(f.Value)
-	b.Have = causal.ReadCoverage(&value)
-	b.Promise = hlc.Time(value.Uint())
-	b.Ready, b.Wanted, b.Asked = value.Bool(), value.Bool(), value.Bool()
-	b.Watermark = causal.ReadContext(&value, nil)
-	if value.Close() != nil {
-		r.Fail()
-	}
+	b.Have, b.Promise = causal.ReadCoverage(r), hlc.Time(r.Uint())
+	b.Ready, b.Wanted, b.Asked = r.Bool(), r.Bool(), r.Bool()
+	b.Watermark = causal.ReadContext(r, nil)
 }
-
-// isHoldings tells whether a forward is a Holdings.
-func (b *Forward) isHoldings() bool { return b.Op == OpList && b.Key == holdingsKey }

@@ -9,8 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// Listing asks for a part of the keys of a shard, in the order of their bytes. Between nodes it is the value of a key
-// count, which has none otherwise: a node of a release that lists no keys answers with the count alone, and nothing breaks.
+// Listing asks for a part of the keys of a shard, in the order of their bytes. It is the value of an OpList.
 type Listing struct {
 	Epoch  uint64 // of the configuration that the shard is one of: parts of different layouts make no whole
 	Prefix string // that the keys begin with
@@ -18,7 +17,6 @@ type Listing struct {
 	Limit  int    // at most so many
 	Values bool   // bring the values, too
 
-	// Earlier releases refuse a question with one of these, as if the shard had moved.
 	Keys  []string // if there are any: these alone, in the order of their bytes
 	Since *Since   // if it is not nil: what has changed, in any order
 }
@@ -32,7 +30,7 @@ type Since struct {
 	Wait    bool          // answer as soon as there is any, or after a while
 }
 
-// What follows a question that earlier releases know.
+// The optional fields that follow a question.
 const (
 	listingKeys = 1 << iota
 	listingSince
@@ -104,9 +102,6 @@ func (l *Listing) Asks(key string) bool {
 	}
 	return strings.HasPrefix(key, l.Prefix)
 }
-
-// IsLater tells whether earlier releases do not understand a question.
-func (l *Listing) IsLater() bool { return len(l.Keys) > 0 || l.Since != nil }
 
 // Part answers a Listing: entries, which are read one by one. It may have fewer than it was asked for, or none, and more may
 // follow all the same.

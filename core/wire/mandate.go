@@ -7,8 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/mandate"
 )
 
-// Mandate asks an owner to let the sender decide on conditional writes, or answers that. Between nodes it is a key count with a key,
-// as Holdings are.
+// Mandate asks an owner to let the sender decide on conditional writes, or answers that.
 type Mandate struct {
 	Owners uint64         // who they are, as a hash: others have nothing to say
 	Round  uint64         // of the question; the answer repeats it
@@ -19,37 +18,24 @@ type Mandate struct {
 	Have   causal.Coverage // in an answer: what the sender holds durably
 }
 
-// mandateKey marks a key count that is a Mandate.
-const mandateKey = "mandate"
-
-func (*Mandate) kind() kind { return kindForward }
+func (*Mandate) kind() kind { return kindMandate }
 
 func (b *Mandate) append(buf []byte) []byte {
-	value := codec.AppendFixed64(nil, b.Owners)
-	value = codec.AppendUint(value, b.Round)
-	value = AppendBallot(value, b.Ballot)
-	value = codec.AppendUint(value, uint64(b.Until))
-	value = codec.AppendBool(value, b.Answer)
-	value = codec.AppendUint(value, uint64(b.Before))
-	value = causal.AppendCoverage(value, b.Have)
-	return (&Forward{Op: OpKeyCount, Key: mandateKey, Value: value}).append(buf)
+	buf = codec.AppendFixed64(buf, b.Owners)
+	buf = codec.AppendUint(buf, b.Round)
+	buf = AppendBallot(buf, b.Ballot)
+	buf = codec.AppendUint(buf, uint64(b.Until))
+	buf = codec.AppendBool(buf, b.Answer)
+	buf = codec.AppendUint(buf, uint64(b.Before))
+	return causal.AppendCoverage(buf, b.Have)
 }
 
 func (b *Mandate) read(r *codec.Reader) {
-	var f Forward
-	f.read(r)
-	value := codec.NewReader(f.Value)
-	b.Owners, b.Round = value.Fixed64(), value.Uint()
-	b.Ballot, b.Until = ReadBallot(&value), hlc.Time(value.Uint())
-	b.Answer, b.Before = value.Bool(), hlc.Time(value.Uint())
-	b.Have = causal.ReadCoverage(&value)
-	if value.Close() != nil {
-		r.Fail()
-	}
+	b.Owners, b.Round = r.Fixed64(), r.Uint()
+	b.Ballot, b.Until = ReadBallot(r), hlc.Time(r.Uint())
+	b.Answer, b.Before = r.Bool(), hlc.Time(r.Uint())
+	b.Have = causal.ReadCoverage(r)
 }
-
-// isMandate tells whether a forward is a Mandate.
-func (b *Forward) isMandate() bool { return b.Op == OpList && b.Key == mandateKey }
 
 // AppendBallot appends the encoding of a ballot.
 func AppendBallot(buf []byte, b mandate.Ballot) []byte {

@@ -6,8 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// Notice is what a node says of itself now and then, beside its heartbeats, which earlier releases read to the last byte.
-// Between nodes it is the answer to a forward that nobody makes: a node of an earlier release drops it.
+// Notice is what a node says of itself now and then, beside its heartbeats.
 type Notice struct {
 	Wall     uint64 // the wall clock of the sender, in milliseconds since the Unix epoch
 	Stamp    Stamp  // what time it is for the sender
@@ -17,28 +16,21 @@ type Notice struct {
 	Parted   bool   // the receiver has said that of itself, and the sender waits for no answer of it
 }
 
-// noticeCounter marks a reply that is a Notice.
-const noticeCounter = math.MaxUint64
-
-func (*Notice) kind() kind { return kindReply }
+func (*Notice) kind() kind { return kindNotice }
 
 func (b *Notice) append(buf []byte) []byte {
-	value := codec.AppendUint(nil, b.Wall)
-	value = codec.AppendUint(value, uint64(b.Stamp))
-	value = codec.AppendUint(value, uint64(b.Sent))
-	value = codec.AppendBool(value, b.Asked)
-	value = codec.AppendBool(value, b.Stopping)
-	value = codec.AppendBool(value, b.Parted)
-	return (&Reply{Counter: noticeCounter, Status: StatusAnswered, Value: value}).append(buf)
+	buf = codec.AppendUint(buf, b.Wall)
+	buf = codec.AppendUint(buf, uint64(b.Stamp))
+	buf = codec.AppendUint(buf, uint64(b.Sent))
+	buf = codec.AppendBool(buf, b.Asked)
+	buf = codec.AppendBool(buf, b.Stopping)
+	return codec.AppendBool(buf, b.Parted)
 }
 
 func (b *Notice) read(r *codec.Reader) {
-	var reply Reply
-	reply.read(r)
-	value := codec.NewReader(reply.Value)
-	b.Wall, b.Stamp, b.Sent = value.Uint(), Stamp(value.UintMax(math.MaxUint32)), Stamp(value.UintMax(math.MaxUint32))
-	b.Asked, b.Stopping, b.Parted = value.Bool(), value.Bool(), value.Bool()
-	if value.Close() != nil || !b.Stamp.valid() || b.Sent != 0 && !b.Sent.valid() {
+	b.Wall, b.Stamp, b.Sent = r.Uint(), readStamp(r), readStamp(r)
+	b.Asked, b.Stopping, b.Parted = r.Bool(), r.Bool(), r.Bool()
+	if b.Stamp == 0 {
 		r.Fail()
 	}
 }
@@ -47,7 +39,7 @@ func (b *Notice) read(r *codec.Reader) {
 // with the highest bit set. The zero value is no time.
 type Stamp uint32
 
-// stampMark tells stamps from the ids of shards, whose place they take in a forward.
+// stampMark tells a stamp from no time.
 const stampMark = 1 << 31
 
 // StampAt makes a stamp of milliseconds.
@@ -57,4 +49,11 @@ func StampAt(millis uint64) Stamp { return Stamp(millis) | stampMark }
 // after 24 days.
 func (s Stamp) Since(other Stamp) int64 { return int64(int32((s-other)<<1) >> 1) }
 
-func (s Stamp) valid() bool { return s&stampMark != 0 }
+// readStamp reads a stamp, or zero.
+func readStamp(r *codec.Reader) Stamp {
+	s := Stamp(r.UintMax(math.MaxUint32))
+	if s != 0 && s < stampMark {
+		r.Fail()
+	}
+	return s
+}

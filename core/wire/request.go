@@ -30,8 +30,6 @@ const (
 	OpReshard      // another number of shards
 	OpProgress     // how far a reshard has come
 	OpList         // some keys of a shard: see Listing
-	opExpiring     // between nodes: OpPut of a key that expires
-	opConditional  // between nodes: a write with a condition
 )
 
 // Writes tells whether the operation changes a key.
@@ -49,8 +47,11 @@ func (o Op) Administers() bool { return o >= OpInvite && o <= OpReshard }
 // String is the name of the operation as in the HTTP API.
 func (o Op) String() string {
 	names := [...]string{"invalid", "GET", "PUT", "DELETE", "key count", "view", "shard ids", "node shard", "shard members",
-		"add to view", "delete from view", "add member", "reshard", "reshard progress", "list", "PUT", "conditional write"}
-	return names[min(int(o), len(names)-1)]
+		"add to view", "delete from view", "add member", "reshard", "reshard progress", "list"}
+	if o > OpList {
+		o = 0
+	}
+	return names[o]
 }
 
 // Status is how a request ended. The zero value is invalid.
@@ -123,12 +124,12 @@ type Forward struct {
 	Final   bool   // the target answers from what it has, or not at all
 	Op      Op
 	Key     string
-	Value   []byte   // OpList: a Listing, which makes it one
+	Value   []byte   // OpPut: the value; OpList: a Listing
 	Shard   shard.ID // OpKeyCount, OpList
 	Context causal.Context
 	Time    hlc.Time // of a write that is repeated from a backup; else zero
-	TTL     uint32   // OpPut: see store.Version; earlier releases refuse a forward that has one
-	Sent    Stamp    // of a write: when it was sent, by the clock of the target; zero: not known. Earlier releases overlook it
+	TTL     uint32   // OpPut: see store.Version
+	Sent    Stamp    // of a write: when it was sent, by the clock of the target; zero: not known
 	If      Condition
 	Client  view.LifeID // of a write with a condition: who got it from its client, if that is not the sender; else zero
 }
@@ -136,66 +137,49 @@ type Forward struct {
 func (*Forward) kind() kind { return kindForward }
 
 func (b *Forward) append(buf []byte) []byte {
-	buf = codec.AppendUint(buf, b.Counter)
-	buf = codec.AppendUint(buf, b.Request)
-	buf = codec.AppendBool(buf, b.Final)
-	op := b.Op
-	switch {
-	case op == OpList:
-		op = OpKeyCount
-	case b.If.Asked:
-		op = opConditional
-	case b.TTL != 0:
-		op = opExpiring
-	}
-	buf = append(buf, byte(op))
-	buf = codec.AppendString(buf, b.Key)
-	buf = codec.AppendBytes(buf, b.Value)
-	place := uint64(b.Shard)
-	if b.Sent != 0 { // the key says of which shard it is
-		place = uint64(b.Sent)
-	}
-	buf = codec.AppendUint(buf, place)
-	buf = causal.AppendContext(buf, b.Context)
-	buf = codec.AppendUint(buf, uint64(b.Time))
-	if b.If.Asked {
-		buf = codec.AppendFixed64(AppendCondition(append(buf, byte(b.Op)), &b.If), uint64(b.Client))
-	}
-	if b.If.Asked || b.TTL != 0 {
-		buf = codec.AppendUint(buf, uint64(b.TTL))
+	buf = b.appendRequest(buf)
+	buf = codec.AppendUint(buf, uint64(b.Sent))
+	buf = codec.AppendUint(buf, uint64(b.TTL))
+	if buf = codec.AppendBool(buf, b.If.Asked); b.If.Asked {
+		buf = codec.AppendFixed64(AppendCondition(buf, &b.If), uint64(b.Client))
 	}
 	return buf
 }
 
+// appendRequest appends the fields that every release knows.
+func (b *Forward) appendRequest(buf []byte) []byte {
+	buf = codec.AppendUint(buf, b.Counter)
+	buf = codec.AppendUint(buf, b.Request)
+	buf = codec.AppendBool(buf, b.Final)
+	buf = append(buf, byte(b.Op))
+	buf = codec.AppendString(buf, b.Key)
+	buf = codec.AppendBytes(buf, b.Value)
+	buf = codec.AppendUint(buf, uint64(b.Shard))
+	buf = causal.AppendContext(buf, b.Context)
+	return codec.AppendUint(buf, uint64(b.Time))
+}
+
 func (b *Forward) read(r *codec.Reader) {
-	b.Counter, b.Request = r.Uint(), r.Uint()
-	b.Final = r.Bool()
-	b.Op = Op(r.Byte())
-	b.Key = r.String()
-	b.Value = bytes.Clone(r.Bytes())
-	if place := r.UintMax(math.MaxUint32); Stamp(place).valid() {
-		b.Sent = Stamp(place)
-	} else {
-		b.Shard = shard.ID(place)
+	b.readRequest(r)
+	b.Sent, b.TTL = readStamp(r), uint32(r.UintMax(math.MaxUint32))
+	if r.Bool() {
+		b.If, b.Client = ReadCondition(r), view.LifeID(r.Fixed64())
 	}
-	b.Context = causal.ReadContext(r, nil)
-	b.Time = hlc.Time(r.Uint())
-	switch b.Op {
-	case opExpiring:
-		if b.Op, b.TTL = OpPut, uint32(r.UintMax(math.MaxUint32)); b.TTL == 0 {
-			r.Fail()
-		}
-	case opConditional:
-		b.Op, b.If, b.Client = Op(r.Byte()), ReadCondition(r), view.LifeID(r.Fixed64())
-		b.TTL = uint32(r.UintMax(math.MaxUint32))
-	default:
-	}
-	if !b.Op.OnKey() && b.Op != OpKeyCount || (b.If.Asked || b.Time != 0) && !b.Op.Writes() {
+	if !b.isValid() {
 		r.Fail()
 	}
-	if b.Op == OpKeyCount && len(b.Value) > 0 {
-		b.Op = OpList
-	}
+}
+
+func (b *Forward) readRequest(r *codec.Reader) {
+	b.Counter, b.Request, b.Final, b.Op = r.Uint(), r.Uint(), r.Bool(), Op(r.Byte())
+	b.Key = r.String()
+	b.Value = bytes.Clone(r.Bytes())
+	b.Shard, b.Context, b.Time = shard.ID(r.UintMax(math.MaxUint32)), causal.ReadContext(r, nil), hlc.Time(r.Uint())
+}
+
+// isValid tells whether the operation is one that is forwarded, and has a use for the fields that are set.
+func (b *Forward) isValid() bool {
+	return b.Op.Writes() || (b.Op == OpGet || b.Op == OpKeyCount || b.Op == OpList) && !b.If.Asked && b.Time == 0
 }
 
 // Reply answers a Forward; with the lives in the message's header it repeats the triple.
@@ -206,14 +190,20 @@ type Reply struct {
 	Context causal.Packed // of the request and the version read or written; without what had retired at its epoch
 	Clock   hlc.Time      // of that version
 	Dot     causal.Dot
-	Count   uint64 // of keys; of a version: the hybrid time at which it expires, zero if it does not
-	Reason  string // StatusAnswered: none; on the wire its place is that of Have, which earlier releases overlook
-	Have    []byte // OpList: the vector that the keys are at least of, as causal.AppendVector has it
+	Count   uint64   // OpKeyCount
+	Reason  string   // StatusAnswered has none
+	Have    []byte   // OpList: the vector that the keys are at least of, as causal.AppendVector has it
+	Expires hlc.Time // of the version; zero if it does not expire
 }
 
 func (*Reply) kind() kind { return kindReply }
 
 func (b *Reply) append(buf []byte) []byte {
+	return codec.AppendUint(codec.AppendBytes(b.appendResult(buf), b.Have), uint64(b.Expires))
+}
+
+// appendResult appends the fields that every release knows.
+func (b *Reply) appendResult(buf []byte) []byte {
 	buf = codec.AppendUint(buf, b.Counter)
 	buf = append(buf, byte(b.Status))
 	buf = codec.AppendBytes(buf, b.Value)
@@ -221,25 +211,20 @@ func (b *Reply) append(buf []byte) []byte {
 	buf = codec.AppendUint(buf, uint64(b.Clock))
 	buf = appendDot(buf, b.Dot)
 	buf = codec.AppendUint(buf, b.Count)
-	if b.Status == StatusAnswered {
-		return codec.AppendBytes(buf, b.Have)
-	}
 	return codec.AppendString(buf, b.Reason)
 }
 
 func (b *Reply) read(r *codec.Reader) {
+	b.readResult(r)
+	b.Have, b.Expires = bytes.Clone(r.Bytes()), hlc.Time(r.Uint())
+}
+
+func (b *Reply) readResult(r *codec.Reader) {
 	b.Counter = r.Uint()
 	b.Status = Status(r.Byte())
 	b.Value = bytes.Clone(r.Bytes())
 	b.Context = causal.ReadPacked(r)
-	b.Clock = hlc.Time(r.Uint())
-	b.Dot = readDot(r)
-	b.Count = r.Uint()
-	if b.Status == StatusAnswered {
-		b.Have = bytes.Clone(r.Bytes())
-	} else {
-		b.Reason = r.String()
-	}
+	b.Clock, b.Dot, b.Count, b.Reason = hlc.Time(r.Uint()), readDot(r), r.Uint(), r.String()
 	if b.Status == 0 || b.Status == StatusUnconfirmed || b.Status >= statusEnd {
 		r.Fail()
 	}

@@ -3,6 +3,7 @@ package wire_test
 import (
 	"bytes"
 	"errors"
+	"math"
 	"strings"
 	"testing"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/mandate"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/token"
@@ -145,13 +147,13 @@ func bodies() []func(t *rapid.T) wire.Body {
 		},
 		func(t *rapid.T) wire.Body {
 			b := &wire.Reply{
-				Counter: number(t), Status: rapid.SampledFrom([]wire.Status{wire.StatusFound, wire.StatusAnswered, wire.StatusMoved, wire.StatusUnknown, wire.StatusFull, wire.StatusUnmet}).Draw(t, "status"),
-				Value: drawBytes(t), Context: causal.Pack(drawContext(t)), Clock: hlc.Time(number(t)), Dot: causal.Dot{Replica: 1, Seq: number(t)}, Count: number(t),
+				Counter: rapid.Uint64Range(1, math.MaxUint64-1).Draw(t, "counter"), Status: rapid.SampledFrom([]wire.Status{wire.StatusFound, wire.StatusAnswered, wire.StatusMoved, wire.StatusUnknown, wire.StatusFull, wire.StatusUnmet}).Draw(t, "status"),
+				Value: drawBytes(t), Context: causal.Pack(drawContext(t)), Clock: hlc.Time(number(t)), Dot: causal.Dot{Replica: 1, Seq: number(t)},
 			}
 			if text := rapid.String().Draw(t, "reason"); b.Status == wire.StatusAnswered {
-				b.Have = []byte(text)
+				b.Have, b.Count = []byte(text), number(t)
 			} else {
-				b.Reason = text
+				b.Reason, b.Expires = text, hlc.Time(number(t))
 			}
 			return b
 		},
@@ -196,23 +198,33 @@ func drawMessage(t *rapid.T) *wire.Message {
 	}
 }
 
+// drawRelease draws the release of a receiver, and so the form of messages.
+func drawRelease(t *rapid.T) release.Number {
+	return rapid.SampledFrom([]release.Number{release.V030, release.Current}).Draw(t, "release")
+}
+
+// isWritten tells whether data is one of the two forms of a message.
+func isWritten(m *wire.Message, data []byte) bool {
+	return bytes.Equal(wire.Append(nil, m), data) || bytes.Equal(wire.AppendFor(nil, m, release.Current), data)
+}
+
 func TestRoundTrip(t *testing.T) {
 	sets := cmp.Comparer(func(a, b shard.Set) bool { return a == b })
 	rapid.Check(t, func(t *rapid.T) {
-		m := drawMessage(t)
-		data := wire.Append(nil, m)
+		m, to := drawMessage(t), drawRelease(t)
+		data := wire.AppendFor(nil, m, to)
 		got, err := wire.Decode(data)
 		if err != nil {
 			t.Fatalf("%T: %v", m.Body, err)
 		}
-		again := wire.Append(nil, got)
+		again := wire.AppendFor(nil, got, to)
 		for i := range data {
 			data[i] = 0xff // the message must not share memory with the bytes
 		}
 		if diff := cmp.Diff(m, got, cmpopts.EquateEmpty(), sets); diff != "" {
 			t.Fatalf("%T (-sent +received):\n%s", m.Body, diff)
 		}
-		if fresh := wire.Append(nil, m); !bytes.Equal(again, fresh) {
+		if fresh := wire.AppendFor(nil, m, to); !bytes.Equal(again, fresh) {
 			t.Fatalf("%T is written as %x and as %x", m.Body, fresh, again)
 		}
 	})
@@ -222,7 +234,7 @@ func TestRoundTrip(t *testing.T) {
 func TestRepeated(t *testing.T) {
 	sets := cmp.Comparer(func(a, b shard.Set) bool { return a == b })
 	rapid.Check(t, func(t *rapid.T) {
-		var encoder wire.Encoder
+		encoder := wire.Encoder{To: drawRelease(t)}
 		var decoder wire.Decoder
 		messages := []*wire.Message{drawMessage(t), drawMessage(t), drawMessage(t)}
 		var last *wire.Message
@@ -231,7 +243,7 @@ func TestRepeated(t *testing.T) {
 			m := *messages[rapid.IntRange(0, len(messages)-1).Draw(t, "message")]
 			m.To = view.LifeID(rapid.Uint64Min(1).Draw(t, "receiver"))
 			data := encoder.Append(nil, &m)
-			if want := wire.Append(nil, &m); !bytes.Equal(data, want) {
+			if want := wire.AppendFor(nil, &m, encoder.To); !bytes.Equal(data, want) {
 				t.Fatalf("%T is written as %x and as %x", m.Body, want, data)
 			}
 			got, err := decoder.Decode(data)
@@ -251,7 +263,7 @@ func TestRepeated(t *testing.T) {
 
 func TestPiecesAreRefused(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		data := wire.Append(nil, drawMessage(t))
+		data := wire.AppendFor(nil, drawMessage(t), drawRelease(t))
 		for end := range data {
 			if m, err := wire.Decode(data[:end]); err == nil {
 				t.Fatalf("the first %d of %d bytes are accepted as %T", end, len(data), m.Body)
@@ -263,15 +275,15 @@ func TestPiecesAreRefused(t *testing.T) {
 	})
 }
 
-// Whatever becomes of a byte of a message, it is refused, or is another message: nothing has two encodings.
+// Whatever becomes of a byte of a message, it is refused, or is another message: nothing has two encodings of one form.
 func TestOneEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		data := wire.Append(nil, drawMessage(t))
+		data := wire.AppendFor(nil, drawMessage(t), drawRelease(t))
 		at := rapid.IntRange(0, len(data)-1).Draw(t, "at")
 		for _, with := range []byte{0, 1, 0x80, 0xff, data[at] + 1, rapid.Byte().Draw(t, "byte")} {
 			changed := bytes.Clone(data)
 			changed[at] = with
-			if m, err := wire.Decode(changed); err == nil && !bytes.Equal(wire.Append(nil, m), changed) {
+			if m, err := wire.Decode(changed); err == nil && !isWritten(m, changed) {
 				t.Fatalf("%x is read as %T, which is written as %x", changed, m.Body, wire.Append(nil, m))
 			}
 		}
@@ -289,10 +301,10 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	if text := err.Error(); !strings.Contains(text, "version 2") || !strings.Contains(text, "version 1") {
 		t.Errorf("%q does not name both versions", text)
 	}
-	for _, kind := range []byte{0, 10, 255} {
+	for _, kind := range []byte{0, 10, 22, 255} {
 		data := bytes.Clone(data)
 		data[0], data[1] = wire.Version, kind
-		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) {
+		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 22) {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 	}
@@ -320,22 +332,28 @@ func TestRangesAreChecked(t *testing.T) {
 		"founder twice":                      &wire.Pledge{Founding: view.Founding{ShardCount: 1, Founders: []view.Founder{{Address: "a"}, {Address: "a"}}}},
 		"version that does not cover itself": &wire.Batch{Writes: []store.Version{{Key: "x", Dot: causal.Dot{Replica: 1, Seq: 2}}}},
 	} {
-		if _, err := wire.Decode(wire.Append(nil, &wire.Message{From: 1, To: 2, Body: body})); !errors.Is(err, codec.ErrMalformed) {
-			t.Errorf("%s: %v", name, err)
+		for _, to := range []release.Number{release.V030, release.Current} {
+			_, err := wire.Decode(wire.AppendFor(nil, &wire.Message{From: 1, To: 2, Body: body}, to))
+			if !errors.Is(err, codec.ErrMalformed) {
+				t.Errorf("%s, for %v: %v", name, to, err)
+			}
 		}
 	}
 }
 
-// FuzzDecode: no bytes make Decode panic, and what it accepts has no other encoding.
+// FuzzDecode: no bytes make Decode panic, and what it accepts is one of the two forms of a message.
 func FuzzDecode(f *testing.F) {
 	f.Add(wire.Append(nil, &wire.Message{From: 1, Body: &wire.Hello{Address: "a:1", Challenge: 5, View: []string{"a:1", "b:1"}, ShardCount: 1}}))
+	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut}, &wire.Reply{Status: wire.StatusFound}, &wire.Holdings{}, &wire.Mandate{}, &wire.Notice{Stamp: wire.StampAt(1)}} {
+		f.Add(wire.AppendFor(nil, &wire.Message{From: 1, To: 2, Body: body}, release.Current))
+	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		m, err := wire.Decode(data)
 		if err != nil {
 			return
 		}
-		if again := wire.Append(nil, m); !bytes.Equal(again, data) {
-			t.Fatalf("%x is written as %x", data, again)
+		if !isWritten(m, data) {
+			t.Fatalf("%x is written as %x", data, wire.Append(nil, m))
 		}
 	})
 }

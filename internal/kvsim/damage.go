@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -31,6 +32,9 @@ func messageAgain(data []byte) ([]byte, bool) {
 	m, err := wire.Decode(data)
 	if err != nil {
 		return nil, false
+	}
+	if plain := wire.AppendFor(nil, m, release.Current); bytes.Equal(plain, data) { // a message has two forms
+		return plain, true
 	}
 	return wire.Append(nil, m), true
 }

@@ -62,3 +62,11 @@ func ignore(*wire.Message) {}
 func fail(w http.ResponseWriter, status int, reason string) {
 	http.Error(w, fmt.Sprintf(`{"error":%q}`, reason), status)
 }
+
+// send sends a body as soon as the link is ready, as Transport.pass does.
+func (l *link) send(body []byte, messages int, timeout time.Duration) error {
+	if err := l.ready(timeout); err != nil {
+		return err
+	}
+	return l.transmit(body, messages, timeout)
+}

@@ -9,6 +9,7 @@ import (
 	"net"
 	"sync"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/budget"
@@ -29,11 +30,11 @@ var (
 	ErrBusy = errors.New("peers: too many large frames are under way; try again later")
 )
 
-// AppendFrame appends message as one frame. ok is false, and buf unchanged, when the message is too
-// large to be sent.
-func AppendFrame(buf []byte, message *wire.Message) (_ []byte, ok bool) {
+// AppendFrame appends message as one frame, for a node of a release.
+// ok is false, and buf unchanged, when the message is too large to be sent.
+func AppendFrame(buf []byte, message *wire.Message, to release.Number) (_ []byte, ok bool) {
 	start := len(buf)
-	buf = wire.Append(append(buf, 0, 0, 0, 0), message)
+	buf = wire.AppendFor(append(buf, 0, 0, 0, 0), message, to)
 	size := len(buf) - start - frameHeader
 	if size > maxFrame {
 		return buf[:start], false

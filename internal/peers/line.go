@@ -10,8 +10,10 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
@@ -19,8 +21,9 @@ import (
 type line struct {
 	peer *returns
 
-	conn    net.Conn // nil: none
-	release func() bool
+	conn    net.Conn        // nil: none
+	unbind  func() bool     // stops closing conn with the transport
+	theirs  *atomic.Uint32  // the release that the last answer on conn has named; nil: no conn
 	answers <-chan error    // to the requests on conn, in their order; then why there are no more
 	proven  bool            // there was an answer on conn
 	trouble error           // what was heard and not told yet
@@ -67,6 +70,16 @@ var (
 )
 
 const endOfRequest = "0\r\n\r\n"
+
+// release is that of the process at the other end; zero until it has answered, and before 0.4.0.
+// It counts for this connection only: the next one may reach a node that has gone back to an
+// earlier release.
+func (l *line) release() release.Number {
+	if l.theirs == nil {
+		return 0
+	}
+	return release.Number(l.theirs.Load())
+}
 
 // finish ends the last request and waits until all are answered, for at most timeout each, whether the peer returns or not.
 func (l *line) finish(timeout time.Duration) (err error) {
@@ -198,12 +211,12 @@ func (l *line) close() {
 	if l.conn == nil {
 		return
 	}
-	l.release()
+	l.unbind()
 	if conn, ok := door.Wire(l.conn).(*net.TCPConn); ok && unanswered {
 		_ = conn.SetLinger(0) // what has not left yet never does: the system would try for minutes, and a write would be made late
 	}
 	l.conn.Close()
-	l.conn, l.answers, l.release = nil, nil, nil
+	l.conn, l.answers, l.unbind, l.theirs = nil, nil, nil, nil
 }
 
 // refusalOf reads what a peer that is no 204 says.
@@ -225,7 +238,7 @@ const (
 )
 
 // readAnswers reads what the other side says: nil for a 204, and why nothing more comes at the end.
-func readAnswers(conn net.Conn, answers chan<- error) {
+func readAnswers(conn net.Conn, answers chan<- error, theirs *atomic.Uint32) {
 	defer conn.Close()
 	bound := &io.LimitedReader{R: conn}
 	reader := bufio.NewReader(bound)
@@ -239,7 +252,7 @@ func readAnswers(conn net.Conn, answers chan<- error) {
 	}
 	for {
 		bound.N = maxAnswer
-		last, err := readAnswer(conn, reader)
+		last, err := readAnswer(conn, reader, theirs)
 		if !tell(err) || err != nil {
 			return
 		}
@@ -251,12 +264,13 @@ func readAnswers(conn net.Conn, answers chan<- error) {
 }
 
 // readAnswer reads one answer; last tells that the other side says no more.
-func readAnswer(conn net.Conn, reader *bufio.Reader) (last bool, err error) {
+func readAnswer(conn net.Conn, reader *bufio.Reader, theirs *atomic.Uint32) (last bool, err error) {
 	response, err := http.ReadResponse(reader, nil)
 	if err != nil {
 		return true, err
 	}
 	if response.StatusCode == http.StatusNoContent {
+		theirs.Store(uint32(release.Parse(response.Header.Get(ReleaseHeader))))
 		return response.Close, response.Body.Close()
 	}
 	// Its body is not closed, which would read all of it.

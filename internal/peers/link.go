@@ -7,8 +7,10 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
@@ -46,7 +48,8 @@ type link struct {
 func newLink(alive context.Context, dialer Dialer, readers *sync.WaitGroup, self, address string) *link {
 	l := &link{address: address, dialer: dialer, alive: alive, readers: readers, returns: newReturns()}
 	l.peer = l.returns
-	l.head = fmt.Appendf(nil, "POST %s HTTP/1.1\r\nHost: %s\r\n%s: %s\r\nTransfer-Encoding: chunked\r\n\r\n", Path, address, FromHeader, self)
+	l.head = fmt.Appendf(nil, "POST %s HTTP/1.1\r\nHost: %s\r\n%s: %s\r\n%s: %v\r\nTransfer-Encoding: chunked\r\n\r\n",
+		Path, address, FromHeader, self, ReleaseHeader, release.Current)
 	return l
 }
 
@@ -79,13 +82,11 @@ func (l *link) ready(timeout time.Duration) error {
 	}
 }
 
-// send sends one body of so many messages as soon as the link is ready. Errors are as of ready.
-func (l *link) send(body []byte, messages int, timeout time.Duration) error {
+// transmit sends one body of so many messages, after ready. It keeps the connection that ready has
+// left, so the body can be encoded for the release at its other end. Errors are as of ready.
+func (l *link) transmit(body []byte, messages int, timeout time.Duration) error {
 	more := shipment{messages, 1}
-	err := l.ready(timeout)
-	if err == nil {
-		err = l.dial()
-	}
+	err := l.dial()
 	if err != nil {
 		l.lost.add(more)
 		return err
@@ -187,10 +188,10 @@ func (l *link) dial() error {
 
 // take goes on with a new connection.
 func (l *link) take(conn net.Conn) {
-	answers := make(chan error, requestsOpen+1)
-	l.conn, l.answers, l.writeBy, l.proven, l.dialled = conn, answers, time.Time{}, false, time.Now()
-	l.release = context.AfterFunc(l.alive, func() { conn.Close() })
-	l.readers.Go(func() { readAnswers(conn, answers) })
+	answers, theirs := make(chan error, requestsOpen+1), new(atomic.Uint32)
+	l.conn, l.answers, l.theirs, l.writeBy, l.proven, l.dialled = conn, answers, theirs, time.Time{}, false, time.Now()
+	l.unbind = context.AfterFunc(l.alive, func() { conn.Close() })
+	l.readers.Go(func() { readAnswers(conn, answers, theirs) })
 }
 
 // connect makes a connection, unless it is given up before.

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
@@ -123,7 +124,7 @@ func TestLinkSilent(t *testing.T) {
 	if err := l.send([]byte("body"), 1, patience); !errors.Is(err, errSilent) || l.conn != nil {
 		t.Errorf("%v", err)
 	}
-	wantCounts(t, l, shipment{}, shipment{requestsOpen + 1, requestsOpen + 1})
+	wantCounts(t, l, shipment{}, shipment{requestsOpen, requestsOpen}) // the transport counts what the link never got
 	if err := l.send([]byte("body"), 1, patience); err != nil {
 		t.Error(err)
 	}
@@ -272,7 +273,7 @@ func TestLinkLastWords(t *testing.T) {
 	conn, other := net.Pipe()
 	other.Close()
 	answers := make(chan error, requestsOpen+1)
-	l.conn, l.answers, l.release = conn, answers, func() bool { return true }
+	l.conn, l.answers, l.unbind = conn, answers, func() bool { return true }
 	l.sent, l.open, l.begun = []shipment{{3, 1}, {4, 2}}, true, time.Now()
 	answers <- nil
 	answers <- &refusal{reason: "it is wrong"}
@@ -375,7 +376,7 @@ func TestPeerStops(t *testing.T) {
 	server.Start()
 	defer server.Close()
 	l := testLink(t, server.Listener.Addr().String())
-	frame, _ := AppendFrame(nil, heartbeat(1))
+	frame, _ := AppendFrame(nil, heartbeat(1), release.Current)
 	if err := l.send(frame, 1, plenty); err != nil {
 		t.Fatal(err)
 	}
@@ -466,7 +467,7 @@ func TestTransportTooLarge(t *testing.T) {
 func TestPeerPaused(t *testing.T) {
 	n := fakeNode(t, ignore)
 	n.receiver.timeout = 20 * time.Millisecond
-	frame, _ := AppendFrame(nil, heartbeat(1))
+	frame, _ := AppendFrame(nil, heartbeat(1), release.Current)
 	for _, part := range [][]byte{frame, frame[:7]} {
 		l := testLink(t, serving(t, n.ServeHTTP))
 		if err := l.send(part, 1, plenty); err != nil {

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -26,7 +27,10 @@ type peer struct {
 	address string
 
 	rested func(*peer) // called when a stranger has rested; nil: nothing more happens
-	met    bool        // a message of it has come; under the mutex of the transport
+
+	// Under the mutex of the transport.
+	met     bool           // a message of it has come
+	release release.Number // that the last one has named
 
 	mu        sync.Mutex
 	queue     []queued

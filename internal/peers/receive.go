@@ -8,8 +8,10 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/budget"
 )
@@ -17,6 +19,9 @@ import (
 // Receiver takes what the transports of peers deliver.
 type Receiver struct {
 	Frames budget.Budget // for the frames that are being read
+
+	// Unknown counts the messages of later releases that were passed over.
+	Unknown atomic.Uint64
 
 	feed      func([]*wire.Message) error
 	transport *Transport
@@ -59,7 +64,8 @@ func (v *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 		in.reader.Reset(nil)
 		framesPool.Put(in)
 	}()
-	err := v.take(in, r.Header.Get(FromHeader))
+	w.Header().Set(ReleaseHeader, release.Current.String())
+	err := v.take(in, r.Header.Get(FromHeader), release.Parse(r.Header.Get(ReleaseHeader)))
 	if isTimeout(err) { // there is nothing to say to a sender that was paused
 		panic(http.ErrAbortHandler)
 	}
@@ -70,13 +76,14 @@ func (v *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// take feeds every message of a body up to the first one that is malformed, as they come.
-func (v *Receiver) take(in *frames, from string) error {
+// take feeds every message of a body up to the first one that is malformed, as they come. It passes
+// over those of an unknown kind.
+func (v *Receiver) take(in *frames, from string, runs release.Number) error {
 	var messages []*wire.Message
 	for size := 0; ; {
 		if !in.ready() || len(messages) == maxTogether || size > batchBytes {
 			if len(messages) > 0 {
-				v.transport.Heard(from) // first: the machine may have an answer
+				v.transport.Heard(from, runs) // first: the machine may have an answer
 			}
 			if err := v.feed(messages); err != nil {
 				return err
@@ -91,6 +98,10 @@ func (v *Receiver) take(in *frames, from string) error {
 		var message *wire.Message
 		if err == nil {
 			message, err = wire.Decode(frame)
+		}
+		if errors.Is(err, wire.ErrUnknownKind) {
+			v.Unknown.Add(1)
+			continue
 		}
 		if err != nil {
 			return cmp.Or(v.feed(messages), err)

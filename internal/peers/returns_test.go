@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 func TestReturns(t *testing.T) {
@@ -59,7 +61,7 @@ func testReturn(t *testing.T, itself bool) {
 		from = to
 		n.transport.anybody.hear() // another one, all the time
 	}
-	frame, _ := AppendFrame(nil, heartbeat(0))
+	frame, _ := AppendFrame(nil, heartbeat(0), release.Current)
 	w, r := httptest.NewRecorder(), httptest.NewRequest("POST", Path, bytes.NewReader(frame))
 	r.Header.Set(FromHeader, from)
 	if n.ServeHTTP(w, r); w.Code != http.StatusNoContent {

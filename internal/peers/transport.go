@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
@@ -19,6 +20,9 @@ import (
 const (
 	Path       = "/sequitur/peer"
 	FromHeader = "Sequitur-Node" // address of the sending node, for logs and for Transport.Heard
+
+	// ReleaseHeader names the release of a node in its requests and answers, from 0.4.0 on.
+	ReleaseHeader = "Sequitur-Release"
 )
 
 const (
@@ -108,14 +112,14 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 	}
 }
 
-// Heard says that a message of a peer has come: what waits for the peer is tried at once if it was silent before. If
-// everybody was, this node was cut off, and all are tried.
-func (t *Transport) Heard(address string) {
+// Heard says that a message of a peer has come, and which release the peer has named. What waits for
+// the peer is tried at once if it was silent before. If all peers were, this node was cut off, and all are tried.
+func (t *Transport) Heard(address string, runs release.Number) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[address]
 	if p != nil {
-		p.met = true
+		p.met, p.release = true, runs
 	}
 	returned := p != nil && p.link.returns.hear()
 	if t.anybody.hear() {
@@ -236,9 +240,12 @@ func (t *Transport) deliver(p *peer) {
 func (t *Transport) pass(p *peer) (unsent int, err error) {
 	rest := p.batch
 	for len(rest) > 0 && err == nil {
+		if err = p.link.ready(deliverTimeout); err != nil {
+			break
+		}
 		n := t.encode(p, rest)
 		if len(p.body) > 0 {
-			err = p.link.send(p.body, n, deliverTimeout)
+			err = p.link.transmit(p.body, n, deliverTimeout)
 		} else { // it would end the request
 			unsent += n
 		}
@@ -253,7 +260,7 @@ func (t *Transport) encode(p *peer, messages []queued) (n int) {
 	for n < len(messages) && len(p.body) < batchBytes {
 		message, joined := p.joiner.join(messages[n:])
 		var ok bool
-		if p.body, ok = AppendFrame(p.body, message); !ok {
+		if p.body, ok = AppendFrame(p.body, message, p.link.release()); !ok {
 			t.logger.Error("a message is too large for the peer protocol", "bytes", weight(message))
 		}
 		n += joined
@@ -305,6 +312,16 @@ func (t *Transport) report(p *peer) {
 			t.logger.Warn("messages to a peer were lost", "peer", p.address, "messages", n)
 		}
 	}
+}
+
+// Release is what the last message of a peer has named, zero before 0.4.0; false: none has come.
+func (t *Transport) Release(address string) (runs release.Number, heard bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.peers[address]; p != nil {
+		return p.release, p.met
+	}
+	return 0, false
 }
 
 // Figures are those of all peers.

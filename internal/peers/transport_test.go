@@ -18,6 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -341,7 +342,7 @@ func TestTransportPeersBounded(t *testing.T) {
 func TestFrames(t *testing.T) {
 	var body []byte
 	for i := range uint64(3) {
-		body, _ = AppendFrame(body, heartbeat(i))
+		body, _ = AppendFrame(body, heartbeat(i), release.Current)
 	}
 	all := func(int64) bool { return true }
 	in := &frames{reader: bufio.NewReader(bytes.NewReader(body))}

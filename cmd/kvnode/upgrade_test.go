@@ -1,0 +1,169 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/apitest"
+)
+
+// mixed is a store of nodes of an earlier release and of this program, with one session.
+type mixed struct {
+	*cluster
+	released func(*exec.Cmd) error
+	isOld    [4]bool // by node
+	token    string
+	written  int
+}
+
+// TestBesideTheRelease forms one store of nodes of the release and of this program, and replaces one after the other.
+// RELEASED is the released program, which scripts/test-upgrade builds. RELEASED_NUMBER is its release.
+func TestBesideTheRelease(t *testing.T) {
+	m := &mixed{released: releasedProgram(t)}
+	m.cluster = &cluster{owner: t, addresses: loopbackAddresses(t, 4), processes: make([]*process, 4), data: t.TempDir(), client: newClient(t)}
+	m.variables = []string{"VIEW=" + strings.Join(m.addresses, ","), "SHARD_COUNT=2"}
+	for i := range m.addresses {
+		m.run(t, i, i%2 == 0)
+	}
+	m.waitServing(t)
+	m.use(t)
+	for i, count := range []int{1, 2} { // asked of a new node, then of an old one
+		if a := m.ask(t, 1-i, "PUT", shardsPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, count)); a.Status != 200 {
+			t.Fatalf("reshard to %d: %v", count, a)
+		}
+		m.use(t)
+	}
+	m.replace(t, 0, false)
+	m.forgetDeletions(t)
+	m.replace(t, 0, true) // it goes back
+	m.replace(t, 0, false)
+	m.replace(t, 2, false)
+	for i := range m.addresses {
+		m.stop(t, i)
+	}
+}
+
+func (m *mixed) run(t *testing.T, i int, old bool) {
+	t.Helper()
+	if m.launch, m.isOld[i] = nil, old; old {
+		m.launch = m.released
+	}
+	m.start(t, i)
+}
+
+// stop ends a node, which must have sent nothing that a peer could not read.
+func (m *mixed) stop(t *testing.T, i int) {
+	t.Helper()
+	m.processes[i].terminate(t)
+	if log := m.processes[i].stderr.String(); strings.Contains(log, "refuses the messages") {
+		t.Errorf("node %d:\n%s", i+1, log)
+	}
+}
+
+func (m *mixed) replace(t *testing.T, i int, old bool) {
+	t.Helper()
+	m.stop(t, i)
+	m.run(t, i, old)
+	m.until(t, time.Minute, i, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
+	m.use(t)
+}
+
+// do sends a request of the session, and wants a status. A conditional write, which has a header,
+// is repeated after a 503: a replica that has just started is not asked for its vote yet.
+func (m *mixed) do(t *testing.T, i int, method, path, members string, status int, header ...string) (a apitest.Answer) {
+	t.Helper()
+	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+		a = m.ask(t, i, method, path, fmt.Sprintf(`{%s"causal-metadata":%q}`, members, m.token), header...)
+		if len(header) == 0 || a.Status != 503 || time.Now().After(deadline) {
+			break
+		}
+	}
+	if a.Status != status {
+		t.Fatalf("%s %s at node %d: %v", method, path, i+1, a)
+	}
+	m.token, _ = a.Members["causal-metadata"].(string)
+	return a
+}
+
+// use asks each node for all that the earliest release among them knows.
+func (m *mixed) use(t *testing.T) {
+	t.Helper()
+	least := release.Current
+	if slices.Contains(m.isOld[:], true) {
+		least = releasedNumber()
+	}
+	for i := range m.addresses {
+		m.do(t, i, "PUT", fmt.Sprint(keysPath, "k", m.written), fmt.Sprintf(`"value":%d,`, m.written), 201)
+		m.written++
+	}
+	for i := range m.addresses {
+		for n := range m.written {
+			if a := m.do(t, i, "GET", fmt.Sprint(keysPath, "k", n), "", 200); a.Members["value"] != float64(n) {
+				t.Fatalf("k%d at node %d: %v", n, i+1, a)
+			}
+		}
+		if least >= release.V020 {
+			m.listAndExpire(t, i)
+		}
+		if least >= release.V030 {
+			key := fmt.Sprint(keysPath, "once", m.written, "-", i)
+			m.do(t, i, "PUT", key, `"value":1,`, 201, "If-None-Match", "*")
+			m.do(t, (i+1)%4, "PUT", key, `"value":2,`, 412, "If-None-Match", "*")
+		}
+		if !m.isOld[i] {
+			m.wantReleases(t, i)
+		}
+	}
+}
+
+func (m *mixed) listAndExpire(t *testing.T, i int) {
+	t.Helper()
+	if keys, _ := m.do(t, i, "GET", "/key-value-store-keys?prefix=k", "", 200).Members["keys"].([]any); len(keys) != m.written {
+		t.Errorf("node %d lists %v, want %d keys", i+1, keys, m.written)
+	}
+	key := fmt.Sprint(keysPath, "passing", m.written, "-", i)
+	expires := m.do(t, i, "PUT", key, `"value":1,"ttl":600,`, 201).Members["expires"]
+	for other := range m.addresses {
+		if a := m.do(t, other, "GET", key, "", 200); expires == nil || a.Members["expires"] != expires {
+			t.Errorf("a key expires at %v, and node %d answers %v", expires, other+1, a)
+		}
+	}
+}
+
+// wantReleases waits until a node shows the release of each member.
+func (m *mixed) wantReleases(t *testing.T, i int) {
+	t.Helper()
+	m.until(t, 10*time.Second, i, "/sequitur/status", func(a apitest.Answer) bool {
+		members := statusOf(t, a).Members
+		return len(members) == 4 && !slices.ContainsFunc(members, func(member httpnode.MemberStatus) bool {
+			if m.isOld[slices.Index(m.addresses, member.Address)] && releasedNumber() < release.V040 {
+				return member.Release != "earlier"
+			}
+			return release.Parse(member.Release) == 0
+		})
+	})
+}
+
+// forgetDeletions wants tombstones dropped, unless a node of 0.1.0 is among the members.
+func (m *mixed) forgetDeletions(t *testing.T) {
+	t.Helper()
+	for n := range 8 { // some in each shard
+		m.do(t, 0, "PUT", fmt.Sprint(keysPath, "gone", n), `"value":1,`, 201)
+		m.do(t, 0, "DELETE", fmt.Sprint(keysPath, "gone", n), "", 200)
+	}
+	m.until(t, time.Minute, 0, "/sequitur/status", func(a apitest.Answer) bool {
+		s := statusOf(t, a)
+		if releasedNumber() == release.V010 {
+			return s.Tombstones > 0 && s.KeptWhy == "runs an earlier release"
+		}
+		return s.Tombstones == 0
+	})
+}

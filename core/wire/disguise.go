@@ -1,0 +1,214 @@
+package wire
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+)
+
+// A release before 0.4.0 drops all that follows a message of an unknown kind, and reads a known one
+// to its last byte. So all that came after 0.1.0 travels to such a release inside the pull, the
+// forward and the reply of 0.1.0. This file translates both ways; no other code knows of it.
+//
+//	what                     travels as                          a release that does not know it
+//	holdings, mandate        a key count with that word as key   answers forward 0: NotUnderstood
+//	listing                  a key count with a value            answers without a part, or "moved"
+//	notice                   the reply to forward 2^64-1         drops it
+//	time to live, condition  other operations, with more fields  refuses it, so it gets none
+//	stamp of a write         the shard                           ignores it
+//	expiry in a reply        the count                           ignores it
+//	vector in a reply        the reason                          ignores it
+//	watermark in a pull      the boot                            ignores it
+//
+// Recordings of format 1 have this form, too.
+const (
+	kindOldPull    kind = 6
+	kindOldForward kind = 8
+	kindOldReply   kind = 9
+
+	opExpiring    = OpList + 1
+	opConditional = OpList + 2
+
+	holdingsKey   = "holdings"
+	mandateKey    = "mandate"
+	noticeCounter = math.MaxUint64
+)
+
+// formFor is the form in which a node of a release reads a body.
+func formFor(body Body, to release.Number) form {
+	if to >= release.V040 {
+		return body
+	}
+	switch b := body.(type) {
+	case *Pull:
+		return (*oldPull)(b)
+	case *Forward:
+		return (*oldForward)(b)
+	case *Reply:
+		return (*oldReply)(b)
+	case *Holdings:
+		return &oldForward{Op: OpKeyCount, Key: holdingsKey, Value: b.append(nil)}
+	case *Mandate:
+		return &oldForward{Op: OpKeyCount, Key: mandateKey, Value: b.append(nil)}
+	case *Notice:
+		return &oldReply{Counter: noticeCounter, Status: StatusAnswered, Value: b.append(nil)}
+	}
+	return body
+}
+
+// readDisguised reads a body of one of the three kinds, and returns the plain one.
+func readDisguised(k kind, encoded []byte) (Body, error) {
+	r := codec.NewReader(encoded)
+	switch k {
+	case kindOldPull:
+		pull := readOldPull(&r)
+		return pull, r.Close()
+	case kindOldForward:
+		f := readOldForward(&r)
+		switch err := r.Close(); {
+		case err == nil && f.Op == OpList && f.Key == holdingsKey:
+			return unwrap(kindHoldings, f.Value, encoded)
+		case err == nil && f.Op == OpList && f.Key == mandateKey:
+			return unwrap(kindMandate, f.Value, encoded)
+		default:
+			return f, err
+		}
+	default:
+		reply := readOldReply(&r)
+		switch err := r.Close(); {
+		case err == nil && reply.Counter == noticeCounter:
+			return unwrap(kindNotice, reply.Value, encoded)
+		case reply.Counter == 0:
+			return &NotUnderstood{said: reply}, err
+		default:
+			return reply, err
+		}
+	}
+}
+
+// unwrap reads the plain body in the value of another one, whose other fields must say nothing.
+func unwrap(k kind, value, encoded []byte) (Body, error) {
+	body, err := readBody(k, value)
+	if err == nil && !bytes.Equal(formFor(body, 0).append(nil), encoded) {
+		err = codec.ErrMalformed
+	}
+	return body, err
+}
+
+// NotUnderstood is the answer to Holdings or a Mandate of a release that does not know them. No
+// node of this release sends it.
+type NotUnderstood struct{ said *Reply }
+
+func (*NotUnderstood) kind() kind { return kindOldReply }
+
+func (b *NotUnderstood) append(buf []byte) []byte {
+	return (*oldReply)(cmp.Or(b.said, &Reply{Status: StatusMoved})).append(buf)
+}
+
+func (b *NotUnderstood) read(r *codec.Reader) { b.said = readOldReply(r) }
+
+type oldPull Pull
+
+func (*oldPull) kind() kind { return kindOldPull }
+
+func (b *oldPull) append(buf []byte) []byte {
+	old := Pull(*b)
+	if b.Full && b.Cursor == 0 {
+		old.Boot = uint64(b.Watermark)
+	}
+	return old.appendQuestion(buf)
+}
+
+func readOldPull(r *codec.Reader) *Pull {
+	b := new(Pull)
+	if b.readQuestion(r); b.Full && b.Cursor == 0 {
+		b.Boot, b.Watermark = 0, hlc.Time(b.Boot)
+	}
+	return b
+}
+
+type oldForward Forward
+
+func (*oldForward) kind() kind { return kindOldForward }
+
+func (b *oldForward) append(buf []byte) []byte {
+	old := Forward(*b)
+	switch {
+	case b.Op == OpList:
+		old.Op = OpKeyCount
+	case b.If.Asked:
+		old.Op = opConditional
+	case b.TTL != 0:
+		old.Op = opExpiring
+	}
+	if b.Sent != 0 { // the key says of which shard it is
+		old.Shard = shard.ID(b.Sent)
+	}
+	buf = old.appendRequest(buf)
+	if b.If.Asked {
+		buf = codec.AppendFixed64(AppendCondition(append(buf, byte(b.Op)), &b.If), uint64(b.Client))
+	}
+	if b.If.Asked || b.TTL != 0 {
+		buf = codec.AppendUint(buf, uint64(b.TTL))
+	}
+	return buf
+}
+
+func readOldForward(r *codec.Reader) *Forward {
+	b := new(Forward)
+	if b.readRequest(r); b.Shard >= stampMark {
+		b.Shard, b.Sent = 0, Stamp(b.Shard)
+	}
+	switch b.Op {
+	case opExpiring:
+		if b.Op, b.TTL = OpPut, uint32(r.UintMax(math.MaxUint32)); b.TTL == 0 {
+			r.Fail()
+		}
+	case opConditional:
+		b.Op, b.If, b.Client = Op(r.Byte()), ReadCondition(r), view.LifeID(r.Fixed64())
+		b.TTL = uint32(r.UintMax(math.MaxUint32))
+	default:
+	}
+	if !b.isValid() || b.Op == OpList {
+		r.Fail()
+	}
+	if b.Op == OpKeyCount && len(b.Value) > 0 {
+		b.Op = OpList
+	}
+	return b
+}
+
+type oldReply Reply
+
+func (*oldReply) kind() kind { return kindOldReply }
+
+func (b *oldReply) append(buf []byte) []byte {
+	old := Reply(*b)
+	old.Count = cmp.Or(b.Count, uint64(b.Expires))
+	if b.Status == StatusAnswered {
+		old.Reason = string(b.Have)
+	}
+	return old.appendResult(buf)
+}
+
+// readOldReply tells a count from an expiry by the status: no request on a key is "answered".
+func readOldReply(r *codec.Reader) *Reply {
+	b := new(Reply)
+	if b.readResult(r); b.Status != StatusAnswered {
+		b.Count, b.Expires = 0, hlc.Time(b.Count)
+	} else if b.Reason != "" {
+		b.Reason, b.Have = "", []byte(b.Reason)
+	}
+	return b
+}
+
+// IsLater tells whether 0.2.0 does not understand a question.
+//
+// Deprecated: the machine learns that from the answer.
+func (l *Listing) IsLater() bool { return len(l.Keys) > 0 || l.Since != nil }
