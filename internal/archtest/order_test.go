@@ -21,15 +21,10 @@ const manyFiles = 8
 
 const orderHeading = "# Reading order"
 
-// unordered are the packages that are not held to a reading order.
-var unordered = []string{"core", "core/consensus", "core/store", "core/view", "core/wire"}
-
 // TestReadingOrders wants the comment of each large package to lead to all of its files.
 func TestReadingOrders(t *testing.T) {
 	for _, fault := range orderFaults(t, os.DirFS("../..")) {
-		if dir, _, _ := strings.Cut(fault, ":"); !slices.Contains(unordered, dir) {
-			t.Error(fault)
-		}
+		t.Error(fault)
 	}
 }
 

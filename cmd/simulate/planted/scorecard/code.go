@@ -12,20 +12,20 @@ import (
 	"text/tabwriter"
 
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+	"github.com/sequitur-kv/sequitur/core/release"
 )
-
-// releases are the commits that were released, the latest one first.
-var releases = []string{"8fa7afb", "931a961"}
 
 // share is how many bugs of some code simulated runs find.
 type share struct{ bugs, found int }
 
 // byCode prints how many bugs runs find, by the age of the code that they are in and by its part: where few are found, nobody looks.
 func byCode(ctx context.Context, out io.Writer, scores []score) error {
+	releases := release.Earlier()
+	slices.Reverse(releases)
 	since := make([]planted.Lines, len(releases))
-	for i, release := range releases {
+	for i, r := range releases {
 		var err error
-		if since[i], err = planted.ChangedSince(ctx, release, "."); err != nil {
+		if since[i], err = planted.ChangedSince(ctx, r.Commit, "."); err != nil {
 			return err
 		}
 	}
@@ -51,7 +51,7 @@ func byCode(ctx context.Context, out io.Writer, scores []score) error {
 	for i, s := range ages {
 		name := "older"
 		if i < len(releases) {
-			name = "changed since " + releases[i]
+			name = "changed since " + releases[i].Number.String()
 		}
 		fmt.Fprintf(w, "%d\t%d\t  %s\n", s.bugs, s.found, name)
 	}
