@@ -10,6 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/words"
@@ -78,10 +79,14 @@ var _ = messagesRules.define(rule{
 		if instead := ofRun[decoding](r).again; instead != nil {
 			again = instead
 		}
-		r.buffers.scratch = wire.Append(r.buffers.scratch[:0], r.received)
+		to := release.Current
+		if r.scenario.Varies { // as transmit writes it
+			to = release.V030
+		}
+		r.buffers.scratch = wire.AppendFor(r.buffers.scratch[:0], r.received, to)
 		noticed := oneEncoding(&draw, r.buffers.scratch, again, 2)
 		if nonsense := senseless(&draw, r.received); nonsense != nil {
-			if _, ok := again(wire.Append(nil, nonsense)); ok {
+			if _, ok := again(wire.AppendFor(nil, nonsense, to)); ok {
 				return fmt.Errorf("%s would take a message that says what nobody means, such as a write that does not follow itself", r.names[o.server.index])
 			}
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -64,7 +65,7 @@ func newRun(s *Scenario) *run {
 		scenario: s, names: append(s.names(), "repairer"), keys: s.Workload.keys(), panel: newPanel(s, rules),
 		servers: make([]*server, s.Servers), removing: make([]bool, s.Servers),
 		clients:  make([]client, s.Workload.Clients+max(1, s.Administration.Clients)),
-		forwards: make(map[forward]route), buffers: buffers{decoders: make([]wire.Decoder, s.Servers)},
+		forwards: make(map[forward]route), buffers: buffers{encoder: wire.Encoder{To: release.Current}, decoders: make([]wire.Decoder, s.Servers)},
 	}
 }
 

@@ -102,7 +102,7 @@ func (s *server) send(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[P
 // transmit encodes a message, and gives it to the network.
 func (s *server) transmit(send *core.Send, outbox *netsim.Outbox[Packet]) {
 	r := s.run
-	if r.scenario.Varies { // bodies change when they are joined
+	if r.scenario.Varies { // bodies change when they are joined; these scenarios also test the form for earlier releases
 		r.buffers.scratch = wire.Append(r.buffers.scratch[:0], send.Message)
 	} else {
 		r.buffers.scratch = r.buffers.encoder.Append(r.buffers.scratch[:0], send.Message)
