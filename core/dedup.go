@@ -13,7 +13,7 @@ type executed struct {
 	life    view.LifeID
 	highest uint64
 	window  uint64   // how many counters below the highest one are told apart
-	taken   []uint64 // a ring of bits, by counter modulo the window
+	taken   []uint64 // a ring of bits, by counter modulo the window; it grows as it is used
 }
 
 // dedup has that for each life that forwards writes to this node.
@@ -23,7 +23,7 @@ type dedup struct {
 }
 
 func newExecuted(life view.LifeID, window int) *executed {
-	return &executed{life: life, window: uint64(window), taken: make([]uint64, (window+63)/64)}
+	return &executed{life: life, window: uint64(window)}
 }
 
 // of is the memory for a life, made when first asked for.
@@ -41,6 +41,9 @@ func (d *dedup) of(life view.LifeID) *executed {
 // bit is where a counter has its place in the ring.
 func (e *executed) bit(counter uint64) (word *uint64, bit uint64) {
 	place := counter % e.window
+	if lacks := int(place/64) + 1 - len(e.taken); lacks > 0 {
+		e.taken = append(e.taken, make([]uint64, lacks)...)
+	}
 	return &e.taken[place/64], 1 << (place % 64)
 }
 

@@ -110,10 +110,21 @@ func (pl *place) adoptPeers(old *view.Configuration) {
 
 // send hands a message for a member to the shell, which holds it until the log is durable up to after.
 func (pl *place) send(member int, after Position, body wire.Body) {
+	pl.sendIn(new(wire.Message), member, after, body)
+}
+
+// broadcast sends a body to all other members at once. The messages are one allocation.
+func (pl *place) broadcast(body wire.Body) {
+	messages := make([]wire.Message, len(pl.others))
+	for i, member := range pl.others {
+		pl.sendIn(&messages[i], member, 0, body)
+	}
+}
+
+func (pl *place) sendIn(m *wire.Message, member int, after Position, body wire.Body) {
 	to := &pl.configuration.Members[member]
-	pl.out.Sends = append(pl.out.Sends, Send{To: to.Address, After: max(after, pl.adoptedAt), Message: &wire.Message{
-		Cluster: pl.configuration.Cluster, Epoch: pl.configuration.Epoch, From: pl.founder.Life, To: to.Life, Body: body,
-	}})
+	*m = wire.Message{Cluster: pl.configuration.Cluster, Epoch: pl.configuration.Epoch, From: pl.founder.Life, To: to.Life, Body: body}
+	pl.out.Sends = append(pl.out.Sends, Send{To: to.Address, After: max(after, pl.adoptedAt), Message: m})
 }
 
 // up lists the members that are up, sorted by address.

@@ -70,10 +70,7 @@ func (m *Machine) beat() {
 		}
 		return
 	}
-	b := m.heartbeat()
-	for _, i := range m.others {
-		m.send(i, 0, b)
-	}
+	m.broadcast(m.heartbeat())
 	m.sendNotices()
 	m.clocks.reportLead()
 	m.lister.forgetOrder()

@@ -50,6 +50,8 @@ type Config[M any] struct {
 	// Clone makes a deep copy, called for each Send and each duplicate, so that
 	// two nodes never share memory. Nil: messages are immutable.
 	Clone func(M) M
+	// Frozen says that no node can change a message that was sent. It saves the search for such a change.
+	Frozen bool
 	// Describe is a message in words, for traces and violations; nil: the name of
 	// its type.
 	Describe func(M) string

@@ -30,6 +30,9 @@ func (w *World[M]) noteMessage(m M) uint64 {
 	}
 	start := len(w.scratch)
 	w.scratch = w.config.Encode(w.scratch, m)
+	if w.config.Frozen {
+		return 0
+	}
 	return xxhash.Sum64(w.scratch[start:])
 }
 

@@ -15,6 +15,9 @@ type link struct {
 	// sent has left.
 	bandwidth uint64
 	free      Time
+	// faults are the active ones that cover the link, as of so many changes of the active faults.
+	faults  []int32
+	changes uint64
 }
 
 // What is drawn per message of a link.
@@ -35,6 +38,19 @@ func (w *World[M]) link(from, to NodeID) *link {
 	return &w.links[int(from)*len(w.nodes)+int(to)]
 }
 
+// faultsOn lists the active faults that cover a link.
+func (w *World[M]) faultsOn(l *link, from, to NodeID) []int32 {
+	if l.changes != w.changes {
+		l.changes, l.faults = w.changes, l.faults[:0]
+		for _, i := range w.active[ofLinks] {
+			if w.faults[i].covers(from, to) {
+				l.faults = append(l.faults, i)
+			}
+		}
+	}
+	return l.faults
+}
+
 // byNetwork stands in for a fault where the network itself loses a message.
 const byNetwork int32 = -1
 
@@ -42,9 +58,9 @@ const byNetwork int32 = -1
 // Draws are keyed by the kind of fault and the message, so that asking again at
 // the other end of the link gives the same answer.
 func (w *World[M]) lost(from, to NodeID, l *link, index uint64) (by int32, lost bool) {
-	for _, i := range w.active[ofLinks] {
+	for _, i := range w.faultsOn(l, from, to) {
 		fault := &w.faults[i]
-		if fault.Kind != Loss && !fault.Kind.row().cuts || !fault.covers(from, to) {
+		if fault.Kind != Loss && !fault.Kind.row().cuts {
 			continue
 		}
 		if fault.Kind == Loss && !fault.Chance.Hits(l.key.At(drawLoss, index)) {
@@ -69,9 +85,9 @@ type fate struct {
 
 func (w *World[M]) shape(from, to NodeID, l *link, index, seen uint64) fate {
 	var f fate
-	for _, i := range w.active[ofLinks] {
+	for _, i := range w.faultsOn(l, from, to) {
 		fault := &w.faults[i]
-		if fault.number <= seen || !fault.covers(from, to) {
+		if fault.number <= seen {
 			continue
 		}
 		switch fault.Kind {
@@ -112,7 +128,7 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 			w.traceLost(from, to, m, by)
 			return
 		}
-		if len(w.active[ofLinks]) > 0 {
+		if len(l.faults) > 0 {
 			f = w.shape(from, to, l, index, 0)
 		}
 		network := &w.config.Network
@@ -175,7 +191,7 @@ func (w *World[M]) arrive(slot int32) outcome {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
 	if !e.arrived {
-		if len(w.active[ofLinks]) > 0 && e.from != e.node {
+		if e.from != e.node && len(w.faultsOn(w.link(e.from, e.node), e.from, e.node)) > 0 {
 			if met := w.cross(slot); met != happened {
 				return met
 			}
@@ -222,9 +238,8 @@ func (w *World[M]) cross(slot int32) outcome {
 		w.deliverAgain(e.from, e.node, e.message, e.index, e.sum, w.now+f.extra+f.echo)
 	}
 	at := w.now + f.extra
-	for _, i := range w.active[ofLinks] {
-		fault := &w.faults[i]
-		if fault.Kind == Clog && fault.covers(e.from, e.node) {
+	for _, i := range w.faultsOn(l, e.from, e.node) {
+		if fault := &w.faults[i]; fault.Kind == Clog {
 			at = max(at, fault.until)
 			fault.touched++
 		}

@@ -1,5 +1,7 @@
 package netsim
 
+import "math/bits"
+
 // entry is one place in the queue. Sequence breaks ties of time, so that the
 // order is total and the same everywhere: what is urgent, then the rest, each in
 // the order of pushing.
@@ -10,7 +12,7 @@ type entry struct {
 }
 
 func (e entry) before(other entry) bool {
-	return e.at < other.at || e.at == other.at && e.sequence < other.sequence
+	return e.borrow(other) == 1
 }
 
 // queue is a heap of four children per entry: half as deep as a binary one, and
@@ -78,9 +80,7 @@ func (q *queue) remove(i int) {
 		}
 		least := child
 		for c := child + 1; c < min(child+4, last); c++ {
-			if q.entries[c].before(q.entries[least]) {
-				least = c
-			}
+			least += (c - least) & -int(q.entries[c].borrow(q.entries[least]))
 		}
 		if !q.entries[least].before(moved) {
 			break
@@ -89,4 +89,11 @@ func (q *queue) remove(i int) {
 		i = least
 	}
 	q.entries[i] = moved
+}
+
+// borrow is 1 if an entry comes before another one, else 0. It takes no branch: the processor guesses those wrongly here.
+func (e entry) borrow(other entry) uint64 {
+	_, borrow := bits.Sub64(e.sequence, other.sequence, 0)
+	_, borrow = bits.Sub64(uint64(e.at)^1<<63, uint64(other.at)^1<<63, borrow)
+	return borrow
 }

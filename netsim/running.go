@@ -144,6 +144,7 @@ func (w *World[M]) begin(index int32) {
 		}
 	}
 	list := &w.active[f.Kind.row().concern]
+	w.changes++
 	*list = append(*list, index)
 }
 
@@ -157,6 +158,7 @@ func (w *World[M]) end(index int32) {
 	}
 	f.ended = w.now
 	list := &w.active[f.Kind.row().concern]
+	w.changes++
 	kept := (*list)[:0]
 	for _, other := range *list {
 		if other != index {

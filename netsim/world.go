@@ -28,6 +28,8 @@ type World[M any] struct {
 	waitingFaults []int32
 	// active are the faults in effect, as indices of faults.
 	active [concerns][]int32
+	// changes counts the beginnings and ends of faults.
+	changes uint64
 
 	keys struct{ boot, sync, write, tear, start Seed }
 	// branched counts the branches that have begun.

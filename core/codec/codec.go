@@ -75,6 +75,10 @@ func (r *Reader) Remaining() int { return len(r.rest) }
 
 // Uint reads what AppendUint wrote; padded varints are malformed.
 func (r *Reader) Uint() uint64 {
+	if rest := r.rest; len(rest) > 0 && rest[0] < 0x80 { // most are
+		r.rest = rest[1:]
+		return uint64(rest[0])
+	}
 	v, n := binary.Uvarint(r.rest)
 	if n <= 0 || n > 1 && r.rest[n-1] == 0 {
 		r.Fail()

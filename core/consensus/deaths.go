@@ -157,6 +157,9 @@ func (l *Log) note(m *pb.Message) {
 // standIn has the buried half of the voters agree to whatever all the others agree to.
 func (l *Log) standIn() {
 	dead, rest := l.halves()
+	if len(dead) == 0 {
+		return
+	}
 	unanimous := !slices.ContainsFunc(rest, func(id ID) bool {
 		return id != l.config.Self && !slices.Contains(l.granted, id)
 	})

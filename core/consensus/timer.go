@@ -44,7 +44,7 @@ func (l *Log) Due() time.Duration {
 		return math.MinInt64
 	case l.leading:
 		return min(l.heartbeatDue, l.quorumDue)
-	case l.votes() || l.status.Leader != 0:
+	case l.status.Leader != 0 || l.votes():
 		return l.electionDue
 	default:
 		return never

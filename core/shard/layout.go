@@ -1,6 +1,10 @@
 package shard
 
-import "github.com/sequitur-kv/sequitur/core/codec"
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+)
 
 // Layout says which shard owns each slot. The zero value owns nothing (every slot in shard 0).
 type Layout struct{ owner [Slots]ID }
@@ -146,22 +150,21 @@ func AppendLayout(buf []byte, l *Layout) []byte {
 // ReadLayout reads what AppendLayout wrote.
 func ReadLayout(r *codec.Reader) *Layout {
 	l := new(Layout)
+	var has [MaxShards + 1]bool
+	highest := ID(0)
 	for slot, last := 0, ID(0); slot < Slots && r.Err() == nil; {
 		run := int(r.UintMax(uint64(Slots - slot)))
 		owner := ID(r.UintMax(MaxShards))
 		if run == 0 || owner == last || owner == 0 {
 			r.Fail()
 		}
-		for range run {
-			l.owner[slot] = owner
-			slot++
+		for i := range l.owner[slot : slot+run] {
+			l.owner[slot+i] = owner
 		}
-		last = owner
+		slot, last, highest, has[owner] = slot+run, owner, max(highest, owner), true
 	}
-	for id, size := range l.sizes() {
-		if size == 0 && id > 0 {
-			r.Fail()
-		}
+	if slices.Contains(has[1:highest+1], false) { // a shard without slots
+		r.Fail()
 	}
 	return l
 }

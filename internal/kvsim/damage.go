@@ -23,9 +23,11 @@ const damagedInside = 20
 type decoding struct{ again func([]byte) ([]byte, bool) }
 
 // damages draws whether the message of a step is looked at, and what is wrong with it then.
-func (r *run) damages(s *server) (draw netsim.Stream, ok bool) {
-	draw = netsim.Seed(r.inside.At(uint64(s.index), uint64(r.world.Now()))).Stream("damage")
-	return draw, draw.Below(damagedEvery) == 0
+func (s *server) damages() (draw netsim.Stream, ok bool) {
+	if s.chance>>32%damagedEvery != 0 {
+		return draw, false
+	}
+	return netsim.Seed(s.chance).Stream("damage"), true
 }
 
 func messageAgain(data []byte) ([]byte, bool) {
@@ -33,10 +35,11 @@ func messageAgain(data []byte) ([]byte, bool) {
 	if err != nil {
 		return nil, false
 	}
-	if plain := wire.AppendFor(nil, m, release.Current); bytes.Equal(plain, data) { // a message has two forms
-		return plain, true
+	buf := wire.AppendFor(make([]byte, 0, len(data)), m, release.Current)
+	if bytes.Equal(buf, data) { // a message has two forms
+		return buf, true
 	}
-	return wire.Append(nil, m), true
+	return wire.Append(buf[:0], m), true
 }
 
 func configurationAgain(data []byte) ([]byte, bool) {
@@ -48,7 +51,7 @@ func configurationAgain(data []byte) ([]byte, bool) {
 	if !holdsTogether(c) {
 		return nil, true // which is no encoding
 	}
-	return view.AppendConfiguration(nil, c), true
+	return view.AppendConfiguration(make([]byte, 0, len(data)), c), true
 }
 
 // holdsTogether tells whether the parts of a configuration agree, so that some log may lead to it: who has retired is known for that, and
@@ -62,8 +65,9 @@ func holdsTogether(c *view.Configuration) bool {
 
 // oneEncoding damages some data some times, and tells whether it is refused, or written again as it is now. again reads what it is given and writes that anew; false: it refuses it.
 func oneEncoding(draw *netsim.Stream, data []byte, again func([]byte) ([]byte, bool), times int) bool {
+	var damaged []byte
 	for range times {
-		damaged := damage(draw, data)
+		damaged = damage(draw, damaged[:0], data)
 		if written, ok := again(damaged); ok && !bytes.Equal(written, damaged) {
 			return false
 		}
@@ -71,22 +75,19 @@ func oneEncoding(draw *netsim.Stream, data []byte, again func([]byte) ([]byte, b
 	return true
 }
 
-// damage returns a copy with a part missing, a byte changed, or one too many.
-func damage(draw *netsim.Stream, data []byte) []byte {
+// damage appends a copy with a part missing, a byte changed, or one too many.
+func damage(draw *netsim.Stream, buf, data []byte) []byte {
 	at := int(draw.Below(uint64(len(data) + 1)))
-	switch draw.Below(4) {
-	case 0:
-		return bytes.Clone(data[:at])
-	case 1:
-		return append(bytes.Clone(data[:at]), data[min(at+1, len(data)):]...)
-	case 2:
-		return append(append(bytes.Clone(data[:at]), byte(draw.Below(4))), data[at:]...)
+	buf = append(slices.Grow(buf, len(data)+1), data[:at]...)
+	switch kind := draw.Below(4); {
+	case kind == 2:
+		return append(append(buf, byte(draw.Below(4))), data[at:]...)
+	case kind == 0 || at == len(data):
+		return buf
+	case kind == 3:
+		buf = append(buf, data[at]^1<<draw.Below(8))
 	}
-	changed := bytes.Clone(data)
-	if at < len(changed) {
-		changed[at] ^= 1 << draw.Below(8)
-	}
-	return changed
+	return append(buf, data[at+1:]...)
 }
 
 // senseless returns a message with one thing changed to what nobody ever says: a number that names nothing, or two things that do not go

@@ -84,8 +84,8 @@ func partsOf(v reflect.Value, found func(reflect.Value)) {
 // TestDerivedFieldsAreChecked disturbs every field of the parts of real machines: what is no fact has to be noticed.
 func TestDerivedFieldsAreChecked(t *testing.T) {
 	open := map[string]bool{}
-	look := func(r *run, o *observation) error {
-		if !r.looksInside(o.server) {
+	look := func(_ *run, o *observation) error {
+		if !o.server.looksInside() {
 			return nil
 		}
 		m := o.server.machine

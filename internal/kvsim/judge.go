@@ -16,9 +16,27 @@ import (
 // panel are the rules of a scenario, by moment, and the situations that it looks for.
 type panel struct {
 	notes     [moments][]func(r *run, o *observation)
-	checks    [moments][]*rule
+	checks    [moments][]check
 	sightings [sightingTurns][]sighting
 	observed  observation
+}
+
+// check is that of a rule, with the excuses that the rule has.
+type check struct {
+	call func(r *run, o *observation) error
+	rule *rule
+}
+
+func checkOf(rule *rule) check {
+	if !rule.trusting && !rule.atRest {
+		return check{rule.check, rule}
+	}
+	return check{func(r *run, o *observation) error {
+		if rule.trusting && r.harm.betrayed || rule.atRest && r.unfinished() {
+			return nil
+		}
+		return rule.check(r, o)
+	}, rule}
 }
 
 // newPanel picks the rules that have something to judge in a scenario.
@@ -31,7 +49,7 @@ func newPanel(s *Scenario, all []*rule) (p panel) {
 		}
 		for i := range moments {
 			if rule.at&(1<<i) != 0 {
-				p.checks[i] = append(p.checks[i], rule)
+				p.checks[i] = append(p.checks[i], checkOf(rule))
 			}
 		}
 		for _, when := range slices.Sorted(maps.Keys(rule.notes)) {
@@ -54,23 +72,26 @@ type findings struct {
 
 // judge tells the rules of some moments, one moment after the other; false: the run is to stop.
 func (r *run) judge(when moment, seen observation) bool {
-	o := &r.panel.observed
-	*o = seen
+	r.panel.observed = seen
+	return r.tell(when, &r.panel.observed)
+}
+
+// tell is judge for an observation that has its place already.
+func (r *run) tell(when moment, o *observation) bool {
 	for ; when != 0; when &= when - 1 {
 		i := bits.TrailingZeros64(uint64(when))
 		o.moment = 1 << i
 		for _, note := range r.panel.notes[i] {
 			note(r, o)
 		}
-		for _, rule := range r.panel.checks[i] {
-			if r.findings.failure != nil {
-				break
-			}
-			if rule.trusting && r.harm.betrayed || rule.atRest && r.unfinished() {
-				continue
-			}
-			if err := rule.check(r, o); err != nil {
-				r.broken(rule, o, err)
+		if r.findings.failure != nil {
+			continue
+		}
+		for _, c := range r.panel.checks[i] {
+			if err := c.call(r, o); err != nil {
+				if r.broken(c.rule, o, err); r.findings.failure != nil {
+					break
+				}
 			}
 		}
 	}

@@ -58,7 +58,7 @@ func (l *ledger) synced(upTo core.Position) {
 	count, last := 0, -1
 	join := func() {
 		if last >= 0 {
-			l.have = l.have.Join(l.pending[last].coverage())
+			l.have, last = l.have.Join(l.pending[last].coverage()), -1
 		}
 	}
 	for count < len(l.pending) && l.pending[count].at <= upTo {

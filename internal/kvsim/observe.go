@@ -16,9 +16,10 @@ import (
 
 // observe looks at the step that a server has just made.
 func (s *server) observe(outbox *netsim.Outbox[Packet]) {
-	r, out, o := s.run, &s.run.output, observation{server: s}
+	r, out, o := s.run, &s.run.output, &s.itself
 	r.shadow.clock = max(r.shadow.clock, s.input.Wall, s.machine.Wall())
 	s.times.gap, s.times.stepped = r.world.Now()-s.times.stepped, r.world.Now()
+	s.log, s.chance = s.machine.LogStatus(), r.inside.At(uint64(s.index), uint64(r.world.Now()))
 	if s.formerLife = s.life; s.life != s.machine.Life() {
 		r.reborn(s)
 	}
@@ -31,25 +32,36 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 		s.have = s.machine.Have().CopyInto(s.have)
 		s.noteSynced()
 	}
-	r.judge(atStep|atReceive.when(r.received != nil)|atRecord.when(len(out.Records) > 0)|atReplies.when(len(out.Replies) > 0)|
-		atSituation.when(len(out.Probes) > 0)|atLog.when(len(out.Logs)+len(out.Alarms) > 0), o)
+	r.tell(atStep|atReceive.when(r.received != nil)|atReceiveWork.when(r.received != nil && isWork(r.received))|
+		atRecord.when(len(out.Records) > 0)|atReplies.when(len(out.Replies) > 0)|atSituation.when(len(out.Probes) > 0)|
+		atLog.when(len(out.Logs)+len(out.Alarms) > 0), o)
 	for i := range out.Accepted {
 		r.minted(s, &out.Accepted[i])
 	}
 	r.collects(s, out.Collected)
 	if have := s.machine.Have(); !s.have.Equal(have) || s.adopted != s.former {
 		r.noteArrivals(s.index, s.have, have)
-		r.judge(atCover, o)
+		r.tell(atCover, o)
 		s.have = have.CopyInto(s.have)
 	}
 	if len(out.Sends) > 0 {
-		r.judge(atSend, o)
+		r.tell(atSend|atSendWork.when(slices.ContainsFunc(out.Sends, func(send core.Send) bool { return isWork(send.Message) })), o)
 	}
 	if s.adopted != s.former && (s.adopted == nil || s.former == nil || s.adopted.Epoch != s.former.Epoch) {
 		s.times.epoch = r.world.Now()
 	}
 	if slices.Contains(out.Probes, core.ProbePeerDown) || slices.Contains(out.Probes, core.ProbePeerReturned) {
 		s.times.stirred = r.world.Now()
+	}
+}
+
+// isWork tells whether a message is another one than those that a quiet store sends all the time.
+func isWork(m *wire.Message) bool {
+	switch m.Body.(type) {
+	case *wire.Heartbeat, *wire.Raft:
+		return false
+	default:
+		return true
 	}
 }
 
@@ -72,10 +84,10 @@ func (r *run) booted(s, old *server, boot *netsim.Boot[Packet]) {
 			r.judge(atKill, observation{server: old})
 			r.disorder()
 		}
-		s.inherits = probesOfCrash(old, s, boot)
+		*ofProcess[crash](s) = probesOfCrash(old, s, boot)
 	}
 	r.servers[s.index] = s
-	if slices.Contains(s.inherits, probeBetrayed) {
+	if old != nil && boot.Synced > boot.Position {
 		if !r.harm.betrayed {
 			r.harm.betrayed, r.harm.betrayedAt = true, r.world.Now()
 		}

@@ -225,7 +225,7 @@ const (
 
 // isConditional tells whether a key is written under conditions only.
 func (w *Workload) isConditional(key string) bool {
-	return slices.Contains(w.keys()[:w.Conditional], key)
+	return w.Conditional > 0 && slices.Contains(w.keys()[:w.Conditional], key)
 }
 
 // conditionOf draws the condition of a write.

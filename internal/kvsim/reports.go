@@ -23,8 +23,10 @@ func reportOf(c *view.Configuration, life view.LifeID) *view.Reported {
 
 // assignmentOf is that of a replica id, nil if it has retired.
 func assignmentOf(c *view.Configuration, replica causal.ReplicaID) *view.Assignment {
-	if i := slices.IndexFunc(c.Assignments, func(a view.Assignment) bool { return a.Replica == replica }); i >= 0 {
-		return &c.Assignments[i]
+	for i := range c.Assignments {
+		if c.Assignments[i].Replica == replica {
+			return &c.Assignments[i]
+		}
 	}
 	return nil
 }
@@ -74,7 +76,8 @@ func finalOfTheLiving(o *observation, a *view.Assignment) error {
 }
 
 func finalOfTheDead(o *observation, a *view.Assignment) error {
-	most, retired := make(map[shard.Slot]uint64), false
+	var most [shard.Slots]uint64
+	retired := false
 	for i := range o.before.Assignments {
 		holder := &o.before.Assignments[i]
 		if holder.Dead || o.after.HasEnded(holder.Life) || holder.Born >= a.Round || !holder.Slots.Intersects(&a.Slots) {

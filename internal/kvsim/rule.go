@@ -55,19 +55,21 @@ type promise string
 type moment uint64
 
 const (
-	atInput     moment = 1 << iota // a machine is about to take server.input
-	atStep                         // it has made a step,
-	atReceive                      // which took a message (run.received),
-	atRecord                       // made records (run.output),
-	atReplies                      // answers,
-	atSituation                    // met situations,
-	atLog                          // wrote lines for the operator,
-	atCover                        // changed what the machine covers (server.have is that of before),
-	atSend                         // or sends messages
-	atTimer                        // the step was one that the machine had asked for
-	atMint                         // a client's write got its dot: accepted, minted
-	atImport                       // so did a write from a backup, or one that a leaseholder made anew
-	atCollect                      // a machine dropped a tombstone: minted
+	atInput       moment = 1 << iota // a machine is about to take server.input
+	atStep                           // it has made a step,
+	atReceive                        // which took a message (run.received),
+	atReceiveWork                    // even one that is neither a heartbeat nor of Raft, as most are,
+	atRecord                         // made records (run.output),
+	atReplies                        // answers,
+	atSituation                      // met situations,
+	atLog                            // wrote lines for the operator,
+	atCover                          // changed what the machine covers (server.have is that of before),
+	atSend                           // sends messages,
+	atSendWork                       // or even such ones
+	atTimer                          // the step was one that the machine had asked for
+	atMint                           // a client's write got its dot: accepted, minted
+	atImport                         // so did a write from a backup, or one that a leaseholder made anew
+	atCollect                        // a machine dropped a tombstone: minted
 
 	atBoot     // a process was made from what its disk kept
 	atRestored // it made its first step

@@ -274,7 +274,7 @@ var _ = conditionsRules.define(rule{
 })
 
 var _ = conditionsRules.define(rule{
-	name: "mandate.is_kept", spec: 34, scenario: "contended", at: atReceive,
+	name: "mandate.is_kept", spec: 34, scenario: "contended", at: atReceiveWork,
 	says: "A leaseholder does not give up a write that it has made while a quorum may still vote for it.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
 	check: func(r *run, o *observation) error {
@@ -307,7 +307,7 @@ type voters struct {
 type heardHoldings map[[2]view.LifeID]netsim.Time
 
 var _ = conditionsRules.define(rule{
-	name: "vote.is_of_who_has_everything", spec: 34, scenario: "contended", at: atSend, trusting: true,
+	name: "vote.is_of_who_has_everything", spec: 34, scenario: "contended", at: atSendWork, trusting: true,
 	says: "A voter has all writes that the other owners had when they became owners, and has heard from them what " +
 		"these are.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
@@ -323,7 +323,7 @@ var _ = conditionsRules.define(rule{
 				}
 			}
 		},
-		atReceive: func(r *run, o *observation) {
+		atReceiveWork: func(r *run, o *observation) {
 			s, m := o.server, r.received
 			if _, ok := m.Body.(*wire.Holdings); ok && s.adopted != nil && m.Epoch == s.adopted.Epoch && m.To == s.life {
 				put(ofProcess[heardHoldings](s), [2]view.LifeID{s.life, m.From}, r.world.Now())

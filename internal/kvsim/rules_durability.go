@@ -302,16 +302,16 @@ var _ = durabilityRules.define(rule{
 // is wrong there mostly stays wrong.
 const insideEvery = 128
 
-// looksInside draws whether a machine is looked into after a step: by the time, so that it does not depend on what came before.
-func (r *run) looksInside(s *server) bool {
-	return r.inside.At(uint64(s.index), uint64(r.world.Now()))%insideEvery == 0
+// looksInside draws whether a machine is looked into after a step.
+func (s *server) looksInside() bool {
+	return s.chance%insideEvery == 0
 }
 
 var _ = durabilityRules.define(rule{
 	name: "machine.agrees_with_itself", spec: 3, at: atStep, weight: lesser,
 	says: "The counts, heaps and lists of a machine follow from the rest of its state. One step in 128 is tried.",
 	check: func(r *run, o *observation) error {
-		if !r.looksInside(o.server) {
+		if !o.server.looksInside() {
 			return nil
 		}
 		if err := o.server.machine.Check(); err != nil {
@@ -334,7 +334,7 @@ func (r *run) restarts(s *server) bool {
 			return true
 		}
 	}
-	return r.inside.At(uint64(s.index), uint64(r.world.Now()))%restartedEvery == 0
+	return s.chance%restartedEvery == 0
 }
 
 var _ = durabilityRules.define(rule{
@@ -346,10 +346,11 @@ var _ = durabilityRules.define(rule{
 		if !r.restarts(s) {
 			return nil
 		}
-		var records []core.Record
+		records := r.buffers.records[:0]
 		for _, step := range r.world.Log(s.id()) {
 			records = readRecords(step, records)
 		}
+		r.buffers.records = records
 		next, err := core.New(s.settings, records, s.position)
 		if err == nil {
 			err = s.machine.CheckAgain(next)

@@ -173,7 +173,7 @@ var _ = breaks("machine.agrees_with_itself", deletesUncounted)
 
 // deletesUncounted makes a tombstone of a value, and the store knows nothing of that.
 func deletesUncounted(r *run, o *observation) func() {
-	if !r.looksInside(o.server) {
+	if !o.server.looksInside() {
 		return nil
 	}
 	for _, key := range r.keys {
@@ -188,7 +188,7 @@ var _ = breaks("machine.agrees_with_its_records", forgetsName)
 
 // forgetsName has a node restarted as another one.
 func forgetsName(r *run, o *observation) func() {
-	if r.inside.At(uint64(o.server.index), uint64(r.world.Now()))%restartedEvery != 0 || o.server.position == 0 || o.server.machine.Configuration() != nil {
+	if o.server.chance%restartedEvery != 0 || o.server.position == 0 || o.server.machine.Configuration() != nil {
 		return nil
 	}
 	return replace(&o.server.settings.Address, "another")

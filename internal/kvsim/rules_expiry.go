@@ -148,7 +148,7 @@ var _ = expiryRules.define(rule{
 	name: "write.waits_for_the_time", spec: 31, at: atMint,
 	says: "A node that has just come makes no write before another member has confirmed its clock, for half a " +
 		"heartbeat interval.",
-	notes: notes{atReceive: func(r *run, o *observation) {
+	notes: notes{atReceiveWork: func(r *run, o *observation) {
 		if _, ok := received[*wire.Notice](r); ok {
 			ofProcess[timeKnown](o.server).heard = true
 		}
@@ -246,7 +246,7 @@ var _ = expiryRules.define(rule{
 })
 
 var _ = expiryRules.define(rule{
-	name: "copy.begins_at_the_watermark", spec: 29, scenario: "collecting", at: atSend,
+	name: "copy.begins_at_the_watermark", spec: 29, scenario: "collecting", at: atSendWork,
 	says: "The receiver of a copy knows beforehand up to which time the source has dropped tombstones.",
 	only: func(s *Scenario) bool { return !s.Core.KeepTombstones },
 	check: func(r *run, o *observation) error {
@@ -278,7 +278,7 @@ func lacksDropped(c *view.Configuration, pull *wire.Pull, vector causal.Vector) 
 }
 
 var _ = expiryRules.define(rule{
-	name: "promise.waits_for_restores", spec: 29, scenario: "collecting-restoring", at: atSend,
+	name: "promise.waits_for_restores", spec: 29, scenario: "collecting-restoring", at: atSendWork,
 	says: "No member promises later times for its writes while another member restores a backup.",
 	only: func(s *Scenario) bool { return s.Restores.Num > 0 },
 	check: func(r *run, o *observation) error {

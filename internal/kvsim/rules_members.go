@@ -379,7 +379,7 @@ var _ = membersRules.define(rule{
 	says: "The first owner of a slot that no member serves has asked all members that may hold some of it.",
 	notes: notes{
 		atInput: func(_ *run, o *observation) { ofProcess[sources](o.server).complete = o.server.machine.Complete() },
-		atReceive: func(r *run, o *observation) {
+		atReceiveWork: func(r *run, o *observation) {
 			if state, ok := received[*wire.State](r); ok && state.Last {
 				put(&ofProcess[sources](o.server).gave, r.received.From, r.received.Epoch)
 			}

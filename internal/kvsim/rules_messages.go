@@ -21,7 +21,7 @@ import (
 const messagesRules promise = "messages"
 
 var _ = messagesRules.define(rule{
-	name: "message.is_for_one_life", spec: 11, at: atReceive,
+	name: "message.is_for_one_life", spec: 11, at: atReceiveWork,
 	says: "A node neither answers nor applies a message for one of its earlier lives.",
 	check: func(r *run, o *observation) error {
 		if r.received.To == o.server.formerLife {
@@ -71,7 +71,7 @@ var _ = messagesRules.define(rule{
 	says: "A damaged message is refused, or encodes to exactly the damaged bytes. So do the entries and " +
 		"configurations inside. One message in 32 is tried.",
 	check: func(r *run, o *observation) error {
-		draw, ok := r.damages(o.server)
+		draw, ok := o.server.damages()
 		if !ok {
 			return nil
 		}
@@ -86,7 +86,7 @@ var _ = messagesRules.define(rule{
 		r.buffers.scratch = wire.AppendFor(r.buffers.scratch[:0], r.received, to)
 		noticed := oneEncoding(&draw, r.buffers.scratch, again, 2)
 		if nonsense := senseless(&draw, r.received); nonsense != nil {
-			if _, ok := again(wire.AppendFor(nil, nonsense, to)); ok {
+			if _, ok := again(wire.AppendFor(r.buffers.scratch[:0], nonsense, to)); ok {
 				return fmt.Errorf("%s would take a message that says what nobody means, such as a write that does not follow itself", r.names[o.server.index])
 			}
 		}
@@ -176,17 +176,33 @@ func askingOf(m *wire.Message, c *view.Configuration) asking {
 	return asking{}
 }
 
-// letter is a kind of messages that are counted together.
+// letter counts the messages of a kind.
 type letter struct {
-	to    string
 	epoch uint64
 	asking
+	count int
 }
 
-// mail counts what the process of a server has sent in a heartbeat interval.
+// mail counts what a process has sent in a heartbeat interval, by receiver.
 type mail struct {
 	interval netsim.Time // which one
-	sent     map[letter]int
+	sent     [][]letter
+}
+
+// count finds the counter of a message; nil if it is not counted.
+func (m *mail) count(s *server, send *core.Send) *letter {
+	kind := askingOf(send.Message, s.adopted)
+	if kind.what == "" {
+		return nil
+	}
+	sent := &m.sent[s.run.serverAt(send.To)]
+	for i := range *sent {
+		if l := &(*sent)[i]; l.most == kind.most && l.epoch == send.Message.Epoch && l.asking == kind {
+			return l
+		}
+	}
+	*sent = append(*sent, letter{send.Message.Epoch, kind, 0})
+	return &(*sent)[len(*sent)-1]
 }
 
 var _ = messagesRules.define(rule{
@@ -195,16 +211,16 @@ var _ = messagesRules.define(rule{
 		"one greeting in a step.",
 	check: func(r *run, o *observation) error {
 		m := ofProcess[mail](o.server)
-		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); m.sent == nil {
-			m.interval, m.sent = now, make(map[letter]int)
-		} else if now != m.interval {
-			m.interval = now
-			clear(m.sent)
+		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); m.sent == nil || now != m.interval {
+			m.interval, m.sent = now, resize(m.sent, len(r.servers))
+			for i := range m.sent {
+				m.sent[i] = m.sent[i][:0]
+			}
 		}
 		for i := range r.output.Sends {
 			send := &r.output.Sends[i]
-			l := letter{send.To, send.Message.Epoch, askingOf(send.Message, o.server.adopted)}
-			if l.what == "" {
+			l := m.count(o.server, send)
+			if l == nil {
 				continue
 			}
 			if _, ok := send.Message.Body.(*wire.Hello); ok && slices.ContainsFunc(r.output.Sends[:i], func(before core.Send) bool {
@@ -213,8 +229,8 @@ var _ = messagesRules.define(rule{
 			}) {
 				return fmt.Errorf("%s asks %s twice at once who it is", r.names[o.server.index], send.To)
 			}
-			if m.sent[l]++; m.sent[l] > l.most {
-				return fmt.Errorf("%s has asked %s %s %s within a heartbeat interval", r.names[o.server.index], send.To, l.what, words.Counted(m.sent[l], "time"))
+			if l.count++; l.count > l.most {
+				return fmt.Errorf("%s has asked %s %s %s within a heartbeat interval", r.names[o.server.index], send.To, l.what, words.Counted(l.count, "time"))
 			}
 		}
 		return nil
@@ -228,10 +244,10 @@ type part struct{ transfer, cursor uint64 }
 type partsCame map[part]netsim.Time
 
 var _ = messagesRules.define(rule{
-	name: "message.serves_a_purpose", spec: 8, scenario: "membership", at: atSend, weight: lesser,
+	name: "message.serves_a_purpose", spec: 8, scenario: "membership", at: atSendWork, weight: lesser,
 	says: "A node sends requests and writes only to members that it takes for up. It proposes no entry without " +
 		"effect, asks for no part of a copy twice, and begins one full copy at a time.",
-	notes: notes{atReceive: func(r *run, o *observation) {
+	notes: notes{atReceiveWork: func(r *run, o *observation) {
 		s := o.server
 		b, ok := received[*wire.State](r)
 		if !ok || s.input.Memory == core.MemoryFull || s.adopted == nil || r.received.Epoch != s.adopted.Epoch || s.machine.Full(s.adopted.MemberOf(s.life)) {

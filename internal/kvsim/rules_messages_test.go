@@ -52,7 +52,7 @@ func changedSince(r *run, o *observation) func() {
 }
 
 var _ = breaks("message.has_one_encoding", func(r *run, o *observation) func() {
-	if _, ok := r.damages(o.server); !ok {
+	if _, ok := o.server.damages(); !ok {
 		return nil
 	}
 	return replace(&ofRun[decoding](r).again, func([]byte) ([]byte, bool) { return nil, true })
@@ -60,7 +60,7 @@ var _ = breaks("message.has_one_encoding", func(r *run, o *observation) func() {
 
 // takesAnything has the node take any message as it is.
 func takesAnything(r *run, o *observation) func() {
-	if _, ok := r.damages(o.server); !ok {
+	if _, ok := o.server.damages(); !ok {
 		return nil
 	}
 	if _, ok := r.received.Body.(*wire.Batch); !ok {
@@ -98,10 +98,8 @@ func hasAskedOften(r *run, o *observation) func() {
 	if send == nil {
 		return nil
 	}
-	l := letter{send.To, send.Message.Epoch, askingOf(send.Message, o.server.adopted)}
-	before := ofProcess[mail](o.server).sent[l]
-	ofProcess[mail](o.server).sent[l] = l.most
-	return func() { ofProcess[mail](o.server).sent[l] = before }
+	l := ofProcess[mail](o.server).count(o.server, send)
+	return replace(&l.count, l.most)
 }
 
 var _ = breaks("message.serves_a_purpose", func(r *run, o *observation) func() {

@@ -133,7 +133,7 @@ var _ = ownersRules.define(rule{
 	check: func(r *run, o *observation) error {
 		last := ofProcess[pace](o.server)
 		s, now, beat := o.server, r.world.Now(), netsim.Time(o.server.settings.HeartbeatInterval)
-		if o.server.input.Full || s.adopted == nil || s.adopted.Reshard.Phase != view.Copying || view.LifeID(s.machine.LogStatus().Leader) != s.life ||
+		if o.server.input.Full || s.adopted == nil || s.adopted.Reshard.Phase != view.Copying || view.LifeID(s.log.Leader) != s.life ||
 			slices.Contains(r.output.Probes, core.ProbeReshardGivenUp) {
 			*last = pace{since: now}
 			return nil
@@ -239,7 +239,7 @@ type fullCopies map[view.LifeID][]fullCopy
 var _ = ownersRules.define(rule{
 	name: "learner.copies_anew", spec: 21, scenario: "membership", at: atEntry,
 	says: "A learner reports only a full copy that began after the log had voided its previous copy.",
-	notes: notes{atSend: func(r *run, _ *observation) {
+	notes: notes{atSendWork: func(r *run, _ *observation) {
 		for i := range r.output.Sends {
 			m := r.output.Sends[i].Message
 			if pull, ok := m.Body.(*wire.Pull); ok && pull.Full && pull.Boot == 0 {

@@ -101,7 +101,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "write.is_of_a_known_epoch", spec: 8, at: atReceive,
+	name: "write.is_of_a_known_epoch", spec: 8, at: atReceiveWork,
 	says: "A node takes a write only if it knows the epoch of that write.",
 	check: func(r *run, o *observation) error {
 		batch, ok := received[*wire.Batch](r)
@@ -239,6 +239,9 @@ var _ = replicationRules.define(rule{
 				continue
 			}
 			last = beat
+			if o.server.machine.Have().CoversAll(beat.Have) { // nearly always
+				continue
+			}
 			said := beat.Have.Clone().Forget(func(replica causal.ReplicaID) bool { return c.Assignment(replica) == nil })
 			if has := o.server.machine.Have(); !has.CoversAll(said) {
 				return fmt.Errorf("%s says that it has %s, and has %s", r.names[o.server.index], inWords(said), inWords(has))
@@ -256,7 +259,7 @@ type copying struct {
 }
 
 var _ = replicationRules.define(rule{
-	name: "copy.brings_nothing_twice", spec: 8, at: atSend,
+	name: "copy.brings_nothing_twice", spec: 8, at: atSendWork,
 	says: "A node does not ask again for a write that a copy has brought.",
 	notes: notes{
 		atCover: func(r *run, o *observation) {
@@ -314,7 +317,7 @@ type transfers struct {
 }
 
 var _ = replicationRules.define(rule{
-	name: "copy.is_of_one_source", spec: 8, at: atSend,
+	name: "copy.is_of_one_source", spec: 8, at: atSendWork,
 	says: "A copy goes from one process to one process, in one epoch, and covers the same slots throughout.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -352,7 +355,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "copy.mends_what_is_complete", spec: 8, at: atSend, trusting: true,
+	name: "copy.mends_what_is_complete", spec: 8, at: atSendWork, trusting: true,
 	says: "A node asks for missing writes only in slots that it has once copied in full.",
 	check: func(r *run, o *observation) error {
 		if o.server.adopted != o.server.former {
@@ -369,7 +372,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "slot.begins_anew", spec: 8, scenario: "membership", at: atStep,
+	name: "slot.begins_anew", spec: 8, scenario: "membership", at: atCover,
 	says: "A node that gains a slot begins with a full copy, even if it had the slot before.",
 	check: func(r *run, o *observation) error {
 		s := o.server

@@ -107,7 +107,7 @@ var _ = sessionsRules.define(rule{
 		}
 		text := []byte(r.fates[o.number].token)
 		for range 4 {
-			forged := damage(&draw, text)
+			forged := damage(&draw, nil, text)
 			last := min(len(forged), len(text)) - 1 // of the last letter some bits say nothing
 			if same := len(forged) == len(text) && string(forged[:last]) == string(text[:last]); !same && knows(string(forged)) {
 				return fmt.Errorf("%s is taken for a token of the store, and none has made it: that was %s", forged, text)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -282,6 +283,12 @@ func (r *run) onlyPauses() bool {
 	return !slices.ContainsFunc(r.harm.schedule, func(f netsim.Fault) bool { return f.Kind != netsim.Pause })
 }
 
+// presentVoters were all found to be members in a configuration.
+type presentVoters struct {
+	in     *view.Configuration
+	voters []consensus.ID
+}
+
 var _ = stopsRules.define(rule{
 	name: "ready.counts_on_votes", spec: 32, at: atStep,
 	says: "No node calls itself ready while a former member still votes in the configuration log.",
@@ -290,10 +297,15 @@ var _ = stopsRules.define(rule{
 		if s.adopted == nil {
 			return nil
 		}
-		for _, id := range s.machine.LogStatus().Voters {
-			if life := view.LifeID(id); s.adopted.MemberOf(life) < 0 && s.machine.Unready() == "" {
-				return fmt.Errorf("%s says that it is ready, and life %s votes still, which is gone", r.names[s.index], life)
-			}
+		voters, known := s.log.Voters, ofProcess[presentVoters](s)
+		if known.in == s.adopted && slices.Equal(known.voters, voters) {
+			return nil
+		}
+		gone := slices.IndexFunc(voters, func(id consensus.ID) bool { return s.adopted.MemberOf(view.LifeID(id)) < 0 })
+		if gone < 0 {
+			known.in, known.voters = s.adopted, append(known.voters[:0], voters...)
+		} else if s.machine.Unready() == "" {
+			return fmt.Errorf("%s says that it is ready, and life %s votes still, which is gone", r.names[s.index], view.LifeID(voters[gone]))
 		}
 		return nil
 	},

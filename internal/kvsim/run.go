@@ -2,6 +2,7 @@ package kvsim
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -126,10 +127,11 @@ func (r *run) clientNode(client int) netsim.NodeID {
 }
 
 func (r *run) serverAt(address string) netsim.NodeID {
-	for i, name := range r.names[:r.scenario.Servers] {
-		if name == address {
-			return netsim.NodeID(i)
-		}
+	if len(address) == 2 && address[0] == 'n' && int(address[1]-'1') < min(9, len(r.servers)) { // nearly always
+		return netsim.NodeID(address[1] - '1')
+	}
+	if i := slices.Index(r.names[:len(r.servers)], address); i >= 0 {
+		return netsim.NodeID(i)
 	}
 	panic(fmt.Errorf("a message is addressed to %q, which is no node", address))
 }

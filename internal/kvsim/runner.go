@@ -16,6 +16,7 @@ type Runner struct {
 // NewRunner makes a runner for a scenario.
 func NewRunner(s Scenario) *Runner {
 	r := &Runner{scenario: s, phases: s.Phases}
+	r.scenario.Workload.Names = s.Workload.keys()
 	r.run = newRun(&r.scenario)
 	return r
 }
@@ -62,7 +63,7 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 				Seed: netsim.Seed(seed), Branches: options.Branches, Names: run.inhabitants(), Boot: run.boot,
 				Network: s.Network, Disk: run.diskModel(), Schedule: schedule,
 				StartWithin: s.StartWithin, StartAt: s.startAt(netsim.Seed(seed)), Stored: run.disks(), ChaosEnd: s.ChaosEnd, End: s.End,
-				Encode: encodePacket, Describe: describePacket, Invariant: run.afterEvent,
+				Encode: encodePacket, Frozen: true, Describe: describePacket, Invariant: run.afterEvent,
 			}
 		},
 		Begin: func(w *netsim.World[Packet]) { run.world = w },

@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -20,22 +21,24 @@ type server struct {
 	index    int // of the node; also its netsim.NodeID
 	settings core.Config
 	machine  *core.Machine
-	inherits []core.Probe // situations of the crash before it
 	shell    shell
 	waits    waits
 	stopping stopping
 	memory   memory
+	itself   observation // of nothing but the server
 
 	// The latest step.
 	stepped    bool
 	input      core.Input
 	times      times
+	chance     uint64 // draws what is looked at now and then only: by the time, so that earlier steps do not matter
 	life       view.LifeID
 	formerLife view.LifeID         // before the step
 	adopted    *view.Configuration // in force after it, nil for none
 	former     *view.Configuration // in force before it
 	have       causal.Coverage     // what the machine covered after it
-	reborn     bool                // it has learned only after the world had settled that its disk had lied
+	log        consensus.Status
+	reborn     bool // it has learned only after the world had settled that its disk had lied
 
 	// The disk.
 	position    core.Position
@@ -89,7 +92,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 		run: r, index: int(boot.ID), machine: machine, life: machine.Life(),
 		durable: core.Position(boot.Position), position: core.Position(boot.Position), settings: config,
 	}
-	s.ledger.have = s.ledger.have.Join(machine.Have())
+	s.itself.server, s.ledger.have = s, s.ledger.have.Join(machine.Have())
 	r.booted(s, r.servers[s.index], &boot)
 	return s
 }
@@ -97,7 +100,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 // Start implements netsim.Node.
 func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.run.planTurn()
-	for _, probe := range s.inherits {
+	for _, probe := range *ofProcess[crash](s) {
 		out.Probe(string(probe))
 	}
 	s.step(now, core.Input{Kind: core.InputWake}, out)
@@ -106,7 +109,7 @@ func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
 // Wake implements netsim.Node.
 func (s *server) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.step(now, core.Input{Kind: core.InputWake}, out)
-	s.run.judge(atTimer, observation{server: s})
+	s.run.tell(atTimer, &s.itself)
 }
 
 // Synced implements netsim.Syncer.
@@ -195,7 +198,7 @@ func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[
 	input.Wall, input.Mono = floorDivide(now.Wall, int64(netsim.Millisecond)), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = s.durable, outbox.DiskFull(), memoryOf(outbox)
 	s.input, r.received = input, input.Message
-	r.judge(atInput, observation{server: s})
+	r.tell(atInput, &s.itself)
 	s.machine.Step(input, out)
 	s.store(out, outbox)
 	s.observe(outbox)

@@ -289,7 +289,9 @@ func (g *shadow) see(server int, epoch uint64, claim causal.Coverage) {
 		slots = slots.Minus(&left.slots)
 		claim = claim.Within(&slots)
 	}
-	g.shown[server] = g.shown[server].Join(claim)
+	if !g.shown[server].Equal(claim) { // it mostly is
+		g.shown[server] = g.shown[server].Join(claim)
+	}
 }
 
 // seeCoverage is seeContext for each part of a coverage.

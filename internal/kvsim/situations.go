@@ -84,8 +84,11 @@ func probeNames(probes ...core.Probe) []string {
 	return names
 }
 
-// probesOfCrash are the situations that the end of an old process was, as the next one finds the disk.
-func probesOfCrash(old, s *server, boot *netsim.Boot[Packet]) (met []core.Probe) {
+// crash are the situations that the end of a process was. The next one reports them at its start.
+type crash []core.Probe
+
+// probesOfCrash finds them by what is left on the disk.
+func probesOfCrash(old, s *server, boot *netsim.Boot[Packet]) (met crash) {
 	if old.position > s.position {
 		met = append(met, probeCrashUnsynced)
 	}
@@ -123,7 +126,7 @@ var sightings = []sighting{
 	{probeLeads, ofLeaders, once(func(s *server, _ *core.Output) bool {
 		l := ofProcess[leadership](s)
 		before := l.leads
-		l.leads = view.LifeID(s.machine.LogStatus().Leader) == s.life
+		l.leads = view.LifeID(s.log.Leader) == s.life
 		return l.leads && !before
 	})},
 	{probeCompacted, ofSteps, once(func(_ *server, out *core.Output) bool {
@@ -208,7 +211,13 @@ func sightingsOf(s *Scenario) (picked [sightingTurns][]sighting) {
 
 // report tells the world which situations of a turn the step has met.
 func (s *server) report(turn int, outbox *netsim.Outbox[Packet]) {
-	for _, sight := range s.run.panel.sightings[turn] {
+	if sightings := s.run.panel.sightings[turn]; len(sightings) > 0 { // small enough to be inlined
+		s.look(sightings, outbox)
+	}
+}
+
+func (s *server) look(sightings []sighting, outbox *netsim.Outbox[Packet]) {
+	for _, sight := range sightings {
 		for range sight.times(s, &s.run.output) {
 			outbox.Probe(string(sight.probe))
 		}
