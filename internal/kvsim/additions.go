@@ -92,6 +92,11 @@ var additions = []addition{
 		s.Phases, s.MaxEvents = phases(20, 34, 42), max(s.MaxEvents, 200_000)
 		s.Workload.Operations, s.Workload.To, s.Workload.MaxTimeout = 500, 18*second, 3*second
 		s.Core.HeartbeatInterval, s.Core.SuspectAfter = 100*time.Millisecond, 300*time.Millisecond
+		if s.Workload.Waiting.Num > 0 { // no owner waits for a change any more when all must be settled
+			s.Core.DependencyWait = 2 * time.Second
+		}
+		a := &s.Administration
+		a.To, a.MaxTimeout, s.Late.Max = min(a.To, 19*second), min(a.MaxTimeout, 5*second), min(s.Late.Max, 8*second)
 		s.SlowDisk.Sync.Max, s.Lags = 30*milli, netsim.Swarm{}
 		s.Faults = netsim.Swarm{
 			Count: 70, Longest: second, Strongest: 500 * milli,

@@ -55,10 +55,11 @@ func (r *run) planImports(plan []Operation) []Operation {
 	}
 	b.told = make(map[causal.Dot]bool)
 	starts := s.startAt(r.seed)
+	keys := r.keys[s.Workload.Conditional:] // an import has no condition
 	for node := range s.Servers {
 		b.of = append(b.of, int32(len(plan)))
 		draw := r.seed.Stream("backup", uint64(node))
-		if !draw.Chance(s.Restores) && r.seed.Draw("restores")%uint64(s.Servers) != uint64(node) {
+		if len(keys) == 0 || !draw.Chance(s.Restores) && r.seed.Draw("restores")%uint64(s.Servers) != uint64(node) {
 			continue
 		}
 		start := netsim.Time(0)
@@ -71,7 +72,7 @@ func (r *run) planImports(plan []Operation) []Operation {
 			count *= 20 // more than are under way at a time
 		}
 		for number := range count {
-			o := s.saved(r.seed, int(draw.Below(savedWrites)), r.keys)
+			o := s.saved(r.seed, int(draw.Below(savedWrites)), keys)
 			o.Node, o.Number = node, int(number)+1
 			if o.Time < newest {
 				plan = append(plan, o)

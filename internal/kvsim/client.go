@@ -272,7 +272,7 @@ func (c *client) conclude(now netsim.Clock, server int, answer *answer) {
 	}
 	r.ended(number, response)
 	r.answered(server, number, answer)
-	if how == succeeded && r.plan[number].Op == wire.OpList && r.plan[number].Kind == ofRange {
+	if how == succeeded && r.plan[number].Op == wire.OpList {
 		c.hasPage(number, response)
 	}
 	if how == succeeded && !r.stopped() && !r.isAudit(number) {

@@ -102,6 +102,7 @@ func wrongClock(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 		}
 		// One after the other: together they would be another amount.
 		half := s.ChaosEnd / 2
+		f.For = min(f.For, half)
 		f.At = half*netsim.Time(i) + draw.Between(0, half-f.For)
 		if i == 0 && draw.Below(4) == 0 {
 			f.At = 0

@@ -178,7 +178,7 @@ func (r *run) noteExpiry(dot causal.Dot) {
 	session := r.history.begin("the expiry of " + w.key)
 	o := checker.Operation{
 		Session: session, Kind: checker.Read, Key: w.key, Value: r.plan[w.operation].Value, Version: dot.String(),
-		Stamp: stampOf(w.order), Outcome: checker.Acknowledged,
+		Stamp: stampOf(w.order), Outcome: checker.Acknowledged, Invoked: int64(r.world.Now()), Returned: int64(r.world.Now()),
 	}
 	gone := o
 	gone.Kind, gone.Value, gone.Version, gone.Stamp = checker.Delete, "", expiredName(dot), expiredStamp(w.order)

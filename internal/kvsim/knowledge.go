@@ -91,6 +91,9 @@ func (c *client) asksForPage(number int32) {
 func (c *client) hasPage(number int32, response *core.Response) {
 	list, up, last := c.run.listed(response)
 	c.run.fates[number].keys = len(list)
+	if c.run.plan[number].Kind != ofRange {
+		return
+	}
 	c.walk.up = up
 	if last {
 		c.walk = walk{}

@@ -136,7 +136,7 @@ func (w *Workload) draw(seed netsim.Seed, client, number, count, favourite, serv
 	if o.Op == wire.OpPut && w.isConditional(o.Key) && w.passes(o.Key) {
 		o.TTL = w.lockFor(seed, client, number)
 	}
-	if o.Op == wire.OpPut && w.Expiring.Num > 0 {
+	if o.Op == wire.OpPut && w.Expiring.Num > 0 && !w.isConditional(o.Key) {
 		o.TTL = w.ttlOf(seed, client, number)
 	}
 	if w.Listing.Num > 0 && number%trainLength < trainLength-1 {
@@ -260,7 +260,7 @@ func (w *Workload) lists(seed netsim.Seed, client, train int, o *Operation) {
 	if !draw.Chance(w.Listing) {
 		return
 	}
-	o.Op, o.Value, o.Copies, o.TTL = wire.OpList, "", core.CopiesOne, 0
+	o.Op, o.Value, o.Copies, o.TTL, o.If = wire.OpList, "", core.CopiesOne, 0, always
 	o.Key = "k"
 	if draw.Below(4) == 0 {
 		o.Key = "k1"

@@ -58,7 +58,7 @@ var _ = backupsRules.define(rule{
 })
 
 var _ = backupsRules.define(rule{
-	name: "import.beats_nothing_newer", spec: 27, scenario: "restoring", at: atImport,
+	name: "import.beats_nothing_newer", spec: 27, scenario: "restoring", at: atImport, trusting: true,
 	says: "An owner imports nothing over a version that is as new. So it makes no import twice.",
 	check: func(r *run, o *observation) error {
 		plan, dot := &r.plan[o.accepted.Request-1], o.accepted.Dot

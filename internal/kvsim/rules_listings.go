@@ -149,7 +149,11 @@ var _ = listingsRules.define(rule{
 				o.token.Epoch, o.token.Clock, need.Epoch, need.Clock)
 		}
 		return r.eachOnPage(o, r.floorOf(o.number), func(key string, least, shown, _ *write) error {
-			if shown != nil && !covers(shown) {
+			// Imports and leaseholders write a value again, and a page does not say which of these writes it shows.
+			if shown != nil && !slices.ContainsFunc(r.shadow.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
+				w := r.shadow.lookup(dot)
+				return r.plan[w.operation].Value == r.plan[shown.operation].Value && covers(w)
+			}) {
 				return fmt.Errorf("a page shows %s of %s, and its token does not cover that", shown.order.dot, key)
 			}
 			if at := r.keyIndex(key); shown == nil && least != nil && len(r.shadow.collected[at]) == 0 &&
@@ -233,7 +237,7 @@ var _ = listingsRules.define(rule{
 			return fmt.Errorf("a part has %s, and the page is to have %d at most", words.Counted(keys, "key"), r.plan[o.number].Count)
 		case most != 0 && fresh > most && len(o.question.Keys) == 0:
 			return fmt.Errorf("a part tells of %s that have changed, and a step may look at %d", words.Counted(fresh, "key"), most)
-		case since != nil && since.Wait && keys == 0 && part.Last && o.waited < netsim.Time(o.server.settings.DependencyWait)/4 &&
+		case since != nil && since.Wait && keys == 0 && part.Last && o.waited < r.shortestWait()/4 &&
 			!r.answererStops(o.server):
 			return fmt.Errorf("%s waits for a change, and is told too early that there is none", r.names[o.server.index])
 		}
@@ -313,4 +317,15 @@ func notOlder(key string, least, shown, gone *write) error {
 		return fmt.Errorf("it leaves out %s, which %s wrote and nobody has deleted", key, least.order.dot)
 	}
 	return nil
+}
+
+// shortestWait is the least DependencyWait of all servers: any owner may have answered.
+func (r *run) shortestWait() netsim.Time {
+	least := r.scenario.Core.DependencyWait
+	for _, s := range r.servers {
+		if s != nil {
+			least = min(least, s.settings.DependencyWait)
+		}
+	}
+	return netsim.Time(least)
 }

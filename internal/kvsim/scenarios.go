@@ -190,7 +190,6 @@ var rows = []Row{
 	{"watching", "standard+deletions+expiry+watches+haste+turns", 150, "what the copy of a subscriber lacks, or keeps", func(s *Scenario) {
 		s.Servers, s.Workload.Keys, s.Core.Limits.Changes = 4, 12, 2
 		s.Workload.Gets, s.Workload.Puts, s.Workload.Expiring = share(10, 100), share(50, 100), share(1, 4)
-		s.Core.DependencyWait = 2 * time.Second // and half of that for the next change, so that some wait in vain
 		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeExpired, probePageCloses, probeWaitsForChange, probeLeft}
 	}},
 	{"paging", "standard+deletions+listings+haste", 40, "a key changes between two parts of a page: nodes send one key at a time, on slower links", func(s *Scenario) {

@@ -75,7 +75,9 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 			config.View = r.names[:r.scenario.founders()]
 		}
 	}
-	r.scenario.vary(r.seed, int(boot.ID), &config)
+	if !r.turns.heedsTurn { // see settings
+		r.scenario.vary(r.seed, int(boot.ID), &config)
+	}
 	for i := range 4 {
 		word := netsim.Seed(boot.Random).At(uint64(i))
 		binary.BigEndian.PutUint64(config.Entropy[8*i:], word)

@@ -161,7 +161,7 @@ func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
 		{&c.ReshardPatience, 4 * time.Second},
 		{&c.CopyPause, time.Millisecond},
 	} {
-		*length.field = draw.Between(netsim.Time(length.least), netsim.Time(*length.field)).Duration()
+		*length.field = draw.Between(netsim.Time(min(length.least, *length.field*5/6)), netsim.Time(*length.field)).Duration()
 	}
 	for _, limit := range []struct {
 		field       *int
@@ -178,7 +178,9 @@ func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
 		{&c.Limits.Executed, 1, 4},
 		{&c.Limits.AdminRequests, 2, 6},
 	} {
-		*limit.field = int(limit.least + draw.Below(limit.most-limit.least+1))
+		if limit.most >= limit.least { // else the scenario wants the default
+			*limit.field = int(limit.least + draw.Below(limit.most-limit.least+1))
+		}
 	}
 	// Only somebody has to say how many shards there are to be, and a VIEW is a set that the node itself is part of.
 	if node != int(seed.Draw("says how many shards")%uint64(s.founders())) && draw.Below(2) == 0 {

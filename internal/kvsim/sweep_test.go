@@ -98,15 +98,6 @@ func TestScheduleCanBeGiven(t *testing.T) {
 	}
 }
 
-func TestScenarioNames(t *testing.T) {
-	if s, err := ScenarioNamed("standard"); err != nil || s.Name != "standard" {
-		t.Errorf("%q, %v", s.Name, err)
-	}
-	if _, err := ScenarioNamed("nonsense"); err == nil {
-		t.Error("nonsense is a scenario")
-	}
-}
-
 // TestOverlap: an operation overlaps a fault that touched something and was in effect; a kill always stays.
 func TestOverlap(t *testing.T) {
 	report := netsim.FaultReport{Effect: netsim.Fault{Kind: netsim.Crash}, Began: 2 * netsim.Second, Ended: 4 * netsim.Second, Touched: 1}

@@ -221,7 +221,8 @@ func (r *run) diskModel() netsim.DiskModel {
 	return disk
 }
 
-// settings are those of the machines. With stops in turns every refusal is judged, so none is to come of a small limit.
+// settings are those of the machines. With stops in turns every refusal is judged, so none is to come of a small limit
+// or a short time-out.
 func (r *run) settings() core.Config {
 	config := r.scenario.Core
 	if r.turns.heedsTurn {

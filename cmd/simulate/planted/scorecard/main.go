@@ -48,6 +48,7 @@ func main() {
 	write := flag.Bool("write", false, "store the shrunk capsules beside the bugs")
 	folder := flag.String("bugs", "cmd/simulate/planted/testdata", "the folder of the bugs")
 	base := flag.String("base", "", "only measure how long it takes to find the bugs, beside this `commit`")
+	rows := flag.Bool("rows", false, "only say which scenarios of \"make seeds\" find a bug that no other one finds (about an hour)")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -55,7 +56,7 @@ func main() {
 	if *base != "" {
 		err = beside(ctx, os.Stdout, *base, flag.Args())
 	} else {
-		ok, err = run(ctx, os.Stdout, *folder, flag.Args(), *write)
+		ok, err = run(ctx, os.Stdout, *folder, flag.Args(), *write, *rows)
 	}
 	switch {
 	case err != nil:
@@ -67,7 +68,7 @@ func main() {
 }
 
 // run measures the named bugs, or all.
-func run(ctx context.Context, out io.Writer, folder string, names []string, write bool) (bool, error) {
+func run(ctx context.Context, out io.Writer, folder string, names []string, write, rows bool) (bool, error) {
 	bugs, _, err := planted.List(folder)
 	if err != nil {
 		return false, err
@@ -86,6 +87,9 @@ func run(ctx context.Context, out io.Writer, folder string, names []string, writ
 	builder, err := planted.NewBuilder(".", bugs, dir)
 	if err != nil {
 		return false, err
+	}
+	if rows {
+		return true, weighRows(ctx, out, builder, bugs)
 	}
 	var scores []score
 	for _, bug := range bugs {

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+)
+
+// row is a scenario with the seeds that "make seeds" runs.
+type row struct {
+	Name  string
+	Seeds int
+
+	bugs []*planted.Bug // that it has to find, unless another row does
+	only string         // one that no other row finds
+}
+
+// finder tells whether the seeds of a row show a bug.
+type finder func(r *row, bug *planted.Bug) (bool, error)
+
+// weighRows prints which rows find a planted bug that no other row finds.
+func weighRows(ctx context.Context, out io.Writer, builder *planted.Builder, bugs []planted.Bug) error {
+	var table struct{ Scenarios []*row }
+	if err := simulate(ctx, builder, nil, &table, "scenarios"); err != nil {
+		return err
+	}
+	rows := slices.DeleteFunc(table.Scenarios, func(r *row) bool { return r.Seeds == 0 })
+	return weigh(out, rows, bugs, func(r *row, bug *planted.Bug) (bool, error) {
+		var sweep struct{ Failures []struct{ Seed uint64 } }
+		err := simulate(ctx, builder, bug, &sweep, "sweep", "--scenario", r.Name, "--first-failure", "--capsules", "", "--seeds", fmt.Sprintf("1..%d", r.Seeds))
+		return len(sweep.Failures) > 0, err
+	})
+}
+
+// weigh goes through the rows from the last to the second; the first one is the base of all, and stays. A row
+// has the bugs that name it. If other rows find all of those, it is left out, and these rows inherit the bugs.
+func weigh(out io.Writer, rows []*row, bugs []planted.Bug, finds finder) error {
+	for i := range bugs {
+		_, aimed := bugs[i].Aimed()
+		if at := slices.IndexFunc(rows, func(r *row) bool { return r.Name == bugs[i].Scenario }); at >= 0 && !aimed {
+			rows[at].bugs = append(rows[at].bugs, &bugs[i])
+		}
+	}
+	for i := len(rows) - 1; i > 0; i-- {
+		r := rows[i]
+		others := slices.Concat(rows[:1], rows[i+1:], rows[1:i]) // first those that stay anyway
+		heirs, err := r.weigh(others, finds)
+		if err != nil {
+			return err
+		}
+		if r.only != "" {
+			fmt.Fprintf(out, "%-23s stays: no other row finds %s\n", r.Name, r.only)
+			continue
+		}
+		text := ""
+		for bug, heir := range heirs {
+			if heir != nil {
+				heir.bugs = append(heir.bugs, r.bugs[bug])
+				text += fmt.Sprintf("; %s finds %s", heir.Name, r.bugs[bug].Name)
+			}
+		}
+		fmt.Fprintf(out, "%-23s can be left to hunts%s\n", r.Name, text)
+		rows = slices.Delete(rows, i, i+1)
+	}
+	return nil
+}
+
+// weigh looks for a bug that only this row finds. heirs are, by bug, the other rows that find them; nil where the row
+// does not find it itself.
+func (r *row) weigh(others []*row, finds finder) (heirs []*row, err error) {
+	heirs = make([]*row, len(r.bugs))
+	for i, bug := range r.bugs {
+		found, err := finds(r, bug)
+		for k := 0; found && err == nil && heirs[i] == nil && k < len(others); k++ {
+			var also bool
+			if also, err = finds(others[k], bug); also {
+				heirs[i] = others[k]
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		if found && heirs[i] == nil {
+			r.only = bug.Name
+			break
+		}
+	}
+	return heirs, nil
+}

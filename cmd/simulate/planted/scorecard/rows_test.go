@@ -1,0 +1,25 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+)
+
+// TestWeigh: of two rows that find the same bug one stays, and a bug that its row does not find keeps none.
+func TestWeigh(t *testing.T) {
+	var rows []*row
+	for name := range strings.FieldsSeq("base twin blind other alone covered") {
+		rows = append(rows, &row{Name: name})
+	}
+	bugs := []planted.Bug{{Name: "shared", Scenario: "other"}, {Name: "rare", Scenario: "blind"}, {Name: "own", Scenario: "alone"}, {Name: "easy", Scenario: "covered"}}
+	foundBy := map[string]string{"shared": "twin other", "own": "alone", "easy": "covered base"}
+	var out strings.Builder
+	err := weigh(&out, rows, bugs, func(r *row, bug *planted.Bug) (bool, error) { return strings.Contains(foundBy[bug.Name], r.Name), nil })
+	const want = "covered can be left to hunts; base finds easy alone stays: no other row finds own " +
+		"other can be left to hunts; twin finds shared blind can be left to hunts twin stays: no other row finds shared"
+	if got := strings.Join(strings.Fields(out.String()), " "); err != nil || got != want {
+		t.Errorf("%v\n%s", err, out.String())
+	}
+}
