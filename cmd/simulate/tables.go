@@ -21,13 +21,17 @@ func newRules() *cobra.Command {
 		Short: "List what must hold in every run",
 		Long: `rules lists the rules by promise: each with its section of SPEC.md, the scenario that aims at it,
 and what must hold. Every scenario judges all rules that it can meet. With words, only rules are
-listed that have all of them. The rules of a promise stand in internal/kvsim/rules_PROMISE.go.`,
+listed that have all of them; a number is a section. The rules of a promise stand in
+internal/kvsim/rules_PROMISE.go.`,
 		Example: "  simulate rules have.never_falls\n  simulate rules tombstone\n  simulate rules §34",
 		RunE: func(c *cobra.Command, wanted []string) error {
 			found := slices.DeleteFunc(kvsim.Rules(), func(r kvsim.Rule) bool {
 				text := strings.ToLower(strings.Join([]string{r.Name, r.Promise, r.Scenario, r.Says, remarks(r)}, " "))
 				return slices.ContainsFunc(wanted, func(word string) bool {
-					return word != "§"+strconv.Itoa(r.Spec) && !strings.Contains(text, strings.ToLower(word))
+					if section, err := strconv.Atoi(strings.TrimPrefix(word, "§")); err == nil {
+						return section != r.Spec
+					}
+					return !strings.Contains(text, strings.ToLower(word))
 				})
 			})
 			if len(found) == 0 {

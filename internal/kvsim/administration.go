@@ -30,9 +30,9 @@ const deadNode = -1
 // first on.
 func (w *Administration) Plan(seed netsim.Seed, first, servers int, into []Operation) []Operation {
 	for client := range w.Clients {
-		each := w.Operations / w.Clients
-		for number := range each {
-			into = append(into, w.draw(seed, first+client, number, each, servers))
+		count := w.Operations / w.Clients
+		for number := range count {
+			into = append(into, w.draw(seed, first+client, number, count, servers))
 		}
 	}
 	return into
@@ -124,8 +124,7 @@ func (r *run) removable(server int) bool {
 	}
 	left := 0
 	serving := make([]int, len(c.Shards)+1)
-	for i := range c.Members {
-		m := &c.Members[i]
+	for m := range each(c.Members) {
 		other := r.serverAt(m.Address)
 		if m.Leaving || int(other) == server || r.removing[other] || r.dead(int(other)) {
 			continue

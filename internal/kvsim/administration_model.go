@@ -154,8 +154,7 @@ func (s succession) decide(e *event, f *finding, next []any) []any {
 			return next
 		}
 		s.copying = e.number
-		for i := range s.nodes {
-			m := &s.nodes[i]
+		for m := range each(s.nodes[:]) {
 			m.copies = m.present && m.seen && !m.leaving
 		}
 		next = add(next, s)
@@ -222,8 +221,7 @@ func (s succession) end(e *event, f *finding, next []any) []any {
 		return next
 	}
 	s.count = e.count
-	for i := range s.nodes {
-		n := &s.nodes[i]
+	for n := range each(s.nodes[:]) {
 		n.shard = 0
 		if n.copies {
 			n.shard = somewhere

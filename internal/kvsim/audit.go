@@ -1,8 +1,11 @@
 package kvsim
 
 import (
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -131,4 +134,40 @@ func (r *run) crowds(last *Operation) bool {
 		}
 	}
 	return together > r.scenario.Core.MaxWaiting
+}
+
+// census is how many keys the settled shards have, by shard.
+type census struct {
+	live    []uint64
+	passing []uint64 // of those: keys that may be gone at any time
+}
+
+// countKeys counts the keys that the settled shards hold.
+func (r *run) countKeys() census {
+	size := len(r.shadow.newest.Shards) + 1
+	c := census{make([]uint64, size), make([]uint64, size)}
+	for _, key := range r.keys {
+		id := r.shadow.newest.Layout.Owner(shard.SlotOf(key))
+		var v *store.Version
+		if at := slices.IndexFunc(r.servers, func(s *server) bool { return r.isMember(s.index) && s.machine.Shard() == id }); at >= 0 {
+			v = r.servers[at].machine.Lookup(key)
+		}
+		if disputed := r.isDisputed(key); disputed || v != nil && !v.Deleted {
+			c.live[id]++
+			if disputed || v.TTL != 0 {
+				c.passing[id]++
+			}
+		}
+	}
+	return c
+}
+
+// mostAdded is how many keys the writes of the audit can have added.
+func (r *run) mostAdded() (n uint64) {
+	for number := r.audits; number < r.backups.first; number++ {
+		if r.plan[number].Op.Writes() && r.fates[number].asked {
+			n++
+		}
+	}
+	return n
 }

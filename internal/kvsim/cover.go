@@ -107,3 +107,42 @@ func holdsAs(c *view.Configuration, life view.LifeID, slot shard.Slot, from view
 		return a.Stage >= from && a.Stage != view.Closed && a.Slots.Has(slot)
 	})
 }
+
+// holdsAllOf tells which of the writes of a replica that count a server does not hold in its slots.
+func (r *run) holdsAllOf(s *server, a *view.Assignment, id causal.ReplicaID) error {
+	for seq := uint64(1); seq <= r.shadow.made(id); seq++ {
+		dot := causal.Dot{Replica: id, Seq: seq}
+		w := r.shadow.lookup(dot)
+		if !a.Slots.Has(w.slot) || r.shadow.lost(dot) {
+			continue
+		}
+		if !r.hasAtLeast(s, w) {
+			return fmt.Errorf("%s serves slot %d, but lacks %s, a write of %s; replica %d has retired",
+				r.names[s.index], w.slot, dot, w.key, id)
+		}
+	}
+	return nil
+}
+
+// isApplied judges the writes of a replica beyond from up to a dot that fall into some slots.
+func (r *run) isApplied(s *server, slots *shard.Set, from uint64, dot causal.Dot) error {
+	for seq := from + 1; seq <= dot.Seq; seq++ {
+		covered := causal.Dot{Replica: dot.Replica, Seq: seq}
+		w := r.shadow.lookup(covered)
+		switch {
+		case w == nil:
+			return fmt.Errorf("%s covers %s, which nobody wrote", r.names[s.index], covered)
+		case !slots.Has(w.slot) || s.have.At(w.slot).Covers(covered):
+			continue
+		}
+		v := s.machine.Lookup(w.key)
+		switch {
+		case r.hasAtLeast(s, w):
+		case v == nil:
+			return fmt.Errorf("%s covers %s, a write of %s, but holds nothing for that key", r.names[s.index], covered, w.key)
+		default:
+			return fmt.Errorf("%s covers %s, a write of %s, but holds the older %s", r.names[s.index], covered, w.key, v.Dot)
+		}
+	}
+	return nil
+}

@@ -30,8 +30,7 @@ type reshardSeen struct {
 // observe notes what has happened between two configurations, one the newest after the other.
 func (g *shadow) observe(before, now *view.Configuration) {
 	at := span{before.Index, now.Index}
-	for i := range now.Members {
-		m := &now.Members[i]
+	for m := range each(now.Members) {
 		last := uint64(0)
 		if was := before.MemberOf(m.Life); was >= 0 {
 			last = before.Members[was].LastRequest
@@ -55,8 +54,7 @@ func (g *shadow) observe(before, now *view.Configuration) {
 	if is, was := &now.Reshard, &before.Reshard; is.Started != was.Started || is.Phase != was.Phase {
 		g.reshards = append(g.reshards, reshardSeen{at: at, started: is.Started, copying: is.Phase == view.Copying})
 	}
-	for i := range g.births {
-		b := &g.births[i]
+	for b := range each(g.births) {
 		if b.joined == (span{}) && before.MemberOf(b.life) < 0 && (now.MemberOf(b.life) >= 0 || now.HasEnded(b.life)) {
 			b.joined, b.unseen = at, now.HasEnded(b.life)
 		}

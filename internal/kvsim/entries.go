@@ -137,15 +137,13 @@ func (all *versions) add(c *view.Configuration, scratch *[]byte) error {
 
 // appendOwners appends who belongs to the store and who owns what.
 func appendOwners(buf []byte, c *view.Configuration) []byte {
-	for i := range c.Members {
-		m := &c.Members[i]
+	for m := range each(c.Members) {
 		buf = codec.AppendString(buf, m.Address)
 		buf = codec.AppendFixed64(buf, uint64(m.Life))
 		buf = codec.AppendBool(buf, m.Leaving)
 	}
 	buf = shard.AppendLayout(buf, c.Layout)
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
+	for a := range each(c.Assignments) {
 		buf = codec.AppendUint(buf, uint64(a.Replica))
 		buf = codec.AppendFixed64(buf, uint64(a.Life))
 		buf = shard.AppendSet(buf, &a.Slots)
@@ -333,8 +331,7 @@ func (w *walker) report(life view.LifeID, all bool) view.Report {
 	}
 	held := heldSince(w.c, life, e.Epoch)
 	e.Have = e.Have.Hold(&held)
-	for i := range w.c.Assignments {
-		a := &w.c.Assignments[i]
+	for a := range each(w.c.Assignments) {
 		own, n := a.Life == life, w.last(a)
 		if common := a.Slots.Intersect(&held); !common.IsEmpty() && n > 0 {
 			if !own && !all && w.draw.Below(3) == 0 {

@@ -117,8 +117,7 @@ func (r *run) complete() {
 
 // closeHistory adds the writes that are under way when a run ends: they may have happened.
 func (r *run) closeHistory() {
-	for i := range r.clients {
-		c := &r.clients[i]
+	for c := range each(r.clients) {
 		if number := c.current(); number >= 0 && !r.isAudit(number) && r.plan[number].Op.Writes() {
 			r.record(c.session, number, nil, checker.Indeterminate)
 		}

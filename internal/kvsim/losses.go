@@ -15,8 +15,7 @@ import (
 
 // noteFinals notes what a configuration says of the writes of dead replicas.
 func (g *shadow) noteFinals(c *view.Configuration) {
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
+	for a := range each(c.Assignments) {
 		if !a.Dead || !a.Fixed {
 			continue
 		}
@@ -75,11 +74,9 @@ func (g *shadow) erased(dot causal.Dot) bool { return g.lost(dot) && !g.lookup(d
 
 // anyLost tells whether there are writes that count no more.
 func (g *shadow) anyLost() bool {
-	for id := range g.writes {
-		for i := range g.writes[id] {
-			if g.lost(causal.Dot{Replica: causal.ReplicaID(id), Seq: uint64(i + 1)}) {
-				return true
-			}
+	for dot := range g.all {
+		if g.lost(dot) {
+			return true
 		}
 	}
 	return false
@@ -88,12 +85,8 @@ func (g *shadow) anyLost() bool {
 // noteDestroyed marks the writes of which no durable copy is left. It is called when a memory has been
 // lost: by a fault, or because its node was deleted.
 func (r *run) noteDestroyed() {
-	for id := range r.shadow.writes {
-		for i := range r.shadow.writes[id] {
-			w := &r.shadow.writes[id][i]
-			dot := causal.Dot{Replica: causal.ReplicaID(id), Seq: uint64(i + 1)}
-			w.destroyed = w.destroyed || !slices.ContainsFunc(r.servers, func(s *server) bool { return r.survives(s, w, dot) })
-		}
+	for dot, w := range r.shadow.all {
+		w.destroyed = w.destroyed || !slices.ContainsFunc(r.servers, func(s *server) bool { return r.survives(s, w, dot) })
 	}
 }
 

@@ -153,3 +153,50 @@ func writesInWords(writes []store.Version) string {
 	}
 	return fmt.Sprintf("%s = %s, ", writes[0].Key, writes[0].Value)
 }
+
+// asking is what a message asks for, or tells without having been asked.
+type asking struct {
+	what string // "": it is not counted
+	of   uint64 // which one, if there are several at a time
+	most int    // from one node to another within a heartbeat interval, in one epoch: two or three times what is usual under faults
+}
+
+// askingOf tells what a message is for.
+func askingOf(m *wire.Message, c *view.Configuration) asking {
+	switch b := m.Body.(type) {
+	case *wire.Hello:
+		return asking{what: "who it is", most: 8}
+	case *wire.Enter:
+		return asking{what: "to be let in", most: 40} // each welcome is answered, and many may have been held back
+	case *wire.Pledge:
+		return asking{what: "to form the store", most: 40}
+	case *wire.Heartbeat:
+		return asking{what: "whether it is there", most: 20}
+	case *wire.Propose:
+		return asking{what: "to propose an entry", most: 8}
+	case *wire.Forward:
+		return asking{what: "to run a request", of: b.Request, most: 10}
+	case *wire.Pull:
+		switch {
+		case b.Boot == 0 && b.Full:
+			return asking{what: "for a copy", most: 16}
+		case b.Boot == 0:
+			return asking{what: "for what is missing", most: 16}
+		}
+		return asking{what: "for a part of a copy", of: b.Transfer<<32 ^ b.Cursor, most: 8}
+	case *wire.Holdings:
+		if b.Asked {
+			return asking{what: "what it holds", most: 20}
+		}
+	case *wire.Notice:
+		if b.Asked {
+			return asking{what: "what time it is", most: 40}
+		}
+	case *wire.Configuration:
+		if c != nil && c.MemberOf(m.To) >= 0 {
+			return asking{what: "to take a configuration", most: 12}
+		}
+	default:
+	}
+	return asking{}
+}

@@ -78,8 +78,7 @@ func finalOfTheLiving(o *observation, a *view.Assignment) error {
 func finalOfTheDead(o *observation, a *view.Assignment) error {
 	var most [shard.Slots]uint64
 	retired := false
-	for i := range o.before.Assignments {
-		holder := &o.before.Assignments[i]
+	for holder := range each(o.before.Assignments) {
 		if holder.Dead || o.after.HasEnded(holder.Life) || holder.Born >= a.Round || !holder.Slots.Intersects(&a.Slots) {
 			continue
 		}
@@ -122,8 +121,7 @@ func inherited(o *observation, a *view.Assignment) error {
 		return errors.New("it was in force until then")
 	}
 	unserved := a.Slots
-	for i := range o.after.Assignments {
-		heir := &o.after.Assignments[i]
+	for heir := range each(o.after.Assignments) {
 		common := heir.Slots.Intersect(&a.Slots)
 		if common.IsEmpty() {
 			continue

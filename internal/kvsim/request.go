@@ -72,26 +72,13 @@ func (r request) Text() (ask, flags string) {
 
 // Simpler implements lab.Simplifier.
 func (r request) Simpler() []lab.Request {
-	simpler := make([]lab.Request, 2, 4)
-	if r.Fresh {
-		less := r
-		less.Fresh = false
-		simpler[0] = less
-	}
-	if r.Both {
-		less := r
-		less.Both = false
-		simpler[1] = less
-	}
-	if r.Copies != core.CopiesOne {
-		less := r
-		less.Copies = core.CopiesOne
-		simpler = append(simpler, less)
-	}
-	if r.TTL != 0 {
-		less := r
-		less.TTL = 0
-		simpler = append(simpler, less)
+	less := [...]request{r, r, r, r}
+	less[0].Fresh, less[1].Both, less[2].Copies, less[3].TTL = false, false, core.CopiesOne, 0
+	simpler := make([]lab.Request, len(less))
+	for i := range less {
+		if less[i] != r {
+			simpler[i] = less[i]
+		}
 	}
 	return simpler
 }

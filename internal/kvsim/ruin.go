@@ -246,3 +246,31 @@ func (r *run) neverFound(s *server) bool {
 		return b.server == s.index && b.joined != span{}
 	})
 }
+
+// absent tells who has been away since a moment, until the world healed; calm is false if anything else has happened
+// since, as somebody's return, or if somebody is cut off from some only.
+func (r *run) absent(since netsim.Time) (nodes netsim.NodeSet, calm bool) {
+	for _, f := range r.world.Faults() {
+		switch kind := f.Effect.Kind; {
+		case kind == 0 || f.Ended != 0 && f.Ended <= since:
+		case f.Ended != 0 && f.Ended < r.scenario.ChaosEnd:
+			return nodes, false
+		case f.Began <= since && (kind == netsim.Crash || kind == netsim.Kill || kind == netsim.Isolate && f.Effect.Peers == 0):
+			nodes |= f.Effect.Nodes
+		default:
+			return nodes, false
+		}
+	}
+	return nodes, true
+}
+
+// decides tells whether the store has a leader, and a majority of its voters, without those who are absent.
+func (r *run) decides(absent netsim.NodeSet) bool {
+	return slices.ContainsFunc(r.servers, func(s *server) bool {
+		if s == nil || absent.Has(s.id()) {
+			return false
+		}
+		f := s.machine.Figures()
+		return f.Leader == r.names[s.index] && 2*f.VotersUp > f.Voters
+	})
+}

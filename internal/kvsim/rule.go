@@ -2,6 +2,7 @@ package kvsim
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
@@ -136,6 +137,14 @@ func received[B wire.Body](r *run) (body B, ok bool) {
 		body, ok = r.received.Body.(B)
 	}
 	return body, ok
+}
+
+// each yields the addresses of the elements of a slice.
+func each[T any](all []T) iter.Seq[*T] {
+	return func(yield func(*T) bool) {
+		for i := 0; i < len(all) && yield(&all[i]); i++ {
+		}
+	}
 }
 
 // answers tells whether a step sends such a message to whom it has got one from.

@@ -81,8 +81,7 @@ var _ = backupsRules.define(rule{
 	says: "A member that is up leaves only after it has brought its backup into the store.",
 	check: func(r *run, o *observation) error {
 		c := r.shadow.newest
-		for i := range c.Members {
-			m := &c.Members[i]
+		for m := range each(c.Members) {
 			at := o.before.MemberOf(m.Life)
 			if !m.Unseated || at < 0 || o.before.Members[at].Unseated {
 				continue

@@ -86,8 +86,7 @@ var _ = configurationRules.define(rule{
 		if r.undecidable() || r.unfinished() {
 			return nil
 		}
-		for i := range c.Members {
-			m := &c.Members[i]
+		for m := range each(c.Members) {
 			at := int(r.serverAt(m.Address))
 			if m.Life == 0 && r.neverFound(r.servers[at]) {
 				continue

@@ -276,8 +276,10 @@ var _ = durabilityRules.define(rule{
 		}
 		hangs, known := false, false
 		for _, s := range r.servers {
-			since := ofProcess[hanging](s).since
-			known = known || since != 0 && f.invoked >= since+most
+			if s != nil {
+				since := ofProcess[hanging](s).since
+				known = known || since != 0 && f.invoked >= since+most
+			}
 		}
 		for _, fault := range r.world.Faults() {
 			if fault.Effect.Kind != netsim.SlowSync || f.returned < fault.Began || fault.Ended != 0 && fault.Ended+netsim.Second < f.invoked {

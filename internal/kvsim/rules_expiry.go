@@ -189,8 +189,7 @@ var _ = expiryRules.define(rule{
 	says: "A tombstone is dropped only when all owners of its slot have it, and all writes that it beats.",
 	check: func(r *run, o *observation) error {
 		c, gone := o.server.machine.Configuration(), o.minted
-		for i := range c.Assignments {
-			a := &c.Assignments[i]
+		for a := range each(c.Assignments) {
 			if a.Stage != view.Serving || !a.Slots.Has(gone.slot) {
 				continue
 			}

@@ -27,16 +27,14 @@ type quest struct {
 
 var _ = membersRules.define(rule{
 	name: "search.asks_all_members", spec: 19, at: atStep,
-	says: "A node that learns that it is no member goes on to ask all members, whatever its VIEW names.",
+	says:  "A node that learns that it is no member goes on to ask all members, whatever its VIEW names.",
+	notes: notes{atAdopt: func(_ *run, o *observation) { *ofProcess[quest](o.server) = quest{} }},
 	check: func(r *run, o *observation) error {
 		s, now := o.server, r.world.Now()
 		if s.adopted != nil {
 			return nil
 		}
 		q := ofProcess[quest](s)
-		if s.former != nil {
-			q.left = nil
-		}
 		for i := range r.output.Sends {
 			if _, ok := r.output.Sends[i].Message.Body.(*wire.Hello); ok {
 				q.left = slices.DeleteFunc(q.left, func(address string) bool { return address == r.output.Sends[i].To })
@@ -103,8 +101,7 @@ var _ = membersRules.define(rule{
 	name: "leaver.hands_over", spec: 19, scenario: "membership", at: atEntry,
 	says: "A member leaves only when it has no replica id and no vote left, unless an entry declares its life over.",
 	check: func(_ *run, o *observation) error {
-		for i := range o.before.Members {
-			m := &o.before.Members[i]
+		for m := range each(o.before.Members) {
 			if m.Life == 0 || o.after.MemberOf(m.Life) >= 0 || endedBy(o.entry, m.Life, o.before) {
 				continue
 			}
@@ -163,8 +160,7 @@ var _ = membersRules.define(rule{
 		if own == nil {
 			return nil
 		}
-		for i := range o.before.Assignments {
-			a := &o.before.Assignments[i]
+		for a := range each(o.before.Assignments) {
 			if a.Life != life && a.Shard == own.Shard && inForce(a) && (own.Stage != view.Serving || a.Stage == view.Serving && (down(life) || !down(a.Life))) {
 				return nil
 			}
@@ -210,41 +206,12 @@ var _ = membersRules.define(rule{
 	},
 })
 
-// absent tells who has been away since a moment, until the world healed; calm is false if anything else has happened
-// since, as somebody's return, or if somebody is cut off from some only.
-func (r *run) absent(since netsim.Time) (nodes netsim.NodeSet, calm bool) {
-	for _, f := range r.world.Faults() {
-		switch kind := f.Effect.Kind; {
-		case kind == 0 || f.Ended != 0 && f.Ended <= since:
-		case f.Ended != 0 && f.Ended < r.scenario.ChaosEnd:
-			return nodes, false
-		case f.Began <= since && (kind == netsim.Crash || kind == netsim.Kill || kind == netsim.Isolate && f.Effect.Peers == 0):
-			nodes |= f.Effect.Nodes
-		default:
-			return nodes, false
-		}
-	}
-	return nodes, true
-}
-
-// decides tells whether the store has a leader, and a majority of its voters, without those who are absent.
-func (r *run) decides(absent netsim.NodeSet) bool {
-	return slices.ContainsFunc(r.servers, func(s *server) bool {
-		if s == nil || absent.Has(s.id()) {
-			return false
-		}
-		f := s.machine.Figures()
-		return f.Leader == r.names[s.index] && 2*f.VotersUp > f.Voters
-	})
-}
-
 var _ = membersRules.define(rule{
 	name: "final.is_the_last_write", spec: 20, scenario: "membership", at: atChange, trusting: true,
 	says: "The final of a closed replica id is the number of its last write. The final of a dead one is no higher.",
 	check: func(r *run, o *observation) error {
 		c := r.shadow.newest
-		for i := range c.Assignments {
-			a := &c.Assignments[i]
+		for a := range each(c.Assignments) {
 			was := o.before.Assignment(a.Replica)
 			if a.Stage != view.Closed || !a.Fixed || was != nil && was.Fixed {
 				continue
@@ -272,8 +239,7 @@ var _ = membersRules.define(rule{
 	says: "The final of a dead replica id includes every write that a member holds.",
 	check: func(r *run, o *observation) error {
 		c := r.shadow.newest
-		for i := range c.Assignments {
-			a := &c.Assignments[i]
+		for a := range each(c.Assignments) {
 			was := o.before.Assignment(a.Replica)
 			if !a.Dead || !a.Fixed || was != nil && was.Fixed {
 				continue
@@ -305,8 +271,7 @@ var _ = membersRules.define(rule{
 		if c == nil {
 			return nil
 		}
-		for i := range c.Assignments {
-			a := &c.Assignments[i]
+		for a := range each(c.Assignments) {
 			if !a.Dead || !a.Fixed {
 				continue
 			}
@@ -323,8 +288,7 @@ var _ = membersRules.define(rule{
 	says: "A final comes from the life of its replica id. If that life is over, it comes from all members that may " +
 		"hold its writes.",
 	check: func(_ *run, o *observation) error {
-		for i := range o.after.Assignments {
-			a := &o.after.Assignments[i]
+		for a := range each(o.after.Assignments) {
 			was := assignmentOf(o.before, a.Replica)
 			switch {
 			case !a.Fixed || was == nil || was.Fixed && was.Dead == a.Dead && was.Round == a.Round:
@@ -351,13 +315,11 @@ var _ = membersRules.define(rule{
 	says: "A death reopens the finals of earlier deaths in the same slots: the dead member may have been the only " +
 		"holder of a write.",
 	check: func(_ *run, o *observation) error {
-		for i := range o.before.Assignments {
-			lost := &o.before.Assignments[i]
+		for lost := range each(o.before.Assignments) {
 			if o.before.HasEnded(lost.Life) || !o.after.HasEnded(lost.Life) {
 				continue
 			}
-			for k := range o.after.Assignments {
-				a := &o.after.Assignments[k]
+			for a := range each(o.after.Assignments) {
 				was := assignmentOf(o.before, a.Replica)
 				if a.Dead && a.Slots.Intersects(&lost.Slots) && a.Round != o.after.Epoch && !(was != nil && was.Fixed && len(was.Finals) == 0) {
 					return fmt.Errorf("entry %d ends life %s, and nobody is asked what is left of replica id %d", o.after.Index, lost.Life, a.Replica)
@@ -392,13 +354,37 @@ var _ = membersRules.define(rule{
 		}
 		known, complete := ofProcess[sources](s), s.machine.Complete()
 		begun := complete.Minus(&known.complete)
-		for i := range s.adopted.Assignments {
-			a := &s.adopted.Assignments[i]
+		for a := range each(s.adopted.Assignments) {
 			member := s.adopted.MemberOf(a.Life)
 			if member < 0 || a.Life == s.life || !a.Slots.Intersects(&begun) || s.machine.Up(member) || known.gave[a.Life] == s.adopted.Epoch {
 				continue
 			}
 			return fmt.Errorf("%s begins slots with what is left, and has not heard what %s holds, which is down", r.names[s.index], s.adopted.Members[member].Address)
+		}
+		return nil
+	},
+})
+
+var _ = membersRules.define(rule{
+	name: "slot.begins_anew", spec: 8, scenario: "membership", at: atCover,
+	says: "A node that gains a slot begins with a full copy, even if it had the slot before.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		if s.former == nil || s.adopted == s.former || s.adopted == nil || slices.Contains(r.output.Probes, core.ProbeStartedEmpty) {
+			return nil
+		}
+		var gained, kept shard.Set
+		for _, a := range s.adopted.AssignmentsOf(s.life) {
+			switch {
+			case a.Born <= s.former.Epoch || a.Stage != view.Learning:
+				kept = kept.Union(&a.Slots)
+			default:
+				gained = gained.Union(&a.Slots)
+			}
+		}
+		gained = gained.Minus(&kept)
+		if complete := s.machine.Complete(); gained.Intersects(&complete) {
+			return fmt.Errorf("%s gets slots, and takes what it had there before for all that there is", r.names[s.index])
 		}
 		return nil
 	},

@@ -155,3 +155,21 @@ var _ = breaks("slot.begins_with_all_that_is_left", func(r *run, o *observation)
 	}
 	return nil
 })
+
+var _ = breaks("slot.begins_anew", func(_ *run, o *observation) func() {
+	s := o.server
+	if s.former == nil || s.adopted == s.former || s.adopted == nil {
+		return nil
+	}
+	for _, a := range s.adopted.AssignmentsOf(s.life) {
+		if complete := s.machine.Complete(); a.Stage == view.Serving && complete.Contains(&a.Slots) {
+			back := replace(&a.Stage, view.Learning)
+			undo := replace(&a.Born, s.former.Epoch+1)
+			return func() {
+				undo()
+				back()
+			}
+		}
+	}
+	return nil
+})

@@ -129,53 +129,6 @@ var _ = messagesRules.define(rule{
 	},
 })
 
-// asking is what a message asks for, or tells without having been asked.
-type asking struct {
-	what string // "": it is not counted
-	of   uint64 // which one, if there are several at a time
-	most int    // from one node to another within a heartbeat interval, in one epoch: two or three times what is usual under faults
-}
-
-// askingOf tells what a message is for.
-func askingOf(m *wire.Message, c *view.Configuration) asking {
-	switch b := m.Body.(type) {
-	case *wire.Hello:
-		return asking{what: "who it is", most: 8}
-	case *wire.Enter:
-		return asking{what: "to be let in", most: 40} // each welcome is answered, and many may have been held back
-	case *wire.Pledge:
-		return asking{what: "to form the store", most: 40}
-	case *wire.Heartbeat:
-		return asking{what: "whether it is there", most: 20}
-	case *wire.Propose:
-		return asking{what: "to propose an entry", most: 8}
-	case *wire.Forward:
-		return asking{what: "to run a request", of: b.Request, most: 10}
-	case *wire.Pull:
-		switch {
-		case b.Boot == 0 && b.Full:
-			return asking{what: "for a copy", most: 16}
-		case b.Boot == 0:
-			return asking{what: "for what is missing", most: 16}
-		}
-		return asking{what: "for a part of a copy", of: b.Transfer<<32 ^ b.Cursor, most: 8}
-	case *wire.Holdings:
-		if b.Asked {
-			return asking{what: "what it holds", most: 20}
-		}
-	case *wire.Notice:
-		if b.Asked {
-			return asking{what: "what time it is", most: 40}
-		}
-	case *wire.Configuration:
-		if c != nil && c.MemberOf(m.To) >= 0 {
-			return asking{what: "to take a configuration", most: 12}
-		}
-	default:
-	}
-	return asking{}
-}
-
 // letter counts the messages of a kind.
 type letter struct {
 	epoch uint64
@@ -212,10 +165,7 @@ var _ = messagesRules.define(rule{
 	check: func(r *run, o *observation) error {
 		m := ofProcess[mail](o.server)
 		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); m.sent == nil || now != m.interval {
-			m.interval, m.sent = now, resize(m.sent, len(r.servers))
-			for i := range m.sent {
-				m.sent[i] = m.sent[i][:0]
-			}
+			m.interval, m.sent = now, emptied(m.sent, len(r.servers))
 		}
 		for i := range r.output.Sends {
 			send := &r.output.Sends[i]
@@ -266,8 +216,7 @@ var _ = messagesRules.define(rule{
 			return nil // what went out before this step got its configuration was right then
 		}
 		copied, noticed := uint64(0), slices.Contains(r.output.Probes, core.ProbePeerDown) // perhaps after it had sent something
-		for i := range r.output.Sends {
-			send := &r.output.Sends[i]
+		for send := range each(r.output.Sends) {
 			name, what := r.names[s.index], ""
 			switch b := send.Message.Body.(type) {
 			case *wire.Forward:
@@ -377,6 +326,33 @@ var _ = messagesRules.define(rule{
 		for i, s := range r.servers {
 			if last := ofProcess[naps](s).last; r.isMember(i) && last > mostNaps {
 				return fmt.Errorf("nothing is left to do, and %s wakes up for nothing %s within a heartbeat interval", r.names[i], words.Counted(last, "time"))
+			}
+		}
+		return nil
+	},
+})
+
+var _ = messagesRules.define(rule{
+	name: "message.tells_what_is_here", spec: 8, at: atSend,
+	says: "A heartbeat claims only writes that its sender has.",
+	check: func(r *run, o *observation) error {
+		c := o.server.adopted
+		if c == nil || c != o.server.former { // what it gave up in this step it had before
+			return nil
+		}
+		var last wire.Body
+		for i := range r.output.Sends {
+			beat, ok := r.output.Sends[i].Message.Body.(*wire.Heartbeat)
+			if !ok || last == wire.Body(beat) {
+				continue
+			}
+			last = beat
+			if o.server.machine.Have().CoversAll(beat.Have) { // nearly always
+				continue
+			}
+			said := beat.Have.Clone().Forget(func(replica causal.ReplicaID) bool { return c.Assignment(replica) == nil })
+			if has := o.server.machine.Have(); !has.CoversAll(said) {
+				return fmt.Errorf("%s says that it has %s, and has %s", r.names[o.server.index], inWords(said), inWords(has))
 			}
 		}
 		return nil

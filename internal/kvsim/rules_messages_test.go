@@ -165,3 +165,10 @@ func TestHoldsTogether(t *testing.T) {
 		}
 	}
 }
+
+var _ = breaks("message.tells_what_is_here", func(r *run, o *observation) func() {
+	if beat := sent[*wire.Heartbeat](r, -1); beat != nil && o.server.adopted != nil && o.server.adopted == o.server.former {
+		return replace(&beat.Message.Body.(*wire.Heartbeat).Have, more(o))
+	}
+	return nil
+})

@@ -5,9 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/words"
@@ -197,8 +195,7 @@ var _ = ownersRules.define(rule{
 				served = served.Union(&a.Slots)
 			}
 		}
-		for i := range o.after.Assignments {
-			a := &o.after.Assignments[i]
+		for a := range each(o.after.Assignments) {
 			was := assignmentOf(o.before, a.Replica)
 			if a.Stage != view.Serving && a.Stage != view.Prepared || was == nil || was.Stage != view.Learning {
 				continue
@@ -211,8 +208,7 @@ var _ = ownersRules.define(rule{
 				continue
 			}
 			_, have := said(o, a.Life)
-			for k := range o.after.Assignments {
-				other := &o.after.Assignments[k]
+			for other := range each(o.after.Assignments) {
 				common := other.Slots.Intersect(&orphans)
 				switch {
 				case common.IsEmpty():
@@ -288,8 +284,7 @@ var _ = ownersRules.define(rule{
 	says: "A report counts only in slots that its life has held ever since, and for replica ids that have not " +
 		"retired.",
 	check: func(_ *run, o *observation) error {
-		for i := range o.after.Reports {
-			r := &o.after.Reports[i]
+		for r := range each(o.after.Reports) {
 			held := heldSince(o.after, r.Life, r.Epoch)
 			for _, part := range r.Have {
 				if !held.Contains(&part.Slots) {
@@ -310,8 +305,7 @@ var _ = ownersRules.define(rule{
 	name: "retired.is_inherited", spec: 21, scenario: "membership", at: atEntry,
 	says: "A replica id retires only when all ready heirs have its writes, and all that its life holds.",
 	check: func(_ *run, o *observation) error {
-		for i := range o.before.Assignments {
-			a := &o.before.Assignments[i]
+		for a := range each(o.before.Assignments) {
 			if assignmentOf(o.after, a.Replica) != nil {
 				continue
 			}
@@ -332,8 +326,7 @@ var _ = ownersRules.define(rule{
 			return nil
 		}
 		retired := len(c.Retirements) != len(o.before.Retirements)
-		for i := range c.Assignments {
-			a := &c.Assignments[i]
+		for a := range each(c.Assignments) {
 			was := o.before.Assignment(a.Replica)
 			if a.Stage != view.Serving || !retired && was != nil && was.Stage == view.Serving {
 				continue
@@ -351,22 +344,6 @@ var _ = ownersRules.define(rule{
 		return nil
 	},
 })
-
-// holdsAllOf tells which of the writes of a replica that count a server does not hold in its slots.
-func (r *run) holdsAllOf(s *server, a *view.Assignment, id causal.ReplicaID) error {
-	for seq := uint64(1); seq <= r.shadow.made(id); seq++ {
-		dot := causal.Dot{Replica: id, Seq: seq}
-		w := r.shadow.lookup(dot)
-		if !a.Slots.Has(w.slot) || r.shadow.lost(dot) {
-			continue
-		}
-		if !r.hasAtLeast(s, w) {
-			return fmt.Errorf("%s serves slot %d, but lacks %s, a write of %s; replica %d has retired",
-				r.names[s.index], w.slot, dot, w.key, id)
-		}
-	}
-	return nil
-}
 
 var _ = ownersRules.define(rule{
 	name: "settled.coverage_is_tidy", spec: 5, at: atSettled, atRest: true,
@@ -396,12 +373,6 @@ var _ = ownersRules.define(rule{
 	},
 })
 
-// census is how many keys the settled shards have, by shard.
-type census struct {
-	live    []uint64
-	passing []uint64 // of those: keys that may be gone at any time
-}
-
 var _ = ownersRules.define(rule{
 	name: "audit.key_counts_are_right", spec: 5, at: atAudit,
 	says: "A healed node counts the keys of a shard rightly, and knows which shards exist.",
@@ -424,33 +395,3 @@ var _ = ownersRules.define(rule{
 		return nil
 	},
 })
-
-// countKeys counts the keys that the settled shards hold.
-func (r *run) countKeys() census {
-	size := len(r.shadow.newest.Shards) + 1
-	c := census{make([]uint64, size), make([]uint64, size)}
-	for _, key := range r.keys {
-		id := r.shadow.newest.Layout.Owner(shard.SlotOf(key))
-		var v *store.Version
-		if at := slices.IndexFunc(r.servers, func(s *server) bool { return r.isMember(s.index) && s.machine.Shard() == id }); at >= 0 {
-			v = r.servers[at].machine.Lookup(key)
-		}
-		if disputed := r.isDisputed(key); disputed || v != nil && !v.Deleted {
-			c.live[id]++
-			if disputed || v.TTL != 0 {
-				c.passing[id]++
-			}
-		}
-	}
-	return c
-}
-
-// mostAdded is how many keys the writes of the audit can have added.
-func (r *run) mostAdded() (n uint64) {
-	for number := r.audits; number < r.backups.first; number++ {
-		if r.plan[number].Op.Writes() && r.fates[number].asked {
-			n++
-		}
-	}
-	return n
-}

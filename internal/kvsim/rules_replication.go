@@ -81,8 +81,7 @@ var _ = replicationRules.define(rule{
 		if c == nil || c != s.former || slices.Contains(r.output.Probes, core.ProbePeerReturned) {
 			return nil // it is not known which configuration the write was made in, and who was up then
 		}
-		for i := range c.Assignments {
-			a := &c.Assignments[i]
+		for a := range each(c.Assignments) {
 			member := c.MemberOf(a.Life)
 			if a.Life == s.life || a.Stage == view.Closed || member < 0 || !a.Slots.Has(o.minted.slot) || !s.machine.Up(member) {
 				continue
@@ -108,8 +107,7 @@ var _ = replicationRules.define(rule{
 		if !ok || o.server.adopted == nil {
 			return nil
 		}
-		for i := range batch.Writes {
-			w := &batch.Writes[i]
+		for w := range each(batch.Writes) {
 			if w.Context.Epoch() <= o.server.adopted.Epoch {
 				continue
 			}
@@ -154,29 +152,6 @@ var _ = replicationRules.define(rule{
 	},
 })
 
-// isApplied judges the writes of a replica beyond from up to a dot that fall into some slots.
-func (r *run) isApplied(s *server, slots *shard.Set, from uint64, dot causal.Dot) error {
-	for seq := from + 1; seq <= dot.Seq; seq++ {
-		covered := causal.Dot{Replica: dot.Replica, Seq: seq}
-		w := r.shadow.lookup(covered)
-		switch {
-		case w == nil:
-			return fmt.Errorf("%s covers %s, which nobody wrote", r.names[s.index], covered)
-		case !slots.Has(w.slot) || s.have.At(w.slot).Covers(covered):
-			continue
-		}
-		v := s.machine.Lookup(w.key)
-		switch {
-		case r.hasAtLeast(s, w):
-		case v == nil:
-			return fmt.Errorf("%s covers %s, a write of %s, but holds nothing for that key", r.names[s.index], covered, w.key)
-		default:
-			return fmt.Errorf("%s covers %s, a write of %s, but holds the older %s", r.names[s.index], covered, w.key, v.Dot)
-		}
-	}
-	return nil
-}
-
 var _ = replicationRules.define(rule{
 	name: "have.covers_what_is_held", spec: 8, at: atCover,
 	says: "After a copy, a node covers all versions that it holds.",
@@ -208,8 +183,7 @@ var _ = replicationRules.define(rule{
 		if c == nil || r.shadow.newest.HasEnded(m.Life()) {
 			return nil // the store has given up what it held
 		}
-		for i := range c.Assignments {
-			a := &c.Assignments[i]
+		for a := range each(c.Assignments) {
 			if a.Life != m.Life() {
 				continue
 			}
@@ -218,33 +192,6 @@ var _ = replicationRules.define(rule{
 				if own := have[j].Vector.Get(a.Replica); have[j].Slots.Intersects(&a.Slots) && own != minted {
 					return fmt.Errorf("%s covers %d of the %s that it made as replica %d", r.names[o.server.index], own, words.Counted(int(minted), "write"), a.Replica)
 				}
-			}
-		}
-		return nil
-	},
-})
-
-var _ = replicationRules.define(rule{
-	name: "message.tells_what_is_here", spec: 8, at: atSend,
-	says: "A heartbeat claims only writes that its sender has.",
-	check: func(r *run, o *observation) error {
-		c := o.server.adopted
-		if c == nil || c != o.server.former { // what it gave up in this step it had before
-			return nil
-		}
-		var last wire.Body
-		for i := range r.output.Sends {
-			beat, ok := r.output.Sends[i].Message.Body.(*wire.Heartbeat)
-			if !ok || last == wire.Body(beat) {
-				continue
-			}
-			last = beat
-			if o.server.machine.Have().CoversAll(beat.Have) { // nearly always
-				continue
-			}
-			said := beat.Have.Clone().Forget(func(replica causal.ReplicaID) bool { return c.Assignment(replica) == nil })
-			if has := o.server.machine.Have(); !has.CoversAll(said) {
-				return fmt.Errorf("%s says that it has %s, and has %s", r.names[o.server.index], inWords(said), inWords(has))
 			}
 		}
 		return nil
@@ -372,31 +319,6 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "slot.begins_anew", spec: 8, scenario: "membership", at: atCover,
-	says: "A node that gains a slot begins with a full copy, even if it had the slot before.",
-	check: func(r *run, o *observation) error {
-		s := o.server
-		if s.former == nil || s.adopted == s.former || s.adopted == nil || slices.Contains(r.output.Probes, core.ProbeStartedEmpty) {
-			return nil
-		}
-		var gained, kept shard.Set
-		for _, a := range s.adopted.AssignmentsOf(s.life) {
-			switch {
-			case a.Born <= s.former.Epoch || a.Stage != view.Learning:
-				kept = kept.Union(&a.Slots)
-			default:
-				gained = gained.Union(&a.Slots)
-			}
-		}
-		gained = gained.Minus(&kept)
-		if complete := s.machine.Complete(); gained.Intersects(&complete) {
-			return fmt.Errorf("%s gets slots, and takes what it had there before for all that there is", r.names[s.index])
-		}
-		return nil
-	},
-})
-
-var _ = replicationRules.define(rule{
 	name: "settled.vectors_are_equal", spec: 2, at: atSettled, atRest: true,
 	says: "All holders of a slot cover the same writes there.",
 	check: func(r *run, _ *observation) error {
@@ -421,8 +343,7 @@ var _ = replicationRules.define(rule{
 				continue
 			}
 			c, have := s.machine.Configuration(), s.machine.Have()
-			for j := range c.Assignments {
-				a := &c.Assignments[j]
+			for a := range each(c.Assignments) {
 				if r.undecidable() && c.MemberOf(a.Life) >= 0 && r.isLost(&c.Members[c.MemberOf(a.Life)]) {
 					continue // nobody can say any more how many of them count
 				}

@@ -4,7 +4,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -120,13 +119,6 @@ func anotherOwnWrite(r *run, o *observation) func() {
 	return replace(&r.shadow.writes[replica], append(r.shadow.writes[replica], write{}))
 }
 
-var _ = breaks("message.tells_what_is_here", func(r *run, o *observation) func() {
-	if beat := sent[*wire.Heartbeat](r, -1); beat != nil && o.server.adopted != nil && o.server.adopted == o.server.former {
-		return replace(&beat.Message.Body.(*wire.Heartbeat).Have, more(o))
-	}
-	return nil
-})
-
 var _ = breaks("copy.brings_nothing_twice", copiesAgain)
 
 // copiesAgain has a copy have brought more than a node says that it has when it asks for the next one.
@@ -176,24 +168,6 @@ var _ = breaks("copy.is_of_one_source", func(r *run, o *observation) func() {
 var _ = breaks("copy.mends_what_is_complete", func(r *run, _ *observation) func() {
 	if pull := sent[*wire.Pull](r, -1); pull != nil && pull.Message.Body.(*wire.Pull).Boot == 0 && !pull.Message.Body.(*wire.Pull).Full {
 		return replace(&pull.Message.Body.(*wire.Pull).Slots, shard.All())
-	}
-	return nil
-})
-
-var _ = breaks("slot.begins_anew", func(_ *run, o *observation) func() {
-	s := o.server
-	if s.former == nil || s.adopted == s.former || s.adopted == nil {
-		return nil
-	}
-	for _, a := range s.adopted.AssignmentsOf(s.life) {
-		if complete := s.machine.Complete(); a.Stage == view.Serving && complete.Contains(&a.Slots) {
-			back := replace(&a.Stage, view.Learning)
-			undo := replace(&a.Born, s.former.Epoch+1)
-			return func() {
-				undo()
-				back()
-			}
-		}
 	}
 	return nil
 })

@@ -278,8 +278,7 @@ var _ = requestsRules.define(rule{
 	name: "forward.stays_marked", spec: 9, at: atRecord,
 	says: "The record of a taken forward never replaces the record of a later one.",
 	check: func(r *run, o *observation) error {
-		for i := range r.output.Records {
-			record := &r.output.Records[i]
+		for record := range each(r.output.Records) {
 			if record.Key[0] != recordExecuted {
 				continue
 			}

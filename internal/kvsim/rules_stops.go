@@ -27,11 +27,11 @@ var _ = stopsRules.define(rule{
 			return nil
 		}
 		var lost []string
-		r.eachTold(func(w *write, dot causal.Dot) {
-			if !r.somebodyHas(w, func(s *server) bool { return r.isMember(s.index) }) {
+		for dot, w := range r.shadow.all {
+			if w.told && !r.somebodyHas(w, func(s *server) bool { return r.isMember(s.index) }) {
 				lost = append(lost, fmt.Sprintf("%s of %s", dot, w.key))
 			}
-		})
+		}
 		if len(lost) == 0 {
 			return nil
 		}
@@ -86,29 +86,18 @@ var _ = stopsRules.define(rule{
 var _ = stopsRules.define(rule{
 	name: "stop.leaves_nothing_behind", spec: 32, scenario: "rolling-three", at: atExit, weight: lesser,
 	says: "When a process ends in order, a ready node has every write that clients were told of.",
-	check: func(r *run, o *observation) (err error) {
+	check: func(r *run, o *observation) error {
 		if !r.turns.inOrder || len(r.servers) == 1 {
 			return nil
 		}
-		r.eachTold(func(w *write, dot causal.Dot) {
-			if err == nil && !r.shadow.lost(dot) && !r.somebodyHas(w, func(other *server) bool { return other != o.server && r.counts(other) }) {
-				err = fmt.Errorf("%s ends in order, and nobody else who is ready has %s, a write of %s that clients know of", r.names[o.server.index], dot, w.key)
-			}
-		})
-		return err
-	},
-})
-
-// eachTold looks at all writes of which the store has told a client.
-func (r *run) eachTold(look func(w *write, dot causal.Dot)) {
-	for id := range r.shadow.writes {
-		for i := range r.shadow.writes[id] {
-			if w := &r.shadow.writes[id][i]; w.told {
-				look(w, causal.Dot{Replica: causal.ReplicaID(id), Seq: uint64(i + 1)})
+		for dot, w := range r.shadow.all {
+			if w.told && !r.shadow.lost(dot) && !r.somebodyHas(w, func(other *server) bool { return other != o.server && r.counts(other) }) {
+				return fmt.Errorf("%s ends in order, and nobody else who is ready has %s, a write of %s that clients know of", r.names[o.server.index], dot, w.key)
 			}
 		}
-	}
-}
+		return nil
+	},
+})
 
 // somebodyHas tells whether one of some servers has a write, or what beats it.
 func (r *run) somebodyHas(w *write, among func(s *server) bool) bool {

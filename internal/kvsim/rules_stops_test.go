@@ -15,13 +15,13 @@ var _ = wrecks("stop.loses_nothing", func(_ *testing.T, r *run) {
 })
 
 // loseOne makes a write that clients know of later than all that anybody has.
-func loseOne(r *run) (undo func()) {
-	r.eachTold(func(w *write, _ causal.Dot) {
-		if undo == nil {
-			undo = replace(&w.order.clock, 1<<62)
+func loseOne(r *run) {
+	for _, w := range r.shadow.all {
+		if w.told {
+			w.order.clock = 1 << 62
+			return
 		}
-	})
-	return undo
+	}
 }
 
 var _ = wrecks("stop.is_heard", func(_ *testing.T, r *run) { r.servers[0].stopping.since = r.world.Now() })

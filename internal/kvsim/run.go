@@ -84,8 +84,7 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.audits = int32(len(r.plan))
 	r.plan = r.planAnew(r.planImports(r.planAudit(r.plan)))
 	r.fates, r.asks = resize(r.fates, len(r.plan)), resize(r.asks, len(r.plan))
-	for i := range r.fates {
-		f := &r.fates[i]
+	for f := range each(r.fates) {
 		*f = fate{need: causal.Context{Vector: f.need.Vector[:0]}, got: causal.Context{Vector: f.got.Vector[:0]}}
 	}
 	clear(r.servers)

@@ -306,8 +306,7 @@ func (s *server) wiped() bool { return s.durable > 0 && s.run.world.Appended(s.i
 func (s *server) AppendState(buf []byte) []byte { return s.machine.AppendState(buf) }
 
 func appendRecords(buf []byte, records []core.Record) []byte {
-	for i := range records {
-		r := &records[i]
+	for r := range each(records) {
 		buf = codec.AppendBytes(buf, r.Key)
 		buf = codec.AppendBytes(buf, r.Value)
 	}

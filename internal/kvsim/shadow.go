@@ -3,6 +3,7 @@ package kvsim
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -99,19 +100,7 @@ type replica struct {
 }
 
 func (g *shadow) reset(servers, keys, operations int) {
-	g.writes = resize(g.writes, servers+1)
-	for i := range g.writes {
-		clear(g.writes[i])
-		g.writes[i] = g.writes[i][:0]
-	}
-	g.byKey = resize(g.byKey, keys)
-	for i := range g.byKey {
-		g.byKey[i] = g.byKey[i][:0]
-	}
-	g.collected = resize(g.collected, keys)
-	for i := range g.collected {
-		g.collected[i] = g.collected[i][:0]
-	}
+	g.writes, g.byKey, g.collected = emptied(g.writes, servers+1), emptied(g.byKey, keys), emptied(g.collected, keys)
 	g.shown = resize(g.shown, servers)
 	g.answers, g.expired, g.left = resize(g.answers, servers), resize(g.expired, servers), resize(g.left, servers)
 	g.lifeShown = resize(g.lifeShown, servers)
@@ -135,15 +124,27 @@ func (g *shadow) unsee(server int) {
 
 // resize returns s with length n, old elements and their memory kept.
 func resize[T any](s []T, n int) []T {
-	for len(s) < n {
-		var zero T
-		if len(s) < cap(s) {
-			s = s[:len(s)+1]
-			continue
-		}
-		s = append(s, zero)
+	return slices.Grow(s[:0], n)[:n]
+}
+
+// emptied returns n empty lists in the memory of old ones.
+func emptied[T any](lists [][]T, n int) [][]T {
+	lists = resize(lists, n)
+	for i := range lists {
+		lists[i] = lists[i][:0]
 	}
-	return s[:n]
+	return lists
+}
+
+// all yields every write that was made.
+func (g *shadow) all(yield func(causal.Dot, *write) bool) {
+	for id := range g.writes {
+		for i := range g.writes[id] {
+			if !yield(causal.Dot{Replica: causal.ReplicaID(id), Seq: uint64(i + 1)}, &g.writes[id][i]) {
+				return
+			}
+		}
+	}
 }
 
 // born notes that a server lives a life.
@@ -187,8 +188,7 @@ func (g *shadow) adopted(server int, c *view.Configuration) {
 		return
 	}
 	g.newest = c
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
+	for a := range each(c.Assignments) {
 		for int(a.Replica) >= len(g.replicas) {
 			g.replicas = append(g.replicas, replica{})
 		}
@@ -257,13 +257,7 @@ func (g *shadow) forget(replica causal.ReplicaID, seq uint64) {
 	clear(stream[seq:])
 	g.writes[replica] = stream[:seq]
 	for key, dots := range g.byKey {
-		kept := dots[:0]
-		for _, dot := range dots {
-			if dot.Replica != replica || dot.Seq <= seq {
-				kept = append(kept, dot)
-			}
-		}
-		g.byKey[key] = kept
+		g.byKey[key] = slices.DeleteFunc(dots, func(dot causal.Dot) bool { return dot.Replica == replica && dot.Seq > seq })
 	}
 }
 

@@ -251,8 +251,7 @@ func (r *run) meet(before, now *view.Configuration, outbox *netsim.Outbox[Packet
 	when(len(now.Members) < len(before.Members), probeMemberLeft)
 	when(len(now.Retirements) > len(before.Retirements), probeRetired)
 	var learns, serves, killed, sealed, complete, below bool
-	for i := range now.Assignments {
-		a := &now.Assignments[i]
+	for a := range each(now.Assignments) {
 		was := before.Assignment(a.Replica)
 		if was == nil {
 			was = &view.Assignment{Stage: view.Closed + 1}

@@ -1,7 +1,6 @@
 package kvsim
 
 import (
-	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -103,12 +102,9 @@ func (r *run) stats(faults []netsim.FaultReport) Stats {
 			s.countAdministration(&r.fates[number])
 		}
 	}
-	for id := range r.shadow.writes {
-		for i := range r.shadow.writes[id] {
-			s.Writes++
-			if r.shadow.lost(causal.Dot{Replica: causal.ReplicaID(id), Seq: uint64(i + 1)}) {
-				s.Lost++
-			}
+	for dot := range r.shadow.all {
+		if s.Writes++; r.shadow.lost(dot) {
+			s.Lost++
 		}
 	}
 	s.Tokens, s.Session = uint64(len(r.collected)), uint64(len(r.history.sessions))
@@ -135,8 +131,7 @@ func (s *Stats) countAdministration(f *fate) {
 
 // overlaps tells whether an operation was under way while a fault was in effect that touched something.
 func overlaps(f *fate, faults []netsim.FaultReport) bool {
-	for i := range faults {
-		fault := &faults[i]
+	for fault := range each(faults) {
 		ended := f.invoked <= fault.Ended || fault.Effect.Kind == netsim.Kill // which never ends
 		if fault.Touched > 0 && fault.Began <= f.returned && ended {
 			return true

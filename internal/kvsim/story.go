@@ -180,8 +180,7 @@ func (r *run) writeInWords(number int32) string {
 	}
 	var at, elsewhere []string
 	slot := shard.SlotOf(r.plan[number].Key)
-	for i := range r.telling.arrivals {
-		a := &r.telling.arrivals[i]
+	for a := range each(r.telling.arrivals) {
 		if !a.slots.Has(slot) || a.dot.Replica != dot.Replica || a.dot.Seq < dot.Seq || a.at > r.telling.matters {
 			continue
 		}
@@ -221,8 +220,7 @@ func (r *run) noteArrivals(server int, before, now causal.Coverage) {
 	if !r.telling.wanted {
 		return
 	}
-	for i := range now {
-		p := &now[i]
+	for p := range each(now) {
 		for _, dot := range p.Vector {
 			if leastBefore(before, &p.Slots, dot.Replica) < dot.Seq {
 				r.telling.arrivals = append(r.telling.arrivals, arrival{dot: dot, slots: p.Slots, server: server, at: r.world.Now()})

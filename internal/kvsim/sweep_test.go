@@ -126,3 +126,17 @@ func TestOverlap(t *testing.T) {
 		}
 	}
 }
+
+// Sweep is what a number of seeds came to, with what the store has to add.
+type Sweep struct {
+	lab.Swept
+	Stats Stats
+}
+
+// RunSweep runs a range of seeds.
+func RunSweep(ctx context.Context, s Scenario, options lab.SweepOptions) Sweep {
+	total := Sweep{}
+	options.Each = func(r *lab.Result) { total.Stats.Add(StatsOf(r)) }
+	total.Swept = lab.Sweep(ctx, s.System(), options)
+	return total
+}

@@ -1,7 +1,6 @@
 package kvsim
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/sequitur-kv/sequitur/internal/words"
@@ -92,20 +91,6 @@ func (s system) Judge() string {
 		return Linearizability
 	}
 	return ""
-}
-
-// Sweep is what a number of seeds came to, with what the store has to add.
-type Sweep struct {
-	lab.Swept
-	Stats Stats
-}
-
-// RunSweep runs a range of seeds.
-func RunSweep(ctx context.Context, s Scenario, options lab.SweepOptions) Sweep {
-	total := Sweep{}
-	options.Each = func(r *lab.Result) { total.Stats.Add(StatsOf(r)) }
-	total.Swept = lab.Sweep(ctx, s.System(), options)
-	return total
 }
 
 // StatsOf is what the store counts in a run.

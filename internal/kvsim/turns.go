@@ -125,8 +125,7 @@ func (r *run) noteDeletions() {
 	if !r.turns.inOrder || !r.turns.begun || c == nil || r.scenario.Administration.Clients == 0 {
 		return
 	}
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
+	for a := range each(c.Assignments) {
 		alone := a.Stage == view.Serving && len(c.Shard(a.Shard).Serving) == 1
 		if (alone || a.Dead) && slices.ContainsFunc(r.servers, func(s *server) bool { return s != nil && s.life == a.Life && (a.Dead || s.stopping.asked) }) {
 			r.disorder()
