@@ -3,6 +3,7 @@ package httpnode
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -86,7 +87,7 @@ func (b *backups) header(position core.Position) backup.Header {
 		Expected: s.Keys + s.Tombstones + s.ToRestore - s.Restored, Expiring: s.Expiring,
 	}
 	if s.cluster != 0 {
-		header.Cluster = hex16(uint64(s.cluster))
+		header.Cluster = fmt.Sprintf("%016x", uint64(s.cluster))
 	}
 	if s.shard != 0 {
 		header.Shard = strconv.FormatUint(uint64(s.shard), 10)

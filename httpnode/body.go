@@ -102,9 +102,16 @@ func discard(body io.Reader) error {
 	return errBodyTooLarge
 }
 
-// members reads a body that is one object and finds the members of these names; an empty body has none.
-func (b *body) members(r *http.Request, limit int64, wanted []string, found []span) error {
-	return b.object(r, limit, finder(wanted, found))
+// bodyMember reads a body that is one object, and returns a copy of one member of it; an empty body
+// has none. If the body is wrong it answers, and returns false.
+func (a *api) bodyMember(w http.ResponseWriter, r *http.Request, limit int64, name string) (found span, ok bool) {
+	b := a.takeBody()
+	defer b.release()
+	err := b.object(r, limit, finder(name, &found))
+	if err != nil {
+		failBody(w, r, err)
+	}
+	return span{text: found.compact()}, err == nil
 }
 
 // object reads a body that is one object, and shows its members to visit; an empty body has none.
@@ -112,7 +119,7 @@ func (b *body) object(r *http.Request, limit int64, visit func(name []byte, valu
 	if err := b.read(r, limit); err != nil {
 		return err
 	}
-	if empty(*b.buf) {
+	if len(bytes.TrimLeft(bytes.TrimPrefix(*b.buf, byteOrderMark), " \n\t\r")) == 0 {
 		return nil
 	}
 	if err := scanObject(*b.buf, visit); err != nil {
@@ -134,16 +141,7 @@ func packed(r *http.Request, body []byte) bool {
 	return bytes.HasPrefix(body, []byte("\x1f\x8b")) || bytes.HasPrefix(body, []byte("\x28\xb5\x2f\xfd")) // gzip, zstd
 }
 
-func empty(body []byte) bool {
-	for _, c := range bytes.TrimPrefix(body, byteOrderMark) {
-		if !isSpace(c) {
-			return false
-		}
-	}
-	return true
-}
-
-// failBody answers for an error of members.
+// failBody answers for an error of object.
 func failBody(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case errors.Is(err, errBodyTooLarge):
@@ -169,12 +167,5 @@ func tokens(r *http.Request, member span) (text string, ok bool) {
 	case member.text != nil:
 		return "", false
 	}
-	switch values := r.Header[tokenHeader]; len(values) {
-	case 0:
-		return "", true
-	case 1:
-		return values[0], true
-	default:
-		return strings.Join(values, ","), true
-	}
+	return strings.Join(r.Header[tokenHeader], ","), true
 }

@@ -41,8 +41,7 @@
 //
 // Administration, and what operators see:
 //
-//	view.go, shards.go       the members; the shards (shardlist.go for Go programs)
-//	reshard.go               the number of shards; membership.go answers all changes of members and shards
+//	shards.go, membership.go  the routes of members and shards; how a change of them is answered
 //	backup.go                a backup, in the format of package backup
 //	snapshot.go, figures.go  the figures of a node; status.go and metrics.go serve them
 //	frontpage.go             the page that a browser gets

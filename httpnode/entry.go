@@ -101,11 +101,11 @@ func (e *Entry) setKey(name span) (err error) {
 			return errHalfRune
 		}
 	default:
-		var escaped [1]span
-		if scanMembers(name.text, []string{"url"}, escaped[:]) != nil || !escaped[0].isString() {
+		var escaped span
+		if scanObject(name.text, finder("url", &escaped)) != nil || !escaped.isString() {
 			return errKeyType
 		}
-		if e.Key, err = url.PathUnescape(escaped[0].str()); err != nil {
+		if e.Key, err = url.PathUnescape(escaped.str()); err != nil {
 			return errKeyType
 		}
 	}

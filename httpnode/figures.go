@@ -87,20 +87,16 @@ func (f *requestFigures) invalid(op wire.Op) { f.ended[counted(op)][outcomeInval
 
 // engineFigures are counted under the engine's mutex.
 type engineFigures struct {
-	probes    []probeCount // all that the machine knows, from the beginning
-	forwarded uint64       // requests handed to an owner of their key, other tries included
-	proxied   uint64       // reads that a sibling was asked to answer meanwhile
-}
-
-type probeCount struct {
-	probe core.Probe
-	count uint64
+	probes    map[core.Probe]uint64 // all that the machine knows, from the beginning
+	forwarded uint64                // requests handed to an owner of their key, other tries included
+	proxied   uint64                // reads that a sibling was asked to answer meanwhile
 }
 
 // newEngineFigures begins every probe at zero, or the first time of each would be invisible to rate().
 func newEngineFigures() (f engineFigures) {
+	f.probes = map[core.Probe]uint64{}
 	for _, probe := range core.Probes() {
-		f.probes = append(f.probes, probeCount{probe: probe})
+		f.probes[probe] = 0
 	}
 	return f
 }
@@ -108,7 +104,7 @@ func newEngineFigures() (f engineFigures) {
 // observe counts what a step did. There are few probes and most steps have none.
 func (f *engineFigures) observe(out *core.Output) {
 	for _, probe := range out.Probes {
-		f.count(probe)
+		f.probes[probe]++
 	}
 	for i := range out.Sends {
 		if b, ok := out.Sends[i].Message.Body.(*wire.Forward); ok {
@@ -119,24 +115,4 @@ func (f *engineFigures) observe(out *core.Output) {
 			}
 		}
 	}
-}
-
-func (f *engineFigures) count(probe core.Probe) {
-	for i := range f.probes {
-		if f.probes[i].probe == probe {
-			f.probes[i].count++
-			return
-		}
-	}
-	f.probes = append(f.probes, probeCount{probe: probe, count: 1})
-}
-
-// of is how often a probe was seen.
-func (f *engineFigures) of(probe core.Probe) uint64 {
-	for i := range f.probes {
-		if f.probes[i].probe == probe {
-			return f.probes[i].count
-		}
-	}
-	return 0
 }

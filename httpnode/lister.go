@@ -68,7 +68,7 @@ func (l *lister) list(ctx context.Context) (problem string, c *call) {
 
 // begin prepares an empty page of the configuration in force.
 func (l *lister) begin() {
-	l.engine.inspect(func(m machine) { l.configuration = m.Configuration() })
+	l.configuration = l.engine.currentConfiguration()
 	l.page = page.New(l.configuration, l.query.Query, l.tokens)
 	l.fetched = make([]fetched, len(l.page.Sources))
 }

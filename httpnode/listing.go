@@ -142,8 +142,6 @@ func (q pageQuery) link(after string) string {
 	return link
 }
 
-var listingMembers = []string{"causal-metadata"}
-
 func (p *pages) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	if watches(r) {
 		p.watch(w, r)
@@ -194,17 +192,14 @@ func (p *pages) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params)
 
 // metadata is what a client has seen; when it is wrong it answers and returns false.
 func (p *pages) metadata(w http.ResponseWriter, r *http.Request, session *cookies) (texts string, ok bool) {
-	b := p.takeBody()
-	defer b.release()
-	var found [1]span
-	if err := b.members(r, bodySlack, listingMembers, found[:]); err != nil {
-		failBody(w, r, err)
+	member, ok := p.bodyMember(w, r, bodySlack, "causal-metadata")
+	if !ok {
 		return "", false
 	}
-	if texts, ok = tokens(r, found[0]); !ok {
+	if texts, ok = tokens(r, member); !ok {
 		fail(w, r, http.StatusBadRequest, wrongMetadata)
 	}
-	session.take(p.engine, r, found[0].text != nil)
+	session.take(p.engine, r, member.text != nil)
 	texts += session.tokens()
 	return texts, ok
 }

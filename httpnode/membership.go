@@ -2,6 +2,7 @@ package httpnode
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -13,23 +14,15 @@ import (
 // maxAdminBody bounds the bodies of administrative requests, in bytes.
 const maxAdminBody = 64 << 10
 
-// askFor asks the machine a question without operands, and answers when it refuses.
-func (a *api) askFor(w http.ResponseWriter, r *http.Request, request core.Request) (c *call, ok bool) {
-	c = a.engine.ask(r.Context(), request)
-	if c.response.Status != wire.StatusAnswered {
-		a.refuse(w, r, request.Op, c)
-		c.release()
-		return nil, false
-	}
-	return c, true
-}
-
-// tell asks the machine a question and answers with a message and the members that describe makes, each
-// with a comma before it; or as askFor does.
+// tell asks the machine a question, and answers with a message and the members that describe makes,
+// each with a comma before it; or with the refusal of the machine.
 func (a *api) tell(w http.ResponseWriter, r *http.Request, question core.Request, message string, describe func(*core.Response) []byte) {
-	if c, ok := a.askFor(w, r, question); ok {
-		defer c.release()
+	c := a.engine.ask(r.Context(), question)
+	defer c.release()
+	if c.response.Status == wire.StatusAnswered {
 		succeed(w, message, describe(&c.response))
+	} else {
+		a.refuse(w, r, question.Op, c)
 	}
 }
 
@@ -112,26 +105,19 @@ func unfinished(op wire.Op) string {
 	}
 }
 
-var addressMember = []string{"socket-address"}
-
 // socketAddress reads {"socket-address":"host:port"}, or answers 400.
 func (a *api) socketAddress(w http.ResponseWriter, r *http.Request) (address string, ok bool) {
-	b := a.takeBody()
-	defer b.release()
-	var found [1]span
-	if err := b.members(r, maxAdminBody, addressMember, found[:]); err != nil {
-		failBody(w, r, err)
-		return "", false
-	}
+	member, ok := a.bodyMember(w, r, maxAdminBody, "socket-address")
 	switch {
-	case found[0].text == nil:
+	case !ok:
+	case member.text == nil:
 		fail(w, r, http.StatusBadRequest, "Socket address is missing")
-	case !found[0].isString():
+	case !member.isString():
 		fail(w, r, http.StatusBadRequest, "Socket address has the wrong type: a string host:port is expected")
-	case CheckAddress(found[0].str()) != nil:
+	case CheckAddress(member.str()) != nil:
 		fail(w, r, http.StatusBadRequest, "Socket address is not valid: host:port with a port from 1 to 65535 is expected")
 	default:
-		return a.asMember(found[0].str()), true
+		return a.asMember(member.str()), true
 	}
 	return "", false
 }
@@ -139,17 +125,12 @@ func (a *api) socketAddress(w http.ResponseWriter, r *http.Request) (address str
 // asMember returns an address as the store writes it, if it has a member there: in its configuration addresses are
 // compared as text.
 func (a *api) asMember(address string) string {
-	known := address
-	a.engine.inspect(func(m machine) {
-		c := m.Configuration()
-		if c == nil || c.MemberAt(address) >= 0 {
-			return
-		}
-		for i := range c.Members {
-			if forming.SameAddress(address, c.Members[i].Address) {
-				known = c.Members[i].Address
+	if c := a.engine.currentConfiguration(); c != nil && c.MemberAt(address) < 0 {
+		for _, member := range slices.Backward(c.Members) {
+			if forming.SameAddress(address, member.Address) {
+				return member.Address
 			}
 		}
-	})
-	return known
+	}
+	return address
 }

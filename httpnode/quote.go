@@ -3,6 +3,7 @@ package httpnode
 import (
 	"bytes"
 	"strconv"
+	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -32,16 +33,8 @@ func unquote(raw []byte) []byte {
 				}
 			}
 			out = appendRune(out, r)
-		case 'b':
-			out = append(out, '\b')
-		case 'f':
-			out = append(out, '\f')
-		case 'n':
-			out = append(out, '\n')
-		case 'r':
-			out = append(out, '\r')
-		case 't':
-			out = append(out, '\t')
+		case 'b', 'f', 'n', 'r', 't':
+			out = append(out, "\b\f\n\r\t"[strings.IndexByte("bfnrt", raw[i])])
 		default:
 			out = append(out, raw[i])
 		}
@@ -50,10 +43,7 @@ func unquote(raw []byte) []byte {
 }
 
 func hex4(digits []byte) rune {
-	n, err := strconv.ParseUint(string(digits[:4]), 16, 16)
-	if err != nil {
-		return utf8.RuneError // cannot be: the scanner saw four hexadecimal digits
-	}
+	n, _ := strconv.ParseUint(string(digits[:4]), 16, 16) // the scanner saw four hexadecimal digits
 	return rune(n)
 }
 

@@ -24,23 +24,22 @@ func (n *Node) routes(a *api) []route {
 	const shards = "/key-value-store-shard/"
 	k := &keys{api: a, maxKeyLength: n.config.MaxKeyLength, maxValueSize: n.config.MaxValueSize}
 	one := func(_ *http.Request, params httprouter.Params) string { return key(params) }
-	v, s, m := &viewResource{a}, &shardResource{a}, &reshardResource{a}
 	return []route{
 		{get, keyPrefix + "*key", door.Read, one, false, k.get},
 		{put, keyPrefix + "*key", door.Write, one, false, k.put},
 		{del, keyPrefix + "*key", door.Write, one, false, k.delete},
 		{get, listingPath, door.Read, askedAbout, false, newPages(a, n.hub, n.door).get},
 
-		{get, "/key-value-store-view", door.Observe, nil, false, v.get},
-		{put, "/key-value-store-view", door.Administer, nil, true, v.put},
-		{del, "/key-value-store-view", door.Administer, nil, true, v.delete},
-		{get, shards + "shard-ids", door.Observe, nil, false, s.ids},
-		{get, shards + "node-shard-id", door.Observe, nil, false, s.ofNode},
-		{get, shards + "shard-id-members/*id", door.Observe, nil, false, s.membersOf},
-		{get, shards + "shard-id-key-count/*id", door.Observe, nil, false, s.keyCount},
-		{put, shards + "add-member/*id", door.Administer, nil, true, s.addMember},
-		{get, shards + "reshard", door.Observe, nil, false, m.get},
-		{put, shards + "reshard", door.Administer, nil, true, m.put},
+		{get, "/key-value-store-view", door.Observe, nil, false, a.getView},
+		{put, "/key-value-store-view", door.Administer, nil, true, a.invite},
+		{del, "/key-value-store-view", door.Administer, nil, true, a.remove},
+		{get, shards + "shard-ids", door.Observe, nil, false, a.shardIDs},
+		{get, shards + "node-shard-id", door.Observe, nil, false, a.nodeShard},
+		{get, shards + "shard-id-members/*id", door.Observe, nil, false, a.shardMembers},
+		{get, shards + "shard-id-key-count/*id", door.Observe, nil, false, a.keyCount},
+		{put, shards + "add-member/*id", door.Administer, nil, true, a.addMember},
+		{get, shards + "reshard", door.Observe, nil, false, a.progress},
+		{put, shards + "reshard", door.Administer, nil, true, a.reshard},
 
 		{get, healthPath, door.Observe, nil, false, health},
 		{get, readyPath, door.Observe, nil, false, n.ready},

@@ -71,19 +71,11 @@ func (s span) isNull() bool { return len(s.text) > 0 && s.text[0] == 'n' }
 // str is the decoded content of a string value.
 func (s span) str() string { return string(unquote(s.text[1 : len(s.text)-1])) }
 
-// scanMembers scans text as one object and fills found[i] with the value of the member wanted[i].
-// Members of other names are checked and ignored.
-func scanMembers(text []byte, wanted []string, found []span) error {
-	return scanObject(text, finder(wanted, found))
-}
-
-// finder fills found[i] with the value of the member wanted[i].
-func finder(wanted []string, found []span) func(name []byte, value span) {
+// finder visits the members of an object, and keeps the value of the one with a name.
+func finder(wanted string, found *span) func(name []byte, value span) {
 	return func(name []byte, value span) {
-		for i := range wanted {
-			if string(name) == wanted[i] {
-				found[i] = value
-			}
+		if string(name) == wanted {
+			*found = value
 		}
 	}
 }

@@ -173,3 +173,12 @@ func FuzzScanner(f *testing.F) {
 		}
 	})
 }
+
+// scanMembers scans text as one object, and fills found[i] with the value of the member wanted[i].
+func scanMembers(text []byte, wanted []string, found []span) error {
+	return scanObject(text, func(name []byte, value span) {
+		for i := range wanted {
+			finder(wanted[i], &found[i])(name, value)
+		}
+	})
+}

@@ -2,6 +2,7 @@ package httpnode
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -55,7 +56,7 @@ func (e *engine) snapshot() snapshot {
 			position: e.position, durable: e.durable, held: len(e.replies) + len(e.sends), space: e.space, memory: e.memory,
 			recorded: e.recording != nil,
 		}
-		s.probes = slices.Clone(s.probes)
+		s.probes = maps.Clone(s.probes)
 		configuration := m.Configuration()
 		if configuration == nil {
 			return

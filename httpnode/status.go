@@ -2,6 +2,7 @@ package httpnode
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -97,7 +98,7 @@ func (n *Node) Status() Status {
 		status.Life = s.life.String()
 	}
 	if s.cluster != 0 {
-		status.Cluster = hex16(uint64(s.cluster))
+		status.Cluster = fmt.Sprintf("%016x", uint64(s.cluster))
 	}
 	if s.shard != 0 {
 		status.Shard = s.shard.String()
@@ -113,13 +114,6 @@ func (n *Node) Status() Status {
 		}
 	}
 	return status
-}
-
-// hex16 writes 16 hexadecimal digits, as logs do.
-func hex16(n uint64) string {
-	text := strconv.FormatUint(n, 16)
-	const zeros = "0000000000000000"
-	return zeros[len(text):] + text
 }
 
 // status answers 200 in every state: what stands in the way is a member of the answer.
