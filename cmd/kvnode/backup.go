@@ -50,12 +50,7 @@ to FILE, another one to the same FILE ends at once, with exit code 2.
 
 With - in place of FILE the backup goes to the standard output, for another program. It is checked on its way; if the exit
 code is not 0, what was written is no backup, and kvnode restore refuses it.`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 2 {
-				return usagef("backup takes the address of a node and the name of a file")
-			}
-			return nil
-		},
+		Args: takes(2, "backup takes the address of a node and the name of a file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			v, address, err := visit(source{cmd, env.getenv}, args[:1])
 			if err != nil {

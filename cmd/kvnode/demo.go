@@ -83,7 +83,7 @@ func freeAddresses(count int) ([]string, error) {
 func addressesFrom(port, count int) []string {
 	addresses := make([]string, count)
 	for i := range addresses {
-		addresses[i] = localAddress(port + i)
+		addresses[i] = fmt.Sprintf("127.0.0.1:%d", port+i)
 	}
 	return addresses
 }

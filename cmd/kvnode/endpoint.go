@@ -5,14 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"math"
 	"net/http"
 	"net/url"
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
 // endpoint is where a store is reached that keys are exported from or imported to: a node, or what passes requests on to
@@ -31,15 +29,16 @@ const (
 	endpointPause    = 250 * time.Millisecond
 )
 
-// newEndpoint takes host:port, or a URL of it.
-func newEndpoint(text string, connections int, v *visitor) (*endpoint, error) {
+// endpoint takes host:port, or a URL of it.
+func (s source) endpoint(text string, connections int) (*endpoint, error) {
+	v, err := s.visitor()
+	if err != nil {
+		return nil, err
+	}
 	e := &endpoint{base: v.base(text), client: v.client(&http.Transport{MaxIdleConnsPerHost: connections})}
 	e.client.Timeout = endpointTimeout
 	if !strings.Contains(text, "://") {
-		if err := httpnode.CheckAddress(text); err != nil {
-			return nil, usageError{fmt.Errorf("%w; got %q", err, text)}
-		}
-		return e, nil
+		return e, checkAddress(text, text)
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
@@ -81,25 +80,15 @@ func (e *endpoint) ask(ctx context.Context, method, path, body, token string) (t
 }
 
 func (e *endpoint) try(ctx context.Context, method, path, body, token string) (text []byte, newToken string, err error) {
-	request, err := http.NewRequestWithContext(ctx, method, e.base+path, strings.NewReader(body))
-	if err != nil {
-		return nil, "", refusedError{err}
+	response, text, err := exchange(ctx, e.client, method, e.base+path, body, token, math.MaxInt64)
+	if response != nil {
+		e.reached.Store(true)
 	}
-	if token != "" {
-		request.Header.Set("X-Causal-Metadata", token)
-	}
-	response, err := e.client.Do(request)
 	if err != nil {
-		return nil, "", fmt.Errorf("%s does not answer: %s", e.base, networkReason(err))
-	}
-	defer response.Body.Close()
-	e.reached.Store(true)
-	text, err = io.ReadAll(response.Body)
-	if err != nil {
-		return nil, "", fmt.Errorf("%s breaks off its answer: %s", e.base, networkReason(err))
+		return nil, "", fmt.Errorf("%s %w", e.base, err)
 	}
 	if response.StatusCode/100 == 2 {
-		return text, response.Header.Get("X-Causal-Metadata"), nil
+		return text, response.Header.Get(tokenHeader), nil
 	}
 	var refusal struct {
 		Error     string
@@ -109,7 +98,7 @@ func (e *endpoint) try(ctx context.Context, method, path, body, token string) (t
 		return nil, "", refusedError{fmt.Errorf("%s answers with HTTP status %d and no reason, so it is no node", e.base, response.StatusCode)}
 	}
 	if refusal.DoesExist != nil {
-		return text, response.Header.Get("X-Causal-Metadata"), nil
+		return text, response.Header.Get(tokenHeader), nil
 	}
 	if strings.HasPrefix(refusal.Error, "Outcome unknown") {
 		e.unknown.Add(1)

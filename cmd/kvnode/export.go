@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,18 +29,9 @@ value is one that the key had.
 
 With --continue FILE it writes to the end of FILE, behind the last key that is there whole: the same command again goes on
 where one before was interrupted. An exit code that is not 0 says that keys are missing.`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return usagef("export takes the URL of a node, http://host:port")
-			}
-			return nil
-		},
+		Args: takes(1, "export takes the URL of a node, http://host:port"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			v, err := source{cmd, env.getenv}.visitor()
-			if err != nil {
-				return err
-			}
-			store, err := newEndpoint(args[0], 1, v)
+			store, err := source{cmd, env.getenv}.endpoint(args[0], 1)
 			if err != nil {
 				return err
 			}
@@ -100,14 +92,11 @@ func splitPage(page []byte) (entries [][]byte, next string, err error) {
 	if !ok {
 		return nil, "", errNoPage
 	}
-	start, depth, quoted := 0, 0, false
+	start, depth := 0, 0
 	for i := 0; i < len(rest); i++ {
 		switch c := rest[i]; {
-		case quoted && c == '\\':
-			i++
 		case c == '"':
-			quoted = !quoted
-		case quoted:
+			i += cmp.Or(stringLength(rest[i:]), len(rest)) - 1
 		case c == '{' || c == '[':
 			if depth++; depth == 1 {
 				start = i

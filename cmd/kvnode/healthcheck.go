@@ -3,9 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"time"
@@ -78,11 +76,10 @@ func healthAddress(s source) (string, error) {
 }
 
 func checkHealth(ctx context.Context, v *visitor, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
-	defer cancel()
-	status, reason, err := askHealth(ctx, v, address, "/startupz")
-	if status == http.StatusNotFound { // a node of an earlier release
-		status, reason, err = askHealth(ctx, v, address, "/healthz")
+	end := time.Now().Add(healthTimeout)
+	status, _, reason, err := v.get(ctx, address, "/startupz", time.Until(end))
+	if status == http.StatusNotFound { // a node before 0.3.0
+		status, _, reason, err = v.get(ctx, address, "/healthz", time.Until(end))
 	}
 	switch {
 	case err != nil:
@@ -93,24 +90,4 @@ func checkHealth(ctx context.Context, v *visitor, address string) error {
 		return fmt.Errorf("%s answers with HTTP status %d", address, status)
 	}
 	return nil
-}
-
-// askHealth returns what a node answers on a path, and the reason that it gives.
-func askHealth(ctx context.Context, v *visitor, address, path string) (status int, reason string, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, v.base(address)+path, nil)
-	if err != nil {
-		return 0, "", err
-	}
-	response, err := v.client(&http.Transport{DisableKeepAlives: true}).Do(request)
-	if err != nil {
-		return 0, "", fmt.Errorf("%s does not answer: %s", address, networkReason(err))
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(response.Body, 4<<10))
-	if err != nil {
-		return 0, "", fmt.Errorf("no whole answer from %s: %w", address, err)
-	}
-	var said struct{ Error string }
-	_ = json.Unmarshal(text, &said) // what is no answer of a node has no reason
-	return response.StatusCode, said.Error, nil
 }

@@ -47,21 +47,12 @@ is deleted at once. Lines that cannot be used are named with their numbers, and 
 is 1 then.
 
 If it is interrupted it says from which line on to go on with --from-line. Importing a line twice does no harm.`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 2 {
-				return usagef("import takes the URL of a node, http://host:port, and the name of a file, or - for the standard input")
-			}
-			return nil
-		},
+		Args: takes(2, "import takes the URL of a node, http://host:port, and the name of a file, or - for the standard input"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if from == 0 {
 				return usagef("--from-line is 0; lines are counted from 1")
 			}
-			v, err := source{cmd, env.getenv}.visitor()
-			if err != nil {
-				return err
-			}
-			store, err := newEndpoint(args[0], importWorkers, v)
+			store, err := source{cmd, env.getenv}.endpoint(args[0], importWorkers)
 			if err != nil {
 				return err
 			}
@@ -140,23 +131,19 @@ func (i *importing) run(ctx context.Context, file io.Reader) error {
 	if i.from > i.line+1 {
 		return usagef("%s ends with line %s; there is none to go on with", i.name, words.Grouped(i.line))
 	}
-	fmt.Fprintf(i.env.stdout, "%s: %s imported\n", i.name, linesAre(i.written))
-	switch i.expired {
-	case 0:
-	case 1:
-		fmt.Fprintf(i.env.stdout, "%s: 1 line has expired, so its key is deleted\n", i.name)
-	default:
-		fmt.Fprintf(i.env.stdout, "%s: %s lines have expired, so their keys are deleted\n", i.name, words.Grouped(i.expired))
+	fmt.Fprintf(i.env.stdout, "%s: %s imported\n", i.name, linesThat(i.written, "is", "are"))
+	if i.expired > 0 {
+		fmt.Fprintf(i.env.stdout, "%s: %s deleted\n", i.name, linesThat(i.expired, "has expired, so its key is", "have expired, so their keys are"))
 	}
 	if n := i.store.unknown.Load(); n > 0 {
 		fmt.Fprintf(i.env.stderr, "%s: %s again, as a node had not said whether it made them. If it was paused it may make them late, "+
-			"over newer values: then import the file once more\n", i.name, linesWere(n))
+			"over newer values: then import the file once more\n", i.name, linesThat(uint64(n), "was written", "were written"))
 	}
 	switch {
 	case i.useless > 0 && i.written+i.expired == 0:
 		return fmt.Errorf("no line of %s can be used; %s", i.name, i.wanted())
 	case i.useless > 0:
-		return fmt.Errorf("%s left out of %s, as said above", linesAre(i.useless), i.name)
+		return fmt.Errorf("%s left out of %s, as said above", linesThat(i.useless, "is", "are"), i.name)
 	}
 	return nil
 }
@@ -169,19 +156,12 @@ func (i *importing) wanted() string {
 	return wantedLines
 }
 
-// linesAre begins a sentence about a number of lines.
-func linesAre(n uint64) string {
-	if n == 1 {
-		return "1 line is"
+// linesThat begins a sentence about a number of lines, with the verb for one or for several.
+func linesThat(n uint64, one, several string) string {
+	if n != 1 {
+		one = several
 	}
-	return words.Grouped(n) + " lines are"
-}
-
-func linesWere(n int64) string {
-	if n == 1 {
-		return "1 line was written"
-	}
-	return words.Grouped(uint64(n)) + " lines were written"
+	return words.Counted(n, "line") + " " + one
 }
 
 // interrupted says what is known of an import that ended before its file.

@@ -58,10 +58,7 @@ func runLocal(cmd *cobra.Command, env environment, local localOptions) error {
 	ctx, stop := untilSignal(cmd.Context())
 	defer stop()
 	begin := time.Now()
-	addresses := make([]string, local.nodes)
-	for i := range addresses {
-		addresses[i] = localAddress(local.port + i)
-	}
+	addresses := addressesFrom(local.port, local.nodes)
 	if o.storage.dir != "" {
 		return runProcesses(ctx, settings, env, *shared, o.storage, addresses)
 	}
@@ -88,8 +85,6 @@ func localConfig(config httpnode.Config, addresses []string, i int) httpnode.Con
 	config.Machine.Address, config.Machine.View, config.ListenAddress = addresses[i], addresses, ""
 	return config
 }
-
-func localAddress(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
 
 // localStore is a store in one process: nodes with a listener each, that talk over HTTP.
 type localStore struct {

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 // localDoors makes the directory of --doors for a store on this machine, unless it has something.
@@ -31,21 +31,11 @@ func (s source) curl(doors *httpnode.Doors) (command, scheme string) {
 	if doors.CertFile != "" {
 		scheme = "https"
 		if doors.CAFile != "" {
-			command += " --cacert " + quoted(doors.CAFile)
+			command += " --cacert " + words.ForShell(doors.CAFile)
 		}
 	}
 	if file, err := s.doorFile(clientSecretFile, clientSecretName); err == nil && file != "" && doors.ClientsFile != "" {
-		command += ` -H "Authorization: Bearer $(cat ` + quoted(file) + `)"`
+		command += ` -H "Authorization: Bearer $(cat ` + words.ForShell(file) + `)"`
 	}
 	return command, scheme
-}
-
-// quoted is a word as a shell takes it.
-func quoted(text string) string {
-	if !strings.ContainsFunc(text, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("/._-=:,", r)
-	}) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

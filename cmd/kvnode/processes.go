@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 // childVariable tells a node that kvnode --local has started it. Such a node prints its shards when it is
@@ -170,9 +171,9 @@ func (c *child) failure() error {
 }
 
 func (c *child) commandLine() string {
-	words := make([]string, len(c.command.Args))
+	line := make([]string, len(c.command.Args))
 	for i, arg := range c.command.Args {
-		words[i] = quoted(arg)
+		line[i] = words.ForShell(arg)
 	}
-	return strings.Join(words, " ")
+	return strings.Join(line, " ")
 }

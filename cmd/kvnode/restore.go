@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 )
 
@@ -104,10 +103,7 @@ func restoreHere(ctx context.Context, env environment, settings source, files []
 		return nil, err
 	}
 	address := cmp.Or(o.Machine.Address, defaultAddress)
-	if err := httpnode.CheckAddress(address); err != nil {
-		return nil, usageError{fmt.Errorf("%w; got %q", err, address)}
-	}
-	switch err := settings.completeStorage(o, address); {
+	switch err := cmp.Or(checkAddress(address, address), settings.completeStorage(o, address)); {
 	case err != nil:
 		return nil, err
 	case o.storage.dir == "":

@@ -56,6 +56,16 @@ func noArguments(_ *cobra.Command, args []string) error {
 	return nil
 }
 
+// takes wants a number of arguments, and says what they are if it is another one.
+func takes(count int, usage string) cobra.PositionalArgs {
+	return func(_ *cobra.Command, args []string) error {
+		if len(args) != count {
+			return usagef("%s", usage)
+		}
+		return nil
+	}
+}
+
 // sentence removes the package prefix of an error, which says nothing to a person.
 func sentence(err error) string {
 	text := err.Error()

@@ -101,8 +101,7 @@ func (n *nodeStatus) serves() bool {
 
 // askStore asks the node at an address, and every member it names.
 func askStore(ctx context.Context, v *visitor, address string) (*storeStatus, error) {
-	client := v.client(&http.Transport{DisableKeepAlives: true})
-	first, err := askNode(ctx, client, v.base(address))
+	first, err := askNode(ctx, v, address)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +120,7 @@ func askStore(ctx context.Context, v *visitor, address string) (*storeStatus, er
 		}
 		asking.Go(func() {
 			var err error
-			if node.Status, err = askNode(ctx, client, v.base(node.Address)); err != nil {
+			if node.Status, err = askNode(ctx, v, node.Address); err != nil {
 				node.Error = sentence(err)
 			}
 		})
@@ -162,31 +161,17 @@ func (n *nodeStatus) place() uint64 {
 	return id
 }
 
-func askNode(ctx context.Context, client *http.Client, base string) (*httpnode.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/sequitur/status", nil)
-	if err != nil {
-		return nil, err
-	}
-	address := request.URL.Host
-	response, err := client.Do(request)
-	if err != nil {
-		return nil, fmt.Errorf("%s does not answer: %s", address, networkReason(err))
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(response.Body, 1<<20))
-	if err != nil {
-		return nil, fmt.Errorf("%s breaks off its answer: %s", address, networkReason(err))
-	}
-	var refusal struct{ Error string }
-	if response.StatusCode/100 == 4 && json.Unmarshal(text, &refusal) == nil && refusal.Error != "" && response.StatusCode != http.StatusNotFound {
-		reason, _ := denial(response.StatusCode, refusal.Error)
-		return nil, fmt.Errorf("%s refuses: %s", address, reason)
-	}
+func askNode(ctx context.Context, v *visitor, address string) (*httpnode.Status, error) {
+	code, text, reason, err := v.get(ctx, address, "/sequitur/status", statusTimeout)
 	status := new(httpnode.Status)
-	if response.StatusCode != http.StatusOK || json.Unmarshal(text, status) != nil || status.Address == "" {
-		return nil, fmt.Errorf("%s answers with HTTP status %d and no status, so it is no node of this version", address, response.StatusCode)
+	switch {
+	case err != nil:
+		return nil, err
+	case code/100 == 4 && code != http.StatusNotFound && reason != "":
+		reason, _ = denial(code, reason)
+		return nil, fmt.Errorf("%s refuses: %s", address, reason)
+	case code != http.StatusOK || json.Unmarshal(text, status) != nil || status.Address == "":
+		return nil, fmt.Errorf("%s answers with HTTP status %d and no status, so it is no node of this version", address, code)
 	}
 	return status, nil
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"strings"
 	"time"
@@ -107,19 +108,7 @@ func (t *tour) send(method, url, body, token string) (a answer, text string, err
 	const patience = time.Minute // an administrative request is answered after 40 s at the latest
 	ctx, cancel := context.WithTimeout(t.ctx, patience)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader([]byte(body)))
-	if err != nil {
-		return a, "", err
-	}
-	if token != "" {
-		request.Header.Set("X-Causal-Metadata", token)
-	}
-	response, err := t.client.Do(request)
-	if err != nil {
-		return a, "", err
-	}
-	defer response.Body.Close()
-	raw, err := io.ReadAll(response.Body)
+	response, raw, err := exchange(ctx, &t.client, method, url, body, token, math.MaxInt64)
 	if err != nil {
 		return a, "", err
 	}

@@ -5,13 +5,17 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -107,10 +111,50 @@ func (v *visitor) address(text string) (string, error) {
 			v.trust = new(tls.Config)
 		}
 	}
+	return address, checkAddress(address, text)
+}
+
+// checkAddress refuses an address that is not host:port; text is what the user wrote.
+func checkAddress(address, text string) error {
 	if err := httpnode.CheckAddress(address); err != nil {
-		return "", usageError{fmt.Errorf("%w; got %q", err, text)}
+		return usagef("%w; got %q", err, text)
 	}
-	return address, nil
+	return nil
+}
+
+const tokenHeader = "X-Causal-Metadata"
+
+// exchange sends a request, and reads at most so many bytes of its answer. An error is a sentence without its subject, the node.
+func exchange(ctx context.Context, client *http.Client, method, url, body, token string, most int64) (response *http.Response, text []byte, err error) {
+	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	if err != nil {
+		return nil, nil, refusedError{fmt.Errorf("cannot be asked: %w", err)}
+	}
+	if token != "" {
+		request.Header.Set(tokenHeader, token)
+	}
+	if response, err = client.Do(request); err != nil {
+		return nil, nil, errors.New("does not answer: " + networkReason(err))
+	}
+	defer response.Body.Close()
+	if text, err = io.ReadAll(io.LimitReader(response.Body, most)); err != nil {
+		return response, nil, errors.New("breaks off its answer: " + networkReason(err))
+	}
+	return response, text, nil
+}
+
+// get asks the node at an address for a path, within a time. reason is the error that the node names, if any.
+func (v *visitor) get(ctx context.Context, address, path string, within time.Duration) (status int, text []byte, reason string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	client := v.client(&http.Transport{DisableKeepAlives: true})
+	response, text, err := exchange(ctx, client, http.MethodGet, v.base(address)+path, "", "", 1<<20)
+	if err != nil {
+		return 0, nil, "", fmt.Errorf("%s %w", address, err)
+	}
+	var said struct{ Error string }
+	_ = json.Unmarshal(text, &said) // what is no answer of a node has no reason
+	return response.StatusCode, text, said.Error, nil
 }
 
 // base is the URL of the node at an address.

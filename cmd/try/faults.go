@@ -16,28 +16,27 @@ import (
 
 // group is a kind of trouble that people tell apart.
 type group struct {
-	name  string
-	kinds []netsim.FaultKind
-	ends  bool // processes, so that what they kept shows at their next start
+	name    string
+	trouble string // in words
+	kinds   []netsim.FaultKind
+	ends    bool // processes, so that what they kept shows at their next start
 }
 
 // groups are tried in this order: what fails early explains what fails later.
 var groups = []group{
-	{name: "none", kinds: []netsim.FaultKind{}},
-	{name: "network", kinds: []netsim.FaultKind{
+	{name: "none", trouble: "no faults", kinds: []netsim.FaultKind{}},
+	{name: "network", trouble: "a bad network", kinds: []netsim.FaultKind{
 		netsim.Partition, netsim.Block, netsim.Isolate, netsim.Loss, netsim.Duplicate, netsim.Reorder, netsim.Delay, netsim.Clog,
 	}},
-	{name: "time", kinds: []netsim.FaultKind{netsim.Pause, netsim.Slow, netsim.Skew, netsim.Jump, netsim.Freeze}},
-	{name: "restart", kinds: []netsim.FaultKind{netsim.Stop}, ends: true},
-	{name: "power", kinds: []netsim.FaultKind{netsim.Crash, netsim.Tear}, ends: true},
-	{name: "disk", kinds: []netsim.FaultKind{netsim.SlowSync, netsim.FillDisk}},
-	{name: "goroutines", kinds: []netsim.FaultKind{netsim.Interrupt}},
+	{name: "time", trouble: "pauses and wrong clocks", kinds: []netsim.FaultKind{netsim.Pause, netsim.Slow, netsim.Skew, netsim.Jump, netsim.Freeze}},
+	{name: "restart", trouble: "processes that end", kinds: []netsim.FaultKind{netsim.Stop}, ends: true},
+	{name: "power", trouble: "losses of power", kinds: []netsim.FaultKind{netsim.Crash, netsim.Tear}, ends: true},
+	{name: "disk", trouble: "slow and full disks", kinds: []netsim.FaultKind{netsim.SlowSync, netsim.FillDisk}},
+	{name: "goroutines", trouble: "interrupted goroutines", kinds: []netsim.FaultKind{netsim.Interrupt}},
 }
 
-// ends tells whether processes end with faults of a kind.
-func ends(name string) bool {
-	return slices.ContainsFunc(groups, func(g group) bool { return g.name == name && g.ends })
-}
+// groupOf is the group of a name that exists.
+func groupOf(name string) group { return groups[slices.Index(groupNames(), name)] }
 
 func groupNames() (names []string) {
 	for _, g := range groups {
@@ -127,7 +126,7 @@ func (t *trial) disturb(ctx context.Context, g group) {
 // explain makes a failure small and tells it.
 func (t *trial) explain(step *step, system lab.System, r *lab.Result) *failure {
 	runs := uint64(120) // what a person waits for
-	keepsNothing := ends(system.Name()) && r.Failure.Kind == lab.KindHistory && !t.writes()
+	keepsNothing := groupOf(system.Name()).ends && r.Failure.Kind == lab.KindHistory && !t.writes()
 	if keepsNothing || t.isKnown(system.Name(), r.Failure.Rule()) {
 		runs = 1
 	}
@@ -169,7 +168,7 @@ func (t *trial) writes() bool {
 // isKnown tells whether a failure of the rule was explained before, with faults that are alike: those that end processes are.
 func (t *trial) isKnown(faults, rule string) bool {
 	return slices.ContainsFunc(t.report.Tried, func(before tried) bool {
-		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && (before.Faults == "none" || ends(before.Faults) && ends(faults))
+		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && (before.Faults == "none" || groupOf(before.Faults).ends && groupOf(faults).ends)
 	})
 }
 

@@ -78,25 +78,14 @@ var (
 	bad  = color.New(color.FgRed, color.Bold).SprintFunc()
 )
 
-// troubles say what each kind of faults is, in words.
-var troubles = map[string]string{
-	"none":       "no faults",
-	"network":    "a bad network",
-	"time":       "pauses and wrong clocks",
-	"restart":    "processes that end",
-	"power":      "losses of power",
-	"disk":       "slow and full disks",
-	"goroutines": "interrupted goroutines",
-}
-
 // tell prints what a kind of faults came to. The story of a rule that was broken before is not told again.
 func (t *trial) tell(about *tried) {
 	f := about.Failure
 	if f == nil {
-		t.say("", "%-24s %s, %s", troubles[about.Faults], good("holds"), words.Counted(about.Runs, "run"))
+		t.say("", "%-24s %s, %s", groupOf(about.Faults).trouble, good("holds"), words.Counted(about.Runs, "run"))
 		return
 	}
-	t.say("", "%-24s %s", troubles[about.Faults], bad(f.Text))
+	t.say("", "%-24s %s", groupOf(about.Faults).trouble, bad(f.Text))
 	if f.KeepsNothing {
 		t.say("", "%-24s if that is meant, --faults none,network,time,goroutines leaves it out", "")
 		return
@@ -162,48 +151,28 @@ func shorter(text, indent string) string {
 // again is the command that shows a failure again.
 func (t *trial) again(faults string, seed uint64) string {
 	line := []string{"go run github.com/sequitur-kv/sequitur/cmd/try@latest"}
-	add := func(name, value string) { line = append(line, name, quoted(value)) }
-	for _, r := range t.asks {
-		add("--request", r)
+	add := func(name, usual string, values ...string) {
+		for _, value := range values {
+			if value != usual {
+				line = append(line, name, words.ForShell(value))
+			}
+		}
 	}
-	if t.file != "" {
-		add("--requests", t.file)
-	}
-	if t.name != "s" {
-		add("--name", t.name)
-	}
-	if t.count != 1 {
-		add("--machines", fmt.Sprint(t.count))
-	}
-	for _, o := range t.others {
-		add("--with", o)
-	}
-	for _, e := range t.env {
-		add("--env", e)
-	}
-	for _, f := range t.files {
-		add("--file", f)
-	}
-	if t.tags != "" {
-		add("--tags", t.tags)
-	}
-	if t.port != 0 {
-		add("--port", fmt.Sprint(t.port))
-	}
-	add("--faults", faults)
-	add("--seed", fmt.Sprint(seed))
+	add("--request", "", t.asks...)
+	add("--requests", "", t.file)
+	add("--name", "s", t.name)
+	add("--machines", "1", fmt.Sprint(t.count))
+	add("--with", "", t.others...)
+	add("--env", "", t.env...)
+	add("--file", "", t.files...)
+	add("--tags", "", t.tags)
+	add("--port", "0", fmt.Sprint(t.port))
+	add("--faults", "", faults)
+	add("--seed", "", fmt.Sprint(seed))
 	for _, a := range append([]string{t.pkg}, t.arguments...) {
-		line = append(line, quoted(a))
+		line = append(line, words.ForShell(a))
 	}
 	return strings.Join(line, " ")
-}
-
-// quoted is a word for a shell.
-func quoted(word string) string {
-	if word != "" && !strings.ContainsAny(word, " \t\n'\"\\$`&|;<>()*?[]#~!{}") {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // hopeless is the end of a trial whose program never answered.
@@ -293,7 +262,7 @@ func (t *trial) cut() string {
 	var names []string
 	for i := range t.report.Tried {
 		if tried := &t.report.Tried[i]; tried.Failure == nil && tried.Runs < uint64(min(few, t.seeds)) && t.seed == 0 {
-			names = append(names, troubles[tried.Faults])
+			names = append(names, groupOf(tried.Faults).trouble)
 		}
 	}
 	return words.List(names)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
@@ -58,7 +59,7 @@ func (a *again) Set(text string) error {
 
 // repeat is the command that shows a failure again.
 func (t *tests) repeat(test, pkg string, run *gotest.Run) string {
-	line := "go run github.com/sequitur-kv/sequitur/cmd/try@latest test -run " + quoted("^"+test+"$")
+	line := "go run github.com/sequitur-kv/sequitur/cmd/try@latest test -run " + words.ForShell("^"+test+"$")
 	if _, below, more := strings.Cut(t.run, "/"); more {
 		line = strings.TrimSuffix(line, "'") + "/" + below + "'"
 	}
@@ -67,7 +68,7 @@ func (t *tests) repeat(test, pkg string, run *gotest.Run) string {
 
 // native is the command of Go that shows a failure which depends on the order of tests.
 func (t *tests) native(test, pkg string, order *gotest.Order) string {
-	line := "go test -run " + quoted("^("+strings.Join(append(slices.Clone(order.After), test), "|")+")$")
+	line := "go test -run " + words.ForShell("^("+strings.Join(append(slices.Clone(order.After), test), "|")+")$")
 	switch order.Shuffle {
 	case 0:
 	case -1:
@@ -83,7 +84,7 @@ func (t *tests) flags() (line string) {
 	for _, f := range []struct {
 		name string
 		set  bool
-	}{{"-race", t.race}, {"-short", t.short}, {"-tags " + quoted(t.tags), t.tags != ""}} {
+	}{{"-race", t.race}, {"-short", t.short}, {"-tags " + words.ForShell(t.tags), t.tags != ""}} {
 		if f.set {
 			line += " " + f.name
 		}

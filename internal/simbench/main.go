@@ -53,10 +53,11 @@ func run(ctx context.Context, out io.Writer, base string, turns int, loads []loa
 	}
 	for i, p := range programs {
 		p.dir = filepath.Join(dir, fmt.Sprint(i))
+		build := func(tree string) error { return p.build(ctx, tree) }
 		if i == 0 {
-			err = p.build(ctx, ".")
+			err = build(".")
 		} else {
-			err = p.buildCommit(ctx)
+			err = earlier.Tree(ctx, base, build)
 		}
 		if err != nil {
 			return err
@@ -94,22 +95,8 @@ func (p *program) file() string { return filepath.Join(p.dir, "simulate.exe") }
 
 // build compiles the simulator of a tree.
 func (p *program) build(ctx context.Context, tree string) error {
-	if err := os.MkdirAll(p.dir, 0o700); err != nil {
-		return err
-	}
-	return command(ctx, tree, "go", "build", "-o", p.file(), "./cmd/simulate")
-}
-
-// buildCommit compiles that of a commit, in a working tree that git forgets again.
-func (p *program) buildCommit(ctx context.Context) error {
-	return earlier.Tree(ctx, p.name, func(tree string) error { return p.build(ctx, tree) })
-}
-
-func command(ctx context.Context, dir, name string, args ...string) error {
-	c := exec.CommandContext(ctx, name, args...)
-	c.Dir = dir
-	if output, err := c.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s %s: %w\n%s", name, args[0], err, output)
+	if output, err := exec.CommandContext(ctx, "go", "-C", tree, "build", "-o", p.file(), "./cmd/simulate").CombinedOutput(); err != nil {
+		return fmt.Errorf("go build: %w\n%s", err, output)
 	}
 	return nil
 }

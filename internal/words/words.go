@@ -55,3 +55,11 @@ func Seconds(d time.Duration) string {
 	}
 	return sign + strconv.FormatInt(int64(d), 10) + " ns"
 }
+
+// ForShell is a word as a shell takes it: in quotes if it needs them.
+func ForShell(word string) string {
+	if word != "" && !strings.ContainsAny(word, " \t\n'\"\\$`&|;<>()*?[]#~!{}") {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}

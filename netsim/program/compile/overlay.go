@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 )
 
 // std holds the files that are added to the standard library. They end in .txt, for
@@ -225,15 +226,7 @@ func replacements(lists []string) (map[string]string, error) {
 }
 
 // flat makes one name of a path: net/fd.go is net-fd.go.
-func flat(path string) string {
-	name := []byte(filepath.ToSlash(path))
-	for i, c := range name {
-		if c == '/' {
-			name[i] = '-'
-		}
-	}
-	return string(name)
-}
+func flat(path string) string { return strings.ReplaceAll(filepath.ToSlash(path), "/", "-") }
 
 // writeOnce writes a file that is named after its contents.
 func writeOnce(name string, data []byte) error {
