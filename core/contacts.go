@@ -19,6 +19,7 @@ type contacts struct {
 
 	challenge uint64 // of the last question to the members
 	reached   bool   // a member of the store has been heard of since this boot
+	wasAway   bool   // this node has restarted or was paused, and has not greeted the members since
 
 	hosts   []string // members of the store that this node is to join
 	callers []string // who called while this node belongs to no store, the latest one last
@@ -131,6 +132,7 @@ func (cs *contacts) noteCaller(address string) {
 
 // greetSilent asks the members that are not heard who they are: this life may be one that they do not listen
 // to any more, and nobody else would tell it. One that has heard of nobody in its store asks all of VIEW: see wrongStore.
+// A node that was away asks all members at once: if it was deleted meanwhile, it must learn that while its first writes still wait.
 func (cs *contacts) greetSilent() {
 	hello := cs.greeting()
 	alone := !cs.reached
@@ -141,10 +143,11 @@ func (cs *contacts) greetSilent() {
 		if cs.detector.Up(i) {
 			alone = false // or nobody knows yet
 		}
-		if !cs.detector.Up(i) || cs.peers[i].unverified {
+		if !cs.detector.Up(i) || cs.peers[i].unverified || cs.wasAway {
 			cs.sendTo(cs.addressOf(i), 0, cs.adoptedAt, hello)
 		}
 	}
+	cs.wasAway = false
 	if !alone {
 		cs.search()
 		return
@@ -230,6 +233,7 @@ func (m *Machine) receiveGreeting(message *wire.Message, w *wire.Welcome) {
 		}
 	case m.contacts.reached && m.configuration.MemberAt(w.Address) < 0:
 		m.contacts.endSearch(w.Address) // a former member, which belongs elsewhere by now
+	case !m.contacts.reached && m.isUpAt(w.Address): // the members of the own store have had no time to answer yet
 	default:
 		m.learnOfStore(message, w)
 	}

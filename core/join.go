@@ -46,6 +46,8 @@ func (m *Machine) isKnownIn(c *view.Configuration) bool {
 	switch {
 	case c.MemberOf(m.founder.Life) >= 0:
 		m.enter(c)
+	case c.HasEnded(m.founder.Life) && m.configuration != nil:
+		m.adoptHanded(c) // on record, or this node would serve again after a restart
 	case c.HasEnded(m.founder.Life):
 		m.leave(c)
 	default:

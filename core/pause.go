@@ -71,6 +71,7 @@ func (m *Machine) detectPause(wall int64) {
 	m.disk.since = 0 // it may have done its work meanwhile
 	if max(late, gap) > m.config.SuspectAfter && m.configuration != nil {
 		// The others did without it meanwhile.
+		m.contacts.wasAway, m.nextBeat = true, m.mono
 		for i := range m.peers {
 			m.peers[i].stale = true
 		}

@@ -13,6 +13,7 @@ func (m *Machine) tick() {
 	if m.stage == starting {
 		m.nextBeat = m.mono
 		if m.restored != nil {
+			m.contacts.wasAway = true
 			m.adopt(m.restored)
 			m.beginCatchUp(m.mono + m.config.HeartbeatInterval)
 		} else {
