@@ -80,6 +80,11 @@ func (m *Machine) list(c *call) {
 		m.answer(c, result{status: wire.StatusMoved})
 		return
 	}
+	if q.Since != nil && q.Since.Epoch > q.Epoch { // writes that had retired by then would be taken for changes
+		c.epoch = q.Since.Epoch
+		m.park(c, causal.Dot{})
+		return
+	}
 	if !m.acceptsWrites() { // it may lack keys that have existed for long
 		m.postpone(c, m.config.RetryInterval)
 		return
