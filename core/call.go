@@ -110,6 +110,10 @@ type result struct {
 	reason  string
 }
 
+func (r *result) isWrite() bool {
+	return r.status >= wire.StatusCreated && r.status <= wire.StatusDeleted
+}
+
 // resultOf describes a version with a status.
 func resultOf(status Status, v *store.Version, after Position) result {
 	r := result{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after}

@@ -149,6 +149,4 @@ func (m *Machine) awaitsQuorum(c *call, r *result) bool {
 }
 
 // made tells whether a conditional write has been made, though not enough owners may have voted for it.
-func (c *call) made() bool {
-	return c.result.status >= wire.StatusCreated && c.result.status <= wire.StatusDeleted
-}
+func (c *call) made() bool { return c.result.isWrite() }
