@@ -196,7 +196,7 @@ func (m *Machine) knows(encoded []byte) bool {
 	r := codec.NewReader(encoded)
 	cluster, index := view.ReadHeading(&r)
 	if m.configuration == nil {
-		return m.stage == deleted && cluster == m.deletedFrom && index <= m.deletedBy
+		return m.stage == deleted && cluster == m.deletion.Cluster && index <= m.deletion.Index
 	}
 	return cluster == m.configuration.Cluster && index <= m.configuration.Index
 }

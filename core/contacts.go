@@ -108,10 +108,7 @@ func (m *Machine) updatePeer(address string, life view.LifeID, epoch uint64) {
 
 // sendRemoval hands the configuration to a life that is no member any more.
 func (cs *contacts) sendRemoval(address string, life view.LifeID) {
-	cs.out.Sends = append(cs.out.Sends, Send{To: address, After: cs.latest(), Message: &wire.Message{
-		Cluster: cs.configuration.Cluster, Epoch: cs.configuration.Epoch, From: cs.founder.Life, To: life,
-		Body: &wire.Configuration{Encoded: cs.encoded},
-	}})
+	cs.sendAs(cs.configuration, address, life, cs.latest(), &wire.Configuration{Encoded: cs.encoded})
 }
 
 // A founder that lost its memory may belong to a store of which its VIEW names no member that remembers. A later

@@ -48,6 +48,13 @@ func (e *env) sendTo(address string, life view.LifeID, after Position, body wire
 	e.out.Sends = append(e.out.Sends, Send{To: address, After: after, Message: &wire.Message{From: e.founder.Life, To: life, Body: body}})
 }
 
+// sendAs is sendTo in the name of a store, for a sender or a receiver that is no member of it.
+func (e *env) sendAs(c *view.Configuration, address string, life view.LifeID, after Position, body wire.Body) {
+	e.sendTo(address, life, after, body)
+	message := e.out.Sends[len(e.out.Sends)-1].Message
+	message.Cluster, message.Epoch = c.Cluster, c.Epoch
+}
+
 // isShort tells whether there is no room here for what others write.
 func (e *env) isShort() bool { return e.readOnly || e.memory == MemoryFull }
 

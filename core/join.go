@@ -16,6 +16,10 @@ import (
 // address.
 func (m *Machine) learnOfStore(message *wire.Message, w *wire.Welcome) {
 	if m.knows(w.Store) {
+		if c := m.deletion; m.stage == deleted && message.Epoch < c.Epoch && !w.Decides && w.Missing != "" {
+			// The member waits for the vote of this life, and all others that knew of the deletion may have lost their disks.
+			m.sendAs(c, w.Address, message.From, m.latest(), &wire.Configuration{Encoded: view.AppendConfiguration(nil, c)})
+		}
 		return
 	}
 	r := codec.NewReader(w.Store)
@@ -33,10 +37,7 @@ func (m *Machine) learnOfStore(message *wire.Message, w *wire.Welcome) {
 		if at := c.MemberAt(m.founder.Address); at >= 0 {
 			instead = c.Members[at].Life
 		}
-		m.out.Sends = append(m.out.Sends, Send{To: w.Address, After: m.bornAt, Message: &wire.Message{
-			Cluster: c.Cluster, Epoch: c.Epoch, From: m.founder.Life, To: message.From,
-			Body: &wire.Enter{Address: m.founder.Address, Instead: instead},
-		}})
+		m.sendAs(c, w.Address, message.From, m.bornAt, &wire.Enter{Address: m.founder.Address, Instead: instead})
 		m.contacts.introduce(c)
 	}
 }
@@ -121,7 +122,7 @@ func (m *Machine) receiveEnter(life view.LifeID, e *wire.Enter) {
 // that it learns when it is wanted again.
 func (m *Machine) exclude(c *view.Configuration) {
 	again := m.stage == deleted
-	m.stage, m.deletedFrom, m.deletedBy = deleted, c.Cluster, c.Index
+	m.stage, m.deletion = deleted, c
 	if again {
 		return
 	}

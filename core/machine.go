@@ -10,7 +10,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/forming"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -52,8 +51,7 @@ type Machine struct {
 	bornAt         Position            // of the life's record
 	pledgeOnRecord view.Founding       // of a boot before this one
 	restored       *view.Configuration // of an earlier boot, until the first Step
-	deletedFrom    token.ClusterID     // the store that has deleted this node,
-	deletedBy      uint64              // and the index of its newest configuration that is known to say so
+	deletion       *view.Configuration // the newest one that is known to say that this node was deleted
 	logged         string              // the last obstacle that was logged
 	nextAsk        time.Duration       // for a newer configuration
 
