@@ -23,7 +23,11 @@ func (m *Machine) adopt(next *view.Configuration) {
 	}
 	m.restored = nil
 	if next.MemberOf(m.founder.Life) < 0 {
-		m.leave(next)
+		if next.MemberAt(m.founder.Address) >= 0 { // the store has a place for the next life
+			m.startOver(next)
+		} else {
+			m.exclude(next)
+		}
 		return
 	}
 	m.configuration, m.encoded, m.former = next, bytes.Clone(m.scratch), nil
@@ -66,15 +70,6 @@ func (m *Machine) adopt(next *view.Configuration) {
 	}
 	m.reroute()
 	m.copier.learn()
-}
-
-// leave ends the part of this life in a store that does not name it as a member any more.
-func (m *Machine) leave(next *view.Configuration) {
-	if next.MemberAt(m.founder.Address) >= 0 {
-		m.startOver(next)
-	} else {
-		m.exclude(next)
-	}
 }
 
 // adoptSlots holds the slots that this node is in charge of, and no others. Of a retired replica

@@ -47,10 +47,8 @@ func (m *Machine) isKnownIn(c *view.Configuration) bool {
 	switch {
 	case c.MemberOf(m.founder.Life) >= 0:
 		m.enter(c)
-	case c.HasEnded(m.founder.Life) && m.configuration != nil:
-		m.adoptHanded(c) // on record, or this node would serve again after a restart
 	case c.HasEnded(m.founder.Life):
-		m.leave(c)
+		m.adoptHanded(c) // on record, or a restart would bring back the membership, or the pledge
 	default:
 		return false
 	}
@@ -194,9 +192,8 @@ func (m *Machine) receiveAdmission(message *wire.Message) {
 		return
 	}
 	r := codec.NewReader(handed.Encoded)
-	c, told := view.ReadConfiguration(&r), m.stage == deleted
-	if r.Close() == nil && c != nil && m.isKnownIn(c) && m.stage == deleted && !told {
-		m.recordAddresses() // whom it is to ask from now on, after a restart as well
+	if c := view.ReadConfiguration(&r); r.Close() == nil && c != nil {
+		m.isKnownIn(c)
 	}
 }
 

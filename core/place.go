@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// place is the configuration in force, and what follows from it for this node. Only adopt and leave change it.
+// place is the configuration in force, and what follows from it for this node. Only adopt and exclude change it.
 type place struct {
 	*env
 	configuration *view.Configuration // nil until this node belongs to a store
