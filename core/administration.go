@@ -35,6 +35,7 @@ type adminRequest struct {
 	deadline  time.Duration
 	due       time.Duration // of the next proposal; once decided, of the next one to do without a silent leaver
 	decided   bool
+	expels    bool // it has proposed to do without its leaver, and has logged that
 	outcome   view.Outcome
 	phase     view.Phase // of its reshard, when a configuration spoke of it last
 	served    bool       // the assignment that it made has served

@@ -99,6 +99,9 @@ func (ad *administration) expelSilentLeavers() {
 		}
 		p.due = ad.mono + ad.config.RetryInterval
 		ad.probe(ProbeLeaverSilent)
-		ad.log("%s was to leave and is down: it is deleted without what only it held", removal.Address)
+		if !p.expels {
+			ad.log("%s was to leave and is down: it is deleted without what only it held", removal.Address)
+		}
+		p.expels = true
 	}
 }
