@@ -199,7 +199,7 @@ var _ = sessionsRules.define(rule{
 		want.Vector = append(r.buffers.vector[:0], want.Vector...)
 		w := r.shadow.lookup(o.response.Dot)
 		switch {
-		case w != nil && r.fates[o.number].vanished && o.token.Epoch < w.context.Epoch && w.context.Epoch > 1:
+		case w != nil && r.fates[o.number].vanished && o.token.Epoch < w.context.Epoch && w.context.Epoch > 1 && !r.shadow.lost(o.response.Dot):
 			return fmt.Errorf("the answer finds nothing where a tombstone of epoch %d was, and its token means epoch %d", w.context.Epoch, o.token.Epoch)
 		case r.fates[o.number].vanished || w == nil && !r.scenario.Core.KeepTombstones: // nothing is there, and it may be that something was
 			want.Epoch = max(want.Epoch, min(o.token.Epoch, r.shadow.newest.Epoch))
