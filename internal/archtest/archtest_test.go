@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,8 +21,10 @@ func TestModuleObeysTheLaw(t *testing.T) {
 	for _, f := range findings {
 		t.Errorf("%s", f)
 	}
-	if len(tree.packages) == 1 {
-		t.Errorf("only %s was found: the guard sees nothing else of the module", tree.packages[0].path)
+	for i := range table {
+		if !slices.ContainsFunc(tree.packages, func(m *member) bool { return lawFor(tree.local(m.path)) == &table[i] }) {
+			t.Errorf("the row %s decides for no package of the module", table[i].packages)
+		}
 	}
 	narrow := wide(t, tree, func(path string) bool { return !strings.HasPrefix(path, "./internal/") })
 	for _, text := range narrow {
@@ -101,21 +104,11 @@ func TestEveryRuleHasAFixture(t *testing.T) {
 	}
 }
 
+// TestGuardAcceptsTheCleanTree has pure code with all that looks forbidden and is not.
 func TestGuardAcceptsTheCleanTree(t *testing.T) {
-	tree, findings := mustCheck(t, filepath.Join("testdata", "clean"), fixturePath("clean"))
+	_, findings := mustCheck(t, filepath.Join("testdata", "clean"), fixturePath("clean"))
 	for _, f := range findings {
 		t.Errorf("%s", f)
-	}
-	covered := map[string]bool{}
-	for _, m := range tree.packages {
-		if law := lawFor(tree.local(m.path)); law != nil {
-			covered[law.packages] = true
-		}
-	}
-	for _, law := range table {
-		if !covered[law.packages] && law.packages != "./internal/archtest" {
-			t.Errorf("the clean tree has no package for row %s", law.packages)
-		}
 	}
 }
 

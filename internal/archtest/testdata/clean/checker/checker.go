@@ -1,6 +1,0 @@
-// Package checker needs the standard library only.
-package checker
-
-import "slices"
-
-func Sorted(list []int) bool { return slices.IsSorted(list) }

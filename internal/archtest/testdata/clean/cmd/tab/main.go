@@ -1,6 +1,0 @@
-// Command tab shows a page.
-package main
-
-import _ "net/http"
-
-func main() {}

@@ -1,7 +1,0 @@
-package browsertest
-
-import (
-	_ "os/exec"
-
-	_ "github.com/sequitur-kv/sequitur/internal/archtest/testdata/clean/netsim/picture"
-)

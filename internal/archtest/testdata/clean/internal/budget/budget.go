@@ -1,2 +1,0 @@
-// Package budget imports nothing.
-package budget

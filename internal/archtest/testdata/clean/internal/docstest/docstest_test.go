@@ -1,2 +1,0 @@
-// Package docstest runs commands.
-package docstest

@@ -1,2 +1,0 @@
-// Package door opens.
-package door

@@ -1,2 +1,0 @@
-// Package earlier has what was.
-package earlier

@@ -1,2 +1,0 @@
-// Package held keeps things.
-package held

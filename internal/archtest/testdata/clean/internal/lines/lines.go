@@ -1,2 +1,0 @@
-// Package lines reads text.
-package lines

@@ -1,2 +1,0 @@
-// Package peers imports nothing.
-package peers

@@ -1,2 +1,0 @@
-// Package recording writes down what happens to a machine.
-package recording

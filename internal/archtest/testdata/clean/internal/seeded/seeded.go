@@ -1,2 +1,0 @@
-// Package seeded is for tests.
-package seeded

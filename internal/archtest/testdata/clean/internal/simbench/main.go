@@ -1,6 +1,0 @@
-// Command simbench uses all of the standard library.
-package main
-
-import _ "os/exec"
-
-func main() {}

@@ -1,2 +1,0 @@
-// Package spool writes lines.
-package spool

@@ -1,2 +1,0 @@
-// Package version imports nothing.
-package version

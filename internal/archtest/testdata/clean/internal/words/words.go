@@ -1,2 +1,0 @@
-// Package words writes English.
-package words

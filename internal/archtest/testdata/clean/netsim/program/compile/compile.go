@@ -1,4 +1,0 @@
-// Package compile runs the go command.
-package compile
-
-import _ "os/exec"

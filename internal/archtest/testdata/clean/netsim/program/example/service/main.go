@@ -1,6 +1,0 @@
-// Command service is an ordinary program.
-package main
-
-import _ "net/http"
-
-func main() {}

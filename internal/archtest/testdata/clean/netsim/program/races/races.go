@@ -1,2 +1,0 @@
-// Package races may import nothing of the module.
-package races

@@ -1,4 +1,0 @@
-// Package sim is linked into programs.
-package sim
-
-import _ "fmt"

@@ -1,7 +1,0 @@
-// Package web judges services.
-package web
-
-import (
-	_ "github.com/sequitur-kv/sequitur/internal/archtest/testdata/clean/netsim/lab"
-	_ "github.com/sequitur-kv/sequitur/internal/archtest/testdata/clean/netsim/program"
-)
