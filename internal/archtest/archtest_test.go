@@ -57,11 +57,11 @@ func wide(t *testing.T, tree *tree, wanted func(string) bool) (found []string) {
 		t.Fatal(err)
 	}
 	for _, c := range all {
-		for _, e := range c.errs {
+		for _, e := range c.Errors {
 			if strings.Contains(e.Msg, "math.MaxInt (") { // it is that of this processor here
 				continue
 			}
-			found = append(found, fmt.Sprintf("%s: %s", c.fset.Position(e.Pos), e.Msg))
+			found = append(found, fmt.Sprintf("%s: %s", c.Fset.Position(e.Pos), e.Msg))
 		}
 	}
 	return found

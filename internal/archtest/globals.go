@@ -58,7 +58,7 @@ func (w *walker) isSentinel(s *ast.ValueSpec) bool {
 
 // isPlainConstant accepts constants of predeclared types, which have no methods.
 func (w *walker) isPlainConstant(expr ast.Expr) bool {
-	value := w.info.Types[expr]
+	value := w.Info.Types[expr]
 	if value.Value == nil {
 		return false
 	}
@@ -81,7 +81,7 @@ func (w *walker) calls(call *ast.CallExpr, path, name string) bool {
 	if !ok {
 		return false
 	}
-	object := w.info.Uses[selector.Sel]
+	object := w.Info.Uses[selector.Sel]
 	return object != nil && object.Pkg() != nil && object.Pkg().Path() == path && object.Name() == name
 }
 
@@ -91,13 +91,13 @@ func (w *walker) isAssertion(s *ast.ValueSpec) bool {
 	if s.Type == nil || len(s.Names) != 1 || s.Names[0].Name != "_" || len(s.Values) != 1 {
 		return false
 	}
-	if !types.IsInterface(w.info.TypeOf(s.Type)) {
+	if !types.IsInterface(w.Info.TypeOf(s.Type)) {
 		return false
 	}
 	quiet := true
 	ast.Inspect(s.Values[0], func(n ast.Node) bool {
 		if call, ok := n.(*ast.CallExpr); ok {
-			fun := w.info.Types[call.Fun]
+			fun := w.Info.Types[call.Fun]
 			quiet = quiet && (fun.IsType() || fun.IsBuiltin())
 		}
 		return true

@@ -3,13 +3,16 @@
 package archtest
 
 import (
+	"context"
 	"fmt"
-	"go/ast"
 	"go/parser"
 	"go/token"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/gosource"
 )
 
 // A tree is a directory of packages that the law applies to.
@@ -22,14 +25,14 @@ type tree struct {
 }
 
 // A graph holds packages and all that they import, keyed by import path.
-type graph map[string]*listed
+type graph map[string]*gosource.Package
 
 // A member is one package of the tree, its files read whatever their build
 // constraints say.
 type member struct {
 	path    string // import path
 	dir     string
-	skipped []string // names of files that the zero build leaves out
+	skipped []string // names of files that the first build leaves out
 	files   []source
 }
 
@@ -45,16 +48,19 @@ type spec struct {
 	line int
 }
 
-// builds are those whose import graphs must obey. A package whose files all
-// carry a build tag is seen only if a build sets the tag.
-var builds = []build{{}, {platform: "js"}, {platform: "wasip1"}, {tags: "docker,planted"}}
+// builds are those whose import graphs must obey, the host without tags first. A package whose
+// files all carry a build tag is seen only if a build sets the tag.
+var builds = []struct {
+	env  []string
+	tags string
+}{{}, {env: []string{"GOOS=js", "GOARCH=wasm"}}, {env: []string{"GOOS=wasip1", "GOARCH=wasm"}}, {tags: "docker,planted"}}
 
 // load reads the packages below dir, whose import path is path.
 func load(dir, path string) (*tree, error) {
 	t := &tree{dir: dir, path: path}
 	known := map[string]bool{}
-	for _, b := range builds {
-		list, err := goList(dir, b, "./...")
+	for i, b := range builds {
+		list, err := gosource.List(context.Background(), dir, b.env, "-tags="+b.tags, "./...")
 		if err != nil {
 			return nil, err
 		}
@@ -65,8 +71,8 @@ func load(dir, path string) (*tree, error) {
 				continue
 			}
 			known[p.ImportPath] = true
-			m := &member{path: p.ImportPath, dir: p.Dir, skipped: p.skipped()}
-			if b != (build{}) {
+			m := &member{path: p.ImportPath, dir: p.Dir, skipped: slices.Concat(p.IgnoredGoFiles, p.CgoFiles, p.SFiles, p.CFiles, p.SysoFiles)}
+			if i > 0 {
 				m.skipped = append(m.skipped, p.GoFiles...)
 			}
 			if err := m.parse(); err != nil {
@@ -90,23 +96,24 @@ func (m *member) parse() error {
 		if err != nil {
 			return fmt.Errorf("archtest: %w", err)
 		}
-		m.files = append(m.files, source{
-			name:    name,
-			test:    strings.HasSuffix(name, "_test.go"),
-			imports: specs(fset, file),
-		})
+		one := source{name: name, test: strings.HasSuffix(name, "_test.go")}
+		for _, s := range file.Imports {
+			path, _ := strconv.Unquote(s.Path.Value) // the parser has refused what is no string
+			one.imports = append(one.imports, spec{path, fset.Position(s.Pos()).Line})
+		}
+		m.files = append(m.files, one)
 	}
 	return nil
 }
 
-func specs(fset *token.FileSet, file *ast.File) []spec {
-	var list []spec
-	for _, s := range file.Imports {
-		path, err := strconv.Unquote(s.Path.Value)
-		if err != nil {
-			path = s.Path.Value // the parser has refused it already
-		}
-		list = append(list, spec{path, fset.Position(s.Pos()).Line})
+// typeCheck checks packages of the tree for a processor, without their tests.
+func (t *tree) typeCheck(processor string, members []*member) ([]*gosource.Checked, error) {
+	var paths []string
+	for _, m := range members {
+		paths = append(paths, m.path)
 	}
-	return list
+	if paths == nil {
+		return nil, nil
+	}
+	return gosource.Check(context.Background(), t.dir, processor, paths...)
 }

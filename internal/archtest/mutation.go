@@ -26,7 +26,7 @@ func (w *walker) mutations(node ast.Node) {
 			w.mutation(n.X)
 		}
 	case *ast.SliceExpr:
-		if _, ok := underlying(w.info.TypeOf(n.X)).(*types.Array); ok {
+		if _, ok := underlying(w.Info.TypeOf(n.X)).(*types.Array); ok {
 			w.mutation(n.X)
 		}
 	case *ast.SelectorExpr:
@@ -43,7 +43,7 @@ func (w *walker) mutations(node ast.Node) {
 // takesAddress reports whether a method with a pointer receiver is selected
 // from a value, which passes the address of the value.
 func (w *walker) takesAddress(n *ast.SelectorExpr) bool {
-	selection := w.info.Selections[n]
+	selection := w.Info.Selections[n]
 	if selection == nil || selection.Kind() != types.MethodVal {
 		return false
 	}
@@ -63,7 +63,7 @@ func (w *walker) writesArgument(n *ast.CallExpr) bool {
 	if !ok || len(n.Args) == 0 {
 		return false
 	}
-	builtin, ok := w.info.Uses[id].(*types.Builtin)
+	builtin, ok := w.Info.Uses[id].(*types.Builtin)
 	if !ok {
 		return false
 	}
@@ -118,7 +118,7 @@ func (w *walker) packageVar(expr ast.Expr) *types.Var {
 	default:
 		return nil
 	}
-	v, ok := w.info.Uses[id].(*types.Var)
+	v, ok := w.Info.Uses[id].(*types.Var)
 	if !ok || v.IsField() || v.Pkg() == nil || v.Parent() != v.Pkg().Scope() {
 		return nil
 	}

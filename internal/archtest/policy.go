@@ -5,11 +5,11 @@
 //
 // # Reading order
 //
-//	policy.go             the law, as data; the other files only apply it
-//	check.go, finding.go  applying the law to a tree; a breach
-//	load.go, golist.go    reading a tree; typecheck.go adds the types
-//	imports.go            who may import whom
-//	purity.go             what pure code may not contain: typeset.go, address.go, globals.go, mutation.go
+//	policy.go   the law, as data; the other files only apply it
+//	check.go    applying the law to a tree; a breach
+//	load.go     reading a tree
+//	imports.go  who may import whom
+//	purity.go   what pure code may not contain: typeset.go, address.go, globals.go, mutation.go
 //
 // It has a build constraint because it runs the go command, which WebAssembly
 // cannot.
@@ -202,7 +202,7 @@ var table = []row{
 	},
 	{
 		packages: "./cmd/simulate/...",
-		allow:    append([]string{"./checker", "./internal/earlier", "./internal/kvsim", "./internal/lines", "./internal/recording", "./internal/version", "./internal/words", "./core/...", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
+		allow:    append([]string{"./checker", "./internal/earlier", "./internal/gosource", "./internal/kvsim", "./internal/lines", "./internal/recording", "./internal/version", "./internal/words", "./core/...", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
 		never:    portable,
 	},
 	{packages: "./cmd/tab/store", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
@@ -254,7 +254,8 @@ var table = []row{
 		packages:  "./internal/browsertest",
 		testAllow: []string{"./netsim", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./client/..."},
 	},
-	{packages: "./internal/archtest"},
+	{packages: "./internal/archtest", allow: []string{"./internal/gosource"}},
+	{packages: "./internal/gosource"},
 	{packages: "./internal/seeded", allow: []string{"pgregory.net/rapid"}},
 }
 

@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/gosource"
 )
 
 // checkPurity judges the code of the pure packages, tests excluded.
@@ -26,12 +28,12 @@ func (t *tree) checkPurity(r *report) error {
 		return err
 	}
 	for _, c := range all {
-		for _, e := range c.errs {
-			at := c.fset.Position(e.Pos)
+		for _, e := range c.Errors {
+			at := c.Fset.Position(e.Pos)
 			r.add(at.Filename, at.Line, "load", "the guard cannot check this: %s", e.Msg)
 		}
-		for _, file := range c.files {
-			w := walker{report: r, checked: c}
+		for _, file := range c.Files {
+			w := walker{report: r, Checked: c}
 			ast.Inspect(file, w.visit)
 			w.globals(file)
 		}
@@ -52,11 +54,11 @@ func checkSkipped(r *report, m *member) {
 
 // checkDefs finds variables of a forbidden type that no type expression
 // names: those that := or range declare.
-func checkDefs(r *report, c *checked) {
-	for id, object := range c.info.Defs {
+func checkDefs(r *report, c *gosource.Checked) {
+	for id, object := range c.Info.Defs {
 		if v, ok := object.(*types.Var); ok {
 			if rule, why := forbiddenType(v.Type()); rule != "" {
-				at := c.fset.Position(id.Pos())
+				at := c.Fset.Position(id.Pos())
 				r.add(at.Filename, at.Line, rule, "%s", why)
 			}
 		}
@@ -66,11 +68,11 @@ func checkDefs(r *report, c *checked) {
 // A walker judges one file, node by node.
 type walker struct {
 	report *report
-	*checked
+	*gosource.Checked
 }
 
 func (w *walker) add(pos token.Pos, rule, format string, args ...any) {
-	at := w.fset.Position(pos)
+	at := w.Fset.Position(pos)
 	w.report.add(at.Filename, at.Line, rule, format, args...)
 }
 
@@ -101,7 +103,7 @@ func (w *walker) visit(node ast.Node) bool {
 }
 
 func (w *walker) expr(expr ast.Expr) {
-	value, ok := w.info.Types[expr]
+	value, ok := w.Info.Types[expr]
 	if !ok {
 		return
 	}
@@ -118,7 +120,7 @@ func (w *walker) unary(n *ast.UnaryExpr) {
 }
 
 func (w *walker) ranges(n *ast.RangeStmt) {
-	t := w.info.TypeOf(n.X)
+	t := w.Info.TypeOf(n.X)
 	if anyTerm(t, isMap) {
 		w.add(n.Pos(), "maprange", "range over a map visits it in random order; keep a sorted slice beside the map")
 	}
@@ -128,7 +130,7 @@ func (w *walker) ranges(n *ast.RangeStmt) {
 }
 
 func (w *walker) ident(id *ast.Ident) {
-	switch object := w.info.Uses[id].(type) {
+	switch object := w.Info.Uses[id].(type) {
 	case nil:
 	case *types.Builtin:
 		switch object.Name() {

@@ -1,31 +1,17 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"go/ast"
-	"go/importer"
-	"go/parser"
-	"go/token"
-	"go/types"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
-)
 
-// folder is a package as the go command lists it.
-type folder struct {
-	ImportPath, Dir, Export            string
-	GoFiles, TestGoFiles, XTestGoFiles []string
-	TestImports, XTestImports          []string
-	Module                             *struct{ Path string }
-}
+	"github.com/sequitur-kv/sequitur/internal/gosource"
+)
 
 // suite is the tests of a package.
 type suite struct {
@@ -42,25 +28,21 @@ type changed struct {
 
 // plant puts mutants into all packages at and below a folder of the module at root.
 func plant(ctx context.Context, root, below string) (*changed, error) {
-	packages, err := list(ctx, root, "./"+below+"/...")
+	packages, err := gosource.Check(ctx, root, runtime.GOARCH, "./"+below+"/...")
 	if err != nil {
-		return nil, err
-	}
-	exports := make(map[string]string)
-	for _, p := range packages {
-		exports[p.ImportPath] = p.Export
+		return nil, fmt.Errorf("mutants: %w", err)
 	}
 	c := &changed{files: make(map[string]string)}
 	for _, p := range packages {
-		at, err := filepath.Rel(root, p.Dir)
-		if at = filepath.ToSlash(at); err != nil || p.Module == nil || at != below && !strings.HasPrefix(at, below+"/") {
-			continue
+		if len(p.Errors) > 0 {
+			return nil, fmt.Errorf("mutants: %w", p.Errors[0])
 		}
+		at := filepath.ToSlash(strings.TrimPrefix(p.Dir, root+string(filepath.Separator)))
 		if len(p.TestGoFiles)+len(p.XTestGoFiles) > 0 {
 			draws := slices.Contains(append(p.TestImports, p.XTestImports...), "pgregory.net/rapid")
 			c.suites = append(c.suites, suite{folder: at, draws: draws})
 		}
-		if err := c.plantPackage(at, p, exports); err != nil {
+		if err := c.plantPackage(at, p); err != nil {
 			return nil, err
 		}
 	}
@@ -70,50 +52,15 @@ func plant(ctx context.Context, root, below string) (*changed, error) {
 	return c, nil
 }
 
-// list asks the go command for packages and all that they need.
-func list(ctx context.Context, root, pattern string) (packages []folder, err error) {
-	command := exec.CommandContext(ctx, "go", "list", "-deps", "-export", "-json=ImportPath,Dir,Export,GoFiles,TestGoFiles,XTestGoFiles,TestImports,XTestImports,Module", pattern)
-	command.Dir, command.Stderr = root, os.Stderr
-	output, err := command.Output()
-	if err != nil {
-		return nil, fmt.Errorf("mutants: go list: %w", err)
-	}
-	for d := json.NewDecoder(bytes.NewReader(output)); ; {
-		var p folder
-		if err := d.Decode(&p); errors.Is(err, io.EOF) {
-			return packages, nil
-		} else if err != nil {
-			return nil, err
-		}
-		packages = append(packages, p)
-	}
-}
-
-func (c *changed) plantPackage(at string, p folder, exports map[string]string) error {
-	set := token.NewFileSet()
-	var files []*ast.File
-	texts := make(map[*ast.File]string)
-	for _, name := range p.GoFiles {
-		text, err := os.ReadFile(filepath.Join(p.Dir, name))
+func (c *changed) plantPackage(at string, p *gosource.Checked) error {
+	for _, file := range p.Files {
+		name := p.Fset.Position(file.Package).Filename
+		text, err := os.ReadFile(name)
 		if err != nil {
 			return err
 		}
-		file, err := parser.ParseFile(set, filepath.Join(p.Dir, name), text, parser.SkipObjectResolution)
-		if err != nil {
-			return err
-		}
-		files = append(files, file)
-		texts[file] = string(text)
-	}
-	info := &types.Info{Types: make(map[ast.Expr]types.TypeAndValue), Uses: make(map[*ast.Ident]types.Object)}
-	config := types.Config{Importer: importer.ForCompiler(set, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })}
-	if _, err := config.Check(p.ImportPath, set, files, info); err != nil {
-		return fmt.Errorf("mutants: %w", err)
-	}
-	for _, file := range files {
-		name := set.Position(file.Package).Filename
 		one := &changer{
-			set: set, info: info, path: at + "/" + filepath.Base(name), text: texts[file], first: len(c.mutants) + 1, seen: make(map[string]int),
+			set: p.Fset, info: p.Info, path: at + "/" + filepath.Base(name), text: string(text), first: len(c.mutants) + 1, seen: make(map[string]int),
 		}
 		for _, d := range file.Decls {
 			if f, ok := d.(*ast.FuncDecl); ok && f.Body != nil && !judges(f) {
