@@ -318,7 +318,8 @@ var _ = conditionsRules.define(rule{
 			at := electorate{owners, s.life}
 			if _, known := v.had[at]; owners != 0 && !known {
 				put(&v.had, at, s.synced.Clone())
-				if s.adopted.Epoch > 1 {
+				all := s.adopted.Assignments // founders that are the only owners ever need not ask, in whatever epoch they wake up
+				if len(all)+1 != int(s.adopted.NextReplica) || slices.ContainsFunc(all, func(a view.Assignment) bool { return a.Born > 1 }) {
 					put(&v.since, at, r.world.Now())
 				}
 			}

@@ -192,7 +192,10 @@ var _ = requestsRules.define(rule{
 		if !ok || way.sent < max(ofProcess[reconfigured](s).at, s.waits.backAt(&s.settings)) { // it has been looked at anew since
 			return nil
 		}
-		ends := reply.Status.Tells()
+		if reply.Status == wire.StatusUncovered { // the forward is over: a second copy of it may still be answered
+			put(&ofProcess[uncovered](s).forwards, reply.Counter, true)
+		}
+		ends := reply.Status.Tells() && !ofProcess[uncovered](s).forwards[reply.Counter]
 		if way.op == wire.OpList {
 			ends = ends && len(reply.Value) > 0 || reply.Status == wire.StatusMoved && r.received.Epoch > s.adopted.Epoch
 		}
@@ -203,6 +206,9 @@ var _ = requestsRules.define(rule{
 		return fmt.Errorf("%s gets the answer \"%s\" to a %s, and lets its client wait", r.names[s.index], reply.Status, way.op)
 	},
 })
+
+// uncovered are the forwards of a process that a replica could not answer, by their counters.
+type uncovered struct{ forwards map[uint64]bool }
 
 // waitsFor tells whether a request waits for nothing but its answer.
 func (s *server) waitsFor(id core.RequestID) bool {

@@ -370,7 +370,8 @@ var _ = sessionsRules.define(rule{
 	says: "No write of a retired replica id is called unconfirmed: all owners have it.",
 	check: func(r *run, o *observation) error {
 		c, of := o.server.adopted, r.shadow.replica(o.response.Dot.Replica)
-		if o.response.Status != wire.StatusUnconfirmed || c == nil || of == nil || c.HasEnded(of.life) {
+		if o.response.Status != wire.StatusUnconfirmed || c == nil || of == nil || c.HasEnded(of.life) ||
+			r.plan[o.number].If != always && r.fates[o.number].forwarded { // its node cannot know which owner has made it
 			return nil
 		}
 		if id := o.response.Dot.Replica; id >= c.NextReplica || c.Assignment(id) != nil {

@@ -173,6 +173,8 @@ func (r *run) mayRefuse(number int32, status wire.Status) bool {
 	f, plan := &r.fates[number], &r.plan[number]
 	c := r.shadow.newest
 	switch status {
+	case wire.StatusOverloaded: // calls that a fault has made wait may fill the queue for as long as they wait
+		return r.disturbed(f.invoked - netsim.Time(r.servers[f.server].settings.DependencyWait))
 	case wire.StatusForming, wire.StatusRefused: // it is being deleted
 		member := c.MemberOf(f.life)
 		return member < 0 || c.Members[member].Leaving
