@@ -352,3 +352,8 @@ func (s *server) listingWaits(after core.Position, question *wire.Listing, part 
 			holdsAs(s.machine.Configuration(), s.life, shard.SlotOf(key), view.Serving)
 	})
 }
+
+// onDisk tells whether a server's disk has a write, whether the process knows that or not.
+func (s *server) onDisk(slot shard.Slot, dot causal.Dot) bool {
+	return s.ledger.coveredAt(core.Position(s.run.world.Durable(s.id()))).At(slot).Covers(dot)
+}

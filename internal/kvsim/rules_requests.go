@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -103,22 +102,6 @@ var _ = requestsRules.define(rule{
 		return nil
 	},
 })
-
-// patience is how long a request may wait at a node: for an owner to take it, for what it depends on, and for the answer. A
-// change waits to be decided, and then for the rest of it. False: there is no bound, as for a reshard, which copies for as long
-// as that takes.
-func patience(c *core.Config, op core.Op) (time.Duration, bool) {
-	switch {
-	case op == wire.OpReshard:
-		return 0, false
-	case op.Administers():
-		return c.AdministrationWait + c.ReshardPatience + c.HeartbeatInterval/2, true // it looks for what is over so often
-	case op == wire.OpList: // the last part is asked for by then
-		return pagePatience.Duration() + c.DependencyWait + 2*c.ForwardTimeout, true
-	default:
-		return c.DependencyWait + 2*c.ForwardTimeout, true
-	}
-}
 
 var _ = requestsRules.define(rule{
 	name: "shard.is_down_when_it_says_so", spec: 2, at: atReply,

@@ -360,11 +360,6 @@ var _ = sessionsRules.define(rule{
 	},
 })
 
-// onDisk tells whether a server's disk has a write, whether the process knows that or not.
-func (s *server) onDisk(slot shard.Slot, dot causal.Dot) bool {
-	return s.ledger.coveredAt(core.Position(s.run.world.Durable(s.id()))).At(slot).Covers(dot)
-}
-
 var _ = sessionsRules.define(rule{
 	name: "write.is_confirmed_when_all_have_it", spec: 7, scenario: "crowded", at: atReply,
 	says: "No write of a retired replica id is called unconfirmed: all owners have it.",

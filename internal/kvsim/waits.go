@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -72,5 +73,21 @@ func (s *server) judgeWaits() {
 		if f := &s.run.fates[request.number]; f.replies == 0 && !f.forwarded && !f.hungUp {
 			s.run.judge(atWait, observation{server: s, number: request.number})
 		}
+	}
+}
+
+// patience is how long a request may wait at a node: for an owner to take it, for what it depends on, and for the answer. A
+// change waits to be decided, and then for the rest of it. False: there is no bound, as for a reshard, which copies for as long
+// as that takes.
+func patience(c *core.Config, op core.Op) (time.Duration, bool) {
+	switch {
+	case op == wire.OpReshard:
+		return 0, false
+	case op.Administers():
+		return c.AdministrationWait + c.ReshardPatience + c.HeartbeatInterval/2, true // it looks for what is over so often
+	case op == wire.OpList: // the last part is asked for by then
+		return pagePatience.Duration() + c.DependencyWait + 2*c.ForwardTimeout, true
+	default:
+		return c.DependencyWait + 2*c.ForwardTimeout, true
 	}
 }
