@@ -54,7 +54,9 @@ func (m *Machine) isLate(c *call) bool {
 // sendBack has the member that forwarded a call ask again, here or elsewhere, if its client still waits.
 func (m *Machine) sendBack(c *call) {
 	if from := m.configuration.MemberOf(c.life); from >= 0 {
-		m.sendNotice(from, m.peers[from].stampAt(m.mono), false) // so that it knows better
+		// The member corrects its estimate by this notice, but only if the notice bears its own time: else ask for that.
+		p := &m.peers[from]
+		m.sendNotice(from, p.stampAt(m.mono), !p.clockKnown)
 	}
 	m.answer(c, result{status: wire.StatusMoved})
 }

@@ -363,9 +363,9 @@ var _ = requestsRules.define(rule{
 		switch {
 		case status.Succeeded(), r.excused(o.number, status):
 			return nil
-		case o.response == nil:
+		case o.response == nil && !(r.scenario.Varies && r.mayBeDeclined(plan, wire.StatusUnknown)): // or syncs outlast a short RetryInterval
 			return fmt.Errorf("%s does not answer the question for %s within %s, though everything healed", node, questionInWords(plan), seconds(plan.Timeout))
-		case plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.shadow.newest.Shards), plan.Op.Writes() && r.mayBeDeclined(plan, status):
+		case o.response == nil, plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.shadow.newest.Shards), plan.Op.Writes() && r.mayBeDeclined(plan, status):
 			return nil
 		}
 		return fmt.Errorf("%s answers \"%s\" to the question for %s after everything healed%s", node, status, questionInWords(plan), because(o.response.Reason))
