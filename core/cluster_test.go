@@ -258,6 +258,9 @@ func (c *cluster) encode(s *core.Send) []byte {
 	if f, ok := m.Body.(*wire.Forward); ok && f.Sent != 0 {
 		f.Shard = 0 // the receiver works it out from the key
 	}
+	if r, ok := m.Body.(*wire.Reply); ok && r.Expires != 0 {
+		r.Count = uint64(r.Expires) // where 0.3.0 has it
+	}
 	if other, err := wire.Decode(disguised); err != nil || !bytes.Equal(wire.AppendFor(nil, other, release.Current), wire.AppendFor(nil, m, release.Current)) {
 		c.t.Fatalf("in disguise %+v says something else: %v", m.Body, err)
 	}

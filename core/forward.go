@@ -276,7 +276,10 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	default:
 		r := result{
 			status: reply.Status, value: reply.Value, context: reply.Context, merged: true, clock: reply.Clock,
-			dot: reply.Dot, count: reply.Count, reason: reply.Reason, have: reply.Have, expires: reply.Expires,
+			dot: reply.Dot, reason: reply.Reason, have: reply.Have, expires: reply.Expires,
+		}
+		if r.status == wire.StatusAnswered {
+			r.count = reply.Count
 		}
 		if r.isWrite() && !c.when.Asked { // a conditional one may have gone on to the leaseholder
 			c.writer = m.lifeOf(from) // its replica id may have retired by now

@@ -201,7 +201,7 @@ func (b *oldReply) append(buf []byte) []byte {
 func readOldReply(r *codec.Reader) *Reply {
 	b := new(Reply)
 	if b.readResult(r); b.Status != StatusAnswered {
-		b.Count, b.Expires = 0, hlc.Time(b.Count)
+		b.Expires = hlc.Time(b.Count) // Count keeps it, for programs that were written against 0.3.0
 	} else if b.Reason != "" {
 		b.Reason, b.Have = "", []byte(b.Reason)
 	}

@@ -30,7 +30,7 @@ func TestReleasedBytes(t *testing.T) {
 		{&wire.Forward{Counter: 5, Op: wire.OpList, Shard: 2, Value: wire.AppendListing(nil, &wire.Listing{Epoch: 1, Limit: 7})}, "0805000004000501000007000200000000", "110500000e000501000007000200000000000000"},
 		{&wire.Forward{Counter: 5, Op: wire.OpPut, Key: "k", Value: []byte("1"), Sent: wire.StampAt(6), TTL: 60}, "080500000f016b01318680808008000000003c", "1105000002016b0131000000000086808080083c00"},
 		{&wire.Forward{Counter: 5, Op: wire.OpDelete, Key: "k", If: wire.Condition{Asked: true, Not: true}, Client: 4}, "0805000010016b000000000000030100000000000000000400", "1105000003016b00000000000000000101000000000000000004"},
-		{&wire.Reply{Counter: 5, Status: wire.StatusFound, Value: []byte("1"), Context: none, Expires: 77}, "09050101310000000000004d00", "12050101310000000000000000004d"},
+		{&wire.Reply{Counter: 5, Status: wire.StatusFound, Value: []byte("1"), Context: none, Count: 77, Expires: 77}, "09050101310000000000004d00", "12050101310000000000004d00004d"},
 		{&wire.Reply{Counter: 5, Status: wire.StatusAnswered, Context: none, Count: 12, Have: []byte{0}}, "090506000000000000000c0100", "120506000000000000000c00010000"},
 		{&wire.Reply{Counter: 5, Status: wire.StatusRefused, Context: none, Reason: "no"}, "09050f0000000000000000026e6f", "12050f0000000000000000026e6f0000"},
 		{&wire.Holdings{Promise: 9, Ready: true, Asked: true}, "080000000408686f6c64696e67730800090100010000000000000000", "130009010001000000"},

@@ -190,7 +190,7 @@ type Reply struct {
 	Context causal.Packed // of the request and the version read or written; without what had retired at its epoch
 	Clock   hlc.Time      // of that version
 	Dot     causal.Dot
-	Count   uint64   // OpKeyCount
+	Count   uint64   // OpKeyCount; in the form of 0.3.0 also Expires
 	Reason  string   // StatusAnswered has none
 	Have    []byte   // OpList: the vector that the keys are at least of, as causal.AppendVector has it
 	Expires hlc.Time // of the version; zero if it does not expire

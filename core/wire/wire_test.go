@@ -153,7 +153,8 @@ func bodies() []func(t *rapid.T) wire.Body {
 			if text := rapid.String().Draw(t, "reason"); b.Status == wire.StatusAnswered {
 				b.Have, b.Count = []byte(text), number(t)
 			} else {
-				b.Reason, b.Expires = text, hlc.Time(number(t))
+				b.Reason, b.Count = text, number(t)
+				b.Expires = hlc.Time(b.Count) // the form of 0.3.0 has one place for both
 			}
 			return b
 		},
