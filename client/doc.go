@@ -30,12 +30,12 @@
 //
 // # Reading order
 //
-//	store.go, errors.go   Store, and what its errors say
-//	keys.go, update.go    reads and writes of a key; conditional writes
-//	list.go, batch.go     pages of keys; many keys at once
-//	call.go, ask.go       a call over several rounds, and one request: what is safe to repeat
-//	nodes.go, look.go     which node to ask; how nodes are learned
-//	session.go, brand.go  the tokens of a session; which store a token belongs to
-//	pass.go               sessions between services, and in cookies
-//	watch.go, stream.go   subscribers to changes; the event stream
+//	store.go, errors.go   Config and New; Error and its codes
+//	keys.go, update.go    Get, Put, Delete and options (TTL, OnMajority, Repeatable); IfAbsent, IfMatch, Update's retries
+//	list.go, batch.go     Keys, Entries, Snapshot and the tag of a value; PutAll and GetAll
+//	call.go, ask.go       retries, a second node for a slow read, waiting out an Unknown write; one HTTP request
+//	nodes.go, look.go     which node is asked first, its patience, the until= of a write; how members are learned
+//	session.go, brand.go  the tokens of a session; dropping the tokens of another store
+//	pass.go               Handler, Transport, CookieHandler: sessions between services, and in cookies
+//	watch.go, stream.go   Watch, its Age, and going on at another node; parsing the event stream, and its silence
 package client

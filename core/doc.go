@@ -26,32 +26,33 @@
 // Four shared parts hold what all others need: env, journal, place and contents. The parts that act, like lease or
 // copier, each keep their own state, and see only what Machine.reset hands to them. Machine routes calls and messages.
 //
-//	api.go, inspect.go           all that goes in and comes out; what a shell may look at between two steps
-//	machine.go, tick.go          the parts and Step; what a node does by itself
-//	env.go, journal.go           the process and the current input; the records of a step
-//	place.go, peer.go            the configuration in force; what is known of another member
-//	contents.go                  what a node holds, and what it may say that it holds
-//	serve.go, call.go            a request, from the client to the answer. execute refuses values at the memory limit
-//	waiting.go                   calls that wait. wake (serve.go) runs a waiting GET, called by stream.go and install.go
-//	forward.go, dedup.go         a request that another node has to answer; how it runs at most once
-//	confirm.go                   answers that wait for replicas (w=)
-//	conditional.go, lease.go     writes that depend on the value of their key; the lease, as its voters see it
-//	leaseholder.go, handover.go  the owner that decides, and how the lease goes to the next one
-//	listing.go, changes.go       pages of keys, and changes for subscribers. When slots move, list answers "moved" to a
-//	                             question of another epoch, and reroute (adopt.go) ends the questions that wait
-//	receive.go, stream.go        messages, heartbeats and notices; writes for other replicas
-//	transfer.go, install.go      copies for replicas that lack writes, or whole slots
-//	expire.go                    keys that expire
-//	collect.go, holdings.go      how tombstones are dropped; what members tell each other for that
-//	clocks.go                    by which time a node goes when clocks differ
-//	forming.go, join.go          how a node founds a store, joins one, or starts over
-//	contacts.go                  how a node that was away, deleted, or given the wrong disk hears of that
-//	configlog.go, adopt.go       the log of who belongs to the store; the one place where a configuration comes into force
-//	administration.go, leaver.go requests to change members and shards; a reshard that stalls; members that leave
-//	catchup.go, stopping.go      a node that comes back and gets ready; a node that ends
-//	pause.go, readonly.go        a node that was paused; a full or hanging disk, and full memory
-//	record.go, imports.go        what is durable, and how it is read back; backups, and how they are imported
-//	probe.go, check.go           the situations that a machine reports; derived state, worked out anew and compared
+//	api.go, inspect.go            Config and Limits, Input and Output, Request and Response; getters, Figures, WaitsFor
+//	machine.go, tick.go           the parts and Step; timers, heartbeats sent, silent members, a disk that was rolled back
+//	env.go, journal.go            the process and the current input; the records of a step, and their schema
+//	place.go, peer.go             the configuration in force and the own slots; what is known of another member
+//	contents.go                   what a node holds, and the durable part that it may claim to hold
+//	serve.go                      a request: tokens, route, dependencies, the new version, no value at the memory limit.
+//	                              wake runs a waiting GET once its write has come
+//	call.go, waiting.go           the answer and its token, time-outs, too many waiting calls; where calls are stored
+//	forward.go, dedup.go          forwards to an owner, retries, proxied reads, "outcome unknown"; at most one execution
+//	pause.go                      a forwarded write that is late, or that its client gave up, is not made; a paused node
+//	confirm.go                    answers that wait for replicas (w=majority, w=all)
+//	conditional.go, lease.go      whether the condition of a write holds; who is leaseholder, and how an owner votes
+//	leaseholder.go, handover.go   winning and renewing the lease, counting votes; passing it to the next owner
+//	listing.go, changes.go        one shard's keys for a page, "moved" after a reshard; its changes for subscribers
+//	receive.go, stream.go         messages by kind, heartbeats received, notices; replication in batches, gaps, their order
+//	transfer.go, install.go       asking for a copy and answering a pull; installing it, full copies and their pace
+//	expire.go                     when a key with a ttl becomes a tombstone
+//	collect.go, holdings.go       the watermark that drops tombstones (--keep-deletions); what members report for it
+//	clocks.go                     a wrong or skewed wall clock: by which time a node goes, and the warning
+//	forming.go, join.go           founding a store, why a node does not serve; joining, being deleted, starting a new life
+//	contacts.go                   how a node that was away, deleted, or given the disk of another store hears of that
+//	configlog.go, adopt.go        running Raft, proposals, compaction; a new configuration takes effect, and reroutes calls
+//	administration.go, leaver.go  requests on members and shards, rollback of a stalled reshard; expelling a leaver
+//	catchup.go, stopping.go       when a restarted node takes writes and is ready; when a stopping one may end (MayEnd)
+//	readonly.go                   a full or hanging disk, or full memory: writes are forwarded or refused
+//	record.go, imports.go         the kinds of records, and the checks at a restart; the keys of a backup, and their import
+//	probe.go, check.go            the names of rare situations; Check works derived state out anew and compares
 //
 // Packages view, consensus, store and forming stand alone: who owns what, Raft, what a node holds, how a store begins.
 // testdata has the protocol by example: scripts that script_test.go plays. Its first comment lists what a script can say.

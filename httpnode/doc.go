@@ -1,6 +1,6 @@
 // Package httpnode is the shell that makes a core.Machine a node on a network: HTTP for clients and
-// peers, clocks, one timer, and a log that says what is durable. It decides nothing about data; what
-// a request means is settled by the machine, and this package turns the answer into JSON.
+// peers, clocks, one timer, and a log that says what is durable. The machine decides about data. This package
+// checks a request's form, limits and deadline, and turns the answer into JSON.
 //
 // One machine per node, stepped under a mutex by whoever brings an input: request handlers, peer
 // handlers, the timer and the log. That is measurably faster than a hop to an owner goroutine.
@@ -9,43 +9,45 @@
 //
 // The node and its machine:
 //
-//	config.go, address.go    what a node is started with
-//	node.go, server.go       a node from its start to its end; errors.go has the errors of Run
-//	stopping.go, ready.go    an orderly stop; /readyz and the other probes
-//	engine.go, machine.go    the loop that steps the machine (feed); call.go is a request that waits for it
-//	log.go                   what a log on disk has to do; package disk is one
-//	space.go, memory.go      a full disk; the memory limit (judge), which the machine enforces
-//	peers.go                 messages to and from other nodes, which package internal/peers carries
-//	recorder.go              recordings of all inputs of the machine
+//	config.go, address.go  Config, its defaults and checks; what a valid host:port is, where a node listens by default
+//	node.go, server.go     New, Run (errors.go) and the heap ballast; the http.Server: time-outs, HTTP/2, draining
+//	stopping.go, ready.go  an orderly stop (--stop-after, --stop-within); /healthz, /readyz and /startupz
+//	engine.go, machine.go  stepping the machine (feed), holding output until it is durable, halting on a panic or a
+//	                       failed write; call.go is a request that waits for the machine
+//	log.go                 the interface of a log on disk (package disk), and the log of --in-memory
+//	space.go, memory.go    when the disk counts as full, and as free again; when memory does (--max-memory)
+//	peers.go               the route of peer messages, which package internal/peers carries
+//	recorder.go            when a recording begins and ends (--record, --record-again)
 //
 // A request:
 //
-//	guard.go                 the limit of connections (descriptors_unix.go, descriptors_other.go)
-//	doors.go                 who gets in, as package internal/door decides
-//	track.go, requestid.go   the id of a request, and its line in the log
-//	router.go                every route, with the right that a client needs for it
-//	body.go, scanner.go      reading a body, and its JSON; quote.go has the strings
-//	keys.go, terms.go        a request on a key; its parameters: a new one is a row of meanings
-//	conditional.go           If-Match, If-None-Match and ETag
-//	cookies.go               a session in cookies; package internal/jar has their names and limits
-//	reply.go, code.go        how an answer is written; the code of an error
-//	api.go                   the text of a refusal, by status (refuse)
+//	guard.go                "too many connections" (descriptors_unix.go, descriptors_other.go); JSON for malformed HTTP
+//	doors.go                applies internal/door to a request: --open-paths, a secret in a cookie, what is audited
+//	track.go, requestid.go  a request's line in the log, its refusal while the node drains; the header with its id
+//	router.go               every route, with the right that a client needs for it; 404, 405 and OPTIONS
+//	body.go, scanner.go     a body, its limits and causal-metadata; strict JSON: nesting, duplicate names (quote.go)
+//	keys.go                 GET, PUT and DELETE of a key: the limits of key and value, the JSON of the answer
+//	terms.go                w=, ttl= and until=, whose deadline is checked here; refused parameters such as nx and ex
+//	conditional.go          If-Match, If-None-Match and ETag; 304 and 412
+//	cookies.go              a session in cookies; package internal/jar has their names and limits
+//	reply.go, code.go       how an answer is written, with Retry-After and no caching; the code of an error
+//	api.go                  the HTTP status and text for each refusal of the machine (refuse)
 //
 // A text that names a cause comes from the machine, as core.Response.Reason. A handler words what is
 // wrong with its own request. Pages of keys, and the event stream:
 //
-//	listing.go, lister.go    a page of keys, joined from the shards; entry.go is one key on it
-//	watching.go, stream.go   a subscriber to changes, and its events: it resumes by its Last-Event-ID
-//	hub.go, topic.go         the changes of the store, kept once for all subscribers of a node
-//	follower.go              how the hub asks the shards for changes, and asks anew when a slot has moved
+//	listing.go, lister.go  a page of keys: its parameters and next link; fetching it from the shards (entry.go: a key)
+//	stream.go              writes the event stream: its parameters, headers, the text of events and keep-alives
+//	watching.go            what one subscriber is told: resuming at Last-Event-ID, catching up, when its stream ends
+//	hub.go, topic.go       recent changes, kept once for all subscribers of a node; whom a change wakes, by prefix
+//	follower.go            how the hub asks the shards for changes, and asks anew when a slot has moved
 //
 // Administration, and what operators see:
 //
-//	shards.go, membership.go  the routes of members and shards; how a change of them is answered
-//	backup.go                a backup, in the format of package backup
-//	snapshot.go, figures.go  the figures of a node; status.go and metrics.go serve them
-//	frontpage.go             the page that a browser gets
-//
-// A new route has its row in routes, in the API test (internal/apitest) and in docs/api.md. A request
-// about the node itself, not about the store, is also named by apart in track.go.
+//	shards.go, membership.go  the routes of view, shards and reshard; the answer to a declined or unfinished change
+//	backup.go                 the route that sends a backup, one at a time, in the format of package backup
+//	figures.go, snapshot.go   counters and histograms of requests; all figures of a node at one moment
+//	metrics.go, status.go     the names of /metrics; /sequitur/status, and the list of nodes for clients
+//	frontpage.go              who gets the node's page (--no-page). The page itself is in frontpage/: page.html, node.js
+//	                          (status, members), keys.js (keys), follow.js (changes), ask.js (requests)
 package httpnode

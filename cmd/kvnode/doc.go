@@ -2,21 +2,20 @@
 //
 // # Reading order
 //
-//	main.go, root.go            exit codes and commands; version.go prints the release
-//	settings.go                 the table of settings: a new setting is one row there
-//	source.go, size.go          how a flag or a variable is read; units of bytes
-//	node.go                     a single node, from its start to the signal that stops it
-//	storage.go, memory.go       its data directory; the memory limit of its container
-//	logging.go, debug.go        its log; its profiles
-//	doors.go, makedoors.go      the files of a closed store, and the command that makes them; client.go adds a client
-//	local.go, localdoors.go     --local: a store in one process, and its doors
+//	main.go, root.go            exit codes; the commands and their help; version.go prints the release
+//	settings.go                 every flag and variable of a node: a new setting is one row there
+//	source.go, size.go          a flag beats a variable, quotes are dropped, values are parsed; units such as MiB
+//	node.go                     a single node, from its start to SIGTERM or SIGINT; a second signal ends it at once
+//	storage.go, memory.go       the default --data-dir; the memory limit of the container (cgroup), and of Go's collector
+//	logging.go, debug.go        --log-format, --log-level, SIGHUP and SIGPIPE are ignored; pprof at --debug-address
+//	doors.go, makedoors.go      the files in --doors; kvnode doors makes and renews them; client.go is kvnode client
+//	local.go, localdoors.go     --local: a store in one process, and what it prints; --local with --doors
 //	processes.go                --local with disks: a process for each node (wake_unix.go, wake_other.go)
-//	demo.go, tour.go, stops.go  the demo: its store, how it asks, what it asks
-//	visitor.go                  how the commands below get into a node
-//	status.go, table.go         kvnode status, and its table; healthcheck.go asks one node
-//	backup.go, restore.go       a shard in a file; progress.go draws the bar
-//	alone.go                    one backup to a file at a time (lock_unix.go, lock_other.go)
-//	export.go, import.go        keys as JSON lines; endpoint.go asks the store, objects.go splits the input
-//
-// What a node does is in package httpnode, and what a store is in package core.
+//	demo.go, tour.go, stops.go  kvnode demo: its store and ports; how it asks and prints; the steps that it shows
+//	visitor.go                  how the commands below get into a node: TLS, the secret, advice after a denial
+//	status.go, table.go         kvnode status: asking all members; its table. healthcheck.go is kvnode healthcheck
+//	backup.go, restore.go       kvnode backup, which verifies its file; kvnode restore; progress.go draws the bar
+//	alone.go                    the lock that allows one backup to a file at a time (lock_unix.go, lock_other.go)
+//	export.go, import.go        kvnode export, and continuing one; kvnode import (objects.go splits its input into JSON
+//	                            objects); endpoint.go sends the requests of both, and retries them
 package main

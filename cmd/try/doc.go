@@ -6,20 +6,20 @@
 //
 // # Reading order
 //
-//	main.go, trial.go          flags and exit codes; the steps of one trial
-//	programs.go, machines.go   finding and compiling the programs; their machines
-//	curl.go, shell.go          requests that the user gives; har.go and openapi.go read them from files
-//	source.go                  requests that the routes in the source suggest
-//	survey.go, scout.go        what the service answers: each request is tried in a world without faults
-//	forms.go, made.go          how a request carries a value; requests about a thing that another one made
-//	meaning.go                 what each request turned out to be, in words
-//	faults.go                  the kinds of faults, and the runs under each
-//	report.go, progress.go     what is printed
-//	testfile.go                --write-test
+//	main.go, trial.go         flags and exit codes; the steps of one trial
+//	programs.go, machines.go  finding the main packages; compiling them, and naming their machines
+//	curl.go, shell.go         --request and --requests; shell quoting. har.go and openapi.go read those formats
+//	source.go                 requests that the routes in the source suggest
+//	survey.go, scout.go       which requests write, read and delete; the fault-free world that tries them, and finds the port
+//	forms.go, made.go         where a request carries a value; requests about a thing that another one made
+//	meaning.go                what each request turned out to be, in words
+//	faults.go                 the kinds of faults and their order, the runs under each, shrinking a failure
+//	report.go, progress.go    the verdict, --json and the command that repeats a failure; the progress line
+//	testfile.go               --write-test
 //
 // The files of "try test":
 //
-//	tests.go, testsince.go     flags, and the search; the tests that have changed since a commit
-//	testreport.go              what is printed
-//	testagain.go, testkept.go  one run again; failures that are kept as a test
+//	tests.go, testsince.go     flags, the search and its exit code; the tests that have changed since a commit
+//	testreport.go              what is printed: who was late, and how often the test fails
+//	testagain.go, testkept.go  the flag and command that repeat one run; failures that are kept as a test
 package main

@@ -75,8 +75,8 @@
 //
 // # Reading order
 //
-//	consensus.go, timer.go  a Log and its doors; when it acts by itself
-//	members.go, deaths.go   who votes; lives that are over
+//	consensus.go, timer.go  Log: Propose, Ready, Compact; election time-outs, heartbeats, a leader that steps down
+//	members.go, deaths.go   adding, promoting and removing voters; buried lives, and deciding with half of the voters
 //	message.go, judge.go    messages as bytes; which of them the library may see
 //	storage.go, again.go    what is on record, and the check of that. logger.go drops the log of the library
 package consensus

@@ -6,11 +6,11 @@
 //
 // # Reading order
 //
-//	log.go, group.go          Log: appends, and one sync for the records of many steps
-//	directory.go              the data directory: its marker, its format, and when it is refused
+//	log.go, group.go          Log: Open, Restore, the default of --min-free, one sync for many appends; their batch
+//	directory.go              the data directory: its lock, marker and format, when it is refused, setting damage aside
 //	watermark.go              what is known to be durable, so that a lost end of the log is noticed
-//	pebble.go, filesystem.go  Pebble, and the file system below it: errors, locks, a full disk
-//	chores.go                 what Pebble does in the background, and what happens when that fails
+//	pebble.go, filesystem.go  Pebble's options, and its errors in words; failed writes and syncs of its log and manifest
+//	chores.go                 failed or slow flushes and compactions: no space or an exceeded quota counts as a full disk
 //	snapshot.go, fill.go      reading all records for a backup; filling a directory for a restore
 package disk
 

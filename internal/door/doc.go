@@ -3,11 +3,11 @@
 //
 // # Reading order
 //
-//	config.go                the files that close a node
-//	door.go                  Door: reads the files again each second, if they have changed (Watch, look)
-//	conn.go, server.go       a connection with or without TLS; TLS for clients
-//	peers.go, secret.go      the proof between peers; how a secret becomes one
-//	clients.go, admit.go     the list of clients and their rights; the answer to a request
-//	audit.go                 the audit log
-//	authority.go, expiry.go  making certificates; warnings before one ends
+//	config.go                the files that close a node, and settings that contradict each other
+//	door.go                  Door: reloads changed certificates, secrets and clients each second (Watch, look)
+//	conn.go, server.go       telling TLS from plain HTTP on one port; the handshake, for clients or peers
+//	peers.go, secret.go      which peer is admitted, dialling one, why it refuses; the key pair made of a secret
+//	clients.go, admit.go     the list of clients, rights and prefixes; 401 or 403, and ending a stream that lost its right
+//	audit.go                 writing the audit log, and reopening it after rotation
+//	authority.go, expiry.go  making and renewing certificates; warnings before one expires
 package door

@@ -7,30 +7,27 @@
 //	server, err := program.New(wasm)
 //	plan := lab.Plan[program.Message]{Nodes: lab.Nodes("s", 3, server.Boot), …}
 //
-// A program is compiled to WebAssembly, with a few lines of the standard library replaced
-// (package compile), and wazero runs it. All that it learns of the outside goes through
-// calls.go, and comes from the world: time, randomness, the order of its goroutines,
-// connections, files. So the same seed is the same run, and the faults of netsim, its
-// capsules, its shrinker and its stories work as for any node.
+// A program is compiled to WebAssembly, with a few lines of the standard library replaced (package compile), and
+// wazero runs it. All that it learns of the outside goes through calls.go, and comes from the world: time,
+// randomness, the order of its goroutines, connections, files. So the same seed is the same run, and the faults of
+// netsim, its capsules, its shrinker and its stories work as for any node.
 //
 // # A node is a machine
 //
-// Node has a network (stack.go), a disk (disk.go) and a process (process.go). A fault
-// that crashes it is a loss of power. A process that ends by itself leaves its machine
-// on: its connections are closed, and what it wrote is there for the next one, see
-// Program.Restart.
+// Node has a network (stack.go), a disk (disk.go) and a process (process.go). A fault that crashes it is a loss of
+// power. A process that ends by itself leaves its machine on: its connections are closed, and what it wrote is there
+// for the next one, see Program.Restart.
 //
 // A process runs while its node handles an event, until all of its goroutines wait, and
 // takes no time for that but what its calls cost. In between it stands still.
 //
 // # Network
 //
-// The nodes have the addresses 10.0.0.1, 10.0.0.2 and so on, and their names are in
-// /etc/hosts. Segments of a connection are messages of the world, so they may get lost,
-// come twice and out of order; what programs read is whole (conn.go). A partition is
-// silence until somebody's patience ends, and so is a loss of power; then the machine
-// that is back resets what it does not know. Datagrams of UDP are messages, too. Unix sockets
-// stay inside of the process.
+// The nodes have the addresses 10.0.0.1, 10.0.0.2 and so on, and their names are in /etc/hosts. Segments of a
+// connection are messages of the world, so they may get lost, come twice and out of order; what programs read is
+// whole (conn.go). A partition is silence until somebody's patience ends, and so is a loss of power; then the machine
+// that is back resets what it does not know. Datagrams of UDP are messages, too. Unix sockets stay inside of the
+// process.
 //
 // State machines and the clients of a lab.Plan need no TCP: they send a Message with a
 // request, and get one with the answer (request.go).
@@ -48,30 +45,32 @@
 //
 // # Limits
 //
-// Goroutines switch where they wait or call, and between the statements of the module that is
-// built (points.go). A loop elsewhere that never calls anything ends the run after some seconds
-// (fuel.go). There is no cgo, no other process to start, and no user. A process has up to 1 GiB
-// of memory.
+// Goroutines switch where they wait or call, and between the statements of the module that is built (points.go). A
+// loop elsewhere that never calls anything ends the run after some seconds (fuel.go). There is no cgo, no other
+// process to start, and no user. A process has up to 1 GiB of memory.
 //
 // # Reading order
 //
-//	program.go, node.go          a compiled program; a machine that runs it
-//	message.go, request.go       what travels between nodes; a request of a client without TCP
-//	process.go, module.go        one run of a program; its compiled code (split.go, fuel.go rewrite that)
-//	memory.go                    the memory of a process (memory_mapped.go, memory_copied.go)
-//	calls.go, errno.go           all system calls, and their errors
-//	calls_fd.go, descriptor.go   calls on descriptors; poll.go waits for them, output.go takes what is printed
-//	stack.go, conn.go            ports and TCP; segment.go is what travels, datagram.go is UDP
-//	calls_file.go, file.go       calls on files; an open file
-//	directory.go, attributes.go  listing a directory; owners and modes
+//	program.go, node.go          Program and its options; a machine: boot, exit status, restart, the failure of a run
+//	message.go, request.go       what travels between nodes; an HTTP request of a client without TCP
+//	process.go, module.go        one run of a program: its clock, randomness and the cost of calls; wazero's compiled code
+//	fuel.go                      rewrites the code: ends endless loops, and works around wazero's miscompiled a&b > 0
+//	memory.go, split.go          a process's memory (memory_mapped.go, memory_copied.go); its initial data
+//	calls.go, errno.go           the table of system calls, those for arguments, time and sockets; error numbers, no texts
+//	calls_fd.go, descriptor.go   read, write and close; /dev/null and /dev/urandom
+//	poll.go, output.go           waiting for descriptors and timers; standard output and error, and their last lines
+//	stack.go, conn.go            listen, dial, ports; TCP: retransmission, time-outs, resets. segment.go is what
+//	                             travels; datagram.go is UDP, and answers DNS
+//	calls_file.go, file.go       open, stat, rename, fsync; an open file, paths and symbolic links, a write to a full disk
+//	directory.go, attributes.go  the order in which a directory is listed; chmod and chown
 //	lock.go, map.go              flock and fcntl; mmap
-//	disk.go, record.go           the file system of a machine, and its records in the log of the node
-//	promise.go, loss.go          what a power loss leaves (remains), and the story of what it took
-//	given.go, files.go, tree.go  files that a machine has from the start
+//	disk.go, record.go           the file system as processes see it; its records in the log of the node
+//	promise.go, loss.go          what a sync makes durable and a power loss leaves (remains); damaged pages, and the story
+//	given.go, files.go, tree.go  the default environment and /etc/hosts; Program.Files; a host folder on the disk
 //	points.go, path.go           interrupts between statements (reach); the way of a process through its source
-//	races.go                     -race
+//	races.go                     -race: hands a process's accesses to package races
 //	deed.go, condition.go        for stories: what a process did to files; why it does not answer
-//	inside.go, goroutines.go     for inspect: files and goroutines of a machine that stands still
+//	inside.go, goroutines.go     for inspect: the files, and the stacks of goroutines, of a machine that stands still
 //
 // It has a build constraint because it maps memory, which WebAssembly cannot.
 package program

@@ -9,14 +9,13 @@
 //
 // # Reading order
 //
-//	program.go, root.go        Program, exit codes, and the flags that all commands share
-//	run.go, sweep.go, hunt.go  one seed; many seeds; fresh seeds of all systems
-//	merge.go                   the results of several sweeps as one
+//	program.go, root.go        Program and exit codes; the flags that all commands share
+//	run.go, sweep.go, hunt.go  one seed and its trace; many seeds (--seeds, --part); fresh seeds of all systems
+//	merge.go                   the JSON of a sweep; merge, which adds such results up and finds missing parts
 //	replay.go, shrink.go       a capsule again; a capsule made small
 //	explain.go, inspect.go     its story and its picture; what is inside at one moment
-//	explore.go                 every order
-//	capsule.go                 where capsules are written
-//	report.go, progress.go     what is printed
+//	explore.go, capsule.go     every order; where the capsules of failures are written, and their names
+//	report.go, progress.go     the report of a run or sweep, the command to reproduce it; the progress line
 package command
 
 import (

@@ -8,12 +8,14 @@
 //
 // # Reading order
 //
-//	compile.go, build.go      Program and Tests; go build, which builds a package as for Linux if it has to
-//	overlay.go, change.go     the overlay; the replaced lines, each of which must be found exactly once
-//	linux.go, borrow.go       the names that package syscall has on Linux
-//	gomod.go, module.go       the modules of a build, and the copies of those that are changed
-//	port.go, helped.go        modules that know no WebAssembly; what some of them lack
-//	points.go                 a call before each statement, where a goroutine can be interrupted
+//	compile.go, build.go      Program and Tests; go build, again as for Linux if it fails, and why it failed in words
+//	change.go                 each replaced line of the standard library: Linux's error texts, socket options, syncs,
+//	                          scheduling. The code that these lines call is in std/
+//	overlay.go                applies the changes, each exactly once, to the installed Go, and caches the overlay
+//	linux.go, borrow.go       which names of Linux a package lacks; their generated constants and failing functions
+//	gomod.go, module.go       go.mod, vendor and the user's added files; the copies of modules that are changed
+//	port.go, helped.go        a package gets its Linux files, without assembly; patches for SQLite, bbolt, Pebble (modules/)
+//	points.go                 inserts a call before each statement, where a goroutine can be interrupted
 //	race.go, racecompiler.go  -race, and a compiler that allows it for WebAssembly
 //
 // It has a build constraint because it runs the go command, which WebAssembly cannot.

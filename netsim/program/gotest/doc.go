@@ -11,13 +11,11 @@
 //
 // # Reading order
 //
-//	list.go             the packages, and what is known of them before they are built
-//	suite.go            a built package, and a run of some of its tests
-//	words.go            what a test binary prints, taken apart
-//	search.go           which goroutines are held back, and where
-//	least.go            the shortest delay that is enough
-//	order.go, dates.go  tests that fail after other tests; tests that fail at some time of day
-//	blame.go            the goroutine that was late, and the place that did not wait for it
+//	list.go, suite.go    the packages of a pattern; building one, a run of its tests, and whether two runs fail alike
+//	words.go             parses what a test binary prints: which test failed, and its message
+//	search.go, least.go  which goroutines are held back, and where; the shortest delay that is enough
+//	order.go, dates.go   tests that fail after other tests (-shuffle); tests that fail at some date or time of day
+//	blame.go             the goroutine that was late, and the place that did not wait for it
 //
 // It has a build constraint because it runs WebAssembly, and the go command.
 package gotest
