@@ -41,16 +41,16 @@ func (m *Machine) endCatchUp() {
 	}
 	for i := range m.sources {
 		p := &m.peers[m.sources[i].member]
-		told := p.have
+		peerHas := p.have
 		switch {
 		case !m.detector.Up(m.sources[i].member):
 			continue
 		case p.hasFreshHoldings():
-			told = p.holdings.Have
+			peerHas = p.holdings.Have
 		case p.release != release.V010:
 			return
 		}
-		if _, _, lacks := m.missingOf(told); lacks || told == nil {
+		if _, _, lacks := m.missingOf(peerHas); lacks || peerHas == nil {
 			return
 		}
 	}

@@ -122,8 +122,8 @@ func (c *clocks) noticesDue() (due, doubtful bool) {
 
 // reportOwn tells the operator, once, that the clock of this node is wrong.
 func (c *clocks) reportOwn() {
-	told := c.reported
-	if c.reported = c.isWrong(); !c.reported || told {
+	wasReported := c.reported
+	if c.reported = c.isWrong(); !c.reported || wasReported {
 		return
 	}
 	off, which := time.Duration(c.local-c.agreed)*time.Millisecond, "ahead of"
@@ -163,8 +163,8 @@ func (c *clocks) observe(v *store.Version) {
 // reportLead tells the operator, once, that writes have come that are far ahead of the clock here.
 func (c *clocks) reportLead() {
 	lead := c.lead()
-	if told := c.leadReported; lead < farAhead || told {
-		c.leadReported = told && lead >= farAhead/2
+	if wasReported := c.leadReported; lead < farAhead || wasReported {
+		c.leadReported = wasReported && lead >= farAhead/2
 		return
 	}
 	c.leadReported = true

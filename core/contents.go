@@ -59,9 +59,9 @@ func (co *contents) lastWrite() uint64 {
 }
 
 // missingOf finds a write that others hold, in slots that this node keeps, and that is not here.
-func (co *contents) missingOf(told causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
-	for i := range told {
-		theirs := &told[i]
+func (co *contents) missingOf(othersHave causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
+	for i := range othersHave {
+		theirs := &othersHave[i]
 		for j := range co.store.Have() {
 			ours := &co.store.Have()[j]
 			if ours.Vector.CoversAll(theirs.Vector) { // nearly always

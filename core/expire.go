@@ -78,7 +78,7 @@ func (m *Machine) expiryIsKnown(c *call) bool {
 	waits := false
 	for _, i := range m.others {
 		p := &m.peers[i]
-		if p.toldWithin(m.mono, m.config.SuspectAfter) {
+		if p.sentHoldingsWithin(m.mono, m.config.SuspectAfter) {
 			continue
 		}
 		if m.detector.Up(i) && !p.askedWithin(m.mono, m.config.RetryInterval) {

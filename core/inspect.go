@@ -171,8 +171,8 @@ func (m *Machine) Silent(member int) time.Duration { return m.silence(member) }
 func (m *Machine) Unconfirmed(member int) uint64 {
 	for i := range m.recipients {
 		if a := &m.recipients[i]; a.member == member {
-			told := m.peers[member].have.Least(&a.slots)
-			return m.written - min(m.written, told.Get(m.replica))
+			peerHas := m.peers[member].have.Least(&a.slots)
+			return m.written - min(m.written, peerHas.Get(m.replica))
 		}
 	}
 	return 0

@@ -24,7 +24,7 @@ func (c *copier) receiveState(from int, epoch uint64, s *wire.State) {
 		t.asked, t.due = maxAsked, c.mono // what it told before it restarted is no part of this copy: another one begins
 		return
 	case s.First:
-		if told := s.To.Slots(); !told.Contains(&t.slots) {
+		if sourceSlots := s.To.Slots(); !sourceSlots.Contains(&t.slots) {
 			c.probe(ProbeSlotSet) // it says nothing about some of the slots, which may not count as copied
 			return
 		}

@@ -201,7 +201,7 @@ func (l *lister) lacksKeys(c *call) bool {
 	for i := range l.sources {
 		s := &l.sources[i]
 		p := &l.peers[s.member]
-		if told := p.have.Slots(); !told.Contains(&s.serves) {
+		if peerSlots := p.have.Slots(); !peerSlots.Contains(&s.serves) {
 			return true
 		}
 		l.missed.Epoch = max(l.missed.Epoch, p.epoch)

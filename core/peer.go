@@ -71,7 +71,7 @@ func (p *peer) hasWatermark(t hlc.Time) bool {
 	return p.holdings != nil && p.holdings.Watermark.Clock >= t
 }
 
-func (p *peer) toldWithin(now, d time.Duration) bool {
+func (p *peer) sentHoldingsWithin(now, d time.Duration) bool {
 	return p.holdingsAt != 0 && now-p.holdingsAt < d
 }
 

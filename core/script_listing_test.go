@@ -67,8 +67,8 @@ func (s *script) cmdChanges(d directive) {
 	c := s.nodes[d.word(0)].machine.Configuration()
 	l := wire.Listing{Epoch: c.Epoch, Keys: s.keysOf(d), Values: true, Since: &wire.Since{Wait: d.has("wait")}}
 	if part := d.option("behind"); part != "" {
-		told, _ := wire.ReadPart(s.replies[s.ids[part]].Value)
-		l.After = told.Up
+		decoded, _ := wire.ReadPart(s.replies[s.ids[part]].Value)
+		l.After = decoded.Up
 	}
 	var known causal.Context
 	for _, label := range strings.Split(d.option("since"), ",") {

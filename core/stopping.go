@@ -167,12 +167,12 @@ func (m *Machine) notTaken(slots *shard.Set, have causal.Vector) shard.Set {
 		if !m.available(s.member) {
 			continue
 		}
-		told := m.peers[s.member].coverage()
-		for j := range told {
-			common := told[j].Slots.Intersect(&left)
+		peerHas := m.peers[s.member].coverage()
+		for j := range peerHas {
+			common := peerHas[j].Slots.Intersect(&left)
 			common = common.Intersect(&s.serves)
 			if slot, ok := common.First(); ok {
-				if _, lacks := m.configuration.Missing(slot, told[j].Vector, have); !lacks {
+				if _, lacks := m.configuration.Missing(slot, peerHas[j].Vector, have); !lacks {
 					left = left.Minus(&common)
 				}
 			}

@@ -100,9 +100,9 @@ func (m *Machine) heartbeat() *wire.Heartbeat {
 
 // rolledBack tells whether a coverage proves that this node has forgotten writes of its own; if so,
 // it stops serving.
-func (m *Machine) rolledBack(told causal.Coverage) bool {
-	for i := range told {
-		if m.lostOwnWrite(causal.Dot{Replica: m.replica, Seq: told[i].Vector.Get(m.replica)}) {
+func (m *Machine) rolledBack(peerHas causal.Coverage) bool {
+	for i := range peerHas {
+		if m.lostOwnWrite(causal.Dot{Replica: m.replica, Seq: peerHas[i].Vector.Get(m.replica)}) {
 			return true
 		}
 	}

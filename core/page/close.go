@@ -32,7 +32,7 @@ func (p *Page) begin() {
 	p.complete, p.places = true, make(map[string]int)
 	for i := range p.Sources {
 		s := &p.Sources[i]
-		s.part.Last, s.told, s.asks = true, true, true
+		s.part.Last, s.hasVector, s.asks = true, true, true
 		s.have, s.expired = p.query.Since.Vector.Clone(), p.query.Since.Expired
 	}
 	p.tokens, p.asked = string(p.token()), p.seen.Vector.Clone()
@@ -50,7 +50,7 @@ func (p *Page) since(s *Source) *wire.Since {
 // Forgotten says that a shard does not tell what has changed since it has told something: some of that is forgotten, or it takes too long.
 func (p *Page) Forgotten(s *Source) {
 	p.Skip(s)
-	s.told = false
+	s.hasVector = false
 }
 
 // Skip goes on without what a shard does not tell now, while the others have nothing that follows it. It is for those who ask for changes.
@@ -102,7 +102,7 @@ func (p *Page) ask() (waits bool) {
 		s := &p.Sources[i]
 		switch {
 		case !p.isBehind(s):
-		case !s.told:
+		case !s.hasVector:
 			p.torn = true
 		default:
 			s.asks, s.after, waits = true, "", true

@@ -21,12 +21,12 @@ type Source struct {
 	after   string
 	changed []wire.Entry
 
-	begun   bool          // something has come
-	told    bool          // it tells what its parts are of; earlier releases do not
-	have    causal.Vector // all keys that it has told are of this, or later,
-	expired hlc.Time      // and no key among them had expired by then
-	next    causal.Vector // the same, once all that has changed is told
-	until   hlc.Time
+	begun     bool          // something has come
+	hasVector bool          // it tells what its parts are of; earlier releases do not
+	have      causal.Vector // all keys that it has told are of this, or later,
+	expired   hlc.Time      // and no key among them had expired by then
+	next      causal.Vector // the same, once all that has changed is told
+	until     hlc.Time
 }
 
 // Lacks tells whether another part of the shard has to come before the page goes on.
@@ -51,9 +51,9 @@ func (s *Source) Take(part, have []byte, now hlc.Time) error {
 		return nil
 	}
 	if !s.begun {
-		s.have, s.expired, s.told, s.begun = of, now, len(have) > 0, true
+		s.have, s.expired, s.hasVector, s.begun = of, now, len(have) > 0, true
 	} else { // of another owner, perhaps
-		s.have, s.expired, s.told = s.have.Meet(of), min(s.expired, now), s.told && len(have) > 0
+		s.have, s.expired, s.hasVector = s.have.Meet(of), min(s.expired, now), s.hasVector && len(have) > 0
 	}
 	s.part = p
 	s.entry, s.has = s.part.Next()

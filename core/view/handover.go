@@ -44,7 +44,7 @@ func (c *Configuration) Redundant(leaver LifeID, absent []LifeID) bool {
 	if !c.ServedWithout(leaver, absent) {
 		return false
 	}
-	told := c.reported(leaver)
+	leaverReport := c.reported(leaver)
 	for _, left := range c.AssignmentsOf(leaver) {
 		if left.Stage != Closed || !left.Fixed || c.leaverSilent(left) {
 			return false
@@ -55,7 +55,7 @@ func (c *Configuration) Redundant(leaver LifeID, absent []LifeID) bool {
 			if !heir.ready() || common.IsEmpty() || slices.Contains(absent, heir.Life) {
 				continue
 			}
-			if have := c.have(heir.Life); !c.inherits(heir, have) || !c.holdsOpen(have, told.Have, common) {
+			if have := c.have(heir.Life); !c.inherits(heir, have) || !c.holdsOpen(have, leaverReport.Have, common) {
 				return false
 			}
 		}
@@ -79,8 +79,8 @@ func (c *Configuration) ServedWithout(leaver LifeID, absent []LifeID) bool {
 
 // holdsOpen tells whether have covers in some slots what was told of replica ids of which it is not known yet what counts:
 // who told it may be the only one to know of a write of the dead.
-func (c *Configuration) holdsOpen(have, told causal.Coverage, slots shard.Set) bool {
-	for _, p := range told {
+func (c *Configuration) holdsOpen(have, leaverHas causal.Coverage, slots shard.Set) bool {
+	for _, p := range leaverHas {
 		part := p.Slots.Intersect(&slots)
 		for _, dot := range p.Vector {
 			if a := c.find(dot.Replica); a != nil && a.Stage == Closed && !a.Fixed && !covered(have, part.Intersect(&a.Slots), dot) {
