@@ -31,20 +31,37 @@ type sweepJSON struct {
 	Events          uint64            `json:"events"`
 	SeedsPerSecond  float64           `json:"seeds_per_second"`
 	EventsPerSecond float64           `json:"events_per_second"`
-	Probes          map[string]uint64 `json:"probes"`   // occurrences; promised ones even if zero
-	Reached         map[string]uint64 `json:"reached"`  // the same by seeds
-	Failures        []failureJSON     `json:"failures"` // violated and undecided seeds
-	Missing         []string          `json:"missing"`  // ranges between First and Last that nobody ran
+	Probes          map[string]uint64 `json:"probes"`          // occurrences; promised ones even if zero
+	Reached         map[string]uint64 `json:"reached"`         // the same by seeds
+	Failures        []failureJSON     `json:"failures"`        // violated and undecided seeds
+	Missing         []string          `json:"missing"`         // ranges that nobody ran
+	Whole           *seedRange        `json:"whole,omitempty"` // that --part has divided; releases before 0.4.0 do not say
 }
 
-func newSweepJSON(c *common, s *lab.Swept, elapsed time.Duration) sweepJSON {
+type seedRange struct {
+	First uint64 `json:"first"`
+	Last  uint64 `json:"last"`
+}
+
+// missingEnds lists the seeds of the whole range that come before First and after Last.
+func (s *sweepJSON) missingEnds() (before, after []string) {
+	if s.Whole != nil && s.Whole.First < s.First {
+		before = []string{fmt.Sprintf("%d..%d", s.Whole.First, s.First-1)}
+	}
+	if s.Whole != nil && s.Whole.Last > s.Last {
+		after = []string{fmt.Sprintf("%d..%d", s.Last+1, s.Whole.Last)}
+	}
+	return before, after
+}
+
+func newSweepJSON(c *common, s *lab.Swept, whole *seedRange, elapsed time.Duration) sweepJSON {
 	seconds := max(elapsed.Seconds(), 1e-9)
 	j := sweepJSON{
 		Scenario: s.Scenario, First: s.First, Last: s.Last, Verdict: s.Verdict().String(),
 		Seeds: s.Seeds, Passed: s.Passed, Failed: s.Failed, Undecided: s.Undecided, Events: s.Events,
 		SeedsPerSecond: float64(s.Seeds) / seconds, EventsPerSecond: float64(s.Events) / seconds,
 		Probes: make(map[string]uint64), Reached: make(map[string]uint64),
-		Failures: make([]failureJSON, 0, len(s.Failures)), Missing: []string{},
+		Failures: make([]failureJSON, 0, len(s.Failures)), Missing: []string{}, Whole: whole,
 	}
 	for _, name := range s.Unreached {
 		j.Probes[name], j.Reached[name] = 0, 0
@@ -152,12 +169,19 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 		whole.SeedsPerSecond += p.SeedsPerSecond
 		whole.EventsPerSecond += p.EventsPerSecond
 		whole.Failures = append(whole.Failures, p.Failures...)
-		whole.Missing = append(whole.Missing, p.Missing...)
+		ends := slices.Concat(p.missingEnds()) // an earlier merge lacked these; other results may have them
+		whole.Missing = append(whole.Missing, slices.DeleteFunc(p.Missing, func(m string) bool { return slices.Contains(ends, m) })...)
+		if p.Whole != nil {
+			known := cmp.Or(whole.Whole, p.Whole)
+			whole.Whole = &seedRange{min(known.First, p.Whole.First), max(known.Last, p.Whole.Last)}
+		}
 		for name, count := range p.Probes {
 			whole.Probes[name] += count
 			whole.Reached[name] += p.Reached[name]
 		}
 	}
+	before, after := whole.missingEnds()
+	whole.Missing = append(slices.Insert(whole.Missing, 0, before...), after...)
 	whole.Verdict = whole.decide(c).String()
 	return whole, nil
 }

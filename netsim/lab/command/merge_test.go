@@ -88,6 +88,37 @@ func TestPartsAreTheWhole(t *testing.T) {
 	}
 }
 
+func TestMissingEnds(t *testing.T) {
+	files := parts(t, false, 3)
+	write := func(text string) string {
+		file := filepath.Join(t.TempDir(), "result.json")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return file
+	}
+	middle, _ := run(t, false, "merge", "--json", files[1])
+	// Releases before 0.4.0 do not name the whole range.
+	earlier, _ := run(t, false, "sweep", "--seeds", "1..34", "--json", "--capsules", "")
+	for _, c := range []struct {
+		files []string
+		code  int
+		says  string
+	}{
+		{files[:2], ExitUndecided, "missing      68..100\n"},
+		{files[1:], ExitUndecided, "missing      1..34\n"},
+		{files[1:2], ExitUndecided, "missing      1..34 and 68..100\n"},
+		{[]string{files[0], write(middle), files[2]}, 0, "no violation"},
+		{[]string{write(earlier)}, 0, "no violation"},
+		{[]string{write(earlier), files[1]}, ExitUndecided, "missing      68..100\n"},
+		{[]string{write(earlier), files[1], files[2]}, 0, "no violation"},
+	} {
+		if said, code := run(t, false, append([]string{"merge"}, c.files...)...); code != c.code || !strings.Contains(said, c.says) {
+			t.Errorf("%v: exit code %d, want %d and %q\n%s", c.files, code, c.code, c.says, said)
+		}
+	}
+}
+
 func TestPartsThatAreNone(t *testing.T) {
 	for _, args := range [][]string{
 		{"--part", "0/2"}, {"--seeds", "1..9", "--part", "2/2"}, {"--seeds", "1..9", "--part", "x"}, {"--seeds", "1..2", "--part", "0/3"},

@@ -65,12 +65,12 @@ func (c *common) describeRun(b *strings.Builder, r *lab.Result) {
 }
 
 // reportSweep prints what a sweep came to; the error carries the exit code.
-func (c *common) reportSweep(system lab.System, s *lab.Swept, figures Figures, elapsed time.Duration) error {
+func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, figures Figures, elapsed time.Duration) error {
 	if err := c.record(system, s.Failures); err != nil {
 		return err
 	}
 	if c.json {
-		return finish(s.Verdict(), writeJSON(c.stdout, newSweepJSON(c, s, elapsed)))
+		return finish(s.Verdict(), writeJSON(c.stdout, newSweepJSON(c, s, whole, elapsed)))
 	}
 	var b strings.Builder
 	seconds := max(elapsed.Seconds(), 1e-9)

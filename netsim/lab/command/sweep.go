@@ -38,10 +38,12 @@ tried and whether it held. Ctrl-C ends it early with the verdict so far.
 					return err
 				}
 			}
+			var whole *seedRange
 			if part != "" {
 				if seeds == "" {
 					return errors.New("--part is a part of --seeds; name the whole range, the same for all parts")
 				}
+				whole = &seedRange{first, last}
 				if first, last, err = partOf(part, first, last); err != nil {
 					return err
 				}
@@ -59,7 +61,7 @@ tried and whether it held. Ctrl-C ends it early with the verdict so far.
 			sweep := lab.Sweep(cmd.Context(), system, options)
 			elapsed := time.Since(begin)
 			bar.finish()
-			err = c.reportSweep(system, &sweep, figures, elapsed)
+			err = c.reportSweep(system, &sweep, whole, figures, elapsed)
 			if verdict := (exit{}); !tells && errors.As(err, &verdict) {
 				return nil
 			}
