@@ -22,7 +22,8 @@ type options struct {
 
 // settings is the table of the settings of a node. A new setting is one row here: its flag, the
 // field that it fills, and its line in --help. The variable of the environment is the flag in
-// capitals, and the type of the field says how the value is read (see source.fill).
+// capitals. The field is a *string, *[]string, *bool, *int (from 1), *time.Duration or size(&bytes);
+// another type needs a case in parse (source.go).
 func (o *options) settings() []setting {
 	return []setting{
 		{socketAddress, &o.Machine.Address, "own host:port as peers reach it"},

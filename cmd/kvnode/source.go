@@ -67,6 +67,9 @@ func (s source) fill(settings []setting) error {
 	return nil
 }
 
+// unreadable is what parse says of a field whose type it does not know.
+const unreadable = "this program cannot read the type of that setting"
+
 // parse reads a value by the type of its field, and says what such a value looks like.
 func parse(text string, field any) (expected string, ok bool) {
 	var err error
@@ -91,9 +94,11 @@ func parse(text string, field any) (expected string, ok bool) {
 			*field, err = time.Duration(seconds*float64(time.Second)), nil
 		}
 		return "a time like 8s, 500ms or 1m is expected", err == nil && *field >= 0
-	default:
+	case sizeField:
 		n, ok := readSize(text)
-		return wantedSize, ok && n >= 1 && field.(sizeField)(n)
+		return wantedSize, ok && n >= 1 && field(n)
+	default:
+		return unreadable, false
 	}
 	return "", true
 }
