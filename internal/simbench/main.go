@@ -147,7 +147,7 @@ func report(out io.Writer, programs []*program, loads []load, steps float64) {
 			for turn, f := range programs[0].took[l.scenario] {
 				ratios[turn] = f.Seeds / programs[1].took[l.scenario][turn].Seeds
 			}
-			_, _ = fmt.Fprintf(out, "%-12s %-12s %7.2f ×\n", "", "", median(ratios))
+			_, _ = fmt.Fprintf(out, "%-12s %-12s %7.2f ×  (median of the ratios of the turns, not the ratio of the medians)\n", "", "", median(ratios))
 		}
 	}
 }

@@ -15,7 +15,7 @@ func TestReport(t *testing.T) {
 scenario                   seeds/s   events/s    seeds/billion steps
 standard     this tree        90.0     500000                  180.0
 standard     0.1.0            40.0     220000                   80.0
-                             2.00 ×
+                             2.00 ×  (median of the ratios of the turns, not the ratio of the medians)
 `
 	if out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", out.String(), want)
