@@ -3,9 +3,8 @@
 //
 // # Definitions
 //
-// A history is a set of operations on keys, grouped in sessions. Every write of a key creates a
-// version of its own, so each read says which write it returned. A delete is a write. Three
-// relations matter:
+// A history is a set of operations on keys, grouped in sessions. Every write of a key creates a version of its own,
+// so each read says which write it returned. A delete is a write. Three relations matter:
 //
 //	po   session order: a comes before b in one session
 //	rf   reads-from:    w is the write whose version r returned
@@ -31,19 +30,17 @@
 //
 // # Outcomes
 //
-// An acknowledged operation happened. A failed one surely did not and is ignored. An indeterminate
-// write (the client gave up waiting) may have happened: it inherits the past of its session, gives
-// its session nothing, and counts only if an acknowledged read returned it. An indeterminate read
-// is ignored.
+// An acknowledged operation happened. A failed one surely did not and is ignored. An indeterminate write (the client
+// gave up waiting) may have happened: it inherits the past of its session, gives its session nothing, and counts only
+// if an acknowledged read returned it. An indeterminate read is ignored.
 //
 // # Algorithm
 //
-// One pass over the sessions along po ∪ rf keeps a vector clock per session. For each read r of w and
-// each session that writes the key, only the last of that session's writes in the past of r matters:
-// call it t. Is t = w, or t in the past of w, there is nothing to say. Is w the initial state, or in the
-// past of t, a pattern is found. Otherwise t must come before w, an edge with the reason r. A pass for
-// strongly connected components over po ∪ rf and these edges finds CyclicCF. Time and memory are
-// O(n·k) for n operations and k sessions; nothing recurses.
+// One pass over the sessions along po ∪ rf keeps a vector clock per session. For each read r of w and each session
+// that writes the key, only the last of that session's writes in the past of r matters: call it t. Is t = w, or t in
+// the past of w, there is nothing to say. Is w the initial state, or in the past of t, a pattern is found. Otherwise
+// t must come before w, an edge with the reason r. A pass for strongly connected components over po ∪ rf and these
+// edges finds CyclicCF. Time and memory are O(n·k) for n operations and k sessions; nothing recurses.
 //
 // An indeterminate write stands in no session's chain. Its reader "adopts" it: the read is listed
 // among the writes of the key by the reader's session, in its place. What an adopted write hides, an

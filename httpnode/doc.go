@@ -31,10 +31,9 @@
 //	conditional.go          If-Match, If-None-Match and ETag; 304 and 412
 //	cookies.go              a session in cookies; package internal/jar has their names and limits
 //	reply.go, code.go       how an answer is written, with Retry-After and no caching; the code of an error
-//	api.go                  the HTTP status and text for each refusal of the machine (refuse)
+//	api.go                  the HTTP status and text of each refusal (refuse); a cause is core.Response.Reason
 //
-// A text that names a cause comes from the machine, as core.Response.Reason. A handler words what is
-// wrong with its own request. Pages of keys, and the event stream:
+// Pages of keys, and the event stream:
 //
 //	listing.go, lister.go  a page of keys: its parameters and next link; fetching it from the shards (entry.go: a key)
 //	stream.go              writes the event stream: its parameters, headers, the text of events and keep-alives

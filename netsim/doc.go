@@ -66,8 +66,6 @@
 // number on that link. A fault that is removed from a schedule leaves the fates of all other messages as they were,
 // which is what makes failing runs shrink well.
 //
-// A Branch gives a run another future: from a moment on, all is drawn from another seed.
-//
 // Digest condenses a run into 64 bits; equal digests mean equal runs. Package netsimtest sweeps seeds in a go test,
 // and example/gossip is a machine with its test to copy from.
 //
@@ -82,7 +80,7 @@
 //	fault.go, kind.go           a fault, its checks and format; the table of kinds; running.go begins and ends it
 //	schedule.go, trigger.go     parsing faults from text; faults that wait for a situation ("when … then")
 //	swarm.go, swarm_trigger.go  which faults a seed draws; which of them wait for a situation
-//	random.go, branch.go        keyed randomness; another future for a run
+//	random.go, branch.go        keyed randomness; another future for a run: a Branch draws from another seed
 //	choice.go                   every order instead of a drawn one
 //	violation.go, digest.go     how a run fails: invariant, panic, spinning; a run in 64 bits, and a changed message
 //	trace.go, observe.go        a run as text; as data with causes. inside.go lists what is queued at one moment

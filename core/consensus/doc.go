@@ -4,22 +4,20 @@
 //
 // # Durability
 //
-// Raft lets a node send some messages before it has written its log, and wants others held back.
-// Here all of them wait: whoever runs a Log must not let anything that a call produced leave the node
-// before the records of that call, and of all calls before it, are durable. A Log counts its records
-// as written at once, and so a leader counts an entry towards the majority that its own disk lacks
-// still. That is safe, because whatever reveals the commitment (messages, answers, a commit index on
-// record) comes from the same call or a later one and so waits for the entry itself to be durable
-// here. Should this node crash before that, the entry may be lost, and nobody ever learned that it
-// was committed.
+// Raft lets a node send some messages before it has written its log, and wants others held back. Here all of them
+// wait: whoever runs a Log must not let anything that a call produced leave the node before the records of that call,
+// and of all calls before it, are durable. A Log counts its records as written at once, and so a leader counts an
+// entry towards the majority that its own disk lacks still. That is safe, because whatever reveals the commitment
+// (messages, answers, a commit index on record) comes from the same call or a later one and so waits for the entry
+// itself to be durable here. Should this node crash before that, the entry may be lost, and nobody ever learned that
+// it was committed.
 //
 // # What was made pure
 //
-// The library draws election timeouts from crypto/rand and counts them in ticks. Its ticks never
-// reach that timeout here: a Log has its own timers, starts elections itself, and checks its quorum
-// itself, so that a leader cut off from the majority steps down. Nor are leadership transfer, joint
-// consensus and read indexes used. Messages and records have an encoding of their own, canonical,
-// which protocol buffers do not promise to be.
+// The library draws election timeouts from crypto/rand and counts them in ticks. Its ticks never reach that timeout
+// here: a Log has its own timers, starts elections itself, and checks its quorum itself, so that a leader cut off
+// from the majority steps down. Nor are leadership transfer, joint consensus and read indexes used. Messages and
+// records have an encoding of their own, canonical, which protocol buffers do not promise to be.
 //
 // # Identity
 //

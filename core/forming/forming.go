@@ -1,10 +1,9 @@
 // Package forming decides, once for ever, who founds a store.
 //
-// Every founder learns by challenge and response which life answers at each address of VIEW, so that
-// what it knows of a peer only moves forward. When it knows all, it pledges the list, durably, before
-// it says so. The store is formed when every life of a list has pledged that same list: a life that
-// ended in between cannot have, and a list that was left never comes back. A founder that hears of a
-// store that is formed joins it, and founds none.
+// Every founder learns by challenge and response which life answers at each address of VIEW, so that what it knows of
+// a peer only moves forward. When it knows all, it pledges the list, durably, before it says so. The store is formed
+// when every life of a list has pledged that same list: a life that ended in between cannot have, and a list that was
+// left never comes back. A founder that hears of a store that is formed joins it, and founds none.
 //
 // A peer goes by the name that it gives itself, which may be spelled otherwise in VIEW. One that answers under another
 // name altogether is not taken for a founder: a name that leads now to one node and now to another could let two

@@ -1,9 +1,8 @@
 // Package token turns a causal context into the causal-metadata text that clients carry, and back.
 //
-// Layout, before base64url without padding: version byte, cluster id (8 bytes), context, SipHash-2-4
-// of all that (8 bytes) under a secret that only the members of the store know. A client can
-// therefore neither forge a token nor combine parts of two, and a node never has to guess whether a
-// token is plausible.
+// Layout, before base64url without padding: version byte, cluster id (8 bytes), context, SipHash-2-4 of all that (8
+// bytes) under a secret that only the members of the store know. A client can therefore neither forge a token nor
+// combine parts of two, and a node never has to guess whether a token is plausible.
 package token
 
 import (

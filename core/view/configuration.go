@@ -5,9 +5,9 @@
 //	configuration.go, assignment.go  members, shards, and who is in charge of which slots under which replica id
 //	founding.go, entry.go            the first configuration; the entries of the log, which lead to the next ones
 //	apply.go, outcome.go             whether invite, remove or add-member is allowed, and its effect; the results
-//	lives.go, report.go              lives that enter, end or are expelled; what members report that they hold
-//	reshard.go                       which member goes to which shard in a reshard; its switch and its abort
-//	settle.go                        what follows from every entry (C1 to C5): learners serve, replica ids retire
+//	lives.go, report.go              lives that enter, leave (C5) or are expelled; reports, rounds and finals (C1)
+//	reshard.go                       which member goes to which shard in a reshard; its switch (C3) and its abort
+//	settle.go                        what follows from every entry: learners serve (C2), replica ids retire (C4)
 //	await.go, handover.go            what the log waits for from a member; when a leaver may go
 //	detector.go                      the failure detector: when a silent member counts as down
 //	encoding.go, news.go             a configuration as bytes; its changes as lines of a log

@@ -1,6 +1,5 @@
-// Package apitest holds what every store must answer through the HTTP API, as
-// data, for tests of real nodes: whoever has started six of them plays the
-// rows. It knows neither how they were started nor how they are built.
+// Package apitest holds what every store must answer through the HTTP API, as data, for tests of real nodes: whoever
+// has started six of them plays the rows. It knows neither how they were started nor how they are built.
 //
 // # Reading order
 //

@@ -11,8 +11,7 @@
 //	imports.go  who may import whom
 //	purity.go   what pure code may not contain: typeset.go, address.go, globals.go, mutation.go
 //
-// It has a build constraint because it runs the go command, which WebAssembly
-// cannot.
+// It has a build constraint because it runs the go command, which WebAssembly cannot.
 package archtest
 
 // A row is the law for the packages that its pattern matches. The first row

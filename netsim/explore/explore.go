@@ -1,6 +1,5 @@
-// Package explore tries every order in which few things can happen in a simulated
-// world: which message arrives next, which timer is due, which sync ends, and
-// where one fault begins.
+// Package explore tries every order in which few things can happen in a simulated world: which message arrives next,
+// which timer is due, which sync ends, and where one fault begins.
 //
 // Chance visits the likely orders again and again; an exploration visits each one
 // once. It is for a moment that matters, in a small world:

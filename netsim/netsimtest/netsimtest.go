@@ -1,6 +1,5 @@
-// Package netsimtest runs simulated worlds in a go test. Sweep takes the description
-// of a system (lab.Plan) and does the rest: it looks for a seed that fails, makes the
-// failure small, tells it, and keeps it for every later test.
+// Package netsimtest runs simulated worlds in a go test. Sweep takes the description of a system (lab.Plan) and does
+// the rest: it looks for a seed that fails, makes the failure small, tells it, and keeps it for every later test.
 //
 // Importing it adds flags to the test binary. Where go test runs packages without
 // them, the variables of the environment do the same:

@@ -1,6 +1,5 @@
-// Package picture draws what happened in a simulated run: nodes as lines, time to
-// the right, messages as arrows, faults as bands, and in one strong colour the way
-// that led to where it went wrong.
+// Package picture draws what happened in a simulated run: nodes as lines, time to the right, messages as arrows,
+// faults as bands, and in one strong colour the way that led to where it went wrong.
 //
 //	p := picture.New(config.Names)
 //	config.Observe = p.Observe

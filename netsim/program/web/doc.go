@@ -1,7 +1,6 @@
 //go:build !js && !wasip1
 
-// Package web judges HTTP services without code of their own: every URL that is ever
-// written is a register.
+// Package web judges HTTP services without code of their own: every URL that is ever written is a register.
 //
 //	requests := web.Requests{
 //		{Method: "PUT", Path: "/value", Body: "$value"},
@@ -13,9 +12,8 @@
 //		History: requests.Judge,
 //	})
 //
-// Each request writes a value that nobody else writes, in the place of $value. So an
-// answer that contains one says which request it has seen. Command try finds requests by
-// itself, and writes such a test.
+// Each request writes a value that nobody else writes, in the place of $value. So an answer that contains one says
+// which request it has seen. Command try finds requests by itself, and writes such a test.
 //
 // It has a build constraint because package program has one.
 package web
