@@ -1,6 +1,7 @@
 package kvsim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,12 +15,13 @@ import (
 // addition is a feature, or a kind of faults, that any scenario can have.
 type addition struct {
 	name, says string
+	calm       bool // it brings no faults, so a base keeps the rules that count on having no other ones
 	apply      func(s *Scenario)
 }
 
 // additions are applied in this order, whatever the order in which they are named.
 var additions = []addition{
-	{"administration", "two operators add and delete nodes, and reshard; a node joins late; nodes lose their disks or never come back", func(s *Scenario) {
+	{"administration", "two operators add and delete nodes, and reshard; a node joins late; nodes lose their disks or never come back", false, func(s *Scenario) {
 		s.Servers, s.Founders, s.Late = 7, 6, within(4*second, 30*second)
 		s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.ReshardPatience = 30, 8, 6*time.Second
 		s.Core.Limits.AdminRequests = 2 // so that it is met
@@ -27,7 +29,7 @@ var additions = []addition{
 			Clients: 2, Operations: 28, From: 4 * second, To: 58 * second, MinTimeout: second, MaxTimeout: 20 * second,
 			InStep: share(1, 3), MostShards: 3, LeastMembers: 5,
 		}
-		s.Faults = netsim.Swarm{Count: 12, Kinds: kindsOfStandard(), Situations: ofConfigurations(), Triggered: share(1, 2)}
+		s.disturb(netsim.Swarm{Count: 12, Kinds: kindsOfStandard(), Situations: ofConfigurations(), Triggered: share(1, 2)})
 		s.Lags.Count = 2
 		s.Losses = Losses{Wipes: 2, Share: share(3, 5), Kills: share(1, 2), Alone: share(2, 3)}
 		s.Phases, s.MaxEvents = phases(60, 105, 120), 150_000
@@ -39,58 +41,59 @@ var additions = []addition{
 			core.ProbeReshardGivenUp,
 		}
 	}},
-	{"disk-faults", "in place of the other faults: torn writes, and disks that fail, fill up or are slow, mostly in the middle of their work", func(s *Scenario) {
-		s.Faults = netsim.Swarm{
+	{"disk-faults", "torn writes, and disks that fail, fill up or are slow, mostly in the middle of their work", false, func(s *Scenario) {
+		s.disturb(netsim.Swarm{
 			Count: 60, Longest: 4 * second, Strongest: 2 * second, Situations: netsim.DiskPoints(), Triggered: share(2, 3),
 			Kinds: kinds{
 				netsim.Crash, netsim.Tear, netsim.FailDisk, netsim.FillDisk, netsim.SlowSync, netsim.Pause,
 				netsim.Duplicate, netsim.Delay, netsim.Isolate, netsim.Jump,
 			},
-		}
+		})
 		s.Disk.Write, s.SlowDisk.Write = within(0, 2*milli), within(0, 50*milli)
 		s.reach(probeCrashUnsynced, probeTailKept)
 	}},
-	{"deletions", "clients delete more, and nodes drop tombstones; without it they keep them for ever", func(s *Scenario) {
+	{"deletions", "clients delete more, and nodes drop tombstones; without it they keep them for ever", true, func(s *Scenario) {
 		s.Core.KeepTombstones = false
 		s.Core.ChunkBytes, s.Core.CopyBytes = 100, 500 // copies are split
 		s.Workload.Puts = share(28, 100)
 		s.reach(core.ProbeCollected)
 	}},
-	{"conditions", "half of the keys, the hottest among them, get conditional writes only; every other one of these is a lock that expires", func(s *Scenario) {
+	{"conditions", "half of the keys, the hottest among them, get conditional writes only; every other one of these is a lock that expires", true, func(s *Scenario) {
 		s.Workload.Conditional, s.Workload.Puts = s.Workload.Keys/2, share(40, 100)
 		s.MaxEvents *= 2
 		s.reach(core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeConditionAnew, core.ProbeMandateLost)
 	}},
-	{"quorums", "half of the writes wait for a majority of the replicas, or for all", func(s *Scenario) {
+	{"quorums", "half of the writes wait for a majority of the replicas, or for all", true, func(s *Scenario) {
 		s.Workload.Confirmed = share(1, 2)
 		s.reach(core.ProbeConfirming, core.ProbeUnconfirmed)
 	}},
-	{"expiry", "most values are written for some seconds only", func(s *Scenario) {
+	{"expiry", "most values are written for some seconds only", true, func(s *Scenario) {
 		s.Workload.Puts, s.Workload.Expiring = share(45, 100), share(3, 5)
 		s.reach(core.ProbeExpired)
 	}},
-	{"listings", "half of the time clients list keys page by page, read several keys as one, or follow the changes", func(s *Scenario) {
+	{"listings", "half of the time clients list keys page by page, read several keys as one, or follow the changes", true, func(s *Scenario) {
 		s.Workload.Listing = share(1, 2)
 		s.MaxEvents *= 2
 		s.reach(probeNextPage)
 	}},
-	{"watches", "half of the time clients follow the changes, or wait for the next one", func(s *Scenario) {
+	{"watches", "half of the time clients follow the changes, or wait for the next one", true, func(s *Scenario) {
 		s.Workload.Watches = s.Workload.Listing.Num == 0 // beside listings, a quarter of those
 		s.Workload.Listing, s.Workload.Waiting = share(1, 2), share(1, 2)
 		s.MaxEvents *= 2
 		s.reach(probePageCloses, probeWaitsForChange)
 	}},
-	{"backups", "a third of the nodes start with a backup to import, and faults wait for that", func(s *Scenario) {
+	{"backups", "a third of the nodes start with a backup to import, and faults wait for that", false, func(s *Scenario) {
 		s.Restores, s.More = share(1, 3), append(s.More, interruptions)
 		s.reach(probeRestores, core.ProbeImportSuperseded)
 	}},
-	{"limits", "each node has its own time-outs and very low limits, and a busy shell that reuses memory and joins messages", func(s *Scenario) {
+	{"limits", "each node has its own time-outs and very low limits, and a busy shell that reuses memory and joins messages", false, func(s *Scenario) {
 		s.Varies, s.MaxEvents = true, 2*s.MaxEvents
 		s.reach(core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow)
 	}},
-	{"haste", "a third of the time: 70 faults of less than a second, and nodes that miss each other after 300 ms", func(s *Scenario) {
+	{"haste", "runs are less than half as long: 70 faults of less than a second, and nodes that miss each other after 300 ms", false, func(s *Scenario) {
 		s.Phases, s.MaxEvents = phases(20, 34, 42), max(s.MaxEvents, 200_000)
 		s.Workload.Operations, s.Workload.To, s.Workload.MaxTimeout = 500, 18*second, 3*second
+		s.Workload.MinTimeout = min(s.Workload.MinTimeout, second)
 		s.Core.HeartbeatInterval, s.Core.SuspectAfter = 100*time.Millisecond, 300*time.Millisecond
 		if s.Workload.Waiting.Num > 0 { // no owner waits for a change any more when all must be settled
 			s.Core.DependencyWait = 2 * time.Second
@@ -98,23 +101,23 @@ var additions = []addition{
 		a := &s.Administration
 		a.To, a.MaxTimeout, s.Late.Max = min(a.To, 19*second), min(a.MaxTimeout, 5*second), min(s.Late.Max, 8*second)
 		s.SlowDisk.Sync.Max, s.Lags = 30*milli, netsim.Swarm{}
-		s.Faults = netsim.Swarm{
+		s.disturb(netsim.Swarm{
 			Count: 70, Longest: second, Strongest: 500 * milli,
 			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Block, netsim.Clog, netsim.Pause, netsim.Pause, netsim.Crash, netsim.Delay},
-		}
+		})
 	}},
-	{"lying-disk", "the disk of one node reports syncs that it has not done, and the node crashes", func(s *Scenario) {
+	{"lying-disk", "the disk of one node reports syncs that it has not done, and the node crashes", false, func(s *Scenario) {
 		s.Liar = netsim.Swarm{
 			Count: 14, Kinds: kinds{netsim.FalseSync, netsim.Tear}, Longest: 10 * second, Situations: netsim.DiskPoints(), Triggered: share(1, 4),
 		}
 		s.reach(probeBetrayed, core.ProbeRollback, core.ProbeStartedOver)
 	}},
-	{"wrong-clock", "the clock of one node is off by minutes or hours", func(s *Scenario) {
+	{"wrong-clock", "the clock of one node is off by minutes or hours", false, func(s *Scenario) {
 		s.More = append(s.More, wrongClock)
 		s.reach(core.ProbeClockFloor)
 	}},
-	{"echoes", "messages arrive once more, up to 8 s late", func(s *Scenario) { s.More = append(s.More, echoes) }},
-	{"turns", "a quarter of the seeds restart all nodes in turns, with slowness in place of all other faults", func(s *Scenario) {
+	{"echoes", "messages arrive once more, up to 8 s late", false, func(s *Scenario) { s.More = append(s.More, echoes) }},
+	{"turns", "a quarter of the seeds restart all nodes in turns, with slowness in place of all other faults", false, func(s *Scenario) {
 		s.Turns = share(1, 4)
 		s.reach(probeLeft)
 	}},
@@ -137,6 +140,18 @@ func phases(heals, settles, ends netsim.Time) lab.Phases {
 	return lab.Phases{ChaosEnd: heals * second, Settled: settles * second, End: ends * second}
 }
 
+// disturb takes the place of the faults of standard. Any other faults stay among the new ones, at their pace if that is faster.
+func (s *Scenario) disturb(with netsim.Swarm) {
+	if old := s.Faults; old.Count > 0 && !slices.Equal(old.Kinds, kindsOfStandard()) {
+		with.Kinds, with.Situations = slices.Concat(with.Kinds, old.Kinds), slices.Concat(with.Situations, old.Situations)
+		with.Triggered = cmp.Or(with.Triggered, old.Triggered)
+		if old.Longest != 0 && (with.Longest == 0 || old.Longest < with.Longest) {
+			with.Count, with.Longest, with.Strongest = old.Count, old.Longest, old.Strongest
+		}
+	}
+	s.Faults = with
+}
+
 // reach adds situations that sweeps have to reach.
 func (s *Scenario) reach(probes ...core.Probe) {
 	for _, probe := range probes {
@@ -146,27 +161,52 @@ func (s *Scenario) reach(probes ...core.Probe) {
 	}
 }
 
-// add applies additions by their names.
+// add applies additions, and appends their names to that of the scenario.
 func (s *Scenario) add(names []string) error {
 	var known []string
 	for _, a := range additions {
 		known = append(known, a.name)
 	}
 	for i, name := range names {
-		if !slices.Contains(known, name) {
+		switch {
+		case !slices.Contains(known, name):
 			return fmt.Errorf("kvsim: no addition is named %q; known are: %s", name, strings.Join(known, ", "))
-		}
-		if slices.Contains(s.Has, name) || slices.Contains(names[:i], name) {
+		case slices.Contains(names[:i], name):
+			return fmt.Errorf("kvsim: %s is named twice", name)
+		case slices.Contains(s.Has, name):
 			return fmt.Errorf("kvsim: %s has %s already", s.Name, name)
+		case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk"}, name):
+			return fmt.Errorf("kvsim: %s has one node, and %s needs more", s.Name, name)
+		case s.Planned && (name == "haste" || name == "administration"):
+			return fmt.Errorf("kvsim: %s plans what happens to its nodes, and %s would change their number or the times", s.Name, name)
 		}
 	}
 	for _, a := range additions {
-		if slices.Contains(names, a.name) {
-			a.apply(s)
-			s.Has = append(s.Has, a.name)
+		if !slices.Contains(names, a.name) {
+			continue
+		}
+		a.apply(s)
+		s.Name, s.Has = s.Name+"+"+a.name, append(s.Has, a.name)
+		if !a.calm { // see Unjudged
+			s.Hanging, s.GivenUp, s.Tolerance, s.Linearizable = 0, 0, 0, s.Linearizable && s.Servers == 1
 		}
 	}
 	return nil
+}
+
+// Unjudged names the rules that the row of a mix judges, and the mix does not: they count on the faults of the row alone.
+func (s *Scenario) Unjudged() (names []string) {
+	name, _, _ := strings.Cut(s.Name, "+")
+	row, err := ScenarioNamed(name)
+	for _, r := range rules {
+		if err == nil && r.only != nil && r.only(&row) && !r.only(s) {
+			names = append(names, r.name)
+		}
+	}
+	if row.Linearizable && !s.Linearizable {
+		names = append(names, Linearizability)
+	}
+	return names
 }
 
 // Addition describes an addition for people.

@@ -59,7 +59,8 @@ func (r *run) planImports(plan []Operation) []Operation {
 	for node := range s.Servers {
 		b.of = append(b.of, int32(len(plan)))
 		draw := r.seed.Stream("backup", uint64(node))
-		if len(keys) == 0 || !draw.Chance(s.Restores) && r.seed.Draw("restores")%uint64(s.Servers) != uint64(node) {
+		late := node >= s.founders() && !s.Core.KeepTombstones // its import could bring back what was deleted and dropped
+		if late || len(keys) == 0 || !draw.Chance(s.Restores) && r.seed.Draw("restores")%uint64(s.Servers) != uint64(node) {
 			continue
 		}
 		start := netsim.Time(0)

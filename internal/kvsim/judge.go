@@ -112,7 +112,9 @@ func (r *run) broken(rule *rule, o *observation, err error) {
 	case rule.weight != lesser:
 		r.findings.failure, r.findings.goesOn = f, rule.weight == goesOn
 	case r.findings.complaint == nil:
-		r.findings.complaint, f.Where = f, r.names[o.server.index]
+		if r.findings.complaint = f; o.server != nil {
+			f.Where = r.names[o.server.index]
+		}
 	}
 }
 
@@ -187,6 +189,10 @@ func (r *run) located(violation error) *lab.Failure {
 	}
 	if stopped.Panic {
 		f = lab.Panicked(stopped.Err, stopped.Stack)
+		if _, place, in := strings.Cut(f.Explanation, "/kvsim/rules_"); in && !strings.Contains(f.Explanation, "/core.") {
+			place, _, _ = strings.Cut(place, " ")
+			f.Explanation = "the rule at rules_" + place + " has panicked; rule.go says which fields each moment has\n" + f.Explanation
+		}
 	} else if f == nil {
 		f = &lab.Failure{Kind: lab.KindInvariant, Name: "world", Explanation: strings.TrimPrefix(stopped.Err.Error(), "netsim: ")}
 	}

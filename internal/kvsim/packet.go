@@ -124,9 +124,9 @@ func describeMessage(m *wire.Message) string {
 	case *wire.Reply:
 		return fmt.Sprintf("reply to forward %d: %s, dot %s", b.Counter, b.Status, b.Dot)
 	case *wire.Hello:
-		return "hello from " + b.Address
+		return "hello"
 	case *wire.Welcome:
-		return fmt.Sprintf("welcome from %s, formed %t", b.Address, b.Formed)
+		return fmt.Sprintf("welcome, formed %t", b.Formed)
 	case *wire.Enter:
 		return fmt.Sprintf("enter %s instead of %s", b.Address, b.Instead)
 	case *wire.Configuration:

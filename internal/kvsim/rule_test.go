@@ -95,7 +95,11 @@ func read(t *testing.T, file string) string {
 // The rule has to hold before it, fail with it, and hold again without it.
 func TestEveryRuleCanFail(t *testing.T) {
 	lengthy(t)
-	for _, name := range ScenarioNames() {
+	aimed := map[string]bool{}
+	for _, r := range rules {
+		aimed[cmp.Or(r.scenario, "standard")] = true
+	}
+	for name := range aimed {
 		open, planted := map[string][]breach{}, slices.Clone(rules)
 		for i, r := range rules {
 			if cmp.Or(r.scenario, "standard") == name && len(breachesOf[r.name]) > 0 {
@@ -199,6 +203,7 @@ func TestWeights(t *testing.T) {
 		{[]*rule{fails("a", goesOn, atStep), fails("b", stop, atMint)}, "a", true},
 		{[]*rule{fails("a", lesser, atStep), fails("b", stop, atMint)}, "b", false},
 		{[]*rule{fails("a", lesser, atStep)}, "a", true},
+		{[]*rule{fails("a", lesser, atHeal)}, "a", true}, // which has no server
 	} {
 		runner := NewRunner(brief())
 		runner.run.panel = newPanel(&runner.scenario, test.rules)
@@ -206,5 +211,16 @@ func TestWeights(t *testing.T) {
 		if settled := runner.run.world.Now() >= runner.scenario.Settled; result.Failure == nil || result.Failure.Name != test.named || settled != test.settles {
 			t.Errorf("want %s, and the run to settle: %t; got %v, %t", test.named, test.settles, result.Failure, settled)
 		}
+	}
+}
+
+// TestRuleThatPanics: the failure says that a rule is at fault, and which.
+func TestRuleThatPanics(t *testing.T) {
+	misplaced := *ruleNamed("reply.is_for_clients")
+	misplaced.at = atStep // which has no response
+	runner := NewRunner(brief())
+	runner.run.panel = newPanel(&runner.scenario, []*rule{&misplaced})
+	if f := runner.Run(1).Failure; f == nil || !strings.HasPrefix(f.Explanation, "the rule at rules_requests.go:") {
+		t.Errorf("%+v", f)
 	}
 }

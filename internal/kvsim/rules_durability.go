@@ -87,7 +87,11 @@ var _ = durabilityRules.define(rule{
 			if w == nil || s.machine.Have().At(w.slot) == nil && !holds(s.machine, w.slot) {
 				continue // said elsewhere; or it is in charge of other slots now
 			}
-			if !r.hasAtLeast(s, w) {
+			dropped := slices.ContainsFunc(r.output.Collected, func(c core.Collected) bool { // in this very step: see collects
+				gone := r.shadow.lookup(c.Dot)
+				return gone != nil && gone.key == w.key && gone.order.compare(w.order) >= 0
+			})
+			if !dropped && !r.hasAtLeast(s, w) {
 				return fmt.Errorf("after its crash %s does not have %s, a write of %s that it had answered with", r.names[s.index], dot, w.key)
 			}
 		}

@@ -108,7 +108,7 @@ var _ = expiryRules.define(rule{
 		if wrong {
 			m.until = max(m.until, o.minted.order.clock.Millis())
 		}
-		put(&m.writes, o.accepted.Dot, wrong || now < m.until)
+		put(&m.writes, o.accepted.Dot, wrong || now < m.until || o.moment == atImport) // which has its time of long ago
 	}},
 	check: func(r *run, o *observation) error {
 		w := r.shadow.lookup(o.response.Dot)

@@ -51,6 +51,8 @@ type Scenario struct {
 	Forgets bool
 	// Replaces has all founders replaced but one, which is away meanwhile.
 	Replaces bool
+	// Planned says that faults or requests are planned for these nodes and times, which no addition may change.
+	Planned bool
 	// GivenUp is how long after its client has gone a write may still be made; zero: nobody looks at that, and clients
 	// that give up keep their connections.
 	GivenUp netsim.Time

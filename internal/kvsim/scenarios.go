@@ -61,7 +61,7 @@ var rows = []Row{
 		}
 	}},
 	{"replaced", "standard+administration", 60, "a founder returns when all members that it knew are deleted, wiped or dead", func(s *Scenario) {
-		s.Servers, s.Founders, s.Shards, s.Late, s.Replaces = 6, 3, 1, within(7*second, 26*second), true
+		s.Servers, s.Founders, s.Shards, s.Late, s.Replaces, s.Planned = 6, 3, 1, within(7*second, 26*second), true, true
 		s.Workload.Operations, s.Workload.To = 150, 38*second
 		s.Administration = Administration{Clients: 1, MostShards: 1, LeastMembers: 2}
 		s.Faults.Count, s.Lags.Count, s.Losses, s.Phases = 4, 0, Losses{}, phases(40, 80, 95)
@@ -74,7 +74,7 @@ var rows = []Row{
 		s.Reaches = []core.Probe{core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow, probeCompacted, probeLongCopy}
 	}},
 	{"forgetting", "standard+administration", 40, "all founders of a shard lose their disks while others copy it; or all founders are deleted and die", func(s *Scenario) {
-		s.Servers, s.Founders, s.Shards, s.Late, s.Forgets = 9, 4, 2, within(3*second, 7*second), true
+		s.Servers, s.Founders, s.Shards, s.Late, s.Forgets, s.Planned = 9, 4, 2, within(3*second, 7*second), true, true
 		s.Core.ChunkBytes, s.Workload.Operations, s.Workload.To = 60, 200, 48*second
 		s.Administration = Administration{Clients: 1, MostShards: 2, LeastMembers: 4}
 		s.Faults.Count, s.Lags.Count, s.Losses, s.Phases, s.MaxEvents = 5, 0, Losses{}, phases(50, 95, 110), 300_000
@@ -92,7 +92,7 @@ var rows = []Row{
 	}},
 	{"expiring", "standard+administration+deletions+expiry", 60, "when a key is gone, and for which client, on nodes whose clocks differ", nil},
 	{"rolling", "standard", 40, "updates and new volumes: all nodes are stopped in turns, and may lose their disks", func(s *Scenario) {
-		s.More, s.Faults, s.Lags = []disturber{restartsInTurns}, s.slowness(), netsim.Swarm{}
+		s.More, s.Faults, s.Lags, s.Planned = []disturber{restartsInTurns}, s.slowness(), netsim.Swarm{}, true
 		s.Core.MaxWaiting, s.Core.MaxBuffered = 0, 0          // a request should fail for one reason only
 		s.Core.ChunkBytes, s.Core.CopyPause = 60, time.Second // a copy takes its time
 		s.Workload.Keys, s.Workload.To, s.Workload.MinTimeout, s.Workload.Confirmed = 40, 108*second, 6*second, share(1, 4)
@@ -227,23 +227,27 @@ func clocks(s *Scenario) {
 }
 
 // ScenarioNamed returns the scenario of a row, or a mix: a row and additions, as in "lying+conditions+turns".
-func ScenarioNamed(name string) (Scenario, error) {
+func ScenarioNamed(name string) (Scenario, error) { return scenarioAmong(rows, name) }
+
+func scenarioAmong(rows []Row, name string) (Scenario, error) {
 	parts := strings.Split(name, "+")
 	at := slices.IndexFunc(rows, func(row Row) bool { return row.Name == parts[0] })
-	if at < 0 {
-		return Scenario{}, fmt.Errorf("kvsim: no scenario is named %q; known are: %s", parts[0], strings.Join(ScenarioNames(), ", "))
+	switch {
+	case at < 0 && slices.ContainsFunc(additions, func(a addition) bool { return a.name == parts[0] }):
+		return Scenario{}, fmt.Errorf("kvsim: %s is an addition; write it like: standard+%s", parts[0], name)
+	case at < 0:
+		return Scenario{}, fmt.Errorf("kvsim: no scenario is named %q; known are: %s", parts[0], strings.Join(ScenarioNames()[:len(rows)], ", "))
 	}
 	s, err := Standard(), error(nil)
-	if row := &rows[at]; row.Of != "" {
-		if s, err = ScenarioNamed(row.Of); err != nil {
-			return Scenario{}, err
+	if row := &rows[at]; at > 0 {
+		if s, err = scenarioAmong(rows[:at], row.Of); err != nil {
+			return Scenario{}, fmt.Errorf("kvsim: the base of the row %s: %w", row.Name, err)
 		}
 		if s.Name = row.Name; row.tune != nil {
 			row.tune(&s)
 		}
 	}
 	err = s.add(parts[1:])
-	s.Name = name
 	return s, err
 }
 

@@ -1,23 +1,27 @@
 package kvsim
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 func TestRowsAreWhole(t *testing.T) {
-	earlier := map[string]bool{"": true}
-	for _, row := range rows {
-		base, _, _ := strings.Cut(row.Of, "+")
-		if earlier[row.Name] || !earlier[base] || row.Purpose == "" {
-			t.Fatalf("%s needs a name of its own, an earlier row as its base, and a purpose", row.Name)
-		}
+	for i, row := range rows {
 		if s, err := ScenarioNamed(row.Name); err != nil || s.Name != row.Name {
-			t.Errorf("%s: it is called %q: %v", row.Name, s.Name, err)
+			t.Errorf("%s is called %q: %v", row.Name, s.Name, err)
 		}
-		earlier[row.Name] = true
+		if slices.Index(ScenarioNames(), row.Name) != i || row.Purpose == "" {
+			t.Errorf("%s needs a name of its own and a purpose", row.Name)
+		}
+	}
+	for _, base := range []string{"", "itself", "standart"} {
+		if _, err := scenarioAmong([]Row{rows[0], {Name: "itself", Of: base}}, "itself"); err == nil || !strings.Contains(err.Error(), "the row itself") {
+			t.Errorf("a row with the base %q: %v", base, err)
+		}
 	}
 }
 
@@ -27,16 +31,26 @@ func TestNamesOfMixes(t *testing.T) {
 		"standard+nonsense":    `no addition is named "nonsense"; known are: administration, `,
 		"standard+":            `no addition is named ""`,
 		"membership+turns":     "membership has turns already",
-		"lying+expiry+expiry":  "lying has expiry already",
+		"lying+expiry+expiry":  "expiry is named twice",
+		"conditions+turns":     "write it like: standard+conditions+turns",
+		"single+quorums":       "single has one node",
+		"rolling+haste":        "rolling plans what happens",
 		"collecting+deletions": "collecting has deletions already",
 	} {
 		if _, err := ScenarioNamed(name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", name, err, want)
 		}
 	}
-	one, other := NewRunner(scenarioNamed("lying+conditions+expiry")), NewRunner(scenarioNamed("lying+expiry+conditions"))
-	if one.Run(1).Digest != other.Run(1).Digest {
-		t.Error("the order of the additions matters")
+	if name := scenarioNamed("lying+expiry+conditions").Name; name != "lying+conditions+expiry" {
+		t.Errorf("the order of the additions matters: %s", name)
+	}
+	if mix := scenarioNamed("hanging+lying-disk"); !slices.Equal(mix.Unjudged(), []string{"hang.others_serve"}) {
+		t.Errorf("not judged are %v", mix.Unjudged())
+	}
+	for _, name := range []string{"standard+disk-faults+haste", "disks+administration", "contended+disk-faults"} {
+		if kinds := scenarioNamed(name).Faults.Kinds; !slices.Contains(kinds, netsim.Tear) || !slices.Contains(kinds, netsim.Block) {
+			t.Errorf("%s has lost some faults: %v", name, kinds)
+		}
 	}
 }
 
@@ -59,6 +73,18 @@ func TestAdditionsMix(t *testing.T) {
 		}
 	}
 	holdsAsMix(t, all, 1)
+}
+
+// TestRowsTakeAdditions runs each row with every third addition that it accepts.
+func TestRowsTakeAdditions(t *testing.T) {
+	lengthy(t)
+	for i, row := range rows {
+		for k := i % 3; k < len(additions); k += 3 {
+			if s, err := ScenarioNamed(row.Name + "+" + additions[k].name); err == nil {
+				holdsAsMix(t, s.Name, 1)
+			}
+		}
+	}
 }
 
 // holdsAsMix runs a seed by way of its capsule, and returns the digest.

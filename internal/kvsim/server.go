@@ -75,7 +75,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 			config.View = r.names[:r.scenario.founders()]
 		}
 	}
-	if !r.turns.heedsTurn { // see settings
+	if !r.turns.heedsReady { // see settings
 		r.scenario.vary(r.seed, int(boot.ID), &config)
 	}
 	for i := range 4 {

@@ -45,8 +45,12 @@ func (s system) Name() string { return s.Scenario.Name }
 
 // String describes the scenario in a line, for people.
 func (s system) String() string {
-	return fmt.Sprintf("%s: %s, %s, %s, %s, %d s of virtual time", s.Scenario.Name, words.Counted(s.Servers, "node"),
+	text := fmt.Sprintf("%s: %s, %s, %s, %s, %d s of virtual time", s.Scenario.Name, words.Counted(s.Servers, "node"),
 		words.Counted(s.Shards, "shard"), words.Counted(s.Workload.Clients, "session"), words.Counted(s.Workload.Operations, "operation"), s.End/netsim.Second)
+	if names := s.Unjudged(); len(names) > 0 {
+		text += "; not judged in this mix: " + words.List(names)
+	}
+	return text
 }
 
 // Cast implements lab.System.

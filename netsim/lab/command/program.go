@@ -49,7 +49,8 @@ type Program struct {
 	Long    string // and in some more, without the exit codes
 	Systems []lab.System
 	// Find returns the system of a name, where there are more than Systems; nil: there are not.
-	Find func(name string) (lab.System, error)
+	Find     func(name string) (lab.System, error)
+	FindHelp string // follows the names in the help of --scenario
 	// Explorable are those of which every order can be tried; nil: the systems that can.
 	Explorable []lab.Explorable
 	// ExploreFlag chooses one of them; default: "scenario".

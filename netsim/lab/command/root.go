@@ -39,7 +39,7 @@ func (c *common) runs(command *cobra.Command) {
 	for i, s := range c.Systems {
 		names[i] = s.Name()
 	}
-	flags.StringVar(&c.scenario, "scenario", names[0], "what happens in a run: "+strings.Join(names, ", "))
+	flags.StringVar(&c.scenario, "scenario", names[0], "what happens in a run: "+strings.Join(names, ", ")+c.FindHelp)
 	if c.Judge != "" {
 		flags.BoolVar(&c.judged, c.Judge, false, c.JudgeHelp)
 	}
