@@ -72,7 +72,8 @@
 // # Reading order
 //
 //	config.go, world.go         the description of a world, with latencies and disk times; World, and its loop
-//	node.go, outbox.go          what a node is; how it sends, appends, exits (timers.go, buggify.go, probe.go, interrupt.go)
+//	node.go, outbox.go          what a node is; how it sends, appends, exits (timers.go, buggify.go, probe.go)
+//	interrupt.go                whether a goroutine of a program is held back between two statements
 //	event.go, queue.go          dispatching an event, or holding it for a paused node; the order of events
 //	process.go, stop.go         boot, crash, kill and restart of a process; an orderly stop, and a replaced disk
 //	link.go, clock.go           a message's delay, loss, duplication, partitions and bandwidth; skewed and jumping clocks

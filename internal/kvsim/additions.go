@@ -12,15 +12,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// addition is a feature, or a kind of faults, that any scenario can have.
-type addition struct {
-	name, says string
-	calm       bool // it brings no faults, so a base keeps the rules that count on having no other ones
-	apply      func(s *Scenario)
+// Addition is a feature, or a kind of faults, that any scenario can have.
+type Addition struct {
+	Name  string `json:"name"`
+	Says  string `json:"says"`
+	calm  bool   // it brings no faults, so a base keeps the rules that count on having no other ones
+	apply func(s *Scenario)
 }
 
 // additions are applied in this order, whatever the order in which they are named.
-var additions = []addition{
+var additions = []Addition{
 	{"administration", "two operators add and delete nodes, and reshard; a node joins late; nodes lose their disks or never come back", false, func(s *Scenario) {
 		s.Servers, s.Founders, s.Late = 7, 6, within(4*second, 30*second)
 		s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.ReshardPatience = 30, 8, 6*time.Second
@@ -165,7 +166,7 @@ func (s *Scenario) reach(probes ...core.Probe) {
 func (s *Scenario) add(names []string) error {
 	var known []string
 	for _, a := range additions {
-		known = append(known, a.name)
+		known = append(known, a.Name)
 	}
 	for i, name := range names {
 		switch {
@@ -182,11 +183,11 @@ func (s *Scenario) add(names []string) error {
 		}
 	}
 	for _, a := range additions {
-		if !slices.Contains(names, a.name) {
+		if !slices.Contains(names, a.Name) {
 			continue
 		}
 		a.apply(s)
-		s.Name, s.Has = s.Name+"+"+a.name, append(s.Has, a.name)
+		s.Name, s.Has = s.Name+"+"+a.Name, append(s.Has, a.Name)
 		if !a.calm { // see Unjudged
 			s.Hanging, s.GivenUp, s.Tolerance, s.Linearizable = 0, 0, 0, s.Linearizable && s.Servers == 1
 		}
@@ -209,16 +210,5 @@ func (s *Scenario) Unjudged() (names []string) {
 	return names
 }
 
-// Addition describes an addition for people.
-type Addition struct {
-	Name string `json:"name"`
-	Says string `json:"says"`
-}
-
-// Additions describes all of them.
-func Additions() (all []Addition) {
-	for _, a := range additions {
-		all = append(all, Addition{a.name, a.says})
-	}
-	return all
-}
+// Additions is the table of the additions.
+func Additions() []Addition { return slices.Clone(additions) }

@@ -69,7 +69,7 @@ type finding struct {
 }
 
 // after lists the states that an event with a finding can lead to; none: it cannot happen in this state.
-func (s succession) after(e *event, f *finding) (next []any) {
+func (s succession) after(e *event, f *finding) (next []succession) {
 	for _, from := range s.variants() {
 		if f.maybe {
 			next = add(next, from)
@@ -90,8 +90,8 @@ func (s succession) after(e *event, f *finding) (next []any) {
 	return next
 }
 
-func add(list []any, s succession) []any {
-	if slices.Contains(list, any(s)) {
+func add(list []succession, s succession) []succession {
+	if slices.Contains(list, s) {
 		return list
 	}
 	return append(list, s)
@@ -113,7 +113,7 @@ func (s succession) variants() []succession {
 }
 
 // decide adds the states that a request leads to when it is decided as the finding says.
-func (s succession) decide(e *event, f *finding, next []any) []any {
+func (s succession) decide(e *event, f *finding, next []succession) []succession {
 	n := &s.nodes[e.server]
 	if f.result != view.Done {
 		if s.declines(e, f.result) {
@@ -195,7 +195,7 @@ func (s *succession) declines(e *event, result view.Result) bool {
 }
 
 // end adds the states that follow when what a request set off is over.
-func (s succession) end(e *event, f *finding, next []any) []any {
+func (s succession) end(e *event, f *finding, next []succession) []succession {
 	if e.op == wire.OpRemove {
 		if s.goes&e.mark != 0 && !s.nodes[e.server].leaving {
 			s.goes &^= e.mark
@@ -232,7 +232,7 @@ func (s succession) end(e *event, f *finding, next []any) []any {
 }
 
 // join adds the states in which a life has become a member, or taken the place of one.
-func (s succession) join(e *event, next []any) []any {
+func (s succession) join(e *event, next []succession) []succession {
 	n := &s.nodes[e.server]
 	if n.copies { // who takes part is another life now
 		given := s

@@ -130,7 +130,7 @@ func (s *search) pass(now *frontier, over int) *frontier {
 			finding := o.finding
 			finding.maybe = false // not to happen is not to be put in order
 			for _, state := range at.state.after(&o.event, &finding) {
-				then := step{reached{state.(succession), at.done}, at.used}
+				then := step{reached{state, at.done}, at.used}
 				switch {
 				case i == over:
 					next.add(then.reached, then.used)

@@ -30,26 +30,19 @@ func keeps(m *core.Machine, before, now causal.Coverage) error {
 }
 
 func keepsPart(m *core.Machine, before *causal.Part, now causal.Coverage) error {
-	c, left := m.Configuration(), before.Slots
-	for i := range now {
-		common := now[i].Slots.Intersect(&before.Slots)
-		left = left.Minus(&common)
-		for slot, ok := common.First(); ok && !now[i].Vector.CoversAll(before.Vector); slot, ok = common.First() {
-			if missing, lacks := c.Missing(slot, now[i].Vector, before.Vector); lacks {
+	held := now.Slots()
+	for slot := range shard.Slot(shard.Slots) {
+		switch {
+		case !before.Slots.Has(slot):
+		case !held.Has(slot):
+			if holds(m, slot) {
+				return fmt.Errorf("it holds slot %d no more", slot)
+			}
+		case !now.At(slot).CoversAll(before.Vector):
+			if missing, lacks := m.Configuration().Missing(slot, now.At(slot), before.Vector); lacks {
 				return fmt.Errorf("it lacks %s at slot %d", missing, slot)
 			}
-			one := shard.Set{}
-			one.Add(slot)
-			common = common.Minus(&one)
 		}
-	}
-	for slot, ok := left.First(); ok; slot, ok = left.First() {
-		if holds(m, slot) {
-			return fmt.Errorf("it holds slot %d no more", slot)
-		}
-		one := shard.Set{}
-		one.Add(slot)
-		left = left.Minus(&one)
 	}
 	return nil
 }
@@ -57,15 +50,7 @@ func keepsPart(m *core.Machine, before *causal.Part, now causal.Coverage) error 
 // holds tells whether the configuration of a machine charges it with a slot.
 func holds(m *core.Machine, slot shard.Slot) bool {
 	c := m.Configuration()
-	if c == nil {
-		return false
-	}
-	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Life == m.Life() && a.Slots.Has(slot) {
-			return true
-		}
-	}
-	return false
+	return c != nil && slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Life == m.Life() && a.Slots.Has(slot) })
 }
 
 // leastOf is the number of writes of the replica of an assignment that are covered wherever any of its

@@ -50,7 +50,7 @@
 //	losses.go, namesakes.go     writes that count no more; two writes with one dot
 //	ruin.go                     faults beyond what the store promises to survive
 //	damage.go                   damaged and senseless messages
-//	administration_judge.go, administration_model.go, administration_search.go, decisions.go
+//	administration_judge.go, administration_model.go, administration_search.go
 //	                            whether the requests of operators are linearizable
 //
 // What people read:

@@ -106,17 +106,11 @@ func (s *server) explainWait(number int32) {
 	switch seen := r.shadow.latest(r.keyIndex(plan.Key), f.need.Vector); {
 	case plan.Op.Writes():
 		r.explain(number, "%s lets the write wait: %s", name, s.machine.WaitsFor(core.RequestID(number+1)).Why)
-	case seen == nil || s.holds(seen):
+	case seen == nil || r.hasAtLeast(s, seen):
 		r.explain(number, "%s has %s, and %s has seen something else that is not here: it waits for that", name, s.holdsInWords(plan.Key), clientName(plan.Client))
 	default:
 		r.explain(number, "%s has %s, and %s has seen more: it waits for %s", name, s.holdsInWords(plan.Key), clientName(plan.Client), r.wroteInWords(seen))
 	}
-}
-
-// holds tells whether a server has a write, or a later one of that key.
-func (s *server) holds(w *write) bool {
-	v := s.machine.Lookup(w.key)
-	return v != nil && w.order.compare(orderOf(v)) <= 0
 }
 
 // explainSend says what a server passes on of an operation, and why.

@@ -163,12 +163,10 @@ func (s *server) standsFor(response *core.Response) {
 	if shown(response.Status, response.Value) != wire.StatusNotFound || response.Dot != (causal.Dot{}) {
 		return
 	}
-	if r.received != nil {
-		if b, ok := r.received.Body.(*wire.Reply); ok && shown(b.Status, b.Value) == wire.StatusNotFound {
-			if f := r.forwards[forward{s.life, b.Counter}]; f.request == uint64(response.ID) {
-				s.say(response, f.gone)
-				return
-			}
+	if b, ok := received[*wire.Reply](r); ok && shown(b.Status, b.Value) == wire.StatusNotFound {
+		if f := r.forwards[forward{s.life, b.Counter}]; f.request == uint64(response.ID) {
+			s.say(response, f.gone)
+			return
 		}
 	}
 	if gone := r.vanished(s, r.plan[response.ID-1].Key); gone != nil {

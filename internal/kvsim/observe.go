@@ -5,7 +5,9 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -219,7 +221,7 @@ func (r *run) minted(s *server, a *core.Accepted) {
 	if number := int(a.Request) - 1; number >= 0 && number < len(r.plan) {
 		w.operation, w.key = int32(number), r.plan[number].Key
 		w.slot = shard.SlotOf(w.key)
-		w.context, w.order = mintedVersion(s.machine, &r.output, a.Dot, w.key)
+		w.context, w.order = r.mintedVersion(s.machine, a.Dot, w.key)
 	}
 	if r.isImport(w.operation) {
 		w.order.clock, when = r.plan[w.operation].Time, atImport
@@ -237,32 +239,32 @@ func (r *run) minted(s *server, a *core.Accepted) {
 
 // mintedVersion finds what a step made of a dot: stored, or overwritten within the same step and
 // then perhaps among what the step sends.
-func mintedVersion(m *core.Machine, out *core.Output, dot causal.Dot, key string) (causal.Context, order) {
+func (r *run) mintedVersion(m *core.Machine, dot causal.Dot, key string) (causal.Context, order) {
 	if v := m.Lookup(key); v != nil && v.Dot == dot {
 		return v.Context.Unpack(), orderOf(v)
 	}
-	for i := range out.Sends {
-		batch, ok := out.Sends[i].Message.Body.(*wire.Batch)
-		if !ok {
-			continue
-		}
-		for j := range batch.Writes {
-			if v := &batch.Writes[j]; v.Dot == dot {
-				return v.Context.Unpack(), orderOf(v)
-			}
+	for _, batch := range sends[*wire.Batch](r) {
+		if at := slices.IndexFunc(batch.Writes, func(v store.Version) bool { return v.Dot == dot }); at >= 0 {
+			return batch.Writes[at].Context.Unpack(), orderOf(&batch.Writes[at])
 		}
 	}
-	for i := range out.Replies {
-		if out.Replies[i].Dot == dot {
-			return causal.Context{}, order{out.Replies[i].Clock, dot}
+	_, clock := r.answerOf(dot)
+	return causal.Context{}, order{clock, dot}
+}
+
+// answerOf is what a step answers about a write that it has made, to a client or a node; zero: nothing yet.
+func (r *run) answerOf(dot causal.Dot) (wire.Status, hlc.Time) {
+	for response := range each(r.output.Replies) {
+		if response.Dot == dot {
+			return response.Status, response.Clock
 		}
 	}
-	for i := range out.Sends {
-		if reply, ok := out.Sends[i].Message.Body.(*wire.Reply); ok && reply.Dot == dot {
-			return causal.Context{}, order{reply.Clock, dot}
+	for _, reply := range sends[*wire.Reply](r) {
+		if reply.Dot == dot {
+			return reply.Status, reply.Clock
 		}
 	}
-	return causal.Context{}, order{dot: dot}
+	return 0, 0
 }
 
 // collects notes which tombstones a step dropped.
@@ -316,10 +318,7 @@ func (r *run) noteRoute(s *server, m *wire.Message) {
 		}
 	case *wire.Reply:
 		s.noteReply(m, b)
-		if b.Status != wire.StatusWaiting || r.received == nil {
-			return
-		}
-		if f, ok := r.received.Body.(*wire.Forward); ok && f.Request > 0 && f.Request <= uint64(len(r.fates)) {
+		if f, ok := received[*wire.Forward](r); ok && b.Status == wire.StatusWaiting && f.Request > 0 && f.Request <= uint64(len(r.fates)) {
 			r.fates[f.Request-1].waited = true
 		}
 	default:

@@ -139,6 +139,17 @@ func received[B wire.Body](r *run) (body B, ok bool) {
 	return body, ok
 }
 
+// sends yields the messages of the current step that have a kind of body.
+func sends[B wire.Body](r *run) iter.Seq2[*core.Send, B] {
+	return func(yield func(*core.Send, B) bool) {
+		for send := range each(r.output.Sends) {
+			if body, ok := send.Message.Body.(B); ok && !yield(send, body) {
+				return
+			}
+		}
+	}
+}
+
 // each yields the addresses of the elements of a slice.
 func each[T any](all []T) iter.Seq[*T] {
 	return func(yield func(*T) bool) {
@@ -147,9 +158,14 @@ func each[T any](all []T) iter.Seq[*T] {
 	}
 }
 
-// answers tells whether a step sends such a message to whom it has got one from.
-func (r *run) answers(such func(wire.Body) bool) bool {
-	return slices.ContainsFunc(r.output.Sends, func(s core.Send) bool { return s.Message.To == r.received.From && such(s.Message.Body) })
+// answers tells whether a step sends such a body to the sender of the message that it has taken.
+func answers[B wire.Body](r *run, such func(B) bool) bool {
+	for send, body := range sends[B](r) {
+		if send.Message.To == r.received.From && such(body) {
+			return true
+		}
+	}
+	return false
 }
 
 // rules are all rules, in the order of their definitions. Nothing changes them after the start.

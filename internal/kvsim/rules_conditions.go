@@ -221,9 +221,8 @@ func (b *ballots) follow(r *run) {
 			b.refused[r.received.From] = true
 		}
 	}
-	for i := range r.output.Sends {
-		question, ok := r.output.Sends[i].Message.Body.(*wire.Mandate)
-		if !ok || question.Answer || question.Ballot == (mandate.Ballot{}) {
+	for _, question := range sends[*wire.Mandate](r) {
+		if question.Answer || question.Ballot == (mandate.Ballot{}) {
 			continue
 		}
 		if b.asked = question.Round; b.ballot != question.Ballot {
@@ -333,9 +332,8 @@ var _ = conditionsRules.define(rule{
 	},
 	check: func(r *run, o *observation) error {
 		s, c := o.server, o.server.adopted
-		for i := range r.output.Sends {
-			vote, ok := r.output.Sends[i].Message.Body.(*wire.Mandate)
-			if !ok || !vote.Answer || c == nil || c.Shard(s.machine.Shard()) == nil {
+		for _, vote := range sends[*wire.Mandate](r) {
+			if !vote.Answer || c == nil || c.Shard(s.machine.Shard()) == nil {
 				continue
 			}
 			if owners, _ := s.machine.Mandate(); vote.Owners != owners {

@@ -258,8 +258,8 @@ var _ = expiryRules.define(rule{
 			pull.Full && from.machine.Watermark().Clock >= own.Clock || !pull.Full && !lacksDropped(o.server.adopted, pull, own.Vector) {
 			return nil
 		}
-		for i := range r.output.Sends {
-			if _, copies := r.output.Sends[i].Message.Body.(*wire.State); copies && r.output.Sends[i].Message.To == from.life {
+		for send := range sends[*wire.State](r) {
+			if send.Message.To == from.life {
 				return fmt.Errorf("%s copies from %s, which has dropped tombstones up to %s, and does not know that",
 					r.names[from.index], r.names[o.server.index], own.Clock)
 			}
@@ -284,8 +284,8 @@ var _ = expiryRules.define(rule{
 		if o.server.adopted == nil {
 			return nil
 		}
-		for i := range r.output.Sends {
-			if said, ok := r.output.Sends[i].Message.Body.(*wire.Holdings); !ok || said.Promise == 0 {
+		for _, said := range sends[*wire.Holdings](r) {
+			if said.Promise == 0 {
 				continue
 			}
 			for _, s := range r.servers {

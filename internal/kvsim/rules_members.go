@@ -35,10 +35,8 @@ var _ = membersRules.define(rule{
 			return nil
 		}
 		q := ofProcess[quest](s)
-		for i := range r.output.Sends {
-			if _, ok := r.output.Sends[i].Message.Body.(*wire.Hello); ok {
-				q.left = slices.DeleteFunc(q.left, func(address string) bool { return address == r.output.Sends[i].To })
-			}
+		for send := range sends[*wire.Hello](r) {
+			q.left = slices.DeleteFunc(q.left, func(address string) bool { return address == send.To })
 		}
 		beat := netsim.Time(s.settings.HeartbeatInterval)
 		if o.server.input.Full || s.times.gap > 2*beat {

@@ -30,11 +30,11 @@ var _ = messagesRules.define(rule{
 		name := r.names[o.server.index]
 		switch b := r.received.Body.(type) {
 		case *wire.Forward:
-			if r.answers(func(body wire.Body) bool { reply, ok := body.(*wire.Reply); return ok && reply.Counter == b.Counter }) {
+			if answers(r, func(reply *wire.Reply) bool { return reply.Counter == b.Counter }) {
 				return fmt.Errorf("%s answers forward %d, which was for a life before", name, b.Counter)
 			}
 		case *wire.Pull:
-			if r.answers(func(body wire.Body) bool { _, ok := body.(*wire.State); return ok }) {
+			if answers(r, func(*wire.State) bool { return true }) {
 				return fmt.Errorf("%s answers a pull, which was for a life before", name)
 			}
 		case *wire.Batch:
@@ -341,9 +341,8 @@ var _ = messagesRules.define(rule{
 			return nil
 		}
 		var last wire.Body
-		for i := range r.output.Sends {
-			beat, ok := r.output.Sends[i].Message.Body.(*wire.Heartbeat)
-			if !ok || last == wire.Body(beat) {
+		for _, beat := range sends[*wire.Heartbeat](r) {
+			if last == wire.Body(beat) {
 				continue
 			}
 			last = beat

@@ -22,7 +22,7 @@ var _ = breaks("message.is_for_one_life", func(r *run, o *observation) func() {
 	}
 	return nil
 }, func(r *run, o *observation) func() {
-	if _, ok := received[*wire.Pull](r); ok && r.answers(func(body wire.Body) bool { _, ok := body.(*wire.State); return ok }) {
+	if _, ok := received[*wire.Pull](r); ok && answers(r, func(*wire.State) bool { return true }) {
 		return replace(&o.server.formerLife, 1)
 	}
 	return nil

@@ -236,9 +236,8 @@ var _ = ownersRules.define(rule{
 	name: "learner.copies_anew", spec: 21, scenario: "membership", at: atEntry,
 	says: "A learner reports only a full copy that began after the log had voided its previous copy.",
 	notes: notes{atSendWork: func(r *run, _ *observation) {
-		for i := range r.output.Sends {
-			m := r.output.Sends[i].Message
-			if pull, ok := m.Body.(*wire.Pull); ok && pull.Full && pull.Boot == 0 {
+		for send, pull := range sends[*wire.Pull](r) {
+			if m := send.Message; pull.Full && pull.Boot == 0 {
 				begun := ofRun[fullCopies](r)
 				put(begun, m.From, append((*begun)[m.From], fullCopy{m.Epoch, pull.Slots}))
 			}

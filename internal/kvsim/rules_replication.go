@@ -230,9 +230,8 @@ var _ = replicationRules.define(rule{
 	},
 	check: func(r *run, o *observation) error {
 		s := o.server
-		for i := range r.output.Sends {
-			pull, ok := r.output.Sends[i].Message.Body.(*wire.Pull)
-			if !ok || pull.Full || pull.Boot != 0 || s.adopted == nil || pull.Transfer == ofProcess[copying](s).transfer {
+		for _, pull := range sends[*wire.Pull](r) {
+			if pull.Full || pull.Boot != 0 || s.adopted == nil || pull.Transfer == ofProcess[copying](s).transfer {
 				continue // the answer came in the step in which it was asked for again
 			}
 			for _, part := range ofProcess[copying](s).came {
@@ -309,8 +308,8 @@ var _ = replicationRules.define(rule{
 			return nil // it has asked before a copy was voided
 		}
 		complete := o.server.machine.Complete()
-		for i := range r.output.Sends {
-			if pull, ok := r.output.Sends[i].Message.Body.(*wire.Pull); ok && !pull.Full && pull.Boot == 0 && !complete.Contains(&pull.Slots) {
+		for _, pull := range sends[*wire.Pull](r) {
+			if !pull.Full && pull.Boot == 0 && !complete.Contains(&pull.Slots) {
 				return fmt.Errorf("%s asks for what it lacks in slots that it has never copied", r.names[o.server.index])
 			}
 		}

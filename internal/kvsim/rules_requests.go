@@ -147,7 +147,7 @@ var _ = requestsRules.define(rule{
 		f, ok := received[*wire.Forward](r)
 		if !ok || ofRun[forwardsSeen](r).repeated || s.former == nil || r.received.To != s.formerLife ||
 			r.received.Cluster != s.former.Cluster || s.former.MemberOf(r.received.From) < 0 || f.If.Asked ||
-			r.answers(func(body wire.Body) bool { reply, ok := body.(*wire.Reply); return ok && reply.Counter == f.Counter }) {
+			answers(r, func(reply *wire.Reply) bool { return reply.Counter == f.Counter }) {
 			return nil
 		}
 		if question, _ := wire.ReadListing(f.Value); f.Op == wire.OpList && question.Since != nil && question.Since.Wait {
@@ -214,22 +214,17 @@ var _ = requestsRules.define(rule{
 		if s.adopted == nil || s.adopted != s.former || s.machine.Full(s.adopted.MemberOf(s.life)) {
 			return nil // or it may have become an owner after it had asked
 		}
-		for i := range r.output.Sends {
-			if f, ok := r.output.Sends[i].Message.Body.(*wire.Forward); ok && !f.Final && f.Op.OnKey() && s.owns(shard.SlotOf(f.Key)) {
+		for send, f := range sends[*wire.Forward](r) {
+			if !f.Final && f.Op.OnKey() && holdsAs(s.adopted, s.life, shard.SlotOf(f.Key), view.Serving) {
 				if _, again := r.forwards[forward{s.life, f.Counter}]; again {
 					continue // it was no owner the first time
 				}
-				return fmt.Errorf("%s owns %s, and has %s answer a %s", r.names[s.index], f.Key, r.output.Sends[i].To, f.Op)
+				return fmt.Errorf("%s owns %s, and has %s answer a %s", r.names[s.index], f.Key, send.To, f.Op)
 			}
 		}
 		return nil
 	},
 })
-
-// owns tells whether a server is in charge of a slot, and serves it.
-func (s *server) owns(slot shard.Slot) bool {
-	return slices.ContainsFunc(s.adopted.AssignmentsOf(s.life), func(a *view.Assignment) bool { return a.Stage == view.Serving && a.Slots.Has(slot) })
-}
 
 var _ = requestsRules.define(rule{
 	name: "forward.runs_once", spec: 9, scenario: "restarts", at: atMint, trusting: true,

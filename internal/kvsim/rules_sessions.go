@@ -297,28 +297,13 @@ var _ = sessionsRules.define(rule{
 		if o.accepted.Anew != nil || was.event != r.world.Events() || was.key != o.minted.key || was.expires || len(r.output.Accepted) > 1 {
 			return nil
 		}
-		status := r.statusOf(o.accepted)
+		status, _ := r.answerOf(o.accepted.Dot)
 		if status == wire.StatusCreated && was.there || status == wire.StatusReplaced && !was.there {
 			return fmt.Errorf("%s writes %s, and says \"%s\", which is not so", r.names[o.server.index], o.minted.key, status)
 		}
 		return nil
 	},
 })
-
-// statusOf is what a step answers about a write that it has made; zero: nothing yet.
-func (r *run) statusOf(a *core.Accepted) wire.Status {
-	for i := range r.output.Replies {
-		if r.output.Replies[i].Dot == a.Dot {
-			return r.output.Replies[i].Status
-		}
-	}
-	for i := range r.output.Sends {
-		if reply, ok := r.output.Sends[i].Message.Body.(*wire.Reply); ok && reply.Dot == a.Dot {
-			return reply.Status
-		}
-	}
-	return 0
-}
 
 // quorums are how many replicas have confirmed each write, by operation.
 type quorums map[int32]int

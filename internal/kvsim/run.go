@@ -136,10 +136,8 @@ func (r *run) serverAt(address string) netsim.NodeID {
 }
 
 func (r *run) keyIndex(key string) int {
-	for i, k := range r.keys {
-		if k == key {
-			return i
-		}
+	if i := slices.Index(r.keys, key); i >= 0 {
+		return i
 	}
 	panic(fmt.Errorf("key %q is not one of the scenario's", key))
 }

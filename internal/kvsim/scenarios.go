@@ -233,7 +233,7 @@ func scenarioAmong(rows []Row, name string) (Scenario, error) {
 	parts := strings.Split(name, "+")
 	at := slices.IndexFunc(rows, func(row Row) bool { return row.Name == parts[0] })
 	switch {
-	case at < 0 && slices.ContainsFunc(additions, func(a addition) bool { return a.name == parts[0] }):
+	case at < 0 && slices.ContainsFunc(additions, func(a Addition) bool { return a.Name == parts[0] }):
 		return Scenario{}, fmt.Errorf("kvsim: %s is an addition; write it like: standard+%s", parts[0], name)
 	case at < 0:
 		return Scenario{}, fmt.Errorf("kvsim: no scenario is named %q; known are: %s", parts[0], strings.Join(ScenarioNames()[:len(rows)], ", "))

@@ -60,13 +60,13 @@ func TestAdditionsMix(t *testing.T) {
 	lengthy(t)
 	all := "standard"
 	for i, first := range additions {
-		all += "+" + first.name
-		alone := NewRunner(scenarioNamed("standard+" + first.name))
+		all += "+" + first.Name
+		alone := NewRunner(scenarioNamed("standard+" + first.Name))
 		for _, second := range additions[i+1:] {
-			name := "standard+" + first.name + "+" + second.name
+			name := "standard+" + first.Name + "+" + second.Name
 			for seed := uint64(1); holdsAsMix(t, name, seed) == alone.Run(seed).Digest; seed++ {
 				if seed == 12 {
-					t.Errorf("%s: %s adds nothing", name, second.name)
+					t.Errorf("%s: %s adds nothing", name, second.Name)
 					break
 				}
 			}
@@ -80,7 +80,7 @@ func TestRowsTakeAdditions(t *testing.T) {
 	lengthy(t)
 	for i, row := range rows {
 		for k := i % 3; k < len(additions); k += 3 {
-			if s, err := ScenarioNamed(row.Name + "+" + additions[k].name); err == nil {
+			if s, err := ScenarioNamed(row.Name + "+" + additions[k].Name); err == nil {
 				holdsAsMix(t, s.Name, 1)
 			}
 		}

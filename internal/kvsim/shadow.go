@@ -288,13 +288,6 @@ func (g *shadow) see(server int, epoch uint64, claim causal.Coverage) {
 	}
 }
 
-// seeCoverage is seeContext for each part of a coverage.
-func (g *shadow) seeCoverage(c causal.Coverage) {
-	for i := range c {
-		g.seeContext(c[i].Vector)
-	}
-}
-
 // seeContext notes that somebody saw names of writes: each was durable where it was made before.
 func (g *shadow) seeContext(dots causal.Vector) {
 	for _, dot := range dots {
@@ -321,23 +314,22 @@ func (g *shadow) overhear(from int, m *wire.Message) {
 	present := g.lives[from] == m.From
 	g.lifeShown[from] = g.lifeShown[from] || present
 	g.witnessed = g.witnessed || m.Cluster != 0
+	claims := func(have causal.Coverage, own bool) {
+		if present && own {
+			g.see(from, m.Epoch, have)
+		}
+		for i := range have {
+			g.seeContext(have[i].Vector)
+		}
+	}
 	switch b := m.Body.(type) {
 	case *wire.Heartbeat:
-		if present {
-			g.see(from, m.Epoch, b.Have)
-		}
-		g.seeCoverage(b.Have)
+		claims(b.Have, true)
 	case *wire.Holdings:
-		if present {
-			g.see(from, m.Epoch, b.Have)
-		}
-		g.seeCoverage(b.Have)
+		claims(b.Have, true)
 		g.seeContext(b.Watermark.Vector)
 	case *wire.Mandate:
-		if b.Answer && present {
-			g.see(from, m.Epoch, b.Have)
-		}
-		g.seeCoverage(b.Have)
+		claims(b.Have, b.Answer)
 	case *wire.Batch:
 		g.seeDot(causal.Dot{Replica: b.Replica, Seq: b.To})
 		for i := range b.Writes {
@@ -346,10 +338,7 @@ func (g *shadow) overhear(from int, m *wire.Message) {
 	case *wire.Pull:
 		g.seeContext(b.Have)
 	case *wire.State:
-		if present {
-			g.see(from, m.Epoch, b.To)
-		}
-		g.seeCoverage(b.To)
+		claims(b.To, true)
 		for i := range b.Versions {
 			g.seePacked(b.Versions[i].Context)
 		}

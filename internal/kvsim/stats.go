@@ -72,6 +72,9 @@ func (r *run) stats(faults []netsim.FaultReport) Stats {
 	}
 	for number := range r.fates[:r.audits] {
 		f := &r.fates[number]
+		if r.plan[number].Op.Administers() {
+			s.countAdministration(f)
+		}
 		if !f.asked || !r.plan[number].Op.Follows() {
 			continue
 		}
@@ -95,11 +98,6 @@ func (r *run) stats(faults []netsim.FaultReport) Stats {
 		}
 		if overlaps(f, faults) {
 			s.Overlapping++
-		}
-	}
-	for number := range r.fates[:r.audits] {
-		if r.plan[number].Op.Administers() {
-			s.countAdministration(&r.fates[number])
 		}
 	}
 	for dot := range r.shadow.all {

@@ -9,8 +9,8 @@
 // # Reading order
 //
 //	compile.go, build.go      Program and Tests; go build, again as for Linux if it fails, and why it failed in words
-//	change.go                 each replaced line of the standard library: Linux's error texts, socket options, syncs,
-//	                          scheduling. The code that these lines call is in std/
+//	change.go                 each replaced line of the standard library. The code that these lines call is in std/:
+//	                          errors (Linux's texts), net, os, poll, runtime (scheduling), signal, testing, race
 //	overlay.go                applies the changes, each exactly once, to the installed Go, and caches the overlay
 //	linux.go, borrow.go       which names of Linux a package lacks; their generated constants and failing functions
 //	gomod.go, module.go       go.mod, vendor and the user's added files; the copies of modules that are changed

@@ -13,9 +13,9 @@
 //
 //	list.go, suite.go    the packages of a pattern; building one, a run of its tests, and whether two runs fail alike
 //	words.go             parses what a test binary prints: which test failed, and its message
-//	search.go, least.go  which goroutines are held back, and where; the shortest delay that is enough
+//	search.go, least.go  finds the goroutine that must not be late, and the line; the shortest delay that is enough
 //	order.go, dates.go   tests that fail after other tests (-shuffle); tests that fail at some date or time of day
-//	blame.go             the goroutine that was late, and the place that did not wait for it
+//	blame.go             names, in a run that was found, the late goroutine and the place that did not wait
 //
 // It has a build constraint because it runs WebAssembly, and the go command.
 package gotest
