@@ -37,7 +37,7 @@
 //	forward.go, dedup.go          forwards to an owner, retries, proxied reads, "outcome unknown"; at most one execution
 //	pause.go                      a forwarded write that is late, or that its client gave up, is not made; a paused node
 //	confirm.go                    answers that wait for replicas (w=majority, w=all)
-//	conditional.go, lease.go      whether the condition of a write holds; who is leaseholder, and how an owner votes
+//	conditional.go, lease.go      what follows from a condition (wire/condition.go compares); who is leaseholder, and how an owner votes
 //	leaseholder.go, handover.go   winning and renewing the lease, counting votes; passing it to the next owner
 //	listing.go, changes.go        one shard's keys for a page, "moved" after a reshard; its changes for subscribers
 //	receive.go, stream.go         messages by kind, heartbeats received, notices; replication in batches, gaps, their order

@@ -1,5 +1,6 @@
 // Command simulate runs the store in a simulated world, many seeds at a time, and says whether it
-// kept its promises.
+// kept its promises. Most commands are those of netsim/lab/command. Its own are in tables.go (rules,
+// scenarios), judge.go, version.go, and replaynode.go with nodestate.go and answer.go.
 package main
 
 import (

@@ -3,7 +3,7 @@
 //
 // # Reading order
 //
-//	transport.go  Transport: all peers of a node, the loop of a sender (deliver), its pauses and logged losses
+//	transport.go  Transport: all peers of a node, its dialer and source address, the loop of a sender (deliver)
 //	peer.go       the bounded queue for one peer, which drops the oldest messages; closing an idle connection
 //	gather.go     when a sender waits for more messages; joiner.go makes one batch of several
 //	frame.go      messages as frames of a body, written and read

@@ -69,8 +69,8 @@
 //	given.go, files.go, tree.go  the default environment and /etc/hosts; Program.Files; a host folder on the disk
 //	points.go, path.go           interrupts between statements (reach); the way of a process through its source
 //	races.go                     -race: hands a process's accesses to package races
-//	deed.go, condition.go        for stories: what a process did to files; why it does not answer
-//	inside.go, goroutines.go     for inspect: the files, and the stacks of goroutines, of a machine that stands still
+//	deed.go, condition.go        for stories: what a process did to files; that it has ended, or does not listen
+//	inside.go, goroutines.go     the files of a machine, for inspect; what its goroutines wait for, also in failures
 //
 // It has a build constraint because it maps memory, which WebAssembly cannot.
 package program
