@@ -22,10 +22,12 @@ type Row struct {
 // Rows is the table of the scenarios.
 func Rows() []Row { return slices.Clone(rows) }
 
-// The digests of a released row, and so its capsules, change with any of its values.
+// A row has seeds if it finds a planted bug that no other row finds ("make scorecard ROWS=1"), or, as disks
+// does, draws a kind of fault alone. The digests of a released row, and so its capsules,
+// change with any of its values.
 var rows = []Row{
 	{"standard", "", 300, "every change: all faults that nodes get over, but those of disks", nil},
-	{"restarts", "standard", 90, "what a restart must not forget: 60 short crashes, late messages and jumping clocks", func(s *Scenario) {
+	{"restarts", "standard", 0, "what a restart must not forget: 60 short crashes, late messages and jumping clocks", func(s *Scenario) {
 		s.Faults = netsim.Swarm{
 			Count: 60, Longest: 5 * second, Strongest: 3 * second,
 			Kinds: kinds{netsim.Crash, netsim.Duplicate, netsim.Reorder, netsim.Delay, netsim.Clog, netsim.Loss, netsim.Skew, netsim.Jump},
@@ -35,14 +37,14 @@ var rows = []Row{
 			probeCrashUnsynced, core.ProbeForwardDuplicate, core.ProbeReplyUnexpected, core.ProbePullRestarted, core.ProbeClockFloor, core.ProbePeerReturned,
 		}
 	}},
-	{"single", "standard", 60, "the control of the judge of linearizability: one node has it in every seed", func(s *Scenario) {
+	{"single", "standard", 0, "the control of the judge of linearizability: one node has it in every seed", func(s *Scenario) {
 		s.Servers, s.Shards, s.Core.MaxWaiting = 1, 1, 0
 		s.Workload.Operations, s.Workload.MaxTimeout = 200, 4*second // no other node answers while it is down
 		s.Faults.Kinds = kinds{netsim.Pause, netsim.Slow, netsim.Crash, netsim.Stop, netsim.Skew, netsim.Jump, netsim.Freeze, netsim.SlowSync}
 		s.Lags, s.Linearizable = netsim.Swarm{}, true
 		s.Reaches = []core.Probe{probeCrashUnsynced, core.ProbeClockFloor}
 	}},
-	{"situations", "standard", 150, "rare interleavings: half of the faults wait for a situation", func(s *Scenario) {
+	{"situations", "standard", 0, "rare interleavings: half of the faults wait for a situation", func(s *Scenario) {
 		s.Faults.Kinds, s.Faults.Triggered = append(s.Faults.Kinds, netsim.Stop), share(1, 2)
 	}},
 	{"disks", "standard+disk-faults", 150, "what is on a disk when a process ends", func(s *Scenario) {
@@ -53,7 +55,7 @@ var rows = []Row{
 		s.Lags.Count, s.Reaches = 2, []core.Probe{probeBetrayed, core.ProbeRollback, core.ProbeStartedOver}
 	}},
 	{"membership", "standard+administration+turns", 150, "joins, deaths and reshards", nil},
-	{"disks-membership", "standard+administration+disk-faults", 60, "what the configuration log must not forget", func(s *Scenario) {
+	{"disks-membership", "standard+administration+disk-faults", 0, "what the configuration log must not forget", func(s *Scenario) {
 		s.Faults.Count, s.Faults.Situations, s.Losses = 40, slices.Concat(netsim.DiskPoints(), ofConfigurations()), Losses{}
 		s.Reaches = []core.Probe{
 			probeCrashUnsynced, probeTailKept, probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeMemberJoined,
@@ -73,7 +75,7 @@ var rows = []Row{
 		s.Faults.Kinds = append(kindsOfStandard(), netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory)
 		s.Reaches = []core.Probe{core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow, probeCompacted, probeLongCopy}
 	}},
-	{"forgetting", "standard+administration", 40, "all founders of a shard lose their disks while others copy it; or all founders are deleted and die", func(s *Scenario) {
+	{"forgetting", "standard+administration", 0, "all founders of a shard lose their disks while others copy it; or all founders are deleted and die", func(s *Scenario) {
 		s.Servers, s.Founders, s.Shards, s.Late, s.Forgets, s.Planned = 9, 4, 2, within(3*second, 7*second), true, true
 		s.Core.ChunkBytes, s.Workload.Operations, s.Workload.To = 60, 200, 48*second
 		s.Administration = Administration{Clients: 1, MostShards: 2, LeastMembers: 4}
@@ -82,16 +84,16 @@ var rows = []Row{
 			core.ProbeStartedEmpty, probeCopyingSource, probeShardForgot, probeViewGone, probeMemberJoined, probeMemberLeft, probeServes, core.ProbeExcluded,
 		}
 	}},
-	{"collecting", "standard+administration+deletions", 90, "what only a tombstone holds back", func(s *Scenario) { s.reach(core.ProbeCopyWithheld) }},
-	{"collecting-disks", "disks-membership+deletions", 40, "tombstones, with crashes at any write", nil},
-	{"collecting-lying", "lying+deletions", 40, "a disk loses a tombstone that no other node keeps any more", nil},
-	{"collecting-forgetting", "forgetting+deletions", 40, "less is left of a shard than all had when tombstones were dropped", nil},
-	{"confirming", "standard+deletions+quorums", 90, "what a confirmed write survives when a node loses its disk", func(s *Scenario) {
+	{"collecting", "standard+administration+deletions", 0, "what only a tombstone holds back", func(s *Scenario) { s.reach(core.ProbeCopyWithheld) }},
+	{"collecting-disks", "disks-membership+deletions", 0, "tombstones, with crashes at any write", nil},
+	{"collecting-lying", "lying+deletions", 0, "a disk loses a tombstone that no other node keeps any more", nil},
+	{"collecting-forgetting", "forgetting+deletions", 0, "less is left of a shard than all had when tombstones were dropped", nil},
+	{"confirming", "standard+deletions+quorums", 0, "what a confirmed write survives when a node loses its disk", func(s *Scenario) {
 		s.Losses, s.MaxEvents = Losses{Wipes: 1, Share: share(4, 5), Alone: share(2, 3)}, 100_000
 		s.Reaches = []core.Probe{core.ProbeConfirming, core.ProbeUnconfirmed, core.ProbeCollected, probeFinalBelow}
 	}},
-	{"expiring", "standard+administration+deletions+expiry", 60, "when a key is gone, and for which client, on nodes whose clocks differ", nil},
-	{"rolling", "standard", 40, "updates and new volumes: all nodes are stopped in turns, and may lose their disks", func(s *Scenario) {
+	{"expiring", "standard+administration+deletions+expiry", 0, "when a key is gone, and for which client, on nodes whose clocks differ", nil},
+	{"rolling", "standard", 0, "updates and new volumes: all nodes are stopped in turns, and may lose their disks", func(s *Scenario) {
 		s.More, s.Faults, s.Lags, s.Planned = []disturber{restartsInTurns}, s.slowness(), netsim.Swarm{}, true
 		s.Core.MaxWaiting, s.Core.MaxBuffered = 0, 0          // a request should fail for one reason only
 		s.Core.ChunkBytes, s.Core.CopyPause = 60, time.Second // a copy takes its time
@@ -99,8 +101,8 @@ var rows = []Row{
 		s.Phases, s.MaxEvents = phases(110, 140, 150), 150_000
 		s.Reaches = []core.Probe{probeReady, probeLeft, probeLearns, probeServes}
 	}},
-	{"rolling-three", "rolling", 90, "three nodes: each stop leaves just a quorum", func(s *Scenario) { s.Servers, s.Shards = 3, 1 }},
-	{"rolling-two", "rolling", 150, "two nodes: a lost disk takes half of the votes, and the other node decides alone", func(s *Scenario) {
+	{"rolling-three", "rolling", 0, "three nodes: each stop leaves just a quorum", func(s *Scenario) { s.Servers, s.Shards = 3, 1 }},
+	{"rolling-two", "rolling", 0, "two nodes: a lost disk takes half of the votes, and the other node decides alone", func(s *Scenario) {
 		s.Servers, s.Shards, s.Workload.Confirmed = 2, 1, netsim.Ratio{}
 	}},
 	{"abandoned", "standard", 90, "writes that come too late: nodes are paused, clients hang up, others write the same keys", func(s *Scenario) {
@@ -122,19 +124,19 @@ var rows = []Row{
 		s.Workload.Expiring, s.Workload.Lasting, s.MaxEvents = share(1, 4), share(1, 2), 250_000
 		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeExpired, probeReshardSwitched, probeNextPage, probePageAnew, probeLeft}
 	}},
-	{"crowded", "standard+administration+deletions+quorums+expiry+listings", 60, "20 keys in two slots: copies and pages divide a slot, and times to live change", func(s *Scenario) {
+	{"crowded", "standard+administration+deletions+quorums+expiry+listings", 0, "20 keys in two slots: copies and pages divide a slot, and times to live change", func(s *Scenario) {
 		w := &s.Workload
 		w.Names = strings.Fields("k1 k0 k28 k585 k2167 k2222 k2283 k3053 k3318 k3356 k3360 k3766 k5310 k6995 k41 k3196 k3631 k4174 k4394 k8760")
 		w.Keys, w.Puts, w.Hot, w.Confirmed = len(w.Names), share(40, 100), share(1, 5), share(1, 3)
 		w.Expiring, w.Lasting, w.Listing = share(2, 3), share(1, 2), share(1, 5)
 		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeExpired, core.ProbeConfirming, core.ProbeUnconfirmed, probeReshardSwitched, probeNextPage}
 	}},
-	{"sparse", "standard+administration+deletions", 60, "reshards with too few nodes, and an invited node that never starts", func(s *Scenario) {
+	{"sparse", "standard+administration+deletions", 0, "reshards with too few nodes, and an invited node that never starts", func(s *Scenario) {
 		s.Founders, s.More, s.Losses = 5, []disturber{neverStarts}, Losses{}
 		s.Administration.Operations, s.Administration.LeastMembers = 40, 4
 		s.Reaches = []core.Probe{probeReshardStarted, probeReshardSwitched, probeMemberJoined, probeMemberLeft, probeInvitedInVain, probeTooFew}
 	}},
-	{"roomless", "standard+administration+listings", 60, "memory fills up while a node copies or catches up, and what it drops has to come later", func(s *Scenario) {
+	{"roomless", "standard+administration+listings", 0, "memory fills up while a node copies or catches up, and what it drops has to come later", func(s *Scenario) {
 		s.Workload.Keys, s.Workload.Puts, s.Workload.Listing = 16, share(40, 100), share(1, 5)
 		s.Core.ChunkBytes, s.Losses.Kills, s.MaxEvents = 60, netsim.Ratio{}, 150_000
 		s.Faults = netsim.Swarm{
@@ -145,7 +147,7 @@ var rows = []Row{
 		}
 		s.Reaches = []core.Probe{probeReshardSwitched, probeLearns, probeServes, core.ProbeStreamGap}
 	}},
-	{"clocks-forgetting", "standard+expiry", 60, "a node loses its disk while its clock is slow: no record tells it the time", func(s *Scenario) {
+	{"clocks-forgetting", "standard+expiry", 0, "a node loses its disk while its clock is slow: no record tells it the time", func(s *Scenario) {
 		clocks(s)
 		s.More, s.Faults.Count, s.Core.KeepTombstones = []disturber{slowAmnesiac}, 3, false
 		s.Reaches = []core.Probe{core.ProbeExpired, probeKilled, probeServes}
@@ -176,8 +178,8 @@ var rows = []Row{
 		}
 		s.Reaches = slices.DeleteFunc(s.Reaches, func(p core.Probe) bool { return p == core.ProbeProxyUncovered })
 	}},
-	{"conditional-membership", "membership+deletions+conditions", 40, "conditional writes while owners change and lose their disks", nil},
-	{"conditional-disks", "disks-membership+deletions+conditions", 40, "conditional writes, with crashes at any write", nil},
+	{"conditional-membership", "membership+deletions+conditions", 0, "conditional writes while owners change and lose their disks", nil},
+	{"conditional-disks", "disks-membership+deletions+conditions", 0, "conditional writes, with crashes at any write", nil},
 	{"contended", "standard+deletions+conditions+haste+turns", 300, "two of three nodes both take themselves for the leaseholder of two keys", func(s *Scenario) {
 		s.Servers, s.Shards, s.Faults.Situations, s.Faults.Triggered = 3, 1, ofLeases(), share(1, 2)
 		w := &s.Workload
