@@ -52,21 +52,21 @@ const (
 type promise string
 
 // moment is a set of the occasions at which rules look. The comments name the fields of the observation
-// that are set; server is, wherever an event has a node.
+// that are set. server is set too, but for the moments of clients (atAsk, atAnswer to atAudit), atWalk, and the last five.
 type moment uint64
 
 const (
 	atInput       moment = 1 << iota // a machine is about to take server.input
 	atStep                           // it has made a step,
 	atReceive                        // which took a message (run.received),
-	atReceiveWork                    // even one that is neither a heartbeat nor of Raft, as most are,
+	atReceiveWork                    // a message other than a heartbeat or one of Raft (few are),
 	atRecord                         // made records (run.output),
 	atReplies                        // answers,
 	atSituation                      // met situations,
 	atLog                            // wrote lines for the operator,
 	atCover                          // changed what the machine covers (server.have is that of before),
 	atSend                           // sends messages,
-	atSendWork                       // or even such ones
+	atSendWork                       // or sends such other messages
 	atTimer                          // the step was one that the machine had asked for
 	atMint                           // a client's write got its dot: accepted, minted
 	atImport                         // so did a write from a backup, or one that a leaseholder made anew
