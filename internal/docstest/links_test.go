@@ -11,6 +11,7 @@ import (
 
 var (
 	fenced   = regexp.MustCompile("(?ms)^```.*?^```")
+	span     = regexp.MustCompile("`[^`]*`")
 	link     = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	title    = regexp.MustCompile(`(?m)^#+ (.*)`)
 	noAnchor = regexp.MustCompile(`[^\w\- ]`)
@@ -32,7 +33,7 @@ func TestLinks(t *testing.T) {
 	docs, _ := filepath.Glob("../../docs/*.md")
 	count := 0
 	for _, page := range append(top, docs...) {
-		for _, found := range link.FindAllStringSubmatch(prose(t, page), -1) {
+		for _, found := range link.FindAllStringSubmatch(span.ReplaceAllString(prose(t, page), ""), -1) {
 			if strings.Contains(found[1], "://") {
 				continue
 			}
