@@ -171,7 +171,8 @@ func TestBadDirectories(t *testing.T) {
 	restore()
 	c.start(t, victim)
 	c.until(t, 20*time.Second, victim, "/sequitur/status", func(a apitest.Answer) bool {
-		return a.Members["life"] != nil && a.Members["life"] != life // it serves until it hears of that
+		now, _ := a.Members["life"].(string) // empty while the node starts
+		return now != "" && now != life      // it serves until it hears of that
 	})
 	c.waitServing(t)
 	c.wantKeys(t, victim, token)
