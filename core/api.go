@@ -213,17 +213,6 @@ func (o *Output) reset() {
 	o.Logs, o.Alarms, o.Forget, o.text = nil, nil, false, o.text[:0]
 }
 
-// Limits bound what a machine remembers and what it does at once. They are no settings: all nodes have the defaults, which
-// zero stands for. A simulation lowers them, or no run would be long enough to reach them.
-type Limits struct {
-	Growth        int // steps in which the store grew that it remembers one by one, for copies; 1,024
-	Entries       int // of the configuration log, before they are compacted; 1,024
-	Counters      int // of forwards, that one record reserves; 4,096
-	Executed      int // forwards of writes that are told apart, below the highest counter of a life; the same in all boots; 65,536
-	AdminRequests int // administrative requests that wait; 64
-	Changes       int // versions that one step looks at for a subscriber; 1,024
-}
-
 // know adds addresses to those that are asked for a store. It sorts View, and changes nobody else's copy of it.
 func (c *Config) know(addresses []string) {
 	c.View = append(slices.Clone(c.View), addresses...)
@@ -246,12 +235,7 @@ func (c *Config) setDefaults() {
 	setDefault(&c.ChunkBytes, 16<<10)
 	setDefault(&c.CopyBytes, 2<<20)
 	setDefault(&c.CopyPause, 15*time.Millisecond)
-	setDefault(&c.Limits.Growth, 1024)
-	setDefault(&c.Limits.Entries, 1024)
-	setDefault(&c.Limits.Counters, 1<<12)
-	setDefault(&c.Limits.Executed, 1<<16)
-	setDefault(&c.Limits.AdminRequests, 64)
-	setDefault(&c.Limits.Changes, 1024)
+	c.Limits = c.Limits.WithDefaults()
 }
 
 func setDefault[T time.Duration | int](field *T, value T) {

@@ -40,9 +40,6 @@ type collector struct {
 	lapsed   hlc.Time      // of the keys that expired up to then, some may be gone without a trace here
 }
 
-// maxDropped bounds the tombstones that are looked at in one step, beyond those of one slot.
-const maxDropped = 1024
-
 // wants tells whether there are tombstones here that should go.
 func (c *collector) wants() bool {
 	return !c.config.KeepTombstones && c.store.Tombstones() > 0
@@ -167,7 +164,7 @@ func (c *collector) dropSome() {
 		return
 	}
 	before := len(c.out.Collected)
-	c.from, c.dropping = c.store.Collect(c.epoch, c.below, c.from, maxDropped, c.dropTombstone)
+	c.from, c.dropping = c.store.Collect(c.epoch, c.below, c.from, c.config.Limits.Tombstones, c.dropTombstone)
 	c.due = c.mono + c.config.CopyPause
 	if len(c.out.Collected) > before {
 		c.probe(ProbeCollected)

@@ -44,6 +44,7 @@ func (l *configLog) open(founders []view.Founder, records []consensus.Record) er
 		HeartbeatInterval: l.config.HeartbeatInterval,
 		ElectionTimeout:   max(l.config.SuspectAfter, 2*l.config.HeartbeatInterval),
 		CompactAfter:      l.config.Limits.Entries,
+		Limits:            l.config.Limits.ofLog(),
 	}
 	for _, f := range founders {
 		config.Founders = append(config.Founders, consensus.ID(f.Life))

@@ -126,7 +126,7 @@ func (cf *confirmer) answerConfirmed() {
 		cf.waiting.confirming = append(cf.waiting.confirming, c)
 		cf.ask(c)
 	}
-	if n := len(cf.waiting.confirming); n > manyConfirming {
+	if n := len(cf.waiting.confirming); n > cf.config.Limits.Confirming {
 		cf.due = cf.mono + time.Duration(n)*time.Microsecond
 	}
 }
@@ -143,9 +143,6 @@ func (cf *confirmer) check() error {
 	}
 	return nil
 }
-
-// manyConfirming is how many writes may wait before looking at them all is put off, by some ten times as long as it takes.
-const manyConfirming = 100
 
 // unconfirmed makes the result of a write one that says how far it has come.
 func (cf *confirmer) unconfirmed(c *call, r *result) {

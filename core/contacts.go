@@ -41,8 +41,6 @@ const (
 	eagerSearches = 8
 	// up to so many times the first one.
 	longestPause = 128
-	// maxFormer bounds the addresses of former members that are asked; the latest ones are kept.
-	maxFormer = 64
 )
 
 // former is the address of a member of before.
@@ -65,7 +63,7 @@ func (cs *contacts) noteFormer(addresses ...string) {
 			cs.formers = append(cs.formers, former{address: address})
 		}
 	}
-	cs.formers = slices.Delete(cs.formers, 0, max(0, len(cs.formers)-maxFormer))
+	cs.formers = slices.Delete(cs.formers, 0, max(0, len(cs.formers)-cs.config.Limits.Formers))
 }
 
 // search asks the former members ever more seldom who they are, each until it has said that it knows.
@@ -115,16 +113,13 @@ func (cs *contacts) sendRemoval(address string, life view.LifeID) {
 // member greets it, as it misses the founder. So a node that belongs to no store asks every caller back, or it
 // would help to found a second store.
 
-// maxCallers bounds the callers that are remembered; the latest ones are.
-const maxCallers = 64
-
 // noteCaller notes who called, to ask it with the next round unless VIEW names it.
 func (cs *contacts) noteCaller(address string) {
 	if !cs.stage.searches() {
 		return
 	}
 	cs.callers = append(slices.DeleteFunc(cs.callers, func(a string) bool { return a == address }), address)
-	cs.callers = slices.Delete(cs.callers, 0, max(0, len(cs.callers)-maxCallers))
+	cs.callers = slices.Delete(cs.callers, 0, max(0, len(cs.callers)-cs.config.Limits.Callers))
 }
 
 // greetSilent asks the members that are not heard who they are: this life may be one that they do not listen

@@ -95,10 +95,6 @@ type numbers struct {
 	passing    uint64   // of the last read that was forwarded without room for a reservation
 }
 
-// readOnlyCounters is how many numbers a read-only node reserves: writes of its clients go on at others, and this is the
-// only record that it makes for that.
-const readOnlyCounters = 1 << 20
-
 // next returns a number that this life never used, and the position that makes it certain. It reserves more while half of
 // them are left: when the disk hangs it is too late.
 func (n *numbers) next() (counter uint64, after Position) {
@@ -116,7 +112,7 @@ func (n *numbers) next() (counter uint64, after Position) {
 func (n *numbers) reserve() {
 	more := uint64(n.config.Limits.Counters)
 	if n.readOnly {
-		more = readOnlyCounters
+		more = uint64(n.config.Limits.ReadOnlyCounters)
 	}
 	n.before, n.beforeAt = n.reserved, n.reservedAt
 	n.reserved = max(n.last, n.reserved) + more

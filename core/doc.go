@@ -26,7 +26,8 @@
 // Four shared parts hold what all others need: env, journal, place and contents. The parts that act, like lease or
 // copier, each keep their own state, and see only what Machine.reset hands to them. Machine routes calls and messages.
 //
-//	api.go, inspect.go            Config and Limits, Input and Output, Request and Response; getters, Figures, WaitsFor
+//	api.go, inspect.go            Config, Input and Output, Request and Response; getters, Figures, WaitsFor
+//	limits.go                     every bound of what a node remembers, or does in one step
 //	machine.go, tick.go           the parts and Step; timers, heartbeats sent, silent members, a disk that was rolled back
 //	env.go, journal.go            the process and the current input; the records of a step, and their schema
 //	place.go, peer.go             the configuration in force and the own slots; what is known of another member

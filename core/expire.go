@@ -14,9 +14,6 @@ import (
 // after it, has come there: nobody has to say so. A session that learns that a key has expired learns the time as well, so that
 // the key does not come back for any session that hears of that.
 
-// maxExpired bounds the keys that are given up in one step.
-const maxExpired = 256
-
 // expirer turns keys whose time is over into tombstones.
 type expirer struct {
 	*contents
@@ -41,7 +38,7 @@ func (e *expirer) expireSome() {
 	}
 	e.resume = e.mono + e.config.CopyPause
 	last := hlc.Time(0)
-	e.store.Expire(e.clocks.now(), maxExpired, uint64(e.position+1), func(v *store.Version) {
+	e.store.Expire(e.clocks.now(), e.config.Limits.Expired, uint64(e.position+1), func(v *store.Version) {
 		last = max(last, v.Known())
 		e.collector.again = e.collector.again || v.Known() <= e.collector.below
 		e.recordVersion(v)

@@ -12,12 +12,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// How much of a restore is done at a time, for the sake of clients.
-const (
-	importBatch  = 64 // begun in one Step, and then not before what they did here is durable
-	importWindow = 64 // with other nodes
-)
-
 // importMark tells the request of an import from those of clients; the rest is the number of the import.
 const importMark RequestID = 1 << 63
 
@@ -58,8 +52,8 @@ func (i *imports) importSome() {
 	if len(i.pending) == 0 && len(i.failed) > 0 && i.mono >= i.resume {
 		i.pending, i.failed = i.failed, nil
 	}
-	for range importBatch {
-		if len(i.pending) == 0 || i.active >= importWindow {
+	for range i.config.Limits.ImportBatch {
+		if len(i.pending) == 0 || i.active >= i.config.Limits.ImportWindow {
 			break
 		}
 		next := i.pending[0]
@@ -79,7 +73,7 @@ func (i *imports) importSome() {
 // due is when importSome may have something to do that no other input tells of.
 func (i *imports) due() (due time.Duration, ok bool) {
 	switch {
-	case !i.mayRun() || i.active >= importWindow:
+	case !i.mayRun() || i.active >= i.config.Limits.ImportWindow:
 		return 0, false
 	case len(i.pending) > 0:
 		return i.mono, true

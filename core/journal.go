@@ -73,11 +73,10 @@ func (j *journal) dropper() func(key string) {
 	if j.config.Volatile {
 		return nil
 	}
-	const slabSize = 64 << 10 // an allocation for each key would take longer than all else
-	var slab []byte
+	var slab []byte // an allocation for each key would take longer than all else
 	return func(key string) {
 		if cap(slab)-len(slab) <= len(key) {
-			slab = make([]byte, 0, max(slabSize, len(key)+1))
+			slab = make([]byte, 0, max(j.config.Limits.SlabBytes, len(key)+1))
 		}
 		begin := len(slab)
 		slab = append(append(slab, recordVersion), key...)

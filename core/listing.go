@@ -33,12 +33,9 @@ type lister struct {
 	spare   causal.Vector  // working memory
 }
 
-// orderKept is for how long the keys stay in order after a listing.
-const orderKept = time.Minute
-
 // forgetOrder frees the memory of the order when nobody lists keys any more.
 func (l *lister) forgetOrder() {
-	if l.listed != 0 && l.mono-l.listed > orderKept {
+	if l.listed != 0 && l.mono-l.listed > l.config.Limits.OrderKept {
 		l.listed = 0
 		l.store.Unlist()
 		l.store.Unwatch()
@@ -50,7 +47,7 @@ func (l *lister) checkOrder() error {
 	switch {
 	case l.listed == 0 && l.store.IsFollowed():
 		return errors.New("nobody lists keys, and they are kept in order")
-	case l.listed != 0 && l.mono-l.listed > orderKept+2*l.config.HeartbeatInterval:
+	case l.listed != 0 && l.mono-l.listed > l.config.Limits.OrderKept+2*l.config.HeartbeatInterval:
 		return errors.New("nobody has listed keys for long, and they are said to be in order still")
 	}
 	return nil

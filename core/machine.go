@@ -128,7 +128,7 @@ func (m *Machine) reset(e env) {
 	}
 	journal.env, place.env = env, env
 	contents.env, contents.journal, contents.place, contents.store = env, journal, place, store.New()
-	m.store.Remember(m.config.Limits.Growth)
+	m.store.SetLimits(m.config.Limits.ofStore())
 	m.copier.begun = m.boot >> 1 // an answer to a pull of an earlier boot must find no copy: what that boot had may be lost
 }
 

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -23,19 +24,9 @@ func (id ID) valid() bool { return id != 0 && !raft.IsLocalMsgTarget(uint64(id))
 // log and take no part in decisions.
 const MaxVoters = 7
 
-const (
-	// maxMessageBytes bounds the entries of one message, more only by one entry.
-	maxMessageBytes = 256 << 10
-	// maxUncommittedBytes bounds what a leader without a majority takes: proposals are repeated.
-	maxUncommittedBytes = 4 << 20
-	// maxInflight bounds the unacknowledged messages with entries to one follower.
-	maxInflight = 64
-	// compactBytes of entries make a log ask for compaction, however few they are.
-	compactBytes = 1 << 20
-	// neverTicks is an election timeout that the library never reaches: only leaders tick, and none
-	// lives that long.
-	neverTicks = math.MaxInt32
-)
+// neverTicks is an election timeout that the library never reaches: only leaders tick, and none
+// lives that long.
+const neverTicks = math.MaxInt32
 
 // ErrConfig reports a Config that no Log can be made of.
 var ErrConfig = errors.New("consensus: invalid configuration")
@@ -63,6 +54,28 @@ type Config struct {
 	// CompactAfter is how many entries make the log ask for compaction; it keeps a quarter as many
 	// afterwards, for followers that lag a little. Zero means 1024.
 	CompactAfter int
+
+	Limits Limits
+}
+
+// Limits bound what a Log keeps and sends. Zero stands for the default.
+type Limits struct {
+	CompactBytes     int // of entries that make the log ask for compaction, however few they are; 1 MiB
+	MessageBytes     int // of the entries in one message, more only by one entry; 256 KiB
+	UncommittedBytes int // of the entries that a leader takes without a majority: proposals are repeated; 4 MiB
+	Inflight         int // unacknowledged messages with entries to one follower; 64
+}
+
+// WithDefaults returns the limits that are in force: each zero is replaced by its default.
+func (l Limits) WithDefaults() Limits {
+	return Limits{
+		CompactBytes: cmp.Or(l.CompactBytes, 1<<20), MessageBytes: cmp.Or(l.MessageBytes, 256<<10),
+		UncommittedBytes: cmp.Or(l.UncommittedBytes, 4<<20), Inflight: cmp.Or(l.Inflight, 64),
+	}
+}
+
+func (c *Config) setDefaults() {
+	c.CompactAfter, c.Limits = cmp.Or(c.CompactAfter, 1024), c.Limits.WithDefaults()
 }
 
 func (c *Config) validate() error {
@@ -75,6 +88,8 @@ func (c *Config) validate() error {
 		return fmt.Errorf("%w: no source of jitter", ErrConfig)
 	case c.CompactAfter < 0:
 		return fmt.Errorf("%w: compaction after %d entries", ErrConfig, c.CompactAfter)
+	case min(c.Limits.CompactBytes, c.Limits.MessageBytes, c.Limits.UncommittedBytes, c.Limits.Inflight) < 0:
+		return fmt.Errorf("%w: a negative limit in %+v", ErrConfig, c.Limits)
 	}
 	for i, id := range c.Founders {
 		if !id.valid() || i > 0 && c.Founders[i-1] >= id {
@@ -179,9 +194,7 @@ func New(config Config, records []Record) (*Log, error) {
 	if err := config.validate(); err != nil {
 		return nil, err
 	}
-	if config.CompactAfter == 0 {
-		config.CompactAfter = 1024
-	}
+	config.setDefaults()
 	l := &Log{config: config}
 	switch _, founder := slices.BinarySearch(config.Founders, config.Self); {
 	case len(records) > 0:
@@ -195,8 +208,8 @@ func New(config Config, records []Record) (*Log, error) {
 	node, err := raft.NewRawNode(&raft.Config{
 		ID: uint64(config.Self), Storage: &l.storage, Applied: l.storage.snapshot.Index, Logger: silent{},
 		ElectionTick: neverTicks, HeartbeatTick: 1, PreVote: true, StepDownOnRemoval: true,
-		MaxSizePerMsg: maxMessageBytes, MaxCommittedSizePerReady: math.MaxUint64,
-		MaxUncommittedEntriesSize: maxUncommittedBytes, MaxInflightMsgs: maxInflight,
+		MaxSizePerMsg: uint64(config.Limits.MessageBytes), MaxCommittedSizePerReady: math.MaxUint64,
+		MaxUncommittedEntriesSize: uint64(config.Limits.UncommittedBytes), MaxInflightMsgs: config.Limits.Inflight,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("consensus: %w", err)
@@ -339,7 +352,7 @@ func (l *Log) Status() Status {
 func (l *Log) Leading() bool { return l.leading }
 
 func (l *Log) overgrown() bool {
-	return l.status.Applied-l.storage.snapshot.Index >= uint64(l.config.CompactAfter) || l.backlog >= compactBytes
+	return l.status.Applied-l.storage.snapshot.Index >= uint64(l.config.CompactAfter) || l.backlog >= uint64(l.config.Limits.CompactBytes)
 }
 
 // Compact replaces the older part of the log by the state of the application, which must have

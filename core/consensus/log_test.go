@@ -483,6 +483,7 @@ func TestConfigErrors(t *testing.T) {
 		"hasty elections":  func(c *consensus.Config) { c.ElectionTimeout = heartbeat },
 		"no jitter":        func(c *consensus.Config) { c.Random = nil },
 		"negative compact": func(c *consensus.Config) { c.CompactAfter = -1 },
+		"negative limit":   func(c *consensus.Config) { c.Limits.Inflight = -1 },
 	} {
 		config := good
 		change(&config)

@@ -12,10 +12,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// maxRounds is how often a page asks for what has changed. It takes more than one only if a key changes in the moment between two answers,
-// by somebody who has just seen what the one has and the other has not.
-const maxRounds = 16
-
 // Known is what somebody knows of all keys of a store who follows its changes: a state that is closed under causes. The zero value is that
 // of somebody who knows nothing.
 type Known struct {
@@ -89,7 +85,7 @@ func (p *Page) close(late bool) (waits bool) {
 	if p.configuration != nil {
 		waits = p.ask()
 	}
-	if late || p.rounds > maxRounds && p.query.Since == nil {
+	if late || p.rounds > p.query.Rounds && p.query.Since == nil {
 		p.torn, waits = p.torn || waits, false
 	}
 	p.cut()

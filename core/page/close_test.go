@@ -153,7 +153,7 @@ func TestNeverClosed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if rounds != maxRounds || !p.Torn() {
+	if rounds != 16 || !p.Torn() {
 		t.Errorf("a shard is asked %d times, and the page is torn: %v", rounds, p.Torn())
 	}
 }

@@ -30,6 +30,17 @@ type Query struct {
 	Keys   []string        // if there are any: these alone, which are in order, as far as they exist
 	Least  *causal.Context // if it is not nil: what has changed is to have at least this
 	Since  *Known          // if it is not nil: what has changed, deletions too; After, Limit and Bytes say nothing then
+
+	// Rounds is how often a page asks for what has changed before it counts as torn; 0: 16. A second
+	// round is needed only if a key changes between two answers, by somebody who has just seen what
+	// the one has and the other has not.
+	Rounds int
+}
+
+func (q *Query) setDefaults() {
+	if q.Rounds <= 0 {
+		q.Rounds = 16
+	}
 }
 
 // Page is a page that is being made. All of its parts are of one configuration.
@@ -55,6 +66,7 @@ type Page struct {
 // New begins an empty page for somebody who has seen what some tokens stand for. Without a configuration it has one source, shard 0:
 // whoever is asked for that says why there is none.
 func New(c *view.Configuration, q Query, tokens string) *Page {
+	q.setDefaults()
 	p := &Page{query: q, configuration: c, tokens: tokens, up: []byte(q.After)}
 	if c == nil {
 		p.Sources = make([]Source, 1)

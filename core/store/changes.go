@@ -57,19 +57,18 @@ type lapse struct {
 	at  hlc.Time
 }
 
-// maxLapses bounds them. Where more keys expire between two questions, all that are deleted are looked at.
-const maxLapses = 4096
-
-func (l *lapses) add(v *Version) {
+// add notes a key that has expired. It forgets the older half if most keys are remembered already.
+func (l *lapses) add(v *Version, most int) {
 	l.count++
 	if !l.kept {
 		return
 	}
-	if len(l.keys) == maxLapses {
-		for _, old := range l.keys[:maxLapses/2] {
+	if len(l.keys) >= most {
+		older := len(l.keys) - most/2
+		for _, old := range l.keys[:older] {
 			l.from = max(l.from, old.at)
 		}
-		l.keys = append(l.keys[:0], l.keys[maxLapses/2:]...)
+		l.keys = append(l.keys[:0], l.keys[older:]...)
 	}
 	l.keys = append(l.keys, lapse{v.Key, v.Expires()})
 }

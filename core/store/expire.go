@@ -121,7 +121,7 @@ func (s *Store) Expire(now hlc.Time, most int, position uint64, expired func(*Ve
 			e := shelf.expiring.next.Items()[0].entry
 			shelf.replace(e, e.version.Expired(), position)
 			s.live--
-			s.lapses.add(&e.version)
+			s.lapses.add(&e.version, s.limits.Lapses)
 			most--
 			expired(&e.version)
 		}

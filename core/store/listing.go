@@ -28,12 +28,6 @@ func (n *names) add(e *entry) {
 	}
 }
 
-// Bounds of one part of a listing, so that a step stays short whatever a node holds.
-const (
-	maxSorted = 2048 // keys that are put in their places
-	maxLooked = 256  // versions that are looked at
-)
-
 // listing is where the last part ended. Mostly the next one begins there, and finds the heads of the shelves in their heap.
 type listing struct {
 	slots         shard.Set
@@ -98,7 +92,7 @@ func (s *Store) List(slots *shard.Set, prefix, after string, yield func(*Version
 	for looked := 0; len(heads) > 0; looked++ {
 		top := &heads[0]
 		e := top.shelf.names.all[top.shelf.names.next]
-		if looked == maxLooked || !yield(&e.version, top.shelf.durableAt(e)) {
+		if looked == s.limits.Listed || !yield(&e.version, top.shelf.durableAt(e)) {
 			l.heads = heads
 			return l.after, false
 		}
@@ -176,7 +170,7 @@ func sink(heads []head, i int) {
 
 // sortNames puts some keys in their places, and tells whether all are there.
 func (s *Store) sortNames(slots *shard.Set) bool {
-	left := maxSorted
+	left := s.limits.Sorted
 	for slot, shelf := range s.shelves.all {
 		if !slots.Has(slot) {
 			continue

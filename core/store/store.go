@@ -20,8 +20,8 @@ type Store struct {
 	live    int     // of them, those that exist
 	have    causal.Coverage
 	next    uint64     // number of the next arrival; numbers start at 1
-	covers  []coverage // what arrives since when, oldest first; bounded
-	growth  int        // by that
+	covers  []coverage // what arrives since when, oldest first; bounded by Limits.Growth
+	limits  Limits
 
 	watermark watermark
 	due       hlc.Time // before which no key expires; zero: none ever does
@@ -40,11 +40,32 @@ type coverage struct {
 }
 
 // New makes an empty store.
-func New() *Store { return &Store{next: 1, growth: 1024} }
+func New() *Store { return &Store{next: 1, limits: Limits{}.WithDefaults()} }
+
+// Limits bound what a store remembers beside its versions, and what it does in one call. Zero stands
+// for the default.
+type Limits struct {
+	Growth int // steps of growth that are remembered one by one, see Remember; 1,024
+	Sorted int // keys that one part of a listing puts in their places; 2,048
+	Listed int // versions that one part of a listing looks at; 256
+	// Lapses is how many expired keys are remembered for those who ask for changes. If more expire
+	// between two questions, all deleted keys are looked at; 4,096.
+	Lapses int
+}
+
+// WithDefaults returns the limits that are in force: each zero is replaced by its default.
+func (l Limits) WithDefaults() Limits {
+	return Limits{
+		Growth: cmp.Or(l.Growth, 1024), Sorted: cmp.Or(l.Sorted, 2048), Listed: cmp.Or(l.Listed, 256), Lapses: cmp.Or(l.Lapses, 4096),
+	}
+}
+
+// SetLimits replaces all limits. None may be negative.
+func (s *Store) SetLimits(l Limits) { s.limits = l.WithDefaults() }
 
 // Remember bounds the memory of growth by about as many steps, instead of 1,024. What is long past is remembered less
 // exactly, so that a copy for a requester that is far behind looks at more versions than it brings.
-func (s *Store) Remember(steps int) { s.growth = steps }
+func (s *Store) Remember(steps int) { s.limits.Growth = steps }
 
 // Have is what is applied of the slots that are held; not to be modified.
 func (s *Store) Have() causal.Coverage { return s.have }
@@ -158,7 +179,7 @@ func (s *Store) Cover(slots *shard.Set, from uint64, dot causal.Dot) (changed bo
 
 // note remembers that versions up to dot, of its replica, arrive from now on.
 func (s *Store) note(dot causal.Dot) {
-	if len(s.covers) >= s.growth {
+	if len(s.covers) >= s.limits.Growth {
 		s.thin()
 	}
 	s.covers = append(s.covers, coverage{dot: dot, number: s.next})
@@ -197,7 +218,7 @@ func (s *Store) Offer(v *Version, position uint64) Result {
 	if v.TTL != 0 {
 		s.awaitExpiry(v.Expires())
 		if v.Deleted && result == Stored { // it has expired elsewhere
-			s.lapses.add(v)
+			s.lapses.add(v, s.limits.Lapses)
 		}
 	}
 	return result

@@ -1,6 +1,7 @@
 package kvsim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -190,5 +191,36 @@ func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
 	slices.Reverse(c.View)
 	if draw.Below(2) == 0 && len(c.View) > 1 {
 		c.View = slices.DeleteFunc(c.View, func(address string) bool { return address == c.Address })
+	}
+	lowerLimits(seed, node, &c.Limits)
+}
+
+// lowerLimits draws further limits, from a stream of their own. A new limit goes to the end, so that
+// the others stay as they are. A limit that the scenario sets stays, too.
+func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
+	draw := seed.Stream("limits", uint64(node))
+	l.OrderKept = cmp.Or(l.OrderKept, draw.Between(100*netsim.Millisecond, 10*netsim.Second).Duration())
+	for _, limit := range []struct {
+		field       *int
+		least, most uint64
+	}{
+		{&l.ReadOnlyCounters, 1, 8},
+		{&l.Confirming, 1, 2},
+		{&l.Sorted, 2, 12},
+		{&l.Listed, 1, 6},
+		{&l.Lapses, 1, 4},
+		{&l.Expired, 1, 2},
+		{&l.Tombstones, 1, 3},
+		{&l.SlabBytes, 1, 12},
+		{&l.ImportBatch, 2, 16},
+		{&l.ImportWindow, 2, 16},
+		{&l.Formers, 1, 3},
+		{&l.Callers, 1, 3},
+		{&l.LogBytes, 100, 2000},
+		{&l.LogMessageBytes, 1, 200},
+		{&l.LogUncommittedBytes, 20, 400},
+		{&l.LogInflight, 1, 4},
+	} {
+		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}
 }

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/klauspost/compress/s2"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/recording"
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
@@ -285,5 +287,25 @@ func TestWholeInput(t *testing.T) {
 	in.Mono, in.Wall, in.Durable = n.now, 1_700_000_000_000+n.now.Milliseconds(), p.Input.Durable
 	if difference := cmp.Diff(in, p.Input); difference != "" {
 		t.Error(difference)
+	}
+}
+
+// TestHeaderOfEarlierRelease opens a recording whose header lacks limits that were added later.
+func TestHeaderOfEarlierRelease(t *testing.T) {
+	const text = `{"Machine":{"Address":"a:1","View":["a:1"],"ShardCount":1,` +
+		`"Limits":{"Growth":0,"Entries":8,"Counters":0,"Executed":0,"AdminRequests":0,"Changes":0}},"Program":"0.3.0"}`
+	item := append(append(codec.AppendUint(nil, uint64(len(text))), 'h'), text...)
+	file := bytes.NewBufferString("Sequitur recording, format 1\n")
+	compressed := s2.NewWriter(file)
+	_, err := compressed.Write(item)
+	if err := errors.Join(err, compressed.Close()); err != nil {
+		t.Fatal(err)
+	}
+	p, err := replay(t, file.Bytes())
+	if !errors.Is(err, io.EOF) {
+		t.Fatal(err)
+	}
+	if got := p.Header.Machine.Limits; got != (core.Limits{Entries: 8}) {
+		t.Errorf("the limits are %+v", got)
 	}
 }

@@ -1,0 +1,34 @@
+package kvsim
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core"
+)
+
+// TestEveryLimitIsLowered wants each field of core.Limits at a quarter of its default, or less, in
+// some scenario. Code behind a limit that no run reaches is tested by no run.
+func TestEveryLimitIsLowered(t *testing.T) {
+	defaults := reflect.ValueOf(core.Limits{}.WithDefaults())
+	lowered := make([]bool, defaults.NumField())
+	for _, name := range ScenarioNames() {
+		s := scenarioNamed(name)
+		for node := range s.Servers {
+			c := s.Core
+			s.vary(1, node, &c)
+			limits := reflect.ValueOf(c.Limits.WithDefaults())
+			for i := range lowered {
+				lowered[i] = lowered[i] || 4*limits.Field(i).Int() <= defaults.Field(i).Int()
+			}
+		}
+	}
+	for i := range lowered {
+		switch name := defaults.Type().Field(i).Name; {
+		case defaults.Field(i).Int() <= 0:
+			t.Errorf("core.Limits.%s has no default: give it one in WithDefaults", name)
+		case !lowered[i]:
+			t.Errorf("no scenario lowers core.Limits.%s: add it to lowerLimits", name)
+		}
+	}
+}
