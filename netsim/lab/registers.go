@@ -19,12 +19,28 @@ type Access struct {
 	// If has a write take effect only where the register has the value that it Expects, "" for nothing.
 	If      bool
 	Expects string
+	// Condition, unless it is nil, takes the place of Expects.
+	Condition Condition
 
 	Client            int
 	Operation         int // in the case, counted from 1
 	Node              string
 	Unknown           bool // nobody knows whether it took effect
 	Invoked, Returned netsim.Time
+}
+
+// Condition says which values a write may replace; "" stands for nothing.
+type Condition interface {
+	Holds(value string) bool
+	String() string // these values, for people
+}
+
+// replaces tells whether a conditional write takes effect where the register has a value.
+func (a *Access) replaces(value string) bool {
+	if a.Condition != nil {
+		return a.Condition.Holds(value)
+	}
+	return a.Expects == value
 }
 
 // Registers judges that each key behaves like one register: a read returns what was
@@ -111,8 +127,8 @@ func accessesAt(part []Access, moment, end netsim.Time) (known []porcupine.Opera
 // isRead tells whether a read that ended by a moment returned a value, or a write takes the place of it.
 func isRead(part []Access, value string, moment netsim.Time) bool {
 	return slices.ContainsFunc(part, func(a Access) bool {
-		if a.If && a.Expects == value {
-			return a.Invoked <= moment
+		if a.If && a.replaces(value) && a.Invoked <= moment {
+			return true
 		}
 		return !a.Write && !a.Unknown && a.Value == value && a.Returned <= moment
 	})
@@ -127,7 +143,7 @@ func register() porcupine.Model {
 			switch {
 			case !a.Write:
 				return output == state, state
-			case a.If && a.Expects != state:
+			case a.If && !a.replaces(state.(string)):
 				return a.Unknown, state // whoever knows that it took effect is wrong
 			}
 			return true, a.Value
@@ -150,6 +166,9 @@ func register() porcupine.Model {
 func condition(a *Access) string {
 	if !a.If {
 		return ""
+	}
+	if a.Condition != nil {
+		return " in place of " + a.Condition.String()
 	}
 	return " in place of " + orNothing(a.Expects)
 }
