@@ -122,6 +122,11 @@ var additions = []Addition{
 		s.Turns = share(1, 4)
 		s.reach(probeLeft)
 	}},
+	{"variety", "clients ask in every shape that HTTP takes: any keys, values, tokens, conditions and listings, and about the store", true, func(s *Scenario) {
+		s.Workload.Variety, s.Workload.Listing = true, cmp.Or(s.Workload.Listing, share(1, 6))
+		s.MaxEvents *= 2
+		s.reach(core.ProbeBadMAC)
+	}},
 }
 
 // Shorthands of the tables.

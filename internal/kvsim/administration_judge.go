@@ -3,6 +3,7 @@ package kvsim
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -62,6 +63,9 @@ func (r *run) events(until uint64) (history []occurrence) {
 			continue
 		}
 		e := event{kind: decision, op: plan.Op, number: int32(number + 1), shard: int8(plan.Shard), count: plan.Count}
+		if plan.Op == wire.OpAddMember && (plan.Shard == 0 || plan.Shard > math.MaxInt8) {
+			e.shard = math.MaxInt8 // no run has such a shard
+		}
 		if f.about != "" {
 			e.server = int(r.serverAt(f.about))
 		}

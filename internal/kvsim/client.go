@@ -53,7 +53,7 @@ type fate struct {
 	got               causal.Context // what that token means
 	unreadable        error          // why the token means nothing
 	vanished          bool           // the answer found nothing, where there had been a deletion
-	expects           string         // of a conditional write: the value that the key must have; "": none
+	expects           expectation    // of a conditional write
 	met               string         // value that the answer shows the key to have; "": none
 	keys              int            // on a page
 }
@@ -72,7 +72,7 @@ type client struct {
 	last, before int32             // operations whose tokens it keeps, -1 for none
 	seen         map[string]string // values of keys that it writes under conditions
 	walk         walk
-	copy         keptCopy
+	copies       map[topic]keptCopy
 }
 
 // Start implements netsim.Node.
@@ -142,18 +142,11 @@ func (c *client) ask(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 		r.beginAudit()
 		c.last, c.before = r.collectedFor(number), -1
 	} else if plan.Fresh && c.last >= 0 {
-		c.session = r.history.begin(sessionName(c.index, len(r.history.sessions)))
-		c.last, c.before = -1, -1
+		c.begin()
 	}
 	tokens := ""
-	f.need.Vector = f.need.Vector[:0]
-	if c.last >= 0 {
-		tokens = r.fates[c.last].token
-		f.need.Merge(r.fates[c.last].got)
-	}
-	if plan.Both && c.before >= 0 {
-		tokens = r.fates[c.before].token + "," + tokens
-		f.need.Merge(r.fates[c.before].got)
+	if plan.Op.Follows() || r.isAudit(number) {
+		tokens = c.tokensFor(number)
 	}
 	f.asked, f.invoked = true, now.Mono
 	c.waiting, c.deadline = true, now.Mono+plan.Timeout
@@ -170,6 +163,12 @@ func (c *client) ask(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 	r.judge(atAsk, observation{number: number})
 	out.Send(netsim.NodeID(node), Packet{ask: &r.asks[number]}, 0)
 	return true
+}
+
+// begin forgets the tokens, and begins a new session.
+func (c *client) begin() {
+	c.session = c.run.history.begin(sessionName(c.index, len(c.run.history.sessions)))
+	c.last, c.before = -1, -1
 }
 
 // administer sends an administrative request; false: it is withheld.
@@ -265,7 +264,7 @@ func (c *client) conclude(now netsim.Clock, server int, answer *answer) {
 	if r.plan[number].Kind == ofChanges {
 		whole := *answer
 		answer, response = &whole, &whole.response
-		c.follow(response)
+		c.follow(topicOf(&r.plan[number]), response)
 	}
 	if r.scenario.Workload.Conditional > 0 && how == succeeded {
 		c.sees(number, response)
@@ -275,7 +274,7 @@ func (c *client) conclude(now netsim.Clock, server int, answer *answer) {
 	if how == succeeded && r.plan[number].Op == wire.OpList {
 		c.hasPage(number, response)
 	}
-	if how == succeeded && !r.stopped() && !r.isAudit(number) {
+	if how == succeeded && !r.stopped() && !r.isAudit(number) && r.plan[number].Op.Follows() {
 		c.before, c.last = c.last, number
 		r.collected = append(r.collected, number)
 	}
@@ -303,7 +302,11 @@ func (c *client) overhears(response *core.Response) {
 }
 
 // ended tells the rules that an operation is over; the response is nil if the client gave up.
+// Nobody owes a service to a wrong token, or to a question about a shard that does not exist.
 func (r *run) ended(number int32, response *core.Response) {
+	if plan := &r.plan[number]; plan.Sends.isWrong() || isQuestion(plan.Op) && response != nil && response.Status == wire.StatusNoShard {
+		return
+	}
 	if s := r.fates[number].process; s != nil && !r.isAudit(number) {
 		r.judge(atEnding, observation{server: s, number: number, response: response})
 	}

@@ -8,6 +8,7 @@
 //	scenarios.go, additions.go  the table: a scenario is one row, a base with additions
 //	scenario.go, system.go      what a row comes to, and how package lab takes it
 //	operation.go, request.go    the workload that a seed draws; an operation as a line of a capsule
+//	variety.go, spelling.go     all shapes of requests; keys of any bytes as words
 //	faults.go, founders.go      the faults that a seed draws; the plans that take founders away
 //	turns.go                    stops in turns, and how long a run is in order
 //	administration.go           the requests of operators
@@ -20,6 +21,7 @@
 //	server.go, shell.go         a node: the core, and what httpnode does around it
 //	pages.go, waits.go          the pages that a node makes; the requests that wait there
 //	client.go, knowledge.go     a session; what it knows of keys
+//	tokens.go, condition.go     the tokens that it sends; its conditions, and what they mean
 //	packet.go, arena.go         what travels, and its memory
 //	audit.go                    the questions to a store that has healed
 //	situations.go               rare events that only the harness sees
@@ -32,6 +34,7 @@
 //	rules_requests.go           one answer in time; forwards
 //	rules_conditions.go         conditional writes and leases
 //	rules_listings.go           pages and subscribers
+//	rules_questions.go          questions about the store; wrong tokens
 //	rules_expiry.go             times to live, wrong clocks, tombstones
 //	rules_durability.go         crashes, the order of writing, full disks and memory
 //	rules_replication.go        dots, coverage, copies

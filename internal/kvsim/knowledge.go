@@ -14,23 +14,6 @@ import (
 // What a client knows of keys: the values that its conditions name, how far it has come with a listing,
 // and the copy that it keeps as a subscriber.
 
-// asksWith puts the condition of an operation into its request.
-func (c *client) asksWith(number int32) {
-	r := c.run
-	plan, f := &r.plan[number], &r.fates[number]
-	if plan.If == always {
-		return
-	}
-	if plan.If == ifSeen {
-		f.expects = c.seen[plan.Key]
-	}
-	when := core.Condition{Asked: true, Not: f.expects == ""}
-	if f.expects != "" {
-		when.Tags = []wire.Tag{wire.TagOf([]byte(f.expects))}
-	}
-	r.asks[number].request.If = when
-}
-
 // sees notes what a client has learned of a key.
 func (c *client) sees(number int32, response *core.Response) {
 	plan, f := &c.run.plan[number], &c.run.fates[number]
@@ -74,15 +57,16 @@ func (c *client) asksForPage(number int32) {
 		return
 	case ofChanges:
 		if r.scenario.Workload.Forgetful && r.plan[number].Number%trainLength == 0 {
-			c.copy = keptCopy{}
+			clear(c.copies)
 		}
-		r.asks[number].request.Member = c.copy.token
-		r.asks[number].request.Value = binary.BigEndian.AppendUint64(nil, uint64(c.copy.expired))
+		kept := c.copies[topicOf(&r.plan[number])]
+		r.asks[number].request.Member = kept.token
+		r.asks[number].request.Value = binary.BigEndian.AppendUint64(nil, uint64(kept.expired))
 		return
 	case ofRange:
 	}
-	if prefix := r.plan[number].Key; c.walk.prefix != prefix || r.isAudit(number) {
-		c.walk = walk{prefix: prefix}
+	if prefix := r.plan[number].Key; c.walk.prefix != prefix || r.isAudit(number) || r.plan[number].After != "" {
+		c.walk = walk{prefix: prefix, up: r.plan[number].After}
 	}
 	r.asks[number].request.Value = []byte(c.walk.up)
 }
@@ -100,7 +84,15 @@ func (c *client) hasPage(number int32, response *core.Response) {
 	}
 }
 
-// keptCopy is the copy that a client keeps.
+// topic is what a subscriber follows.
+type topic struct {
+	key         string
+	named, bare bool
+}
+
+func topicOf(o *Operation) topic { return topic{o.Key, o.Named, o.Bare} }
+
+// keptCopy is the copy that a client keeps of a topic.
 type keptCopy struct {
 	token   string   // of the last changes; "": it begins anew
 	expired hlc.Time // up to when they tell which keys have expired
@@ -108,9 +100,9 @@ type keptCopy struct {
 }
 
 // follow brings the copy up to date. The answer then has all of it, as if it were a page.
-func (c *client) follow(response *core.Response) {
+func (c *client) follow(of topic, response *core.Response) {
 	if response.Status == wire.StatusUncovered { // what was deleted is forgotten
-		c.copy = keptCopy{}
+		delete(c.copies, of)
 	}
 	if response.Status != wire.StatusAnswered {
 		return
@@ -119,20 +111,22 @@ func (c *client) follow(response *core.Response) {
 	if err != nil {
 		panic(fmt.Errorf("changes do not decode: %w", err))
 	}
-	if c.copy.token == "" {
-		c.copy.entries = make(map[string]wire.Entry)
+	kept := c.copies[of]
+	if kept.token == "" {
+		kept.entries = make(map[string]wire.Entry)
 	}
 	for e, ok := part.Next(); ok; e, ok = part.Next() {
 		if e.Deleted {
-			delete(c.copy.entries, string(e.Key))
+			delete(kept.entries, string(e.Key))
 		} else {
-			c.copy.entries[string(e.Key)] = e
+			kept.entries[string(e.Key)] = e
 		}
 	}
-	c.copy.token, c.copy.expired = string(response.Token), response.Clock
+	kept.token, kept.expired = string(response.Token), response.Clock
+	put(&c.copies, of, kept)
 	response.Value = nil
-	for _, key := range slices.Sorted(maps.Keys(c.copy.entries)) {
-		e := c.copy.entries[key]
+	for _, key := range slices.Sorted(maps.Keys(kept.entries)) {
+		e := kept.entries[key]
 		response.Value = wire.AppendEntry(response.Value, key, e.Value, e.Expires)
 	}
 	response.Value = wire.AppendEnd(response.Value, "", true)
@@ -150,21 +144,23 @@ func (r *run) listed(response *core.Response) (list []listed, up string, last bo
 	if err != nil {
 		return nil, "", false
 	}
+	bare := response.ID > 0 && r.plan[response.ID-1].Bare
 	for e, ok := p.Next(); ok; e, ok = p.Next() {
-		list = append(list, listed{key: string(e.Key), w: r.writeOf(string(e.Key), string(e.Value), e.Expires)})
+		list = append(list, listed{key: string(e.Key), w: r.writeOf(string(e.Key), string(e.Value), e.Expires, bare)})
 	}
 	return list, p.Up, p.Last
 }
 
-// writeOf finds the newest write of a value.
-func (r *run) writeOf(key, value string, expires hlc.Time) (found *write) {
+// writeOf finds the newest write of a value. On a bare page no value stands for any.
+func (r *run) writeOf(key, value string, expires hlc.Time, bare bool) (found *write) {
 	at := slices.Index(r.keys, key)
-	if at < 0 {
+	if at < 0 || bare && value != "" {
 		return nil
 	}
 	for _, dot := range r.shadow.byKey[at] {
 		w := r.shadow.lookup(dot)
-		if r.plan[w.operation].Value == value && r.expires(w) == expires && (found == nil || found.order.compare(w.order) < 0) {
+		written := &r.plan[w.operation]
+		if written.Op == wire.OpPut && (bare || written.Value == value) && r.expires(w) == expires && (found == nil || found.order.compare(w.order) < 0) {
 			found = w
 		}
 	}

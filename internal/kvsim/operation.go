@@ -20,20 +20,26 @@ type Operation struct {
 	Number  int          // among the operations that the client had at first: a name that stays when others are left out
 	At      netsim.Time  // not before this moment, and not before the client's previous operation ended
 	Node    int          // index of the server that is asked, from 0
-	Op      core.Op      // on a key, or an administrative one; in the audit also OpView and OpKeyCount
-	Key     string       // OpList: that the keys begin with, or several, separated by commas
+	Op      core.Op      // on a key, an administrative one, or a question about the store
+	Key     string       // OpList: that the keys begin with, or several as keyList writes them
 	Kind    questionKind // OpList
 	Waits   bool         // OpList of changes: for the next one, if there is none yet
-	Shard   shard.ID     // OpKeyCount, OpAddMember
+	Named   bool         // OpList of changes: of the keys that Key names
+	Bare    bool         // OpList: without values
+	After   string       // OpList of a range: the page begins behind it; "": behind the last page
+	Bytes   int          // OpList of a range: of keys and values, beyond which the page ends; 0: no limit
+	Shard   shard.ID     // OpKeyCount, OpShardMembers, OpAddMember
 	Member  int          // OpInvite, OpRemove, OpAddMember: index of the server that it is about, or deadNode
 	Count   int          // OpReshard: number of shards; OpList: keys on a page
 	Value   string       // OpPut: JSON text, unique in the run
 	Timeout netsim.Time  // when the client gives up
 	Fresh   bool         // forget the token first: a new session begins
 	Both    bool         // send the token of the answer before the last along with the last one
+	Sends   sending      // further tokens, or other ones
 	Copies  core.Copies  // OpPut, OpDelete: that the client wants before the answer
 	TTL     uint32       // OpPut: seconds for which the value is written; 0: for good
 	If      condition    // OpPut, OpDelete: that must hold
+	Tags    tagList      // that ifSeen and ifOther name
 	Time    hlc.Time     // of a write that a node imports from a backup; zero: a client asks for it
 }
 
@@ -62,6 +68,7 @@ type Workload struct {
 	Forgetful    bool         // these forget what they know when a train begins
 	Waiting      netsim.Ratio // share of those who follow the changes that wait for the next one
 	Conditional  int          // so many of the keys, the hottest first, are written under conditions only
+	Variety      bool         // requests have all shapes, see diversify
 }
 
 // A client acts trainLength times in a row, with up to trainGap in between: about the time that a
@@ -178,7 +185,11 @@ func (w *Workload) keys() []string {
 	if w.Names != nil {
 		return w.Names
 	}
-	return Keys(w.Keys)
+	keys := Keys(w.Keys)
+	if w.Variety {
+		copy(keys[min(2, len(keys)):], oddKeys)
+	}
+	return keys
 }
 
 // Keys returns count short names of keys, k0 the hottest.
@@ -213,15 +224,6 @@ func (w *Workload) ttlOf(seed netsim.Seed, client, number int) uint32 {
 	}
 	return uint32(1 + draw.Below(1+draw.Below(15))) // most for a short time
 }
-
-// condition says what must hold for a planned write to be made.
-type condition uint8
-
-const (
-	always condition = iota
-	ifNone           // the key has no value
-	ifSeen           // it has the value that the client saw there last, or none if it saw none
-)
 
 // isConditional tells whether a key is written under conditions only.
 func (w *Workload) isConditional(key string) bool {
@@ -281,18 +283,25 @@ func (w *Workload) asksAnew(seed netsim.Seed, client, train, number int, keys []
 		for range 2 + draw.Below(4) {
 			several = append(several, keys[draw.Below(uint64(len(keys)))])
 		}
-		slices.Sort(several)
-		o.Kind, o.Key = ofSeveral, strings.Join(slices.Compact(several), ",")
+		o.Kind, o.Key = ofSeveral, keyList(several)
 	}
 	if o.Kind != ofRange {
 		o.Count = len(keys)
 	}
 }
 
+// named are the keys that a listing names; nil: it is about a prefix.
+func (o *Operation) named() []string {
+	if o.Kind != ofSeveral && !o.Named {
+		return nil
+	}
+	return keysOf(o.Key)
+}
+
 // isAbout tells whether a page says something of a key that is in its range.
 func (o *Operation) isAbout(key string) bool {
-	if o.Kind == ofSeveral {
-		return slices.Contains(strings.Split(o.Key, ","), key)
+	if named := o.named(); named != nil {
+		return slices.Contains(named, key)
 	}
 	return strings.HasPrefix(key, o.Key)
 }

@@ -80,13 +80,13 @@ func describePacket(p Packet) string {
 		if r.Op.Administers() {
 			return fmt.Sprintf("request %d: %s %s shard %s count %d", r.ID, r.Op, r.Member, r.Shard, r.Count)
 		}
-		return fmt.Sprintf("request %d: %s %s %s", r.ID, r.Op, r.Key, r.Value)
+		return fmt.Sprintf("request %d: %s %s %s", r.ID, r.Op, legible(r.Key), folded(string(r.Value)))
 	case p.answer != nil:
 		r := &p.answer.response
 		if r.Outcome != (view.Outcome{}) {
 			return fmt.Sprintf("answer %d: %s, %s %s", r.ID, r.Status, r.Outcome.Result, r.Reason)
 		}
-		return fmt.Sprintf("answer %d: %s %s, dot %s at %s %s", r.ID, r.Status, r.Value, r.Dot, r.Clock, r.Reason)
+		return fmt.Sprintf("answer %d: %s %s, dot %s at %s %s", r.ID, r.Status, folded(string(r.Value)), r.Dot, r.Clock, r.Reason)
 	}
 	if p.cancelled != 0 {
 		return fmt.Sprintf("nobody waits for the answer to request %d", p.cancelled)
@@ -95,7 +95,7 @@ func describePacket(p Packet) string {
 	if err != nil {
 		return err.Error()
 	}
-	return describeMessage(m)
+	return legible(describeMessage(m))
 }
 
 // describeMessage puts a peer message into words, for traces.

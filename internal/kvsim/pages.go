@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -288,14 +287,12 @@ func (s *server) dropListing(now netsim.Clock, number int32, out *netsim.Outbox[
 
 // query is what the page of an operation is to have.
 func (l *listing) query(o *Operation) page.Query {
-	q := page.Query{Prefix: l.request.Key, After: string(l.request.Value), Limit: l.request.Count, Values: true}
-	switch o.Kind {
-	case ofSeveral:
-		q.Prefix, q.Keys = "", strings.Split(o.Key, ",")
-		q.Limit = len(q.Keys)
-	case ofChanges:
+	q := page.Query{Prefix: l.request.Key, After: string(l.request.Value), Limit: l.request.Count, Bytes: o.Bytes, Values: !o.Bare}
+	if q.Keys = o.named(); q.Keys != nil {
+		q.Prefix, q.Limit = "", len(q.Keys)
+	}
+	if o.Kind == ofChanges {
 		q.After, q.Since = "", &page.Known{}
-	case ofRange:
 	}
 	return q
 }

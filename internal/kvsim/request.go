@@ -37,43 +37,62 @@ func operations(c *lab.Case) []Operation {
 	return plan
 }
 
+// questionsInWords are what capsules call the questions about the store: ask view, ask count 2.
+var questionsInWords = []string{
+	wire.OpView: "view", wire.OpShardIDs: "shards", wire.OpNodeShard: "shard", wire.OpShardMembers: "members",
+	wire.OpKeyCount: "count", wire.OpProgress: "progress",
+}
+
 // Text implements lab.Request.
 func (r request) Text() (ask, flags string) {
+	key := (*Operation)(&r).keysInWords()
 	switch r.Op {
+	case wire.OpGet:
+		ask = "get " + key
 	case wire.OpPut:
-		ask = fmt.Sprintf("put %s %s", r.Key, r.Value)
+		ask = fmt.Sprintf("put %s %s", key, folded(r.Value))
 	case wire.OpDelete:
-		ask = "delete " + r.Key
+		ask = "delete " + key
 	case wire.OpInvite:
 		ask = fmt.Sprintf("invite n%d", r.Member+1)
 	case wire.OpRemove:
 		ask = fmt.Sprintf("remove n%d", r.Member+1)
 	case wire.OpAddMember:
-		ask = fmt.Sprintf("add-member n%d %s", r.Member+1, r.Shard)
+		ask = fmt.Sprintf("add-member n%d %d", r.Member+1, r.Shard)
 	case wire.OpReshard:
 		ask = fmt.Sprintf("reshard %d", r.Count)
 	case wire.OpList:
-		ask = [...]string{fmt.Sprintf("list %s %d", r.Key, r.Count), "read " + r.Key, "watch " + r.Key}[r.Kind]
+		ask = [...]string{fmt.Sprintf("list %s %d", key, r.Count), "read " + key, "watch" + wordIf(r.Named, "-keys") + " " + key}[r.Kind]
 	default:
-		ask = "get " + r.Key
+		ask = "ask " + questionsInWords[r.Op] + wordIf(namesShard(r.Op), fmt.Sprintf(" %d", r.Shard))
 	}
-	if r.Fresh {
-		flags = "fresh"
+	words := []string{
+		wordIf(r.Fresh, "fresh"), wordIf(r.Waits, "waiting"), wordIf(r.Both, "both"), sendingsInWords[r.Sends],
+		conditionsInWords()[r.If], r.Tags.word(), copiesInWords()[r.Copies], ttlInWords(r.TTL),
+		wordIf(r.Bare, "bare"), wordIf(r.After != "", "after="+keyWord(r.After)), wordIf(r.Bytes != 0, "bytes="+strconv.Itoa(r.Bytes)),
 	}
-	if r.Waits {
-		flags = strings.TrimSpace(flags + " waiting")
-	}
-	if r.Both {
-		flags = strings.TrimSpace(flags + " both")
-	}
-	words := []string{flags, conditionsInWords()[r.If], copiesInWords()[r.Copies], ttlInWords(r.TTL)}
 	return ask, strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
+}
+
+func wordIf(is bool, word string) string {
+	if is {
+		return word
+	}
+	return ""
 }
 
 // Simpler implements lab.Simplifier.
 func (r request) Simpler() []lab.Request {
-	less := [...]request{r, r, r, r}
+	less := slices.Repeat([]request{r}, 12)
 	less[0].Fresh, less[1].Both, less[2].Copies, less[3].TTL = false, false, core.CopiesOne, 0
+	less[4].Sends, less[5].Tags, less[6].Bare, less[7].After, less[8].Bytes = itsToken, tagList{}, false, "", 0
+	less[9].Value = strings.ReplaceAll(r.Value, padding, "")
+	if r.Tags.Count > 2 {
+		less[10].Tags = tagList{Count: 2, Place: min(r.Tags.Place, 2)}
+	}
+	if r.If == ifAny || r.If == ifOther {
+		less[11].If = ifSeen
+	}
 	simpler := make([]lab.Request, len(less))
 	for i := range less {
 		if less[i] != r {
@@ -103,33 +122,63 @@ func (s system) ParseRequest(o *lab.Operation, words, flags []string) (lab.Reque
 		return nil, err
 	}
 	for _, word := range slices.Concat(rest, flags) {
-		if copies, ok := wantedCopies(word); ok && r.Op.Writes() {
-			r.Copies = copies
-			continue
+		if word == "waiting" && r.Kind != ofChanges {
+			return nil, errors.New("only who watches waits for a change; write it like: watch k waiting")
 		}
-		if when, ok := wantedCondition(word); ok && r.Op.Writes() {
-			r.If = when
-			continue
-		}
-		if ttl, ok := wantedTTL(word); ok && r.Op == wire.OpPut {
-			r.TTL = ttl
-			continue
-		}
-		switch word {
-		case "fresh":
-			r.Fresh = true
-		case "both":
-			r.Both = true
-		case "waiting":
-			if r.Kind != ofChanges {
-				return nil, errors.New("only who watches waits for a change; write it like: watch k waiting")
-			}
-			r.Waits = true
-		default:
+		if !r.takesOfWrite(word) && !r.takesOfListing(word) && !r.takesOfTokens(word) {
 			return nil, fmt.Errorf("%q is too much; an operation ends with fresh, both or its time", word)
 		}
 	}
 	return r, nil
+}
+
+// takesOfWrite reads a word that says more of a write; false: it is no such word.
+func (r *request) takesOfWrite(word string) bool {
+	if copies, ok := wantedCopies(word); ok {
+		r.Copies = copies
+	} else if when, ok := wantedCondition(word); ok {
+		r.If = when
+	} else if tags, ok := wantedTags(word); ok {
+		r.Tags = tags
+	} else if ttl, ok := wantedTTL(word); ok && r.Op == wire.OpPut {
+		r.TTL = ttl
+	} else {
+		return false
+	}
+	return r.Op.Writes()
+}
+
+// takesOfListing is the same for a listing.
+func (r *request) takesOfListing(word string) bool {
+	name, value, _ := strings.Cut(word, "=")
+	switch bytes, _ := strconv.Atoi(value); {
+	case word == "waiting":
+		r.Waits = true
+	case word == "bare":
+		r.Bare = true
+	case name == "after" && value != "" && r.Kind == ofRange:
+		r.After = keyOf(value)
+	case name == "bytes" && bytes > 0 && r.Kind == ofRange:
+		r.Bytes = bytes
+	default:
+		return false
+	}
+	return r.Op == wire.OpList
+}
+
+// takesOfTokens is the same for the tokens of a request.
+func (r *request) takesOfTokens(word string) bool {
+	switch at := slices.Index(sendingsInWords, word); {
+	case word == "fresh":
+		r.Fresh = true
+	case word == "both":
+		r.Both = true
+	case at > 0 && r.Op.Follows() && (r.Kind != ofChanges || !sending(at).isWrong()):
+		r.Sends = sending(at)
+	default:
+		return false
+	}
+	return true
 }
 
 // onKey reads what a client of the workload asks for.
@@ -139,9 +188,14 @@ func (s system) onKey(r *request, word string, words []string) (rest []string, e
 	case "list":
 		return s.listing(r, words)
 	case "read":
-		return s.several(r, words)
+		return s.several(r, ofSeveral, words)
+	case "watch-keys":
+		return s.several(r, ofChanges, words)
 	case "watch":
-		return s.watching(r, words)
+		r.Op, r.Kind, r.Key, r.Count = wire.OpList, ofChanges, keyOf(words[0]), len(s.Workload.keys())
+		return rest, nil
+	case "ask":
+		return r.question(words)
 	case "get":
 		r.Op = wire.OpGet
 	case "delete":
@@ -151,15 +205,15 @@ func (s system) onKey(r *request, word string, words []string) (rest []string, e
 		if len(rest) == 0 {
 			return nil, fmt.Errorf("put which value? write it like: put %s \"text\"", words[0])
 		}
-		r.Value, rest = rest[0], rest[1:]
+		r.Value, rest = unfolded(rest[0]), rest[1:]
 		if !json.Valid([]byte(r.Value)) {
 			return nil, fmt.Errorf("%s is not a JSON value; write a text in double quotes", r.Value)
 		}
 	default:
-		return nil, fmt.Errorf("%q is unknown; known are get, put, delete, list, read, watch, invite, remove, add-member and reshard", word)
+		return nil, fmt.Errorf("%q is unknown; known are get, put, delete, list, read, watch, watch-keys, ask, invite, remove, add-member and reshard", word)
 	}
-	if r.Key = words[0]; !slices.Contains(s.Workload.keys(), r.Key) {
-		return nil, fmt.Errorf("%q is no key of the scenario; known are %s", r.Key, strings.Join(s.Workload.keys(), ", "))
+	if r.Key = keyOf(words[0]); !slices.Contains(s.Workload.keys(), r.Key) {
+		return nil, fmt.Errorf("%q is no key of the scenario; known are %s", r.Key, legible(strings.Join(s.Workload.keys(), ", ")))
 	}
 	return rest, nil
 }
@@ -169,30 +223,46 @@ func (s system) listing(r *request, words []string) (rest []string, err error) {
 	if len(words) < 2 {
 		return nil, errors.New("list how many keys? write it like: list k1 5")
 	}
-	r.Op, r.Key = wire.OpList, words[0]
+	r.Op, r.Key = wire.OpList, keyOf(words[0])
 	if r.Count, err = strconv.Atoi(words[1]); err != nil || r.Count < 1 {
 		return nil, fmt.Errorf("%q is no number of keys", words[1])
 	}
 	return words[2:], nil
 }
 
-// several reads the keys that are to be read as one.
-func (s system) several(r *request, words []string) (rest []string, err error) {
-	r.Op, r.Kind, r.Key, r.Count = wire.OpList, ofSeveral, words[0], len(s.Workload.keys())
-	for _, key := range strings.Split(r.Key, ",") {
-		if !slices.Contains(s.Workload.keys(), key) {
+// several reads the keys that are read as one, or watched.
+func (s system) several(r *request, kind questionKind, words []string) (rest []string, err error) {
+	keys := keysOf(words[0])
+	r.Op, r.Kind, r.Named, r.Key, r.Count = wire.OpList, kind, kind == ofChanges, keyList(keys), len(s.Workload.keys())
+	for _, key := range keys {
+		if !slices.Contains(s.Workload.keys(), key) && !slices.Contains(missingKeys, key) {
 			return nil, fmt.Errorf("%q is no key of the scenario; write several like: read k1,k2", key)
 		}
 	}
 	return words[1:], nil
 }
 
-// watching reads what is watched: all keys.
-func (s system) watching(r *request, words []string) (rest []string, err error) {
-	if words[0] != "k" {
-		return nil, errors.New("all keys are watched; write it like: watch k")
+// question reads what a client wants to know about the store.
+func (r *request) question(words []string) (rest []string, err error) {
+	at := slices.Index(questionsInWords, words[0])
+	if at < 0 {
+		return nil, fmt.Errorf("%q is no question; known are view, shards, shard, members, count and progress", words[0])
 	}
-	r.Op, r.Kind, r.Key, r.Count = wire.OpList, ofChanges, words[0], len(s.Workload.keys())
+	if r.Op = core.Op(at); namesShard(r.Op) {
+		return r.shard(words[1:], "of which shard? write it like: ask "+words[0]+" 2")
+	}
+	return words[1:], nil
+}
+
+// shard reads the id of a shard. Zero stands for a text that is no id.
+func (r *request) shard(words []string, missing string) (rest []string, err error) {
+	if len(words) == 0 {
+		return nil, errors.New(missing)
+	}
+	var ok bool
+	if r.Shard, ok = shard.ParseID(words[0]); !ok && words[0] != "0" {
+		return nil, fmt.Errorf("%q is no shard", words[0])
+	}
 	return words[1:], nil
 }
 
@@ -217,14 +287,7 @@ func (s system) administration(r *request, word string, words []string) (rest []
 		r.Op = wire.OpRemove
 	default:
 		r.Op = wire.OpAddMember
-		if len(rest) == 0 {
-			return nil, fmt.Errorf("into which shard? write it like: add-member %s 2", words[0])
-		}
-		var ok bool
-		if r.Shard, ok = shard.ParseID(rest[0]); !ok {
-			return nil, fmt.Errorf("%q is no shard", rest[0])
-		}
-		rest = rest[1:]
+		return r.shard(rest, "into which shard? write it like: add-member "+words[0]+" 2")
 	}
 	return rest, nil
 }
@@ -239,7 +302,7 @@ func wantedCopies(word string) (core.Copies, bool) {
 }
 
 // conditionsInWords are what capsules call them.
-func conditionsInWords() []string { return []string{"", "if-none", "if-seen"} }
+func conditionsInWords() []string { return []string{"", "if-none", "if-seen", "if-any", "if-other"} }
 
 func wantedCondition(word string) (condition, bool) {
 	at := slices.Index(conditionsInWords(), word)

@@ -51,6 +51,30 @@ var _ = conditionsRules.define(rule{
 	},
 })
 
+var _ = conditionsRules.define(rule{
+	name: "condition.agrees_with_its_answer", spec: 34, scenario: "contended+variety", at: atAnswer | atLateAnswer,
+	says: "A condition is called unmet only beside a value that does not meet it. A write that finds no value has a " +
+		"condition that allows this, and one that finds a value does not ask for none.",
+	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
+	check: func(r *run, o *observation) error {
+		plan, expects, agrees := &r.plan[o.number], r.fates[o.number].expects, true
+		switch o.response.Status {
+		case wire.StatusUnmet:
+			agrees = plan.If != always && !expects.Holds(string(o.response.Value))
+		case wire.StatusCreated, wire.StatusNotFound:
+			agrees = plan.If == always || expects.Holds("")
+		case wire.StatusReplaced, wire.StatusDeleted:
+			agrees = plan.If == always || expects.Holds(expects.value) || expects.Holds("another")
+		default:
+		}
+		if !agrees {
+			return fmt.Errorf("%s is to take the place of %s, and is answered \"%s\" beside %s", plan.name(), expects, o.response.Status,
+				valueInWords(string(o.response.Value)))
+		}
+		return nil
+	},
+})
+
 // keepsRegisters tells whether all acknowledged writes are left: no quorum has lost its disks.
 func (r *run) keepsRegisters() bool {
 	return !r.harm.betrayed && r.ruin() == "" && !slices.ContainsFunc(r.fates, func(f fate) bool {
@@ -73,10 +97,12 @@ func (r *run) registers() (all []lab.Access) {
 		switch {
 		case f.ending == refused || plan.Op == wire.OpGet && f.ending != succeeded:
 			continue
+		case f.ending != succeeded && r.scenario.Workload.Variety && r.shadow.dotOf[number] == (causal.Dot{}):
+			continue // it was never made; under conditions that most values meet, such writes make the search too long
 		case f.ending == succeeded && (f.status == wire.StatusUnmet || !plan.Op.Writes() || f.status == wire.StatusNotFound):
 			a.Value = f.met
 		default:
-			a.Write, a.If, a.Expects, a.Unknown = true, true, f.expects, f.ending != succeeded
+			a.Write, a.If, a.Condition, a.Unknown = true, true, f.expects, f.ending != succeeded
 			if plan.Op == wire.OpPut {
 				a.Value = plan.Value
 			}
@@ -102,10 +128,14 @@ func (r *run) takesItsPlace(key string) error {
 			if last != nil {
 				there = r.plan[last.operation].Value
 			}
-			if ends := r.endsBetween(last, w); there != f.expects && (ends == no || f.expects != "") {
-				return fmt.Errorf("%s was to take the place of %s, and took that of %s", r.plan[w.operation].name(), valueInWords(f.expects), valueInWords(there))
-			} else if ends == yes && f.expects != "" {
+			switch ends := r.endsBetween(last, w); {
+			case ends != yes && f.expects.Holds(there), ends != no && f.expects.Holds(""):
+			case f.expects.Holds(there):
 				return fmt.Errorf("%s took the place of %s, which had expired", r.plan[w.operation].name(), valueInWords(there))
+			case ends == yes:
+				return fmt.Errorf("%s was to take the place of %s, and %s had expired", r.plan[w.operation].name(), f.expects, valueInWords(there))
+			default:
+				return fmt.Errorf("%s was to take the place of %s, and took that of %s", r.plan[w.operation].name(), f.expects, valueInWords(there))
 			}
 		}
 		last, sure = w, holds

@@ -14,11 +14,25 @@ var _ = wrecks("write.takes_the_place_it_names", expectsAnother)
 // expectsAnother has all conditional writes expect a value that no client has written.
 func expectsAnother(_ *testing.T, r *run) {
 	for number := range r.fates {
-		r.fates[number].expects = `"another"`
+		r.fates[number].expects = expectation{value: `"another"`}
 	}
 }
 
 var _ = wrecks("linearizability", expectsAnother)
+
+var _ = breaks("condition.agrees_with_its_answer",
+	expectsAt(wire.StatusUnmet, expectation{not: true}), expectsAt(wire.StatusCreated, expectation{any: true}),
+	expectsAt(wire.StatusReplaced, expectation{not: true, any: true}))
+
+// expectsAt gives another condition to a write that is answered so.
+func expectsAt(status wire.Status, e expectation) breach {
+	return func(r *run, o *observation) func() {
+		if o.response.Status != status || r.plan[o.number].If == always {
+			return nil
+		}
+		return replace(&r.fates[o.number].expects, e)
+	}
+}
 
 var _ = breaks("write.is_later_than_earlier_mandates", decidedLater)
 

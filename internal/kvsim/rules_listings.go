@@ -47,7 +47,7 @@ var _ = listingsRules.define(rule{
 
 var _ = listingsRules.define(rule{
 	name: "listing.tells_the_truth", spec: 28, scenario: "listing", at: atPage, trusting: true,
-	says: "Every value on a page was written, with that time to live.",
+	says: "Every value on a page was written, with that time to live. A page of keys alone has no value.",
 	check: func(r *run, o *observation) error {
 		list, _, _ := r.listed(o.response)
 		for _, l := range list {
@@ -152,7 +152,8 @@ var _ = listingsRules.define(rule{
 			// Imports and leaseholders write a value again, and a page does not say which of these writes it shows.
 			if shown != nil && !slices.ContainsFunc(r.shadow.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
 				w := r.shadow.lookup(dot)
-				return r.plan[w.operation].Value == r.plan[shown.operation].Value && covers(w)
+				written := &r.plan[w.operation]
+				return (written.Value == r.plan[shown.operation].Value || r.plan[o.number].Bare && written.Op == wire.OpPut) && covers(w)
 			}) {
 				return fmt.Errorf("a page shows %s of %s, and its token does not cover that", shown.order.dot, key)
 			}

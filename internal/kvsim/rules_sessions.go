@@ -82,8 +82,8 @@ var _ = sessionsRules.define(rule{
 var _ = sessionsRules.define(rule{
 	name: "answer.accepts_honest_tokens", spec: 6, at: atAnswer,
 	says: "The store never refuses a token that it has issued.",
-	check: func(_ *run, o *observation) error {
-		if o.response.Status == wire.StatusBadToken {
+	check: func(r *run, o *observation) error {
+		if o.response.Status == wire.StatusBadToken && !r.plan[o.number].Sends.isWrong() {
 			return errors.New("an honest token is refused: " + o.response.Reason)
 		}
 		return nil

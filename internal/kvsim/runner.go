@@ -70,7 +70,9 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 		Walk: func(w *netsim.World[Packet]) bool {
 			return options.walk != nil && options.walk(w) && w.Violation() == nil && run.findings.failure == nil
 		},
-		Judge: func(_ *netsim.World[Packet], violation error) *lab.Failure { return run.conclude(violation) },
+		Judge: func(_ *netsim.World[Packet], violation error) *lab.Failure {
+			return legibleFailure(run.conclude(violation))
+		},
 		Tell: func(_ *netsim.World[Packet], result *lab.Result) {
 			result.Ruin, result.Details, result.Recovery = run.ruin(), run.stats(result.Faults), run.recovery()
 			if options.Tell {

@@ -188,8 +188,10 @@ func (s *Scenario) startAt(seed netsim.Seed) (at []netsim.Time) {
 
 // Plan appends the operations of a seed, sorted by client and then by time.
 func (s *Scenario) Plan(seed netsim.Seed, into []Operation) []Operation {
+	first := len(into)
 	into = s.Workload.Plan(seed, s.Servers, s.Workload.keys(), into)
 	into = s.Administration.Plan(seed, s.Workload.Clients, s.Servers, into)
+	s.diversify(seed, into[first:])
 	return s.planForgetting(seed, s.planReplacement(seed, into))
 }
 

@@ -78,6 +78,9 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	if !r.turns.heedsReady { // see settings
 		r.scenario.vary(r.seed, int(boot.ID), &config)
 	}
+	if r.scenario.Workload.Variety && config.MaxWaitingBytes != 0 {
+		config.MaxWaitingBytes += 2 * longestKey // or no request about that key could ever wait
+	}
 	for i := range 4 {
 		word := netsim.Seed(boot.Random).At(uint64(i))
 		binary.BigEndian.PutUint64(config.Entropy[8*i:], word)

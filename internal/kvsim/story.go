@@ -3,6 +3,7 @@ package kvsim
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -69,7 +70,17 @@ func (r *run) story(result *lab.Result) []lab.Sentence {
 	if culprit < 0 && result.Failure != nil {
 		told = append(told, r.lastSentence(result.Failure))
 	}
+	makeLegible(told)
 	return told
+}
+
+// makeLegible escapes the keys in sentences, and in their reasons.
+func makeLegible(told []lab.Sentence) {
+	for s := range each(told) {
+		if s.Text = legible(s.Text); s.Why != nil {
+			makeLegible(*s.Why)
+		}
+	}
 }
 
 // lastSentence is where a rule broke that no client saw breaking.
@@ -94,6 +105,12 @@ func (r *run) operationInWords(number int32) string {
 	if plan.Fresh && f.need.IsZero() {
 		who += " begins a new session and"
 	}
+	if plan.Sends != itsToken {
+		node += " (tokens: " + sendingsInWords[plan.Sends] + ")"
+	}
+	if plan.If != always && r.scenario.Workload.Variety {
+		node += " in place of " + f.expects.String()
+	}
 	switch plan.Op {
 	case wire.OpGet:
 		token := "without a token"
@@ -103,7 +120,9 @@ func (r *run) operationInWords(number int32) string {
 		return fmt.Sprintf("%s reads %s at %s %s: %s", who, plan.Key, node, token, r.readInWords(f))
 	case wire.OpPut:
 		value := plan.Value
-		if plan.TTL != 0 {
+		if plan.TTL > math.MaxInt32 {
+			value += fmt.Sprintf(" for %d seconds", plan.TTL)
+		} else if plan.TTL != 0 {
 			value += " for " + words.Counted(int(plan.TTL), "second")
 		}
 		return fmt.Sprintf("%s puts %s = %s at %s%s", who, plan.Key, value, node, r.writeInWords(number))
@@ -113,7 +132,7 @@ func (r *run) operationInWords(number int32) string {
 		return fmt.Sprintf("%s lists %s at %s: %s", who, questionInWords(plan), node, pageInWords(f))
 	case wire.OpInvite, wire.OpRemove, wire.OpAddMember, wire.OpReshard:
 		return fmt.Sprintf("%s asks %s to %s: %s", who, node, r.administrationInWords(number), answerInWords(f))
-	default: // of the audit
+	default: // about the store
 		return fmt.Sprintf("%s asks %s for %s", who, node, questionInWords(plan))
 	}
 }
@@ -173,6 +192,8 @@ func (r *run) writeInWords(number int32) string {
 		text = ": " + endingInWords(f)
 	} else if f.status == wire.StatusNotFound {
 		return ": nothing there"
+	} else if f.status == wire.StatusUnmet && r.scenario.Workload.Variety {
+		return ": not met by " + cmp.Or(f.met, "nothing")
 	}
 	dot := r.shadow.dotOf[number]
 	if dot == (causal.Dot{}) {

@@ -10,6 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // memberInWords says why a member should not be one any more.
@@ -54,18 +55,45 @@ func questionInWords(o *Operation) string {
 		return "the number of keys in shard " + o.Shard.String()
 	case wire.OpView:
 		return "its view"
+	case wire.OpShardIDs:
+		return "the ids of the shards"
+	case wire.OpNodeShard:
+		return "its shard"
+	case wire.OpShardMembers:
+		return "the members of shard " + o.Shard.String()
+	case wire.OpProgress:
+		return "the progress of a reshard"
 	case wire.OpList:
 		switch o.Kind {
 		case ofSeveral:
 			return o.Key + " as one"
 		case ofChanges:
+			if o.Key != "k" {
+				return "what has changed of " + o.keysInWords()
+			}
 			return "what has changed"
 		case ofRange:
 		}
-		return words.Counted(o.Count, "key") + " that begin with " + o.Key
+		return words.Counted(o.Count, "key") + " that begin with " + o.keysInWords()
 	default:
 		return o.Key
 	}
+}
+
+// keysInWords is the key, the prefix or the keys of an operation, as a capsule has them.
+func (o *Operation) keysInWords() string {
+	if o.Kind == ofSeveral || o.Named {
+		return o.Key
+	}
+	return keyWord(o.Key)
+}
+
+// legibleFailure escapes the keys in the explanation of a failure, which may be nil.
+func legibleFailure(f *lab.Failure) *lab.Failure {
+	if f != nil {
+		f.Explanation = legible(f.Explanation)
+	}
+	return f
 }
 
 // valueInWords is a value of a key in quotes, or nothing.

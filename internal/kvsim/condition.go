@@ -1,0 +1,106 @@
+package kvsim
+
+import (
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// condition says what must hold for a planned write to be made.
+type condition uint8
+
+const (
+	always  condition = iota
+	ifNone            // the key has no value
+	ifSeen            // it has the value that the client saw there last, or none if it saw none
+	ifAny             // it has a value
+	ifOther           // it has another value than the client saw there last, or none
+)
+
+// tagList says that a condition names several tags. All but one are the tags of no value.
+type tagList struct {
+	Count int // zero: the condition names the tag of the value that was seen, and no other
+	Place int // of that tag, from 1; zero: it is not among them
+}
+
+// expectation is what a condition means, in terms of values. The rules judge by it, and never by tags.
+type expectation struct {
+	not   bool   // the opposite of what follows must hold
+	any   bool   // the key has a value
+	value string // or it has this one; "": that is never so
+}
+
+// Holds implements lab.Condition.
+func (e expectation) Holds(value string) bool {
+	return (value != "" && (e.any || value == e.value)) != e.not
+}
+
+// String implements lab.Condition.
+func (e expectation) String() string {
+	switch {
+	case e.any && e.not:
+		return "nothing"
+	case e.any:
+		return "any value"
+	case e.value == "" && e.not:
+		return "anything"
+	case e.value == "":
+		return "a value that nobody has written"
+	case e.not:
+		return "anything but " + folded(e.value)
+	default:
+		return folded(e.value)
+	}
+}
+
+// asksWith puts the condition of an operation into its request.
+func (c *client) asksWith(number int32) {
+	r := c.run
+	plan, f := &r.plan[number], &r.fates[number]
+	if plan.If == always {
+		return
+	}
+	seen, list := c.seen[plan.Key], plan.Tags
+	switch {
+	case plan.If == ifNone, plan.If == ifSeen && seen == "" && list.Count == 0:
+		f.expects = expectation{not: true, any: true}
+	case plan.If == ifAny:
+		f.expects = expectation{any: true}
+	case list.Count > 0 && list.Place == 0:
+		f.expects = expectation{not: plan.If == ifOther}
+	default:
+		f.expects = expectation{not: plan.If == ifOther, value: seen}
+	}
+	when := core.Condition{Asked: true, Not: f.expects.not}
+	if !f.expects.any {
+		when.Tags = list.around(wire.TagOf([]byte(seen)))
+	}
+	r.asks[number].request.If = when
+}
+
+// around makes the tags of a list. The others differ from the right one in a single byte.
+func (l tagList) around(right wire.Tag) []wire.Tag {
+	tags := make([]wire.Tag, max(1, l.Count))
+	for i := range tags {
+		if tags[i] = right; l.Count > 0 && i+1 != l.Place {
+			tags[i][len(right)-1-i%len(right)] ^= byte(1 + i/len(right))
+		}
+	}
+	return tags
+}
+
+// tagsForm is a list in a capsule: tags=2/5 has the right tag as the second of five.
+const tagsForm = "tags=%d/%d"
+
+func (l tagList) word() string {
+	if l.Count == 0 {
+		return ""
+	}
+	return fmt.Sprintf(tagsForm, l.Place, l.Count)
+}
+
+func wantedTags(word string) (l tagList, ok bool) {
+	_, err := fmt.Sscanf(word, tagsForm, &l.Place, &l.Count)
+	return l, err == nil && word == l.word() && 0 <= l.Place && l.Place <= l.Count && l.Count <= wire.MaxTags
+}

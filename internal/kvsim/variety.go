@@ -1,0 +1,175 @@
+package kvsim
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// With the addition variety clients ask in every shape that httpnode hands to a machine. The shapes
+// are drawn on top of the operations of the scenario. A test of internal/apitest fails for a shape
+// that its rows have and this file lacks.
+
+// What HTTP takes at most, by default.
+const (
+	longestKey  = 1024
+	longestPage = 10_000
+)
+
+// oddKeys take the places of the keys from k2 on. Some begin with others, and some end in the last byte.
+var oddKeys = []string{"k", "k1\x00", padded("k1", longestKey), "k\xff\xff", "k\xff", everyByte, "\xff", "k1/é ,"}
+
+var everyByte = func() string {
+	all := make([]byte, 256)
+	for i := range all {
+		all[i] = byte(i)
+	}
+	return string(all)
+}()
+
+// oneOf draws one of some choices.
+func oneOf[T any](draw *netsim.Stream, choices ...T) T {
+	return choices[draw.Below(uint64(len(choices)))]
+}
+
+// diversify gives other shapes to the operations of a seed.
+func (s *Scenario) diversify(seed netsim.Seed, plan []Operation) {
+	if !s.Workload.Variety {
+		return
+	}
+	w := s.Workload
+	w.Names = w.keys()
+	for o := range each(plan) {
+		draw := seed.Stream("variety", uint64(o.Client), uint64(o.Number))
+		switch {
+		case o.Op.Administers():
+			diversifyChange(&draw, o)
+			continue
+		case o.Op == wire.OpGet && draw.Below(5) == 0:
+			diversifyQuestion(&draw, o)
+			continue
+		case o.Op == wire.OpList:
+			w.diversifyListing(seed, &draw, o)
+		case o.Op.Writes():
+			s.diversifyWrite(&w, &draw, o)
+		}
+		if draw.Below(5) == 0 {
+			o.Sends = sending(1 + draw.Below(uint64(len(sendingsInWords)-1)))
+		}
+		if o.Kind == ofChanges && o.Sends.isWrong() { // the shell refuses such a subscriber itself
+			o.Sends = itsToken
+		}
+	}
+}
+
+// diversifyChange has an operator ask for what no store can do, now and then.
+func diversifyChange(draw *netsim.Stream, o *Operation) {
+	switch {
+	case draw.Below(8) != 0:
+	case o.Op == wire.OpAddMember:
+		o.Shard = oneOf[shard.ID](draw, 0, shard.MaxShards)
+	case o.Op == wire.OpReshard:
+		o.Count = oneOf(draw, shard.MaxShards, shard.MaxShards+1)
+	}
+}
+
+// diversifyQuestion turns a read into a question about the store.
+func diversifyQuestion(draw *netsim.Stream, o *Operation) {
+	o.Op = oneOf(draw, wire.OpView, wire.OpShardIDs, wire.OpNodeShard, wire.OpProgress, wire.OpShardMembers, wire.OpKeyCount, wire.OpKeyCount)
+	o.Key, o.Fresh, o.Both = "", false, false
+	if namesShard(o.Op) {
+		o.Shard = oneOf[shard.ID](draw, 0, 1, 1, 2, 2, 3, shard.MaxShards)
+	}
+}
+
+func (s *Scenario) diversifyWrite(w *Workload, draw *netsim.Stream, o *Operation) {
+	if o.If != always {
+		if o.Op == wire.OpPut && draw.Below(5) == 0 {
+			o.Op, o.Value, o.TTL = wire.OpDelete, "", 0
+		}
+		o.If = oneOf(draw, o.If, o.If, o.If, o.If, ifAny, ifOther)
+		if (o.If == ifSeen || o.If == ifOther) && draw.Below(2) == 0 {
+			count := oneOf(draw, 1, 2, 3, 3, 5, wire.MaxTags)
+			o.Tags = tagList{Count: count, Place: oneOf(draw, 0, 1, (count+1)/2, count, count)}
+		}
+	}
+	if draw.Below(6) == 0 {
+		o.Copies = oneOf(draw, core.CopiesMajority, core.CopiesMajority, core.CopiesAll)
+	}
+	if o.Op != wire.OpPut {
+		return
+	}
+	if (o.If == always || w.passes(o.Key)) && draw.Below(6) == 0 { // a register never expires
+		o.TTL = oneOf[uint32](draw, 86_400, math.MaxInt32+1, math.MaxUint32)
+	}
+	switch size := draw.Below(64); {
+	case o.Client < 10 && o.Number == 1+o.Client: // the shortest value, and still the only one
+		o.Value = strconv.Itoa(o.Client)
+	case size == 0:
+		o.Value = paddedValue(o.Value, 70_000) // its length does not fit into 16 bits
+	case size < 12:
+		chunk := s.Core.ChunkBytes
+		o.Value = paddedValue(o.Value, oneOf(draw, 127, 128, chunk/2, chunk, chunk+1, 3*chunk))
+	}
+}
+
+// diversifyListing draws for a whole train, so that its pages follow each other. A subscriber keeps
+// to two topics, so that it has a copy to bring up to date.
+func (w *Workload) diversifyListing(seed netsim.Seed, draw *netsim.Stream, o *Operation) {
+	train := seed.Stream("variety of a train", uint64(o.Client), uint64(o.Number/trainLength))
+	prefixes := []string{"", "", "k", "k", "k1", "k\xff", "\xff", "none", oneOf(&train, w.Names...)}
+	switch o.Kind {
+	case ofRange:
+		o.Key, o.Bare = oneOf(&train, prefixes...), train.Below(3) == 0
+		o.Count = oneOf(&train, o.Count, o.Count, 1, 2, longestPage)
+		o.Bytes = oneOf(&train, 0, 0, 1, 40, 2000)
+		if o.Number%trainLength == 0 && draw.Below(2) == 0 {
+			key := oneOf(draw, w.Names...)
+			o.After = oneOf(draw, key, key, key+"\x00", o.Key, "a", "\xff\xff")
+		}
+	case ofSeveral:
+		keys := o.named()
+		switch draw.Below(4) {
+		case 0:
+			keys = keys[:1]
+		case 1:
+			keys = append(keys, oneOf(draw, missingKeys...))
+		}
+		o.Key = keyList(keys)
+	case ofChanges:
+		topic := seed.Stream("topic", uint64(o.Client), train.Below(2))
+		o.Key, o.Bare = oneOf(&topic, prefixes[:len(prefixes)-1]...), topic.Below(3) == 0
+		if o.Named = topic.Below(4) == 0; o.Named {
+			o.Key = keyList([]string{w.Names[0], oneOf(&topic, w.Names...), oneOf(&topic, w.Names...)})
+		}
+	}
+}
+
+// missingKeys are read beside others, and nobody writes them.
+var missingKeys = []string{"", "none"}
+
+// padding makes keys and values long. Capsules and stories fold it.
+const padding = "~"
+
+func padded(text string, size int) string {
+	return text + strings.Repeat(padding, max(0, size-len(text)))
+}
+
+// paddedValue makes a JSON string longer.
+func paddedValue(value string, size int) string { return padded(value[:len(value)-1], size-1) + `"` }
+
+// Listen has hear called with each request that a machine is about to take, in all later runs.
+func (r *Runner) Listen(hear func(*core.Request)) {
+	listener := &rule{notes: notes{atInput: func(_ *run, o *observation) {
+		if o.server.input.Kind == core.InputRequest {
+			hear(&o.server.input.Request)
+		}
+	}}}
+	r.run.panel = newPanel(&r.scenario, append(slices.Clone(rules), listener))
+}
