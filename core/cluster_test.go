@@ -308,7 +308,7 @@ func (c *cluster) settle() {
 func (c *cluster) advance(d time.Duration) {
 	end := c.now + d
 	c.settle()
-	for {
+	for atOnce := 0; ; atOnce++ {
 		next, who := end, ""
 		for _, name := range c.names {
 			if n := c.nodes[name]; n.machine != nil && !n.paused && n.wake <= next {
@@ -317,6 +317,11 @@ func (c *cluster) advance(d time.Duration) {
 		}
 		if who == "" {
 			break
+		}
+		if next > c.now {
+			atOnce = 0
+		} else if atOnce > 10_000 {
+			c.t.Fatalf("%s wants to be woken again and again, and no time passes", who)
 		}
 		c.now = next
 		c.step(who, core.Input{Kind: core.InputWake})

@@ -155,12 +155,15 @@ func (c *collector) agreeOnWatermark() {
 	}
 }
 
+// mayDrop tells whether dropSome has work once its time has come.
+func (c *collector) mayDrop() bool { return c.dropping && !c.readOnly && c.configuration != nil }
+
 // dropSome drops some of those that may go.
 func (c *collector) dropSome() {
 	if !c.dropping && c.again {
 		c.dropping, c.again, c.from = true, false, 0
 	}
-	if !c.dropping || c.mono < c.due || c.readOnly || c.configuration == nil {
+	if !c.mayDrop() || c.mono < c.due {
 		return
 	}
 	before := len(c.out.Collected)

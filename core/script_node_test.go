@@ -44,6 +44,8 @@ func (d directive) limits() func(*core.Config) {
 		c.Limits.Executed = d.number("forwards-remembered")
 		c.Limits.Counters = d.number("forwards-reserved")
 		c.Limits.Changes = d.number("changes-looked")
+		c.Limits.Tombstones = d.number("tombstones-looked")
+		c.CopyPause = d.duration(d.option("copy-pause"))
 		c.Volatile = d.has("volatile")
 		c.KeepTombstones = !d.has("collects")
 	}

@@ -180,7 +180,7 @@ func (m *Machine) nextWake() time.Duration {
 		next = min(next, m.confirmer.due)
 	}
 	next = min(next, m.expirer.due())
-	if m.collector.dropping && !m.readOnly {
+	if m.collector.mayDrop() {
 		next = min(next, m.collector.due)
 	}
 	if due, ok := m.imports.due(); ok {
