@@ -130,6 +130,19 @@ func (m *Machine) receivePledge(message *wire.Message, p *wire.Pledge) {
 	}
 }
 
+// formByProof forms the store that a message names, if this node has pledged its founding. The sender
+// has the pledges of all founders, or it would not know that store. A process that found its pledge
+// on record waits for a configuration instead: its disk may have lost a membership, see enter.
+func (m *Machine) formByProof(message *wire.Message) {
+	founding := m.former.Founding()
+	if m.readOnly || message.To != m.founder.Life || len(founding.Founders) == 0 || len(m.pledgeOnRecord.Founders) > 0 {
+		return
+	}
+	if view.Found(founding).Cluster == message.Cluster {
+		m.form(founding)
+	}
+}
+
 // form makes this node a founding member of the store.
 func (m *Machine) form(founding view.Founding) {
 	m.adopt(view.Found(founding))

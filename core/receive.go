@@ -24,6 +24,9 @@ func (m *Machine) receive(message *wire.Message) {
 		m.receivePledge(message, body)
 		return
 	}
+	if _, ok := message.Body.(*wire.Forward); ok && m.stage == seeking {
+		m.formByProof(message)
+	}
 	if m.configuration == nil {
 		m.receiveAdmission(message) // others are from one that formed a moment earlier
 		return

@@ -140,6 +140,9 @@ func (f *Former) Pledge() (founding view.Founding, fresh, replaced, ok bool) {
 	return founding, fresh, fresh && replaced, true
 }
 
+// Founding returns what this node has pledged last, the zero value if nothing.
+func (f *Former) Founding() view.Founding { return f.peers[f.self].pledged }
+
 // Formed returns the founding when every founder has pledged what this one pledges.
 func (f *Former) Formed() (founding view.Founding, ok bool) {
 	founding = f.peers[f.self].pledged
