@@ -134,6 +134,9 @@ func (c *collector) withholds(from int, pull *wire.Pull) bool {
 		}
 	}
 	c.probe(ProbeCopyWithheld)
-	c.sendHoldings(from, true)
+	if c.mono >= p.withheldUntil || p.withheldFor != c.watermark.Clock { // pulls that were held back come all at once
+		p.withheldUntil, p.withheldFor = c.mono+min(c.config.HeartbeatInterval/8, c.config.RetryInterval/2), c.watermark.Clock
+		c.sendHoldings(from, true)
+	}
 	return true
 }

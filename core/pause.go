@@ -56,7 +56,7 @@ func (m *Machine) sendBack(c *call) {
 	if from := m.configuration.MemberOf(c.life); from >= 0 {
 		// The member corrects its estimate by this notice, but only if the notice bears its own time: else ask for that.
 		p := &m.peers[from]
-		m.sendNotice(from, p.stampAt(m.mono), !p.clockKnown)
+		m.sendNotice(from, p.stampAt(m.mono), !p.clockKnown && p.asksBack(m.mono, m.config.HeartbeatInterval))
 	}
 	m.answer(c, result{status: wire.StatusMoved})
 }

@@ -49,6 +49,10 @@ type peer struct {
 	ready      bool           // it makes no writes under old times any more
 	asked      time.Duration  // when it was last asked for them
 	unanswered bool           // and has not answered since
+
+	// Of its pulls that were withheld.
+	withheldFor   hlc.Time      // the watermark that it was told last
+	withheldUntil time.Duration // when it may be told that one again
 }
 
 // holds tells whether the peer has said that a write is durable there.
