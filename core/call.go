@@ -48,6 +48,7 @@ type call struct {
 	forward  *wire.Forward // the last of them,
 	after    Position      // and what has to be durable before it leaves
 	tries    int           // forwards made
+	delayed  bool          // an owner has said that it waits there
 	result   result        // of a write that waits for copies,
 	since    time.Duration // from when on,
 	writer   view.LifeID   // and who made it

@@ -255,6 +255,10 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	case reply.Status == wire.StatusWaiting:
 		c.deadline = min(m.mono+m.config.DependencyWait+m.config.ForwardTimeout, c.limit)
 		m.waiting.reschedule(c, c.deadline)
+		c.delayed = true
+		if m.stopping && c.holdsUpStop() {
+			m.turnAway(c)
+		}
 	case c.state == callParked && !reply.Status.Succeeded(), c.op == wire.OpGet && reply.Status == wire.StatusUncovered:
 		m.probe(ProbeProxyUncovered)
 		m.waiting.drop(c, reply.Counter)

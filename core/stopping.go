@@ -28,10 +28,16 @@ func (m *Machine) stop() {
 	}
 	m.lister.lookAgain()
 	for _, c := range m.waiting.all() {
-		if c.waits() && !c.fromRestore() && (c.state == callParked || c.state == callDeciding || c.watches()) {
+		if c.waits() && c.holdsUpStop() {
 			m.turnAway(c)
 		}
 	}
+}
+
+// holdsUpStop tells whether a call may wait for long, here or at an owner, and has changed nothing. A
+// write that waits at an owner may still run there, so its answer is awaited.
+func (c *call) holdsUpStop() bool {
+	return !c.fromRestore() && (c.state == callParked || c.state == callDeciding || c.watches() || c.delayed && !c.op.Writes())
 }
 
 // turnAway has a call that has not run asked of another node.
