@@ -7,6 +7,7 @@
 //	client.go, answer.go  asking a node; comparing its answer
 //	store.go              the rows for a whole store; sentences.go has answers that many rows share
 //	keys.go, listing.go   the rows for keys, and for pages of keys
+//	conditions.go         the rows for conditional writes
 //	badinput.go           the rows for wrong requests
 //	ledger.go             a session that knows what its keys must hold
 package apitest
@@ -33,12 +34,17 @@ type Answer struct {
 // Token is the causal metadata that the client should send next.
 func (a Answer) Token() string { return a.Header.Get(TokenHeader) }
 
+// streams tells whether the answer is a stream of changes. Text is the data of its first event then.
+func (a Answer) streams() bool {
+	return strings.HasPrefix(a.Header.Get("Content-Type"), "text/event-stream")
+}
+
 // String shortens the body.
 func (a Answer) String() string { return fmt.Sprintf("%d %.400s", a.Status, a.Text) }
 
 // Check compares an answer with a status and the members of a JSON object, in
 // any order but byte for byte, so that numbers keep their digits; "*" stands
-// for any text but "", "?" for any. A want of "" is no body at all. In any case the token of
+// for any text but "", "?" for any, "#" for any number. A want of "" is no body at all. In any case the token of
 // the body must be that of the header, and methods must be listed when another
 // one was wrong or when they were asked for.
 func (a Answer) Check(status int, want string) error {
@@ -55,10 +61,10 @@ func (a Answer) Check(status int, want string) error {
 		}
 		return nil
 	}
-	if got := a.Header.Get("Content-Type"); got != "application/json" {
+	if got := a.Header.Get("Content-Type"); got != "application/json" && !a.streams() {
 		return fmt.Errorf("header Content-Type is %q", got)
 	}
-	if token, ok := a.Members["causal-metadata"]; ok && token != a.Token() {
+	if token, ok := a.Members["causal-metadata"]; ok && token != a.Token() && !a.streams() {
 		return fmt.Errorf("the token is %q in the body, %q in the header", token, a.Token())
 	}
 	var wanted, got map[string]json.RawMessage
@@ -105,6 +111,8 @@ func matches(got, want json.RawMessage) bool {
 	switch string(want) {
 	case `"*"`:
 		return len(got) > len(`""`) && got[0] == '"'
+	case `"#"`:
+		return len(got) > 0 && '0' <= got[0] && got[0] <= '9'
 	case `"?"`:
 		return len(got) > 0 && got[0] == '"'
 	}

@@ -1,6 +1,8 @@
 package apitest
 
 import (
+	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -43,7 +45,11 @@ func (c Client) Try(url, method, path, body string, header ...string) (a Answer,
 		return a, err
 	}
 	defer response.Body.Close()
-	raw, err := io.ReadAll(response.Body)
+	read := io.ReadAll
+	if (Answer{Header: response.Header}).streams() {
+		read = firstEvent
+	}
+	raw, err := read(response.Body)
 	if err != nil {
 		return a, err
 	}
@@ -55,6 +61,16 @@ func (c Client) Try(url, method, path, body string, header ...string) (a Answer,
 		return a, fmt.Errorf("%s %.100s answers %v: %w", method, path, a, err)
 	}
 	return a, nil
+}
+
+// firstEvent reads the data of the first event of a stream.
+func firstEvent(stream io.Reader) ([]byte, error) {
+	for lines := bufio.NewReader(stream); ; {
+		line, err := lines.ReadBytes('\n')
+		if data, ok := bytes.CutPrefix(line, []byte("data: ")); ok || err != nil {
+			return data, err
+		}
+	}
 }
 
 // Ask is Try that must succeed.

@@ -11,6 +11,15 @@ func listing() []Row {
 		return Row{Method: "GET", Path: all + query, Token: token, Status: 200,
 			Want: `{"message":"Keys retrieved successfully","causal-metadata":"*",` + members + `}`}
 	}
+	other := func(query, members string) Row {
+		row := page("", members)
+		row.Path = ListingPath + query
+		return row
+	}
+	watch := func(query, entries string) Row {
+		return Row{Method: "GET", Path: all + query, Token: token, Header: "Accept: text/event-stream", Status: 200,
+			Want: `{"all":true,"entries":` + entries + `,"age-ms":"#","elapsed-ms":"#","causal-metadata":"*"}`}
+	}
 	rows := []Row{
 		{Method: "GET", Path: all, Status: 200, Want: `{"message":"Keys retrieved successfully","keys":[],"causal-metadata":"?"}`},
 		{Method: "PUT", Path: key + "%C3%A9", Body: `{"value":{"b":1.0,"a":[ ]}}`, Status: 201, Want: Added, Save: "l"},
@@ -30,6 +39,13 @@ func listing() []Row {
 		Row{Method: "GET", Path: all + "a", Body: `{"causal-metadata":"{l}"}`, Status: 200,
 			Want: `{"message":"Keys retrieved successfully","causal-metadata":"*","keys":["list-{node}-a"]}`},
 		Row{Method: "HEAD", Path: all, Token: token, Status: 200},
+		Row{Method: "HEAD", Path: ListingPath + "?limit=1", Token: token + ", " + token, Status: 200},
+		other("?after=%FF%FF&values=true", `"entries":[]`),
+		other("?key=list-{node}-a", `"entries":[{"key":"list-{node}-a","value":null}]`),
+		other("?key=list-{node}-%FF&key=list-{node}-a&key=list-{node}-none&key=&key=list-{node}-a",
+			`"entries":[{"key":"list-{node}-a","value":null},{"key":{"url":"list-{node}-%FF"},"value":null}]`),
+		watch("a", `[{"key":"list-{node}-a","value":null}]`),
+		watch("a&values=false", `[{"key":"list-{node}-a"}]`),
 	)
 	for _, name := range []string{"a", "b%2Fc", "b&c", "%FF", "%C3%A9"} {
 		rows = append(rows, Row{Method: "DELETE", Path: key + name, Token: token, Status: 200, Want: `{"message":"*","causal-metadata":"*","shard-id":"*","doesExist":true}`, Save: "l"})

@@ -5,6 +5,7 @@ package apitest
 func Everywhere() []Story {
 	return []Story{
 		{"a key's life", keyLife()},
+		{"conditions", conditions()},
 		{"a listing", listing()},
 		{"view and shards", viewAndShards()},
 		{"administration", administration()},
@@ -22,6 +23,8 @@ func viewAndShards() []Row {
 		get(ShardsPath+"node-shard-id", `{"message":"Shard ID of the node retrieved successfully","shard-id":"{shard}"}`),
 		get(ShardsPath+"shard-id-members/1", members+`[{members1}]}`),
 		get(ShardsPath+"shard-id-members/2", members+`[{members2}]}`),
+		{Method: "HEAD", Path: ShardsPath + "shard-id-key-count/{shard}", Status: 200},
+		{Method: "HEAD", Path: ShardsPath + "shard-id-key-count/{othershard}", Status: 200},
 	}
 	for _, id := range []string{"0", "3", "x", "one", "01", "1/", ""} {
 		for _, question := range []string{"shard-id-members/", "shard-id-key-count/"} {
@@ -61,6 +64,7 @@ func administration() []Row {
 		{Method: "PUT", Path: member + "{shard}", Body: self, Status: 200, Want: `{"message":"Node added to shard successfully"}`},
 		no("PUT", member+"{othershard}", self, 400, "*"),
 		no("PUT", member+"3", self, 404, "Shard ID does not exist"),
+		no("PUT", member+"x", self, 404, "Shard ID does not exist"),
 		no("PUT", member+"1", `{"socket-address":null}`, 400, "*"),
 		{Method: "PUT", Path: reshard, Body: `{"shard-count":4}`, Status: 400,
 			Want: tooFew},

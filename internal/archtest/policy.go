@@ -242,7 +242,11 @@ var table = []row{
 		allow:    []string{"./checker", "./core/release", "./internal/earlier", "./internal/words", router},
 	},
 	{packages: "./internal/simbench", allow: []string{"./internal/earlier"}},
-	{packages: "./internal/apitest"},
+	{
+		// A test compares what the rows ask of real nodes with what simulated clients ask.
+		packages:  "./internal/apitest",
+		testAllow: []string{"./core/...", "./httpnode", "./internal/apitest", "./internal/kvsim", "./internal/recording"},
+	},
 	{
 		// The whole shell in the simulator, which only a test may put together.
 		packages:  "./internal/shelltest",
