@@ -1,6 +1,7 @@
 package kvsim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -64,7 +65,7 @@ var _ = conditionsRules.define(rule{
 		case wire.StatusCreated, wire.StatusNotFound:
 			agrees = plan.If == always || expects.Holds("")
 		case wire.StatusReplaced, wire.StatusDeleted:
-			agrees = plan.If == always || expects.Holds(expects.value) || expects.Holds("another")
+			agrees = plan.If == always || expects.Holds(cmp.Or(expects.value, "one")) || expects.Holds("another")
 		default:
 		}
 		if !agrees {

@@ -101,9 +101,19 @@ func answerOf(c *view.Configuration, self view.LifeID, question *Operation) core
 	return want
 }
 
+// responseInWords is an answer to a question.
 func responseInWords(r *core.Response) string {
-	p := r.Progress
-	return fmt.Sprintf("\"%s\" (shard %s, names %v, %s, %d of %d keys moved)", r.Status, r.Shard, r.Members, p.Phase, p.Moved, p.ToMove)
+	text := `"` + r.Status.String() + `"`
+	if r.Shard != 0 {
+		text += ", shard " + r.Shard.String()
+	}
+	if len(r.Members) > 0 {
+		text += ": " + words.List(r.Members)
+	}
+	if p := r.Progress; p != (core.Progress{}) {
+		text += fmt.Sprintf(": %s, %d of %d keys moved", p.Phase, p.Moved, p.ToMove)
+	}
+	return text
 }
 
 var _ = questionsRules.define(rule{
@@ -176,7 +186,10 @@ var _ = questionsRules.define(rule{
 			slices.ContainsFunc(counts, func(c [2]uint64) bool { return c[0] <= got && got <= c[1] }) {
 			return nil
 		}
-		return fmt.Errorf("%s counts %s in shard %s; the replicas that were asked had at least and at most %v", r.names[o.server.index],
-			words.Counted(int(got), "key"), plan.Shard, counts)
+		had := "no replica has answered"
+		if len(counts) > 0 {
+			had = fmt.Sprintf("the replica has %d to %d", counts[0][0], counts[0][1])
+		}
+		return fmt.Errorf("%s counts %s in shard %s; %s", r.names[o.server.index], words.Counted(int(got), "key"), plan.Shard, had)
 	},
 })

@@ -92,7 +92,7 @@ func keysOf(list string) []string {
 // legible is a text for people: padding is folded, and bytes that no terminal shows are escaped.
 func legible(text string) string {
 	var b strings.Builder
-	for text = folded(strings.ReplaceAll(text, everyByte, "%00…%FF")); text != ""; {
+	for text = folded(text); text != ""; {
 		c, size := utf8.DecodeRuneInString(text)
 		if c == utf8.RuneError && size == 1 || c < ' ' && c != '\n' && c != '\t' {
 			fmt.Fprintf(&b, "%%%02X", text[0])

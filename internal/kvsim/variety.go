@@ -23,15 +23,7 @@ const (
 )
 
 // oddKeys take the places of the keys from k2 on. Some begin with others, and some end in the last byte.
-var oddKeys = []string{"k", "k1\x00", padded("k1", longestKey), "k\xff\xff", "k\xff", everyByte, "\xff", "k1/é ,"}
-
-var everyByte = func() string {
-	all := make([]byte, 256)
-	for i := range all {
-		all[i] = byte(i)
-	}
-	return string(all)
-}()
+var oddKeys = []string{"k", "k1\x00", padded("k1", longestKey), "k\xff\xff", "k\xff", "\x00\r\"%/\x80", "\xff", "k1/é ,"}
 
 // oneOf draws one of some choices.
 func oneOf[T any](draw *netsim.Stream, choices ...T) T {
