@@ -19,6 +19,7 @@ type Capsule struct {
 
 // Record makes the capsule of a seed that was run.
 func Record(system System, r *Result) Capsule {
+	system = Drawn(system, r.Seed)
 	c := Capsule{System: system, Case: system.Draw(r.Seed)}
 	c.Expect(r)
 	return c

@@ -19,6 +19,7 @@
 //	run.go, play.go          how a run of any system is played; the run of a Plan, with its rules and story
 //	client.go, request.go    the clients of a Plan and their time-outs; a request as text; encode.go digests messages
 //	sweep.go, ground.go      many seeds on workers, and their verdict; whether more seeds still show something new
+//	review.go                what a system counts in each run, and its judgement of a whole sweep
 //	capsule.go, parse.go     writing a capsule, and whether a replay differs; reading one
 //	shrink.go, weaken.go     dropping faults and requests while the failure stays the same (first); making the rest weaker
 //	interrupts.go            goroutines that are held back, drawn and shrunk

@@ -132,6 +132,9 @@ type Result struct {
 	Story   []Sentence // what happened, in order; only if asked for
 	Inside  string     // what was inside where the run stopped; only if asked for
 	Details any        // what the system has to add
+	Tally   Tally      // for the review of a sweep, see Reviewed
+	// Excused says what the judges let pass, and on which fault of the run that rests: a line each.
+	Excused []string
 }
 
 // Sentence is one event of a story.

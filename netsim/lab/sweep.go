@@ -54,6 +54,8 @@ type Swept struct {
 	Ground            Ground
 	Recovery          Spread   // Result.Recovery of all
 	Failures          []Result // violated and undecided runs, by seed
+	Tally             Tally    // of all runs
+	Review            Review   // of that tally
 	Interrupted       bool     // seeds are missing
 	Stopped           bool     // by the first failure
 }
@@ -61,11 +63,11 @@ type Swept struct {
 // Verdict is that of the whole sweep: Violated beats Undecided beats Holds.
 func (s *Swept) Verdict() Verdict {
 	switch {
-	case s.Failed > 0:
+	case s.Failed > 0 || s.Review.Verdict() == Violated:
 		return Violated
 	case s.Undecided > 0 || s.Interrupted || s.Seeds == 0:
 		return Undecided
-	case s.Seeds >= promiseSeeds && len(s.Unreached) > 0:
+	case s.Seeds >= promiseSeeds && len(s.Unreached) > 0, s.Review.Verdict() == Undecided:
 		return Undecided
 	}
 	return Holds
@@ -116,6 +118,7 @@ func Sweep(ctx context.Context, system System, options SweepOptions) Swept {
 			total.Unreached = append(total.Unreached, promise)
 		}
 	}
+	total.Review = ReviewOf(system, total.Seeds, total.Tally)
 	return total
 }
 
@@ -136,6 +139,7 @@ func (s *Swept) add(r *Result) {
 		s.Undecided++
 		s.Failures = append(s.Failures, *r)
 	}
+	s.Tally.Add(r.Tally)
 	s.Ground.add(r.Seed-s.First, r.Probes)
 	s.Recovery.add(r.Recovery, r.Seed)
 	for _, o := range r.Outcomes {

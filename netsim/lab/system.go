@@ -25,6 +25,23 @@ type Judged interface {
 	Judge() string
 }
 
+// Swarm is a system that stands for many: each seed draws one of them. A capsule names that one,
+// so it stays the same run when the swarm changes.
+type Swarm interface {
+	// Of returns the system that a seed draws.
+	Of(seed uint64) System
+	// Toward returns a swarm that brings about more of what is rarest in a tally.
+	Toward(t Tally) System
+}
+
+// Drawn is the system that runs a seed: the one that a Swarm draws, else the system itself.
+func Drawn(system System, seed uint64) System {
+	if swarm, ok := system.(Swarm); ok {
+		return swarm.Of(seed)
+	}
+	return system
+}
+
 // Cast is who takes part in the runs of a system.
 type Cast struct {
 	Names   []string // of the nodes of the world, as in a schedule; the nodes of the system come first

@@ -16,83 +16,160 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// huntTurn is how long one scenario runs before the next one does.
-const huntTurn = 20 * time.Second
+const (
+	huntTurn  = 20 * time.Second // for which one scenario runs before the next one does
+	swarmTurn = 3 * time.Second  // after which a swarm is steered anew
+)
 
 func newHunt(c *common) *cobra.Command {
 	var long time.Duration
 	var workers int
+	var names []string
 	command := &cobra.Command{
 		Use:   "hunt [--for DURATION]",
 		Short: "Run fresh seeds of all scenarios in turns",
 		Long: `hunt runs seeds that probably nobody ran before, of all scenarios in turns, until its time is
-over, and keeps the capsules of what fails. Exit codes are those of sweep.`,
+over, and keeps the capsules of what fails. A swarm gets as much time as all other scenarios
+together, and draws more often what it has not brought about for long. Exit codes are those of sweep.`,
 		Args: noArgs("name the time", "--for 10m"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if long <= 0 || workers < 1 {
 				return errors.New("--for and --workers must be greater than zero, like: --for 10m")
 			}
-			return hunt(cmd.Context(), c, long, workers)
+			systems := c.Systems
+			if len(names) > 0 {
+				systems = nil
+			}
+			for _, name := range names {
+				system, err := c.find(name)
+				if err != nil {
+					return err
+				}
+				systems = append(systems, system)
+			}
+			return hunt(cmd.Context(), c, systems, long, workers)
 		},
 	}
 	command.Flags().DurationVar(&long, "for", 10*time.Minute, "how long")
+	command.Flags().StringSliceVar(&names, "scenario", nil, "hunt in these `SCENARIOS` only")
 	command.Flags().IntVar(&workers, "workers", runtime.GOMAXPROCS(0), "seeds to run at the same time (default: one per CPU)")
 	c.writes(command)
+	c.shows(command)
 	return command
 }
 
 // caught is what a scenario came to in all its turns.
 type caught struct {
-	Scenario  string   `json:"scenario"`
-	Seeds     uint64   `json:"seeds"`
-	Failed    uint64   `json:"failed"`
-	Undecided uint64   `json:"undecided"`
-	Capsules  []string `json:"capsules"`
+	Scenario   string   `json:"scenario"`
+	Seeds      uint64   `json:"seeds"`
+	Failed     uint64   `json:"failed"`
+	Undecided  uint64   `json:"undecided"`
+	Capsules   []string `json:"capsules"`
+	Complaints []string `json:"complaints,omitempty"` // of the review
+
+	system lab.System
+	// own is the tally of the seeds that the system has drawn itself, which its bounds are for.
+	own      lab.Tally
+	ownSeeds uint64
+	recent   lab.Tally // of all its seeds; each turn lets the older ones fade
+	turns    int
 }
 
-func hunt(ctx context.Context, c *common, long time.Duration, workers int) error {
+func hunt(ctx context.Context, c *common, systems []lab.System, long time.Duration, workers int) error {
 	begin := time.Now()
 	ctx, cancel := context.WithDeadline(ctx, begin.Add(long))
 	defer cancel()
-	var all []*caught
-	for _, s := range c.Systems {
-		all = append(all, &caught{Scenario: s.Name(), Capsules: []string{}})
+	var all, plain, swarms []*caught
+	for _, s := range systems {
+		x := &caught{Scenario: s.Name(), Capsules: []string{}, system: s}
+		all = append(all, x)
+		if _, ok := s.(lab.Swarm); ok {
+			swarms = append(swarms, x)
+		} else {
+			plain = append(plain, x)
+		}
 	}
-	turn := min(huntTurn, long/time.Duration(len(all)))
-	for i := 0; i < len(all) || ctx.Err() == nil; i++ { // each has a turn, however short
-		if err := all[i%len(all)].turn(ctx, c, turn, workers); err != nil {
+	var round []*caught // a swarm has every other turn
+	for i := range max(len(plain), len(swarms)) {
+		if i < len(plain) {
+			round = append(round, plain[i])
+		}
+		if len(swarms) > 0 {
+			round = append(round, swarms[i%len(swarms)])
+		}
+	}
+	turn := min(huntTurn, long/time.Duration(len(round)))
+	for i := 0; i < len(round) || ctx.Err() == nil; i++ { // each has a turn, however short
+		if err := round[i%len(round)].turn(ctx, c, turn, workers); err != nil {
 			return err
 		}
 	}
-	verdict := lab.Holds
+	return c.concludeHunt(all, time.Since(begin))
+}
+
+// concludeHunt reviews what each scenario came to, and prints it.
+func (c *common) concludeHunt(all []*caught, long time.Duration) error {
+	var whole lab.Swept
+	var reviews strings.Builder
 	for _, x := range all {
-		switch {
-		case x.Failed > 0:
-			verdict = lab.Violated
-		case x.Undecided > 0 && verdict == lab.Holds:
-			verdict = lab.Undecided
+		review := lab.ReviewOf(x.system, x.ownSeeds, x.own)
+		x.Complaints = complaints(review)
+		whole.Seeds, whole.Failed, whole.Undecided = whole.Seeds+x.Seeds, whole.Failed+x.Failed, whole.Undecided+x.Undecided
+		whole.Review = append(whole.Review, review...)
+		if _, swarm := x.system.(lab.Swarm); swarm || len(x.Complaints) > 0 || len(c.chapters) > 0 {
+			fmt.Fprintf(&reviews, "\n%s, in %s that were not steered:\n", x.Scenario, words.Counted(x.ownSeeds, "seed"))
+			c.describeReview(&reviews, review)
 		}
 	}
 	if c.json {
-		return finish(verdict, writeJSON(c.stdout, all))
+		return finish(whole.Verdict(), writeJSON(c.stdout, all))
 	}
-	return finish(verdict, reportHunt(c.stdout, all, time.Since(begin)))
+	err := reportHunt(c.stdout, all, long)
+	if err == nil {
+		_, err = io.WriteString(c.stdout, reviews.String())
+	}
+	return finish(whole.Verdict(), err)
 }
 
-// turn runs fresh seeds for a while. What fails is told at once: a hunt is long.
+// turn runs fresh seeds for a while. Every other stretch of a swarm is steered.
 func (x *caught) turn(ctx context.Context, c *common, turn time.Duration, workers int) error {
 	ctx, cancel := context.WithTimeout(ctx, turn)
 	defer cancel()
-	c.scenario = x.Scenario
-	system, err := c.load()
-	if err != nil {
-		return err
+	swarm, ok := x.system.(lab.Swarm)
+	if !ok {
+		return x.run(ctx, c, x.system, workers)
 	}
+	for {
+		system := x.system
+		if x.turns++; x.turns%2 == 0 {
+			system = swarm.Toward(x.recent)
+			for _, row := range x.recent {
+				for i := range row {
+					row[i] -= (row[i] + 15) / 16
+				}
+			}
+		}
+		stretch, cancel := context.WithTimeout(ctx, swarmTurn)
+		err := x.run(stretch, c, system, workers)
+		if cancel(); err != nil || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// run runs fresh seeds of a system until the context ends. What fails is told at once: a hunt is long.
+func (x *caught) run(ctx context.Context, c *common, system lab.System, workers int) error {
+	c.scenario = system.Name()
 	first, _ := fresh()
 	swept := lab.Sweep(ctx, system, lab.SweepOptions{First: first, Last: first + 1e6, Workers: workers})
 	x.Seeds += swept.Seeds
 	x.Failed += swept.Failed
 	x.Undecided += swept.Undecided
+	x.recent.Add(swept.Tally)
+	if system.Name() == x.Scenario {
+		x.own.Add(swept.Tally)
+		x.ownSeeds += swept.Seeds
+	}
 	if err := c.record(system, swept.Failures); err != nil {
 		return err
 	}

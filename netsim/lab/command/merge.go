@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -31,11 +32,13 @@ type sweepJSON struct {
 	Events          uint64            `json:"events"`
 	SeedsPerSecond  float64           `json:"seeds_per_second"`
 	EventsPerSecond float64           `json:"events_per_second"`
-	Probes          map[string]uint64 `json:"probes"`          // occurrences; promised ones even if zero
-	Reached         map[string]uint64 `json:"reached"`         // the same by seeds
-	Failures        []failureJSON     `json:"failures"`        // violated and undecided seeds
-	Missing         []string          `json:"missing"`         // ranges that nobody ran
-	Whole           *seedRange        `json:"whole,omitempty"` // that --part has divided; releases before 0.4.0 do not say
+	Probes          map[string]uint64 `json:"probes"`               // occurrences; promised ones even if zero
+	Reached         map[string]uint64 `json:"reached"`              // the same by seeds
+	Failures        []failureJSON     `json:"failures"`             // violated and undecided seeds
+	Missing         []string          `json:"missing"`              // ranges that nobody ran
+	Whole           *seedRange        `json:"whole,omitempty"`      // that --part has divided; releases before 0.4.0 do not say
+	Tally           lab.Tally         `json:"tally,omitempty"`      // what the system counts for its review
+	Complaints      []string          `json:"complaints,omitempty"` // of that review: bounds that are exceeded, promises that are missed
 }
 
 type seedRange struct {
@@ -62,6 +65,7 @@ func newSweepJSON(c *common, s *lab.Swept, whole *seedRange, elapsed time.Durati
 		SeedsPerSecond: float64(s.Seeds) / seconds, EventsPerSecond: float64(s.Events) / seconds,
 		Probes: make(map[string]uint64), Reached: make(map[string]uint64),
 		Failures: make([]failureJSON, 0, len(s.Failures)), Missing: []string{}, Whole: whole,
+		Tally: s.Tally, Complaints: complaints(s.Review),
 	}
 	for _, name := range s.Unreached {
 		j.Probes[name], j.Reached[name] = 0, 0
@@ -79,7 +83,7 @@ func newSweepJSON(c *common, s *lab.Swept, whole *seedRange, elapsed time.Durati
 }
 
 func newMerge(c *common) *cobra.Command {
-	return &cobra.Command{
+	command := &cobra.Command{
 		Use:   "merge FILE…",
 		Short: "Add up what sweeps printed with --json",
 		Long: `merge reads the results of sweeps that ran parts of a range, one after the other in any number
@@ -103,6 +107,8 @@ the whole undecided.`,
 			return c.reportMerged(&whole, len(parts))
 		},
 	}
+	c.shows(command)
+	return command
 }
 
 // readSweeps reads all results of a file.
@@ -166,6 +172,7 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 		whole.Failed += p.Failed
 		whole.Undecided += p.Undecided
 		whole.Events += p.Events
+		whole.Tally.Add(p.Tally)
 		whole.SeedsPerSecond += p.SeedsPerSecond
 		whole.EventsPerSecond += p.EventsPerSecond
 		whole.Failures = append(whole.Failures, p.Failures...)
@@ -182,22 +189,27 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 	}
 	before, after := whole.missingEnds()
 	whole.Missing = append(slices.Insert(whole.Missing, 0, before...), after...)
-	whole.Verdict = whole.decide(c).String()
+	swept := whole.judged(c)
+	whole.Verdict, whole.Complaints = swept.Verdict().String(), complaints(swept.Review)
 	return whole, nil
 }
 
-// decide is the verdict on the whole.
-func (s *sweepJSON) decide(c *common) lab.Verdict {
+// judged is the whole as far as its verdict needs it.
+func (s *sweepJSON) judged(c *common) lab.Swept {
 	swept := lab.Swept{Passed: s.Passed, Undecided: s.Undecided, Interrupted: len(s.Missing) > 0}
 	swept.Seeds, swept.Failed = s.Seeds, s.Failed
 	if system, err := c.find(s.Scenario); err == nil {
 		swept.Unreached = slices.DeleteFunc(slices.Clone(system.Cast().Sometimes), func(name string) bool { return s.Reached[name] > 0 })
+		if len(s.Tally) > 0 { // releases before 0.4.0 have none
+			swept.Review = lab.ReviewOf(system, s.Seeds, s.Tally)
+		}
 	}
-	return swept.Verdict()
+	return swept
 }
 
 func (c *common) reportMerged(s *sweepJSON, parts int) error {
-	verdict := s.decide(c)
+	swept := s.judged(c)
+	verdict := swept.Verdict()
 	if c.json {
 		return finish(verdict, writeJSON(c.stdout, s))
 	}
@@ -206,7 +218,11 @@ func (c *common) reportMerged(s *sweepJSON, parts int) error {
 	case lab.Holds:
 		text += good("no violation")
 	case lab.Violated:
-		text += bad(words.Grouped(s.Failed) + " violated")
+		if s.Failed > 0 {
+			text += bad(words.Grouped(s.Failed) + " violated")
+		} else {
+			text += bad("violated: ") + "each run holds, but together they exceed a bound"
+		}
 	case lab.Undecided:
 		text += bad("undecided")
 	}
@@ -226,6 +242,8 @@ func (c *common) reportMerged(s *sweepJSON, parts int) error {
 		}
 		text += fmt.Sprintf("  seed %d: %s   %s\n", f.Seed, f.Name, f.Reproduce)
 	}
-	_, err := io.WriteString(c.stdout, text)
+	var review strings.Builder
+	c.describeReview(&review, swept.Review)
+	_, err := io.WriteString(c.stdout, text+review.String())
 	return finish(verdict, err)
 }

@@ -16,6 +16,7 @@
 //	explain.go, inspect.go     its story and its picture; what is inside at one moment
 //	explore.go, capsule.go     every order; where the capsules of failures are written, and their names
 //	report.go, progress.go     the report of a run or sweep, the command to reproduce it; the progress line
+//	review.go                  what a system says of a whole sweep, and its tables (--show)
 package command
 
 import (

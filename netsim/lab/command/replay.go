@@ -67,6 +67,7 @@ func describeReplay(c *common, j *replayJSON, r *lab.Result) {
 		tell(&b, r.Story)
 	}
 	describeRuin(&b, r)
+	describeExcuses(&b, r)
 	if j.Differs == "" {
 		fmt.Fprintf(&b, "  %s, digest %s\n", good("as expected"), j.Digest)
 	} else {

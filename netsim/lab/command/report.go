@@ -60,6 +60,7 @@ func (c *common) describeRun(b *strings.Builder, r *lab.Result) {
 		names[i] = fmt.Sprintf("%s %s", p.Name, words.Grouped(p.Count))
 	}
 	fmt.Fprintf(b, "  situations   %s\n", orNone(strings.Join(names, " · ")))
+	describeExcuses(b, r)
 	fmt.Fprintf(b, "  events       %s in %v of virtual time\n", words.Grouped(r.Events), r.Virtual.Duration().Round(time.Millisecond))
 	fmt.Fprintf(b, "  digest       %016x\n", r.Digest)
 }
@@ -95,6 +96,7 @@ func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, 
 	fmt.Fprintf(&b, "  new ground   %s of situations in one run; new per 1,000 seeds: %s\n", words.Counted(s.Ground.Pairs(), "pair"), curve(s.Ground.Curve()))
 	fmt.Fprintf(&b, "  recovery     99 %% of the runs answer within %s of the last fault, the slowest in %s (seed %d)\n",
 		about(s.Recovery.Within(99)), about(s.Recovery.Longest), s.Recovery.Seed)
+	c.describeReview(&b, s.Review)
 	_, err := io.WriteString(c.stdout, b.String())
 	return finish(s.Verdict(), err)
 }
@@ -111,10 +113,14 @@ func headline(s *lab.Swept) string {
 	switch {
 	case s.Failed > 0:
 		return text + bad(fmt.Sprintf("%s violated", words.Grouped(s.Failed))) + fmt.Sprintf(", %s held\n", words.Grouped(s.Passed))
+	case s.Review.Verdict() == lab.Violated:
+		return text + bad("violated: ") + "each run holds, but together they exceed a bound\n"
 	case s.Undecided > 0:
 		return text + bad(fmt.Sprintf("%s undecided", words.Grouped(s.Undecided))) + fmt.Sprintf(", %s held\n", words.Grouped(s.Passed))
 	case s.Interrupted:
 		return text + "no violation so far, undecided\n"
+	case s.Review.Verdict() == lab.Undecided:
+		return text + bad("undecided: ") + "no violation, but the runs did not bring about all that the scenario promises\n"
 	case s.Verdict() == lab.Undecided:
 		return text + bad("undecided: ") + "no violation, but situations that the scenario promises were never reached\n"
 	}
@@ -128,6 +134,15 @@ func describeRuin(b *strings.Builder, r *lab.Result) {
 	}
 }
 
+// describeExcuses says what the judges of a run let pass.
+func describeExcuses(b *strings.Builder, r *lab.Result) {
+	head := "excused"
+	for _, line := range r.Excused {
+		fmt.Fprintf(b, "  %-12s %s\n", head, line)
+		head = ""
+	}
+}
+
 func describeFailure(b *strings.Builder, c *common, r *lab.Result) {
 	f := r.Failure
 	first, rest, _ := strings.Cut(f.Explanation, "\n")
@@ -135,6 +150,9 @@ func describeFailure(b *strings.Builder, c *common, r *lab.Result) {
 		first = f.Name + ": " + first
 	}
 	fmt.Fprintf(b, "seed %d: %s\n", r.Seed, bad(first))
+	if r.Scenario != "" && c.scenario != "" && r.Scenario != c.scenario { // of a swarm
+		fmt.Fprintf(b, "  in %s\n", r.Scenario)
+	}
 	if f.At != 0 {
 		line := fmt.Sprintf("  at %.3f s   %s", f.At.Duration().Seconds(), f.Event)
 		b.WriteString("\n" + strings.TrimRight(line, " ") + "\n")
@@ -231,6 +249,7 @@ func finish(v lab.Verdict, err error) error {
 
 type failureJSON struct {
 	Seed        uint64 `json:"seed"`
+	Scenario    string `json:"scenario,omitempty"` // that the seed drew, in a swarm
 	Verdict     string `json:"verdict"`
 	Kind        string `json:"kind"`
 	Name        string `json:"name"`
@@ -241,27 +260,29 @@ type failureJSON struct {
 
 func newFailureJSON(c *common, r *lab.Result) failureJSON {
 	return failureJSON{
-		Seed: r.Seed, Verdict: r.Verdict.String(), Kind: string(r.Failure.Kind), Name: r.Failure.Name,
+		Seed: r.Seed, Scenario: r.Scenario, Verdict: r.Verdict.String(), Kind: string(r.Failure.Kind), Name: r.Failure.Name,
 		Explanation: r.Failure.Explanation, Reproduce: reproduce(c, r.Seed), Capsule: c.written[r.Seed],
 	}
 }
 
 type runJSON struct {
-	Seed           uint64  `json:"seed"`
-	Scenario       string  `json:"scenario"`
-	Verdict        string  `json:"verdict"`
-	Digest         string  `json:"digest"`
-	Events         uint64  `json:"events"`
-	Operations     int     `json:"operations"`
-	VirtualSeconds float64 `json:"virtual_seconds"`
-	Failure        string  `json:"failure,omitempty"`
-	Ruin           string  `json:"ruin,omitempty"` // what the faults did beyond what the system promises to survive
+	Seed           uint64   `json:"seed"`
+	Scenario       string   `json:"scenario"`
+	Verdict        string   `json:"verdict"`
+	Digest         string   `json:"digest"`
+	Events         uint64   `json:"events"`
+	Operations     int      `json:"operations"`
+	VirtualSeconds float64  `json:"virtual_seconds"`
+	Failure        string   `json:"failure,omitempty"`
+	Ruin           string   `json:"ruin,omitempty"` // what the faults did beyond what the system promises to survive
+	Excused        []string `json:"excused,omitempty"`
 }
 
 func newRunJSON(r *lab.Result) runJSON {
 	j := runJSON{
 		Seed: r.Seed, Scenario: r.Scenario, Verdict: r.Verdict.String(), Digest: fmt.Sprintf("%016x", r.Digest),
 		Events: r.Events, Operations: r.Operations, VirtualSeconds: float64(r.Virtual) / float64(netsim.Second), Ruin: r.Ruin,
+		Excused: r.Excused,
 	}
 	if r.Failure != nil {
 		j.Failure = r.Failure.Name + ": " + r.Failure.Explanation

@@ -21,6 +21,7 @@ type common struct {
 	json           bool
 	judged         bool              // by the judge of the program, too
 	capsules       string            // directory
+	chapters       []string          // of the review, whose tables are printed
 	written        map[uint64]string // by seed: the file of its capsule
 }
 

@@ -25,6 +25,7 @@ func newRun(c *common) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			system = lab.Drawn(system, seed)
 			result, err := runSeed(system, seed, trace)
 			if err == nil && html != "" {
 				err = c.draw(system, seed, html)

@@ -69,6 +69,7 @@ tried and whether it held. Ctrl-C ends it early with the verdict so far.
 		},
 	}
 	c.runs(command)
+	c.shows(command)
 	command.Flags().BoolVar(&stop, "first-failure", false, "end with the first seed that fails")
 	command.Flags().StringVar(&seeds, "seeds", "", "the range `A..B` to run (default: 1,000 fresh seeds)")
 	command.Flags().StringVar(&part, "part", "", "run the `I/N` of the range, from 0/N to N-1/N")

@@ -1,0 +1,63 @@
+package command
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// mostComplaints is how many broken bounds, or missed promises, a chapter prints.
+const mostComplaints = 8
+
+// shows adds the flag that asks for tables, if the systems review their sweeps.
+func (c *common) shows(command *cobra.Command) {
+	var known []string
+	for _, chapter := range lab.ReviewOf(c.Systems[0], 0, nil) {
+		known = append(known, chapter.Name)
+	}
+	if len(known) == 0 {
+		return
+	}
+	command.Flags().StringSliceVar(&c.chapters, "show", nil, "print these `TABLES` too: "+strings.Join(known, ", "))
+	command.PreRunE = func(*cobra.Command, []string) error {
+		for _, name := range c.chapters {
+			if !slices.Contains(known, name) {
+				return fmt.Errorf("--show %q: there is no such table; known are %s", name, strings.Join(known, ", "))
+			}
+		}
+		return nil
+	}
+}
+
+// describeReview prints a line for each chapter with its complaints, then the tables that were asked for.
+func (c *common) describeReview(b *strings.Builder, review lab.Review) {
+	for _, chapter := range review {
+		if chapter.Summary != "" {
+			fmt.Fprintf(b, "  %-12s %s\n", chapter.Name, chapter.Summary)
+		}
+		all := complaints(lab.Review{chapter})
+		for _, line := range all[:min(len(all), mostComplaints)] {
+			fmt.Fprintf(b, "  %-12s %s\n", "", bad(line))
+		}
+		if more := len(all) - mostComplaints; more > 0 {
+			fmt.Fprintf(b, "  %-12s and %d more; --show %s has all\n", "", more, chapter.Name)
+		}
+	}
+	for _, chapter := range review {
+		if slices.Contains(c.chapters, chapter.Name) {
+			b.WriteString("\n" + chapter.Table)
+		}
+	}
+}
+
+// complaints are the bounds that a review finds broken, and the promises that it finds missed.
+func complaints(review lab.Review) (all []string) {
+	for _, chapter := range review {
+		all = slices.Concat(all, chapter.Broken, chapter.Missed)
+	}
+	return all
+}
