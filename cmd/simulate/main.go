@@ -29,7 +29,7 @@ partitions, lost messages and wrong clocks, and checks what its clients saw.
 
 Alone it sweeps 1,000 fresh seeds. The same seed is the same run, everywhere. A seed that
 fails is written as a capsule: a text file that replay runs again and shrink makes small.`,
-		Systems: kvsim.Systems(), Find: kvsim.Find, FindHelp: `; or a mix, see "simulate scenarios"`,
+		Systems: append(kvsim.Systems(), kvsim.Swarm()), Find: kvsim.Find, FindHelp: `; or a mix, see "simulate scenarios"`,
 		Explorable: kvsim.Reshards(), ExploreFlag: "reshard",
 		Judge: kvsim.Linearizability, JudgeHelp: "judge linearizability too, which the store does not promise",
 		Figures: func() command.Figures { return &figures{} },

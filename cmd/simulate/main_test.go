@@ -139,7 +139,7 @@ func keys(t *testing.T, text string) []string {
 
 func TestRunJSON(t *testing.T) {
 	stdout, _, code := start(t, binary, "run", "--seed", "5", "--json")
-	want := []string{"digest", "events", "operations", "scenario", "seed", "verdict", "virtual_seconds"}
+	want := []string{"digest", "events", "excused", "operations", "scenario", "seed", "verdict", "virtual_seconds"}
 	if got := keys(t, stdout); code != command.ExitHolds || !slices.Equal(got, want) {
 		t.Errorf("exit code %d, members %v, want %v", code, got, want)
 	}
@@ -155,7 +155,7 @@ func TestSweepJSON(t *testing.T) {
 	stdout, stderr, code := start(t, binary, "sweep", "--seeds", "1..20", "--json")
 	want := []string{
 		"events", "events_per_second", "failed", "failures", "first", "last", "missing", "passed", "probes", "reached", "scenario", "seeds",
-		"seeds_per_second", "undecided", "verdict",
+		"seeds_per_second", "tally", "undecided", "verdict",
 	}
 	if got := keys(t, stdout); code != command.ExitHolds || !slices.Equal(got, want) {
 		t.Errorf("exit code %d, members %v, want %v", code, got, want)

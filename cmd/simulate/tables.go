@@ -13,18 +13,24 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
 	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 func newRules() *cobra.Command {
-	return &cobra.Command{
+	var excuses bool
+	command := &cobra.Command{
 		Use:   "rules [WORD…]",
 		Short: "List what must hold in every run",
 		Long: `rules lists the rules by promise: each with its section of SPEC.md, the scenario that aims at it,
 and what must hold. Every scenario judges all rules that it can meet. With words, only rules are
 listed that have all of them; a number is a section. The rules of a promise stand in
-internal/kvsim/rules_PROMISE.go.`,
-		Example: "  simulate rules have.never_falls\n  simulate rules tombstone\n  simulate rules §34",
+internal/kvsim/rules_PROMISE.go.
+--excuses lists what rules let pass instead, and which fault of the run each excuse needs.`,
+		Example: "  simulate rules have.never_falls\n  simulate rules tombstone\n  simulate rules §34\n  simulate rules --excuses wipe",
 		RunE: func(c *cobra.Command, wanted []string) error {
+			if excuses {
+				return listExcuses(c, wanted)
+			}
 			found := slices.DeleteFunc(kvsim.Rules(), func(r kvsim.Rule) bool {
 				text := strings.ToLower(strings.Join([]string{r.Name, r.Promise, r.Scenario, r.Says, remarks(r)}, " "))
 				return slices.ContainsFunc(wanted, func(word string) bool {
@@ -47,6 +53,37 @@ internal/kvsim/rules_PROMISE.go.`,
 			})
 		},
 	}
+	command.Flags().BoolVar(&excuses, "excuses", false, "list what rules let pass, and what that rests on")
+	return command
+}
+
+// listExcuses prints the excuses that have all of some words.
+func listExcuses(c *cobra.Command, wanted []string) error {
+	found := slices.DeleteFunc(kvsim.Excuses(), func(e kvsim.Excuse) bool {
+		text := strings.ToLower(e.Name + " " + e.Says + " " + restsOn(&e))
+		return slices.ContainsFunc(wanted, func(word string) bool { return !strings.Contains(text, strings.ToLower(word)) })
+	})
+	if len(found) == 0 {
+		return fmt.Errorf("no excuse has %q in its name, its sentence or its causes", strings.Join(wanted, " "))
+	}
+	return show(c, found, func(w io.Writer) {
+		for i := range found {
+			hang(w, fmt.Sprintf("%-25s", found[i].Name), found[i].Says)
+			hang(w, fmt.Sprintf("%25s", "rests on:"), restsOn(&found[i]))
+		}
+	})
+}
+
+func restsOn(e *kvsim.Excuse) string {
+	causes := e.Grounds
+	if len(e.Faults) > 0 {
+		when := "a recent"
+		if e.ForGood {
+			when = "an earlier"
+		}
+		causes = append([]string{when + " fault of this run (" + strings.Join(e.Faults, ", ") + ")"}, causes...)
+	}
+	return strings.Join(causes, "; or ")
 }
 
 // remarks say where a rule is met, and how it differs from most.
@@ -78,6 +115,7 @@ command prints the phases, the kinds of faults, and the situations that sweeps h
 			rows, additions := kvsim.Rows(), kvsim.Additions()
 			return show(c, map[string]any{"scenarios": rows, "additions": additions}, func(w io.Writer) {
 				if seeds {
+					fmt.Fprintln(w, kvsim.SwarmName, kvsim.SwarmSeeds)
 					for _, row := range slices.DeleteFunc(rows, func(row kvsim.Row) bool { return row.Seeds == 0 }) {
 						fmt.Fprintln(w, row.Name, row.Seeds)
 					}
@@ -88,6 +126,7 @@ command prints the phases, the kinds of faults, and the situations that sweeps h
 					count := cmp.Or(strings.TrimLeft(strconv.Itoa(row.Seeds), "0"), "hunts")
 					hang(w, fmt.Sprintf("%-23s %5s ", row.Name, count), row.Purpose+" ("+cmp.Or(row.Of, "the base")+")")
 				}
+				hang(w, fmt.Sprintf("%-23s %5d ", kvsim.SwarmName, kvsim.SwarmSeeds), "features meet: each seed draws one of these scenarios, and additions")
 				fmt.Fprintf(w, "\n%-15s what it adds\n", "addition")
 				for _, a := range additions {
 					hang(w, fmt.Sprintf("%-15s", a.Name), a.Says)
@@ -107,6 +146,9 @@ func describe(c *cobra.Command, name string) error {
 	system, err := kvsim.Find(name)
 	if err != nil {
 		return err
+	}
+	if _, ok := system.(lab.Swarm); ok {
+		return describeSwarm(c, system)
 	}
 	drawn, faults := map[string]uint64{}, 0
 	for seed := range uint64(sampled) {
@@ -133,6 +175,18 @@ func describe(c *cobra.Command, name string) error {
 		hang(w, "  phases    ", fmt.Sprintf("heals at %s, is settled at %s, ends at %s", heals, settles, ends))
 		hang(w, "  faults    ", fmt.Sprintf("about %d in a run; share of the runs with each kind: %s", faults/sampled, strings.Join(kinds, ", ")))
 		hang(w, "  situations", strings.Join(situations, ", "))
+	})
+}
+
+// describeSwarm prints the features whose meetings a swarm promises.
+func describeSwarm(c *cobra.Command, system lab.System) error {
+	features := kvsim.Features()
+	return show(c, map[string]any{"name": system.Name(), "features": features}, func(w io.Writer) {
+		fmt.Fprintf(w, "%s\nEach feature is to meet each other one, and each kind of faults: sweep --show pairs says which have.\n", system)
+		fmt.Fprintf(w, "\n%-11s %-15s is at work while\n", "feature", "addition")
+		for _, f := range features {
+			hang(w, fmt.Sprintf("%-11s %-15s", f.Name, cmp.Or(f.Addition, "(always)")), f.Says)
+		}
 	})
 }
 

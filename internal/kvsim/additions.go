@@ -17,12 +17,13 @@ type Addition struct {
 	Name  string `json:"name"`
 	Says  string `json:"says"`
 	calm  bool   // it brings no faults, so a base keeps the rules that count on having no other ones
+	often uint32 // the swarm draws it in so many of 12 seeds
 	apply func(s *Scenario)
 }
 
 // additions are applied in this order, whatever the order in which they are named.
 var additions = []Addition{
-	{"administration", "two operators add and delete nodes, and reshard; a node joins late; nodes lose their disks or never come back", false, func(s *Scenario) {
+	{"administration", "two operators add and delete nodes, and reshard; a node joins late; nodes lose their disks or never come back", false, 3, func(s *Scenario) {
 		s.Servers, s.Founders, s.Late = 7, 6, within(4*second, 30*second)
 		s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.ReshardPatience = 30, 8, 6*time.Second
 		s.Core.Limits.AdminRequests = 2 // so that it is met
@@ -42,7 +43,7 @@ var additions = []Addition{
 			core.ProbeReshardGivenUp,
 		}
 	}},
-	{"disk-faults", "torn writes, and disks that fail, fill up or are slow, mostly in the middle of their work", false, func(s *Scenario) {
+	{"disk-faults", "torn writes, and disks that fail, fill up or are slow, mostly in the middle of their work", false, 2, func(s *Scenario) {
 		s.disturb(netsim.Swarm{
 			Count: 60, Longest: 4 * second, Strongest: 2 * second, Situations: netsim.DiskPoints(), Triggered: share(2, 3),
 			Kinds: kinds{
@@ -53,45 +54,45 @@ var additions = []Addition{
 		s.Disk.Write, s.SlowDisk.Write = within(0, 2*milli), within(0, 50*milli)
 		s.reach(probeCrashUnsynced, probeTailKept)
 	}},
-	{"deletions", "clients delete more, and nodes drop tombstones; without it they keep them for ever", true, func(s *Scenario) {
+	{"deletions", "clients delete more, and nodes drop tombstones; without it they keep them for ever", true, 4, func(s *Scenario) {
 		s.Core.KeepTombstones = false
 		s.Core.ChunkBytes, s.Core.CopyBytes = 100, 500 // copies are split
 		s.Workload.Puts = share(28, 100)
 		s.reach(core.ProbeCollected)
 	}},
-	{"conditions", "half of the keys, the hottest among them, get conditional writes only; every other one of these is a lock that expires", true, func(s *Scenario) {
+	{"conditions", "half of the keys, the hottest among them, get conditional writes only; every other one of these is a lock that expires", true, 4, func(s *Scenario) {
 		s.Workload.Conditional, s.Workload.Puts = s.Workload.Keys/2, share(40, 100)
 		s.MaxEvents *= 2
 		s.reach(core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeConditionAnew, core.ProbeMandateLost)
 	}},
-	{"quorums", "half of the writes wait for a majority of the replicas, or for all", true, func(s *Scenario) {
+	{"quorums", "half of the writes wait for a majority of the replicas, or for all", true, 4, func(s *Scenario) {
 		s.Workload.Confirmed = share(1, 2)
 		s.reach(core.ProbeConfirming, core.ProbeUnconfirmed)
 	}},
-	{"expiry", "most values are written for some seconds only", true, func(s *Scenario) {
+	{"expiry", "most values are written for some seconds only", true, 4, func(s *Scenario) {
 		s.Workload.Puts, s.Workload.Expiring = share(45, 100), share(3, 5)
 		s.reach(core.ProbeExpired)
 	}},
-	{"listings", "half of the time clients list keys page by page, read several keys as one, or follow the changes", true, func(s *Scenario) {
+	{"listings", "half of the time clients list keys page by page, read several keys as one, or follow the changes", true, 3, func(s *Scenario) {
 		s.Workload.Listing = share(1, 2)
 		s.MaxEvents *= 2
 		s.reach(probeNextPage)
 	}},
-	{"watches", "half of the time clients follow the changes, or wait for the next one", true, func(s *Scenario) {
+	{"watches", "half of the time clients follow the changes, or wait for the next one", true, 3, func(s *Scenario) {
 		s.Workload.Watches = s.Workload.Listing.Num == 0 // beside listings, a quarter of those
 		s.Workload.Listing, s.Workload.Waiting = share(1, 2), share(1, 2)
 		s.MaxEvents *= 2
 		s.reach(probePageCloses, probeWaitsForChange)
 	}},
-	{"backups", "a third of the nodes start with a backup to import, and faults wait for that", false, func(s *Scenario) {
+	{"backups", "a third of the nodes start with a backup to import, and faults wait for that", false, 3, func(s *Scenario) {
 		s.Restores, s.More = share(1, 3), append(s.More, interruptions)
 		s.reach(probeRestores, core.ProbeImportSuperseded)
 	}},
-	{"limits", "each node has its own time-outs and very low limits, and a busy shell that reuses memory and joins messages", false, func(s *Scenario) {
+	{"limits", "each node has its own time-outs and very low limits, and a busy shell that reuses memory and joins messages", false, 2, func(s *Scenario) {
 		s.Varies, s.MaxEvents = true, 2*s.MaxEvents
 		s.reach(core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow)
 	}},
-	{"haste", "runs are less than half as long: 70 faults of less than a second, and nodes that miss each other after 300 ms", false, func(s *Scenario) {
+	{"haste", "runs are less than half as long: 70 faults of less than a second, and nodes that miss each other after 300 ms", false, 2, func(s *Scenario) {
 		s.Phases, s.MaxEvents = phases(20, 34, 42), max(s.MaxEvents, 200_000)
 		s.Workload.Operations, s.Workload.To, s.Workload.MaxTimeout = 500, 18*second, 3*second
 		s.Workload.MinTimeout = min(s.Workload.MinTimeout, second)
@@ -107,26 +108,35 @@ var additions = []Addition{
 			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Block, netsim.Clog, netsim.Pause, netsim.Pause, netsim.Crash, netsim.Delay},
 		})
 	}},
-	{"lying-disk", "the disk of one node reports syncs that it has not done, and the node crashes", false, func(s *Scenario) {
+	{"lying-disk", "the disk of one node reports syncs that it has not done, and the node crashes", false, 1, func(s *Scenario) {
 		s.Liar = netsim.Swarm{
 			Count: 14, Kinds: kinds{netsim.FalseSync, netsim.Tear}, Longest: 10 * second, Situations: netsim.DiskPoints(), Triggered: share(1, 4),
 		}
 		s.reach(probeBetrayed, core.ProbeRollback, core.ProbeStartedOver)
 	}},
-	{"wrong-clock", "the clock of one node is off by minutes or hours", false, func(s *Scenario) {
+	{"wrong-clock", "the clock of one node is off by minutes or hours", false, 2, func(s *Scenario) {
 		s.More = append(s.More, wrongClock)
 		s.reach(core.ProbeClockFloor)
 	}},
-	{"echoes", "messages arrive once more, up to 8 s late", false, func(s *Scenario) { s.More = append(s.More, echoes) }},
-	{"turns", "a quarter of the seeds restart all nodes in turns, with slowness in place of all other faults", false, func(s *Scenario) {
+	{"echoes", "messages arrive once more, up to 8 s late", false, 2, func(s *Scenario) { s.More = append(s.More, echoes) }},
+	{"turns", "a quarter of the seeds restart all nodes in turns, with slowness in place of all other faults", false, 4, func(s *Scenario) {
 		s.Turns = share(1, 4)
 		s.reach(probeLeft)
 	}},
-	{"variety", "clients ask in every shape that HTTP takes: any keys, values, tokens, conditions and listings, and about the store", true, func(s *Scenario) {
+	{"variety", "clients ask in every shape that HTTP takes: any keys, values, tokens, conditions and listings, and about the store", true, 4, func(s *Scenario) {
 		s.Workload.Variety, s.Workload.Listing = true, cmp.Or(s.Workload.Listing, share(1, 6))
 		s.MaxEvents *= 2
 		s.reach(core.ProbeBadMAC)
 	}},
+	{"stops", "nodes are asked to stop in order, at any moment and among all other faults; one may get a new disk", false, 3, func(s *Scenario) {
+		s.More = append(s.More, stops)
+	}},
+	{"losses", "a node loses its disk, or never comes back", false, 2, func(s *Scenario) {
+		s.Losses = Losses{Wipes: max(1, s.Losses.Wipes), Share: share(2, 3), Kills: share(1, 1), Alone: share(2, 3)}
+	}},
+	{"memory", "nodes are short of memory, or have none left", false, 2, func(s *Scenario) { s.More = append(s.More, shortages) }},
+	{"stalls", "nodes are paused for longer than clients wait, or their disks hang", false, 1, func(s *Scenario) { s.More = append(s.More, stalls) }},
+	{"few-faults", "half of the seeds have no fault, the others two at most: little is excused", false, 3, func(s *Scenario) { s.FewFaults = true }},
 }
 
 // Shorthands of the tables.
@@ -181,10 +191,8 @@ func (s *Scenario) add(names []string) error {
 			return fmt.Errorf("kvsim: %s is named twice", name)
 		case slices.Contains(s.Has, name):
 			return fmt.Errorf("kvsim: %s has %s already", s.Name, name)
-		case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk"}, name):
-			return fmt.Errorf("kvsim: %s has one node, and %s needs more", s.Name, name)
-		case s.Planned && (name == "haste" || name == "administration"):
-			return fmt.Errorf("kvsim: %s plans what happens to its nodes, and %s would change their number or the times", s.Name, name)
+		case s.refuses(name) != nil:
+			return s.refuses(name)
 		}
 	}
 	for _, a := range additions {
@@ -196,6 +204,17 @@ func (s *Scenario) add(names []string) error {
 		if !a.calm { // see Unjudged
 			s.Hanging, s.GivenUp, s.Tolerance, s.Linearizable = 0, 0, 0, s.Linearizable && s.Servers == 1
 		}
+	}
+	return nil
+}
+
+// refuses says why a scenario does not take an addition; nil if it does.
+func (s *Scenario) refuses(name string) error {
+	switch {
+	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk", "losses"}, name):
+		return fmt.Errorf("kvsim: %s has one node, and %s needs more", s.Name, name)
+	case s.Planned && slices.Contains([]string{"haste", "administration", "few-faults"}, name):
+		return fmt.Errorf("kvsim: %s plans what happens to its nodes, and %s would change that", s.Name, name)
 	}
 	return nil
 }

@@ -115,11 +115,11 @@ func (r *run) mayBeDeclined(o *Operation, status wire.Status) bool {
 	case wire.StatusUnmet:
 		return o.If != always
 	case wire.StatusUnconfirmed:
-		return r.undecidable() || r.scenario.Varies // a node may be too impatient
+		return (r.undecidable() || r.scenario.Varies) && r.excused(auditDeclined, 0) // a node may be too impatient
 	case wire.StatusOverloaded:
-		return r.scenario.Varies || r.crowds(o)
+		return (r.scenario.Varies || r.crowds(o)) && r.excused(overloaded, 0)
 	case wire.StatusUnknown, wire.StatusNoMajority:
-		return o.If != always && (r.undecidable() || r.scenario.disk(r.seed).Sync.Max > longSync)
+		return o.If != always && (r.undecidable() || r.scenario.disk(r.seed).Sync.Max > longSync) && r.excused(auditDeclined, 0)
 	default:
 		return false
 	}
@@ -129,7 +129,7 @@ func (r *run) mayBeDeclined(o *Operation, status wire.Status) bool {
 func (r *run) crowds(last *Operation) bool {
 	together := 0
 	for number := r.audits; number < r.backups.first; number++ {
-		if o := &r.plan[number]; o.Op.Writes() && o.Node == last.Node {
+		if o := &r.plan[number]; o.Op.Writes() && (o.Node == last.Node || o.If != always) { // the leaseholder gets those
 			together++
 		}
 	}

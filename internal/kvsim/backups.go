@@ -95,6 +95,16 @@ func (r *run) importsAt(server int) (from, to int32) {
 	return r.backups.of[server], r.backups.of[server+1]
 }
 
+// restores tells whether a server belongs to the store, and has keys left to import.
+func (s *server) restores() bool {
+	type done bool
+	if from, to := s.run.importsAt(s.index); from == to || s.adopted == nil || bool(*ofProcess[done](s)) {
+		return false
+	}
+	*ofProcess[done](s) = s.machine.Figures().ToRestore == 0
+	return !bool(*ofProcess[done](s))
+}
+
 // stored is what "kvnode restore" leaves on the disk of a server, step by step; nil if it has no backup.
 func (r *run) stored(server int) (steps [][]core.Record) {
 	from, to := r.importsAt(server)

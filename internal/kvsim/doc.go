@@ -6,6 +6,7 @@
 // What happens:
 //
 //	scenarios.go, additions.go  the table: a scenario is one row, a base with additions
+//	swarm.go                    the scenario in which each seed draws a row and additions
 //	scenario.go, system.go      what a row comes to, and how package lab takes it
 //	operation.go, request.go    the workload that a seed draws; an operation as a line of a capsule
 //	variety.go, spelling.go     all shapes of requests; keys of any bytes as words
@@ -44,6 +45,14 @@
 //	rules_configuration.go      forming, the configuration log, administrative requests
 //	rules_members.go            joins, deletions, deaths
 //	rules_owners.go             reshards and handovers
+//	rules_excuses.go            losses, refusals, doubts and suspicions have a cause in the run
+//	excuse.go, excuses.go       how a rule asks for an excuse; the table of them
+//
+// What a whole sweep shows:
+//
+//	review.go                   the three chapters: excuses, and
+//	pairs.go                    which features have met each other, and which faults
+//	effort.go, effort.txt       messages, tries and times; those of the last release
 //
 // The evidence that rules share:
 //

@@ -12,6 +12,19 @@ func (s *Scenario) Schedule(seed netsim.Seed) netsim.Schedule {
 	if s.Turns.Hits(seed.Draw("in turns")) {
 		return s.drawTurns(seed)
 	}
+	schedule := s.drawAll(seed)
+	if !s.FewFaults {
+		return schedule
+	}
+	draw, few := seed.Stream("few faults"), netsim.Schedule{}
+	for range min(len(schedule), max(0, int(draw.Below(4))-1)) {
+		at := int(draw.Below(uint64(len(schedule))))
+		few, schedule = append(few, schedule[at]), slices.Delete(schedule, at, at+1)
+	}
+	return few
+}
+
+func (s *Scenario) drawAll(seed netsim.Seed) netsim.Schedule {
 	schedule := append(s.drawn(s.Faults, seed, netsim.FirstNodes(s.Servers)), s.Losses.draw(seed, s)...)
 	schedule = append(schedule, s.drawReplacement(seed)...)
 	schedule = append(schedule, s.drawForgetting(seed)...)
@@ -60,6 +73,34 @@ func pauses(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 		schedule = append(schedule, f)
 	}
 	return schedule
+}
+
+// stalls are pauses or hangs.
+func stalls(s *Scenario, seed netsim.Seed) netsim.Schedule {
+	if seed.Draw("stalls")%2 == 0 {
+		return hangs(s, seed)
+	}
+	return pauses(s, seed)
+}
+
+// stops come at any time, or when a node is in the middle of something. The last one may take the disk along.
+func stops(s *Scenario, seed netsim.Seed) netsim.Schedule {
+	schedule := s.drawn(netsim.Swarm{
+		Count: 6, Kinds: kinds{netsim.Stop}, Triggered: share(1, 2),
+		Situations: slices.Concat(ofExchanges(), ofConfigurations(), ofLeases(), []string{probeRestores, probeWaitsForChange, probeNextPage}),
+	}, netsim.Seed(seed.Draw("stops")), netsim.FirstNodes(s.Servers))
+	if last := &schedule[len(schedule)-1]; s.Servers > 1 && last.Nodes.Len() == 1 && seed.Draw("new disk")%3 == 0 {
+		last.Kind = netsim.Replace
+	}
+	return schedule
+}
+
+// shortages take the memory of nodes.
+func shortages(s *Scenario, seed netsim.Seed) netsim.Schedule {
+	return s.drawn(netsim.Swarm{
+		Count: 8, Longest: s.ChaosEnd / 8, Kinds: kinds{netsim.ShortMemory, netsim.FillMemory}, Triggered: share(1, 2),
+		Situations: slices.Concat(ofExchanges(), ofConfigurations(), []string{probeRestores}),
+	}, netsim.Seed(seed.Draw("shortages")), netsim.FirstNodes(s.Servers))
 }
 
 // hangs have one disk after the other finish nothing. Each sync is to take as long as the fault: so it ends with it.
@@ -116,7 +157,7 @@ func wrongClock(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 func slowAmnesiac(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	draw := seed.Stream("slow amnesiac")
 	node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
-	slow := netsim.Fault{Kind: netsim.Skew, Nodes: node, Amount: -(2 * 60 * netsim.Second << draw.Below(7)), At: draw.Between(5*netsim.Second, 20*netsim.Second)}
+	slow := netsim.Fault{Kind: netsim.Skew, Nodes: node, Amount: -(2 * 60 * netsim.Second << draw.Below(7)), At: draw.Between(5*netsim.Second, s.ChaosEnd/3)}
 	slow.For = draw.Between(10*netsim.Second, s.ChaosEnd-slow.At)
 	loss := netsim.Fault{
 		Kind: netsim.Wipe, Nodes: node, For: draw.Between(100*netsim.Millisecond, 4*netsim.Second), At: slow.At + draw.Between(0, 5*netsim.Second),

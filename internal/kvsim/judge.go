@@ -19,6 +19,7 @@ type panel struct {
 	checks    [moments][]check
 	sightings [sightingTurns][]sighting
 	observed  observation
+	judging   *rule // whose check runs, nil for none
 }
 
 // check is that of a rule, with the excuses that the rule has.
@@ -88,12 +89,14 @@ func (r *run) tell(when moment, o *observation) bool {
 			continue
 		}
 		for _, c := range r.panel.checks[i] {
+			r.panel.judging = c.rule
 			if err := c.call(r, o); err != nil {
 				if r.broken(c.rule, o, err); r.findings.failure != nil {
 					break
 				}
 			}
 		}
+		r.panel.judging = nil
 	}
 	return !r.stopped()
 }

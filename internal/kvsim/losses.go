@@ -85,6 +85,9 @@ func (g *shadow) anyLost() bool {
 // noteDestroyed marks the writes of which no durable copy is left. It is called when a memory has been
 // lost: by a fault, or because its node was deleted.
 func (r *run) noteDestroyed() {
+	if !r.bereaved() {
+		return
+	}
 	for dot, w := range r.shadow.all {
 		w.destroyed = w.destroyed || !slices.ContainsFunc(r.servers, func(s *server) bool { return r.survives(s, w, dot) })
 	}

@@ -28,12 +28,15 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 	if s.former, s.adopted = s.adopted, s.machine.Configuration(); s.adopted != s.former && s.adopted != nil {
 		r.adopts(s, outbox)
 	}
+	r.noteGrounds(s)
 	if !s.stepped {
 		s.stepped = true
 		r.restored(s)
 		s.have = s.machine.Have().CopyInto(s.have)
 		s.noteSynced()
 	}
+	r.effort.step(s)
+	r.meetInStep(s)
 	r.tell(atStep|atReceive.when(r.received != nil)|atReceiveWork.when(r.received != nil && isWork(r.received))|
 		atRecord.when(len(out.Records) > 0)|atReplies.when(len(out.Replies) > 0)|atSituation.when(len(out.Probes) > 0)|
 		atLog.when(len(out.Logs)+len(out.Alarms) > 0), o)
@@ -90,7 +93,7 @@ func (r *run) booted(s, old *server, boot *netsim.Boot[Packet]) {
 	}
 	r.servers[s.index] = s
 	if old != nil && boot.Synced > boot.Position {
-		if !r.harm.betrayed {
+		if !r.harm.betrayed && r.excusedAt(diskHasLied, 0, netsim.Nodes(s.id())) {
 			r.harm.betrayed, r.harm.betrayedAt = true, r.world.Now()
 		}
 		g.unsee(s.index)
@@ -165,9 +168,11 @@ func (r *run) adopts(s *server, outbox *netsim.Outbox[Packet]) {
 	if !r.judge(atAdopt, observation{server: s}) || g.newest != c || before == nil || before.Cluster != c.Cluster {
 		return // nothing new; or founded, if need be a second time
 	}
+	r.meetUnder(before)
 	g.noteFinals(c)
 	r.noteRetiredDead(before, c)
 	if len(c.Ended) != len(before.Ended) {
+		r.noteExpelled(before)
 		r.noteDestroyed()
 	}
 	g.observe(before, c)

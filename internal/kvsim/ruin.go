@@ -24,6 +24,15 @@ type harm struct {
 	stuck    bool // too much is lost to decide anything, as the audit found
 	wipes    int  // disks that were lost
 
+	reports  []netsim.FaultReport // see faults
+	reported uint64               // after so many events
+	grants   []grant              // the excuses that were used
+	changed  netsim.Time          // a node last got a configuration, or a part of a full copy
+	formed   netsim.Time          // a founder last came to know the store
+	tooOld   netsim.Time          // a node last ignored a forward because it tells too few apart
+	explored bool // the run is a path of an exploration, whose faults are choices and stand in no schedule
+	expelled bool                 // a deleted member has ended without a handover, for a cause
+
 	// A crash took back what a disk had called durable. Its node may then give one dot to two writes, lack what it had
 	// revealed, and run a forward again, until it learns of that from others. Trusting rules are not judged any more.
 	betrayed   bool
@@ -33,7 +42,7 @@ type harm struct {
 
 func harmOf(s *Scenario, schedule netsim.Schedule) harm {
 	return harm{
-		schedule: schedule, ruinous: takes(schedule, netsim.Kill, netsim.Wipe),
+		schedule: schedule, ruinous: takes(schedule, netsim.Kill, netsim.Wipe) || takes(schedule, netsim.FalseSync) && takes(schedule, netsim.Replace),
 		repaired: s.Administration.Clients > 0 || takes(schedule, netsim.Kill),
 	}
 }
@@ -48,7 +57,7 @@ func takes(schedule netsim.Schedule, kinds ...netsim.FaultKind) bool {
 func (r *run) forgotten() bool {
 	return (r.harm.ruinous || r.harm.betrayed) && r.shadow.founded && !slices.ContainsFunc(r.servers, func(s *server) bool {
 		return s == nil || s.adopted != nil && !r.dead(s.index) && !s.wiped()
-	})
+	}) && r.excused(beyondRepair, 0)
 }
 
 // gone tells whether the store is forgotten that clients have used. What the nodes do next is another store, which
@@ -69,7 +78,7 @@ func (r *run) unformable() bool {
 	}
 	return !slices.ContainsFunc(r.servers, func(s *server) bool {
 		return s != nil && !r.dead(s.index) && s.machine.Configuration() != nil
-	})
+	}) && r.excused(beyondRepair, 0)
 }
 
 // undecidable tells whether too few voters are left to decide anything: who belongs to the store and who owns what
@@ -81,7 +90,7 @@ func (r *run) undecidable() bool {
 	lost, voters, dead, open := r.voters()
 	// Half of them, all together, can take in again those that lost their memory, but no dead, and not while it is
 	// open who the voters are.
-	return 2*lost > voters || 2*lost == voters && (dead > 0 || open)
+	return (2*lost > voters || 2*lost == voters && (dead > 0 || open)) && r.excused(beyondRepair, 0)
 }
 
 // voters counts those who vote in the log, as far as anybody knows who is left. The lives of the lost are over, or
@@ -138,7 +147,7 @@ func (r *run) abandoned(id shard.ID) bool {
 	if len(c.Shards[id-1].Serving) == 0 { // a learner may begin to, if it comes back and that can be decided
 		return undecidable || !slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
 			return a.Shard == id && !a.Target && a.Stage != view.Closed && !r.dead(r.shadow.serverOf(a.Life))
-		})
+		}) && r.excused(beyondRepair, 0)
 	}
 	for _, i := range c.Shards[id-1].Serving {
 		m := &c.Members[i]
@@ -146,12 +155,12 @@ func (r *run) abandoned(id shard.ID) bool {
 			return false
 		}
 	}
-	return true
+	return r.excused(beyondRepair, 0)
 }
 
-// excused tells whether a question of the audit needs what is lost for good. status is that of the answer, zero for
+// needsWhatIsLost tells whether a question of the audit needs what is lost for good. status is that of the answer, zero for
 // none.
-func (r *run) excused(number int32, status wire.Status) bool {
+func (r *run) needsWhatIsLost(number int32, status wire.Status) bool {
 	plan, c := &r.plan[number], r.shadow.newest
 	switch {
 	case r.unformable():
@@ -240,11 +249,17 @@ func (r *run) mourn() {
 	}
 }
 
-// neverFound tells whether a server was never part of the store, and cannot find it: all others are dead whom its VIEW names.
+// neverFound tells whether a server has no place in the store, and cannot find it: all others that its VIEW names are dead, or deleted.
 func (r *run) neverFound(s *server) bool {
-	return s != nil && s.index >= r.scenario.founders() && s.knowsNobody() && !slices.ContainsFunc(r.shadow.births, func(b birth) bool {
-		return b.server == s.index && b.joined != span{}
-	})
+	c := r.shadow.newest
+	if s == nil || c == nil || slices.ContainsFunc(s.settings.View, func(address string) bool {
+		other := int(r.serverAt(address))
+		return other != s.index && r.isMember(other)
+	}) {
+		return false
+	}
+	at := c.MemberAt(r.names[s.index])
+	return (at < 0 || c.Members[at].Life == 0) && s.adopted == nil
 }
 
 // absent tells who has been away since a moment, until the world healed; calm is false if anything else has happened

@@ -99,6 +99,8 @@ func TestRuinExcusesNothingElse(t *testing.T) {
 			continue // they rightly say that others are gone
 		case "settled.nodes_sleep":
 			continue // they look for those who are gone
+		case "loss.has_a_cause":
+			continue // the kills are one
 		case "restore.ends", "restore.brings_everything":
 			continue // there is no backup here
 		}
@@ -129,7 +131,7 @@ func TestExcusesOfTheAudit(t *testing.T) {
 	excused, judged := 0, 0
 	for number := x.audits; int(number) < len(x.plan); number++ {
 		switch {
-		case x.excused(number, 0):
+		case x.needsWhatIsLost(number, 0):
 			excused++
 		case x.fates[number].ending != succeeded:
 			t.Errorf("question %d (%s) ended as %d and is not excused", number, x.plan[number].Op, x.fates[number].ending)

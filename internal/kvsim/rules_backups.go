@@ -124,7 +124,7 @@ var _ = backupsRules.define(rule{
 	says: "All owners have each restored key, in the saved version or a later one. Imports that went with a lost " +
 		"disk are not demanded.",
 	notes: notes{atWipe: func(r *run, o *observation) {
-		if o.server.machine.Figures().ToRestore != 0 {
+		if o.server.machine.Figures().ToRestore != 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(o.server.id())) {
 			ofRun[interruptedRestores](r).servers |= netsim.Nodes(o.server.id())
 		}
 	}},

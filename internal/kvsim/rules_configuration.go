@@ -239,7 +239,7 @@ var _ = configurationRules.define(rule{
 	name: "change.is_refused_at_once", spec: 23, scenario: "membership", at: atWait,
 	says: "A node that misses a quorum of the voters refuses a change at once.",
 	check: func(r *run, o *observation) error {
-		if !r.plan[o.number].Op.Administers() || o.server.adopted == nil || o.server.waits.sinceOf(o.number) < o.server.waits.now {
+		if !r.plan[o.number].Op.Administers() || o.server.adopted == nil || !o.server.takes(o.number) {
 			return nil // or a majority was there when the change was asked for
 		}
 		missing, present, over := o.server.missesVoters()

@@ -104,7 +104,8 @@ var _ = expiryRules.define(rule{
 	notes: notes{atMint | atImport: func(r *run, o *observation) {
 		m, in := ofRun[misdated](r), &o.server.input
 		now := floorDivide(netsim.DefaultEpoch+int64(r.world.Now()), int64(netsim.Millisecond))
-		wrong := max(in.Wall-now, now-in.Wall) > time.Second.Milliseconds() && o.server.hearsNobody()
+		wrong := max(in.Wall-now, now-in.Wall) > time.Second.Milliseconds() && o.server.hearsNobody() &&
+			r.excusedAt(misdatedWrite, r.world.Now(), netsim.Nodes(o.server.id()))
 		if wrong {
 			m.until = max(m.until, o.minted.order.clock.Millis())
 		}
@@ -277,7 +278,7 @@ func lacksDropped(c *view.Configuration, pull *wire.Pull, vector causal.Vector) 
 }
 
 var _ = expiryRules.define(rule{
-	name: "promise.waits_for_restores", spec: 29, scenario: "collecting-restoring", at: atSendWork,
+	name: "promise.waits_for_restores", spec: 29, scenario: "collecting-restoring", at: atSendWork, trusting: true,
 	says: "No member promises later times for its writes while another member restores a backup.",
 	only: func(s *Scenario) bool { return s.Restores.Num > 0 },
 	check: func(r *run, o *observation) error {

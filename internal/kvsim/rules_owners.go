@@ -383,7 +383,7 @@ var _ = ownersRules.define(rule{
 	check: func(r *run, o *observation) error {
 		plan, node, c := &r.plan[o.number], r.names[r.fates[o.number].asks], ofRun[census](r)
 		switch {
-		case plan.Op != wire.OpKeyCount || o.response == nil || r.excused(o.number, o.status()):
+		case plan.Op != wire.OpKeyCount || o.response == nil || r.needsWhatIsLost(o.number, o.status()):
 		case int(plan.Shard) >= len(c.live):
 			if o.status() != wire.StatusNoShard {
 				return fmt.Errorf("%s answers \"%s\" about shard %s, which does not exist", node, o.status(), plan.Shard)

@@ -108,7 +108,7 @@ var _ = requestsRules.define(rule{
 	says: "A node calls a shard down only if it takes all owners of the key for down.",
 	check: func(r *run, o *observation) error {
 		c := o.server.adopted
-		if o.response.Status != wire.StatusShardDown || r.turns.begun || c == nil || c != o.server.former || !r.plan[o.number].Op.OnKey() {
+		if o.response.Status != wire.StatusShardDown || r.turns.begun && r.excused(ownerStops, r.fates[o.number].invoked) || c == nil || c != o.server.former || !r.plan[o.number].Op.OnKey() {
 			return nil // or it may have gone by the configuration of before
 		}
 		if reply, ok := received[*wire.Reply](r); ok && reply.Status == wire.StatusShardDown {
@@ -356,7 +356,7 @@ var _ = requestsRules.define(rule{
 	check: func(r *run, o *observation) error {
 		plan, node, status := &r.plan[o.number], r.names[r.fates[o.number].asks], o.status()
 		switch {
-		case status.Succeeded(), r.excused(o.number, status):
+		case status.Succeeded(), r.needsWhatIsLost(o.number, status):
 			return nil
 		case o.response == nil && !(r.scenario.Varies && r.mayBeDeclined(plan, wire.StatusUnknown)): // or syncs outlast a short RetryInterval
 			return fmt.Errorf("%s does not answer the question for %s within %s, though everything healed", node, questionInWords(plan), seconds(plan.Timeout))

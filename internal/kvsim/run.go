@@ -43,6 +43,8 @@ type run struct {
 	panel    panel
 	memory   memory
 	findings findings
+	meetings meetings
+	effort   effort
 
 	received *wire.Message // by the current step, nil for other input
 	output   core.Output   // of that step
@@ -101,6 +103,7 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.history.reset(r.scenario.Workload.Clients)
 	r.collected, r.settled = r.collected[:0], false
 	r.telling, r.memory, r.findings = telling{}, nil, findings{}
+	r.meetings, r.effort = meetings{at: make([]presence, len(parties))}, effort{}
 	r.buffers.arena.release()
 }
 

@@ -58,7 +58,7 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 				schedule = s.Schedule(netsim.Seed(seed))
 			}
 			run.reset(netsim.Seed(seed), options.Plan, schedule)
-			run.telling.wanted = options.Tell
+			run.telling.wanted, run.harm.explored = options.Tell, options.walk != nil
 			return netsim.Config[Packet]{
 				Seed: netsim.Seed(seed), Branches: options.Branches, Names: run.inhabitants(), Boot: run.boot,
 				Network: s.Network, Disk: run.diskModel(), Schedule: schedule,
@@ -75,6 +75,7 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 		},
 		Tell: func(_ *netsim.World[Packet], result *lab.Result) {
 			result.Ruin, result.Details, result.Recovery = run.ruin(), run.stats(result.Faults), run.recovery()
+			run.tally(result)
 			if options.Tell {
 				result.Story = run.story(result)
 			}

@@ -64,6 +64,8 @@ type Scenario struct {
 	More []disturber
 	// Turns is the share of the seeds that have stops in turns, and slowness, in the place of all other faults.
 	Turns netsim.Ratio
+	// FewFaults has a run keep two of its other faults at most.
+	FewFaults bool
 
 	StartWithin netsim.Time // how far apart the nodes start
 	lab.Phases

@@ -238,7 +238,7 @@ func scenarioAmong(rows []Row, name string) (Scenario, error) {
 	case at < 0 && slices.ContainsFunc(additions, func(a Addition) bool { return a.Name == parts[0] }):
 		return Scenario{}, fmt.Errorf("kvsim: %s is an addition; write it like: standard+%s", parts[0], name)
 	case at < 0:
-		return Scenario{}, fmt.Errorf("kvsim: no scenario is named %q; known are: %s", parts[0], strings.Join(ScenarioNames()[:len(rows)], ", "))
+		return Scenario{}, fmt.Errorf("kvsim: no scenario is named %q; known are: %s, %s", parts[0], strings.Join(ScenarioNames()[:len(rows)], ", "), SwarmName)
 	}
 	s, err := Standard(), error(nil)
 	if row := &rows[at]; at > 0 {

@@ -38,6 +38,7 @@ type server struct {
 	former     *view.Configuration // in force before it
 	have       causal.Coverage     // what the machine covered after it
 	log        consensus.Status
+	leads      bool // the configuration log
 	reborn     bool // it has learned only after the world had settled that its disk had lied
 
 	// The disk.
@@ -50,6 +51,8 @@ type server struct {
 
 // times say when things last happened to a process.
 type times struct {
+	started netsim.Time
+	ready   netsim.Time // for the first time; zero: not yet
 	stepped netsim.Time
 	gap     netsim.Time // between that step and the one before
 	entered netsim.Time // it came to belong to the store
@@ -104,6 +107,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 
 // Start implements netsim.Node.
 func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
+	s.times.started = s.run.world.Now()
 	s.run.planTurn()
 	for _, probe := range *ofProcess[crash](s) {
 		out.Probe(string(probe))
@@ -141,6 +145,7 @@ func (s *server) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, ou
 	if err != nil {
 		panic(fmt.Errorf("a peer sent what does not decode: %w", err))
 	}
+	s.run.effort.bytes += uint64(len(packet.frame))
 	s.run.shadow.overhear(int(from), message)
 	if b, ok := message.Body.(*wire.Batch); ok && s.run.harm.betrayed {
 		s.run.noteNamesakes(b)

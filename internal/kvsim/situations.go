@@ -170,10 +170,7 @@ var sightings = []sighting{
 			return ok && part.First && !part.Whole.Contains(&pull.Slots)
 		})
 	})},
-	{probeRestores, ofSteps, once(func(s *server, _ *core.Output) bool {
-		from, to := s.run.importsAt(s.index)
-		return from < to && s.adopted != nil && s.machine.Figures().ToRestore != 0
-	})},
+	{probeRestores, ofSteps, once(func(s *server, _ *core.Output) bool { return s.restores() })},
 }
 
 // leadership is whether a process led the configuration log after its latest step.

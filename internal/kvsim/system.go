@@ -2,6 +2,7 @@ package kvsim
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -28,8 +29,11 @@ func Systems() (all []lab.System) {
 	return all
 }
 
-// Find returns the system of a row or of a mix, for lab.ParseCapsule.
+// Find returns the system of a row, a mix or a swarm, for lab.ParseCapsule.
 func Find(name string) (lab.System, error) {
+	if parts := strings.Split(name, "+"); parts[0] == SwarmName {
+		return newSwarm(parts[1:])
+	}
 	s, err := ScenarioNamed(name)
 	if err != nil {
 		return nil, err

@@ -42,11 +42,17 @@ type stopping struct {
 // Stop implements netsim.Stopper.
 func (s *server) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.stopping.asked, s.stopping.since = true, now.Mono
-	if s.adopted == nil && s.run.belongs(s.index) || !s.run.allCount(s) { // who does not know the store that it has founded tells nobody there
-		s.run.disorder()
+	// A founder that does not know its store tells nobody there.
+	if r := s.run; (s.adopted == nil && r.belongs(s.index) || !r.allCount(s)) && r.othersHaveCause(s) {
+		r.disorder()
 	}
 	s.run.turns.begun = true
 	s.step(now, core.Input{Kind: core.InputStop}, out)
+}
+
+// othersHaveCause tells whether a member may be unready when a server is stopped. That stop is no cause.
+func (r *run) othersHaveCause(s *server) bool {
+	return s.adopted == nil || r.excusedAt(notReady, r.world.Now(), anywhere&^netsim.Nodes(s.id())) || r.disturbed(r.world.Now()-r.aftermath())
 }
 
 // takeTurn reports that a server has become ready, and ends a process that may end.
@@ -69,6 +75,7 @@ func (s *server) takeTurn(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	if r.disturbed(s.stopping.since) {
 		r.disorder()
 	}
+	r.effort.took("to stop", r.world.Now()-s.stopping.since)
 	r.judge(atExit, observation{server: s})
 	if r.turns.heedsReady && r.turns.inOrder {
 		out.Probe(probeLeft)
@@ -135,17 +142,7 @@ func (r *run) noteDeletions() {
 
 // disturbed tells whether anything but slowness was in the way of a process since a time, or so shortly before that nodes may take others
 // for down still.
-func (r *run) disturbed(since netsim.Time) bool {
-	return slices.ContainsFunc(r.world.Faults(), func(f netsim.FaultReport) bool {
-		switch f.Effect.Kind {
-		case 0, netsim.Stop, netsim.Replace, netsim.Delay, netsim.Reorder, netsim.Duplicate, netsim.Slow, netsim.SlowSync,
-			netsim.Skew, netsim.Jump, netsim.Freeze:
-			return false
-		default:
-			return f.Ended == 0 || f.Ended+netsim.Second >= since
-		}
-	})
-}
+func (r *run) disturbed(since netsim.Time) bool { return r.excused(stopDisturbed, since) }
 
 // restartsInTurns stops all nodes, one after the other, and may take their disks. Half of the seeds are in a hurry: no node
 // is away for longer than it needs, and the next one follows at once.

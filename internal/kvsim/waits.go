@@ -44,6 +44,11 @@ func (w *waits) sinceOf(number int32) time.Duration {
 	return w.now
 }
 
+// takes tells whether the latest step took a request. The time does not tell that: after a pause many steps have the same.
+func (s *server) takes(number int32) bool {
+	return s.input.Kind == core.InputRequest && s.input.Request.ID == core.RequestID(number+1)
+}
+
 // backAt is until when requests may wait for what a process has missed, or for who has given up meanwhile.
 func (w *waits) backAt(c *core.Config) netsim.Time {
 	back := w.first + c.HeartbeatInterval

@@ -1,0 +1,243 @@
+package kvsim
+
+import (
+	_ "embed"
+	"fmt"
+	"maps"
+	"math"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// A store may keep every rule and yet take ten times the messages, or an election for each step. So
+// sweeps measure effort and time beside the last release, and a figure that doubles is a failure.
+
+const (
+	effortPrefix = "effort " // of rows of a tally: a sum, and the number of its samples
+	timePrefix   = "time "   // of figures that are geometric means: a few long waits must not decide them
+	steps        = "steps per operation"
+	logUnit      = 64 // parts of a doubling
+)
+
+// effort is what a run has cost so far.
+type effort struct {
+	sent                []traffic
+	steps, syncs, bytes uint64
+	elections, leases   uint64
+	times               lab.Tally
+}
+
+// traffic counts the messages of one type.
+type traffic struct {
+	kind  reflect.Type
+	count uint64
+}
+
+// step counts what a server has just done.
+func (e *effort) step(s *server) {
+	out := &s.run.output
+	e.steps++
+	if len(out.Records) > 0 {
+		e.syncs++
+	}
+	for i := range out.Sends {
+		kind := reflect.TypeOf(out.Sends[i].Message.Body)
+		at := slices.IndexFunc(e.sent, func(s traffic) bool { return s.kind == kind })
+		if at < 0 {
+			at, e.sent = len(e.sent), append(e.sent, traffic{kind: kind})
+		}
+		e.sent[at].count++
+	}
+	if slices.Contains(out.Probes, core.ProbeMandateSought) {
+		e.leases++
+	}
+	if leads := s.log.Leader != 0 && uint64(s.log.Leader) == uint64(s.life); leads != s.leads {
+		if s.leads = leads; leads {
+			e.elections++
+		}
+	}
+	if s.times.ready == 0 && s.adopted != nil && s.machine.Unready() == "" {
+		s.times.ready = s.run.world.Now()
+		what := "to be ready, at a first start"
+		if s.times.entered == s.times.started {
+			what = "to be ready, after a restart"
+		}
+		e.took(what, s.times.ready-s.times.started)
+	}
+}
+
+// took notes how long something has taken. Less than a millisecond counts as one.
+func (e *effort) took(what string, long netsim.Time) {
+	e.times.Count(effortPrefix+timePrefix+what, uint64(math.Round(logUnit*math.Log2(float64(max(long, milli))/float64(milli)))), 1)
+}
+
+// tallyEffort counts the effort of a run that has held: any other one has ended early.
+func (r *run) tallyEffort(result *lab.Result) {
+	if result.Verdict != lab.Holds {
+		return
+	}
+	e, t := &r.effort, &result.Tally
+	var asked, failed, forwarded uint64
+	for number := range r.fates[:r.repairs] {
+		f := &r.fates[number]
+		if !f.delivered {
+			continue
+		}
+		asked++
+		if f.ending != succeeded {
+			failed++
+		} else if what := timedAs(&r.plan[number], f); what != "" {
+			e.took(what, f.returned-f.invoked)
+		}
+		if f.forwarded || f.proxied {
+			forwarded++
+		}
+	}
+	t.Add(e.times)
+	for _, s := range e.sent {
+		t.Count(effortPrefix+"messages per operation: "+s.kind.Elem().Name(), s.count)
+		if s.kind == reflect.TypeFor[*wire.Forward]() {
+			t.Count(effortPrefix+"tries per forwarded operation", s.count, forwarded)
+		}
+	}
+	t.Count(effortPrefix+steps, e.steps, asked)
+	t.Count(effortPrefix+"bytes per operation", e.bytes)
+	t.Count(effortPrefix+"records per operation", e.syncs)
+	t.Count(effortPrefix+"elections per operation", e.elections)
+	t.Count(effortPrefix+"leases per operation", e.leases)
+	t.Count(effortPrefix+"failures per operation", failed)
+}
+
+// timedAs names the time of an operation that has succeeded; "": it says nothing of the store.
+func timedAs(o *Operation, f *fate) string {
+	switch {
+	case o.Op.Administers() && f.index == 0, o.Waits:
+		return ""
+	case o.Op.Administers():
+		return "of a change: " + o.Op.String()
+	case o.Op == wire.OpList:
+		return "of a page"
+	case o.If != always:
+		return "of a conditional write"
+	case o.Copies != core.CopiesOne:
+		return "of a write with w="
+	case f.waited:
+		return "of a request that waits"
+	case o.TTL != 0:
+		return "of a write that expires"
+	case o.Op.Writes():
+		return "of a write"
+	default:
+		return "of a read"
+	}
+}
+
+// figuresOf turns a tally into figures by name: times in milliseconds. A row without a number of
+// samples is per operation.
+func figuresOf(t lab.Tally) map[string]float64 {
+	figures := make(map[string]float64)
+	for name := range t {
+		if figure, ok := strings.CutPrefix(name, effortPrefix); ok && samplesOf(t, figure) > 0 {
+			figures[figure] = float64(t.At(name, 0)) / float64(samplesOf(t, figure))
+			if strings.HasPrefix(figure, timePrefix) {
+				figures[figure] = math.Exp2(figures[figure] / logUnit)
+			}
+		}
+	}
+	return figures
+}
+
+func samplesOf(t lab.Tally, figure string) uint64 {
+	if row := t[effortPrefix+figure]; len(row) > 1 {
+		return row[1]
+	}
+	return t.At(effortPrefix+steps, 1)
+}
+
+//go:embed effort.txt
+var released string
+
+// bound is a figure of the last release.
+type bound struct {
+	figure string
+	value  float64
+	seeds  uint64 // from which on chance does not double it
+}
+
+// boundsOf reads the figures of a scenario, and the release that they are of.
+func boundsOf(scenario string) (release string, all []bound) {
+	ours := false
+	for line := range strings.Lines(released) {
+		switch word, rest, _ := strings.Cut(strings.TrimSpace(line), " "); {
+		case word == "release":
+			release = rest
+		case word == "scenario":
+			ours = rest == scenario
+		case ours && word != "":
+			seeds, figure, _ := strings.Cut(strings.TrimSpace(rest), " ")
+			b := bound{figure: figure}
+			b.value, _ = strconv.ParseFloat(word, 64) // a test reads the file more strictly
+			b.seeds, _ = strconv.ParseUint(seeds, 10, 64)
+			all = append(all, b)
+		}
+	}
+	return release, all
+}
+
+// reviewEffort compares the figures of a sweep with those of the last release.
+func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.Chapter {
+	chapter, figures := lab.Chapter{Name: "effort"}, figuresOf(t)
+	release, bounds := boundsOf(scenario)
+	var table strings.Builder
+	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintf(w, "now\t%s\tratio\t  figure (times in ms, geometric means)\n", release)
+	judged, highest, worst := 0, 0.0, ""
+	for _, name := range slices.Sorted(maps.Keys(figures)) {
+		at := slices.IndexFunc(bounds, func(b bound) bool { return b.figure == name })
+		if at < 0 {
+			fmt.Fprintf(w, "%s\t\t\t  %s\n", digits(figures[name]), name)
+			continue
+		}
+		b, remark := bounds[at], ""
+		ratio := figures[name] / b.value
+		if seeds < b.seeds {
+			remark = fmt.Sprintf(" (judged from %s on)", words.Counted(b.seeds, "seed"))
+		} else {
+			if judged++; ratio > highest {
+				highest, worst = ratio, name
+			}
+			if ratio >= 2 {
+				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, %.1f × that of %s", name, digits(figures[name]), ratio, release))
+			}
+		}
+		fmt.Fprintf(w, "%s\t%s\t%.2f\t  %s%s\n", digits(figures[name]), digits(b.value), ratio, name, remark)
+	}
+	_ = w.Flush()
+	chapter.Table = table.String()
+	switch {
+	case judged > 0:
+		chapter.Summary = fmt.Sprintf("%s beside %s; highest: %.2f × (%s)", words.Counted(judged, "figure"), release, highest, worst)
+	case len(bounds) > 0:
+		chapter.Summary = "not judged: too few seeds"
+	default:
+		chapter.Summary = "not judged: " + release + " has no figures of this scenario"
+	}
+	return chapter
+}
+
+// digits writes three digits of a figure, or all before the point.
+func digits(x float64) string {
+	if x >= 100 {
+		return strconv.FormatFloat(x, 'f', 0, 64)
+	}
+	return strconv.FormatFloat(x, 'g', 3, 64)
+}

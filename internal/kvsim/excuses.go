@@ -1,0 +1,149 @@
+package kvsim
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Kinds of faults, by what they do to a store.
+var (
+	ofLinks = kinds{
+		netsim.Partition, netsim.Block, netsim.Bridge, netsim.Isolate, netsim.Loss, netsim.Clog, netsim.Delay, netsim.Reorder, netsim.Duplicate, netsim.Echo,
+	}
+	ofProcesses = kinds{netsim.Crash, netsim.Tear, netsim.Wipe, netsim.Kill, netsim.Stop, netsim.Replace}
+	slowing     = kinds{netsim.Delay, netsim.Reorder, netsim.Slow, netsim.SlowSync} // they count from a fifteenth of SuspectAfter on
+	ofClocks    = kinds{netsim.Skew, netsim.Jump, netsim.Freeze}
+	ofRoom      = kinds{netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory}
+	destroying  = kinds{netsim.Wipe, netsim.Kill, netsim.Replace, netsim.FalseSync}
+	// accidents lose or hold back messages, or keep a node from its work.
+	accidents = slices.Concat(kinds{
+		netsim.Partition, netsim.Block, netsim.Bridge, netsim.Isolate, netsim.Loss, netsim.Clog,
+		netsim.Pause, netsim.Crash, netsim.Tear, netsim.FailDisk, netsim.Wipe, netsim.Kill,
+	}, slowing, ofRoom)
+	mishaps = slices.Concat(accidents, kinds{netsim.Stop, netsim.Replace})
+)
+
+// Grounds beside faults.
+var (
+	forming = ground{"the forming of the store", func(r *run, since netsim.Time) bool {
+		return !r.shadow.witnessed || r.harm.formed >= since
+	}}
+	changing = ground{"a change of members or owners that makes progress", func(r *run, since netsim.Time) bool { return r.harm.changed >= since }}
+	slowDisk = ground{"syncs of more than 100 ms", func(r *run, _ netsim.Time) bool { return r.diskModel().Sync.Max > 100*milli }}
+	lowLimit = ground{"a low limit of waiting requests", func(r *run, _ netsim.Time) bool {
+		return r.scenario.Varies || r.settings().MaxWaiting != 0
+	}}
+	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
+		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
+	}}
+	impatience = ground{"the short time-outs of the addition limits", func(r *run, _ netsim.Time) bool { return r.scenario.Varies }}
+	liar       = ground{"a disk that has lied", func(r *run, _ netsim.Time) bool { return r.harm.betrayed }}
+	crippling  = ground{"what is lost beyond repair", func(r *run, _ netsim.Time) bool { return r.crippled() || r.unformable() }}
+)
+
+// noteGrounds notes when the grounds last held that show in a step.
+func (r *run) noteGrounds(s *server) {
+	h, c, now := &r.harm, s.adopted, r.world.Now()
+	part, copies := received[*wire.State](r)
+	switch {
+	case c == nil:
+	case c != s.former && c.Epoch > 1, copies && len(part.Versions) > 0 && !c.Settled():
+		h.changed = now
+	case s.former == nil && s.stepped:
+		h.formed = now
+	}
+	if slices.Contains(r.output.Probes, core.ProbeForwardTooOld) {
+		h.tooOld = now
+	}
+}
+
+// What is lost, and who belongs to the store.
+var (
+	diskHasLied = excuses(excuse{
+		name: "disk-has-lied", faults: kinds{netsim.FalseSync}, forGood: true,
+		says: "A crash took back what a disk had called durable. The history after that is not judged, nor are the rules that trust disks.",
+	})
+	lostForGood = excuses(excuse{
+		name: "lost-for-good", faults: destroying, forGood: true,
+		says: "A write that a client was told of counts no more, and the history is judged without it.",
+	})
+	deletedAway = excuses(excuse{
+		name: "deleted-without-handover", faults: mishaps, grounds: []ground{liar},
+		says: "An operator deletes a member, and its life ends before it has handed over. Writes that it alone had are lost.",
+	})
+	lifeIsOver = excuses(excuse{
+		name: "life-is-replaced", faults: destroying, forGood: true,
+		says: "A new life takes the place of a member, or a deleted node comes back without an invitation. The fault must have hit that node.",
+	})
+	beyondRepair = excuses(excuse{
+		name: "beyond-repair", faults: destroying, forGood: true,
+		says: "Too many voters, or all owners of a shard, are gone. The store need not come to rest, nor answer what needs them.",
+	})
+	restoreIsLost = excuses(excuse{
+		name: "restore-is-lost", faults: destroying, forGood: true,
+		says: "Keys of a backup are not demanded. The fault must have hit the node that imports them.",
+	})
+	misdatedWrite = excuses(excuse{
+		name: "misdated", faults: ofClocks,
+		says: "A key lives for another time than it was written for. The fault must have hit the clock of its writer.",
+	})
+)
+
+// Stops and readiness.
+var (
+	notReady = excuses(excuse{
+		name: "not-ready", faults: slices.Concat(mishaps, ofClocks), grounds: []ground{forming, changing, slowDisk, liar, crippling},
+		says: "A member is not ready. If another node is stopped meanwhile, the promises of stops in turns are not owed any more.",
+	})
+	stopDisturbed = excuses(excuse{
+		name: "stop-is-disturbed", faults: accidents, fades: second,
+		says: "A node ends late or without a handover, or a request fails while nodes stop in turns.",
+	})
+	ownerStops = excuses(excuse{
+		name: "owner-stops", faults: kinds{netsim.Stop, netsim.Replace},
+		says: "A node calls a shard down though it takes an owner for up: that owner is about to end.",
+	})
+	standsStill = excuses(excuse{
+		name: "change-stands-still", faults: mishaps, grounds: []ground{liar, crippling},
+		says: "A change of members or owners makes no progress, or is rolled back.",
+	})
+)
+
+// What clients are told, and what nodes conclude.
+var (
+	inDoubt = excuses(excuse{
+		name: "in-doubt", faults: mishaps, grounds: []ground{fewCounters, slowDisk, liar, crippling},
+		says: "A write ends with an unknown outcome.",
+	})
+	unavailable = excuses(excuse{
+		name: "unavailable", faults: mishaps, grounds: []ground{forming, changing, slowDisk, liar, crippling},
+		says: "A request is refused, stays without an answer, or finds too few replicas.",
+	})
+	overloaded = excuses(excuse{
+		name: "overloaded", grounds: []ground{lowLimit},
+		says: "A request is refused because too many wait.",
+	})
+	noRoom = excuses(excuse{
+		name: "no-room", faults: slices.Concat(ofRoom, kinds{netsim.SlowSync, netsim.Pause, netsim.Slow}), grounds: []ground{slowDisk},
+		says: "A node says that its disk or its memory is full, or that its disk hangs.",
+	})
+	tooLate = excuses(excuse{
+		name: "too-late", faults: slices.Concat(mishaps, ofClocks, kinds{netsim.Echo, netsim.Duplicate}), grounds: []ground{slowDisk},
+		says: "An owner does not make a forwarded write, because it comes too late.",
+	})
+	looksDown = excuses(excuse{
+		name: "looks-down", faults: mishaps, grounds: []ground{forming, changing, liar},
+		says: "A node takes a member for down.",
+	})
+	clockLooksWrong = excuses(excuse{
+		name: "clock-looks-wrong", faults: ofClocks,
+		says: "A node goes by the time of other members instead of its own.",
+	})
+	auditDeclined = excuses(excuse{
+		name: "healed-and-declined", grounds: []ground{impatience, slowDisk, crippling},
+		says: "A healed store does not confirm the last write of a client, or does not decide its condition in time.",
+	})
+)

@@ -1,0 +1,294 @@
+package kvsim
+
+import (
+	"fmt"
+	"math/bits"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Two features meet when both are at work at the same time, as the run shows it. That a scenario
+// has both is not enough.
+
+// party is a feature, or a kind of faults. One of its last fields tells when it is at work.
+type party struct {
+	name string
+	by   string // the addition that brings it; "": standard has it
+	says string
+
+	operation     func(o *Operation, f *fate) bool // while such an operation is under way
+	configuration func(c *view.Configuration) bool // while the newest configuration is so
+	step          func(s *server) bool             // in such a step
+	probes        []core.Probe                     // when a node meets one of these situations
+	fault         func(r *run, kind netsim.FaultKind) bool
+}
+
+var features = []party{
+	{name: "forwarding", says: "a node has sent a request on to an owner", operation: func(_ *Operation, f *fate) bool { return f.forwarded }},
+	{name: "waiting", says: "a request waits for a write that it depends on", operation: func(_ *Operation, f *fate) bool { return f.waited }},
+	{name: "copy", says: "a node gets a part of a copy", step: func(s *server) bool { _, ok := received[*wire.State](s.run); return ok }},
+	{name: "condition", by: "conditions", says: "a conditional write is under way", operation: func(o *Operation, _ *fate) bool { return o.If != always }},
+	{name: "quorum", by: "quorums", says: "a write waits for replicas", operation: func(o *Operation, _ *fate) bool { return o.Copies != core.CopiesOne }},
+	{name: "listing", by: "listings", says: "a page is made, or several keys are read as one", operation: func(o *Operation, _ *fate) bool {
+		return o.Op == wire.OpList && o.Kind != ofChanges
+	}},
+	{name: "watch", by: "watches", says: "a subscriber asks for changes", operation: func(o *Operation, _ *fate) bool { return o.Kind == ofChanges }},
+	{name: "expiry", by: "expiry", says: "a node removes expired values", probes: []core.Probe{core.ProbeExpired}},
+	{name: "collection", by: "deletions", says: "a node drops tombstones", probes: []core.Probe{core.ProbeCollected}},
+	{name: "limit", by: "limits", says: "a queue, a buffer or a window of counters is full", probes: []core.Probe{
+		core.ProbeOverloaded, core.ProbeStreamOverflow, core.ProbeForwardTooOld,
+	}},
+	{name: "restore", by: "backups", says: "a member has keys of a backup left to import", step: (*server).restores},
+	{name: "reshard", by: "administration", says: "new owners copy", configuration: func(c *view.Configuration) bool { return c.Reshard.Phase == view.Copying }},
+	{name: "joining", by: "administration", says: "an added member, or a new life, copies its shard", configuration: func(c *view.Configuration) bool {
+		return slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage == view.Learning && !a.Target })
+	}},
+	{name: "leaving", by: "administration", says: "a deleted member hands over", configuration: func(c *view.Configuration) bool {
+		return slices.ContainsFunc(c.Members, func(m view.Member) bool { return m.Leaving })
+	}},
+	{name: "death", by: "losses", says: "the store finds out what is left of a life that has ended", configuration: func(c *view.Configuration) bool {
+		return slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Dead })
+	}},
+	{name: "turn", by: "turns", says: "a node has its turn in a rolling restart", fault: func(r *run, kind netsim.FaultKind) bool {
+		return r.turns.heedsReady && (kind == netsim.Stop || kind == netsim.Replace)
+	}},
+}
+
+// parties are the features, then the kinds of faults. A fault is at work while it lasts, if it touches anything.
+var parties = func() []party {
+	all := slices.Clone(features)
+	for _, group := range []struct {
+		by string
+		kinds
+	}{
+		{"", kindsOfStandard()},
+		{"disk-faults", kinds{netsim.Tear, netsim.FailDisk, netsim.FillDisk}},
+		{"lying-disk", kinds{netsim.FalseSync}},
+		{"memory", kinds{netsim.ShortMemory, netsim.FillMemory}},
+		{"stops", kinds{netsim.Stop, netsim.Replace}},
+		{"losses", kinds{netsim.Wipe, netsim.Kill}},
+		{"echoes", kinds{netsim.Echo}},
+	} {
+		for _, kind := range group.kinds {
+			all = append(all, party{name: kind.String(), by: group.by, fault: func(_ *run, k netsim.FaultKind) bool { return k == kind }})
+		}
+	}
+	return all
+}()
+
+// apart says why a pair cannot meet. All other pairs are promised.
+var apart = map[string]string{}
+
+// pair is a feature with another feature, or with a kind of faults.
+type pair struct {
+	one, other    *party
+	first, second int // in parties
+	name, row     string
+}
+
+// The columns of a pair in a tally. The operations are those that ended while the two met.
+const (
+	inRuns = iota
+	inFailedRuns
+	ofSucceeded
+	ofRefused
+	ofDoubtful // unknown, or unanswered
+)
+
+var pairs = func() (all []*pair) {
+	for i := range features {
+		for j := i + 1; j < len(parties); j++ {
+			name := parties[i].name + " × " + parties[j].name
+			all = append(all, &pair{&parties[i], &parties[j], i, j, name, "pair " + name})
+		}
+	}
+	return all
+}()
+
+// windows is into how many parts a run is divided: one is a tenth of a second or so.
+const windows = 1024
+
+// presence has a bit for each window in which a party is at work.
+type presence [windows / 64]uint64
+
+// meetings is what a run has seen of the parties.
+type meetings struct {
+	at    []presence  // by party
+	since netsim.Time // the newest configuration is in force
+}
+
+func (r *run) window(t netsim.Time) int { return int(min(t*windows/max(1, r.scenario.End), windows-1)) }
+
+func (r *run) present(party int, from, to netsim.Time) {
+	for w, last := r.window(from), r.window(to); w <= last; w++ {
+		r.meetings.at[party][w/64] |= 1 << (w % 64)
+	}
+}
+
+// stepParties and probeParties are the features that show in steps, so that a step need not look at all.
+var stepParties, probeParties = func() (steps []int, probes map[core.Probe]int) {
+	probes = make(map[core.Probe]int)
+	for i := range features {
+		if features[i].step != nil {
+			steps = append(steps, i)
+		}
+		for _, probe := range features[i].probes {
+			probes[probe] = i
+		}
+	}
+	return steps, probes
+}()
+
+// meetInStep notes the features of the step that a server has just made.
+func (r *run) meetInStep(s *server) {
+	now := r.world.Now()
+	for _, i := range stepParties {
+		if features[i].step(s) {
+			r.present(i, now, now)
+		}
+	}
+	for _, probe := range r.output.Probes {
+		if i, ok := probeParties[probe]; ok {
+			r.present(i, now, now)
+		}
+	}
+}
+
+// meetUnder notes the features of a configuration that has been the newest one until now.
+func (r *run) meetUnder(c *view.Configuration) {
+	for i := range features {
+		if is := features[i].configuration; is != nil && c != nil && is(c) {
+			r.present(i, r.meetings.since, r.world.Now())
+		}
+	}
+	r.meetings.since = r.world.Now()
+}
+
+// tallyPairs counts the pairs that have met in a run that is over.
+func (r *run) tallyPairs(result *lab.Result) {
+	r.meetUnder(r.shadow.newest)
+	for f := range each(result.Faults) {
+		for i := range parties {
+			if parties[i].fault != nil && f.Touched > 0 && parties[i].fault(r, f.Effect.Kind) {
+				r.present(i, f.Began, max(f.Began, r.endOf(f)))
+			}
+		}
+	}
+	var ended [windows][ofDoubtful + 1]uint16
+	for number := range r.fates[:r.repairs] {
+		f := &r.fates[number]
+		if !f.delivered || f.ending == pending || r.plan[number].Op.Administers() {
+			continue
+		}
+		ended[r.window(f.returned)][[...]int{succeeded: ofSucceeded, refused: ofRefused, unknown: ofDoubtful, expired: ofDoubtful}[f.ending]]++
+		for i := range features {
+			if is := features[i].operation; is != nil && is(&r.plan[number], f) {
+				r.present(i, f.invoked, f.returned)
+			}
+		}
+	}
+	for _, p := range pairs {
+		var row [ofDoubtful + 1]uint64
+		for word, one := range &r.meetings.at[p.first] {
+			for both := one & r.meetings.at[p.second][word]; both != 0; both &= both - 1 {
+				in := &ended[word*64+bits.TrailingZeros64(both)]
+				row[inRuns] = 1
+				for column := ofSucceeded; column <= ofDoubtful; column++ {
+					row[column] += uint64(in[column])
+				}
+			}
+		}
+		if row[inRuns] > 0 {
+			if result.Verdict == lab.Violated {
+				row[inFailedRuns] = 1
+			}
+			result.Tally.Count(p.row, row[:]...)
+		}
+	}
+}
+
+// endOf is when a fault has ended; for one that has not, the end of the chaos or of the run.
+func (r *run) endOf(f *netsim.FaultReport) netsim.Time {
+	if f.Ended == 0 {
+		return min(r.world.Now(), r.scenario.ChaosEnd)
+	}
+	return f.Ended
+}
+
+// From so many seeds on, a promised pair that has not met leaves a sweep undecided.
+const (
+	scenarioPromise = 500
+	swarmPromise    = 10_000
+)
+
+// promised are the pairs of the features that the additions of a scenario bring.
+func (s *Scenario) promised() []*pair {
+	return slices.DeleteFunc(slices.Clone(pairs), func(p *pair) bool {
+		return apart[p.name] != "" || p.second >= len(features) || p.one.by == p.other.by ||
+			!slices.Contains(s.Has, p.one.by) || !slices.Contains(s.Has, p.other.by)
+	})
+}
+
+// promised are all pairs that can meet.
+func (swarm) promised() []*pair {
+	return slices.DeleteFunc(slices.Clone(pairs), func(p *pair) bool { return apart[p.name] != "" })
+}
+
+// reviewPairs says which pairs have met. due tells whether the sweep was long enough for its promises.
+func reviewPairs(t lab.Tally, promised []*pair, due bool) lab.Chapter {
+	chapter, met := lab.Chapter{Name: "pairs"}, 0
+	var table strings.Builder
+	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(w, "met in runs\tviolated\tmeanwhile: succeeded\trefused\tin doubt\t  pair")
+	for _, p := range pairs {
+		remark := ""
+		switch {
+		case t.At(p.row, inRuns) > 0:
+			met++
+		case apart[p.name] != "":
+			remark = ": cannot meet, " + apart[p.name]
+		case slices.Contains(promised, p):
+			if remark = ": promised, and never met"; due {
+				chapter.Missed = append(chapter.Missed, p.name+" never met")
+			}
+		default:
+			remark = ": never met"
+		}
+		for column := range ofDoubtful + 1 {
+			fmt.Fprintf(w, "%s\t", words.Grouped(t.At(p.row, column)))
+		}
+		fmt.Fprintf(w, "  %s%s\n", p.name, remark)
+	}
+	_ = w.Flush()
+	chapter.Table = table.String()
+	chapter.Summary = fmt.Sprintf("%d of %d have met: a feature with another one, or with a kind of faults", met, len(pairs))
+	if kept := slices.DeleteFunc(slices.Clone(promised), func(p *pair) bool { return t.At(p.row, inRuns) == 0 }); len(kept) > 0 {
+		rarest := slices.MinFunc(kept, func(a, b *pair) int { return int(t.At(a.row, inRuns)) - int(t.At(b.row, inRuns)) })
+		chapter.Summary = fmt.Sprintf("%d of %d promised have met; rarest: %s (%s)", len(kept), len(promised), rarest.name,
+			words.Counted(t.At(rarest.row, inRuns), "seed"))
+	}
+	return chapter
+}
+
+// Feature describes a feature for people.
+type Feature struct {
+	Name     string `json:"name"`
+	Addition string `json:"addition"` // that brings it; "": every scenario has it
+	Says     string `json:"says"`     // when it is at work
+}
+
+// Features is the table of the features whose meetings are counted.
+func Features() (all []Feature) {
+	for i := range features {
+		all = append(all, Feature{features[i].name, features[i].by, features[i].says})
+	}
+	return all
+}

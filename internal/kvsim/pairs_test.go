@@ -1,0 +1,104 @@
+package kvsim
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// TestPairsMeetInTime: two features of a run have met only if they were at work together.
+func TestPairsMeetInTime(t *testing.T) {
+	for at, want := range map[string]uint64{"5.1s": 1, "9s": 0} {
+		capsule, err := ParseCapsule("capsule 1\nscenario standard+quorums\nseed 1\nexpect holds\n\nfaults\nat 5s for 1s pause n6\n\n" +
+			"operations\nat " + at + ` A-0 n1 put k1 "a" within 3s majority` + "\n")
+		if err != nil {
+			t.Fatal(err)
+		}
+		result := capsule.Run(nil)
+		if got := result.Tally; got.At("pair quorum × pause", inRuns) != want || got.At("pair quorum × pause", ofSucceeded) != want ||
+			got.At("pair condition × pause", inRuns) != 0 {
+			t.Errorf("a write at %s: %v", at, got)
+		}
+	}
+}
+
+func TestPartiesAreWhole(t *testing.T) {
+	for i := range parties {
+		if by := parties[i].by; by != "" && !slices.ContainsFunc(additions, func(a Addition) bool { return a.Name == by }) {
+			t.Errorf("%s names no addition: %s", parties[i].name, by)
+		}
+	}
+	for name := range apart {
+		if !slices.ContainsFunc(pairs, func(p *pair) bool { return p.name == name }) {
+			t.Errorf("%s is no pair", name)
+		}
+	}
+	for seed := range uint64(2000) {
+		for _, f := range Swarm().Draw(seed).Faults {
+			if !slices.ContainsFunc(parties, func(p party) bool { return p.name == f.Kind.String() }) {
+				t.Fatalf("the meetings of %s are not counted", f.Kind)
+			}
+		}
+	}
+}
+
+// TestPairsArePromised: a sweep that is long enough and lacks a pair is undecided, and names it.
+func TestPairsArePromised(t *testing.T) {
+	var all lab.Tally
+	for _, p := range pairs {
+		all.Count(p.row, 1)
+	}
+	delete(all, "pair condition × turn")
+	for name, due := range map[string]uint64{"contended": scenarioPromise, SwarmName: swarmPromise} {
+		system, _ := Find(name)
+		if early := lab.ReviewOf(system, due-1, all); early.Verdict() != lab.Holds {
+			t.Errorf("%s: %v", name, early[0].Missed)
+		}
+		review := lab.ReviewOf(system, due, all)
+		if review.Verdict() != lab.Undecided || !slices.Equal(review[0].Missed, []string{"condition × turn never met"}) {
+			t.Errorf("%s: %v", name, review[0].Missed)
+		}
+	}
+	if toward := Swarm().(lab.Swarm).Toward(all).Name(); toward != "swarm+conditions+turns" {
+		t.Errorf("a hunt goes on with %s", toward)
+	}
+}
+
+// TestSwarmDrawsMixes: a seed is the run of its mix, a capsule names that mix, and every addition is drawn.
+func TestSwarmDrawsMixes(t *testing.T) {
+	result := Swarm().Runner().Run(7)
+	written := lab.Record(Swarm(), &result)
+	capsule, err := ParseCapsule(written.Format())
+	if err != nil || capsule.System.Name() != result.Scenario || result.Scenario == SwarmName {
+		t.Fatalf("%v, %s", err, result.Scenario)
+	}
+	if again := capsule.Run(nil); again.Digest != result.Digest {
+		t.Errorf("the capsule of %s is another run", result.Scenario)
+	}
+	for _, a := range additions {
+		w, err := newSwarm([]string{a.Name})
+		if err != nil {
+			t.Fatal(err)
+		}
+		drawn := false
+		for seed := range uint64(100) {
+			drawn = drawn || strings.Contains(Swarm().(lab.Swarm).Of(seed).Name()+"+", "+"+a.Name+"+")
+			mix := w.mix(seed)
+			if !slices.Contains(mix.Has, a.Name) {
+				t.Fatalf("%s draws %s", w.Name(), mix.Name)
+			}
+			if _, err := netsim.ParseSchedule(mix.Schedule(netsim.Seed(seed)).Format(mix.names()), mix.names()); err != nil {
+				t.Fatalf("%s, seed %d: %v", mix.Name, seed, err)
+			}
+		}
+		if !drawn {
+			t.Errorf("the swarm never draws %s", a.Name)
+		}
+	}
+	if _, err := Find("swarm+nonsense"); err == nil || !strings.Contains(err.Error(), "no addition is named") {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,23 @@
+package kvsim
+
+import "github.com/sequitur-kv/sequitur/netsim/lab"
+
+// A review judges what no single run shows: which features have met, what was excused, and the effort.
+
+// tally counts all that of a run that is over.
+func (r *run) tally(result *lab.Result) {
+	r.tallyPairs(result)
+	r.tallyExcuses(result)
+	r.tallyEffort(result)
+}
+
+// Review implements lab.Reviewed.
+func (s system) Review(seeds uint64, t lab.Tally) lab.Review {
+	return lab.Review{reviewPairs(t, s.promised(), seeds >= scenarioPromise), reviewExcuses(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
+}
+
+// Review implements lab.Reviewed. Additions that every mix has may keep others apart, so only the whole swarm promises.
+func (w swarm) Review(seeds uint64, t lab.Tally) lab.Review {
+	due := seeds >= swarmPromise && len(w.always) == 0
+	return lab.Review{reviewPairs(t, w.promised(), due), reviewExcuses(seeds, t), reviewEffort(w.Name(), seeds, t)}
+}

@@ -1,0 +1,233 @@
+package kvsim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Excuses: the store may lose, refuse, doubt and suspect only for a cause in this run. Other rules
+// take such things as given; these ask what they rest on. excuses.go has the causes that count.
+const excusesRules promise = "excuses"
+
+// unexcused is the error of something that has no cause.
+func unexcused(e *excuse, format string, args ...any) error {
+	return fmt.Errorf("%s, and nothing in this run excuses that (%s)", fmt.Sprintf(format, args...), e.name)
+}
+
+var _ = excusesRules.define(rule{
+	name: "loss.has_a_cause", spec: 20, scenario: "membership", at: atSettled, weight: guard,
+	says: "A write that a client was told of is given up only if a disk or a node was lost, or a member was deleted " +
+		"while a fault kept it from handing over.",
+	check: func(r *run, _ *observation) error {
+		for dot, w := range r.shadow.all {
+			if w.told && r.shadow.lost(dot) && !r.bereaved() {
+				return unexcused(lostForGood, "the write %s of %s counts as lost", dot, w.key)
+			}
+		}
+		return nil
+	},
+})
+
+// bereaved tells whether the run may have lost writes.
+func (r *run) bereaved() bool { return r.harm.expelled || r.excused(lostForGood, 0) }
+
+var _ = excusesRules.define(rule{
+	name: "life.ends_for_a_cause", spec: 19, scenario: "membership", at: atChange,
+	says: "The life of an owner ends without a handover only if its disk or its node was lost, or an operator has " +
+		"deleted it during a fault.",
+	check: func(r *run, o *observation) error {
+		for life := range r.died(o.before) {
+			server := r.shadow.serverOf(life)
+			switch asked := r.deletionAsked(server); {
+			case r.excusedAt(lifeIsOver, 0, netsim.Nodes(netsim.NodeID(server))):
+			case asked == 0:
+				return unexcused(lifeIsOver, "the store ends the life of %s, which no operator has deleted", r.names[server])
+			case !r.excused(deletedAway, asked):
+				return unexcused(deletedAway, "the store ends the life of %s before it has handed over", r.names[server])
+			}
+		}
+		return nil
+	},
+})
+
+// noteExpelled notes whether a deleted member has just ended without a handover, for a cause.
+func (r *run) noteExpelled(before *view.Configuration) {
+	for m := range each(before.Members) {
+		if m.Life == 0 || !r.shadow.newest.HasEnded(m.Life) {
+			continue
+		}
+		if asked := r.deletionAsked(r.shadow.serverOf(m.Life)); asked != 0 && !m.Unseated && r.excused(deletedAway, asked) {
+			r.harm.expelled = true
+		}
+	}
+}
+
+// died yields the owners whose lives have ended since a configuration, with their writes still in question.
+func (r *run) died(before *view.Configuration) func(yield func(view.LifeID) bool) {
+	return func(yield func(view.LifeID) bool) {
+		now := r.shadow.newest
+		for a := range each(before.Assignments) {
+			if !now.HasEnded(a.Life) || before.HasEnded(a.Life) {
+				continue
+			}
+			// An assignment that is gone already has retired in the same step: with or without a handover.
+			after, m := now.Assignment(a.Replica), &before.Members[before.MemberOf(a.Life)]
+			if (after != nil && after.Dead || after == nil && !m.Leaving && r.deletionAsked(r.shadow.serverOf(a.Life)) == 0) && !yield(a.Life) {
+				return
+			}
+		}
+	}
+}
+
+// deletionAsked is when an operator first asked to delete the present member at a server; zero: none has.
+func (r *run) deletionAsked(server int) (first netsim.Time) {
+	for number := range r.fates[:r.audits] {
+		f := &r.fates[number]
+		over := f.ending == refused && f.status != wire.StatusRolledBack || f.ending == succeeded && f.returned < r.world.Now()-r.aftermath()
+		if r.plan[number].Op == wire.OpRemove && f.delivered && f.about == r.names[server] && !over && (first == 0 || f.invoked < first) {
+			first = f.invoked
+		}
+	}
+	return first
+}
+
+// deleted are the servers that were ever deleted from the view.
+type deleted struct{ servers netsim.NodeSet }
+
+var _ = excusesRules.define(rule{
+	name: "join.has_a_cause", spec: 19, scenario: "membership", at: atEntry,
+	says: "A deleted node comes back only by an invitation, unless it has lost the disk that knew of its deletion.",
+	notes: notes{atChange: func(r *run, o *observation) {
+		for m := range each(o.before.Members) {
+			if m.Life != 0 && r.shadow.newest.MemberAt(m.Address) < 0 {
+				ofRun[deleted](r).servers |= netsim.Nodes(r.serverAt(m.Address))
+			}
+		}
+	}},
+	check: func(r *run, o *observation) error {
+		enter, ok := o.entry.(view.Enter)
+		if !ok || o.server == nil || o.before.MemberAt(enter.Address) >= 0 || o.after.MemberAt(enter.Address) < 0 {
+			return nil
+		}
+		server := r.serverAt(enter.Address)
+		if ofRun[deleted](r).servers.Has(server) && !r.excusedAt(lifeIsOver, 0, netsim.Nodes(server)) {
+			return unexcused(lifeIsOver, "%s was deleted from the view, and joins again without an invitation", enter.Address)
+		}
+		return nil
+	},
+})
+
+// excuseFor is what an answer needs, nil if it needs nothing. Zero stands for no answer.
+func excuseFor(status wire.Status) *excuse {
+	switch status {
+	case wire.StatusUnknown:
+		return inDoubt
+	case wire.StatusOverloaded:
+		return overloaded
+	case wire.StatusFull:
+		return noRoom
+	case 0, wire.StatusUnsatisfied, wire.StatusShardDown, wire.StatusForming, wire.StatusRefused, wire.StatusNoAnswer,
+		wire.StatusNoMajority, wire.StatusUnconfirmed, wire.StatusMoved, wire.StatusRolledBack, wire.StatusUnfinished:
+		return unavailable
+	default:
+		return nil
+	}
+}
+
+var _ = excusesRules.define(rule{
+	name: "failure.has_a_cause", spec: 2, at: atEnding | atReply, weight: lesser,
+	says: "A member refuses a request, leaves it in doubt or lets it wait in vain only for a cause in this run. That " +
+		"is judged where the client hears it, whichever node has said it first.",
+	check: func(r *run, o *observation) error {
+		plan, f, s := &r.plan[o.number], &r.fates[o.number], o.server
+		e := excuseFor(o.status())
+		switch {
+		case e == nil, plan.Op.Administers() != (o.moment == atReply), r.isAudit(o.number):
+			return nil // an operator's request is judged when it is answered: a change may take longer than the operator waits
+		case o.response == nil && (plan.Waits || f.returned-f.invoked < second):
+			return nil
+		case s.adopted == nil && !r.isMember(s.index), r.deletionAsked(s.index) != 0 && e != noRoom:
+			return nil // it is no member, or is being deleted
+		case r.excused(e, f.invoked):
+			return nil
+		case o.response == nil:
+			return unexcused(e, "%s has no answer to %s for %s", r.names[s.index], plan.name(), seconds(f.returned-f.invoked))
+		}
+		return unexcused(e, "%s answers %s with \"%s\"%s", r.names[s.index], plan.name(), o.status(), because(o.response.Reason))
+	},
+})
+
+// suspicions are the situations in which a node concludes that something is wrong.
+var suspicions = map[core.Probe]struct {
+	excuse *excuse
+	does   string
+}{
+	core.ProbePeerDown:       {looksDown, "takes a member for down"},
+	core.ProbeClockOff:       {clockLooksWrong, "takes its clock for wrong"},
+	core.ProbeDiskHangs:      {noRoom, "says that its disk hangs"},
+	core.ProbeForwardLate:    {tooLate, "refuses a forwarded write as late"},
+	core.ProbeReshardGivenUp: {standsStill, "gives a reshard up"},
+}
+
+var _ = excusesRules.define(rule{
+	name: "suspicion.has_a_cause", spec: 4, at: atSituation, weight: lesser,
+	says: "A node takes a member for down, its clock for wrong, its disk for hanging, a write for late or a reshard " +
+		"for stuck only for a cause in this run.",
+	check: func(r *run, o *observation) error {
+		for _, probe := range r.output.Probes {
+			since := r.world.Now()
+			if probe == core.ProbeReshardGivenUp {
+				since -= netsim.Time(o.server.settings.ReshardPatience)
+			}
+			if suspicion, ok := suspicions[probe]; ok && !r.excused(suspicion.excuse, since) {
+				return unexcused(suspicion.excuse, "%s %s", r.names[o.server.index], suspicion.does)
+			}
+		}
+		return nil
+	},
+})
+
+// When a rule last asked for an excuse. It does so once a second: excuses last longer.
+type (
+	readinessAsked netsim.Time
+	progressAsked  netsim.Time
+)
+
+var _ = excusesRules.define(rule{
+	name: "unready.has_a_cause", spec: 32, at: atTimer, weight: lesser,
+	says: "A member is ready, unless a cause in this run is a few seconds old at most.",
+	check: func(r *run, o *observation) error {
+		s, now, asked := o.server, r.world.Now(), ofProcess[readinessAsked](o.server)
+		if now < netsim.Time(*asked)+second {
+			return nil
+		}
+		if why := s.machine.Unready(); why != "" && r.isMember(s.index) && !r.excused(notReady, now) {
+			return unexcused(notReady, "%s is not ready: %s", r.names[s.index], why)
+		}
+		*asked = readinessAsked(now)
+		return nil
+	},
+})
+
+var _ = excusesRules.define(rule{
+	name: "change.goes_on", spec: 21, scenario: "membership", at: atTimer, weight: lesser,
+	says: "While members or owners change, the configuration or a copy makes progress every few seconds, unless a " +
+		"fault is in the way.",
+	check: func(r *run, _ *observation) error {
+		c, now, asked := r.shadow.newest, r.world.Now(), ofRun[progressAsked](r)
+		if c == nil || now < netsim.Time(*asked)+second || now < r.harm.changed+2*r.aftermath() {
+			return nil
+		}
+		open := slices.IndexFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving })
+		if open >= 0 && !r.excused(standsStill, now-r.aftermath()) {
+			return unexcused(standsStill, "nothing has moved for %s: %s", seconds(now-r.harm.changed), r.assignmentInWords(&c.Assignments[open]))
+		}
+		*asked = progressAsked(now)
+		return nil
+	},
+})
