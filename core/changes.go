@@ -40,6 +40,8 @@ func (l *lister) changes(c *call, q *wire.Listing) {
 	next, last := cursor, true
 	if a.whole = len(q.Keys) > 0; !a.whole {
 		next, last = l.store.Changes(cursor, &l.home.Slots, from, l.config.Limits.Changes, look)
+	} else {
+		a.met.Clock = l.clock.Highest() // of the other keys, which are not looked at
 	}
 	for _, key := range q.Keys {
 		if v, _ := l.store.Lookup(key); v != nil && l.home.Slots.Has(shard.SlotOf(key)) {
@@ -87,6 +89,7 @@ type changesAnswer struct {
 func (a *changesAnswer) add(v *store.Version) bool {
 	gone := v.Deleted || v.ExpiredBy(a.now)
 	if !a.q.Asks(v.Key) {
+		a.met.Clock = max(a.met.Clock, v.Clock()) // the token of a subscriber covers this write, too
 		return true
 	}
 	if gone && v.TTL != 0 {

@@ -62,10 +62,10 @@ func describePart(data []byte) string {
 	return strings.Join(words, " ")
 }
 
-// changes NODE SHARD [since=LABEL,…] [keys=KEY,…] [behind=LABEL] [wait] [as=LABEL] [after=LABEL,…]: what has changed in a shard since an answer; behind continues a part.
+// changes NODE SHARD [since=LABEL,…] [prefix=…] [keys=KEY,…] [behind=LABEL] [wait] [as=LABEL] [after=LABEL,…]: what has changed in a shard since an answer; behind continues a part.
 func (s *script) cmdChanges(d directive) {
 	c := s.nodes[d.word(0)].machine.Configuration()
-	l := wire.Listing{Epoch: c.Epoch, Keys: s.keysOf(d), Values: true, Since: &wire.Since{Wait: d.has("wait")}}
+	l := wire.Listing{Epoch: c.Epoch, Prefix: d.option("prefix"), Keys: s.keysOf(d), Values: true, Since: &wire.Since{Wait: d.has("wait")}}
 	if part := d.option("behind"); part != "" {
 		decoded, _ := wire.ReadPart(s.replies[s.ids[part]].Value)
 		l.After = decoded.Up
