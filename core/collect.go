@@ -56,6 +56,12 @@ func (c *collector) moveWatermark() {
 	if c.readOnly {
 		return
 	}
+	if c.awaitsOwnDisk() {
+		return
+	}
+	if len(c.others) == 0 {
+		c.agreeOnWatermark() // before it rises again
+	}
 	if c.next.Clock == 0 {
 		c.next = c.nextWatermark()
 	}
@@ -65,6 +71,11 @@ func (c *collector) moveWatermark() {
 	}
 	c.agreeOnWatermark()
 }
+
+// awaitsOwnDisk tells whether the only member of a store has a watermark that is not durable yet. The
+// tombstones below it may not be durable either, and a read that finds nothing waits for no sync.
+// Other members learn only of durable state, so their watermarks prove as much.
+func (c *collector) awaitsOwnDisk() bool { return len(c.others) == 0 && c.raised > c.durable }
 
 // nextWatermark is the time up to which all members promise to write nothing more, with all that they had written when they
 // did; the zero value if one of them does not, or if that is no progress.
@@ -139,6 +150,9 @@ func (c *collector) setWatermark(to causal.Context) {
 // agreeOnWatermark finds the lowest watermark that a member has on record. Tombstones under it may go: a replica that still has one
 // knows that it does not count.
 func (c *collector) agreeOnWatermark() {
+	if c.awaitsOwnDisk() {
+		return
+	}
 	lowest := c.watermark
 	for _, i := range c.others {
 		said := c.peers[i].holdings
