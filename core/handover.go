@@ -82,7 +82,7 @@ func (l *lease) receiveYield(from int, said *wire.Mandate) {
 // successor is the member that is about to get the lease, -1 for none.
 func (l *lease) successor() int {
 	if s := &l.handover; s.owed != 0 || l.mono < s.successorUntil {
-		if member := l.configuration.MemberOf(s.successor); member >= 0 && l.available(member) {
+		if member := l.configuration.MemberOf(s.successor); member >= 0 && l.takesWrites(member) {
 			return member
 		}
 	}

@@ -49,7 +49,7 @@ type vote struct {
 // mayDecide tells whether this node may decide on a call now.
 func (l *lease) mayDecide(c *call) bool {
 	h := &l.holder
-	if !h.isActive() || h.superseded || !l.hasQuorumState() {
+	if l.readOnly || !h.isActive() || h.superseded || !l.hasQuorumState() {
 		return false
 	}
 	date := l.dateOf(c)
