@@ -21,6 +21,8 @@ type contacts struct {
 	reached   bool   // a member of the store has been heard of since this boot
 	wasAway   bool   // this node has restarted or was paused, and has not greeted the members since
 
+	nextGreeting time.Duration // of silent members, while this node stops
+
 	hosts   []string // members of the store that this node is to join
 	callers []string // who called while this node belongs to no store, the latest one last
 
@@ -120,6 +122,16 @@ func (cs *contacts) noteCaller(address string) {
 	}
 	cs.callers = append(slices.DeleteFunc(cs.callers, func(a string) bool { return a == address }), address)
 	cs.callers = slices.Delete(cs.callers, 0, max(0, len(cs.callers)-cs.config.Limits.Callers))
+}
+
+// mayGreet tells whether this heartbeat comes with greetings. A node that stops beats faster, and
+// greets at the usual pace.
+func (cs *contacts) mayGreet() bool {
+	if cs.stopping && !cs.wasAway && cs.mono < cs.nextGreeting {
+		return false
+	}
+	cs.nextGreeting = cs.mono + cs.config.HeartbeatInterval*7/8
+	return true
 }
 
 // greetSilent asks the members that are not heard who they are: this life may be one that they do not listen

@@ -84,7 +84,9 @@ func (m *Machine) beat() {
 	if m.stopping {
 		m.handOver()
 	}
-	m.contacts.greetSilent()
+	if m.contacts.mayGreet() {
+		m.contacts.greetSilent()
+	}
 	m.copier.learn()                  // copies of what is new here
 	m.raft.report(m.finishesWrites()) // to the configuration, what it waits for
 	m.raft.reconcile()                // the members of the log with those of the store
