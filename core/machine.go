@@ -67,6 +67,7 @@ type Machine struct {
 	postponed bool          // some calls wait until this node accepts writes
 	inQuorum  bool          // its shard has been able to decide with it, in this process
 	releaseBy time.Duration // until when a stop waits for members that send no notices
+	stoppedAt time.Duration // when this node announced its stop
 
 	// Working memory, used again and again.
 	current       call // that does not wait, or not yet

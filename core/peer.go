@@ -131,7 +131,7 @@ func (p *peer) takeNotice(n *wire.Notice) bool {
 		p.final = p.latest
 	}
 	p.stopping = n.Stopping || older == 0 && p.stopping
-	p.release, p.latest, p.releasedUs, p.unverified = release.V030, n.Stamp, n.Parted, false
+	p.release, p.latest, p.unverified = release.V030, n.Stamp, false
 	return true
 }
 

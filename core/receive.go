@@ -188,6 +188,9 @@ func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	}
 	wasStopping := p.stopping
 	overtaken := !p.takeNotice(n)
+	if !overtaken {
+		p.releasedUs = n.Parted && (p.releasedUs || m.isSinceStop(n.Sent))
+	}
 	if p.stopping && !wasStopping {
 		p.stopsAt = m.mono
 		m.raft.Succeed(consensus.ID(m.lifeOf(from)))

@@ -23,6 +23,7 @@ func (m *Machine) stop() {
 		return
 	}
 	m.stopping, m.nextBeat, m.releaseBy = true, m.mono, m.mono+m.config.HeartbeatInterval/2
+	m.stoppedAt = m.mono
 	if m.configuration != nil {
 		m.sendNotices() // at once: it may end in this very step
 	}
@@ -32,6 +33,13 @@ func (m *Machine) stop() {
 			m.turnAway(c)
 		}
 	}
+}
+
+// isSinceStop tells whether a time that a member gives back is of this stop. Its word on an earlier
+// stop says nothing of what it has handed to this process since.
+func (m *Machine) isSinceStop(sent wire.Stamp) bool {
+	age := m.stamp().Since(sent)
+	return m.stopping && sent != 0 && age >= -patience.Milliseconds() && age <= m.mono.Milliseconds()-m.stoppedAt.Milliseconds()
 }
 
 // holdsUpStop tells whether a call may wait for long, here or at an owner, and has changed nothing. A
