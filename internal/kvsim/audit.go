@@ -125,11 +125,15 @@ func (r *run) mayBeDeclined(o *Operation, status wire.Status) bool {
 	}
 }
 
-// crowds tells whether more clients than may wait there send their last write to the node that one is sent to.
+// crowds tells whether more clients than may wait there send their last write to a node that one waits at.
+// The leaseholder gets all conditional writes, and may be any owner.
 func (r *run) crowds(last *Operation) bool {
-	together := 0
+	together, owner := 0, r.shadow.newest.Layout.Owner(shard.SlotOf(last.Key))
+	mayDecide := func(node int) bool {
+		return last.If != always && r.isMember(node) && r.servers[node].machine.Shard() == owner
+	}
 	for number := r.audits; number < r.backups.first; number++ {
-		if o := &r.plan[number]; o.Op.Writes() && (o.Node == last.Node || o.If != always) { // the leaseholder gets those
+		if o := &r.plan[number]; o.Op.Writes() && (o.Node == last.Node || o.If != always || mayDecide(o.Node)) {
 			together++
 		}
 	}

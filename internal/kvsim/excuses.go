@@ -36,6 +36,12 @@ var (
 	lowLimit = ground{"a low limit of waiting requests", func(r *run, _ netsim.Time) bool {
 		return r.scenario.Varies || r.settings().MaxWaiting != 0
 	}}
+	fewOperators = ground{"a low limit of administrative requests", func(r *run, _ netsim.Time) bool {
+		return r.scenario.Varies || r.settings().Limits.AdminRequests != 0
+	}}
+	fullQueue = ground{"a node that had no room for one more waiting write", func(r *run, since netsim.Time) bool {
+		return r.harm.crowded >= max(1, since)
+	}}
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
 	}}
@@ -58,6 +64,22 @@ func (r *run) noteGrounds(s *server) {
 	if slices.Contains(r.output.Probes, core.ProbeForwardTooOld) {
 		h.tooOld = now
 	}
+	if slices.Contains(r.output.Probes, core.ProbeUnconfirmed) && r.lacksRoom(s) {
+		h.crowded = now
+	}
+}
+
+// lacksRoom tells whether a server has just answered a write as unconfirmed that its limits keep from waiting.
+func (r *run) lacksRoom(s *server) bool {
+	f, c := s.machine.Figures(), &s.settings
+	return slices.ContainsFunc(r.output.Replies, func(reply core.Response) bool {
+		if reply.Status != wire.StatusUnconfirmed {
+			return false
+		}
+		plan := &r.plan[reply.ID-1]
+		return c.MaxWaiting != 0 && f.Waiting >= c.MaxWaiting ||
+			c.MaxWaitingBytes != 0 && f.WaitingBytes+len(plan.Key)+len(plan.Value) > c.MaxWaitingBytes
+	})
 }
 
 // What is lost, and who belongs to the store.
@@ -125,6 +147,14 @@ var (
 	overloaded = excuses(excuse{
 		name: "overloaded", grounds: []ground{lowLimit},
 		says: "A request is refused because too many wait.",
+	})
+	operatorsCrowd = excuses(excuse{
+		name: "operators-crowd", grounds: []ground{fewOperators},
+		says: "An administrative request is refused because too many wait.",
+	})
+	cannotWait = excuses(excuse{
+		name: "unconfirmed-at-once", grounds: []ground{fullQueue}, fades: milli,
+		says: "A write is answered as unconfirmed at once, because too many requests wait.",
 	})
 	noRoom = excuses(excuse{
 		name: "no-room", faults: slices.Concat(ofRoom, kinds{netsim.SlowSync, netsim.Pause, netsim.Slow}), grounds: []ground{slowDisk},

@@ -30,7 +30,8 @@ type harm struct {
 	changed  netsim.Time          // a node last got a configuration, or a part of a full copy
 	formed   netsim.Time          // a founder last came to know the store
 	tooOld   netsim.Time          // a node last ignored a forward because it tells too few apart
-	explored bool // the run is a path of an exploration, whose faults are choices and stand in no schedule
+	crowded  netsim.Time          // a node last had no room for a write that was to wait for replicas
+	explored bool                 // the run is a path of an exploration, whose faults are choices and stand in no schedule
 	expelled bool                 // a deleted member has ended without a handover, for a cause
 
 	// A crash took back what a disk had called durable. Its node may then give one dot to two writes, lack what it had

@@ -123,11 +123,14 @@ var _ = excusesRules.define(rule{
 })
 
 // excuseFor is what an answer needs, nil if it needs nothing. Zero stands for no answer.
-func excuseFor(status wire.Status) *excuse {
+func excuseFor(op core.Op, status wire.Status) *excuse {
 	switch status {
 	case wire.StatusUnknown:
 		return inDoubt
 	case wire.StatusOverloaded:
+		if op.Administers() {
+			return operatorsCrowd
+		}
 		return overloaded
 	case wire.StatusFull:
 		return noRoom
@@ -145,7 +148,7 @@ var _ = excusesRules.define(rule{
 		"is judged where the client hears it, whichever node has said it first.",
 	check: func(r *run, o *observation) error {
 		plan, f, s := &r.plan[o.number], &r.fates[o.number], o.server
-		e := excuseFor(o.status())
+		e := excuseFor(plan.Op, o.status())
 		switch {
 		case e == nil, plan.Op.Administers() != (o.moment == atReply), r.isAudit(o.number):
 			return nil // an operator's request is judged when it is answered: a change may take longer than the operator waits
@@ -153,7 +156,7 @@ var _ = excusesRules.define(rule{
 			return nil
 		case s.adopted == nil && !r.isMember(s.index), r.deletionAsked(s.index) != 0 && e != noRoom:
 			return nil // it is no member, or is being deleted
-		case r.excused(e, f.invoked):
+		case r.excused(e, f.invoked), o.status() == wire.StatusUnconfirmed && r.excused(cannotWait, f.invoked):
 			return nil
 		case o.response == nil:
 			return unexcused(e, "%s has no answer to %s for %s", r.names[s.index], plan.name(), seconds(f.returned-f.invoked))

@@ -174,7 +174,7 @@ func (r *run) mayRefuse(number int32, status wire.Status) bool {
 	c := r.shadow.newest
 	switch status {
 	case wire.StatusOverloaded: // calls that a fault has made wait may fill the queue for as long as they wait
-		return r.disturbed(f.invoked - netsim.Time(r.servers[f.server].settings.DependencyWait))
+		return r.disturbed(f.invoked-netsim.Time(r.servers[f.server].settings.DependencyWait)) || r.excused(overloaded, f.invoked)
 	case wire.StatusForming, wire.StatusRefused: // it is being deleted
 		member := c.MemberOf(f.life)
 		return member < 0 || c.Members[member].Leaving
