@@ -42,6 +42,7 @@ var (
 	fullQueue = ground{"a node that had no room for one more waiting write", func(r *run, since netsim.Time) bool {
 		return r.harm.crowded >= max(1, since)
 	}}
+	shortLease  = ground{"a lease of the addition limits that slight slowness outlasts", (*run).outlastsLease}
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
 	}}
@@ -49,6 +50,15 @@ var (
 	liar       = ground{"a disk that has lied", func(r *run, _ netsim.Time) bool { return r.harm.betrayed }}
 	crippling  = ground{"what is lost beyond repair", func(r *run, _ netsim.Time) bool { return r.crippled() || r.unformable() }}
 )
+
+// outlastsLease tells whether a fault has slowed the store so much since a time that a vote may outlast the
+// shortest lease. A vote takes two messages and two syncs, and a lease is renewed when half of it is left.
+func (r *run) outlastsLease(since netsim.Time) bool {
+	return r.scenario.Varies && slices.ContainsFunc(r.faults(), func(f netsim.FaultReport) bool {
+		return slices.Contains(slowing, f.Effect.Kind) && f.Touched > 0 && (f.Ended == 0 || f.Ended >= since) &&
+			slices.ContainsFunc(r.servers, func(s *server) bool { return s != nil && 4*f.Effect.Amount > netsim.Time(s.settings.RetryInterval) })
+	})
+}
 
 // noteGrounds notes when the grounds last held that show in a step.
 func (r *run) noteGrounds(s *server) {
@@ -155,6 +165,10 @@ var (
 	cannotWait = excuses(excuse{
 		name: "unconfirmed-at-once", grounds: []ground{fullQueue}, fades: milli,
 		says: "A write is answered as unconfirmed at once, because too many requests wait.",
+	})
+	leaseRunsOut = excuses(excuse{
+		name: "lease-runs-out", grounds: []ground{shortLease},
+		says: "A conditional write finds no majority, because each lease is over before its votes arrive.",
 	})
 	noRoom = excuses(excuse{
 		name: "no-room", faults: slices.Concat(ofRoom, kinds{netsim.SlowSync, netsim.Pause, netsim.Slow}), grounds: []ground{slowDisk},

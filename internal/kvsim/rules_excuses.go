@@ -158,6 +158,8 @@ var _ = excusesRules.define(rule{
 			return nil // it is no member, or is being deleted
 		case r.excused(e, f.invoked), o.status() == wire.StatusUnconfirmed && r.excused(cannotWait, f.invoked):
 			return nil
+		case o.status() == wire.StatusNoMajority && plan.If != always && r.excused(leaseRunsOut, f.invoked):
+			return nil
 		case o.response == nil:
 			return unexcused(e, "%s has no answer to %s for %s", r.names[s.index], plan.name(), seconds(f.returned-f.invoked))
 		}
