@@ -114,6 +114,10 @@ var (
 		name: "beyond-repair", faults: destroying, forGood: true,
 		says: "Too many voters, or all owners of a shard, are gone. The store need not come to rest, nor answer what needs them.",
 	})
+	cannotKnowKeys = excuses(excuse{
+		name: "keys-stay-in-doubt", faults: slices.Concat(ofRoom, kinds{netsim.SlowSync}), forGood: true,
+		says: "A store beyond repair refuses listings: an owner had no room once, and a lost owner cannot say what it missed.",
+	})
 	restoreIsLost = excuses(excuse{
 		name: "restore-is-lost", faults: destroying, forGood: true,
 		says: "Keys of a backup are not demanded. The fault must have hit the node that imports them.",

@@ -175,7 +175,8 @@ func (r *run) needsWhatIsLost(number int32, status wire.Status) bool {
 	case plan.Op == wire.OpKeyCount:
 		return r.unfinished() || r.abandoned(plan.Shard)
 	case plan.Op == wire.OpList:
-		return r.unfinished() || slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.abandoned(s.ID) })
+		return r.unfinished() || slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.abandoned(s.ID) }) ||
+			status == wire.StatusRefused && r.undecidable() && r.excused(cannotKnowKeys, 0)
 	case !plan.Op.OnKey():
 		return false
 	}
