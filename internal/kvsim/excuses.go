@@ -43,6 +43,7 @@ var (
 		return r.harm.crowded >= max(1, since)
 	}}
 	shortLease  = ground{"a lease of the addition limits that slight slowness outlasts", (*run).outlastsLease}
+	withdrawal  = ground{"an invitation that an operator has deleted", func(r *run, _ netsim.Time) bool { return ofRun[deleted](r).invited != 0 }}
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
 	}}
@@ -109,6 +110,10 @@ var (
 	lifeIsOver = excuses(excuse{
 		name: "life-is-replaced", faults: destroying, forGood: true,
 		says: "A new life takes the place of a member, or a deleted node comes back without an invitation. The fault must have hit that node.",
+	})
+	wasInvited = excuses(excuse{
+		name: "invitation-was-taken", grounds: []ground{withdrawal},
+		says: "A deleted node joins though its invitation is deleted again: it had started over, and joins like any empty node.",
 	})
 	beyondRepair = excuses(excuse{
 		name: "beyond-repair", faults: destroying, forGood: true,

@@ -96,25 +96,43 @@ func (r *run) deletionAsked(server int) (first netsim.Time) {
 	return first
 }
 
-// deleted are the servers that were ever deleted from the view.
-type deleted struct{ servers netsim.NodeSet }
+// deleted is what a run knows of deletions from the view.
+type deleted struct {
+	servers netsim.NodeSet // that were ever deleted
+	invited netsim.NodeSet // whose invitation was deleted, and no life of theirs since
+}
+
+// note notes the members that an entry or a change deletes.
+func (d *deleted) note(r *run, before, after *view.Configuration) {
+	for m := range each(before.Members) {
+		switch server := netsim.Nodes(r.serverAt(m.Address)); {
+		case after.MemberAt(m.Address) >= 0:
+		case m.Life == 0:
+			d.invited |= server
+		default:
+			d.servers, d.invited = d.servers|server, d.invited&^server
+		}
+	}
+}
 
 var _ = excusesRules.define(rule{
 	name: "join.has_a_cause", spec: 19, scenario: "membership", at: atEntry,
 	says: "A deleted node comes back only by an invitation, unless it has lost the disk that knew of its deletion.",
-	notes: notes{atChange: func(r *run, o *observation) {
-		for m := range each(o.before.Members) {
-			if m.Life != 0 && r.shadow.newest.MemberAt(m.Address) < 0 {
-				ofRun[deleted](r).servers |= netsim.Nodes(r.serverAt(m.Address))
-			}
-		}
+	notes: notes{atChange: func(r *run, o *observation) { // the log may lack the entries by now
+		ofRun[deleted](r).note(r, o.before, r.shadow.newest)
 	}},
 	check: func(r *run, o *observation) error {
+		if o.server != nil {
+			ofRun[deleted](r).note(r, o.before, o.after)
+		}
 		enter, ok := o.entry.(view.Enter)
 		if !ok || o.server == nil || o.before.MemberAt(enter.Address) >= 0 || o.after.MemberAt(enter.Address) < 0 {
 			return nil
 		}
 		server := r.serverAt(enter.Address)
+		if ofRun[deleted](r).invited.Has(server) && r.excused(wasInvited, 0) {
+			return nil
+		}
 		if ofRun[deleted](r).servers.Has(server) && !r.excusedAt(lifeIsOver, 0, netsim.Nodes(server)) {
 			return unexcused(lifeIsOver, "%s was deleted from the view, and joins again without an invitation", enter.Address)
 		}

@@ -37,7 +37,7 @@ var _ = breaks("join.has_a_cause", func(r *run, o *observation) func() { // a no
 	if !ok || o.server == nil {
 		return nil
 	}
-	return ifJudged("join.has_a_cause", r, o, replace(ofRun[deleted](r), deleted{netsim.Nodes(r.serverAt(enter.Address))}))
+	return ifJudged("join.has_a_cause", r, o, replace(ofRun[deleted](r), deleted{servers: netsim.Nodes(r.serverAt(enter.Address))}))
 })
 
 // TestWhatAnExcuseRestsOn: only a fault of its kinds that has touched something counts, at the right node and not long ago.
