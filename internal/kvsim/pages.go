@@ -26,6 +26,8 @@ const (
 	closePatience = 2 * netsim.Second
 	// mostTurns is far more than a page takes that gets all its parts at once.
 	mostTurns = 1000
+	// mostRounds is how often a page asks for what has changed at most, with the addition limits.
+	mostRounds = 2
 	// tornPage is the reason of an answer that does without.
 	tornPage = "torn"
 )
@@ -66,6 +68,9 @@ func (s *server) restart(l *listing) {
 	if q.Since != nil && c != nil && l.request.Member != "" {
 		q.Since, _ = page.Resume(c, l.request.Member)
 		q.Since.Expired = hlc.Time(binary.BigEndian.Uint64(l.request.Value))
+	}
+	if r := s.run; r.scenario.Varies {
+		q.Rounds = 1 + int(r.seed.Draw("rounds of a page", uint64(s.index))%mostRounds)
 	}
 	l.page = page.New(c, q, l.request.Tokens)
 	l.asked, l.closes, l.resumes = make([]core.RequestID, len(l.page.Sources)), 0, 0

@@ -232,7 +232,7 @@ var _ = listingsRules.define(rule{
 				return fmt.Errorf("%s is told of %s, %s, and has known that", r.names[o.server.index], e.Key, e.Dot)
 			}
 		}
-		most := o.server.settings.Limits.Changes
+		most := r.answerer(o.server).settings.Limits.Changes
 		switch {
 		case since == nil && keys > r.plan[o.number].Count:
 			return fmt.Errorf("a part has %s, and the page is to have %d at most", words.Counted(keys, "key"), r.plan[o.number].Count)
@@ -245,6 +245,14 @@ var _ = listingsRules.define(rule{
 		return nil
 	},
 })
+
+// answerer is the server that has made the part that a server has just got. All processes of a server have the same settings.
+func (r *run) answerer(s *server) *server {
+	if _, passed := received[*wire.Reply](r); passed {
+		return r.servers[r.shadow.serverOf(r.received.From)]
+	}
+	return s
+}
 
 // answererStops tells whether the part that a server has just got was made by a process that is to end.
 func (r *run) answererStops(s *server) bool {
