@@ -85,8 +85,8 @@ hunt: ## look for bugs with fresh seeds for MINUTES=10, and keep their capsules 
 planted: ## plant every bug and replay what shows it
 	go test -count=1 -timeout 30m ./cmd/simulate/planted -all
 
-scorecard: ## plant bugs and look for them, about ten minutes (BUGS=… for some; WRITE=1 stores the capsules; ROWS=1 names the scenarios that alone find one; BASE=commit compares the time)
-	go run ./cmd/simulate/planted/scorecard $(if $(WRITE),-write) $(if $(ROWS),-rows) $(if $(BASE),-base $(BASE)) $(BUGS)
+scorecard: ## plant bugs and look for them, about ten minutes (BUGS=… for some; WRITE=1 stores the capsules; ROWS=1 names the scenarios that alone find one; BASE=commit compares the time; BLIND=3000 looks in so many seeds of the swarm)
+	go run ./cmd/simulate/planted/scorecard $(if $(WRITE),-write) $(if $(ROWS),-rows) $(if $(BLIND),-blind $(BLIND)) $(if $(BASE),-base $(BASE)) $(BUGS)
 
 mutants: ## change the core by rule for MINUTES=10, and list the changes that nobody notices; goes on where it stopped
 	go run ./cmd/simulate/planted/mutants -for $(MINUTES)m $(if $(SINCE),-since $(SINCE))

@@ -141,8 +141,7 @@ func timedAs(o *Operation, f *fate) string {
 	}
 }
 
-// figuresOf turns a tally into figures by name: times in milliseconds. A row without a number of
-// samples is per operation.
+// figuresOf turns a tally into figures by name: times in milliseconds.
 func figuresOf(t lab.Tally) map[string]float64 {
 	figures := make(map[string]float64)
 	for name := range t {
@@ -156,11 +155,12 @@ func figuresOf(t lab.Tally) map[string]float64 {
 	return figures
 }
 
+// samplesOf is what the sum of a figure is divided by. The row of the steps counts the operations for all.
 func samplesOf(t lab.Tally, figure string) uint64 {
-	if row := t[effortPrefix+figure]; len(row) > 1 {
-		return row[1]
+	if strings.Contains(figure, " per operation") {
+		figure = steps
 	}
-	return t.At(effortPrefix+steps, 1)
+	return t.At(effortPrefix+figure, 1)
 }
 
 //go:embed effort.txt

@@ -49,6 +49,7 @@ func main() {
 	folder := flag.String("bugs", "cmd/simulate/planted/testdata", "the folder of the bugs")
 	base := flag.String("base", "", "only measure how long it takes to find the bugs, beside this `commit`")
 	rows := flag.Bool("rows", false, "only say which scenarios of \"make seeds\" find a bug that no other one finds (about an hour)")
+	blind := flag.Uint64("blind", 0, "only look for the bugs in so many `seeds` of the swarm")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -56,7 +57,7 @@ func main() {
 	if *base != "" {
 		err = beside(ctx, os.Stdout, *base, flag.Args())
 	} else {
-		ok, err = run(ctx, os.Stdout, *folder, flag.Args(), *write, *rows)
+		ok, err = run(ctx, os.Stdout, *folder, flag.Args(), mode{write: *write, rows: *rows, blind: *blind})
 	}
 	switch {
 	case err != nil:
@@ -67,8 +68,17 @@ func main() {
 	}
 }
 
+// mode is what the flags ask for.
+type mode struct {
+	write, rows bool
+	blind       uint64
+}
+
+// progress tells of a bug at once: a whole scorecard takes long.
+func progress(line string) { fmt.Fprint(os.Stderr, line) }
+
 // run measures the named bugs, or all.
-func run(ctx context.Context, out io.Writer, folder string, names []string, write, rows bool) (bool, error) {
+func run(ctx context.Context, out io.Writer, folder string, names []string, m mode) (bool, error) {
 	bugs, _, err := planted.List(folder)
 	if err != nil {
 		return false, err
@@ -88,16 +98,19 @@ func run(ctx context.Context, out io.Writer, folder string, names []string, writ
 	if err != nil {
 		return false, err
 	}
-	if rows {
+	if m.blind > 0 {
+		return true, searchBlind(ctx, out, builder, bugs, m.blind, dir)
+	}
+	if m.rows {
 		return true, weighRows(ctx, out, builder, bugs)
 	}
 	var scores []score
 	for _, bug := range bugs {
-		s, err := measure(ctx, builder, bug, write)
+		s, err := measure(ctx, builder, bug, m.write)
 		if err != nil {
 			return false, fmt.Errorf("%s: %w", bug.Name, err)
 		}
-		fmt.Fprintf(os.Stderr, "%-30s %s\n", bug.Name, s.by)
+		progress(fmt.Sprintf("%-30s %s\n", bug.Name, s.by))
 		scores = append(scores, s)
 	}
 	ok := report(out, scores)
@@ -118,13 +131,15 @@ func measure(ctx context.Context, builder *planted.Builder, bug planted.Bug, wri
 		return s, err
 	}
 	begin := time.Now()
-	capsule, err := s.search(ctx, builder, dir)
+	capsule, err := s.search(ctx, builder, dir, mostSeeds)
 	if err != nil {
 		return s, err
 	}
 	s.seconds = time.Since(begin).Seconds()
 	if !s.found {
 		s.by = "not found"
+	}
+	if capsule == "" {
 		return s, nil
 	}
 	var shrunk struct {
@@ -146,30 +161,46 @@ func measure(ctx context.Context, builder *planted.Builder, bug planted.Bug, wri
 	return s, os.WriteFile(bug.Capsule(), text, 0o644)
 }
 
-// search finds the first seed that fails with the bug and holds without it, and returns its capsule.
-func (s *score) search(ctx context.Context, builder *planted.Builder, dir string) (capsule string, err error) {
-	for first := uint64(1); first <= mostSeeds; {
+// firstStage is after how many seeds a search first looks at the effort; each further stage has four times as many.
+const firstStage = 100
+
+// search finds the first seed that fails with the bug and holds without it, and returns its capsule. A bug that only
+// costs effort is found at the end of a stage, and has no capsule.
+func (s *score) search(ctx context.Context, builder *planted.Builder, dir string, most uint64) (capsule string, err error) {
+	for first, last := uint64(1), min(firstStage, most); first <= most; {
 		var sweep struct {
-			Failures []struct {
+			Verdict    string
+			Complaints []string
+			Failures   []struct {
 				Seed          uint64
 				Name, Capsule string
 			}
 		}
 		err := simulate(ctx, builder, &s.bug, &sweep, "sweep", "--scenario", s.bug.Scenario, "--first-failure", "--capsules", dir,
-			"--seeds", fmt.Sprintf("%d..%d", first, mostSeeds))
-		if err != nil || len(sweep.Failures) == 0 {
+			"--seeds", fmt.Sprintf("%d..%d", first, last))
+		switch {
+		case err != nil:
 			return "", err
+		case len(sweep.Failures) == 0 && sweep.Verdict == "violated":
+			s.found, s.seeds, s.by = true, last, sweep.Complaints[0]
+			return "", nil
+		case len(sweep.Failures) == 0:
+			first = last + 1
+		default:
+			failure := sweep.Failures[0]
+			var without []struct{ Verdict string }
+			if err := simulate(ctx, builder, nil, &without, "replay", "--verdict-only", failure.Capsule); err != nil {
+				return "", err
+			}
+			if without[0].Verdict == "holds" {
+				s.found, s.seeds, s.by = true, failure.Seed, failure.Name
+				return failure.Capsule, nil
+			}
+			first = failure.Seed + 1
 		}
-		failure := sweep.Failures[0]
-		var without []struct{ Verdict string }
-		if err := simulate(ctx, builder, nil, &without, "replay", "--verdict-only", failure.Capsule); err != nil {
-			return "", err
+		if first > last {
+			last = min(4*last, most)
 		}
-		if without[0].Verdict == "holds" {
-			s.found, s.seeds, s.by = true, failure.Seed, failure.Name
-			return failure.Capsule, nil
-		}
-		first = failure.Seed + 1
 	}
 	return "", nil
 }

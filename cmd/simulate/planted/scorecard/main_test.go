@@ -67,14 +67,14 @@ func TestMeasure(t *testing.T) {
 	}
 	t.Chdir("../../../..")
 	var out bytes.Buffer
-	ok, err := run(context.Background(), &out, filepath.Join("cmd", "simulate", "planted", "testdata"), []string{"skip-read-check"}, false, false)
+	ok, err := run(context.Background(), &out, filepath.Join("cmd", "simulate", "planted", "testdata"), []string{"skip-read-check"}, mode{})
 	if err != nil || !ok {
 		t.Fatalf("%t, %v\n%s", ok, err, out.String())
 	}
 	if !regexp.MustCompile(`(?m)^ +\d+ +\d+\.\d +\d+ +\d+ +\d+\.\d s +skip-read-check: \w`).Match(out.Bytes()) {
 		t.Errorf("no line of a bug:\n%s", out.String())
 	}
-	if _, err := run(context.Background(), &out, "cmd/simulate/planted/testdata", []string{"none"}, false, false); err == nil {
+	if _, err := run(context.Background(), &out, "cmd/simulate/planted/testdata", []string{"none"}, mode{}); err == nil {
 		t.Error("a bug that does not exist is measured")
 	}
 }

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"text/tabwriter"
+
+	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+	"github.com/sequitur-kv/sequitur/internal/kvsim"
+)
+
+// searchBlind looks for each bug in the swarm, as one does who knows nothing of it: whatever its
+// file names as the scenario, script or test.
+func searchBlind(ctx context.Context, out io.Writer, builder *planted.Builder, bugs []planted.Bug, most uint64, dir string) error {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(w, "seeds\t  bug, and what found it in the swarm")
+	var seeds []float64
+	for _, bug := range bugs {
+		s := score{bug: bug}
+		s.bug.Scenario = kvsim.SwarmName
+		if _, err := s.search(ctx, builder, dir, most); err != nil {
+			return fmt.Errorf("%s: %w", bug.Name, err)
+		}
+		line := fmt.Sprintf(">%d\t  %s: not found\n", most, bug.Name)
+		if s.found {
+			seeds, line = append(seeds, float64(s.seeds)), fmt.Sprintf("%d\t  %s: %s\n", s.seeds, bug.Name, s.by)
+		}
+		fmt.Fprint(w, line)
+		progress(line)
+	}
+	fmt.Fprintf(w, "%.0f\t  median of those found: %d of %d\n", median(seeds), len(seeds), len(bugs))
+	return w.Flush()
+}
