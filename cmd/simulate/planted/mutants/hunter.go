@@ -66,7 +66,7 @@ func (h *hunter) runs(ctx context.Context, m mutant) (fate, error) {
 		return fate{by: byRuns, how: "the process goes on"}, nil
 	}
 	var found struct {
-		Met            bool
+		Met, Changes   bool
 		Rule, Scenario string
 		Seed           uint64
 		Seconds        float64
@@ -82,6 +82,8 @@ func (h *hunter) runs(ctx context.Context, m mutant) (fate, error) {
 		return fate{by: byRuns, how: fmt.Sprintf("%s, %s seed %d", found.Rule, found.Scenario, found.Seed), seconds: found.Seconds}, nil
 	case !found.Met:
 		return fate{how: "no run comes here"}, nil
+	case !found.Changes:
+		return fate{how: "no run changes", seconds: found.Seconds}, nil
 	}
 	return fate{how: "all rules hold", seconds: found.Seconds}, nil
 }

@@ -7,12 +7,15 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"runtime/debug"
 	"runtime/metrics"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -24,7 +27,9 @@ import (
 )
 
 const (
-	watched     = 12      // seeds of each scenario that are run to see which mutants they meet
+	watched     = 8       // seeds of each row that are run to see which mutants they meet
+	mixes       = 150     // of the swarm, each with its own seed
+	reviewed    = 40      // seeds of a sweep whose effort is judged
 	mostSeconds = 10      // of processor time for a run: the longest one without any mutant takes one
 	mostMemory  = 3 << 30 // bytes
 )
@@ -33,6 +38,7 @@ const (
 type Found struct {
 	Mutant   int
 	Met      bool   // some run comes to its code
+	Changes  bool   // some run is another one with it
 	Rule     string // that it violates; "" if none was found
 	Scenario string
 	Seed     uint64
@@ -59,6 +65,7 @@ func run(args []string) error {
 	if err != nil {
 		return err
 	}
+	debug.SetGCPercent(400)
 	s, err := newSearcher(mutants, args[2])
 	if err != nil {
 		return err
@@ -74,99 +81,140 @@ func run(args []string) error {
 	return nil
 }
 
-// searcher has a runner for each scenario.
+// searcher has the scenarios: all rows, and mixes of the swarm.
 type searcher struct {
-	names   []string
-	runners []*kvsim.Runner
-	meets   [][][]bool // by scenario, seed and mutant
+	scenarios []scenario
 
 	mu    sync.Mutex
 	now   Found
 	begun time.Duration // when the run that goes on began, in processor time; zero: none does
 }
 
+type scenario struct {
+	system lab.System
+	runner lab.Runner
+	first  uint64 // seed
+	bounds bool   // its effort is judged
+	Plain  []plain
+}
+
+// plain is a run without any mutant.
+type plain struct {
+	Meets          []byte // a bit for each mutant
+	Digest, Events uint64
+}
+
+func (p *plain) meets(mutant int) bool { return p.Meets[mutant/8]&(1<<(mutant%8)) != 0 }
+
 func newSearcher(mutants int, file string) (*searcher, error) {
-	s := &searcher{names: kvsim.ScenarioNames()}
-	for _, name := range s.names {
-		scenario, err := kvsim.ScenarioNamed(name)
-		if err != nil {
-			return nil, err
-		}
-		s.runners = append(s.runners, kvsim.NewRunner(scenario))
+	s := &searcher{}
+	for i, system := range kvsim.Systems() {
+		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), 1, kvsim.Rows()[i].Seeds > 0, make([]plain, watched)})
+	}
+	for seed := uint64(1); seed <= mixes; seed++ {
+		system := lab.Drawn(kvsim.Swarm(), seed)
+		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), seed, false, make([]plain, 1)})
 	}
 	text, err := os.ReadFile(file)
 	if err == nil {
-		return s, json.Unmarshal(text, &s.meets)
+		return s, json.Unmarshal(text, &s.scenarios)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	for i, runner := range s.runners {
-		s.meets = append(s.meets, nil)
-		for seed := range uint64(watched) {
+	for _, sc := range s.scenarios {
+		for i := range sc.Plain {
 			on.Watch(mutants)
-			if result := runner.Run(seed + 1); result.Verdict == lab.Violated {
-				return nil, fmt.Errorf("%s, seed %d: %s without any mutant", s.names[i], seed+1, result.Failure.Headline())
+			result := sc.runner.Run(sc.first + uint64(i))
+			sc.Plain[i] = plain{make([]byte, mutants/8+1), result.Digest, result.Events}
+			for mutant, met := range on.Reached() {
+				if met {
+					sc.Plain[i].Meets[mutant/8] |= 1 << (mutant % 8)
+				}
 			}
-			s.meets[i] = append(s.meets[i], on.Reached())
 		}
 	}
-	if text, err = json.Marshal(s.meets); err != nil {
+	if text, err = json.Marshal(s.scenarios); err != nil {
 		return nil, err
 	}
 	return s, os.WriteFile(file, text, 0o600)
 }
 
-// search runs seeds of the scenarios that meet a mutant, each of them for as long as the others.
+// lead is what a search knows of a scenario whose runs meet the mutant.
+type lead struct {
+	*scenario
+	runs    int
+	cost    float64 // the time that it has had; less where the mutant changes runs, more where it does not
+	changed bool
+	growth  float64 // of the events of a run, at most
+}
+
+// search runs seeds of the scenarios that meet a mutant, and most of those in which it changes anything.
 func (s *searcher) search(mutant int, seconds float64) Found {
 	found := Found{Mutant: mutant}
-	spent, seeds := make([]float64, len(s.runners)), make([]uint64, len(s.runners))
-	for i := range s.runners {
-		if !s.meetsIn(i, mutant) {
-			spent[i] = seconds
+	var leads []*lead
+	for i := range s.scenarios {
+		if sc := &s.scenarios[i]; slices.ContainsFunc(sc.Plain, func(p plain) bool { return p.meets(mutant) }) {
+			// Rows and mixes take turns from the beginning.
+			leads = append(leads, &lead{scenario: sc, cost: float64((i*7+mutant)%len(s.scenarios)) / 1e4})
 		}
 	}
-	on.Set(mutant)
-	for found.Seconds < seconds {
-		next := 0
-		for i := range spent {
-			if spent[i] < spent[next] {
-				next = i
-			}
-		}
-		if spent[next] >= seconds {
-			break // no other run meets it
-		}
-		found.Met = true
-		seed := seeds[next]
-		seeds[next]++
-		if seed < watched && !s.meets[next][seed][mutant] {
+	if found.Met = len(leads) > 0; !found.Met {
+		return found
+	}
+	for found.Seconds < seconds && found.Rule == "" {
+		l := slices.MinFunc(leads, func(a, b *lead) int { return cmp.Compare(a.cost, b.cost) })
+		at := l.runs
+		if l.runs++; at < len(l.Plain) && !l.Plain[at].meets(mutant) {
 			continue
 		}
-		result, took := s.try(found, next, seed+1)
-		spent[next] += took
-		found.Seconds += took
-		found.Seeds++
-		if result.Verdict == lab.Violated {
-			found.Rule, found.Scenario, found.Seed = result.Failure.Name, s.names[next], seed+1
-			break
+		before := found.Seconds
+		result := s.try(&found, l.scenario, l.first+uint64(at))
+		if at < len(l.Plain) && result.Digest != l.Plain[at].Digest {
+			l.changed, found.Changes, l.growth = true, true, max(l.growth, float64(result.Events)/float64(l.Plain[at].Events))
 		}
+		if l.changed {
+			l.cost += (found.Seconds - before) / 8
+		} else {
+			l.cost += found.Seconds - before
+		}
+	}
+	if leads = slices.DeleteFunc(leads, func(l *lead) bool { return !l.bounds || l.growth < 1.05 }); found.Rule == "" && len(leads) > 0 {
+		s.review(&found, slices.MaxFunc(leads, func(a, b *lead) int { return cmp.Compare(a.growth, b.growth) }).scenario)
 	}
 	return found
 }
 
-// try runs one seed.
-func (s *searcher) try(found Found, scenario int, seed uint64) (lab.Result, float64) {
+// review runs a short sweep, and judges its effort.
+func (s *searcher) review(found *Found, sc *scenario) {
+	var tally lab.Tally
+	for seed := uint64(1); seed <= reviewed && found.Rule == ""; seed++ {
+		tally.Add(s.try(found, sc, seed).Tally)
+	}
+	for _, chapter := range lab.ReviewOf(sc.system, reviewed, tally) {
+		if found.Rule == "" && len(chapter.Broken) > 0 {
+			found.Rule, found.Scenario, found.Seed = chapter.Broken[0], sc.system.Name(), reviewed
+		}
+	}
+}
+
+// try runs one seed with the mutant. A failure counts if the seed holds without.
+func (s *searcher) try(found *Found, sc *scenario, seed uint64) lab.Result {
 	begin := processorTime()
 	s.mu.Lock()
-	s.now, s.begun = found, begin
-	s.now.Scenario, s.now.Seed = s.names[scenario], seed
+	s.now, s.begun = *found, begin
+	s.now.Scenario, s.now.Seed = sc.system.Name(), seed
 	s.mu.Unlock()
-	result := s.runners[scenario].Run(seed)
+	on.Set(found.Mutant)
+	result := sc.runner.Run(seed)
 	s.mu.Lock()
 	s.begun = 0
 	s.mu.Unlock()
-	return result, (processorTime() - begin).Seconds()
+	found.Seeds, found.Seconds = found.Seeds+1, found.Seconds+(processorTime()-begin).Seconds()
+	if on.Set(0); result.Verdict == lab.Violated && sc.runner.Run(seed).Verdict == lab.Holds {
+		found.Rule, found.Scenario, found.Seed = result.Failure.Name, sc.system.Name(), seed
+	}
+	return result
 }
 
 // guard ends this process when a run never ends, or takes all memory. Whoever asked starts another one.
@@ -191,15 +239,6 @@ func (*searcher) tell(found Found) {
 		fmt.Fprintln(os.Stderr, "search:", err)
 		os.Exit(2)
 	}
-}
-
-func (s *searcher) meetsIn(scenario, mutant int) bool {
-	for _, met := range s.meets[scenario] {
-		if met[mutant] {
-			return true
-		}
-	}
-	return false
 }
 
 // processorTime is what this process has used.
