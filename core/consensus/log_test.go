@@ -156,6 +156,29 @@ func TestFirstFounderLeadsAtOnce(t *testing.T) {
 	}
 }
 
+// TestFirstFounderWaitsForVotes: votes that take longer than a heartbeat interval elect it all the same.
+func TestFirstFounderWaitsForVotes(t *testing.T) {
+	w := newCluster(t, 3, 100)
+	first := w.slots[0]
+	for range 20 {
+		late := w.flying
+		w.flying = nil
+		w.now += heartbeat * 3 / 4
+		for _, s := range w.slots {
+			w.act(s, func() {})
+		}
+		for _, p := range late {
+			w.deliver(p)
+		}
+		for _, s := range w.slots {
+			w.sync(s, len(s.unsynced))
+		}
+	}
+	if status := first.log.Status(); !first.log.Leading() || status.Term != 2 {
+		t.Errorf("it is in term %d, leading: %v", status.Term, first.log.Leading())
+	}
+}
+
 // TestFirstFounderIsDown: the others do not wait for it for ever.
 func TestFirstFounderIsDown(t *testing.T) {
 	w := newCluster(t, 3, 100)

@@ -149,6 +149,9 @@ func (l *Log) observe() {
 	s := l.node.BasicStatus()
 	if s.RaftState != l.role || s.GetTerm() != l.status.Term {
 		l.role, l.granted = s.RaftState, nil
+		if l.role == raft.StateCandidate && l.first() { // the first founder stands again sooner than slow disks vote
+			l.electionDue = max(l.electionDue, l.now+l.config.ElectionTimeout)
+		}
 	}
 	l.status.Leader, l.status.Term, l.vote = ID(s.Lead), s.GetTerm(), ID(s.GetVote())
 	if leading := s.RaftState == raft.StateLeader; leading != l.leading {
