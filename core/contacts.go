@@ -21,7 +21,7 @@ type contacts struct {
 	reached   bool   // a member of the store has been heard of since this boot
 	wasAway   bool   // this node has restarted or was paused, and has not greeted the members since
 
-	nextGreeting time.Duration // of silent members, while this node stops
+	nextUsual time.Duration // heartbeat, while this node stops
 
 	hosts   []string // members of the store that this node is to join
 	callers []string // who called while this node belongs to no store, the latest one last
@@ -124,13 +124,13 @@ func (cs *contacts) noteCaller(address string) {
 	cs.callers = slices.Delete(cs.callers, 0, max(0, len(cs.callers)-cs.config.Limits.Callers))
 }
 
-// mayGreet tells whether this heartbeat comes with greetings. A node that stops beats faster, and
-// greets at the usual pace.
-func (cs *contacts) mayGreet() bool {
-	if cs.stopping && !cs.wasAway && cs.mono < cs.nextGreeting {
+// isUsualBeat tells whether this heartbeat is one at the usual pace. A node that stops beats faster,
+// for its handover alone: it greets, and asks for what it has missed, no more often than before.
+func (cs *contacts) isUsualBeat() bool {
+	if cs.stopping && !cs.wasAway && cs.mono < cs.nextUsual {
 		return false
 	}
-	cs.nextGreeting = cs.mono + cs.config.HeartbeatInterval*7/8
+	cs.nextUsual = cs.mono + cs.config.HeartbeatInterval*7/8
 	return true
 }
 

@@ -80,11 +80,14 @@ func (m *Machine) beat() {
 		return
 	}
 	m.collector.announce()
-	m.askSiblings()
+	usual := m.contacts.isUsualBeat()
+	if usual {
+		m.askSiblings()
+	}
 	if m.stopping {
 		m.handOver()
 	}
-	if m.contacts.mayGreet() {
+	if usual {
 		m.contacts.greetSilent()
 	}
 	m.copier.learn()                  // copies of what is new here
