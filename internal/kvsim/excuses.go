@@ -83,13 +83,19 @@ func (r *run) noteGrounds(s *server) {
 // lacksRoom tells whether a server has just answered a write as unconfirmed that its limits keep from waiting.
 func (r *run) lacksRoom(s *server) bool {
 	f, c := s.machine.Figures(), &s.settings
+	gone := len(r.output.Replies) - 1 // what the write has released in the same step, such as subscribers
+	for i := range r.output.Sends {
+		if _, ok := r.output.Sends[i].Message.Body.(*wire.Reply); ok {
+			gone++
+		}
+	}
 	return slices.ContainsFunc(r.output.Replies, func(reply core.Response) bool {
 		if reply.Status != wire.StatusUnconfirmed {
 			return false
 		}
 		plan := &r.plan[reply.ID-1]
-		return c.MaxWaiting != 0 && f.Waiting >= c.MaxWaiting ||
-			c.MaxWaitingBytes != 0 && f.WaitingBytes+len(plan.Key)+len(plan.Value) > c.MaxWaitingBytes
+		return c.MaxWaiting != 0 && f.Waiting+gone >= c.MaxWaiting ||
+			c.MaxWaitingBytes != 0 && (gone > 0 || f.WaitingBytes+len(plan.Key)+len(plan.Value) > c.MaxWaitingBytes)
 	})
 }
 

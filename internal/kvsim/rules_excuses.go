@@ -178,6 +178,8 @@ var _ = excusesRules.define(rule{
 			return nil
 		case o.status() == wire.StatusNoMajority && plan.If != always && r.excused(leaseRunsOut, f.invoked):
 			return nil
+		case o.response == nil && plan.Op.Writes() && r.excused(inDoubt, f.invoked):
+			return nil // its client has left before the node would say so
 		case o.response == nil:
 			return unexcused(e, "%s has no answer to %s for %s", r.names[s.index], plan.name(), seconds(f.returned-f.invoked))
 		}
