@@ -42,8 +42,13 @@ var (
 	fullQueue = ground{"a node that had no room for one more waiting write", func(r *run, since netsim.Time) bool {
 		return r.harm.crowded >= max(1, since)
 	}}
-	shortLease  = ground{"a lease of the addition limits that slight slowness outlasts", (*run).outlastsLease}
-	withdrawal  = ground{"an invitation that an operator has deleted", func(r *run, _ netsim.Time) bool { return ofRun[deleted](r).invited != 0 }}
+	shortLease = ground{"a lease of the addition limits that slight slowness outlasts", (*run).outlastsLease}
+	withdrawal = ground{"an invitation that an operator has deleted", func(r *run, _ netsim.Time) bool { return ofRun[deleted](r).invited != 0 }}
+	longLease  = ground{"a new leaseholder, and leases that last about as long as a write waits", func(r *run, since netsim.Time) bool {
+		return r.harm.sought >= max(1, since) && slices.ContainsFunc(r.servers, func(s *server) bool {
+			return s != nil && 2*r.scenario.Core.RetryInterval > s.settings.ForwardTimeout
+		})
+	}}
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
 	}}
@@ -74,6 +79,9 @@ func (r *run) noteGrounds(s *server) {
 	}
 	if slices.Contains(r.output.Probes, core.ProbeForwardTooOld) {
 		h.tooOld = now
+	}
+	if slices.Contains(r.output.Probes, core.ProbeMandateSought) {
+		h.sought = now
 	}
 	if slices.Contains(r.output.Probes, core.ProbeUnconfirmed) && r.lacksRoom(s) {
 		h.crowded = now
@@ -181,9 +189,9 @@ var (
 		name: "unconfirmed-at-once", grounds: []ground{fullQueue}, fades: milli,
 		says: "A write is answered as unconfirmed at once, because too many requests wait.",
 	})
-	leaseRunsOut = excuses(excuse{
-		name: "lease-runs-out", grounds: []ground{shortLease},
-		says: "A conditional write finds no majority, because each lease is over before its votes arrive.",
+	leaseMisfits = excuses(excuse{
+		name: "lease-does-not-fit", grounds: []ground{shortLease, longLease},
+		says: "A conditional write finds no majority, because each lease ends before its votes arrive, or the last one ends too late.",
 	})
 	noRoom = excuses(excuse{
 		name: "no-room", faults: slices.Concat(ofRoom, kinds{netsim.SlowSync, netsim.Pause, netsim.Slow}), grounds: []ground{slowDisk},

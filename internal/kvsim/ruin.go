@@ -31,6 +31,7 @@ type harm struct {
 	formed   netsim.Time          // a founder last came to know the store
 	tooOld   netsim.Time          // a node last ignored a forward because it tells too few apart
 	crowded  netsim.Time          // a node last had no room for a write that was to wait for replicas
+	sought   netsim.Time          // an owner last asked for the lease
 	explored bool                 // the run is a path of an exploration, whose faults are choices and stand in no schedule
 	expelled bool                 // a deleted member has ended without a handover, for a cause
 

@@ -176,7 +176,7 @@ var _ = excusesRules.define(rule{
 			return nil // it is no member, or is being deleted
 		case r.excused(e, f.invoked), o.status() == wire.StatusUnconfirmed && r.excused(cannotWait, f.invoked):
 			return nil
-		case o.status() == wire.StatusNoMajority && plan.If != always && r.excused(leaseRunsOut, f.invoked):
+		case o.status() == wire.StatusNoMajority && plan.If != always && r.excused(leaseMisfits, f.invoked):
 			return nil
 		case o.response == nil && plan.Op.Writes() && r.excused(inDoubt, f.invoked):
 			return nil // its client has left before the node would say so

@@ -184,7 +184,8 @@ func (r *run) mayRefuse(number int32, status wire.Status) bool {
 		return plan.Op == wire.OpList && r.changedSince(f.invoked)
 	case wire.StatusNoMajority:
 		owners := c.Shard(c.Layout.Owner(shard.SlotOf(plan.Key))).Members
-		return ofRun[service](r).rearranged >= f.invoked || len(owners) == 2 && slices.ContainsFunc(owners, func(i int) bool { return r.awaySince(c.Members[i].Address, f.invoked) })
+		return ofRun[service](r).rearranged >= f.invoked || len(owners) == 2 && slices.ContainsFunc(owners, func(i int) bool { return r.awaySince(c.Members[i].Address, f.invoked) }) ||
+			r.excused(leaseMisfits, f.invoked)
 	default:
 		return false
 	}
