@@ -209,6 +209,10 @@ var (
 		name: "clock-looks-wrong", faults: ofClocks,
 		says: "A node goes by the time of other members instead of its own.",
 	})
+	staleClock = excuses(excuse{
+		name: "clock-news-missed", faults: mishaps,
+		says: "A node takes its clock for wrong after all clocks are right again: it has missed the notices that say so.",
+	})
 	auditDeclined = excuses(excuse{
 		name: "healed-and-declined", grounds: []ground{impatience, slowDisk, crippling},
 		says: "A healed store does not confirm the last write of a client, or does not decide its condition in time.",

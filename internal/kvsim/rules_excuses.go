@@ -187,6 +187,9 @@ var _ = excusesRules.define(rule{
 	},
 })
 
+// noticeEvery is how many heartbeat intervals lie between two notices of a node's clock.
+const noticeEvery = 16
+
 // suspicions are the situations in which a node concludes that something is wrong.
 var suspicions = map[core.Probe]struct {
 	excuse *excuse
@@ -208,6 +211,10 @@ var _ = excusesRules.define(rule{
 			since := r.world.Now()
 			if probe == core.ProbeReshardGivenUp {
 				since -= netsim.Time(o.server.settings.ReshardPatience)
+			}
+			if probe == core.ProbeClockOff && !r.excused(clockLooksWrong, since) && r.excused(clockLooksWrong, 0) &&
+				r.excused(staleClock, since-noticeEvery*netsim.Time(r.scenario.Core.HeartbeatInterval)) {
+				continue
 			}
 			if suspicion, ok := suspicions[probe]; ok && !r.excused(suspicion.excuse, since) {
 				return unexcused(suspicion.excuse, "%s %s", r.names[o.server.index], suspicion.does)
