@@ -129,6 +129,10 @@ var (
 		name: "invitation-was-taken", grounds: []ground{withdrawal},
 		says: "A deleted node joins though its invitation is deleted again: it had started over, and joins like any empty node.",
 	})
+	neverDecided = excuses(excuse{
+		name: "decision-is-taken-back", faults: slices.Concat(ofProcesses, kinds{netsim.FailDisk}), forGood: true,
+		says: "The only voter loses a configuration that it had neither synced nor revealed. The fault must have hit that node.",
+	})
 	beyondRepair = excuses(excuse{
 		name: "beyond-repair", faults: destroying, forGood: true,
 		says: "Too many voters, or all owners of a shard, are gone. The store need not come to rest, nor answer what needs them.",

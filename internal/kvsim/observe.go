@@ -132,6 +132,7 @@ func (r *run) restored(s *server) {
 		return
 	}
 	c, have := s.machine.Configuration(), s.machine.Have()
+	r.takeBack(s)
 	// Nobody knows of the store: its founder had not written it down, or who had heard of it is wiped by now.
 	if g := &r.shadow; c == nil && (s.index == g.founder && !g.witnessed || r.forgotten() && !r.gone()) {
 		g.founded = false

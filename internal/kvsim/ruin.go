@@ -62,6 +62,24 @@ func (r *run) forgotten() bool {
 	}) && r.excused(beyondRepair, 0)
 }
 
+// takeBack forgets the configurations that only the process before this one knew. The only voter of
+// a log decides before its disk has the entry, and reveals nothing until then.
+func (r *run) takeBack(s *server) {
+	g, c, voters := &r.shadow, s.adopted, s.machine.LogStatus().Voters
+	if c == nil || g.newest == nil || c.Cluster != g.cluster || c.Index >= g.newest.Index || len(voters) != 1 || view.LifeID(voters[0]) != s.life ||
+		slices.ContainsFunc(r.servers, func(other *server) bool { return other != nil && other.adopted != nil && other.adopted.Index > c.Index }) ||
+		!r.excusedAt(neverDecided, 0, netsim.Nodes(s.id())) {
+		return
+	}
+	g.newest, g.replicas = c, g.replicas[:min(len(g.replicas), int(c.NextReplica))]
+	g.rulings = slices.DeleteFunc(g.rulings, func(made ruling) bool { return made.at.to > c.Index })
+	for a := range each(c.Assignments) {
+		if !a.Fixed {
+			g.replicas[a.Replica].fixed = false
+		}
+	}
+}
+
 // gone tells whether the store is forgotten that clients have used. What the nodes do next is another store, which
 // cannot make anything of their tokens: the run ends.
 func (r *run) gone() bool { return r.forgotten() && len(r.collected) > 0 }
