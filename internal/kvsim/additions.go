@@ -136,6 +136,9 @@ var additions = []Addition{
 	}},
 	{"memory", "nodes are short of memory, or have none left", false, 2, func(s *Scenario) { s.More = append(s.More, shortages) }},
 	{"stalls", "nodes are paused for longer than clients wait, or their disks hang", false, 1, func(s *Scenario) { s.More = append(s.More, stalls) }},
+	{"ambushes", "faults wait for the situations that the scenario promises, and hit the node that meets one", false, 4, func(s *Scenario) {
+		s.More = append(s.More, ambushes)
+	}},
 	{"few-faults", "half of the seeds have no fault, the others two at most: little is excused", false, 3, func(s *Scenario) { s.FewFaults = true }},
 }
 

@@ -97,6 +97,9 @@ func (r *run) tallyEffort(result *lab.Result) {
 			failed++
 		} else if what := timedAs(&r.plan[number], f); what != "" {
 			e.took(what, f.returned-f.invoked)
+			if !r.plan[number].Op.Administers() && !overlaps(f, result.Faults) {
+				t.Count(effortPrefix+"share of slow ones without a fault, "+what, uint64(min(1, (f.returned-f.invoked)/(promptHops*r.hop()))), 1)
+			}
 		}
 		if f.forwarded || f.proxied {
 			forwarded++

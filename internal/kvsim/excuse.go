@@ -20,6 +20,7 @@ type excuse struct {
 	says    string      // what passes
 	faults  kinds       // one of these has touched something
 	grounds []ground    // or one of these holds
+	slight  bool        // any slowness counts; else only from a fifteenth of SuspectAfter on
 	forGood bool        // the fault counts however long ago it was; else only until the store should have got over it
 	fades   netsim.Time // how long that is; zero: see aftermath
 }
@@ -53,13 +54,13 @@ const anywhere = ^netsim.NodeSet(0)
 // excused tells whether the run has a cause for an excuse, at some moment since a time.
 func (r *run) excused(e *excuse, since netsim.Time) bool { return r.excusedAt(e, since, anywhere) }
 
-// excusedAt is excused by a fault that has hit one of some nodes. A fault of links may concern any node.
+// excusedAt is excused by a fault that has hit one of some nodes.
 func (r *run) excusedAt(e *excuse, since netsim.Time, nodes netsim.NodeSet) bool {
 	since -= cmp.Or(e.fades, r.aftermath())
 	for f := range each(r.faults()) {
 		kind := f.Effect.Kind
 		switch {
-		case !slices.Contains(e.faults, kind), !r.counted(f), !slices.Contains(ofLinks, kind) && f.Effect.Nodes&nodes == 0:
+		case !slices.Contains(e.faults, kind), !r.counted(e, f), !hits(&f.Effect, nodes):
 		case e.forGood || f.Ended == 0 || f.Ended+lingers(&f.Effect) >= since:
 			r.grant(grant{excuse: e, kind: kind.String(), fault: &f.Effect})
 			return true
@@ -83,14 +84,26 @@ func (r *run) faults() []netsim.FaultReport {
 }
 
 // counted tells whether a fault can excuse anything: it has touched something, and is more than slight slowness.
-func (r *run) counted(f *netsim.FaultReport) bool {
+func (r *run) counted(e *excuse, f *netsim.FaultReport) bool {
 	switch kind := f.Effect.Kind; {
 	case slices.Contains(ofProcesses, kind):
 		return true // it keeps a process down that another fault has ended
-	case slices.Contains(slowing, kind):
+	case slices.Contains(slowing, kind) && !e.slight:
 		return f.Touched > 0 && f.Effect.Amount > r.scenario.slowness().Strongest
 	default:
 		return f.Touched > 0
+	}
+}
+
+// hits tells whether a fault is of one of some nodes, or of a link between two of them.
+func hits(f *netsim.Fault, nodes netsim.NodeSet) bool {
+	switch {
+	case !slices.Contains(ofLinks, f.Kind):
+		return f.Nodes&nodes != 0
+	case len(f.Groups) > 0:
+		return len(slices.DeleteFunc(slices.Clone(f.Groups), func(g netsim.NodeSet) bool { return g&nodes == 0 })) > 1
+	default:
+		return (f.Nodes == 0 || f.Nodes&nodes != 0) && (f.Peers == 0 || f.Peers&nodes != 0)
 	}
 }
 

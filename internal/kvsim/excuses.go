@@ -14,7 +14,7 @@ var (
 		netsim.Partition, netsim.Block, netsim.Bridge, netsim.Isolate, netsim.Loss, netsim.Clog, netsim.Delay, netsim.Reorder, netsim.Duplicate, netsim.Echo,
 	}
 	ofProcesses = kinds{netsim.Crash, netsim.Tear, netsim.Wipe, netsim.Kill, netsim.Stop, netsim.Replace}
-	slowing     = kinds{netsim.Delay, netsim.Reorder, netsim.Slow, netsim.SlowSync} // they count from a fifteenth of SuspectAfter on
+	slowing     = kinds{netsim.Delay, netsim.Reorder, netsim.Slow, netsim.SlowSync}
 	ofClocks    = kinds{netsim.Skew, netsim.Jump, netsim.Freeze}
 	ofRoom      = kinds{netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory}
 	destroying  = kinds{netsim.Wipe, netsim.Kill, netsim.Replace, netsim.FalseSync}
@@ -180,6 +180,10 @@ var (
 	unavailable = excuses(excuse{
 		name: "unavailable", faults: mishaps, grounds: []ground{forming, changing, slowDisk, liar, crippling},
 		says: "A request is refused, stays without an answer, or finds too few replicas.",
+	})
+	slowAnswer = excuses(excuse{
+		name: "slow", faults: slices.Concat(mishaps, ofClocks, kinds{netsim.Echo}), slight: true, grounds: []ground{forming, changing, fewCounters, liar, crippling},
+		says: "A request takes longer than its messages and syncs do.",
 	})
 	overloaded = excuses(excuse{
 		name: "overloaded", grounds: []ground{lowLimit},

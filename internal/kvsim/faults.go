@@ -95,6 +95,20 @@ func stops(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return schedule
 }
 
+// ambushes wait for what the features of a scenario bring about. Where disks are lost, the last one may take a disk.
+func ambushes(s *Scenario, seed netsim.Seed) netsim.Schedule {
+	schedule := s.drawn(netsim.Swarm{
+		Count: 12, Longest: s.ChaosEnd / 8, Situations: probeNames(s.Reaches...), Triggered: share(1, 1),
+		Kinds: kinds{netsim.Crash, netsim.Isolate, netsim.Pause, netsim.Clog, netsim.Stop, netsim.SlowSync},
+	}, netsim.Seed(seed.Draw("ambushes")), netsim.FirstNodes(s.Servers))
+	if draw := seed.Stream("ambush"); s.Losses.Wipes > 0 && draw.Below(3) == 0 {
+		last := &schedule[len(schedule)-1]
+		node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
+		*last = netsim.Fault{Kind: netsim.Wipe, When: last.When, Nodes: node, For: draw.Between(10*milli, second)}
+	}
+	return schedule
+}
+
 // shortages take the memory of nodes.
 func shortages(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return s.drawn(netsim.Swarm{

@@ -97,6 +97,8 @@ func TestRuinExcusesNothingElse(t *testing.T) {
 			continue // a node without a memory stays outside of such a store
 		case "settled.nodes_say_what_is_so":
 			continue // they rightly say that others are gone
+		case "settled.memory_is_freed":
+			continue // tombstones wait for those who are gone
 		case "settled.nodes_sleep":
 			continue // they look for those who are gone
 		case "loss.has_a_cause":

@@ -393,3 +393,46 @@ var _ = conditionsRules.define(rule{
 		return nil
 	},
 })
+
+// lastVotes are the ones that a process has sent last: before the latest step, and with it.
+type lastVotes struct{ before, now lastVote }
+
+type lastVote struct {
+	sent   bool
+	ballot mandate.Ballot
+	until  hlc.Time
+}
+
+var _ = conditionsRules.define(rule{
+	name: "vote.waits_for_retirement", spec: 34, scenario: "conditional-membership", at: atSendWork,
+	says: "While a replica id of its slots is closed and has not retired, an owner grants no lease: it repeats its last vote at most.",
+	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
+	notes: notes{atSendWork: func(r *run, o *observation) {
+		votes := ofProcess[lastVotes](o.server)
+		votes.before = votes.now
+		for _, vote := range sends[*wire.Mandate](r) {
+			if vote.Answer {
+				votes.now = lastVote{true, vote.Ballot, vote.Until}
+			}
+		}
+	}},
+	check: func(r *run, o *observation) error {
+		s, c, last := o.server, o.server.adopted, ofProcess[lastVotes](o.server).before
+		asked, _ := received[*wire.Mandate](r)
+		for _, vote := range sends[*wire.Mandate](r) {
+			if !vote.Answer {
+				continue
+			}
+			grants := asked != nil && !asked.Answer && asked.Ballot != mandate.Ballot{} && vote.Ballot == asked.Ballot && vote.Until >= asked.Until
+			if grants && last.sent && (vote.Ballot != last.ballot || vote.Until > last.until) && c != nil && c == s.former {
+				home := c.Shard(s.machine.Shard())
+				for a := range each(c.Assignments) {
+					if a.Stage == view.Closed && home != nil && a.Slots.Intersects(&home.Slots) {
+						return fmt.Errorf("%s grants a lease, and the closed replica id %d has not retired", r.names[s.index], a.Replica)
+					}
+				}
+			}
+		}
+		return nil
+	},
+})

@@ -6,6 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/mandate"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -97,4 +98,13 @@ var _ = breaks("vote.is_of_who_has_everything", func(r *run, o *observation) fun
 			delete(ofRun[voters](r).since, at)
 		}
 	}
+})
+
+var _ = breaks("vote.waits_for_retirement", func(r *run, o *observation) func() { // a replica id of its shard is closed
+	s := o.server
+	if s.adopted == nil || s.machine.Replica() == 0 || sent[*wire.Mandate](r, 0) == nil {
+		return nil
+	}
+	return ifJudged("vote.waits_for_retirement", r, o, all(
+		replace(&ofProcess[lastVotes](s).before, lastVote{sent: true}), replace(&s.adopted.Assignment(s.machine.Replica()).Stage, view.Closed)))
 })

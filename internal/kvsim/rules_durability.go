@@ -10,6 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -363,6 +364,76 @@ var _ = durabilityRules.define(rule{
 		}
 		if err != nil {
 			return fmt.Errorf("%s would not go on after a restart as it is: %w", r.names[s.index], err)
+		}
+		return nil
+	},
+})
+
+// dropped are the writes that came to a process while it had no room for them.
+type dropped []causal.Dot
+
+var _ = durabilityRules.define(rule{
+	name: "part.is_of_who_had_room", spec: 28, scenario: "roomless", at: atSendWork | atReplies, trusting: true,
+	says: "An owner that has dropped a write for want of room lists no keys until it has that write.",
+	only: func(s *Scenario) bool { return s.Workload.Listing.Num > 0 },
+	notes: notes{
+		atAdopt: func(_ *run, o *observation) { *ofProcess[dropped](o.server) = nil },
+		atReceiveWork: func(r *run, o *observation) {
+			s := o.server
+			b, ok := received[*wire.Batch](r)
+			if !ok || !s.input.Full && s.input.Memory != core.MemoryFull || s.adopted == nil || r.received.To != s.life || r.received.Epoch != s.adopted.Epoch {
+				return
+			}
+			for v := range each(b.Writes) {
+				if !v.Deleted && s.adopted.MemberOf(r.received.From) >= 0 {
+					*ofProcess[dropped](s) = append(*ofProcess[dropped](s), v.Dot)
+				}
+			}
+		},
+	},
+	check: func(r *run, o *observation) error {
+		s, lacks := o.server, ofProcess[dropped](o.server)
+		if len(*lacks) == 0 || s.adopted == nil {
+			return nil
+		}
+		*lacks = slices.DeleteFunc(*lacks, func(dot causal.Dot) bool {
+			w := r.shadow.lookup(dot)
+			return w == nil || !holdsAs(s.adopted, s.life, w.slot, view.Serving) || s.machine.Have().At(w.slot).Covers(dot) || r.shadow.lost(dot)
+		})
+		if len(*lacks) > 0 && s.lists() {
+			return fmt.Errorf("%s lists keys, and lacks the write %s, for which it had no room", r.names[s.index], (*lacks)[0])
+		}
+		return nil
+	},
+})
+
+// lists tells whether the latest step has made a part of a listing, for another node or for its own shell.
+func (s *server) lists() bool {
+	r := s.run
+	for send, reply := range sends[*wire.Reply](r) {
+		if way := r.forwards[forward{send.Message.To, reply.Counter}]; reply.Status == wire.StatusAnswered && way.listing != nil && way.listing.Since == nil {
+			return true
+		}
+	}
+	if asked := &s.input.Request; asked.Op == wire.OpList && s.input.Kind == core.InputRequest {
+		question, _ := wire.ReadListing(asked.Value)
+		return question.Since == nil && slices.ContainsFunc(r.output.Replies, func(a core.Response) bool { return a.ID == asked.ID && a.Status == wire.StatusAnswered })
+	}
+	return false
+}
+
+var _ = durabilityRules.define(rule{
+	name: "forward.avoids_full_disks", spec: 9, scenario: "disks", at: atSendWork, weight: lesser,
+	says: "No new forward of a write goes to an owner whose disk is known to be full.",
+	check: func(r *run, o *observation) error {
+		s := o.server
+		for send, f := range sends[*wire.Forward](r) {
+			if _, again := r.forwards[forward{s.life, f.Counter}]; again || !f.Op.Writes() || s.adopted == nil || s.adopted != s.former {
+				continue
+			}
+			if to := s.adopted.MemberOf(send.Message.To); to >= 0 && s.machine.Full(to) && (r.received == nil || r.received.From != send.Message.To) {
+				return fmt.Errorf("%s forwards a write to %s, and knows that its disk is full", r.names[s.index], send.To)
+			}
 		}
 		return nil
 	},

@@ -222,3 +222,18 @@ func TestHangingDisks(t *testing.T) {
 		}
 	}
 }
+
+var _ = breaks("part.is_of_who_had_room", func(r *run, o *observation) func() { // it has dropped any write that it lacks
+	var every dropped
+	for dot := range r.shadow.all {
+		every = append(every, dot)
+	}
+	return ifJudged("part.is_of_who_had_room", r, o, replace(ofProcess[dropped](o.server), every))
+})
+
+var _ = breaks("forward.avoids_full_disks", func(r *run, o *observation) func() { // a read for such an owner is a write
+	for _, f := range sends[*wire.Forward](r) {
+		return ifJudged("forward.avoids_full_disks", r, o, replace(&f.Op, wire.OpPut))
+	}
+	return nil
+})

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -174,7 +175,7 @@ var _ = excusesRules.define(rule{
 			return nil
 		case s.adopted == nil && !r.isMember(s.index), r.deletionAsked(s.index) != 0 && e != noRoom:
 			return nil // it is no member, or is being deleted
-		case r.excused(e, f.invoked), o.status() == wire.StatusUnconfirmed && r.excused(cannotWait, f.invoked):
+		case r.excusedAt(e, f.invoked, r.concerned(o.number)), o.status() == wire.StatusUnconfirmed && r.excused(cannotWait, f.invoked):
 			return nil
 		case o.status() == wire.StatusNoMajority && plan.If != always && r.excused(leaseMisfits, f.invoked):
 			return nil
@@ -189,6 +190,20 @@ var _ = excusesRules.define(rule{
 
 // noticeEvery is how many heartbeat intervals lie between two notices of a node's clock.
 const noticeEvery = 16
+
+// concerned are the nodes that an operation needs: the one that is asked, and the owners of its key. Once
+// owners have changed, or if a time to live has to be known to all, that may be any node.
+func (r *run) concerned(number int32) netsim.NodeSet {
+	plan, f, c := &r.plan[number], &r.fates[number], r.shadow.newest
+	if !plan.Op.OnKey() || plan.TTL != 0 || c == nil || c.Epoch > 1 {
+		return anywhere
+	}
+	nodes := netsim.Nodes(netsim.NodeID(f.server))
+	for _, i := range c.Shard(c.Layout.Owner(shard.SlotOf(plan.Key))).Members {
+		nodes |= netsim.Nodes(r.serverAt(c.Members[i].Address))
+	}
+	return nodes
+}
 
 // suspicions are the situations in which a node concludes that something is wrong.
 var suspicions = map[core.Probe]struct {

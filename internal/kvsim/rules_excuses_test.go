@@ -30,6 +30,8 @@ var (
 	_ = withoutCause("suspicion.has_a_cause")
 	_ = withoutCause("unready.has_a_cause")
 	_ = withoutCause("change.goes_on")
+	_ = withoutCause("answer.is_prompt")
+	_ = withoutCause("watch.is_prompt")
 )
 
 var _ = breaks("join.has_a_cause", func(r *run, o *observation) func() { // a node that joins late was deleted before

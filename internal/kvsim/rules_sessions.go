@@ -320,6 +320,10 @@ var _ = sessionsRules.define(rule{
 		if w == nil || c == nil {
 			return nil
 		}
+		if r.shadow.givenUp(response.Dot, w) && c.Assignment(response.Dot.Replica) == nil && r.harm.wipes+r.world.Killed().Len() < 2 && len(c.Ended) < 2 &&
+			!r.somebodyHas(w, func(s *server) bool { return s != nil }) {
+			return fmt.Errorf("%s is answered as confirmed, and was lost with its writer", plan.name())
+		}
 		replicas := c.Shard(c.Layout.Owner(w.slot)).Members
 		have, want := 0, len(replicas)
 		for _, i := range replicas {

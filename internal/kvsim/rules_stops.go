@@ -346,3 +346,26 @@ func (r *run) complains(s *server) string {
 	}
 	return ""
 }
+
+var _ = stopsRules.define(rule{
+	name: "stop.hands_over", spec: 32, scenario: "situations", at: atExit, weight: lesser, trusting: true,
+	says: "Whatever faults there are, a process ends only when another node has each of its writes, or no other owner " +
+		"is up that has room.",
+	check: func(r *run, o *observation) error {
+		s, c := o.server, o.server.adopted
+		if c == nil || c != r.shadow.newest {
+			return nil // others may have given up what it takes them to hold
+		}
+		for dot, w := range r.shadow.all {
+			if !s.machine.Have().At(w.slot).Covers(dot) || r.somebodyHas(w, func(other *server) bool { return other != nil && other != s }) {
+				continue
+			}
+			for _, i := range c.Shard(c.Layout.Owner(w.slot)).Serving {
+				if m := &c.Members[i]; m.Life != s.life && s.machine.Up(i) && !s.machine.Full(i) && !r.bereaved() {
+					return fmt.Errorf("%s ends, and alone has %s, a write of %s, though it takes %s for up", r.names[s.index], dot, w.key, m.Address)
+				}
+			}
+		}
+		return nil
+	},
+})

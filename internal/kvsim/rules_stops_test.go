@@ -109,3 +109,9 @@ func TestOrder(t *testing.T) {
 		}
 	}
 }
+
+var _ = breaks("stop.hands_over", func(r *run, o *observation) func() { // no other node has anything
+	alone := make([]*server, len(r.servers))
+	alone[o.server.index] = o.server
+	return ifJudged("stop.hands_over", r, o, replace(&r.servers, alone))
+})
