@@ -157,6 +157,7 @@ func (c *copier) install(t *transfer) {
 	if t.full {
 		c.complete = c.complete.Union(&t.whole)
 		c.collector.lapsed = max(c.collector.lapsed, c.collector.watermark.Clock) // the source may have dropped them
+		c.collector.again = c.collector.again || c.collector.below != 0           // or may not, though they can go
 		gave := &c.peers[t.source].gave
 		*gave = gave.Union(&t.slots)
 	}
