@@ -35,6 +35,9 @@ var additions = []Addition{
 		s.Lags.Count = 2
 		s.Losses = Losses{Wipes: 2, Share: share(3, 5), Kills: share(1, 2), Alone: share(2, 3)}
 		s.Phases, s.MaxEvents = phases(60, 105, 120), 150_000
+		if slices.Contains(s.Has, "haste") {
+			s.hasten()
+		}
 		s.Reaches = []core.Probe{
 			probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeReshardPending, probeMemberJoined, probeMemberLeft,
 			probeLearns, probeServes, probeRetired, probeKilled, probeKilledSealed, probeRoundComplete, probeFinalBelow,
@@ -93,15 +96,13 @@ var additions = []Addition{
 		s.reach(core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow)
 	}},
 	{"haste", "runs are less than half as long: 70 faults of less than a second, and nodes that miss each other after 300 ms", false, 2, func(s *Scenario) {
-		s.Phases, s.MaxEvents = phases(20, 34, 42), max(s.MaxEvents, 200_000)
+		s.hasten()
 		s.Workload.Operations, s.Workload.To, s.Workload.MaxTimeout = 500, 18*second, 3*second
 		s.Workload.MinTimeout = min(s.Workload.MinTimeout, second)
 		s.Core.HeartbeatInterval, s.Core.SuspectAfter = 100*time.Millisecond, 300*time.Millisecond
 		if s.Workload.Waiting.Num > 0 { // no owner waits for a change any more when all must be settled
 			s.Core.DependencyWait = 2 * time.Second
 		}
-		a := &s.Administration
-		a.To, a.MaxTimeout, s.Late.Max = min(a.To, 19*second), min(a.MaxTimeout, 5*second), min(s.Late.Max, 8*second)
 		s.SlowDisk.Sync.Max, s.Lags = 30*milli, netsim.Swarm{}
 		s.disturb(netsim.Swarm{
 			Count: 70, Longest: second, Strongest: 500 * milli,
@@ -157,6 +158,13 @@ func within(least, most netsim.Time) netsim.Range { return netsim.Range{Min: lea
 // phases takes seconds.
 func phases(heals, settles, ends netsim.Time) lab.Phases {
 	return lab.Phases{ChaosEnd: heals * second, Settled: settles * second, End: ends * second}
+}
+
+// hasten gives a scenario the short phases of haste, and has operators and late nodes keep to them.
+func (s *Scenario) hasten() {
+	s.Phases, s.MaxEvents = phases(20, 34, 42), max(s.MaxEvents, 200_000)
+	a := &s.Administration
+	a.To, a.MaxTimeout, s.Late.Max = min(a.To, 19*second), min(a.MaxTimeout, 5*second), min(s.Late.Max, 8*second)
 }
 
 // disturb takes the place of the faults of standard. Any other faults stay among the new ones, at their pace if that is faster.
