@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -49,6 +50,14 @@ var (
 			return s != nil && 2*r.scenario.Core.RetryInterval > s.settings.ForwardTimeout
 		})
 	}}
+	electing = ground{"an election after a fault", func(r *run, since netsim.Time) bool {
+		leads := func(s *server) bool { return s != nil && r.world.Up(s.id()) && s.isLeader() }
+		return (r.harm.elected >= max(1, since) || !slices.ContainsFunc(r.servers, leads)) &&
+			r.excused(leaderIsLost, since-mostElections*netsim.Time(r.scenario.Core.SuspectAfter))
+	}}
+	throttled = ground{"a log of the addition limits on disks that take more than 100 ms", func(r *run, since netsim.Time) bool {
+		return r.scenario.Varies && slowDisk.holds(r, since)
+	}}
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
 	}}
@@ -56,6 +65,13 @@ var (
 	liar       = ground{"a disk that has lied", func(r *run, _ netsim.Time) bool { return r.harm.betrayed }}
 	crippling  = ground{"what is lost beyond repair", func(r *run, _ netsim.Time) bool { return r.crippled() || r.unformable() }}
 )
+
+// mostElections is how many election time-outs a log may be without a leader after a fault, beyond
+// the aftermath. Each try takes up to two, and a try may fail.
+const mostElections = 4
+
+// isLeader tells whether a server takes itself for the leader of the log.
+func (s *server) isLeader() bool { return s.adopted != nil && view.LifeID(s.log.Leader) == s.life }
 
 // outlastsLease tells whether a fault has slowed the store so much since a time that a vote may outlast the
 // shortest lease. A vote takes two messages and two syncs, and a lease is renewed when half of it is left.
@@ -76,6 +92,9 @@ func (r *run) noteGrounds(s *server) {
 		h.changed = now
 	case s.former == nil && s.stepped:
 		h.formed = now
+	}
+	if s.isLeader() && s.log.Term > h.term {
+		h.elected, h.term = now, s.log.Term
 	}
 	if slices.Contains(r.output.Probes, core.ProbeForwardTooOld) {
 		h.tooOld = now
@@ -154,7 +173,7 @@ var (
 // Stops and readiness.
 var (
 	notReady = excuses(excuse{
-		name: "not-ready", faults: slices.Concat(mishaps, ofClocks), grounds: []ground{forming, changing, slowDisk, liar, crippling},
+		name: "not-ready", faults: slices.Concat(mishaps, ofClocks), grounds: []ground{forming, changing, slowDisk, liar, crippling, electing},
 		says: "A member is not ready. If another node is stopped meanwhile, the promises of stops in turns are not owed any more.",
 	})
 	stopDisturbed = excuses(excuse{
@@ -166,8 +185,12 @@ var (
 		says: "A node calls a shard down though it takes an owner for up: that owner is about to end.",
 	})
 	standsStill = excuses(excuse{
-		name: "change-stands-still", faults: mishaps, grounds: []ground{liar, crippling},
+		name: "change-stands-still", faults: mishaps, grounds: []ground{liar, crippling, electing, throttled},
 		says: "A change of members or owners makes no progress, or is rolled back.",
+	})
+	leaderIsLost = excuses(excuse{
+		name: "leader-is-lost", faults: slices.Concat(mishaps, kinds{netsim.Echo}),
+		says: "The configuration log has no leader for some election time-outs. An echo of the last leader puts elections off.",
 	})
 )
 

@@ -32,6 +32,8 @@ type harm struct {
 	tooOld   netsim.Time          // a node last ignored a forward because it tells too few apart
 	crowded  netsim.Time          // a node last had no room for a write that was to wait for replicas
 	sought   netsim.Time          // an owner last asked for the lease
+	elected  netsim.Time          // the log last got a leader,
+	term     uint64               // of this term
 	explored bool                 // the run is a path of an exploration, whose faults are choices and stand in no schedule
 	expelled bool                 // a deleted member has ended without a handover, for a cause
 
