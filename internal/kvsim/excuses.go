@@ -233,7 +233,7 @@ var (
 		says: "An owner does not make a forwarded write, because it comes too late.",
 	})
 	looksDown = excuses(excuse{
-		name: "looks-down", faults: mishaps, grounds: []ground{forming, changing, liar},
+		name: "looks-down", faults: mishaps, grounds: []ground{forming, changing, liar, crippling},
 		says: "A node takes a member for down.",
 	})
 	clockLooksWrong = excuses(excuse{
@@ -243,6 +243,10 @@ var (
 	staleClock = excuses(excuse{
 		name: "clock-news-missed", faults: mishaps,
 		says: "A node takes its clock for wrong after all clocks are right again: it has missed the notices that say so.",
+	})
+	staleStamp = excuses(excuse{
+		name: "restart-news-missed", faults: slices.Concat(ofProcesses, kinds{netsim.FailDisk}),
+		says: "An owner sends a write back as late: the sender goes by the clock of its last process until the next notice. The fault must have hit that owner.",
 	})
 	auditDeclined = excuses(excuse{
 		name: "healed-and-declined", grounds: []ground{impatience, slowDisk, crippling},

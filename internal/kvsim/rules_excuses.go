@@ -205,6 +205,13 @@ func (r *run) concerned(number int32) netsim.NodeSet {
 	return nodes
 }
 
+// missedNotices tells whether a suspicion of a server may rest on a reading of a clock from before a fault.
+func (r *run) missedNotices(s *server, probe core.Probe) bool {
+	since := r.world.Now() - noticeEvery*netsim.Time(r.scenario.Core.HeartbeatInterval)
+	return probe == core.ProbeClockOff && r.excused(clockLooksWrong, 0) && r.excused(staleClock, since) ||
+		probe == core.ProbeForwardLate && r.excusedAt(staleStamp, since, netsim.Nodes(s.id()))
+}
+
 // suspicions are the situations in which a node concludes that something is wrong.
 var suspicions = map[core.Probe]struct {
 	excuse *excuse
@@ -227,11 +234,7 @@ var _ = excusesRules.define(rule{
 			if probe == core.ProbeReshardGivenUp {
 				since -= netsim.Time(o.server.settings.ReshardPatience)
 			}
-			if probe == core.ProbeClockOff && !r.excused(clockLooksWrong, since) && r.excused(clockLooksWrong, 0) &&
-				r.excused(staleClock, since-noticeEvery*netsim.Time(r.scenario.Core.HeartbeatInterval)) {
-				continue
-			}
-			if suspicion, ok := suspicions[probe]; ok && !r.excused(suspicion.excuse, since) {
+			if suspicion, ok := suspicions[probe]; ok && !r.excused(suspicion.excuse, since) && !r.missedNotices(o.server, probe) {
 				return unexcused(suspicion.excuse, "%s %s", r.names[o.server.index], suspicion.does)
 			}
 		}
