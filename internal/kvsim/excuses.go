@@ -180,6 +180,10 @@ var (
 		name: "stop-is-disturbed", faults: accidents, fades: second,
 		says: "A node ends late or without a handover, or a request fails while nodes stop in turns.",
 	})
+	slowVotes = excuses(excuse{
+		name: "votes-are-slow", grounds: []ground{slowDisk},
+		says: "A conditional write fails while nodes stop in turns: the lease takes some ten syncs.",
+	})
 	ownerStops = excuses(excuse{
 		name: "owner-stops", faults: kinds{netsim.Stop, netsim.Replace},
 		says: "A node calls a shard down though it takes an owner for up: that owner is about to end.",
@@ -223,6 +227,10 @@ var (
 	leaseMisfits = excuses(excuse{
 		name: "lease-does-not-fit", grounds: []ground{shortLease, longLease},
 		says: "A conditional write finds no majority, because each lease ends before its votes arrive, or the last one ends too late.",
+	})
+	pageWaits = excuses(excuse{
+		name: "page-waits-for-disk", faults: kinds{netsim.SlowSync}, fades: milli,
+		says: "A page takes longer than its time-outs, because a part waits for the disk. The fault must have hit that node.",
 	})
 	noRoom = excuses(excuse{
 		name: "no-room", faults: slices.Concat(ofRoom, kinds{netsim.SlowSync, netsim.Pause, netsim.Slow}), grounds: []ground{slowDisk},

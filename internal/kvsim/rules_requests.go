@@ -82,6 +82,12 @@ var _ = requestsRules.define(rule{
 	},
 })
 
+// pageWaitsForDisk tells whether a request is for a page, and a slow disk has held a part of it back.
+func (r *run) pageWaitsForDisk(s *server, number int32) bool {
+	return slices.ContainsFunc(s.shell.listings, func(l *listing) bool { return l.number == number && l.after != 0 }) &&
+		r.excusedAt(pageWaits, r.fates[number].invoked, netsim.Nodes(s.id()))
+}
+
 var _ = requestsRules.define(rule{
 	name: "wait.ends_in_time", spec: 7, at: atStep,
 	says: "A request is answered before its time-out, and the node asks to be woken by then.",
@@ -94,7 +100,7 @@ var _ = requestsRules.define(rule{
 				most += o.server.settings.ForwardTimeout
 			}
 			end := request.since + most + w.slept - request.slept
-			if bounded && (w.now > end || w.wake > end) {
+			if bounded && (w.now > end || w.wake > end) && !r.pageWaitsForDisk(o.server, request.number) {
 				return fmt.Errorf("%s waits at %s for %s without an answer, and %s is the most", r.plan[request.number].name(),
 					r.names[o.server.index], seconds(netsim.Time(max(w.now, w.wake)-request.since)), seconds(netsim.Time(most)))
 			}

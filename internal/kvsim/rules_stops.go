@@ -165,7 +165,8 @@ var _ = stopsRules.define(rule{
 // failedInOrder tells whether an operation has failed with nothing in its way but stops in order.
 func (r *run) failedInOrder(number int32) bool {
 	f := &r.fates[number]
-	return r.turns.inOrder && r.plan[number].Op.Follows() && f.ending != succeeded && !r.disturbed(f.invoked)
+	return r.turns.inOrder && r.plan[number].Op.Follows() && f.ending != succeeded && !r.disturbed(f.invoked) &&
+		!(r.plan[number].If != always && r.excused(slowVotes, f.invoked))
 }
 
 // mayRefuse tells whether a server that was up all the time may answer that an operation was not done.
