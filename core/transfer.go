@@ -179,10 +179,23 @@ func (c *copier) askAgain(source int) {
 	}
 }
 
+// isOutdated tells whether the watermark has passed the vector of a repair, and this node has the writes
+// below it by now. No source answers that vector: it looks like that of a disk that has lied.
+func (c *copier) isOutdated(t *transfer) bool {
+	lacks := func(have causal.Vector) bool {
+		_, lacks := c.missingIn(&t.slots, have, c.collector.watermark.Vector, true)
+		return lacks
+	}
+	return t.boot == 0 && lacks(t.have) && !lacks(c.claim.have.Least(&t.slots))
+}
+
 // retry asks again for parts that do not come, and after a while looks for other sources.
 func (c *copier) retry() {
 	if t := c.repair; t != nil && c.mono >= t.due {
 		switch {
+		case c.isOutdated(t):
+			c.repair = nil
+			c.pull(t.want, t.at, -1)
 		case c.detector.Up(t.source) && t.asked < maxAsked:
 			c.pullPart(t)
 		default:
