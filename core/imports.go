@@ -44,6 +44,9 @@ func (i *imports) mayRun() bool {
 	return i.whole && i.stage == member && i.durable >= i.paced && !i.readOnly && !i.stopping
 }
 
+// window is how many imports may wait for other nodes. Clients keep about half of the room for waiting requests.
+func (i *imports) window() int { return min(i.config.Limits.ImportWindow, (i.config.MaxWaiting+1)/2) }
+
 // importSome begins imports, as many as clients do not notice, once this node belongs to a store.
 func (i *imports) importSome() {
 	if !i.mayRun() {
@@ -53,7 +56,7 @@ func (i *imports) importSome() {
 		i.pending, i.failed = i.failed, nil
 	}
 	for range i.config.Limits.ImportBatch {
-		if len(i.pending) == 0 || i.active >= i.config.Limits.ImportWindow {
+		if len(i.pending) == 0 || i.active >= i.window() {
 			break
 		}
 		next := i.pending[0]
@@ -73,7 +76,7 @@ func (i *imports) importSome() {
 // due is when importSome may have something to do that no other input tells of.
 func (i *imports) due() (due time.Duration, ok bool) {
 	switch {
-	case !i.mayRun() || i.active >= i.config.Limits.ImportWindow:
+	case !i.mayRun() || i.active >= i.window():
 		return 0, false
 	case len(i.pending) > 0:
 		return i.mono, true
