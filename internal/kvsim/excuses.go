@@ -204,6 +204,10 @@ var (
 		name: "in-doubt", faults: mishaps, grounds: []ground{fewCounters, slowDisk, liar, crippling},
 		says: "A write ends with an unknown outcome.",
 	})
+	senderIsShorter = excuses(excuse{
+		name: "sender-is-impatient", grounds: []ground{impatience},
+		says: "A conditional write ends in doubt that its owner may refuse: the sender's time-out is shorter than the owner's.",
+	})
 	unavailable = excuses(excuse{
 		name: "unavailable", faults: mishaps, grounds: []ground{forming, changing, slowDisk, liar, crippling},
 		says: "A request is refused, stays without an answer, or finds too few replicas.",

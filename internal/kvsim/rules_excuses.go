@@ -179,6 +179,8 @@ var _ = excusesRules.define(rule{
 			return nil
 		case o.status() == wire.StatusNoMajority && plan.If != always && r.excused(leaseMisfits, f.invoked):
 			return nil
+		case o.status() == wire.StatusUnknown && r.outwaited(s, o.number):
+			return nil
 		case o.response == nil && plan.Op.Writes() && r.excused(inDoubt, f.invoked):
 			return nil // its client has left before the node would say so
 		case o.response == nil:
@@ -187,6 +189,13 @@ var _ = excusesRules.define(rule{
 		return unexcused(e, "%s answers %s with \"%s\"%s", r.names[s.index], plan.name(), o.status(), because(o.response.Reason))
 	},
 })
+
+// outwaited tells whether a server has given up on a conditional write that waits for the lease, for a cause.
+func (r *run) outwaited(s *server, number int32) bool {
+	f := &r.fates[number]
+	return r.scenario.Varies && r.plan[number].If != always && f.returned-f.invoked >= netsim.Time(s.settings.ForwardTimeout) &&
+		(r.excusedAt(unavailable, f.invoked, r.concerned(number)) || r.excused(leaseMisfits, f.invoked)) && r.excused(senderIsShorter, f.invoked)
+}
 
 // noticeEvery is how many heartbeat intervals lie between two notices of a node's clock.
 const noticeEvery = 16
