@@ -241,6 +241,24 @@ type ballots struct {
 	answered map[view.LifeID]uint64 // the last question that a voter has answered
 	refused  map[view.LifeID]bool   // voters for a later ballot
 	before   map[int32]uint64       // by operation: the last question before it came
+	held     []heldBack             // results that began to wait for replicas
+}
+
+// heldBack is when a result began to wait for replicas, and how many owners its shard had then.
+type heldBack struct {
+	at     netsim.Time
+	owners int
+}
+
+// ownersFor is how many owners the shard of a server had when it decided on an operation.
+func (b *ballots) ownersFor(r *run, s *server, number int32) int {
+	owners := s.owners()
+	for _, h := range b.held {
+		if r.plan[number].Copies != core.CopiesOne && h.at >= r.fates[number].invoked {
+			owners = min(owners, h.owners)
+		}
+	}
+	return owners
 }
 
 // follow notes what a step takes and sends.
@@ -276,7 +294,12 @@ var _ = conditionsRules.define(rule{
 		"the request came.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
 	notes: notes{
-		atStep:    func(r *run, o *observation) { ofProcess[ballots](o.server).follow(r) },
+		atStep: func(r *run, o *observation) { ofProcess[ballots](o.server).follow(r) },
+		atSituation: func(r *run, o *observation) {
+			if b := ofProcess[ballots](o.server); slices.Contains(r.output.Probes, core.ProbeConfirming) {
+				b.held = append(b.held, heldBack{r.world.Now(), o.server.owners()})
+			}
+		},
 		atNewLife: func(_ *run, o *observation) { *ofProcess[ballots](o.server) = ballots{} },
 		atRequest: func(_ *run, o *observation) {
 			b := ofProcess[ballots](o.server)
@@ -295,7 +318,7 @@ var _ = conditionsRules.define(rule{
 				fresh++
 			}
 		}
-		if owners := s.owners(); 2*fresh <= owners {
+		if owners := b.ownersFor(r, s, o.number); 2*fresh <= owners {
 			return fmt.Errorf("%s answers %s with \"%s\", and of %d owners only %d have confirmed its lease since it was asked",
 				r.names[s.index], plan.name(), status, owners, fresh)
 		}
