@@ -60,8 +60,15 @@ func takes(schedule netsim.Schedule, kinds ...netsim.FaultKind) bool {
 // their memory, be it that a disk lied to the only one who knew yet.
 func (r *run) forgotten() bool {
 	return (r.harm.ruinous || r.harm.betrayed) && r.shadow.founded && !slices.ContainsFunc(r.servers, func(s *server) bool {
-		return s == nil || s.adopted != nil && !r.dead(s.index) && !s.wiped()
+		return s == nil || s.adopted != nil && !r.dead(s.index) && !s.wiped() && !r.fellBack(s)
 	}) && r.excused(beyondRepair, 0)
+}
+
+// fellBack tells whether a disk that lied has taken a server back to a life that has ended. It knows an
+// earlier store then, and may decide its future a second time if no other server is left.
+func (r *run) fellBack(s *server) bool {
+	c := r.shadow.newest
+	return r.harm.betrayed && r.harm.ruinous && c != nil && c.HasEnded(s.life) && r.excusedAt(diskHasLied, 0, netsim.Nodes(s.id()))
 }
 
 // takeBack forgets the configurations that only the process before this one knew. The only voter of
