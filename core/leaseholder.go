@@ -21,6 +21,7 @@ type holder struct {
 	floor      hlc.Time       // the next ballot is later than this
 	round      uint64         // number of the last question
 	wants      uint64         // times that a call began to wait for votes
+	repeated   uint64         // wants when a question was last repeated at once
 	knows      bool           // what a quorum of the owners had when they voted
 	superseded bool           // it decides nothing more, and waits for the votes on what it has made
 	votes      []vote         // of the other owners
@@ -206,7 +207,23 @@ func (l *lease) receiveVote(from int, epoch uint64, said *wire.Mandate) {
 		v.last = epoch >= l.configuration.Epoch && (a == nil || a.Stage == view.Closed)
 	}
 	l.countVotes()
+	l.askOnceMore()
 	l.stepDown()
+}
+
+// askOnceMore repeats the question at once if all voters that are up have answered, and too few of them
+// had a write. The question may have overtaken that write, and its client has little time left.
+func (l *lease) askOnceMore() {
+	h := &l.holder
+	awaited := func(v vote) bool {
+		member := l.configuration.MemberOf(v.life)
+		return v.unanswered && member >= 0 && l.available(member)
+	}
+	if h.repeated == h.wants || !l.hasUnconfirmed() || slices.ContainsFunc(h.votes, awaited) {
+		return
+	}
+	l.wantVotes()
+	h.repeated = h.wants
 }
 
 // outvoted notes that an owner votes for a later ballot. The others may be enough still for what has been made.
