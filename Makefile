@@ -17,6 +17,8 @@ BASE ?=
 MINUTES ?= 10
 # Mutants of lines that have changed since this commit come first.
 SINCE ?=
+# The seeds of the swarm in which the scorecard looks for each bug; empty means its own scenario.
+BLIND ?=
 # The planted bugs of the scorecard; empty means all.
 BUGS ?=
 

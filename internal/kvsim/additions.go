@@ -137,6 +137,11 @@ var additions = []Addition{
 	}},
 	{"memory", "nodes are short of memory, or have none left", false, 2, func(s *Scenario) { s.More = append(s.More, shortages) }},
 	{"stalls", "nodes are paused for longer than clients wait, or their disks hang", false, 1, func(s *Scenario) { s.More = append(s.More, stalls) }},
+	{"mishaps", "eight more faults of any kind that standard has, also where a row plans its own", false, 2, func(s *Scenario) {
+		s.More = append(s.More, func(s *Scenario, seed netsim.Seed) netsim.Schedule {
+			return s.drawn(netsim.Swarm{Count: 8, Kinds: kindsOfStandard()}, netsim.Seed(seed.Draw("mishaps")), netsim.FirstNodes(s.Servers))
+		})
+	}},
 	{"ambushes", "faults wait for the situations that the scenario promises, and hit the node that meets one", false, 4, func(s *Scenario) {
 		s.More = append(s.More, ambushes)
 	}},

@@ -95,7 +95,7 @@ func stops(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return schedule
 }
 
-// ambushes wait for what the features of a scenario bring about. Where disks are lost, the last one may take a disk.
+// ambushes wait for what the features of a scenario bring about. Where there are losses, the last one may be one.
 func ambushes(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	schedule := s.drawn(netsim.Swarm{
 		Count: 12, Longest: s.ChaosEnd / 8, Situations: probeNames(s.Reaches...), Triggered: share(1, 1),
@@ -105,6 +105,9 @@ func ambushes(s *Scenario, seed netsim.Seed) netsim.Schedule {
 		last := &schedule[len(schedule)-1]
 		node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
 		*last = netsim.Fault{Kind: netsim.Wipe, When: last.When, Nodes: node, For: draw.Between(10*milli, second)}
+		if s.Losses.Kills.Num > 0 && draw.Below(3) == 0 {
+			last.Kind, last.For = netsim.Kill, 0
+		}
 	}
 	return schedule
 }

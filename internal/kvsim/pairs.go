@@ -41,10 +41,13 @@ var features = []party{
 		return o.Op == wire.OpList && o.Kind != ofChanges
 	}},
 	{name: "watch", by: "watches", says: "a subscriber asks for changes", operation: func(o *Operation, _ *fate) bool { return o.Kind == ofChanges }},
+	{name: "oddity", by: "variety", says: "a request has unusual tokens or tags, or asks about the store", operation: func(o *Operation, _ *fate) bool {
+		return o.Sends != 0 || o.Tags != tagList{} || !o.Op.Follows()
+	}},
 	{name: "expiry", by: "expiry", says: "a node removes expired values", probes: []core.Probe{core.ProbeExpired}},
 	{name: "collection", by: "deletions", says: "a node drops tombstones", probes: []core.Probe{core.ProbeCollected}},
-	{name: "limit", by: "limits", says: "a queue, a buffer or a window of counters is full", probes: []core.Probe{
-		core.ProbeOverloaded, core.ProbeStreamOverflow, core.ProbeForwardTooOld,
+	{name: "limit", by: "limits", says: "a queue, a buffer, a window of counters or a copy is full", probes: []core.Probe{
+		core.ProbeOverloaded, core.ProbeStreamOverflow, core.ProbeForwardTooOld, core.ProbeCopySplit,
 	}},
 	{name: "restore", by: "backups", says: "a member has keys of a backup left to import", step: (*server).restores},
 	{name: "reshard", by: "administration", says: "new owners copy", configuration: func(c *view.Configuration) bool { return c.Reshard.Phase == view.Copying }},
@@ -85,7 +88,9 @@ var parties = func() []party {
 }()
 
 // apart says why a pair cannot meet. All other pairs are promised.
-var apart = map[string]string{}
+var apart = map[string]string{
+	"collection × restore": "since no tombstone is dropped while a founder imports, and late nodes get no backup where tombstones go",
+}
 
 // pair is a feature with another feature, or with a kind of faults.
 type pair struct {
