@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -22,11 +23,12 @@ func TestWriteEffort(t *testing.T) {
 	if *effortOf == "" {
 		t.Skip("only with -effort")
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	text := "# What a release costs: a value, the seeds from which on it is judged, and the figure.\n" +
 		"# Written by: go test ./internal/kvsim -run TestWriteEffort -effort RELEASE\nrelease " + *effortOf + "\n"
 	for _, row := range rows {
 		if row.Seeds > 0 {
-			text += measured(scenarioNamed(row.Name).System(), 200)
+			text += measured(scenarioNamed(row.Name).System(), 150)
 		}
 	}
 	if err := os.WriteFile("effort.txt", []byte(text+measured(Swarm(), 1000)), 0o600); err != nil {

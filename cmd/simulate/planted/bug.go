@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 )
 
@@ -18,6 +19,8 @@ type Bug struct {
 	Script string
 	// Test is the test that does, of a layer below the scripts: a line "test PACKAGE NAME".
 	Test string
+	// Sweep is how many seeds of the scenario show a bug that breaks no rule, and only doubles an effort: a line "sweep SEEDS".
+	Sweep uint64
 	// Configuration tells whether the bug is in the layer that decides who owns what: a line "layer configuration".
 	Configuration bool
 }
@@ -67,10 +70,14 @@ func Read(file string) (Bug, error) {
 			bug.Script = value
 		case word == "test":
 			bug.Test = value
+		case word == "sweep":
+			if bug.Sweep, err = strconv.ParseUint(value, 10, 64); err != nil {
+				return bug, fmt.Errorf("planted: %s: %q is no number of seeds", file, value)
+			}
 		case word == "layer" && value == "configuration":
 			bug.Configuration = true
 		default:
-			return bug, fmt.Errorf("planted: %s: %q is unknown; known are rule, scenario, script, test and layer configuration", file, line)
+			return bug, fmt.Errorf("planted: %s: %q is unknown; known are rule, scenario, script, test, sweep and layer configuration", file, line)
 		}
 	}
 	return bug, nil

@@ -85,6 +85,14 @@ func TestPlantedBugs(t *testing.T) {
 				}
 				return
 			}
+			if bug.Sweep > 0 { // "make seeds" has these without the bug
+				var swept struct{ Complaints []string }
+				code := builder.simulate(t, &bug, &swept, "sweep", "--scenario", bug.Scenario, "--seeds", fmt.Sprint("1..", bug.Sweep), "--capsules", "")
+				if code != 1 || len(swept.Complaints) == 0 {
+					t.Errorf("no effort doubles: exit code %d", code)
+				}
+				return
+			}
 			capsule, err := filepath.Abs(bug.Capsule())
 			if err != nil {
 				t.Fatal(err)
@@ -135,7 +143,7 @@ func TestBugsApply(t *testing.T) {
 		if bug.Script != "" {
 			shows = filepath.Join(root, bug.Script)
 		}
-		if _, err := os.Stat(shows); err != nil && bug.Test == "" {
+		if _, err := os.Stat(shows); err != nil && bug.Test == "" && bug.Sweep == 0 {
 			t.Errorf("%s: nothing shows it: %v", bug.Name, err)
 		}
 		if bug.Configuration && bug.Rule == "" {
