@@ -62,6 +62,8 @@ func (m *Machine) CheckAgain(next *Machine) error {
 		return fmt.Errorf("this node has %v, after a restart %v", m.store.Have(), next.store.Have())
 	case here.Epoch != there.Epoch || here.Clock != there.Clock || !bytes.Equal(causal.AppendContext(nil, *here), causal.AppendContext(nil, *there)):
 		return fmt.Errorf("the watermark is %s, after a restart %s", here.Clock, there.Clock)
+	case m.collector.lapsed > next.collector.lapsed:
+		return fmt.Errorf("keys that expired up to %s may be gone without a trace, after a restart up to %s", m.collector.lapsed, next.collector.lapsed)
 	case m.lease.Voter != next.lease.Voter || m.lease.voted != next.lease.voted:
 		return fmt.Errorf("this node has lent %+v, after a restart %+v", m.lease.Voter, next.lease.Voter)
 	case m.numbers.reserved != next.numbers.last:

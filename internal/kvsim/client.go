@@ -30,6 +30,7 @@ type fate struct {
 	hungUp    bool // the connection has ended
 	replies   int
 	forwarded bool   // sent on to an owner of the key
+	counter   uint64 // of the latest forward of the server that is asked
 	asks      int32  // the server that is asked
 	about     string // address that an administrative request is about
 	proxied   bool   // a read that an owner passed to a sibling

@@ -319,6 +319,9 @@ func (r *run) noteRoute(s *server, m *wire.Message) {
 		}
 		r.forwards[forward{m.From, b.Counter}] = way
 		if number := int(way.request) - 1; number >= 0 && number < len(r.fates) {
+			if m.From == r.fates[number].life {
+				r.fates[number].counter = b.Counter
+			}
 			r.fates[number].proxied = r.fates[number].proxied || b.Final
 			r.fates[number].forwarded = r.fates[number].forwarded || !b.Final
 		}

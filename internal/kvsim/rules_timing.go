@@ -73,11 +73,26 @@ var _ = timingRules.define(rule{
 	},
 })
 
+// assured has the forwards of which a process has heard that they wait, by request.
+type assured map[uint64]uint64
+
 var _ = timingRules.define(rule{
 	name: "wait.is_not_cut_short", spec: 9, at: atReply, weight: lesser,
-	says: "A node that gives a request up by its own timer has waited for the time-out, or has just missed a member.",
+	says: "A node that gives a request up by its own timer has waited for the time-out, or has just missed a member. " +
+		"An owner's word that the request waits makes that time-out DependencyWait.",
+	notes: notes{
+		atReceiveWork: func(r *run, o *observation) {
+			reply, ok := received[*wire.Reply](r)
+			if ok && reply.Status == wire.StatusWaiting && r.received.To == o.server.life {
+				request := r.forwards[forward{o.server.life, reply.Counter}].request
+				if request > 0 && request <= uint64(len(r.fates)) && r.fates[request-1].counter == reply.Counter {
+					put(ofProcess[assured](o.server), request, reply.Counter)
+				}
+			}
+		},
+	},
 	check: func(r *run, o *observation) error {
-		s, status := o.server, o.response.Status
+		s, f, status := o.server, &r.fates[o.number], o.response.Status
 		if s.input.Kind != core.InputWake || s.stopping.asked || s.adopted == nil || s.adopted != s.former || s.input.Full ||
 			!r.plan[o.number].Op.OnKey() || slices.Contains(r.output.Probes, core.ProbePeerDown) {
 			return nil
@@ -86,7 +101,7 @@ var _ = timingRules.define(rule{
 		switch {
 		case r.plan[o.number].If != always:
 			return nil // it may find out at any time that no quorum is to be had
-		case status == wire.StatusUnsatisfied && !r.fates[o.number].forwarded:
+		case status == wire.StatusUnsatisfied && !f.forwarded, status == wire.StatusUnknown && (*ofProcess[assured](s))[uint64(o.number+1)] == max(1, f.counter):
 			least = s.settings.DependencyWait
 		case status != wire.StatusUnknown && status != wire.StatusNoAnswer && (status != wire.StatusUnconfirmed || r.scenario.Varies):
 			return nil
