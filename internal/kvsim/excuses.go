@@ -58,6 +58,7 @@ var (
 	throttled = ground{"a log of the addition limits on disks that take more than 100 ms", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && slowDisk.holds(r, since)
 	}}
+	importing   = ground{"a backup that is imported", func(r *run, _ netsim.Time) bool { return int(r.backups.first) < len(r.plan) }}
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
 	}}
@@ -163,6 +164,10 @@ var (
 	restoreIsLost = excuses(excuse{
 		name: "restore-is-lost", faults: destroying, forGood: true,
 		says: "Keys of a backup are not demanded. The fault must have hit the node that imports them.",
+	})
+	backupRevives = excuses(excuse{
+		name: "backup-revives", grounds: []ground{importing},
+		says: "A node holds an import instead of a later write of its key: the key was deleted, and its tombstone dropped.",
 	})
 	misdatedWrite = excuses(excuse{
 		name: "misdated", faults: ofClocks,

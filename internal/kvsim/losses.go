@@ -152,11 +152,18 @@ func hasApplied(m *core.Machine, w *write, dot causal.Dot) bool {
 
 // hasAtLeast tells whether a server holds a write, or what beats it.
 func (r *run) hasAtLeast(s *server, w *write) bool {
-	if v := s.machine.Lookup(w.key); v != nil {
-		return orderOf(v).compare(w.order) >= 0
+	v := s.machine.Lookup(w.key)
+	if v != nil && orderOf(v).compare(w.order) >= 0 {
+		return true
 	}
 	gone := r.vanished(s, w.key)
-	return gone != nil && gone.order.compare(w.order) >= 0
+	return gone != nil && gone.order.compare(w.order) >= 0 && (v == nil || r.revives(v.Dot, gone))
+}
+
+// revives tells whether a write is an import that was made after a deletion whose tombstone is dropped.
+func (r *run) revives(dot causal.Dot, gone *write) bool {
+	w := r.shadow.lookup(dot)
+	return w != nil && r.isImport(w.operation) && w.made > gone.made && r.excused(backupRevives, 0)
 }
 
 // standsFor notes which deletion an answer stands for that says "nothing": what the server that ran the request would say, had it
