@@ -50,7 +50,7 @@ var (
 			return s != nil && 2*r.scenario.Core.RetryInterval > s.settings.ForwardTimeout
 		})
 	}}
-	electing = ground{"an election after a fault", func(r *run, since netsim.Time) bool {
+	electing = ground{"an election after a fault or a change of members", func(r *run, since netsim.Time) bool {
 		leads := func(s *server) bool { return s != nil && r.world.Up(s.id()) && s.isLeader() }
 		return (r.harm.elected >= max(1, since) || !slices.ContainsFunc(r.servers, leads)) &&
 			r.excused(leaderIsLost, since-mostElections*netsim.Time(r.scenario.Core.SuspectAfter))
@@ -198,8 +198,20 @@ var (
 		says: "A change of members or owners makes no progress, or is rolled back.",
 	})
 	leaderIsLost = excuses(excuse{
-		name: "leader-is-lost", faults: slices.Concat(mishaps, kinds{netsim.Echo}),
+		name: "leader-is-lost", faults: slices.Concat(mishaps, kinds{netsim.Echo}), grounds: []ground{changing},
 		says: "The configuration log has no leader for some election time-outs. An echo of the last leader puts elections off.",
+	})
+	noLeader = excuses(excuse{
+		name: "no-leader", grounds: []ground{electing},
+		says: "An administrative request is not decided in time.",
+	})
+	leaderHangs = excuses(excuse{
+		name: "leader-hangs", faults: kinds{netsim.SlowSync}, fades: milli,
+		says: "A node that takes itself for the leader rolls no reshard back: its disk hangs. The fault must have hit that node.",
+	})
+	heldBackAnswers = excuses(excuse{
+		name: "answers-come-at-once", faults: kinds{netsim.Pause, netsim.Clog, netsim.SlowSync, netsim.Delay},
+		says: "A node asks very often to be let in, or to form the store: it answers each welcome, and a fault has held many back.",
 	})
 )
 

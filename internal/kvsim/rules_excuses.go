@@ -175,6 +175,10 @@ var _ = excusesRules.define(rule{
 			return nil
 		case s.adopted == nil && !r.isMember(s.index), r.deletionAsked(s.index) != 0 && e != noRoom:
 			return nil // it is no member, or is being deleted
+		case o.status() == wire.StatusForming && s.adopted == nil && r.excused(e, f.invoked):
+			return nil // it needs all founders
+		case plan.Op.Administers() && (e == inDoubt || e == unavailable) && r.excused(noLeader, f.invoked):
+			return nil
 		case r.excusedAt(e, f.invoked, r.concerned(o.number)), o.status() == wire.StatusUnconfirmed && r.excused(cannotWait, f.invoked):
 			return nil
 		case o.status() == wire.StatusNoMajority && plan.If != always && r.excused(leaseMisfits, f.invoked):

@@ -129,6 +129,17 @@ var _ = messagesRules.define(rule{
 	},
 })
 
+// answersWelcomes tells whether a message is the answer to one of many welcomes that a fault has held back.
+func (r *run) answersWelcomes(m *wire.Message) bool {
+	_, welcomed := received[*wire.Welcome](r)
+	switch m.Body.(type) {
+	case *wire.Enter, *wire.Pledge:
+		return welcomed && r.received.From == m.To && r.excused(heldBackAnswers, r.world.Now())
+	default:
+		return false
+	}
+}
+
 // letter counts the messages of a kind.
 type letter struct {
 	epoch uint64
@@ -179,7 +190,7 @@ var _ = messagesRules.define(rule{
 			}) {
 				return fmt.Errorf("%s asks %s twice at once who it is", r.names[o.server.index], send.To)
 			}
-			if l.count++; l.count > l.most {
+			if l.count++; l.count > l.most && !r.answersWelcomes(send.Message) {
 				return fmt.Errorf("%s has asked %s %s %s within a heartbeat interval", r.names[o.server.index], send.To, l.what, words.Counted(l.count, "time"))
 			}
 		}

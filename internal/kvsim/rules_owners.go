@@ -143,7 +143,7 @@ var _ = ownersRules.define(rule{
 			*last = seen
 			return nil
 		}
-		if most := netsim.Time(s.settings.ReshardPatience) + 3*beat; now-seen.since > most {
+		if most := netsim.Time(s.settings.ReshardPatience) + 3*beat; now-seen.since > most && !(s.machine.Full(c.MemberOf(s.life)) && r.excusedAt(leaderHangs, seen.since, netsim.Nodes(s.id()))) {
 			return fmt.Errorf("%s leads, has seen no progress of a reshard for %s, and does not roll it back", r.names[s.index], seconds(now-seen.since))
 		}
 		return nil
