@@ -189,6 +189,10 @@ var (
 		name: "votes-are-slow", grounds: []ground{slowDisk},
 		says: "A conditional write fails while nodes stop in turns: the lease takes some ten syncs.",
 	})
+	goesAtOnce = excuses(excuse{
+		name: "deleted-without-shard", grounds: []ground{changing},
+		says: "A member without a shard is deleted, and the writes that it has forwarded end in doubt. No handover keeps it.",
+	})
 	ownerStops = excuses(excuse{
 		name: "owner-stops", faults: kinds{netsim.Stop, netsim.Replace},
 		says: "A node calls a shard down though it takes an owner for up: that owner is about to end.",

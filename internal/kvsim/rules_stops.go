@@ -124,6 +124,19 @@ type service struct {
 	owed        map[int32]bool // by operation: its node was ready when the request came
 	rearranging bool           // owners change: the configuration is not at rest, or has not reached all members,
 	rearranged  netsim.Time    // or they did so until then
+	shardless   []view.LifeID  // members that were deleted while they had no shard
+}
+
+// noteShardless notes the members without a shard whose deletion has just begun.
+func noteShardless(r *run, o *observation) {
+	c, known := r.shadow.newest, ofRun[service](r)
+	for m := range each(o.before.Members) {
+		at := c.MemberOf(m.Life)
+		open := func(a *view.Assignment) bool { return a.Stage != view.Closed }
+		if m.Life != 0 && !m.Leaving && (at < 0 || c.Members[at].Leaving) && !slices.ContainsFunc(o.before.AssignmentsOf(m.Life), open) {
+			known.shardless = append(known.shardless, m.Life)
+		}
+	}
 }
 
 var _ = stopsRules.define(rule{
@@ -131,6 +144,7 @@ var _ = stopsRules.define(rule{
 	says: "A ready node serves its clients while other nodes stop in order. SPEC lists the refusals that are " +
 		"allowed; none leaves a write in doubt.",
 	notes: notes{
+		atChange: noteShardless,
 		atRequest: func(r *run, o *observation) {
 			if r.turns.inOrder && r.counts(o.server) && (r.turns.begun || r.allCount(o.server)) {
 				put(&ofRun[service](r).owed, o.number, true)
@@ -153,6 +167,7 @@ var _ = stopsRules.define(rule{
 		switch {
 		case !r.failedInOrder(o.number), s.stopping.asked, !ofRun[service](r).owed[o.number], r.servers[s.index] != s:
 		case f.ending == refused && r.mayRefuse(o.number, o.status()):
+		case f.ending == unknown && s.adopted == nil && slices.Contains(ofRun[service](r).shardless, f.life) && r.excused(goesAtOnce, f.invoked):
 		case f.ending != expired:
 			return fmt.Errorf("%s was up all the time, and answers %s with \"%s\"; %s", r.names[s.index], plan.name(), o.status(), others)
 		case plan.Copies == core.CopiesOne && f.returned-f.invoked >= 5*netsim.Second:
