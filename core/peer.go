@@ -41,6 +41,8 @@ type peer struct {
 	stamp      wire.Stamp    // the same of its stamps
 	asks       int           // answers to it that asked for the time, in the interval that ends then
 	asksUntil  time.Duration
+	timed      wire.Stamp    // of the notice that told its clocks
+	comparesAt time.Duration // when a notice that looks old may be answered again
 
 	// From its holdings.
 	holdings   *wire.Holdings // the last ones of this epoch; nil: none
@@ -108,6 +110,17 @@ func (p *peer) asksBack(now, interval time.Duration) bool {
 	return p.asks <= most
 }
 
+// comparesAnew tells whether a notice that looks old is answered with a question, once in an interval.
+// The notice may only rest on a wrong estimate of this node's clock. If each side has one, neither takes
+// a notice of the other again. An answer gives the time back exactly, and so corrects the estimate.
+func (p *peer) comparesAnew(now, interval time.Duration) bool {
+	if !p.clockKnown || now < p.comparesAt {
+		return false
+	}
+	p.comparesAt = now + interval
+	return true
+}
+
 func (p *peer) takeHeartbeat(b *wire.Heartbeat) {
 	p.lastHave, p.have, p.copied, p.toCopy = p.have, b.Have, b.Copied, b.ToCopy
 	if !b.Full {
@@ -137,7 +150,10 @@ func (p *peer) takeNotice(n *wire.Notice) bool {
 
 // takeTime notes the clocks of the peer, from a notice that was not long under way.
 func (p *peer) takeTime(n *wire.Notice, now time.Duration) {
-	p.clockKnown = true
+	if p.clockKnown && n.Stamp == p.timed {
+		return // a copy of that notice, which was longer under way
+	}
+	p.clockKnown, p.timed = true, n.Stamp
 	p.clock = int64(min(n.Wall, 1<<48)) - now.Milliseconds()
 	p.stamp = n.Stamp - wire.Stamp(now.Milliseconds())
 }

@@ -199,6 +199,9 @@ func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	if n.Asked {
 		m.sendNotice(from, n.Stamp, !p.clockKnown && p.asksBack(m.mono, m.config.HeartbeatInterval))
 	}
+	if !overtaken && !n.Asked && n.Sent != 0 && m.isOld(n.Sent) && p.comparesAnew(m.mono, m.config.HeartbeatInterval) {
+		m.sendNotice(from, n.Stamp, true)
+	}
 	if overtaken || n.Sent == 0 || m.isOld(n.Sent) {
 		return
 	}

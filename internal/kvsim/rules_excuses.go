@@ -222,7 +222,8 @@ func (r *run) concerned(number int32) netsim.NodeSet {
 func (r *run) missedNotices(s *server, probe core.Probe) bool {
 	since := r.world.Now() - noticeEvery*netsim.Time(r.scenario.Core.HeartbeatInterval)
 	return probe == core.ProbeClockOff && r.excused(clockLooksWrong, 0) && r.excused(staleClock, since) ||
-		probe == core.ProbeForwardLate && r.excusedAt(staleStamp, since, netsim.Nodes(s.id()))
+		probe == core.ProbeForwardLate && (r.excusedAt(staleStamp, since, netsim.Nodes(s.id())) ||
+			r.scenario.Varies && r.excused(tooLate, since)) // the sender may have taken a slower notice than this node would
 }
 
 // suspicions are the situations in which a node concludes that something is wrong.
