@@ -99,6 +99,11 @@ func (p *peer) isOfStoppedProcess(n *wire.Notice) bool {
 	return n.Stopping && p.final != 0 && !apart(p.final.Since(n.Stamp), 0)
 }
 
+// isOfAnotherProcess tells whether a notice is not of the process that has sent the last one.
+func (p *peer) isOfAnotherProcess(n *wire.Notice) bool {
+	return p.latest != 0 && apart(p.latest.Since(n.Stamp), 0)
+}
+
 // asksBack tells whether an answer may ask for the time, too. Where messages take long no answer says what time it is, and without a
 // bound two nodes would ask each other as fast as they can, once more for each message that was held back.
 func (p *peer) asksBack(now, interval time.Duration) bool {

@@ -186,6 +186,9 @@ func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	if p.isOfStoppedProcess(n) {
 		return
 	}
+	if n.Stopping && p.isOfAnotherProcess(n) && n.Sent != 0 && !m.isOfThisBoot(n.Sent) {
+		return // an earlier process has said that to an earlier one here
+	}
 	wasStopping := p.stopping
 	overtaken := !p.takeNotice(n)
 	if !overtaken {
