@@ -22,6 +22,9 @@ func (e *env) stamp() wire.Stamp { return wire.StampAt(e.boot + uint64(e.mono.Mi
 
 // stampFor is the time of now by the clock of the member that a write is forwarded to; zero: none is told.
 func (m *Machine) stampFor(c *call, member int) wire.Stamp {
+	if c.fromMember() && c.sent == 0 {
+		return 0 // the member that counts the tries has given the time up
+	}
 	if !c.op.Writes() || c.repeats() || c.tries > maxStamped {
 		return 0
 	}
