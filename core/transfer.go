@@ -189,8 +189,29 @@ func (c *copier) isOutdated(t *transfer) bool {
 	return t.boot == 0 && lacks(t.have) && !lacks(c.claim.have.Least(&t.slots))
 }
 
+// substitute is a member that has what the repair under way is for, if its source has announced its stop
+// and answers no more; else -1. Requests would wait until that source counts as down.
+func (c *copier) substitute() int {
+	t := c.repair
+	if t == nil || !c.peers[t.source].stopping || c.mono < t.due-c.config.RetryInterval*3/4 {
+		return -1
+	}
+	for i := range c.sources {
+		if s := &c.sources[i]; c.available(s.member) && s.slots.Has(t.at) && c.peers[s.member].holds(t.at, t.want) {
+			return s.member
+		}
+	}
+	return -1
+}
+
 // retry asks again for parts that do not come, and after a while looks for other sources.
 func (c *copier) retry() {
+	if other := c.substitute(); other >= 0 {
+		t := c.repair
+		c.repair = nil
+		c.probe(ProbePullOtherSource)
+		c.pull(t.want, t.at, other)
+	}
 	if t := c.repair; t != nil && c.mono >= t.due {
 		switch {
 		case c.isOutdated(t):
