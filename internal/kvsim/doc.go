@@ -46,6 +46,7 @@
 //	rules_members.go            joins, deletions, deaths
 //	rules_owners.go             reshards and handovers
 //	rules_timing.go             prompt answers; time-outs that are neither cut short nor overrun
+//	rules_duties.go             steps of the protocol that a second way would hide: repeats, handovers
 //	rules_excuses.go            losses, refusals, doubts and suspicions have a cause in the run
 //	excuse.go, excuses.go       how a rule asks for an excuse; the table of them
 //

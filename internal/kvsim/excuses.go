@@ -185,6 +185,10 @@ var (
 		name: "stop-is-disturbed", faults: accidents, fades: second,
 		says: "A node ends late or without a handover, or a request fails while nodes stop in turns.",
 	})
+	slowReturn = excuses(excuse{
+		name: "return-is-slow", faults: slices.Concat(accidents, ofClocks, kinds{netsim.Echo}), slight: true, grounds: []ground{liar, crippling},
+		says: "A restarted node waits for a time-out before it is ready.",
+	})
 	slowVotes = excuses(excuse{
 		name: "votes-are-slow", grounds: []ground{slowDisk},
 		says: "A conditional write fails while nodes stop in turns: the lease takes some ten syncs.",

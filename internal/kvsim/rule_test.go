@@ -73,8 +73,8 @@ func TestRulesAreWhole(t *testing.T) {
 			t.Errorf("%s has a breach, and is no rule", name)
 		}
 	}
-	// Words and situations are no promises. Tests of httpnode stand for the doors.
-	withoutRules := []string{"1", "25", "33"}
+	// Words are no promises. Tests of httpnode stand for the doors.
+	withoutRules := []string{"1", "33"}
 	for _, section := range regexp.MustCompile(`(?m)^## (\d+)\. `).FindAllStringSubmatch(spec, -1) {
 		if !covered[section[1]] && !slices.Contains(withoutRules, section[1]) {
 			t.Errorf("no rule stands for §%s of SPEC.md", section[1])
