@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -163,11 +164,12 @@ func (m *Machine) sendConfiguration(member int) {
 // sendNotices tells the others what they are to know of this node now and then, and asks them for the time if that here is in doubt.
 func (m *Machine) sendNotices() {
 	due, doubtful := m.clocks.noticesDue()
-	if !due {
-		return
-	}
 	for _, i := range m.others {
-		m.sendNotice(i, m.peers[i].stampAt(m.mono), doubtful || m.stopping || !m.peers[i].clockKnown)
+		p := &m.peers[i]
+		// Conditional writes wait for a member's first notice, and the first question for it may be lost.
+		if due || p.heard && m.detector.Up(i) && p.release != release.V010 && p.release < release.V030 {
+			m.sendNotice(i, p.stampAt(m.mono), doubtful || m.stopping || !p.clockKnown)
+		}
 	}
 }
 
