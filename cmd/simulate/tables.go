@@ -60,7 +60,7 @@ internal/kvsim/rules_PROMISE.go.
 // listExcuses prints the excuses that have all of some words.
 func listExcuses(c *cobra.Command, wanted []string) error {
 	found := slices.DeleteFunc(kvsim.Excuses(), func(e kvsim.Excuse) bool {
-		text := strings.ToLower(e.Name + " " + e.Says + " " + restsOn(&e))
+		text := strings.ToLower(e.Name + " " + e.Says + " " + restsOn(&e) + " " + strings.Join(e.Faults, " "))
 		return slices.ContainsFunc(wanted, func(word string) bool { return !strings.Contains(text, strings.ToLower(word)) })
 	})
 	if len(found) == 0 {
@@ -71,6 +71,8 @@ func listExcuses(c *cobra.Command, wanted []string) error {
 			hang(w, fmt.Sprintf("%-25s", found[i].Name), found[i].Says)
 			hang(w, fmt.Sprintf("%25s", "rests on:"), restsOn(&found[i]))
 		}
+		fmt.Fprintln(w)
+		hang(w, "Accidents:", strings.Join(kvsim.Accidents(), ", ")+". Slight slowness is none, nor a fault that touches nothing.")
 	})
 }
 
@@ -81,7 +83,11 @@ func restsOn(e *kvsim.Excuse) string {
 		if e.ForGood {
 			when = "an earlier"
 		}
-		causes = append([]string{when + " fault of this run (" + strings.Join(e.Faults, ", ") + ")"}, causes...)
+		kinds, accidents := e.Faults, kvsim.Accidents()
+		if rest := slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return slices.Contains(accidents, k) }); len(kinds)-len(rest) == len(accidents) {
+			kinds = append([]string{"any accident"}, rest...)
+		}
+		causes = append([]string{when + " fault of this run (" + strings.Join(kinds, ", ") + ")"}, causes...)
 	}
 	return strings.Join(causes, "; or ")
 }

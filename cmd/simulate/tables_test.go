@@ -2,6 +2,9 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -26,6 +29,37 @@ func TestRules(t *testing.T) {
 	}
 }
 
+func TestExcuses(t *testing.T) {
+	stdout, _, _ := start(t, binary, "rules", "--excuses")
+	expect(t, stdout, `^lost-for-good +A write`, `^ +rests on: an earlier fault of this run \(wipe, kill,`, `\(any accident, stop`, `^Accidents: partition,`)
+	if n := strings.Count(stdout, "rests on: "); n != len(kvsim.Excuses()) {
+		t.Errorf("%d excuses rest on something", n)
+	}
+	if _, stderr, code := start(t, binary, "rules", "--excuses", "nonsense"); code != command.ExitUsage {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}
+
+// TestReviewOfParts: the tables of a swarm are the same, whether one sweep runs its seeds or two are merged.
+func TestReviewOfParts(t *testing.T) {
+	dir, sweep, show := t.TempDir(), []string{"sweep", "--scenario", "swarm", "--seeds", "1..6"}, "--show=pairs,excuses,effort"
+	whole, _, _ := start(t, binary, append(sweep, show)...)
+	expect(t, whole, `^  pairs +\d+ of \d+ promised have met`, `collection × restore: cannot meet, since`, `^ +\d+  looks-down: `, ` messages per operation: Batch`)
+	for i := range 2 {
+		part, _, _ := start(t, binary, append(sweep, "--json", fmt.Sprintf("--part=%d/2", i))...)
+		if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(i)), []byte(part), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	merged, _, _ := startIn(t, dir, binary, "merge", show, "0", "1")
+	if _, review, _ := strings.Cut(whole, "  pairs "); !strings.HasSuffix(merged, review) {
+		t.Errorf("merged:\n%s\nin one sweep:\n%s", merged, whole)
+	}
+	if _, stderr, code := start(t, binary, "sweep", "--show", "pears"); code != command.ExitUsage || !strings.Contains(stderr, "known are pairs, excuses, effort") {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}
+
 func TestScenarios(t *testing.T) {
 	stdout, _, _ := start(t, binary, "scenarios")
 	expect(t, stdout, `^standard +300  every change`, `^collecting-restoring +hunts  `, `^lying-disk +the disk of one node`)
@@ -33,6 +67,8 @@ func TestScenarios(t *testing.T) {
 	if expect(t, stdout, `^standard 300$`); strings.Contains(stdout, " 0\n") {
 		t.Errorf("a row without seeds is among them:\n%s", stdout)
 	}
+	stdout, _, _ = start(t, binary, "scenarios", "swarm")
+	expect(t, stdout, `^swarm: each seed draws`, `^turn +turns +a node has its turn`)
 	stdout, _, _ = start(t, binary, "scenarios", "forgetting+lying-disk")
 	expect(t, stdout, `^forgetting\+lying-disk: 9 nodes`, `heals at 50 s, is settled at 95 s`, `false-sync`, `crash.betrayed`)
 }

@@ -185,6 +185,14 @@ type Excuse struct {
 	ForGood bool     `json:"for_good"` // else it ends a few seconds after its cause
 }
 
+// Accidents names the kinds of faults that lose or hold back messages, or keep a node from its work. Many excuses take any of them.
+func Accidents() (names []string) {
+	for _, kind := range accidents {
+		names = append(names, kind.String())
+	}
+	return names
+}
+
 // Excuses describes all excuses.
 func Excuses() (all []Excuse) {
 	for _, e := range allExcuses {

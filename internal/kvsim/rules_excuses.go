@@ -62,7 +62,7 @@ func (r *run) noteExpelled(before *view.Configuration) {
 		if m.Life == 0 || !r.shadow.newest.HasEnded(m.Life) {
 			continue
 		}
-		if asked := r.deletionAsked(r.shadow.serverOf(m.Life)); asked != 0 && !m.Unseated && r.excused(deletedAway, asked) {
+		if asked := r.deletionAsked(r.shadow.serverOf(m.Life)); asked != 0 && len(before.AssignmentsOf(m.Life)) > 0 && r.excused(deletedAway, asked) {
 			r.harm.expelled = true
 		}
 	}
