@@ -131,10 +131,11 @@ var _ = dutiesRules.define(rule{
 	},
 })
 
-// hasFollower tells whether another voter is still a member. Only members get messages.
+// hasFollower tells whether another voter is a member whose life goes on. The dead get no messages.
 func (s *server) hasFollower() bool {
 	return slices.ContainsFunc(s.log.Voters, func(id consensus.ID) bool {
-		return view.LifeID(id) != s.life && s.adopted.MemberOf(view.LifeID(id)) >= 0
+		life := view.LifeID(id)
+		return life != s.life && s.adopted.MemberOf(life) >= 0 && slices.Contains(s.run.shadow.lives, life)
 	})
 }
 
