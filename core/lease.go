@@ -34,11 +34,12 @@ type lease struct {
 	collector *collector
 	confirmer *confirmer
 
-	mandate.Voter        // on record
-	voted         uint64 // the owners that it is about, as a hash; zero: it has granted nothing
-	owners        uint64 // those of now; zero: this node is none
-	open          bool   // nothing of former owners is to come
-	inSync        bool   // this node has all that those of now had when they became owners
+	mandate.Voter          // on record
+	voted         uint64   // the owners that it is about, as a hash; zero: it has granted nothing
+	owners        uint64   // those of now; zero: this node is none
+	open          bool     // nothing of former owners is to come
+	inSync        bool     // this node has all that those of now had when they became owners
+	needs         hlc.Time // the latest time in the context of a call that has waited for the lease
 	holder        holder
 	handover      handover
 }

@@ -70,6 +70,7 @@ func (l *lease) acquire(c *call) bool {
 		return true
 	}
 	l.holder.wants++
+	l.needs = max(l.needs, c.context.Clock)
 	l.campaign()
 	return l.mayDecide(c)
 }
@@ -161,7 +162,7 @@ func (l *lease) askVoters() {
 		return
 	}
 	if !h.superseded {
-		until, now := l.Until, max(hlc.At(l.wall), l.clock.Highest())
+		until, now := l.Until, max(hlc.At(l.wall), l.clock.Highest(), l.needs)
 		if term := l.config.RetryInterval.Milliseconds(); until.Millis()-now.Millis() < term/2 {
 			until = now + hlc.At(term)
 		}
