@@ -27,6 +27,7 @@ type imports struct {
 	pending []pendingImport
 	failed  []pendingImport // to be tried again
 	active  int             // with other nodes
+	crowded bool            // the last one found no room to wait: the next one begins when another one has ended
 	paced   Position        // no more before this one is durable
 	resume  time.Duration   // when those that failed are tried again
 }
@@ -45,7 +46,12 @@ func (i *imports) mayRun() bool {
 }
 
 // window is how many imports may wait for other nodes. Clients keep about half of the room for waiting requests.
-func (i *imports) window() int { return min(i.config.Limits.ImportWindow, (i.config.MaxWaiting+1)/2) }
+func (i *imports) window() int {
+	if i.crowded {
+		return 0
+	}
+	return min(i.config.Limits.ImportWindow, (i.config.MaxWaiting+1)/2)
+}
 
 // importSome begins imports, as many as clients do not notice, once this node belongs to a store.
 func (i *imports) importSome() {
@@ -92,6 +98,7 @@ func (i *imports) due() (due time.Duration, ok bool) {
 func (i *imports) finish(c *call, r result) {
 	number := uint64(c.request &^ importMark)
 	i.active--
+	i.crowded = r.status == wire.StatusOverloaded && i.active > 0
 	if r.status.Succeeded() && !i.readOnly { // else it cannot be put on record that it is done
 		i.record(recordImport, codec.AppendFixed64(nil, number), nil)
 		return

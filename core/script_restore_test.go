@@ -39,7 +39,7 @@ func describeSaved(saved *core.Saved) string {
 	return text + " at " + clockText(saved.Time)
 }
 
-// restore NODE from=LABEL,… view=a,b,c [shards=S] [max-waiting=N] [manual] [cut]: boots a node with backups to import; cut: with half of what
+// restore NODE from=LABEL,… view=a,b,c [shards=S] [max-waiting=N] [max-waiting-bytes=N] [manual] [cut]: boots a node with backups to import; cut: with half of what
 // a restore puts on record.
 func (s *script) cmdRestore(d directive) {
 	name := d.word(0)
@@ -58,7 +58,7 @@ func (s *script) cmdRestore(d directive) {
 		slices.Sort(s.names)
 	}
 	config := core.Config{Address: name, View: strings.Split(d.option("view"), ","), ShardCount: d.number("shards"), KeepTombstones: !d.has("collects")}
-	config.MaxWaiting = d.number("max-waiting")
+	config.MaxWaiting, config.MaxWaitingBytes = d.number("max-waiting"), d.number("max-waiting-bytes")
 	s.nodes[name] = &node{name: name, config: config, manual: d.has("manual"), boots: s.boots(name)}
 	s.cluster.boot(name, units, core.Position(len(units)))
 }
