@@ -192,7 +192,7 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	case m.stage == ending:
 		m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
 	case f.Time != 0 && m.peers[from].ready: // late: it has been made elsewhere since, and nobody expects it any more
-		m.answer(c, result{status: wire.StatusUnsatisfied})
+		m.answer(c, result{status: wire.StatusAnswered}) // unless the sender's disk has lost that it is done
 	case f.Op.OnKey():
 		c.slot = shard.SlotOf(c.key)
 		m.route(c)
