@@ -190,8 +190,8 @@ var (
 		says: "A restarted node waits for a time-out before it is ready.",
 	})
 	slowVotes = excuses(excuse{
-		name: "votes-are-slow", grounds: []ground{slowDisk},
-		says: "A conditional write fails while nodes stop in turns: the lease takes some ten syncs.",
+		name: "syncs-add-up", grounds: []ground{slowDisk},
+		says: "A conditional write fails while nodes stop in turns, or a page is late: either takes some ten syncs.",
 	})
 	goesAtOnce = excuses(excuse{
 		name: "deleted-without-shard", grounds: []ground{changing},
@@ -211,7 +211,7 @@ var (
 	})
 	noLeader = excuses(excuse{
 		name: "no-leader", grounds: []ground{electing},
-		says: "An administrative request is not decided in time.",
+		says: "An administrative request is not decided in time, or a request needs a member that is still to be replaced.",
 	})
 	leaderHangs = excuses(excuse{
 		name: "leader-hangs", faults: kinds{netsim.SlowSync}, fades: milli,

@@ -177,7 +177,7 @@ var _ = excusesRules.define(rule{
 			return nil // it is no member, or is being deleted
 		case o.status() == wire.StatusForming && s.adopted == nil && r.excused(e, f.invoked):
 			return nil // it needs all founders
-		case plan.Op.Administers() && (e == inDoubt || e == unavailable) && r.excused(noLeader, f.invoked):
+		case (plan.Op.Administers() && e == inDoubt || (plan.Op.Administers() || r.awaitsReplacement()) && e == unavailable) && r.excused(noLeader, f.invoked):
 			return nil
 		case r.excusedAt(e, f.invoked, r.concerned(o.number)), o.status() == wire.StatusUnconfirmed && r.excused(cannotWait, f.invoked):
 			return nil
@@ -193,6 +193,12 @@ var _ = excusesRules.define(rule{
 		return unexcused(e, "%s answers %s with \"%s\"%s", r.names[s.index], plan.name(), o.status(), because(o.response.Reason))
 	},
 })
+
+// awaitsReplacement tells whether the store still counts on a life that is over.
+func (r *run) awaitsReplacement() bool {
+	c := r.shadow.newest
+	return c != nil && slices.ContainsFunc(c.Members, func(m view.Member) bool { return r.isLost(&m) })
+}
 
 // outwaited tells whether a server has given up on a conditional write that waits for the lease, for a cause.
 func (r *run) outwaited(s *server, number int32) bool {

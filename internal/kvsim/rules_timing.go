@@ -101,6 +101,8 @@ var _ = timingRules.define(rule{
 		switch {
 		case r.plan[o.number].If != always:
 			return nil // it may find out at any time that no quorum is to be had
+		case status == wire.StatusUnconfirmed && r.excused(cannotWait, r.world.Now()):
+			return nil
 		case status == wire.StatusUnsatisfied && !f.forwarded, status == wire.StatusUnknown && (*ofProcess[assured](s))[uint64(o.number+1)] == max(1, f.counter):
 			least = s.settings.DependencyWait
 		case status != wire.StatusUnknown && status != wire.StatusNoAnswer && (status != wire.StatusUnconfirmed || r.scenario.Varies):
