@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -71,11 +72,15 @@ func (r *run) fellBack(s *server) bool {
 	return r.harm.betrayed && r.harm.ruinous && c != nil && c.HasEnded(s.life) && r.excusedAt(diskHasLied, 0, netsim.Nodes(s.id()))
 }
 
-// takeBack forgets the configurations that only the process before this one knew. The only voter of
+// takeBack forgets the configurations that only the process before this one knew. The last voter of
 // a log decides before its disk has the entry, and reveals nothing until then.
 func (r *run) takeBack(s *server) {
 	g, c, voters := &r.shadow, s.adopted, s.machine.LogStatus().Voters
-	if c == nil || g.newest == nil || c.Cluster != g.cluster || c.Index >= g.newest.Index || len(voters) != 1 || view.LifeID(voters[0]) != s.life ||
+	lives := func(id consensus.ID) bool { // another voter, which may have the entry
+		other := r.servers[g.serverOf(view.LifeID(id))]
+		return other != s && other != nil && other.life == view.LifeID(id) && !other.wiped()
+	}
+	if c == nil || g.newest == nil || c.Cluster != g.cluster || c.Index >= g.newest.Index || len(voters) == 0 || slices.ContainsFunc(voters, lives) ||
 		slices.ContainsFunc(r.servers, func(other *server) bool { return other != nil && other.adopted != nil && other.adopted.Index > c.Index }) ||
 		!r.excusedAt(neverDecided, 0, netsim.Nodes(s.id())) {
 		return
