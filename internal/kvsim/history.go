@@ -252,6 +252,12 @@ func (r *run) accesses() (all []lab.Access) {
 		if o.Kind == checker.Delete {
 			a.Value = ""
 		}
+		if o.Node == "" && o.Invoked != 0 { // an expiry, which was noticed then and may be as old as its write
+			if o.Kind == checker.Read {
+				continue
+			}
+			a.Invoked = r.fates[number].invoked
+		}
 		all = append(all, a)
 	}
 	return all
