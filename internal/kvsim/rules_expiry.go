@@ -82,6 +82,9 @@ var _ = expiryRules.define(rule{
 		if w == nil || status != wire.StatusFound && status != wire.StatusCreated && status != wire.StatusReplaced {
 			return nil
 		}
+		if w.order.clock == 0 { // it was replaced in the step that made it, and its answer has waited
+			w.order.clock = o.response.Clock
+		}
 		if want := r.expires(w); o.response.Expires != want {
 			return fmt.Errorf("the answer to %s says that %s expires at %s, and it does at %s", r.plan[o.number].name(), w.key, o.response.Expires, want)
 		}
