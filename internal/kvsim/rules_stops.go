@@ -181,7 +181,7 @@ var _ = stopsRules.define(rule{
 func (r *run) failedInOrder(number int32) bool {
 	f := &r.fates[number]
 	return r.turns.inOrder && r.plan[number].Op.Follows() && f.ending != succeeded && !r.disturbed(f.invoked) &&
-		!((r.plan[number].If != always || r.plan[number].Op == wire.OpList && f.status == wire.StatusNoAnswer) && r.excused(slowVotes, f.invoked))
+		!(r.plan[number].If != always && r.excused(slowVotes, f.invoked))
 }
 
 // mayRefuse tells whether a server that was up all the time may answer that an operation was not done.
@@ -200,6 +200,8 @@ func (r *run) mayRefuse(number int32, status wire.Status) bool {
 		return plan.Op == wire.OpList && r.changedSince(f.invoked)
 	case wire.StatusUnsatisfied: // the wait for the lease has ended in a wait for new owners
 		return plan.If != always && ofRun[service](r).rearranged >= f.invoked && r.excused(unavailable, f.invoked)
+	case wire.StatusNoAnswer:
+		return plan.Op == wire.OpList && r.excused(slowVotes, f.invoked)
 	case wire.StatusNoMajority:
 		owners := c.Shard(c.Layout.Owner(shard.SlotOf(plan.Key))).Members
 		return ofRun[service](r).rearranged >= f.invoked || len(owners) == 2 && slices.ContainsFunc(owners, func(i int) bool { return r.awaySince(c.Members[i].Address, f.invoked) }) ||
