@@ -92,15 +92,19 @@ func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Versio
 	}
 	l := &s.lapses
 	if !l.kept || after < l.from {
+		latest := now // keys may have expired by a later time, before the clock went back
 		for slot, shelf := range s.shelves.all {
 			for _, e := range shelf.deleted {
+				if e.version.Deleted {
+					latest = max(latest, e.version.Expires())
+				}
 				if slots.Has(slot) {
 					lapsed(&e.version)
 				}
 			}
 		}
 		if !l.kept {
-			*l = lapses{from: now, kept: true, count: l.count}
+			*l = lapses{from: latest, kept: true, count: l.count}
 		}
 		return
 	}
