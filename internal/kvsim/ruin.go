@@ -167,8 +167,13 @@ func (r *run) unfinished() bool {
 
 // crippled tells whether something that the store needs is lost for good.
 func (r *run) crippled() bool {
+	return r.undecidable() || r.lacksOwners()
+}
+
+// lacksOwners tells whether some shard is abandoned.
+func (r *run) lacksOwners() bool {
 	c := r.shadow.newest
-	return r.undecidable() || c != nil && slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.abandoned(s.ID) })
+	return c != nil && slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.abandoned(s.ID) })
 }
 
 // abandoned tells whether everybody is lost for good who serves a shard, or could begin to.

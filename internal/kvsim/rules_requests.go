@@ -364,6 +364,8 @@ var _ = requestsRules.define(rule{
 		switch {
 		case status.Succeeded(), r.needsWhatIsLost(o.number, status):
 			return nil
+		case o.response == nil && plan.Op.Writes() && plan.Copies != core.CopiesOne && r.undecidable() && r.mayBeDeclined(plan, wire.StatusUnconfirmed):
+			return nil // the wait for a lost replica outlasts the run
 		case o.response == nil && !(r.scenario.Varies && r.mayBeDeclined(plan, wire.StatusUnknown)): // or syncs outlast a short RetryInterval
 			return fmt.Errorf("%s does not answer the question for %s within %s, though everything healed", node, questionInWords(plan), seconds(plan.Timeout))
 		case o.response == nil, plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.shadow.newest.Shards), plan.Op.Writes() && r.mayBeDeclined(plan, status):
