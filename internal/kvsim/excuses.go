@@ -58,7 +58,10 @@ var (
 	throttled = ground{"a log of the addition limits on disks that take more than 100 ms", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && slowDisk.holds(r, since)
 	}}
-	importing   = ground{"a backup that is imported", func(r *run, _ netsim.Time) bool { return int(r.backups.first) < len(r.plan) }}
+	importing = ground{"a backup that is imported", func(r *run, _ netsim.Time) bool { return int(r.backups.first) < len(r.plan) }}
+	shortWait = ground{"a change of members, and requests that wait no longer than a question for holdings", func(r *run, since netsim.Time) bool {
+		return r.scenario.Core.DependencyWait <= r.scenario.Core.RetryInterval && r.harm.changed >= since
+	}}
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
 	}}
@@ -196,6 +199,14 @@ var (
 	goesAtOnce = excuses(excuse{
 		name: "deleted-without-shard", grounds: []ground{changing},
 		says: "A member without a shard is deleted, and the writes that it has forwarded end in doubt. No handover keeps it.",
+	})
+	releasesUnknown = excuses(excuse{
+		name: "releases-are-unknown", grounds: []ground{shortWait},
+		says: "A write with a time to live runs out of time: the holdings that it waits for were of another epoch.",
+	})
+	heardBefore = excuses(excuse{
+		name: "heard-before-restart", faults: slices.Concat(ofProcesses, kinds{netsim.FailDisk}), fades: milli,
+		says: "A member knows nothing of a stop that its last process has confirmed. The fault must have hit that member.",
 	})
 	ownerStops = excuses(excuse{
 		name: "owner-stops", faults: kinds{netsim.Stop, netsim.Replace},

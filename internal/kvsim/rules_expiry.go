@@ -82,6 +82,9 @@ var _ = expiryRules.define(rule{
 		if w == nil || status != wire.StatusFound && status != wire.StatusCreated && status != wire.StatusReplaced {
 			return nil
 		}
+		if r.harm.betrayed && w.order.clock != o.response.Clock && r.excused(diskHasLied, 0) {
+			return nil // another write has the same dot
+		}
 		if w.order.clock == 0 { // it was replaced in the step that made it, and its answer has waited
 			w.order.clock = o.response.Clock
 		}

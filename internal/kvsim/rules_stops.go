@@ -54,7 +54,8 @@ var _ = stopsRules.define(rule{
 				continue
 			}
 			own, its := other.adopted.MemberOf(s.life), c.MemberOf(other.life)
-			if own >= 0 && its >= 0 && s.machine.Up(its) && other.machine.Up(own) {
+			if own >= 0 && its >= 0 && s.machine.Up(its) && other.machine.Up(own) &&
+				!(other.times.entered >= s.stopping.since && r.excusedAt(heardBefore, s.stopping.since, netsim.Nodes(other.id()))) {
 				return fmt.Errorf("%s ends %s after it was asked to, and %s has not heard that it stops", r.names[s.index], seconds(took), r.names[other.index])
 			}
 		}
@@ -199,7 +200,8 @@ func (r *run) mayRefuse(number int32, status wire.Status) bool {
 	case wire.StatusMoved, wire.StatusNoShard: // the parts would be of two epochs: the client asks again
 		return plan.Op == wire.OpList && r.changedSince(f.invoked)
 	case wire.StatusUnsatisfied: // the wait for the lease has ended in a wait for new owners
-		return plan.If != always && ofRun[service](r).rearranged >= f.invoked && r.excused(unavailable, f.invoked)
+		return plan.If != always && ofRun[service](r).rearranged >= f.invoked && r.excused(unavailable, f.invoked) ||
+			plan.TTL != 0 && r.excused(releasesUnknown, f.invoked)
 	case wire.StatusNoAnswer:
 		return plan.Op == wire.OpList && r.excused(slowVotes, f.invoked)
 	case wire.StatusNoMajority:
