@@ -86,6 +86,8 @@ func (r *run) takeBack(s *server) {
 		return
 	}
 	g.newest, g.replicas = c, g.replicas[:min(len(g.replicas), int(c.NextReplica))]
+	known := ofRun[versions](r)
+	*known = slices.DeleteFunc(*known, func(v version) bool { return v.index > c.Index })
 	g.rulings = slices.DeleteFunc(g.rulings, func(made ruling) bool { return made.at.to > c.Index })
 	for a := range each(c.Assignments) {
 		if !a.Fixed {
