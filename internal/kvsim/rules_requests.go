@@ -181,7 +181,7 @@ var _ = requestsRules.define(rule{
 		if !ok || way.sent < max(ofProcess[reconfigured](s).at, s.waits.backAt(&s.settings)) { // it has been looked at anew since
 			return nil
 		}
-		if reply.Status == wire.StatusUncovered { // the forward is over: a second copy of it may still be answered
+		if reply.Status == wire.StatusUncovered || reply.Status == wire.StatusRefused && way.op == wire.OpList { // the forward is over: a second copy of it may still be answered
 			put(&ofProcess[uncovered](s).forwards, reply.Counter, true)
 		}
 		ends := reply.Status.Tells() && !ofProcess[uncovered](s).forwards[reply.Counter]
