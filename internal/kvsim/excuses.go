@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -62,6 +63,10 @@ var (
 	shortWait = ground{"a change of members, and requests that wait no longer than a question for holdings", func(r *run, since netsim.Time) bool {
 		return r.scenario.Core.DependencyWait <= r.scenario.Core.RetryInterval && r.harm.changed >= since
 	}}
+	lateWatch   = ground{"a subscriber that has only just asked", func(r *run, _ netsim.Time) bool { return r.lateSubscribers() > 0 }}
+	writtenAnew = ground{"a deletion that a leaseholder or a backup has made", func(r *run, _ netsim.Time) bool {
+		return int(r.backups.first) < len(r.plan)
+	}}
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
 	}}
@@ -69,6 +74,24 @@ var (
 	liar       = ground{"a disk that has lied", func(r *run, _ netsim.Time) bool { return r.harm.betrayed }}
 	crippling  = ground{"what is lost beyond repair", func(r *run, _ netsim.Time) bool { return r.crippled() || r.unformable() }}
 )
+
+// deletesNothing tells whether a write is a deletion that no client has asked for, of a key that never had a value.
+func (r *run) deletesNothing(w *write) bool {
+	return r.isImport(w.operation) && !slices.ContainsFunc(r.shadow.byKey[r.keyIndex(w.key)], func(dot causal.Dot) bool {
+		other := r.shadow.lookup(dot)
+		return other != nil && other.made <= w.made && r.plan[other.operation].Value != ""
+	}) && r.excused(noChange, 0)
+}
+
+// lateSubscribers counts the operations that have begun to wait for a change so lately that an owner may still hold their question.
+func (r *run) lateSubscribers() (count int) {
+	for number := range r.fates[:r.audits] {
+		if f := &r.fates[number]; r.plan[number].Waits && f.asked && f.invoked > r.world.Now()-netsim.Time(r.scenario.Core.DependencyWait)/2 {
+			count++
+		}
+	}
+	return count
+}
 
 // mostElections is how many election time-outs a log may be without a leader after a fault, beyond
 // the aftermath. Each try takes up to two, and a try may fail.
@@ -271,6 +294,18 @@ var (
 	pageWaits = excuses(excuse{
 		name: "page-waits-for-disk", faults: kinds{netsim.SlowSync}, fades: milli,
 		says: "A page takes longer than its time-outs, because a part waits for the disk. The fault must have hit that node.",
+	})
+	stillWatched = excuses(excuse{
+		name: "still-watched", grounds: []ground{lateWatch},
+		says: "A question for changes waits at a settled node: its client was behind with its operations.",
+	})
+	noChange = excuses(excuse{
+		name: "nothing-was-deleted", grounds: []ground{writtenAnew},
+		says: "A subscriber does not hear of the deletion of a key that never had a value.",
+	})
+	outcomeSkipped = excuses(excuse{
+		name: "outcome-is-skipped", grounds: []ground{changing},
+		says: "A node does not know how its reshard or its added member fared: it has skipped the configurations that showed it.",
 	})
 	noRoom = excuses(excuse{
 		name: "no-room", faults: slices.Concat(ofRoom, kinds{netsim.SlowSync, netsim.Pause, netsim.Slow}), grounds: []ground{slowDisk},

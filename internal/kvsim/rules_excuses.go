@@ -3,6 +3,7 @@ package kvsim
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -182,6 +183,8 @@ var _ = excusesRules.define(rule{
 		case r.excusedAt(e, f.invoked, r.concerned(o.number)), o.status() == wire.StatusUnconfirmed && r.excused(cannotWait, f.invoked):
 			return nil
 		case o.status() == wire.StatusNoMajority && plan.If != always && r.excused(leaseMisfits, f.invoked):
+			return nil
+		case o.status() == wire.StatusUnknown && plan.Op.Administers() && strings.HasSuffix(o.response.Reason, " since") && r.excused(outcomeSkipped, f.invoked):
 			return nil
 		case o.status() == wire.StatusUnknown && r.outwaited(s, o.number):
 			return nil

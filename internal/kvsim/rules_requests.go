@@ -348,7 +348,7 @@ var _ = requestsRules.define(rule{
 			if r.dead(i) {
 				continue
 			}
-			if waiting := s.machine.Waiting(); waiting != 0 {
+			if waiting := s.machine.Waiting(); waiting != 0 && (waiting > r.lateSubscribers() || !r.excused(stillWatched, 0)) {
 				return fmt.Errorf("still waiting at %s: %s", r.names[i], words.Counted(waiting, "request"))
 			}
 		}
