@@ -434,7 +434,7 @@ var _ = conditionsRules.define(rule{
 		votes := ofProcess[lastVotes](o.server)
 		votes.before = votes.now
 		for _, vote := range sends[*wire.Mandate](r) {
-			if vote.Answer {
+			if vote.Answer && vote.Ballot != (mandate.Ballot{}) { // else it only yields
 				votes.now = lastVote{true, vote.Ballot, vote.Until}
 			}
 		}
