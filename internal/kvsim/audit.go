@@ -120,7 +120,7 @@ func (r *run) mayBeDeclined(o *Operation, status wire.Status) bool {
 		return (r.scenario.Varies || r.crowds(o)) && r.excused(overloaded, 0)
 	case wire.StatusUnknown, wire.StatusNoMajority:
 		return status == wire.StatusUnknown && fewCounters.holds(r, o.At) && r.excused(inDoubt, o.At) ||
-			o.If != always && (r.undecidable() || r.scenario.disk(r.seed).Sync.Max > longSync) && r.excused(auditDeclined, 0)
+			o.If != always && (r.undecidable() || status == wire.StatusNoMajority && r.unfinished() || r.scenario.disk(r.seed).Sync.Max > longSync) && r.excused(auditDeclined, 0)
 	default:
 		return false
 	}

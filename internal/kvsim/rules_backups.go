@@ -67,6 +67,9 @@ var _ = backupsRules.define(rule{
 			if w == nil || w.order.clock < plan.Time || w.collected || r.shadow.lost(other) {
 				continue
 			}
+			if gone := r.vanished(o.server, plan.Key); gone != nil && gone.order.compare(w.order) >= 0 && r.excused(backupRevives, 0) {
+				continue
+			}
 			if other.Replica == dot.Replica || o.server.have.At(w.slot).Covers(other) {
 				return fmt.Errorf("%s writes %s, %s of %s, though it has %s, which is of %s",
 					r.names[o.server.index], plan.Key, plan.name(), plan.Time, other, w.order.clock)

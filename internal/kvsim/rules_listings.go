@@ -194,6 +194,9 @@ var _ = listingsRules.define(rule{
 		}
 		list, _, _ := r.listed(o.response)
 		for _, l := range list {
+			if l.w == nil && r.harm.betrayed && r.excused(diskHasLied, 0) {
+				continue // a crash has taken the write back
+			}
 			if at := r.expires(l.w); at != 0 && at <= o.response.Clock && !r.isReplaced(l.key, l.w) && !r.shadow.lost(l.w.order.dot) {
 				return fmt.Errorf("nobody has told that %s expired at %s, and it is told what did until %s", l.key, at, hlc.Time(o.response.Clock))
 			}

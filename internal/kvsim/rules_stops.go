@@ -182,6 +182,7 @@ var _ = stopsRules.define(rule{
 func (r *run) failedInOrder(number int32) bool {
 	f := &r.fates[number]
 	return r.turns.inOrder && r.plan[number].Op.Follows() && f.ending != succeeded && !r.disturbed(f.invoked) &&
+		!(f.ending == unknown && fewCounters.holds(r, f.invoked) && r.excused(inDoubt, f.invoked)) &&
 		!(r.plan[number].If != always && r.excused(slowVotes, f.invoked))
 }
 
