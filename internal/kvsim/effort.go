@@ -176,6 +176,14 @@ type bound struct {
 	seeds  uint64 // from which on chance does not double it
 }
 
+// dearer are the figures that have grown on purpose since that release, with the ratio that fails instead of two.
+var dearer = map[string]struct {
+	ratio float64
+	why   string
+}{
+	"time to be ready, after a restart": {3, "since 0.4.0 all members have to confirm the return first"},
+}
+
 // boundsOf reads the figures of a scenario, and the release that they are of.
 func boundsOf(scenario string) (release string, all []bound) {
 	ours := false
@@ -212,13 +220,16 @@ func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.Chapter {
 		}
 		b, remark := bounds[at], ""
 		ratio := figures[name] / b.value
+		if d, ok := dearer[name]; ok {
+			remark = fmt.Sprintf(" (fails at %g: %s)", d.ratio, d.why)
+		}
 		if seeds < b.seeds {
 			remark = fmt.Sprintf(" (judged from %s on)", words.Counted(b.seeds, "seed"))
 		} else {
 			if judged++; ratio > highest {
 				highest, worst = ratio, name
 			}
-			if ratio >= 2 {
+			if ratio >= max(2, dearer[name].ratio) {
 				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, %.1f × that of %s", name, digits(figures[name]), ratio, release))
 			}
 		}
