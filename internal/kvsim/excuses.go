@@ -195,6 +195,10 @@ var (
 		name: "backup-revives", grounds: []ground{importing},
 		says: "A node holds an import instead of a later write of its key: the key was deleted, and its tombstone dropped.",
 	})
+	restoreCrawls = excuses(excuse{
+		name: "restore-crawls", grounds: []ground{fewCounters},
+		says: "A restore is not over in time: owners ignore imports that were overtaken, and each waits for its time-out.",
+	})
 	misdatedWrite = excuses(excuse{
 		name: "misdated", faults: ofClocks,
 		says: "A key lives for another time than it was written for. The fault must have hit the clock of its writer.",

@@ -111,7 +111,7 @@ var _ = backupsRules.define(rule{
 	says: "No member of a settled store has anything left to import.",
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
-			if f := s.machine.Figures(); r.isMember(i) && f.ToRestore != 0 && !r.lacksOwners() {
+			if f := s.machine.Figures(); r.isMember(i) && f.ToRestore != 0 && !r.lacksOwners() && !r.excused(restoreCrawls, r.world.Now()) {
 				return fmt.Errorf("%s has restored %d of %s", r.names[i], f.Restored, words.Counted(int(f.ToRestore), "key"))
 			}
 		}

@@ -35,7 +35,11 @@ var _ = expiryRules.define(rule{
 			}
 			// Whoever has just come back is not sure what time it is.
 			unsure := s.waits.now < s.waits.first+s.settings.SuspectAfter+s.settings.HeartbeatInterval
-			if !unsure && hlc.At(min(s.input.Wall, r.earlierHalf())) >= at {
+			// A node goes by the last clock that a member has told, and one that has stopped tells no correction.
+			misled := func() bool {
+				return hlc.At(s.machine.Wall()) < at && !r.allCount(nil) && r.excused(clockLooksWrong, r.world.Now()-toldWithin)
+			}
+			if !unsure && hlc.At(min(s.input.Wall, r.earlierHalf())) >= at && !misled() {
 				return fmt.Errorf("%s answers with %s at %d ms of its clock, which expired at %d ms", r.names[s.index], w.order.dot, s.input.Wall, at.Millis())
 			}
 			if slices.Contains(r.shadow.expired[s.index], w.order.dot) {
@@ -51,15 +55,17 @@ var _ = expiryRules.define(rule{
 	},
 })
 
+// toldWithin is how old the time may be that a node has heard from another one.
+const toldWithin = 20 * second
+
 // earlierHalf is a time that half of the clocks show, or have gone past, some seconds ago: a node goes by what the others told last.
 func (r *run) earlierHalf() int64 {
-	const told = 20 * time.Second
 	clocks := make([]int64, len(r.servers))
 	for i := range clocks {
 		clocks[i] = floorDivide(r.world.Clock(netsim.NodeID(i)).Wall, int64(netsim.Millisecond))
 	}
 	slices.Sort(clocks)
-	return clocks[(len(clocks)-1)/2] - told.Milliseconds()
+	return clocks[(len(clocks)-1)/2] - toldWithin.Duration().Milliseconds()
 }
 
 var _ = expiryRules.define(rule{

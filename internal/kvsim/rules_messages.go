@@ -239,7 +239,8 @@ var _ = messagesRules.define(rule{
 				if at, came := (*ofProcess[partsCame](s))[part{b.Transfer, b.Cursor}]; came && at < s.times.stepped {
 					return fmt.Errorf("%s asks again for a part of copy %d that has come", name, b.Transfer)
 				}
-				if b.Full && b.Boot == 0 {
+				// The answer may come in the step in which it is asked for again.
+				if came, _ := received[*wire.State](r); b.Full && b.Boot == 0 && (came == nil || came.Transfer != b.Transfer) {
 					if copied != 0 && copied != b.Transfer {
 						return fmt.Errorf("%s begins two copies of everything at once, and can use one", name)
 					}

@@ -256,8 +256,9 @@ func (g *shadow) forget(replica causal.ReplicaID, seq uint64) {
 	}
 	clear(stream[seq:])
 	g.writes[replica] = stream[:seq]
-	for key, dots := range g.byKey {
-		g.byKey[key] = slices.DeleteFunc(dots, func(dot causal.Dot) bool { return dot.Replica == replica && dot.Seq > seq })
+	gone := func(dot causal.Dot) bool { return dot.Replica == replica && dot.Seq > seq }
+	for key := range g.byKey {
+		g.byKey[key], g.collected[key] = slices.DeleteFunc(g.byKey[key], gone), slices.DeleteFunc(g.collected[key], gone)
 	}
 }
 
