@@ -126,7 +126,13 @@ var _ = backupsRules.define(rule{
 	name: "restore.brings_everything", spec: 27, scenario: "restoring", at: atSettled, atRest: true,
 	says: "All owners have each restored key, in the saved version or a later one. Imports that went with a lost " +
 		"disk are not demanded.",
-	notes: notes{atWipe: func(r *run, o *observation) {
+	notes: notes{atFounding: func(r *run, _ *observation) { // what was imported into an earlier store is gone with it
+		for i := range r.servers {
+			if from, to := r.importsAt(i); from < to && r.harm.wipes > 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(netsim.NodeID(i))) {
+				ofRun[interruptedRestores](r).servers |= netsim.Nodes(netsim.NodeID(i))
+			}
+		}
+	}, atWipe: func(r *run, o *observation) {
 		if o.server.machine.Figures().ToRestore != 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(o.server.id())) {
 			ofRun[interruptedRestores](r).servers |= netsim.Nodes(o.server.id())
 		}
