@@ -1,12 +1,14 @@
 package core_test
 
 import (
+	"bytes"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -43,5 +45,32 @@ func TestStrangersAreIgnored(t *testing.T) {
 	}
 	if !slices.Equal(n1.AppendState(nil), before) {
 		t.Error("the state of n1 has changed")
+	}
+}
+
+// A member cannot continue the stream of another one.
+func TestStreamOfAnotherMember(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.advance(time.Second)
+	n1, n2 := c.nodes["n1"].machine, c.nodes["n2"].machine
+	c.step("n1", core.Input{Kind: core.InputMessage, Message: &wire.Message{
+		Cluster: n1.Configuration().Cluster, Epoch: 1, From: n2.Life(), To: n1.Life(),
+		Body: &wire.Batch{Replica: 3, From: 0, To: 1, Slots: n1.Configuration().Shards[0].Slots},
+	}})
+	if n1.Have().At(0).Get(3) != 0 {
+		t.Error("n1 takes a write of n3 from n2")
+	}
+}
+
+// A new life vouches only for the end of the life at its own address.
+func TestEnterBuriesNoOtherMember(t *testing.T) {
+	c := newCluster(t, 2, 1, nil)
+	c.advance(time.Second)
+	n1, n2 := c.nodes["n1"].machine, c.nodes["n2"].machine
+	c.step("n1", core.Input{Kind: core.InputMessage, Message: &wire.Message{
+		Cluster: n1.Configuration().Cluster, Epoch: 1, From: 12345, To: n1.Life(), Body: &wire.Enter{Address: "n1", Instead: n2.Life()},
+	}})
+	if slices.ContainsFunc(c.output.Records, func(r core.Record) bool { return bytes.HasSuffix(r.Key, codec.AppendFixed64(nil, uint64(n2.Life()))) }) {
+		t.Error("n1 records that the life of n2 is over")
 	}
 }

@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -18,6 +19,27 @@ func TestSavedTimes(t *testing.T) {
 		core.ReadSaved(&r)
 		if err := r.Close(); (err == nil) != good {
 			t.Errorf("time %v: %v", uint64(time), err)
+		}
+	}
+}
+
+// A backup keeps versions and imports. It leaves other records out, and refuses a damaged version.
+func TestSavedOf(t *testing.T) {
+	saved := core.Saved{Key: "k", Value: []byte("1"), Time: 5}
+	for _, test := range []struct {
+		key       string
+		value     []byte
+		kept, bad bool
+	}{
+		{"i1", core.AppendSaved(nil, &saved), true, false},
+		{"i", []byte{1}, false, false},
+		{"c", []byte{1}, false, false},
+		{"vk", []byte{1}, false, true},
+		{"", nil, false, true},
+	} {
+		_, kept, err := core.SavedOf(core.Record{Key: []byte(test.key), Value: test.value})
+		if kept != test.kept || errors.Is(err, core.ErrRecords) != test.bad {
+			t.Errorf("record %q: kept %t, error %v", test.key, kept, err)
 		}
 	}
 }

@@ -43,6 +43,7 @@ func (d directive) limits() func(*core.Config) {
 		c.DependencyWait = d.duration(d.option("dependency-wait"))
 		c.Limits.Executed = d.number("forwards-remembered")
 		c.Limits.Counters = d.number("forwards-reserved")
+		c.Limits.AdminRequests = d.number("max-administrative")
 		c.Limits.Changes = d.number("changes-looked")
 		c.Limits.Tombstones = d.number("tombstones-looked")
 		c.CopyPause = d.duration(d.option("copy-pause"))

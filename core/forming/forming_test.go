@@ -349,3 +349,12 @@ func TestPledge(t *testing.T) {
 		t.Error("not formed though both have pledged the list")
 	}
 }
+
+// A node that has met a member outside its VIEW says that it joins that store.
+func TestMetOutsideView(t *testing.T) {
+	f := forming.New(view.Founder{Address: "n1", Life: 1}, []string{"n1", "n2"}, 0, view.Founding{})
+	f.Met(&wire.Welcome{Address: "n3", Formed: true, Decides: true})
+	if got, want := f.Obstacle(), "n1 is joining the store that n3 belongs to"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -125,3 +125,12 @@ func TestCollectGivesMemoryBack(t *testing.T) {
 		t.Errorf("%d keys are left", s.Live())
 	}
 }
+
+// Keys with values cost a collection nothing: it ends even if it may look at no key.
+func TestCollectSkipsValues(t *testing.T) {
+	s := full()
+	apply(s, write(1, 1, "k", 1, false), 1)
+	if _, more := s.Collect(1, 9, 0, 0, func(*store.Version) {}); more {
+		t.Error("a store without tombstones has keys to look at")
+	}
+}

@@ -67,3 +67,17 @@ func TestNotUnderstood(t *testing.T) {
 		}
 	}
 }
+
+// Only key counts hide other messages. A client's key may have the same name as these.
+func TestKeysThatNameMessages(t *testing.T) {
+	for _, key := range []string{"holdings", "mandate"} {
+		sent := &wire.Message{Cluster: 7, Epoch: 1, From: 1, To: 2, Body: &wire.Forward{Counter: 5, Op: wire.OpGet, Key: key}}
+		got, err := wire.Decode(wire.AppendFor(nil, sent, release.V030))
+		if err != nil {
+			t.Fatalf("%s: %v", key, err)
+		}
+		if f, ok := got.Body.(*wire.Forward); !ok || f.Key != key {
+			t.Errorf("a read of %s arrives as %+v", key, got.Body)
+		}
+	}
+}

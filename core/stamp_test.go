@@ -1,0 +1,45 @@
+package core
+
+import (
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// A time that a member gives back counts for this process, or this stop, only if it lies within that.
+func TestStampsThatComeBack(t *testing.T) {
+	m := &Machine{}
+	m.mono, m.stopping, m.stoppedAt = time.Minute, true, time.Minute-time.Second
+	for _, test := range []struct {
+		age            time.Duration
+		ofBoot, ofStop bool
+	}{
+		{-time.Hour, false, false},
+		{0, true, true},
+		{time.Second, true, true},
+		{2 * time.Second, true, false},
+		{time.Hour, false, false},
+	} {
+		sent := wire.StampAt(uint64((m.mono - test.age).Milliseconds()))
+		if ofBoot, ofStop := m.isOfThisBoot(sent), m.isSinceStop(sent); ofBoot != test.ofBoot || ofStop != test.ofStop {
+			t.Errorf("age %v: of this boot %t, of this stop %t", test.age, ofBoot, ofStop)
+		}
+	}
+}
+
+// A node asks a member back for the time eight times in each interval.
+func TestAsksBack(t *testing.T) {
+	var p peer
+	for _, now := range []time.Duration{time.Second, 2 * time.Second} {
+		asked := 0
+		for range 20 {
+			if p.asksBack(now, time.Second) {
+				asked++
+			}
+		}
+		if asked != 8 {
+			t.Errorf("at %v it asks %d times", now, asked)
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package view_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/view"
+)
+
+// founded is a store of one shard, whose founders have the lives 1, 2 and so on.
+func founded(addresses ...string) view.Founding {
+	f := view.Founding{ShardCount: 1}
+	for i, address := range addresses {
+		f.Founders = append(f.Founders, view.Founder{Address: address, Life: view.LifeID(i + 1)})
+	}
+	return f
+}
+
+// applied is what some entries make of a configuration.
+func applied(c *view.Configuration, entries ...view.Entry) *view.Configuration {
+	for _, e := range entries {
+		c, _ = c.Apply(c.Index+1, e)
+	}
+	return c
+}
+
+// A member that has reported, but has not told its last write, is not redundant.
+func TestLeaverMustSeal(t *testing.T) {
+	c := applied(view.Found(founded("a", "b", "c")),
+		view.Request{By: 1, Number: 1, Operation: view.Remove{Address: "c"}},
+		view.Report{Life: 3, Epoch: 2},
+	)
+	if c.Redundant(3, nil) {
+		t.Error("c may go, and nobody knows its last write")
+	}
+}
+
+// A learner that leaves has no last write to tell. Others wait for its report all the same.
+func TestLeaverWaitsForSilentLearner(t *testing.T) {
+	c := applied(view.Found(founded("a", "b", "c", "d")),
+		view.Enter{Address: "e", Life: 5},
+		view.Request{By: 1, Number: 1, Operation: view.AddMember{Address: "e", Shard: 1}},
+		view.Request{By: 1, Number: 2, Operation: view.Remove{Address: "e"}},
+		view.Request{By: 1, Number: 3, Operation: view.Remove{Address: "d"}},
+	)
+	if lives := c.WaitsFor(4); !slices.Contains(lives, 5) {
+		t.Errorf("d waits for %v, and e has not said what it holds", lives)
+	}
+}
+
+func TestImpossibleStoresAreRefused(t *testing.T) {
+	f := founded("a", "b")
+	c := view.Found(f)
+	c.Ended = []view.LifeID{2}
+	r := codec.NewReader(view.AppendConfiguration(nil, c))
+	if view.ReadConfiguration(&r); r.Close() == nil {
+		t.Error("a configuration is read in which the life of a member has ended")
+	}
+	f.ShardCount = 0
+	r = codec.NewReader(view.AppendFounding(nil, f))
+	if view.ReadFounding(&r); r.Close() == nil {
+		t.Error("a founding without shards is read")
+	}
+}
