@@ -155,8 +155,8 @@ func (s *searcher) search(mutant int, seconds float64) Found {
 	var leads []*lead
 	for i := range s.scenarios {
 		if sc := &s.scenarios[i]; slices.ContainsFunc(sc.Plain, func(p plain) bool { return p.meets(mutant) }) {
-			// Rows and mixes take turns from the beginning.
-			leads = append(leads, &lead{scenario: sc, cost: float64((i*7+mutant)%len(s.scenarios)) / 1e4})
+			// Rows come first. Mixes join one by one, so that a short search also goes deep.
+			leads = append(leads, &lead{scenario: sc, cost: float64(i*i) / 3e5})
 		}
 	}
 	if found.Met = len(leads) > 0; !found.Met {
