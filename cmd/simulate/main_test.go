@@ -155,7 +155,7 @@ func TestSweepJSON(t *testing.T) {
 	stdout, stderr, code := start(t, binary, "sweep", "--seeds", "1..20", "--json")
 	want := []string{
 		"events", "events_per_second", "failed", "failures", "first", "last", "missing", "passed", "probes", "reached", "scenario", "seeds",
-		"seeds_per_second", "tally", "undecided", "verdict",
+		"seeds_per_second", "tallied", "tally", "undecided", "verdict",
 	}
 	if got := keys(t, stdout); code != command.ExitHolds || !slices.Equal(got, want) {
 		t.Errorf("exit code %d, members %v, want %v", code, got, want)

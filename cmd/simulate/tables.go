@@ -72,7 +72,7 @@ func listExcuses(c *cobra.Command, wanted []string) error {
 			hang(w, fmt.Sprintf("%25s", "rests on:"), restsOn(&found[i]))
 		}
 		fmt.Fprintln(w)
-		hang(w, "Accidents:", strings.Join(kvsim.Accidents(), ", ")+". Slight slowness is none, nor a fault that touches nothing.")
+		hang(w, "Accidents:", strings.Join(kvsim.Accidents(), ", ")+". Slight slowness is none, nor a fault of links, disks or clocks that touches nothing.")
 	})
 }
 

@@ -25,6 +25,8 @@ const (
 	effortPrefix = "effort " // of rows of a tally: a sum, and the number of its samples
 	timePrefix   = "time "   // of figures that are geometric means: a few long waits must not decide them
 	steps        = "steps per operation"
+	perOperation = " per operation"
+	leastSeeds   = 30 // of a sweep that judges any figure
 	logUnit      = 64 // parts of a doubling
 )
 
@@ -160,7 +162,7 @@ func figuresOf(t lab.Tally) map[string]float64 {
 
 // samplesOf is what the sum of a figure is divided by. The row of the steps counts the operations for all.
 func samplesOf(t lab.Tally, figure string) uint64 {
-	if strings.Contains(figure, " per operation") {
+	if strings.Contains(figure, perOperation) {
 		figure = steps
 	}
 	return t.At(effortPrefix+figure, 1)
@@ -176,12 +178,12 @@ type bound struct {
 	seeds  uint64 // from which on chance does not double it
 }
 
-// dearer are the figures that have grown on purpose since that release, with the ratio that fails instead of two.
-var dearer = map[string]struct {
+// dearer are the figures that have grown on purpose, by release and figure, with the ratio that fails instead of two.
+var dearer = map[[2]string]struct {
 	ratio float64
 	why   string
 }{
-	"time to be ready, after a restart": {3, "since 0.4.0 all members have to confirm the return first"},
+	{"0.3.0", "time to be ready, after a restart"}: {3, "since 0.4.0 all members have to confirm the return first"},
 }
 
 // boundsOf reads the figures of a scenario, and the release that they are of.
@@ -206,7 +208,7 @@ func boundsOf(scenario string) (release string, all []bound) {
 
 // reviewEffort compares the figures of a sweep with those of the last release.
 func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.Chapter {
-	chapter, figures := lab.Chapter{Name: "effort"}, figuresOf(t)
+	chapter, figures := lab.Chapter{Name: "effort", Unsteered: true}, figuresOf(t)
 	release, bounds := boundsOf(scenario)
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
@@ -215,21 +217,25 @@ func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.Chapter {
 	for _, name := range slices.Sorted(maps.Keys(figures)) {
 		at := slices.IndexFunc(bounds, func(b bound) bool { return b.figure == name })
 		if at < 0 {
+			if len(bounds) > 0 && seeds >= leastSeeds && strings.Contains(name, perOperation) && figures[name] >= 1 {
+				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, and was rare in %s", name, digits(figures[name]), release))
+			}
 			fmt.Fprintf(w, "%s\t\t\t  %s\n", digits(figures[name]), name)
 			continue
 		}
 		b, remark := bounds[at], ""
 		ratio := figures[name] / b.value
-		if d, ok := dearer[name]; ok {
-			remark = fmt.Sprintf(" (fails at %g: %s)", d.ratio, d.why)
+		grown, onPurpose := dearer[[2]string{release, name}]
+		if onPurpose {
+			remark = fmt.Sprintf("; fails at %g ×: %s", grown.ratio, grown.why)
 		}
 		if seeds < b.seeds {
 			remark = fmt.Sprintf(" (judged from %s on)", words.Counted(b.seeds, "seed"))
 		} else {
 			if judged++; ratio > highest {
-				highest, worst = ratio, name
+				highest, worst = ratio, name+remark
 			}
-			if ratio >= max(2, dearer[name].ratio) {
+			if ratio >= max(2, grown.ratio) {
 				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, %.1f × that of %s", name, digits(figures[name]), ratio, release))
 			}
 		}
@@ -239,7 +245,7 @@ func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.Chapter {
 	chapter.Table = table.String()
 	switch {
 	case judged > 0:
-		chapter.Summary = fmt.Sprintf("%s beside %s; highest: %.2f × (%s)", words.Counted(judged, "figure"), release, highest, worst)
+		chapter.Summary = fmt.Sprintf("%d of %d figures judged beside %s; highest: %.2f × (%s)", judged, len(figures), release, highest, worst)
 	case len(bounds) > 0:
 		chapter.Summary = "not judged: too few seeds"
 	default:

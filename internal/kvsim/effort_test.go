@@ -59,7 +59,7 @@ func measured(system lab.System, seeds uint64) string {
 		}
 		needed := float64(seeds) * 64 * squares / (samples * samples * doubling * doubling)
 		if with >= 30 && needed <= 5*float64(seeds) {
-			text += fmt.Sprintf("%s %.0f %s\n", digits(figures[name]), max(30, math.Ceil(needed)), name)
+			text += fmt.Sprintf("%s %.0f %s\n", digits(figures[name]), max(leastSeeds, math.Ceil(needed)), name)
 		}
 	}
 	return text
@@ -88,6 +88,7 @@ func TestWhatDoublesFails(t *testing.T) {
 	}
 	for figure, more := range map[string]func(row []uint64) uint64{
 		"messages per operation: Batch": func(row []uint64) uint64 { return 2 * row[0] },
+		"messages per operation: Enter": func([]uint64) uint64 { return 20_000 }, // which is rare in the release
 		"tries per forwarded operation": func(row []uint64) uint64 { return 2 * row[0] },
 		"time of a request that waits":  func(row []uint64) uint64 { return row[1] * logUnit * 8 / 5 },
 	} {

@@ -54,17 +54,21 @@ const anywhere = ^netsim.NodeSet(0)
 // excused tells whether the run has a cause for an excuse, at some moment since a time.
 func (r *run) excused(e *excuse, since netsim.Time) bool { return r.excusedAt(e, since, anywhere) }
 
-// excusedAt is excused by a fault that has hit one of some nodes.
+// excusedAt is excused by a fault that has hit one of some nodes. The run names the nearest such fault.
 func (r *run) excusedAt(e *excuse, since netsim.Time, nodes netsim.NodeSet) bool {
 	since -= cmp.Or(e.fades, r.aftermath())
+	var nearest *netsim.FaultReport
 	for f := range each(r.faults()) {
-		kind := f.Effect.Kind
 		switch {
-		case !slices.Contains(e.faults, kind), !r.counted(e, f), !hits(&f.Effect, nodes):
-		case e.forGood || f.Ended == 0 || f.Ended+lingers(&f.Effect) >= since:
-			r.grant(grant{excuse: e, kind: kind.String(), fault: &f.Effect})
-			return true
+		case !slices.Contains(e.faults, f.Effect.Kind), !r.counted(e, f), !hits(&f.Effect, nodes):
+		case !e.forGood && f.Ended != 0 && f.Ended+lingers(&f.Effect) < since:
+		case nearest == nil || r.endOf(f) > r.endOf(nearest):
+			nearest = f
 		}
+	}
+	if nearest != nil {
+		r.grant(grant{excuse: e, kind: nearest.Effect.Kind.String(), fault: &nearest.Effect})
+		return true
 	}
 	for _, g := range e.grounds {
 		if g.holds(r, since) {
@@ -83,6 +87,9 @@ func (r *run) faults() []netsim.FaultReport {
 	return r.harm.reports
 }
 
+// slightSkew is an error of a clock that excuses nothing.
+const slightSkew = 20 * milli
+
 // counted tells whether a fault can excuse anything: it has touched something, and is more than slight slowness.
 func (r *run) counted(e *excuse, f *netsim.FaultReport) bool {
 	switch kind := f.Effect.Kind; {
@@ -90,6 +97,8 @@ func (r *run) counted(e *excuse, f *netsim.FaultReport) bool {
 		return true // it keeps a process down that another fault has ended
 	case slices.Contains(slowing, kind) && !e.slight:
 		return f.Touched > 0 && f.Effect.Amount > r.scenario.slowness().Strongest
+	case kind == netsim.Skew || kind == netsim.Jump:
+		return f.Touched > 0 && max(f.Effect.Amount, -f.Effect.Amount) > slightSkew
 	default:
 		return f.Touched > 0
 	}

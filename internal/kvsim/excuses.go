@@ -34,7 +34,9 @@ var (
 		return !r.shadow.witnessed || r.harm.formed >= since
 	}}
 	changing = ground{"a change of members or owners that makes progress", func(r *run, since netsim.Time) bool { return r.harm.changed >= since }}
-	slowDisk = ground{"syncs of more than 100 ms", func(r *run, _ netsim.Time) bool { return r.diskModel().Sync.Max > 100*milli }}
+	slowDisk = ground{"a recent sync of more than 100 ms, on disks that are slow throughout", func(r *run, since netsim.Time) bool {
+		return r.diskModel().Sync.Max > slowSync && r.harm.slowSync >= max(1, since)
+	}}
 	lowLimit = ground{"a low limit of waiting requests", func(r *run, _ netsim.Time) bool {
 		return r.scenario.Varies || r.settings().MaxWaiting != 0
 	}}
@@ -59,17 +61,15 @@ var (
 	throttled = ground{"a log of the addition limits on disks that take more than 100 ms", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && slowDisk.holds(r, since)
 	}}
-	importing = ground{"a backup that is imported", func(r *run, _ netsim.Time) bool { return int(r.backups.first) < len(r.plan) }}
+	importing = ground{"a write that comes from a backup, or that a leaseholder makes anew", func(r *run, _ netsim.Time) bool { return int(r.backups.first) < len(r.plan) }}
 	shortWait = ground{"a change of members, and requests that wait no longer than a question for holdings", func(r *run, since netsim.Time) bool {
 		return r.scenario.Core.DependencyWait <= r.scenario.Core.RetryInterval && r.harm.changed >= since
 	}}
 	lateWatch   = ground{"a subscriber that has only just asked", func(r *run, _ netsim.Time) bool { return r.lateSubscribers() > 0 }}
-	writtenAnew = ground{"a deletion that a leaseholder or a backup has made", func(r *run, _ netsim.Time) bool {
-		return int(r.backups.first) < len(r.plan)
-	}}
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
 	}}
+	outside    = ground{"an operator's deletion of that node, or a node that has not joined yet", func(*run, netsim.Time) bool { return true }} // see isOutside
 	impatience = ground{"the short time-outs of the addition limits", func(r *run, _ netsim.Time) bool { return r.scenario.Varies }}
 	liar       = ground{"a disk that has lied", func(r *run, _ netsim.Time) bool { return r.harm.betrayed }}
 	crippling  = ground{"what is lost beyond repair", func(r *run, _ netsim.Time) bool { return r.crippled() || r.unformable() }}
@@ -109,6 +109,9 @@ func (r *run) outlastsLease(since netsim.Time) bool {
 	})
 }
 
+// slowSync is from how long on a sync is a ground.
+const slowSync = 100 * milli
+
 // noteGrounds notes when the grounds last held that show in a step.
 func (r *run) noteGrounds(s *server) {
 	h, c, now := &r.harm, s.adopted, r.world.Now()
@@ -119,6 +122,14 @@ func (r *run) noteGrounds(s *server) {
 		h.changed = now
 	case s.former == nil && s.stepped:
 		h.formed = now
+	}
+	if s.times.unsynced != 0 && now-s.times.unsynced > slowSync {
+		h.slowSync = now
+	}
+	if s.durable >= s.position {
+		s.times.unsynced = 0
+	} else if s.times.unsynced == 0 {
+		s.times.unsynced = now
 	}
 	if s.isLeader() && s.log.Term > h.term {
 		h.elected, h.term = now, s.log.Term
@@ -279,6 +290,10 @@ var (
 		name: "slow", faults: slices.Concat(mishaps, ofClocks, kinds{netsim.Echo}), slight: true, grounds: []ground{forming, changing, fewCounters, liar, crippling},
 		says: "A request takes longer than its messages and syncs do.",
 	})
+	noMember = excuses(excuse{
+		name: "no-member", grounds: []ground{outside},
+		says: "A node refuses its clients, or leaves them in doubt, because it is no member or is leaving.",
+	})
 	overloaded = excuses(excuse{
 		name: "overloaded", grounds: []ground{lowLimit},
 		says: "A request is refused because too many wait.",
@@ -304,7 +319,7 @@ var (
 		says: "A question for changes waits at a settled node: its client was behind with its operations.",
 	})
 	noChange = excuses(excuse{
-		name: "nothing-was-deleted", grounds: []ground{writtenAnew},
+		name: "nothing-was-deleted", grounds: []ground{importing},
 		says: "A subscriber does not hear of the deletion of a key that never had a value.",
 	})
 	outcomeSkipped = excuses(excuse{

@@ -16,8 +16,11 @@ func (s system) Review(seeds uint64, t lab.Tally) lab.Review {
 	return lab.Review{reviewPairs(t, s.promised(), seeds >= scenarioPromise), reviewExcuses(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
 }
 
-// Review implements lab.Reviewed. Additions that every mix has may keep others apart, so only the whole swarm promises.
+// Review implements lab.Reviewed. With additions that every mix has, it promises what a scenario with these does.
 func (w swarm) Review(seeds uint64, t lab.Tally) lab.Review {
-	due := seeds >= swarmPromise && len(w.always) == 0
-	return lab.Review{reviewPairs(t, w.promised(), due), reviewExcuses(seeds, t), reviewEffort(w.Name(), seeds, t)}
+	promised := w.promised()
+	if len(w.always) > 0 {
+		promised = (&Scenario{Has: w.always}).promised()
+	}
+	return lab.Review{reviewPairs(t, promised, seeds >= swarmPromise), reviewExcuses(seeds, t), reviewEffort(w.Name(), seeds, t)}
 }

@@ -36,6 +36,7 @@ type harm struct {
 	elected  netsim.Time          // the log last got a leader,
 	term     uint64               // of this term
 	explored bool                 // the run is a path of an exploration, whose faults are choices and stand in no schedule
+	slowSync netsim.Time          // records of a node were last seen to wait for long
 	expelled bool                 // a deleted member has ended without a handover, for a cause
 
 	// A crash took back what a disk had called durable. Its node may then give one dot to two writes, lack what it had

@@ -124,7 +124,7 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "configuration.is_the_same_everywhere", spec: 17, at: atAdopt,
+	name: "configuration.is_the_same_everywhere", spec: 17, at: atAdopt, trusting: true,
 	says: "Configurations of one index are equal byte by byte. Those of one epoch have the same members, layout and " +
 		"owners.",
 	notes: notes{atFounding: func(r *run, _ *observation) { *ofRun[versions](r) = nil }},

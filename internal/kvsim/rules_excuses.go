@@ -47,6 +47,7 @@ var _ = excusesRules.define(rule{
 			server := r.shadow.serverOf(life)
 			switch asked := r.deletionAsked(server); {
 			case r.excusedAt(lifeIsOver, 0, netsim.Nodes(netsim.NodeID(server))):
+			case r.harm.betrayed && r.excused(diskHasLied, 0): // a lie may take back what the log of another node has applied
 			case asked == 0:
 				return unexcused(lifeIsOver, "the store ends the life of %s, which no operator has deleted", r.names[server])
 			case !r.excused(deletedAway, asked):
@@ -174,8 +175,8 @@ var _ = excusesRules.define(rule{
 			return nil // an operator's request is judged when it is answered: a change may take longer than the operator waits
 		case o.response == nil && (plan.Waits || f.returned-f.invoked < second):
 			return nil
-		case s.adopted == nil && !r.isMember(s.index), r.deletionAsked(s.index) != 0 && e != noRoom:
-			return nil // it is no member, or is being deleted
+		case e != noRoom && r.isOutside(s, f) && r.excused(noMember, 0):
+			return nil
 		case o.status() == wire.StatusForming && s.adopted == nil && r.excused(e, f.invoked):
 			return nil // it needs all founders
 		case (plan.Op.Administers() && e == inDoubt || (plan.Op.Administers() || r.awaitsReplacement()) && e == unavailable) && r.excused(noLeader, f.invoked):
@@ -196,6 +197,16 @@ var _ = excusesRules.define(rule{
 		return unexcused(e, "%s answers %s with \"%s\"%s", r.names[s.index], plan.name(), o.status(), because(o.response.Reason))
 	},
 })
+
+// isOutside tells whether the server of an operation has not joined the store, or an operator's deletion has taken effect on it.
+func (r *run) isOutside(s *server, f *fate) bool {
+	c := r.shadow.newest
+	if c == nil {
+		return s.adopted == nil
+	}
+	member := c.MemberOf(f.life)
+	return member < 0 && (s.adopted == nil || r.deletionAsked(s.index) != 0 || c.HasEnded(f.life)) || member >= 0 && c.Members[member].Leaving
+}
 
 // awaitsReplacement tells whether the store still counts on a life that is over.
 func (r *run) awaitsReplacement() bool {
@@ -265,6 +276,9 @@ var _ = excusesRules.define(rule{
 	},
 })
 
+// votingSteps is how many changes of the voters give a new life its vote, one in a heartbeat interval.
+const votingSteps = 3
+
 // When a rule last asked for an excuse. It does so once a second: excuses last longer.
 type (
 	readinessAsked netsim.Time
@@ -279,7 +293,7 @@ var _ = excusesRules.define(rule{
 		if now < netsim.Time(*asked)+second {
 			return nil
 		}
-		if why := s.machine.Unready(); why != "" && r.isMember(s.index) && !r.excused(notReady, now) {
+		if why := s.machine.Unready(); why != "" && r.isMember(s.index) && !r.excused(notReady, now-votingSteps*netsim.Time(s.settings.HeartbeatInterval)) {
 			return unexcused(notReady, "%s is not ready: %s", r.names[s.index], why)
 		}
 		*asked = readinessAsked(now)

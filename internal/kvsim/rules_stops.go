@@ -207,8 +207,8 @@ func (r *run) mayRefuse(number int32, status wire.Status) bool {
 		return plan.Op == wire.OpList && r.excused(slowVotes, f.invoked)
 	case wire.StatusNoMajority:
 		owners := c.Shard(c.Layout.Owner(shard.SlotOf(plan.Key))).Members
-		return ofRun[service](r).rearranged >= f.invoked || len(owners) == 2 && slices.ContainsFunc(owners, func(i int) bool { return r.awaySince(c.Members[i].Address, f.invoked) }) ||
-			r.excused(leaseMisfits, f.invoked)
+		away := len(owners) == 2 && slices.ContainsFunc(owners, func(i int) bool { return r.awaySince(c.Members[i].Address, f.invoked) })
+		return (away || ofRun[service](r).rearranged >= f.invoked) && r.excused(unavailable, f.invoked) || r.excused(leaseMisfits, f.invoked)
 	default:
 		return false
 	}

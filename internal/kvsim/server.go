@@ -51,13 +51,14 @@ type server struct {
 
 // times say when things last happened to a process.
 type times struct {
-	started netsim.Time
-	ready   netsim.Time // for the first time; zero: not yet
-	stepped netsim.Time
-	gap     netsim.Time // between that step and the one before
-	entered netsim.Time // it came to belong to the store
-	epoch   netsim.Time // it got to its epoch
-	stirred netsim.Time // a member fell silent, or was heard again
+	started  netsim.Time
+	unsynced netsim.Time // since when it has had records that are not durable; zero: it has none
+	ready    netsim.Time // for the first time; zero: not yet
+	stepped  netsim.Time
+	gap      netsim.Time // between that step and the one before
+	entered  netsim.Time // it came to belong to the store
+	epoch    netsim.Time // it got to its epoch
+	stirred  netsim.Time // a member fell silent, or was heard again
 }
 
 var (

@@ -51,6 +51,8 @@ type Chapter struct {
 	Table   string   // all figures, for people who ask for them
 	Broken  []string // bounds that the sweep exceeds, a sentence each: it is violated
 	Missed  []string // what it had to bring about and did not: it is undecided
+	// Unsteered says that the bounds hold only for seeds that a Swarm draws by itself, not for those of Swarm.Toward.
+	Unsteered bool
 }
 
 // Verdict is that of all chapters.

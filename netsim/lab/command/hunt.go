@@ -60,12 +60,13 @@ together, and draws more often what it has not brought about for long. Exit code
 
 // caught is what a scenario came to in all its turns.
 type caught struct {
-	Scenario   string   `json:"scenario"`
-	Seeds      uint64   `json:"seeds"`
-	Failed     uint64   `json:"failed"`
-	Undecided  uint64   `json:"undecided"`
-	Capsules   []string `json:"capsules"`
-	Complaints []string `json:"complaints,omitempty"` // of the review
+	Scenario   string    `json:"scenario"`
+	Seeds      uint64    `json:"seeds"`
+	Failed     uint64    `json:"failed"`
+	Undecided  uint64    `json:"undecided"`
+	Capsules   []string  `json:"capsules"`
+	Complaints []string  `json:"complaints,omitempty"` // of the review
+	Tally      lab.Tally `json:"tally,omitempty"`
 
 	system lab.System
 	// own is the tally of the seeds that the system has drawn itself, which its bounds are for.
@@ -112,12 +113,17 @@ func (c *common) concludeHunt(all []*caught, long time.Duration) error {
 	var whole lab.Swept
 	var reviews strings.Builder
 	for _, x := range all {
-		review := lab.ReviewOf(x.system, x.ownSeeds, x.own)
+		review, own := lab.ReviewOf(x.system, x.Seeds, x.Tally), lab.ReviewOf(x.system, x.ownSeeds, x.own)
+		for i := range review {
+			if review[i].Unsteered {
+				review[i] = own[i]
+			}
+		}
 		x.Complaints = complaints(review)
 		whole.Seeds, whole.Failed, whole.Undecided = whole.Seeds+x.Seeds, whole.Failed+x.Failed, whole.Undecided+x.Undecided
 		whole.Review = append(whole.Review, review...)
 		if _, swarm := x.system.(lab.Swarm); swarm || len(x.Complaints) > 0 || len(c.chapters) > 0 {
-			fmt.Fprintf(&reviews, "\n%s, in %s that were not steered:\n", x.Scenario, words.Counted(x.ownSeeds, "seed"))
+			fmt.Fprintf(&reviews, "\n%s:\n", x.Scenario)
 			c.describeReview(&reviews, review)
 		}
 	}
@@ -165,6 +171,7 @@ func (x *caught) run(ctx context.Context, c *common, system lab.System, workers 
 	x.Seeds += swept.Seeds
 	x.Failed += swept.Failed
 	x.Undecided += swept.Undecided
+	x.Tally.Add(swept.Tally)
 	x.recent.Add(swept.Tally)
 	if system.Name() == x.Scenario {
 		x.own.Add(swept.Tally)

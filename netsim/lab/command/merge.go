@@ -38,6 +38,7 @@ type sweepJSON struct {
 	Missing         []string          `json:"missing"`              // ranges that nobody ran
 	Whole           *seedRange        `json:"whole,omitempty"`      // that --part has divided; releases before 0.4.0 do not say
 	Tally           lab.Tally         `json:"tally,omitempty"`      // what the system counts for its review
+	Tallied         uint64            `json:"tallied,omitempty"`    // seeds of that tally: results of releases before 0.4.0 have none
 	Complaints      []string          `json:"complaints,omitempty"` // of that review: bounds that are exceeded, promises that are missed
 }
 
@@ -66,6 +67,9 @@ func newSweepJSON(c *common, s *lab.Swept, whole *seedRange, elapsed time.Durati
 		Probes: make(map[string]uint64), Reached: make(map[string]uint64),
 		Failures: make([]failureJSON, 0, len(s.Failures)), Missing: []string{}, Whole: whole,
 		Tally: s.Tally, Complaints: complaints(s.Review),
+	}
+	if len(s.Tally) > 0 {
+		j.Tallied = s.Seeds
 	}
 	for _, name := range s.Unreached {
 		j.Probes[name], j.Reached[name] = 0, 0
@@ -173,6 +177,7 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 		whole.Undecided += p.Undecided
 		whole.Events += p.Events
 		whole.Tally.Add(p.Tally)
+		whole.Tallied += p.Tallied
 		whole.SeedsPerSecond += p.SeedsPerSecond
 		whole.EventsPerSecond += p.EventsPerSecond
 		whole.Failures = append(whole.Failures, p.Failures...)
@@ -189,6 +194,9 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 	}
 	before, after := whole.missingEnds()
 	whole.Missing = append(slices.Insert(whole.Missing, 0, before...), after...)
+	if _, err := c.find(whole.Scenario); err != nil && whole.Tallied > 0 {
+		return whole, fmt.Errorf("the results cannot be judged: %w", err)
+	}
 	swept := whole.judged(c)
 	whole.Verdict, whole.Complaints = swept.Verdict().String(), complaints(swept.Review)
 	return whole, nil
@@ -200,9 +208,7 @@ func (s *sweepJSON) judged(c *common) lab.Swept {
 	swept.Seeds, swept.Failed = s.Seeds, s.Failed
 	if system, err := c.find(s.Scenario); err == nil {
 		swept.Unreached = slices.DeleteFunc(slices.Clone(system.Cast().Sometimes), func(name string) bool { return s.Reached[name] > 0 })
-		if len(s.Tally) > 0 { // releases before 0.4.0 have none
-			swept.Review = lab.ReviewOf(system, s.Seeds, s.Tally)
-		}
+		swept.Review = lab.ReviewOf(system, s.Tallied, s.Tally)
 	}
 	return swept
 }
@@ -243,7 +249,12 @@ func (c *common) reportMerged(s *sweepJSON, parts int) error {
 		text += fmt.Sprintf("  seed %d: %s   %s\n", f.Seed, f.Name, f.Reproduce)
 	}
 	var review strings.Builder
-	c.describeReview(&review, swept.Review)
+	if s.Tallied > 0 || len(c.chapters) > 0 {
+		c.describeReview(&review, swept.Review)
+	}
+	if s.Tallied < s.Seeds && review.Len() > 0 {
+		fmt.Fprintf(&review, "  not counted  %s of an earlier release\n", words.Counted(s.Seeds-s.Tallied, "seed"))
+	}
 	_, err := io.WriteString(c.stdout, text+review.String())
 	return finish(verdict, err)
 }
