@@ -447,8 +447,8 @@ var _ = dutiesRules.define(rule{
 		s := o.server
 		for send, n := range sends[*wire.Notice](r) {
 			if n.Stopping && !n.Asked && s.input.Kind == core.InputStop && !slices.ContainsFunc(r.output.Sends, func(other core.Send) bool {
-				reply, ok := other.Message.Body.(*wire.Reply)
-				return ok && other.To == send.To && reply.Status == wire.StatusMoved // a notice goes with it
+				asks, ok := other.Message.Body.(*wire.Notice) // a write that is sent back has a notice of its own
+				return ok && other.To == send.To && asks.Asked
 			}) {
 				return fmt.Errorf("%s tells %s that it stops, and asks for no answer", r.names[s.index], send.To)
 			}

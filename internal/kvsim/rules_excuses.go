@@ -318,3 +318,16 @@ var _ = excusesRules.define(rule{
 		return nil
 	},
 })
+
+var _ = excusesRules.define(rule{
+	name: "refusal.is_passed_on", spec: 3, scenario: "roomless", at: atReply, weight: lesser,
+	says: "An owner that is short of memory refuses a write for good. The sender does not turn that into a doubt.",
+	check: func(r *run, o *observation) error {
+		reply, ok := received[*wire.Reply](r)
+		if !ok || reply.Status != wire.StatusFull || reply.Reason == "" || o.response.Status != wire.StatusUnknown || o.server.adopted != o.server.former ||
+			r.fates[o.number].counter != reply.Counter || slices.Contains(r.output.Probes, core.ProbeForwardUnknown) {
+			return nil // or it has just given the forward up by its timer
+		}
+		return fmt.Errorf("%s hears that %s was refused, and answers \"%s\"", r.names[o.server.index], r.plan[o.number].name(), o.response.Status)
+	},
+})

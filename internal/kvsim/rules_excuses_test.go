@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -81,3 +82,10 @@ func TestARunNamesItsExcuses(t *testing.T) {
 		t.Errorf("%q", result.Excused)
 	}
 }
+
+var _ = breaks("refusal.is_passed_on", func(r *run, o *observation) func() {
+	if o.response.Status != wire.StatusFull {
+		return nil
+	}
+	return ifJudged("refusal.is_passed_on", r, o, answersWith(wire.StatusUnknown)(r, o))
+})

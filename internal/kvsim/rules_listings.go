@@ -47,12 +47,16 @@ var _ = listingsRules.define(rule{
 
 var _ = listingsRules.define(rule{
 	name: "listing.tells_the_truth", spec: 28, scenario: "listing", at: atPage, trusting: true,
-	says: "Every value on a page was written, with that time to live. A page of keys alone has no value.",
+	says: "Every value on a page was written, with that time to live, and has not expired by the token of the request. " +
+		"A page of keys alone has no value.",
 	check: func(r *run, o *observation) error {
 		list, _, _ := r.listed(o.response)
 		for _, l := range list {
 			if l.w == nil {
 				return fmt.Errorf("a page shows a value of %q that nobody wrote, or another end of it", l.key)
+			}
+			if at := r.expires(l.w); at != 0 && at <= r.fates[o.number].need.Clock && r.plan[o.number].Kind != ofChanges && !r.plan[o.number].Bare {
+				return fmt.Errorf("a page shows %s, and the token of its request knows a time at which that has expired", l.key)
 			}
 		}
 		return nil

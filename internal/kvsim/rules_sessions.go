@@ -310,10 +310,11 @@ type quorums map[int32]int
 
 var _ = sessionsRules.define(rule{
 	name: "write.has_the_copies_it_wants", spec: 7, scenario: "confirming", at: atReply, trusting: true,
-	says: "A write with w= is on that many disks when it is answered.",
+	says: "A write with w= is on that many disks when it is answered. So is the deletion that such a DELETE finds.",
 	check: func(r *run, o *observation) error {
 		plan, response := &r.plan[o.number], o.response
-		if plan.Copies == core.CopiesOne || response.Status < wire.StatusCreated || response.Status > wire.StatusDeleted {
+		deletedBefore := response.Status == wire.StatusNotFound && plan.If == always && !r.fates[o.number].vanished && !r.hasExpired(response)
+		if plan.Copies == core.CopiesOne || !deletedBefore && (response.Status < wire.StatusCreated || response.Status > wire.StatusDeleted) {
 			return nil
 		}
 		w, c := r.shadow.lookup(response.Dot), o.server.machine.Configuration()
@@ -341,7 +342,9 @@ var _ = sessionsRules.define(rule{
 		if plan.Copies == core.CopiesMajority {
 			want = want/2 + 1
 		}
-		put(ofRun[quorums](r), o.number, want)
+		if !deletedBefore {
+			put(ofRun[quorums](r), o.number, want)
+		}
 		if have < want {
 			return fmt.Errorf("%s is answered as confirmed by %s, and only %d can have it on disk", plan.name(), words.Counted(want, "replica"), have)
 		}

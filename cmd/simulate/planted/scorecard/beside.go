@@ -20,6 +20,7 @@ type side struct {
 	bugs    []planted.Bug
 	builder *planted.Builder
 	seconds []float64 // processor time until a bug is found
+	seeds   []float64 // until then
 	missed  int
 }
 
@@ -67,6 +68,7 @@ func compare(ctx context.Context, out io.Writer, dir, tree, base string, names [
 		fmt.Fprintf(w, "%.2f\t%.2f\t  %s\n", a, b, bug.Name)
 	}
 	fmt.Fprintf(w, "%.2f\t%.2f\t  median of %d, each with the start of a process\n", median(here.seconds), median(there.seconds), len(here.seconds))
+	fmt.Fprintf(w, "%.0f\t%.0f\t  seeds, median\n", median(here.seeds), median(there.seeds))
 	fmt.Fprintf(w, "%.2f\t%.2f\t  all together\n", sum(here.seconds), sum(there.seconds))
 	fmt.Fprintf(w, "%d\t%d\t  not found\n", here.missed, there.missed)
 	return w.Flush()
@@ -101,7 +103,9 @@ func (s *side) find(ctx context.Context, bug *planted.Bug) (float64, error) {
 		return 0, fmt.Errorf("%s, %s: %w", s.name, bug.Name, err)
 	}
 	if len(sweep.Failures) == 0 {
-		s.missed++
+		s.missed, s.seeds = s.missed+1, append(s.seeds, mostSeeds+1)
+	} else {
+		s.seeds = append(s.seeds, float64(sweep.Failures[0].Seed))
 	}
 	took := (command.ProcessState.UserTime() + command.ProcessState.SystemTime()).Seconds()
 	s.seconds = append(s.seconds, took)
