@@ -30,6 +30,11 @@ func (m *Machine) adopt(next *view.Configuration) {
 		}
 		return
 	}
+	if old != nil && !m.stage.refuses() && m.forgotReport(old, next) {
+		m.rollback(causal.Dot{})
+		m.startOver(next)
+		return
+	}
 	m.configuration, m.encoded, m.former = next, bytes.Clone(m.scratch), nil
 	if m.stage.refuses() {
 		m.stage = ending // a life that was deleted never comes back
@@ -70,6 +75,14 @@ func (m *Machine) adopt(next *view.Configuration) {
 	}
 	m.reroute()
 	m.copier.learn()
+}
+
+// forgotReport tells whether a configuration shows a report of this life that its disk knows nothing of. A report states durable
+// facts, so the disk has lied. No heartbeat proves that once the replica ids of the lost writes have retired.
+func (m *Machine) forgotReport(old, next *view.Configuration) bool {
+	return next.ReportedIn(m.founder.Life) > old.Epoch || slices.ContainsFunc(next.Assignments, func(a view.Assignment) bool {
+		return a.Life == m.founder.Life && a.Claimed == old.Epoch && !m.complete.Contains(&a.Slots)
+	})
 }
 
 // adoptSlots holds the slots that this node is in charge of, and no others. Of a retired replica

@@ -16,6 +16,14 @@ type Reported struct {
 	Have  causal.Coverage
 }
 
+// ReportedIn is the epoch of the last report of a life, zero for none.
+func (c *Configuration) ReportedIn(life LifeID) uint64 {
+	if r := c.reported(life); r != nil {
+		return r.Epoch
+	}
+	return 0
+}
+
 // apply takes what a life says of itself. Vectors never shrink while the life holds the slots, so
 // reports that were made in one epoch and came in the wrong order add up; one from before that life
 // learned of changes that it has reported on already says nothing new.
