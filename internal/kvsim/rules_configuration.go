@@ -137,7 +137,7 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "configuration.follows_from_its_log", spec: 17, scenario: "membership", at: atReplay,
+	name: "configuration.follows_from_its_log", spec: 17, scenario: "membership", at: atReplay, trusting: true,
 	says: "The entries of the log, applied one by one, lead to the configuration that a node has in force.",
 	check: func(r *run, o *observation) error {
 		if !bytes.Equal(view.AppendConfiguration(nil, o.after), view.AppendConfiguration(nil, o.server.adopted)) {
@@ -175,7 +175,7 @@ var _ = configurationRules.define(rule{
 
 // logBefore is the configuration log of a process after its previous step.
 type logBefore struct {
-	open              bool
+	open, full        bool
 	applied, snapshot uint64
 }
 
@@ -185,11 +185,14 @@ var _ = configurationRules.define(rule{
 	check: func(r *run, o *observation) error {
 		s, now, kept := o.server, &o.server.log, ofProcess[logBefore](o.server)
 		before := *kept
-		*kept = logBefore{len(now.Voters) > 0, now.Applied, now.Snapshot}
+		*kept = logBefore{len(now.Voters) > 0, s.input.Full, now.Applied, now.Snapshot}
 		if s.input.Full || s.adopted == nil || !before.open || now.Snapshot != before.snapshot {
 			return nil
 		}
 		if long, most := before.applied-before.snapshot, uint64(cmp.Or(s.settings.Limits.Entries, 1024)); long >= most {
+			if before.full && r.excusedAt(noRoom, r.world.Now(), netsim.Nodes(s.id())) {
+				return nil // the log asks to be compacted in the first step that has room
+			}
 			return fmt.Errorf("the log of %s has %d entries that count, may have %d, and is not shortened", r.names[s.index], long, most)
 		}
 		return nil
