@@ -115,7 +115,8 @@ func (r *run) mayBeDeclined(o *Operation, status wire.Status) bool {
 	case wire.StatusUnmet:
 		return o.If != always
 	case wire.StatusUnconfirmed:
-		return (r.undecidable() || r.scenario.Varies) && r.excused(auditDeclined, 0) // a node may be too impatient
+		return (r.undecidable() || r.scenario.Varies) && r.excused(auditDeclined, 0) || // a node may be too impatient
+			r.excused(cannotWait, o.At)
 	case wire.StatusOverloaded:
 		return (r.scenario.Varies || r.crowds(o)) && r.excused(overloaded, 0)
 	case wire.StatusUnknown, wire.StatusNoMajority:

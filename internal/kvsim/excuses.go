@@ -61,6 +61,9 @@ var (
 	throttled = ground{"a log of the addition limits on disks that take more than 100 ms", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && slowDisk.holds(r, since)
 	}}
+	backlog = ground{"a log of the addition limits with many entries that wait for their commit", func(r *run, since netsim.Time) bool {
+		return r.scenario.Varies && r.harm.backlog >= max(1, since)
+	}}
 	importing = ground{"a write that comes from a backup, or that a leaseholder makes anew", func(r *run, _ netsim.Time) bool { return int(r.backups.first) < len(r.plan) }}
 	shortWait = ground{"a change of members, and requests that wait no longer than a question for holdings", func(r *run, since netsim.Time) bool {
 		return r.scenario.Core.DependencyWait <= r.scenario.Core.RetryInterval && r.harm.changed >= since
@@ -112,6 +115,9 @@ func (r *run) outlastsLease(since netsim.Time) bool {
 // slowSync is from how long on a sync is a ground.
 const slowSync = 100 * milli
 
+// longBacklog is from how many uncommitted entries on a log is a ground. A log of the addition limits may take a sync for each.
+const longBacklog = 12
+
 // noteGrounds notes when the grounds last held that show in a step.
 func (r *run) noteGrounds(s *server) {
 	h, c, now := &r.harm, s.adopted, r.world.Now()
@@ -130,6 +136,9 @@ func (r *run) noteGrounds(s *server) {
 		s.times.unsynced = 0
 	} else if s.times.unsynced == 0 {
 		s.times.unsynced = now
+	}
+	if s.isLeader() && s.log.Last >= s.log.Applied+longBacklog {
+		h.backlog = now
 	}
 	if s.isLeader() && s.log.Term > h.term {
 		h.elected, h.term = now, s.log.Term
@@ -262,6 +271,10 @@ var (
 		name: "no-leader", grounds: []ground{electing},
 		says: "An administrative request is not decided in time, or a request needs a member that is still to be replaced.",
 	})
+	logCrawls = excuses(excuse{
+		name: "log-crawls", grounds: []ground{backlog}, fades: milli,
+		says: "An administrative request is not decided in time: it waits behind repeated reports.",
+	})
 	leaderHangs = excuses(excuse{
 		name: "leader-hangs", faults: kinds{netsim.SlowSync}, fades: milli,
 		says: "A node that takes itself for the leader rolls no reshard back: its disk hangs. The fault must have hit that node.",
@@ -331,12 +344,16 @@ var (
 		says: "A node says that its disk or its memory is full, or that its disk hangs.",
 	})
 	tooLate = excuses(excuse{
-		name: "too-late", faults: slices.Concat(mishaps, ofClocks, kinds{netsim.Echo, netsim.Duplicate}), grounds: []ground{slowDisk},
-		says: "An owner does not make a forwarded write, because it comes too late.",
+		name: "too-late", faults: slices.Concat(mishaps, ofClocks, kinds{netsim.Echo, netsim.Duplicate}), grounds: []ground{slowDisk, forming, changing},
+		says: "An owner does not make a forwarded write, because it comes too late or has waited there too long.",
 	})
 	looksDown = excuses(excuse{
 		name: "looks-down", faults: mishaps, grounds: []ground{forming, changing, liar, crippling},
 		says: "A node takes a member for down.",
+	})
+	downAgain = excuses(excuse{
+		name: "ended-life-echoes", faults: kinds{netsim.Echo},
+		says: "A node takes a member for down long after its disk was lost: an echo of that life has made it look up.",
 	})
 	clockLooksWrong = excuses(excuse{
 		name: "clock-looks-wrong", faults: ofClocks,
@@ -349,6 +366,10 @@ var (
 	staleStamp = excuses(excuse{
 		name: "restart-news-missed", faults: slices.Concat(ofProcesses, kinds{netsim.FailDisk}),
 		says: "An owner sends a write back as late: the sender goes by the clock of its last process until the next notice. The fault must have hit that owner.",
+	})
+	askedInVain = excuses(excuse{
+		name: "first-notices-lost", faults: kinds{netsim.Partition, netsim.Block, netsim.Bridge, netsim.Isolate, netsim.Loss},
+		says: "A sender goes by the clock of an owner's last process for a second round of notices: the first notices of the new one were lost.",
 	})
 	auditDeclined = excuses(excuse{
 		name: "healed-and-declined", grounds: []ground{impatience, slowDisk, crippling},

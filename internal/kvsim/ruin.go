@@ -32,6 +32,7 @@ type harm struct {
 	formed   netsim.Time          // a founder last came to know the store
 	tooOld   netsim.Time          // a node last ignored a forward because it tells too few apart
 	crowded  netsim.Time          // a node last had no room for a write that was to wait for replicas
+	backlog  netsim.Time          // the leader of the log last had many entries that were not committed
 	sought   netsim.Time          // an owner last asked for the lease
 	elected  netsim.Time          // the log last got a leader,
 	term     uint64               // of this term

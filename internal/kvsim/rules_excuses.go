@@ -187,6 +187,8 @@ var _ = excusesRules.define(rule{
 			return nil
 		case o.status() == wire.StatusUnknown && plan.Op.Administers() && strings.HasSuffix(o.response.Reason, " since") && r.excused(outcomeSkipped, f.invoked):
 			return nil
+		case o.status() == wire.StatusUnknown && plan.Op.Administers() && o.response.Reason == "" && r.excused(logCrawls, f.invoked):
+			return nil
 		case o.status() == wire.StatusUnknown && r.outwaited(s, o.number):
 			return nil
 		case o.response == nil && plan.Op.Writes() && r.excused(inDoubt, f.invoked):
@@ -240,10 +242,26 @@ func (r *run) concerned(number int32) netsim.NodeSet {
 
 // missedNotices tells whether a suspicion of a server may rest on a reading of a clock from before a fault.
 func (r *run) missedNotices(s *server, probe core.Probe) bool {
-	since := r.world.Now() - noticeEvery*netsim.Time(r.scenario.Core.HeartbeatInterval)
+	period := noticeEvery * netsim.Time(r.scenario.Core.HeartbeatInterval)
+	since := r.world.Now() - period
 	return probe == core.ProbeClockOff && r.excused(clockLooksWrong, 0) && r.excused(staleClock, since) ||
 		probe == core.ProbeForwardLate && (r.excusedAt(staleStamp, since, netsim.Nodes(s.id())) ||
+			r.excusedAt(staleStamp, since-period, netsim.Nodes(s.id())) && r.excused(askedInVain, since-period) ||
 			r.scenario.Varies && r.excused(tooLate, since)) // the sender may have taken a slower notice than this node would
+}
+
+// heardEcho tells whether a server may have heard an echo of a member whose life is over, and misses it only now.
+func (r *run) heardEcho(s *server, probe core.Probe) bool {
+	if probe != core.ProbePeerDown || s.adopted == nil {
+		return false
+	}
+	for i := range s.adopted.Members {
+		justMissed := !s.machine.Up(i) && s.machine.Silent(i) <= s.settings.SuspectAfter+s.settings.HeartbeatInterval
+		if justMissed && r.isLost(&s.adopted.Members[i]) && r.excused(downAgain, r.world.Now()) {
+			return true
+		}
+	}
+	return false
 }
 
 // suspicions are the situations in which a node concludes that something is wrong.
@@ -268,7 +286,7 @@ var _ = excusesRules.define(rule{
 			if probe == core.ProbeReshardGivenUp {
 				since -= netsim.Time(o.server.settings.ReshardPatience)
 			}
-			if suspicion, ok := suspicions[probe]; ok && !r.excused(suspicion.excuse, since) && !r.missedNotices(o.server, probe) {
+			if suspicion, ok := suspicions[probe]; ok && !r.excused(suspicion.excuse, since) && !r.missedNotices(o.server, probe) && !r.heardEcho(o.server, probe) {
 				return unexcused(suspicion.excuse, "%s %s", r.names[o.server.index], suspicion.does)
 			}
 		}

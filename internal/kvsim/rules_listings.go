@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -286,7 +287,12 @@ var _ = listingsRules.define(rule{
 			}
 			at := s.adopted.Shard(r.output.Replies[i].Shard)
 			for _, member := range at.Serving {
-				if s.adopted.Members[member].Life != s.life && s.machine.Up(member) {
+				life := s.adopted.Members[member].Life
+				returns := r.received != nil && r.received.From == life && slices.Contains(r.output.Probes, core.ProbePeerReturned)
+				if returns && slices.Contains(r.output.Probes, core.ProbeFull) && r.excused(noRoom, r.world.Now()) {
+					continue // a step hears of its full disk first, and refuses before it takes the message of that member
+				}
+				if life != s.life && s.machine.Up(member) {
 					return fmt.Errorf("%s is up and has not been asked: %s", s.adopted.Members[member].Address, reason)
 				}
 			}

@@ -184,11 +184,11 @@ var _ = requestsRules.define(rule{
 		if reply.Status == wire.StatusUncovered || reply.Status == wire.StatusRefused && way.op == wire.OpList { // the forward is over: a second copy of it may still be answered
 			put(&ofProcess[uncovered](s).forwards, reply.Counter, true)
 		}
-		ends := reply.Status.Tells() && !ofProcess[uncovered](s).forwards[reply.Counter]
+		ends := reply.Status.Tells()
 		if way.op == wire.OpList {
 			ends = ends && len(reply.Value) > 0 || reply.Status == wire.StatusMoved && r.received.Epoch > s.adopted.Epoch
 		}
-		if !ends || !s.waitsFor(core.RequestID(way.request)) ||
+		if !ends || ofProcess[uncovered](s).forwards[reply.Counter] || !s.waitsFor(core.RequestID(way.request)) ||
 			slices.ContainsFunc(r.output.Replies, func(response core.Response) bool { return response.ID == core.RequestID(way.request) }) {
 			return nil
 		}
