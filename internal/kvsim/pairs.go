@@ -89,7 +89,7 @@ var parties = func() []party {
 
 // apart says why a pair cannot meet. All other pairs are promised.
 var apart = map[string]string{
-	"collection × restore": "since no tombstone is dropped while a founder imports, and late nodes get no backup where tombstones go",
+	"collection × restore": "since no tombstone goes while a founder imports, unless a disk lies; late nodes get no backup where tombstones go",
 }
 
 // pair is a feature with another feature, or with a kind of faults.
