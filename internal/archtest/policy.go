@@ -111,6 +111,11 @@ var table = []row{
 	{packages: "./netsim/program/web", allow: []string{"./netsim", "./netsim/lab", "./netsim/program"}},
 	{packages: "./netsim/program/programtest", allow: []string{"./netsim/program", "./netsim/program/compile"}},
 	{
+		packages:  "./netsim/program/servers",
+		allow:     []string{"./netsim/program", "./netsim/program/compile"},
+		testAllow: []string{"./netsim", "./netsim/lab"},
+	},
+	{
 		// Ordinary programs, which their tests simulate.
 		packages:  "./netsim/program/example/...",
 		allow:     []string{"./netsim/program/sim"},

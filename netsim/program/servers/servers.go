@@ -1,0 +1,137 @@
+//go:build !js && !wasip1
+
+package servers
+
+import (
+	"context"
+	"crypto/sha256"
+	"embed"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/compile"
+)
+
+// Server is a server that can run inside of a simulation.
+type Server struct {
+	// Name is redis, kafka, s3, nats or mysql.
+	Name string
+	// Port is where it listens.
+	Port int
+	// Is names the library behind it.
+	Is string
+	// Keeps says what survives a loss of power.
+	Keeps string
+}
+
+// All returns the servers, sorted by name.
+func All() []Server {
+	return []Server{
+		{Name: "kafka", Port: 9092, Is: "kfake of franz-go", Keeps: "topics, acknowledged records, committed offsets and transactions"},
+		{Name: "mysql", Port: 3306, Is: "go-mysql-server", Keeps: "tables and committed transactions"},
+		{Name: "nats", Port: 4222, Is: "nats-server with JetStream", Keeps: "streams in files, their consumers and acknowledged messages"},
+		{Name: "redis", Port: 6379, Is: "miniredis", Keeps: "every answered write, as with appendfsync always"},
+		{Name: "s3", Port: 9000, Is: "gofakes3", Keeps: "buckets and objects"},
+	}
+}
+
+// Named returns the server of a name, in any letter case.
+func Named(name string) (Server, bool) {
+	for _, s := range All() {
+		if strings.EqualFold(s.Name, name) {
+			return s, true
+		}
+	}
+	return Server{}, false
+}
+
+// Build compiles the server. The first build downloads its libraries, and can take minutes.
+func (s Server) Build(ctx context.Context) (*program.Program, error) {
+	files, err := module(s.Name)
+	if err != nil {
+		return nil, fmt.Errorf("servers: there is no server %q", s.Name)
+	}
+	p, err := build(ctx, s.Name, files)
+	if err != nil {
+		return nil, fmt.Errorf("servers: %s: %w", s.Name, err)
+	}
+	p.Port = s.Port
+	return p, nil
+}
+
+//go:embed source
+var source embed.FS
+
+// module returns the files of a server's module, by their names there.
+func module(name string) (map[string][]byte, error) {
+	return read(source, path.Join("source", name))
+}
+
+// read returns the files of a folder, by their names without .txt.
+func read(from fs.FS, folder string) (map[string][]byte, error) {
+	entries, err := fs.ReadDir(from, folder)
+	if err != nil {
+		return nil, err
+	}
+	files := map[string][]byte{}
+	for _, e := range entries {
+		if files[strings.TrimSuffix(e.Name(), ".txt")], err = fs.ReadFile(from, path.Join(folder, e.Name())); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
+}
+
+func build(ctx context.Context, name string, files map[string][]byte) (*program.Program, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = os.TempDir()
+	}
+	dir, err := unpack(filepath.Join(cache, "netsim-servers"), name, files)
+	if err != nil {
+		return nil, err
+	}
+	wasm, err := compile.Program(ctx, ".", "-C", dir, "-tags", "gms_pure_go")
+	if err != nil {
+		return nil, err
+	}
+	return program.New(wasm)
+}
+
+// unpack writes files to a folder below cache, unless they are there, and returns it. Its name depends on their content.
+func unpack(cache, name string, files map[string][]byte) (string, error) {
+	hash := sha256.New()
+	for _, file := range slices.Sorted(maps.Keys(files)) {
+		_, _ = fmt.Fprintf(hash, "%s %d %s", file, len(files[file]), files[file]) // a hash never fails
+	}
+	dir := filepath.Join(cache, fmt.Sprintf("%s-%x", name, hash.Sum(nil)[:8]))
+	if _, err := os.Stat(dir); err == nil {
+		return dir, nil
+	}
+	if err := os.MkdirAll(cache, 0o755); err != nil {
+		return "", err
+	}
+	made, err := os.MkdirTemp(cache, "new-")
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = os.RemoveAll(made) }()
+	for file, text := range files {
+		if err := os.WriteFile(filepath.Join(made, file), text, 0o644); err != nil {
+			return "", err
+		}
+	}
+	if err := os.Rename(made, dir); err != nil {
+		if _, missing := os.Stat(dir); missing != nil { // otherwise another build was faster
+			return "", err
+		}
+	}
+	return dir, nil
+}
