@@ -8,7 +8,7 @@
 //
 //	main.go, trial.go         flags and exit codes; the steps of one trial
 //	programs.go, machines.go  finding the main packages; compiling them, and naming their machines
-//	curl.go, shell.go         --request and --requests; shell quoting. har.go and openapi.go read those formats
+//	requests.go               --request and --requests, which package pasted reads
 //	source.go                 requests that the routes in the source suggest
 //	survey.go, scout.go       which requests write, read and delete; the fault-free world that tries them, and finds the port
 //	forms.go, made.go         where a request carries a value; requests about a thing that another one made

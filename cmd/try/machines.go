@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
@@ -31,7 +32,7 @@ var plainName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
 func (t *trial) cast() ([]machines, error) {
 	all := []machines{{name: t.name, count: t.count, pkg: t.pkg, arguments: t.arguments}}
 	for _, text := range t.others {
-		fields, err := shellWords(text)
+		fields, err := pasted.Words(text)
 		if err != nil {
 			return nil, fmt.Errorf("--with %q: %w", text, err)
 		}

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -181,7 +182,7 @@ var jsonName = regexp.MustCompile(`json:"([^",]+)`)
 // requests are all that the routes allow, with the bodies of which one may be right.
 func (s *source) requests() (all web.Requests) {
 	add := func(r web.Request) {
-		if r = withType(r); !slices.Contains(all, r) {
+		if r = pasted.WithType(r); !slices.Contains(all, r) {
 			all = append(all, r)
 		}
 	}

@@ -214,7 +214,7 @@ var table = []row{
 	{
 		// It is a program of its own, since it runs WebAssembly.
 		packages: "./cmd/try/...",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./internal/version", "./internal/words", "go.yaml.in/yaml/v3"}, terminal...),
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/version", "./internal/words", "go.yaml.in/yaml/v3"}, terminal...),
 	},
 	{
 		packages: "./internal/recording",

@@ -1,12 +1,12 @@
-package main
+package pasted
 
 import (
 	"errors"
 	"strings"
 )
 
-// shellWords splits a line as a shell does: with quotes and backslashes, and nothing else of a shell.
-func shellWords(line string) (all []string, err error) {
+// Words splits a line as a shell does: with quotes and backslashes, and nothing else of a shell.
+func Words(line string) (all []string, err error) {
 	var word strings.Builder
 	open, quote, escaped := false, rune(0), false
 	for _, c := range line {

@@ -1,4 +1,4 @@
-package main
+package pasted
 
 import (
 	"slices"
@@ -8,7 +8,7 @@ import (
 )
 
 func TestOpenAPI(t *testing.T) {
-	all, err := parseFile(`openapi: 3.0.3
+	all, err := file(`openapi: 3.0.3
 servers: [{url: "https://example.com/v1/"}]
 paths:
   /notes:
@@ -41,7 +41,7 @@ components:
 	if err != nil || !slices.Equal(all, want) {
 		t.Errorf("%+v %v", all, err)
 	}
-	all, err = parseFile(`{"swagger":"2.0","basePath":"/v1","paths":{"/a":{"put":{"parameters":[{"in":"body","name":"b","schema":{"type":"object","properties":{"c":{"type":"string"}}}}]}}}}`)
+	all, err = file(`{"swagger":"2.0","basePath":"/v1","paths":{"/a":{"put":{"parameters":[{"in":"body","name":"b","schema":{"type":"object","properties":{"c":{"type":"string"}}}}]}}}}`)
 	want = web.Requests{{Method: "PUT", Path: "/v1/a", Body: `{"c":"text"}`, Header: "Content-Type: application/json\n"}}
 	if err != nil || !slices.Equal(all, want) {
 		t.Errorf("%+v %v", all, err)

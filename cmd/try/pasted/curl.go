@@ -1,4 +1,4 @@
-package main
+package pasted
 
 import (
 	"cmp"
@@ -6,38 +6,15 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// requests are those of --request and --requests.
-func (t *trial) requests() (all web.Requests, err error) {
-	for _, line := range t.asks {
-		r, err := parseRequest(line)
-		if err != nil {
-			return nil, fmt.Errorf("--request %q: %w", line, err)
-		}
-		all = append(all, r)
-	}
-	if t.file == "" {
-		return all, nil
-	}
-	text, err := os.ReadFile(t.file)
-	if err != nil {
-		return nil, fmt.Errorf("--requests: %w", err)
-	}
-	more, err := parseFile(string(text))
-	if err != nil {
-		return nil, fmt.Errorf("--requests %s: %w", t.file, err)
-	}
-	return append(all, more...), nil
-}
-
-// parseFile reads an OpenAPI description, an HTTP archive, or a request from each line. A line that ends with a backslash goes on in the next one.
-func parseFile(text string) (all web.Requests, err error) {
+// File reads an OpenAPI description, an HTTP archive, or a request from each line. A line that ends with a backslash goes on in the next one.
+func File(data []byte) (all web.Requests, err error) {
+	text := string(data)
 	if isOpenAPI(text) {
 		return parseOpenAPI(text)
 	}
@@ -50,7 +27,7 @@ func parseFile(text string) (all web.Requests, err error) {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
-		r, err := parseRequest(line)
+		r, err := Request(line)
 		if err != nil {
 			return nil, fmt.Errorf("%q: %w", line, err)
 		}
@@ -62,8 +39,8 @@ func parseFile(text string) (all web.Requests, err error) {
 	return all, nil
 }
 
-// parseRequest reads "PUT /value hello", or a line of curl.
-func parseRequest(line string) (web.Request, error) {
+// Request reads "PUT /value hello", or a line of curl.
+func Request(line string) (web.Request, error) {
 	if rest, ok := strings.CutPrefix(line, "curl "); ok {
 		return parseCurl(rest)
 	}
@@ -75,11 +52,11 @@ func parseRequest(line string) (web.Request, error) {
 	if method != strings.ToUpper(method) || !strings.HasPrefix(path, "/") {
 		return web.Request{}, fmt.Errorf("write it like PUT /value hello, or as a line of curl")
 	}
-	return withType(web.Request{Method: method, Path: path, Body: strings.TrimSpace(body)}), nil
+	return WithType(web.Request{Method: method, Path: path, Body: strings.TrimSpace(body)}), nil
 }
 
-// withType adds that a body is JSON, if it is and nothing else is said.
-func withType(r web.Request) web.Request {
+// WithType adds that a body is JSON, if it is and nothing else is said.
+func WithType(r web.Request) web.Request {
 	if strings.HasPrefix(r.Body, "{") && !strings.Contains(strings.ToLower(r.Header), "content-type:") {
 		r.Header += "Content-Type: application/json\n"
 	}
@@ -110,7 +87,7 @@ type curl struct {
 
 // parseCurl reads the arguments of curl.
 func parseCurl(line string) (r web.Request, err error) {
-	arguments, err := shellWords(line)
+	arguments, err := Words(line)
 	if err != nil {
 		return r, err
 	}

@@ -1,4 +1,4 @@
-package main
+package pasted
 
 import (
 	"encoding/json"

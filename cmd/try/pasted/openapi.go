@@ -1,4 +1,4 @@
-package main
+package pasted
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -88,7 +89,7 @@ func (d *openAPI) request(method, path string, parameters []object, operation ob
 			body = value
 		}
 	}
-	r.Path = concrete(path)
+	r.Path = placeholder.ReplaceAllString(path, "1")
 	if len(query) > 0 {
 		r.Path += "?" + query.Encode()
 	}
@@ -112,7 +113,7 @@ func (d *openAPI) request(method, path string, parameters []object, operation ob
 	if method == http.MethodGet || method == http.MethodDelete {
 		r.Body = ""
 	}
-	return withType(r)
+	return WithType(r)
 }
 
 // schema is one that is there, or nil.
@@ -203,3 +204,8 @@ func (d *openAPI) list(of any) (all []object) {
 	}
 	return all
 }
+
+// methods are in the order in which they are tried: what is made first can then be changed.
+var methods = []string{http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodGet}
+
+var placeholder = regexp.MustCompile(`\{[^}]*\}`)

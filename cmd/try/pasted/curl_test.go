@@ -1,7 +1,6 @@
-package main
+package pasted
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
@@ -20,16 +19,16 @@ func TestRequests(t *testing.T) {
 		`curl -G -d a=b -d c=d x/y`:        {Path: "/y?a=b&c=d"},
 		`curl -u me:you -X DELETE x/y -sS`: {Method: "DELETE", Path: "/y", Header: "Authorization: Basic bWU6eW91\n"},
 	} {
-		if got, err := parseRequest(line); err != nil || got != want {
+		if got, err := Request(line); err != nil || got != want {
 			t.Errorf("%s: %+v %v", line, got, err)
 		}
 	}
 	for _, line := range []string{"", "hello", "put /a b", "curl", "curl --proxy a x/y", "curl -d", "curl -d @file x/y", "curl 'x"} {
-		if got, err := parseRequest(line); err == nil {
+		if got, err := Request(line); err == nil {
 			t.Errorf("%q: %+v", line, got)
 		}
 	}
-	all, err := parseFile("# two\n\ncurl x/a \\\n  -d 'b'\r\nGET /a\n")
+	all, err := file("# two\n\ncurl x/a \\\n  -d 'b'\r\nGET /a\n")
 	if err != nil || len(all) != 2 || all[0].Body != "b" {
 		t.Errorf("%+v %v", all, err)
 	}
@@ -37,32 +36,16 @@ func TestRequests(t *testing.T) {
 
 func TestArchive(t *testing.T) {
 	const entry = `{"request":{"method":"POST","url":"http://localhost:8080/a?b=c","headers":[{"name":"Host","value":"x"},{"name":"X-Me","value":"1"}],"postData":{"text":"{\"d\":1}"}}}`
-	all, err := parseFile(`{"log":{"entries":[` + entry + "," + entry + `]}}`)
+	all, err := file(`{"log":{"entries":[` + entry + "," + entry + `]}}`)
 	want := web.Request{Method: "POST", Path: "/a?b=c", Header: "X-Me: 1\n", Body: `{"d":1}`}
 	if err != nil || len(all) != 1 || all[0] != want {
 		t.Errorf("%+v %v", all, err)
 	}
 	for _, text := range []string{"{", `{"openapi":"3.0.0"}`, `{"a":1}`, `{"log":{"entries":[]}}`} {
-		if all, err := parseFile(text); err == nil {
+		if all, err := file(text); err == nil {
 			t.Errorf("%s: %+v", text, all)
 		}
 	}
 }
 
-// TestForms finds where a request can carry a value.
-func TestForms(t *testing.T) {
-	for body, want := range map[string][]string{
-		"hello":               {"$value"},
-		`{"a":"b","c":[1.5]}`: {`{"a":"$value","c":[1.5]}`, `{"a":"b","c":[$number]}`, `{"a":"b","c":[1.5]}`},
-		"a=b&c=d":             {"a=$value&c=d", "a=b&c=$value", "a=b&c=d"},
-		"x $value":            {"x $value"},
-	} {
-		var got []string
-		for _, f := range forms(&web.Request{Method: "PUT", Path: "/", Body: body}) {
-			got = append(got, f.Body)
-		}
-		if !slices.Equal(got, want) {
-			t.Errorf("%s: %q", body, got)
-		}
-	}
-}
+func file(text string) (web.Requests, error) { return File([]byte(text)) }
