@@ -3,13 +3,18 @@
 package compile
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"hash/fnv"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // Tag is the build tag of programs that are compiled for a simulation.
@@ -19,7 +24,7 @@ const Tag = "netsim"
 const zones = "timetzdata"
 
 // Program compiles a package and returns its WebAssembly. The package and the flags
-// are those of go build, which runs in the current directory.
+// are those of go build, which runs in the current directory, or in that of a flag -C.
 func Program(ctx context.Context, pkg string, flags ...string) ([]byte, error) {
 	return compiled(ctx, "build", pkg, flags)
 }
@@ -29,36 +34,99 @@ func Tests(ctx context.Context, pkg string, flags ...string) ([]byte, error) {
 	return compiled(ctx, "test", pkg, flags)
 }
 
+// compiled gives go build the program of the last time as its output file. If nothing has changed, go build does not link.
 func compiled(ctx context.Context, name, pkg string, flags []string) ([]byte, error) {
 	dir, err := os.MkdirTemp("", "netsim-")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	wasm := filepath.Join(dir, "program.wasm")
-	if _, err := construct(ctx, name, append(append([]string{"-o", wasm}, flags...), pkg)); err != nil {
+	here, _ := os.Getwd() // without it more programs share a file
+	wasm, kept := filepath.Join(dir, "program.wasm"), filepath.Join(cacheFolder(), "programs", digest(here, name, pkg, flags)+".wasm")
+	last, err := os.ReadFile(kept)
+	if err == nil {
+		if err := os.WriteFile(wasm, last, 0o600); err != nil {
+			return nil, err
+		}
+	}
+	said, err := construct(ctx, name, append(append([]string{"-o", wasm}, flags...), pkg))
+	if err != nil {
 		return nil, err
 	}
-	return os.ReadFile(wasm)
+	if strings.Contains(said, "[no test files]") { // the output file is as it was
+		return nil, fmt.Errorf("compile: %s has no tests", pkg)
+	}
+	program, err := os.ReadFile(wasm)
+	if err == nil && !bytes.Equal(program, last) {
+		keep(kept, program)
+	}
+	return program, err
+}
+
+// keep writes a program for the next build, and removes those of other weeks. A failure costs that build a link.
+func keep(name string, program []byte) {
+	dir := filepath.Dir(name)
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > 7*24*time.Hour {
+			_ = os.Remove(filepath.Join(dir, e.Name()))
+		}
+	}
+	if os.MkdirAll(dir, 0o755) == nil {
+		_ = writeWhole(name, program)
+	}
+}
+
+// cacheFolder holds all that builds write.
+func cacheFolder() string {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = os.TempDir()
+	}
+	return filepath.Join(cache, "netsim-overlay")
+}
+
+// digest is a name for a file that is made of these parts.
+func digest(parts ...any) string {
+	hash := fnv.New64a()
+	fmt.Fprintln(hash, parts...)
+	return fmt.Sprintf("%x", hash.Sum64())
+}
+
+// tool is the go command of this Go, in the directory of the build.
+func (g *goroot) tool(ctx context.Context, arguments ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), arguments...)
+	cmd.Dir = g.dir
+	cmd.Env = append(cmd.Environ(), "GOTOOLCHAIN=local", "GOROOT="+g.Root)
+	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" { // the compiler and the linker collect less often
+		cmd.Env = append(cmd.Env, "GOGC=400", "GOMEMLIMIT=2GiB")
+	}
+	return cmd
 }
 
 // command is one of the go command, such as build, with the overlay and with the arguments of go build.
 func (g *goroot) command(ctx context.Context, name, cache string, ported map[string][]string, arguments []string) (*exec.Cmd, error) {
-	overlay, err := g.write(cache)
+	var err error
+	if g.library == "" {
+		if g.library, err = g.write(cache); err != nil {
+			return nil, err
+		}
+	}
+	modules, err := g.moduleFlags(ctx, cache, ported)
 	if err != nil {
 		return nil, err
 	}
-	mod, err := g.modfile(ctx, cache, ported)
-	if err != nil {
-		return nil, err
+	if modules != nil {
+		_, arguments = split("mod", arguments)
 	}
-	tags, arguments := split("tags", arguments)
+	tags, arguments := split("tags", append(modules, arguments...))
 	others, arguments := split("overlay", arguments)
-	if overlay, err = join(cache, append(others, overlay)); err != nil {
+	overlay, err := join(cache, append(others, g.library))
+	if err != nil {
 		return nil, err
 	}
-	tags = append(tags, Tag, zones)
-	flags := []string{name, "-overlay", overlay, "-trimpath"}
+	tags = append(strings.Fields(strings.Join(tags, " ")), Tag, zones)
+	flags := []string{name, "-overlay", overlay, "-trimpath", "-pgo=off"} // with a profile no compiled package is shared
 	switch {
 	case name == "test":
 		flags = append(flags, "-c", "-vet=off")
@@ -73,12 +141,8 @@ func (g *goroot) command(ctx context.Context, name, cache string, ported map[str
 		tags, flags = append(tags, "race"), append(flags, race...)
 	}
 	flags = append(flags, "-tags", strings.Join(tags, ","))
-	environment := append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0", "GOTOOLCHAIN=local", "GOROOT="+g.Root)
-	if mod != "" {
-		flags, environment = append(flags, "-mod=mod", "-modfile", mod), append(environment, "GOWORK=off")
-	}
-	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), append(flags, arguments...)...)
-	cmd.Env = environment
+	cmd := g.tool(ctx, append(flags, arguments...)...)
+	cmd.Env = append(cmd.Env, "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
 	return cmd, nil
 }
 
@@ -101,16 +165,49 @@ func split(flag string, arguments []string) (values, others []string) {
 }
 
 // find asks the go command of PATH where its standard library is: the one of the
-// toolchain that builds the module in the current directory.
-func find(ctx context.Context) (*goroot, error) {
-	out, err := exec.CommandContext(ctx, "go", "env", "-json", "GOROOT", "GOVERSION", "GOMOD", "GOMODCACHE").Output()
+// toolchain that builds the module in a directory. "" is the current one.
+func find(ctx context.Context, dir string) (*goroot, error) {
+	dir, err := filepath.Abs(dir)
 	if err != nil {
-		return nil, fmt.Errorf("compile: go env: %w; is Go installed and in PATH?", err)
+		return nil, err
 	}
-	var env struct{ GOROOT, GOVERSION, GOMOD, GOMODCACHE string }
-	if err := json.Unmarshal(out, &env); err != nil {
-		return nil, fmt.Errorf("compile: go env: %w", err)
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return nil, fmt.Errorf("compile: -C: %s is no directory", dir)
+	}
+	cmd := exec.CommandContext(ctx, "go", "env", "-json", "GOROOT", "GOVERSION", "GOMOD", "GOWORK", "GOMODCACHE")
+	cmd.Dir = dir
+	var env struct{ GOROOT, GOVERSION, GOMOD, GOWORK, GOMODCACHE string }
+	if err := decode(cmd, &env); errors.Is(err, exec.ErrNotFound) {
+		return nil, fmt.Errorf("%w; is Go installed and in PATH?", err)
+	} else if err != nil {
+		return nil, err
+	}
+	if env.GOWORK == "off" {
+		env.GOWORK = ""
 	}
 	version, _, _ := strings.Cut(env.GOVERSION, " ") // experiments follow
-	return &goroot{Root: env.GOROOT, Version: version, Mod: env.GOMOD, modules: env.GOMODCACHE}, nil
+	return &goroot{Root: env.GOROOT, Version: version, Mod: env.GOMOD, work: env.GOWORK, dir: dir, modules: env.GOMODCACHE}, nil
+}
+
+// output is what a go command prints. Its error has the words of the go command.
+func output(cmd *exec.Cmd) ([]byte, error) {
+	var said strings.Builder
+	cmd.Stderr = &said
+	out, err := cmd.Output()
+	if err != nil {
+		return out, cmp.Or(titled(said.String()), fmt.Errorf("compile: go %s: %w\n%s", cmd.Args[1], err, strings.TrimSpace(said.String())))
+	}
+	return out, nil
+}
+
+// decode reads the JSON that a go command prints.
+func decode(cmd *exec.Cmd, into any) error {
+	out, err := output(cmd)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(out, into); err != nil {
+		return fmt.Errorf("compile: go %s: %w", cmd.Args[1], err)
+	}
+	return nil
 }

@@ -15,7 +15,7 @@ import (
 
 // TestInstalledGo is what a new version of Go fails first.
 func TestInstalledGo(t *testing.T) {
-	installed, err := find(context.Background())
+	installed, err := find(context.Background(), "")
 	if err != nil {
 		t.Fatal(err)
 	}

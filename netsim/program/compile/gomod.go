@@ -4,13 +4,15 @@ package compile
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
+	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -20,38 +22,37 @@ const ownFolder = "_netsim"
 
 // gomod is what a go.mod says, as go mod edit -json prints it.
 type gomod struct {
-	Module  moduleVersion
+	Go      string
 	Require []moduleVersion
-	Replace []struct{ Old, New moduleVersion }
+	Replace []struct{ Old, New moduleVersion } // in a workspace, those of go.work
 }
 
 type moduleVersion struct{ Path, Version string }
 
 // read reads the go.mod of the build, and what lies beside it. Outside of a module there is none.
 func (g *goroot) read(ctx context.Context) error {
-	g.own, g.forks, g.renamed = map[string]map[string][]byte{}, map[string]string{}, map[string]string{}
-	if _, err := os.Stat(g.Mod); err != nil {
-		return nil //nolint:nilerr // go build says what it thinks of that
-	}
-	out, err := exec.CommandContext(ctx, "go", "mod", "edit", "-json", g.Mod).Output()
-	if err != nil {
-		return fmt.Errorf("compile: go mod edit -json %s: %w", g.Mod, err)
-	}
-	if err := json.Unmarshal(out, &g.says); err != nil {
-		return fmt.Errorf("compile: go mod edit -json: %w", err)
+	g.own, g.used, g.renamed = map[string]map[string][]byte{}, map[string]*module{}, map[string]string{}
+	g.unreachable = map[moduleVersion]error{}
+	if info, err := os.Stat(g.Mod); err == nil && info.Mode().IsRegular() {
+		if err := decode(g.tool(ctx, "mod", "edit", "-json", g.Mod), &g.says); err != nil {
+			return err
+		}
+		if err := g.readOwn(filepath.Join(filepath.Dir(g.Mod), ownFolder)); err != nil {
+			return err
+		}
 	}
 	for _, r := range g.says.Replace {
 		if r.New.Version != "" {
 			g.renamed[r.New.Path] = r.Old.Path
-			continue
 		}
-		dir := filepath.FromSlash(r.New.Path)
-		if !filepath.IsAbs(dir) {
-			dir = filepath.Join(filepath.Dir(g.Mod), dir)
-		}
-		g.forks[dir] = r.Old.Path
 	}
-	return g.readOwn(filepath.Join(filepath.Dir(g.Mod), ownFolder))
+	if g.work == "" {
+		return nil
+	}
+	var work gomod
+	err := decode(g.tool(ctx, "work", "edit", "-json", g.work), &work)
+	g.says.Replace = work.Replace
+	return err
 }
 
 // readOwn reads the files that users add, by module.
@@ -92,12 +93,12 @@ func (g *goroot) readOverlays(cache string, arguments []string) ([]string, error
 	if len(lists) == 0 {
 		return arguments, nil
 	}
-	replace, err := replacements(lists)
+	replace, err := replacements(g.dir, lists)
 	if err != nil {
 		return nil, err
 	}
 	for name, by := range replace {
-		if below, err := filepath.Rel(g.modules, name); err != nil || !filepath.IsLocal(below) {
+		if _, cached := within(g.modules, name); !cached {
 			continue
 		}
 		text, err := os.ReadFile(by)
@@ -127,20 +128,72 @@ func (g *goroot) add(name string, text []byte) bool {
 	return true
 }
 
-// vendored says which module a package in the vendor folder belongs to: the longest that is a part of its path.
-func (g *goroot) vendored(dir string) (module, folder string) {
-	below, err := filepath.Rel(filepath.Join(filepath.Dir(g.Mod), "vendor"), dir)
-	if err != nil || !filepath.IsLocal(below) {
-		return "", ""
+// moduleFlags have the go command take the copies of modules. They are nil if the build needs none.
+// The go.mod, go.sum and go.work of the user stay as they are.
+func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[string][]string) ([]string, error) {
+	required, err := g.copyModules(ctx, cache, ported)
+	if err != nil || len(g.copies) == 0 {
+		return nil, err
 	}
-	below = filepath.ToSlash(below)
-	for _, r := range g.says.Require {
-		if (below == r.Path || strings.HasPrefix(below, r.Path+"/")) && len(r.Path) > len(module) {
-			module = r.Path
+	folders, files := map[string]string{}, map[string]string{}
+	if g.vendor != "" {
+		if err := g.unvendor(cache, folders, files, required); err != nil {
+			return nil, err
 		}
 	}
-	if module == "" {
-		return "", ""
+	for dir, module := range g.copies {
+		folders[module] = dir
 	}
-	return module, max(strings.TrimPrefix(strings.TrimPrefix(below, module), "/"), ".")
+	var edits []string
+	for _, r := range g.says.Replace {
+		if folders[r.Old.Path] != "" && r.Old.Version != "" { // one for a version would win
+			edits = append(edits, "-dropreplace="+r.Old.Path+"@"+r.Old.Version)
+		}
+	}
+	for _, module := range slices.Sorted(maps.Keys(folders)) {
+		edits = append(edits, "-replace="+module+"="+folders[module])
+	}
+	flags := []string{"-mod=readonly"}
+	if g.work != "" { // a workspace takes no -modfile
+		files[g.work], err = g.edited(ctx, cache, "work", g.work, edits)
+	} else {
+		for _, module := range slices.Sorted(maps.Keys(required)) {
+			edits = append(edits, "-require="+module+"@"+required[module])
+		}
+		if g.says.Go == "" { // the go command would write its own version, and change the language with that
+			edits = append(edits, "-go=1.16")
+		}
+		flags = []string{"-mod=mod", "-modfile", ""}
+		flags[2], err = g.edited(ctx, cache, "mod", g.Mod, edits)
+	}
+	if err != nil {
+		return nil, err
+	}
+	overlay, err := writeOverlay(cache, "modules", files)
+	return append(flags, "-overlay", overlay), err
+}
+
+// edited writes a go.mod with its go.sum, or a go.work, below dir, unless it is there. The kind is mod or work.
+func (g *goroot) edited(ctx context.Context, dir, kind, name string, edits []string) (string, error) {
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return "", err
+	}
+	sums, err := os.ReadFile(strings.TrimSuffix(name, ".mod") + ".sum")
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // without other modules there is none
+		return "", err
+	}
+	base := filepath.Join(dir, digest(string(text), string(sums), edits))
+	own := base + "." + kind
+	if _, err := os.Stat(own); err == nil {
+		return own, nil
+	}
+	fresh := fmt.Sprintf("%s.%x", own, rand.Uint64()) // another build may do the same now
+	if err := errors.Join(writeWhole(fresh, text), writeWhole(base+".sum", sums)); err != nil {
+		return "", err
+	}
+	if _, err := output(g.tool(ctx, slices.Concat([]string{kind, "edit"}, edits, []string{fresh})...)); err != nil {
+		return "", err
+	}
+	return own, os.Rename(fresh, own)
 }

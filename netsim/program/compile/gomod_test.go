@@ -47,7 +47,7 @@ func TestForks(t *testing.T) {
 	if err := os.Remove("_netsim/example.com/lib/sub/o.go"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Program(t.Context(), "./own"); err == nil || !strings.Contains(err.Error(), "example.com/lib/sub, which forks/own imports, does not build for a simulated machine: undefined: sub.Own") {
+	if _, err := Program(t.Context(), "./own"); err == nil || !strings.Contains(err.Error(), "go build fails as well:\n# forks/own\n"+filepath.FromSlash("own/main.go:5:19: undefined: sub.Own")) {
 		t.Errorf("without that file: %v", err)
 	}
 	if err := os.RemoveAll("own"); err != nil {

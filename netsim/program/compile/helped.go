@@ -14,8 +14,13 @@ type helped struct {
 	ported  []string          // packages that are built as for Linux
 	plain   bool              // it does without its assembly, and the Go files of the same names, which are for callers there
 	own     map[string][]byte // files that users add
-	needs   []string          // modules with their versions, for those that do not have them
+	pinned  string            // the version that takes the place of older ones; "": none
+	parts   []helped          // files and changes that are left out where they do not fit
 }
+
+// CheapHashes is an environment variable of a simulated process. If it is not empty, golang.org/x/crypto makes new bcrypt hashes
+// with the lowest cost, and derives each Argon2 key only once. Stored hashes verify as before.
+const CheapHashes = "NETSIM_CHEAP_HASHES"
 
 var helpedModules = []helped{
 	{
@@ -26,9 +31,10 @@ var helpedModules = []helped{
 		},
 	},
 	{
-		path:  "golang.org/x/sys",
-		files: map[string]string{"unix/world_stat.go": "modules/sys-unix.go.txt"},
-		linux: "unix",
+		path:   sysPath,
+		pinned: sysVersion,
+		files:  map[string]string{"unix/world_stat.go": "modules/sys-unix.go.txt"},
+		linux:  "unix",
 	},
 	{
 		path:  "go.etcd.io/bbolt",
@@ -89,7 +95,30 @@ var helpedModules = []helped{
 			why:  "it does without routes, as on other systems that have none",
 		}},
 	},
-	// SQLite without cgo stands on it.
+	// It compiles. Its password hashes take most of the time of a run.
+	{
+		path: "golang.org/x/crypto",
+		parts: []helped{{
+			files: map[string]string{"bcrypt/world.go": "modules/bcrypt.go.txt"},
+			changes: []change{{
+				file: "bcrypt/bcrypt.go",
+				old:  ":= newFromPassword(password, cost)\n",
+				new:  ":= newFromPassword(password, worldCost(cost))\n",
+				why:  "new hashes have the lowest cost",
+			}},
+		}, {
+			files: map[string]string{"argon2/world.go": "modules/argon2.go.txt"},
+			changes: []change{{
+				file: "argon2/argon2.go",
+				old:  "func deriveKey(mode int, password, salt, secret, data []byte, time, memory uint32, threads uint8, keyLen uint32) []byte {",
+				new:  "func worldDerive(mode int, password, salt, secret, data []byte, time, memory uint32, threads uint8, keyLen uint32) []byte {",
+				why:  "a process derives each key once",
+			}},
+		}},
+	},
+	// SQLite without cgo, and what it stands on.
+	{path: "modernc.org/sqlite", ported: []string{"lib"}},
+	{path: "modernc.org/memory", ported: []string{"."}},
 	{
 		path:   "modernc.org/libc",
 		files:  map[string]string{"world/world.go": "modules/libc.go.txt"},
@@ -131,9 +160,9 @@ var helpedModules = []helped{
 	},
 	// It is cgo. The same SQLite without cgo takes its place, behind the same names.
 	{
-		path:  "github.com/mattn/go-sqlite3",
-		files: map[string]string{"static_mock.go": "modules/sqlite3.go.txt", "world_errors.go": "modules/sqlite3-errors.go.txt"},
-		needs: []string{"modernc.org/sqlite@v1.64.0", "modernc.org/libc@v1.80.1", "modernc.org/memory@v1.12.1", "golang.org/x/sys@v0.49.0"},
+		path:   sqlite3Path,
+		pinned: "v1.14.55",
+		files:  map[string]string{"static_mock.go": "modules/sqlite3.go.txt", "world_errors.go": "modules/sqlite3-errors.go.txt"},
 	},
 	{
 		path:   "github.com/ncruces/go-sqlite3",

@@ -3,22 +3,19 @@
 package compile
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"errors"
 	"fmt"
-	"go/version"
 	"hash/fnv"
 	"io"
 	"io/fs"
 	"maps"
-	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 )
 
 // modules holds the files that are added to modules.
@@ -32,171 +29,78 @@ const addedPackage = "world"
 // errUnfit is for a help that is for other versions of its module.
 var errUnfit = errors.New("this version is built otherwise")
 
-// modfile returns the go.mod of a build that has copies of the helped modules, below dir, and of those with
-// packages to port. It is "" when the module in the current directory needs none.
-func (g *goroot) modfile(ctx context.Context, dir string, ported map[string][]string) (string, error) {
-	text, err := os.ReadFile(g.Mod)
-	if err != nil {
-		return "", nil // outside of a module; go build says what it thinks of that
-	}
-	if text, err = g.more(ctx, dir, text); err != nil {
-		return "", err
-	}
-	all := g.all(ctx, text)
-	g.copies = map[string]string{}
-	var replace []string
-	help := func(h helped) error {
-		h.ported, h.own = slices.Concat(h.ported, ported[h.path]), g.own[h.path]
-		copied, err := h.copy(ctx, dir, g)
-		switch {
-		case errors.Is(err, errUnfit):
-			return nil
-		case err != nil:
-			return fmt.Errorf("compile: %s, which needs more files for WebAssembly: %w", h.path, err)
-		case copied != "":
-			for _, r := range g.says.Replace { // one for a version would win
-				if r.Old.Path == h.path && r.Old.Version != "" {
-					replace = append(replace, "-dropreplace="+h.path+"@"+r.Old.Version)
-				}
-			}
-			replace = append(replace, "-replace="+h.path+"="+copied)
-			g.copies[copied] = h.path
-		}
-		return nil
-	}
-	isCopied := func(path string) bool { return slices.Contains(slices.Collect(maps.Values(g.copies)), path) }
-	for _, h := range helpedModules {
-		if strings.Contains(all, h.path+" ") && !isCopied(h.path) { // the first help that fits is the one
-			if err := help(h); err != nil {
-				return "", err
-			}
-		}
-	}
-	others := slices.Sorted(maps.Keys(ported))
-	for _, path := range slices.Sorted(maps.Keys(g.own)) {
-		if len(ported[path]) == 0 {
-			others = append(others, path)
-		}
-	}
-	for _, path := range others {
-		if !isCopied(path) {
-			if err := help(helped{path: path}); err != nil {
-				return "", err
-			}
-		}
-	}
-	if replace == nil {
-		return "", nil
-	}
-	return g.edited(ctx, dir, text, replace)
-}
-
-// all are lines that have every module of the build: go.mod, which names them since Go 1.17. For an older one the go command
-// has to look; if it cannot, those of go.mod are all that is known.
-func (g *goroot) all(ctx context.Context, text []byte) string {
-	if m := language.FindSubmatch(text); m != nil && version.Compare("go"+string(m[1]), "go1.17") >= 0 {
-		return string(text)
-	}
-	cmd := exec.CommandContext(ctx, "go", "list", "-mod=readonly", "-modfile="+g.reads, "-m", "all")
-	cmd.Env = append(os.Environ(), "GOWORK=off")
-	out, _ := cmd.Output()
-	return string(text) + string(out)
-}
-
-var language = regexp.MustCompile(`(?m)^go\s+(\S+)`)
-
-// more adds the modules that helps need to a go.mod, and has the go command read that one from now on.
-func (g *goroot) more(ctx context.Context, dir string, text []byte) ([]byte, error) {
-	var add []string
+// helps are those for a module, of which the first that fits is the one. The last one only ports packages and adds files of the user.
+func (g *goroot) helps(path string, ported map[string][]string) (all []helped) {
 	for i := range helpedModules {
-		h := &helpedModules[i]
-		if len(h.needs) == 0 || !strings.Contains(string(text), h.path+" ") {
+		if helpedModules[i].path == path {
+			all = append(all, helpedModules[i])
+		}
+	}
+	if len(ported[path]) > 0 || len(g.own[path]) > 0 {
+		all = append(all, helped{path: path})
+	}
+	for i := range all {
+		all[i].ported = slices.Compact(slices.Sorted(slices.Values(slices.Concat(all[i].ported, ported[path]))))
+		all[i].own = g.own[path]
+	}
+	return all
+}
+
+// copyModules makes the copies of modules that the program needs, below cache. It returns the versions that go.mod has to require.
+func (g *goroot) copyModules(ctx context.Context, cache string, ported map[string][]string) (required map[string]string, err error) {
+	g.copies, required = map[string]string{}, map[string]string{}
+	if m := g.used[sqlite3Path]; m != nil && !m.Main {
+		dir, err := g.bundle(ctx, cache)
+		if err != nil {
+			return nil, err
+		}
+		g.copies[dir], required[bundlePath] = bundlePath, "v0.0.0"
+		g.used[sysPath] = cmp.Or(g.used[sysPath], &module{Path: sysPath})
+	}
+	for _, path := range slices.Sorted(maps.Keys(g.used)) {
+		m := g.used[path]
+		if m.Main || path == bundlePath {
 			continue
 		}
-		for _, module := range h.needs {
-			if path, _, _ := strings.Cut(module, "@"); !strings.Contains(string(text), path+" ") {
-				add = append(add, "-require="+module)
+		for _, h := range g.helps(path, ported) {
+			from, err := g.pin(ctx, &h, m)
+			if err != nil {
+				return nil, err
 			}
-		}
-	}
-	g.reads = g.Mod
-	if add == nil {
-		return text, nil
-	}
-	own, err := g.edited(ctx, dir, text, add)
-	if err != nil {
-		return nil, err
-	}
-	g.reads = own
-	return os.ReadFile(own)
-}
-
-// edited writes a go.mod, with the edits of go mod edit, and its go.sum below dir, unless they are there.
-func (g *goroot) edited(ctx context.Context, dir string, text []byte, replace []string) (string, error) {
-	sums, err := os.ReadFile(strings.TrimSuffix(g.reads, ".mod") + ".sum")
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // without other modules there is none
-		return "", err
-	}
-	hash := fnv.New64a()
-	fmt.Fprint(hash, string(text), string(sums), replace)
-	own := filepath.Join(dir, fmt.Sprintf("%x.mod", hash.Sum64()))
-	if _, err := os.Stat(own); err == nil {
-		return own, nil
-	}
-	edited := fmt.Sprintf("%s.%x", own, rand.Uint64()) // another build may do the same now
-	if err := writeWhole(edited, text); err != nil {
-		return "", err
-	}
-	if err := writeWhole(strings.TrimSuffix(own, ".mod")+".sum", sums); err != nil {
-		return "", err
-	}
-	edit := append(append([]string{"mod", "edit"}, replace...), edited)
-	if out, err := exec.CommandContext(ctx, "go", edit...).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("compile: go mod edit: %w: %s", err, out)
-	}
-	return own, os.Rename(edited, own)
-}
-
-// find returns the version of a module that the build takes, and where it is. Go loads what is not there yet, as for any build.
-func (h *helped) find(ctx context.Context, modfile string) (version, dir string, err error) {
-	run := func(arguments ...string) (string, error) {
-		cmd := exec.CommandContext(ctx, "go", append(arguments, "-modfile="+modfile, h.path)...)
-		cmd.Env = append(os.Environ(), "GOWORK=off")
-		var problem strings.Builder
-		cmd.Stderr = &problem
-		out, err := cmd.Output()
-		if err != nil {
-			err = fmt.Errorf("go %s: %w: %s", strings.Join(arguments[:2], " "), err, strings.TrimSpace(problem.String()))
-		}
-		return strings.TrimSpace(string(out)), err
-	}
-	for _, load := range []bool{false, true} {
-		if load {
-			if _, err := run("mod", "download"); err != nil {
-				return "", "", err
+			dir, err := h.copy(cache, g, from)
+			if errors.Is(err, errUnfit) {
+				continue
 			}
-		}
-		out, err := run("list", "-mod=mod", "-m", "-f", "{{.Version}} {{.Dir}}") // a vendor directory lacks files
-		if err != nil {
-			return "", "", err
-		}
-		if version, dir, found := strings.Cut(out, " "); found {
-			return version, dir, nil
+			if err != nil {
+				return nil, fmt.Errorf("compile: %s, which needs more files for WebAssembly: %w", path, err)
+			}
+			if g.copies[dir] = path; from.mod != nil && path == sysPath { // the build cache knows a package by the version of its module
+				required[path] = from.Version
+			}
+			break
 		}
 	}
-	return "", "", errors.New("the go command does not say where it is")
+	return required, nil
 }
 
-// content is all that the copy of a module has beside the files that are there, or in their place.
-func (h *helped) content(from, version string, syscalls *source) (added map[string][]byte, err error) {
+// content is what the copy of a module in a folder has beside the files that are there, or in their place.
+func (h *helped) content(from string) (added map[string][]byte, err error) {
+	if _, err := os.Stat(filepath.Join(from, h.only)); err != nil {
+		return nil, errUnfit
+	}
 	added = map[string][]byte{}
-	for _, name := range slices.Sorted(maps.Keys(h.files)) {
+	for name, file := range h.files {
 		if _, err := os.Stat(filepath.Join(from, filepath.Dir(name))); err != nil && filepath.Dir(name) != addedPackage {
 			return nil, errUnfit
 		}
-		if added[name], err = modules.ReadFile(h.files[name]); err != nil {
+		text, err := modules.ReadFile(file)
+		if err != nil {
 			return nil, err
 		}
+		if h.path == sqlite3Path {
+			text = importBundled(text)
+		}
+		added[name] = inLanguage(text, addedLanguage)
 	}
 	for i := range h.changes {
 		c := &h.changes[i]
@@ -204,81 +108,163 @@ func (h *helped) content(from, version string, syscalls *source) (added map[stri
 		if err != nil {
 			return nil, errUnfit
 		}
-		if added[c.file], err = c.apply(source, version); err != nil {
+		if added[c.file], err = c.apply(source, ""); err != nil {
 			return nil, errUnfit
 		}
 	}
-	if h.linux != "" {
-		name := h.linux + "/world_wasip1.go"
-		own := map[string][]byte{}
-		for name, text := range added {
-			own[filepath.Join(from, name)] = text
-		}
-		if added[name], _, err = linuxNames(filepath.Join(from, h.linux), own, syscalls); err != nil {
+	for i := range h.parts {
+		part, err := h.parts[i].content(from)
+		if err != nil && !errors.Is(err, errUnfit) {
 			return nil, err
 		}
+		maps.Copy(added, part)
+	}
+	if len(added)+len(h.ported)+len(h.own) == 0 {
+		return nil, errUnfit
 	}
 	return added, nil
 }
 
-// copy makes the copy of a module, unless it is there. It is "" for a version that needs none.
-func (h *helped) copy(ctx context.Context, dir string, g *goroot) (string, error) {
-	version, from, err := h.find(ctx, g.reads)
+// copy makes the copy of a module below dir, unless it is there.
+func (h *helped) copy(dir string, g *goroot, m *origin) (string, error) {
+	added, err := h.content(m.Dir)
 	if err != nil {
 		return "", err
 	}
-	if _, err := os.Stat(filepath.Join(from, h.only)); errors.Is(err, fs.ErrNotExist) {
-		return "", nil
+	mod := m.mod
+	if mod == nil {
+		mod = g.modOf(m.module)
 	}
-	added, err := h.content(from, version, g.syscalls)
-	if err != nil {
-		return "", err
+	if h.path == sqlite3Path {
+		mod = append(mod, "\nrequire "+bundlePath+" v0.0.0\n"...)
+	}
+	hash := fnv.New64a()
+	if _, cached := within(g.modules, m.Dir); !cached {
+		stamp(hash, m.Dir) // somebody works on it
+	}
+	for _, files := range []map[string][]byte{added, h.own} {
+		for _, name := range slices.Sorted(maps.Keys(files)) {
+			fmt.Fprint(hash, name, string(files[name]))
+		}
+	}
+	if h.linux != "" {
+		fmt.Fprint(hash, g.library)
+	}
+	fmt.Fprint(hash, m.Dir, string(mod), h.ported, h.plain, portVersion)
+	return makeOnce(filepath.Join(dir, fmt.Sprintf("%s@%s-%x", flat(h.path), m.Version, hash.Sum64())), func(to string) error {
+		if err := h.write(to, g, m.Dir, added); err != nil {
+			return err
+		}
+		if m.mod != nil {
+			if err := rewrite(to, func(text []byte) []byte { return inLanguage(text, m.GoVersion) }); err != nil {
+				return err
+			}
+		}
+		return os.WriteFile(filepath.Join(to, "go.mod"), mod, 0o644)
+	})
+}
+
+var moduleLine = regexp.MustCompile(`(?m)^module[ \t]+[^\s(]+`)
+
+// modOf is the go.mod for the copy of a module. A vendored module requires nothing, and an old one may have no go.mod.
+func (g *goroot) modOf(m *module) []byte {
+	text, err := os.ReadFile(m.GoMod)
+	if _, vendored := within(g.vendor, m.Dir); vendored || err != nil {
+		return bareMod(m.Path, m.GoVersion)
+	}
+	return moduleLine.ReplaceAllLiteral(text, []byte("module "+m.Path))
+}
+
+// write writes the files of a module, with the help, into a new folder.
+func (h *helped) write(to string, g *goroot, from string, added map[string][]byte) (err error) {
+	var others []string
+	if _, vendored := within(g.vendor, from); vendored {
+		if others, err = g.nested(h.path); err != nil {
+			return err
+		}
+	}
+	if err := copyFolder(to, from, others); err != nil {
+		return err
+	}
+	if h.plain {
+		if err := leaveAssembly(to); err != nil {
+			return err
+		}
+	}
+	if h.linux != "" {
+		own := map[string][]byte{}
+		for name, text := range added {
+			own[filepath.Join(from, name)] = text
+		}
+		names, _, err := linuxNames(filepath.Join(from, h.linux), own, g.syscalls)
+		if err != nil {
+			return err
+		}
+		added[h.linux+"/world_wasip1.go"] = inLanguage(names, addedLanguage)
 	}
 	maps.Copy(added, h.own)
-	hash := fnv.New64a()
-	if below, err := filepath.Rel(g.modules, from); err != nil || !filepath.IsLocal(below) {
-		stamp(hash, from) // somebody works on it
+	for name, text := range added {
+		name = filepath.Join(to, filepath.FromSlash(name))
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, text, 0o644)); err != nil {
+			return err
+		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(added)) {
-		fmt.Fprint(hash, name, string(added[name]))
+	for _, name := range h.ported {
+		if err := port(filepath.Join(to, name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // versions differ
+			return err
+		}
 	}
-	fmt.Fprint(hash, h.ported, h.plain, portVersion)
-	to := filepath.Join(dir, fmt.Sprintf("%s@%s-%x", flat(h.path), version, hash.Sum64()))
-	if _, err := os.Stat(to); err == nil {
-		return to, nil
+	return portEmpty(to)
+}
+
+// makeOnce has a function fill a folder that is named after its contents, unless it is there.
+func makeOnce(dir string, fill func(dir string) error) (string, error) {
+	if _, err := os.Stat(dir); err == nil {
+		return dir, nil
 	}
-	made, err := os.MkdirTemp(dir, "new-")
+	made, err := os.MkdirTemp(filepath.Dir(dir), "new-")
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = os.RemoveAll(made) }()
 	whole := filepath.Join(made, "module")
-	if err := os.CopyFS(whole, os.DirFS(from)); err != nil {
+	if err := fill(whole); err != nil {
 		return "", err
 	}
-	if h.plain {
-		if err := leaveAssembly(whole); err != nil {
-			return "", err
-		}
-	}
-	for name, text := range added {
-		name = filepath.Join(whole, filepath.FromSlash(name))
-		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, text, 0o644)); err != nil {
-			return "", err
-		}
-	}
-	for _, name := range h.ported {
-		if err := port(filepath.Join(whole, name)); err != nil {
-			return "", err
-		}
-	}
-	if err := complete(whole, h.path); err != nil {
+	if err := os.Rename(whole, dir); err != nil && !errors.Is(err, fs.ErrExist) { // another build was faster
 		return "", err
 	}
-	if err := os.Rename(whole, to); err != nil && !errors.Is(err, fs.ErrExist) { // another build was faster
-		return "", err
-	}
-	return to, nil
+	return dir, nil
+}
+
+// unbuilt are the ends of Go files that no build for a simulated machine takes. They are most of a module that is made of C.
+var unbuilt = regexp.MustCompile(`_(test|(aix|darwin|dragonfly|freebsd|illumos|netbsd|openbsd|plan9|solaris|windows|zos)(_amd64)?|` +
+	`386|arm|arm64|loong64|mips|mipsle|mips64|mips64le|ppc64|ppc64le|riscv64|s390x)\.go$`)
+
+// copyFolder copies a module without those files, and without some folders. A link to a file becomes a file.
+func copyFolder(to, from string, without []string) error {
+	files := os.DirFS(from)
+	return fs.WalkDir(files, ".", func(name string, e fs.DirEntry, err error) error {
+		target := filepath.Join(to, filepath.FromSlash(name))
+		switch {
+		case err != nil:
+			return err
+		case e.IsDir() && (e.Name() == ".git" || slices.Contains(without, name)):
+			return fs.SkipDir
+		case e.IsDir():
+			return os.MkdirAll(target, 0o755)
+		case unbuilt.MatchString(name):
+			return nil
+		}
+		if info, err := fs.Stat(files, name); err != nil || !info.Mode().IsRegular() {
+			return nil //nolint:nilerr // the go command follows no such link
+		}
+		text, err := fs.ReadFile(files, name)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(target, text, 0o644)
+	})
 }
 
 // stamp writes what changes when a file of a folder does.

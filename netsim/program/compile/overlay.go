@@ -39,18 +39,37 @@ var additions = map[string]string{
 // goroot is an installed Go: where it is, which version it has, and the go.mod that it finds.
 type goroot struct {
 	Root, Version, Mod string
+	dir                string // where the go command runs
+	work               string // its go.work; "": none
 	modules            string // where it keeps modules
-	reads              string // the go.mod that the go command reads: Mod, or one with more modules
 	tests              bool   // it builds the tests of a package
 	compiler           string // what runs its tools for -race; "": it is not given
+	library            string // the overlay of the standard library; "": it is not written yet
 	syscalls           *source
-	copies             map[string]string // modules that the build has copies of, by where those are
 
 	says    gomod
-	ported  map[string]string            // files of that module, by those that they replace, where it is built as for Linux; "": none
+	vendor  string                       // the folder of vendored modules; "": the build takes none from there
+	used    map[string]*module           // modules that the program has packages of, as go build finds them
+	copies  map[string]string            // modules that the build has copies of, by where those are
+	ported  map[string]string            // files of the module that is built, by those that they replace, where it is built as for Linux; "": none
 	own     map[string]map[string][]byte // files that users add, by module
-	forks   map[string]string            // modules that go.mod replaces by folders, by those
 	renamed map[string]string            // modules that go.mod replaces by others, by those
+
+	unreachable map[moduleVersion]error // modules that could not be downloaded
+}
+
+// absolute is a path as the go command understands it.
+func absolute(dir, name string) string {
+	if filepath.IsAbs(name) {
+		return filepath.Clean(name)
+	}
+	return filepath.Join(dir, name)
+}
+
+// within is the path of a file below a directory, with slashes; false: it is elsewhere.
+func within(dir, name string) (string, bool) {
+	below, err := filepath.Rel(dir, name)
+	return filepath.ToSlash(below), dir != "" && err == nil && filepath.IsLocal(below)
 }
 
 // source is the path of a file or folder of the standard library.
@@ -60,8 +79,8 @@ func (g *goroot) source(below string) string {
 
 // leaveModules gives a Go that was downloaded as a module another name, in dir: no file of a module can be replaced.
 func (g *goroot) leaveModules(dir string) error {
-	if below, err := filepath.Rel(g.modules, g.Root); err != nil || !filepath.IsLocal(below) {
-		return nil //nolint:nilerr // it is elsewhere
+	if _, downloaded := within(g.modules, g.Root); !downloaded {
+		return nil
 	}
 	link := filepath.Join(dir, "goroot-"+g.Version)
 	if to, err := os.Readlink(link); err != nil || to != g.Root {
@@ -181,7 +200,7 @@ func join(dir string, lists []string) (string, error) {
 	if len(lists) == 1 {
 		return lists[0], nil
 	}
-	replace, err := replacements(lists)
+	replace, err := replacements("", lists)
 	if err != nil {
 		return "", err
 	}
@@ -200,11 +219,11 @@ func writeOverlay(dir, kind string, replace map[string]string) (string, error) {
 	return list, writeOnce(list, text)
 }
 
-// replacements are the files of overlays, by those that they replace.
-func replacements(lists []string) (map[string]string, error) {
+// replacements are the files of overlays, by those that they replace. Relative paths begin at dir.
+func replacements(dir string, lists []string) (map[string]string, error) {
 	replace := map[string]string{}
 	for _, list := range lists {
-		text, err := os.ReadFile(list)
+		text, err := os.ReadFile(absolute(dir, list))
 		if err != nil {
 			return nil, fmt.Errorf("compile: -overlay: %w", err)
 		}
@@ -213,8 +232,8 @@ func replacements(lists []string) (map[string]string, error) {
 			return nil, fmt.Errorf("compile: -overlay: %s: %w", list, err)
 		}
 		for name, by := range overlay.Replace {
-			if name, err = filepath.Abs(name); err != nil {
-				return nil, err
+			if name = absolute(dir, name); by != "" {
+				by = absolute(dir, by)
 			}
 			if _, twice := replace[name]; twice {
 				return nil, fmt.Errorf("compile: -overlay: %s replaces %s, which another overlay, or the simulation, replaces, too", list, name)

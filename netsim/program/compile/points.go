@@ -3,14 +3,13 @@
 package compile
 
 import (
+	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"hash/fnv"
 	"io/fs"
 	"maps"
 	"os"
@@ -27,73 +26,60 @@ const (
 	point       = "netsimWorld.WorldPoint(); "
 )
 
-// allFiles has go list write all files but those of the standard library, each behind its module: "-" is the one that is built.
-const allFiles = `{{$of := "-"}}{{with .Module}}{{if not .Main}}{{$of = .Path}}{{end}}{{end}}{{if not .Standard}}{{range .GoFiles}}{{$of}} {{$.Dir}}/{{.}}
-{{end}}{{end}}`
-
 // points writes an overlay below dir with the points of all files of the module that is built and of the others that are named, but
 // for those files that the arguments replace.
-func (g *goroot) points(ctx context.Context, dir string, ported map[string][]string, others, arguments []string) (string, error) {
-	_, arguments = split("o", arguments)
+func (g *goroot) points(dir string, packages []listed, others, arguments []string) (string, error) {
 	overlays, _ := split("overlay", arguments)
-	given, err := replacements(overlays)
+	given, err := replacements(g.dir, overlays)
 	if err != nil {
 		return "", err
 	}
-	replace, found := map[string]string{}, map[string]bool{"-": true}
-	if len(g.ported) > 0 {
-		maps.Copy(replace, g.ported)
-		list, err := writeOverlay(dir, "ported", replace)
-		if err != nil {
-			return "", err
+	replace, found := map[string]string{}, map[string]bool{}
+	maps.Copy(replace, g.ported)
+	for i := range packages {
+		p := &packages[i]
+		other := p.Module != nil && !p.Module.Main
+		if other {
+			found[p.Module.Path] = true
 		}
-		arguments = append([]string{"-overlay", list}, arguments...)
-	}
-	cmd, err := g.command(ctx, "list", dir, ported, append([]string{"-e", "-deps", "-f", allFiles}, arguments...))
-	if err != nil {
-		return "", err
-	}
-	out, _ := cmd.Output() // go build says what is wrong
-	for line := range strings.Lines(string(out)) {
-		module, name, _ := strings.Cut(strings.TrimSpace(line), " ")
-		name = filepath.FromSlash(name)
-		found[module] = true
-		if _, replaced := given[name]; name == "" || replaced || module != "-" && !slices.Contains(others, module) {
+		if p.Standard || other && !slices.Contains(others, p.Module.Path) {
 			continue
 		}
-		source, err := os.ReadFile(cmp.Or(g.ported[name], name))
-		if g.tests && errors.Is(err, fs.ErrNotExist) { // it calls the tests: go test makes it
-			continue
-		}
-		if err != nil {
-			return "", err
-		}
-		changed := pointed(source)
-		if changed != nil && module != "-" && g.add(name, changed) { // Go replaces no file in its module cache
-			continue
-		}
-		if changed != nil {
-			hash := fnv.New64a()
-			fmt.Fprint(hash, name, string(changed))
-			replace[name] = filepath.Join(dir, fmt.Sprintf("points-%x.go", hash.Sum64()))
+		for _, name := range p.GoFiles {
+			name = filepath.Join(p.Dir, name)
+			if _, replaced := given[name]; replaced {
+				continue
+			}
+			source, err := os.ReadFile(cmp.Or(g.ported[name], name))
+			if g.tests && errors.Is(err, fs.ErrNotExist) { // it calls the tests: go test makes it
+				continue
+			}
+			if err != nil {
+				return "", err
+			}
+			changed := pointed(source)
+			if changed == nil || other && g.add(name, changed) { // Go replaces no file in its module cache
+				continue
+			}
+			replace[name] = filepath.Join(dir, "points-"+digest(name, string(changed))+".go")
 			if err := writeOnce(replace[name], changed); err != nil {
 				return "", err
 			}
 		}
 	}
 	for _, module := range others {
-		if !found[module] && len(out) > 0 {
+		if !found[module] && len(packages) > 0 {
 			return "", fmt.Errorf("compile: -interrupt=%s: the program has no package of such a module", module)
 		}
 	}
 	return writeOverlay(dir, "points", replace)
 }
 
-// pointed is a file with its points; nil if it has none, or is no Go.
+// pointed is a file with its points; nil if it gets none, has them already, or is no Go.
 func pointed(source []byte) []byte {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, "", source, parser.SkipObjectResolution|parser.ParseComments)
-	if err != nil || ast.IsGenerated(file) {
+	if err != nil || ast.IsGenerated(file) || bytes.HasPrefix(source[set.Position(file.Name.End()).Offset:], []byte(pointImport)) {
 		return nil
 	}
 	var places []int

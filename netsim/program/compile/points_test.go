@@ -69,13 +69,18 @@ func TestPointsOfOthers(t *testing.T) {
 	}
 	t.Chdir(dir)
 	cache := t.TempDir()
-	g, err := find(t.Context())
+	g, err := find(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(g.leaveModules(cache), g.read(t.Context())); err != nil {
 		t.Fatal(err)
 	}
+	packages, err := g.list(t.Context(), cache, nil, []string{"."})
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.learn(packages, nil)
 	for _, test := range []struct {
 		others, files []string
 		err           string
@@ -84,7 +89,7 @@ func TestPointsOfOthers(t *testing.T) {
 		{[]string{"example.com/b"}, []string{"b.go", "main.go"}, ""},
 		{[]string{"example.com/c"}, nil, "has no package of such a module"},
 	} {
-		overlay, err := g.points(t.Context(), cache, nil, test.others, []string{"."})
+		overlay, err := g.points(cache, packages, test.others, []string{"."})
 		if test.err != "" {
 			if err == nil || !strings.Contains(err.Error(), test.err) {
 				t.Errorf("%q: %v", test.others, err)
@@ -94,7 +99,7 @@ func TestPointsOfOthers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		replaced, err := replacements([]string{overlay})
+		replaced, err := replacements("", []string{overlay})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,9 +4,7 @@ package compile
 
 import (
 	"errors"
-	"fmt"
 	"go/build"
-	"hash/fnv"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -15,11 +13,11 @@ import (
 	"strings"
 )
 
-// portVersion is another one when port does something else: copies are kept.
-const portVersion = 2
+// portVersion is another one when a copy of a module is made in another way: copies are kept.
+const portVersion = 3
 
-// constraint is a line that says for which builds a file is, and system what it calls those that differ here.
-var constraint = regexp.MustCompile(`(?m)^//(go:build| ?\+build) .*$`)
+// buildLine is a line that says for which builds a file is, and system what it calls those that differ here.
+var buildLine = regexp.MustCompile(`(?m)^//(go:build| ?\+build) .*$`)
 
 var system = regexp.MustCompile(`\b(linux|unix|amd64|wasip1|wasm)\b`)
 
@@ -47,15 +45,7 @@ func asOnLinux(dir string, tests bool) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	on := func(system, arch string) func(name string) bool {
-		context := build.Default
-		context.GOOS, context.GOARCH, context.CgoEnabled = system, arch, false
-		return func(name string) bool {
-			match, err := context.MatchFile(dir, name)
-			return match && err == nil
-		}
-	}
-	here, there, portable := on("wasip1", "wasm"), on("linux", "amd64"), on("linux", "wasm")
+	here, there, portable := builtOn(dir, "wasip1", "wasm"), builtOn(dir, "linux", "amd64"), builtOn(dir, "linux", "wasm")
 	calls := map[string]string{"linux": "wasip1", "unix": "wasip1", "amd64": "wasm", "wasip1": "linux", "wasm": "amd64"}
 	if slices.ContainsFunc(entries, func(e os.DirEntry) bool {
 		return filepath.Ext(e.Name()) == ".s" && there(e.Name()) && !portable(e.Name())
@@ -76,7 +66,7 @@ func asOnLinux(dir string, tests bool) (map[string][]byte, error) {
 			if err != nil {
 				return nil, err
 			}
-			text = constraint.ReplaceAllFunc(text, func(line []byte) []byte {
+			text = buildLine.ReplaceAllFunc(text, func(line []byte) []byte {
 				return system.ReplaceAllFunc(line, func(tag []byte) []byte { return []byte(calls[string(tag)]) })
 			})
 			// The end of its name is no system any more.
@@ -91,12 +81,8 @@ func asOnLinux(dir string, tests bool) (map[string][]byte, error) {
 }
 
 // portOwn has a package of the module that is built consist of the files that it has on Linux. It is false if that is how it is.
-func (g *goroot) portOwn(cache, path string) (bool, error) {
-	below, own := strings.CutPrefix(strings.TrimSuffix(path, "_test"), g.says.Module.Path)
-	if !own || g.says.Module.Path == "" || below != "" && below[0] != '/' {
-		return false, nil
-	}
-	files, err := asOnLinux(filepath.Join(filepath.Dir(g.Mod), filepath.FromSlash(below)), g.tests)
+func (g *goroot) portOwn(cache, dir string) (bool, error) {
+	files, err := asOnLinux(dir, g.tests)
 	if err != nil {
 		return false, nil //nolint:nilerr // go build says what is wrong
 	}
@@ -107,9 +93,7 @@ func (g *goroot) portOwn(cache, path string) (bool, error) {
 		}
 		more, g.ported[name] = true, ""
 		if text != nil {
-			hash := fnv.New64a()
-			fmt.Fprint(hash, name, string(text))
-			g.ported[name] = filepath.Join(cache, fmt.Sprintf("ported-%x.go", hash.Sum64()))
+			g.ported[name] = filepath.Join(cache, "ported-"+digest(name, string(text))+".go")
 			if err := writeOnce(g.ported[name], text); err != nil {
 				return false, err
 			}
@@ -135,11 +119,31 @@ func leaveAssembly(dir string) error {
 	return nil
 }
 
-// complete gives a module without a go.mod one.
-func complete(dir, path string) error {
-	name := filepath.Join(dir, "go.mod")
-	if _, err := os.Stat(name); !errors.Is(err, fs.ErrNotExist) {
-		return err
+// builtOn tells of the files in a directory whether a build for a system takes them.
+func builtOn(dir, system, arch string) func(name string) bool {
+	on := build.Default
+	on.GOOS, on.GOARCH, on.CgoEnabled = system, arch, false
+	return func(name string) bool {
+		match, err := on.MatchFile(dir, name)
+		return match && err == nil
 	}
-	return os.WriteFile(name, []byte("module "+path+"\n"), 0o644)
+}
+
+// portEmpty ports each package below a folder that has no file for this system, for nothing can import it as it is.
+func portEmpty(root string) error {
+	return fs.WalkDir(os.DirFS(root), ".", func(below string, e fs.DirEntry, err error) error {
+		if err != nil || !e.IsDir() {
+			return err
+		}
+		dir := filepath.Join(root, filepath.FromSlash(below))
+		entries, err := os.ReadDir(dir)
+		if err != nil {
+			return err
+		}
+		here := builtOn(dir, "wasip1", "wasm")
+		if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return filepath.Ext(e.Name()) == ".go" && here(e.Name()) }) {
+			return nil
+		}
+		return port(dir)
+	})
 }

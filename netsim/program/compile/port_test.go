@@ -56,11 +56,11 @@ func TestPort(t *testing.T) {
 // TestPortOwn: a package of the module that is built has the files of Linux, tests among them, and is not changed for that.
 func TestPortOwn(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"go.mod": "module m\n", "a.go": "package m\n", "a_linux.go": "package m\n", "a_linux_test.go": "package m\n", "b.go": "//go:build !linux\n\npackage m\n"})
-	g := goroot{Mod: filepath.Join(dir, "go.mod"), says: gomod{Module: moduleVersion{Path: "m"}}, tests: true, ported: map[string]string{}}
+	g := goroot{tests: true, ported: map[string]string{}}
 	for _, test := range []struct {
 		path    string
 		changed bool
-	}{{"mm", false}, {"m/none", false}, {"m_test", true}, {"m", false}} {
+	}{{filepath.Join(dir, "none"), false}, {dir, true}, {dir, false}} {
 		if changed, err := g.portOwn(t.TempDir(), test.path); changed != test.changed || err != nil {
 			t.Errorf("%s: %t, %v", test.path, changed, err)
 		}
@@ -117,7 +117,10 @@ func TestObstacle(t *testing.T) {
 # example.com/copied
 /copy/b.go:1:1: undefined: x
 `
-	list := g.look(g.obstacles(output), "main me /me [fmt example.com/Some/lib/sub]\ntty example.com/go-tty /mod/example.com/go-tty@v1.0.0 []\n")
+	list := g.look(g.obstacles(output), []listed{
+		{Name: "main", ImportPath: "me", Dir: "/me", Imports: []string{"fmt", "example.com/Some/lib/sub"}},
+		{Name: "tty", ImportPath: "example.com/go-tty", Dir: "/mod/example.com/go-tty@v1.0.0"},
+	})
 	want := []obstacle{
 		{"example.com/Some/lib/sub", "undefined: tty.Open", "example.com/Some/lib", "sub", "me"},
 		{"example.com/copied", "undefined: x", "example.com/copied", ".", ""},

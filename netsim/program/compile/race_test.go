@@ -11,7 +11,7 @@ import (
 
 // TestInstalledGoRaces is what a new version of Go fails first.
 func TestInstalledGoRaces(t *testing.T) {
-	installed, err := find(context.Background())
+	installed, err := find(context.Background(), "")
 	if err != nil {
 		t.Fatal(err)
 	}

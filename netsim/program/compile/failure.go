@@ -1,0 +1,208 @@
+//go:build !js && !wasip1
+
+package compile
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// obstacle is a package that does not compile.
+type obstacle struct {
+	path, why      string
+	module, folder string // "": it is of the module that is built
+	importer       string // "": not known
+}
+
+var (
+	header   = regexp.MustCompile(`^# (\S+)`)
+	mistake  = regexp.MustCompile(`^(\S.*?\.(?:go|s)):\d+(?::\d+)?: (.*)`)
+	excluded = regexp.MustCompile(`(\S+): build constraints exclude all Go files in (.+)$`)
+	position = regexp.MustCompile(`(?m)(?:^[^\t\n:]*?|\S*)((?:points|ported)-[0-9a-f]+\.go):(\d+)(?::(\d+))?`)
+)
+
+// original has what go build says be about the files of the module, and not about those that take their place.
+func (g *goroot) original(said, overlay string) string {
+	replaced, err := replacements(g.dir, []string{overlay})
+	if err != nil {
+		return said
+	}
+	names := map[string]string{}
+	for name, by := range replaced {
+		names[filepath.Base(by)] = name
+	}
+	return position.ReplaceAllStringFunc(said, func(at string) string {
+		m := position.FindStringSubmatch(at)
+		name, found := names[m[1]]
+		if !found {
+			return at
+		}
+		if m[3] != "" {
+			m[2] += ":" + strconv.Itoa(columnWithoutPoints(replaced[name], m[2], m[3]))
+		}
+		if g.ported[name] != "" {
+			name = strings.NewReplacer("_world.go", ".go", "_world_test.go", "_test.go").Replace(name)
+		}
+		if below, err := filepath.Rel(g.dir, name); err == nil && len(below) < len(name) {
+			if name = below; filepath.Dir(below) == "." {
+				name = "." + string(filepath.Separator) + below
+			}
+		}
+		return name + ":" + m[2]
+	})
+}
+
+// columnWithoutPoints is where a position in a file with points is in its line without them.
+func columnWithoutPoints(file, line, column string) int {
+	l, _ := strconv.Atoi(line) // both are digits
+	c, _ := strconv.Atoi(column)
+	text, _ := os.ReadFile(file) // without it the column stays
+	lines := strings.Split(string(text), "\n")
+	if l < 1 || l > len(lines) || c < 1 || c > len(lines[l-1])+1 {
+		return c
+	}
+	return len(strings.NewReplacer(point, "", pointImport, "").Replace(lines[l-1][:c-1])) + 1
+}
+
+// obstacles are the packages that go build names, the first complaint of each.
+func (g *goroot) obstacles(output string) (list []obstacle) {
+	path := ""
+	for line := range strings.Lines(output) {
+		line = strings.TrimRight(line, "\r\n")
+		if m := header.FindStringSubmatch(line); m != nil {
+			path = m[1]
+		} else if m := mistake.FindStringSubmatch(line); m != nil && path != "" {
+			o := obstacle{path: path, why: m[2]}
+			o.module, o.folder = g.place(filepath.Dir(m[1]))
+			list, path = append(list, o), ""
+		} else if m := excluded.FindStringSubmatch(line); m != nil {
+			o := obstacle{path: m[1], why: "it has nothing for this system"}
+			o.module, o.folder = g.place(m[2])
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+// look adds who imports the packages, and those that lack what another one asks of them.
+func (g *goroot) look(list []obstacle, packages []listed) []obstacle {
+	for k := range packages {
+		p := &packages[k]
+		for i := range list {
+			if slices.Contains(p.Imports, list[i].path) {
+				list[i].importer = p.ImportPath
+			}
+			if !p.Standard && strings.HasPrefix(list[i].why, "undefined: "+p.Name+".") {
+				module, folder := g.place(p.Dir)
+				list = append(list, obstacle{path: p.ImportPath, why: list[i].why, module: module, folder: folder})
+			}
+		}
+	}
+	return list
+}
+
+// titles are for errors of the go command that are not the program's.
+var titles = []struct {
+	line  *regexp.Regexp
+	title string
+}{
+	{regexp.MustCompile(`(?m)^.*(requires go >= |toolchain not available|^go: download go1).*$`), "the installed Go is too old"},
+	{
+		regexp.MustCompile(`(?m)^.*(Get "https?://|reading https?://\S+: (5\d\d|429|40[137])|module lookup disabled by GOPROXY).*$`),
+		"a module cannot be downloaded",
+	},
+}
+
+// titled is the error for the first such line in what the go command has said; nil if there is none.
+func titled(said string) error {
+	for _, t := range titles {
+		if line := t.line.FindString(said); line != "" {
+			return fmt.Errorf("compile: %s: %s", t.title, strings.TrimPrefix(strings.TrimSpace(line), "go: "))
+		}
+	}
+	return nil
+}
+
+var (
+	unembedded = regexp.MustCompile(`pattern (?:all:)?(\S+): (no matching files found|cannot embed directory \S+ contains no embeddable files)`)
+	downloads  = regexp.MustCompile(`(?m)^go: downloading .*\n`)
+)
+
+// natively is the error of go build for this machine; nil if that builds what failed. It compiles only the packages that are in
+// the way, if it knows them. A package that has no files for this machine is no such error: it is for other systems, or for cgo.
+func (b *prepared) natively(ctx context.Context, list []obstacle, said string) error {
+	if strings.Contains(said, oneMain) {
+		return nil
+	}
+	_, arguments := split("o", b.native)
+	if len(list) > 0 && !b.g.tests && !unembedded.MatchString(said) && list[0].path != "command-line-arguments" {
+		tags, _ := split("tags", arguments)
+		overlays, _ := split("overlay", arguments)
+		arguments = []string{"-tags=" + strings.Join(tags, ",")}
+		for _, overlay := range overlays {
+			arguments = append(arguments, "-overlay="+overlay)
+		}
+		for _, o := range list {
+			if !strings.HasPrefix(o.path, bundlePath) {
+				arguments = append(arguments, o.path)
+			}
+		}
+	}
+	command := []string{"build", "-o", os.DevNull}
+	if b.g.tests {
+		command = []string{"test", "-c", "-vet=off", "-o", os.DevNull}
+	}
+	out, err := b.g.tool(ctx, append(command, arguments...)...).CombinedOutput()
+	words := strings.TrimSpace(downloads.ReplaceAllString(string(out), ""))
+	m := unembedded.FindStringSubmatch(words)
+	if err == nil || ctx.Err() != nil || m == nil && strings.Contains(words, noFiles) {
+		return nil
+	}
+	if m != nil {
+		words += "\n" + m[1] + " has to be generated first: //go:embed puts it into the program"
+	}
+	return cmp.Or(titled(words), fmt.Errorf("compile: it does not build, and go %s fails as well:\n%s", command[0], words))
+}
+
+// explain is the error of a build that failed: one line about the first package of another module that is in
+// the way, or all that go says.
+func explain(list []obstacle, output string, failed error) error {
+	for _, o := range list {
+		if o.module != "" {
+			importer := ""
+			if o.importer != "" {
+				importer = ", which " + o.importer + " imports,"
+			}
+			const advice = "do without it in a file with //go:build " + Tag + ", or mend it in " + ownFolder
+			return fmt.Errorf("compile: %s%s does not build for a simulated machine: %s; %s/%s", o.path, importer, o.why, advice, o.path)
+		}
+	}
+	return fmt.Errorf("compile: it does not build for GOOS=wasip1 (%w):\n%s%s", failed, output, Explain(output))
+}
+
+// Words of the go command.
+const (
+	oneMain = "requires exactly one main package"
+	noFiles = "build constraints exclude all Go files"
+)
+
+// Explain says what the output of a build that failed means here; "" if it needs no words.
+func Explain(output string) string {
+	for _, known := range [][2]string{
+		{oneMain, "a program is a package main, and one at a time\n"},
+		{noFiles, "simulated machines have no cgo, and nothing that is for other systems only\n"},
+		{"undefined: ", "what is there on other systems may be missing here: a file with //go:build wasip1 can do without it\n"},
+	} {
+		if strings.Contains(output, known[0]) {
+			return known[1]
+		}
+	}
+	return ""
+}

@@ -1,0 +1,121 @@
+//go:build !js && !wasip1
+
+package compile
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// listed is a package, as go list -json prints it.
+type listed struct {
+	ImportPath, Name, Dir string
+	Standard              bool
+	GoFiles, Imports      []string
+	Module                *module
+	Error                 *struct{ Err string }
+}
+
+// module is one of the build, as go list -json prints it.
+type module struct {
+	Path, Version, Dir, GoMod, GoVersion string
+	Main                                 bool
+	Replace                              *module
+}
+
+// forked tells whether go.mod replaces the module by a folder, or by another module.
+func (m *module) forked() bool { return m.Replace != nil && m.Replace.Path != m.Path }
+
+// list returns the packages of the program. It leaves errors to go build, but for those that have a title of their own.
+func (g *goroot) list(ctx context.Context, cache string, ported map[string][]string, arguments []string) ([]listed, error) {
+	_, arguments = split("o", arguments)
+	flags := []string{"-e", "-deps", "-json=ImportPath,Name,Dir,Standard,GoFiles,Imports,Module,Error"}
+	if len(g.ported) > 0 {
+		overlay, err := writeOverlay(cache, "ported", g.ported)
+		if err != nil {
+			return nil, err
+		}
+		flags = append(flags, "-overlay", overlay)
+	}
+	cmd, err := g.command(ctx, "list", cache, ported, append(flags, arguments...))
+	if err != nil {
+		return nil, err
+	}
+	var said strings.Builder
+	cmd.Stderr = &said
+	out, _ := cmd.Output()
+	var packages []listed
+	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
+		var p listed
+		if err := d.Decode(&p); err != nil {
+			return nil, cmp.Or(ctx.Err(), fmt.Errorf("compile: go list: %w", err))
+		}
+		if p.Error != nil {
+			fmt.Fprintln(&said, p.Error.Err)
+		}
+		packages = append(packages, p)
+	}
+	return packages, titled(said.String())
+}
+
+// learn notes the modules of packages. It tells whether a new one may need a copy.
+func (g *goroot) learn(packages []listed, ported map[string][]string) (more bool) {
+	for i := range packages {
+		p := &packages[i]
+		m := p.Module
+		if m == nil || p.Dir == "" || g.used[m.Path] != nil {
+			continue
+		}
+		if m.Dir == "" { // it is vendored
+			path, _, _ := strings.Cut(p.ImportPath, " ") // the test that it is compiled for follows
+			vendor, found := strings.CutSuffix(p.Dir, filepath.FromSlash("/"+path))
+			if !found {
+				continue
+			}
+			g.vendor, m.Dir = vendor, filepath.Join(vendor, filepath.FromSlash(m.Path))
+		} else if _, vendored := within(g.vendor, m.Dir); vendored {
+			m.Replace = nil // it is that of unvendor
+		}
+		g.used[m.Path] = m
+		more = more || !m.Main && len(g.helps(m.Path, ported)) > 0
+	}
+	return more
+}
+
+// place says which module a directory belongs to, and where it is there. It is "" for a module that is built.
+func (g *goroot) place(dir string) (module, folder string) {
+	dir = absolute(g.dir, dir)
+	roots := map[string]string{}
+	maps.Copy(roots, g.copies)
+	for _, m := range g.used {
+		if roots[m.Dir] = m.Path; m.Main {
+			roots[m.Dir] = ""
+		}
+	}
+	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
+		if module, found := roots[at]; found && module == "" {
+			return "", ""
+		} else if found {
+			folder, _ = within(at, dir)
+			return module, folder
+		}
+	}
+	below, cached := within(g.modules, dir)
+	if !cached {
+		return "", ""
+	}
+	module, rest, _ := strings.Cut(below, "@")
+	_, folder, _ = strings.Cut(rest, "/")
+	module = capital.ReplaceAllStringFunc(module, func(s string) string { return strings.ToUpper(s[1:]) })
+	return cmp.Or(g.renamed[module], module), cmp.Or(folder, ".")
+}
+
+// capital is a capital letter in the module cache.
+var capital = regexp.MustCompile("![a-z]")

@@ -1,0 +1,211 @@
+//go:build !js && !wasip1
+
+package compile
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"go/build/constraint"
+	"go/parser"
+	"go/token"
+	"go/version"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A build takes some modules in versions that go.mod does not name. Those must not change the rest of the program: a module that
+// asks for a newer Go would raise the go line of the build, and with it the meaning of loop variables and the defaults of GODEBUG.
+// So the go.mod of such a copy asks for nothing new, and each of its files names its own language version.
+
+const (
+	sysPath     = "golang.org/x/sys"
+	sysVersion  = "v0.49.0"
+	sqlite3Path = "github.com/mattn/go-sqlite3"
+
+	// bundlePath is a module that exists only in a build. It has the bundled modules as folders.
+	bundlePath = "netsim.invalid/bundled"
+
+	// harmless is the last language version that a module can have without raising that of its importers.
+	harmless = "1.20"
+
+	// addedLanguage is the language version of the files in modules/.
+	addedLanguage = "1.26"
+)
+
+// bundled is SQLite without cgo and all that it imports, for the stand-in of github.com/mattn/go-sqlite3. These modules get other
+// import paths, so the program keeps its own versions of them, and all programs share one compiled SQLite.
+var bundled = []moduleVersion{
+	{"modernc.org/sqlite", "v1.64.0"},
+	{"modernc.org/libc", "v1.80.1"},
+	{"modernc.org/memory", "v1.12.1"},
+	{"modernc.org/mathutil", "v1.7.1"},
+	{"github.com/dustin/go-humanize", "v1.1.0"},
+	{"github.com/google/uuid", "v1.6.0"},
+	{"github.com/mattn/go-isatty", "v0.0.24"},
+	{"github.com/ncruces/go-strftime", "v1.1.0"},
+	{"github.com/remyoudompheng/bigfft", "v0.0.0-20230129092748-24d4a6f8daec"},
+}
+
+// origin is the module that a copy is made of.
+type origin struct {
+	*module
+	mod []byte // the go.mod of the copy, if it is the pinned version; else nil
+}
+
+var languageLine = regexp.MustCompile(`(?m)^(go|toolchain)[ \t]+(\S+).*$`)
+
+// pin returns the pinned version of a module in the place of an older one. A fork stays, and so does a module whose pinned version
+// cannot be downloaded.
+func (g *goroot) pin(ctx context.Context, h *helped, m *module) (*origin, error) {
+	if h.pinned == "" || m.forked() || newer(cmp.Or(m.Replace, m).Version, h.pinned) {
+		return &origin{module: m}, nil
+	}
+	pinned, err := g.download(ctx, moduleVersion{m.Path, h.pinned})
+	if err != nil && m.Dir != "" {
+		return &origin{module: m}, nil
+	}
+	mod := bytes.TrimSpace(languageLine.ReplaceAll(g.modOf(m), nil)) // what it requires counts for the versions of other modules
+	return &origin{module: pinned, mod: append(mod, "\n\ngo "+harmless+"\n"...)}, err
+}
+
+// newer compares two versions of a module. One that ends in +incompatible is from before the module had a go.mod.
+func newer(a, b string) bool {
+	numbers := func(v string) []int {
+		n := make([]int, 3)
+		_, _ = fmt.Sscanf(v, "v%d.%d.%d", &n[0], &n[1], &n[2]) // no version is the oldest
+		return n
+	}
+	return !strings.HasSuffix(a, "+incompatible") && slices.Compare(numbers(a), numbers(b)) > 0
+}
+
+// download has the go command put a module into its cache, unless it is there. Its path has no capital letter.
+func (g *goroot) download(ctx context.Context, v moduleVersion) (*module, error) {
+	m := &module{Path: v.Path, Version: v.Version, Dir: filepath.Join(g.modules, filepath.FromSlash(v.Path)+"@"+v.Version)}
+	_, missing := os.Stat(m.Dir)
+	_, whole := os.Stat(filepath.Join(g.modules, "cache", "download", filepath.FromSlash(v.Path), "@v", v.Version+".partial"))
+	if missing != nil || whole == nil {
+		if err := g.unreachable[v]; err != nil {
+			return nil, err
+		}
+		cmd := g.tool(ctx, "mod", "download", v.Path+"@"+v.Version)
+		cmd.Dir, cmd.Env = os.TempDir(), append(cmd.Env, "GOWORK=off", "GOFLAGS=-mod=mod") // in a module it would write go.sum
+		if _, err := output(cmd); err != nil {
+			g.unreachable[v] = err
+			return nil, err
+		}
+	}
+	text, _ := os.ReadFile(filepath.Join(m.Dir, "go.mod")) // an old module has none
+	if line := languageLine.FindSubmatch(text); line != nil {
+		m.GoVersion = string(line[2])
+	}
+	return m, nil
+}
+
+// bundle makes the module of bundlePath below cache, unless it is there.
+func (g *goroot) bundle(ctx context.Context, cache string) (string, error) {
+	parts := []any{bundled, portVersion}
+	for _, v := range bundled {
+		for _, h := range g.helps(v.Path, nil) {
+			parts = append(parts, h.changes, h.ported, h.plain)
+			for _, name := range slices.Sorted(maps.Keys(h.files)) {
+				text, _ := modules.ReadFile(h.files[name]) // content fails without it
+				parts = append(parts, name, string(text))
+			}
+		}
+	}
+	return makeOnce(filepath.Join(cache, "bundled-"+digest(parts...)), func(dir string) error {
+		for _, v := range bundled {
+			m, err := g.download(ctx, v)
+			if err != nil {
+				return err
+			}
+			if err := g.writeBundled(filepath.Join(dir, filepath.FromSlash(v.Path)), m); err != nil {
+				return fmt.Errorf("compile: %s, which takes the place of %s: %w", v.Path, sqlite3Path, err)
+			}
+		}
+		return os.WriteFile(filepath.Join(dir, "go.mod"), append(bareMod(bundlePath, harmless), "\nrequire "+sysPath+" "+sysVersion+"\n"...), 0o644)
+	})
+}
+
+// writeBundled writes a module as a folder of the bundle.
+func (g *goroot) writeBundled(to string, m *module) error {
+	h, added := helped{path: m.Path}, map[string][]byte{}
+	for _, help := range g.helps(m.Path, nil) {
+		help.own = nil // those are for the version of the program
+		if content, err := help.content(m.Dir); err == nil {
+			h, added = help, content
+			break
+		}
+	}
+	if err := errors.Join(h.write(to, g, m.Dir, added), os.RemoveAll(filepath.Join(to, "go.mod"))); err != nil {
+		return err
+	}
+	return rewrite(to, func(text []byte) []byte {
+		// The program may have a driver of that name.
+		text = bytes.Replace(text, []byte("sql.Register(driverName, "), []byte(`sql.Register("`+bundlePath+`", `), 1)
+		return inLanguage(importBundled(text), m.GoVersion)
+	})
+}
+
+// importBundled has a Go file import the bundled modules from the bundle.
+func importBundled(text []byte) []byte {
+	set := token.NewFileSet()
+	file, err := parser.ParseFile(set, "", text, parser.ImportsOnly)
+	if err != nil {
+		return text
+	}
+	for _, i := range slices.Backward(file.Imports) {
+		path := strings.Trim(i.Path.Value, "\"`") + "/"
+		if slices.ContainsFunc(bundled, func(v moduleVersion) bool { return strings.HasPrefix(path, v.Path+"/") }) {
+			at := set.Position(i.Path.Pos()).Offset + 1
+			text = slices.Concat(text[:at], []byte(bundlePath+"/"), text[at:])
+		}
+	}
+	return text
+}
+
+// inLanguage has a Go file be compiled in a language version, whatever the go.mod of its module says. It is at least 1.21.
+func inLanguage(text []byte, language string) []byte {
+	tag := version.Lang("go" + language)
+	if version.Compare(tag, "go1.21") < 0 {
+		tag = "go1.21"
+	}
+	var all constraint.Expr = &constraint.TagExpr{Tag: tag}
+	at := 0
+	for line := range bytes.Lines(text) {
+		words := string(bytes.TrimSpace(line))
+		if strings.HasPrefix(words, "package ") {
+			break
+		}
+		if more, err := constraint.Parse(words); err == nil && constraint.IsGoBuild(words) {
+			both := &constraint.AndExpr{X: more, Y: &constraint.TagExpr{Tag: tag}}
+			return slices.Concat(text[:at], []byte("//go:build "+both.String()+"\n"), text[at+len(line):])
+		} else if err == nil { // a +build line does not count beside a go:build line
+			all = &constraint.AndExpr{X: more, Y: all}
+		}
+		at += len(line)
+	}
+	return slices.Concat([]byte("//go:build "+all.String()+"\n\n"), text)
+}
+
+// rewrite changes each Go file below a folder.
+func rewrite(dir string, change func([]byte) []byte) error {
+	return filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() || filepath.Ext(name) != ".go" {
+			return err
+		}
+		text, err := os.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(name, change(text), 0o644)
+	})
+}

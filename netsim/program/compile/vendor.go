@@ -1,0 +1,84 @@
+//go:build !js && !wasip1
+
+package compile
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// vendored is a module that vendor/modules.txt names.
+type vendored struct {
+	module
+	packages bool // the folder has some of its packages
+}
+
+// readVendor reads vendor/modules.txt.
+func (g *goroot) readVendor() ([]vendored, error) {
+	text, err := os.ReadFile(filepath.Join(g.vendor, "modules.txt"))
+	if err != nil {
+		return nil, fmt.Errorf("compile: %w", err)
+	}
+	var all []vendored
+	for line := range strings.Lines(string(text)) {
+		switch words := strings.Fields(strings.ReplaceAll(line, ";", " ")); {
+		case len(words) >= 3 && words[0] == "#" && words[2] != "=>":
+			all = append(all, vendored{module: module{Path: words[1], Version: words[2]}})
+		case len(all) == 0:
+		case len(words) == 1:
+			all[len(all)-1].packages = true
+		case len(words) >= 3 && words[0] == "##":
+			if i := slices.Index(words[:len(words)-1], "go"); i >= 0 {
+				all[len(all)-1].GoVersion = words[i+1]
+			}
+		}
+	}
+	return all, nil
+}
+
+// unvendor has each vendored module be replaced by its folder in vendor, where an overlay adds a go.mod. The go command takes
+// no copy of a module beside a vendor folder. In this way it still compiles the vendored files, and downloads nothing.
+func (g *goroot) unvendor(cache string, folders, files, required map[string]string) error {
+	all, err := g.readVendor()
+	if err != nil {
+		return err
+	}
+	for i := range all {
+		m := &all[i]
+		folders[m.Path] = filepath.Join(g.vendor, filepath.FromSlash(m.Path))
+		if !m.packages { // its go.mod would hide packages of another module
+			folders[m.Path] = filepath.Join(g.vendor, "_empty", digest(m.Path))
+		}
+		required[m.Path] = cmp.Or(required[m.Path], m.Version)
+		text := bareMod(m.Path, m.GoVersion)
+		name := filepath.Join(cache, "vendored-"+digest(string(text))+".mod")
+		if err := writeOnce(name, text); err != nil {
+			return err
+		}
+		files[filepath.Join(folders[m.Path], "go.mod")] = name
+	}
+	return nil
+}
+
+// nested are the folders of other modules below that of a vendored one.
+func (g *goroot) nested(path string) (folders []string, err error) {
+	all, err := g.readVendor()
+	for i := range all {
+		if below, found := strings.CutPrefix(all[i].Path, path+"/"); found && all[i].packages {
+			folders = append(folders, below)
+		}
+	}
+	return folders, err
+}
+
+// bareMod is a go.mod that requires nothing. The language can be "".
+func bareMod(path, language string) []byte {
+	if language == "" {
+		return []byte("module " + path + "\n")
+	}
+	return []byte("module " + path + "\n\ngo " + language + "\n")
+}
