@@ -1,0 +1,299 @@
+package routes
+
+import (
+	"go/ast"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// frame is a call of one of the program's functions.
+type frame struct {
+	name    string
+	body    *ast.BlockStmt
+	caller  *frame
+	depth   int
+	named   []*ast.Ident // results
+	returns int
+	result  value
+}
+
+// effort is what the calls of a function have taken so far.
+type effort struct {
+	calls, steps int
+	registers    bool
+}
+
+func (w *walker) call(e *ast.CallExpr) value {
+	if name, ok := ast.Unparen(e.Fun).(*ast.Ident); ok {
+		if _, ok := w.info.Uses[name].(*types.Builtin); ok {
+			return w.builtin(name.Name, e)
+		}
+	}
+	if t := w.conversion(e); t != nil {
+		v := first(w.eval(e.Args[0]))
+		if c, ok := v.(*closure); ok && w.methodOf(t, "ServeHTTP", nil) != nil {
+			return w.methodOf(t, "ServeHTTP", c)
+		}
+		return v
+	}
+	callee := w.eval(e.Fun)
+	args := w.arguments(e)
+	w.visit.answer(args)
+	switch f := callee.(type) {
+	case *closure:
+		if w.serving() {
+			w.enter(f, args, w.indirect(e.Fun))
+			return w.invoke(f, args)
+		}
+		return w.invokeInSetup(f, args, e)
+	case *foreign:
+		return w.library(f, args, e)
+	case scalar, part, *input: // a field of a request in one framework is a method in another
+		if p, ok := f.(part); ok {
+			return w.partCall(p, "", args)
+		}
+		return f
+	}
+	return w.library(&foreign{}, args, e)
+}
+
+// conversion returns the type that a call converts to, or nil.
+func (w *walker) conversion(e *ast.CallExpr) types.Type {
+	if s, ok := e.Fun.(*ast.SelectorExpr); len(e.Args) != 1 || ok && w.imported(s.X) != nil && !w.own[w.imported(s.X)] {
+		return nil
+	}
+	if t := w.info.Types[e.Fun]; t.IsType() {
+		return t.Type
+	}
+	return nil
+}
+
+// indirect reports whether a function is called through a variable, as the next handler is.
+func (w *walker) indirect(fun ast.Expr) bool {
+	name, _ := fun.(*ast.Ident)
+	if s, ok := fun.(*ast.SelectorExpr); ok {
+		name = s.Sel
+	}
+	_, declared := w.info.Uses[name].(*types.Func)
+	return !declared || name.Name == "ServeHTTP"
+}
+
+func (w *walker) arguments(e *ast.CallExpr) (args []value) {
+	for i, a := range e.Args {
+		v := w.eval(a)
+		if t, ok := v.(tuple); ok && len(e.Args) == 1 {
+			return t
+		}
+		if l, ok := v.(*list); ok && e.Ellipsis.IsValid() && i == len(e.Args)-1 {
+			return append(args, l.items...)
+		}
+		if v == nil && w.serving() { // what is decoded into must have a type
+			if u, ok := a.(*ast.UnaryExpr); ok {
+				v = w.zero(w.info.TypeOf(u.X))
+				w.assign(u.X, v)
+			} else if t, ok := w.info.TypeOf(a).(*types.Pointer); ok && isStruct(t) {
+				v = &object{typ: t, vague: true}
+			}
+		}
+		args = append(args, first(v))
+	}
+	return args
+}
+
+func isStruct(t types.Type) bool {
+	_, ok := under(t).(*types.Struct)
+	return ok
+}
+
+func (w *walker) builtin(name string, e *ast.CallExpr) value {
+	if (name == "new" || name == "make") && len(e.Args) > 0 {
+		if t := w.info.TypeOf(e.Args[0]); name == "new" && opaque(t) {
+			return &foreign{name: nameOfType(t)}
+		}
+		return w.zero(w.info.TypeOf(e.Args[0]))
+	}
+	args := w.arguments(e)
+	switch x := at(args, 0).(type) {
+	case *list:
+		if name == "append" && len(x.items) < 2000 {
+			return &list{typ: x.typ, items: slices.Concat(x.items, args[1:]), open: x.open, from: x.from}
+		}
+		if name == "len" && x.from != 0 {
+			return scalar{is: len(x.items), from: x.from, counts: true}
+		}
+	case scalar:
+		if s, ok := x.is.(string); ok && name == "len" {
+			return derived(len(s), x)
+		}
+	case *input:
+		if name == "len" {
+			return length{x}
+		}
+	case nil:
+		if name == "append" && len(args) > 0 {
+			return &list{items: args[1:], open: true}
+		}
+	}
+	return nil
+}
+
+// function returns a declared function or method as a value, or nil if it has no body.
+func (w *walker) function(f *types.Func, recv value) *closure {
+	d := w.bodies[f.Origin()]
+	if d == nil {
+		return nil
+	}
+	c := &closure{name: f.Name(), syntax: d.Type, body: d.Body, sig: f.Origin().Signature(), recv: recv, scope: w.packages}
+	if r := f.Signature().Recv(); r != nil && d.Recv != nil && len(d.Recv.List) > 0 {
+		if n, ok := bare(r.Type()).(*types.Named); ok {
+			c.name = n.Obj().Name() + "." + c.name
+			w.bindTypes(c, c.sig.RecvTypeParams(), n.TypeArgs().Len(), n.TypeArgs().At)
+		}
+		if names := d.Recv.List[0].Names; len(names) > 0 {
+			c.recvName = names[0]
+		}
+	}
+	return c
+}
+
+func (w *walker) bindTypes(c *closure, parameters *types.TypeParamList, n int, argument func(int) types.Type) {
+	for i := range min(n, parameters.Len()) {
+		c.scope = c.scope.child()
+		c.scope.cells[parameters.At(i).Obj()] = &cell{value: w.actual(argument(i))}
+	}
+}
+
+func (w *walker) instantiate(v value, arguments []ast.Expr) value {
+	c, ok := v.(*closure)
+	if ok && c.sig != nil {
+		w.bindTypes(c, c.sig.TypeParams(), len(arguments), func(i int) types.Type { return w.info.TypeOf(arguments[i]) })
+	}
+	return v
+}
+
+// methodOf returns the method of a concrete type, or nil.
+func (w *walker) methodOf(t types.Type, name string, recv value) *closure {
+	if t == nil {
+		return nil
+	}
+	found, _, _ := types.LookupFieldOrMethod(bare(t), true, packageOfType(t), name)
+	if f, ok := found.(*types.Func); ok {
+		return w.function(f, recv)
+	}
+	return nil
+}
+
+// method resolves a method. For an interface whose value is not known, it is that of the first type that has all its methods.
+func (w *walker) method(f *types.Func, owner value, t types.Type) *closure {
+	face, ok := under(t).(*types.Interface)
+	if !ok {
+		return w.function(f, owner)
+	}
+	if all := w.implementers(face); len(all) > 0 {
+		return w.methodOf(all[0], f.Name(), nil)
+	}
+	return nil
+}
+
+func (w *walker) implementers(face *types.Interface) []*types.Named {
+	all, ok := w.implementing[face]
+	if ok {
+		return all
+	}
+	for _, n := range w.named {
+		name := strings.ToLower(nameOfType(n))
+		fits := n.NumMethods() > 0
+		for _, word := range []string{"mock", "fake", "stub", "unimplemented", "noop"} {
+			fits = fits && !strings.Contains(name, word)
+		}
+		for i := 0; fits && i < face.NumMethods(); i++ {
+			wanted := face.Method(i)
+			found, _, _ := types.LookupFieldOrMethod(n, true, wanted.Pkg(), wanted.Name())
+			f, ok := found.(*types.Func)
+			fits = ok && types.Identical(f.Type(), wanted.Type())
+		}
+		if fits {
+			all = append(all, n)
+		}
+	}
+	w.implementing[face] = all
+	return all
+}
+
+// worthwhile bounds the walk: it leaves out recursion, and further calls of long functions that led nowhere.
+func (w *walker) worthwhile(c *closure, args []value) bool {
+	again := 0
+	for f := w.frame; f != nil; f = f.caller {
+		if f.body == c.body {
+			again++
+		}
+	}
+	carries := slices.ContainsFunc(args, carriesRequest) || carriesRequest(c.recv)
+	if w.frame.depth > 60 || again > 0 && !carries && !slices.ContainsFunc(args, isFunction) || again > 3 {
+		return false
+	}
+	e := w.efforts[c.body]
+	if w.serving() {
+		return carries || c.scope.parent != nil && c.recvName == nil || len(c.body.List) <= 3 && w.frame.depth < 8
+	}
+	return e == nil || e.registers || e.calls < 3 || e.steps/e.calls < 150
+}
+
+func isFunction(v value) bool {
+	_, ok := v.(*closure)
+	return ok
+}
+
+func (w *walker) invoke(c *closure, args []value) value {
+	if !w.worthwhile(c, args) {
+		return nil
+	}
+	outer, steps, registered := w.scope, w.steps, len(w.registrations)
+	w.scope = c.scope.child()
+	w.frame = &frame{name: c.name, body: c.body, caller: w.frame, depth: w.frame.depth + 1}
+	if c.recvName != nil {
+		w.declare(w.info.Defs[c.recvName], c.recv)
+	}
+	i := 0
+	for _, p := range c.syntax.Params.List {
+		for _, name := range p.Names {
+			v := at(args, i)
+			if _, ok := p.Type.(*ast.Ellipsis); ok {
+				v = &list{items: args[min(i, len(args)):]}
+			}
+			w.declare(w.info.Defs[name], v)
+			i++
+		}
+		if len(p.Names) == 0 {
+			i++
+		}
+	}
+	if c.syntax.Results != nil {
+		for _, r := range c.syntax.Results.List {
+			for _, name := range r.Names {
+				w.frame.named = append(w.frame.named, name)
+				w.declare(w.info.Defs[name], w.zero(w.info.TypeOf(r.Type)))
+			}
+		}
+	}
+	if w.efforts[c.body] == nil {
+		w.efforts[c.body] = &effort{}
+	}
+	w.block(c.body.List)
+	e := w.efforts[c.body]
+	e.calls, e.steps, e.registers = e.calls+1, e.steps+w.steps-steps, e.registers || len(w.registrations) > registered
+	result := w.frame.result
+	w.scope, w.frame = outer, w.frame.caller
+	return result
+}
+
+// parameters are the types of the parameters of a function.
+func (c *closure) parameters() (all []types.Type) {
+	if c.sig != nil {
+		for p := range c.sig.Params().Variables() {
+			all = append(all, p.Type())
+		}
+	}
+	return all
+}

@@ -1,0 +1,178 @@
+package routes
+
+import (
+	"go/ast"
+	"go/token"
+	"slices"
+	"strings"
+)
+
+// length is the length of a field of the request.
+type length struct{ of *input }
+
+// test is a condition on fields of the request. It is true if any of its comparisons is, or if all are.
+type test struct {
+	comparisons []comparison
+	all         bool
+}
+
+type comparison struct {
+	in     *input
+	length bool
+	op     token.Token
+	with   value
+}
+
+var opposite = map[token.Token]token.Token{
+	token.EQL: token.NEQ, token.NEQ: token.EQL, token.LSS: token.GEQ, token.GEQ: token.LSS, token.GTR: token.LEQ, token.LEQ: token.GTR,
+}
+
+func (t test) negated() test {
+	n := test{comparisons: slices.Clone(t.comparisons), all: !t.all && len(t.comparisons) > 1}
+	for i := range n.comparisons {
+		n.comparisons[i].op = opposite[n.comparisons[i].op]
+	}
+	return n
+}
+
+// check is a comparison whose left side may be a field of the request.
+func check(op token.Token, x, y value) value {
+	switch x := x.(type) {
+	case length:
+		return test{comparisons: []comparison{{x.of, true, op, y}}}
+	case *input:
+		if op == token.EQL || op == token.NEQ {
+			x.oneOf(y)
+		}
+		return test{comparisons: []comparison{{x, false, op, y}}}
+	}
+	return nil
+}
+
+// combine keeps of two conditions the comparisons that are enough to make the whole true.
+func combine(op token.Token, x, y value) value {
+	a, left := x.(test)
+	b, right := y.(test)
+	if op == token.LAND {
+		if !left || !right {
+			return nil
+		}
+		return test{comparisons: slices.Concat(a.comparisons, b.comparisons), all: true}
+	}
+	var t test
+	for _, side := range []test{a, b} {
+		if !side.all {
+			t.comparisons = append(t.comparisons, side.comparisons...)
+		}
+	}
+	return t
+}
+
+// demand notes what a field must be like, if the statements under a condition reject the request.
+func (w *walker) demand(condition value, statements []ast.Stmt) {
+	t, ok := condition.(test)
+	if !ok || t.all || !rejects(statements) {
+		return
+	}
+	for _, c := range t.comparisons {
+		in := c.in
+		n, isNumber := scalarOf[int](c.with)
+		s, isText := textOf(c.with)
+		other, isInput := c.with.(*input)
+		switch {
+		case c.op == token.EQL && (isText && s == "" || isNumber && n == 0):
+			in.Required = true
+		case c.op == token.NEQ && isInput && other != in:
+			if containsAny(strings.ToLower(other.Name), "confirm", "repeat", "again") {
+				in, other = other, in
+			}
+			in.Same = other.Name
+		case !isNumber || in.Kind == Text && !c.length:
+		case c.op == token.NEQ && c.length:
+			in.Min, in.Max = n, n
+		case c.op == token.LSS && n > 0:
+			in.Min, in.Required = n, true
+		case c.op == token.LEQ && n >= 0:
+			in.Min, in.Required = n+1, true
+		case c.op == token.GTR:
+			in.Max = n
+		case c.op == token.GEQ:
+			in.Max = n - 1
+		}
+	}
+}
+
+// rejects reports whether statements speak of an error.
+func rejects(statements []ast.Stmt) (found bool) {
+	for _, s := range statements {
+		ast.Inspect(s, func(n ast.Node) bool {
+			word := ""
+			switch n := n.(type) {
+			case *ast.IfStmt:
+				return false
+			case *ast.Ident:
+				word = n.Name
+			case *ast.BasicLit:
+				word = n.Value
+			}
+			found = found || containsAny(strings.ToLower(word), "err", "badrequest", "400", "422", "unprocessable", "invalid", "required", "must", "fail", "missing")
+			return !found
+		})
+	}
+	return found
+}
+
+// oneOf notes literals that the code compares a field with.
+func (in *input) oneOf(literals ...value) {
+	for _, v := range literals {
+		if s, _ := v.(scalar); !in.closed && !s.soft && s.from == 0 {
+			if text, _ := s.is.(string); text != "" {
+				in.OneOf = with(in.OneOf, text)
+			}
+		}
+	}
+}
+
+// convert notes the kind of a text by the name of the function that parses it.
+func (in *input) convert(function string) {
+	switch {
+	case in.Kind != Text:
+	case in.goName != "" && containsAny(function, "Int", "Atoi", "Uint", "Float"):
+		in.Format = "numeric"
+	case containsAny(function, "Int", "Atoi", "Uint"):
+		in.Kind = Integer
+	case strings.Contains(function, "Float"):
+		in.Kind = Float
+	case strings.Contains(function, "Bool") && in.goName == "":
+		in.Kind = Bool
+	}
+}
+
+// inspect notes what a call into another package says about a field. It reports whether the call got one.
+func inspect(f *foreign, recv value, args []value) (value, bool) {
+	in := firstOf[*input](args)
+	if f.name == "Check" && len(args) > 0 || in == nil {
+		in, _ = recv.(*input)
+		return nil, in != nil
+	}
+	other, _ := textOf(at(args, 1))
+	switch name := f.pkg + "." + f.name; {
+	case among(name, "strings.TrimSpace", "strings.ToLower", "strings.ToUpper", "strings.Trim", "html.EscapeString"):
+		return in, true
+	case name == "utf8.RuneCountInString":
+		return length{in}, true
+	case f.pkg == "strconv" && !strings.HasPrefix(f.name, "Format") && f.name != "Itoa":
+		in.convert(f.name)
+		return in, true
+	case in.Kind != Text || in.Format != "":
+	case among(name, "time.Parse", "time.ParseInLocation"):
+		in.Format, _ = textOf(args[0])
+	case name == "mail.ParseAddress", name == "strings.Contains" && other == "@", f.name == "IsEmail":
+		in.Format = "email"
+	case among(name, "url.Parse", "url.ParseRequestURI"), f.name == "IsURL", name == "strings.HasPrefix" && strings.HasPrefix(other, "http"):
+		in.Format = "url"
+	case f.pkg == "uuid":
+		in.Format = "uuid"
+	}
+	return nil, true
+}

@@ -1,0 +1,283 @@
+package routes
+
+import (
+	"go/constant"
+	"go/types"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// input is a field of the request while the handler is walked.
+type input struct {
+	Field
+	goName   string
+	members  []*input
+	tagged   bool // its name is from a tag
+	optional bool // its tag says omitempty
+	closed   bool // OneOf is from its tag or its type
+}
+
+func fieldsOf(inputs []*input) (fields []Field) {
+	for _, in := range inputs {
+		f := in.Field
+		f.Fields = fieldsOf(in.members)
+		fields = append(fields, f)
+	}
+	return fields
+}
+
+// field returns the input of that name, which it adds if need be.
+func field(inputs *[]*input, name string) *input {
+	i := slices.IndexFunc(*inputs, func(in *input) bool { return in.Name == name })
+	if i < 0 {
+		i, *inputs = len(*inputs), append(*inputs, &input{Field: Field{Name: name}})
+	}
+	return (*inputs)[i]
+}
+
+func inputNamed(inputs []*input, goName string) *input {
+	if i := slices.IndexFunc(inputs, func(in *input) bool { return in.goName == goName }); i >= 0 {
+		return inputs[i]
+	}
+	return nil
+}
+
+// elementOf is any item of a list that came with the request.
+func elementOf(v value) value {
+	in, _ := v.(*input)
+	if l, ok := v.(*list); ok {
+		in = l.element
+	}
+	if in != nil && in.Kind == List && len(in.members) > 0 {
+		return in.members[0]
+	}
+	return nil
+}
+
+var kindsOfLibraries = map[string]Kind{
+	"time.Time": Time, "time.Duration": Integer, "uuid.UUID": UUID, "types.UUID": UUID, "pgtype.UUID": UUID, "uuid.NullUUID": UUID,
+	"decimal.Decimal": Float, "json.Number": Float, "multipart.FileHeader": File, "types.File": File,
+	"types.Email": Text, "types.Date": Text, "pgtype.Text": Text, "null.String": Text, "null.Int": Integer, "null.Bool": Bool,
+	"null.Time": Time, "null.Float": Float, "pgtype.Int4": Integer, "pgtype.Int8": Integer, "pgtype.Bool": Bool,
+	"pgtype.Timestamp": Time, "pgtype.Timestamptz": Time, "pgtype.Numeric": Float,
+}
+
+// inputOf describes a type. The tag names the fields of structs. Outer holds the types around it, so that recursion ends.
+func (w *walker) inputOf(t types.Type, tag string, outer []types.Type) *input {
+	in := &input{Field: Field{Kind: Any}}
+	if t == nil {
+		return in
+	}
+	t = bare(w.actual(t))
+	name := nameOfType(t)
+	if kind, ok := kindsOfLibraries[name]; ok && opaque(t) {
+		in.Kind, in.Format = kind, map[string]string{"types.Email": "email", "types.Date": layouts["DateOnly"]}[name]
+		return in
+	}
+	if name == "pq.StringArray" {
+		t = types.NewSlice(types.Typ[types.String])
+	}
+	switch u := under(t).(type) {
+	case *types.Basic:
+		in.Kind = kindOfBasic(u)
+		w.enumerate(in, t)
+	case *types.Struct:
+		if in.Kind = Object; !slices.Contains(outer, t) && len(outer) < 5 {
+			in.members = w.inputsOf(t, tag, outer)
+		}
+		if u.NumFields() == 1 && nameOfType(u.Field(0).Type()) == "time.Time" && u.Field(0).Embedded() {
+			in.Kind = Time
+		}
+	case *types.Map:
+		if in.Kind = Object; len(outer) < 5 {
+			in.members = []*input{w.inputOf(u.Elem(), tag, append(outer, t))}
+		}
+	case interface{ Elem() types.Type }:
+		if types.Identical(u.Elem(), types.Typ[types.Byte]) {
+			in.Kind = Text
+		} else if len(outer) < 8 {
+			in.Kind, in.members = List, []*input{w.inputOf(u.Elem(), tag, append(outer, t))}
+		}
+		if in.Kind == List && in.members[0].Kind == File {
+			return in.members[0]
+		}
+	}
+	return in
+}
+
+func kindOfBasic(b *types.Basic) Kind {
+	switch info := b.Info(); {
+	case info&types.IsString != 0:
+		return Text
+	case info&types.IsInteger != 0:
+		return Integer
+	case info&types.IsFloat != 0:
+		return Float
+	case info&types.IsBoolean != 0:
+		return Bool
+	}
+	return Any
+}
+
+// enumerate lists the constants of a named type.
+func (w *walker) enumerate(in *input, t types.Type) {
+	if nameOfType(t) == "" {
+		return
+	}
+	for _, c := range w.enums[t] {
+		if s := c.Val().ExactString(); c.Val().Kind() == constant.Int {
+			in.OneOf = with(in.OneOf, s)
+		} else if s, _ := textOf(constantOf(c.Val())); s != "" {
+			in.OneOf = with(in.OneOf, s)
+		}
+	}
+	in.closed = len(in.OneOf) > 0
+}
+
+// spellings are the tags that may name a field, by where the field is.
+var spellings = map[string][]string{
+	"json": {"json"}, "form": {"form", "schema", "formam"}, "query": {"query", "form", "schema", "url"}, "header": {"header", "reqHeader"},
+}
+
+// inputsOf lists the fields of a struct, with those of the structs that it embeds.
+func (w *walker) inputsOf(t types.Type, tag string, outer []types.Type) (all []*input) {
+	s, ok := under(t).(*types.Struct)
+	if !ok || slices.Contains(outer, bare(t)) {
+		return nil
+	}
+	outer = append(slices.Clip(outer), bare(t))
+	var promoted []*input
+	for i := range s.NumFields() {
+		f, tags := s.Field(i), reflect.StructTag(s.Tag(i))
+		name, options := nameInTags(tags, spellings[tag])
+		if f.Embedded() && name == "" {
+			promoted = append(promoted, w.inputsOf(f.Type(), tag, outer)...)
+			continue
+		}
+		elsewhere, _ := nameInTags(tags, []string{"uri", "param", "path", "params", "query", "header"})
+		if name == "-" || !f.Exported() || name == "" && (tag == "header" || elsewhere != "") {
+			continue
+		}
+		in := w.inputOf(f.Type(), tag, outer)
+		in.Name, in.goName, in.tagged, in.optional = name, f.Name(), name != "", strings.Contains(options, "omit")
+		if name == "" {
+			in.Name = f.Name()
+		}
+		if slices.Contains(strings.Split(options, ","), "string") && in.Kind != Text {
+			in.Kind, in.Format = Text, "numeric"
+		}
+		in.readTags(tags)
+		all = append(all, in)
+	}
+	for _, in := range promoted {
+		if !slices.ContainsFunc(all, func(other *input) bool { return other.Name == in.Name }) {
+			all = append(all, in)
+		}
+	}
+	for _, in := range all {
+		if other := inputNamed(all, in.Same); other != nil {
+			in.Same = other.Name
+		}
+	}
+	return all
+}
+
+func nameInTags(tags reflect.StructTag, keys []string) (name, options string) {
+	for _, key := range keys {
+		if s, ok := tags.Lookup(key); ok {
+			name, options, _ = strings.Cut(s, ",")
+			return name, options
+		}
+	}
+	return "", ""
+}
+
+// isForm reports whether a struct is meant for a form: it has a file, or tags for a form and none for JSON.
+func isForm(t types.Type) bool {
+	s, ok := under(t).(*types.Struct)
+	forms, jsons := false, false
+	for i := 0; ok && i < s.NumFields(); i++ {
+		if strings.Contains(s.Field(i).Type().String(), "multipart.FileHeader") {
+			return true
+		}
+		tags := reflect.StructTag(s.Tag(i))
+		forms, jsons = forms || tags.Get("form") != "", jsons || tags.Get("json") != ""
+	}
+	return forms && !jsons
+}
+
+// readTags applies the rules of validators.
+func (in *input) readTags(tags reflect.StructTag) {
+	for _, key := range []string{"binding", "validate", "valid"} {
+		target := in
+		for rule := range strings.SplitSeq(tags.Get(key), ",") {
+			if rule == "dive" && target.Kind == List {
+				target = target.members[0]
+			}
+			rule, _, _ = strings.Cut(strings.TrimSpace(rule), "|")
+			name, argument, _ := strings.Cut(rule, "=")
+			target.rule(name, argument)
+		}
+	}
+	for _, pair := range [][2]string{{"minLength", "min"}, {"maxLength", "max"}, {"minimum", "min"}, {"maximum", "max"}, {"time_format", "datetime"}} {
+		if s, ok := tags.Lookup(pair[0]); ok {
+			in.rule(pair[1], s)
+		}
+	}
+	if s := tags.Get("enum"); s != "" {
+		in.rule("oneof", strings.ReplaceAll(s, ",", " "))
+	}
+	in.rule(tags.Get("format"), "")
+	in.Required = in.Required || tags.Get("required") == "true"
+	in.optional = in.optional || tags.Get("required") == "false"
+}
+
+func (in *input) rule(name, argument string) {
+	x, _ := strconv.ParseFloat(argument, 64)
+	n := int(max(-1e9, min(x, 1e9)))
+	switch name {
+	case "required", "notblank", "nonzero", "Required":
+		in.Required = true
+	case "email", "url", "uuid", "e164", "numeric", "alpha", "alphanum":
+		in.Format = name
+	case "uri", "http_url":
+		in.Format = "url"
+	case "uuid4", "uuid_rfc4122":
+		in.Format = "uuid"
+	case "number":
+		in.Format = "numeric"
+	case "datetime":
+		in.Format = argument
+	case "min", "gte":
+		in.Min = n
+	case "gt":
+		in.Min = n + 1
+	case "max", "lte":
+		in.Max = n
+	case "lt":
+		in.Max = n - 1
+	case "len":
+		in.Min, in.Max = n, n
+	case "eqfield":
+		in.Same = argument
+	case "oneof", "eq":
+		in.OneOf, in.closed = nil, true
+		for i, piece := range strings.Split(argument, "'") {
+			if i%2 == 1 {
+				in.OneOf = append(in.OneOf, piece)
+			} else {
+				in.OneOf = append(in.OneOf, strings.Fields(piece)...)
+			}
+		}
+	}
+}
+
+// requireAll follows huma, for which a field is required unless its tag says otherwise.
+func requireAll(inputs []*input) {
+	for _, in := range inputs {
+		in.Required = in.Required || !in.optional && in.goName != ""
+		requireAll(in.members)
+	}
+}

@@ -1,0 +1,234 @@
+package routes
+
+import (
+	"context"
+	"fmt"
+	"go/ast"
+	"go/build"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// program is the source of the program's own packages, with types as far as they follow from it.
+type program struct {
+	fset      *token.FileSet
+	info      *types.Info
+	main      *types.Package
+	functions []*ast.FuncDecl // imported packages first
+	bodies    map[*types.Func]*ast.FuncDecl
+	globals   map[types.Object]ast.Expr // the initial values of constants and of the variables of packages
+	named     []*types.Named
+	enums     map[types.Type][]*types.Const
+	own       map[*types.Package]bool
+}
+
+type loader struct {
+	*program
+	ctx      context.Context
+	build    build.Context
+	modules  modules
+	packages map[string]*types.Package
+}
+
+var tagsFlag = regexp.MustCompile(`-tags=(\S+)`)
+
+func load(ctx context.Context, pkg, tags string) (*program, error) {
+	if m := tagsFlag.FindStringSubmatch(os.Getenv("GOFLAGS")); m != nil && tags == "" {
+		tags = m[1]
+	}
+	dir, err := directoryOf(ctx, pkg, tags)
+	if err != nil {
+		return nil, err
+	}
+	l := loader{ctx: ctx, build: build.Default, modules: modulesAt(dir), packages: map[string]*types.Package{}}
+	l.build.GOOS, l.build.CgoEnabled = "linux", true
+	l.build.BuildTags = strings.Fields(strings.ReplaceAll(tags, ",", " "))
+	l.program = &program{
+		fset: token.NewFileSet(), bodies: map[*types.Func]*ast.FuncDecl{}, globals: map[types.Object]ast.Expr{},
+		enums: map[types.Type][]*types.Const{}, own: map[*types.Package]bool{},
+		info: &types.Info{
+			Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
+			Implicits: map[ast.Node]types.Object{}, Instances: map[*ast.Ident]types.Instance{},
+		},
+	}
+	files, err := l.parse(dir)
+	if err != nil {
+		return nil, err
+	}
+	l.main = l.check("main", files)
+	return l.program, ctx.Err()
+}
+
+// parse reads the files of a directory that belong to the build. A file with a syntax error counts as far as it parses.
+func (l *loader) parse(dir string) (files []*ast.File, err error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	err = fmt.Errorf("there are no Go files in %s", dir)
+	for _, e := range entries {
+		if !strings.HasSuffix(e.Name(), ".go") || strings.HasSuffix(e.Name(), "_test.go") || l.ctx.Err() != nil {
+			continue
+		}
+		if ok, why := l.build.MatchFile(dir, e.Name()); !ok {
+			if why != nil {
+				err = why
+			}
+			continue
+		}
+		f, why := parser.ParseFile(l.fset, filepath.Join(dir, e.Name()), nil, parser.SkipObjectResolution)
+		if f == nil || f.Name.Name == "" {
+			err = why
+			continue
+		}
+		files = append(files, f)
+	}
+	if len(files) > 0 {
+		return files, nil
+	}
+	if l.ctx.Err() != nil {
+		return nil, l.ctx.Err()
+	}
+	return nil, err
+}
+
+// Import returns a package of the program, or an empty stand-in for any other.
+func (l *loader) Import(path string) (*types.Package, error) {
+	if p := l.packages[path]; p != nil {
+		return p, nil
+	}
+	l.packages[path] = types.NewPackage(path, nameOfImport(path)) // it also ends an import cycle
+	l.packages[path].MarkComplete()
+	if dir := l.modules.directory(path); dir != "" {
+		if files, err := l.parse(dir); err == nil {
+			l.packages[path] = l.check(path, files)
+		}
+	}
+	return l.packages[path], nil
+}
+
+var aroundName = regexp.MustCompile(`[/.]v\d+$|[-.]go$`)
+
+func nameOfImport(path string) string {
+	path = aroundName.ReplaceAllString(aroundName.ReplaceAllString(path, ""), "")
+	return path[strings.LastIndexAny(path, "/-.")+1:]
+}
+
+func (l *loader) check(path string, files []*ast.File) *types.Package {
+	for _, f := range files {
+		l.declareImported(f)
+	}
+	config := types.Config{Importer: l, Error: func(error) {}, DisableUnusedImportCheck: true}
+	p, _ := config.Check(path, l.fset, files, l.info) // the stand-ins cause errors
+	l.own[p] = true
+	for _, f := range files {
+		for _, d := range f.Decls {
+			switch d := d.(type) {
+			case *ast.FuncDecl:
+				if fn, ok := l.info.Defs[d.Name].(*types.Func); ok && d.Body != nil {
+					l.bodies[fn] = d
+					l.functions = append(l.functions, d)
+				}
+			case *ast.GenDecl:
+				l.index(d)
+			}
+		}
+	}
+	return p
+}
+
+// declareImported declares each name that a file takes from a stand-in as an opaque type. So time.Time and gin.Context keep
+// their names in the types of the program.
+func (l *loader) declareImported(f *ast.File) {
+	others := map[string]*types.Package{}
+	for _, spec := range f.Imports {
+		path, _ := strconv.Unquote(spec.Path.Value)
+		if p, _ := l.Import(path); !l.own[p] {
+			if spec.Name != nil {
+				others[spec.Name.Name] = p
+			} else {
+				others[p.Name()] = p
+			}
+		}
+	}
+	ast.Inspect(f, func(n ast.Node) bool {
+		if s, ok := n.(*ast.SelectorExpr); ok {
+			if x, ok := s.X.(*ast.Ident); ok && others[x.Name] != nil && others[x.Name].Scope().Lookup(s.Sel.Name) == nil {
+				name := types.NewTypeName(token.NoPos, others[x.Name], s.Sel.Name, nil)
+				types.NewNamed(name, types.Typ[types.Invalid], nil)
+				others[x.Name].Scope().Insert(name)
+			}
+		}
+		return true
+	})
+}
+
+func (p *program) index(d *ast.GenDecl) {
+	for _, spec := range d.Specs {
+		switch spec := spec.(type) {
+		case *ast.TypeSpec:
+			if o := p.info.Defs[spec.Name]; o != nil {
+				if n, ok := o.Type().(*types.Named); ok && !types.IsInterface(n) {
+					p.named = append(p.named, n)
+				}
+			}
+		case *ast.ValueSpec:
+			for i, name := range spec.Names {
+				o := p.info.Defs[name]
+				if i < len(spec.Values) {
+					p.globals[o] = spec.Values[i]
+				}
+				if c, ok := o.(*types.Const); ok {
+					p.enums[c.Type()] = append(p.enums[c.Type()], c)
+				}
+			}
+		}
+	}
+}
+
+// place is file:line, with the file relative to the current directory.
+func (p *program) place(pos token.Pos) string {
+	at := p.fset.PositionFor(pos, false)
+	if here, err := os.Getwd(); err == nil {
+		if relative, err := filepath.Rel(here, at.Filename); err == nil {
+			at.Filename = relative
+		}
+	}
+	return fmt.Sprintf("%s:%d", filepath.ToSlash(at.Filename), at.Line)
+}
+
+// bare is a type without aliases and pointers.
+func bare(t types.Type) types.Type {
+	for {
+		p, ok := types.Unalias(t).(*types.Pointer)
+		if !ok {
+			return types.Unalias(t)
+		}
+		t = p.Elem()
+	}
+}
+
+// under is the underlying type of what t is or points to, or nil.
+func under(t types.Type) types.Type {
+	if t == nil {
+		return nil
+	}
+	return bare(t).Underlying()
+}
+
+// nameOfType is "gin.Context" for *gin.Context, and "" for a type without a name.
+func nameOfType(t types.Type) string {
+	if n, ok := bare(t).(*types.Named); ok && n.Obj().Pkg() != nil {
+		return n.Obj().Pkg().Name() + "." + n.Obj().Name()
+	}
+	return ""
+}
+
+// opaque reports whether a type comes from a package that was not read.
+func opaque(t types.Type) bool { return under(t) == types.Typ[types.Invalid] }

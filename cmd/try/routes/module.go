@@ -1,0 +1,101 @@
+package routes
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// directoryOf finds the directory of a package. It asks the go command only about an import path.
+func directoryOf(ctx context.Context, pkg, tags string) (string, error) {
+	if info, err := os.Stat(pkg); err == nil {
+		if !info.IsDir() {
+			pkg = filepath.Dir(pkg)
+		}
+		return filepath.Abs(pkg)
+	}
+	if dir := modulesAt(".").directory(pkg); dir != "" {
+		return dir, nil
+	}
+	if !strings.HasPrefix(pkg, ".") && !filepath.IsAbs(pkg) {
+		arguments := []string{"list", "-e", "-find", "-tags=" + tags, "-f", "{{.Dir}}"}
+		if strings.Contains(os.Getenv("GOFLAGS"), "-mod=mod") {
+			arguments = append(arguments, "-mod=readonly") // go.mod stays as it is
+		}
+		out, err := exec.CommandContext(ctx, "go", append(arguments, "--", pkg)...).Output()
+		if dir := strings.TrimSpace(string(out)); err == nil && dir != "" {
+			return dir, nil
+		}
+	}
+	return "", fmt.Errorf("there is no package %s", pkg)
+}
+
+// modules maps the paths of the program's own modules to their directories.
+type modules map[string]string
+
+var (
+	moduleLine = regexp.MustCompile(`(?m)^\W*module[\s("]+([^\s"]+)`)
+	localLine  = regexp.MustCompile(`([^\s"]+)"?(?:[ \t]+v\S+)?[ \t]*=>[ \t]*"?([./][^\s"]*)`)
+	useLine    = regexp.MustCompile(`(?m)^\s*(?:use[ \t]+)?"?(\.[^\s"]*)`)
+)
+
+// modulesAt returns the module of a directory, the directories that replace its requirements, and the rest of its workspace.
+func modulesAt(dir string) modules {
+	m := modules{}
+	if root, text := above(dir, "go.mod"); root != "" {
+		m.add(root)
+		for _, r := range localLine.FindAllStringSubmatch(text, -1) {
+			if m[r[1]] = r[2]; !filepath.IsAbs(r[2]) {
+				m[r[1]] = filepath.Join(root, r[2])
+			}
+		}
+	}
+	if root, text := above(dir, "go.work"); root != "" && os.Getenv("GOWORK") != "off" {
+		for _, u := range useLine.FindAllStringSubmatch(text, -1) {
+			m.add(filepath.Join(root, u[1]))
+		}
+	}
+	return m
+}
+
+func (m modules) add(root string) {
+	text, _ := os.ReadFile(filepath.Join(root, "go.mod")) // the build says what is wrong with it
+	if name := moduleLine.FindSubmatch(text); name != nil {
+		m[string(name[1])] = root
+	}
+}
+
+// directory is that of an import path, or "" if the package is not the program's own.
+func (m modules) directory(path string) string {
+	for prefix := path; ; {
+		if root, ok := m[prefix]; ok {
+			dir := filepath.Join(root, strings.TrimPrefix(path, prefix))
+			if _, err := os.Stat(dir); err == nil {
+				return dir
+			}
+		}
+		i := strings.LastIndex(prefix, "/")
+		if i < 0 {
+			return ""
+		}
+		prefix = prefix[:i]
+	}
+}
+
+// above finds the nearest file of that name in dir or above it.
+func above(dir, name string) (root, text string) {
+	dir, err := filepath.Abs(dir)
+	for ; err == nil; dir = filepath.Dir(dir) {
+		if data, err := os.ReadFile(filepath.Join(dir, name)); err == nil {
+			return dir, string(data)
+		}
+		if dir == filepath.Dir(dir) {
+			break
+		}
+	}
+	return "", ""
+}

@@ -1,0 +1,156 @@
+package routes
+
+import (
+	"cmp"
+	"go/ast"
+	"go/token"
+	"strings"
+)
+
+func unary(op token.Token, v value) value {
+	switch op {
+	case token.AND:
+		return v
+	case token.NOT:
+		if s, ok := v.(scalar); ok {
+			s.is = s.is == false
+			return s
+		}
+		if t, ok := v.(test); ok {
+			return t.negated()
+		}
+	default:
+	}
+	return nil
+}
+
+func (w *walker) binary(e *ast.BinaryExpr) value {
+	x := w.eval(e.X)
+	if e.Op == token.LAND || e.Op == token.LOR {
+		if truth, known := scalarOf[bool](x); known && truth == (e.Op == token.LOR) {
+			return x
+		}
+		return logic(e.Op, x, w.eval(e.Y))
+	}
+	y := w.eval(e.Y)
+	switch e.Op {
+	case token.ADD:
+		return add(x, y)
+	case token.SUB:
+		a, ok := scalarOf[int](x)
+		if b, also := scalarOf[int](y); ok && also {
+			return scalar{is: a - b, from: x.(scalar).from}
+		}
+	case token.EQL, token.NEQ, token.LSS, token.LEQ, token.GTR, token.GEQ:
+		return w.compare(e.Op, x, y)
+	default:
+	}
+	return nil
+}
+
+// logic is && or || with three truth values.
+func logic(op token.Token, x, y value) value {
+	a, _ := x.(scalar)
+	b, _ := y.(scalar)
+	decisive := op == token.LOR
+	switch {
+	case a.is == decisive:
+		return a
+	case b.is == decisive, a.is != nil && b.is != nil:
+		b.from |= a.from
+		return b
+	case a.is != nil:
+		return y
+	case b.is != nil:
+		return x
+	}
+	return combine(op, x, y)
+}
+
+func add(x, y value) value {
+	a, _ := x.(scalar)
+	b, _ := y.(scalar)
+	if m, ok := a.is.(int); ok {
+		if n, ok := b.is.(int); ok {
+			return scalar{is: m + n, from: a.from | b.from}
+		}
+		return nil
+	}
+	_, left := a.is.(string)
+	_, right := b.is.(string)
+	if !left && !right {
+		return nil
+	}
+	return derived(spell(x)+spell(y), x, y)
+}
+
+// derived is a scalar that follows from others.
+func derived(is any, from ...value) value {
+	d := scalar{is: is}
+	for _, v := range from {
+		s, _ := v.(scalar)
+		d.soft, d.from = d.soft || s.soft, d.from|s.from
+	}
+	s, isText := is.(string)
+	if len(s) > 1000 {
+		return nil
+	}
+	if d.soft = d.soft || strings.Contains(s, gap); d.soft && !isText {
+		return nil
+	}
+	return d
+}
+
+var mirrored = map[token.Token]token.Token{
+	token.EQL: token.EQL, token.NEQ: token.NEQ, token.LSS: token.GTR, token.GTR: token.LSS, token.LEQ: token.GEQ, token.GEQ: token.LEQ,
+}
+
+func (w *walker) compare(op token.Token, x, y value) value {
+	a, left := x.(scalar)
+	b, right := y.(scalar)
+	if left && (!right || b.from != 0 && a.from == 0) {
+		x, y, a, b, left, right, op = y, x, b, a, right, left, mirrored[op]
+	}
+	if !left || !right {
+		return check(op, x, y)
+	}
+	if a.soft || b.soft {
+		return nil
+	}
+	order := 1
+	switch p := a.is.(type) {
+	case string:
+		q, _ := b.is.(string)
+		w.visit.compared(a, q)
+		order = cmp.Compare(p, q)
+	case int:
+		q, _ := b.is.(int)
+		if a.counts {
+			w.visit.lengthen(q - p)
+			w.visit.lengthen(q - p + 1)
+		}
+		order = cmp.Compare(p, q)
+	default:
+		if a.is == b.is {
+			order = 0
+		}
+	}
+	return derived(holds(op, order), a, b)
+}
+
+func holds(op token.Token, order int) bool {
+	switch op {
+	case token.EQL:
+		return order == 0
+	case token.NEQ:
+		return order != 0
+	case token.LSS:
+		return order < 0
+	case token.LEQ:
+		return order <= 0
+	case token.GTR:
+		return order > 0
+	default:
+		return order >= 0
+	}
+}

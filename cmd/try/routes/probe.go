@@ -1,0 +1,191 @@
+package routes
+
+import (
+	"fmt"
+	"go/token"
+	"slices"
+	"strings"
+)
+
+// A handler that looks at the method or the path is a router itself. It is walked with a path whose unknown segments are holes.
+// A hole equals no literal. Each comparison with one proposes the path that would pass it, and that path is walked next.
+
+// hole is the first unknown segment of a path. The further ones are the next control characters.
+const hole = "\x01"
+
+const (
+	mostHoles = 6
+	mostPaths = 150
+)
+
+func isHole(r rune) bool { return r >= 1 && r <= mostHoles }
+
+// numbered gives each hole of a path a character of its own.
+func numbered(path string) string {
+	n := rune(0)
+	return strings.Map(func(r rune) rune {
+		if isHole(r) {
+			n = min(n+1, mostHoles)
+			return n
+		}
+		return r
+	}, path)
+}
+
+func (v *visitation) propose(path string) {
+	if strings.Count(path, "/") <= 8 && !strings.Contains(path, "//") && !strings.Contains(path, gap) {
+		v.proposals = with(v.proposals, numbered(path))
+	}
+}
+
+// turn notes a branch that the method or the path decided.
+func (v *visitation) turn(where token.Pos, truth bool, from origin) {
+	v.routed, v.dispatched = true, true
+	if from&fromPath != 0 {
+		v.trace += fmt.Sprint(where, truth)
+	}
+}
+
+// compared notes that a piece of the request line is compared with a literal.
+func (v *visitation) compared(piece scalar, literal string) {
+	s, _ := piece.is.(string)
+	if piece.from&fromMethod != 0 {
+		method, rest, both := strings.Cut(literal, " ")
+		if method = strings.ToUpper(method); slices.Contains(methods, method) {
+			v.mentioned = with(v.mentioned, method)
+		}
+		if _, s, _ = strings.Cut(s, " "); !both {
+			return
+		}
+		literal = rest
+	}
+	i := strings.IndexFunc(s, isHole)
+	if i < 0 || piece.from&fromPath == 0 || !strings.HasPrefix(literal, s[:i]) || !strings.HasSuffix(literal[i:], s[i+1:]) {
+		return
+	}
+	if middle := strings.TrimSuffix(literal[i:], s[i+1:]); !strings.Contains(middle, "..") && middle != "." {
+		v.propose(strings.Replace(v.asked, s[i:i+1], middle, 1))
+	}
+}
+
+// lengthen proposes the path with n more segments.
+func (v *visitation) lengthen(n int) {
+	if n > 0 && n <= 4 {
+		v.propose(strings.TrimSuffix(v.asked, "/") + strings.Repeat("/"+hole, n))
+	}
+}
+
+// searched notes that a function of package strings looks for a literal in a piece s of the path.
+func (v *visitation) searched(function, s, literal string) {
+	v.cut = v.cut || !among(function, "HasPrefix", "HasSuffix", "Contains", "EqualFold")
+	i := strings.IndexFunc(s, isHole)
+	if i < 0 || literal == "" || strings.Contains(literal, ".") {
+		return
+	}
+	switch function {
+	case "HasPrefix", "CutPrefix", "TrimPrefix":
+		if more, ok := strings.CutPrefix(literal, s[:i]); ok && more != "" && more != "/" {
+			v.propose(strings.Replace(v.asked, s[i:i+1], strings.TrimSuffix(more, "/")+"/"+hole, 1))
+			v.propose(strings.Replace(v.asked, s[i:i+1], more, 1))
+		}
+	case "HasSuffix", "CutSuffix", "Contains", "Cut", "Index":
+		if strings.Contains(s, literal) || !strings.ContainsAny(literal[:1], "/:") || literal == "/" && strings.HasSuffix(function, "Suffix") {
+			return
+		}
+		if strings.HasSuffix(literal, "/") {
+			literal += hole
+		}
+		v.propose(v.asked + literal)
+	}
+}
+
+// answer looks at the arguments of a call for a status that refuses the method or the path.
+func (v *visitation) answer(args []value) {
+	for _, a := range args {
+		status, _ := scalarOf[int](a)
+		if v.routed && slices.Contains([]int{400, 404, 405, 501}, status) {
+			v.refused = true
+		}
+	}
+}
+
+// probe returns the visits of a registration that its handler accepts, one for each method and path that it tells apart.
+func (w *walker) probe(r *registration, base string) (accepted []*visitation) {
+	paths := []string{base}
+	open := r.subtree || strings.HasSuffix(base, "*")
+	if open {
+		base = strings.TrimSuffix(base, "*")
+		paths = []string{strings.TrimSuffix(base, "/") + "/" + hole, base}
+	}
+	seen := map[string]bool{}
+	for i := 0; i < len(paths) && i < mostPaths; i++ {
+		visits, proposals := w.probeMethods(r, paths[i])
+		for _, p := range proposals {
+			if open && strings.HasPrefix(p, base) {
+				paths = with(paths, p)
+			}
+		}
+		for _, v := range visits {
+			key := v.method + " " + v.trace
+			if v.refused || seen[key] || v.trace != "" && !v.answers && v.delegate == nil {
+				continue
+			}
+			seen[key] = true
+			if open && i == 0 && !v.cut && r.subtree { // the rest of the path means nothing to it
+				if v.asked = base; v.trace != "" && r.listens && v.delegate == nil {
+					continue
+				}
+			}
+			accepted = append(accepted, v)
+		}
+		if i == 0 && len(visits) > 0 && visits[0].trace == "" {
+			if !visits[0].cut || len(proposals) == 0 {
+				break
+			}
+		}
+	}
+	if len(accepted) == 0 && !open {
+		for _, m := range r.methods {
+			accepted = append(accepted, w.serve(r, m, base))
+		}
+	}
+	return accepted
+}
+
+// probeMethods visits a path with the methods of the registration, or with those that the handler names.
+func (w *walker) probeMethods(r *registration, path string) (visits []*visitation, proposals []string) {
+	serve := func(method string) *visitation {
+		v := w.serve(r, method, path)
+		proposals = with(proposals, v.proposals...)
+		return v
+	}
+	if len(r.methods) > 0 {
+		for _, m := range r.methods {
+			if slices.Contains(methods, m) {
+				visits = append(visits, serve(m))
+			}
+		}
+		return visits, proposals
+	}
+	other := serve("OTHER")
+	named := other.mentioned
+	if len(named) == 0 || other.delegate != nil {
+		other.method = ""
+		return []*visitation{other}, proposals
+	}
+	for i := 0; i < len(named); i++ {
+		v := serve(named[i])
+		named = with(named, v.mentioned...)
+		visits = append(visits, v)
+	}
+	if !other.refused && other.answers { // the code after the named methods stands for the opposite one
+		if !slices.Contains(named, "GET") {
+			other.method = "GET"
+			visits = append(visits, other)
+		} else if !slices.ContainsFunc(named, writes) && other.body != None {
+			other.method = "POST"
+			visits = append(visits, other)
+		}
+	}
+	return visits, proposals
+}

@@ -1,0 +1,276 @@
+package routes
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// registration is a call that gives a router a handler.
+type registration struct {
+	router   *foreign
+	methods  []string
+	pattern  string
+	handlers []value // the last one answers; the others are middleware
+	uses     []value // the middleware that the router had at that time
+	queries  []string
+	where    token.Pos
+	subtree  bool // it gets all paths below its own
+	mount    bool // its handler sees only the rest of the path
+	listens  bool // its handler is that of a server
+	tabled   bool // it is a row of a table, which counts unless its handler is registered by a call
+}
+
+// registers reports whether a function of that name may register a handler.
+func registers(name string) bool {
+	return isMethod(strings.ToUpper(name)) || strings.HasPrefix(strings.ToLower(name), "handle") ||
+		among(name, "Any", "All", "Add", "AddRoute", "Match", "Method", "MethodFunc", "Mount", "Del")
+}
+
+// shape reads arguments of the form [methods] path [methods] handlers. It returns nil for any others.
+func (w *walker) shape(name string, args []value, where token.Pos) *registration {
+	r := &registration{router: &foreign{}, where: where, mount: name == "Mount"}
+	if m := strings.ToUpper(name); isMethod(m) {
+		r.methods = []string{m}
+	} else if name == "Del" {
+		r.methods = []string{"DELETE"}
+	}
+	hasPath := false
+	for _, a := range args {
+		s, isText := textOf(a)
+		switch {
+		case len(methodsIn(a)) > 0:
+			r.methods = append(r.methods, methodsIn(a)...)
+		case isText && !hasPath:
+			r.pattern, hasPath = s, true
+		case hasPath && !isText:
+			r.handlers = append(r.handlers, a)
+		}
+	}
+	if !hasPath || len(r.handlers) == 0 {
+		return nil
+	}
+	if !isPath(r.pattern) && (strings.ContainsAny(r.pattern, " \n") || !slices.ContainsFunc(r.handlers, w.isHandler)) {
+		return nil
+	}
+	if method, rest, ok := strings.Cut(r.pattern, " "); ok {
+		r.methods, r.pattern = []string{method}, strings.TrimSpace(rest)
+		r.pattern = r.pattern[max(0, strings.Index(r.pattern, "/")):] // without a host
+	}
+	r.subtree = r.mount || strings.HasPrefix(name, "Handle") && strings.HasSuffix(r.pattern, "/")
+	return r
+}
+
+func methodsIn(v value) (found []string) {
+	if l, ok := v.(*list); ok {
+		for _, item := range l.items {
+			if s, _ := textOf(item); isMethod(strings.ToUpper(s)) {
+				found = append(found, strings.ToUpper(s))
+			}
+		}
+		return found
+	}
+	s, _ := textOf(v)
+	for m := range strings.SplitSeq(s, ",") {
+		if isMethod(m) {
+			found = append(found, m)
+		}
+	}
+	return found
+}
+
+func (w *walker) register(r *registration) {
+	for f := r.router; f != nil; f = f.parent {
+		f.routes++
+		r.uses = slices.Concat(f.uses, r.uses)
+		if len(r.methods) == 0 {
+			r.methods = f.methods
+		}
+	}
+	w.registrations = append(w.registrations, r)
+}
+
+func (w *walker) listen(handler value, where token.Pos) {
+	if handler != nil {
+		w.register(&registration{router: &foreign{}, pattern: "/", handlers: []value{handler}, where: where, subtree: true, listens: true})
+	}
+}
+
+// configure is an assignment to a field of something foreign.
+func (w *walker) configure(_ *foreign, name string, v value) {
+	if c, ok := v.(*closure); ok && !w.isHandler(c) {
+		w.later = append(w.later, c)
+	} else if name == "Handler" && !w.serving() {
+		w.listen(v, token.NoPos)
+	}
+}
+
+// isHandler reports whether v is known to answer requests.
+func (w *walker) isHandler(v value) bool {
+	switch v := v.(type) {
+	case *closure:
+		return slices.ContainsFunc(v.parameters(), takesRequest)
+	case *object:
+		return w.methodOf(v.typ, "ServeHTTP", v) != nil
+	case *foreign:
+		return slices.ContainsFunc(v.args, func(a value) bool { _, f := a.(*foreign); return !f && w.isHandler(a) })
+	}
+	return false
+}
+
+// takesRequest reports whether a parameter is a request, or a struct with one.
+func takesRequest(t types.Type) bool {
+	if s, ok := under(t).(*types.Struct); ok {
+		for f := range s.Fields() {
+			if partOfType(f.Type()) == request {
+				return true
+			}
+		}
+	}
+	return partOfType(t) == request
+}
+
+// routerCall understands the calls of routers. The router is nil for a function, and for a receiver that is not known.
+func (w *walker) routerCall(f, router *foreign, args []value, e *ast.CallExpr) (value, bool) {
+	switch {
+	case f.pkg == "huma" && !among(f.name, "NewGroup", "DefaultConfig"):
+		return w.operation(f.name, args, e)
+	case among(f.name, "ListenAndServe", "ListenAndServeTLS", "Serve") && f.pkg != "" && len(args) >= 2:
+		w.listen(args[len(args)-1], e.Pos())
+		return nil, true
+	case f.pkg == "http" && among(f.name, "Handle", "HandleFunc"):
+		router = w.defaultMux
+	case f.pkg == "huma" && f.name == "NewGroup":
+		router = firstOf[*foreign](args)
+	case f.pkg != "":
+		return nil, false
+	}
+	known := router != nil && !router.handed()
+	if router == nil {
+		router = &foreign{}
+	}
+	if group := w.group(f.name, router, args); group != nil {
+		return group, true
+	}
+	if among(f.name, "Handler", "HandlerFunc", "To") && len(args) == 1 && router.partial {
+		args = []value{scalar{is: ""}, args[0]}
+	}
+	if _, ok := textOf(at(args, 0)); !ok && len(args) > 1 && isMethod(strings.ToUpper(f.name)) && known && w.isHandler(args[1]) {
+		args = append([]value{scalar{is: gap}}, args[1:]...)
+	}
+	r := w.shape(f.name, args, e.Pos())
+	if r == nil || !w.plausible(f.name, r, router) {
+		return nil, false
+	}
+	if r.router = router; router.partial && r.pattern == "" {
+		r.subtree = router.name == "PathPrefix"
+	} else if !r.mount && among(router.root().pkg, "chi", "mux", "gin", "httprouter") {
+		r.subtree = false
+	}
+	if router.root().pkg == "echo" || w.takesType(r.handlers[0], "echo.Context") { // its middleware follows the handler
+		r.handlers = append(slices.Clone(r.handlers[1:]), r.handlers[0])
+	}
+	w.register(r)
+	return &foreign{pkg: router.pkg, name: f.name, parent: router, last: r, args: []value{}}, true
+}
+
+func (w *walker) takesType(v value, name string) bool {
+	c, ok := v.(*closure)
+	return ok && slices.ContainsFunc(c.parameters(), func(t types.Type) bool { return nameOfType(t) == name })
+}
+
+// plausible tells a registration from a call of a client or a cache that has the same shape.
+func (w *walker) plausible(name string, r *registration, router *foreign) bool {
+	if slices.ContainsFunc(r.handlers, w.isHandler) {
+		return registers(name) || name == "To" || isPath(r.pattern) && !strings.HasPrefix(name, "Static")
+	}
+	if !registers(name) {
+		return false
+	}
+	return r.mount || strings.HasPrefix(name, "Handle") || router.root().routes > 0 ||
+		among(router.root().pkg, "gin", "echo", "fiber", "chi", "mux", "httprouter") || slices.ContainsFunc(r.handlers, isFunction)
+}
+
+// group understands the calls that make a group of routes or change one. It returns nil for any others.
+func (w *walker) group(name string, router *foreign, args []value) *foreign {
+	prefix, hasPrefix := textOf(at(args, 0))
+	g := &foreign{pkg: router.pkg, name: name, parent: router, prefix: prefix, args: []value{}}
+	switch {
+	case among(name, "Use", "Pre", "UseFunc", "UseMiddleware"):
+		if sub, ok := at(args, 1).(*foreign); ok && hasPrefix && sub.pkg == "fiber" && sub.name == "New" {
+			w.register(&registration{router: router, pattern: prefix, handlers: args[1:], subtree: true, mount: true})
+		} else if !hasPrefix {
+			router.uses = slices.Concat(router.uses, args)
+		}
+		return router
+	case name == "Methods" || name == "Queries":
+		return restrict(name, router, g, args)
+	case name == "Name" && router.last != nil:
+		return router
+	case name == "Path" && router.name == "restful.WebService":
+		router.prefix = prefix
+		return router
+	case among(name, "Path", "PathPrefix") && len(args) == 1:
+		g.partial = true
+	case isMethod(name) && len(args) == 1 && hasPrefix:
+		g.partial, g.methods = true, []string{name}
+	case among(name, "Group", "Route", "With", "Party", "NewGroup", "PartyFunc", "Subrouter"):
+		if name == "NewGroup" && !hasPrefix {
+			g.prefix, _ = textOf(at(args, 1))
+		}
+		for _, a := range args {
+			if c, ok := a.(*closure); ok && name != "With" && !w.isHandler(c) && c.syntax.Results.NumFields() == 0 {
+				w.invoke(c, []value{g})
+			} else if a != value(router) {
+				g.uses = append(g.uses, a)
+			}
+		}
+	case router.partial && !among(name, "Handler", "HandlerFunc", "To") && !registers(name):
+		return router
+	default:
+		return nil
+	}
+	return g
+}
+
+// restrict is Methods or Queries of gorilla/mux, which come before or after the handler.
+func restrict(name string, router, g *foreign, args []value) *foreign {
+	r := router.last
+	switch {
+	case name == "Queries":
+		for i := 0; r != nil && i < len(args); i += 2 {
+			r.queries = append(r.queries, spell(args[i]))
+		}
+	case r != nil:
+		r.methods = methodsIn(&list{items: args})
+	default:
+		g.prefix, g.partial, g.methods = "", true, methodsIn(&list{items: args})
+		if router.partial {
+			g.name = router.name
+		}
+		return g
+	}
+	return router
+}
+
+// operation is huma.Register, huma.Post and the like.
+func (w *walker) operation(name string, args []value, e *ast.CallExpr) (value, bool) {
+	if o, ok := at(args, 1).(*object); ok && len(args) == 3 {
+		args = []value{args[0], o.fields["Method"], o.fields["Path"], args[2]}
+	}
+	r := w.shape(name, args, e.Pos())
+	if r == nil {
+		return nil, false
+	}
+	if api, ok := args[0].(*foreign); ok {
+		r.router = api
+	}
+	r.handlers = []value{typed{r.handlers[0]}}
+	w.register(r)
+	return nil, true
+}
+
+// typed is a handler whose second parameter is a struct that describes the request.
+type typed struct{ handler value }

@@ -1,0 +1,183 @@
+package routes
+
+import (
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// visitation is the walk of one request through a handler and its middleware.
+type visitation struct {
+	method string
+	asked  string // the path of the request
+	path   string // the path that the handler sees, after StripPrefix
+
+	// What the handler did with the method and the path.
+	mentioned  []string // methods
+	proposals  []string // paths
+	trace      string   // the branches that the path decided
+	cut        bool     // it took a piece out of the path
+	routed     bool     // the method or the path decided the last branch
+	dispatched bool     // the next function that gets the request is its handler
+	refused    bool
+	answers    bool     // it wrote an answer
+	delegate   *foreign // the router that it passed the request to
+	static     bool     // it is a file server or the like
+
+	// What it read.
+	body    Encoding
+	list    bool
+	fields  []*input
+	query   []*input
+	headers []string
+
+	handler string
+	where   token.Pos
+	escaped bool // the request went to code that is not known
+}
+
+func (w *walker) serving() bool { return w.visit.method != "" }
+
+func (w *walker) serve(r *registration, method, path string) *visitation {
+	v := &visitation{method: method, asked: path, path: path}
+	w.visit, w.doubt = v, 0
+	all := slices.Concat(r.uses, r.handlers)
+	for _, middleware := range all[:len(all)-1] {
+		w.limit = w.steps + handlerSteps
+		w.handle(middleware, 0)
+	}
+	*v = visitation{method: method, asked: path, path: path, where: r.where, headers: v.headers, body: v.body, fields: v.fields}
+	if v.body != JSON {
+		v.body, v.fields = None, nil
+	}
+	if w.ctx.Err() == nil {
+		w.limit = w.steps + handlerSteps
+	}
+	w.handle(all[len(all)-1], 0)
+	w.visit = &visitation{}
+	return v
+}
+
+// handle gives the request to a handler or to middleware.
+func (w *walker) handle(h value, depth int) {
+	if depth > 12 {
+		return
+	}
+	switch h := h.(type) {
+	case typed:
+		if c, ok := h.handler.(*closure); ok && len(c.parameters()) == 2 {
+			args := []value{nil, w.described(c.parameters()[1])}
+			w.visit.handler, w.visit.where, w.visit.answers = c.name, c.syntax.Pos(), true
+			w.invoke(c, args)
+		}
+	case *closure:
+		var args []value
+		for _, t := range h.parameters() {
+			args = append(args, w.argumentFor(t))
+		}
+		w.enter(h, args, true)
+		if next, ok := first(w.invoke(h, args)).(*closure); ok { // h was middleware, or a factory
+			w.handle(next, depth+1)
+		}
+	case *object:
+		w.handle(w.member(h, h.typ, "ServeHTTP"), depth+1)
+	case *list:
+		for _, item := range h.items {
+			w.handle(item, depth+1)
+		}
+	case *foreign:
+		w.handleForeign(h, depth)
+	}
+}
+
+func (w *walker) argumentFor(t types.Type) value {
+	if p := partOfType(t); p != nil {
+		return p
+	}
+	if takesRequest(t) {
+		return &object{typ: t, vague: true}
+	}
+	return nil
+}
+
+func (w *walker) handleForeign(h *foreign, depth int) {
+	v := w.visit
+	if b, ok := h.recv.(bound); ok { // a method value, such as mux.ServeHTTP
+		if inner, ok := b.to.(*foreign); ok {
+			w.handle(inner, depth+1)
+		}
+		return
+	}
+	name := strings.ToLower(h.pkg + "." + h.name)
+	switch {
+	case h.routes > 0:
+		v.delegate = h.root()
+		return
+	case h.name == "StripPrefix":
+		prefix, _ := textOf(at(h.args, 0))
+		v.path = strings.TrimPrefix(v.path, strings.TrimLeft(prefix, gap))
+	case containsAny(name, "fileserver", "pprof", "swagger", "promhttp", "expvar", "profiler", "static", "filesystem", "http.notfound"):
+		v.static = true
+		return
+	case containsAny(name, "jwt", "basicauth", "keyauth"):
+		v.headers = with(v.headers, "Authorization")
+	}
+	if h.parent != nil && h.parent.routes == 0 { // a chain of middleware
+		w.handle(h.parent, depth+1)
+		v.handler, v.static = "", false
+	}
+	for _, a := range h.args {
+		if o, ok := a.(*object); !ok || w.isHandler(o) || !opaque(o.typ) {
+			w.handle(a, depth+1)
+		}
+	}
+}
+
+func containsAny(s string, words ...string) bool {
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(s, word) })
+}
+
+// enter notes a call that passes the request on to the next handler.
+func (w *walker) enter(c *closure, args []value, indirect bool) {
+	v := w.visit
+	if !slices.ContainsFunc(args, carriesRequest) {
+		return
+	}
+	last := func(name string) string { return name[strings.LastIndex(name, ".")+1:] }
+	chosen := v.dispatched && v.routed && c.syntax.Results.NumFields() == 0 && w.isHandler(c)
+	if !chosen && (!indirect || !w.isHandler(c) && v.handler != "") && last(c.name) != last(v.handler) {
+		return
+	}
+	if indirect && !chosen && v.handler != "" && c.scope.parent != nil && c.name == v.handler {
+		return // a function literal of the handler itself
+	}
+	if indirect && v.trace == "" && !v.routed { // what came before was middleware
+		v.mentioned = nil
+	}
+	if v.body == Raw {
+		v.body = None
+	}
+	v.handler, v.where, v.dispatched, v.escaped, v.static = c.name, c.syntax.Pos(), false, false, false
+}
+
+// carriesRequest reports whether a value has something of the request in it.
+func carriesRequest(v value) bool {
+	switch v := v.(type) {
+	case part, *input:
+		return true
+	case scalar:
+		return v.from != 0
+	case *list:
+		return v.element != nil || v.from != 0
+	case *object:
+		return v.inputs != nil || v.vague && takesRequest(v.typ) || slices.ContainsFunc(v.names, func(name string) bool {
+			switch v.fields[name].(type) {
+			case part, *input:
+				return true
+			}
+			return false
+		})
+	}
+	return false
+}

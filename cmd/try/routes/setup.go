@@ -1,0 +1,230 @@
+package routes
+
+import (
+	"context"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// walker is the abstract interpreter.
+type walker struct {
+	*program
+	ctx          context.Context
+	steps, limit int
+
+	packages *scope // the variables of all packages
+	scope    *scope
+	frame    *frame
+	doubt    int         // how many undecided branches enclose the statement
+	visit    *visitation // the request that is being served; it is empty during the setup
+
+	fields       map[types.Object]value // see remember
+	settings     map[string]value       // the defaults of flags and configuration keys
+	provided     map[string]value       // by type: the results of constructors that a library calls
+	efforts      map[*ast.BlockStmt]*effort
+	implementing map[*types.Interface][]*types.Named
+	later        []*closure // functions in structs of libraries, such as the Run of a command
+
+	defaultMux    *foreign
+	registrations []*registration
+}
+
+// The steps that one walk may take. A step is a statement or an expression.
+const (
+	setupSteps   = 3_000_000
+	handlerSteps = 30_000
+)
+
+func newWalker(ctx context.Context, p *program) *walker {
+	w := &walker{
+		program: p, ctx: ctx, packages: (*scope)(nil).child(), frame: &frame{}, visit: &visitation{},
+		fields: map[types.Object]value{}, settings: map[string]value{}, provided: map[string]value{},
+		efforts: map[*ast.BlockStmt]*effort{}, implementing: map[*types.Interface][]*types.Named{},
+		defaultMux: &foreign{pkg: "http", name: "NewServeMux", args: []value{}},
+	}
+	w.scope = w.packages.child()
+	return w
+}
+
+// spent counts a step, and reports whether the walk has to end.
+func (w *walker) spent() bool {
+	if w.steps++; w.steps%4096 == 0 && w.ctx.Err() != nil {
+		w.limit = 0
+	}
+	return w.steps > w.limit
+}
+
+// setUp walks init and main. It then walks the functions with registrations that these did not reach.
+func (w *walker) setUp() {
+	w.limit = setupSteps
+	for _, d := range w.functions {
+		if f := w.info.Defs[d.Name].(*types.Func); d.Recv == nil && (f.Name() == "init" || f.Name() == "main" && f.Pkg() == w.main) {
+			w.later = append(w.later, w.function(f, nil))
+		}
+	}
+	slices.SortStableFunc(w.later, func(a, b *closure) int { return strings.Compare(a.name, b.name) }) // init before main
+	w.runLater()
+	for _, d := range w.unreached() {
+		if w.efforts[d.Body] == nil {
+			w.limit = w.steps + setupSteps/20
+			w.later = append(w.later, w.function(w.info.Defs[d.Name].(*types.Func), nil))
+			w.runLater()
+		}
+	}
+}
+
+func (w *walker) runLater() {
+	for ; len(w.later) > 0; w.later = w.later[1:] {
+		if c := w.later[0]; w.efforts[c.body] == nil {
+			w.callBack(c)
+		}
+	}
+}
+
+// callBack calls a function as a library would. Its arguments are what constructors have returned, as in dependency injection.
+func (w *walker) callBack(c *closure) {
+	if w.isHandler(c) {
+		return
+	}
+	var args []value
+	for _, t := range c.parameters() {
+		args = append(args, w.provided[t.String()])
+	}
+	if v := first(w.invoke(c, args)); v != nil && c.sig != nil && c.sig.Results().Len() > 0 {
+		w.provided[c.sig.Results().At(0).Type().String()] = v
+	}
+}
+
+// unreached returns the functions that lead to a registration that was not walked, callers first. It leaves out those that
+// nothing mentions, unless no route is known at all.
+func (w *walker) unreached() (order []*ast.FuncDecl) {
+	users := map[string][]*ast.FuncDecl{}
+	mentioned := map[string]bool{}
+	var registering []*ast.FuncDecl
+	for name, o := range w.info.Uses {
+		if _, ok := o.(*types.Func); ok {
+			mentioned[name.Name] = true
+		}
+	}
+	for _, d := range w.functions {
+		if w.efforts[d.Body] != nil {
+			continue
+		}
+		ast.Inspect(d.Body, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.Ident:
+				if _, ok := w.info.Uses[n].(*types.Func); ok {
+					users[n.Name] = with(users[n.Name], d)
+				}
+			case *ast.CallExpr:
+				if s, ok := n.Fun.(*ast.SelectorExpr); ok && len(n.Args) >= 2 && registers(s.Sel.Name) && w.mayBePath(n.Args[0]) {
+					registering = with(registering, d)
+				}
+			}
+			return true
+		})
+	}
+	seen := map[*ast.FuncDecl]bool{}
+	var climb func(d *ast.FuncDecl, depth int)
+	climb = func(d *ast.FuncDecl, depth int) {
+		if seen[d] || depth > 4 {
+			return
+		}
+		seen[d] = true
+		for _, user := range users[d.Name.Name] {
+			climb(user, depth+1)
+		}
+		if mentioned[d.Name.Name] || len(w.registrations) == 0 {
+			order = append(order, d)
+		}
+	}
+	for _, d := range registering {
+		climb(d, 0)
+	}
+	return order
+}
+
+func (w *walker) mayBePath(e ast.Expr) bool {
+	if b, ok := e.(*ast.BinaryExpr); ok {
+		return w.mayBePath(b.X) || w.mayBePath(b.Y)
+	}
+	if c := w.info.Types[e].Value; c != nil {
+		s, ok := textOf(constantOf(c))
+		return ok && (s == "" || isPath(s))
+	}
+	return false
+}
+
+// invokeInSetup calls a function of the program. If the call looks like a registration and leads to none, the function belongs
+// to a router of the program's own.
+func (w *walker) invokeInSetup(c *closure, args []value, e *ast.CallExpr) value {
+	before := len(w.registrations)
+	v := w.invoke(c, args)
+	name := c.name[strings.LastIndex(c.name, ".")+1:]
+	if v == nil && slices.ContainsFunc(args, w.isHandler) { // a wrapper that was not understood
+		v = &foreign{name: name, args: args}
+	}
+	if len(w.registrations) > before || !registers(name) && !strings.Contains(strings.ToLower(name), "route") {
+		return v
+	}
+	if r := w.shape(name, args, e.Pos()); r != nil && slices.ContainsFunc(r.handlers, w.isHandler) {
+		if o, ok := c.recv.(*object); ok {
+			for _, field := range o.names {
+				if s, _ := textOf(o.fields[field]); strings.HasPrefix(s, "/") {
+					r.router.prefix = s
+				}
+			}
+		}
+		r.tabled = true
+		w.register(r)
+	}
+	return v
+}
+
+// made looks at a new struct. It may be a server, a command, or a row in a table of routes.
+func (w *walker) made(o *object, where token.Pos) {
+	var row []value
+	var handlers []value
+	for _, name := range o.names {
+		v := o.fields[name]
+		s, isText := textOf(v)
+		c, isClosure := v.(*closure)
+		re, isExpression := v.(expression)
+		switch {
+		case name == "Handler" && strings.HasSuffix(nameOfType(o.typ), ".Server") && opaque(o.typ):
+			w.listen(v, where)
+		case isText && isMethod(s):
+			row = slices.Insert(row, 0, v)
+		case isText && isPath(s):
+			row = append(row, v)
+		case isExpression:
+			row = append(row, scalar{is: pathOfExpression(string(re))})
+		case w.isHandler(v):
+			handlers = append(handlers, v)
+		case isClosure && (o.typ == nil || opaque(o.typ)):
+			w.later = append(w.later, c)
+		case strings.HasPrefix(strings.ToLower(name), "method") && v != nil:
+			row = slices.Insert(row, 0, v)
+		}
+	}
+	if len(handlers) == 1 && len(o.names) <= 8 {
+		if r := w.shape("Handle", append(row, handlers...), where); r != nil {
+			r.tabled = true
+			w.register(r)
+		}
+	}
+}
+
+// madeMap looks at a new map. It may be a table of routes.
+func (w *walker) madeMap(l *list, where token.Pos) {
+	for i, key := range l.keys {
+		if s, _ := textOf(key); isPath(s) && w.isHandler(at(l.items, i)) {
+			r := w.shape("Handle", []value{key, l.items[i]}, where)
+			r.tabled = true
+			w.register(r)
+		}
+	}
+}

@@ -1,0 +1,263 @@
+package routes
+
+import (
+	"go/ast"
+	"go/token"
+)
+
+// flow is how a statement ends.
+type flow int
+
+const (
+	onward flow = iota
+	continued
+	broke
+	returned
+)
+
+func (w *walker) block(statements []ast.Stmt) flow {
+	for _, s := range statements {
+		if f := w.statement(s); f != onward {
+			return f
+		}
+	}
+	return onward
+}
+
+func (w *walker) statement(s ast.Stmt) flow {
+	if w.spent() {
+		return returned
+	}
+	switch s := s.(type) {
+	case *ast.BlockStmt:
+		return w.block(s.List)
+	case *ast.LabeledStmt:
+		return w.statement(s.Stmt)
+	case *ast.ExprStmt:
+		w.eval(s.X)
+	case *ast.GoStmt:
+		w.eval(s.Call)
+	case *ast.DeferStmt:
+		w.perhaps(func() flow { w.eval(s.Call); return onward })
+	case *ast.SendStmt:
+		w.eval(s.Value)
+	case *ast.IncDecStmt:
+		w.assign(s.X, nil)
+	case *ast.AssignStmt:
+		w.assignment(s)
+	case *ast.DeclStmt:
+		w.declaration(s)
+	case *ast.ReturnStmt:
+		w.result(s)
+		return returned
+	case *ast.BranchStmt:
+		if s.Tok == token.BREAK {
+			return broke
+		} else if s.Tok == token.CONTINUE {
+			return continued
+		}
+	case *ast.IfStmt:
+		return w.branch(s)
+	case *ast.SwitchStmt:
+		return w.cases(s)
+	case *ast.TypeSwitchStmt:
+		w.typeCases(s)
+	case *ast.SelectStmt:
+		for _, c := range s.Body.List {
+			if c, ok := c.(*ast.CommClause); ok {
+				w.perhaps(func() flow { w.statement(c.Comm); return w.block(c.Body) })
+			}
+		}
+	case *ast.ForStmt:
+		w.statement(s.Init)
+		w.perhaps(func() flow { w.statement(s.Post); w.eval(s.Cond); return w.block(s.Body.List) })
+	case *ast.RangeStmt:
+		return w.loop(s)
+	}
+	return onward
+}
+
+// perhaps walks code that may or may not run.
+func (w *walker) perhaps(walk func() flow) flow {
+	w.doubt++
+	w.visit.routed = false
+	f := walk()
+	w.visit.routed = false
+	w.doubt--
+	return f
+}
+
+// decide returns the truth of a condition, if that is known.
+func (w *walker) decide(v value, where token.Pos) (truth, known bool) {
+	s, _ := v.(scalar)
+	truth, known = s.is.(bool)
+	if known && s.from != 0 {
+		w.visit.turn(where, truth, s.from)
+	}
+	return truth, known
+}
+
+func (w *walker) branch(s *ast.IfStmt) flow {
+	w.statement(s.Init)
+	condition := w.eval(s.Cond)
+	if truth, known := w.decide(condition, s.Pos()); known {
+		if truth {
+			return w.block(s.Body.List)
+		}
+		return w.statement(s.Else)
+	}
+	w.demand(condition, s.Body.List)
+	then := w.perhaps(func() flow { return w.block(s.Body.List) })
+	if s.Else == nil {
+		return onward
+	}
+	if then != onward { // the else is like the code after the if
+		return min(then, w.statement(s.Else))
+	}
+	w.perhaps(func() flow { return w.statement(s.Else) })
+	return onward
+}
+
+func (w *walker) cases(s *ast.SwitchStmt) flow {
+	w.statement(s.Init)
+	tag := w.eval(s.Tag)
+	chosen := -1
+	var doubtful []int
+	for i, c := range s.Body.List {
+		c := c.(*ast.CaseClause)
+		if c.List == nil {
+			chosen = i
+			continue
+		}
+		var condition value = scalar{is: false}
+		for _, e := range c.List {
+			v := w.eval(e)
+			if s.Tag != nil {
+				v = w.compare(token.EQL, tag, v)
+			}
+			condition = logic(token.LOR, condition, v)
+		}
+		truth, known := w.decide(condition, c.Pos())
+		if truth {
+			chosen = i
+			break
+		}
+		if !known {
+			w.demand(condition, c.Body)
+			doubtful = append(doubtful, i)
+		}
+	}
+	routed := w.visit.routed && len(doubtful) == 0
+	for _, i := range doubtful {
+		w.perhaps(func() flow { return w.clause(s.Body.List[i:]) })
+	}
+	if chosen < 0 {
+		return onward
+	}
+	if len(doubtful) > 0 {
+		w.perhaps(func() flow { return w.clause(s.Body.List[chosen:]) })
+		return onward
+	}
+	w.visit.routed = routed
+	return w.clause(s.Body.List[chosen:])
+}
+
+// clause walks the first of the clauses, and those that it falls through to.
+func (w *walker) clause(clauses []ast.Stmt) flow {
+	body := clauses[0].(*ast.CaseClause).Body
+	f := w.block(body)
+	if f == broke {
+		return onward
+	}
+	if f == onward && len(body) > 0 && len(clauses) > 1 {
+		if b, ok := body[len(body)-1].(*ast.BranchStmt); ok && b.Tok == token.FALLTHROUGH {
+			return w.clause(clauses[1:])
+		}
+	}
+	return f
+}
+
+func (w *walker) typeCases(s *ast.TypeSwitchStmt) {
+	w.statement(s.Init)
+	var v value
+	if a, ok := s.Assign.(*ast.AssignStmt); ok {
+		v = w.eval(a.Rhs[0])
+	}
+	for _, c := range s.Body.List {
+		w.declare(w.info.Implicits[c], v)
+		w.perhaps(func() flow { return w.block(c.(*ast.CaseClause).Body) })
+	}
+}
+
+// loop walks the body for each item of a known list, and once for any other.
+func (w *walker) loop(s *ast.RangeStmt) flow {
+	over := w.eval(s.X)
+	outer := w.scope
+	defer func() { w.scope = outer }()
+	turn := func(key, item value) flow {
+		w.scope = outer.child()
+		w.assign(s.Key, key)
+		w.assign(s.Value, item)
+		return w.block(s.Body.List)
+	}
+	l, ok := over.(*list)
+	if !ok || len(l.items) == 0 || w.serving() && !l.steers() {
+		w.perhaps(func() flow { return turn(nil, elementOf(over)) })
+		return onward
+	}
+	for i, item := range l.items {
+		var key value = scalar{is: i}
+		if l.keys != nil {
+			key = at(l.keys, i)
+		}
+		if f := turn(key, item); f == returned {
+			return f
+		} else if f == broke {
+			break
+		}
+	}
+	return onward
+}
+
+// steers reports whether a list may decide what happens to a request. One that holds the data of the service does not.
+func (l *list) steers() bool {
+	if l.from != 0 || len(l.items) == 0 {
+		return l.from != 0
+	}
+	switch item := l.items[0].(type) {
+	case *closure, *foreign, *input:
+		return true
+	case *list:
+		return item.steers()
+	case scalar:
+		key, _ := textOf(at(l.keys, 0))
+		return l.keys == nil && len(l.items) < 20 || isMethod(key)
+	case *object:
+		for _, name := range item.names {
+			if _, ok := item.fields[name].(*closure); ok {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (w *walker) result(s *ast.ReturnStmt) {
+	var all tuple
+	for _, e := range s.Results {
+		all = append(all, w.eval(e))
+	}
+	if len(s.Results) == 0 {
+		for _, name := range w.frame.named {
+			all = append(all, w.eval(name))
+		}
+	}
+	var v value = all
+	if len(all) <= 1 {
+		v = at(all, 0)
+	}
+	if w.frame.returns++; w.frame.returns > 1 {
+		v = either(w.frame.result, v)
+	}
+	w.frame.result = v
+}
