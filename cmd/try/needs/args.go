@@ -1,0 +1,228 @@
+package needs
+
+import (
+	"cmp"
+	"encoding/json"
+	"go/ast"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const maxArgs = 4
+
+// serving are the names of subcommands that serve, the likeliest first.
+var serving = []string{"serve", "server", "start", "api", "http", "rest", "web", "run", "listen", "daemon", "serve-api", "api-server", "http-server", "runserver"}
+
+// A flag is one that takes a value.
+type flag struct {
+	variable        // replaced says that its default is not empty
+	dashes   string // before its name
+}
+
+var flagCall = regexp.MustCompile(`^(String|Int|Uint)(Var)?(P)?$`)
+
+// flags returns those of the packages flag, pflag and urfave/cli.
+func (f *finder) flags() []flag {
+	var all []flag
+	add := func(name, fallback ast.Expr, held holder, dashes string) {
+		fl := flag{dashes: dashes}
+		var known bool
+		fl.name, _ = f.src.text(name)
+		fl.fallback, known = f.src.text(fallback)
+		fl.replaced = fl.fallback != "" && fl.fallback != "0" || !known && fallback != nil
+		u := f.uses.of(held)
+		fl.shape, fl.length, fl.required, fl.guarded = u.shape, u.length, u.required, u.guarded
+		if fl.name != "" && !slices.ContainsFunc(all, func(o flag) bool { return o.name == fl.name }) {
+			all = append(all, fl)
+		}
+	}
+	f.src.inspect(func(n ast.Node, stack []ast.Node) {
+		switch n := n.(type) {
+		case *ast.CompositeLit:
+			if lastName(n.Type) == "StringFlag" && field(n, "EnvVars", "EnvVar", "Sources") == nil {
+				add(field(n, "Name"), field(n, "Value"), f.uses.holder(field(n, "Destination"), stack), "--")
+			}
+		case *ast.CallExpr:
+			m := flagCall.FindStringSubmatch(lastName(n.Fun))
+			if m == nil || len(n.Args) != 3+min(len(m[2]), 1)+len(m[3]) {
+				return
+			}
+			held, args, dashes := holder{in: n}, n.Args, "--"
+			if m[2] != "" {
+				held, args = f.uses.holder(args[0], stack), args[1:]
+			}
+			if strings.HasPrefix(callee(n), "flag.") && slices.Contains(f.src.imports, "flag") {
+				dashes = "-"
+			}
+			add(args[0], args[len(args)-2], held, dashes)
+		}
+	})
+	return all
+}
+
+// subcommands returns those that seem to serve.
+func (f *finder) subcommands() []string {
+	found := map[string]bool{}
+	note := func(e ast.Expr) {
+		text, _ := f.src.text(e)
+		name, _, _ := strings.Cut(text, " ")
+		found[name] = true
+	}
+	f.src.inspect(func(n ast.Node, stack []ast.Node) {
+		file, _ := append(stack, n)[0].(*ast.File)
+		switch n := n.(type) {
+		case *ast.CompositeLit:
+			if field(n, "Use") != nil && field(n, "Run", "RunE") != nil && !isRoot(stack) || field(n, "Action", "Exec") != nil {
+				note(field(n, "Use", "Name"))
+			}
+		case *ast.CallExpr:
+			if name := lastName(n.Fun); len(n.Args) > 1 && (name == "NewFlagSet" || name == "Command") && callee(n) != "exec.Command" {
+				note(n.Args[0])
+			}
+		case *ast.CaseClause:
+			if file.Name.Name == "main" && mentions(stack[1], "Args", "Arg") {
+				for _, e := range n.List {
+					note(e)
+				}
+			}
+		case *ast.Field:
+			if _, kong := tagOf(n).Lookup("cmd"); kong && len(n.Names) > 0 {
+				found[strings.ToLower(n.Names[0].Name)] = true
+			}
+			found[tagOf(n).Get("command")] = true
+		}
+	})
+	return slices.DeleteFunc(slices.Clone(serving), func(name string) bool { return !found[name] })
+}
+
+// isRoot reports whether the command below the stack is held by a variable or function with "root" in its name.
+func isRoot(stack []ast.Node) bool {
+	for _, n := range slices.Backward(stack) {
+		switch n := n.(type) {
+		case *ast.ValueSpec:
+			return wordsOf(n.Names[0].Name).has("ROOT")
+		case *ast.AssignStmt:
+			return wordsOf(lastName(n.Lhs[0])).has("ROOT")
+		case *ast.CallExpr:
+			return false
+		case *ast.FuncDecl:
+			return wordsOf(n.Name.Name).has("ROOT")
+		}
+	}
+	return false
+}
+
+func mentions(n ast.Node, names ...string) (found bool) {
+	ast.Inspect(n, func(n ast.Node) bool {
+		id, ok := n.(*ast.Ident)
+		found = found || ok && slices.Contains(names, id.Name)
+		return !found
+	})
+	return found
+}
+
+// missingFlags gives values to the flags that have no default and that the program seems to need.
+func (f *finder) missingFlags() []string {
+	var args []string
+	for _, fl := range f.flags() {
+		value := f.withoutTLS(fl.name, fl.fallback)
+		config := wordsOf(fl.name).has("CONFIG CONF CFG C F") && len(f.configs) > 0
+		switch {
+		case value != fl.fallback:
+		case config && (!fl.replaced || fl.fallback != "" && !exists(fl.fallback) && f.Files[path.Clean(fl.fallback)] == ""):
+			value = f.configs[0].path
+		case !fl.replaced && !config && f.essential(fl.variable) && (fl.dashes == "-" || f.kindByName(fl.name) != "" || roleOf(fl.name) == secret):
+			value = f.madeUp(fl.variable)
+		default:
+			continue
+		}
+		args = append(args, fl.dashes+fl.name+"="+value)
+	}
+	return args
+}
+
+var (
+	dockerCommand = regexp.MustCompile(`(?im)^\s*(CMD|ENTRYPOINT)\s+(.*)`)
+	goRun         = regexp.MustCompile(`\bgo run (?:-\S+ )*(\S+)(.*)`)
+)
+
+// writtenArgs returns the arguments with which compose, a Dockerfile and a Makefile start the program.
+func (f *finder) writtenArgs() [][]string {
+	lines := [][]string{f.composed().command}
+	for _, name := range f.tree.named(func(base string) bool { return base == "dockerfile" || base == "makefile" || base == "justfile" }) {
+		text, err := readText(name)
+		if err != nil || distance(name) > 1 {
+			continue
+		}
+		text = strings.ReplaceAll(text, "\\\n", " ")
+		last := map[string][]string{}
+		for _, m := range dockerCommand.FindAllStringSubmatch(text, -1) {
+			var line []string
+			if json.Unmarshal([]byte(m[2]), &line) != nil {
+				line = strings.Fields(m[2])
+			}
+			last[strings.ToUpper(m[1])] = line
+		}
+		lines = append(lines, slices.Concat(last["ENTRYPOINT"], last["CMD"]))
+		for _, m := range goRun.FindAllStringSubmatch(text, -1) {
+			if target := path.Clean(m[1]); target == f.src.main || path.Ext(target) == ".go" && path.Dir(target) == f.src.main {
+				lines = append(lines, strings.Fields(m[2]))
+			}
+		}
+	}
+	var all [][]string
+	for _, line := range lines {
+		start := slices.IndexFunc(line, func(word string) bool { return strings.HasPrefix(word, "-") || slices.Contains(serving, word) })
+		if start < 0 || start > 1 || start == 1 && slices.Contains([]string{"sh", "bash", "air", "go", "npm", "nginx"}, path.Base(line[0])) {
+			continue
+		}
+		if args := f.usable(line[start:]); len(args) > 0 {
+			all = append(all, args)
+		}
+	}
+	return all
+}
+
+// usable expands the references in written arguments. It returns nil unless they seem to be this program's and to serve.
+func (f *finder) usable(line []string) []string {
+	var args []string
+	for i, word := range line {
+		if strings.ContainsAny(word[:min(len(word), 1)], "&|;>#") {
+			break
+		}
+		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
+		if (i == 0 || strings.HasPrefix(word, "-")) && !slices.Contains(f.src.texts, name) && !slices.Contains(f.subcommands(), name) ||
+			strings.HasPrefix(word, "-") && wordsOf(name).has("HELP VERSION H") {
+			return nil
+		}
+		word = expand(strings.NewReplacer(`"`, "", "'", "", "$$", "$").Replace(word), func(name, fallback string, _ bool) string {
+			value, _ := f.setting(name)
+			return cmp.Or(value, fallback, f.madeUp(f.vars.get(name)))
+		})
+		if key, value, ok := strings.Cut(word, "="); ok && strings.HasPrefix(key, "-") {
+			word = key + "=" + f.withoutTLS(key, value)
+		}
+		args = append(args, word)
+	}
+	return args
+}
+
+func (f *finder) findArgs() {
+	flags := f.missingFlags()
+	var all [][]string
+	for i, name := range f.subcommands() {
+		if i < 2 {
+			all = append(all, append([]string{name}, flags...), []string{name})
+		}
+	}
+	if len(all) == 0 {
+		all = append(all, flags)
+	}
+	for _, args := range slices.Insert(all, min(len(all), 2), f.writtenArgs()...) {
+		if len(args) > 0 && len(f.Args) < maxArgs && !slices.ContainsFunc(f.Args, func(o []string) bool { return slices.Equal(o, args) }) {
+			f.Args = append(f.Args, args)
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package needs
+
+import (
+	"go/ast"
+	"regexp"
+	"strings"
+)
+
+var (
+	migratingCall = regexp.MustCompile(`\.(AutoMigrate|Sync2|NewCreateTable|CreateTable|CreateTablesIfNotExists|RunSyncdb|CreateAndMigrate)$|^goose\.(Up|Run|NewProvider)|^migrate\.(New|Exec)|^Schema\.Create$|^gormigrate\.New$`)
+	createTable   = regexp.MustCompile("(?i)\\bcreate\\s+(?:unlogged\\s+)?table\\s+(?:if\\s+not\\s+exists\\s+)?(?:[\\w\"`]+\\.)?[\"`]?(\\w+)[\"`]?\\s*(?:\\(|as\\b|like\\b|partition\\b)")
+	sqlFile       = regexp.MustCompile(`(?i)^[\w./*-]*(schema|init|migrat)[\w./*-]*\.sql$`)
+)
+
+// migrates reports whether main leads to code that makes tables, other than through a subcommand for migrations. A function
+// leads to all functions and package variables whose names it mentions.
+func migrates(src *source) bool {
+	bodies := map[string][]ast.Node{}
+	for _, file := range src.files {
+		for _, decl := range file.Decls {
+			if fn, ok := decl.(*ast.FuncDecl); ok && fn.Body != nil {
+				bodies[fn.Name.Name] = append(bodies[fn.Name.Name], fn.Body)
+			}
+		}
+	}
+	found, todo, seen := false, []string{"main", "init"}, map[string]bool{}
+	visit := func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.Ident:
+			if !seen[n.Name] {
+				seen[n.Name], todo = true, append(todo, n.Name)
+			}
+		case *ast.CompositeLit:
+			name, _ := src.text(field(n, "Use", "Name"))
+			return !aside(name) || field(n, "Run", "RunE", "Action") == nil
+		case *ast.CaseClause:
+			if len(n.List) > 0 {
+				name, _ := src.text(n.List[0])
+				return !aside(name)
+			}
+		case *ast.CallExpr:
+			found = found || migratingCall.MatchString(callee(n))
+		case *ast.BasicLit:
+			text := strings.Trim(n.Value, "\"`")
+			found = found || createTable.MatchString(text) || sqlFile.MatchString(text) || text == ".up.sql" || text == ".sql"
+		}
+		return !found
+	}
+	for len(todo) > 0 && !found {
+		name := todo[0]
+		todo = todo[1:]
+		for _, body := range bodies[name] {
+			ast.Inspect(body, visit)
+		}
+		if value := src.values[name]; value != nil {
+			ast.Inspect(value, visit)
+		}
+	}
+	return found
+}
+
+// aside reports whether a subcommand is one that migrates and then ends.
+func aside(name string) bool {
+	return strings.HasPrefix(name, "migrat") || name == "up" || name == "seed"
+}

@@ -1,0 +1,203 @@
+package needs
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	downFile = regexp.MustCompile(`(?i)(^|[._-])(down|undo|rollback)\.sql$|^U\d[\d._]*__|(^|/)(down|revert|verify|rollback)/`)
+	digits   = regexp.MustCompile(`\d+`)
+	numbered = regexp.MustCompile(`^[Vv]?\d`)
+
+	// dialects match what only one database accepts.
+	dialects = map[Kind]*regexp.Regexp{
+		Postgres: regexp.MustCompile(`(?i)\b(bigserial|jsonb|timestamptz|bytea|plpgsql|create extension|with time zone|gen_random_uuid|as identity)\b`),
+		MySQL:    regexp.MustCompile(`(?i)\bauto_increment\b|\bengine\s*=\s*(innodb|myisam)|\bon update current_timestamp`),
+		sqlite:   regexp.MustCompile(`(?i)\bautoincrement\b|\bpragma |\bwithout rowid\b|\bstrftime\(|\bdatetime\('now`),
+		"other":  regexp.MustCompile(`(?i)\bengine\s*=\s*\w*MergeTree|\bcreate keyspace\b|\bidentity\(1`),
+	}
+)
+
+// ReadSchema reads SQL files, and those in and below folders in the order of their versions. It keeps the statements that
+// migrate up and that a server can run within one database.
+func ReadSchema(paths ...string) ([]Script, error) {
+	var all []Script
+	for _, p := range paths {
+		info, err := os.Stat(p)
+		if err != nil {
+			return nil, fmt.Errorf("schema: %w", err)
+		}
+		files := []string{filepath.ToSlash(p)}
+		if info.IsDir() {
+			if files, err = sqlBelow(p); err != nil {
+				return nil, fmt.Errorf("schema: %w", err)
+			}
+		}
+		scripts, err := readScripts(files)
+		if err != nil {
+			return nil, fmt.Errorf("schema: %w", err)
+		}
+		if len(scripts) == 0 {
+			return nil, fmt.Errorf("schema: %s has no SQL that migrates up", p)
+		}
+		all = append(all, scripts...)
+	}
+	return all, nil
+}
+
+func sqlBelow(dir string) ([]string, error) {
+	var files []string
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() && strings.EqualFold(path.Ext(name), ".sql") && !downFile.MatchString(name) && !downFile.MatchString(d.Name()) {
+			files = append(files, path.Join(filepath.ToSlash(dir), name))
+		}
+		return err
+	})
+	sortNaturally(files)
+	return files, err
+}
+
+// sortNaturally puts 2 before 10, and V1__a before V1_1__b. Flyway's repeatable migrations come last.
+func sortNaturally(names []string) {
+	key := func(name string) string {
+		name = strings.NewReplacer("/R__", "/~", "__", " ").Replace(name)
+		return digits.ReplaceAllStringFunc(name, func(n string) string { return strings.Repeat("0", max(20-len(n), 0)) + n })
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(key(a), key(b)) })
+}
+
+// readScripts returns the files that could be read even if there is an error. Those without a version that make no table
+// come last, since they fill or change tables.
+func readScripts(files []string) ([]Script, error) {
+	var first, last []Script
+	var failures error
+	for _, name := range files {
+		text, err := readText(name)
+		failures = errors.Join(failures, err)
+		if sqlcQuery.MatchString(text) && !createTable.MatchString(text) {
+			continue
+		}
+		s := Script{name, runnable(upPart(text))}
+		versioned := numbered.MatchString(path.Base(name)) || numbered.MatchString(path.Base(path.Dir(name)))
+		switch {
+		case s.SQL == "":
+		case versioned || createTable.MatchString(s.SQL) || wordsOf(stem(name)).has("EXTENSION EXTENSIONS TYPES ENUMS INIT"):
+			first = append(first, s)
+		default:
+			last = append(last, s)
+		}
+	}
+	return append(first, last...), failures
+}
+
+// A folderOfSQL is a candidate for the schema.
+type folderOfSQL struct {
+	dir     string
+	scripts []Script
+	tables  []string
+	score   int
+}
+
+// sqlFolders returns the folders whose files make tables in the dialect of k, the likeliest first.
+func (f *finder) sqlFolders(k Kind) []folderOfSQL {
+	var dirs []string
+	files := map[string][]string{}
+	for _, p := range f.tree.named(func(base string) bool { return path.Ext(base) == ".sql" && !downFile.MatchString(base) }) {
+		dir := path.Dir(p)
+		if numbered.MatchString(path.Base(dir)) && !numbered.MatchString(path.Base(p)) { // a folder for each migration
+			dir = path.Dir(dir)
+		}
+		if downFile.MatchString(p) || wordsOf(dir).has("TEST TESTS FIXTURES EXAMPLE EXAMPLES") || wordsOf(stem(p)).has("DROP RESET TEARDOWN CLEANUP TEST") && !numbered.MatchString(path.Base(p)) {
+			continue
+		}
+		if files[dir] == nil {
+			dirs = append(dirs, dir)
+		}
+		files[dir] = append(files[dir], p)
+	}
+	var all []folderOfSQL
+	for _, dir := range dirs {
+		sortNaturally(files[dir])
+		scripts, _ := readScripts(files[dir]) // a file that cannot be read is no candidate
+		c := folderOfSQL{dir: dir}
+		c.add(scripts, k)
+		c.score = min(len(c.tables), 20)
+		for list, points := range map[string]int{"MIGRATIONS MIGRATION MIGRATE": 30, "SCHEMA": 15, k.facts().words: 40, strings.ToUpper(path.Base(f.src.main)): 5, "DOC DOCS BACKUP OLD": -40} {
+			if wordsOf(dir).has(list) {
+				c.score += points
+			}
+		}
+		if len(c.tables) > 0 {
+			all = append(all, c)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b folderOfSQL) int { return b.score - a.score })
+	return all
+}
+
+// add takes the scripts in the dialect of k. It leaves out one without a version whose tables an earlier one makes.
+func (c *folderOfSQL) add(scripts []Script, k Kind) {
+	for _, s := range scripts {
+		var tables []string
+		for _, m := range createTable.FindAllStringSubmatch(s.SQL, -1) {
+			tables = append(tables, strings.ToLower(m[1]))
+		}
+		if otherDialect(s, k) || !numbered.MatchString(path.Base(s.Path)) && path.Dir(s.Path) == c.dir && overlap(c.tables, tables) {
+			continue
+		}
+		c.scripts, c.tables = append(c.scripts, s), append(c.tables, tables...)
+	}
+}
+
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
+}
+
+func otherDialect(s Script, k Kind) bool {
+	w := wordsOf(s.Path)
+	if w.has(k.facts().words) {
+		return false
+	}
+	if w.has("POSTGRES POSTGRESQL MYSQL MARIADB SQLITE SQLITE3 MSSQL SQLSERVER CLICKHOUSE CASSANDRA ORACLE") {
+		return true
+	}
+	for other, pattern := range dialects {
+		if other != k && pattern.MatchString(s.SQL) {
+			return !dialects[k].MatchString(s.SQL)
+		}
+	}
+	return false
+}
+
+// findSchema takes the likeliest folder, and each further one that makes other tables only.
+func (f *finder) findSchema() {
+	f.Schema = map[Kind][]Script{}
+	for _, k := range []Kind{Postgres, MySQL} {
+		if f.server(k) == nil {
+			continue
+		}
+		var tables []string
+		for _, c := range f.sqlFolders(k) {
+			if len(tables) == 0 || c.score > 0 && !overlap(tables, c.tables) {
+				f.Schema[k], tables = append(f.Schema[k], c.scripts...), append(tables, c.tables...)
+			}
+		}
+	}
+}
+
+// migrationsFolder returns the value for a setting that asks for that folder.
+func (f *finder) migrationsFolder() string {
+	for _, p := range f.tree.named(func(base string) bool { return path.Ext(base) == ".sql" && numbered.MatchString(base) }) {
+		return path.Dir(p)
+	}
+	return "migrations"
+}

@@ -1,0 +1,241 @@
+package needs
+
+import (
+	"cmp"
+	"go/ast"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A kind tells how a kind of server shows in imports, names and addresses.
+type kind struct {
+	Kind
+	port    int
+	imports []string // parts of import paths
+	words   string   // of the names of its settings
+	schemes string   // of its URLs
+	nearby  string   // a pattern of the ports that people choose when the usual one is taken
+}
+
+var kinds = []kind{
+	{Postgres, 5432, []string{
+		"jackc/pgx", "lib/pq", "driver/postgres", "dialects/postgres", "go-pg/pg", "driver/pgdriver", "database/postgres", "database/pgx", "adapter/postgresql",
+	}, "POSTGRES POSTGRESQL PG PSQL PGSQL PGHOST PGPORT PGUSER PGPASSWORD PGDATABASE", "postgres postgresql pgx pgx5", `543[3-9]|[1-5]5432|6432|5432\d`},
+	{MySQL, 3306, []string{"go-sql-driver/mysql", "driver/mysql", "dialects/mysql", "database/mysql", "adapter/mysql", "drivers/mysql"},
+		"MYSQL MARIADB", "mysql mariadb", `330[7-9]|[1-5]3306|3306\d`},
+	{Redis, 6379, []string{
+		"go-redis/", "/go-redis", "/redigo", "redis/rueidis", "valkey-io/", "hibiken/asynq", "storage/redis", "sessions/redis", "/redisstore", "/redistore", "stores/redis", "mediocregopher/radix", "gopkg.in/redis",
+	}, "REDIS VALKEY", "redis rediss valkey", `638\d|[1-5]6379|6379\d`},
+	{Kafka, 9092, []string{"segmentio/kafka-go", "/sarama", "twmb/franz-go", "confluent-kafka-go", "watermill-kafka"}, "KAFKA REDPANDA", "kafka", `909[34]|[1-3]9092`},
+	{S3, 9000, []string{"minio/minio-go", "/service/s3", "blob/s3blob"}, "S3 MINIO AWS R2", "s3", `4566`},
+	{NATS, 4222, []string{"nats-io/nats.go", "nats-io/go-nats", "watermill-nats"}, "NATS", "nats", `422[3-5]|14222`},
+	{"mongodb", 27017, []string{"mongo-driver/mongo", "mongo-driver/v2/mongo", "/mgo", "qiniu/qmgo", "kamva/mgm"}, "MONGO MONGODB", "mongodb mongodb+srv", `2701[89]`},
+	{"rabbitmq", 5672, []string{"/amqp", "go-rabbitmq", "watermill-amqp"}, "RABBITMQ RABBIT AMQP RMQ", "amqp amqps", `5673`},
+	{"elasticsearch", 9200, []string{"go-elasticsearch", "olivere/elastic", "opensearch-go"}, "ELASTICSEARCH ELASTIC OPENSEARCH ES", "", `9201`},
+	{"cassandra", 9042, []string{"/gocql", "cassandra-gocql"}, "CASSANDRA SCYLLA", "", `9043`},
+	{"clickhouse", 9000, []string{"clickhouse-go", "driver/clickhouse"}, "CLICKHOUSE", "clickhouse", `8123`},
+	{"sqlserver", 1433, []string{"go-mssqldb", "driver/sqlserver"}, "MSSQL SQLSERVER", "sqlserver", `1434`},
+	{"memcached", 11211, []string{"gomemcache"}, "MEMCACHED MEMCACHE", "", `11212`},
+	{"etcd", 2379, []string{"etcd/client"}, "ETCD", "", `[12]2379`},
+	{"neo4j", 7687, []string{"neo4j-go-driver"}, "NEO4J", "neo4j", `7688`},
+	{"dynamodb", 8000, []string{"/service/dynamodb"}, "DYNAMODB DYNAMO", "", `8001`},
+}
+
+// sqlite stands for every embedded store where a database is chosen.
+const sqlite Kind = "sqlite"
+
+var (
+	embeddedStores = []string{"sqlite", "/bbolt", "boltdb/bolt", "/badger", "cockroachdb/pebble", "goleveldb", "buntdb", "asdine/storm", "nutsdb"}
+	databases      = []Kind{Postgres, MySQL, "mongodb", "sqlserver"}
+)
+
+func (k Kind) facts() kind {
+	return kinds[slices.IndexFunc(kinds, func(known kind) bool { return known.Kind == k })]
+}
+
+func (f *finder) findServers() {
+	f.embedded = f.src.imported(embeddedStores...) != ""
+	for _, k := range kinds {
+		if path := f.src.imported(k.imports...); path != "" {
+			f.Servers = append(f.Servers, Server{Kind: k.Kind, Import: path, Ports: []int{k.port}})
+		}
+	}
+}
+
+// server returns nil if the program has no client of that kind.
+func (f *finder) server(k Kind) *Server {
+	for i := range f.Servers {
+		if f.Servers[i].Kind == k {
+			return &f.Servers[i]
+		}
+	}
+	return nil
+}
+
+// kindByName tells which server a setting is for, or "".
+func (f *finder) kindByName(name string) Kind {
+	words := wordsOf(name)
+	for _, k := range kinds {
+		if words.has(k.words) {
+			return k.Kind
+		}
+	}
+	switch {
+	case words.has("SQLITE"):
+		return sqlite
+	case words.has("SENTRY SMTP MAIL EMAIL"):
+	case words.has("DB DATABASE DSN SQL DBHOST DBPORT DBUSER DBNAME DBPASS DBURL DBSTRING DATASOURCE CONN CONNECTION"):
+		return f.database
+	case words.has("CACHE") && f.server(Redis) != nil:
+		return Redis
+	case words.has("BROKER BROKERS") && f.server(Kafka) != nil:
+		return Kafka
+	}
+	return ""
+}
+
+var (
+	postgresPairs = regexp.MustCompile(`\b(dbname|sslmode)=|\bhost=.* (port|user)=`)
+	sqliteFile    = regexp.MustCompile(`^(file|sqlite3?):|\.(db|sqlite3?)(\?|$)|:memory:`)
+)
+
+// kindByValue tells which server an address is for, or "".
+func kindByValue(value string) Kind {
+	scheme, _, isURL := strings.Cut(value, "://")
+	for _, k := range kinds {
+		if isURL && slices.Contains(strings.Fields(k.schemes), scheme) {
+			return k.Kind
+		}
+	}
+	switch {
+	case strings.Contains(value, "@tcp("):
+		return MySQL
+	case postgresPairs.MatchString(value):
+		return Postgres
+	case sqliteFile.MatchString(value):
+		return sqlite
+	}
+	return ""
+}
+
+// chosenBy tells which database a setting chooses, by the name of a driver (sure) or by an address, or "".
+func chosenBy(name, value string) (k Kind, sure bool) {
+	words := wordsOf(name)
+	if words.has("TEST") {
+		return "", false
+	}
+	if words.has("DRIVER DIALECT TYPE ENGINE BACKEND ADAPTER CONNECTION PROVIDER STORAGE STORE DB DATABASE") && !words.has("HOST USER USERNAME NAME PASSWORD PASS CACHE SESSION POSTGRES MYSQL") {
+		switch value = strings.ToLower(value); value {
+		case "postgres", "postgresql", "pgx", "pg":
+			return Postgres, true
+		case "mysql", "mariadb":
+			return MySQL, true
+		case "sqlite", "sqlite3", "bolt", "boltdb", "badger":
+			return sqlite, true
+		}
+	}
+	if k := kindByValue(value); k == sqlite || slices.Contains(databases, k) {
+		return k, false
+	}
+	return "", false
+}
+
+// chooseDatabase decides which database the program will use, and which servers are optional.
+func (f *finder) chooseDatabase(settings []Setting) {
+	settings = slices.Clone(settings)
+	for _, c := range f.configs {
+		for _, e := range c.entries {
+			settings = append(settings, Setting{Name: e.name, Value: e.value})
+		}
+	}
+	for _, v := range f.vars.all {
+		settings = append(settings, Setting{Name: v.name, Value: v.fallback})
+	}
+	var byDriver, byAddress, first Kind
+	for _, s := range settings {
+		switch k, sure := chosenBy(s.Name, s.Value); {
+		case f.server(k) == nil && (k != sqlite || !f.embedded):
+		case sure || s.From == Given:
+			byDriver = cmp.Or(byDriver, k)
+		default:
+			byAddress = cmp.Or(byAddress, k)
+		}
+	}
+	if f.embedded {
+		first = sqlite
+	}
+	for _, k := range databases {
+		if f.server(k) != nil {
+			first = cmp.Or(first, k)
+		}
+	}
+	f.database = cmp.Or(byDriver, byAddress, first)
+	for i, s := range f.Servers {
+		rival := slices.Contains(databases, s.Kind) && (byDriver != "" || byAddress != "" && s.Kind != "mongodb" && byAddress != "mongodb")
+		f.Servers[i].Optional = s.Kind != f.database && (f.embedded || rival)
+	}
+}
+
+var portInAddress = regexp.MustCompile(`(?:[\w\]]:|^:|\bport=)(\d{2,5})(?:$|[/,)?; ])`)
+
+// findPorts adds the ports of the settings, the configuration files, the arguments and the source to the servers.
+func (f *finder) findPorts() {
+	for _, s := range slices.Concat(f.Env, f.Spare) {
+		f.addPorts(s.Name, s.Value)
+	}
+	for _, c := range f.configs {
+		for _, e := range c.entries {
+			f.addPorts(e.name, e.value)
+		}
+	}
+	for _, v := range f.vars.all {
+		f.addPorts(v.name, v.fallback)
+	}
+	for _, fl := range f.flags() {
+		f.addPorts(fl.name, fl.fallback)
+	}
+	for _, text := range slices.Concat(f.src.texts, slices.Concat(f.Args...)) {
+		f.addPorts("", text)
+	}
+	nearby := map[Kind]*regexp.Regexp{}
+	for _, s := range f.Servers {
+		nearby[s.Kind] = regexp.MustCompile(`^"?(?:[\w.-]+:)?(` + s.Kind.facts().nearby + `)"?$`)
+	}
+	f.src.inspect(func(n ast.Node, _ []ast.Node) {
+		if lit, ok := n.(*ast.BasicLit); ok && len(lit.Value) < 60 {
+			for _, s := range f.Servers {
+				if m := nearby[s.Kind].FindStringSubmatch(lit.Value); m != nil {
+					f.addPort(s.Kind, m[1])
+				}
+			}
+		}
+	})
+}
+
+func (f *finder) addPorts(name, value string) {
+	k, role := kindByValue(value), roleOf(name)
+	if k == "" && (role == port || role == address || role == link || role == host) {
+		k = f.kindByName(name)
+	}
+	if role == port {
+		f.addPort(k, value)
+	}
+	if _, after, ok := strings.Cut(value, "@"); ok && !postgresPairs.MatchString(value) || strings.Contains(value, "://") && ok {
+		value = after // a password may look like a port
+	}
+	for _, m := range portInAddress.FindAllStringSubmatch(value, -1) {
+		f.addPort(k, m[1])
+	}
+}
+
+// addPort gives a port to a server, unless a server has it.
+func (f *finder) addPort(k Kind, text string) {
+	s := f.server(k)
+	n, err := strconv.Atoi(text)
+	taken := slices.ContainsFunc(f.Servers, func(s Server) bool { return slices.Contains(s.Ports, n) })
+	if s != nil && err == nil && n > 0 && n < 1<<16 && !taken {
+		s.Ports = append(s.Ports, n)
+	}
+}

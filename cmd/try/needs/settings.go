@@ -1,0 +1,222 @@
+package needs
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	dotenvPath    = regexp.MustCompile(`^[\w./-]*\.env(\.\w+)?$`)
+	dotenvExample = regexp.MustCompile(`^(\.?env|\w+\.env)([._-](local|dev|development))?[._-](example|sample|template|tmpl|dist|defaults?)$|^\.?(example|sample|template|default)[._-]env$`)
+	dotenvOther   = regexp.MustCompile(`^\.env[._-](local|dev|development|docker)$|^(app|dev|local|config)\.env$|^\.envrc$`)
+
+	// ambient matches the variables of the machine and of tools, for which no value is made up.
+	ambient = regexp.MustCompile(`(?i)^(HOME|PATH|PWD|USER|SHELL|TERM|LANG|TZ|TMPDIR|TEMP|EDITOR|CI|HOSTNAME|NO_COLOR|APPDATA|USERPROFILE|GO[A-Z]{2,8}|(XDG|LC|KUBERNETES|OTEL|LISTEN_(FD|PID))\w*|(HTTPS?|NO|ALL)_PROXY)$`)
+)
+
+// loadedDotenvs returns the paths of the .env files that the program loads.
+func (f *finder) loadedDotenvs() []string {
+	var paths []string
+	for _, text := range slices.Concat(f.src.texts, f.viperFiles()) {
+		if dotenvPath.MatchString(text) && !dotenvExample.MatchString(path.Base(text)) && !wordsOf(text).has("TEST PROD PRODUCTION STAGING") && !path.IsAbs(text) {
+			paths = append(paths, strings.TrimLeft(strings.ReplaceAll(path.Clean(text), "../", ""), "/"))
+		}
+	}
+	if f.src.imported("dotenv", "gotenv") != "" {
+		paths = append(paths, ".env")
+	}
+	slices.Sort(paths)
+	return slices.DeleteFunc(slices.Compact(paths), func(p string) bool { return exists(p) && !isFile(p) })
+}
+
+// writtenSettings returns the variables of the repository's files. The first one of a name counts.
+func (f *finder) writtenSettings() ([]Setting, error) {
+	loaded := f.loadedDotenvs()
+	paths := append(slices.Clone(loaded), ".env", path.Join(f.src.main, ".env"), path.Join(f.src.root, ".env"))
+	for _, pattern := range []*regexp.Regexp{dotenvOther, dotenvExample} {
+		for _, p := range f.tree.named(pattern.MatchString) {
+			dir := path.Dir(p)
+			if dir == "." || dir == f.src.main || strings.Trim(dir, "./") == "" || distance(p) == 1 && wordsOf(dir).has("CONFIG CONFIGS CONF ENV DEPLOY DEPLOYMENTS DOCKER") {
+				paths = append(paths, p)
+				break
+			}
+		}
+	}
+	var all []Setting
+	for i, p := range paths {
+		if !isFile(p) || slices.Contains(paths[:i], p) {
+			continue
+		}
+		text, err := readText(p)
+		if err != nil && slices.Contains(loaded, p) {
+			return nil, fmt.Errorf("needs: %w", err)
+		}
+		all = append(all, parseDotenv(text, p)...)
+	}
+	for _, s := range f.composed().env {
+		if !f.vars.get(s.Name).replaced && !path.IsAbs(s.Value) { // a default suits a run outside of the container
+			all = append(all, s)
+		}
+	}
+	return all, nil
+}
+
+// setting returns the value that Env has for a name.
+func (f *finder) setting(name string) (string, bool) {
+	i := slices.IndexFunc(f.Env, func(s Setting) bool { return s.Name == name })
+	if i < 0 {
+		return "", false
+	}
+	return f.Env[i].Value, true
+}
+
+// settle fills Env and Spare.
+func (f *finder) settle(settings []Setting) {
+	var unset []variable
+	for _, s := range settings {
+		if _, done := f.setting(s.Name); done {
+			continue
+		}
+		v := f.vars.get(s.Name)
+		if s.From == Given {
+			f.Env = append(f.Env, s)
+			continue
+		}
+		value := f.resolve(s.Value, settings, 4)
+		switch {
+		case ambient.MatchString(s.Name) && s.Name != "TZ":
+		case value != "" && f.fits(v, value):
+			f.Env = append(f.Env, Setting{s.Name, f.withoutTLS(s.Name, value), s.From})
+		case value != "" && (roleOf(s.Name) == secret || !v.replaced && !v.guarded) && !wordsOf(s.Name).has("SENTRY"):
+			f.Env = append(f.Env, Setting{s.Name, f.madeUp(v), MadeUp})
+		default:
+			unset = append(unset, v)
+		}
+	}
+	for _, v := range f.vars.all {
+		unset = append(unset, *v)
+	}
+	for i, v := range unset {
+		_, done := f.setting(v.name)
+		if !done && !ambient.MatchString(v.name) && !slices.ContainsFunc(unset[:i], func(o variable) bool { return o.name == v.name }) {
+			f.makeUp(v)
+		}
+	}
+	f.settleClients()
+}
+
+// resolve expands the references of a value. One to a variable that has no usable value gets a made-up one.
+func (f *finder) resolve(value string, settings []Setting, depth int) string {
+	return expand(value, func(name, fallback string, hasFallback bool) string {
+		v := f.vars.get(name)
+		for _, s := range settings {
+			if s.Name == name && s.From == Given {
+				return s.Value
+			}
+			if s.Name == name && depth > 0 && s.Value != value {
+				if found := f.resolve(s.Value, settings, depth-1); found != "" && f.fits(v, found) {
+					return found
+				}
+			}
+		}
+		if hasFallback {
+			return fallback
+		}
+		if reference.FindString(value) == value { // the variable is only passed on
+			return ""
+		}
+		return f.madeUp(v)
+	})
+}
+
+// makeUp adds a variable that no file sets to Env or Spare.
+func (f *finder) makeUp(v variable) {
+	r, w := roleOf(v.name), wordsOf(v.name)
+	weak := v.replaced && r == secret && (len(v.fallback) < v.length || placeholder.MatchString(v.fallback))
+	switch plain := f.withoutTLS(v.name, v.fallback); {
+	case plain != v.fallback:
+		f.Env = append(f.Env, Setting{v.name, plain, MadeUp})
+	case weak || !v.replaced && f.essential(v):
+		f.Env = append(f.Env, Setting{v.name, f.madeUp(v), MadeUp})
+	case v.replaced && r != secret:
+		if v.fallback != "" {
+			f.Spare = append(f.Spare, Setting{v.name, v.fallback, MadeUp})
+		}
+	case (r == file || r == secret) && w.has("FILE CERT TLS SSL CA") || w.has("SENTRY"): // a wrong value is worse than none
+	default:
+		f.Spare = append(f.Spare, Setting{v.name, f.madeUp(v), MadeUp})
+	}
+}
+
+// essential reports whether the program cannot serve without a value for v, which has no default.
+func (f *finder) essential(v variable) bool {
+	r, w := roleOf(v.name), wordsOf(v.name)
+	k := f.kindByName(v.name)
+	s := f.server(k)
+	switch {
+	case f.configured(v.name), w.has("TEST"), s != nil && s.Optional && slices.Contains(databases, k):
+		return false
+	case v.required:
+		return r != file || w.has("CONFIG CONF CFG DB DATABASE MIGRATION MIGRATIONS") || !w.has("FILE CERT KEY")
+	case s != nil && !s.Optional || k == sqlite && f.database == sqlite:
+		if r == link || v.shape == dsnText {
+			return !v.guarded || !f.hasAddress(k)
+		}
+		if slices.Contains([]role{port, host, address, user, dbName, sslMode, driver}, r) || r == password && k != Redis || k == S3 && r != toggle {
+			return !v.guarded
+		}
+	}
+	signs := r == secret && w.has("JWT SESSION COOKIE TOKEN SIGNING ENCRYPTION PASETO AUTH APP ACCESS REFRESH") && !w.has("API CLIENT BOT AWS") || len(w) <= 2 && w.has("SECRET")
+	parsed := v.shape == integer || v.shape == duration || v.shape == dsnText
+	return !v.guarded && (listens(v.name) || signs || parsed && !f.filledByLibrary(v))
+}
+
+// filledByLibrary reports whether v may keep the zero value of its field: no code of the program parses it.
+func (f *finder) filledByLibrary(v variable) bool {
+	return !slices.Contains(f.src.texts, v.name) && roleOf(v.name) != span
+}
+
+// hasAddress reports whether Env or a default of the source says where a server is.
+func (f *finder) hasAddress(k Kind) bool {
+	locates := func(name string) bool {
+		r := roleOf(name)
+		return f.kindByName(name) == k && (r == host || r == address || r == link)
+	}
+	return slices.ContainsFunc(f.Env, func(s Setting) bool { return locates(s.Name) }) ||
+		slices.ContainsFunc(f.vars.all, func(v *variable) bool { return v.fallback != "" && locates(v.name) })
+}
+
+// settleClients sets the variables that client libraries read.
+func (f *finder) settleClients() {
+	var pairs []string
+	if f.server(Postgres) != nil {
+		pairs = append(pairs, "PGSSLMODE=disable")
+	}
+	if s := f.server(S3); s != nil && strings.Contains(s.Import, "aws") {
+		pairs = append(pairs, "AWS_REGION=us-east-1", "AWS_ACCESS_KEY_ID=app", "AWS_SECRET_ACCESS_KEY=app",
+			"AWS_ENDPOINT_URL_S3=http://127.0.0.1:9000", "AWS_EC2_METADATA_DISABLED=true")
+	}
+	for _, pair := range pairs {
+		name, value, _ := strings.Cut(pair, "=")
+		if _, set := f.setting(name); !set {
+			f.Env = append(f.Env, Setting{name, value, MadeUp})
+			f.Spare = slices.DeleteFunc(f.Spare, func(s Setting) bool { return s.Name == name })
+		}
+	}
+}
+
+// writeDotenvs makes each .env file that the program loads say what Env says.
+func (f *finder) writeDotenvs() {
+	for _, p := range f.loadedDotenvs() {
+		raw, err := os.ReadFile(p)
+		text := formatDotenv(slices.DeleteFunc(slices.Clone(f.Env), func(s Setting) bool { return !anyName.MatchString(s.Name) }))
+		if err != nil || string(raw) != text {
+			f.Files[p] = cmp.Or(text, "\n")
+		}
+	}
+}

@@ -1,0 +1,258 @@
+package needs
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A source is the code of a program that is not a dependency's. Its paths have slashes and start at the working directory.
+type source struct {
+	root, main string // the folders of the module and of the main package
+	files      []*ast.File
+	imports    []string
+	texts      []string            // its string literals of one line, each once
+	values     map[string]ast.Expr // constants and package variables, by name
+	structs    map[string][]*ast.StructType
+}
+
+// A listed package is one of the output of go list.
+type listed struct {
+	Dir, Name         string
+	GoFiles           []string
+	Standard, DepOnly bool
+	Error             *struct{ Err string }
+	Module            *struct {
+		Main    bool
+		Dir     string
+		Replace *struct{ Version string }
+	}
+}
+
+func (p *listed) own() bool {
+	m := p.Module
+	return !p.DepOnly || m != nil && (m.Main || m.Replace != nil && m.Replace.Version == "")
+}
+
+// list runs go list. It first tries without downloads, since only the module's own packages matter.
+func list(ctx context.Context, pkg, tags string) ([]listed, error) {
+	var failure error
+	for _, try := range [][]string{{"GOPROXY=off"}, nil, {"GOFLAGS=-mod=readonly"}} {
+		cmd := exec.CommandContext(ctx, "go", "list", "-e", "-deps", "-tags", tags,
+			"-json=Dir,Name,GoFiles,Standard,DepOnly,Error,Module", "--", pkg)
+		cmd.Env = slices.Concat(os.Environ(), []string{"GOOS=linux", "CGO_ENABLED=0"}, try)
+		var said bytes.Buffer
+		cmd.Stderr = &said
+		out, err := cmd.Output()
+		if err != nil {
+			failure = fmt.Errorf("needs: go list %s: %w: %s", pkg, err, bytes.TrimSpace(said.Bytes()))
+			continue
+		}
+		var all []listed
+		for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
+			var p listed
+			if err := d.Decode(&p); err != nil {
+				return nil, fmt.Errorf("needs: go list %s: %w", pkg, err)
+			}
+			all = append(all, p)
+		}
+		if len(all) == 0 {
+			return nil, fmt.Errorf("needs: %s matches no package", pkg)
+		}
+		last := all[len(all)-1]
+		if last.Error == nil || len(last.GoFiles) > 0 {
+			return all, nil
+		}
+		failure = fmt.Errorf("needs: %s: %s", pkg, last.Error.Err)
+	}
+	return nil, failure
+}
+
+// load parses the program. A file with a syntax error counts as far as it parses: the compiler will report it.
+func load(ctx context.Context, pkg, tags string) (*source, error) {
+	all, err := list(ctx, pkg, tags)
+	if err != nil {
+		return nil, err
+	}
+	s := &source{root: ".", main: ".", values: map[string]ast.Expr{}, structs: map[string][]*ast.StructType{}}
+	set := token.NewFileSet()
+	for _, p := range slices.Backward(all) {
+		if !p.own() {
+			continue
+		}
+		if !p.DepOnly {
+			s.main = relative(p.Dir)
+			if p.Module != nil && p.Module.Main {
+				s.root = relative(p.Module.Dir)
+			}
+		}
+		for _, name := range p.GoFiles {
+			if file, _ := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution); file != nil {
+				s.files = append(s.files, file)
+			}
+		}
+	}
+	s.index()
+	return s, nil
+}
+
+// relative gives the path of a folder from the working directory, or "." if there is none.
+func relative(dir string) string {
+	here, _ := os.Getwd()
+	here, _ = filepath.EvalSymlinks(here)
+	dir, _ = filepath.EvalSymlinks(dir)
+	rel, err := filepath.Rel(here, dir)
+	if err != nil {
+		return "."
+	}
+	return filepath.ToSlash(rel)
+}
+
+func (s *source) index() {
+	seen := map[string]bool{}
+	s.inspect(func(n ast.Node, stack []ast.Node) {
+		switch n := n.(type) {
+		case *ast.BasicLit:
+			text, err := strconv.Unquote(n.Value)
+			if _, imported := stack[len(stack)-1].(*ast.ImportSpec); imported {
+				s.imports = append(s.imports, text)
+			} else if err == nil && len(text) < 400 && !strings.Contains(text, "\n") && !seen[text] {
+				seen[text], s.texts = true, append(s.texts, text)
+			}
+		case *ast.ValueSpec:
+			decl, _ := stack[len(stack)-1].(*ast.GenDecl)
+			if len(n.Names) == len(n.Values) && (len(stack) == 2 || decl != nil && decl.Tok == token.CONST) {
+				for i, name := range n.Names {
+					s.values[name.Name] = n.Values[i]
+				}
+			}
+		case *ast.TypeSpec:
+			if t, ok := n.Type.(*ast.StructType); ok {
+				s.structs[n.Name.Name] = append(s.structs[n.Name.Name], t)
+			}
+		}
+	})
+	slices.Sort(s.imports)
+	s.imports = slices.Compact(s.imports)
+}
+
+// inspect visits every node. The stack has the nodes around it, the file first.
+func (s *source) inspect(visit func(n ast.Node, stack []ast.Node)) {
+	for _, file := range s.files {
+		ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
+			visit(n, stack)
+			return true
+		})
+	}
+}
+
+// calls visits every call that has arguments.
+func (s *source) calls(visit func(call *ast.CallExpr, stack []ast.Node)) {
+	s.inspect(func(n ast.Node, stack []ast.Node) {
+		if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 0 {
+			visit(call, stack)
+		}
+	})
+}
+
+// imported returns the first import that contains one of the parts, or "".
+func (s *source) imported(parts ...string) string {
+	for _, i := range s.imports {
+		if containsAny(i, parts...) {
+			return i
+		}
+	}
+	return ""
+}
+
+// text gives the value of a constant expression as one would write it in a variable.
+func (s *source) text(e ast.Expr) (string, bool) { return s.textWithin(e, 8) }
+
+func (s *source) textWithin(e ast.Expr, depth int) (string, bool) {
+	if depth == 0 {
+		return "", false
+	}
+	switch e := e.(type) {
+	case *ast.BasicLit:
+		if text, err := strconv.Unquote(e.Value); err == nil {
+			return text, true
+		}
+		return strings.ReplaceAll(e.Value, "_", ""), true
+	case *ast.Ident, *ast.SelectorExpr:
+		name := lastName(e)
+		if name == "true" || name == "false" {
+			return name, true
+		}
+		return s.textWithin(s.values[name], depth-1)
+	case *ast.BinaryExpr:
+		x, okX := s.textWithin(e.X, depth-1)
+		y, okY := s.textWithin(e.Y, depth-1)
+		return x + y, okX && okY && e.Op == token.ADD
+	case *ast.CallExpr:
+		if name := callee(e); name != "filepath.Join" && name != "path.Join" && name != "string" {
+			return "", false
+		}
+		var parts []string
+		for _, arg := range e.Args {
+			part, ok := s.textWithin(arg, depth-1)
+			if !ok {
+				return "", false
+			}
+			parts = append(parts, part)
+		}
+		return path.Join(parts...), true
+	}
+	return "", false
+}
+
+// lastName gives c for c, a.b.c, *c, &c and c[T].
+func lastName(e ast.Expr) string {
+	switch e := e.(type) {
+	case *ast.Ident:
+		return e.Name
+	case *ast.SelectorExpr:
+		return e.Sel.Name
+	case *ast.StarExpr:
+		return lastName(e.X)
+	case *ast.UnaryExpr:
+		return lastName(e.X)
+	case *ast.IndexExpr:
+		return lastName(e.X)
+	}
+	return ""
+}
+
+// callee gives the last two names of what is called, such as "os.Getenv", or the only one.
+func callee(call *ast.CallExpr) string {
+	if sel, ok := call.Fun.(*ast.SelectorExpr); ok {
+		return lastName(sel.X) + "." + sel.Sel.Name
+	}
+	return lastName(call.Fun)
+}
+
+// field returns the value that a composite literal gives to the first of the names that it has, or nil.
+func field(lit *ast.CompositeLit, names ...string) ast.Expr {
+	for _, name := range names {
+		for _, e := range lit.Elts {
+			if kv, ok := e.(*ast.KeyValueExpr); ok && lastName(kv.Key) == name {
+				return kv.Value
+			}
+		}
+	}
+	return nil
+}
+
+func containsAny(s string, parts ...string) bool {
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(s, part) })
+}

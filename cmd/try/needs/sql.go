@@ -1,0 +1,147 @@
+package needs
+
+import (
+	"regexp"
+	"strings"
+)
+
+var (
+	// direction matches the lines of goose, sql-migrate, dbmate and tern that start a part of a migration.
+	direction = regexp.MustCompile(`(?i)^\s*--\s*(?:\+goose\s+|\+migrate\s+|migrate:)(up|down)\b|^---- create above / drop below ----`)
+	sqlcQuery = regexp.MustCompile(`(?m)^--\s*name:\s*\w+\s+:`)
+
+	delimiterLine = regexp.MustCompile(`(?i)^delimiter[ \t]+(\S+).*`)
+	dollarQuote   = regexp.MustCompile(`^\$([A-Za-z_]\w*)?\$`)
+	copyStatement = regexp.MustCompile(`(?is)^copy\s+(.*?)\s+from\s+stdin$`)
+	newDatabase   = regexp.MustCompile("(?i)^(?:create\\s+database\\s+(?:if\\s+not\\s+exists\\s+)?|use\\s+)`?(\\w+)")
+	mysqlMarks    = regexp.MustCompile("(?im)^delimiter |\\bauto_increment\\b|\\bengine\\s*=|table (if not exists )?`")
+
+	// administrative matches the statements about databases, users and rights, and those that change the session for good.
+	administrative = regexp.MustCompile(`(?is)^(?:(?:create|drop|alter)\s+(?:database|user|role)\b|use\s|grant\s|revoke\s|flush\s|` +
+		`alter\s+default\s+privileges|alter\s+system\b|comment\s+on\s+(?:database|extension)\b|alter\s[^;]*\sowner\s+to\s+\S+$|set\s+(?:role|session\s+authorization)\b|` +
+		`set\s+transaction_timeout\b|select\s+pg_catalog\.set_config\('search_path'|select\s+'create\s+database)`)
+)
+
+// upPart drops the parts of a migration that migrate down.
+func upPart(text string) string {
+	var b strings.Builder
+	up := true
+	for line := range strings.Lines(text) {
+		if m := direction.FindStringSubmatch(line); m != nil {
+			up = strings.EqualFold(m[1], "up")
+		} else if up {
+			b.WriteString(line)
+		}
+	}
+	return b.String()
+}
+
+// runnable returns the statements of a script without comments, commands of psql and mysql, and administrative statements.
+func runnable(text string) string {
+	var b strings.Builder
+	s := &splitter{rest: text, delimiter: ";", mysql: mysqlMarks.MatchString(text)}
+	var qualifier *regexp.Regexp
+	for s.rest != "" {
+		statement := s.next()
+		if m := newDatabase.FindStringSubmatch(statement); m != nil && s.mysql {
+			qualifier = regexp.MustCompile("(?i)(\\b(?:table|exists|into|references|on|from|update|view)\\s+)`?" + m[1] + "`?\\.")
+		}
+		if qualifier != nil {
+			statement = qualifier.ReplaceAllString(statement, "$1")
+		}
+		if m := copyStatement.FindStringSubmatch(statement); m != nil {
+			statement = s.copied(m[1])
+		}
+		if statement != "" && !administrative.MatchString(statement) {
+			b.WriteString(strings.TrimSuffix(statement, ";") + ";\n")
+		}
+	}
+	return b.String()
+}
+
+// A splitter cuts a script into statements.
+type splitter struct {
+	rest, delimiter string
+	mysql           bool // # starts a comment, and a backslash escapes in a string
+}
+
+// next returns the next statement, which may be empty.
+func (s *splitter) next() string {
+	var b strings.Builder
+	for started := false; s.rest != ""; {
+		n, keep := 1, true
+		switch c := s.rest[0]; {
+		case strings.HasPrefix(s.rest, s.delimiter):
+			s.rest = s.rest[len(s.delimiter):]
+			return strings.TrimSpace(b.String())
+		case !started && (c == 'd' || c == 'D') && delimiterLine.MatchString(s.rest):
+			m := delimiterLine.FindStringSubmatch(s.rest)
+			s.delimiter, n, keep = m[1], len(m[0]), false
+		case c == '\\': // a command of psql, which drops what came before it, as \gexec does
+			s.rest = s.rest[s.through(1, "\n"):]
+			return ""
+		case strings.HasPrefix(s.rest, "--") || c == '#' && (s.mysql || !started):
+			n, keep = s.through(1, "\n"), false
+		case strings.HasPrefix(s.rest, "/*"):
+			n, keep = s.through(2, "*/"), false
+		case c == '\'' || c == '"' || c == '`':
+			n = s.quote(s.mysql || strings.HasSuffix(b.String(), " E") || strings.HasSuffix(b.String(), "(E"))
+		case c == '$' && !s.mysql:
+			if tag := dollarQuote.FindString(s.rest); tag != "" {
+				n = s.through(len(tag), tag)
+			}
+		}
+		if keep {
+			b.WriteString(s.rest[:n])
+			started = started || s.rest[0] > ' '
+		} else {
+			b.WriteByte('\n')
+		}
+		s.rest = s.rest[n:]
+	}
+	return strings.TrimSpace(b.String())
+}
+
+// through returns the length up to and with the first end after start, or of all the rest.
+func (s *splitter) through(start int, end string) int {
+	if i := strings.Index(s.rest[start:], end); i >= 0 {
+		return start + i + len(end)
+	}
+	return len(s.rest)
+}
+
+// quote returns the length of the quoted text with which the rest starts.
+func (s *splitter) quote(escapes bool) int {
+	for i := 1; i < len(s.rest); i++ {
+		if s.rest[i] == s.rest[0] {
+			return i + 1
+		}
+		if escapes && s.rest[i] == '\\' {
+			i++
+		}
+	}
+	return len(s.rest)
+}
+
+// copied turns the rows that follow COPY ... FROM stdin into an INSERT, or into "" if there are none.
+func (s *splitter) copied(table string) string {
+	n := s.through(0, "\n\\.")
+	_, data, _ := strings.Cut(strings.TrimSuffix(s.rest[:n], "\\."), "\n")
+	s.rest = s.rest[n:]
+	unescape := strings.NewReplacer(`\\`, `\`, `\n`, "\n", `\r`, "\r", `\t`, "\t", "'", "''")
+	var rows []string
+	for line := range strings.Lines(data) {
+		values := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
+		for i, v := range values {
+			values[i] = "'" + unescape.Replace(v) + "'"
+			if v == `\N` {
+				values[i] = "NULL"
+			}
+		}
+		rows = append(rows, "("+strings.Join(values, ", ")+")")
+	}
+	if rows == nil {
+		return ""
+	}
+	return "INSERT INTO " + table + " VALUES\n" + strings.Join(rows, ",\n")
+}

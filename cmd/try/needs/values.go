@@ -1,0 +1,305 @@
+package needs
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/hex"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// words are those of a name, in upper case.
+type words []string
+
+var (
+	wordStart = regexp.MustCompile(`([a-z0-9])([A-Z])|([A-Z])([A-Z][a-z])`)
+	wordText  = regexp.MustCompile(`[A-Z0-9]+`)
+)
+
+// wordsOf splits DB_URL, db.url and dbURL alike.
+func wordsOf(name string) words {
+	return wordText.FindAllString(strings.ToUpper(wordStart.ReplaceAllString(name, "$1$3 $2$4")), -1)
+}
+
+// has reports whether one of the words is in a list that is separated by spaces.
+func (w words) has(list string) bool {
+	return slices.ContainsFunc(w, func(word string) bool { return strings.Contains(" "+list+" ", " "+word+" ") })
+}
+
+// A role is what the name of a setting says that its value is.
+type role int
+
+const (
+	other role = iota
+	port
+	host
+	address // host:port
+	link    // a URL or a DSN
+	user
+	password
+	secret
+	dbName
+	sslMode
+	toggle
+	span // of time
+	count
+	file
+	folder
+	driver
+	mode
+)
+
+// roles are by the last word of a name that has one.
+var roles = map[role]string{
+	port:     "PORT PGPORT DBPORT",
+	host:     "HOST HOSTNAME PGHOST DBHOST DOMAIN IP",
+	address:  "ADDR ADDRESS ADDRS ADDRESSES BROKER BROKERS SERVERS LISTEN BIND HOSTS",
+	link:     "URL URI DSN DBURL DBSTRING SOURCE DATASOURCE ENDPOINT CONN CONNECTION CONNSTR ORIGIN ORIGINS URLS",
+	user:     "USER USERNAME PGUSER DBUSER",
+	password: "PASSWORD PASS PASSWD PWD PGPASSWORD DBPASS",
+	secret:   "SECRET KEY TOKEN SALT PEPPER APIKEY SECRETKEY SIGNATURE",
+	dbName:   "NAME DB DATABASE DBNAME PGDATABASE",
+	sslMode:  "SSLMODE PGSSLMODE",
+	toggle:   "ENABLED ENABLE DISABLED DISABLE DEBUG SSL TLS SECURE",
+	span:     "TIMEOUT TTL DURATION INTERVAL EXPIRY EXPIRES EXPIRE EXPIRATION LIFETIME TIME WINDOW DELAY AGE PERIOD",
+	count:    "SECONDS SECS SEC MS MINUTES MINS HOURS HOUR DAYS CONNS CONNECTIONS SIZE LIMIT COUNT RETRIES ATTEMPTS BURST RPS COST WORKERS BYTES MB MAX MIN LENGTH",
+	file:     "FILE PATH CONFIG CERT",
+	folder:   "DIR FOLDER DIRECTORY",
+	driver:   "DRIVER DIALECT",
+	mode:     "ENV ENVIRONMENT MODE STAGE",
+}
+
+func roleOf(name string) role {
+	w := wordsOf(name)
+	switch {
+	case w.has("SSL") && w.has("MODE"):
+		return sslMode
+	case w.has("MAX MIN") && w.has("CONN CONNECTION"):
+		if !w.has(roles[span]) {
+			return count
+		}
+	case w.has("USE ENABLE DISABLE SKIP AUTO IS"):
+		return toggle
+	}
+	for i := range slices.Backward(w) {
+		for r := port; r <= mode; r++ {
+			if w[i:i+1].has(roles[r]) && (r != dbName || i == len(w)-1) {
+				return r
+			}
+		}
+	}
+	return other
+}
+
+// listens reports whether a setting is the program's own port or address.
+func listens(name string) bool {
+	w, r := wordsOf(name), roleOf(name)
+	return (r == port || r == address) && (len(w) == 1 || w[len(w)-2:].has("HTTP SERVER APP API LISTEN BIND WEB SERVICE REST RUN BACKEND SRV") && !w.has("SMTP MAIL EMAIL GRPC METRICS"))
+}
+
+// madeUp gives a value that the program is likely to accept.
+func (f *finder) madeUp(v variable) string {
+	w, r, k := wordsOf(v.name), roleOf(v.name), f.kindByName(v.name)
+	if v.shape == dsnText && (k == "" || k == f.database) {
+		k, r = f.database, link
+	}
+	if value, ok := serverValue(v, r, k); ok {
+		return value
+	}
+	switch {
+	case v.shape == boolean || r == toggle && v.shape == anyText:
+		return strconv.FormatBool(w.has("MIGRATE MIGRATION MIGRATIONS"))
+	case v.shape == duration || r == span && v.shape == anyText && !w.has("ZONE"):
+		return map[bool]string{false: "1h", true: "30s"}[w.has("TIMEOUT INTERVAL DELAY")]
+	case r == port || v.shape == barePort && r != password:
+		return portValue(v)
+	case v.shape == integer || r == count:
+		return numberValue(w, r)
+	case r == secret || r == password || v.length > 0:
+		return secretValue(v)
+	case len(v.choices) > 0:
+		i := slices.IndexFunc(v.choices, func(c string) bool { return strings.HasPrefix(c, "dev") || c == "local" })
+		return v.choices[max(i, 0)]
+	case r == address && listens(v.name):
+		return ":8080"
+	case r == address || v.shape == hostPort:
+		return "localhost:" + portValue(variable{name: v.name})
+	case r == link || v.shape == urlText:
+		return "http://localhost:3000"
+	case r == file && w.has("CONFIG CONF CFG") && len(f.configs) > 0:
+		return f.configs[0].path
+	case (r == file || r == folder) && w.has("MIGRATION MIGRATIONS"):
+		return f.migrationsFolder()
+	}
+	return plainValue(w, r)
+}
+
+// serverValue gives the part of a server's address that a setting is for.
+func serverValue(v variable, r role, k Kind) (string, bool) {
+	if k == "" || v.shape == boolean || v.shape == duration {
+		return "", false
+	}
+	if k == sqlite {
+		return map[bool]string{false: "app.db", true: "sqlite3"}[r == driver], r == link || r == file || r == dbName || r == driver
+	}
+	number := strconv.Itoa(k.facts().port)
+	at := "localhost:" + number
+	sql := k == Postgres || k == MySQL
+	switch {
+	case r == port:
+		return number, true
+	case r == dbName && (k == Redis || v.shape == integer):
+		return "0", true
+	case v.shape == integer:
+	case v.shape == hostPort && !sql, r == address && v.shape != urlText && k != "rabbitmq" && k != NATS, k == Kafka && r == link:
+		return at, true
+	case r == link || r == address:
+		return cmp.Or(map[Kind]string{
+			Postgres: "postgres://app:app@" + at + "/app?sslmode=disable", MySQL: "app:app@tcp(" + at + ")/app?parseTime=true",
+			Redis: "redis://" + at + "/0", NATS: "nats://" + at, "mongodb": "mongodb://" + at, "rabbitmq": "amqp://app:app@" + at + "/",
+		}[k], "http://"+at), true
+	case r == user || r == password || r == dbName:
+		return "app", true
+	case r == driver || wordsOf(v.name).has("TYPE") && sql:
+		return string(k), true
+	}
+	return "", false
+}
+
+// portValue gives different names different ports, since the program may listen on them all.
+func portValue(v variable) string {
+	w, number := wordsOf(v.name), 0
+	for _, c := range v.name {
+		number = (number*31 + int(c)) % 1000
+	}
+	number += 7000
+	switch {
+	case w.has("SMTP MAIL EMAIL"):
+		number = 587
+	case listens(v.name):
+		number = 8080
+	}
+	if v.shape == hostPort {
+		return ":" + strconv.Itoa(number)
+	}
+	return strconv.Itoa(number)
+}
+
+func numberValue(w words, r role) string {
+	switch {
+	case w.has("MIN") && r == count:
+		return "1"
+	case w.has("SECONDS SECS SEC MS"):
+		return "3600"
+	case r == span || w.has("MINUTES MINS HOURS HOUR DAYS"):
+		return "60"
+	case w.has("CONN CONNS CONNECTIONS POOL COST WORKERS RETRIES ATTEMPTS"):
+		return "10"
+	case w.has("BYTES SIZE") && !w.has("MB BATCH PAGE"):
+		return "1048576"
+	case w.has("LIMIT RATE RPS BURST MAX"):
+		return "1000"
+	}
+	return "10"
+}
+
+// secretValue has 32 characters, or as many as the source asks for. Different names get different secrets.
+func secretValue(v variable) string {
+	text := "Aa1" + strings.ToLower(strings.Join(wordsOf(v.name), ""))
+	length := 32
+	if v.length > 32 || v.length > 0 && wordsOf(v.name).has("AES IV") {
+		length = v.length
+	}
+	text = (text + strings.Repeat("Zq7Xw4Vk9Jm2Rt5Ny8Hb3", length/20+1))[:length]
+	switch v.shape {
+	case base64Text:
+		return base64.StdEncoding.EncodeToString([]byte(text))
+	case hexText:
+		return hex.EncodeToString([]byte(text))
+	default:
+		return text
+	}
+}
+
+func plainValue(w words, r role) string {
+	switch {
+	case w.has("GIN") && r == mode:
+		return "release"
+	case w.has("TZ TIMEZONE ZONE"):
+		return "UTC"
+	case w.has("LEVEL"):
+		return "info"
+	case w.has("REGION"):
+		return "us-east-1"
+	case w.has("SCHEMA"):
+		return "public"
+	case w.has("CHARSET"):
+		return "utf8mb4"
+	case r == other && w.has("EMAIL SENDER FROM MAIL"):
+		return "app@example.com"
+	}
+	return cmp.Or(map[role]string{host: "localhost", sslMode: "disable", mode: "development", folder: ".", file: "data"}[r], "app")
+}
+
+var (
+	placeholder = regexp.MustCompile(`(?i)<[\w -]+>|^\[[a-z][\w -]*\]$|\[your|\{\{.*\}\}|^\{\w+\}$|(^|[^a-z])your[-_ ]|^your[a-z]|change[-_ ]?(me|this|it)|replace[-_ ]?(me|this|with)|[-_]here$|^(x{3,}|\*{3,}|\.{3}|\?+|todo|tbd|placeholder)$`)
+	wordForPort = regexp.MustCompile(`(@|@tcp\(|://)[\w.-]+:[A-Za-z_]+([/)]|$)|\bport=([A-Za-z_]|\s|$)|@:|://:?/|@tcp\(:?\)`)
+)
+
+// fits reports whether a value that a file has for v is more than a placeholder, and has the syntax that v needs.
+func (f *finder) fits(v variable, value string) bool {
+	r := roleOf(v.name)
+	if placeholder.MatchString(value) && (r != other || !strings.Contains(value, "@")) || len(value) < v.length && v.shape != base64Text {
+		return false
+	}
+	var err error
+	switch k := f.kindByName(v.name); {
+	case v.shape == integer && !strings.ContainsAny(value, "0123456789"):
+		return false
+	case v.shape == duration && !strings.ContainsAny(value, "0123456789"):
+		_, err = time.ParseDuration(value)
+	case v.shape == hexText && r == secret:
+		_, err = hex.DecodeString(value)
+	case v.shape == base64Text && r == secret:
+		_, err = base64.StdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/").Replace(value))
+	case r == port && v.shape != boolean:
+		return strings.ContainsAny(value, "123456789") || value == "0" && !listens(v.name)
+	case r == link && (k == Postgres || k == MySQL):
+		return !wordForPort.MatchString(value) && (strings.ContainsAny(value, ":=/") || !wordsOf(v.name).has("URL URI DSN"))
+	}
+	return err == nil
+}
+
+var tlsOptions = []struct {
+	on  *regexp.Regexp
+	off string
+}{
+	{regexp.MustCompile(`\bsslmode=(require|verify-ca|verify-full)`), "sslmode=disable"},
+	{regexp.MustCompile(`\bchannel_binding=require`), "channel_binding=disable"},
+	{regexp.MustCompile(`([?&])(tls|ssl)=[\w-]+`), "$1$2=false"},
+	{regexp.MustCompile(`&ssl(rootcert|cert|key)=[^&]*| ssl(rootcert|cert|key)=\S*`), ""},
+	{regexp.MustCompile(`^(redis|amqp)s://`), "$1://"},
+}
+
+// withoutTLS turns TLS off in a setting of a server.
+func (f *finder) withoutTLS(name, value string) string {
+	w, r, k, lower := wordsOf(name), roleOf(name), f.kindByName(name), strings.ToLower(value)
+	switch {
+	case (r == sslMode || w.has("SSL")) && slices.Contains([]string{"require", "verify-ca", "verify-full"}, lower):
+		return "disable"
+	case k != "" && r == toggle && w.has("SSL TLS SECURE") && !w.has("DISABLE DISABLED SKIP NO") && (lower == "true" || lower == "1"):
+		return map[string]string{"true": "false", "1": "0"}[lower]
+	case k == S3 && r == link && strings.HasPrefix(value, "https://") && w.has("ENDPOINT"):
+		return "http://localhost:9000"
+	case k == NATS && strings.HasPrefix(value, "tls://"):
+		return "nats" + value[len("tls"):]
+	case kindByValue(value) != "":
+		for _, o := range tlsOptions {
+			value = o.on.ReplaceAllString(value, o.off)
+		}
+	}
+	return value
+}
