@@ -6,11 +6,11 @@ import (
 	"context"
 	"crypto/sha256"
 	"embed"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -54,42 +54,43 @@ func Named(name string) (Server, bool) {
 
 // Build compiles the server. The first build downloads its libraries, and can take minutes.
 func (s Server) Build(ctx context.Context) (*program.Program, error) {
-	files, err := module(s.Name)
-	if err != nil {
+	known, ok := Named(s.Name)
+	if !ok {
 		return nil, fmt.Errorf("servers: there is no server %q", s.Name)
 	}
-	p, err := build(ctx, s.Name, files)
+	p, err := build(ctx, known.Name)
 	if err != nil {
 		return nil, fmt.Errorf("servers: %s: %w", s.Name, err)
 	}
-	p.Port = s.Port
+	p.Port = known.Port
 	return p, nil
 }
 
-//go:embed source
+//go:embed all:source
 var source embed.FS
 
-// module returns the files of a server's module, by their names there.
+// module returns the files of a server's module by their paths there: those that all servers share, and its own.
 func module(name string) (map[string][]byte, error) {
-	return read(source, path.Join("source", name))
-}
-
-// read returns the files of a folder, by their names without .txt.
-func read(from fs.FS, folder string) (map[string][]byte, error) {
-	entries, err := fs.ReadDir(from, folder)
-	if err != nil {
-		return nil, err
-	}
 	files := map[string][]byte{}
-	for _, e := range entries {
-		if files[strings.TrimSuffix(e.Name(), ".txt")], err = fs.ReadFile(from, path.Join(folder, e.Name())); err != nil {
+	for _, folder := range []string{"source/shared", "source/" + name} {
+		err := fs.WalkDir(source, folder, func(file string, entry fs.DirEntry, err error) error {
+			if err == nil && !entry.IsDir() {
+				files[strings.TrimSuffix(strings.TrimPrefix(file, folder+"/"), ".txt")], err = source.ReadFile(file)
+			}
+			return err
+		})
+		if err != nil {
 			return nil, err
 		}
 	}
 	return files, nil
 }
 
-func build(ctx context.Context, name string, files map[string][]byte) (*program.Program, error) {
+func build(ctx context.Context, name string) (*program.Program, error) {
+	files, err := module(name)
+	if err != nil {
+		return nil, err
+	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = os.TempDir()
@@ -98,7 +99,7 @@ func build(ctx context.Context, name string, files map[string][]byte) (*program.
 	if err != nil {
 		return nil, err
 	}
-	wasm, err := compile.Program(ctx, ".", "-C", dir, "-tags", "gms_pure_go")
+	wasm, err := compile.Program(ctx, ".", "-C", dir)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +125,8 @@ func unpack(cache, name string, files map[string][]byte) (string, error) {
 	}
 	defer func() { _ = os.RemoveAll(made) }()
 	for file, text := range files {
-		if err := os.WriteFile(filepath.Join(made, file), text, 0o644); err != nil {
+		file = filepath.Join(made, filepath.FromSlash(file))
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, text, 0o644)); err != nil {
 			return "", err
 		}
 	}

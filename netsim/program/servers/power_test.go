@@ -1,0 +1,100 @@
+//go:build !js && !wasip1
+
+package servers
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/compile"
+)
+
+var seeds = flag.Uint64("servers", 0, "build the servers, and cut their power in so many seeds")
+
+// schema is a migration as a Windows editor saves it.
+const schema = "\ufeff-- +goose Up\r\nCREATE DATABASE shop;\r\nCREATE USER app IDENTIFIED BY 'secret';\r\n" +
+	"CREATE TABLE numbers (id INT PRIMARY KEY, n INT);\r\nALTER TABLE numbers ADD UNIQUE INDEX (n);\r\n" +
+	"CREATE TABLE audit (id INT AUTO_INCREMENT PRIMARY KEY, n INT);\r\nINSERT INTO audit (n) VALUES (0); -- once\r\n" +
+	"-- +goose Down\r\nDROP TABLE numbers;\r\n"
+
+// TestPowerLoss has a client library write to each server, which loses power five times and is killed once.
+// The clients in testdata/clients say what has to be there afterwards.
+func TestPowerLoss(t *testing.T) {
+	if *seeds == 0 {
+		t.Skip("it downloads and compiles five servers, which takes minutes: make test-programs WHAT=servers")
+	}
+	for _, s := range All() {
+		t.Run(s.Name, func(t *testing.T) {
+			server, client := programs(t, s)
+			for seed := uint64(1); seed <= *seeds; seed++ {
+				if said := cut(t, s.Name, server, client, seed); !strings.HasPrefix(said, "kept ") {
+					t.Fatalf("seed %d: %s", seed, said)
+				} else if seed == 1 {
+					t.Log(said)
+				}
+			}
+			server.Env = []string{"NO_SYNC=1"}
+			for seed := uint64(1); seed <= 10; seed++ {
+				if said := cut(t, s.Name, server, client, seed); strings.HasPrefix(said, "wrong: ") && strings.Contains(said, "is lost") {
+					t.Logf("without syncs, seed %d: %.100s", seed, said)
+					return
+				}
+			}
+			t.Fatal("the client misses nothing of a server that never syncs")
+		})
+	}
+}
+
+func programs(t *testing.T, s Server) (server, client *program.Program) {
+	t.Helper()
+	server, err := s.Build(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s.Name == "mysql" {
+		server.Args, server.Files = []string{"schema.sql"}, map[string]string{"schema.sql": schema}
+	}
+	wasm, err := compile.Program(t.Context(), "./"+s.Name, "-C", "testdata/clients")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if client, err = program.New(wasm); err != nil {
+		t.Fatal(err)
+	}
+	return server, client
+}
+
+// cut runs a seed, and returns the verdict of the client, or else what went wrong.
+func cut(t *testing.T, name string, server, client *program.Program, seed uint64) string {
+	t.Helper()
+	var lines []string
+	client.Prints = func(_ netsim.Time, line string) { lines = append(lines, line) }
+	script := fmt.Sprintf("at %dms for 50ms crash %s1\n", 7*seed%80+1, name) // while the server creates its files
+	for i, fault := range []string{"crash", "crash", "stop", "crash", "crash"} {
+		script += fmt.Sprintf("at %dms for 50ms %s %s1\n", 1000*(i+1)+int(13*seed%100), fault, name)
+	}
+	system, err := lab.New(lab.Plan[program.Message]{
+		Nodes:  slices.Concat(lab.Nodes(name, 1, server.Boot), lab.Nodes("client", 1, client.Boot)),
+		Script: script,
+		Heals:  6 * netsim.Second,
+		Ends:   40 * netsim.Second,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	swept := lab.Sweep(t.Context(), system, lab.SweepOptions{First: seed, Last: seed})
+	verdict := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, "wrong: ") || strings.HasPrefix(l, "kept ") })
+	switch {
+	case len(swept.Failures) > 0 && (verdict < 0 || strings.HasPrefix(lines[verdict], "kept ")):
+		return swept.Failures[0].Failure.Error()
+	case verdict < 0:
+		return "the client does not finish:\n" + strings.Join(lines[max(0, len(lines)-5):], "\n")
+	}
+	return lines[verdict]
+}
