@@ -104,7 +104,7 @@ var table = []row{
 		allow:    []string{"./netsim/program/sim"},
 		never:    portable,
 	},
-	{packages: "./netsim/program/compile"},
+	{packages: "./netsim/program/compile", testAllow: []string{"./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program"}},
 	{packages: "./netsim/program/races"},
 	{packages: "./netsim/program/build", allow: []string{"./netsim/program/compile"}},
 	{packages: "./netsim/program/gotest", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile"}},

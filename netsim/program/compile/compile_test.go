@@ -120,3 +120,28 @@ func TestCommand(t *testing.T) {
 		t.Errorf("Command makes another program than Program does: %v", err)
 	}
 }
+
+// TestSecondBuild: a program is linked again only if it has changed.
+func TestSecondBuild(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles programs")
+	}
+	const source = "package main\n\nimport _ \"embed\"\n\n//go:embed text\nvar text string\n\nfunc main() { println(text) }\n"
+	dir := writeFiles(t, map[string]string{"go.mod": "module a\n\ngo 1.26\n", "main.go": source})
+	actions := filepath.Join(t.TempDir(), "actions.json")
+	for i, step := range []struct {
+		text  string
+		links bool
+	}{{"the first text", true}, {"the first text", false}, {"the second text", true}} {
+		if err := os.WriteFile(filepath.Join(dir, "text"), []byte(step.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		wasm, err := Program(t.Context(), ".", "-C", dir, "-debug-actiongraph="+actions)
+		if err != nil || !bytes.Contains(wasm, []byte(step.text)) {
+			t.Fatalf("build %d lacks %q: %v", i, step.text, err)
+		}
+		if ran, err := os.ReadFile(actions); err != nil || bytes.Contains(ran, []byte("importcfg.link")) != step.links {
+			t.Errorf("build %d: want a link: %t; %v", i, step.links, err)
+		}
+	}
+}

@@ -3,6 +3,9 @@
 package compile
 
 import (
+	"bytes"
+	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,17 +28,7 @@ func TestForks(t *testing.T) {
 		"own/main.go":                      "package main\n\nimport \"example.com/lib/sub\"\n\nfunc main() { sub.Own() }\n",
 		"_netsim/example.com/lib/sub/o.go": "package sub\n\nfunc Own() {}\n",
 	}
-	dir := t.TempDir()
-	for name, text := range files {
-		name = filepath.Join(dir, filepath.FromSlash(name))
-		if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Chdir(dir)
+	t.Chdir(writeFiles(t, files))
 	build := func(what, pkg string) {
 		t.Helper()
 		if _, err := Program(t.Context(), pkg); err != nil {
@@ -55,6 +48,9 @@ func TestForks(t *testing.T) {
 	}
 	if out, err := exec.Command("go", "mod", "vendor").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
+	}
+	if err := os.RemoveAll("lib"); err != nil {
+		t.Fatal(err)
 	}
 	build("vendored", ".")
 	if err := os.WriteFile("_netsim/example.com/x.go", nil, 0o600); err != nil {
@@ -98,5 +94,75 @@ func TestOverlayOfModule(t *testing.T) {
 	}
 	if _, err := Program(t.Context(), "."); err == nil || !strings.Contains(err.Error(), "undefined: xxhash.Changed") {
 		t.Errorf("without the overlay: %v", err)
+	}
+}
+
+// linuxOnly is a package that has to be ported.
+var linuxOnly = map[string]string{
+	"lib/go.mod":       "module example.com/lib\n\ngo 1.22\n",
+	"lib/lib.go":       "package lib\n\nfunc Do() { do() }\n",
+	"lib/lib_linux.go": "package lib\n\nfunc do() {}\n",
+}
+
+// TestVendor: the vendored files are compiled, each module in its language, though one module needs a copy and has another in its folder.
+func TestVendor(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles a program")
+	}
+	t.Setenv("GOPROXY", "off")
+	dir := writeFiles(t, map[string]string{
+		"go.mod":  "module a\n\ngo 1.22\n\nrequire (\n\texample.com/lib v1.0.0\n\texample.com/lib/inner v1.0.0\n\texample.com/unused v1.0.0\n)\n",
+		"main.go": "package main\n\nimport (\n\t\"example.com/lib\"\n\t\"example.com/lib/inner\"\n)\n\nfunc main() { lib.Do(); inner.Do() }\n",
+		"vendor/modules.txt": "# example.com/lib v1.0.0\n## explicit; go 1.12\nexample.com/lib\n" +
+			"# example.com/lib/inner v1.0.0\n## explicit; go 1.22\nexample.com/lib/inner\n# example.com/unused v1.0.0\n## explicit\n",
+		"vendor/example.com/lib/lib.go":         linuxOnly["lib/lib.go"],
+		"vendor/example.com/lib/lib_linux.go":   linuxOnly["lib/lib_linux.go"],
+		"vendor/example.com/lib/inner/inner.go": "package inner\n\nfunc Do() {\n\tfor range 2 {\n\t\tprintln(\"only in vendor\")\n\t}\n}\n",
+	})
+	if wasm, err := Program(t.Context(), ".", "-C", dir); err != nil || !bytes.Contains(wasm, []byte("only in vendor")) {
+		t.Errorf("the program lacks the vendored code: %v", err)
+	}
+}
+
+// TestWorkspace: the modules of a go.work are found and ported, also when another module needs a copy.
+func TestWorkspace(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles a program")
+	}
+	t.Setenv("GOPROXY", "off")
+	t.Setenv("GOWORK", "")
+	files := map[string]string{
+		"go.work":       "go 1.22\n\nuse (\n\t./a\n\t./b\n)\n\nreplace example.com/lib v1.0.0 => ./lib\n",
+		"a/go.mod":      "module a\n\ngo 1.22\n\nrequire example.com/lib v1.0.0\n",
+		"a/main.go":     "package main\n\nimport (\n\t\"example.com/b\"\n\t\"example.com/lib\"\n)\n\nfunc main() { lib.Do(); b.Do() }\n",
+		"b/go.mod":      "module example.com/b\n\ngo 1.22\n",
+		"b/do_linux.go": "package b\n\nfunc Do() {}\n",
+	}
+	maps.Copy(files, linuxOnly)
+	dir := writeFiles(t, files)
+	for in, pkg := range map[string]string{".": "./a", "a": "."} {
+		if _, err := Program(t.Context(), pkg, "-C", filepath.Join(dir, in)); err != nil {
+			t.Errorf("in %s: %v", in, err)
+		}
+	}
+	wantUnchanged(t, dir, files)
+}
+
+// wantUnchanged checks that a folder has these files, and no others.
+func wantUnchanged(t *testing.T, dir string, files map[string]string) {
+	t.Helper()
+	found := 0
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if found++; string(text) != files[name] {
+			t.Errorf("the build has written %s:\n%s", name, text)
+		}
+		return err
+	})
+	if err != nil || found != len(files) {
+		t.Errorf("%d files of %d are left: %v", found, len(files), err)
 	}
 }

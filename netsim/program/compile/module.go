@@ -151,7 +151,8 @@ func (h *helped) copy(dir string, g *goroot, m *origin) (string, error) {
 		fmt.Fprint(hash, g.library)
 	}
 	fmt.Fprint(hash, m.Dir, string(mod), h.ported, h.plain, portVersion)
-	return makeOnce(filepath.Join(dir, fmt.Sprintf("%s@%s-%x", flat(h.path), m.Version, hash.Sum64())), func(to string) error {
+	name := fmt.Sprintf("%s-%s-%x", flat(h.path), m.Version, hash.Sum64()) // go work edit takes no folder with an @
+	return makeOnce(filepath.Join(dir, name), func(to string) error {
 		if err := h.write(to, g, m.Dir, added); err != nil {
 			return err
 		}
