@@ -50,7 +50,7 @@ func (b *borrower) declaration(d ast.Decl) {
 
 // shared tells whether package syscall has the same type.
 func (b *borrower) shared(name string) bool {
-	if b.syscalls == nil || !ast.IsExported(name) {
+	if b.syscalls == nil || !ast.IsExported(name) || b.here.names[name] != nil {
 		return false
 	}
 	known, found := b.syscalls.names[name].(*ast.TypeSpec)

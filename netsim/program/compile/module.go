@@ -153,7 +153,11 @@ func (h *helped) copy(dir string, g *goroot, m *origin) (string, error) {
 	fmt.Fprint(hash, m.Dir, string(mod), h.ported, h.plain, portVersion)
 	name := fmt.Sprintf("%s-%s-%x", flat(h.path), m.Version, hash.Sum64()) // go work edit takes no folder with an @
 	return makeOnce(filepath.Join(dir, name), func(to string) error {
-		if err := h.write(to, g, m.Dir, added); err != nil {
+		others, err := g.nested(m.module)
+		if err != nil {
+			return err
+		}
+		if err := h.write(to, g, m.Dir, added, others...); err != nil {
 			return err
 		}
 		if m.mod != nil {
@@ -176,15 +180,9 @@ func (g *goroot) modOf(m *module) []byte {
 	return moduleLine.ReplaceAllLiteral(text, []byte("module "+m.Path))
 }
 
-// write writes the files of a module, with the help, into a new folder.
-func (h *helped) write(to string, g *goroot, from string, added map[string][]byte) (err error) {
-	var others []string
-	if _, vendored := within(g.vendor, from); vendored {
-		if others, err = g.nested(h.path); err != nil {
-			return err
-		}
-	}
-	if err := copyFolder(to, from, others); err != nil {
+// write writes the files of a module, with the help, into a new folder. It leaves out the folders that are named.
+func (h *helped) write(to string, g *goroot, from string, added map[string][]byte, without ...string) error {
+	if err := copyFolder(to, from, without); err != nil {
 		return err
 	}
 	if h.plain {

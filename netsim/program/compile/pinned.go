@@ -145,7 +145,7 @@ func (g *goroot) writeBundled(to string, m *module) error {
 			break
 		}
 	}
-	if err := errors.Join(h.write(to, g, m.Dir, added), os.RemoveAll(filepath.Join(to, "go.mod"))); err != nil {
+	if err := errors.Join(h.write(to, g, m.Dir, added, "testdata", "include"), os.RemoveAll(filepath.Join(to, "go.mod"))); err != nil {
 		return err
 	}
 	return rewrite(to, func(text []byte) []byte {

@@ -66,6 +66,7 @@ import (
 
 func main() {
 	f, _ := os.Create("lock")
+	new(unix.FdSet).Set(unix.Stdout)
 	var last *int
 	for i := 0; i < 2; i++ {
 		last = &i
@@ -79,7 +80,7 @@ func main() {
 	println(unix.Flock(int(f.Fd()), unix.LOCK_EX) == nil, *last, cost, tooHigh != nil, bcrypt.CompareHashAndPassword(stored, []byte("a")) == nil,
 		!bytes.Equal(key("a"), key("b")), key("a")[0])
 }
-`, "golang.org/x/crypto v0.0.0-20190308221718-c2843e01d9a2", "golang.org/x/sys v0.0.0-20190215142949-d0b11bdaac8a")
+`, "golang.org/x/crypto v0.0.0-20190308221718-c2843e01d9a2", "golang.org/x/sys v0.0.0-20191120155948-bd437916bb0e")
 	wasm, err := Program(t.Context(), ".", "-C", dir)
 	if err != nil {
 		t.Fatal(err)

@@ -65,10 +65,13 @@ func (g *goroot) unvendor(cache string, folders, files, required map[string]stri
 }
 
 // nested are the folders of other modules below that of a vendored one.
-func (g *goroot) nested(path string) (folders []string, err error) {
+func (g *goroot) nested(m *module) (folders []string, err error) {
+	if _, vendored := within(g.vendor, m.Dir); !vendored {
+		return nil, nil
+	}
 	all, err := g.readVendor()
 	for i := range all {
-		if below, found := strings.CutPrefix(all[i].Path, path+"/"); found && all[i].packages {
+		if below, found := strings.CutPrefix(all[i].Path, m.Path+"/"); found && all[i].packages {
 			folders = append(folders, below)
 		}
 	}
