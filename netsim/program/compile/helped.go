@@ -2,6 +2,8 @@
 
 package compile
 
+import "path"
+
 // A helped module does not compile for WebAssembly as it is, or does something else there. Go
 // refuses to replace files in its module cache, so a copy with some more files, or with other
 // lines, takes its place in the build.
@@ -95,6 +97,19 @@ var helpedModules = []helped{
 			why:  "it does without routes, as on other systems that have none",
 		}},
 	},
+	// They compile, and use connections of their pools that the server has closed.
+	checksPool("github.com/go-sql-driver/mysql", "conncheck.go"),
+	{
+		path:   "github.com/go-sql-driver/mysql",
+		ported: []string{"."},
+		changes: []change{{
+			file: "conncheck.go",
+			old:  "n, _, err := syscall.Recvfrom(int(fd), buf[:], syscall.MSG_PEEK)\n\t\tif err == syscall.ENOTSOCK {\n",
+			new:  "n, err := 0, error(syscall.ENOTSOCK)\n\t\tif err == syscall.ENOTSOCK {\n",
+			why:  "the check reads, as it does where it cannot peek",
+		}},
+	},
+	checksPool("github.com/redis/go-redis/v9", "internal/pool/conn_check.go"),
 	// It compiles. Its password hashes take most of the time of a run.
 	{
 		path: "golang.org/x/crypto",
@@ -197,4 +212,11 @@ var helpedModules = []helped{
 // ownMemory has SQLite share the index of its write-ahead log within the process, as where it cannot map files.
 func ownMemory(file, old, replaced string) change {
 	return change{file: file, old: old, new: replaced, why: "a machine has one process, and the memory of WebAssembly cannot be another one's"}
+}
+
+// checksPool has a client check an idle connection before it uses it, as on Linux. It fits the versions that read for that: a
+// simulated socket has no MSG_PEEK.
+func checksPool(module, file string) helped {
+	const read = "n, err := syscall.Read(int(fd), buf[:])\n"
+	return helped{path: module, ported: []string{path.Dir(file)}, changes: []change{{file: file, old: read, new: read, why: "the check can work"}}}
 }

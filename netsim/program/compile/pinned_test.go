@@ -125,3 +125,26 @@ func TestNewer(t *testing.T) {
 		}
 	}
 }
+
+// TestPoolCheck: the MySQL driver has its check of idle connections.
+func TestPoolCheck(t *testing.T) {
+	const source = `package main
+
+import (
+	"database/sql"
+
+	_ "github.com/go-sql-driver/mysql"
+)
+
+func main() {
+	db, _ := sql.Open("mysql", "")
+	db.Ping()
+}
+`
+	for _, version := range []string{"v1.5.0", "v1.11.0"} {
+		dir, _ := oldModule(t, source, "github.com/go-sql-driver/mysql "+version)
+		if wasm, err := Program(t.Context(), ".", "-C", dir); err != nil || !bytes.Contains(wasm, []byte("unexpected read from socket")) {
+			t.Errorf("%s lacks the check: %v", version, err)
+		}
+	}
+}
