@@ -34,11 +34,11 @@ type Server struct {
 // All returns the servers, sorted by name.
 func All() []Server {
 	return []Server{
-		{Name: "kafka", Port: 9092, Is: "kfake of franz-go", Keeps: "topics, acknowledged records, committed offsets and transactions"},
-		{Name: "mysql", Port: 3306, Is: "go-mysql-server", Keeps: "tables and committed transactions"},
-		{Name: "nats", Port: 4222, Is: "nats-server with JetStream", Keeps: "streams in files, their consumers and acknowledged messages"},
+		{Name: "kafka", Port: 9092, Is: "kfake of franz-go", Keeps: "records, offsets and transactions, but not the members of groups"},
+		{Name: "mysql", Port: 3306, Is: "go-mysql-server", Keeps: "committed transactions, which run one at a time and have no savepoints"},
+		{Name: "nats", Port: 4222, Is: "nats-server with JetStream", Keeps: "streams in files and consumers, but not a consumer's acks of the last 0.1 s"},
 		{Name: "redis", Port: 6379, Is: "miniredis", Keeps: "every answered write, as with appendfsync always"},
-		{Name: "s3", Port: 9000, Is: "gofakes3", Keeps: "buckets and objects"},
+		{Name: "s3", Port: 9000, Is: "gofakes3", Keeps: "buckets, objects and multipart uploads"},
 	}
 }
 
