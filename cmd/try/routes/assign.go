@@ -101,6 +101,7 @@ func (w *walker) variable(o types.Object) *cell {
 	w.packages.cells[o] = c
 	outer, visit := w.scope, w.visit
 	w.scope, w.visit = w.packages.child(), &visitation{}
+	w.frame = &frame{name: o.Name(), caller: w.frame, depth: w.frame.depth}
 	if e := w.globals[o]; e != nil {
 		c.value = first(w.eval(e))
 	} else if _, pointer := o.Type().(*types.Pointer); !pointer {
@@ -111,7 +112,7 @@ func (w *walker) variable(o types.Object) *cell {
 			c.value = soften(c.value)
 		}
 	}
-	w.scope, w.visit = outer, visit
+	w.scope, w.visit, w.frame = outer, visit, w.frame.caller
 	return c
 }
 
@@ -123,7 +124,7 @@ func (w *walker) assign(target ast.Expr, v value) {
 			return
 		}
 		c := w.variable(w.info.Uses[e])
-		if _, isScalar := c.value.(scalar); w.doubt > c.doubt || v == nil && !isScalar {
+		if w.doubt > c.doubt || v == nil && !isScalar(c.value) {
 			v = either(c.value, v)
 		}
 		c.value = v
@@ -136,7 +137,12 @@ func (w *walker) assign(target ast.Expr, v value) {
 			w.assign(e.Sel, v)
 			return
 		}
-		w.setField(w.eval(e.X), e.Sel, v)
+		owner := w.eval(e.X)
+		if _, isInput := v.(*input); isInput && owner == nil && isStruct(w.info.TypeOf(e.X)) { // a record that is being changed
+			owner = &object{typ: w.info.TypeOf(e.X), vague: true}
+			w.assign(e.X, owner)
+		}
+		w.setField(owner, e.Sel, v)
 	case *ast.IndexExpr:
 		key := w.eval(e.Index)
 		if l, ok := w.eval(e.X).(*list); ok && !w.serving() && v != nil && len(l.keys) == len(l.items) {
@@ -164,7 +170,7 @@ func (w *walker) setField(owner value, name *ast.Ident, v value) {
 		}
 		return
 	case *foreign:
-		w.configure(o, name.Name, v)
+		w.configure(name.Name, v)
 		return
 	case *object:
 		if _, isInput := v.(*input); !w.serving() || isInput || o.fields[name.Name] == nil {

@@ -43,7 +43,11 @@ func (w *walker) call(e *ast.CallExpr) value {
 	switch f := callee.(type) {
 	case *closure:
 		if w.serving() {
-			w.enter(f, args, w.indirect(e.Fun))
+			indirect := w.indirect(e.Fun)
+			if indirect && len(args) <= 2 && w.isHandler(f) && !slices.ContainsFunc(args, isScalar) && w.visit.again(f) {
+				return nil
+			}
+			w.enter(f, args, indirect)
 			return w.invoke(f, args)
 		}
 		return w.invokeInSetup(f, args, e)
@@ -72,8 +76,13 @@ func (w *walker) conversion(e *ast.CallExpr) types.Type {
 // indirect reports whether a function is called through a variable, as the next handler is.
 func (w *walker) indirect(fun ast.Expr) bool {
 	name, _ := fun.(*ast.Ident)
-	if s, ok := fun.(*ast.SelectorExpr); ok {
-		name = s.Sel
+	switch e := fun.(type) {
+	case *ast.SelectorExpr:
+		name = e.Sel
+	case *ast.IndexExpr:
+		return w.indirect(e.X)
+	case *ast.IndexListExpr:
+		return w.indirect(e.X)
 	}
 	_, declared := w.info.Uses[name].(*types.Func)
 	return !declared || name.Name == "ServeHTTP"
@@ -238,6 +247,11 @@ func (w *walker) worthwhile(c *closure, args []value) bool {
 		return carries || c.scope.parent != nil && c.recvName == nil || len(c.body.List) <= 3 && w.frame.depth < 8
 	}
 	return e == nil || e.registers || e.calls < 3 || e.steps/e.calls < 150
+}
+
+func isScalar(v value) bool {
+	_, ok := v.(scalar)
+	return ok
 }
 
 func isFunction(v value) bool {

@@ -71,7 +71,17 @@ func combine(op token.Token, x, y value) value {
 // demand notes what a field must be like, if the statements under a condition reject the request.
 func (w *walker) demand(condition value, statements []ast.Stmt) {
 	t, ok := condition.(test)
-	if !ok || t.all || !rejects(statements) {
+	if !ok || !rejects(statements) {
+		return
+	}
+	for _, c := range t.comparisons {
+		if s, _ := textOf(c.with); s != "" && c.op == token.NEQ && len(c.in.OneOf) == 1 && c.in.OneOf[0] == s && !t.all {
+			c.in.insisted, c.in.Required = true, !c.in.pointer
+		} else if s != "" && c.op == token.EQL && !t.all { // a reserved word
+			c.in.OneOf = slices.DeleteFunc(c.in.OneOf, func(o string) bool { return o == s })
+		}
+	}
+	if t.all {
 		return
 	}
 	for _, c := range t.comparisons {
@@ -81,9 +91,9 @@ func (w *walker) demand(condition value, statements []ast.Stmt) {
 		other, isInput := c.with.(*input)
 		switch {
 		case c.op == token.EQL && (isText && s == "" || isNumber && n == 0):
-			in.Required = true
+			in.Required = in.Required || !in.pointer
 		case c.op == token.NEQ && isInput && other != in:
-			if containsAny(strings.ToLower(other.Name), "confirm", "repeat", "again") {
+			if containsAny(strings.ToLower(other.Name), "confirm", "repeat", "again", "retype", "verif", "2") {
 				in, other = other, in
 			}
 			in.Same = other.Name
@@ -91,9 +101,9 @@ func (w *walker) demand(condition value, statements []ast.Stmt) {
 		case c.op == token.NEQ && c.length:
 			in.Min, in.Max = n, n
 		case c.op == token.LSS && n > 0:
-			in.Min, in.Required = n, true
+			in.Min, in.Required = n, in.Required || !in.pointer
 		case c.op == token.LEQ && n >= 0:
-			in.Min, in.Required = n+1, true
+			in.Min, in.Required = n+1, in.Required || !in.pointer
 		case c.op == token.GTR:
 			in.Max = n
 		case c.op == token.GEQ:
@@ -111,7 +121,9 @@ func rejects(statements []ast.Stmt) (found bool) {
 			case *ast.IfStmt:
 				return false
 			case *ast.Ident:
-				word = n.Name
+				if n.Name != "err" { // that is the error of something else
+					word = n.Name
+				}
 			case *ast.BasicLit:
 				word = n.Value
 			}
@@ -126,7 +138,7 @@ func rejects(statements []ast.Stmt) (found bool) {
 func (in *input) oneOf(literals ...value) {
 	for _, v := range literals {
 		if s, _ := v.(scalar); !in.closed && !s.soft && s.from == 0 {
-			if text, _ := s.is.(string); text != "" {
+			if text, _ := s.is.(string); strings.Trim(text, "./-*") != "" {
 				in.OneOf = with(in.OneOf, text)
 			}
 		}
@@ -151,7 +163,7 @@ func (in *input) convert(function string) {
 // inspect notes what a call into another package says about a field. It reports whether the call got one.
 func inspect(f *foreign, recv value, args []value) (value, bool) {
 	in := firstOf[*input](args)
-	if f.name == "Check" && len(args) > 0 || in == nil {
+	if in == nil {
 		in, _ = recv.(*input)
 		return nil, in != nil
 	}
@@ -159,6 +171,10 @@ func inspect(f *foreign, recv value, args []value) (value, bool) {
 	switch name := f.pkg + "." + f.name; {
 	case among(name, "strings.TrimSpace", "strings.ToLower", "strings.ToUpper", "strings.Trim", "html.EscapeString"):
 		return in, true
+	case name == "validation.Field", name == "validation.Validate":
+		for _, rule := range args[1:] {
+			in.ozzo(rule)
+		}
 	case name == "utf8.RuneCountInString":
 		return length{in}, true
 	case f.pkg == "strconv" && !strings.HasPrefix(f.name, "Format") && f.name != "Itoa":
@@ -175,4 +191,28 @@ func inspect(f *foreign, recv value, args []value) (value, bool) {
 		in.Format = "uuid"
 	}
 	return nil, true
+}
+
+// ozzo applies a rule of ozzo-validation.
+func (in *input) ozzo(v value) {
+	rule, ok := v.(*foreign)
+	if !ok {
+		return
+	}
+	switch n, _ := scalarOf[int](at(rule.args, 0)); rule.name {
+	case "Length", "RuneLength":
+		in.Min = n
+		in.Max, _ = scalarOf[int](at(rule.args, 1))
+	case "Min":
+		in.Min = n
+	case "Max":
+		in.Max = n
+	case "In":
+		in.oneOf(rule.args...)
+		in.closed = true
+	case "Alphanumeric":
+		in.Format = "alphanum"
+	default:
+		in.rule(strings.TrimSuffix(strings.ToLower(rule.name), "format"), "")
+	}
 }

@@ -3,6 +3,7 @@ package routes
 import (
 	"cmp"
 	"go/ast"
+	"go/token"
 	"slices"
 	"strings"
 )
@@ -22,12 +23,11 @@ type finding struct {
 // collect walks the handlers of all registrations, and returns their routes.
 func (w *walker) collect() (routes []Route) {
 	var found []finding
-	tables := false
+	rows := map[token.Pos]bool{} // the handlers in tables
 	for _, r := range w.counted() {
 		if w.ctx.Err() != nil {
 			return nil
 		}
-		tables = tables || r.tabled
 		base := join(r.router.whole(), r.pattern)
 		if r.pattern == "/" && r.router.whole() != "" && among(r.router.root().pkg, "chi", "fiber") {
 			base = r.router.whole() // these take it with and without the slash
@@ -37,12 +37,16 @@ func (w *walker) collect() (routes []Route) {
 				v.delegate.mountAt(r, v, base)
 			} else if !v.static && (v.handler != "" || !r.listens && !r.mount) {
 				found = append(found, finding{r, v})
+				if r.tabled {
+					rows[v.where] = true
+				}
 			}
 		}
 	}
 	seen := map[string]bool{}
 	for _, f := range found {
-		if f.listens && (tables || f.trace == "" && len(found) > 1) {
+		searchesTable := f.indirect && rows[f.visitation.where] || len(rows) > 0 && strings.HasSuffix(f.handler, "ServeHTTP")
+		if f.listens && (searchesTable || f.trace == "" && len(found) > 1) {
 			continue
 		}
 		for _, m := range f.router.root().places(0) {

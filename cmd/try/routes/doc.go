@@ -18,6 +18,7 @@
 //	pattern.go                the spellings of paths
 //	serve.go, probe.go        the walk through a handler; the methods and paths that it tells apart
 //	collect.go                from registrations to routes, through mounts
-//	request.go                what a handler reads from its request
-//	fields.go, checks.go      the fields of a type, with their tags; what the code demands of them
+//	request.go, bind.go       what a handler reads from its request; the variables that it decodes into
+//	fields.go, tags.go        the fields of a type; the rules in their tags
+//	custom.go, checks.go      types that decode themselves; what the code demands of a field
 package routes

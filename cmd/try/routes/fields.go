@@ -5,7 +5,6 @@ import (
 	"go/types"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -16,12 +15,17 @@ type input struct {
 	members  []*input
 	tagged   bool // its name is from a tag
 	optional bool // its tag says omitempty
-	closed   bool // OneOf is from its tag or its type
+	pointer  bool // it may be absent whatever the code demands of its value
+	insisted bool // the code rejects what is not in OneOf
+	closed   bool // OneOf has all that it may be
 }
 
 func fieldsOf(inputs []*input) (fields []Field) {
 	for _, in := range inputs {
 		f := in.Field
+		if !in.closed && !in.insisted && len(f.OneOf) < 2 && !among(strings.Join(f.OneOf, ""), "true", "1", "on") {
+			f.OneOf = nil // one special value says nothing about the usual ones
+		}
 		f.Fields = fieldsOf(in.members)
 		fields = append(fields, f)
 	}
@@ -79,12 +83,15 @@ func (w *walker) inputOf(t types.Type, tag string, outer []types.Type) *input {
 	if name == "pq.StringArray" {
 		t = types.NewSlice(types.Typ[types.String])
 	}
+	if w.custom(in, t) {
+		return in
+	}
 	switch u := under(t).(type) {
 	case *types.Basic:
 		in.Kind = kindOfBasic(u)
 		w.enumerate(in, t)
 	case *types.Struct:
-		if in.Kind = Object; !slices.Contains(outer, t) && len(outer) < 5 {
+		if in.Kind = Object; !slices.Contains(outer, t) && (len(outer) < 2 || len(outer) < 5 && !w.spent()) {
 			in.members = w.inputsOf(t, tag, outer)
 		}
 		if u.NumFields() == 1 && nameOfType(u.Field(0).Type()) == "time.Time" && u.Field(0).Embedded() {
@@ -162,6 +169,7 @@ func (w *walker) inputsOf(t types.Type, tag string, outer []types.Type) (all []*
 		}
 		in := w.inputOf(f.Type(), tag, outer)
 		in.Name, in.goName, in.tagged, in.optional = name, f.Name(), name != "", strings.Contains(options, "omit")
+		_, in.pointer = f.Type().(*types.Pointer)
 		if name == "" {
 			in.Name = f.Name()
 		}
@@ -192,92 +200,4 @@ func nameInTags(tags reflect.StructTag, keys []string) (name, options string) {
 		}
 	}
 	return "", ""
-}
-
-// isForm reports whether a struct is meant for a form: it has a file, or tags for a form and none for JSON.
-func isForm(t types.Type) bool {
-	s, ok := under(t).(*types.Struct)
-	forms, jsons := false, false
-	for i := 0; ok && i < s.NumFields(); i++ {
-		if strings.Contains(s.Field(i).Type().String(), "multipart.FileHeader") {
-			return true
-		}
-		tags := reflect.StructTag(s.Tag(i))
-		forms, jsons = forms || tags.Get("form") != "", jsons || tags.Get("json") != ""
-	}
-	return forms && !jsons
-}
-
-// readTags applies the rules of validators.
-func (in *input) readTags(tags reflect.StructTag) {
-	for _, key := range []string{"binding", "validate", "valid"} {
-		target := in
-		for rule := range strings.SplitSeq(tags.Get(key), ",") {
-			if rule == "dive" && target.Kind == List {
-				target = target.members[0]
-			}
-			rule, _, _ = strings.Cut(strings.TrimSpace(rule), "|")
-			name, argument, _ := strings.Cut(rule, "=")
-			target.rule(name, argument)
-		}
-	}
-	for _, pair := range [][2]string{{"minLength", "min"}, {"maxLength", "max"}, {"minimum", "min"}, {"maximum", "max"}, {"time_format", "datetime"}} {
-		if s, ok := tags.Lookup(pair[0]); ok {
-			in.rule(pair[1], s)
-		}
-	}
-	if s := tags.Get("enum"); s != "" {
-		in.rule("oneof", strings.ReplaceAll(s, ",", " "))
-	}
-	in.rule(tags.Get("format"), "")
-	in.Required = in.Required || tags.Get("required") == "true"
-	in.optional = in.optional || tags.Get("required") == "false"
-}
-
-func (in *input) rule(name, argument string) {
-	x, _ := strconv.ParseFloat(argument, 64)
-	n := int(max(-1e9, min(x, 1e9)))
-	switch name {
-	case "required", "notblank", "nonzero", "Required":
-		in.Required = true
-	case "email", "url", "uuid", "e164", "numeric", "alpha", "alphanum":
-		in.Format = name
-	case "uri", "http_url":
-		in.Format = "url"
-	case "uuid4", "uuid_rfc4122":
-		in.Format = "uuid"
-	case "number":
-		in.Format = "numeric"
-	case "datetime":
-		in.Format = argument
-	case "min", "gte":
-		in.Min = n
-	case "gt":
-		in.Min = n + 1
-	case "max", "lte":
-		in.Max = n
-	case "lt":
-		in.Max = n - 1
-	case "len":
-		in.Min, in.Max = n, n
-	case "eqfield":
-		in.Same = argument
-	case "oneof", "eq":
-		in.OneOf, in.closed = nil, true
-		for i, piece := range strings.Split(argument, "'") {
-			if i%2 == 1 {
-				in.OneOf = append(in.OneOf, piece)
-			} else {
-				in.OneOf = append(in.OneOf, strings.Fields(piece)...)
-			}
-		}
-	}
-}
-
-// requireAll follows huma, for which a field is required unless its tag says otherwise.
-func requireAll(inputs []*input) {
-	for _, in := range inputs {
-		in.Required = in.Required || !in.optional && in.goName != ""
-		requireAll(in.members)
-	}
 }

@@ -7,7 +7,8 @@ import (
 )
 
 var statuses = map[string]int{
-	"StatusOK": 200, "StatusBadRequest": 400, "StatusNotFound": 404, "StatusMethodNotAllowed": 405, "StatusNotImplemented": 501,
+	"StatusMovedPermanently": 301, "StatusBadRequest": 400, "StatusNotFound": 404, "StatusMethodNotAllowed": 405,
+	"StatusInternalServerError": 500, "StatusNotImplemented": 501,
 }
 
 var layouts = map[string]string{
@@ -60,7 +61,7 @@ func (w *walker) library(f *foreign, args []value, e *ast.CallExpr) value {
 		return v
 	}
 	if w.serving() {
-		return w.libraryInHandler(f, recv, args)
+		return w.libraryInHandler(f, recv, args, e)
 	}
 	if v, ok := w.setting(f, recv, args, e); ok {
 		return v
@@ -83,7 +84,7 @@ func (w *walker) library(f *foreign, args []value, e *ast.CallExpr) value {
 	if among(f.pkg, "os", "errors", "fmt", "time", "context", "strconv", "strings") {
 		return nil
 	}
-	made := &foreign{pkg: f.pkg, name: f.name, args: append([]value{}, args...)}
+	made := w.wrap(f.pkg, f.name, args)
 	if router != nil {
 		made.pkg, made.parent = router.pkg, router
 	} else if strings.Contains(f.pkg, "huma") {

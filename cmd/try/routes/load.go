@@ -161,12 +161,27 @@ func (l *loader) declareImported(f *ast.File) {
 		if s, ok := n.(*ast.SelectorExpr); ok {
 			if x, ok := s.X.(*ast.Ident); ok && others[x.Name] != nil && others[x.Name].Scope().Lookup(s.Sel.Name) == nil {
 				name := types.NewTypeName(token.NoPos, others[x.Name], s.Sel.Name, nil)
-				types.NewNamed(name, types.Typ[types.Invalid], nil)
+				types.NewNamed(name, underlyingOf(name), nil)
 				others[x.Name].Scope().Insert(name)
 			}
 		}
 		return true
 	})
+}
+
+// anyFunction takes any arguments, and returns something unknown.
+var anyFunction = types.NewSignatureType(nil, nil, nil,
+	types.NewTuple(types.NewParam(token.NoPos, nil, "", types.NewSlice(types.Universe.Lookup("any").Type()))),
+	types.NewTuple(types.NewParam(token.NoPos, nil, "", types.Typ[types.Invalid])), true)
+
+var functionName = regexp.MustCompile(`(Func|Middleware|Option|Constructor|\.Handle|fiber\.Handler)$`)
+
+// underlyingOf is the underlying type of a stand-in. The type checker skips the arguments of a call of anything but a function.
+func underlyingOf(name *types.TypeName) types.Type {
+	if functionName.MatchString(name.Pkg().Name() + "." + name.Name()) {
+		return anyFunction
+	}
+	return types.Typ[types.Invalid]
 }
 
 func (p *program) index(d *ast.GenDecl) {
@@ -231,4 +246,7 @@ func nameOfType(t types.Type) string {
 }
 
 // opaque reports whether a type comes from a package that was not read.
-func opaque(t types.Type) bool { return under(t) == types.Typ[types.Invalid] }
+func opaque(t types.Type) bool {
+	u := under(t)
+	return u == types.Typ[types.Invalid] || u == anyFunction
+}

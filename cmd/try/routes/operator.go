@@ -32,6 +32,11 @@ func (w *walker) binary(e *ast.BinaryExpr) value {
 		}
 		return logic(e.Op, x, w.eval(e.Y))
 	}
+	if _, isField := e.X.(*ast.SelectorExpr); isField && e.Op == token.EQL && w.info.Types[e.Y].IsNil() && !w.serving() {
+		if _, made := x.(*object); made { // what is made at its first use is made once
+			return scalar{is: false}
+		}
+	}
 	y := w.eval(e.Y)
 	switch e.Op {
 	case token.ADD:

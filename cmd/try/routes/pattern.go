@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-var pathLike = regexp.MustCompile(`^(?:[A-Z]+\s+[\w.-]*|\x00+)?/\S*$`)
+var pathLike = regexp.MustCompile(`^(?:[A-Z]+\s+[\w.\x00-]*|\x00+)?/\S*$`)
 
 func isPath(s string) bool { return pathLike.MatchString(s) }
 

@@ -40,7 +40,7 @@ func (v *visitation) propose(path string) {
 
 // turn notes a branch that the method or the path decided.
 func (v *visitation) turn(where token.Pos, truth bool, from origin) {
-	v.routed, v.dispatched = true, true
+	v.routed, v.dispatched, v.matched = true, true, truth
 	if from&fromPath != 0 {
 		v.trace += fmt.Sprint(where, truth)
 	}
@@ -103,7 +103,7 @@ func (v *visitation) searched(function, s, literal string) {
 func (v *visitation) answer(args []value) {
 	for _, a := range args {
 		status, _ := scalarOf[int](a)
-		if v.routed && slices.Contains([]int{400, 404, 405, 501}, status) {
+		if v.routed && slices.Contains([]int{301, 400, 404, 405, 500, 501}, status) {
 			v.refused = true
 		}
 	}
@@ -127,7 +127,7 @@ func (w *walker) probe(r *registration, base string) (accepted []*visitation) {
 		}
 		for _, v := range visits {
 			key := v.method + " " + v.trace
-			if v.refused || seen[key] || v.trace != "" && !v.answers && v.delegate == nil {
+			if v.refused || seen[key] || v.trace != "" && !v.answers && !v.matched && v.body == None && v.delegate == nil {
 				continue
 			}
 			seen[key] = true
@@ -138,10 +138,8 @@ func (w *walker) probe(r *registration, base string) (accepted []*visitation) {
 			}
 			accepted = append(accepted, v)
 		}
-		if i == 0 && len(visits) > 0 && visits[0].trace == "" {
-			if !visits[0].cut || len(proposals) == 0 {
-				break
-			}
+		if i == 0 && len(visits) > 0 && visits[0].trace == "" && (!visits[0].cut || len(proposals) == 0) {
+			break // the path decides nothing
 		}
 	}
 	if len(accepted) == 0 && !open {

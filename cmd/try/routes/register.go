@@ -99,7 +99,7 @@ func (w *walker) listen(handler value, where token.Pos) {
 }
 
 // configure is an assignment to a field of something foreign.
-func (w *walker) configure(_ *foreign, name string, v value) {
+func (w *walker) configure(name string, v value) {
 	if c, ok := v.(*closure); ok && !w.isHandler(c) {
 		w.later = append(w.later, c)
 	} else if name == "Handler" && !w.serving() {
@@ -115,7 +115,7 @@ func (w *walker) isHandler(v value) bool {
 	case *object:
 		return w.methodOf(v.typ, "ServeHTTP", v) != nil
 	case *foreign:
-		return slices.ContainsFunc(v.args, func(a value) bool { _, f := a.(*foreign); return !f && w.isHandler(a) })
+		return v.wraps
 	}
 	return false
 }
@@ -165,7 +165,7 @@ func (w *walker) routerCall(f, router *foreign, args []value, e *ast.CallExpr) (
 		return nil, false
 	}
 	if r.router = router; router.partial && r.pattern == "" {
-		r.subtree = router.name == "PathPrefix"
+		r.subtree = router.name == "PathPrefix" && !strings.HasSuffix(router.prefix, "}")
 	} else if !r.mount && among(router.root().pkg, "chi", "mux", "gin", "httprouter") {
 		r.subtree = false
 	}
@@ -201,7 +201,9 @@ func (w *walker) group(name string, router *foreign, args []value) *foreign {
 	case among(name, "Use", "Pre", "UseFunc", "UseMiddleware"):
 		if sub, ok := at(args, 1).(*foreign); ok && hasPrefix && sub.pkg == "fiber" && sub.name == "New" {
 			w.register(&registration{router: router, pattern: prefix, handlers: args[1:], subtree: true, mount: true})
-		} else if !hasPrefix {
+		} else if hasPrefix {
+			router.uses = slices.Concat(router.uses, []value{scoped{join(router.whole(), strings.TrimSuffix(prefix, "*")), args[1:]}})
+		} else {
 			router.uses = slices.Concat(router.uses, args)
 		}
 		return router
@@ -274,3 +276,14 @@ func (w *walker) operation(name string, args []value, e *ast.CallExpr) (value, b
 
 // typed is a handler whose second parameter is a struct that describes the request.
 type typed struct{ handler value }
+
+// scoped is middleware for the paths with a prefix.
+type scoped struct {
+	prefix string
+	uses   []value
+}
+
+// wrap is the result of a call that is not understood.
+func (w *walker) wrap(pkg, name string, args []value) *foreign {
+	return &foreign{pkg: pkg, name: name, args: append([]value{}, args...), wraps: slices.ContainsFunc(args, w.isHandler)}
+}

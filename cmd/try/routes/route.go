@@ -3,6 +3,7 @@ package routes
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 )
 
@@ -75,14 +76,19 @@ func (k Kind) String() string {
 
 // Find returns the routes of the main package pkg, which is a directory, a Go file or an import path, seen from the current
 // directory. The build tags are separated by commas or spaces. The routes are ordered by path, then by method.
-func Find(ctx context.Context, pkg, tags string) ([]Route, error) {
+func Find(ctx context.Context, pkg, tags string) (found []Route, err error) {
+	defer func() { // neither go/types nor the walker is safe from all programs whose imports are missing
+		if p := recover(); p != nil {
+			found, err = nil, fmt.Errorf("the routes of %s cannot be read: %v", pkg, p)
+		}
+	}()
 	p, err := load(ctx, pkg, tags)
 	if err != nil {
 		return nil, err
 	}
 	w := newWalker(ctx, p)
 	w.setUp()
-	found := w.collect()
+	found = w.collect()
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"go/ast"
 	"go/token"
 	"go/types"
 	"slices"
@@ -21,6 +22,7 @@ type visitation struct {
 	routed     bool     // the method or the path decided the last branch
 	dispatched bool     // the next function that gets the request is its handler
 	refused    bool
+	matched    bool     // the last such branch was taken
 	answers    bool     // it wrote an answer
 	delegate   *foreign // the router that it passed the request to
 	static     bool     // it is a file server or the like
@@ -32,9 +34,11 @@ type visitation struct {
 	query   []*input
 	headers []string
 
-	handler string
-	where   token.Pos
-	escaped bool // the request went to code that is not known
+	entered  map[entry]bool
+	handler  string
+	where    token.Pos
+	indirect bool // the handler was called through a variable
+	escaped  bool // the request went to code that is not known
 }
 
 func (w *walker) serving() bool { return w.visit.method != "" }
@@ -43,6 +47,11 @@ func (w *walker) serve(r *registration, method, path string) *visitation {
 	v := &visitation{method: method, asked: path, path: path}
 	w.visit, w.doubt = v, 0
 	all := slices.Concat(r.uses, r.handlers)
+	for f := r.router; f != nil; f = f.parent {
+		if f.pkg == "mux" || f.pkg == "echo" && f.parent == nil { // their middleware also covers earlier routes
+			all = slices.Concat(f.uses, all)
+		}
+	}
 	for _, middleware := range all[:len(all)-1] {
 		w.limit = w.steps + handlerSteps
 		w.handle(middleware, 0)
@@ -61,7 +70,7 @@ func (w *walker) serve(r *registration, method, path string) *visitation {
 
 // handle gives the request to a handler or to middleware.
 func (w *walker) handle(h value, depth int) {
-	if depth > 12 {
+	if depth > 12 || w.spent() {
 		return
 	}
 	switch h := h.(type) {
@@ -71,7 +80,14 @@ func (w *walker) handle(h value, depth int) {
 			w.visit.handler, w.visit.where, w.visit.answers = c.name, c.syntax.Pos(), true
 			w.invoke(c, args)
 		}
+	case scoped:
+		if strings.HasPrefix(w.visit.asked, h.prefix) {
+			w.handle(&list{items: h.uses}, depth+1)
+		}
 	case *closure:
+		if w.visit.again(h) {
+			return
+		}
 		var args []value
 		for _, t := range h.parameters() {
 			args = append(args, w.argumentFor(t))
@@ -91,9 +107,34 @@ func (w *walker) handle(h value, depth int) {
 	}
 }
 
+// entry is a handler with the path that it sees.
+type entry struct {
+	body  *ast.BlockStmt
+	scope *scope
+	recv  *object
+	path  string
+}
+
+// again reports whether a handler has had this request. Middleware may call the next handler in several branches.
+func (v *visitation) again(c *closure) bool {
+	recv, _ := c.recv.(*object)
+	e := entry{c.body, c.scope, recv, v.path}
+	if _, isFunc := c.recv.(*closure); isFunc || v.entered[e] {
+		return !isFunc
+	}
+	if v.entered == nil {
+		v.entered = map[entry]bool{}
+	}
+	v.entered[e] = true
+	return false
+}
+
 func (w *walker) argumentFor(t types.Type) value {
 	if p := partOfType(t); p != nil {
 		return p
+	}
+	if _, name, _ := strings.Cut(nameOfType(t), "."); opaque(t) && among(name, "Context", "Ctx", "Request") && nameOfType(t) != "context.Context" {
+		return request // of a framework that is not known
 	}
 	if takesRequest(t) {
 		return &object{typ: t, vague: true}
@@ -138,19 +179,21 @@ func containsAny(s string, words ...string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(s, word) })
 }
 
-// enter notes a call that passes the request on to the next handler.
+// enter notes a call that passes the request on to the next handler: a call through a variable, one that the method or the path
+// chose, or that of a method of the same name, as in generated wrappers.
 func (w *walker) enter(c *closure, args []value, indirect bool) {
 	v := w.visit
-	if !slices.ContainsFunc(args, carriesRequest) {
+	if v.routed && containsAny(strings.ToLower(c.name), "notfound", "notallowed", "404", "405") {
+		v.refused = true
+	}
+	if !w.isHandler(c) && v.handler != "" || !slices.ContainsFunc(args, carriesRequest) {
 		return
 	}
 	last := func(name string) string { return name[strings.LastIndex(name, ".")+1:] }
-	chosen := v.dispatched && v.routed && c.syntax.Results.NumFields() == 0 && w.isHandler(c)
-	if !chosen && (!indirect || !w.isHandler(c) && v.handler != "") && last(c.name) != last(v.handler) {
+	chosen := v.dispatched && v.routed && c.syntax.Results.NumFields() == 0 && len(args) <= 4 &&
+		!containsAny(strings.ToLower(c.name), "write", "respond", "render", "error", "json")
+	if !chosen && !indirect && last(c.name) != last(v.handler) {
 		return
-	}
-	if indirect && !chosen && v.handler != "" && c.scope.parent != nil && c.name == v.handler {
-		return // a function literal of the handler itself
 	}
 	if indirect && v.trace == "" && !v.routed { // what came before was middleware
 		v.mentioned = nil
@@ -158,7 +201,13 @@ func (w *walker) enter(c *closure, args []value, indirect bool) {
 	if v.body == Raw {
 		v.body = None
 	}
-	v.handler, v.where, v.dispatched, v.escaped, v.static = c.name, c.syntax.Pos(), false, false, false
+	if len(v.headers) > 0 { // middleware takes a token from the query only if the header lacks it
+		for _, in := range v.query {
+			in.Required = false
+		}
+	}
+	v.handler, v.where, v.indirect = c.name, c.syntax.Pos(), indirect
+	v.dispatched, v.escaped, v.static = false, false, false
 }
 
 // carriesRequest reports whether a value has something of the request in it.

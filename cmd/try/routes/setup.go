@@ -99,7 +99,7 @@ func (w *walker) callBack(c *closure) {
 }
 
 // unreached returns the functions that lead to a registration that was not walked, callers first. It leaves out those that
-// nothing mentions, unless no route is known at all.
+// nothing mentions, unless no route is known at all or they are methods that call others, as a library may call these.
 func (w *walker) unreached() (order []*ast.FuncDecl) {
 	users := map[string][]*ast.FuncDecl{}
 	mentioned := map[string]bool{}
@@ -137,7 +137,7 @@ func (w *walker) unreached() (order []*ast.FuncDecl) {
 		for _, user := range users[d.Name.Name] {
 			climb(user, depth+1)
 		}
-		if mentioned[d.Name.Name] || len(w.registrations) == 0 {
+		if mentioned[d.Name.Name] || d.Recv != nil && len(users[d.Name.Name]) == 0 && depth > 0 || len(w.registrations) == 0 {
 			order = append(order, d)
 		}
 	}
@@ -165,7 +165,7 @@ func (w *walker) invokeInSetup(c *closure, args []value, e *ast.CallExpr) value 
 	v := w.invoke(c, args)
 	name := c.name[strings.LastIndex(c.name, ".")+1:]
 	if v == nil && slices.ContainsFunc(args, w.isHandler) { // a wrapper that was not understood
-		v = &foreign{name: name, args: args}
+		v = w.wrap("", name, args)
 	}
 	if len(w.registrations) > before || !registers(name) && !strings.Contains(strings.ToLower(name), "route") {
 		return v

@@ -228,7 +228,7 @@ func (l *list) steers() bool {
 	case *closure, *foreign, *input:
 		return true
 	case *list:
-		return item.steers()
+		return len(item.items) > 0 && !isScalar(item.items[0])
 	case scalar:
 		key, _ := textOf(at(l.keys, 0))
 		return l.keys == nil && len(l.items) < 20 || isMethod(key)

@@ -66,6 +66,8 @@ type foreign struct {
 	recv      value   // of a method that is not called yet
 	args      []value // that it was made from; a wrapper has its handler here
 
+	wraps bool // one of args is a handler
+
 	parent  *foreign // the router of a group
 	prefix  string
 	partial bool // it is a route that still lacks its handler

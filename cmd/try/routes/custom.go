@@ -1,0 +1,95 @@
+package routes
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// spelling is what the methods that decode and encode a type say about its text.
+type spelling struct {
+	layout   string   // of time.Parse
+	literals []string // that the text, or a piece of it, is compared with
+	format   string   // of Sprintf
+	quoted   bool     // the text is a JSON string
+	split    bool
+}
+
+// custom describes a type with an UnmarshalJSON or UnmarshalText of its own. It reports whether it understood the method.
+func (w *walker) custom(in *input, t types.Type) bool {
+	var s spelling
+	decode := w.methodOf(t, "UnmarshalJSON", nil)
+	if decode == nil {
+		decode, s.quoted = w.methodOf(t, "UnmarshalText", nil), true
+	}
+	if decode == nil {
+		return false
+	}
+	ast.Inspect(decode.body, func(n ast.Node) bool { w.spelled(&s, n); return true })
+	basic, _ := under(t).(*types.Basic)
+	if fields, ok := under(t).(*types.Struct); ok && fields.NumFields() > 2 {
+		return false
+	}
+	switch {
+	case s.layout == layouts["RFC3339"]:
+		in.Kind = Time
+	case s.layout != "":
+		in.Kind, in.Format = Text, s.layout
+	case basic == nil || !s.quoted || basic.Info()&types.IsInteger == 0 && !opaque(t):
+		return false
+	case s.split && len(s.literals) > 0: // a number with a unit
+		in.Kind, in.OneOf, in.closed = Text, []string{"100 " + s.literals[0]}, true
+	case len(s.literals) > 0:
+		in.Kind, in.OneOf, in.closed = Text, s.literals, true
+	default:
+		in.Kind = Text
+		if encode := w.methodOf(t, "MarshalJSON", nil); encode != nil {
+			ast.Inspect(encode.body, func(n ast.Node) bool { w.spelled(&s, n); return true })
+		}
+		if strings.Count(s.format, "%") == 1 && strings.Contains(s.format, "%d") {
+			in.OneOf, in.closed = []string{strings.Trim(strings.Replace(s.format, "%d", "100", 1), `"`)}, true
+		}
+	}
+	return true
+}
+
+func (w *walker) spelled(s *spelling, n ast.Node) {
+	literals := func(all ...ast.Expr) {
+		for _, e := range all {
+			if c := w.info.Types[e].Value; c != nil {
+				if text, _ := textOf(constantOf(c)); !among(strings.Trim(text, `"`), "", "null") {
+					s.literals, s.quoted = with(s.literals, strings.Trim(text, `"`)), true
+				}
+			}
+		}
+	}
+	switch n := n.(type) {
+	case *ast.CaseClause:
+		literals(n.List...)
+	case *ast.BinaryExpr:
+		if n.Op == token.EQL || n.Op == token.NEQ {
+			literals(n.X, n.Y)
+		}
+	case *ast.CallExpr:
+		f, ok := n.Fun.(*ast.SelectorExpr)
+		if !ok || len(n.Args) == 0 || w.imported(f.X) == nil {
+			return
+		}
+		switch name := w.imported(f.X).Name() + "." + f.Sel.Name; name {
+		case "time.Parse", "time.ParseInLocation":
+			if layout, ok := textOf(w.eval(n.Args[0])); ok && s.layout == "" {
+				s.layout = strings.Trim(layout, `"`)
+			}
+		case "time.ParseDuration":
+			s.literals, s.quoted = slices.Insert(s.literals, 0, "1h"), true
+		case "fmt.Sprintf":
+			s.format, _ = textOf(w.eval(n.Args[0]))
+		case "strconv.Unquote":
+			s.quoted = true
+		case "strings.Split", "strings.Fields", "strings.Cut":
+			s.split = true
+		}
+	}
+}
