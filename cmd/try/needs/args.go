@@ -19,51 +19,63 @@ var serving = []string{"serve", "server", "start", "api", "http", "rest", "web",
 type flag struct {
 	variable        // replaced says that its default is not empty
 	dashes   string // before its name
+	file     ast.Node
 }
 
 var flagCall = regexp.MustCompile(`^(String|Int|Uint)(Var)?(P)?$`)
 
-// flags returns those of the packages flag, pflag and urfave/cli.
-func (f *finder) flags() []flag {
+// findFlags returns those of the packages flag, pflag and urfave/cli.
+func findFlags(src *source, uses *uses) []flag {
 	var all []flag
-	add := func(name, fallback ast.Expr, held holder, dashes string) {
-		fl := flag{dashes: dashes}
+	required := map[string]bool{}
+	add := func(name, fallback ast.Expr, held holder, fl flag) {
 		var known bool
-		fl.name, _ = f.src.text(name)
-		fl.fallback, known = f.src.text(fallback)
+		fl.name, _ = src.text(name)
+		fl.fallback, known = src.text(fallback)
 		fl.replaced = fl.fallback != "" && fl.fallback != "0" || !known && fallback != nil
-		u := f.uses.of(held)
+		u := uses.of(held)
 		fl.shape, fl.length, fl.required, fl.guarded = u.shape, u.length, u.required, u.guarded
 		if fl.name != "" && !slices.ContainsFunc(all, func(o flag) bool { return o.name == fl.name }) {
 			all = append(all, fl)
 		}
 	}
-	f.src.inspect(func(n ast.Node, stack []ast.Node) {
+	src.inspect(func(n ast.Node, stack []ast.Node) {
 		switch n := n.(type) {
 		case *ast.CompositeLit:
 			if lastName(n.Type) == "StringFlag" && field(n, "EnvVars", "EnvVar", "Sources") == nil {
-				add(field(n, "Name"), field(n, "Value"), f.uses.holder(field(n, "Destination"), stack), "--")
+				add(field(n, "Name"), field(n, "Value"), uses.holder(field(n, "Destination"), stack), flag{dashes: "--", file: stack[0]})
+				name, _ := src.text(field(n, "Name"))
+				required[name] = lastName(field(n, "Required")) == "true"
 			}
 		case *ast.CallExpr:
+			if name := lastName(n.Fun); len(n.Args) == 1 && strings.HasPrefix(name, "Mark") && strings.HasSuffix(name, "FlagRequired") {
+				name, _ = src.text(n.Args[0])
+				required[name] = true
+			}
 			m := flagCall.FindStringSubmatch(lastName(n.Fun))
 			if m == nil || len(n.Args) != 3+min(len(m[2]), 1)+len(m[3]) {
 				return
 			}
 			held, args, dashes := holder{in: n}, n.Args, "--"
 			if m[2] != "" {
-				held, args = f.uses.holder(args[0], stack), args[1:]
+				held, args = uses.holder(args[0], stack), args[1:]
 			}
-			if strings.HasPrefix(callee(n), "flag.") && slices.Contains(f.src.imports, "flag") {
+			if strings.HasPrefix(callee(n), "flag.") && slices.Contains(src.imports, "flag") {
 				dashes = "-"
 			}
-			add(args[0], args[len(args)-2], held, dashes)
+			add(args[0], args[len(args)-2], held, flag{dashes: dashes, file: stack[0]})
 		}
 	})
+	for i, fl := range all {
+		if required[fl.name] {
+			all[i].required, all[i].guarded, all[i].replaced = true, false, false
+		}
+	}
 	return all
 }
 
-// subcommands returns those that seem to serve.
-func (f *finder) subcommands() []string {
+// findSubcommands returns those that seem to serve.
+func (f *finder) findSubcommands() []string {
 	found := map[string]bool{}
 	note := func(e ast.Expr) {
 		text, _ := f.src.text(e)
@@ -71,7 +83,6 @@ func (f *finder) subcommands() []string {
 		found[name] = true
 	}
 	f.src.inspect(func(n ast.Node, stack []ast.Node) {
-		file, _ := append(stack, n)[0].(*ast.File)
 		switch n := n.(type) {
 		case *ast.CompositeLit:
 			if field(n, "Use") != nil && field(n, "Run", "RunE") != nil && !isRoot(stack) || field(n, "Action", "Exec") != nil {
@@ -82,7 +93,7 @@ func (f *finder) subcommands() []string {
 				note(n.Args[0])
 			}
 		case *ast.CaseClause:
-			if file.Name.Name == "main" && mentions(stack[1], "Args", "Arg") {
+			if file, ok := stack[0].(*ast.File); ok && file.Name.Name == "main" && mentions(stack[1], "Args", "Arg") {
 				for _, e := range n.List {
 					note(e)
 				}
@@ -123,17 +134,42 @@ func mentions(n ast.Node, names ...string) (found bool) {
 	return found
 }
 
+// hasOtherCommands reports whether a file declares a subcommand that does not serve. Its flags may then be that one's.
+func (f *finder) hasOtherCommands(file ast.Node) (found bool) {
+	ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
+		var use ast.Expr
+		switch n := n.(type) {
+		case *ast.CompositeLit:
+			if lastName(n.Type) == "Command" && !isRoot(stack) {
+				use = field(n, "Use", "Name")
+			}
+		case *ast.CallExpr:
+			if lastName(n.Fun) == "NewFlagSet" && len(n.Args) > 0 && len(f.subcommands) > 0 {
+				name, _ := f.src.text(n.Args[0])
+				found = found || !slices.Contains(serving, name)
+			}
+		}
+		text, _ := f.src.text(use)
+		name, _, _ := strings.Cut(text, " ")
+		found = found || name != "" && !slices.Contains(serving, name)
+		return !found
+	})
+	return found
+}
+
 // missingFlags gives values to the flags that have no default and that the program seems to need.
 func (f *finder) missingFlags() []string {
 	var args []string
-	for _, fl := range f.flags() {
-		value := f.withoutTLS(fl.name, fl.fallback)
+	for _, fl := range findFlags(f.src, f.uses) {
+		value := f.adapted(fl.name, fl.fallback)
 		config := wordsOf(fl.name).has("CONFIG CONF CFG C F") && len(f.configs) > 0
 		switch {
 		case value != fl.fallback:
 		case config && (!fl.replaced || fl.fallback != "" && !exists(fl.fallback) && f.Files[path.Clean(fl.fallback)] == ""):
 			value = f.configs[0].path
-		case !fl.replaced && !config && f.essential(fl.variable) && (fl.dashes == "-" || f.kindByName(fl.name) != "" || roleOf(fl.name) == secret):
+		case fl.replaced || config || !f.essential(fl.variable):
+			continue
+		case f.kindByName(fl.name) != "" || (fl.dashes == "-" || fl.required) && !f.hasOtherCommands(fl.file):
 			value = f.madeUp(fl.variable)
 		default:
 			continue
@@ -168,7 +204,7 @@ func (f *finder) writtenArgs() [][]string {
 		lines = append(lines, slices.Concat(last["ENTRYPOINT"], last["CMD"]))
 		for _, m := range goRun.FindAllStringSubmatch(text, -1) {
 			if target := path.Clean(m[1]); target == f.src.main || path.Ext(target) == ".go" && path.Dir(target) == f.src.main {
-				lines = append(lines, strings.Fields(m[2]))
+				lines = append(lines, strings.Fields(m[1]+m[2]))
 			}
 		}
 	}
@@ -193,16 +229,20 @@ func (f *finder) usable(line []string) []string {
 			break
 		}
 		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
-		if (i == 0 || strings.HasPrefix(word, "-")) && !slices.Contains(f.src.texts, name) && !slices.Contains(f.subcommands(), name) ||
+		if name == "" || (i == 0 || strings.HasPrefix(word, "-")) && !slices.Contains(f.src.texts, name) && !slices.Contains(f.subcommands, name) ||
 			strings.HasPrefix(word, "-") && wordsOf(name).has("HELP VERSION H") {
 			return nil
 		}
 		word = expand(strings.NewReplacer(`"`, "", "'", "", "$$", "$").Replace(word), func(name, fallback string, _ bool) string {
-			value, _ := f.setting(name)
-			return cmp.Or(value, fallback, f.madeUp(f.vars.get(name)))
+			if i := slices.IndexFunc(f.Env, func(s Setting) bool { return s.Name == name }); i >= 0 && !private(f.Env[i]) {
+				return f.Env[i].Value // arguments are printed
+			}
+			return cmp.Or(fallback, f.madeUp(f.vars.get(name)))
 		})
 		if key, value, ok := strings.Cut(word, "="); ok && strings.HasPrefix(key, "-") {
-			word = key + "=" + f.withoutTLS(key, value)
+			word = key + "=" + f.adapted(key, value)
+		} else if i > 0 {
+			word = f.adapted(line[i-1], word)
 		}
 		args = append(args, word)
 	}
@@ -210,9 +250,10 @@ func (f *finder) usable(line []string) []string {
 }
 
 func (f *finder) findArgs() {
+	f.subcommands = f.findSubcommands()
 	flags := f.missingFlags()
 	var all [][]string
-	for i, name := range f.subcommands() {
+	for i, name := range f.subcommands {
 		if i < 2 {
 			all = append(all, append([]string{name}, flags...), []string{name})
 		}

@@ -45,7 +45,7 @@ func (f *finder) viperFiles() []string {
 			names = append(names, text)
 		case method == "SetConfigType":
 			types = append(types, text)
-		case method == "AddConfigPath" && !path.IsAbs(text) && !containsAny(text, "$", "..", "~"):
+		case method == "AddConfigPath" && !containsAny(text, "$", "~"):
 			dirs = append(dirs, text)
 		}
 	})
@@ -76,7 +76,13 @@ func (f *finder) findConfigs() {
 			wanted = append(wanted, text)
 		}
 	})
-	wanted = slices.DeleteFunc(append(wanted, f.src.texts...), func(p string) bool {
+	wanted = append(wanted, f.src.texts...)
+	for _, p := range wanted { // the working directory is the root, and so its own parent
+		if path.IsAbs(p) && imagePath.MatchString(p) || strings.HasPrefix(p, "../") {
+			wanted = append(wanted, path.Join("/", p)[1:])
+		}
+	}
+	wanted = slices.DeleteFunc(wanted, func(p string) bool {
 		return !configPath.MatchString(p) || path.IsAbs(p) || strings.HasPrefix(p, "../") || exampleMark.MatchString(path.Base(p)) ||
 			!wordsOf(p).has(configWords) && !isFile(p) && f.example(p) == "" || wordsOf(p).has("SWAGGER OPENAPI PACKAGE LOCALES I18N")
 	})
@@ -92,6 +98,9 @@ func (f *finder) findConfigs() {
 	}
 	if len(f.configs) == 0 && f.src.imported("yaml", "toml", "viper", "koanf", "cleanenv", "go-zero", "kratos", "ini.v1") != "" {
 		f.guessConfig()
+	}
+	if i := slices.IndexFunc(wanted, func(p string) bool { return wordsOf(p).has(configWords) }); len(f.configs) == 0 && i >= 0 {
+		f.missingConfig = path.Clean(wanted[i])
 	}
 }
 
@@ -251,5 +260,5 @@ func (f *finder) mended(e entry) string {
 	if value == "" && (needed || e.value != "") || value != "" && !f.fits(v, value) && (r != other || v.required) && !strings.Contains(value, "{{") {
 		return cmp.Or(v.fallback, f.madeUp(v))
 	}
-	return f.withoutTLS(e.name, value)
+	return f.adapted(e.name, value)
 }

@@ -20,6 +20,8 @@
 //	dotenv.go     the formats of .env and compose files
 //	settings.go   Env and Spare, and the .env files that the program loads
 //	configs.go    configuration files in YAML, JSON, TOML and INI
+//	unwritten.go  a configuration file that has no example, made from the struct that it fills
+//	image.go      the files and folders that a container image would have
 //	args.go       subcommands and flags
 //	migrates.go   whether the program makes its own tables
 //	schema.go     which SQL files make the tables, and in which order

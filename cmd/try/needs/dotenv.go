@@ -74,7 +74,10 @@ type service struct {
 	command []string
 }
 
-var composeName = regexp.MustCompile(`^(docker-)?compose([._-][\w.-]+)?\.ya?ml$`)
+var (
+	composeName = regexp.MustCompile(`^(docker-)?compose([._-][\w.-]+)?\.ya?ml$`)
+	hidden      = regexp.MustCompile(`(^|/)\.\w`)
+)
 
 // composed returns the service of the nearest compose file that is most likely the program.
 func (f *finder) composed() service {
@@ -85,7 +88,7 @@ func (f *finder) composed() service {
 			Services yaml.Node
 		}
 		text, err := readText(name)
-		if err != nil || yaml.Unmarshal([]byte(text), &doc) != nil {
+		if err != nil || distance(name) > 1 && !strings.HasPrefix(name, "../") || hidden.MatchString(name) || yaml.Unmarshal([]byte(text), &doc) != nil {
 			continue // the program does not read this file
 		}
 		for i := 0; i+1 < len(doc.Services.Content); i += 2 {

@@ -3,18 +3,20 @@ package needs
 import (
 	"go/ast"
 	"regexp"
+	"slices"
 	"strings"
 )
 
 var (
 	migratingCall = regexp.MustCompile(`\.(AutoMigrate|Sync2|NewCreateTable|CreateTable|CreateTablesIfNotExists|RunSyncdb|CreateAndMigrate)$|^goose\.(Up|Run|NewProvider)|^migrate\.(New|Exec)|^Schema\.Create$|^gormigrate\.New$`)
 	createTable   = regexp.MustCompile("(?i)\\bcreate\\s+(?:unlogged\\s+)?table\\s+(?:if\\s+not\\s+exists\\s+)?(?:[\\w\"`]+\\.)?[\"`]?(\\w+)[\"`]?\\s*(?:\\(|as\\b|like\\b|partition\\b)")
-	sqlFile       = regexp.MustCompile(`(?i)^[\w./*-]*(schema|init|migrat)[\w./*-]*\.sql$`)
+	sqlFile       = regexp.MustCompile(`(?i)^[\w./*-]*(schema|init|migrat|\d_)[\w./*-]*\.sql$`)
 )
 
 // migrates reports whether main leads to code that makes tables, other than through a subcommand for migrations. A function
-// leads to all functions and package variables whose names it mentions.
-func migrates(src *source) bool {
+// leads to all functions and package variables whose names it mentions. switchedOn says whether code behind a switch for
+// migrations runs.
+func migrates(src *source, switchedOn bool) bool {
 	bodies := map[string][]ast.Node{}
 	for _, file := range src.files {
 		for _, decl := range file.Decls {
@@ -38,13 +40,16 @@ func migrates(src *source) bool {
 				name, _ := src.text(n.List[0])
 				return !aside(name)
 			}
+		case *ast.IfStmt:
+			_, negated := n.Cond.(*ast.UnaryExpr)
+			return switchedOn || negated || !wordsOf(lastName(n.Cond)).has(migrationWords)
 		case *ast.CallExpr:
 			found = found || migratingCall.MatchString(callee(n))
 		case *ast.BasicLit:
 			text := strings.Trim(n.Value, "\"`")
 			found = found || createTable.MatchString(text) || sqlFile.MatchString(text) || text == ".up.sql" || text == ".sql"
 		}
-		return !found
+		return true
 	}
 	for len(todo) > 0 && !found {
 		name := todo[0]
@@ -62,4 +67,23 @@ func migrates(src *source) bool {
 // aside reports whether a subcommand is one that migrates and then ends.
 func aside(name string) bool {
 	return strings.HasPrefix(name, "migrat") || name == "up" || name == "seed"
+}
+
+const migrationWords = "MIGRATE MIGRATION MIGRATIONS AUTOMIGRATE"
+
+// migrationsOn reports whether a setting, or a default of one, switches migrations on.
+func (f *finder) migrationsOn() bool {
+	on := func(name, value string) bool {
+		return wordsOf(name).has(migrationWords) && (strings.EqualFold(value, "true") || value == "1")
+	}
+	for _, c := range f.configs {
+		if slices.ContainsFunc(c.entries, func(e entry) bool { return on(e.name, e.value) }) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(f.Env, func(s Setting) bool { return on(s.Name, s.Value) }) ||
+		slices.ContainsFunc(f.vars.all, func(v *variable) bool {
+			_, set := f.setting(v.name)
+			return !set && on(v.name, v.fallback)
+		})
 }

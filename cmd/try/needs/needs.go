@@ -56,7 +56,8 @@ type Needs struct {
 	// Spare has values for the other variables that the source reads. They are for a program that does not start with Env.
 	Spare []Setting
 
-	// Files are missing or must differ. Their paths have slashes and start at the working directory.
+	// Files are missing or must differ. Their paths have slashes and start at the working directory, which is the root
+	// of a simulated disk.
 	Files map[string]string
 
 	// Args are for a program that does not serve without arguments. The likeliest come first.
@@ -72,13 +73,15 @@ type Needs struct {
 // A finder holds what one call of Find knows.
 type finder struct {
 	Needs
-	src      *source
-	tree     *tree
-	uses     *uses
-	vars     *variables
-	configs  []*config
-	embedded bool // the program imports an embedded store
-	database Kind // the one that the program will use, if any
+	src           *source
+	tree          *tree
+	uses          *uses
+	vars          *variables
+	configs       []*config
+	missingConfig string   // the path of a configuration file that the source names and the repository has no example of
+	subcommands   []string // those that seem to serve
+	embedded      bool     // the program imports an embedded store
+	database      Kind     // the one that the program will use, if any
 }
 
 // Find reads the main package pkg, as the go command names it in the current directory. tags are build tags, separated by
@@ -109,10 +112,13 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Needs, error)
 	f.chooseDatabase(settings)
 	f.settle(settings)
 	f.mendConfigs()
+	f.makeUpConfig()
 	f.writeDotenvs()
+	f.copyImageFiles()
+	f.makeFolders()
 	f.findArgs()
 	f.findPorts()
 	f.findSchema()
-	f.Migrates = migrates(src)
+	f.Migrates = migrates(src, f.migrationsOn())
 	return &f.Needs, nil
 }

@@ -72,12 +72,13 @@ func findVariables(src *source, u *uses) *variables {
 		src.calls(r.findWrapper)
 	}
 	src.calls(r.findRead)
+	src.inspect(r.findFlagVariable)
 	prefix, automatic := r.viper()
 	readTags(src, u, r.vars, prefix, automatic)
 	if r.computed {
 		for _, text := range src.texts {
 			if upperName.MatchString(text) && strings.Contains(text, "_") && r.vars.byName[text] == nil && roleOf(text) != other {
-				r.vars.add(text, use{})
+				r.vars.add(text, use{guarded: true})
 			}
 		}
 	}
@@ -188,6 +189,28 @@ func (r *reads) findRead(call *ast.CallExpr, stack []ast.Node) {
 	}
 }
 
+// findFlagVariable notes the variable behind a flag of urfave/cli.
+func (r *reads) findFlagVariable(n ast.Node, _ []ast.Node) {
+	lit, ok := n.(*ast.CompositeLit)
+	if !ok || !strings.HasSuffix(lastName(lit.Type), "Flag") {
+		return
+	}
+	first := field(lit, "EnvVars", "EnvVar", "Sources")
+	switch list := first.(type) {
+	case *ast.CompositeLit:
+		first = append(list.Elts, nil)[0]
+	case *ast.CallExpr:
+		first = append(list.Args, nil)[0]
+	}
+	name, _ := r.src.text(first)
+	u := useByName(lastName(lit.Type))
+	required, _ := r.src.text(field(lit, "Required"))
+	u.fallback, _ = r.src.text(field(lit, "Value"))
+	u.required, u.replaced = required == "true", field(lit, "Value") != nil
+	u.guarded = u.shape != anyText
+	r.vars.add(name, u)
+}
+
 // names gives the values of an expression: a constant, or the variable of a loop over constants.
 func (r *reads) names(key ast.Expr, stack []ast.Node) []string {
 	for _, n := range stack {
@@ -238,6 +261,10 @@ func (r *reads) viper() (prefix string, automatic bool) {
 			}
 		}
 	})
+	flags := map[string]bool{}
+	for _, fl := range findFlags(r.src, r.uses) {
+		flags[fl.name] = fl.replaced || fl.guarded || !wordsOf(fl.name).has("DSN DB DATABASE")
+	}
 	r.src.calls(func(call *ast.CallExpr, _ []ast.Node) {
 		key, known := r.src.text(call.Args[0])
 		last, _ := r.src.text(call.Args[len(call.Args)-1])
@@ -245,7 +272,7 @@ func (r *reads) viper() (prefix string, automatic bool) {
 		switch method := lastName(call.Fun); {
 		case method == "BindEnv" && (!known || len(call.Args) > 1 && last == ""):
 			r.computed = true
-		case !known:
+		case !known || flags[key]: // a flag has the default
 		case method == "BindEnv" && len(call.Args) > 1:
 			r.vars.add(last, use{})
 		case method == "BindEnv":
@@ -255,6 +282,7 @@ func (r *reads) viper() (prefix string, automatic bool) {
 			r.vars.add(name, use{replaced: last != "" || !constant, fallback: last})
 		case automatic && viperReader.MatchString(callee(call)):
 			u := useByName(method)
+			u.guarded = u.shape != anyText && !listens(name) // viper gives the zero value
 			u.add(r.uses.of(holder{in: call}))
 			r.vars.add(name, u)
 		}

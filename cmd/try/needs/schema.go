@@ -34,20 +34,20 @@ func ReadSchema(paths ...string) ([]Script, error) {
 	for _, p := range paths {
 		info, err := os.Stat(p)
 		if err != nil {
-			return nil, fmt.Errorf("schema: %w", err)
+			return nil, fmt.Errorf("needs: %w", err)
 		}
 		files := []string{filepath.ToSlash(p)}
 		if info.IsDir() {
 			if files, err = sqlBelow(p); err != nil {
-				return nil, fmt.Errorf("schema: %w", err)
+				return nil, fmt.Errorf("needs: %w", err)
 			}
 		}
 		scripts, err := readScripts(files)
 		if err != nil {
-			return nil, fmt.Errorf("schema: %w", err)
+			return nil, fmt.Errorf("needs: %w", err)
 		}
 		if len(scripts) == 0 {
-			return nil, fmt.Errorf("schema: %s has no SQL that migrates up", p)
+			return nil, fmt.Errorf("needs: %s has no SQL that migrates up", p)
 		}
 		all = append(all, scripts...)
 	}

@@ -40,6 +40,7 @@ var kinds = []kind{
 	{"memcached", 11211, []string{"gomemcache"}, "MEMCACHED MEMCACHE", "", `11212`},
 	{"etcd", 2379, []string{"etcd/client"}, "ETCD", "", `[12]2379`},
 	{"neo4j", 7687, []string{"neo4j-go-driver"}, "NEO4J", "neo4j", `7688`},
+	{"vault", 8200, []string{"hashicorp/vault"}, "VAULT", "", `8201`},
 	{"dynamodb", 8000, []string{"/service/dynamodb"}, "DYNAMODB DYNAMO", "", `8001`},
 }
 
@@ -174,7 +175,10 @@ func (f *finder) chooseDatabase(settings []Setting) {
 	f.database = cmp.Or(byDriver, byAddress, first)
 	for i, s := range f.Servers {
 		rival := slices.Contains(databases, s.Kind) && (byDriver != "" || byAddress != "" && s.Kind != "mongodb" && byAddress != "mongodb")
-		f.Servers[i].Optional = s.Kind != f.database && (f.embedded || rival)
+		chosen := slices.ContainsFunc(settings, func(o Setting) bool {
+			return strings.EqualFold(o.Value, string(s.Kind)) && wordsOf(o.Name).has("DRIVER TYPE BACKEND ADAPTER PROVIDER STORAGE STORE BROKER")
+		})
+		f.Servers[i].Optional = s.Kind != f.database && (rival || f.embedded && !chosen)
 	}
 }
 
@@ -193,7 +197,7 @@ func (f *finder) findPorts() {
 	for _, v := range f.vars.all {
 		f.addPorts(v.name, v.fallback)
 	}
-	for _, fl := range f.flags() {
+	for _, fl := range findFlags(f.src, f.uses) {
 		f.addPorts(fl.name, fl.fallback)
 	}
 	for _, text := range slices.Concat(f.src.texts, slices.Concat(f.Args...)) {
@@ -222,8 +226,8 @@ func (f *finder) addPorts(name, value string) {
 	if role == port {
 		f.addPort(k, value)
 	}
-	if _, after, ok := strings.Cut(value, "@"); ok && !postgresPairs.MatchString(value) || strings.Contains(value, "://") && ok {
-		value = after // a password may look like a port
+	if at := strings.LastIndex(value, "@"); at >= 0 && !strings.Contains(value, " ") {
+		value = value[at:] // a password may look like a port
 	}
 	for _, m := range portInAddress.FindAllStringSubmatch(value, -1) {
 		f.addPort(k, m[1])

@@ -1,8 +1,8 @@
 package needs
 
 import (
-	"cmp"
 	"fmt"
+	"go/ast"
 	"os"
 	"path"
 	"regexp"
@@ -23,15 +23,24 @@ var (
 func (f *finder) loadedDotenvs() []string {
 	var paths []string
 	for _, text := range slices.Concat(f.src.texts, f.viperFiles()) {
-		if dotenvPath.MatchString(text) && !dotenvExample.MatchString(path.Base(text)) && !wordsOf(text).has("TEST PROD PRODUCTION STAGING") && !path.IsAbs(text) {
-			paths = append(paths, strings.TrimLeft(strings.ReplaceAll(path.Clean(text), "../", ""), "/"))
+		if dotenvPath.MatchString(text) && !dotenvExample.MatchString(path.Base(text)) && !wordsOf(text).has("TEST PROD PRODUCTION STAGING") {
+			paths = append(paths, path.Join("/", text)[1:])
 		}
 	}
-	if f.src.imported("dotenv", "gotenv") != "" {
+	if f.src.imported("dotenv/autoload") != "" || len(paths) == 0 && f.src.imported("dotenv", "gotenv") != "" || f.loadsDefault() {
 		paths = append(paths, ".env")
 	}
 	slices.Sort(paths)
 	return slices.DeleteFunc(slices.Compact(paths), func(p string) bool { return exists(p) && !isFile(p) })
+}
+
+// loadsDefault reports whether the program loads a .env file without naming it.
+func (f *finder) loadsDefault() (found bool) {
+	f.src.inspect(func(n ast.Node, _ []ast.Node) {
+		call, ok := n.(*ast.CallExpr)
+		found = found || ok && len(call.Args) == 0 && containsAny(callee(call), "dotenv.", "gotenv.")
+	})
+	return found
 }
 
 // writtenSettings returns the variables of the repository's files. The first one of a name counts.
@@ -88,11 +97,12 @@ func (f *finder) settle(settings []Setting) {
 			continue
 		}
 		value := f.resolve(s.Value, settings, 4)
+		s.From = origin(s, settings)
 		switch {
 		case ambient.MatchString(s.Name) && s.Name != "TZ":
 		case value != "" && f.fits(v, value):
-			f.Env = append(f.Env, Setting{s.Name, f.withoutTLS(s.Name, value), s.From})
-		case value != "" && (roleOf(s.Name) == secret || !v.replaced && !v.guarded) && !wordsOf(s.Name).has("SENTRY"):
+			f.Env = append(f.Env, Setting{s.Name, f.adapted(s.Name, value), s.From})
+		case value != "" && (roleOf(s.Name) == secret && wordsOf(s.Name).has(signing) || !v.replaced && !v.guarded) && !wordsOf(s.Name).has("SENTRY"):
 			f.Env = append(f.Env, Setting{s.Name, f.madeUp(v), MadeUp})
 		default:
 			unset = append(unset, v)
@@ -108,6 +118,29 @@ func (f *finder) settle(settings []Setting) {
 		}
 	}
 	f.settleClients()
+}
+
+// private reports whether a setting is from a file that may hold the user's secrets.
+func private(s Setting) bool {
+	base := strings.ToLower(path.Base(s.From))
+	return s.From != MadeUp && s.From != Given && !dotenvExample.MatchString(base) && !composeName.MatchString(base)
+}
+
+// origin is the file of a setting, or the private file from which it takes a part. The caller then knows not to print it.
+func origin(s Setting, settings []Setting) string {
+	for todo, i := []Setting{s}, 0; i < len(todo); i++ {
+		if private(todo[i]) {
+			return todo[i].From
+		}
+		for _, m := range reference.FindAllStringSubmatch(todo[i].Value, -1) {
+			for _, o := range settings {
+				if o.Name == m[1]+m[4]+m[5] && !slices.Contains(todo, o) {
+					todo = append(todo, o)
+				}
+			}
+		}
+	}
+	return s.From
 }
 
 // resolve expands the references of a value. One to a variable that has no usable value gets a made-up one.
@@ -138,7 +171,7 @@ func (f *finder) resolve(value string, settings []Setting, depth int) string {
 func (f *finder) makeUp(v variable) {
 	r, w := roleOf(v.name), wordsOf(v.name)
 	weak := v.replaced && r == secret && (len(v.fallback) < v.length || placeholder.MatchString(v.fallback))
-	switch plain := f.withoutTLS(v.name, v.fallback); {
+	switch plain := f.adapted(v.name, v.fallback); {
 	case plain != v.fallback:
 		f.Env = append(f.Env, Setting{v.name, plain, MadeUp})
 	case weak || !v.replaced && f.essential(v):
@@ -147,11 +180,14 @@ func (f *finder) makeUp(v variable) {
 		if v.fallback != "" {
 			f.Spare = append(f.Spare, Setting{v.name, v.fallback, MadeUp})
 		}
-	case (r == file || r == secret) && w.has("FILE CERT TLS SSL CA") || w.has("SENTRY"): // a wrong value is worse than none
+	case r != sslMode && r != toggle && (w.has("FILE CA SENTRY") || containsAny(v.name, "CERT", "TLS", "SSL")): // a wrong value is worse than none
 	default:
 		f.Spare = append(f.Spare, Setting{v.name, f.madeUp(v), MadeUp})
 	}
 }
+
+// signing are words of the secrets with which a program signs or encrypts for itself.
+const signing = "JWT SESSION COOKIE TOKEN SIGNING ENCRYPTION PASETO AUTH APP ACCESS REFRESH"
 
 // essential reports whether the program cannot serve without a value for v, which has no default.
 func (f *finder) essential(v variable) bool {
@@ -171,7 +207,13 @@ func (f *finder) essential(v variable) bool {
 			return !v.guarded
 		}
 	}
-	signs := r == secret && w.has("JWT SESSION COOKIE TOKEN SIGNING ENCRYPTION PASETO AUTH APP ACCESS REFRESH") && !w.has("API CLIENT BOT AWS") || len(w) <= 2 && w.has("SECRET")
+	if r == secret && w.has("JWT") && !w.has("PUBLIC PRIVATE FILE PATH") {
+		return true
+	}
+	if w.has(migrationWords) && (r == toggle || v.shape == boolean) {
+		return f.madeUp(v) == "true"
+	}
+	signs := r == secret && (w.has(signing) && (w.has("SECRET KEY") && !w.has("API CLIENT BOT AWS ID PUBLIC PRIVATE")) || w[0] == "SECRET")
 	parsed := v.shape == integer || v.shape == duration || v.shape == dsnText
 	return !v.guarded && (listens(v.name) || signs || parsed && !f.filledByLibrary(v))
 }
@@ -216,7 +258,7 @@ func (f *finder) writeDotenvs() {
 		raw, err := os.ReadFile(p)
 		text := formatDotenv(slices.DeleteFunc(slices.Clone(f.Env), func(s Setting) bool { return !anyName.MatchString(s.Name) }))
 		if err != nil || string(raw) != text {
-			f.Files[p] = cmp.Or(text, "\n")
+			f.Files[p] = text
 		}
 	}
 }

@@ -103,6 +103,7 @@ func load(ctx context.Context, pkg, tags string) (*source, error) {
 			}
 		}
 	}
+	s.prune()
 	s.index()
 	return s, nil
 }
@@ -117,6 +118,43 @@ func relative(dir string) string {
 		return "."
 	}
 	return filepath.ToSlash(rel)
+}
+
+// prune drops the functions that nothing leads to, such as those of a shared package that only another program calls.
+func (s *source) prune() {
+	funcs := map[string][]ast.Node{}
+	var todo []ast.Node
+	prunable := func(decl ast.Decl) (string, bool) {
+		fn, ok := decl.(*ast.FuncDecl)
+		if !ok || fn.Recv != nil || fn.Name.Name == "main" || fn.Name.Name == "init" {
+			return "", false
+		}
+		return fn.Name.Name, true
+	}
+	for _, file := range s.files {
+		for _, decl := range file.Decls {
+			if name, ok := prunable(decl); ok {
+				funcs[name] = append(funcs[name], decl)
+			} else {
+				todo = append(todo, decl)
+			}
+		}
+	}
+	for i := 0; i < len(todo); i++ {
+		ast.Inspect(todo[i], func(n ast.Node) bool {
+			if id, ok := n.(*ast.Ident); ok {
+				todo = append(todo, funcs[id.Name]...)
+				delete(funcs, id.Name)
+			}
+			return true
+		})
+	}
+	for _, file := range s.files {
+		file.Decls = slices.DeleteFunc(file.Decls, func(decl ast.Decl) bool {
+			name, ok := prunable(decl)
+			return ok && funcs[name] != nil
+		})
+	}
 }
 
 func (s *source) index() {
@@ -198,7 +236,9 @@ func (s *source) textWithin(e ast.Expr, depth int) (string, bool) {
 	case *ast.BinaryExpr:
 		x, okX := s.textWithin(e.X, depth-1)
 		y, okY := s.textWithin(e.Y, depth-1)
-		return x + y, okX && okY && e.Op == token.ADD
+		if okX && okY && e.Op == token.ADD {
+			return x + y, true
+		}
 	case *ast.CallExpr:
 		if name := callee(e); name != "filepath.Join" && name != "path.Join" && name != "string" {
 			return "", false

@@ -44,6 +44,11 @@ func readTags(src *source, u *uses, vars *variables, prefix string, automatic bo
 			if t.tagged(n, 4) {
 				for _, f := range n.Fields.List {
 					inner[lastName(f.Type)] = inner[lastName(f.Type)] || f.Tag != nil
+					if list, ok := f.Type.(*ast.ArrayType); ok {
+						for _, element := range src.structs[lastName(list.Elt)] {
+							t.seen[element] = true // no variable reaches into a list
+						}
+					}
 				}
 			}
 		}
@@ -81,7 +86,7 @@ func (t *tags) nested(f *ast.Field) *ast.StructType {
 
 // tagged reports whether a struct, or one within depth levels of it, has the tags of such a library.
 func (t *tags) tagged(s *ast.StructType, depth int) bool {
-	keys := append([]string{"envPrefix", "env-prefix", "split_words"}, t.keys...)
+	keys := append([]string{"envPrefix", "env-prefix", "env-namespace", "split_words"}, t.keys...)
 	if t.src.imported("envconfig") != "" {
 		keys = append(keys, "default", "required")
 	}
@@ -122,11 +127,18 @@ func (t *tags) read(s *ast.StructType, prefix string, depth int) {
 		}
 		if inner := t.nested(f); inner != nil && depth > 0 {
 			more := cmp.Or(tag.Get("envPrefix"), tag.Get("env-prefix"), option(options, "prefix"))
+			if space := tag.Get("env-namespace"); space != "" {
+				more = space + "_"
+			}
 			if more == "" && name != "" && key != "env" {
 				more = name + "_"
 			}
 			t.read(inner, prefix+more, depth-1)
-		} else if name != "" && len(f.Names) > 0 {
+		} else if name != "" && len(f.Names) > 0 && f.Names[0].IsExported() {
+			if key == "envconfig" && text != "" && strings.Contains(name, "_") { // envconfig falls back on the name without a prefix
+				t.vars.add(name, t.useOf(f, options))
+				continue
+			}
 			t.vars.add(prefix+name, t.useOf(f, options))
 		}
 	}

@@ -30,6 +30,7 @@ const (
 type use struct {
 	shape    shape
 	length   int      // the least that it accepts
+	exact    bool     // it accepts that length only
 	required bool     // it ends if the value is empty
 	guarded  bool     // it goes on if the value is empty
 	replaced bool     // it has a default
@@ -41,6 +42,7 @@ type use struct {
 func (u *use) add(o use) {
 	u.shape, u.length, u.fallback = cmp.Or(u.shape, o.shape), max(u.length, o.length), cmp.Or(u.fallback, o.fallback)
 	u.required, u.guarded, u.replaced = u.required || o.required, u.guarded || o.guarded, u.replaced || o.replaced
+	u.exact = u.exact || o.exact
 	if u.choices == nil {
 		u.choices = o.choices
 	}
@@ -127,11 +129,16 @@ func (u *uses) call(call *ast.CallExpr, stack []ast.Node) {
 		u.note(call.Args[0], stack, use{shape: s})
 	case ok:
 		u.note(last, stack, use{shape: s})
+	case name == "aes.NewCipher" || strings.HasPrefix(name, "chacha20poly1305.New"):
+		u.note(last, stack, use{length: 32, exact: true})
 	case name == "cmp.Or":
 		text, _ := u.src.text(last)
 		u.note(call.Args[0], stack, use{replaced: true, fallback: text})
-	case strings.HasSuffix(name, ".StringVar") && len(call.Args) == 4:
+	case flagCall.MatchString(lastName(call.Fun)) && strings.HasSuffix(name, "Var") && len(call.Args) == 4:
 		u.flow(u.holder(call.Args[2], stack), u.holder(call.Args[0], stack))
+		if text, _ := u.src.text(call.Args[2]); text != "" {
+			u.note(call.Args[0], stack, use{replaced: true, fallback: text})
+		}
 	case len(call.Args) == 1 && slices.Contains([]string{"Run", "Start", "Listen"}, lastName(call.Fun)):
 		u.note(last, stack, use{shape: hostPort})
 	}
@@ -182,7 +189,7 @@ func (u *uses) condition(cond ast.Expr, then *ast.BlockStmt, otherwise ast.Stmt,
 	case *ast.BinaryExpr:
 		if e.Op == token.LOR || e.Op == token.LAND {
 			if e.Op == token.LAND && ends(then) { // it ends only in some mode
-				then = &ast.BlockStmt{}
+				then = nil
 			}
 			u.condition(e.X, then, otherwise, stack)
 			u.condition(e.Y, then, otherwise, stack)
@@ -200,7 +207,7 @@ func (u *uses) condition(cond ast.Expr, then *ast.BlockStmt, otherwise ast.Stmt,
 		switch {
 		case !known:
 		case size > 1 && size <= 256 && (e.Op == token.LSS || e.Op == token.NEQ):
-			u.note(value, stack, use{length: size, required: ends(then)})
+			u.note(value, stack, use{length: size, exact: e.Op == token.NEQ, required: ends(then)})
 		case e.Op == token.EQL && (text == "" || size == 0):
 			u.empty(value, then, stack)
 		case (e.Op == token.NEQ || e.Op == token.GTR) && (text == "" || size == 0):
@@ -228,8 +235,8 @@ func (u *uses) lookedUp(ok ast.Expr, stack []ast.Node) (found ast.Expr) {
 // empty notes that the program runs body if the value is empty. body may be nil.
 func (u *uses) empty(value ast.Expr, body ast.Stmt, stack []ast.Node) {
 	block, _ := body.(*ast.BlockStmt)
-	if block != nil && ends(block) {
-		u.note(value, stack, use{required: true})
+	if ends(block) {
+		u.note(value, stack, use{required: !conditional(stack)})
 		return
 	}
 	found := use{guarded: true}
@@ -252,6 +259,24 @@ func (u *uses) empty(value ast.Expr, body ast.Stmt, stack []ast.Node) {
 	u.note(value, stack, found)
 }
 
+// conditional reports whether the statement on top of the stack is in a branch that a setting chooses, such as that of one
+// driver.
+func conditional(stack []ast.Node) bool {
+	for i, n := range stack[:len(stack)-1] {
+		switch n := n.(type) {
+		case *ast.SwitchStmt:
+			if n.Tag != nil {
+				return true
+			}
+		case *ast.IfStmt:
+			if stack[i+1] == n.Body && wordsOf(lastName(n.Cond)).has("ENABLED ENABLE USE") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 var (
 	ending  = regexp.MustCompile(`(?i)(^|\.)(fatal\w*|panic\w*|exit|die)$|^(fmt|errors)\.(Errorf|New)$`)
 	problem = regexp.MustCompile(`(?i)^err[A-Z]|missing|errs|errors|problems`)
@@ -259,6 +284,9 @@ var (
 
 // ends reports whether a block ends the program, makes an error, or adds to a list of them.
 func ends(block *ast.BlockStmt) (found bool) {
+	if block == nil {
+		return false
+	}
 	for _, stmt := range block.List {
 		ast.Inspect(stmt, func(n ast.Node) bool {
 			switch n := n.(type) {
@@ -340,7 +368,9 @@ func (u *uses) of(start holder) use {
 		for _, s := range level {
 			shared := s.in == nil && common.MatchString(s.name)
 			if d := u.direct[s.holder]; d != nil && !shared {
-				sum.add(*d)
+				further := *d
+				further.required = d.required && !sum.guarded // an earlier test keeps an empty value away
+				sum.add(further)
 			} else if d != nil && d.shape >= hostPort {
 				sum.add(use{shape: d.shape})
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/hex"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -57,7 +58,7 @@ var roles = map[role]string{
 	port:     "PORT PGPORT DBPORT",
 	host:     "HOST HOSTNAME PGHOST DBHOST DOMAIN IP",
 	address:  "ADDR ADDRESS ADDRS ADDRESSES BROKER BROKERS SERVERS LISTEN BIND HOSTS",
-	link:     "URL URI DSN DBURL DBSTRING SOURCE DATASOURCE ENDPOINT CONN CONNECTION CONNSTR ORIGIN ORIGINS URLS",
+	link:     "URL URI DSN DBURL DBSTRING SOURCE DATASOURCE ENDPOINT CONN CONNECTION CONNSTR CONNECTIONSTRING ORIGIN ORIGINS URLS",
 	user:     "USER USERNAME PGUSER DBUSER",
 	password: "PASSWORD PASS PASSWD PWD PGPASSWORD DBPASS",
 	secret:   "SECRET KEY TOKEN SALT PEPPER APIKEY SECRETKEY SIGNATURE",
@@ -86,7 +87,7 @@ func roleOf(name string) role {
 	}
 	for i := range slices.Backward(w) {
 		for r := port; r <= mode; r++ {
-			if w[i:i+1].has(roles[r]) && (r != dbName || i == len(w)-1) {
+			if w[i:i+1].has(roles[r]) && (i == len(w)-1 || r != dbName && !w[len(w)-1:].has("TYPE ID PREFIX FORMAT HEADER ISSUER ALGORITHM")) {
 				return r
 			}
 		}
@@ -111,7 +112,7 @@ func (f *finder) madeUp(v variable) string {
 	}
 	switch {
 	case v.shape == boolean || r == toggle && v.shape == anyText:
-		return strconv.FormatBool(w.has("MIGRATE MIGRATION MIGRATIONS"))
+		return strconv.FormatBool(w.has(migrationWords) && !w.has("SKIP DISABLE NO ONLY DOWN RESET"))
 	case v.shape == duration || r == span && v.shape == anyText && !w.has("ZONE"):
 		return map[bool]string{false: "1h", true: "30s"}[w.has("TIMEOUT INTERVAL DELAY")]
 	case r == port || v.shape == barePort && r != password:
@@ -210,7 +211,7 @@ func numberValue(w words, r role) string {
 func secretValue(v variable) string {
 	text := "Aa1" + strings.ToLower(strings.Join(wordsOf(v.name), ""))
 	length := 32
-	if v.length > 32 || v.length > 0 && wordsOf(v.name).has("AES IV") {
+	if v.length > 32 || v.exact {
 		length = v.length
 	}
 	text = (text + strings.Repeat("Zq7Xw4Vk9Jm2Rt5Ny8Hb3", length/20+1))[:length]
@@ -230,6 +231,8 @@ func plainValue(w words, r role) string {
 		return "release"
 	case w.has("TZ TIMEZONE ZONE"):
 		return "UTC"
+	case r == host && (len(w) == 1 || w.has("HTTP SERVER APP LISTEN BIND")) && !w.has("DOMAIN SMTP MAIL"):
+		return "0.0.0.0"
 	case w.has("LEVEL"):
 		return "info"
 	case w.has("REGION"):
@@ -252,7 +255,10 @@ var (
 // fits reports whether a value that a file has for v is more than a placeholder, and has the syntax that v needs.
 func (f *finder) fits(v variable, value string) bool {
 	r := roleOf(v.name)
-	if placeholder.MatchString(value) && (r != other || !strings.Contains(value, "@")) || len(value) < v.length && v.shape != base64Text {
+	if placeholder.MatchString(value) && (r != other || !strings.Contains(value, "@")) {
+		return false
+	}
+	if v.shape != base64Text && v.shape != hexText && (len(value) < v.length || v.exact && len(value) != v.length) {
 		return false
 	}
 	var err error
@@ -265,7 +271,7 @@ func (f *finder) fits(v variable, value string) bool {
 		_, err = hex.DecodeString(value)
 	case v.shape == base64Text && r == secret:
 		_, err = base64.StdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/").Replace(value))
-	case r == port && v.shape != boolean:
+	case r == port && v.shape != boolean && !slices.Contains([]string{"true", "false", "yes", "no"}, value):
 		return strings.ContainsAny(value, "123456789") || value == "0" && !listens(v.name)
 	case r == link && (k == Postgres || k == MySQL):
 		return !wordForPort.MatchString(value) && (strings.ContainsAny(value, ":=/") || !wordsOf(v.name).has("URL URI DSN"))
@@ -282,6 +288,25 @@ var tlsOptions = []struct {
 	{regexp.MustCompile(`([?&])(tls|ssl)=[\w-]+`), "$1$2=false"},
 	{regexp.MustCompile(`&ssl(rootcert|cert|key)=[^&]*| ssl(rootcert|cert|key)=\S*`), ""},
 	{regexp.MustCompile(`^(redis|amqp)s://`), "$1://"},
+}
+
+// adapted changes a value for the simulated machine, which has no TLS and no folders of a container image.
+func (f *finder) adapted(name, value string) string {
+	rest, scheme := strings.CutPrefix(value, "file://")
+	r := roleOf(name)
+	if !path.IsAbs(rest) || strings.ContainsAny(rest, " $") || r != file && r != folder && kindByValue(rest) != sqlite && !scheme {
+		return f.withoutTLS(name, value)
+	}
+	for tail := rest; strings.Contains(tail, "/"); {
+		_, tail, _ = strings.Cut(tail, "/")
+		if tail != "" && (isFile(tail) && path.Ext(tail) != ".env" || exists(tail) && (r == folder || wordsOf(name).has("MIGRATION MIGRATIONS"))) {
+			return value[:len(value)-len(rest)] + tail
+		}
+	}
+	if kindByValue(rest) == sqlite && !scheme {
+		return path.Base(rest)
+	}
+	return value
 }
 
 // withoutTLS turns TLS off in a setting of a server.

@@ -1,0 +1,74 @@
+package needs
+
+import (
+	"cmp"
+	"go/ast"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	imagePath = regexp.MustCompile(`^(?:file://)?/((?:app|root|etc|usr|opt|go|srv|src|home|build|code|workspace)/[\w./-]+)$`)
+	plainPath = regexp.MustCompile(`^[\w./-]+$`)
+)
+
+// copyImageFiles puts files of the repository at the absolute paths at which the source expects them in its container image.
+func (f *finder) copyImageFiles() {
+	const maxFiles = 500
+	for _, text := range f.src.texts {
+		m := imagePath.FindStringSubmatch(text)
+		if m == nil || exists(m[1]) {
+			continue
+		}
+		to := path.Clean(m[1])
+		_, from, _ := strings.Cut(to, "/")
+		for from != "" && !exists(from) {
+			_, from, _ = strings.Cut(from, "/")
+		}
+		if from == "" || !wordsOf(from).has("MIGRATIONS MIGRATION SQL SCHEMA TEMPLATES CONFIG CONFIGS CONF LOCALES") {
+			continue
+		}
+		for _, p := range f.tree.paths {
+			if p != from && !strings.HasPrefix(p, from+"/") || len(f.Files) >= maxFiles {
+				continue
+			}
+			if text, err := readText(p); err == nil && f.Files[to+p[len(from):]] == "" {
+				f.Files[to+p[len(from):]] = cmp.Or(f.Files[p], text)
+			}
+		}
+	}
+}
+
+// makeFolders makes the missing folders of databases and logs, as a Dockerfile would. A program that makes folders itself
+// gets none: whether they survive a crash is part of the test.
+func (f *finder) makeFolders() {
+	makes := false
+	f.src.calls(func(call *ast.CallExpr, _ []ast.Node) { makes = makes || strings.HasPrefix(callee(call), "os.Mkdir") })
+	if makes {
+		return
+	}
+	for _, value := range f.values() {
+		name, _, _ := strings.Cut(strings.TrimPrefix(value, "file:"), "?")
+		dir := strings.TrimPrefix(path.Dir(path.Join("/", name)), "/")
+		written := f.database == sqlite && kindByValue(name) == sqlite || path.Ext(name) == ".log"
+		if written && plainPath.MatchString(name) && dir != "" && dir != "tmp" && !exists(dir) {
+			f.Files[dir+"/.keep"] = ""
+		}
+	}
+}
+
+// values are those of the settings and the configuration files, and the string literals of the source.
+func (f *finder) values() []string {
+	all := slices.Clone(f.src.texts)
+	for _, s := range f.Env {
+		all = append(all, s.Value)
+	}
+	for _, c := range f.configs {
+		for _, e := range c.entries {
+			all = append(all, e.value)
+		}
+	}
+	return all
+}

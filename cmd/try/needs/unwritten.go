@@ -1,0 +1,135 @@
+package needs
+
+import (
+	"cmp"
+	"encoding/json"
+	"go/ast"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// makeUpConfig writes the missing configuration file from the struct that it fills.
+func (f *finder) makeUpConfig() {
+	format := strings.Replace(strings.TrimPrefix(path.Ext(f.missingConfig), "."), "yml", "yaml", 1)
+	if !slices.Contains([]string{"yaml", "json", "toml"}, format) {
+		return
+	}
+	var best map[string]any
+	bestName, bestCount := "", 0
+	for _, name := range slices.Sorted(maps.Keys(f.src.structs)) {
+		if !wordsOf(name).has("CONFIG CONFIGS CONFIGURATION CONF CFG SETTINGS") {
+			continue
+		}
+		for _, s := range f.src.structs[name] {
+			if doc, count := f.document(s, format, "", 4); count > bestCount {
+				best, bestName, bestCount = doc, name, count
+			}
+		}
+	}
+	if best == nil || f.hasDefaults(bestName) {
+		if len(f.viperFiles()) == 0 {
+			return
+		}
+		best = map[string]any{} // viper has defaults or variables for its keys, and may still insist on the file
+	}
+	var text []byte
+	switch format { // maps of scalars have an encoding
+	case "yaml":
+		text, _ = yaml.Marshal(best)
+	case "json":
+		text, _ = json.MarshalIndent(best, "", "  ")
+	default:
+		text = []byte(formatTOML(best, ""))
+	}
+	f.Files[f.missingConfig] = string(text)
+}
+
+// hasDefaults reports whether the source fills a struct of that name itself.
+func (f *finder) hasDefaults(name string) (found bool) {
+	f.src.inspect(func(n ast.Node, _ []ast.Node) {
+		if lit, ok := n.(*ast.CompositeLit); ok {
+			id, own := lit.Type.(*ast.Ident)
+			found = found || own && id.Name == name && len(lit.Elts) > 1
+		}
+	})
+	return found
+}
+
+// document gives values to the fields of a struct that the program is likely to need, and counts them.
+func (f *finder) document(s *ast.StructType, format, prefix string, depth int) (doc map[string]any, filled int) {
+	doc = map[string]any{}
+	t := &tags{src: f.src, uses: f.uses}
+	for _, field := range s.Fields.List {
+		tag := tagOf(field)
+		key, _, _ := strings.Cut(cmp.Or(tag.Get("mapstructure"), tag.Get("koanf"), tag.Get(format)), ",")
+		if len(field.Names) > 0 {
+			key = cmp.Or(key, strings.ToLower(field.Names[0].Name))
+		} else {
+			key = cmp.Or(key, strings.ToLower(lastName(field.Type)))
+		}
+		if key == "-" || key == "" {
+			continue
+		}
+		name := prefix + strings.Join(wordsOf(key), "_")
+		if inner := t.nested(field); inner != nil && depth > 0 {
+			if part, n := f.document(inner, format, name+"_", depth-1); n > 0 {
+				doc[key], filled = part, filled+n
+			}
+		} else if len(field.Names) > 0 && field.Names[0].IsExported() {
+			v := variable{prefix + strings.Join(wordsOf(field.Names[0].Name), "_"), t.useOf(field, "")}
+			v.add(f.vars.get(name).use)
+			if value := f.fieldValue(v, name, lastName(field.Type), format); value != nil {
+				doc[key], filled = value, filled+1
+			}
+		}
+	}
+	return doc, filled
+}
+
+// fieldValue returns nil for a field that can stay out of the file.
+func (f *finder) fieldValue(v variable, name, typ, format string) any {
+	i := slices.IndexFunc(f.Env, func(s Setting) bool { return sameSetting(s.Name, name) })
+	r := roleOf(v.name)
+	var text string
+	switch scalar := typ == "string" || v.shape == integer || v.shape == boolean || v.shape == duration; {
+	case !scalar:
+		return nil
+	case i >= 0:
+		text = f.Env[i].Value
+	case !v.replaced && (f.essential(v) || r == span || r == count || r == mode || wordsOf(v.name).has("LEVEL CHARSET")):
+		text = f.madeUp(v)
+	default:
+		return nil
+	}
+	switch {
+	case typ == "string":
+	case typ == "bool":
+		return text == "true"
+	case typ == "Duration" && format == "json" && f.src.imported("viper") == "":
+		d, _ := time.ParseDuration(text)
+		return int64(d)
+	case typ != "Duration":
+		n, _ := strconv.Atoi(text)
+		return n
+	}
+	return text
+}
+
+func formatTOML(doc map[string]any, prefix string) string {
+	var scalars, tables strings.Builder
+	for _, key := range slices.Sorted(maps.Keys(doc)) {
+		if inner, ok := doc[key].(map[string]any); ok {
+			tables.WriteString("[" + prefix + key + "]\n" + formatTOML(inner, prefix+key+"."))
+			continue
+		}
+		value, _ := json.Marshal(doc[key]) // a scalar has an encoding, and TOML reads it alike
+		scalars.WriteString(key + " = " + string(value) + "\n")
+	}
+	return scalars.String() + tables.String()
+}
