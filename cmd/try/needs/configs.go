@@ -99,7 +99,7 @@ func (f *finder) findConfigs() {
 	if len(f.configs) == 0 && f.src.imported("yaml", "toml", "viper", "koanf", "cleanenv", "go-zero", "kratos", "ini.v1") != "" {
 		f.guessConfig()
 	}
-	if i := slices.IndexFunc(wanted, func(p string) bool { return wordsOf(p).has(configWords) }); len(f.configs) == 0 && i >= 0 {
+	if i := slices.IndexFunc(wanted, func(p string) bool { return wordsOf(stem(p)).has(configWords) }); len(f.configs) == 0 && i >= 0 {
 		f.missingConfig = path.Clean(wanted[i])
 	}
 }

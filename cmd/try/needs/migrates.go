@@ -45,6 +45,10 @@ func migrates(src *source, switchedOn bool) bool {
 			return switchedOn || negated || !wordsOf(lastName(n.Cond)).has(migrationWords)
 		case *ast.CallExpr:
 			found = found || migratingCall.MatchString(callee(n))
+			if name := lastName(n.Fun); len(n.Args) > 0 && (name == "ReadDir" || name == "Glob") {
+				dir, _ := src.text(n.Args[len(n.Args)-1])
+				found = found || wordsOf(dir).has(migrationWords)
+			}
 		case *ast.BasicLit:
 			text := strings.Trim(n.Value, "\"`")
 			found = found || createTable.MatchString(text) || sqlFile.MatchString(text) || text == ".up.sql" || text == ".sql"

@@ -120,6 +120,8 @@ func TestVariablesOfTags(t *testing.T) {
 			Name string ´env:"TITLE"´ }
 			type DB struct { Host string ´env:"HOST"´; SSL string ´env:"SSLMODE" envDefault:"require"´; Port int ´env:"PORT" envDefault:"5432"´ }`,
 			map[string]string{"DB_HOST": "localhost", "DB_SSLMODE": "disable", "MODE": "local"}},
+		"address beside a port": {"", `type Config struct { At string ´env:"DB_ADDRESS"´; Port int ´env:"DB_PORT"´ }`,
+			map[string]string{"DB_ADDRESS": "localhost", "DB_PORT": "5432"}},
 		"envconfig": {"github.com/kelseyhightower/envconfig", `type Config struct { DatabaseURL string ´split_words:"true"´; Debug bool ´required:"true"´ }
 			func main() { envconfig.Process("shop", &c) }`,
 			map[string]string{"SHOP_DATABASE_URL": postgresURL, "SHOP_DEBUG": "false"}},
@@ -242,6 +244,7 @@ func TestArgsAndMigrates(t *testing.T) {
 		"flag":         {code: `func main() { flag.StringVar(&c.dsn, "db-dsn", "", ""); flag.String("note", "", ""); setup() }; func setup() { goose.Up(db, ".") }`, args: [][]string{{"--db-dsn=" + postgresURL}}, migrates: true},
 		"Dockerfile":   {code: `func main() { flag.Bool("public", false, "") }`, dockerfile: "ENTRYPOINT [\"/app\"]\nCMD [\"-public\"]", args: [][]string{{"-public"}}},
 		"another's":    {code: `func main() {}`, dockerfile: `CMD ["nginx", "-g", "daemon off;"]`},
+		"own runner":   {code: `func main() { fs.ReadDir(embedded, "migrations") }`, migrates: true},
 		"switched off": {code: `func main() { if *migrate { db.Exec("CREATE TABLE a (b int)") } }`},
 		"switched on":  {code: `func main() { migrate := os.Getenv("AUTO_MIGRATE") == "true"; if migrate { db.Exec("CREATE TABLE a (b int)") } }`, migrates: true},
 	} {

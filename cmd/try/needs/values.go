@@ -107,6 +107,9 @@ func (f *finder) madeUp(v variable) string {
 	if v.shape == dsnText && (k == "" || k == f.database) {
 		k, r = f.database, link
 	}
+	if r == address && k != "" && v.shape == anyText && f.hasPortVariable(k) {
+		r = host
+	}
 	if value, ok := serverValue(v, r, k); ok {
 		return value
 	}
@@ -136,6 +139,11 @@ func (f *finder) madeUp(v variable) string {
 		return f.migrationsFolder()
 	}
 	return plainValue(w, r)
+}
+
+// hasPortVariable reports whether the port of a server has a variable of its own.
+func (f *finder) hasPortVariable(k Kind) bool {
+	return slices.ContainsFunc(f.vars.all, func(v *variable) bool { return roleOf(v.name) == port && f.kindByName(v.name) == k })
 }
 
 // serverValue gives the part of a server's address that a setting is for.
