@@ -145,6 +145,7 @@ func (w *walker) assign(target ast.Expr, v value) {
 		w.setField(owner, e.Sel, v)
 	case *ast.IndexExpr:
 		key := w.eval(e.Index)
+		w.visit.keyed(key)
 		if l, ok := w.eval(e.X).(*list); ok && !w.serving() && v != nil && len(l.keys) == len(l.items) {
 			l.open = true
 			if i := slices.IndexFunc(l.keys, func(k value) bool { return sameScalar(k, key) }); i >= 0 {

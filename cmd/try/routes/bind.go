@@ -113,6 +113,10 @@ func (w *walker) described(t types.Type) value {
 func (w *walker) libraryInHandler(f *foreign, recv value, args []value, e *ast.CallExpr) value {
 	v := w.visit
 	has := func(p part) bool { return slices.ContainsFunc(args, p.is) }
+	w.followBody(f, recv, args, e)
+	if f.pkg == "os" || among(f.name, "Get", "Put", "Set", "Load", "Store", "Delete") {
+		v.keyed(at(args, 0))
+	}
 	if p, ok := recv.(part); ok {
 		return w.partCall(p, f.name, args)
 	}
@@ -191,4 +195,18 @@ func (w *walker) readBody(f *foreign, args []value) value {
 func isDiscard(v value) bool {
 	f, ok := v.(*foreign)
 	return ok && f.name == "Discard"
+}
+
+// followBody notes the buffer that a call copies the body into.
+func (w *walker) followBody(f *foreign, recv value, args []value, e *ast.CallExpr) {
+	method, ok := e.Fun.(*ast.SelectorExpr)
+	switch {
+	case len(e.Args) != len(args):
+	case f.name == "ReadFrom" && ok && stream.is(at(args, 0)):
+		w.assign(method.X, stream)
+	case f.name == "Read" && stream.is(recv) && len(args) == 1, f.name == "Copy" && stream.is(at(args, 1)) && args[0] == nil:
+		w.assign(e.Args[0], stream)
+	case f.name == "ReadFull" && stream.is(at(args, 0)) && len(args) == 2:
+		w.assign(e.Args[1], stream)
+	}
 }

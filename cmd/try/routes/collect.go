@@ -46,7 +46,7 @@ func (w *walker) collect() (routes []Route) {
 	seen := map[string]bool{}
 	for _, f := range found {
 		searchesTable := f.indirect && rows[f.visitation.where] || len(rows) > 0 && strings.HasSuffix(f.handler, "ServeHTTP")
-		if f.listens && (searchesTable || f.trace == "" && len(found) > 1) {
+		if f.listens && (searchesTable || f.trace == "" && !f.cut && len(found) > 1) {
 			continue
 		}
 		for _, m := range f.router.root().places(0) {

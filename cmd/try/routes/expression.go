@@ -259,6 +259,7 @@ func (w *walker) listLiteral(e *ast.CompositeLit, t types.Type) value {
 
 // lookUp is an index expression, with the second result that a map gives.
 func (w *walker) lookUp(x, key value) (item, found value) {
+	w.visit.keyed(key)
 	switch x := x.(type) {
 	case part:
 		return w.partItem(x, key), nil

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -87,7 +88,7 @@ func (l *loader) parse(dir string) (files []*ast.File, err error) {
 			err = why
 			continue
 		}
-		files = append(files, f)
+		files = append(files, lighten(f))
 	}
 	if len(files) > 0 {
 		return files, nil
@@ -96,6 +97,22 @@ func (l *loader) parse(dir string) (files []*ast.File, err error) {
 		return nil, l.ctx.Err()
 	}
 	return nil, err
+}
+
+var servesHTTP = regexp.MustCompile(`http|gin|echo|fiber|chi|mux|huma`)
+
+// lighten drops the function bodies of a very large file that has nothing to do with HTTP. Such a file is generated as a rule,
+// and checking its types would take most of the time.
+func lighten(f *ast.File) *ast.File {
+	if f.FileEnd-f.FileStart < 150_000 || slices.ContainsFunc(f.Imports, func(i *ast.ImportSpec) bool { return servesHTTP.MatchString(i.Path.Value) }) {
+		return f
+	}
+	for _, d := range f.Decls {
+		if d, ok := d.(*ast.FuncDecl); ok {
+			d.Body = nil
+		}
+	}
+	return f
 }
 
 // Import returns a package of the program, or an empty stand-in for any other.

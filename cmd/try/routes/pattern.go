@@ -43,7 +43,8 @@ func canonical(pattern string) string {
 	p = star.ReplaceAllStringFunc(p, func(s string) string {
 		if s == "/+" {
 			return "/" + hole
-		} else if s == "*" {
+		}
+		if s == "*" {
 			return hole
 		}
 		return "{" + s[1:] + "}"

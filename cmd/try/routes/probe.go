@@ -144,7 +144,9 @@ func (w *walker) probe(r *registration, base string) (accepted []*visitation) {
 	}
 	if len(accepted) == 0 && !open {
 		for _, m := range r.methods {
-			accepted = append(accepted, w.serve(r, m, base))
+			if slices.Contains(methods, m) {
+				accepted = append(accepted, w.serve(r, m, base))
+			}
 		}
 	}
 	return accepted
@@ -186,4 +188,11 @@ func (w *walker) probeMethods(r *registration, path string) (visits []*visitatio
 		}
 	}
 	return visits, proposals
+}
+
+// keyed notes that a value is used as a key or as the name of a file.
+func (v *visitation) keyed(key value) {
+	s, _ := key.(scalar)
+	text, _ := s.is.(string)
+	v.cut = v.cut || s.from&fromPath != 0 && strings.ContainsFunc(text, isHole)
 }

@@ -9,7 +9,7 @@ import (
 
 // Route is one request that a service takes.
 type Route struct {
-	Method string // "" if the code does not say
+	Method string // POST, PUT, PATCH, GET or DELETE; "" if the code does not say
 
 	// Path is whole, with the prefixes of its groups. Each parameter is written {name}: /api/v1/users/{id}.
 	// What a handler cuts out of the path by itself is {rest}, then {rest2}.

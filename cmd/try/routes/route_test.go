@@ -120,8 +120,10 @@ GET /v1/pets <Store.FindPets> ?limit:integer!`)
 
 func TestBodies(t *testing.T) {
 	expect(t, "./testdata/bodies", "", `
+POST /buffer <main> json(link)
 POST /checked <check> json(Name![0,20] Mail~email Day~2006-01-02 Kind=in|out Title Count:integer![1,0])
 POST /generic <adapt> json(link!~url[5,99])
+PUT /kept/{rest} <main> raw()
 POST /keys <main> json(key value)
 POST /nothing <main>
 POST /tagged <main> json(id:uuid email!~email password[8,72] again==password size=s|x l tags:list[0,3]{:text~alpha} `+

@@ -53,7 +53,8 @@ func (w *walker) statement(s ast.Stmt) flow {
 	case *ast.BranchStmt:
 		if s.Tok == token.BREAK {
 			return broke
-		} else if s.Tok == token.CONTINUE {
+		}
+		if s.Tok == token.CONTINUE {
 			return continued
 		}
 	case *ast.IfStmt:
@@ -210,9 +211,11 @@ func (w *walker) loop(s *ast.RangeStmt) flow {
 		if l.keys != nil {
 			key = at(l.keys, i)
 		}
-		if f := turn(key, item); f == returned {
+		f := turn(key, item)
+		if f == returned {
 			return f
-		} else if f == broke {
+		}
+		if f == broke {
 			break
 		}
 	}

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -128,5 +129,13 @@ func main() {
 		r.FormFile("picture")
 		r.FormValue("caption")
 	})
+	http.HandleFunc("POST /buffer", func(w http.ResponseWriter, r *http.Request) {
+		var b bytes.Buffer
+		b.ReadFrom(r.Body)
+		json.Unmarshal(b.Bytes(), new(small))
+	})
+	kept := map[string][]byte{}
+	http.HandleFunc("PUT /kept/", func(w http.ResponseWriter, r *http.Request) { kept[r.URL.Path], _ = io.ReadAll(r.Body) })
+	http.HandleFunc("HEAD /kept", func(http.ResponseWriter, *http.Request) {})
 	http.HandleFunc("POST /nothing", func(w http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
 }
