@@ -2,206 +2,283 @@ package pasted
 
 import (
 	"cmp"
-	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// File reads an OpenAPI description, an HTTP archive, or a request from each line. A line that ends with a backslash goes on in the next one.
-func File(data []byte) (all web.Requests, err error) {
-	text := string(data)
-	if isOpenAPI(text) {
-		return parseOpenAPI(text)
-	}
-	if strings.HasPrefix(strings.TrimSpace(text), "{") {
-		return parseHAR(text)
-	}
-	text = strings.ReplaceAll(text, "\r\n", "\n")
-	text = strings.ReplaceAll(text, "\\\n", " ")
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
-			continue
-		}
-		r, err := Request(line)
-		if err != nil {
-			return nil, fmt.Errorf("%q: %w", line, err)
-		}
-		all = append(all, r)
-	}
-	if len(all) == 0 {
-		return nil, fmt.Errorf("there is no request in it; write one a line, like: PUT /value hello")
-	}
-	return all, nil
-}
-
-// Request reads "PUT /value hello", or a line of curl.
-func Request(line string) (web.Request, error) {
-	if rest, ok := strings.CutPrefix(line, "curl "); ok {
-		return parseCurl(rest)
-	}
-	method, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
-	path, body, _ := strings.Cut(strings.TrimSpace(rest), " ")
-	if strings.HasPrefix(method, "/") && rest == "" {
-		method, path = http.MethodGet, method
-	}
-	if method != strings.ToUpper(method) || !strings.HasPrefix(path, "/") {
-		return web.Request{}, fmt.Errorf("write it like PUT /value hello, or as a line of curl")
-	}
-	return WithType(web.Request{Method: method, Path: path, Body: strings.TrimSpace(body)}), nil
-}
-
-// WithType adds that a body is JSON, if it is and nothing else is said.
-func WithType(r web.Request) web.Request {
-	if strings.HasPrefix(r.Body, "{") && !strings.Contains(strings.ToLower(r.Header), "content-type:") {
-		r.Header += "Content-Type: application/json\n"
-	}
-	return r
-}
-
 var (
-	// Those of curl that say what is asked for and have a value, by their long names.
-	telling = map[string]string{
-		"-X": "--request", "-d": "--data", "-H": "--header", "-u": "--user", "-b": "--cookie", "-A": "--user-agent",
-		"--data-raw": "--data", "--data-binary": "--data", "--data-ascii": "--data",
+	// longNames are those of the short options.
+	longNames = map[byte]string{
+		'X': "request", 'd': "data", 'H': "header", 'u': "user", 'b': "cookie", 'A': "user-agent", 'e': "referer", 'F': "form",
+		'T': "upload-file", 'r': "range", 'G': "get", 'I': "head", 'o': "output", 'w': "write-out", 'm': "max-time",
+		'c': "cookie-jar", 'D': "dump-header", 'E': "cert",
 	}
-	known = []string{"--request", "--data", "--header", "--user", "--cookie", "--user-agent", "--data-urlencode", "--json", "--url"}
-	// Those that have a value and change nothing here.
-	mute = []string{"-o", "--output", "-w", "--write-out", "-m", "--max-time", "--connect-timeout", "--retry", "--cacert"}
-	// Those without a value that change nothing here.
-	silentFlags = "sSikvLfgN#"
-	longSilent  = []string{"--silent", "--show-error", "--include", "--insecure", "--verbose", "--location", "--fail", "--compressed", "--globoff", "--no-buffer"}
+	// telling options have a value, and say what is asked for.
+	telling = strings.Fields(`request url url-query header user oauth2-bearer cookie user-agent referer range
+		data data-ascii data-binary data-raw data-urlencode json form form-string upload-file`)
+	// mute options have a value, and change nothing here.
+	mute = strings.Fields(`output write-out max-time connect-timeout retry retry-delay retry-max-time max-redirs limit-rate
+		cacert capath cert key cookie-jar dump-header resolve noproxy trace trace-ascii`)
+	// silent options have no value, and change nothing here.
+	silent = strings.Fields(`silent show-error include show-headers insecure verbose location location-trusted fail fail-with-body
+		compressed globoff no-buffer no-progress-meter progress-bar http1.0 http1.1 http2 http2-prior-knowledge http3 ipv4 ipv6
+		path-as-is basic remote-name remote-header-name retry-connrefused retry-all-errors ssl-no-revoke tlsv1.2 tlsv1.3`)
 )
+
+const silentLetters = "sSikvLfgNOJq#046"
+
+// A reader gets the text of a file that a command names.
+type reader func(name string) (string, error)
+
+func readFile(name string) (string, error) {
+	if name == "-" {
+		return "", errors.New("it reads from standard input; write the text, or name a file")
+	}
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+		return "", fmt.Errorf("%s is no regular file", name)
+	}
+	text, err := os.ReadFile(name)
+	return string(text), err
+}
 
 // curl is a call of curl, as far as it was read.
 type curl struct {
-	request web.Request
-	data    []string
-	address string
-	get     bool // what is data goes into the query
+	draft
+	read        reader
+	url         string
+	data, query []string
+	fields      []field
+	removed     []string // headers that curl is not to add
+	upload      string   // the name of the file that is the body
+	inQuery     bool     // the data go there
+	json        bool
 }
 
-// parseCurl reads the arguments of curl.
-func parseCurl(line string) (r web.Request, err error) {
-	arguments, err := Words(line)
-	if err != nil {
-		return r, err
+// parseCurl reads the command at the start of a text.
+func parseCurl(text string, read reader) (r web.Request, rest string, err error) {
+	var words []string
+	if forCmd(text) {
+		words, rest, err = cmdWords(text)
+	} else {
+		s := shell{rest: text, command: true}
+		words, err = s.words()
+		rest = s.rest
 	}
-	var c curl
-	for len(arguments) > 0 {
-		if arguments, err = c.option(arguments); err != nil {
-			return r, err
+	if err != nil {
+		return r, "", err
+	}
+	c := curl{read: read}
+	for words = words[1:]; len(words) > 0; {
+		if words, err = c.option(words); err != nil {
+			return r, "", err
 		}
 	}
-	return c.finish()
+	r, err = c.finish()
+	return r, rest, err
 }
 
 // option reads the first argument, and its value. It returns the others.
-func (c *curl) option(arguments []string) (others []string, err error) {
-	name, others := arguments[0], arguments[1:]
-	value, given := "", false
-	if strings.HasPrefix(name, "--") {
-		name, value, given = strings.Cut(name, "=")
-	} else if len(name) > 2 && name[0] == '-' && (telling[name[:2]] != "" || slices.Contains(mute, name[:2])) {
-		name, value, given = name[:2], name[2:], true
+func (c *curl) option(words []string) (others []string, err error) {
+	word, others := words[0], words[1:]
+	var name, value string
+	var given bool
+	switch letters := strings.TrimLeft(strings.TrimPrefix(word, "-"), silentLetters); {
+	case strings.IndexAny(word, "‘’“”–—") == 0:
+		return nil, errTypographic(word)
+	case !strings.HasPrefix(word, "-"):
+		return others, c.set("url", word)
+	case letters == "" || word == "--":
+		return others, nil
+	case strings.HasPrefix(word, "--"):
+		name, value, given = strings.Cut(word[2:], "=")
+	default:
+		name, value, given = longNames[letters[0]], letters[1:], len(letters) > 1
+		if name == "get" || name == "head" {
+			others = append([]string{"-" + value}, others...)
+		}
 	}
-	name = cmp.Or(telling[name], name)
 	switch {
-	case slices.Contains(known, name) || slices.Contains(mute, name):
+	case name == "get":
+		c.inQuery = true
+	case name == "head":
+		c.method = http.MethodHead
+	case slices.Contains(silent, name):
+	case !slices.Contains(telling, name) && !slices.Contains(mute, name):
+		return nil, fmt.Errorf("%s is an option of curl that is not known here; leave it out", firstLine(word))
+	case !given && len(others) == 0:
+		return nil, fmt.Errorf("%s needs a value", word)
+	default:
 		if !given {
-			if len(others) == 0 {
-				return nil, fmt.Errorf("%s needs a value", name)
-			}
 			value, others = others[0], others[1:]
 		}
-		return others, c.set(name, value)
-	case name == "-G" || name == "--get":
-		c.get = true
-	case name == "-I" || name == "--head":
-		c.request.Method = http.MethodHead
-	case slices.Contains(longSilent, name) || strings.HasPrefix(name, "-") && len(name) > 1 && strings.Trim(name[1:], silentFlags) == "":
-	case strings.HasPrefix(name, "-"):
-		return nil, fmt.Errorf("%s is an option of curl that is not known here; leave it out", name)
-	default:
-		c.address = name
+		if err := c.set(name, value); err != nil {
+			return nil, fmt.Errorf("--%s: %w", name, err)
+		}
 	}
 	return others, nil
 }
 
+func errTypographic(word string) error {
+	return fmt.Errorf("%s begins with a typographic quote or dash; write ' or \" or - in its place", firstLine(word))
+}
+
 // set takes an option that has a value.
-func (c *curl) set(name, value string) error {
-	r := &c.request
+func (c *curl) set(name, value string) (err error) {
+	if strings.HasPrefix(value, "‘") || strings.HasPrefix(value, "“") && name == "header" {
+		return errTypographic(value)
+	}
 	switch name {
-	case "--request":
-		r.Method = strings.ToUpper(value)
-	case "--url":
-		c.address = value
-	case "--header":
-		r.Header += value + "\n"
-	case "--cookie":
-		r.Header += "Cookie: " + value + "\n"
-	case "--user-agent":
-		r.Header += "User-Agent: " + value + "\n"
-	case "--user":
-		r.Header += "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(value)) + "\n"
-	case "--json":
-		r.Header += "Content-Type: application/json\nAccept: application/json\n"
-		c.data = append(c.data, value)
-	case "--data-urlencode":
-		key, text, _ := strings.Cut(value, "=")
-		c.data = append(c.data, key+"="+url.QueryEscape(text))
-	case "--data":
-		if strings.HasPrefix(value, "@") {
-			return fmt.Errorf("-d %s reads a file; write what is in it", value)
+	case "request":
+		if c.method = strings.ToUpper(value); !method.MatchString(c.method) {
+			return fmt.Errorf("%q is no method", value)
 		}
-		c.data = append(c.data, value)
+	case "url":
+		if c.url != "" {
+			return fmt.Errorf("it has two addresses, %q and %q; a quote may be missing", firstLine(c.url), firstLine(value))
+		}
+		c.url = value
+	case "header":
+		return c.setHeaders(value)
+	case "cookie":
+		if value != "" && !strings.Contains(value, "=") {
+			return fmt.Errorf("%s is a file of cookies; write them as NAME=VALUE", value)
+		}
+		c.addCookie(value)
+	case "user-agent", "referer":
+		c.add(http.CanonicalHeaderKey(name), value)
+	case "range":
+		c.add("Range", "bytes="+value)
+	case "user":
+		c.add("Authorization", basic(value))
+	case "oauth2-bearer":
+		c.add("Authorization", "Bearer "+value)
+	default:
+		return c.setBody(name, value)
 	}
 	return nil
 }
 
-// finish makes the request.
-func (c *curl) finish() (r web.Request, err error) {
-	r = c.request
-	if r.Path, err = pathOf(c.address); err != nil {
-		return r, err
+// setHeaders takes "Name: value", "Name;" for an empty one, "Name:" for none, or @FILE with such lines.
+func (c *curl) setHeaders(value string) (err error) {
+	lines := []string{value}
+	if name, found := strings.CutPrefix(value, "@"); found {
+		if value, err = c.read(name); err != nil {
+			return err
+		}
+		lines = strings.Split(value, "\n")
 	}
-	body := strings.Join(c.data, "&")
-	switch {
-	case len(c.data) == 0:
-	case c.get:
-		r.Path += map[bool]string{true: "&", false: "?"}[strings.Contains(r.Path, "?")] + body
-	default:
-		r.Body, r.Method = body, cmp.Or(r.Method, http.MethodPost)
-		if strings.Contains(body, "=") && !strings.Contains(strings.ToLower(r.Header), "content-type:") {
-			r.Header += "Content-Type: application/x-www-form-urlencoded\n" // as curl says of any body
+	for _, line := range lines {
+		line = strings.TrimSpace(line)
+		switch name, value, found := strings.Cut(line, ":"); {
+		case line == "":
+		case !found && strings.HasSuffix(line, ";"):
+			c.add(strings.TrimSuffix(line, ";"), "")
+		case !found:
+			return fmt.Errorf("%q is no header; write it like 'Name: value'", firstLine(line))
+		case value == "":
+			c.removed = append(c.removed, strings.ToLower(name))
+		default:
+			c.add(name, value)
 		}
 	}
-	return r, nil
+	return nil
 }
 
-// pathOf is the path and the query of an address, whatever its host.
-func pathOf(address string) (string, error) {
-	if address == "" {
-		return "", fmt.Errorf("it has no address")
+func (c *curl) setBody(name, value string) (err error) {
+	switch name {
+	case "data", "data-ascii", "data-binary", "data-raw", "json":
+		if file, found := strings.CutPrefix(value, "@"); found && name != "data-raw" {
+			if value, err = c.read(file); name == "data" || name == "data-ascii" {
+				value = strings.NewReplacer("\r", "", "\n", "").Replace(value)
+			}
+		}
+		c.data, c.json = append(c.data, value), c.json || name == "json"
+	case "data-urlencode":
+		value, err = urlencoded(value, c.read)
+		c.data = append(c.data, value)
+	case "url-query":
+		value, err = urlencoded(value, c.read)
+		c.query = append(c.query, value)
+	case "form", "form-string":
+		var f field
+		f, err = parseField(value, name == "form-string", c.read)
+		c.fields = append(c.fields, f)
+	case "upload-file":
+		c.upload = value
+		c.body, err = c.read(value)
 	}
-	if !strings.Contains(address, "://") && !strings.HasPrefix(address, "/") {
-		address = "http://" + address
+	return err
+}
+
+// unglob undoes how browsers keep curl from reading brackets and braces in an address as ranges.
+var unglob = strings.NewReplacer(`\[`, "[", `\]`, "]", `\{`, "{", `\}`, "}")
+
+func (c *curl) finish() (r web.Request, err error) {
+	if c.address, err = parseAddress(unglob.Replace(c.url)); err != nil {
+		return r, err
 	}
-	_, path, found := strings.Cut(address, "://")
-	if !found {
-		path = address
+	c.addQuery(strings.Join(c.query, "&"))
+	data := strings.Join(c.data, "&")
+	switch {
+	case c.data != nil && c.fields != nil:
+		return r, errors.New("it has both --data and --form, and a request has one body")
+	case c.upload != "":
+		if c.method = cmp.Or(c.method, http.MethodPut); strings.HasSuffix(c.path, "/") {
+			c.path += filepath.Base(c.upload)
+		}
+	case c.fields != nil:
+		c.method = cmp.Or(c.method, http.MethodPost)
+		c.setMultipart(c.fields)
+	case c.inQuery:
+		c.addQuery(data)
+	case c.data != nil:
+		c.method, c.body = cmp.Or(c.method, http.MethodPost), data
+		c.suggestType()
 	}
-	at := strings.IndexAny(path, "/?")
-	if at < 0 {
-		return "/", nil
+	if c.recorded = strings.HasPrefix(c.get("User-Agent"), "Mozilla/") || c.find("Sec-Fetch-Mode") >= 0 || c.find("Sec-Ch-Ua") >= 0; c.recorded {
+		c.mendCopy()
 	}
-	path, _, _ = strings.Cut(path[at:], "#")
-	if path[0] == '?' {
-		path = "/" + path
+	return c.request(), nil
+}
+
+func (c *curl) suggestType() {
+	switch {
+	case slices.Contains(c.removed, "content-type"):
+	case c.json:
+		c.suggest("Content-Type", jsonType)
+		c.suggest("Accept", jsonType)
+	case startOfJSON.MatchString(c.body):
+		c.suggest("Content-Type", jsonType)
+	case strings.Contains(c.body, "="):
+		c.suggest("Content-Type", formType)
 	}
-	return path, nil
+}
+
+// mendCopy undoes what Firefox and Safari get wrong when they write a command for a POSIX shell.
+func (c *curl) mendCopy() {
+	for _, text := range []*string{&c.path, &c.body} {
+		if strings.Count(*text, "^&") == strings.Count(*text, "&") { // Firefox 140 escapes as for Windows
+			*text = strings.ReplaceAll(*text, "^&", "&")
+		}
+	}
+	var b strings.Builder
+	for rest := c.body; rest != ""; {
+		letter, size := utf8.DecodeRuneInString(rest)
+		if size == 1 {
+			letter = rune(rest[0]) // they write é as \xe9, and sent it in UTF-8
+		}
+		b.WriteRune(letter)
+		rest = rest[size:]
+	}
+	if kind := c.get("Content-Type"); !strings.Contains(kind, "octet-stream") && !strings.Contains(kind, "proto") && c.upload == "" && c.fields == nil {
+		c.body = b.String()
+	}
 }

@@ -12,200 +12,257 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
-
-// object is a part of a description, whose members are as the document has them.
-type object = map[string]any
-
-// openAPI is a description of an HTTP API: OpenAPI 3, or Swagger 2, in JSON or YAML.
-type openAPI struct{ root object }
-
-// isOpenAPI tells whether a text begins like such a description: with a member that names the version.
-func isOpenAPI(text string) bool {
-	var head struct{ OpenAPI, Swagger string }
-	return yaml.Unmarshal([]byte(text), &head) == nil && head.OpenAPI+head.Swagger != ""
-}
-
-// parseOpenAPI makes a request of each operation that has a path, with the examples of the description or made-up values.
-func parseOpenAPI(text string) (all web.Requests, err error) {
-	var d openAPI
-	if err := yaml.Unmarshal([]byte(text), &d.root); err != nil {
-		return nil, fmt.Errorf("it is no OpenAPI description: %w", err)
-	}
-	paths := d.object(d.root["paths"])
-	for _, path := range slices.Sorted(maps.Keys(paths)) {
-		item := d.object(paths[path])
-		for _, method := range methods {
-			if operation := d.object(item[strings.ToLower(method)]); operation != nil {
-				parameters := slices.Concat(d.list(item["parameters"]), d.list(operation["parameters"]))
-				all = append(all, d.request(method, d.base()+path, parameters, operation))
-			}
-		}
-	}
-	if len(all) == 0 {
-		return nil, errors.New("there is no operation in it")
-	}
-	return all, nil
-}
-
-// base is the path before all others.
-func (d *openAPI) base() string {
-	text, _ := d.root["basePath"].(string)
-	if servers := d.list(d.root["servers"]); len(servers) > 0 {
-		address, _ := servers[0]["url"].(string)
-		if u, err := url.Parse(address); err == nil {
-			text = u.Path
-		}
-	}
-	return strings.TrimSuffix(text, "/")
-}
-
-func (d *openAPI) request(method, path string, parameters []object, operation object) web.Request {
-	r := web.Request{Method: method}
-	query := url.Values{}
-	var body any
-	for _, p := range parameters {
-		name, _ := p["name"].(string)
-		schema := cmp.Or(d.schema(p["schema"]), &p) // Swagger has it in the parameter
-		value := p["example"]
-		if value == nil {
-			value = d.sample(*schema, 0)
-		}
-		required, _ := p["required"].(bool)
-		switch place, _ := p["in"].(string); {
-		case place == "path":
-			if value == "text" {
-				value = 1
-			}
-			path = strings.ReplaceAll(path, "{"+name+"}", url.PathEscape(fmt.Sprint(value)))
-		case place == "query" && required:
-			query.Set(name, fmt.Sprint(value))
-		case place == "header" && required:
-			r.Header += fmt.Sprintf("%s: %v\n", name, value)
-		case place == "body":
-			body = value
-		}
-	}
-	r.Path = placeholder.ReplaceAllString(path, "1")
-	if len(query) > 0 {
-		r.Path += "?" + query.Encode()
-	}
-	content := d.object(d.object(operation["requestBody"])["content"])
-	for _, kind := range slices.Sorted(maps.Keys(content)) {
-		if media := d.object(content[kind]); body == nil && (strings.Contains(kind, "json") || strings.HasPrefix(kind, "text/")) {
-			if body = media["example"]; body == nil {
-				body = d.sample(d.object(media["schema"]), 0)
-			}
-			r.Header += "Content-Type: " + kind + "\n"
-		}
-	}
-	switch body := body.(type) {
-	case nil:
-	case string:
-		r.Body = body
-	default:
-		text, _ := json.Marshal(body) // it came from YAML or from sample
-		r.Body = string(text)
-	}
-	if method == http.MethodGet || method == http.MethodDelete {
-		r.Body = ""
-	}
-	return WithType(r)
-}
-
-// schema is one that is there, or nil.
-func (d *openAPI) schema(of any) *object {
-	if o := d.object(of); o != nil {
-		return &o
-	}
-	return nil
-}
-
-// deepest is how far objects within objects are filled in: some have themselves as members.
-const deepest = 5
-
-// sample is a value that a schema allows.
-func (d *openAPI) sample(schema object, depth int) any {
-	for _, name := range []string{"example", "default", "const"} {
-		if value := schema[name]; value != nil {
-			return value
-		}
-	}
-	for _, name := range []string{"examples", "enum"} {
-		if values, ok := schema[name].([]any); ok && len(values) > 0 {
-			return values[0]
-		}
-	}
-	if choices := slices.Concat(d.list(schema["oneOf"]), d.list(schema["anyOf"])); len(choices) > 0 {
-		return d.sample(choices[0], depth)
-	}
-	whole := object{}
-	for _, part := range append(d.list(schema["allOf"]), schema) {
-		for name, of := range d.object(part["properties"]) {
-			if readOnly, _ := d.object(of)["readOnly"].(bool); !readOnly && depth < deepest {
-				whole[name] = d.sample(d.object(of), depth+1)
-			}
-		}
-	}
-	kind, _ := schema["type"].(string)
-	format, _ := schema["format"].(string)
-	switch {
-	case kind == "integer" || kind == "number":
-		return 1
-	case kind == "boolean":
-		return true
-	case kind == "array":
-		if depth >= deepest {
-			return []any{}
-		}
-		return []any{d.sample(d.object(schema["items"]), depth+1)}
-	case kind == "string":
-		return cmp.Or(formats[format], "text")
-	case kind == "object" || len(whole) > 0:
-		return whole
-	}
-	return "text"
-}
-
-// formats are texts that pass for what a format asks.
-var formats = map[string]string{
-	"date-time": "2026-01-02T15:04:05Z", "date": "2026-01-02", "email": "a@example.com", "uri": "http://example.com/",
-	"uuid": "00000000-0000-4000-8000-000000000001",
-}
-
-// object is a part of the description, wherever it stands.
-func (d *openAPI) object(of any) object {
-	o, _ := of.(object)
-	for range deepest { // a reference may lead to another one
-		reference, refers := o["$ref"].(string)
-		path, inside := strings.CutPrefix(reference, "#/")
-		if !refers || !inside {
-			return o
-		}
-		var at any = d.root
-		for name := range strings.SplitSeq(path, "/") {
-			members, _ := at.(object)
-			at = members[strings.NewReplacer("~1", "/", "~0", "~").Replace(name)]
-		}
-		o, _ = at.(object)
-	}
-	return nil
-}
-
-func (d *openAPI) list(of any) (all []object) {
-	parts, _ := of.([]any)
-	for _, part := range parts {
-		if o := d.object(part); o != nil {
-			all = append(all, o)
-		}
-	}
-	return all
-}
 
 // methods are in the order in which they are tried: what is made first can then be changed.
 var methods = []string{http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodGet}
 
-var placeholder = regexp.MustCompile(`\{[^}]*\}`)
+// An operation of a description becomes one request.
+type operation struct {
+	*document
+	draft
+	own, item object // the operation and its path, as they are described
+	route     string
+}
+
+// parseOpenAPI makes a request of each operation of OpenAPI 2 or 3, with the examples of the description or made-up values.
+func parseOpenAPI(root object) (all web.Requests, err error) {
+	d := &document{root: root}
+	var operations []*operation
+	paths := d.object(root["paths"])
+	for _, route := range slices.Sorted(maps.Keys(paths)) {
+		if strings.HasPrefix(route, "x-") {
+			continue
+		}
+		item := d.object(paths[route])
+		for _, method := range methods {
+			if own := d.object(item[strings.ToLower(method)]); own != nil {
+				o := &operation{document: d, draft: draft{method: method, literal: true}, own: own, item: item, route: route}
+				o.build()
+				operations = append(operations, o)
+			}
+		}
+	}
+	if d.outside != "" {
+		return nil, fmt.Errorf("it refers to another file, %s; bundle the description into one", d.outside)
+	}
+	if len(operations) == 0 {
+		return nil, errors.New("there is no operation in it")
+	}
+	logIn(operations)
+	for _, o := range operations {
+		all = append(all, WithType(o.request()))
+	}
+	return all, nil
+}
+
+// variable stands in a path: {id}, or :id as some write it for swag.
+var variable = regexp.MustCompile(`\{[^}]*\}|/:\w+`)
+
+func (o *operation) build() {
+	inPath, query := map[string]string{}, url.Values{}
+	var form, bodies []object
+	for _, p := range o.parameters() {
+		name, required := asText(p["name"]), p["required"] == true
+		switch place := p["in"]; {
+		case place == "path":
+			if text := strings.Join(texts(o.value(p)), ","); text != anyText {
+				inPath[name] = url.PathEscape(text)
+			}
+		case place == "query" && required:
+			addValue(query, name, o.value(p), p["explode"] != false && (o.root["swagger"] == nil || p["collectionFormat"] == "multi"))
+		case place == "header" && required:
+			o.add(name, strings.Join(texts(o.value(p)), ","))
+		case place == "cookie" && required:
+			o.addCookie(name + "=" + asText(o.value(p)))
+		case place == "body":
+			bodies = append(bodies, p)
+		case place == "formData":
+			form = append(form, p)
+		}
+	}
+	route, _, _ := strings.Cut(o.route, "#")
+	o.path = o.base() + variable.ReplaceAllStringFunc("/"+strings.TrimPrefix(route, "/"), func(found string) string {
+		value := cmp.Or(inPath[strings.Trim(found, "{}/:")], "1")
+		if found[0] == '/' {
+			return "/" + value
+		}
+		return value
+	})
+	o.addQuery(query.Encode())
+	switch {
+	case slices.ContainsFunc(form, func(p object) bool { return p["type"] == "file" }):
+		o.setContent(object{multipartType: asMembers(form)})
+	case form != nil:
+		o.setContent(o.consumed(asMembers(form), "form", formType))
+	case len(bodies) == 1:
+		o.setContent(o.consumed(bodies[0], "", "*/*"))
+	case bodies != nil: // swag lets people write a parameter for each member
+		o.setContent(o.consumed(asMembers(bodies), "", "*/*"))
+	default:
+		o.setContent(o.object(o.object(o.own["requestBody"])["content"]))
+	}
+}
+
+// parameters are those of the operation, and those of its path that it does not replace.
+func (o *operation) parameters() []object {
+	own := o.objects(o.own["parameters"])
+	inherited := slices.DeleteFunc(o.objects(o.item["parameters"]), func(p object) bool {
+		return slices.ContainsFunc(own, func(q object) bool {
+			return asText(p["name"]) == asText(q["name"]) && asText(p["in"]) == asText(q["in"])
+		})
+	})
+	return append(inherited, own...)
+}
+
+// base is the path before that of the operation.
+func (o *operation) base() string {
+	text := strings.TrimPrefix(asText(o.root["basePath"]), "{{.BasePath}}") // old versions of swag leave their template there
+	if servers := slices.Concat(o.objects(o.own["servers"]), o.objects(o.item["servers"]), o.objects(o.root["servers"])); len(servers) > 0 {
+		text = asText(servers[0]["url"])
+		variables := asObject(servers[0]["variables"])
+		for _, name := range slices.Sorted(maps.Keys(variables)) {
+			text = strings.ReplaceAll(text, "{"+name+"}", asText(asObject(variables[name])["default"]))
+		}
+		if host := serverHost.FindString(text); host != "" {
+			text = text[len(host):]
+		}
+	}
+	return strings.TrimSuffix("/"+strings.Trim(strings.TrimPrefix(text, "."), "/"), "/")
+}
+
+// serverHost is the start of an address that is not relative. Some leave the scheme out.
+var serverHost = regexp.MustCompile(`^(?:(?:[^/]*:)?//[^/]*|[^/.][^/]*[.:][^/]*|localhost\b|\{[^/]*)`)
+
+// value is the example of a parameter or a body, or else one that its schema allows.
+func (o *operation) value(of object) any {
+	if example := either(of["example"], of["x-example"]); example != nil {
+		return example
+	}
+	named := asObject(of["examples"])
+	for _, name := range slices.Sorted(maps.Keys(named)) {
+		if example := o.object(named[name])["value"]; example != nil {
+			return example
+		}
+	}
+	if content := asObject(of["content"]); len(content) > 0 {
+		return asJSON(o.value(asObject(content[slices.Min(slices.Collect(maps.Keys(content)))])))
+	}
+	s := sampler{document: o.document, makes: o.method == http.MethodPost}
+	return s.sample(either(of["schema"], of), asText(of["name"]), 0) // OpenAPI 2 has the schema in the parameter
+}
+
+// either is the first value that is not nil.
+func either(a, b any) any {
+	if a != nil {
+		return a
+	}
+	return b
+}
+
+// texts are the elements of a list, or the one value.
+func texts(value any) (all []string) {
+	list, several := value.([]any)
+	if !several {
+		return []string{asText(value)}
+	}
+	for _, element := range list {
+		all = append(all, asText(element))
+	}
+	return all
+}
+
+// addValue adds a parameter to a query. Exploded, a list repeats its name, and an object gives its members.
+func addValue(query url.Values, name string, value any, explode bool) {
+	switch members := asObject(value); {
+	case !explode:
+		query.Set(name, strings.Join(texts(value), ","))
+	case members == nil:
+		query[name] = texts(value)
+	default:
+		for name, member := range members {
+			query[name] = texts(member)
+		}
+	}
+}
+
+// consumed is a body of OpenAPI 2 as OpenAPI 3 describes it, with the media types that contain a word.
+func (o *operation) consumed(body object, word, otherwise string) object {
+	content := object{}
+	for _, kind := range asList(either(o.own["consumes"], o.root["consumes"])) {
+		if strings.Contains(asText(kind), word) {
+			content[asText(kind)] = body
+		}
+	}
+	if len(content) == 0 {
+		content[otherwise] = body
+	}
+	return content
+}
+
+// asMembers describes an object that has a member for each parameter.
+func asMembers(parameters []object) object {
+	properties := object{}
+	for _, p := range parameters {
+		properties[asText(p["name"])] = either(p["schema"], p)
+	}
+	return object{"schema": object{"properties": properties}}
+}
+
+// preferred are parts of the names of media types, the best first.
+var preferred = []string{jsonType, "merge-patch", "json", "*/*", formType, multipartType, "text/", ""}
+
+// setContent makes the body, in the best of its media types.
+func (o *operation) setContent(content object) {
+	if len(content) == 0 || o.method == http.MethodGet {
+		return
+	}
+	rank := func(kind string) int {
+		return slices.IndexFunc(preferred, func(part string) bool { return strings.Contains(kind, part) })
+	}
+	kind := slices.MinFunc(slices.Sorted(maps.Keys(content)), func(a, b string) int { return rank(a) - rank(b) })
+	media := o.object(content[kind])
+	value := o.value(media)
+	text, isText := value.(string)
+	members := asObject(value)
+	switch {
+	case strings.HasPrefix(kind, multipartType):
+		o.setMultipart(o.fields(members, media["schema"]))
+		return
+	case strings.HasPrefix(kind, formType) && !isText:
+		form := url.Values{}
+		addValue(form, "", members, true)
+		text = form.Encode()
+	case !isText:
+		text = asJSON(value)
+		if !strings.Contains(kind, "json") || strings.Contains(kind, "*") {
+			kind = jsonType
+		}
+	case strings.Contains(kind, "json") && (!startOfJSON.MatchString(text) || !json.Valid([]byte(text))):
+		text = asJSON(text)
+	}
+	if o.body = text; !strings.Contains(kind, "*") {
+		o.suggest("Content-Type", kind)
+	}
+}
+
+// fields are the members of a form. Those that the schema calls binary are files.
+func (o *operation) fields(members object, schema any) (all []field) {
+	s := sampler{document: o.document}
+	properties := asObject(s.flat(schema, 0)["properties"])
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		property := s.flat(properties[name], 0)
+		if property["items"] != nil {
+			property = s.flat(property["items"], 0)
+		}
+		f := field{name: name}
+		if property["type"] == "file" || property["format"] == "binary" || property["contentMediaType"] != nil {
+			f.file = "file.txt"
+		}
+		for _, f.value = range texts(members[name]) {
+			all = append(all, f)
+		}
+	}
+	return all
+}

@@ -2,47 +2,150 @@ package pasted
 
 import (
 	"errors"
+	"regexp"
+	"strconv"
 	"strings"
+	"unicode/utf16"
 )
 
-// Words splits a line as a shell does: with quotes and backslashes, and nothing else of a shell.
-func Words(line string) (all []string, err error) {
-	var word strings.Builder
-	open, quote, escaped := false, rune(0), false
-	for _, c := range line {
-		switch {
-		case escaped:
-			if quote == '"' && !strings.ContainsRune("\"\\$`\n", c) {
-				word.WriteByte('\\')
+// Words splits a line as a POSIX shell does: with quotes, $'…' and backslashes, and nothing else of a shell.
+func Words(line string) ([]string, error) {
+	s := shell{rest: line}
+	return s.words()
+}
+
+// A shell reads words from the start of a text.
+type shell struct {
+	rest    string
+	command bool // it stops at the end of a command, and refuses what only a shell can evaluate
+	word    strings.Builder
+}
+
+var (
+	errOpenQuote = errors.New("a quote is open at its end")
+
+	// gap is what stands between words. A backslash before blanks has lost its line break, or has blanks before it.
+	gap = regexp.MustCompile(`^(?:[ \t\r\x{a0}]+|\\\r?\n|\\[ \t]+\r?\n?)*`)
+	// endOfCommand stands where a word could begin. What a pipe or a redirection does with the answer is left out.
+	endOfCommand = regexp.MustCompile(`^(?:\n|;|&&|&(?:\s|$)|#.*|(?:\||[12&]?>)(?:.*\\\r?\n)*.*)`)
+	endOfWord    = regexp.MustCompile(`^(?:[ \t\r\n\x{a0}]|$)`)
+	lastOfLine   = regexp.MustCompile(`^;[ \t\r]*(?:\n|$)`)
+	backtickEnd  = regexp.MustCompile("^`[ \t\r]*\n")
+)
+
+func (s *shell) words() (all []string, err error) {
+	for {
+		s.rest = s.rest[len(gap.FindString(s.rest)):]
+		switch end := endOfCommand.FindString(s.rest); {
+		case s.rest == "", s.command && end != "":
+			s.rest = s.rest[len(end):]
+			return all, nil
+		case s.rest[0] == '\n':
+			s.rest = s.rest[1:]
+			continue
+		case s.command && s.rest[0] == '<':
+			return nil, errors.New("it reads from standard input with <; write the body after -d, or name a file: -d @FILE")
+		}
+		for s.word.Reset(); !endOfWord.MatchString(s.rest) && (!s.command || !lastOfLine.MatchString(s.rest)); {
+			if err := s.part(); err != nil {
+				return nil, err
 			}
-			if c != '\n' {
-				word.WriteRune(c)
-			}
-			escaped = false
-		case c == '\\' && quote != '\'':
-			open, escaped = true, true
-		case quote != 0 && c == quote:
-			quote = 0
-		case quote != 0:
-			word.WriteRune(c)
-		case c == '\'' || c == '"':
-			open, quote = true, c
-		case strings.ContainsRune(" \t\r\n", c):
-			if open {
-				all = append(all, word.String())
-				word.Reset()
-			}
-			open = false
-		default:
-			open = true
-			word.WriteRune(c)
+		}
+		all = append(all, s.word.String())
+	}
+}
+
+// skip takes a prefix away, if it is there.
+func (s *shell) skip(prefix string) (found bool) {
+	s.rest, found = strings.CutPrefix(s.rest, prefix)
+	return found
+}
+
+// take moves a byte to the word.
+func (s *shell) take() error {
+	if s.rest == "" {
+		return errOpenQuote
+	}
+	s.word.WriteByte(s.rest[0])
+	s.rest = s.rest[1:]
+	return nil
+}
+
+// part reads a quoted text or one byte.
+func (s *shell) part() error {
+	switch {
+	case s.skip("\\\n"), s.skip("\\\r\n"):
+		return nil
+	case s.rest == `\`:
+		return errors.New("it ends with a backslash, so a line is missing")
+	case s.skip(`\`):
+		return s.take()
+	case s.skip(`$'`):
+		return s.until(`'`, s.escaped)
+	case s.skip(`'`):
+		return s.until(`'`, s.take)
+	case s.skip(`"`):
+		return s.until(`"`, s.doubleQuoted)
+	}
+	return s.unevaluated()
+}
+
+func (s *shell) until(quote string, next func() error) error {
+	for !s.skip(quote) {
+		if err := next(); err != nil {
+			return err
 		}
 	}
-	if quote != 0 || escaped {
-		return nil, errors.New("a quote is open at its end")
+	return nil
+}
+
+func (s *shell) doubleQuoted() error {
+	switch {
+	case s.skip("\\\n"), s.skip("\\\r\n"):
+		return nil
+	case len(s.rest) > 1 && s.rest[0] == '\\' && strings.Contains("\"\\$`", s.rest[1:2]):
+		s.rest = s.rest[1:]
+		return s.take()
 	}
-	if open {
-		all = append(all, word.String())
+	return s.unevaluated()
+}
+
+// unevaluated takes a byte, unless a shell would run a command there.
+func (s *shell) unevaluated() error {
+	switch {
+	case !s.command:
+	case backtickEnd.MatchString(s.rest):
+		return errPowerShell
+	case strings.HasPrefix(s.rest, "$("), strings.HasPrefix(s.rest, "`"):
+		return errors.New("no shell runs the command in $(…) or `…` here; write its result")
 	}
-	return all, nil
+	return s.take()
+}
+
+var escape = regexp.MustCompile(`^\\(?:[0-7]{1,3}|x[[:xdigit:]]{1,2}|u[dD][89abAB][[:xdigit:]]{2}\\u[[:xdigit:]]{4}|u[[:xdigit:]]{1,4}|U[[:xdigit:]]{1,8}|[abeEfnrtv\\'"?])`)
+
+// escaped reads a byte or an escape within $'…'. Browsers write some letters as two halves of UTF-16.
+func (s *shell) escaped() error {
+	found := escape.FindString(s.rest)
+	if found == "" {
+		return s.take()
+	}
+	s.rest = s.rest[len(found):]
+	number := func(digits string, base int) rune {
+		n, _ := strconv.ParseInt(digits, base, 32) // one that is too large is no letter either way
+		return rune(n)
+	}
+	switch kind, digits := found[1], found[2:]; {
+	case kind >= '0' && kind <= '7':
+		s.word.WriteByte(byte(number(found[1:], 8)))
+	case kind == 'x':
+		s.word.WriteByte(byte(number(digits, 16)))
+	case kind == 'u' && len(digits) > 4:
+		s.word.WriteRune(utf16.DecodeRune(number(digits[:4], 16), number(digits[6:], 16)))
+	case kind == 'u' || kind == 'U':
+		s.word.WriteRune(number(digits, 16))
+	default:
+		s.word.WriteByte("\a\b\x1b\x1b\f\n\r\t\v\\'\"?"[strings.IndexByte(`abeEfnrtv\'"?`, kind)])
+	}
+	return nil
 }

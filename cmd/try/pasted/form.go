@@ -1,0 +1,96 @@
+package pasted
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// A field is a part of a form.
+type field struct {
+	name, value string
+	file, kind  string // the name and the media type of a file
+}
+
+// boundary is the same in each run.
+const boundary = "------------------------sequitur"
+
+// setMultipart makes the body of the fields.
+func (d *draft) setMultipart(fields []field) {
+	quote := strings.NewReplacer(`"`, "%22", "\r", "%0D", "\n", "%0A")
+	var b strings.Builder
+	for _, f := range fields {
+		fmt.Fprintf(&b, "--%s\r\nContent-Disposition: form-data; name=\"%s\"", boundary, quote.Replace(f.name))
+		if f.file != "" {
+			fmt.Fprintf(&b, "; filename=\"%s\"", quote.Replace(f.file))
+			f.kind = cmp.Or(f.kind, fileTypes[strings.ToLower(filepath.Ext(f.file))], "application/octet-stream")
+		}
+		if f.kind != "" {
+			b.WriteString("\r\nContent-Type: " + f.kind)
+		}
+		b.WriteString("\r\n\r\n" + f.value + "\r\n")
+	}
+	d.body = b.String() + "--" + boundary + "--\r\n"
+	d.replace("Content-Type", multipartType+"; boundary="+boundary)
+}
+
+// fileTypes are those that curl knows. Those of package mime depend on the machine.
+var fileTypes = map[string]string{
+	".gif": "image/gif", ".jpg": "image/jpeg", ".jpeg": "image/jpeg", ".png": "image/png", ".svg": "image/svg+xml",
+	".txt": "text/plain", ".htm": "text/html", ".html": "text/html", ".pdf": "application/pdf", ".xml": "application/xml",
+}
+
+var (
+	// fieldContent is a text, in quotes or not, and then what is said about it.
+	fieldContent = regexp.MustCompile(`(?s)^([@<]?)(?:"((?:[^"\\]|\\.)*)"|(.*?))((?:;\s*(?:type|filename)=[^;]*(?:;\s*charset=[^;]*)?)*)$`)
+	fieldDetail  = regexp.MustCompile(`;\s*(type|filename)=([^;]*)`)
+)
+
+// parseField reads the value of --form: name=text, name=@file to upload it, or name=<file for its text.
+func parseField(text string, verbatim bool, read reader) (f field, err error) {
+	var found bool
+	if f.name, f.value, found = strings.Cut(text, "="); !found {
+		return f, fmt.Errorf("%q is no field; write it like name=value", firstLine(text))
+	}
+	if verbatim {
+		return f, nil
+	}
+	parts := fieldContent.FindStringSubmatch(f.value) // it matches any text
+	f.value = strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(parts[2]) + parts[3]
+	if parts[1] == "@" {
+		f.file = filepath.Base(f.value)
+	}
+	for _, detail := range fieldDetail.FindAllStringSubmatch(parts[4], -1) {
+		if detail[1] == "type" {
+			f.kind = detail[2]
+		} else {
+			f.file = strings.Trim(detail[2], `"`)
+		}
+	}
+	if parts[1] != "" {
+		f.value, err = read(f.value)
+	}
+	return f, err
+}
+
+// urlencoded reads the value of --data-urlencode: text, name=text, @file or name@file. $value and its like stay.
+func urlencoded(text string, read reader) (encoded string, err error) {
+	name, value, found := strings.Cut(text, "=")
+	if !found {
+		if name, value, found = strings.Cut(text, "@"); !found {
+			name, value = "", text
+		} else if value, err = read(value); err != nil {
+			return "", err
+		}
+	}
+	value = escapedPlaceholder.ReplaceAllString(url.QueryEscape(value), "$$$1")
+	if name == "" {
+		return value, nil
+	}
+	return name + "=" + value, nil
+}
+
+var escapedPlaceholder = regexp.MustCompile(`%24([A-Za-z])`)

@@ -1,0 +1,160 @@
+package pasted
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"unicode/utf16"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// Request reads "PUT /value hello", a command of curl, or a call of fetch. Files that curl names are read from the
+// current directory.
+func Request(line string) (web.Request, error) {
+	line = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff"))
+	if !command.MatchString(line) {
+		return plain(line)
+	}
+	r, rest, err := first(line, readFile)
+	if rest = skipBlank(rest); err == nil && rest != "" {
+		return r, fmt.Errorf("%q follows the request; give each one by itself, or end the line before with a backslash", firstLine(rest))
+	}
+	return r, err
+}
+
+// File reads an OpenAPI description, an HTTP archive, or requests as Request takes them, one after the other.
+// It may be in UTF-8 or UTF-16.
+func File(data []byte) (web.Requests, error) { return parseFile(data, readFile) }
+
+func parseFile(data []byte, read reader) (all web.Requests, err error) {
+	text, err := decode(data)
+	if err != nil {
+		return nil, err
+	}
+	if isDocument(text) {
+		return parseDocument(text)
+	}
+	for rest := skipBlank(text); rest != ""; {
+		r, after, err := first(rest, read)
+		if err != nil {
+			return nil, fmt.Errorf("line %d, %q: %w", lineAt(text, len(text)-len(rest)), firstLine(rest), err)
+		}
+		all, rest = append(all, r), skipBlank(after)
+	}
+	if len(all) == 0 {
+		return nil, errors.New("there is no request in it; write one a line, like: PUT /value hello")
+	}
+	return all, nil
+}
+
+// decode is the text of a file, with line feeds and without a byte order mark.
+func decode(data []byte) (string, error) {
+	var order binary.ByteOrder
+	switch {
+	case bytes.HasPrefix(data, []byte("PK\x03\x04")), bytes.HasPrefix(data, []byte("\x1f\x8b")):
+		return "", errors.New("it is compressed; unpack it first")
+	case len(data) < 2:
+	case data[0] == 0xff && data[1] == 0xfe, data[1] == 0:
+		order = binary.LittleEndian
+	case data[0] == 0xfe && data[1] == 0xff, data[0] == 0:
+		order = binary.BigEndian
+	}
+	text := string(data)
+	if order != nil {
+		units := make([]uint16, len(data)/2)
+		for i := range units {
+			units[i] = order.Uint16(data[2*i:])
+		}
+		text = string(utf16.Decode(units))
+	}
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimLeft(text, "\ufeff")), nil
+}
+
+var (
+	// command is a prompt, and the name of what asks.
+	command = regexp.MustCompile(`^(?:[$%>][ \t]+)?(?i:(curl(?:\.exe)?)(?:[\s\x{a0}]|$)|(?:await\s+)?(fetch)\s*\(|(\$session\b|Invoke-(?:WebRequest|RestMethod)\b|iwr\s|irm\s))`)
+	// blank are empty lines, comments, and the fences of Markdown.
+	blank = regexp.MustCompile("^(?:[\\s\\x{a0}\\x{feff}]+|(?:#|//[ \t]|```).*)*")
+	// continued is a line, and those that its backslashes add to it.
+	continued = regexp.MustCompile(`^(?:.*\\\n)*.*`)
+	method    = regexp.MustCompile(`^[A-Z][A-Z_-]*$`)
+
+	errPowerShell = errors.New(`it is a command for PowerShell; copy it with "Copy as cURL" for bash or for cmd`)
+)
+
+func skipBlank(text string) string { return text[len(blank.FindString(text)):] }
+
+func lineAt(text string, offset int) int { return 1 + strings.Count(text[:offset], "\n") }
+
+// firstLine is as much of a text as a message quotes.
+func firstLine(text string) string {
+	line, _, _ := strings.Cut(text, "\n")
+	if short := fmt.Sprintf("%.60s", line); short != line {
+		return short + "…"
+	}
+	return line
+}
+
+// first reads the request at the start of a text.
+func first(text string, read reader) (r web.Request, rest string, err error) {
+	switch at := command.FindStringSubmatchIndex(text); {
+	case at == nil:
+		line := continued.FindString(text)
+		r, err = plain(strings.ReplaceAll(line, "\\\n", " "))
+		return r, text[len(line):], err
+	case at[2] >= 0:
+		return parseCurl(text[at[2]:], read)
+	case at[4] >= 0:
+		return parseFetch(text[at[1]:])
+	}
+	return r, "", errPowerShell
+}
+
+// plain reads a method, a path and a body.
+func plain(line string) (r web.Request, err error) {
+	r.Method, line = cutWord(line)
+	r.Path, r.Body = cutWord(line)
+	if r.Path == "" {
+		r.Method, r.Path = http.MethodGet, r.Method
+	}
+	if scheme.MatchString(r.Path) {
+		address, err := parseAddress(r.Path)
+		if err != nil {
+			return web.Request{}, err
+		}
+		r.Path = address.path
+	}
+	if !method.MatchString(r.Method) || !strings.HasPrefix(r.Path, "/") {
+		return web.Request{}, errors.New("write it like PUT /value hello, or as a line of curl")
+	}
+	if r.Body == "HTTP/1.1" { // a line of a log
+		r.Body = ""
+	}
+	return WithType(r), nil
+}
+
+func cutWord(text string) (word, rest string) {
+	text = strings.TrimSpace(text)
+	if at := strings.IndexAny(text, " \t\r\n\u00a0"); at >= 0 {
+		return text[:at], strings.TrimSpace(text[at:])
+	}
+	return text, ""
+}
+
+var (
+	startOfJSON = regexp.MustCompile(`^\s*(?:\{|\[\s*[{"])`)
+	contentType = regexp.MustCompile(`(?im)^content-type:`)
+)
+
+// WithType adds that a body is JSON, if it is and nothing else is said.
+func WithType(r web.Request) web.Request {
+	if startOfJSON.MatchString(r.Body) && !contentType.MatchString(r.Header) {
+		r.Header += "Content-Type: " + jsonType + "\n"
+	}
+	return r
+}

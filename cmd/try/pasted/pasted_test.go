@@ -1,0 +1,125 @@
+package pasted
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf16"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+const (
+	isJSON = "Content-Type: application/json\n"
+	isForm = "Content-Type: application/x-www-form-urlencoded\n"
+)
+
+func wantFile(t *testing.T, text string, want ...web.Request) {
+	t.Helper()
+	got, err := File([]byte(text))
+	if err != nil || len(got) != len(want) {
+		t.Fatalf("%d requests, want %d: %#v, %v", len(got), len(want), got, err)
+	}
+	for i := range got {
+		if got[i] != want[i] {
+			t.Errorf("\ngot  %#v\nwant %#v", got[i], want[i])
+		}
+	}
+}
+
+const commands = "# notes\n\n```sh\n$ curl x/a \\  \n  -d 'b\nc' | jq .\n```\nPUT /b \\\nc\ncurl x/c ;\ncurl x/d && curl x/e # last\n" +
+	"curl ^\"x/f^\" &\ncurl ^\"x/g^\" ^\n  -X PUT\nfetch(\"/h\"); ;\n/i"
+
+func TestSeveralCommands(t *testing.T) {
+	wantFile(t, commands,
+		web.Request{Method: "POST", Path: "/a", Body: "b\nc"}, web.Request{Method: "PUT", Path: "/b", Body: "c"},
+		web.Request{Path: "/c"}, web.Request{Path: "/d"}, web.Request{Path: "/e"}, web.Request{Path: "/f"},
+		web.Request{Method: "PUT", Path: "/g"}, web.Request{Method: "GET", Path: "/h"}, web.Request{Method: "GET", Path: "/i"})
+}
+
+func inUTF16(text string, order binary.AppendByteOrder) (data []byte) {
+	for _, unit := range utf16.Encode([]rune(text)) {
+		data = order.AppendUint16(data, unit)
+	}
+	return data
+}
+
+func TestEncodings(t *testing.T) {
+	for _, text := range []string{commands + "\nPUT /j é😀", archive, description} {
+		want, err := File([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		crlf := strings.ReplaceAll(text, "\n", "\r\n")
+		for name, data := range map[string][]byte{
+			"mark": []byte("\ufeff" + text), "CRLF": []byte(crlf),
+			"little": inUTF16("\ufeff"+crlf, binary.LittleEndian), "big": inUTF16("\ufeff"+text, binary.BigEndian),
+			"little without a mark": inUTF16(text, binary.LittleEndian), "big without a mark": inUTF16(text, binary.BigEndian),
+		} {
+			if got, err := File(data); err != nil || !slices.Equal(got, want) {
+				t.Errorf("%s: %v, %v", name, got, err)
+			}
+		}
+	}
+}
+
+var refusedFiles = map[string]string{
+	"":                              "no request in it",
+	"GET /a\n\nhello":               `line 3, "hello": write it like`,
+	"{":                             "cut off",
+	"{\n\"log\": [1}\n}":            "line 2 is no JSON",
+	`{"a":1}`:                       "neither an HTTP archive",
+	`{"log":{"entries":[]}}`:        "no request in it",
+	`{"openapi":"3.0.0"}`:           "no operation",
+	"openapi: 3.0.0\n\tpaths: {}":   "line 2",
+	"openapi: 3.0.0\na: &a [*a]":    "aliases",
+	`{"info":{},"item":[]}`:         "Postman",
+	"PK\x03\x04":                    "compressed",
+	"$session = New-Object Session": "PowerShell",
+
+	"swagger: 2.0\npaths: {/a: {$ref: a.yaml}}":                  "another file, a.yaml",
+	`{"log":{"entries":[{"request":{"url":"http://x/a.css"}}]}}`: "scripts, styles or pictures",
+}
+
+func TestRefusedFiles(t *testing.T) {
+	for text, cause := range refusedFiles {
+		if all, err := File([]byte(text)); err == nil || !strings.Contains(err.Error(), cause) {
+			t.Errorf("%q: %v, %v; want %q", text, all, err, cause)
+		}
+	}
+}
+
+// FuzzFile demands a cause or requests that can be sent, and the same ones each time.
+func FuzzFile(f *testing.F) {
+	for _, text := range []string{commands, archive, description, swagger, schemas} {
+		f.Add([]byte(text))
+	}
+	for line := range understood {
+		f.Add([]byte(line))
+	}
+	for _, refused := range []map[string]string{refusedLines, refusedFiles} {
+		for text := range refused {
+			f.Add([]byte(text))
+		}
+	}
+	read := func(name string) (string, error) {
+		if name == "" {
+			return "", errors.New("no name")
+		}
+		return "a: b\n", nil
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		_, _ = Words(string(data))
+		all, err := parseFile(data, read)
+		if again, _ := parseFile(data, read); (err == nil) == (len(all) == 0) || !slices.Equal(all, again) {
+			t.Fatalf("%v, %v; then %v", all, err, again)
+		}
+		for _, r := range all {
+			if !strings.HasPrefix(r.Path, "/") || strings.ContainsAny(r.Method+r.Path, " \r\n") || strings.Contains(r.Header, "\n\n") {
+				t.Fatalf("%#v", r)
+			}
+		}
+	})
+}

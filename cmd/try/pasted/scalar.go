@@ -1,0 +1,130 @@
+package pasted
+
+import (
+	"cmp"
+	"encoding/json"
+	"math"
+	"regexp"
+	"regexp/syntax"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+func bound(of any) (n float64, given bool) {
+	number, _ := of.(json.Number)
+	n, err := number.Float64()
+	return n, err == nil
+}
+
+// sampleNumber is 1, or the nearest number that the schema allows. unit is 1 for a whole number, and otherwise 0.
+func sampleNumber(schema object, unit float64) json.Number {
+	if multiple, _ := bound(schema["multipleOf"]); multiple > unit {
+		unit = multiple
+	}
+	low, lowOpen := limit(schema["minimum"], schema["exclusiveMinimum"], math.Inf(-1))
+	high, highOpen := limit(schema["maximum"], schema["exclusiveMaximum"], math.Inf(1))
+	n := 1.0
+	for _, candidate := range []float64{1, low, low + 1, high, high - 1, (low + high) / 2} {
+		if unit > 0 {
+			candidate = math.Ceil(candidate/unit) * unit
+		}
+		if (candidate > low || candidate == low && !lowOpen) && (candidate < high || candidate == high && !highOpen) && !math.IsInf(candidate, 0) {
+			n = candidate
+			break
+		}
+	}
+	return json.Number(strconv.FormatFloat(n, 'f', -1, 64))
+}
+
+// limit reads a bound. Since OpenAPI 3.1 an exclusive one is a number, and before that a truth about the other one.
+func limit(inclusive, exclusive any, none float64) (n float64, open bool) {
+	if n, given := bound(exclusive); given {
+		return n, true
+	}
+	if n, given := bound(inclusive); given {
+		return n, exclusive == true
+	}
+	return none, false
+}
+
+// anyText is the value of a text that nothing is known about.
+const anyText = "text"
+
+// formats are texts that pass for what a format asks.
+var formats = map[string]string{
+	"date-time": "2026-01-02T15:04:05Z", "date": "2026-01-02", "time": "15:04:05Z", "duration": "PT1H",
+	"email": "a@example.com", "idn-email": "a@example.com", "hostname": "example.com", "ipv4": "192.0.2.1", "ipv6": "2001:db8::1",
+	"uri": "http://example.com/", "url": "http://example.com/", "iri": "http://example.com/", "uri-reference": "/text",
+	"uuid": "00000000-0000-4000-8000-000000000001", "uuid4": "00000000-0000-4000-8000-000000000001",
+	"byte": "dGV4dA==", "base64": "dGV4dA==", "password": "Secret-word-1", "int32": "1", "int64": "1", "uint64": "1", "decimal": "1",
+}
+
+// formatByName finds the format of a member whose schema has none, as those that swag writes.
+var formatByName = regexp.MustCompile(`(?i:(email|password|url|uuid))$|(?:_at|[a-z]At)$`)
+
+func sampleText(schema object, name string) string {
+	text := cmp.Or(formats[asText(schema["format"])], formats[asText(schema["contentEncoding"])])
+	if found := formatByName.FindStringSubmatch(name); text == "" && found != nil {
+		text = formats[cmp.Or(strings.ToLower(found[1]), "date-time")]
+	}
+	text = cmp.Or(text, anyText)
+	least, _ := bound(schema["minLength"])
+	least = min(max(least, 0), longest)
+	text += strings.Repeat("x", max(int(least)-len(text), 0))
+	if most, given := bound(schema["maxLength"]); given && most >= 0 && most < float64(len(text)) {
+		text = text[:int(most)]
+	}
+	pattern := asText(schema["pattern"])
+	if matches, err := regexp.MatchString(pattern, text); matches || err != nil { // Go lacks some of the syntax of JavaScript
+		return text
+	}
+	tree, err := syntax.Parse(pattern, syntax.Perl)
+	for more := 1; err == nil; more *= 2 {
+		if text = matching(tree, more); utf8.RuneCountInString(text) >= int(least) || more > longest {
+			break
+		}
+	}
+	return text
+}
+
+// matching is a text that matches an expression, whose parts repeat so often where they may.
+func matching(e *syntax.Regexp, times int) string {
+	switch e.Op {
+	case syntax.OpLiteral:
+		return string(e.Rune)
+	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
+		return "a"
+	case syntax.OpCharClass:
+		return letterOf(e.Rune)
+	case syntax.OpCapture, syntax.OpAlternate:
+		return matching(e.Sub[0], times)
+	case syntax.OpStar, syntax.OpPlus, syntax.OpRepeat:
+		part := matching(e.Sub[0], 1)
+		if e.Op == syntax.OpRepeat {
+			if times = max(times, e.Min); e.Max >= 0 {
+				times = min(times, e.Max)
+			}
+		}
+		return strings.Repeat(part, min(times, longest/max(len(part), 1)))
+	case syntax.OpConcat:
+		var b strings.Builder
+		for _, part := range e.Sub {
+			b.WriteString(matching(part, times))
+		}
+		return b.String()
+	}
+	return ""
+}
+
+// letterOf is a plain letter within ranges, which are pairs of the first and the last one.
+func letterOf(ranges []rune) string {
+	for _, letter := range "aA1" {
+		for i := 0; i < len(ranges); i += 2 {
+			if ranges[i] <= letter && letter <= ranges[i+1] {
+				return string(letter)
+			}
+		}
+	}
+	return string(ranges[:min(len(ranges), 1)])
+}

@@ -1,0 +1,182 @@
+package pasted
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"strings"
+)
+
+// Limits of one value. Schemas may have themselves as members, and hundreds of others.
+const (
+	deepest     = 8    // objects within objects
+	optional    = 2    // so deep, they get only the members that they need
+	mostSchemas = 5000 // that are looked at
+	longest     = 1000 // letters of a text
+	mostItems   = 20
+)
+
+// A sampler makes one value.
+type sampler struct {
+	*document
+	makes  bool     // the value is for a new thing, whose id the service chooses
+	within []string // the references that lead to the current schema
+	seen   int
+}
+
+// flat is a schema with its parts merged in: all of allOf, and one of oneOf and anyOf.
+func (s *sampler) flat(of any, depth int) object {
+	if s.seen++; s.seen > mostSchemas || depth > deepest {
+		return nil
+	}
+	schema := s.object(of)
+	parts := slices.Clone(asList(schema["allOf"]))
+	choices := slices.Concat(asList(schema["oneOf"]), asList(schema["anyOf"]))
+	var choice any
+	if at := slices.IndexFunc(choices, func(c any) bool { return s.object(c)["type"] != "null" && !s.repeats(c) }); at >= 0 {
+		choice = choices[at]
+		parts = append(parts, choice)
+	}
+	whole, properties := object{}, object{}
+	fillIn(whole, schema)
+	fillIn(properties, asObject(schema["properties"]))
+	required := slices.Clone(asList(schema["required"]))
+	for _, part := range slices.Backward(parts) { // a later part refines an earlier one
+		flat := s.flat(part, depth+1)
+		fillIn(whole, flat)
+		fillIn(properties, asObject(flat["properties"]))
+		required = append(required, asList(flat["required"])...)
+	}
+	if reference := asText(asObject(choice)["$ref"]); reference != "" && asObject(schema["discriminator"]) != nil {
+		discriminator := asObject(schema["discriminator"])
+		if name := asText(discriminator["propertyName"]); given(s.object(properties[name])) == nil {
+			properties[name] = object{"const": kindOf(reference, asObject(discriminator["mapping"]))}
+		}
+	}
+	whole["properties"], whole["required"] = properties, required
+	return whole
+}
+
+// kindOf is what a discriminator calls a schema.
+func kindOf(reference string, mapping object) string {
+	for _, name := range slices.Sorted(maps.Keys(mapping)) {
+		if path.Base(asText(mapping[name])) == path.Base(reference) {
+			return name
+		}
+	}
+	return path.Base(reference)
+}
+
+// references are those that a schema is, or wraps.
+func references(of any) (all []string) {
+	schema := asObject(of)
+	for _, part := range slices.Concat([]any{of}, asList(schema["allOf"]), asList(schema["anyOf"]), asList(schema["oneOf"])) {
+		if reference := asText(asObject(part)["$ref"]); reference != "" {
+			all = append(all, reference)
+		}
+	}
+	return all
+}
+
+// repeats tells whether a schema is one of those that it is within.
+func (s *sampler) repeats(of any) bool {
+	all := references(of)
+	return len(all) == 1 && slices.Contains(s.within, all[0])
+}
+
+// given is the value that a schema names itself, or nil.
+func given(schema object) any {
+	candidates := slices.Concat([]any{schema["const"], schema["example"], schema["x-example"]}, asList(schema["examples"]), []any{schema["default"]}, asList(schema["enum"]))
+	for _, value := range candidates {
+		if value != nil && value != "" {
+			return value
+		}
+	}
+	return nil
+}
+
+// sample is a value that a schema allows for a member of that name. It is nil where the schema would repeat itself.
+func (s *sampler) sample(of any, name string, depth int) any {
+	if s.repeats(of) {
+		return nil
+	}
+	schema := s.flat(of, depth)
+	if value := given(schema); value != nil || schema == nil {
+		return value
+	}
+	if all := references(of); len(all) == 1 {
+		s.within = append(s.within, all[0])
+		defer func() { s.within = s.within[:len(s.within)-1] }()
+	}
+	switch typeOf(schema) {
+	case "object":
+		return s.members(schema, depth)
+	case "array":
+		return s.items(schema, name, depth)
+	case "integer":
+		return sampleNumber(schema, 1)
+	case "number":
+		return sampleNumber(schema, 0)
+	case "boolean":
+		return true
+	case "null":
+		return nil
+	}
+	return sampleText(schema, name)
+}
+
+// typeOf is the first type that is not null, or the one that the other members imply.
+func typeOf(schema object) string {
+	types := slices.DeleteFunc(texts(schema["type"]), func(kind string) bool { return kind == "" })
+	switch at := slices.IndexFunc(types, func(kind string) bool { return kind != "null" }); {
+	case at >= 0:
+		return types[at]
+	case len(types) > 0:
+		return "null"
+	case len(asObject(schema["properties"])) > 0 || schema["additionalProperties"] != nil:
+		return "object"
+	case schema["items"] != nil:
+		return "array"
+	}
+	return "string"
+}
+
+func (s *sampler) members(schema object, depth int) object {
+	whole, properties := object{}, asObject(schema["properties"])
+	required := texts(schema["required"])
+	for _, name := range slices.Sorted(maps.Keys(properties)) {
+		needed := slices.Contains(required, name)
+		if !needed && (depth >= optional || s.makes && depth == 0 && strings.EqualFold(name, "id")) {
+			continue
+		}
+		if s.flat(properties[name], depth+1)["readOnly"] == true {
+			continue
+		}
+		if value := s.sample(properties[name], name, depth+1); value != nil || needed {
+			whole[name] = value
+		}
+	}
+	if more := asObject(schema["additionalProperties"]); len(more) > 0 && len(properties) == 0 {
+		if value := s.sample(more, "", depth+1); value != nil {
+			whole["key"] = value
+		}
+	}
+	return whole
+}
+
+func (s *sampler) items(schema object, name string, depth int) []any {
+	all := []any{}
+	for _, of := range asList(schema["prefixItems"]) {
+		all = append(all, s.sample(of, name, depth+1))
+	}
+	least, _ := bound(schema["minItems"])
+	for float64(len(all)) < min(max(least, 1), mostItems) {
+		// A list is not a level of its own: its elements get the members that one object in its place would.
+		value := s.sample(schema["items"], name, depth)
+		if value == nil {
+			break
+		}
+		all = append(all, value)
+	}
+	return all
+}

@@ -1,0 +1,97 @@
+package pasted
+
+import (
+	"regexp"
+	"strings"
+)
+
+var (
+	signOfCmd   = regexp.MustCompile(`\s\^(?:"|\s|$)|\^\\\^"|\^%\^|"\[?\{""`)
+	signOfShell = regexp.MustCompile("\\s\\$?'|\\s[\\\\`]\\s*$")
+	// caretLines are a line and those that its carets add to it.
+	caretLines = regexp.MustCompile(`^(?:.*\^[ \t\r]*\n(?:\r?\n)?)*.*`)
+	// signOfBrowser: browsers put a caret before each sign, within quotes too.
+	signOfBrowser = regexp.MustCompile(`\^"|\^%\^|\^&`)
+	caretGap      = regexp.MustCompile(`^\^(?:[ \t\r]*\n|[ \t]+)`)
+)
+
+// forCmd tells by its first line whether a command is written for cmd.exe.
+func forCmd(text string) bool {
+	line, _, _ := strings.Cut(text, "\n")
+	cmd, shell := signOfCmd.FindStringIndex(line), signOfShell.FindStringIndex(line)
+	if cmd == nil {
+		return shell == nil && strings.HasPrefix(strings.ToLower(line), "curl.exe")
+	}
+	return shell == nil || cmd[0] < shell[0]
+}
+
+// cmdWords splits the first command of a text. On Windows cmd.exe removes the carets, and then the program splits the line.
+func cmdWords(text string) (words []string, rest string, err error) {
+	lines := caretLines.FindString(text)
+	copied := signOfBrowser.MatchString(lines)
+	line := withoutCarets(strings.ReplaceAll(lines, "\r\n", "\n"), copied)
+	for {
+		line = strings.TrimLeft(line, " \t\r\n")
+		if strings.HasPrefix(line, "& ") || strings.HasPrefix(line, "&& ") {
+			return words, strings.TrimLeft(line, "&") + text[len(lines):], nil
+		}
+		if line == "" || strings.ContainsRune("&|>", rune(line[0])) {
+			return words, text[len(lines):], nil
+		}
+		var word string
+		if word, line, err = cmdWord(line, copied); err != nil {
+			return nil, "", err
+		}
+		words = append(words, word)
+	}
+}
+
+func withoutCarets(line string, copied bool) string {
+	var b strings.Builder
+	quoted := false
+	for i := 0; i < len(line); i++ {
+		switch c := line[i]; {
+		case c != '^' || quoted && !copied:
+			quoted = quoted != (c == '"')
+			b.WriteByte(c)
+		case strings.HasPrefix(line[i:], "^\n\n"): // the second line break is data
+			b.WriteByte('\n')
+			i += 2
+		case caretGap.MatchString(line[i:]):
+			b.WriteByte(' ')
+			i += len(caretGap.FindString(line[i:])) - 1
+		case i+1 < len(line):
+			i++
+			b.WriteByte(line[i])
+		}
+	}
+	return b.String()
+}
+
+// cmdWord reads a word as the C runtime does: backslashes escape only before a quote. A browser doubles all of them,
+// and Firefox puts one before $ and `. Those are undone, since the request that it recorded did not have them.
+func cmdWord(line string, copied bool) (word, rest string, err error) {
+	var b strings.Builder
+	quoted := false
+	for line != "" && (quoted || !strings.ContainsRune(" \t\r\n", rune(line[0]))) {
+		after := strings.TrimLeft(line, `\`)
+		count := len(line) - len(after)
+		switch {
+		case copied && count > 0 && len(line) > 1 && strings.ContainsRune("\\\"$`", rune(line[1])), quoted && strings.HasPrefix(line, `""`):
+			b.WriteByte(line[1])
+			line = line[2:]
+		case count > 0 && strings.HasPrefix(after, `"`):
+			b.WriteString(line[:count/2] + after[:count%2])
+			line = after[count%2:]
+		case line[0] == '"':
+			quoted, line = !quoted, line[1:]
+		default:
+			b.WriteString(line[:max(count, 1)])
+			line = line[max(count, 1):]
+		}
+	}
+	if quoted {
+		return "", "", errOpenQuote
+	}
+	return b.String(), line, nil
+}
