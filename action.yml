@@ -18,11 +18,29 @@ runs:
         SOURCE: ${{ github.action_path }}
         ARGUMENTS: ${{ inputs.try }}
         TESTS: ${{ inputs.test }}
+      # macOS has Bash 3.2 and the tools of BSD.
       run: |
-        go -C "$SOURCE" build -o "$RUNNER_TEMP/try" ./cmd/try
+        needed=$(sed -n 's/^go \([0-9.]*\).*/\1/p' "$SOURCE/go.mod")
+        minor() { sed -n 's/^[^0-9]*1\.\([0-9]*\).*/\1/p' <<<"$1"; }
+        found=$(go env GOVERSION) || found=
+        if [ -z "$found" ] || [ "$(minor "$found")" -lt 21 ]; then
+          echo "try: it needs Go 1.21 or later to get Go $needed, and finds ${found:-none}; put actions/setup-go before this step" >&2
+          exit 2
+        fi
+        if [ "$(minor "$found")" -lt "$(minor "$needed")" ]; then
+          echo "try: $found is too old for the simulator, so this step uses go$needed"
+          export GOTOOLCHAIN="go$needed+auto" # for try, and for the module that it compiles
+        fi
+        (
+          cd "$SOURCE"
+          export GOFLAGS=-mod=readonly GOWORK=off GOOS= GOARCH= # those of the job are meant for its own module
+          go build -o "$RUNNER_TEMP/try" ./cmd/try
+          go build -o "$RUNNER_TEMP/try-split" cmd/try/pasted/split.go
+        )
         [ -z "$TESTS" ] || ARGUMENTS="test $TESTS"
-        words=$(xargs -n 1 printf '%s\n' <<<"$ARGUMENTS") # with quotes as in a shell, and nothing else of it
-        mapfile -t words <<<"$words"
+        "$RUNNER_TEMP/try-split" "$ARGUMENTS" >"$RUNNER_TEMP/try.words" # with quotes as in a shell, and nothing else of it
+        words=()
+        while IFS= read -r -d '' word; do words+=("$word"); done <"$RUNNER_TEMP/try.words"
         code=0
         "$RUNNER_TEMP/try" "${words[@]}" | tee "$RUNNER_TEMP/try.txt" || code=$?
         printf '```\n%s\n```\n' "$(<"$RUNNER_TEMP/try.txt")" >>"$GITHUB_STEP_SUMMARY"

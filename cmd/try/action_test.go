@@ -1,7 +1,7 @@
 package main
 
 import (
-	"errors"
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,10 +11,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// TestAction runs the script of the GitHub Action as GitHub does.
-func TestAction(t *testing.T) {
+// runAction runs the script of the GitHub Action as GitHub does. ACTION_BASH names another Bash for it, as that of macOS.
+func runAction(t *testing.T, try, test string, env ...string) (code int, out, summary string) {
+	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles the command, and a program, which takes some seconds")
+		t.Skip("it compiles commands, which takes some seconds")
 	}
 	text, err := os.ReadFile("../../action.yml")
 	if err != nil {
@@ -37,6 +38,26 @@ func TestAction(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	step, temp := action.Runs.Steps[0], t.TempDir()
+	given := strings.NewReplacer(
+		"${{ inputs.folder }}", action.Inputs["folder"].Default, "${{ github.action_path }}", source,
+		"${{ inputs.try }}", try, "${{ inputs.test }}", test,
+	)
+	cmd := exec.CommandContext(t.Context(), cmp.Or(os.Getenv("ACTION_BASH"), step.Shell), "--noprofile", "--norc", "-eo", "pipefail", "-c", step.Run)
+	cmd.Dir = given.Replace(step.Folder)
+	cmd.Env = append(append(os.Environ(), env...), "RUNNER_TEMP="+temp, "GITHUB_STEP_SUMMARY="+filepath.Join(temp, "summary.md"))
+	for name, value := range step.Env {
+		cmd.Env = append(cmd.Env, name+"="+given.Replace(value))
+	}
+	printed, err := cmd.CombinedOutput()
+	if cmd.ProcessState == nil {
+		t.Fatal(err)
+	}
+	told, _ := os.ReadFile(filepath.Join(temp, "summary.md")) // a step that ends early writes none
+	return cmd.ProcessState.ExitCode(), string(printed), string(told)
+}
+
+func TestAction(t *testing.T) {
 	for _, test := range []struct {
 		try, test string
 		says      []string
@@ -44,26 +65,48 @@ func TestAction(t *testing.T) {
 		{`--seeds 10 --faults power --request "PUT /value $value" --request "GET /value" ./testdata/lossy`, "", []string{"answered and then lost", "s1 crashed"}},
 		{".", "-run '^TestSleeps$' ../../netsim/program/gotest/testdata/late", []string{"TestSleeps  fails if a goroutine is", "0 counted, want 1"}},
 	} {
-		step, temp := action.Runs.Steps[0], t.TempDir()
-		summary := filepath.Join(temp, "summary.md")
-		given := strings.NewReplacer(
-			"${{ inputs.folder }}", action.Inputs["folder"].Default, "${{ github.action_path }}", source,
-			"${{ inputs.try }}", test.try, "${{ inputs.test }}", test.test,
-		)
-		cmd := exec.CommandContext(t.Context(), step.Shell, "--noprofile", "--norc", "-eo", "pipefail", "-c", step.Run)
-		cmd.Dir = given.Replace(step.Folder)
-		cmd.Env = append(os.Environ(), "RUNNER_TEMP="+temp, "GITHUB_STEP_SUMMARY="+summary)
-		for name, value := range step.Env {
-			cmd.Env = append(cmd.Env, name+"="+given.Replace(value))
+		code, out, summary := runAction(t, test.try, test.test)
+		if code != exitViolated {
+			t.Errorf("exit code %d\n%s", code, out)
 		}
-		out, err := cmd.CombinedOutput()
-		if failed, ok := errors.AsType[*exec.ExitError](err); !ok || failed.ExitCode() != exitViolated {
-			t.Errorf("%v\n%s", err, out)
+		contains(t, summary, test.says...)
+	}
+}
+
+// otherGo claims a version, and builds a try that prints its arguments and the Go that it would use.
+const otherGo = `#!/bin/sh
+case "$*" in
+"env GOVERSION") echo "$CLAIMED" ;;
+*./cmd/try) printf '#!/bin/sh\necho "built by %s, runs with $GOTOOLCHAIN"\nprintf "<%%s>" "$@"\n' "$GOTOOLCHAIN" >"$3" && chmod +x "$3" ;;
+*) GOTOOLCHAIN=$REAL_TOOLCHAIN exec "$REAL_GO" "$@" ;;
+esac
+`
+
+func TestActionWithOtherGo(t *testing.T) {
+	installed, err := exec.LookPath("go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	bin := t.TempDir()
+	if err := os.WriteFile(filepath.Join(bin, "go"), []byte(otherGo), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		version, try string
+		code         int
+		says         string
+	}{
+		{"go1.25.3", ".", exitHolds, "built by go1.26.0+auto, runs with go1.26.0+auto\n<.>"},
+		{"go1.20", ".", exitUsage, "and finds go1.20; put actions/setup-go before"},
+		{"go1.99rc1", `-r "POST /x {\"a\":1}" '' * $HOME $(id) \` + "\n" + `'a` + "\n" + `b' ;` + "\n", exitHolds,
+			"built by local, runs with local\n" + `<-r><POST /x {"a":1}><><*><$HOME><$(id)><a` + "\nb><;>"},
+		{"go1.99.0", `-r "open`, exitUsage, "a quote is open"},
+	} {
+		code, out, _ := runAction(t, test.try, "", "PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"), "CLAIMED="+test.version,
+			"REAL_GO="+installed, "REAL_TOOLCHAIN="+os.Getenv("GOTOOLCHAIN"), "GOTOOLCHAIN=local", "GOFLAGS=-mod=vendor")
+		if code != test.code {
+			t.Errorf("%s: exit code %d\n%s", test.version, code, out)
 		}
-		told, err := os.ReadFile(summary)
-		if err != nil {
-			t.Fatal(err)
-		}
-		contains(t, string(told), test.says...)
+		contains(t, out, test.says)
 	}
 }

@@ -11,4 +11,5 @@
 //	document.go            JSON and YAML with references
 //	openapi.go, login.go   a request for each operation; the token that it needs
 //	schema.go, scalar.go   values that a schema allows
+//	split.go               a program with which the GitHub Action splits its inputs
 package pasted
