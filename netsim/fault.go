@@ -113,7 +113,10 @@ const (
 	// Echo delivers messages again, each up to so much later: "echo 1/20 8s all". By then the
 	// sender, the receiver and what they agreed on may be others. Swarm never draws it unasked.
 	Echo
-	lastKind = Echo
+	// Break lets a connection to a server break at a request or at its answer, with a probability:
+	// "break 1/5 db1". It is for nodes that ask for it (Outbox.Breaks); Swarm never draws it unasked.
+	Break
+	lastKind = Break
 )
 
 // Fault is one disturbance as data. Only the fields that its kind needs are set;

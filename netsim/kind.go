@@ -17,7 +17,7 @@ const (
 	ofHandling
 	ofProcesses
 	ofClocks
-	ofDisks // and of memory
+	ofDisks // and of memory, and of connections
 	ofPrograms
 	concerns
 )
@@ -114,6 +114,8 @@ func (k FaultKind) rowOfPrograms() kindRow {
 		return kindRow{word: "lose-write", target: onNodes, concern: ofDisks, chance: true, unasked: true, prose: "{chance} of the pages that {nodes} writes never reach the disk, which says that they did,"}
 	case MisplaceWrite:
 		return kindRow{word: "misplace-write", target: onNodes, concern: ofDisks, chance: true, unasked: true, prose: "{chance} of the pages that {nodes} writes get to where another one belongs"}
+	case Break:
+		return kindRow{word: "break", target: onNodes, concern: ofDisks, chance: true, unasked: true, prose: "connections to {nodes} break at {chance} of their exchanges"}
 	case Interrupt:
 		return kindRow{word: "interrupt", target: onNodes, concern: ofPrograms, unasked: true, prose: "a goroutine of {nodes} is held back"}
 	default:

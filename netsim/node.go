@@ -46,6 +46,13 @@ type Ender interface {
 	End()
 }
 
+// Releaser is implemented by a node that holds something outside of the world across its
+// restarts, such as a database of a real server. Each boot takes it over from Boot.Crashed.
+type Releaser interface {
+	// Release is called by World.Close, also if the node is down.
+	Release()
+}
+
 // Boot is what a node finds when its process starts.
 type Boot[M any] struct {
 	ID NodeID

@@ -68,6 +68,17 @@ func (o *Outbox[M]) DiskFull() bool {
 // FailSync, FailFiles, FlipBit, LoseWrite or MisplaceWrite. The node has it happen.
 func (o *Outbox[M]) DiskFails(kind FaultKind) bool {
 	w, _ := o.check("DiskFails")
+	return o.hits(w, kind)
+}
+
+// Breaks reports whether a fault Break hits the connection that the node serves now. The node has it happen.
+func (o *Outbox[M]) Breaks() bool {
+	w, _ := o.check("Breaks")
+	return o.hits(w, Break)
+}
+
+// hits draws whether a fault with a probability hits the node now.
+func (o *Outbox[M]) hits(w *World[M], kind FaultKind) bool {
 	for _, index := range w.active[ofDisks] {
 		f := &w.faults[index]
 		if f.Kind != kind || !f.Nodes.Has(o.id) {
@@ -156,7 +167,7 @@ func (o *Outbox[M]) Log(line string) {
 }
 
 // Tell says in a few words what the node does, for stories and pictures: "wrote log (3
-// bytes)". No digest covers it.
+// bytes)". A story joins such texts until the next request, or until one ends with a line break. No digest covers it.
 func (o *Outbox[M]) Tell(text string) {
 	w, _ := o.check("Tell")
 	if w.observer != nil {

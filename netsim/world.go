@@ -222,6 +222,9 @@ func (w *World[M]) Close() {
 		if p := &w.nodes[i]; p.up {
 			w.bury(p)
 		}
+		if node, ok := w.nodes[i].node.(Releaser); ok {
+			node.Release()
+		}
 	}
 }
 

@@ -108,6 +108,11 @@ var table = []row{
 	{packages: "./netsim/program/races"},
 	{packages: "./netsim/program/build", allow: []string{"./netsim/program/compile"}},
 	{packages: "./netsim/program/gotest", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile"}},
+	{
+		// Real servers behind simulated machines.
+		packages: "./netsim/program/outside",
+		allow:    []string{"./netsim", "./netsim/program", "github.com/jackc/pgx/v5/pgconn", "github.com/jackc/pgx/v5/pgproto3", "github.com/go-sql-driver/mysql"},
+	},
 	{packages: "./netsim/program/web", allow: []string{"./netsim", "./netsim/lab", "./netsim/program"}},
 	{packages: "./netsim/program/programtest", allow: []string{"./netsim/program", "./netsim/program/compile"}},
 	{

@@ -38,7 +38,10 @@ func (d *deeds) observe(o *netsim.Observation, nodes int) {
 			d.last[o.Node] = i
 			d.all = append(d.all, deed{at: o.At, node: o.Node})
 		}
-		d.all[i].steps = append(d.all[i].steps, o.Text())
+		text, ends := strings.CutSuffix(o.Text(), "\n")
+		if d.all[i].steps = append(d.all[i].steps, text); ends {
+			delete(d.last, o.Node)
+		}
 	default:
 	}
 }

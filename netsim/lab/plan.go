@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -36,6 +37,8 @@ type Plan[M any] struct {
 	// Faults is how they are drawn. Default: netsim.Swarm's own, a quarter of them aimed
 	// at situations. Targets, Begin and End are filled in.
 	Faults netsim.Swarm
+	// Hit are the nodes that drawn faults hit; default: all.
+	Hit netsim.NodeSet
 	// Script has the same faults in every run, in the words of netsim.ParseSchedule, in
 	// place of drawn ones.
 	Script string
@@ -43,6 +46,8 @@ type Plan[M any] struct {
 	Network netsim.Network
 	Links   []netsim.Link
 	Disk    netsim.DiskModel
+	// Begins is when clients and drawn faults begin: the nodes have so long to start in peace.
+	Begins netsim.Time
 	// Heals is when all faults end (default: 15 s), Ends when the run does (default:
 	// twice that).
 	Heals, Ends netsim.Time
@@ -86,6 +91,10 @@ type Clients[M any] struct {
 	Ask int
 	// Patience is how long a client waits for an answer; default: 500 ms.
 	Patience netsim.Time
+	// Last is how many requests of each client come only after a Rest, when all else is long over.
+	// The rest is a part of the time until the middle between Plan.Heals and Plan.Ends.
+	Last int
+	Rest netsim.Time
 	// Insist: who has waited in vain asks the next node the same again, until there is an
 	// answer, so the system has to know a request that comes twice. Otherwise a client
 	// gives up, and nobody knows whether the request took effect.
@@ -124,6 +133,12 @@ func New[M any](p Plan[M]) (System, error) {
 		return nil, errors.New("lab: Plan.Clients needs Next, which draws a request, and Answers, which knows an answer")
 	case p.Clients.Ask < 0 || p.Clients.Ask > s.cast.Nodes:
 		return nil, fmt.Errorf("lab: Plan.Clients.Ask is %d, and there are %d nodes", p.Clients.Ask, s.cast.Nodes)
+	case p.Hit&^s.cast.nodes() != 0:
+		return nil, fmt.Errorf("lab: Plan.Hit names a node beyond the %d of the plan", s.cast.Nodes)
+	case p.Begins < 0 || p.Begins > 0 && p.Begins >= s.Heals:
+		return nil, fmt.Errorf("lab: Plan.Begins %v is not between zero and Plan.Heals %v", p.Begins, s.Heals)
+	case p.Clients.Rest < 0 || p.Clients.Rest > max(0, (s.Ends-s.Heals)/2):
+		return nil, fmt.Errorf("lab: Plan.Clients.Rest %v is more than half of the time between Plan.Heals and Plan.Ends", p.Clients.Rest)
 	case s.Ends <= s.Heals:
 		return nil, fmt.Errorf("lab: Plan.Ends %v is not after Plan.Heals %v", s.Ends, s.Heals)
 	}
@@ -216,7 +231,7 @@ func (s *planned[M]) Draw(seed uint64) Case {
 	c := Case{Seed: seed, Phases: s.phases(), Faults: slices.Clone(s.script)}
 	if s.script == nil {
 		swarm := s.Faults
-		swarm.Targets, swarm.Begin, swarm.End = s.cast.nodes(), 0, s.Heals
+		swarm.Targets, swarm.Begin, swarm.End = cmp.Or(s.Hit, s.cast.nodes()), s.Begins, s.Heals
 		c.Faults = append(swarm.Draw(netsim.Seed(seed)), s.interruptions(netsim.Seed(seed))...)
 	}
 	for client := range s.Clients.Count {
@@ -233,9 +248,14 @@ func (s *planned[M]) operation(seed netsim.Seed, client, number int) Operation {
 	const burst = 4
 	settled := s.phases().Settled
 	bursts := netsim.Time((s.Clients.Requests + burst - 1) / burst)
+	rested := netsim.Time(0)
+	if number >= s.Clients.Requests-s.Clients.Last {
+		rested = s.Clients.Rest
+	}
 	start := seed.Stream("burst", uint64(client), uint64(number/burst))
 	draw := seed.Stream("request", uint64(client), uint64(number))
-	at := settled/bursts*netsim.Time(number/burst) + start.Between(0, settled/bursts)
+	apart := (settled - s.Begins - s.Clients.Rest) / bursts
+	at := s.Begins + rested + apart*netsim.Time(number/burst) + start.Between(0, apart)
 	return Operation{
 		Client: client, Number: number,
 		At:      min(settled, at+netsim.Time(number%burst)*draw.Between(0, 10*netsim.Millisecond)),

@@ -37,24 +37,13 @@ func (s *stack) send(port uint16, to address, data string) errno {
 	case peer == s.node.id:
 		s.deliver(s.ip(), to.ip, &segment)
 	case to.ip == nameServer:
-		s.deliver(nameServer, s.ip(), &Segment{Kind: Datagram, From: to.port, To: port, Data: unknownName(data)})
+		s.deliver(nameServer, s.ip(), &Segment{Kind: Datagram, From: to.port, To: port, Data: s.lookUp(data)})
 	case to.ip < firstIP || int(peer) >= len(s.node.names):
 		return eHost
 	default:
 		s.node.out.Send(peer, Message{Segment: segment}, 0)
 	}
 	return ok
-}
-
-// unknownName is the answer to a question of DNS (RFC 1035, section 4.1.1): there is no such name.
-func unknownName(question string) string {
-	const isAnswer, noSuchName = 1 << 7, 3 // in the third byte, and in the fourth
-	answer := []byte(question)
-	if len(answer) >= 4 {
-		answer[2] |= isAnswer
-		answer[3] = noSuchName
-	}
-	return string(answer)
 }
 
 // deliver has a datagram wait for the process, unless too many do.

@@ -40,6 +40,9 @@ func (p *process) given(path string) *inode {
 	case hostsPath:
 		return fixed(p.node.hosts())
 	case lookupPath:
+		if len(p.node.program.Forward) > 0 {
+			return fixed("hosts: files dns\n")
+		}
 		return fixed("hosts: files\n") // nobody else knows addresses
 	case serverPath:
 		return fixed("nameserver 10.255.255.254\n")

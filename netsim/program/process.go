@@ -36,6 +36,7 @@ const (
 type process struct {
 	node   *Node
 	number int // no other one of its machine has it
+	began  netsim.Time
 	clock  netsim.Time
 	step   netsim.Time // what the last look took, or what a call does
 	table  []descriptor
@@ -72,7 +73,7 @@ type processKey struct{}
 // newProcess makes a process that begins with the first call of resume.
 func newProcess(n *Node) *process {
 	n.started++
-	p := &process{node: n, number: n.started, step: callTime, umask: usualMask, random: n.randomness()}
+	p := &process{node: n, number: n.started, began: n.now.Mono, step: callTime, umask: usualMask, random: n.randomness()}
 	p.table = []descriptor{empty{}, &n.output, &n.output, &openFile{node: n, inode: n.disk.root, reads: true}}
 	p.next, p.stop = iter.Pull(func(yield func(struct{}) bool) {
 		p.yield = yield

@@ -23,6 +23,13 @@ type Program struct {
 	// Files are what each machine has where its disk has nothing, as a configuration: texts
 	// by their paths from where the program starts, "conf/app.json". They are not listed.
 	Files map[string]string
+	// Forward says where connections go that would be refused, or find no host, by their port:
+	// 5432 → "db1:5432". Every name has an address then. So a program reaches its database
+	// whether its settings say localhost or db.example.com.
+	Forward map[int]string
+	// Warms is how long after its start a process gets no requests of clients, as behind a
+	// check of readiness.
+	Warms netsim.Time
 	// Disk says what a loss of power leaves of the files. The zero value is Ext4.
 	Disk Disk
 

@@ -35,6 +35,9 @@ func (n *Node) ask(client netsim.NodeID, m Message) {
 			return
 		}
 	}
+	if n.now.Mono < n.process.began+n.program.Warms {
+		return
+	}
 	port := uint16(n.program.port())
 	e := &exchange{client: client, request: m}
 	to := address{n.stack.ip(), port}

@@ -2,14 +2,20 @@
 
 package program
 
-import "github.com/sequitur-kv/sequitur/netsim"
+import (
+	"cmp"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
 
 // stack is the network of a machine: its ports and connections. It is there as long as
 // the machine has power, whatever becomes of the process.
 type stack struct {
 	node      *Node
 	listeners map[address]*listener
-	conns     []*conn // in the order of their beginning
+	conns     []*conn   // in the order of their beginning
+	everyPort *listener // of a Gateway
+	missed    []int     // ports that the process has dialed, and that nobody has
 	dialed    uint64
 	lastPort  uint16
 	datagrams *datagrams // of the process; nil: it uses no UDP
@@ -79,6 +85,7 @@ func (s *stack) listen(ip uint32, port uint16) (*listener, errno) {
 
 // dial begins a connection.
 func (s *stack) dial(to address) (*conn, errno) {
+	to = s.forwarded(to)
 	peer := netsim.NodeID(to.ip - firstIP)
 	switch {
 	case to.ip>>24 == 127:
@@ -121,7 +128,7 @@ func (s *stack) receive(from netsim.NodeID, segment *Segment) {
 			return
 		}
 	}
-	l := s.listener(address{s.ip(), segment.To})
+	l := cmp.Or(s.listener(address{s.ip(), segment.To}), s.everyPort)
 	switch {
 	case segment.Kind == Dial && l != nil:
 		c := &conn{stack: s, peer: from, number: segment.Conn, local: address{s.ip(), segment.To},

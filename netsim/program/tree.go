@@ -4,6 +4,7 @@ package program
 
 import (
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,7 +37,7 @@ type given struct {
 // mostGiven is how many files a tree has at most: each machine has a copy of their names.
 const mostGiven = 20_000
 
-// ReadTree reads the names of a folder, but for hidden folders and those that nobody's tests need: the modules of npm. A path
+// ReadTree reads the names of a folder, but for hidden folders and those that nobody's tests need: vendored modules, and those of npm. A path
 // that begins with the alias, wherever it is looked for, is one of this tree: programs that are compiled with -trimpath know
 // their source by the path of their module.
 func ReadTree(folder, alias string) (*Tree, error) {
@@ -46,7 +47,7 @@ func ReadTree(folder, alias string) (*Tree, error) {
 		if host == folder {
 			return err
 		}
-		if err != nil || e.IsDir() && (e.Name() == ".git" || e.Name() == "node_modules") {
+		if err != nil || e.IsDir() && (e.Name() == ".git" || e.Name() == "node_modules" || vendors(host)) {
 			return fs.SkipDir // what nobody may read, no test needs
 		}
 		info, err := e.Info()
@@ -69,6 +70,39 @@ func ReadTree(folder, alias string) (*Tree, error) {
 		return nil
 	})
 	return t, err
+}
+
+// vendors tells whether a folder is the copy of other modules that go mod vendor makes.
+func vendors(folder string) bool {
+	if filepath.Base(folder) != "vendor" {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(folder, "modules.txt"))
+	return err == nil
+}
+
+// With is the tree with more files, or with other contents: texts by their paths, as "conf/app.json".
+func (t *Tree) With(files map[string]string) *Tree {
+	other := &Tree{files: slices.Clone(t.files), alias: t.alias}
+	for _, path := range slices.Sorted(maps.Keys(files)) {
+		in, names := -1, strings.Split(path, "/")
+		for k, name := range names {
+			g := &given{name: name, in: in, kind: typeDirectory, mode: 0o755}
+			at := slices.IndexFunc(other.files, func(old *given) bool { return old.in == in && old.name == name })
+			if k == len(names)-1 {
+				g.kind, g.mode, g.size = typeFile, 0o644, len(files[path])
+				g.once.Do(func() { g.data = []byte(files[path]) })
+			}
+			switch {
+			case at < 0:
+				at, other.files = len(other.files), append(other.files, g)
+			case other.files[at].kind != typeDirectory:
+				other.files[at] = g
+			}
+			in = at
+		}
+	}
+	return other
 }
 
 // plant puts a tree on an empty disk.

@@ -1,0 +1,28 @@
+//go:build !js && !wasip1
+
+// Package outside puts a real Postgres, MySQL or Redis behind a simulated machine.
+//
+//	db, err := outside.Start(ctx, outside.Postgres) // or Connect, to one that runs
+//	defer db.Close()
+//	service.Forward = map[int]string{5432: "db1:5432"}
+//	plan.Nodes = slices.Concat(lab.Nodes("s", 1, service.Boot), lab.Nodes("db", 1, db.Boot))
+//
+// Each run has a database of its own. A program gets it with any user, password and database name, and without TLS.
+//
+// The world stands still while the server works. The protocol says when an answer is complete, and the server says
+// when a request waits for another connection; then the world goes on. So the server's speed changes no run. Its
+// clock follows the simulated one, and its random numbers the seed, as far as each file says.
+//
+// # Reading order
+//
+//	server.go                      Server: start, connect, schema
+//	process.go, process_*.go       a server of this computer, in a temporary folder
+//	session.go                     the links of a run, and when the server has said all
+//	steps.go                       what a statement did, for stories
+//	postgres.go, postgres_link.go  databases and roles; the protocol
+//	mysql.go, mysql_link.go        the same for MySQL and MariaDB
+//	redis.go, redis_link.go        the same for Redis
+//	sql.go                         changes of a statement outside of its literals
+//
+// It has a build constraint because package program has one.
+package outside

@@ -1,0 +1,238 @@
+//go:build !js && !wasip1
+
+package outside
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// mariadb is a MySQL or a MariaDB. Each run has a database, and a user of the same name with a right to it alone.
+type mariadb struct {
+	config  *mysql.Config
+	admin   *sql.DB
+	mutex   sync.Mutex
+	scripts []string
+}
+
+func startMySQL(ctx context.Context) (server *Server, err error) {
+	places := []string{"/opt/homebrew/opt/mariadb*/bin", "/usr/local/opt/mariadb*/bin"}
+	daemon, err1 := installed("mariadbd", places...)
+	install, err2 := installed("mariadb-install-db", places...)
+	if errors.Join(err1, err2) != nil {
+		return nil, fmt.Errorf("MariaDB is %w", ErrNotInstalled)
+	}
+	h, err := newHome()
+	if err != nil {
+		return nil, err
+	}
+	settings := []string{"--no-defaults", "--datadir=" + h.path("data"), "--innodb-log-file-size=16M", "--innodb-buffer-pool-size=32M",
+		"--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync", "--innodb-doublewrite=0", "--innodb-file-per-table=0",
+		"--innodb-stats-persistent=0", "--innodb-use-native-aio=0", "--debug-no-sync"}
+	err = h.prepare(ctx, install, append(settings, "--auth-root-authentication-method=normal", "--skip-test-db", "--skip-name-resolve")...)
+	if err == nil {
+		config := mysql.NewConfig()
+		config.User, config.Net, config.Addr = "root", "unix", h.path("socket")
+		err = h.start(ctx, func() (err error) {
+			server, err = newMySQL(ctx, config)
+			return err
+		}, daemon, append(settings, "--socket="+config.Addr, "--skip-networking", "--max-connections=500", "--thread-cache-size=0",
+			"--character-set-server=utf8mb4", "--secure-file-priv="+h.dir)...)
+	}
+	if err != nil {
+		h.close()
+		return nil, err
+	}
+	server.stop = h.close
+	return server, nil
+}
+
+// parseAddress reads a URL, and gives its host the usual port if it has none.
+func parseAddress(address string, kind Kind) (*url.URL, error) {
+	u, err := url.Parse(address)
+	if err != nil || u.Hostname() == "" {
+		return nil, fmt.Errorf("write HOST:PORT, or %s://USER:PASSWORD@HOST:PORT", kind) // err would show the password
+	}
+	u.Host = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), fmt.Sprint(kind.Port())))
+	return u, nil
+}
+
+func connectMySQL(ctx context.Context, address string) (*Server, error) {
+	u, err := parseAddress(address, MySQL)
+	if err != nil {
+		return nil, err
+	}
+	password, _ := u.User.Password()
+	config := mysql.NewConfig()
+	config.User, config.Passwd, config.Net, config.Addr = cmp.Or(u.User.Username(), "root"), cmp.Or(password, os.Getenv("MYSQL_PWD")), "tcp", u.Host
+	return newMySQL(ctx, config)
+}
+
+func newMySQL(ctx context.Context, config *mysql.Config) (*Server, error) {
+	config.MultiStatements, config.Logger = true, &mysql.NopLogger{}
+	connector, err := mysql.NewConnector(config)
+	if err != nil {
+		return nil, err
+	}
+	m := &mariadb{config: config, admin: sql.OpenDB(connector)}
+	var version string
+	if err = m.admin.QueryRowContext(ctx, "select version()").Scan(&version); err == nil {
+		err = m.load(ctx, nil)
+	}
+	if err != nil {
+		m.close()
+		return nil, err
+	}
+	name := "MySQL "
+	if strings.Contains(version, "MariaDB") {
+		name = "MariaDB "
+	}
+	version, _, _ = strings.Cut(version, "-")
+	return &Server{Version: name + version, driver: m}, nil
+}
+
+// load tries the scripts once. Each run has them run again: MySQL cannot copy a database.
+func (m *mariadb) load(ctx context.Context, scripts []string) error {
+	d, err := m.create(ctx)
+	if err != nil {
+		return err
+	}
+	defer d.close(ctx)
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	m.scripts = scripts
+	return d.run(ctx, scripts)
+}
+
+func (m *mariadb) create(ctx context.Context) (*mysqlDatabase, error) {
+	d := &mysqlDatabase{server: m, name: newName()}
+	_, err := m.admin.ExecContext(ctx, fmt.Sprintf("create database %s; create user %s; grant all on `%s`.* to %[2]s",
+		d.name, d.users(), strings.ReplaceAll(d.name, "_", `\_`)))
+	if err != nil {
+		d.close(ctx)
+		return nil, fmt.Errorf("%s cannot create a database and a user for a run: %w", m.config.User, err)
+	}
+	return d, nil
+}
+
+func (m *mariadb) open(ctx context.Context, _ *session) (database, error) {
+	d, err := m.create(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m.mutex.Lock()
+	scripts := m.scripts
+	m.mutex.Unlock()
+	if err := d.run(ctx, scripts); err != nil && !errors.As(err, new(*ScriptError)) { // Load has told of that
+		d.close(ctx)
+		return nil, err
+	}
+	return d, nil
+}
+
+func (m *mariadb) close() { _ = m.admin.Close() } // nothing more can be done
+
+// mysqlDatabase is that of a run.
+type mysqlDatabase struct {
+	server *mariadb
+	name   string
+	alias  string // what the program calls it
+	words  *rewriter
+}
+
+// users are the accounts of the run. An anonymous account at localhost would hide the first one.
+func (d *mysqlDatabase) users() string { return fmt.Sprintf("%s@'%%', %[1]s@localhost", d.name) }
+
+// run runs scripts as the user of the run.
+func (d *mysqlDatabase) run(ctx context.Context, scripts []string) error {
+	config := d.server.config.Clone()
+	config.User, config.Passwd, config.DBName = d.name, "", d.name
+	connector, err := mysql.NewConnector(config)
+	if err != nil {
+		return err
+	}
+	db := sql.OpenDB(connector)
+	defer func() { _ = db.Close() }()
+	var first error
+	for i, script := range scripts {
+		_, err := db.ExecContext(ctx, fmt.Sprintf("set timestamp = %d; %s", netsim.DefaultEpoch/1e9, d.inSimulation(script)))
+		if err != nil && first == nil {
+			first = &ScriptError{i, err}
+		}
+	}
+	return first
+}
+
+// call notes the name by which the program knows its database.
+func (d *mysqlDatabase) call(alias string) {
+	if alias != "" && alias != d.alias {
+		d.alias, d.words = alias, nil
+	}
+}
+
+// inSimulation is a statement about the database of the run, whichever one it names.
+func (d *mysqlDatabase) inSimulation(sql string) string {
+	if d.words == nil {
+		alias := regexp.QuoteMeta(cmp.Or(d.alias, shownName))
+		words := newRewriter(mysqlLiterals, `(?:^|;)\s*(?:(?:create|drop)\s+(?:database|schema)\b|use\s)[^;]*|`+
+			"(?:\\b(?:from|into|update|join|table|exists|references)\\s+)(?:`"+alias+"`|"+alias+`)\.`)
+		d.words = &words
+	}
+	return d.words.replace(strings.ReplaceAll(sql, shownName, d.name), func(word string) string {
+		switch {
+		case strings.HasSuffix(word, "."):
+			return strings.Fields(word)[0] + " "
+		case word[0] == ';':
+			return "; do 0"
+		}
+		return "do 0"
+	})
+}
+
+func (d *mysqlDatabase) dial(ctx context.Context, l *link) (dialect, error) {
+	var err error
+	l.conn, err = new(net.Dialer).DialContext(ctx, d.server.config.Net, d.server.config.Addr)
+	return &mysqlLink{transaction: transaction{link: l}, database: d, prepared: map[uint32]string{}, open: []command{{kind: greeting}}}, err
+}
+
+func (d *mysqlDatabase) tables(ctx context.Context) (count int, err error) {
+	err = d.server.admin.QueryRowContext(ctx, "select count(*) from information_schema.tables where table_schema = ?", d.name).Scan(&count)
+	return count, err
+}
+
+// waits tells whether a connection waits for a lock. The tables of information_schema about InnoDB can be 0.1 s old.
+func (d *mysqlDatabase) waits(ctx context.Context, thread uint32) (bool, error) {
+	var state, status sql.NullString
+	err := d.server.admin.QueryRowContext(ctx, fmt.Sprint("select state from information_schema.processlist where id = ", thread)).Scan(&state)
+	if errors.Is(err, sql.ErrNoRows) {
+		return false, nil
+	}
+	if err != nil || state.String == "User lock" || strings.HasPrefix(state.String, "Waiting for table") {
+		return true, err
+	}
+	err = d.server.admin.QueryRowContext(ctx, "show engine innodb status").Scan(new(string), new(string), &status)
+	_, open, _ := strings.Cut(status.String, "LIST OF TRANSACTIONS")
+	for part := range strings.SplitSeq(open, "---TRANSACTION") {
+		if strings.Contains(part, "\nLOCK WAIT ") && strings.Contains(part, fmt.Sprintf(" thread id %d,", thread)) {
+			return true, err
+		}
+	}
+	return false, err
+}
+
+func (d *mysqlDatabase) close(ctx context.Context) {
+	_, _ = d.server.admin.ExecContext(ctx, "drop database if exists "+d.name+"; drop user if exists "+d.users()) // nothing more can be done
+}

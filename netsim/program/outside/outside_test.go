@@ -1,0 +1,271 @@
+//go:build !js && !wasip1
+
+package outside
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func started(t *testing.T, kind Kind) *Server {
+	t.Helper()
+	if os.Getenv("NETSIM_SERVERS") == "" {
+		t.Skip("make test-with WHAT=servers runs it")
+	}
+	server := must(Start(t.Context(), kind))
+	t.Cleanup(server.Close)
+	return server
+}
+
+// talker is a client that sends one thing at a time, and never waits.
+type talker struct {
+	session program.Session
+	link    program.Link
+	kind    Kind
+}
+
+func connected(kind Kind, s program.Session) *talker {
+	c := &talker{s, must(s.Dial()), kind}
+	must(s.Settle())
+	switch kind {
+	case Postgres:
+		c.send(must((&pgproto3.StartupMessage{ProtocolVersion: pgproto3.ProtocolVersion30, Parameters: map[string]string{"user": "any", "database": "shop"}}).Encode(nil)))
+	case MySQL:
+		const protocol41, secure = 1 << 9, 1 << 15
+		c.send(packet(1, slices.Concat(le.AppendUint32(nil, protocol41|secure|withDatabase), []byte{0, 0, 0, 1, 45}, make([]byte, 23), []byte("any\x00\x03abcshop\x00"))))
+	case Redis:
+		c.ask("AUTH any")
+	}
+	return c
+}
+
+func (c *talker) send(data []byte) (r program.Reply, waits bool) {
+	waits = must(true, c.link.Send(data)) && must(c.session.Settle())
+	return c.link.Take(), waits
+}
+
+func (c *talker) ask(text string) (r program.Reply, waits bool) {
+	switch c.kind {
+	case Postgres:
+		return c.send(must((&pgproto3.Query{String: text}).Encode(nil)))
+	case MySQL:
+		return c.send(packet(0, append([]byte{comQuery}, text...)))
+	default:
+		return c.send(redisCommand(strings.Fields(text)))
+	}
+}
+
+func (c *talker) says(text string) string {
+	r, _ := c.ask(text)
+	return string(r.Data)
+}
+
+func wantIn(t *testing.T, got, want string) {
+	t.Helper()
+	if !strings.Contains(got, want) {
+		t.Errorf("%q is not in %q", want, got)
+	}
+}
+
+const accounts = "create table accounts(id int primary key, sum int); insert into accounts values(1, 0), (2, 0);"
+
+func TestSQL(t *testing.T) {
+	for kind, moment := range map[Kind]string{Postgres: "select now(), gen_random_uuid(), random(), current_database()", MySQL: "select now(), rand(), database()"} {
+		t.Run(string(kind), func(t *testing.T) {
+			server := started(t, kind)
+			if err := server.Load(t.Context(), accounts, "nonsense"); err == nil || err.(*ScriptError).Index != 1 { //nolint:errorlint // it is not wrapped
+				t.Fatal(err)
+			}
+			var answers []string
+			for _, seed := range []uint64{1, 1, 2} {
+				s := must(server.Open(seed))
+				s.Pass(netsim.DefaultEpoch + int64(36*time.Hour))
+				answers = append(answers, connected(kind, s).says(moment))
+				locks(t, kind, s)
+				s.Close()
+			}
+			wantIn(t, answers[0], "2026-01-02 12:00:00")
+			if answers[0] != answers[1] || answers[0] == answers[2] {
+				t.Errorf("the answers do not follow the seed: %q", answers)
+			}
+		})
+	}
+}
+
+// locks lets transactions wait for each other. It fails if an earlier run has left something.
+func locks(t *testing.T, kind Kind, s program.Session) {
+	a, b := connected(kind, s), connected(kind, s)
+	wantIn(t, a.says("select concat('sum ', sum(sum)) from accounts"), "sum 0")
+	a.ask("begin")
+	if r, _ := a.ask("update accounts set sum = 100 where id = 1"); r.Committed || len(r.Steps) != 1 {
+		t.Errorf("within a transaction: %+v", r)
+	}
+	if r, waits := b.ask("update accounts set sum = sum + 7 where id = 1"); !waits || len(r.Data) > 0 {
+		t.Fatalf("it does not wait for the lock: %+v", r)
+	}
+	a.link.Close()
+	if must(s.Settle()) || !b.link.Take().Committed {
+		t.Fatal("a connection that has ended keeps its lock")
+	}
+	a = connected(kind, s)
+	for i, c := range []*talker{a, b} {
+		c.ask("begin")
+		c.ask(fmt.Sprint("update accounts set sum = sum + 1 where id = ", i+1))
+	}
+	a.ask("update accounts set sum = sum + 1 where id = 2")
+	r, waits := b.ask("update accounts set sum = sum + 1 where id = 1")
+	if wantIn(t, strings.ToLower(string(r.Data)), "deadlock"); waits || len(a.link.Take().Data) == 0 {
+		t.Error("the other transaction does not go on after a deadlock")
+	}
+	if r, _ := a.ask("commit"); !r.Committed {
+		t.Errorf("a commit: %+v", r)
+	}
+	wantIn(t, a.says("select concat('sum ', sum(sum)) from accounts"), "sum 9")
+	slow := map[Kind]string{Postgres: "select 'late', pg_sleep(0.05)", MySQL: "select 'late', sleep(0.05)"}[kind]
+	if r, waits := a.ask(slow); waits || !strings.Contains(string(r.Data), "late") {
+		t.Errorf("a slow statement is taken for one that waits: %+v", r)
+	}
+	if kind == Postgres {
+		a.ask("listen news")
+		connected(kind, s).ask("notify news, 'today'")
+		wantIn(t, string(a.link.Take().Data), "today")
+	}
+}
+
+func TestRedis(t *testing.T) {
+	server := started(t, Redis)
+	s, other := must(server.Open(1)), must(server.Open(1))
+	defer s.Close()
+	defer other.Close()
+	a, b := connected(Redis, s), connected(Redis, s)
+	if r, _ := a.ask("SET lock 1 EX 100"); !r.Committed {
+		t.Errorf("a write: %+v", r)
+	}
+	wantIn(t, connected(Redis, other).says("EXISTS lock"), ":0")
+	if _, waits := b.ask("BLPOP jobs 0"); !waits {
+		t.Error("an empty list has an item")
+	}
+	a.ask("RPUSH jobs first")
+	wantIn(t, string(b.link.Take().Data), "first")
+	b.ask("BLPOP jobs 50")
+	s.Pass(netsim.DefaultEpoch + int64(60*time.Second))
+	wantIn(t, a.says("EXISTS lock"), ":1")
+	wantIn(t, string(b.link.Take().Data), "*-1")
+	s.Pass(netsim.DefaultEpoch + int64(130*time.Second))
+	wantIn(t, a.says("EXISTS lock"), ":0")
+	b.ask("SUBSCRIBE news")
+	a.ask("PUBLISH news today")
+	if got := string(b.link.Take().Data); !strings.Contains(got, "today") || strings.Contains(got, marker) {
+		t.Errorf("a subscriber gets %q", got)
+	}
+}
+
+// overTCP is a port of the loopback address that leads to a socket.
+func overTCP(t *testing.T, socket string) string {
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	t.Cleanup(func() { listener.Close() })
+	pass := func(to, from net.Conn) {
+		defer to.Close()
+		for buffer := make([]byte, 1<<16); ; {
+			n, err := from.Read(buffer)
+			if _, failed := to.Write(buffer[:n]); err != nil || failed != nil {
+				return
+			}
+		}
+	}
+	go func() {
+		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
+			server := must(net.Dial("unix", socket))
+			go pass(client, server)
+			go pass(server, client)
+		}
+	}()
+	return listener.Addr().String()
+}
+
+// TestConnect has a program try to destroy what a server of somebody else has. Nothing of the runs stays there.
+func TestConnect(t *testing.T) {
+	t.Run("postgres", func(t *testing.T) {
+		own := started(t, Postgres).driver.(*postgres)
+		count := func() string {
+			return string(must(own.admin.Exec(t.Context(), "select (select count(*) from pg_database) || ' ' || (select count(*) from pg_roles)").ReadAll())[0].Rows[0][0])
+		}
+		must(0, own.exec(t.Context(), "create database shop"))
+		before := count()
+		server := must(Connect(t.Context(), Postgres, overTCP(t, own.role.Host+"/.s.PGSQL.5432")))
+		s := must(server.Open(1))
+		c := connected(Postgres, s)
+		wantIn(t, c.says("drop database shop"), "DO")
+		wantIn(t, c.says("drop/**/database shop"), "must be owner")
+		wantIn(t, c.says("create table t(made timestamptz default now())"), "CREATE TABLE")
+		s.Close()
+		server.Close()
+		wantIn(t, count(), before)
+	})
+	t.Run("mysql", func(t *testing.T) {
+		own := started(t, MySQL).driver.(*mariadb)
+		count := func() (text string) {
+			must(0, own.admin.QueryRow("select concat((select count(*) from information_schema.schemata), (select count(*) from mysql.user), (select count(*) from shop.t))").Scan(&text))
+			return text
+		}
+		must(own.admin.Exec("create database shop; create table shop.t(a int); insert into shop.t values(1)"))
+		before := count()
+		server := must(Connect(t.Context(), MySQL, overTCP(t, own.config.Addr)))
+		s := must(server.Open(1))
+		c := connected(MySQL, s)
+		c.ask("drop database shop")
+		wantIn(t, c.says("delete from shop.t"), "doesn't exist")
+		wantIn(t, c.says("truncate shop.t"), "denied")
+		s.Close()
+		server.Close()
+		wantIn(t, count(), before)
+	})
+	t.Run("redis", func(t *testing.T) {
+		at := started(t, Redis).driver.(*redis).free[0]
+		at.number = 15
+		own := must(at.dial(t.Context()))
+		defer own.Close()
+		must(do(own, "SET", "theirs", "1"))
+		server := must(Connect(t.Context(), Redis, overTCP(t, at.address)))
+		s := must(server.Open(1))
+		c := connected(Redis, s)
+		for _, command := range []string{"SELECT 15", "FLUSHALL", "SWAPDB 14 15", "SET ours 1"} {
+			c.ask(command)
+		}
+		s.Close()
+		server.Close()
+		if keys := must(do(own, "INFO", "keyspace")); strings.Count(keys, "keys=") != 1 || !strings.Contains(keys, "db15:keys=1,") {
+			t.Error(keys)
+		}
+	})
+}
+
+func TestInSimulation(t *testing.T) {
+	for sql, want := range map[string]string{
+		"select NOW(), 'now()', \"now\", know() -- now()":      "select netsim.now(), 'now()', \"now\", know() -- now()",
+		"a default CURRENT_TIMESTAMP(3), b uuid_generate_v4()": "a default netsim.now(), b netsim.uuid()",
+		`select E'it\'s now()', current_date`:                  `select E'it\'s now()', cast(netsim.now() as date)`,
+		"CREATE DATABASE shop; select 1":                       "do 'begin end'; select 1",
+	} {
+		if got, _ := inSimulation(sql); got != want {
+			t.Errorf("%s becomes %s", sql, got)
+		}
+	}
+}

@@ -1,0 +1,257 @@
+//go:build !js && !wasip1
+
+package outside
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// postgres has a role for programs, and a template from which each run's database is copied.
+type postgres struct {
+	mutex sync.Mutex
+	admin *pgconn.PgConn
+	role  *pgconn.Config // its name is that of the template, too
+	timed bool           // the template reads the clock
+}
+
+func startPostgres(ctx context.Context) (server *Server, err error) {
+	initdb, err := installed("initdb", "/usr/lib/postgresql/*/bin", "/usr/pgsql-*/bin", "/opt/homebrew/opt/postgresql*/bin",
+		"/usr/local/opt/postgresql*/bin", "/Applications/Postgres.app/Contents/Versions/*/bin")
+	if err == nil {
+		initdb, err = filepath.EvalSymlinks(initdb) // the server is beside it
+	}
+	if err != nil {
+		return nil, fmt.Errorf("PostgreSQL is %w", ErrNotInstalled)
+	}
+	h, err := newHome()
+	if err != nil {
+		return nil, err
+	}
+	err = h.prepare(ctx, initdb, "--no-sync", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C", h.path("data"))
+	if err == nil {
+		arguments := []string{"-D", h.path("data"), "-k", h.dir}
+		for _, setting := range []string{"listen_addresses=", "fsync=off", "synchronous_commit=off", "full_page_writes=off", "autovacuum=off",
+			"wal_level=minimal", "max_wal_senders=0", "max_connections=500", "jit=off", "max_parallel_workers=0", "log_min_messages=fatal",
+			"shared_buffers=32MB", "dynamic_shared_memory_type=mmap"} {
+			arguments = append(arguments, "-c", setting)
+		}
+		err = h.start(ctx, func() (err error) {
+			server, err = connectPostgres(ctx, "postgres://postgres@:5432/postgres?sslmode=disable&host="+url.QueryEscape(h.dir), true)
+			return err
+		}, filepath.Join(filepath.Dir(initdb), "postgres"), arguments...)
+	}
+	if err != nil {
+		h.close()
+		return nil, err
+	}
+	server.stop = h.close
+	return server, nil
+}
+
+// connectPostgres makes the role and the template. The role is a superuser only on a server that nobody else has.
+func connectPostgres(ctx context.Context, address string, own bool) (*Server, error) {
+	config, err := pgconn.ParseConfig(address)
+	if err != nil {
+		return nil, err
+	}
+	if config.Database == "" {
+		config.Database = "postgres"
+	}
+	if u, err := url.Parse(address); err == nil && u.User == nil && os.Getenv("PGUSER") == "" {
+		if conn, err := pgconn.ConnectConfig(ctx, config); err == nil {
+			_ = conn.Close(ctx) // the user of this computer has a role
+		} else {
+			config.User = "postgres"
+		}
+	}
+	p := &postgres{role: config.Copy()}
+	if p.admin, err = pgconn.ConnectConfig(ctx, config); err != nil {
+		return nil, err
+	}
+	p.role.User, p.role.Password = newName(), rand.Text()
+	rights := ""
+	if own {
+		rights = " superuser"
+	}
+	if err := p.exec(ctx, fmt.Sprintf("create role %s login password '%s'%s", p.role.User, p.role.Password, rights)); err != nil {
+		_ = p.admin.Close(ctx)
+		return nil, fmt.Errorf("%s cannot create the role that programs run as: %w", config.User, err)
+	}
+	_ = p.exec(ctx, "grant "+p.role.User+" to current_user") // a superuser has its rights anyway
+	_ = p.exec(ctx, "alter role "+p.role.User+" set deadlock_timeout = "+strconv.Itoa(int(deadlockTimeout.Milliseconds())))
+	if err := p.load(ctx, nil); err != nil {
+		p.close()
+		return nil, err
+	}
+	release, _, _ := strings.Cut(p.admin.ParameterStatus("server_version"), " ")
+	return &Server{Version: "PostgreSQL " + release, driver: p}, nil
+}
+
+func (p *postgres) exec(ctx context.Context, sql string) error {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return p.admin.Exec(ctx, sql).Close()
+}
+
+// connect logs in to a database as the role.
+func (p *postgres) connect(ctx context.Context, name string, parameters map[string]string) (*pgconn.PgConn, error) {
+	config := p.role.Copy()
+	config.Database, config.RuntimeParams = name, parameters
+	return pgconn.ConnectConfig(ctx, config)
+}
+
+// simulated are the functions that take the place of the server's clock and of its random UUIDs. A sequence
+// holds the time because no transaction hides its changes.
+const simulated = `create schema netsim;
+create sequence netsim.clock start 1767225600000000;
+create function netsim.now() returns timestamptz stable language sql
+	as 'select to_timestamp(0) + last_value * interval ''1 microsecond'' from netsim.clock';
+create function netsim.uuid() returns uuid volatile language sql
+	as 'select overlay(overlay(md5(random()::text) placing ''4'' from 13) placing ''8'' from 17)::uuid';
+grant all on schema netsim to public; grant all on sequence netsim.clock to public`
+
+var postgresWords = newRewriter(postgresLiterals, `\b(?:pg_catalog\.|public\.)?(?:now|(?:transaction|statement|clock)_timestamp|gen_random_uuid|uuid_generate_v4)\s*\(\s*\)|`+
+	`\b(?:current_timestamp|localtimestamp)\b(?:\s*\(\s*\d\s*\))?|\bcurrent_date\b|\b(?:create|drop)\s+database\b[^;]*`)
+
+// inSimulation is a statement with the simulated clock and UUIDs. The database that it creates or drops is left alone.
+func inSimulation(sql string) (changed string, timed bool) {
+	changed = postgresWords.replace(sql, func(word string) string {
+		switch {
+		case strings.Contains(word, "database"):
+			return "do 'begin end'"
+		case strings.Contains(word, "uuid"):
+			return "netsim.uuid()"
+		}
+		timed = true
+		switch {
+		case word == "current_date":
+			return "cast(netsim.now() as date)"
+		case strings.HasPrefix(word, "local"):
+			return "cast(netsim.now() as timestamp)"
+		}
+		return "netsim.now()"
+	})
+	return changed, timed
+}
+
+func (p *postgres) load(ctx context.Context, scripts []string) error {
+	name := p.role.User
+	if err := errors.Join(p.drop(ctx, name), p.exec(ctx, "create database "+name+" template template0 owner "+name)); err != nil {
+		return err
+	}
+	var first error
+	for i, script := range append([]string{simulated}, scripts...) {
+		conn, err := p.connect(ctx, name, nil) // a script may change the settings of its connection
+		if err != nil {
+			return err
+		}
+		script, timed := inSimulation(concurrently.replace(script, func(string) string { return "" }))
+		if i == 0 {
+			script, timed, p.timed = simulated, false, false
+		}
+		p.timed = p.timed || timed
+		err = runScript(ctx, conn, "select setseed(0.0"+strconv.Itoa(i)+"1);"+script)
+		_ = conn.Close(ctx) // the server waits for its end before it copies the template
+		if err != nil && first == nil {
+			first = &ScriptError{i - 1, err}
+		}
+	}
+	return first
+}
+
+// extensions come with Postgres, by what a server without them misses.
+var extensions = [][2]string{
+	{`type "citext"`, "citext"}, {`type "hstore"`, "hstore"}, {`type "ltree"`, "ltree"}, {"_trgm_ops", "pg_trgm"},
+	{"function gen_salt", "pgcrypto"}, {"function gen_random_bytes", "pgcrypto"}, {"function uuid_", `"uuid-ossp"`},
+}
+
+// runScript runs a script, with the extensions that it takes for granted.
+func runScript(ctx context.Context, conn *pgconn.PgConn, script string) error {
+	for {
+		err := conn.Exec(ctx, script).Close()
+		i := slices.IndexFunc(extensions, func(e [2]string) bool { return err != nil && strings.Contains(err.Error(), e[0]) })
+		if i < 0 || conn.Exec(ctx, "rollback; create extension "+extensions[i][1]).Close() != nil {
+			return err
+		}
+	}
+}
+
+// concurrently is the word that keeps a statement from being part of a script.
+var concurrently = newRewriter(postgresLiterals, `\bconcurrently\b`)
+
+func (p *postgres) drop(ctx context.Context, name string) error {
+	return p.exec(ctx, "drop database if exists "+name+" with (force)")
+}
+
+func (p *postgres) open(ctx context.Context, s *session) (database, error) {
+	d := &postgresDatabase{server: p, session: s, name: newName(), timed: p.timed}
+	if err := p.exec(ctx, "create database "+d.name+" template "+p.role.User+" owner "+p.role.User); err != nil {
+		return nil, err
+	}
+	var err error
+	if d.watch, err = p.connect(ctx, d.name, nil); err != nil {
+		return nil, errors.Join(err, p.drop(ctx, d.name))
+	}
+	return d, nil
+}
+
+func (p *postgres) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	_ = errors.Join(p.drop(ctx, p.role.User), p.exec(ctx, "drop role "+p.role.User), p.admin.Close(ctx)) // nothing more can be done
+}
+
+// postgresDatabase is that of a run.
+type postgresDatabase struct {
+	server  *postgres
+	session *session
+	name    string
+	watch   *pgconn.PgConn // sets the clock, and asks who waits
+	timed   bool           // some statement reads the clock
+	wall    int64          // what it shows
+}
+
+// ask returns the one value of a query.
+func (d *postgresDatabase) ask(ctx context.Context, format string, args ...any) (string, error) {
+	results, err := d.watch.Exec(ctx, fmt.Sprintf(format, args...)).ReadAll()
+	if err != nil {
+		return "", err
+	}
+	return string(results[0].Rows[0][0]), nil
+}
+
+func (d *postgresDatabase) setClock(ctx context.Context) (err error) {
+	if d.timed && d.wall != d.session.wall {
+		d.wall = d.session.wall
+		_, err = d.ask(ctx, "select setval('netsim.clock', %d)", d.wall/1000)
+	}
+	return err
+}
+
+func (d *postgresDatabase) dial(_ context.Context, l *link) (dialect, error) {
+	return &postgresLink{transaction: transaction{link: l}, database: d, prepared: map[string]string{}}, nil
+}
+
+func (d *postgresDatabase) tables(ctx context.Context) (int, error) {
+	count, err := d.ask(ctx, "select count(*) from pg_stat_user_tables")
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(count)
+}
+
+func (d *postgresDatabase) close(ctx context.Context) {
+	_ = errors.Join(d.watch.Close(ctx), d.server.drop(ctx, d.name)) // nothing more can be done
+}

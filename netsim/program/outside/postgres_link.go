@@ -1,0 +1,288 @@
+//go:build !js && !wasip1
+
+package outside
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// postgresLink speaks version 3 of the protocol of Postgres.
+type postgresLink struct {
+	transaction
+	database *postgresDatabase
+	pid      uint32
+	prepared map[string]string // statements by their names
+	bound    string            // the statement that is executed next
+	open     []owed            // messages without a complete answer, the oldest first
+	copying  bool              // the server waits for rows of COPY
+	skipping bool              // after an error the server ignores all up to the next Sync
+	listens  bool
+}
+
+// owed is a message that the server answers.
+type owed struct {
+	kind byte // as in the protocol; sounding is a Sync of this package
+	sql  string
+}
+
+const sounding = 0
+
+// deadlockTimeout is how long a statement waits before the server looks for a deadlock. The world goes on only after
+// that, so the statement that closes a cycle is always the one that fails.
+const deadlockTimeout = 5 * time.Millisecond
+
+var be = binary.BigEndian
+
+func (c *postgresLink) send(ctx context.Context) error {
+	l := c.link
+	for l.conn == nil && !l.reply.Ended && len(l.asked) >= 8 {
+		length := int(be.Uint32(l.asked))
+		if length < 8 || length > 10_000 {
+			l.end()
+		}
+		if l.reply.Ended || length > len(l.asked) {
+			return nil
+		}
+		message := l.asked[4:length]
+		l.asked = l.asked[length:]
+		if err := c.greet(ctx, message); err != nil {
+			return err
+		}
+	}
+	var out []byte
+	for l.conn != nil {
+		kind, body, rest, whole := postgresMessage(l.asked)
+		if !whole {
+			break
+		}
+		l.asked = rest
+		body = c.request(kind, bytes.ReplaceAll(body, []byte(shownName), []byte(c.database.name)))
+		out = append(be.AppendUint32(append(out, kind), uint32(len(body)+4)), body...)
+	}
+	err := c.database.setClock(ctx)
+	l.write(out)
+	return err
+}
+
+// postgresMessage cuts the first message off.
+func postgresMessage(data []byte) (kind byte, body, rest []byte, whole bool) {
+	if len(data) < 5 {
+		return 0, nil, data, false
+	}
+	end := 1 + max(4, uint64(be.Uint32(data[1:])))
+	if end > uint64(len(data)) {
+		return 0, nil, data, false
+	}
+	return data[0], data[5:end], data[end:], true
+}
+
+// greet answers a message that comes before the login.
+func (c *postgresLink) greet(ctx context.Context, message []byte) error {
+	const cancel, tls, gss = 80877102, 80877103, 80877104
+	switch code := be.Uint32(message); {
+	case code == tls || code == gss:
+		c.link.answer([]byte("N"))
+		return nil
+	case code == cancel && len(message) >= 8:
+		c.link.end()
+		return c.cancel(ctx, int(be.Uint32(message[4:])))
+	}
+	parameters := map[string]string{}
+	for fields := strings.Split(string(message[4:]), "\x00"); len(fields) > 1 && fields[0] != ""; fields = fields[2:] {
+		if fields[0] != "user" && fields[0] != "database" {
+			parameters[fields[0]] = fields[1]
+		}
+	}
+	conn, err := c.database.server.connect(ctx, c.database.name, parameters)
+	if refusal := (*pgconn.PgError)(nil); errors.As(err, &refusal) {
+		c.say(&pgproto3.ErrorResponse{Severity: refusal.Severity, Code: refusal.Code, Message: refusal.Message})
+		c.link.end()
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(conn.Exec(ctx, fmt.Sprintf("select setseed(0.%d)", c.link.seed())).Close(), conn.SyncConn(ctx)); err != nil {
+		return err
+	}
+	taken, err := conn.Hijack()
+	if err != nil {
+		return err
+	}
+	c.link.conn, c.pid = taken.Conn, taken.PID
+	taken.ParameterStatuses["session_authorization"] = shownName
+	c.say(&pgproto3.AuthenticationOk{})
+	for _, name := range slices.Sorted(maps.Keys(taken.ParameterStatuses)) {
+		c.say(&pgproto3.ParameterStatus{Name: name, Value: taken.ParameterStatuses[name]})
+	}
+	c.say(&pgproto3.BackendKeyData{ProcessID: uint32(c.link.number), SecretKey: make([]byte, 4)})
+	c.say(&pgproto3.ReadyForQuery{TxStatus: 'I'})
+	return nil
+}
+
+func (c *postgresLink) say(m pgproto3.BackendMessage) {
+	data, _ := m.Encode(nil) // only a message of gigabytes fails
+	c.link.answer(data)
+}
+
+// cancel ends the statement of the link with a number, if that still runs.
+func (c *postgresLink) cancel(ctx context.Context, number int) error {
+	for _, l := range c.link.session.links {
+		if l.number != number || !l.busy() {
+			continue
+		}
+		if _, err := c.database.ask(ctx, "select pg_cancel_backend(%d)", l.dialect.(*postgresLink).pid); err != nil {
+			return err
+		}
+		l.waiting = false // so its error has the time to come
+	}
+	return nil
+}
+
+var listens = regexp.MustCompile(`(?i)^\s*listen\b`)
+
+// request notes what the server owes for a message, and returns its body as the server gets it.
+func (c *postgresLink) request(kind byte, body []byte) []byte {
+	first, rest, _ := bytes.Cut(body, []byte{0})
+	second, more, _ := bytes.Cut(rest, []byte{0})
+	rewritten := func(sql []byte) []byte {
+		changed, timed := inSimulation(string(sql))
+		c.database.timed, c.listens = c.database.timed || timed, c.listens || listens.Match(sql)
+		return append([]byte(changed), 0)
+	}
+	sql := ""
+	switch kind {
+	case 'Q':
+		sql, body = string(first), rewritten(first)
+	case 'P':
+		c.prepared[string(first)] = string(second)
+		body = slices.Concat(first, []byte{0}, rewritten(second), more)
+	case 'B':
+		c.bound = c.prepared[string(second)]
+	case 'E':
+		sql = c.bound
+	case 'c', 'f':
+		c.copying = false
+	}
+	if kind == 'S' {
+		c.skipping = false
+	}
+	if strings.IndexByte("QPBDECSFH", kind) >= 0 && !c.skipping && !c.copying {
+		c.open = append(c.open, owed{kind, sql})
+	}
+	return body
+}
+
+// owes is false for messages that no Sync or Flush follows: the server holds their answers back.
+func (c *postgresLink) owes() bool {
+	for len(c.open) > 0 && c.open[0].kind == 'H' {
+		c.open = c.open[1:]
+	}
+	return !c.copying && slices.ContainsFunc(c.open, func(o owed) bool { return o.ready() || o.kind == 'H' })
+}
+
+// ready tells whether the answer to the message ends with ReadyForQuery.
+func (o owed) ready() bool {
+	return o.kind == 'Q' || o.kind == 'S' || o.kind == 'F' || o.kind == sounding
+}
+
+func (c *postgresLink) receive() {
+	for l := c.link; ; {
+		kind, body, rest, whole := postgresMessage(l.heard)
+		if !whole {
+			return
+		}
+		c.owes() // drops the Flush before it
+		if c.response(kind, body) {
+			l.answer(bytes.ReplaceAll(l.heard[:len(l.heard)-len(rest)], []byte(c.database.name), []byte(shownName)))
+		}
+		l.heard = rest
+	}
+}
+
+// response notes what a message of the server ends, and tells whether the client gets it.
+func (c *postgresLink) response(kind byte, body []byte) bool {
+	if kind == 'A' && len(body) >= 4 {
+		clear(body[:4]) // the process that has sent the notification
+	}
+	if kind == 'T' {
+		withoutTables(body)
+	}
+	if len(c.open) == 0 {
+		return true
+	}
+	first := c.open[0]
+	switch kind {
+	case 'Z':
+		if string(body) == "I" {
+			c.idle()
+		}
+		c.open = c.open[slices.IndexFunc(c.open, owed.ready)+1:]
+		return first.kind != sounding
+	case 'E':
+		var refusal pgproto3.ErrorResponse
+		_ = refusal.Decode(body) // the client will say so
+		c.failed(refusal.Message)
+		c.undone()
+		next := slices.IndexFunc(c.open, owed.ready)
+		if c.copying, c.skipping = false, next < 0; c.skipping {
+			next = len(c.open)
+		}
+		c.open = c.open[next:]
+	case 'G':
+		c.copying, c.changed = true, true
+		c.open = c.open[:1] // the server ignores a Sync until the rows are there
+	case 'C', '1', '2', '3', 'T', 'n', 'I', 's':
+		if kind == 'C' {
+			c.ran(first.sql)
+			c.open[0].sql = "" // of several statements in one query the first is told
+		}
+		if !first.ready() {
+			c.open = c.open[1:]
+		}
+	}
+	return true
+}
+
+// withoutTables clears the numbers of tables in a RowDescription: each database has other ones.
+func withoutTables(body []byte) {
+	const head, fixed = 2, 18
+	for rest := body[min(head, len(body)):]; ; rest = rest[fixed:] {
+		if _, rest, _ = bytes.Cut(rest, []byte{0}); len(rest) < fixed {
+			return
+		}
+		clear(rest[:4])
+	}
+}
+
+// waits asks for the locks that the statement waits for. It is no wait if the server will end it as a deadlock.
+func (c *postgresLink) waits(ctx context.Context, since time.Duration) (bool, error) {
+	if !c.link.waiting && since < 3*deadlockTimeout {
+		return false, nil
+	}
+	answer, err := c.database.ask(ctx, `with recursive holders(pid) as (
+		select unnest(pg_blocking_pids(%d)) union select unnest(pg_blocking_pids(pid)) from holders)
+		select count(*) > 0 and count(*) filter (where pid = %[1]d) = 0 from holders`, c.pid)
+	return answer == "t", err
+}
+
+func (c *postgresLink) sound() {
+	if c.listens && len(c.open) == 0 && !c.skipping {
+		c.open = append(c.open, owed{kind: sounding})
+		c.link.write([]byte{'S', 0, 0, 0, 4})
+	}
+}
+
+func (c *postgresLink) farewell() []byte { return []byte{'X', 0, 0, 0, 4} }

@@ -1,0 +1,119 @@
+//go:build !js && !wasip1
+
+package outside
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// ErrNotInstalled is the error of Start on a computer without such a server.
+var ErrNotInstalled = errors.New("not installed")
+
+// installed finds a program in PATH, or else in folders that match a pattern: there the latest version.
+func installed(name string, patterns ...string) (string, error) {
+	if path, err := exec.LookPath(name); err == nil {
+		return path, nil
+	}
+	for _, pattern := range append(patterns, "/usr/sbin", "/usr/local/sbin", "/usr/libexec") {
+		if found, _ := filepath.Glob(filepath.Join(pattern, name)); len(found) > 0 { // the patterns are well-formed
+			return slices.MaxFunc(found, func(a, b string) int { return strings.Compare(fmt.Sprintf("%200s", a), fmt.Sprintf("%200s", b)) }), nil
+		}
+	}
+	return "", fmt.Errorf("%s is %w", name, ErrNotInstalled)
+}
+
+// home is the temporary folder of a server, and its process.
+type home struct {
+	dir     string
+	server  *exec.Cmd
+	ended   chan struct{}
+	unguard func()
+}
+
+func newHome() (*home, error) {
+	const longest = 60 // the path of a socket has some 100 bytes
+	parent := os.TempDir()
+	if len(parent) > longest || os.Geteuid() == 0 { // another user has to get there
+		parent = "/tmp"
+	}
+	dir, err := os.MkdirTemp(parent, "sequitur-server-")
+	if err != nil {
+		return nil, err
+	}
+	h := &home{dir: dir}
+	if err := handOver(dir); err != nil {
+		h.close()
+		return nil, err
+	}
+	return h, nil
+}
+
+func (h *home) path(name string) string { return filepath.Join(h.dir, name) }
+
+func (h *home) command(ctx context.Context, path string, arguments ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, path, arguments...)
+	cmd.Dir, cmd.Env = h.dir, []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C", "TZ=UTC", "TMPDIR=" + h.dir}
+	detach(cmd)
+	return cmd
+}
+
+// prepare runs a program that makes the files of the server.
+func (h *home) prepare(ctx context.Context, path string, arguments ...string) error {
+	if out, err := h.command(ctx, path, arguments...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", filepath.Base(path), err, lastLines(out))
+	}
+	return nil
+}
+
+// start starts the server, and waits until ready succeeds.
+func (h *home) start(ctx context.Context, ready func() error, path string, arguments ...string) error {
+	log, err := os.Create(h.path("log"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	server := h.command(context.WithoutCancel(ctx), path, arguments...)
+	server.Stdout, server.Stderr = log, log
+	if err := server.Start(); err != nil {
+		return err
+	}
+	h.server, h.ended, h.unguard = server, make(chan struct{}), guard(server.Process, h.dir)
+	go func() {
+		_ = server.Wait() // its log says why
+		close(h.ended)
+	}()
+	for limit := time.After(patience); ready() != nil; {
+		select {
+		case <-time.After(20 * time.Millisecond):
+			continue
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-h.ended:
+		case <-limit:
+		}
+		said, _ := os.ReadFile(h.path("log")) // without it less is known
+		return fmt.Errorf("%s does not start: %s", filepath.Base(path), lastLines(said))
+	}
+	return nil
+}
+
+func (h *home) close() {
+	if h.server != nil {
+		h.unguard()
+		end(h.server.Process, h.ended)
+	}
+	_ = os.RemoveAll(h.dir) // it is in the temporary folder
+}
+
+func lastLines(out []byte) string {
+	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
+	return strings.Join(lines[max(0, len(lines)-3):], "\n")
+}

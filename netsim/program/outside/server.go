@@ -1,0 +1,137 @@
+//go:build !js && !wasip1
+
+package outside
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+)
+
+// Kind is a protocol of servers.
+type Kind string
+
+// The kinds. MariaDB is a MySQL.
+const (
+	Postgres Kind = "postgres"
+	MySQL    Kind = "mysql"
+	Redis    Kind = "redis"
+)
+
+// Kinds are all of them.
+func Kinds() []Kind { return []Kind{Postgres, MySQL, Redis} }
+
+// Port is the usual one of the kind; 0 for an unknown kind.
+func (k Kind) Port() int { return map[Kind]int{Postgres: 5432, MySQL: 3306, Redis: 6379}[k] }
+
+// Server is a real server that runs use, also at the same time.
+type Server struct {
+	// Version is its name and release, as "PostgreSQL 15.18".
+	Version string
+	// Shared says that runs at the same time can hear each other, so there should be one at a time.
+	Shared bool
+
+	driver driver
+	stop   func()
+}
+
+// driver makes the databases of a server.
+type driver interface {
+	// load has each new database begin with the tables of the scripts.
+	load(ctx context.Context, scripts []string) error
+	open(ctx context.Context, s *session) (database, error)
+	close()
+}
+
+// patience is how long a server may take for anything.
+const patience = time.Minute
+
+// Start starts a server that is installed on this computer, with its data in a temporary folder. It listens at
+// a socket in that folder only.
+func Start(ctx context.Context, kind Kind) (*Server, error) {
+	switch kind {
+	case Postgres:
+		return startPostgres(ctx)
+	case MySQL:
+		return startMySQL(ctx)
+	case Redis:
+		return startRedis(ctx)
+	}
+	return nil, unknown(kind)
+}
+
+// Connect uses a server that runs. The address is HOST:PORT, or a URL with a user and a password. That user has to be
+// allowed to create databases and users: programs run as a new user, who has no right to what is there.
+func Connect(ctx context.Context, kind Kind, address string) (*Server, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience/4)
+	defer cancel()
+	if !strings.Contains(address, "://") {
+		address = string(kind) + "://" + address
+	}
+	switch kind {
+	case Postgres:
+		return connectPostgres(ctx, address, false)
+	case MySQL:
+		return connectMySQL(ctx, address)
+	case Redis:
+		return connectRedis(ctx, address)
+	}
+	return nil, unknown(kind)
+}
+
+func unknown(kind Kind) error {
+	return fmt.Errorf("%q is no kind of real servers: there are postgres, mysql and redis", kind)
+}
+
+// Load has the database of each later run begin with what these SQL scripts make, in place of earlier ones. A
+// ScriptError names the first script that failed; the others are loaded all the same.
+func (s *Server) Load(ctx context.Context, scripts ...string) error {
+	return s.driver.load(ctx, scripts)
+}
+
+// ScriptError is the failure of a script of Load.
+type ScriptError struct {
+	Index int
+	Err   error
+}
+
+// Error says what the server has answered.
+func (e *ScriptError) Error() string { return e.Err.Error() }
+
+// Boot switches on a machine that stands for the server: lab.Nodes("db", 1, server.Boot).
+func (s *Server) Boot(boot netsim.Boot[program.Message]) *program.Gateway {
+	return program.NewGateway(boot, s.Open)
+}
+
+// Open makes the database of a run. Its random numbers follow from the given one.
+func (s *Server) Open(random uint64) (program.Session, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	opened := &session{random: random, wall: netsim.DefaultEpoch}
+	var err error
+	if opened.database, err = s.driver.open(ctx, opened); err != nil {
+		return nil, fmt.Errorf("%s gives no database for a run: %w", s.Version, err)
+	}
+	return opened, nil
+}
+
+// Close removes what was made on the server, and ends one that Start has started.
+func (s *Server) Close() {
+	s.driver.close()
+	if s.stop != nil {
+		s.stop()
+	}
+}
+
+// shownName is what programs see in place of the name of their database. Both are equally long.
+const shownName = "sequitur_try_service"
+
+// newName is one for a database or a user that nobody else has.
+func newName() string {
+	return "sequitur_" + strings.ToLower(rand.Text())[:len(shownName)-len("sequitur_")]
+}

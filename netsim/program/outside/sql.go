@@ -1,0 +1,35 @@
+//go:build !js && !wasip1
+
+package outside
+
+import (
+	"regexp"
+	"strings"
+)
+
+// rewriter replaces words of SQL, but not in literals, quoted names and comments.
+type rewriter struct{ find *regexp.Regexp }
+
+// The literals of Postgres, and those of MySQL, in which a backslash escapes.
+const (
+	postgresLiterals = `\bE'(?:[^'\\]|\\.)*'|'[^']*'|"[^"]*"`
+	mysqlLiterals    = `'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"`
+)
+
+func newRewriter(literals, words string) rewriter {
+	return rewriter{regexp.MustCompile(`(?is)(` + words + `)|` + literals + `|--[^\n]*|/\*.*?\*/`)}
+}
+
+// replace puts in the place of each word what by returns for it in lower case.
+func (r rewriter) replace(sql string, by func(word string) string) string {
+	var b strings.Builder
+	done := 0
+	for _, at := range r.find.FindAllStringSubmatchIndex(sql, -1) {
+		if at[2] >= 0 {
+			b.WriteString(sql[done:at[2]])
+			b.WriteString(by(strings.ToLower(sql[at[2]:at[3]])))
+			done = at[3]
+		}
+	}
+	return b.String() + sql[done:]
+}
