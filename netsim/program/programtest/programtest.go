@@ -54,3 +54,13 @@ func Files(t testing.TB, paths ...string) map[string]string {
 	}
 	return files
 }
+
+// Folder is a folder for Program.Tree, with more files or other contents: texts by their paths in it.
+func Folder(t testing.TB, path string, files map[string]string) *program.Tree {
+	t.Helper()
+	tree, err := program.ReadTree(path, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tree.With(files)
+}

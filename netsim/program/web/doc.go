@@ -15,5 +15,13 @@
 // Each request writes a value that nobody else writes, in the place of $value. So an answer that contains one says
 // which request it has seen. Command try finds requests by itself, and writes such a test.
 //
+// # Reading order
+//
+//	request.go  Request, and the words that stand for values
+//	clients.go  what clients ask: logins, repetitions, what a request needs first; Audit
+//	told.go     words that stand for parts of earlier answers
+//	seen.go     what each call did to which key, and which values an answer shows
+//	judge.go    the rules
+//
 // It has a build constraint because package program has one.
 package web

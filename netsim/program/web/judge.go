@@ -7,159 +7,155 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// seen is what a client did to a key, or found there.
-type seen struct {
-	lab.Access
-	call   *lab.Call
-	adds   bool
-	values []string // that the answer to a read contains, of those written to the key
-}
+// The rules that Judge names, beside those of registers.
+const (
+	Twice        = "carried out twice"
+	Lost         = "answered and then lost"
+	BackInTime   = "back in time"
+	AnswersAgain = "answers again"
+	// WrongAnswer is a read that lacks what is not lost: a later one shows it, or no server could be asked.
+	WrongAnswer = "wrong answer"
+)
 
-// Judge is a lab.Judge: what was answered is there, nobody goes back in time, the service
+// Judge is a lab.Judge: what was answered is there, and only once; nobody goes back in time, the service
 // answers again once all faults are over, and each key is linearizable.
-func (r Requests) Judge(h *lab.History) *lab.Failure {
+func (r Requests) Judge(h *lab.History) *lab.Failure { return r.judge(h, 0) }
+
+// judge takes nothing for lost that is missing before a time of calm only.
+func (r Requests) judge(h *lab.History, calm netsim.Time) *lab.Failure {
 	all := r.see(h)
-	if f := lost(all); f != nil {
+	if f := twice(all); f != nil {
 		return f
 	}
-	if f := silent(h); f != nil {
+	all = slices.DeleteFunc(all, func(s seen) bool { return s.Key == "" })
+	missing := lost(all, h.Healed, calm)
+	if missing != nil && missing.Name != WrongAnswer {
+		return missing
+	}
+	if f := cmp.Or(silent(h), missing); f != nil {
 		return f
 	}
 	var registers []lab.Access
 	for i := range all {
-		if !all[i].adds {
-			registers = append(registers, all[i].Access)
+		if s := &all[i]; !s.loose && (s.Write || !s.Unknown) {
+			registers = append(registers, s.Access)
 		}
 	}
 	return lab.CheckRegisters(registers, h.Clients, h.End)
 }
 
-// see says what each call did, by the time at which it was over.
-func (r Requests) see(h *lab.History) []seen {
-	var all []seen
-	first := 0 // call of the same client
-	written := map[string][]string{}
-	adds := map[string]bool{}
-	for i := range h.Calls {
-		c := &h.Calls[i]
-		if h.Calls[first].Client != c.Client {
-			first = i
-		}
-		m := c.Request.(program.Message)
-		request, value := r.of(&m)
-		if request == nil || !request.Writes() && !request.Reads() {
-			continue
-		}
-		answer, _ := c.Answer.(program.Message) // none has the status 0
-		key := request.about(h.Calls[first : i+1])
-		if refers(key) {
-			continue // nobody knows what it has made
-		}
-		s := seen{call: c, Access: lab.Access{
-			Key: key, Write: request.Writes(), Unknown: !tells(answer.Status, request.Method),
-			Client: c.Client, Operation: c.Operation, Node: c.Node, Invoked: c.Invoked, Returned: c.Returned,
-		}}
-		switch {
-		case value != 0:
-			s.Value = text(value)
-			written[s.Key] = append(written[s.Key], s.Value)
-			adds[s.Key] = adds[s.Key] || request.Adds
-		case !s.Write && s.Unknown:
-			continue
-		}
-		all = append(all, s)
-	}
+// ReadBack counts the writes of a history that were acknowledged, and those of them that a later read has shown. A
+// history without the second kind has tested nothing.
+func (r Requests) ReadBack(h *lab.History) (acknowledged, shown int) {
+	all := r.see(h)
 	for i := range all {
-		s := &all[i]
-		s.adds = adds[s.Key]
-		if s.Write {
+		write := &all[i]
+		if write.value == 0 || write.Unknown {
 			continue
 		}
-		answer := s.call.Answer.(program.Message)
-		for _, value := range written[s.Key] {
-			if answer.Status < http.StatusBadRequest && contains(answer.Body, value) {
-				s.values = append(s.values, value)
-			}
+		acknowledged++
+		if write.Key != "" && shownAfter(all, write, write) {
+			shown++
 		}
-		s.Value = strings.Join(s.values, " and ")
 	}
-	slices.SortStableFunc(all, func(a, b seen) int { return cmp.Compare(a.Returned, b.Returned) })
-	return all
+	return acknowledged, shown
 }
 
-// tells whether the status of an answer says what happened. That there is nothing says it of a read and of a removal.
-func tells(status int, method string) bool {
-	gone := status == http.StatusNotFound || status == http.StatusGone
-	reads := method == "" || method == http.MethodGet || method == http.MethodDelete
-	return status != 0 && status < http.StatusBadRequest || gone && reads
-}
-
-// Shows tells whether a body has a value, as a word or as a number.
-func Shows(body string, value int) bool { return contains(body, text(value)) }
-
-func contains(body, value string) bool {
-	number := value[1:]
-	for at := 0; ; at += len(number) {
-		next := strings.Index(body[at:], number)
-		if next < 0 {
-			return false
-		}
-		at += next
-		end := at + len(number)
-		if (at == 0 || !digit(body[at-1])) && (end == len(body) || !digit(body[end])) {
+// shownAfter tells whether a read that began after a call shows a write.
+func shownAfter(all []seen, write, call *seen) bool {
+	for i := range all {
+		if read := &all[i]; read.Key == write.Key && before(call, read) && slices.Contains(read.values, write.Value) {
 			return true
 		}
 	}
+	return false
 }
 
-func digit(c byte) bool { return c >= '0' && c <= '9' }
-
-// lost looks for the first read that lacks what was answered, or shows what was overwritten.
-func lost(all []seen) *lab.Failure {
+// twice looks for the first list that has a value in two items.
+func twice(all []seen) *lab.Failure {
 	for i := range all {
 		read := &all[i]
-		if read.Write {
+		if read.request.Lists == "" || read.Unknown {
 			continue
 		}
+		items := lists(read.answer().Body)
 		for j := range all {
 			write := &all[j]
-			if !write.Write || write.Unknown || write.Value == "" || write.Key != read.Key || !before(write, read) ||
-				slices.Contains(read.values, write.Value) {
+			if write.value == 0 || write.request.As != read.request.Lists || write.Invoked > read.Returned {
 				continue
 			}
-			if f := replaced(all, read, write); f != nil {
-				return f
+			if count := write.request.among(items, write.value); count > 1 {
+				return &lab.Failure{
+					Kind: lab.KindHistory, Name: Twice, Operation: read.Operation,
+					Explanation: fmt.Sprintf("%s: %s has %d items of %s", Twice, asked(read), count, asked(write)),
+				}
 			}
 		}
 	}
 	return nil
 }
 
-// replaced is the failure of a read that does not show a write which was over before, unless another write may be why.
+// lost looks for the first read that lacks what was answered, or shows what was overwritten; else for a wrong answer.
+func lost(all []seen, healed, calm netsim.Time) (wrong *lab.Failure) {
+	for i := range all {
+		read := &all[i]
+		if read.Write || read.Unknown {
+			continue
+		}
+		for j := range all {
+			write := &all[j]
+			if write.value == 0 || write.Unknown || write.Key != read.Key || !due(write, read, healed) || slices.Contains(read.values, write.Value) {
+				continue
+			}
+			f := replaced(all, read, write)
+			switch {
+			case f == nil:
+			case f.Name == Lost && (read.Invoked < calm || shownAfter(all, write, read)):
+				f.Name = WrongAnswer
+				f.Explanation = fmt.Sprintf("%s: %s answers %d without what %s wrote, and not with an error", WrongAnswer, asked(read), read.answer().Status, asked(write))
+				wrong = cmp.Or(wrong, f)
+			default:
+				return f
+			}
+		}
+	}
+	return wrong
+}
+
+// due tells whether a write has to have taken effect for a read, and not to have expired.
+func due(write, read *seen, healed netsim.Time) bool {
+	r := write.request
+	return before(write, read) && (r.Late == 0 || read.Invoked > max(write.Returned, healed)+r.Late) &&
+		(r.Lasts == 0 || read.Returned < write.Invoked+r.Lasts)
+}
+
+// replaced is the failure of a read that does not show a write which was over before, unless another call may be why.
 func replaced(all []seen, read, write *seen) *lab.Failure {
 	if read.adds || read.Value == "" {
 		for i := range all {
-			if w := &all[i]; w.Write && w.Key == read.Key && w.Value == "" && (w.Unknown || !before(w, write)) && w.Invoked < read.Returned {
-				return nil // it was removed
+			w := &all[i]
+			removes := w.Write && w.Value == "" || w.request.Takes && w != read
+			if removes && w.Key == read.Key && (w.Unknown || !before(w, write)) && w.Invoked < read.Returned {
+				return nil
 			}
 		}
 		return &lab.Failure{
-			Kind: lab.KindHistory, Name: "answered and then lost", Operation: read.Operation,
-			Explanation: fmt.Sprintf("answered and then lost: %s lacks what %s wrote", asked(read), asked(write)),
+			Kind: lab.KindHistory, Name: Lost, Operation: read.Operation,
+			Explanation: fmt.Sprintf("%s: %s lacks what %s wrote", Lost, asked(read), asked(write)),
 		}
 	}
 	for i := range all {
-		if old := &all[i]; old.Write && !old.Unknown && old.Key == read.Key && old.Value == read.Value && before(old, write) {
+		old := &all[i]
+		if old.Write && !old.Unknown && old.Key == read.Key && old.Value == read.Value && before(old, write) && old.request.Late == 0 && !old.request.Repeats {
 			return &lab.Failure{
-				Kind: lab.KindHistory, Name: "back in time", Operation: read.Operation,
-				Explanation: fmt.Sprintf("back in time: %s shows %s, which %s had overwritten", asked(read), read.Value, asked(write)),
+				Kind: lab.KindHistory, Name: BackInTime, Operation: read.Operation,
+				Explanation: fmt.Sprintf("%s: %s shows %s, which %s had overwritten", BackInTime, asked(read), read.Value, asked(write)),
 			}
 		}
 	}
@@ -171,8 +167,15 @@ func before(a, b *seen) bool {
 	return a.Returned < b.Invoked || a.Client == b.Client && a.Returned == b.Invoked
 }
 
-// asked is the request of a call in words.
-func asked(s *seen) string { return s.call.Request.(program.Message).String() }
+// asked is the request of a call in words, without its header. A long body is named by its value.
+func asked(s *seen) string {
+	const longest = 60
+	m := s.call.Request.(program.Message)
+	if m.Header = ""; len(m.Body) > longest && s.value != 0 {
+		m.Body = "with " + s.Value
+	}
+	return m.String()
+}
 
 // silent is the failure of a service that answers nobody any more, a while after the last fault.
 func silent(h *lab.History) *lab.Failure {
@@ -196,7 +199,7 @@ func silent(h *lab.History) *lab.Failure {
 		return nil
 	}
 	return &lab.Failure{
-		Kind: lab.KindPromise, Name: "answers again", Plain: true, At: first,
+		Kind: lab.KindPromise, Name: AnswersAgain, Plain: true, At: first,
 		Explanation: fmt.Sprintf("it does not answer again: all faults are over since %.0f s, and none of the last %d requests was answered", (h.End - h.Healed).Duration().Seconds(), asked),
 	}
 }

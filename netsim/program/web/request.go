@@ -11,13 +11,13 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
 // Request is what clients ask again and again. In Path, Header and Body, $value stands for
-// a word, and $number for a number, that no other request has. Any other such word stands for what
-// the client was told: $id for the last member id of the JSON that it was answered.
+// a word, $number for a number, and $newid for a UUID, that no other request has; $client for a
+// number that no other client has. Any other such word stands for what the client was told:
+// $id for the last member id of the JSON that it was answered (see Told).
 type Request struct {
 	Method string // "" is GET
 	Path   string // with the query
@@ -28,6 +28,34 @@ type Request struct {
 	Key string
 	// Adds: what it writes stands beside what is there, as in a list, and not in its place.
 	Adds bool
+
+	// As names its answers: with "notes", $notes_id is the member id of one of them. A client that needs
+	// such a word, and has none, asks this request first.
+	As string
+	// Opens: it signs up or logs in. Clients ask all such requests in their order when they lack
+	// a word for a header, and after the status 401. It writes no value.
+	Opens bool
+	// Private: each client has a key of its own here, as that of its account.
+	Private bool
+
+	// Repeats: the service knows a write that comes again, by an id in it. Clients ask again until
+	// they have an answer.
+	Repeats bool
+	// Late is how long a write may take until it shows, after all faults, as behind a queue.
+	Late netsim.Time
+	// Lasts is how long a write has to stay; zero: for ever.
+	Lasts netsim.Time
+	// Most is how often a client asks a write, as for a list that shows one page; zero: no limit.
+	Most int
+
+	// Lists names a write by As, of which the answer to this read has each value in one item at most.
+	// Two items are a write that took effect twice.
+	Lists string
+	// Proves: a read of any method that is carried out only if the value that it sends was written, as a login
+	// after a sign-up. Its refusal says that the value is not there.
+	Proves bool
+	// Takes: a read removes what it shows.
+	Takes bool
 }
 
 // Requests are those of the clients of a plan.
@@ -36,15 +64,23 @@ type Requests []Request
 const (
 	word   = "$value"
 	figure = "$number"
+	newID  = "$newid"
+	client = "$client"
 )
+
+func (r *Request) has(name string) bool {
+	return strings.Contains(r.Path, name) || strings.Contains(r.Header, name) || strings.Contains(r.Body, name)
+}
 
 // Writes tells whether the request writes a value, or removes what is there.
 func (r *Request) Writes() bool {
-	return r.Method == http.MethodDelete || strings.Contains(r.Path+r.Header+r.Body, word) || strings.Contains(r.Path+r.Header+r.Body, figure)
+	return !r.Opens && (r.Method == http.MethodDelete || r.has(word) || r.has(figure))
 }
 
 // Reads tells whether the request asks for what is there.
-func (r *Request) Reads() bool { return !r.Writes() && (r.Method == "" || r.Method == http.MethodGet) }
+func (r *Request) Reads() bool {
+	return !r.Opens && !r.Writes() && (r.Method == "" || r.Method == http.MethodGet || r.Proves)
+}
 
 // About is what the request reads or writes: its key.
 func (r *Request) About() string {
@@ -52,81 +88,70 @@ func (r *Request) About() string {
 	return cmp.Or(r.Key, path)
 }
 
-// about is its key in the last one of the calls of a client. Its answer says what the request has made.
-func (r *Request) about(calls []lab.Call) string {
-	earlier, last := calls[:len(calls)-1], calls[len(calls)-1:]
-	if !refers(r.Path) {
-		earlier = last
-	}
-	return fill(r.About(), earlier, strings.TrimSpace)
-}
-
-// With is the request as one message, with a value of at least five digits.
+// With is the request as one message, with a value of at least five digits. Its last four digits are free; the others
+// are those of $client.
 func (r *Request) With(value int) program.Message { return r.message(0, value) }
 
 func (r *Request) message(id, value int) program.Message {
-	fill := strings.NewReplacer(word, text(value), figure, strconv.Itoa(value))
-	return program.Message{ID: id, Method: r.Method, Path: fill.Replace(r.Path), Header: fill.Replace(r.Header), Body: fill.Replace(r.Body)}
+	values := strings.NewReplacer(word, text(value), figure, strconv.Itoa(value))
+	fill := func(form string) string {
+		return told.ReplaceAllStringFunc(values.Replace(form), func(name string) string {
+			switch name {
+			case newID:
+				return uuid(value)
+			case client:
+				return strconv.Itoa(value / each)
+			}
+			return name
+		})
+	}
+	return program.Message{ID: id, Method: r.Method, Path: fill(r.Path), Header: fill(r.Header), Body: fill(r.Body)}
 }
 
 // text is a value in the place of a word.
 func text(value int) string { return "v" + strconv.Itoa(value) }
 
+func uuid(value int) string { return fmt.Sprintf("5e900000-0000-4000-8000-%012d", value) }
+
 // each is how many requests a client may ask, each with a value of its own.
 const each = 10_000
 
-// Clients are so many clients that ask these requests: every second one writes, if any does.
-func (r Requests) Clients(count int) lab.Clients[program.Message] {
-	var writes, others []int
-	for i := range r {
-		if r[i].Writes() {
-			writes = append(writes, i)
-		} else {
-			others = append(others, i)
-		}
-	}
-	return lab.Clients[program.Message]{
-		Count: count,
-		Next: func(draw *netsim.Stream, client netsim.NodeID, number int) program.Message {
-			from := others
-			if len(others) == 0 || len(writes) > 0 && draw.Below(2) == 0 {
-				from = writes
-			}
-			i := from[draw.Below(uint64(len(from)))]
-			return r[i].message(number*len(r)+i+1, int(client+1)*each+number%each)
-		},
-		Fill:    Fill,
-		Answers: answers,
-	}
-}
-
-// answers takes any answer, also that the service cannot do it: a story then says so.
-func answers(request, message program.Message) bool {
-	return message.ID == request.ID && message.Status != 0
-}
+// ask is one of the requests with a value. The number of the message tells both.
+func (r Requests) ask(i, value int) program.Message { return r[i].message(value*len(r)+i+1, value) }
 
 var (
 	words   = regexp.MustCompile(`v(\d{5,})\b`)
 	figures = regexp.MustCompile(`\b(\d{5,})\b`)
 )
 
+// Of is the request of which Clients have made a message; nil if there is none.
+func (r Requests) Of(m program.Message) *Request {
+	request, _ := r.of(&m)
+	return request
+}
+
 // of finds the request that a message is, by its number, and the value that it writes; 0: none.
 func (r Requests) of(m *program.Message) (request *Request, value int) {
+	if len(r) == 0 || m.ID < 1 {
+		return nil, 0
+	}
 	number := (m.ID - 1) / len(r)
 	request = &r[(m.ID-1)%len(r)]
-	form := request.Path + request.Header + request.Body
 	find := words
 	switch {
 	case cmp.Or(request.Method, http.MethodGet) != cmp.Or(m.Method, http.MethodGet):
 		return nil, 0 // of another list: somebody has changed it
-	case strings.Contains(form, word):
-	case strings.Contains(form, figure):
+	case request.Opens:
+		return request, 0
+	case request.has(word):
+	case request.has(figure):
 		find = figures
 	default:
 		return request, 0
 	}
-	for _, found := range find.FindAllStringSubmatch(m.Path+" "+m.Header+" "+m.Body, -1) {
-		if n, err := strconv.Atoi(found[1]); err == nil && n%each == number%each {
+	matches := func(n int) bool { return n%each == number%each }
+	for _, found := range find.FindAllStringSubmatch(m.Body+" "+m.Path+" "+m.Header, -1) {
+		if n, err := strconv.Atoi(found[1]); err == nil && matches(n) {
 			return request, n
 		}
 	}

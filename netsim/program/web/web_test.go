@@ -3,6 +3,7 @@
 package web
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -96,5 +97,69 @@ func TestMade(t *testing.T) {
 		if f := notes.Judge(&h); f.Rule() != rule {
 			t.Errorf("%s: %q, want %q", body, f.Rule(), rule)
 		}
+	}
+}
+
+// TestTraits has each trait of a request excuse what it explains, and no more.
+func TestTraits(t *testing.T) {
+	const add, list = 3, 4
+	added, empty := call(1, add, 10001, 200, ""), func(at int) lab.Call { return call(at, list, 0, 200, "[]") }
+	for name, test := range map[string]struct {
+		write, read Request
+		calls       []lab.Call
+		rule        string
+	}{
+		"twice":           {Request{As: "n"}, Request{Lists: "n"}, []lab.Call{added, call(2, list, 0, 200, `{"all":[{"n":10001},{"n":10001}]}`)}, Twice},
+		"twice, unknown":  {Request{As: "n"}, Request{Lists: "n"}, []lab.Call{call(1, add, 10001, 0, ""), call(2, list, 0, 200, "10001\n10001\n")}, Twice},
+		"in two members":  {Request{As: "n"}, Request{Lists: "n"}, []lab.Call{added, call(2, list, 0, 200, `[{"n":10001,"m":10001}]`)}, ""},
+		"in a time":       {Request{As: "n"}, Request{Lists: "n"}, []lab.Call{added, call(2, list, 0, 200, `[{"n":10001},{"at":"0:00.10001"}]`)}, ""},
+		"back later":      {Request{}, Request{}, []lab.Call{added, empty(2), call(3, list, 0, 200, "[10001]")}, WrongAnswer},
+		"in the queue":    {Request{Late: 5 * netsim.Second}, Request{}, []lab.Call{added, empty(14)}, ""},
+		"never arrives":   {Request{Late: 5 * netsim.Second}, Request{}, []lab.Call{added, empty(16)}, Lost},
+		"expired":         {Request{Lasts: 3 * netsim.Second}, Request{}, []lab.Call{added, empty(4)}, ""},
+		"before it is to": {Request{Lasts: 3 * netsim.Second}, Request{}, []lab.Call{added, empty(3)}, Lost},
+		"taken":           {Request{}, Request{Takes: true}, []lab.Call{added, call(2, list, 0, 0, ""), empty(3)}, ""},
+		"never taken":     {Request{}, Request{Takes: true}, []lab.Call{added, empty(3)}, Lost},
+	} {
+		r := slices.Clone(service)
+		r[add].As, r[add].Late, r[add].Lasts, r[list].Lists, r[list].Takes = test.write.As, test.write.Late, test.write.Lasts, test.read.Lists, test.read.Takes
+		if f := r.Judge(&lab.History{Calls: test.calls, Clients: []string{"c1"}, Healed: 10 * netsim.Second, End: 20 * netsim.Second}); f.Rule() != test.rule {
+			t.Errorf("%s: %q, want %q", name, f.Rule(), test.rule)
+		}
+	}
+}
+
+// TestReadBack counts nothing for a service that refuses everything, and no write that nobody has read.
+func TestReadBack(t *testing.T) {
+	const put, get = 0, 1
+	h := lab.History{Calls: []lab.Call{call(1, put, 10001, 400, ""), call(2, get, 0, 404, ""), call(3, put, 10002, 200, ""), call(4, put, 10003, 200, ""), call(5, get, 0, 200, "v10003")}}
+	for calls, want := range map[int][2]int{2: {0, 0}, 4: {2, 0}, 5: {2, 1}} {
+		if acknowledged, shown := service.ReadBack(&lab.History{Calls: h.Calls[:calls]}); [2]int{acknowledged, shown} != want {
+			t.Errorf("%d calls: %d and %d", calls, acknowledged, shown)
+		}
+	}
+}
+
+// TestFirstThings has a client log in, make what it needs, repeat what got no answer, and log in again.
+func TestFirstThings(t *testing.T) {
+	const token = "Authorization: $login_token"
+	r := Requests{
+		{Method: "POST", Path: "/signup", Body: "$client", Opens: true}, {Method: "POST", Path: "/login", Opens: true, As: "login"},
+		{Method: "POST", Path: "/notes", Header: token, Body: "$value", As: "note", Repeats: true}, {Path: "/notes/$note_id", Header: token},
+	}
+	var calls []lab.Call
+	for i, step := range []struct {
+		want   string
+		status int
+		body   string
+	}{
+		{"POST /signup 3", 409, ""}, {"POST /login", 200, `{"token":"t"}`}, {"POST /notes (Authorization: t) v30002", 0, ""},
+		{"POST /notes (Authorization: t) v30002", 201, `{"id":7}`}, {"GET /notes/7 (Authorization: t)", 401, ""}, {"POST /signup 3", 409, ""},
+	} {
+		m := r.fill(r.ask(3, 3*each+i), calls)
+		if m.String() != step.want || slices.ContainsFunc(calls, func(c lab.Call) bool { return c.Request.(program.Message).ID == m.ID }) {
+			t.Fatalf("request %d is %s, with the number %d", i, m, m.ID)
+		}
+		calls = append(calls, lab.Call{Request: m, Answer: program.Message{Status: step.status, Body: step.body}})
 	}
 }

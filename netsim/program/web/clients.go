@@ -1,0 +1,183 @@
+//go:build !js && !wasip1
+
+package web
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+)
+
+// Clients are so many clients that ask these requests: every second one writes, if any does.
+func (r Requests) Clients(count int) lab.Clients[program.Message] { return r.clients(count, each) }
+
+// clients only read from the request with a number on.
+func (r Requests) clients(count, audit int) lab.Clients[program.Message] {
+	var writes, others, reads []int
+	for i := range r {
+		switch {
+		case r[i].Opens:
+		case r[i].Writes():
+			writes = append(writes, i)
+		case r[i].Reads():
+			reads = append(reads, i)
+			fallthrough
+		default:
+			others = append(others, i)
+		}
+	}
+	return lab.Clients[program.Message]{
+		Count: count,
+		Next: func(draw *netsim.Stream, client netsim.NodeID, number int) program.Message {
+			from := others
+			switch {
+			case number >= audit && len(reads) > 0:
+				from = reads
+			case len(others) == 0 || len(writes) > 0 && draw.Below(2) == 0:
+				from = writes
+			}
+			return r.ask(from[draw.Below(uint64(len(from)))], int(client+1)*each+number%each)
+		},
+		Fill:    r.fill,
+		Answers: answers,
+	}
+}
+
+// answers takes any answer, also that the service cannot do it: a story then says so.
+func answers(request, message program.Message) bool {
+	return message.ID == request.ID && message.Status != 0
+}
+
+// fill is the message that a client sends in place of a drawn one, by what it has been answered.
+func (r Requests) fill(m program.Message, earlier []lab.Call) program.Message {
+	if again, ok := r.again(earlier); ok {
+		return again
+	}
+	known := r.told(earlier)
+	if drawn := r.Of(m); drawn != nil {
+		if i := r.instead(drawn, known, earlier); i >= 0 {
+			m = r.ask(i, (m.ID-1)/len(r))
+		}
+	}
+	return known.Fill(m)
+}
+
+// told is what the answers to calls have said.
+func (r Requests) told(calls []lab.Call) *Told {
+	known := &Told{}
+	for i := range calls {
+		r.note(known, &calls[i])
+	}
+	return known
+}
+
+func (r Requests) note(known *Told, c *lab.Call) {
+	m := c.Request.(program.Message)
+	answer, _ := c.Answer.(program.Message) // none has the status 0
+	request, value := r.of(&m)
+	if request == nil {
+		request = &Request{Method: m.Method}
+	}
+	known.Note(request, value, answer)
+}
+
+// again is the last request once more, if the service knows repetitions: while its outcome is unknown, and now and
+// then after its answer.
+func (r Requests) again(earlier []lab.Call) (program.Message, bool) {
+	const most, apart = 5, 100 * each // repetitions; between their numbers
+	if len(earlier) == 0 {
+		return program.Message{}, false
+	}
+	last := &earlier[len(earlier)-1]
+	m := last.Request.(program.Message)
+	request, value := r.of(&m)
+	if request == nil || !request.Repeats {
+		return m, false
+	}
+	answer, _ := last.Answer.(program.Message)
+	times := (m.ID - 1) / len(r) / apart
+	m.ID += apart * len(r)
+	unknown := answer.Status == 0 || answer.Status >= http.StatusInternalServerError
+	return m, unknown && times < most || times == 0 && value%4 == 0
+}
+
+// instead is the request that has to come in place of a drawn one; -1: none.
+func (r Requests) instead(drawn *Request, known *Told, earlier []lab.Call) int {
+	chosen := -1
+	if drawn.Most > 0 && drawn.Most <= r.count(drawn, earlier) {
+		if chosen = slices.IndexFunc(r, func(read Request) bool { return read.Reads() && read.About() == drawn.About() }); chosen >= 0 {
+			drawn = &r[chosen]
+		}
+	}
+	if next := r.opening(drawn, known, earlier); next >= 0 {
+		return next
+	}
+	for range r { // a maker may need one itself
+		lacks := known.Lacks(drawn.Path + " " + drawn.Body)
+		maker := slices.IndexFunc(r, func(other Request) bool { return other.Makes(lacks) })
+		if maker < 0 || r[maker].Opens || r[maker].Most > 0 && r[maker].Most <= r.count(&r[maker], earlier) {
+			break
+		}
+		chosen, drawn = maker, &r[maker]
+	}
+	return chosen
+}
+
+// opening is the next request that opens a session, if a request needs one; else -1.
+func (r Requests) opening(drawn *Request, known *Told, earlier []lab.Call) int {
+	var last *Request
+	denied := false
+	if len(earlier) > 0 {
+		c := &earlier[len(earlier)-1]
+		answer, _ := c.Answer.(program.Message)
+		last, denied = r.Of(c.Request.(program.Message)), answer.Status == http.StatusUnauthorized
+	}
+	first, passed := -1, false
+	for i := range r {
+		switch {
+		case !r[i].Opens:
+		case passed:
+			return i
+		default:
+			passed = last == &r[i]
+			if first < 0 {
+				first = i
+			}
+		}
+	}
+	if denied || known.Lacks(drawn.Header) != "" {
+		return first
+	}
+	return -1
+}
+
+// count is how often a request was asked.
+func (r Requests) count(request *Request, calls []lab.Call) (times int) {
+	for i := range calls {
+		if r.Of(calls[i].Request.(program.Message)) == request {
+			times++
+		}
+	}
+	return times
+}
+
+// Audit is for a service that depends on servers or queues. Its clients rest after the faults, and then read once more.
+// Only what is missing then is lost.
+type Audit struct {
+	Requests Requests
+	Rest     netsim.Time // Plan.Ends has to be twice that after Plan.Heals, or later
+}
+
+// Clients are those of Requests, with some reads after the rest.
+func (a Audit) Clients(count int) lab.Clients[program.Message] {
+	const before, after = 48, 8
+	clients := a.Requests.clients(count, before)
+	clients.Requests, clients.Last, clients.Rest = before+after, after, a.Rest
+	return clients
+}
+
+// Judge is that of Requests. What is missing before the rest is a WrongAnswer.
+func (a Audit) Judge(h *lab.History) *lab.Failure { return a.Requests.judge(h, h.Healed+a.Rest/2) }
