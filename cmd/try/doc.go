@@ -7,15 +7,16 @@
 // # Reading order
 //
 //	main.go, trial.go         flags and exit codes; the steps of one trial
-//	programs.go, machines.go  finding the main packages; compiling them, and naming their machines
-//	requests.go               --request and --requests, which package pasted reads
-//	source.go                 requests that the routes in the source suggest
-//	survey.go, scout.go       which requests write, read and delete; the fault-free world that tries them, and finds the port
-//	forms.go, made.go         where a request carries a value; requests about a thing that another one made
-//	meaning.go                what each request turned out to be, in words
-//	faults.go                 the kinds of faults and their order, the runs under each, shrinking a failure
-//	report.go, progress.go    the verdict, --json and the command that repeats a failure; the progress line
-//	testfile.go               --write-test
+//	requests.go               --request, --requests and --login; package pasted reads them
+//	look.go                   before the faults: reading the source (packages routes, needs), and the survey (package survey)
+//	programs.go, machines.go  finding the main packages; compiling them, and what their machines have
+//	servers.go                --real, --with and --schema: the servers that a program gets
+//	start.go, scout.go        attempts until the program serves, and its port; the world without faults
+//	rehearse.go               a run with one client: rules that do not fit, and answers that do not repeat
+//	faults.go, disturb.go     the kinds of faults and their plans; the runs under each, and shrinking a failure
+//	verdict.go                holds, fails or undecided, and what was not tested
+//	report.go, story.go       --json, a failure in words and the command that repeats it; the lines of its story
+//	progress.go, testfile.go  the progress line; --write-test
 //
 // The files of "try test":
 //

@@ -1,17 +1,15 @@
 package main
 
 import (
-	"context"
 	"fmt"
-	"runtime"
 	"slices"
-	"strings"
-	"time"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
 // group is a kind of trouble that people tell apart.
@@ -19,13 +17,26 @@ type group struct {
 	name    string
 	trouble string // in words
 	kinds   []netsim.FaultKind
+	hits    target
 	ends    bool // processes, so that what they kept shows at their next start
 }
+
+// target says which machines faults hit.
+type target int
+
+const (
+	thePrograms target = iota
+	theServers
+	theRealServers
+	everybody
+)
 
 // groups are tried in this order: what fails early explains what fails later.
 var groups = []group{
 	{name: "none", trouble: "no faults", kinds: []netsim.FaultKind{}},
-	{name: "network", trouble: "a bad network", kinds: []netsim.FaultKind{
+	{name: "connections", trouble: "broken connections", kinds: []netsim.FaultKind{netsim.Break}, hits: theRealServers},
+	{name: "servers", trouble: "servers that go away", kinds: []netsim.FaultKind{netsim.Stop, netsim.Crash, netsim.Pause}, hits: theServers},
+	{name: "network", trouble: "a bad network", hits: everybody, kinds: []netsim.FaultKind{
 		netsim.Partition, netsim.Block, netsim.Isolate, netsim.Loss, netsim.Duplicate, netsim.Reorder, netsim.Delay, netsim.Clog,
 	}},
 	{name: "time", trouble: "pauses and wrong clocks", kinds: []netsim.FaultKind{netsim.Pause, netsim.Slow, netsim.Skew, netsim.Jump, netsim.Freeze}},
@@ -45,143 +56,99 @@ func groupNames() (names []string) {
 	return names
 }
 
-// groups are those that the flags ask for.
-func (t *trial) groups() (all []group, err error) {
+// checkGroups refuses flags that would test nothing.
+func (t *trial) checkGroups() error {
 	for _, name := range t.only {
 		if !slices.Contains(groupNames(), name) {
-			return nil, fmt.Errorf("--faults %s: there are %s", name, words.List(groupNames()))
+			return fmt.Errorf("--faults %s: there are %s", name, words.List(groupNames()))
 		}
 	}
 	if t.seeds < 1 {
-		return nil, fmt.Errorf("--seeds %d tests nothing", t.seeds)
+		return fmt.Errorf("--seeds %d tests nothing", t.seeds)
 	}
+	return nil
+}
+
+// groups are those that the flags ask for; without flags, those that can hit something.
+func (t *trial) groups() (all []group) {
 	for _, g := range groups {
-		alone := t.count+len(t.others) < 2
-		if len(t.only) > 0 && slices.Contains(t.only, g.name) || len(t.only) == 0 && (g.name != "network" || !alone) {
+		idle := g.name == "network" && t.hit(everybody).Len() < 2 || g.name == "disk" && len(t.servers) > 0 && !t.writes()
+		switch asked := slices.Contains(t.only, g.name); {
+		case asked && t.hit(g.hits) == 0:
+			t.warn("--faults " + g.name + " was left out: the program has no such server")
+		case asked, len(t.only) == 0 && !idle && t.hit(g.hits) != 0:
 			all = append(all, g)
 		}
 	}
-	return all, nil
+	return all
+}
+
+// hit are the machines of a target.
+func (t *trial) hit(which target) (set netsim.NodeSet) {
+	first := t.count + len(t.machines) - 1 // server
+	if which == thePrograms || which == everybody {
+		set = netsim.FirstNodes(first)
+	}
+	for i, s := range t.servers {
+		if which != thePrograms && (which != theRealServers || s.real != nil) {
+			set |= netsim.Nodes(netsim.NodeID(first + i))
+		}
+	}
+	return set
 }
 
 const clients = 3
 
-// plan is what the clients ask while faults of a kind happen.
-func (t *trial) plan(g group) lab.Plan[program.Message] {
-	heals := 4*netsim.Second + 2*t.report.StartsWithin
+// rest is how long clients wait after the faults before they read once more; zero: they do not.
+func (t *trial) rest() netsim.Time {
+	if len(t.servers) > 0 || slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Late > 0 }) {
+		return survey.Late + 5*netsim.Second
+	}
+	return 0
+}
+
+// plan is what so many clients ask while faults of a kind happen.
+func (t *trial) plan(g group, count int) lab.Plan[program.Message] {
+	starts := t.report.StartsWithin + t.machines[0].program.Warms
+	plan := lab.Plan[program.Message]{Name: g.name, Nodes: t.nodes(), Faults: netsim.Swarm{Kinds: g.kinds}, Hit: t.hit(g.hits), Heals: 4*netsim.Second + 2*starts}
 	if t.quiet { // an exit status other than 0 is the failure
-		return lab.Plan[program.Message]{Name: g.name, Nodes: t.nodes(), Faults: netsim.Swarm{Kinds: g.kinds}, Heals: heals, Ends: heals + 2*netsim.Second}
+		plan.Ends = plan.Heals + 2*netsim.Second
+		return plan
 	}
-	for i := range t.machines {
-		t.machines[i].program.Restart = netsim.Second // as a supervisor would
+	if t.limited { // the same requests in more time
+		plan.Heals *= 6
 	}
-	plan := lab.Plan[program.Message]{
-		Name:    g.name,
-		Nodes:   t.nodes(),
-		Clients: t.asked.Clients(clients),
-		History: t.asked.Judge,
-		Faults:  netsim.Swarm{Kinds: g.kinds},
-		Heals:   heals,
-		Ends:    2*heals + 4*t.report.StartsWithin,
+	asked := t.askedWith(g)
+	plan.Describe = describe
+	plan.Clients, plan.History, plan.Ends = asked.Clients(count), asked.Judge, 2*plan.Heals+4*starts
+	if audit := (web.Audit{Requests: asked, Rest: t.rest()}); audit.Rest > 0 {
+		plan.Clients, plan.History = audit.Clients(count), audit.Judge
+		plan.Ends += 2 * audit.Rest
 	}
-	plan.Clients.Ask = t.count
+	if len(t.servers) > 0 { // they are near, and the first migration is not disturbed
+		plan.Network = netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond / 4, Max: netsim.Millisecond}}
+		plan.Begins = starts + netsim.Second/10
+	}
+	plan.Clients.Ask, plan.Clients.Patience = t.count, max(netsim.Second/2, 3*t.slowest)
 	return plan
 }
 
-// disturb looks for a seed that fails with a kind of faults.
-func (t *trial) disturb(ctx context.Context, g group) {
-	step := t.step("faults: " + g.name)
-	defer step.end()
-	system, err := lab.New(t.plan(g))
+// askedWith are the requests under faults of a kind. What expires may do so earlier if a clock jumps.
+func (t *trial) askedWith(g group) web.Requests {
+	const jump = 30 * netsim.Second // several of them can add up
+	asked := slices.Clone(t.asked)
+	for i := range asked {
+		if r := &asked[i]; r.Lasts > 0 && slices.Contains(g.kinds, netsim.Jump) {
+			r.Lasts = max(1, r.Lasts-jump)
+		}
+	}
+	return asked
+}
+
+func system(plan lab.Plan[program.Message]) lab.System {
+	s, err := lab.New(plan)
 	if err != nil {
 		panic(err) // the plan is made here
 	}
-	limit, cancel := context.WithTimeout(ctx, t.limit)
-	defer cancel()
-	options := lab.SweepOptions{First: 1, Last: uint64(t.seeds), Workers: runtime.GOMAXPROCS(0), FirstFailure: true}
-	if len(g.kinds) == 0 { // these differ by little
-		options.Last = min(options.Last, 10)
-	}
-	if t.seed != 0 {
-		options.First, options.Last = t.seed, t.seed
-	}
-	options.Progress = func(p lab.Progress) { step.next("faults: %s, %s", g.name, words.Counted(p.Seeds, "run")) }
-	swept := lab.Sweep(limit, system, options)
-	about := tried{Faults: g.name, Runs: swept.Seeds, Verdict: swept.Verdict().String(), Seconds: time.Since(step.begin).Seconds()}
-	if about.Verdict == lab.Undecided.String() && swept.Undecided == 0 {
-		about.Verdict = lab.Holds.String() // of those that there was time for
-	}
-	t.report.count(&swept)
-	if len(swept.Failures) > 0 {
-		about.Failure = t.explain(step, system, &swept.Failures[0])
-	}
-	if len(g.kinds) == 0 && about.Failure != nil {
-		t.warn("it fails without any fault: a bug, or a URL that is not meant to keep what is written. --request names those that are")
-	}
-	step.end()
-	t.report.Tried = append(t.report.Tried, about)
-	t.tell(&about)
-}
-
-// explain makes a failure small and tells it.
-func (t *trial) explain(step *step, system lab.System, r *lab.Result) *failure {
-	runs := uint64(120) // what a person waits for
-	keepsNothing := groupOf(system.Name()).ends && r.Failure.Kind == lab.KindHistory && !t.writes()
-	if keepsNothing || t.isKnown(system.Name(), r.Failure.Rule()) {
-		runs = 1
-	}
-	capsule := lab.Record(system, r)
-	told := *r
-	options := lab.ShrinkOptions{Workers: runtime.GOMAXPROCS(0), Events: runs * max(1, r.Events), Progress: func(p lab.ShrinkProgress) {
-		step.next("seed %d fails; making it small: %s and %s left", r.Seed, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "request"))
-	}}
-	if shrunk, err := lab.Shrink(capsule, options); err == nil {
-		told = shrunk.Result
-	} else {
-		told = system.Runner().Replay(&capsule.Case, lab.Options{Tell: true})
-	}
-	if told.Failure == nil { // it cannot be: the same case is the same run
-		told.Failure = r.Failure
-	}
-	headline, rest, _ := strings.Cut(unadvised(told.Failure.Headline())+"\n"+details(told.Failure), "\n")
-	f := &failure{Rule: told.Failure.Rule(), Text: headline, Details: strings.TrimSpace(rest), Seed: r.Seed, Conditions: told.Conditions, KeepsNothing: keepsNothing}
-	for _, s := range told.Story {
-		f.Story = append(f.Story, sentence{Seconds: s.At.Duration().Seconds(), Text: s.Text, Wrong: s.Mark != ""})
-	}
-	f.Reproduce = t.again(system.Name(), r.Seed)
-	if keepsNothing {
-		f.Text = "it keeps nothing on its disk: whenever it starts again, all that it answered is lost"
-	}
-	return f
-}
-
-// keepsNothing tells whether that was found out.
-func (t *trial) keepsNothing() bool {
-	return slices.ContainsFunc(t.report.Tried, func(before tried) bool { return before.Failure != nil && before.Failure.KeepsNothing })
-}
-
-// writes tells whether any of the programs has written a file.
-func (t *trial) writes() bool {
-	return slices.ContainsFunc(t.machines, func(m machines) bool { return m.program.Writes() })
-}
-
-// isKnown tells whether a failure of the rule was explained before, with faults that are alike: those that end processes are.
-func (t *trial) isKnown(faults, rule string) bool {
-	return slices.ContainsFunc(t.report.Tried, func(before tried) bool {
-		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && (before.Faults == "none" || groupOf(before.Faults).ends && groupOf(faults).ends)
-	})
-}
-
-// unadvised is a text without the advice that is for who writes a test.
-func unadvised(text string) string {
-	return strings.Replace(text, "; Program.Restart would start it again", "", 1)
-}
-
-// details are what a program printed last, or the stack of a panic.
-func details(f *lab.Failure) string {
-	if f.Kind == lab.KindLinearizability {
-		return "" // the story says it
-	}
-	_, rest, _ := strings.Cut(f.Explanation, "\n")
-	return rest
+	return s
 }

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
+	"github.com/sequitur-kv/sequitur/netsim/program/servers"
 )
 
 // machines are those that run one program.
@@ -32,23 +35,31 @@ var plainName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
 func (t *trial) cast() ([]machines, error) {
 	all := []machines{{name: t.name, count: t.count, pkg: t.pkg, arguments: t.arguments}}
 	for _, text := range t.others {
+		if _, ok := servers.Named(text); ok {
+			continue
+		}
 		fields, err := pasted.Words(text)
 		if err != nil {
 			return nil, fmt.Errorf("--with %q: %w", text, err)
 		}
 		if len(fields) < 2 {
-			return nil, fmt.Errorf("--with %q: write a name, a package and its arguments, like: \"back ./cmd/store -v\"", text)
+			return nil, fmt.Errorf("--with %q: write a name, a package and its arguments, like: \"back ./cmd/store -v\"; or one of %s", text, insideNames())
 		}
 		all = append(all, machines{name: fields[0], count: 1, pkg: fields[1], arguments: fields[2:]})
 	}
+	var names []string
 	for i := range all {
-		if !plainName.MatchString(all[i].name) {
-			return nil, fmt.Errorf("%q is no name of a machine; take letters and digits", all[i].name)
+		names = append(names, all[i].name)
+	}
+	for _, s := range t.servers {
+		names = append(names, s.name)
+	}
+	for i, name := range names {
+		if !plainName.MatchString(name) {
+			return nil, fmt.Errorf("%q is no name of a machine; take letters and digits", name)
 		}
-		for j := range i {
-			if all[i].name == all[j].name {
-				return nil, fmt.Errorf("two programs have machines called %s; give one of them another name", all[i].name)
-			}
+		if slices.Contains(names[:i], name) {
+			return nil, fmt.Errorf("two programs have machines called %s; give one of them another name", name)
 		}
 	}
 	if t.count < 1 || t.count > 9 {
@@ -64,6 +75,11 @@ func (t *trial) build(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--file: %w", err)
 	}
+	tree, err := program.ReadTree(".", t.alias(ctx))
+	if err != nil {
+		return fmt.Errorf("the current folder: %w", err)
+	}
+	tree = tree.With(t.ownFiles())
 	for i := range t.machines {
 		m := &t.machines[i]
 		if built[m.pkg] == nil {
@@ -74,9 +90,53 @@ func (t *trial) build(ctx context.Context) error {
 			built[m.pkg] = p
 		}
 		m.program = built[m.pkg].With(m.arguments...)
-		m.program.Env, m.program.Files = t.env, files
+		m.program.Env, m.program.Files, m.program.Tree = append(slices.Clone(t.env), cheapHashes), files, tree
+		if t.verbose {
+			m.program.Prints = func(at netsim.Time, line string) {
+				if t.report.Requests == nil {
+					fmt.Fprintf(t.progress, "    %8.3f s  %s prints: %s\n", at.Duration().Seconds(), m.name, oneLine(line))
+				}
+			}
+		}
+	}
+	first := t.machines[0].program
+	first.Env = []string{cheapHashes}
+	for _, v := range t.needs.Env {
+		first.Env = append(first.Env, v.Name+"="+v.Value)
 	}
 	return nil
+}
+
+// cheapHashes has bcrypt take its lowest cost: logins would take most of the time.
+const cheapHashes = "NETSIM_CHEAP_HASHES=1"
+
+// ownFiles are those that the program gets in place of what the folder has. A file of --file stays as it is.
+func (t *trial) ownFiles() map[string]string {
+	for _, path := range t.files {
+		delete(t.needs.Files, filepath.ToSlash(filepath.Clean(path)))
+	}
+	return t.needs.Files
+}
+
+// alias is the import path of the current folder: a program finds files beside its source by that.
+func (t *trial) alias(ctx context.Context) string {
+	out, _ := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output() // none without a module
+	here, _ := filepath.Abs(".")
+	for line := range strings.Lines(string(out)) {
+		path, dir, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if below, err := filepath.Rel(dir, here); err == nil && filepath.IsLocal(below) && strings.Contains(path, "/") { // a plain name may be that of a folder
+			return filepath.ToSlash(filepath.Join(path, below))
+		}
+	}
+	return ""
+}
+
+func insideNames() string {
+	var names []string
+	for _, s := range servers.All() {
+		names = append(names, s.Name)
+	}
+	return strings.Join(names, ", ")
 }
 
 func (t *trial) compile(ctx context.Context, pkg string) (*program.Program, error) {
@@ -88,7 +148,7 @@ func (t *trial) compile(ctx context.Context, pkg string) (*program.Program, erro
 	}
 	wasm, err := compile.Program(ctx, pkg, flags...)
 	if ctx.Err() != nil {
-		return nil, errors.New("interrupted")
+		return nil, errInterrupted
 	}
 	if err != nil {
 		if others := programs(ctx); len(others) > 0 && !isProgram(ctx, pkg) {
@@ -111,28 +171,10 @@ func (t *trial) nodes() (all []lab.Machines[program.Message]) {
 		m := &t.machines[i]
 		all = append(all, lab.Nodes(m.name, m.count, m.program.Boot)...)
 	}
-	return all
-}
-
-// names are those of all machines.
-func (t *trial) names() (all []string) {
-	for _, m := range t.machines {
-		for i := range m.count {
-			all = append(all, fmt.Sprint(m.name, i+1))
-		}
+	for _, s := range t.servers {
+		all = append(all, lab.Nodes(s.name, 1, s.boot)...)
 	}
 	return all
-}
-
-// boot makes the machine with a number.
-func (t *trial) boot(b netsim.Boot[program.Message]) *program.Node {
-	first := 0
-	for i := range t.machines {
-		if first += t.machines[i].count; int(b.ID) < first {
-			return t.machines[i].program.Boot(b)
-		}
-	}
-	return nil // the caller has asked for one too many
 }
 
 // title is a name for the test of a package: cmd/key-value is KeyValue.

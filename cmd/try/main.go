@@ -44,14 +44,16 @@ clients ask while machines lose their power, processes end, disks fill up and ne
 URL that is written is a register: what was answered has to stay, and nobody may go back in time.
 
 It needs no change of the program, and no test. Requests come from --request and --requests, or
-else from the routes in the source.
+else from the routes in the source. Settings and tables come from the repository. A Postgres, MariaDB
+or Redis that the program needs is started, if it is installed; connections to it break, too.
 
   try ./cmd/server
   try --request "curl -X PUT -d hello localhost:8080/value" ./cmd/server -listen :8080
+  try --real db=localhost:5432 --with kafka ./cmd/server
   try --name front --with "back ./cmd/store" ./cmd/front -store back1:9000
   try --version
 
-Exit codes: 0 all held; 1 a failure was found; 2 bad usage, or it does not build; 3 it tested too little.`
+Exit codes: 0 all held; 1 a failure was found; 2 bad usage, or it does not build; 3 undecided: no write was read back.`
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if len(args) > 0 && args[0] == "test" {
@@ -73,6 +75,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 				if found := programs(command.Context()); len(found) > 0 {
 					return errors.New("which program? There " + found.String())
 				}
+				if said := listFails(command.Context()); said != "" {
+					return errors.New("the go command lists no packages here:\n" + said)
+				}
 				return errors.New("which program? name its package, like: try ./cmd/server")
 			}
 			t.pkg, t.arguments = args[0], args[1:]
@@ -83,11 +88,15 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	flags.SetInterspersed(false) // what follows the package is for the program
 	flags.StringArrayVarP(&t.asks, "request", "r", nil, "a `REQUEST` of clients, as \"PUT /value hello\" or as a line of curl; can be repeated")
 	flags.StringVar(&t.file, "requests", "", "a `FILE` with such lines, an HTTP archive (.har) as browsers save it, or an OpenAPI description")
+	flags.StringArrayVar(&t.logins, "login", nil, "a `REQUEST` that logs in; the others show its token or cookie; can be repeated, with a sign-up first")
+	flags.StringArrayVar(&t.headers, "header", nil, "a `\"NAME: VALUE\"` that all requests have; can be repeated")
 	flags.StringVar(&t.name, "name", "s", "the machines of the program are called `NAME`1, NAME2 and so on")
 	flags.IntVar(&t.count, "machines", 1, "how many machines run the program")
-	flags.StringArrayVar(&t.others, "with", nil, "another program beside it: its `\"NAME PACKAGE ARGUMENTS\"`; its machine is called NAME1; can be repeated")
+	flags.StringArrayVar(&t.others, "with", nil, "another program beside it: its `\"NAME PACKAGE ARGUMENTS\"`; its machine is called NAME1. Or a server: "+insideNames()+"; can be repeated")
+	flags.StringArrayVar(&t.reals, "real", nil, "a real `SERVER`: postgres, mysql or redis to start one, db=localhost:5432 or a URL for one that runs; can be repeated")
+	flags.StringArrayVar(&t.schemas, "schema", nil, "the `PATH` of SQL that makes the tables, a file or a folder (default: the migrations of the repository)")
 	flags.StringArrayVar(&t.env, "env", nil, "a `NAME=VALUE` of the environment of all programs; can be repeated")
-	flags.StringArrayVar(&t.files, "file", nil, "a `PATH` of a file that the programs read, as a configuration, or of a folder; can be repeated")
+	flags.StringArrayVar(&t.files, "file", nil, "the `PATH` of a file or folder that the programs read, beside those of the current folder; can be repeated")
 	flags.StringVar(&t.tags, "tags", "", "build `TAGS`, as for go build")
 	flags.IntVar(&t.port, "port", 0, "the port at which clients ask (default: the one that answers)")
 	flags.StringSliceVar(&t.only, "faults", nil, "only these `KINDS`: "+strings.Join(groupNames(), ", "))
@@ -96,6 +105,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	flags.DurationVar(&t.limit, "for", 10*time.Second, "the longest time for each kind of faults")
 	flags.StringVar(&t.test, "write-test", "", "write a test to this `FILE`, in the folder of the program, with which you can go on")
 	flags.BoolVar(&t.json, "json", false, "print the result as JSON")
+	flags.BoolVarP(&t.verbose, "verbose", "v", false, "print what the program says, and each request, while try looks at it")
 	command.CompletionOptions.DisableDefaultCmd = true
 	command.SetArgs(args)
 	command.SetOut(stdout)

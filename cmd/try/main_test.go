@@ -44,7 +44,7 @@ func TestLossy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	contains(t, string(test), "func TestLossy(t *testing.T)", `Build(t, "github.com/sequitur-kv/sequitur/cmd/try/testdata/lossy")`, `{Method: "PUT", Path: "/value", Body: "$value"}`)
+	contains(t, string(test), "func TestLossy(t *testing.T)", `Build(t, "github.com/sequitur-kv/sequitur/cmd/try/testdata/lossy")`, `{Method: "PUT", Path: "/value", Body: "$value", Key: "/value"`)
 }
 
 // TestKept finds nothing in a service that keeps its promise, and says so in JSON.
@@ -71,7 +71,7 @@ func TestTodo(t *testing.T) {
 	if code != exitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, `POST /todos {"id":$number,"title":"$value"}   201   adds`, "PUT /notes/1 $value   200   writes", "left out: it changes what POST /todos writes")
+	contains(t, out, `POST /todos {"title":"$value"}   201   adds`, "PUT /notes/1 $value   200   writes", "left out: it changes what POST /todos writes")
 	for _, wrong := range []string{" /json", "POST /notes/1", "PATCH", "not asked"} {
 		if strings.Contains(out, wrong) {
 			t.Errorf("%q is in:\n%s", wrong, out)
@@ -85,7 +85,7 @@ func TestOrders(t *testing.T) {
 	if code != exitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, `POST /orders {"item":"$value","email":"$value@example.com"}   200   writes`, `PUT /orders/$id {"item":`, "GET /orders/$id   200   shows what was written")
+	contains(t, out, `POST /orders {"item":"$value","email":"$value@example.com"}   200   writes`, `PUT /orders/$order_id {"item":`, "GET /orders/$order_id   200   shows what was written")
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "-r", `POST /orders {"item":"$value"}`, "-r", `PUT /orders/$id {"item":"$value"}`,
 		"-r", "GET /orders/$id", "-r", "GET /orders", "./testdata/orders", "listed")
 	if code != exitHolds || strings.Contains(out, "left out") {
@@ -95,7 +95,11 @@ func TestOrders(t *testing.T) {
 	if code != exitUndecided {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "it lets nobody in; for instance", "401 Unauthorized", "Bearer $token")
+	contains(t, out, "it lets nobody in; for instance", "401 Unauthorized", "--login")
+	code, out, _ = try(t, "--seeds", "2", "--faults", "none", "--login", "POST /login", "./testdata/orders", "closed")
+	if code != exitHolds {
+		t.Errorf("with a login the exit code is %d:\n%s", code, out)
+	}
 	const token = `curl -H "Authorization: Bearer $token" `
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none,restart", "-r", "POST /login", "-r", token+`-d '{"item":"x"}' localhost/orders`, "-r", token+"localhost/orders/$id",
 		"./testdata/orders", "closed")
@@ -179,6 +183,12 @@ func TestMistakes(t *testing.T) {
 		{"--seeds 0 .", "tests nothing"},
 		{"--write-test x.go .", "ends in _test.go"},
 		{"--write-test main_test.go .", "there is such a file"},
+		{"--real oracle .", "write postgres, mysql or redis"},
+		{"--real db=localhost:1 .", "write postgres, mysql or redis"},
+		{"--real redis --with redis .", "name redis twice"},
+		{"--header secret .", "X-API-Key: secret"},
+		{"--env PORT .", "NAME=VALUE"},
+		{"--schema missing .", "--schema: "},
 		{"--requests missing .", "no such file"},
 		{"--request put .", "write it like PUT /value hello"},
 	} {
@@ -192,12 +202,16 @@ func TestMistakes(t *testing.T) {
 // TestFiles gives a program the configuration without which it does not start.
 func TestFiles(t *testing.T) {
 	const config = "testdata/configured/app.json"
-	code, out, _ := try(t, "--seeds", "5", "--faults", "none", "--file", config, "./testdata/configured", config)
+	code, out, _ := try(t, "--seeds", "5", "--faults", "none", "./testdata/configured", config)
 	if code != exitHolds {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "at port 4000", "GET /value   200   shows what was written")
-	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "./testdata/configured", config)
+	elsewhere := filepath.Join("..", "try", config)
+	if code, out, _ = try(t, "--seeds", "5", "--faults", "none", "--file", "testdata", "./testdata/configured", config); code != exitHolds {
+		t.Errorf("with --file the exit code is %d:\n%s", code, out)
+	}
+	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "./testdata/configured", elsewhere)
 	if code != exitUndecided {
 		t.Errorf("without the file the exit code is %d", code)
 	}
@@ -213,7 +227,7 @@ func TestActions(t *testing.T) {
 	}
 	contains(t, out, "POST / $value (X-Action: a)   200   writes", "POST / $value (X-Action: b)", "no faults                holds", "pauses and wrong clocks  holds", "answered and then lost: GET /", "as above; its story:")
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "-r", "GET /a", "./testdata/actions")
-	if code != exitHolds {
+	if code != exitUndecided {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "no request writes anything, so nothing could be lost")
@@ -240,5 +254,15 @@ func TestStoryWithoutRepeats(t *testing.T) {
 	}
 	if short := withoutRepeats(story); len(short) != len(story) {
 		t.Errorf("%v", short)
+	}
+}
+
+// TestQueue judges what passes a queue: nothing is lost, and nothing comes twice.
+func TestQueue(t *testing.T) {
+	only(t, "NETSIM_INSIDE", "make test-programs WHAT=servers")
+	t.Chdir("testdata/queued")
+	for variant, want := range map[string]string{"early": "answered and then lost", "twice": "carried out twice", "once": "losses of power          holds"} {
+		_, out, _ := try(t, "--faults", "none,power", "--seeds", "20", "--for", "5m", "--with", "kafka", ".", variant)
+		contains(t, out, "kafka1: kfake", "adds, later", "no faults                holds", want)
 	}
 }

@@ -54,3 +54,13 @@ func (f folders) String() string {
 	}
 	return text
 }
+
+// listFails is why the go command cannot list the packages here; "" if it can.
+func listFails(ctx context.Context) string {
+	list := exec.CommandContext(ctx, "go", "list", "-e", "./...")
+	var said strings.Builder
+	if list.Stderr = &said; list.Run() == nil {
+		return ""
+	}
+	return strings.TrimSpace(said.String())
+}

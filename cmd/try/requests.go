@@ -1,8 +1,10 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
@@ -29,4 +31,21 @@ func (t *trial) requests() (all web.Requests, err error) {
 		return nil, fmt.Errorf("--requests %s: %w", t.file, err)
 	}
 	return append(all, more...), nil
+}
+
+// loginRequests are those of --login. It checks --header, too.
+func (t *trial) loginRequests() (all web.Requests, err error) {
+	for _, line := range t.headers {
+		if name, _, found := strings.Cut(line, ":"); !found || strings.ContainsAny(name, " \t") || name == "" || strings.ContainsAny(line, "\r\n") {
+			return nil, errors.New(`--header: write it like "X-API-Key: secret"`)
+		}
+	}
+	for _, line := range t.logins {
+		r, err := pasted.Request(line)
+		if err != nil {
+			return nil, fmt.Errorf("--login: %w", err)
+		}
+		all = append(all, r)
+	}
+	return all, nil
 }

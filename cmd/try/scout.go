@@ -1,33 +1,25 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
-	"github.com/sequitur-kv/sequitur/netsim/program/keep"
-	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// scout is a world without faults, in which one request after the other is asked.
+// scout is a world without faults, in which one request after the other is asked. It implements survey.World.
 type scout struct {
-	world  *netsim.World[program.Message]
-	first  *program.Node // that is asked
-	asker  *asker
-	values int
-
-	calls   []lab.Call
-	refusal string // a request that the program could not carry out, with its answer
-	denied  string // one that it takes from those only whom it knows
-	unknown string // one that it has no use for
+	trial   *trial
+	ctx     context.Context
+	seed    netsim.Seed
+	world   *netsim.World[program.Message]
+	first   *program.Node // that is asked
+	asker   *asker
+	reached map[*server]bool // in any of its worlds
 }
 
 // asker is the node that asks.
@@ -59,36 +51,68 @@ func (a *asker) Receive(now netsim.Clock, _ netsim.NodeID, m program.Message, ou
 	out.WakeAt(now.Mono + tick)
 }
 
-func (t *trial) newScout(seed netsim.Seed) (*scout, error) {
-	s := &scout{asker: &asker{}}
-	names := t.names()
-	world, err := netsim.New(netsim.Config[program.Message]{
-		Seed: seed, Names: append(names, "scout"), End: 24 * 3600 * netsim.Second,
+func (t *trial) newScout(ctx context.Context, seed netsim.Seed) (*scout, error) {
+	s := &scout{trial: t, ctx: ctx, seed: seed, reached: map[*server]bool{}}
+	return s, s.begin()
+}
+
+// begin makes a new world.
+func (s *scout) begin() (err error) {
+	const long = 1000 * 3600 * netsim.Second
+	var names []string
+	var boots []func(netsim.Boot[program.Message]) netsim.Node[program.Message]
+	for _, m := range s.trial.nodes() {
+		for i := range m.Count {
+			names, boots = append(names, fmt.Sprint(m.Prefix, i+1)), append(boots, m.Boot)
+		}
+	}
+	s.asker = &asker{}
+	s.world, err = netsim.New(netsim.Config[program.Message]{
+		Seed: s.seed, Names: append(names, "scout"), ChaosEnd: long, End: 2 * long,
 		Network: netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond, Max: netsim.Millisecond}},
 		Disk:    netsim.DiskModel{Sync: netsim.Range{Min: netsim.Millisecond, Max: netsim.Millisecond}},
 		Boot: func(b netsim.Boot[program.Message]) netsim.Node[program.Message] {
 			if int(b.ID) == len(names) {
 				return s.asker
 			}
-			n := t.boot(b)
+			n := boots[b.ID](b)
 			if b.ID == 0 {
-				s.first = n
+				s.first = n.(*program.Node)
 			}
 			return n
 		},
 	})
-	s.world = world
-	return s, err
+	return err
 }
 
+func (s *scout) close() {
+	for _, server := range s.trial.servers {
+		s.reached[server] = s.reached[server] || s.session(server) != nil
+	}
+	s.world.Close()
+}
+
+// session is what this world has of a real server; nil if nobody has connected.
+func (s *scout) session(server *server) program.Session {
+	if id := slices.Index(s.world.Names(), server.name+"1"); id >= 0 {
+		if gateway, ok := s.world.Node(netsim.NodeID(id)).(*program.Gateway); ok {
+			return gateway.Session()
+		}
+	}
+	return nil
+}
+
+// said is what the program has printed last.
+func (s *scout) said() string { return strings.Join(s.first.Output(), "\n") }
+
 // pass lets the world go on for so long, or until something is so.
-func (s *scout) pass(ctx context.Context, most netsim.Time, done func() bool) error {
+func (s *scout) pass(most netsim.Time, done func() bool) error {
 	for end := s.world.Now() + most; !done() && s.world.Now() < end; {
 		if !s.world.Step() {
 			break
 		}
-		if ctx.Err() != nil {
-			return errors.New("interrupted")
+		if s.ctx.Err() != nil {
+			return errInterrupted
 		}
 	}
 	var stopped *netsim.Violation
@@ -98,105 +122,51 @@ func (s *scout) pass(ctx context.Context, most netsim.Time, done func() bool) er
 	return nil
 }
 
-// ask asks a request. Without an answer the status is 0.
-func (s *scout) ask(ctx context.Context, m program.Message) (answer program.Message, err error) {
-	const patience = 10 * netsim.Second
+func (s *scout) ask(m program.Message, patience netsim.Time) (answer program.Message, err error) {
 	s.asker.number++
-	m = web.Fill(m, s.calls)
 	m.ID = s.asker.number
 	s.asker.next, s.asker.answer = &m, nil
-	if err = s.pass(ctx, patience, func() bool { return s.asker.answer != nil }); err == nil && s.asker.answer != nil {
+	if err = s.pass(patience, func() bool { return s.asker.answer != nil }); err == nil && s.asker.answer != nil {
 		answer = *s.asker.answer
-		s.calls = append(s.calls, lab.Call{Request: m, Answer: answer})
-		said := m.String() + "; answer: " + strings.TrimSpace(answer.String())
-		switch {
-		case answer.Status == http.StatusNotImplemented || answer.Status == http.StatusMethodNotAllowed:
-			s.unknown = cmp.Or(s.unknown, said)
-		case answer.Status >= http.StatusInternalServerError:
-			s.refusal = said
-		case answer.Status == http.StatusUnauthorized || answer.Status == http.StatusForbidden:
-			s.denied = cmp.Or(s.denied, said)
-		}
+	}
+	if s.trial.verbose {
+		fmt.Fprintf(s.trial.progress, "    %8.3f s  %s; answer: %s\n", s.Now().Duration().Seconds(), oneLine(m.String()), said(answer))
 	}
 	return answer, err
 }
 
-// look finds out where the program listens, and what it answers.
-func (t *trial) look(ctx context.Context) error {
-	step := t.step("starting " + t.pkg)
-	defer step.end()
-	s, err := t.newScout(1)
-	if err != nil {
+// Ask implements survey.World.
+func (s *scout) Ask(m program.Message) (program.Message, error) { return s.ask(m, 10*netsim.Second) }
+
+// Now implements survey.World.
+func (s *scout) Now() netsim.Time { return s.world.Now() }
+
+// Wait implements survey.World.
+func (s *scout) Wait(long netsim.Time) error { return s.pass(long, func() bool { return false }) }
+
+// Restart implements survey.World.
+func (s *scout) Restart() error {
+	before := s.first
+	if err := s.world.Disturb(netsim.Fault{Kind: netsim.Stop, For: tick, Nodes: netsim.Nodes(0)}); err != nil {
 		return err
 	}
-	defer s.world.Close()
-	port, err := t.findPort(ctx, s)
-	if err != nil {
-		return err
-	}
-	if port == 0 {
-		return t.silent(s)
-	}
-	if err := t.samePort(ctx, port); err != nil {
-		return err
-	}
-	t.machines[0].program.Port = port
-	t.report.Port = port
-	t.say("answers", "at port %d, %.1f s after its start", port, t.report.StartsWithin.Duration().Seconds())
-	step.next("looking at what %s answers", t.pkg)
-	return t.survey(ctx, s)
+	return s.pass(netsim.Second+2*s.trial.report.StartsWithin, func() bool { return s.first != before && slices.Contains(s.ports(), s.trial.report.Port) })
 }
 
-// findPort waits until the program answers at some port.
-func (t *trial) findPort(ctx context.Context, s *scout) (int, error) {
-	const longest, pause = 60 * netsim.Second, 100 * netsim.Millisecond
-	for s.world.Now() < longest && !s.first.Ended() {
-		before := len(s.ports())
-		if err := s.pass(ctx, pause, func() bool { return len(s.ports()) > before }); err != nil {
-			return 0, err
-		}
-		for _, port := range s.ports() {
-			if t.port != 0 && port != t.port {
-				continue
-			}
-			t.machines[0].program.Port = port
-			answer, err := s.ask(ctx, program.Message{Path: "/"})
-			if err != nil {
-				return 0, err
-			}
-			if answer.Status != 0 {
-				t.report.StartsWithin = s.world.Now()
-				return port, nil
-			}
-		}
-	}
-	return 0, nil
-}
+// warmUp is how long a program gets after its first start before it is surveyed, as for an election.
+const warmUp = 3 * netsim.Second
 
-// samePort is an error for a program that lets the system choose its port, so that clients would not find it again.
-func (t *trial) samePort(ctx context.Context, port int) error {
-	const firstChosen = 32768 // on Linux
-	if port < firstChosen {
-		return nil
-	}
-	s, err := t.newScout(2)
-	if err != nil {
+// Reset implements survey.World.
+func (s *scout) Reset() error {
+	s.close()
+	if err := s.begin(); err != nil {
 		return err
 	}
-	defer s.world.Close()
-	err = s.pass(ctx, t.report.StartsWithin+netsim.Second, func() bool { return slices.Contains(s.ports(), port) })
-	if err != nil || slices.Contains(s.ports(), port) {
-		return err
-	}
-	return fmt.Errorf("it listens at port %d, and at another one after its next start, so clients would not find it\n"+
-		"Give it a port, as an argument or by --env PORT=8080", port)
+	return s.Wait(s.trial.report.StartsWithin + warmUp)
 }
 
 // ports are those at which the program listens, the usual one first.
 func (s *scout) ports() []int {
-	if s.first == nil {
-		return nil
-	}
 	ports := s.first.Ports()
 	if i := slices.Index(ports, 8080); i > 0 {
 		ports = slices.Concat([]int{8080}, ports[:i], ports[i+1:])
@@ -204,25 +174,10 @@ func (s *scout) ports() []int {
 	return ports
 }
 
-// silent is for a program that speaks no HTTP. It is judged by how it starts, and by what it says itself.
-func (t *trial) silent(s *scout) error {
-	t.report.StartsWithin = 0
-	text := "at no port"
-	if ports := s.first.Ports(); len(ports) > 0 {
-		text = "at port " + strings.Trim(fmt.Sprint(ports), "[]") + ", but no HTTP there"
+// said is an answer in one line.
+func said(answer program.Message) string {
+	if answer.Status == 0 {
+		return "none"
 	}
-	if s.first.Ended() {
-		return errors.New("it " + s.first.Condition() + "\nThere is nothing to disturb; this is for programs that go on, such as servers")
-	}
-	t.quiet = true
-	t.say("answers", "%s", text)
-	if kept := s.world.Met(keep.Committed); kept > 0 {
-		t.say("", "package keep committed %s", words.Counted(kept, "value"))
-		return nil
-	}
-	t.warn("nothing says what it has to keep, so it was only tested whether it starts again; package netsim/program/keep judges a store in ten lines")
-	return nil
+	return oneLine(answer.String())
 }
-
-// done tells whether a status says that a request was carried out.
-func done(status int) bool { return status != 0 && status < http.StatusBadRequest }

@@ -6,12 +6,16 @@ import (
 	"fmt"
 	"go/format"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 // writeTest writes a test that does what this trial has done, for a person to go on with.
@@ -20,23 +24,12 @@ func (t *trial) writeTest() error {
 	dir = filepath.Clean(dir)
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "// Test%s disturbs the program. What it said to have done has to stay.\nfunc Test%[1]s(t *testing.T) {\n", title(t.pkg))
-	nodes := t.buildCalls(&b, dir)
-	if !t.quiet {
-		t.requestLiterals(&b)
-	}
+	nodes := slices.Concat(t.buildCalls(&b, dir), t.serverCalls(&b))
 	all := nodes[0]
 	if len(nodes) > 1 {
 		all = "slices.Concat(" + strings.Join(nodes, ", ") + ")"
 	}
-	fmt.Fprintf(&b, "plan := lab.Plan[program.Message]{\nNodes: %s,\n", all)
-	if t.quiet {
-		b.WriteString("Faults: netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Crash, netsim.Stop}},\n}\n")
-	} else {
-		fmt.Fprintf(&b, "Clients: requests.Clients(%d),\nHistory: requests.Judge,\n}\n", clients)
-	}
-	if len(nodes) > 1 && !t.quiet {
-		fmt.Fprintf(&b, "plan.Clients.Ask = %d // the others are behind them\n", t.count)
-	}
+	t.planLiteral(&b, all, len(nodes) > 1)
 	b.WriteString("netsimtest.Sweep(t, 50, plan)\n}\n")
 	text := slices.Concat([]byte("package "+packageOf(dir)+"\n\n"+imports(b.String())), b.Bytes())
 	text, err := format.Source(text)
@@ -54,17 +47,100 @@ func (t *trial) writeTest() error {
 	return nil
 }
 
+// planLiteral has the test make its plan, of nodes of which there may be several kinds.
+func (t *trial) planLiteral(b *bytes.Buffer, nodes string, several bool) {
+	if t.quiet {
+		fmt.Fprintf(b, "plan := lab.Plan[program.Message]{\nNodes: %s,\nFaults: netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Crash, netsim.Stop}},\n}\n", nodes)
+		return
+	}
+	t.requestLiterals(b)
+	judge, more := "requests", ""
+	if plan := t.plan(groupOf("none"), clients); t.rest() > 0 {
+		judge, more = "audit", fmt.Sprintf("Begins: %s,\nHeals: %s,\nEnds: %s,\n", timeLiteral(plan.Begins), timeLiteral(plan.Heals), timeLiteral(plan.Ends))
+		fmt.Fprintf(b, "audit := web.Audit{Requests: requests, Rest: %s}\n", timeLiteral(t.rest()))
+	}
+	if t.hit(theRealServers) != 0 {
+		more += "Faults: netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Break, netsim.Partition, netsim.Pause, netsim.Crash, netsim.Stop}},\n"
+	}
+	fmt.Fprintf(b, "plan := lab.Plan[program.Message]{\nNodes: %s,\nClients: %s.Clients(%d),\nHistory: %[2]s.Judge,\n%[4]s}\n", nodes, judge, clients, more)
+	if several {
+		fmt.Fprintf(b, "plan.Clients.Ask = %d // the others are behind them\n", t.count)
+	}
+}
+
+func timeLiteral(long netsim.Time) string {
+	if long%netsim.Second == 0 {
+		return fmt.Sprintf("%d * netsim.Second", long/netsim.Second)
+	}
+	return fmt.Sprintf("%d * netsim.Millisecond", long/netsim.Millisecond)
+}
+
+// serverCalls has the test start its servers, and returns the nodes that stand for them.
+func (t *trial) serverCalls(b *bytes.Buffer) (nodes []string) {
+	const fatal = "if err != nil {\nt.Fatal(err)\n}\n"
+	for _, s := range t.servers {
+		name, scripts := strings.ReplaceAll(s.name, "-", "")+"Server", make([]string, len(s.schema))
+		for i, script := range s.schema {
+			scripts[i] = script.SQL
+		}
+		if s.real == nil {
+			fmt.Fprintf(b, "%s, err := servers.Server{Name: %q, Port: %d}.Build(t.Context())\n%s", name, s.kind, usualPort(s.kind), fatal)
+		} else {
+			fmt.Fprintf(b, "%s, err := outside.Start(t.Context(), %q) // or outside.Connect\n%sdefer %[1]s.Close()\n", name, s.kind, fatal)
+		}
+		switch {
+		case len(scripts) == 0:
+		case s.real == nil:
+			fmt.Fprintf(b, "%s.Args, %[1]s.Files = []string{\"schema.sql\"}, map[string]string{\"schema.sql\": %s}\n", name, literal(strings.Join(scripts, "\n")))
+		default:
+			fmt.Fprintf(b, "err = %s.Load(t.Context(), %s)\n%s", name, literals(scripts), fatal)
+		}
+		nodes = append(nodes, fmt.Sprintf("lab.Nodes(%q, 1, %s.Boot)", s.name, name))
+	}
+	return nodes
+}
+
+// surroundings has the test give a program its environment, its folder and its servers. What may be secret is left out.
+func (t *trial) surroundings(b *bytes.Buffer, m *machines, dir string) {
+	name, env, files := variable(m.name), slices.Clone(m.program.Env), maps.Clone(t.needs.Files)
+	for _, v := range t.needs.Env {
+		if i := slices.Index(env, v.Name+"="+v.Value); i >= 0 && private(v) {
+			env = slices.Delete(env, i, i+1)
+			t.warn("the test lacks the settings of " + v.From + ", which may be secret; add those that the program needs")
+		}
+	}
+	maps.DeleteFunc(files, func(path, _ string) bool { _, err := os.Stat(path); return err == nil }) // changed copies of the user's own
+	fmt.Fprintf(b, "%s.Env = []string{%s}\n", name, literals(env))
+	here, _ := filepath.Abs(".") // without it the path is wrong, and the test says so
+	from, _ := filepath.Abs(dir)
+	folder, _ := filepath.Rel(from, here)
+	more := "nil"
+	if len(files) > 0 {
+		more = fmt.Sprintf("%#v", files)
+	}
+	fmt.Fprintf(b, "%s.Tree = programtest.Folder(t, %q, %s)\n", name, filepath.ToSlash(folder), more)
+	if len(t.servers) > 0 {
+		forward := maps.Clone(m.program.Forward)
+		delete(forward, 0)
+		fmt.Fprintf(b, "%s.Forward = %#v\n", name, forward)
+	}
+	if m.program.Warms > 0 {
+		fmt.Fprintf(b, "%s.Warms = %s\n", name, timeLiteral(m.program.Warms))
+	}
+}
+
 // imports are the packages that a test uses.
 func imports(text string) string {
 	const module = "github.com/sequitur-kv/sequitur/"
 	list := "import (\n"
 	for _, path := range []string{
 		"slices", "testing", "", module + "netsim", module + "netsim/lab", module + "netsim/netsimtest",
-		module + "netsim/program", module + "netsim/program/programtest", module + "netsim/program/web",
+		module + "netsim/program", module + "netsim/program/outside", module + "netsim/program/programtest", module + "netsim/program/servers",
+		module + "netsim/program/web",
 	} {
 		if path == "" {
 			list += "\n"
-		} else if strings.Contains(text, filepath.Base(path)+".") {
+		} else if regexp.MustCompile(`[ \n\[{(]` + filepath.Base(path) + `\.[A-Z]`).MatchString(text) {
 			list += strconv.Quote(path) + "\n"
 		}
 	}
@@ -80,13 +156,11 @@ func (t *trial) buildCalls(b *bytes.Buffer, dir string) (nodes []string) {
 			fmt.Fprintf(b, `, "-tags", %q`, t.tags)
 		}
 		b.WriteString(")")
-		if len(m.arguments) > 0 {
-			fmt.Fprintf(b, ".With(%s)", literals(m.arguments))
+		if len(m.program.Args) > 0 {
+			fmt.Fprintf(b, ".With(%s)", literals(m.program.Args))
 		}
 		b.WriteByte('\n')
-		if len(t.env) > 0 {
-			fmt.Fprintf(b, "%s.Env = []string{%s}\n", variable(m.name), literals(t.env))
-		}
+		t.surroundings(b, m, dir)
 		if len(t.files) > 0 {
 			fmt.Fprintf(b, "%s.Files = programtest.Files(t, %s)\n", variable(m.name), literals(t.files))
 		}
@@ -108,13 +182,21 @@ func (t *trial) requestLiterals(b *bytes.Buffer) {
 	b.WriteString("requests := web.Requests{\n")
 	for _, r := range t.asked {
 		b.WriteString("{")
-		for _, f := range [][2]string{{"Method", r.Method}, {"Path", r.Path}, {"Header", r.Header}, {"Body", r.Body}, {"Key", r.Key}} {
+		for _, f := range [][2]string{{"Method", r.Method}, {"Path", r.Path}, {"Header", r.Header}, {"Body", r.Body}, {"Key", r.Key}, {"As", r.As}, {"Lists", r.Lists}} {
 			if f[1] != "" {
 				fmt.Fprintf(b, "%s: %s, ", f[0], literal(f[1]))
 			}
 		}
-		if r.Adds {
-			b.WriteString("Adds: true")
+		for _, f := range []struct {
+			set  bool
+			text string
+		}{
+			{r.Adds, "Adds: true"}, {r.Opens, "Opens: true"}, {r.Private, "Private: true"}, {r.Repeats, "Repeats: true"}, {r.Proves, "Proves: true"},
+			{r.Takes, "Takes: true"}, {r.Late > 0, "Late: " + timeLiteral(r.Late)}, {r.Lasts > 0, "Lasts: " + timeLiteral(r.Lasts)}, {r.Most > 0, fmt.Sprint("Most: ", r.Most)},
+		} {
+			if f.set {
+				b.WriteString(f.text + ", ")
+			}
 		}
 		b.WriteString("},\n")
 	}

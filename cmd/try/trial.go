@@ -2,10 +2,17 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
+	"unicode"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/needs"
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -13,52 +20,71 @@ import (
 type trial struct {
 	out, progress io.Writer
 
-	pkg         string
-	arguments   []string
-	asks        []string
-	file        string
-	name        string
-	count       int
-	others, env []string
-	files       []string
-	tags        string
-	port        int
-	only        []string
-	seed        uint64
-	seeds       int
-	limit       time.Duration
-	test        string
-	json        bool
+	pkg             string
+	arguments       []string
+	asks            []string
+	file            string
+	logins, headers []string
+	name            string
+	count           int
+	others, env     []string
+	reals, schemas  []string
+	files           []string
+	tags            string
+	port            int
+	only            []string
+	seed            uint64
+	seeds           int
+	limit           time.Duration
+	test            string
+	json, verbose   bool
 
-	machines []machines
-	asked    web.Requests
-	left     web.Requests // out of those, with a reason
-	quiet    bool         // the program answers no HTTP
-	report   report
+	needs     *needs.Needs
+	routes    []routes.Route
+	machines  []machines
+	servers   []*server
+	schema    []needs.Script // of --schema
+	badScript string         // one that a server has refused, and why
+	lacking   []string       // servers that the program has dialed, and that cannot be had
+	login     web.Requests
+	asked     web.Requests
+	slowest   netsim.Time // of their answers
+	limited   bool        // it limits their rate
+	quiet     bool        // the program answers no HTTP
+	report    report
 }
 
+var errInterrupted = errors.New("interrupted")
+
 // run is the command: it builds the program, looks at it, and then disturbs it.
-func (t *trial) run(ctx context.Context) (err error) {
-	if t.asked, err = t.requests(); err != nil {
+func (t *trial) run(ctx context.Context) error {
+	if err := t.understand(); err != nil {
 		return err
 	}
-	if err := t.testable(); err != nil {
+	if err := t.read(ctx); err != nil {
 		return err
 	}
-	groups, err := t.groups()
-	if err != nil {
+	defer t.closeServers(func(*server) bool { return true })
+	started := make(chan error, 1)
+	building, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() {
+		err := t.startReal(ctx)
+		if started <- err; err != nil {
+			stop()
+		}
+	}()
+	built := t.build(building)
+	if err := <-started; err != nil && (built == nil || errors.Is(built, errInterrupted)) {
 		return err
 	}
-	if t.machines, err = t.cast(); err != nil {
-		return err
-	}
-	if err := t.build(ctx); err != nil {
-		return err
+	if built != nil {
+		return built
 	}
 	if err := t.look(ctx); err != nil {
 		return t.hopeless(err)
 	}
-	for _, g := range groups {
+	for _, g := range t.groups() {
 		if ctx.Err() == nil && (!t.quiet || g.ends) && !(t.keepsNothing() && g.ends) {
 			t.disturb(ctx, g)
 		}
@@ -68,15 +94,50 @@ func (t *trial) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return t.conclude()
+	return t.conclude(ctx.Err() != nil)
+}
+
+// understand reads the flags, before anything takes time.
+func (t *trial) understand() (err error) {
+	if t.asked, err = t.requests(); err != nil {
+		return err
+	}
+	if t.login, err = t.loginRequests(); err != nil {
+		return err
+	}
+	if err := errors.Join(t.testable(), t.checkGroups()); err != nil {
+		return err
+	}
+	if t.schema, err = needs.ReadSchema(t.schemas...); err != nil {
+		return fmt.Errorf("--schema: %s", strings.TrimPrefix(err.Error(), "needs: "))
+	}
+	for _, v := range t.env {
+		if name, _, found := strings.Cut(v, "="); !found || name == "" {
+			return fmt.Errorf("--env %s: write NAME=VALUE", v)
+		}
+	}
+	if t.servers, err = t.named(); err != nil {
+		return err
+	}
+	t.machines, err = t.cast()
+	return err
 }
 
 // warn adds something that whoever reads the verdict should know.
-func (t *trial) warn(text string) { t.report.Warnings = append(t.report.Warnings, text) }
+func (t *trial) warn(text string) {
+	if !slices.Contains(t.report.Warnings, text) {
+		t.report.Warnings = append(t.report.Warnings, text)
+	}
+}
 
 // say prints a line of the report, unless the report is for a program.
 func (t *trial) say(what, format string, args ...any) {
 	if !t.json {
 		_, _ = fmt.Fprintf(t.out, "  %-10s %s\n", what, fmt.Sprintf(format, args...))
 	}
+}
+
+// oneLine is a text of a program, or of a person, without what would move the cursor of a terminal.
+func oneLine(text string) string {
+	return strings.Join(strings.FieldsFunc(text, func(c rune) bool { return unicode.IsSpace(c) || unicode.IsControl(c) }), " ")
 }

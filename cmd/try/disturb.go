@@ -1,0 +1,167 @@
+package main
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/keep"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// workers is how many runs there can be at a time.
+func (t *trial) workers() int {
+	if slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil && s.real.Shared }) {
+		return 1
+	}
+	if len(t.servers) > 0 {
+		return min(runtime.GOMAXPROCS(0), 4) // each has a pool of connections
+	}
+	return runtime.GOMAXPROCS(0)
+}
+
+// disturb looks for a seed that fails with a kind of faults.
+func (t *trial) disturb(ctx context.Context, g group) {
+	step := t.step("faults: " + g.name)
+	defer step.end()
+	plan := t.plan(g, clients)
+	var acknowledged, shown atomic.Int64
+	counting := plan
+	if !t.quiet {
+		counting.History = func(h *lab.History) *lab.Failure {
+			a, s := t.asked.ReadBack(h)
+			acknowledged.Add(int64(a))
+			shown.Add(int64(s))
+			return plan.History(h)
+		}
+	}
+	swept, worst := t.sweep(ctx, step, system(counting), len(g.kinds) == 0)
+	about := tried{Faults: g.name, Runs: swept, ReadBack: int(shown.Load()), Verdict: lab.Undecided.String(), Seconds: time.Since(step.begin).Seconds()}
+	t.report.Acknowledged += int(acknowledged.Load())
+	t.report.ReadBack += about.ReadBack
+	switch {
+	case worst != nil && (worst.Verdict == lab.Undecided || slices.Contains([]string{program.OutsideRule, "unsupported"}, worst.Failure.Rule())):
+		about.Why = oneLine(worst.Failure.Headline())
+	case worst != nil:
+		about.Verdict, about.Failure = lab.Violated.String(), t.explain(step, system(plan), worst, about.Seconds/float64(swept))
+		about.Failure.focus(plan.Begins)
+	case about.ReadBack > 0 || t.report.Reached[keep.Checked] > 0:
+		about.Verdict = lab.Holds.String()
+	case t.quiet:
+		about.Why = "it starts again, and nothing says what it has to keep"
+	case acknowledged.Load() == 0:
+		about.Why = "no write was carried out"
+	default:
+		about.Why = "no write was read back"
+	}
+	if len(g.kinds) == 0 && about.Failure != nil {
+		t.warn("it fails without any fault: a bug, or a URL that is not meant to keep what is written. --request names those that are")
+	}
+	step.end()
+	t.report.Tried = append(t.report.Tried, about)
+	t.tell(&about)
+}
+
+// sweep runs seeds until one fails, and returns how many, and that one. It goes on after a wrong answer, which may hide a loss.
+func (t *trial) sweep(ctx context.Context, step *step, system lab.System, calm bool) (runs uint64, worst *lab.Result) {
+	limit, cancel := context.WithTimeout(ctx, t.limit)
+	defer cancel()
+	options := lab.SweepOptions{First: 1, Last: uint64(t.seeds), Workers: t.workers(), FirstFailure: true}
+	if calm { // such runs differ by little
+		options.Last = min(options.Last, 10)
+	}
+	if t.seed != 0 {
+		options.First, options.Last = t.seed, t.seed
+	}
+	options.Progress = func(p lab.Progress) { step.next("faults: %s, %s", system.Name(), words.Counted(runs+p.Seeds, "run")) }
+	for {
+		swept := lab.Sweep(limit, system, options)
+		runs, options.First = runs+swept.Seeds, options.First+swept.Seeds
+		t.report.count(&swept)
+		for i := range swept.Failures {
+			if f := &swept.Failures[i]; f.Failure.Rule() != web.WrongAnswer {
+				return runs, f
+			} else if worst == nil {
+				worst = f
+			}
+		}
+		if !swept.Stopped || limit.Err() != nil || options.First > options.Last {
+			return runs, worst
+		}
+	}
+}
+
+// explain makes a failure small and tells it. A run has taken so many seconds.
+func (t *trial) explain(step *step, system lab.System, r *lab.Result, seconds float64) *failure {
+	const waits = 25 // seconds, that a person does
+	runs := uint64(min(120, max(20, waits/seconds)))
+	keepsNothing := groupOf(system.Name()).ends && r.Failure.Kind == lab.KindHistory && !t.writes() && len(t.servers) == 0
+	if keepsNothing || t.isKnown(system.Name(), r.Failure.Rule()) {
+		runs = 1
+	}
+	capsule := lab.Record(system, r)
+	told := *r
+	options := lab.ShrinkOptions{Workers: t.workers(), Events: runs * max(1, r.Events), Progress: func(p lab.ShrinkProgress) {
+		step.next("seed %d fails; making it small: %s and %s left", r.Seed, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "request"))
+	}}
+	if shrunk, err := lab.Shrink(capsule, options); err == nil {
+		told = shrunk.Result
+	} else {
+		told = system.Runner().Replay(&capsule.Case, lab.Options{Tell: true})
+	}
+	if told.Failure == nil { // a real server has answered otherwise
+		told.Failure = r.Failure
+	}
+	headline, rest, _ := strings.Cut(unadvised(told.Failure.Headline())+"\n"+details(told.Failure), "\n")
+	f := &failure{Rule: told.Failure.Rule(), Text: headline, Details: strings.TrimSpace(rest), Seed: r.Seed, Conditions: told.Conditions, KeepsNothing: keepsNothing}
+	for _, s := range told.Story {
+		f.Story = append(f.Story, sentence{Seconds: s.At.Duration().Seconds(), Text: s.Text, Wrong: s.Mark != ""})
+	}
+	f.Reproduce = t.again(system.Name(), r.Seed)
+	if keepsNothing {
+		f.Text = "it keeps nothing on its disk: whenever it starts again, all that it answered is lost"
+	}
+	return f
+}
+
+// keepsNothing tells whether that was found out.
+func (t *trial) keepsNothing() bool {
+	return slices.ContainsFunc(t.report.Tried, func(before tried) bool { return before.Failure != nil && before.Failure.KeepsNothing })
+}
+
+// writes tells whether any of the programs has written a file.
+func (t *trial) writes() bool {
+	return slices.ContainsFunc(t.machines, func(m machines) bool { return m.program.Writes() })
+}
+
+// isKnown tells whether a failure of the rule was explained before, with faults that are alike.
+func (t *trial) isKnown(faults, rule string) bool {
+	return slices.ContainsFunc(t.report.Tried, func(before tried) bool {
+		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && alike(groupOf(before.Faults), groupOf(faults))
+	})
+}
+
+// alike tells whether earlier faults explain later ones: all that end processes do, and all between a program and its servers.
+func alike(before, later group) bool {
+	return before.name == "none" || before.ends && later.ends || before.hits != thePrograms && later.hits != thePrograms
+}
+
+// unadvised is a text without the advice that is for who writes a test.
+func unadvised(text string) string {
+	return strings.Replace(text, "; Program.Restart would start it again", "", 1)
+}
+
+// details are what a program printed last, or the stack of a panic.
+func details(f *lab.Failure) string {
+	if f.Kind == lab.KindLinearizability {
+		return "" // the story says it
+	}
+	_, rest, _ := strings.Cut(f.Explanation, "\n")
+	return rest
+}

@@ -1,0 +1,219 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/needs"
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/cmd/try/survey"
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program/keep"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// read reads the source of the program: its routes, and what it needs. If it cannot be read, the build says why.
+func (t *trial) read(ctx context.Context) error {
+	step := t.step("reading " + t.pkg)
+	defer step.end()
+	var both sync.WaitGroup
+	both.Go(func() { t.routes, _ = routes.Find(ctx, t.pkg, t.tags) })
+	found, err := needs.Find(ctx, t.pkg, t.tags, t.env)
+	both.Wait()
+	if t.needs = found; err != nil {
+		t.needs = &needs.Needs{}
+		for _, v := range slices.Backward(t.env) {
+			name, value, _ := strings.Cut(v, "=")
+			t.needs.Env = append(t.needs.Env, needs.Setting{Name: name, Value: value, From: needs.Given})
+		}
+		t.warn("its settings could not be read: " + strings.TrimPrefix(err.Error(), "needs: "))
+		return ctx.Err()
+	}
+	text := words.Counted(len(t.routes), "route")
+	var kinds []string
+	for _, w := range t.needs.Servers {
+		kinds = append(kinds, string(w.Kind))
+		if !w.Optional && outsideKind(string(w.Kind)) || slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(w.Kind) }) {
+			t.want(w) // the others come when the program dials them
+		}
+	}
+	if len(kinds) > 0 {
+		text += ", and a client of " + words.List(kinds)
+	}
+	step.end()
+	t.say("has", "%s", text)
+	return nil
+}
+
+func outsideKind(kind string) bool { return realKinds[kind] != "" }
+
+// look has the program serve, and finds out what it answers.
+func (t *trial) look(ctx context.Context) error {
+	if err := t.provide(ctx); err != nil {
+		return err
+	}
+	if err := t.loadAll(ctx); err != nil {
+		return err
+	}
+	step := t.step("starting " + t.pkg)
+	defer step.end()
+	for {
+		s, port, err := t.start(ctx)
+		if err != nil {
+			step.end()
+			t.tellSettings()
+			t.tellServers()
+			return err
+		}
+		found, again, err := t.survey(ctx, step, s, port)
+		if s.close(); again && err == nil {
+			continue
+		}
+		step.end()
+		t.closeServers(func(one *server) bool { return one.real != nil && !s.reached[one] && one.where != really })
+		t.tellSettings()
+		t.tellServers()
+		if port == 0 {
+			t.silent(s)
+			return nil
+		}
+		t.say("answers", "at port %d, %.1f s after its start", port, t.report.StartsWithin.Duration().Seconds())
+		if err != nil {
+			return err
+		}
+		return t.adopt(ctx, found)
+	}
+}
+
+// survey finds out what the requests do. It has to be done again if the program has dialed one more server for them.
+func (t *trial) survey(ctx context.Context, step *step, s *scout, port int) (found *survey.Result, again bool, err error) {
+	if port == 0 {
+		return nil, false, nil
+	}
+	t.machines[0].program.Port, t.report.Port = port, port
+	if err := t.samePort(ctx, port); err != nil {
+		return nil, false, err
+	}
+	for i := range t.machines {
+		t.machines[i].program.Restart = netsim.Second // as a supervisor would
+	}
+	options := survey.Options{Given: t.asked, Routes: t.routes, Login: t.login, Keys: t.keys(), Clients: clients, Queued: t.queued(),
+		Progress: func(what string, done, all int) {
+			if step.next("trying its %s, %d of %d", what, done, all); all == 0 {
+				step.next("%s", what)
+			}
+		}}
+	for _, line := range t.headers {
+		options.Header += line + "\n"
+	}
+	if len(t.routes) == 0 { // every program is asked that
+		options.Routes = []routes.Route{{Path: "/", Body: routes.Unknown}, {Path: "/{rest}", Body: routes.Unknown}}
+	}
+	if err = s.Wait(warmUp); err == nil {
+		found, err = survey.Run(s, options)
+	}
+	if err == nil {
+		again, err = t.dialed(ctx, s)
+	}
+	return found, again, err
+}
+
+// queued tells whether there is a queue among the servers.
+func (t *trial) queued() bool {
+	return slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(needs.Kafka) || s.kind == string(needs.NATS) })
+}
+
+var keyName = regexp.MustCompile(`(?i)api_?keys?$|(auth|admin|access|api|bearer)_?token$|admin_?(password|pass|key)$`)
+
+// keys are the settings that may let a client in. Those of a .env are left out, since stories print what clients send.
+func (t *trial) keys() (all []string) {
+	for _, v := range t.needs.Env {
+		if keyName.MatchString(v.Name) && v.Value != "" && !private(v) && len(all) < 4 {
+			all = append(all, v.Value)
+		}
+	}
+	return all
+}
+
+var example = regexp.MustCompile(`(?i)example|sample|template|dist|compose`)
+
+// private tells whether a setting may be a secret of the user.
+func private(v needs.Setting) bool {
+	return v.From != needs.MadeUp && v.From != needs.Given && !example.MatchString(v.From)
+}
+
+// adopt has clients ask what a survey has found.
+func (t *trial) adopt(ctx context.Context, found *survey.Result) error {
+	given := len(t.asked) > 0
+	t.asked, t.slowest, t.limited = found.Requests, found.Slowest, found.Limited
+	t.report.Requests, t.report.Skipped = append([]survey.Trait{}, found.Traits...), found.Skipped
+	if found.Warms > 0 {
+		t.machines[0].program.Warms = 2*found.Warms + netsim.Second
+		t.warn(fmt.Sprintf("what it has is not there until %.1f s after a start, and it answers meanwhile; nothing is lost, and clients wait for that",
+			found.Warms.Duration().Seconds()))
+	}
+	t.rehearse(ctx, given)
+	for _, r := range t.report.Requests {
+		if strings.HasPrefix(r.Meaning, survey.LeftOut) {
+			t.say("", "%s   %s", inALine(r.Request), r.Meaning)
+		} else {
+			t.say("", "%s   %s", inALine(r.Request), strings.TrimSpace(fmt.Sprint(r.Status, "   ", r.Meaning)))
+		}
+	}
+	if len(t.asked) == 0 || !given && !slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Writes() }) {
+		return t.useless(found.Refusal)
+	}
+	return nil
+}
+
+// inALine is a request in a line that leaves room for its meaning.
+func inALine(request string) string {
+	const longest = 90
+	if request = oneLine(request); len(request) > longest {
+		return strings.ToValidUTF8(request[:longest], "") + "…"
+	}
+	return request
+}
+
+// useless is the error for a program of which nothing can be written and read back.
+func (t *trial) useless(r survey.Refusal) error {
+	const how = `Say what clients ask: --request "PUT /path hello" --request "GET /path", or a line of curl` + "\n" +
+		"--requests FILE has one a line, or is an OpenAPI description or an HTTP archive; --verbose shows what was tried; --help lists all flags"
+	instance := "\n  " + oneLine(r.Request) + "\n  answer: " + oneLine(r.Answer)
+	switch {
+	case r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden:
+		return fmt.Errorf("it lets nobody in; for instance%s\n"+
+			`Say how clients log in: --login 'POST /login {"user":"x","password":"y"}', or what they show: --header 'Authorization: Bearer KEY'`, instance)
+	case r.Status >= http.StatusInternalServerError && r.Status != http.StatusNotImplemented:
+		return fmt.Errorf("it carries out no write that can be read back; for instance%s\n"+
+			"If it lacks tables: --schema PATH; a server: --real or --with\n%s", instance, how)
+	case len(t.report.Requests) > 0:
+		return errors.New("none of its writes can be read back, so nothing could be missed\n" + how)
+	case r.Status != 0:
+		return fmt.Errorf("it has no use for what its source suggests; for instance%s\n%s", instance, how)
+	}
+	return errors.New("its source has no route that writes, so nothing could be lost\n" + how)
+}
+
+// silent is for a program that speaks no HTTP. It is judged by how it starts, and by what it says itself.
+func (t *trial) silent(s *scout) {
+	t.report.StartsWithin = 0
+	text := "at no port"
+	if ports := s.first.Ports(); len(ports) > 0 {
+		text = "at port " + strings.Trim(fmt.Sprint(ports), "[]") + ", but no HTTP there"
+	}
+	t.quiet = true
+	t.say("answers", "%s", text)
+	if kept := s.world.Met(keep.Committed); kept > 0 {
+		t.say("", "package keep committed %s", words.Counted(kept, "value"))
+		return
+	}
+	t.warn("nothing says what it has to keep, so it was only tested whether it starts again; package netsim/program/keep judges a store in ten lines")
+}

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/survey"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// rehearse lets one client ask without faults. A rule that fails then does not fit the service: the writes of that key are
+// late, or they are left out. Those that a person has named stay, and fail.
+func (t *trial) rehearse(ctx context.Context, given bool) {
+	if !slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Writes() }) {
+		return
+	}
+	step := t.step("a run with one client")
+	defer step.end()
+	for range len(t.asked) {
+		result, history := t.alone()
+		if result.Failure == nil {
+			t.compareRuns(&result, history)
+			return
+		}
+		i := slices.IndexFunc(history.Calls, func(c lab.Call) bool { return c.Operation == result.Failure.Operation })
+		if i < 0 || ctx.Err() != nil {
+			return
+		}
+		read := t.asked.Of(history.Calls[i].Request.(program.Message))
+		if read == nil || !t.refit(*read, result.Failure, given) {
+			return
+		}
+	}
+}
+
+// alone runs the first seed with one client.
+func (t *trial) alone() (lab.Result, *lab.History) {
+	plan := t.plan(groupOf("none"), 1)
+	judge, history := plan.History, &lab.History{}
+	plan.History = func(h *lab.History) *lab.Failure {
+		history = h
+		return judge(h)
+	}
+	result := system(plan).Runner().Run(1)
+	return result, history
+}
+
+// refit changes the requests about the key of a read that has failed. False: they stay.
+func (t *trial) refit(read web.Request, f *lab.Failure, given bool) (changed bool) {
+	about := func(r web.Request) bool { return r.About() == read.About() && !r.Opens }
+	for i := range t.asked {
+		r := &t.asked[i]
+		switch {
+		case f.Name == web.Twice && r.As == read.Lists && r.Repeats:
+			return false // it has promised that
+		case f.Name == web.Twice && !given && *r == read:
+			r.Lists, changed = "", true
+		case f.Name == web.WrongAnswer && about(*r) && r.Writes() && r.Late == 0:
+			r.Late, changed = survey.Late, true
+			t.mean(r, func(old string) string { return old + ", later" })
+		}
+	}
+	if changed || given {
+		return changed
+	}
+	for i := range t.asked {
+		if about(t.asked[i]) {
+			t.mean(&t.asked[i], func(string) string {
+				return survey.LeftOut + "one client without faults does not find there what it wrote"
+			})
+		}
+	}
+	t.warn("left out, as not meant to keep what is written; --request names it if it is: " + f.Headline())
+	t.asked = slices.DeleteFunc(t.asked, about)
+	return slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Writes() })
+}
+
+// mean changes what the report says of a request.
+func (t *trial) mean(r *web.Request, by func(old string) string) {
+	for i := range t.report.Requests {
+		if about := &t.report.Requests[i]; about.Request == r.String() {
+			about.Meaning = by(about.Meaning)
+		}
+	}
+}
+
+// compareRuns runs a seed again, and says what differs: real servers are not of the simulation.
+func (t *trial) compareRuns(first *lab.Result, before *lab.History) {
+	if !slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil }) {
+		return
+	}
+	second, after := t.alone()
+	if second.Digest == first.Digest {
+		return
+	}
+	for i := range min(len(before.Calls), len(after.Calls)) {
+		a, _ := before.Calls[i].Answer.(program.Message)
+		b, _ := after.Calls[i].Answer.(program.Message)
+		if a.Status != b.Status || a.Body != b.Body {
+			asked := before.Calls[i].Request.(program.Message)
+			t.warn(fmt.Sprintf("the real server answers otherwise in each run, so a seed may not repeat a failure: %s %s got %s",
+				asked.Method, asked.Path, difference(fmt.Sprint(a.Status, " ", a.Body), fmt.Sprint(b.Status, " ", b.Body))))
+			return
+		}
+	}
+}
+
+// difference shows where two texts begin to differ.
+func difference(a, b string) string {
+	const around = 30
+	at := 0
+	for at < min(len(a), len(b)) && a[at] == b[at] {
+		at++
+	}
+	from := max(0, at-around)
+	return fmt.Sprintf("%q, and then %q", a[from:min(len(a), at+around)], b[from:min(len(b), at+around)])
+}

@@ -1,0 +1,268 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/needs"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
+	"github.com/sequitur-kv/sequitur/netsim/program/servers"
+)
+
+// server is one that the program depends on: a real one, or one inside of the simulation.
+type server struct {
+	kind    string
+	name    string // its machine is NAME1
+	address string // of a real one that runs; "": it is started
+	where   placement
+	ports   []int // that lead to it
+
+	real   *outside.Server
+	inside *program.Program
+	schema []needs.Script // that each run begins with
+}
+
+// placement says where a server is to run.
+type placement int
+
+const (
+	anywhere placement = iota // a real one, if it is installed
+	really
+	simulated
+)
+
+func (s *server) boot(b netsim.Boot[program.Message]) netsim.Node[program.Message] {
+	if s.real != nil {
+		return s.real.Boot(b)
+	}
+	return s.inside.Boot(b)
+}
+
+// usualPort is that of a kind of servers that can be had; else 0.
+func usualPort(kind string) int {
+	if inside, ok := servers.Named(kind); ok {
+		return inside.Port
+	}
+	return outside.Kind(kind).Port()
+}
+
+// realKinds are the names that people have for real servers.
+var realKinds = map[string]outside.Kind{
+	"postgres": outside.Postgres, "postgresql": outside.Postgres, "pg": outside.Postgres,
+	"mysql": outside.MySQL, "mariadb": outside.MySQL, "redis": outside.Redis, "valkey": outside.Redis,
+}
+
+// parseReal reads a value of --real: KIND, NAME=HOST:PORT, or a URL with or without NAME=.
+func parseReal(text string) (*server, error) {
+	name, address, named := strings.Cut(text, "=")
+	if strings.Contains(name, ":") {
+		name, address, named = "", text, true
+	}
+	kind := realKinds[strings.ToLower(name)]
+	if u, err := url.Parse(address); strings.Contains(address, "://") {
+		if err != nil {
+			return nil, errors.New("--real: the URL cannot be read; write it like postgres://USER:PASSWORD@HOST:PORT")
+		}
+		kind, address = realKinds[u.Scheme], string(realKinds[u.Scheme])+address[len(u.Scheme):]
+	}
+	for _, k := range outside.Kinds() {
+		if kind == "" && strings.HasSuffix(address, fmt.Sprint(":", k.Port())) {
+			kind = k
+		}
+	}
+	if kind == "" || named && address == "" {
+		return nil, fmt.Errorf("--real %s: write postgres, mysql or redis to have one started; for one that runs, postgres=HOST:PORT or postgres://USER:PASSWORD@HOST:PORT", withoutPassword(text))
+	}
+	if name == "" || !named {
+		name = string(kind)
+	}
+	return &server{kind: string(kind), name: name, address: address, where: really}, nil
+}
+
+// withoutPassword is a value of --real as it may be printed.
+func withoutPassword(text string) string {
+	text, _, _ = strings.Cut(text, "?")
+	scheme, rest, found := strings.Cut(text, "://")
+	if !found {
+		scheme, rest = "", text
+	} else {
+		scheme += "://"
+	}
+	if at := strings.LastIndex(rest, "@"); at >= 0 {
+		if user, _, has := strings.Cut(rest[:at], ":"); has {
+			return scheme + user + ":PASSWORD" + rest[at:]
+		}
+	}
+	return text
+}
+
+// named are the servers that flags ask for.
+func (t *trial) named() (all []*server, err error) {
+	for _, text := range t.reals {
+		s, err := parseReal(text)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, s)
+	}
+	for _, text := range t.others {
+		if inside, ok := servers.Named(text); ok {
+			all = append(all, &server{kind: inside.Name, name: inside.Name, where: simulated})
+		}
+	}
+	for i, s := range all {
+		if slices.ContainsFunc(all[:i], func(other *server) bool { return other.kind == s.kind }) {
+			return nil, fmt.Errorf("--real and --with name %s twice; a program gets one server of a kind", s.kind)
+		}
+		s.ports = []int{usualPort(s.kind)}
+	}
+	return all, nil
+}
+
+// want adds a server that the source asks for, unless there is one of its kind. It is nil for one that cannot be had.
+func (t *trial) want(w needs.Server) *server {
+	kind := string(w.Kind)
+	if usualPort(kind) == 0 {
+		return nil
+	}
+	i := slices.IndexFunc(t.servers, func(s *server) bool { return s.kind == kind })
+	if i < 0 {
+		if slices.ContainsFunc(t.machines, func(m machines) bool { return m.name == kind }) {
+			return nil // a program of --with plays it
+		}
+		i, t.servers = len(t.servers), append(t.servers, &server{kind: kind, name: kind, ports: []int{usualPort(kind)}})
+	}
+	s := t.servers[i]
+	for _, port := range w.Ports {
+		if !slices.Contains(s.ports, port) {
+			s.ports = append(s.ports, port)
+		}
+	}
+	return s
+}
+
+// startReal starts the real servers that do not run yet, all at once. One that is not installed is left to provide.
+func (t *trial) startReal(ctx context.Context) error {
+	var all sync.WaitGroup
+	errs := make([]error, len(t.servers))
+	for i, s := range t.servers {
+		if s.real != nil || s.inside != nil || s.where == simulated || outside.Kind(s.kind).Port() == 0 {
+			continue
+		}
+		all.Go(func() {
+			var err error
+			if s.address != "" {
+				s.real, err = outside.Connect(ctx, outside.Kind(s.kind), s.address)
+			} else {
+				s.real, err = outside.Start(ctx, outside.Kind(s.kind))
+			}
+			_, replaced := servers.Named(s.kind)
+			switch missing := errors.Is(err, outside.ErrNotInstalled); {
+			case missing && (!replaced || s.where == really):
+				errs[i] = fmt.Errorf("it needs %s, and %w\nInstall it (Debian: apt-get install %s), or name one that runs: --real %[1]s://USER:PASSWORD@localhost:%[4]d",
+					s.kind, err, map[string]string{"postgres": "postgresql", "mysql": "mariadb-server", "redis": "redis-server"}[s.kind], usualPort(s.kind))
+			case !missing && err != nil:
+				errs[i] = fmt.Errorf("%s: %w", strings.TrimSpace(s.kind+" "+withoutPassword(s.address)), err)
+			}
+		})
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}
+
+// provide has all servers run, and the programs reach them.
+func (t *trial) provide(ctx context.Context) error {
+	if err := t.startReal(ctx); err != nil {
+		return err
+	}
+	forward := map[int]string{}
+	if len(t.needs.Servers) > 0 {
+		forward[0] = "" // names have addresses, so the program tells which ports it dials
+	}
+	for _, s := range t.servers {
+		if inside, _ := servers.Named(s.kind); s.real == nil && s.inside == nil {
+			step := t.step("compiling " + inside.Is)
+			var err error
+			s.inside, err = inside.Build(ctx)
+			if step.end(); err != nil {
+				return err
+			}
+			s.inside.Restart = netsim.Second
+		}
+		for _, port := range s.ports {
+			if forward[port] == "" || port == usualPort(s.kind) {
+				forward[port] = fmt.Sprintf("%s1:%d", s.name, usualPort(s.kind))
+			}
+		}
+	}
+	for i := range t.machines {
+		t.machines[i].program.Forward = forward
+	}
+	return nil
+}
+
+// load has each run begin with the tables of scripts. One that fails is named, and the others count.
+func (t *trial) load(ctx context.Context, s *server, scripts []needs.Script) error {
+	s.schema, t.badScript = scripts, ""
+	texts := make([]string, len(scripts))
+	for i, script := range scripts {
+		texts[i] = script.SQL
+	}
+	if s.real == nil {
+		s.inside.Args, s.inside.Files = []string{"schema.sql"}, map[string]string{"schema.sql": strings.Join(texts, "\n")}
+		return nil
+	}
+	err := s.real.Load(ctx, texts...)
+	if failed := (*outside.ScriptError)(nil); errors.As(err, &failed) && failed.Index >= 0 {
+		t.badScript = fmt.Sprintf("%s fails in %s: %v", scripts[failed.Index].Path, s.real.Version, failed.Err)
+		return nil
+	}
+	return err
+}
+
+// scripts are those that can make the tables of a server.
+func (t *trial) scripts(s *server) []needs.Script {
+	if len(t.schema) > 0 && (s.kind == string(outside.Postgres) || s.kind == string(outside.MySQL)) {
+		return t.schema
+	}
+	return t.needs.Schema[needs.Kind(s.kind)]
+}
+
+// tellServers says what each server is.
+func (t *trial) tellServers() {
+	for _, s := range t.servers {
+		inside, _ := servers.Named(s.kind)
+		text := inside.Is + " in the simulation; a crash keeps " + inside.Keeps
+		if s.real != nil {
+			text = "a real " + s.real.Version + ", with a new database for each run"
+		}
+		if len(s.schema) > 0 {
+			text += "; tables from " + s.schema[0].Path
+		}
+		if len(s.schema) > 1 {
+			text += fmt.Sprintf(" and %d more", len(s.schema)-1)
+		}
+		t.report.Servers = append(t.report.Servers, s.name+"1: "+text)
+		t.say("gets", "%s1: %s", s.name, text)
+	}
+	if t.badScript != "" {
+		t.warn(t.badScript + "; --schema PATH names the right files")
+	}
+}
+
+// closeServers ends those that were started, and cleans up the others.
+func (t *trial) closeServers(those func(s *server) bool) {
+	t.servers = slices.DeleteFunc(t.servers, func(s *server) bool {
+		if those(s) && s.real != nil {
+			s.real.Close()
+		}
+		return those(s)
+	})
+}

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// only skips a test unless a variable of the environment asks for it.
+func only(t *testing.T, variable, command string) {
+	t.Helper()
+	if os.Getenv(variable) == "" {
+		t.Skipf("%s runs it", command)
+	}
+}
+
+func withServers(t *testing.T) {
+	t.Helper()
+	only(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
+	t.Chdir("testdata/notes")
+}
+
+// TestRetriedInsert finds the second note of a service that inserts again, with nothing but its package given.
+func TestRetriedInsert(t *testing.T) {
+	withServers(t)
+	code, out, _ := try(t, "--faults", "connections", "--seeds", "20", "--for", "5m", ".")
+	contains(t, out, "DATABASE_URL made up", "a real PostgreSQL", "tables from migrations/001_notes.up.sql", "carried out twice: GET /notes has 2 items of POST /notes",
+		"insert into notes(text) values($1) → committed → the connection broke before the answer")
+	if lines := regexp.MustCompile(`(?m)^ +\d+\.\d+ s  `).FindAllString(out, -1); code != exitViolated || len(lines) > 8 || strings.Contains(out, "otherwise in each run") {
+		t.Errorf("exit code %d, a story of %d lines, or runs that differ:\n%s", code, len(lines), out)
+	}
+}
+
+// TestVariants tells right services from wrong ones. NETSIM_SEEDS gives the right ones more runs.
+func TestVariants(t *testing.T) {
+	withServers(t)
+	seeds := cmp.Or(os.Getenv("NETSIM_SEEDS"), "10")
+	for _, test := range []struct{ pkg, variant, faults, want string }{
+		{".", "once", "connections,servers,network", ""},
+		{".", "keyed", "connections", ""},
+		{".", "careless", "connections", "answered and then lost: GET /notes lacks"},
+		{".", "checks", "connections", "carried out twice: GET /notes has 2 items of POST /keyed"},
+		{"./others", "", "connections", "carried out twice: GET /tags has 2 items"},
+		{"./others", "once", "connections,servers", ""},
+	} {
+		want, runs := exitHolds, seeds
+		if test.want != "" {
+			want, runs = exitViolated, "20"
+		}
+		code, out, _ := try(t, append([]string{"--faults", test.faults, "--seeds", runs, "--for", "1h", test.pkg}, strings.Fields(test.variant)...)...)
+		if code != want || !strings.Contains(out, test.want) {
+			t.Errorf("%s %s: exit code %d:\n%s", test.pkg, test.variant, code, out)
+		}
+	}
+}
+
+// TestWrittenTest runs the test that try writes for a service with a database.
+func TestWrittenTest(t *testing.T) {
+	only(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
+	root, err := filepath.Abs("../..")
+	dir := t.TempDir()
+	if err := cmp.Or(err, os.CopyFS(dir, os.DirFS("testdata/notes"))); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(dir)
+	try(t, "--faults", "none", "--seeds", "1", "--write-test", "notes_test.go", ".")
+	var out []byte
+	for _, line := range []string{"mod edit -require=github.com/sequitur-kv/sequitur@v0.0.0 -replace=github.com/sequitur-kv/sequitur=" + root, "test -mod=mod -vet=off ."} {
+		out, _ = exec.Command("go", strings.SplitN(line, " ", 4)...).CombinedOutput()
+	}
+	contains(t, string(out), "carried out twice")
+}
+
+func TestParseReal(t *testing.T) {
+	for text, want := range map[string][3]string{
+		"postgres":                     {"postgres", "postgres", ""},
+		"MariaDB":                      {"mysql", "mysql", ""},
+		"db=localhost:5432":            {"postgres", "db", "localhost:5432"},
+		"localhost:6379":               {"redis", "redis", "localhost:6379"},
+		"redis=localhost:7000":         {"redis", "redis", "localhost:7000"},
+		"postgresql://a:b@h:1/d?x=y":   {"postgres", "postgres", "postgres://a:b@h:1/d?x=y"},
+		"shop=mariadb://root:x@h:3307": {"mysql", "shop", "mysql://root:x@h:3307"},
+	} {
+		s, err := parseReal(text)
+		if err != nil || [3]string{s.kind, s.name, s.address} != want {
+			t.Errorf("%s: %+v, %v", text, s, err)
+		}
+	}
+	for _, text := range []string{"db=postgres://me:hunter2@h/d", "oracle://me:hunter2@h", "me:hunter2@h:1", "postgres://h/d?password=hunter2", "postgres://me:hunter2@%zz"} {
+		if _, err := parseReal(text); strings.Contains(withoutPassword(text), "hunter2") || err != nil && strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s is printed with its password: %v", text, err)
+		}
+	}
+}

@@ -1,0 +1,261 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/needs"
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/keep"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
+)
+
+// starter gives a program what it asks for, until it serves.
+type starter struct {
+	*trial
+	spare     []needs.Setting // not given yet
+	arguments [][]string      // not tried yet
+	toggled   map[*server]bool
+}
+
+// start returns a world in which the program runs, and the port at which it answers; 0 if there is none.
+func (t *trial) start(ctx context.Context) (s *scout, port int, err error) {
+	const attempts = 40
+	st := starter{trial: t, spare: t.needs.Spare, arguments: t.otherArguments(), toggled: map[*server]bool{}}
+	var first error // without guessed arguments
+	for range attempts {
+		if s, err = t.newScout(ctx, 1); err != nil {
+			return nil, 0, err
+		}
+		port, err = t.findPort(s)
+		if port == 0 && err == nil && s.first.Ended() {
+			err = errors.New("it " + s.first.Condition() + "\nThere is nothing to disturb; this is for programs that go on, such as servers")
+		}
+		if len(t.machines[0].program.Args) == len(t.arguments) {
+			first = err
+		}
+		again, failed := st.serve(ctx, s, port != 0)
+		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.world.Met(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) {
+			again = st.settle(s)
+		}
+		if !again && failed == nil && err == nil {
+			return s, port, nil
+		}
+		if s.close(); !again || failed != nil {
+			return nil, 0, cmp.Or(failed, first, err)
+		}
+	}
+	return nil, 0, cmp.Or(first, err, errors.New("it does not start"))
+}
+
+// otherArguments are those that may make the program serve, unless it has been given some.
+func (t *trial) otherArguments() [][]string {
+	if len(t.arguments) > 0 {
+		return nil
+	}
+	return t.needs.Args
+}
+
+var aboutTables = regexp.MustCompile(`(?i)already exists|does not exist|doesn't exist|duplicate|migrat|schema`)
+
+// serve gives the program the servers that it has dialed, and the tables that it lacks. It tells whether anything has changed.
+func (st *starter) serve(ctx context.Context, s *scout, answers bool) (bool, error) {
+	if changed, err := st.dialed(ctx, s); changed || err != nil {
+		return changed, err
+	}
+	for _, server := range st.servers {
+		scripts := st.scripts(server)
+		if len(scripts) == 0 || st.toggled[server] || !answers && !aboutTables.MatchString(s.said()) {
+			continue
+		}
+		if len(server.schema) > 0 { // it may make them itself
+			scripts = nil
+		}
+		if answers {
+			if count, err := outside.Tables(ctx, s.session(server)); count > 0 || err != nil || scripts == nil || server.real == nil {
+				continue
+			}
+		}
+		st.toggled[server] = true
+		return true, st.load(ctx, server, scripts)
+	}
+	return false, nil
+}
+
+// dialed provides the servers whose ports the program has dialed in vain. An unknown port is that of a server that nobody has reached.
+func (t *trial) dialed(ctx context.Context, s *scout) (bool, error) {
+	for _, port := range s.first.Missed() {
+		var found *server
+		for _, w := range t.needs.Servers {
+			if found == nil && slices.Contains(w.Ports, port) {
+				if found = t.want(w); found == nil && !slices.Contains(t.lacking, string(w.Kind)) {
+					t.lacking = append(t.lacking, string(w.Kind))
+				}
+			}
+		}
+		for _, other := range t.servers {
+			if near := port - usualPort(other.kind); found == nil && other.real != nil && s.session(other) == nil && (near%1000 == 0 || near > -10 && near < 10) {
+				found, other.ports = other, append(other.ports, port)
+			}
+		}
+		if found == nil || t.machines[0].program.Forward[port] != "" {
+			continue
+		}
+		if err := t.provide(ctx); err != nil {
+			return false, err
+		}
+		return true, t.loadAll(ctx)
+	}
+	return false, nil
+}
+
+// loadAll gives each database its tables, unless the program makes them.
+func (t *trial) loadAll(ctx context.Context) error {
+	for _, s := range t.servers {
+		if scripts := t.scripts(s); len(scripts) > 0 && s.schema == nil && (!t.needs.Migrates || len(t.schema) > 0) {
+			if err := t.load(ctx, s, scripts); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// settle gives the program the variables that it has named, else other arguments, else all variables. False: there is nothing more.
+func (st *starter) settle(s *scout) bool {
+	said := strings.ToLower(s.said())
+	named := func(v needs.Setting) bool {
+		return regexp.MustCompile(`\b` + regexp.QuoteMeta(strings.ToLower(v.Name)) + `\b`).MatchString(said)
+	}
+	p := st.machines[0].program
+	switch {
+	case slices.ContainsFunc(st.spare, named) && len(said) < 2000: // a longer text is its help, and names them all
+	case len(st.arguments) > 0:
+		p.Args, st.arguments = st.arguments[0], st.arguments[1:]
+		return true
+	case len(st.spare) > 0:
+		p.Args, st.arguments, named = st.trial.arguments, st.otherArguments(), func(needs.Setting) bool { return true }
+	default:
+		return false
+	}
+	st.spare = slices.DeleteFunc(slices.Clone(st.spare), func(v needs.Setting) bool {
+		if named(v) {
+			st.needs.Env, p.Env = append(st.needs.Env, v), append(p.Env, v.Name+"="+v.Value)
+		}
+		return named(v)
+	})
+	return true
+}
+
+// tellSettings says what the program has got beside its flags. Values are not printed: they may be secrets.
+func (t *trial) tellSettings() {
+	const most = 4 // names of an origin
+	var parts []string
+	names := map[string][]string{}
+	for _, v := range t.needs.Env {
+		if v.From != needs.Given && !strings.HasPrefix(v.Name, "PGSSL") {
+			names[v.From] = append(names[v.From], v.Name)
+		}
+	}
+	for _, from := range slices.Sorted(maps.Keys(names)) {
+		list := strings.Join(names[from], ", ")
+		if len(names[from]) > most {
+			list = words.Counted(len(names[from]), "variable")
+		}
+		if from != needs.MadeUp {
+			from = "from " + from
+		}
+		parts = append(parts, list+" "+from)
+	}
+	if len(t.needs.Files) > 0 {
+		parts = append(parts, "its own "+words.List(slices.Sorted(maps.Keys(t.needs.Files))))
+	}
+	if guessed := t.machines[0].program.Args; len(guessed) > len(t.arguments) {
+		parts = append(parts, "the arguments "+strings.Join(guessed, " "))
+	}
+	if t.report.Settings = strings.Join(parts, "; "); len(parts) > 0 {
+		t.say("gets", "%s", t.report.Settings)
+	}
+}
+
+// findPort waits until the program answers at some port, and a moment for more of them. The one with most of its routes wins.
+func (t *trial) findPort(s *scout) (best int, err error) {
+	const longest, pause, more = 60 * netsim.Second, 100 * netsim.Millisecond, netsim.Second
+	opened, knows := map[int]netsim.Time{}, map[int]int{}
+	patience := 2 * pause
+	for end := longest; s.Now() < end && !s.first.Ended() && err == nil; {
+		before := len(s.first.Ports())
+		err = s.pass(pause, func() bool { return len(s.first.Ports()) > before })
+		for _, port := range s.ports() {
+			opened[port] = cmp.Or(opened[port], s.Now())
+		}
+		for _, port := range s.ports() {
+			if knows[port] > 0 || t.port != 0 && port != t.port || err != nil {
+				continue
+			}
+			if knows[port], err = t.routesAt(s, port, patience); knows[port] == 0 {
+				opened[port], patience = 0, min(2*patience, longest/6)
+			} else if knows[port] > knows[best] {
+				best, t.report.StartsWithin, end = port, opened[port], min(end, s.Now()+more)
+			}
+		}
+	}
+	if err != nil || s.first.Ended() {
+		return 0, err
+	}
+	return best, nil
+}
+
+// routesAt is one more than the number of routes that a port knows, of the first ones; 0 if it answers no HTTP.
+func (t *trial) routesAt(s *scout, port int, patience netsim.Time) (count int, err error) {
+	const enough = 8
+	t.machines[0].program.Port = port
+	answer, err := s.ask(program.Message{Path: "/"}, patience)
+	if answer.Status == 0 {
+		return 0, err
+	}
+	var paths []string
+	for _, r := range t.asked {
+		paths = append(paths, r.Path)
+	}
+	for i := range t.routes {
+		paths = append(paths, t.routes[i].Path)
+	}
+	for _, path := range paths[:min(enough, len(paths))] {
+		if err == nil {
+			answer, err = s.ask(program.Message{Path: strings.NewReplacer("{", "", "}", "").Replace(path)}, patience)
+		}
+		if answer.Status != 0 && answer.Status != http.StatusNotFound {
+			count++
+		}
+	}
+	return count + 1, err
+}
+
+// samePort is an error for a program that lets the system choose its port, so that clients would not find it again.
+func (t *trial) samePort(ctx context.Context, port int) error {
+	const firstChosen = 32768 // on Linux
+	if port < firstChosen {
+		return nil
+	}
+	s, err := t.newScout(ctx, 2)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	err = s.pass(t.report.StartsWithin+netsim.Second, func() bool { return slices.Contains(s.ports(), port) })
+	if err != nil || slices.Contains(s.ports(), port) {
+		return err
+	}
+	return fmt.Errorf("it listens at port %d, and at another one after its next start, so clients would not find it\n"+
+		"Give it a port, as an argument or by --env PORT=8080", port)
+}

@@ -1,0 +1,204 @@
+package survey
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// check looks for all that would be a false alarm. Each check begins with a new world, since lists fill up.
+func (s *surveyor) check() {
+	checks := []func(){s.checkNeighbours, s.checkTime, s.checkPages}
+	for i, check := range checks {
+		if len(s.pairs) > 0 {
+			s.progress("checks", i+1, len(checks))
+			s.anew()
+			check()
+		}
+	}
+}
+
+// drop leaves a pair out.
+func (s *surveyor) drop(p *pair, why string) {
+	if slices.Contains(s.pairs, p) {
+		s.pairs = slices.DeleteFunc(slices.Clone(s.pairs), func(other *pair) bool { return other == p })
+		s.leaveOut(&p.write, why)
+	}
+}
+
+// checkNeighbours leaves out the writes that take away what others have written, or that replace only a part of it. An
+// item that is changed at its own URL is not in the list any more as it was added, and that is no loss.
+func (s *surveyor) checkNeighbours() {
+	var held []written
+	for range 2 {
+		for _, p := range s.pairs {
+			begin := s.world.Now()
+			w, carried := s.next(p)
+			s.result.Slowest = max(s.result.Slowest, min(s.world.Now()-begin, netsim.Second))
+			if !carried || p.read.Takes {
+				continue
+			}
+			if !s.arrives(w) {
+				s.drop(p, "a read does not show it each time")
+			}
+			held = slices.DeleteFunc(held, func(old written) bool { return s.disturbs(w, old) })
+			held = append(held, w)
+		}
+		held = slices.DeleteFunc(held, func(old written) bool { return !slices.Contains(s.pairs, old.pair) })
+	}
+	s.checkAccounts(held)
+}
+
+// disturbs tells whether an earlier value is gone after a write, or should be.
+func (s *surveyor) disturbs(w, old written) bool {
+	if !slices.Contains(s.pairs, old.pair) {
+		return true
+	}
+	same, there := old.beside(w), s.there(old)
+	other := old.write.Method + " " + old.write.Path
+	switch {
+	case same && !w.write.Adds && !old.write.Adds:
+		if there {
+			s.drop(later(s.pairs, w.pair, old.pair), "it replaces only a part of what another request writes")
+		}
+		return true
+	case !there, same && !w.write.Adds:
+		s.drop(w.pair, "it changes what "+other+" writes")
+	case same && !old.write.Adds:
+		s.drop(old.pair, "it changes what "+w.write.Method+" "+w.write.Path+" writes")
+	}
+	return !there
+}
+
+// later is the one of two pairs that was found later.
+func later(all []*pair, a, b *pair) *pair {
+	if slices.Index(all, a) > slices.Index(all, b) {
+		return a
+	}
+	return b
+}
+
+// checkAccounts finds the keys that each account has for itself.
+func (s *surveyor) checkAccounts(held []written) {
+	if !slices.ContainsFunc(s.opens, func(r web.Request) bool { return strings.Contains(r.Body+r.Path, "$client") }) {
+		return
+	}
+	first := s.as
+	s.as = &account{number: first.number + 1}
+	s.open()
+	for _, w := range held {
+		w.write.Private = w.write.Private || !s.there(w)
+	}
+	s.as = first
+}
+
+// checkTime finds what expires within the length of a run, and what a new process shows only after a while.
+func (s *surveyor) checkTime() {
+	const longest = 160 * netsim.Second
+	write := func() (held []written) {
+		for _, p := range s.pairs {
+			if w, carried := s.next(p); carried && !p.read.Takes && s.arrives(w) {
+				held = append(slices.DeleteFunc(held, func(old written) bool { return old.beside(w) && !w.write.Adds }), w)
+			}
+		}
+		return held
+	}
+	held, begin := write(), s.world.Now()
+	for age, stayed := netsim.Second/2, netsim.Time(0); age < longest; age, stayed = 2*age, age {
+		s.wait(begin + age - s.world.Now())
+		held = slices.DeleteFunc(held, func(w written) bool { return !s.there(w) && s.expires(w.write.About(), stayed) })
+		for _, p := range s.pairs {
+			if p.read.Takes && p.write.Lasts == 0 && s.staleAfter(p, age) {
+				s.expires(p.write.About(), stayed)
+			}
+		}
+	}
+	if held = write(); s.err == nil && len(held) > 0 {
+		s.err = s.world.Restart()
+		s.checkWarming(held)
+	}
+}
+
+// staleAfter tells whether what can be read once is gone after so long without a read.
+func (s *surveyor) staleAfter(p *pair, age netsim.Time) bool {
+	w, carried := s.next(p)
+	s.wait(age)
+	return carried && !s.there(w)
+}
+
+// expires notes that the values of a key are gone after they have stayed for so long.
+func (s *surveyor) expires(key string, stayed netsim.Time) bool {
+	for _, p := range s.pairs {
+		switch {
+		case p.write.About() != key:
+		case stayed == 0:
+			s.drop(p, "it expires at once")
+		default:
+			p.write.Lasts = stayed * 3 / 4
+		}
+	}
+	return true
+}
+
+// checkWarming asks a new process until it has all that was written. If that never comes, runs will tell.
+func (s *surveyor) checkWarming(held []written) {
+	const longest = 30 * netsim.Second
+	s.open()
+	begin, lacked := s.world.Now(), false
+	for pause := 50 * netsim.Millisecond; s.err == nil && s.world.Now() < begin+longest; pause += pause / 2 {
+		before := len(held)
+		held = slices.DeleteFunc(held, func(w written) bool {
+			answer := s.ask(w.at, s.value())
+			there := done(answer.Status) && (w.at.Proves || w.write.Shown(answer, w.value))
+			lacked = lacked || !there && w.write.Late == 0 && (done(answer.Status) || answer.Status == http.StatusNotFound)
+			return there
+		})
+		if lacked && len(held) < before && s.world.Now() > begin+pause {
+			s.result.Warms = s.world.Now() - begin
+		}
+		if len(held) == 0 {
+			return
+		}
+		s.wait(pause)
+	}
+}
+
+// checkPages fills each list as a run would. Clients write no more to one that shows only a page than it has room for.
+func (s *surveyor) checkPages() {
+	const many = 90
+	checked := map[string]bool{}
+	for _, p := range s.pairs {
+		key := p.write.About()
+		if !p.write.Adds || checked[key] {
+			continue
+		}
+		checked[key] = true
+		var all []written
+		for range many {
+			if w, carried := s.next(p); carried {
+				all = append(all, w)
+			}
+		}
+		if p.write.Late > 0 {
+			s.wait(Late / 2)
+		}
+		answer, count := s.ask(p.read, s.value()), len(all)
+		if room := len(slices.DeleteFunc(all, func(w written) bool { return !p.write.Shown(answer, w.value) })); room < count {
+			s.limit(key, room)
+		}
+	}
+}
+
+// limit shares the room of a list among its writes and the clients.
+func (s *surveyor) limit(key string, room int) {
+	sharing := slices.DeleteFunc(slices.Clone(s.pairs), func(p *pair) bool { return p.write.About() != key })
+	for _, p := range sharing {
+		if p.write.Most = room / len(sharing) / max(1, s.Clients); p.write.Most == 0 {
+			s.drop(p, fmt.Sprintf("its list shows only %d items", room))
+		}
+	}
+}

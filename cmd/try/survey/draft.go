@@ -1,0 +1,198 @@
+package survey
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// style says which fields a body has.
+type style int
+
+const (
+	full     style = iota // all that a client may send
+	sparse                // the required ones, and one for the value
+	keyed                 // all, and always the same name: the path of a read can have that
+	numbered              // all, with the value in the numbers
+)
+
+// draft is a request whose fields can still change.
+type draft struct {
+	base     web.Request
+	encoding routes.Encoding
+	list     bool
+	slots    []slot
+}
+
+// slot is a field, and the JSON that may be in it: the first one now. "" leaves the field out.
+type slot struct {
+	name    string
+	file    bool
+	query   bool
+	choices []string
+	hinted  bool // a refusal has named values
+}
+
+// drafts are the requests that a route may take, the likeliest first.
+func (s *surveyor) drafts(r *routes.Route, path string) (all []*draft) {
+	base := web.Request{Method: cmp.Or(r.Method, http.MethodPost), Path: path, Header: s.headerOf(r)}
+	add := func(d *draft) {
+		if !slices.ContainsFunc(all, func(other *draft) bool { return other.request() == d.request() }) {
+			all = append(all, d)
+		}
+	}
+	for _, style := range []style{full, sparse, keyed, numbered} {
+		d := &draft{base: base, encoding: r.Body, list: r.List, slots: s.slots(r.Fields, style, base.Method != http.MethodPost)}
+		for _, query := range s.slots(r.Query, style, false) {
+			if query.query = true; len(r.Fields) == 0 || style == keyed {
+				d.slots = append(d.slots, query)
+			}
+		}
+		if r.Body == routes.Raw || r.Body == routes.Unknown {
+			d.base.Body = "$value"
+		}
+		if request := d.request(); style != numbered || !strings.Contains(request.Body+request.Path, "$value") {
+			add(d)
+		}
+	}
+	if len(r.Fields) == 0 && r.Body != routes.None {
+		for _, encoding := range []routes.Encoding{routes.JSON, routes.Form} {
+			add(&draft{base: base, encoding: encoding, slots: []slot{{name: "value", choices: []string{`"$value"`}}}})
+		}
+	}
+	return all
+}
+
+var (
+	// The service fills these in.
+	itsOwn = regexp.MustCompile(`^(created|updated|deleted|modified)(at|on|by)?$`)
+	// A change of these would end the session.
+	credential = regexp.MustCompile(`^(email|username|login)$`)
+)
+
+func (s *surveyor) slots(fields []routes.Field, style style, changes bool) (all []slot) {
+	carries := false
+	for _, f := range fields {
+		choices := s.choices(f, style)
+		first := !carries && strings.Contains(choices[0], "$value")
+		name := plain(f.Name)
+		switch {
+		case changes && len(s.opens) > 0 && (credential.MatchString(name) || isPassword(name)):
+			continue
+		case f.Required || isPassword(name):
+		case itsOwn.MatchString(name), name == "id" && (changes || f.Kind == routes.Integer && style != keyed), style == sparse && !first,
+			isReference(f.Name) && s.idOf(f.Name) == "" && style == full:
+			choices = append([]string{""}, choices...)
+		default:
+			choices = append(choices, "")
+		}
+		carries = carries || strings.Contains(choices[0], "$value")
+		all = append(all, slot{name: cmp.Or(f.Name, example), file: f.Kind == routes.File, choices: choices})
+	}
+	return all
+}
+
+// request is the draft as it is now.
+func (d *draft) request() web.Request {
+	const boundary = "sequitur"
+	r := d.base
+	var body []slot
+	var query, parts []string
+	for _, f := range d.slots {
+		switch {
+		case f.choices[0] == "":
+		case f.query:
+			query = append(query, f.name+"="+inForm(f.choices[0]))
+		default:
+			body = append(body, f)
+		}
+	}
+	if len(query) > 0 {
+		r.Path += "?" + strings.Join(query, "&")
+	}
+	switch d.encoding {
+	case routes.JSON:
+		if r.Body = object(body); d.list {
+			r.Body = "[" + r.Body + "]"
+		}
+		r.Header = merged("Content-Type: application/json\n", r.Header)
+	case routes.Form:
+		for _, f := range body {
+			parts = append(parts, f.name+"="+inForm(f.choices[0]))
+		}
+		r.Body, r.Header = strings.Join(parts, "&"), merged("Content-Type: application/x-www-form-urlencoded\n", r.Header)
+	case routes.Multipart:
+		for _, f := range body {
+			file := ""
+			if f.file {
+				file = "; filename=\"$value.txt\"\r\nContent-Type: text/plain"
+			}
+			r.Body += fmt.Sprintf("--%s\r\nContent-Disposition: form-data; name=%q%s\r\n\r\n%s\r\n", boundary, f.name, file, bare(f.choices[0]))
+		}
+		r.Body, r.Header = r.Body+"--"+boundary+"--\r\n", merged("Content-Type: multipart/form-data; boundary="+boundary+"\n", r.Header)
+	default:
+	}
+	return r
+}
+
+func object(slots []slot) string {
+	var members []string
+	for _, f := range slots {
+		if f.choices[0] != "" {
+			members = append(members, strconv.Quote(f.name)+":"+f.choices[0])
+		}
+	}
+	return "{" + strings.Join(members, ",") + "}"
+}
+
+// bare is JSON as a form has it.
+func bare(value string) string { return strings.Trim(value, `[]"`) }
+
+func inForm(value string) string {
+	return strings.NewReplacer(" ", "%20", "+", "%2B", "&", "%26", "#", "%23").Replace(bare(value))
+}
+
+var (
+	enumeration = regexp.MustCompile(`(?i)(?:one of|must be|should be|allowed|valid values|expected|oneof)(?: one of| either| are| is| the following| values)*[:= ]+(.{1,80})`)
+	several     = regexp.MustCompile(`^[^"]*([,'\[|]| or )`)
+	enumerated  = regexp.MustCompile(`[A-Za-z][\w-]*`)
+)
+
+// mend gives the fields that a refusal names their next values. False: there are none.
+func (d *draft) mend(refusal string) (changed bool) {
+	var words []string
+	for _, word := range enumerated.FindAllString(refusal, 200) {
+		words = append(words, plain(word))
+	}
+	for i := range d.slots {
+		f := &d.slots[i]
+		name := plain(f.name)
+		if !slices.Contains(words, name) && (len(name) < 5 || !strings.Contains(strings.Join(words, ""), name)) {
+			continue
+		}
+		if m := enumeration.FindStringSubmatch(refusal); m != nil && !f.hinted && several.MatchString(m[1]) {
+			if first := enumerated.FindString(m[1]); first != "" {
+				f.choices, f.hinted = slices.Insert(f.choices, 1, strconv.Quote(first)), true
+			}
+		}
+		if len(f.choices) > 1 {
+			f.choices, changed = f.choices[1:], true
+		}
+	}
+	return changed
+}
+
+// flat are fields, and those of their objects.
+func flat(fields []routes.Field) (all []routes.Field) {
+	for _, f := range fields {
+		all = append(append(all, f), flat(f.Fields)...)
+	}
+	return all
+}

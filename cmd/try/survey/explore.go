@@ -1,0 +1,236 @@
+package survey
+
+import (
+	"cmp"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// mostPairs is how many writes are enough for a run, in which each has to come some times.
+const mostPairs = 12
+
+// explore tries the routes that write: those that make things first, and once more when there are the things that they may need.
+func (s *surveyor) explore() {
+	left := s.writing()
+	for made := -1; made < len(s.makers) && len(left) > 0; {
+		made = len(s.makers)
+		all, tried := len(left), 0
+		left = slices.DeleteFunc(left, func(r routes.Route) bool {
+			tried++
+			s.progress("routes", tried, all)
+			return len(s.pairs) < mostPairs && s.write(&r)
+		})
+	}
+	for _, r := range left {
+		if !slices.ContainsFunc(s.Routes, func(other routes.Route) bool { return other.Path == r.Path && other.Method == "" }) {
+			s.result.Skipped = append(s.result.Skipped, r.Method+" "+r.Path)
+		}
+	}
+	for i := range s.Routes {
+		if r := &s.Routes[i]; r.Method == http.MethodDelete {
+			s.removal(web.Request{Method: r.Method, Path: s.resolved(r.Path, ""), Header: s.headerOf(r)})
+		}
+	}
+}
+
+// writing are the routes that may write, each with a method.
+func (s *surveyor) writing() (all []routes.Route) {
+	methods := []string{http.MethodPost, http.MethodPut, http.MethodPatch}
+	for _, r := range s.Routes {
+		if harmful.MatchString(r.Path) || signsIn.MatchString(noun(r.Path)) && slices.ContainsFunc(r.Fields, func(f routes.Field) bool { return isPassword(f.Name) }) {
+			continue
+		}
+		known := r.Method
+		for _, r.Method = range methods {
+			if known == "" || known == r.Method {
+				all = append(all, r)
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b routes.Route) int {
+		return cmp.Or(slices.Index(methods, a.Method)-slices.Index(methods, b.Method), strings.Count(a.Path, "{")-strings.Count(b.Path, "{"))
+	})
+	return all
+}
+
+// write looks for a request that a route carries out, and for the reads that show it. False: there is none.
+func (s *surveyor) write(r *routes.Route) (carried bool) {
+	var unseen web.Request
+	var made []string
+	as := s.newName(r.Path)
+	for _, path := range s.writePaths(r) {
+		for _, d := range s.drafts(r, path) {
+			d.base.As = as
+			request, value, answer := s.persist(d, 0)
+			if answer.Status == http.StatusMethodNotAllowed || answer.Status == http.StatusUnauthorized {
+				return false
+			}
+			if !done(answer.Status) {
+				continue
+			}
+			ids := s.ids(&request, answer)
+			if request.Writes() && s.pairUp(request, value, answer, s.readers(r, &request, ids)) {
+				s.made(r, request, ids)
+				return true
+			}
+			if !carried {
+				unseen, made, carried = request, ids, true
+			}
+		}
+	}
+	if carried && r.Method == http.MethodPost {
+		s.made(r, unseen, made)
+	}
+	if carried && !slices.ContainsFunc(s.pairs, func(p *pair) bool { return p.write.Path == unseen.Path }) {
+		s.leaveOut(&unseen, "nothing that can be read shows it")
+	}
+	return carried
+}
+
+// writePaths are the paths of a route: about what there is, and with the value in its last parameter.
+func (s *surveyor) writePaths(r *routes.Route) []string {
+	paths := []string{s.resolved(r.Path, "")}
+	if strings.HasSuffix(r.Path, "}") && len(r.Fields) == 0 {
+		paths = append(paths, s.resolved(r.Path, "$value"))
+	}
+	return paths
+}
+
+// made notes a write that is carried out, and the thing that it makes.
+func (s *surveyor) made(r *routes.Route, request web.Request, ids []string) {
+	s.makers = append(s.makers, request)
+	if r.Method != http.MethodPost || len(ids) == 0 {
+		return
+	}
+	t := thing{name: request.As, below: shape(r.Path), id: ids[0]}
+	for _, id := range ids {
+		if last := len(s.pairs) - 1; last >= 0 && strings.HasSuffix(s.pairs[last].read.Path, id) {
+			t.id = id
+			s.things = append(s.things, t)
+			return
+		}
+	}
+	if !strings.HasSuffix(t.id, "_sent") && !strings.HasSuffix(t.id, "_location") { // any request has these
+		s.things = append(s.things, t)
+	}
+}
+
+var (
+	pageSize   = regexp.MustCompile(`^(limit|pagesize|perpage|size|count|max|maxresults|take|pagelimit)$`)
+	pageNumber = regexp.MustCompile(`^(page|pageid|pagenumber|pagenum)$`)
+)
+
+// readers are the requests that may show what a write has done, the likeliest first: those about the one thing before lists.
+func (s *surveyor) readers(w *routes.Route, write *web.Request, ids []string) web.Requests {
+	const most = 8 // routes
+	var gets []*routes.Route
+	for i := range s.Routes {
+		if r := &s.Routes[i]; (r.Method == http.MethodGet || r.Method == "") && !harmful.MatchString(r.Path) {
+			gets = append(gets, r)
+		}
+	}
+	slices.SortStableFunc(gets, func(a, b *routes.Route) int { return closeness(w.Path, b.Path) - closeness(w.Path, a.Path) })
+	if w.Method != http.MethodPost {
+		ids = nil
+	}
+	var ones, lists web.Requests
+	add := func(to *web.Requests, r *routes.Route, path string) {
+		read := web.Request{Method: http.MethodGet, Path: path, Header: authorization(s.headerOf(r)) + foreign(s.header)}
+		if !slices.Contains(*to, read) {
+			*to = append(*to, read)
+		}
+	}
+	for _, r := range gets[:min(most, len(gets))] {
+		for _, id := range ids {
+			if strings.Contains(r.Path, "{") {
+				add(&ones, r, s.resolved(r.Path, id))
+			} else if i := slices.IndexFunc(r.Query, func(f routes.Field) bool { return idName.MatchString(f.Name) && s.idOf(f.Name) == "" }); i >= 0 {
+				add(&ones, r, r.Path+"?"+r.Query[i].Name+"="+id)
+			}
+		}
+		path, to := s.resolved(r.Path, ""), &lists
+		if w.Method != http.MethodPost && shape(r.Path) == shape(w.Path) {
+			to = &ones
+		}
+		for _, query := range s.queries(r) {
+			add(to, r, path+query)
+		}
+	}
+	if !strings.Contains(write.Path, "$value") {
+		path, _, _ := strings.Cut(write.Path, "?")
+		add(&lists, w, path) // the source may hide that it can be read there
+	}
+	return append(ones, lists...)
+}
+
+// foreign are the lines of a header that authorization leaves out.
+func foreign(header string) string {
+	var b strings.Builder
+	for line := range strings.Lines(header) {
+		if authorization(line) == "" {
+			b.WriteString(line)
+		}
+	}
+	return b.String()
+}
+
+// queries are those with which a list may be whole, and none.
+func (s *surveyor) queries(r *routes.Route) (all []string) {
+	for _, size := range []string{"100", "10"} {
+		var parts []string
+		for _, f := range r.Query {
+			switch name := plain(f.Name); {
+			case pageSize.MatchString(name):
+				parts = append(parts, f.Name+"="+size)
+			case pageNumber.MatchString(name):
+				parts = append(parts, f.Name+"=1")
+			case f.Required || name == "key" || isReference(f.Name) && s.idOf(f.Name) != "":
+				if value := inForm(s.choices(f, keyed)[0]); !strings.Contains(value, "$value") {
+					parts = append(parts, f.Name+"="+value)
+				}
+			}
+		}
+		if query := "?" + strings.Join(parts, "&"); len(parts) > 0 && !slices.Contains(all, query) {
+			all = append(all, query)
+		}
+	}
+	return append(all, "")
+}
+
+var identifies = regexp.MustCompile(`(?i)^x-(user|tenant|account|customer|owner|org\w*)(-?id)?$`)
+
+// headerOf are the lines that a request to a route has, beside the type of its body.
+func (s *surveyor) headerOf(r *routes.Route) string {
+	own := ""
+	for _, name := range r.Headers {
+		switch {
+		case repeatHeader.MatchString(name) && r.Method != http.MethodGet && r.Method != http.MethodDelete:
+			own += name + ": $newid\n"
+		case identifies.MatchString(name):
+			own += name + ": " + constantUUID + "\n"
+		}
+	}
+	return merged(own, s.header)
+}
+
+// persist asks a draft, and changes it by each refusal. The value is a new one each time, unless one is given.
+func (s *surveyor) persist(d *draft, given int) (r web.Request, value int, answer program.Message) {
+	const rounds = 8
+	for range rounds {
+		if r, value = d.request(), given; given == 0 {
+			value, answer = s.put(r)
+		} else {
+			answer = s.ask(r, given)
+		}
+		if done(answer.Status) || answer.Status == 0 || !d.mend(answer.Body) {
+			break
+		}
+	}
+	return r, value, answer
+}

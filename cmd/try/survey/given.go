@@ -1,0 +1,130 @@
+package survey
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// given finds out what the requests do that a person has named. Clients ask all of them that raise no false alarm.
+func (s *surveyor) given() {
+	if len(s.Login) > 0 {
+		s.logIn()
+	}
+	all := slices.Clone(s.Given)
+	for i := range all {
+		all[i].Method, all[i].Header = cmp.Or(all[i].Method, http.MethodGet), merged(all[i].Header, s.header)
+	}
+	all = s.withoutLogin(all)
+	var reads web.Requests
+	for _, r := range all {
+		if r.Reads() && !slices.Contains(reads, r) {
+			reads = append(reads, r)
+		}
+	}
+	for i, r := range all {
+		s.progress("requests", i, len(all))
+		if r.Method != http.MethodGet && r.Method != http.MethodDelete || r.Method == http.MethodGet && r.Writes() {
+			r.As = fmt.Sprint("request", i+1)
+			s.givenWrite(r, reads)
+		}
+	}
+	for _, r := range all {
+		if r.Method == http.MethodDelete {
+			s.removal(r)
+		}
+	}
+	for _, r := range reads {
+		s.ask(r, s.value())
+		s.others = append(s.others, r)
+	}
+}
+
+// merged is a header with more lines, which take the place of those with their names.
+func merged(header, more string) string {
+	var b strings.Builder
+	for line := range strings.Lines(header) {
+		if name, _, _ := strings.Cut(line, ":"); !strings.Contains("\n"+strings.ToLower(more), "\n"+strings.ToLower(name)+":") {
+			b.WriteString(strings.TrimSuffix(line, "\n") + "\n")
+		}
+	}
+	return b.String() + more
+}
+
+// withoutLogin takes the first requests for a login if they bring the word that a header needs.
+func (s *surveyor) withoutLogin(all web.Requests) web.Requests {
+	first := slices.IndexFunc(all, func(r web.Request) bool { return s.as.told.Lacks(r.Header) != "" })
+	for i := 0; i < first; i++ {
+		if all[i].Writes() || all[i].Reads() {
+			continue
+		}
+		if s.put(all[i]); s.as.told.Lacks(all[first].Header) != "" {
+			continue
+		}
+		var rest web.Requests
+		for j, r := range all {
+			if r.Opens = j <= i && !r.Writes() && !r.Reads(); r.Opens {
+				s.opens = append(s.opens, r)
+			} else {
+				rest = append(rest, r)
+			}
+		}
+		return rest
+	}
+	return all
+}
+
+// givenWrite looks for the part of a request that can carry a value, and for the read that shows it.
+func (s *surveyor) givenWrite(r web.Request, reads web.Requests) {
+	kept, carried := r, false
+	for _, form := range forms(&r) {
+		value, answer := s.put(form)
+		if !done(answer.Status) {
+			continue
+		}
+		if form.Writes() && s.pairUp(form, value, answer, readersOf(&form, reads)) {
+			s.makers = append(s.makers, form)
+			return
+		}
+		if !carried {
+			kept, carried = form, true
+		}
+	}
+	if carried {
+		s.makers = append(s.makers, kept)
+	}
+	kept.Key = kept.Method + " " + kept.Path // what is read there comes from others
+	s.others = append(s.others, kept)
+}
+
+// readersOf are the requests that may show what another one wrote, the likeliest first.
+func readersOf(r *web.Request, reads web.Requests) web.Requests {
+	path, _, _ := strings.Cut(r.Path, "?")
+	all := web.Requests{{Method: http.MethodGet, Path: strings.ReplaceAll(path, "$value", "$"+r.As+"_sent"), Header: authorization(r.Header)}}
+	for _, other := range reads {
+		if other.Path == all[0].Path {
+			all[0] = other
+		} else {
+			all = append(all, other)
+		}
+	}
+	// What was made is rather looked at by itself than in a list, from which it goes when it is changed.
+	slices.SortStableFunc(all, func(a, b web.Request) int { return strings.Count(b.Path, "$") - strings.Count(a.Path, "$") })
+	return all
+}
+
+// authorization are the lines of a header that say who asks.
+func authorization(header string) string {
+	var b strings.Builder
+	for line := range strings.Lines(header) {
+		name, _, _ := strings.Cut(strings.ToLower(line), ":")
+		if (name == "authorization" || name == "cookie" || strings.HasPrefix(name, "x-")) && !repeatHeader.MatchString(name) && !strings.Contains(line, "$value") {
+			b.WriteString(line)
+		}
+	}
+	return b.String()
+}

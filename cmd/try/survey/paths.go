@@ -1,0 +1,148 @@
+package survey
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// example stands for a parameter that nothing else explains.
+const example = "1"
+
+var (
+	parameter = regexp.MustCompile(`\{[^}]*\}`)
+	wordy     = regexp.MustCompile(`^[A-Za-z]\w*$`)
+	noLetter  = regexp.MustCompile(`[^a-z0-9]`)
+	verb      = regexp.MustCompile(`^(create|add|new|save|submit|register|upload)`)
+)
+
+// thing is a kind of things that a request makes.
+type thing struct {
+	name  string // as Request.As
+	below string // the path before the parameter for its id, without the names of parameters
+	id    string // the word that stands for that: $note_id
+}
+
+// plain is a name in lower case, without what separates its words.
+func plain(name string) string { return noLetter.ReplaceAllString(strings.ToLower(name), "") }
+
+// singular is that of most English nouns.
+func singular(name string) string {
+	for _, ending := range [][2]string{{"vies", "vie"}, {"kies", "kie"}, {"ies", "y"}, {"sses", "ss"}, {"xes", "x"}, {"ches", "ch"}, {"ss", "ss"}, {"us", "us"}, {"s", ""}} {
+		if stem, found := strings.CutSuffix(name, ending[0]); found {
+			return stem + ending[1]
+		}
+	}
+	return name
+}
+
+// noun is what a path is about: note for /api/notes/{id}, and for /notes/create.
+func noun(path string) string {
+	for _, part := range slices.Backward(strings.Split(parameter.ReplaceAllString(path, ""), "/")) {
+		if name := singular(verb.ReplaceAllString(plain(part), "")); wordy.MatchString(name) {
+			return name
+		}
+	}
+	return "item"
+}
+
+// newName is a name for the answers of a route that no other route has.
+func (s *surveyor) newName(path string) string {
+	name := noun(path)
+	if strings.HasPrefix(name, "value") || strings.HasPrefix(name, "number") { // $value_id would be $value
+		name = "the" + name
+	}
+	taken := func(name string) bool {
+		return name == signedIn || name == signedUp || name == "signup" || slices.ContainsFunc(s.makers, func(r web.Request) bool { return r.As == name })
+	}
+	free := name
+	for n := 2; taken(free); n++ {
+		free = fmt.Sprint(name, n)
+	}
+	return free
+}
+
+func shape(path string) string {
+	return strings.TrimSuffix(parameter.ReplaceAllString(path, "{}"), "/")
+}
+
+// idOf is the word for the id that a name such as category_id asks for; "" if no request makes such a thing.
+func (s *surveyor) idOf(name string) string {
+	stem := plain(name)
+	for _, ending := range []string{"uuid", "ids", "id"} {
+		stem = strings.TrimSuffix(stem, ending)
+	}
+	if slices.Contains([]string{"user", "owner", "author", "creator"}, stem) {
+		for _, word := range []string{"$login_user_id", "$login_userId", "$login_id", "$account_id", "$account_user_id", "$account_ID"} {
+			if len(s.opens) > 0 && s.as.told.Lacks(word) == "" {
+				return word
+			}
+		}
+	}
+	for _, t := range s.things {
+		if stem != "" && (strings.HasSuffix(stem, t.name) || strings.HasSuffix(t.name, stem)) {
+			return t.id
+		}
+	}
+	return ""
+}
+
+// resolved is a path with the ids of what was made in the place of its parameters. The last one is the given word, unless that is "".
+func (s *surveyor) resolved(path, last string) string {
+	places := parameter.FindAllStringIndex(path, -1)
+	for i, at := range slices.Backward(places) {
+		word := ""
+		if i == len(places)-1 {
+			word = last
+		}
+		for _, t := range s.things {
+			if t.below == shape(path[:at[0]]) {
+				word = cmp.Or(word, t.id)
+			}
+		}
+		path = path[:at[0]] + cmp.Or(word, s.idOf(path[at[0]:at[1]]), s.idOf(noun(path[:at[0]])), example) + path[at[1]:]
+	}
+	return path
+}
+
+var idName = regexp.MustCompile(`(?i)(^|_)(id|uuid)$|[a-z](ID|Id)$|slug|code|key|short|hash|name`)
+
+// ids are the words that may stand for the id of what a request has made, the likeliest first.
+func (s *surveyor) ids(r *web.Request, answer program.Message) (all []string) {
+	rank := func(name string) int {
+		return slices.Index([]string{"name", "key", "code", "slug", "uuid", r.As + "id", "id"}, plain(name))
+	}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(web.Members(answer.Body))), func(name string) bool {
+		return !wordy.MatchString(name) || !idName.MatchString(name)
+	})
+	slices.SortStableFunc(names, func(a, b string) int { return rank(b) - rank(a) })
+	names = append(names[:min(4, len(names))], "location")
+	if strings.Contains(r.Body, "$newid") {
+		names = append(names, "sentid")
+	}
+	for _, name := range append(names, "sent") {
+		if word := "$" + r.As + "_" + name; s.as.told.Lacks(word) == "" {
+			all = append(all, word)
+		}
+	}
+	return all
+}
+
+// closeness says how likely two paths are about the same things.
+func closeness(a, b string) (score int) {
+	if noun(a) == noun(b) {
+		score += 10
+	}
+	as, bs := strings.Split(shape(a), "/"), strings.Split(shape(b), "/")
+	common := 0
+	for common < min(len(as), len(bs)) && as[common] == bs[common] {
+		common++
+	}
+	return score + 3*common - (len(bs) - common)
+}

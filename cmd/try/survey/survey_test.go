@@ -1,0 +1,129 @@
+package survey
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// shelf is a service of notes with one oddity, and its world.
+type shelf struct {
+	oddity       string
+	now, started netsim.Time
+	notes        []note
+	accounts     map[string]bool
+}
+
+type note struct {
+	ID      int    `json:"id"`
+	Text    string `json:"text"`
+	Kind    string `json:"kind"`
+	owner   string
+	written netsim.Time
+}
+
+func (s *shelf) Now() netsim.Time            { return s.now }
+func (s *shelf) Wait(long netsim.Time) error { s.now += long; return nil }
+func (s *shelf) Restart() error              { s.started = s.now; return nil }
+func (s *shelf) Reset() error                { *s = shelf{oddity: s.oddity, accounts: map[string]bool{}}; return nil }
+
+func (s *shelf) Ask(m program.Message) (program.Message, error) {
+	s.now += 2 * netsim.Millisecond
+	r, w := httptest.NewRequest(m.Method, m.Path, strings.NewReader(m.Body)), httptest.NewRecorder()
+	_, owner, _ := strings.Cut(m.Get("Authorization"), "Token ")
+	status, answer := s.serve(r, owner)
+	_ = json.NewEncoder(w).Encode(answer)
+	return program.Message{Status: status, Body: w.Body.String()}, nil
+}
+
+func (s *shelf) serve(r *http.Request, owner string) (int, any) {
+	var in struct{ Text, Kind, Email string }
+	body, _ := io.ReadAll(r.Body)
+	_ = json.Unmarshal(body, &in)
+	visible := slices.DeleteFunc(slices.Clone(s.notes), func(n note) bool {
+		return n.owner != owner || s.oddity == "expires" && s.now > n.written+10*netsim.Second || s.oddity == "late" && s.now < n.written+netsim.Second ||
+			s.oddity == "warms" && s.started > 0 && s.now < s.started+netsim.Second
+	})
+	switch route := r.Method + " " + r.URL.Path; {
+	case route == "POST /register":
+		s.accounts[in.Email] = true
+		return http.StatusCreated, nil
+	case route == "POST /login" && s.accounts[in.Email]:
+		return http.StatusOK, map[string]string{"access_token": in.Email, "refresh_token": "r"}
+	case s.oddity == "closed" && !s.accounts[owner]:
+		return http.StatusUnauthorized, nil
+	case route == "POST /notes" && s.oddity == "picky" && in.Kind != "memo":
+		return http.StatusBadRequest, "kind must be one of: memo, letter"
+	case route == "POST /notes":
+		s.notes = append(s.notes, note{len(s.notes) + 1, in.Text, in.Kind, owner, s.now})
+		return http.StatusCreated, map[string]int{"id": len(s.notes)}
+	case route == "GET /notes" && s.oddity == "pages":
+		return http.StatusOK, visible[:min(10, len(visible))]
+	case route == "GET /notes" && s.oddity != "once":
+		return http.StatusOK, visible
+	case s.oddity == "once":
+		id, _ := strconv.Atoi(strings.TrimPrefix(r.URL.Path, "/notes/"))
+		if id > 0 && id <= len(s.notes) && s.notes[id-1].ID == id {
+			s.notes[id-1].ID = 0
+			return http.StatusOK, s.notes[id-1]
+		}
+	}
+	return http.StatusNotFound, nil
+}
+
+func TestOddities(t *testing.T) {
+	account := []routes.Field{{Name: "email"}, {Name: "password"}}
+	all := []routes.Route{
+		{Method: "POST", Path: "/notes", Body: routes.JSON, Fields: []routes.Field{{Name: "text"}, {Name: "kind"}}},
+		{Method: "GET", Path: "/notes"}, {Method: "GET", Path: "/notes/{id}"},
+		{Method: "POST", Path: "/register", Body: routes.JSON, Fields: account}, {Method: "POST", Path: "/login", Body: routes.JSON, Fields: account},
+	}
+	for oddity, fits := range map[string]func(write, read *web.Request, r *Result) bool{
+		"none": func(w, read *web.Request, r *Result) bool {
+			return w.Adds && read.Lists == w.As && w.Late+w.Lasts+r.Warms == 0 && w.Most == 0 && !w.Private && !read.Takes
+		},
+		"once": func(_, read *web.Request, _ *Result) bool { return read.Takes && read.Path == "/notes/$note_id" },
+		"expires": func(w, _ *web.Request, _ *Result) bool {
+			return w.Lasts > 3*netsim.Second && w.Lasts < 10*netsim.Second
+		},
+		"late":  func(w, _ *web.Request, r *Result) bool { return w.Late > 0 && w.Adds && r.Warms == 0 },
+		"warms": func(w, _ *web.Request, r *Result) bool { return r.Warms >= netsim.Second && w.Lasts == 0 },
+		"pages": func(w, _ *web.Request, _ *Result) bool { return w.Most == 3 },
+		"picky": func(w, _ *web.Request, _ *Result) bool { return strings.Contains(w.Body, `"kind":"memo"`) },
+		"closed": func(w, read *web.Request, r *Result) bool {
+			return w.Private && read.Private && r.Requests[1].Opens && strings.Contains(w.Header, "Authorization: Token $login_access_token")
+		},
+	} {
+		known := all[:3]
+		if oddity == "closed" {
+			known = all
+		}
+		r, err := Run(&shelf{oddity: oddity, accounts: map[string]bool{}}, Options{Routes: known, Clients: 3})
+		find := func(method string) int {
+			return slices.IndexFunc(r.Requests, func(r web.Request) bool { return r.Method == method && strings.HasPrefix(r.Path, "/notes") })
+		}
+		if w, read := find("POST"), find("GET"); err != nil || w < 0 || read < 0 || !fits(&r.Requests[w], &r.Requests[read], r) {
+			t.Errorf("%s: %v\n%s", oddity, err, fmt.Sprintf("%#v", r))
+		}
+	}
+}
+
+// TestGivenAsItIs keeps a request that is carried out as it was given, and refused with a value.
+func TestGivenAsItIs(t *testing.T) {
+	given := web.Requests{{Method: "POST", Path: "/notes", Body: `{"kind":"memo"}`}}
+	r, err := Run(&shelf{oddity: "picky"}, Options{Given: given})
+	if err != nil || len(r.Requests) != 1 || r.Requests[0].Body != given[0].Body || r.Traits[0].Status != http.StatusCreated {
+		t.Errorf("%v, %+v", err, r)
+	}
+}

@@ -1,0 +1,124 @@
+package survey
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// Trait is what a request turned out to be.
+type Trait struct {
+	Request string `json:"request"`
+	Status  int    `json:"status"`
+	Meaning string `json:"meaning,omitempty"`
+}
+
+// LeftOut begins the meaning of a request that clients do not ask.
+const LeftOut = "left out: "
+
+func (s *surveyor) leaveOut(r *web.Request, why string) {
+	s.result.Traits = append(s.result.Traits, Trait{r.String(), s.status[name(r)], LeftOut + why})
+}
+
+// conclude lists what clients ask, and what each request means.
+func (s *surveyor) conclude() {
+	left := s.result.Traits
+	s.result.Traits = nil
+	for _, r := range s.opens {
+		s.add(r, "logs in")
+	}
+	for _, p := range s.pairs {
+		private := slices.ContainsFunc(s.pairs, func(other *pair) bool { return other.write.About() == p.write.About() && other.write.Private })
+		p.write.Private, p.read.Private = private, private
+		s.add(p.write, meaning(&p.write))
+		if p.removal != nil {
+			p.removal.Private = private
+			s.add(*p.removal, "removes")
+		}
+	}
+	for _, p := range s.pairs {
+		if p.list != nil && p.list.Path == p.read.Path {
+			p.read.Lists = p.list.Lists
+		}
+		s.add(p.read, map[bool]string{false: "shows what was written", true: "shows it once"}[p.read.Takes])
+	}
+	for _, p := range s.pairs {
+		if p.list != nil {
+			p.list.Key = "the list " + p.list.Path
+			s.add(*p.list, "shows each item once")
+		}
+	}
+	s.addMakers()
+	for _, r := range s.others {
+		if r.Reads() {
+			r.Key = "the read " + r.Path
+			s.add(r, "")
+		} else {
+			s.add(r, "nothing that can be read shows it")
+		}
+	}
+	s.nameByHeaders()
+	for _, t := range left {
+		if !slices.ContainsFunc(s.result.Traits, func(other Trait) bool { return other.Request == t.Request }) {
+			s.result.Traits = append(s.result.Traits, t)
+		}
+	}
+}
+
+// addMakers adds the writes that make what others need, although no read shows them.
+func (s *surveyor) addMakers() {
+	for _, maker := range slices.Backward(s.makers) {
+		needs := func(r web.Request) bool { return strings.Contains(r.Path+r.Body, "$"+maker.As+"_") }
+		if slices.ContainsFunc(s.result.Requests, needs) && !slices.ContainsFunc(s.result.Requests, func(r web.Request) bool { return r.As == maker.As }) {
+			maker.Key = maker.Method + " " + maker.Path
+			s.add(maker, "makes what others need")
+		}
+	}
+}
+
+// add has clients ask a request, unless they do.
+func (s *surveyor) add(r web.Request, meaning string) {
+	for i := range s.result.Requests {
+		if known := &s.result.Requests[i]; name(known) == name(&r) && known.Opens == r.Opens {
+			if known.Lists == "" {
+				known.Lists = r.Lists
+			}
+			return
+		}
+	}
+	s.result.Requests = append(s.result.Requests, r)
+	s.result.Traits = append(s.result.Traits, Trait{r.String(), s.status[name(&r)], meaning})
+}
+
+// nameByHeaders adds its header to a request that differs from another one in nothing else.
+func (s *surveyor) nameByHeaders() {
+	for i, r := range s.result.Requests {
+		if slices.ContainsFunc(s.result.Requests, func(other web.Request) bool { return other.String() == r.String() && other.Header != r.Header }) {
+			s.result.Traits[i].Request += " (" + strings.ReplaceAll(strings.TrimSpace(r.Header), "\n", ", ") + ")"
+		}
+	}
+}
+
+// meaning is what a write does, in words.
+func meaning(r *web.Request) string {
+	text := "writes"
+	if r.Adds {
+		text = "adds"
+	}
+	if r.Late > 0 {
+		text += ", later"
+	}
+	if r.Repeats {
+		text += ", once for each id"
+	}
+	if r.Lasts > 0 {
+		text += ", for " + words.Seconds(r.Lasts.Duration()) + " or more"
+	}
+	if r.Most > 0 {
+		text += fmt.Sprintf(", %s a client: the list has pages", words.Counted(r.Most, "time"))
+	}
+	return text
+}

@@ -1,0 +1,159 @@
+package survey
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+const (
+	password     = "Tr7-quiet!Sequitur"
+	constantUUID = "5e900000-0000-4000-8000-00000000000a"
+)
+
+var (
+	passwordName  = regexp.MustCompile(`pass(word|wd|phrase)|^pass$|^pwd$`)
+	referenceName = regexp.MustCompile(`(?i:[_-](id|ids|uuid))$|[a-z](ID|Id|IDs|Ids|UUID)$`)
+	keyName       = regexp.MustCompile(`^(key|name|id|slug|path)$`)
+	timeName      = regexp.MustCompile(`date|time$|deadline|birth|^dob$|^(created|updated|expires|due|starts?|ends?|scheduled|published)(at|on)$|^due$`)
+	loginName     = regexp.MustCompile(`^(login|identifier|identity|user|account|emailorusername|usernameoremail)$`)
+)
+
+func isPassword(name string) bool { return passwordName.MatchString(plain(name)) }
+
+// isReference tells whether a field has the id of another thing.
+func isReference(name string) bool {
+	return referenceName.MatchString(name) && !repeatField.MatchString(`"`+name+`":""`)
+}
+
+// choices are the values that a field may take, as JSON, the likeliest first.
+func (s *surveyor) choices(f routes.Field, style style) []string {
+	number := f.Kind == routes.Integer || f.Kind == routes.Float
+	var all []string
+	switch {
+	case f.Kind == routes.Object && len(f.Fields) > 0:
+		return []string{object(s.slots(f.Fields, style, false)), object(s.slots(f.Fields, sparse, false))}
+	case f.Kind == routes.Object:
+		return []string{`{"note":"$value"}`, "{}"}
+	case f.Kind == routes.List:
+		element := routes.Field{}
+		if len(f.Fields) > 0 {
+			element = f.Fields[0]
+		}
+		element.Name = f.Name
+		return []string{"[" + s.choices(element, style)[0] + "]", "[]"}
+	case f.Kind == routes.Bool:
+		return []string{"false", "true"}
+	case len(f.OneOf) > 0:
+		all = slices.DeleteFunc(slices.Clone(f.OneOf), func(one string) bool { return one == "" })
+		slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(rights(b), rights(a)) })
+		all = append(all[:min(3, len(all))], "$value")
+	case isReference(f.Name):
+		all = slices.DeleteFunc([]string{s.idOf(f.Name), constantUUID, example}, func(id string) bool { return id == "" || number && id == constantUUID })
+	case style == keyed && keyName.MatchString(plain(f.Name)):
+		all = []string{example}
+	case number:
+		all = numbers(f, style)
+	default:
+		all = texts(f)
+	}
+	for i := range all {
+		if !number || all[i] == "$value" {
+			all[i] = strconv.Quote(all[i])
+		}
+	}
+	return all
+}
+
+// rights orders roles: an account that may do everything reaches most routes.
+func rights(role string) int { return strings.Count(strings.ToLower(role), "admin") }
+
+func numbers(f routes.Field, style style) []string {
+	name, usual := plain(f.Name), 10
+	switch {
+	case style == numbered && f.Max == 0:
+		return []string{"$number", "10"}
+	case strings.Contains(name, "year"):
+		usual = 2020
+	case name == "age":
+		usual = 30
+	case strings.Contains(name, "expir") || strings.Contains(name, "ttl"):
+		usual = 3600
+	case strings.Contains(name, "rating") || strings.Contains(name, "priority") || strings.Contains(name, "status") || strings.Contains(name, "quantity"):
+		usual = 1
+	}
+	if usual = max(usual, f.Min); f.Max > 0 {
+		usual = min(usual, f.Max)
+	}
+	return []string{strconv.Itoa(usual), "1", "1000"}
+}
+
+// looks are texts for the fields whose names, or formats, have a word.
+var looks = []struct {
+	name  *regexp.Regexp
+	texts []string
+}{
+	{regexp.MustCompile(`mail`), []string{"$value@example.com"}},
+	{regexp.MustCompile(`url|uri$|link$|website`), []string{"https://example.com/$value"}},
+	{regexp.MustCompile(`phone|mobile|e164`), []string{"+155501$number", "07123$number"}},
+	{regexp.MustCompile(`uuid|^id$|idempotency|requestid|eventid|messageid`), []string{"$newid", "$value"}},
+	{regexp.MustCompile(`numeric|^amount$|^price$`), []string{"$number", "10"}},
+	{regexp.MustCompile(`currency|iso4217`), []string{"USD"}},
+	{regexp.MustCompile(`country|iso3166`), []string{"US"}},
+	{regexp.MustCompile(`colou?r`), []string{"#336699"}},
+	{regexp.MustCompile(`timezone`), []string{"UTC"}},
+	{regexp.MustCompile(`^role$`), []string{"admin", "user"}},
+	{regexp.MustCompile(`^gender$`), []string{"female", "F"}},
+	{regexp.MustCompile(`^(http)?method$`), []string{"POST", "$value"}},
+	{regexp.MustCompile(`^alpha$`), []string{"sequitur"}},
+}
+
+func texts(f routes.Field) []string {
+	name := plain(f.Name)
+	switch {
+	case isPassword(name) || isPassword(f.Same):
+		return []string{password}
+	case f.Kind == routes.Time:
+		return times(name, time.RFC3339)
+	case strings.Contains(f.Format, "06") || strings.Contains(f.Format, "15:04"):
+		return times(name, f.Format)
+	case f.Kind == routes.UUID:
+		return []string{"$newid"}
+	case loginName.MatchString(name):
+		return []string{"$value", "$value@example.com"}
+	}
+	for _, word := range []string{plain(f.Format), name} {
+		for _, look := range looks {
+			if look.name.MatchString(word) {
+				return slices.Clone(look.texts)
+			}
+		}
+	}
+	const length = len("v10000")
+	switch {
+	case timeName.MatchString(name) && !strings.Contains(name, "update") && !strings.Contains(name, "candidate"):
+		return slices.Concat(times(name, time.DateOnly)[:1], times(name, time.RFC3339), times(name, time.DateOnly)[1:])
+	case f.Max > 0 && f.Max < length:
+		return []string{strings.Repeat("a", max(1, f.Min, f.Max-1))}
+	}
+	return []string{strings.Repeat("a", max(0, f.Min-length)) + "$value", "a text that is long enough for most $value"}
+}
+
+// times are one in the future of a simulated world and one at its beginning, or a birthday. An end is after its start.
+func times(name, layout string) []string {
+	begin := time.Unix(0, netsim.DefaultEpoch).UTC()
+	later := begin.AddDate(0, 0, 14)
+	switch {
+	case strings.Contains(name, "birth") || name == "dob":
+		later = begin.AddDate(-30, 0, 0)
+	case strings.Contains(name, "end") || strings.Contains(name, "expir") || strings.Contains(name, "until"):
+		later = later.AddDate(0, 1, 0).Add(time.Hour)
+	}
+	return []string{later.Format(layout), begin.Format(layout)}
+}

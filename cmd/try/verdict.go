@@ -1,0 +1,149 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// hopeless is the end of a trial that has nothing to ask.
+func (t *trial) hopeless(err error) error {
+	why := unadvised(err.Error())
+	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
+	if len(t.lacking) > 0 {
+		t.warn("it has dialed " + words.List(t.lacking) + ", which try cannot give it; --with \"NAME PACKAGE\" runs a program in Go that can stand in")
+	}
+	if t.json {
+		return t.print(exitUndecided)
+	}
+	t.say("undecided", "%s", shorter(why, strings.Repeat(" ", 13)))
+	if t.report.Port == 0 {
+		t.say("", "what it may need: arguments, after %s; settings, by --env NAME=VALUE; a file, by --file PATH; a server, by --real or --with", t.pkg)
+	}
+	t.tellWarnings()
+	return exit(exitUndecided)
+}
+
+func (t *trial) tellWarnings() {
+	for _, w := range t.report.Warnings {
+		t.say("warning", "%s", oneLine(w))
+	}
+}
+
+// conclude prints the verdict. It holds only if each kind of faults has met writes that were read back.
+func (t *trial) conclude(interrupted bool) error {
+	asked := t.warnOfGaps()
+	code, text := exitHolds, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))
+	if t.quiet {
+		text = "each start found what was committed"
+	}
+	t.report.Verdict = lab.Holds.String()
+	var failed []string
+	for i := range t.report.Tried {
+		switch tried := &t.report.Tried[i]; tried.Verdict {
+		case lab.Violated.String():
+			failed = append(failed, groupOf(tried.Faults).trouble)
+		case lab.Undecided.String():
+			t.report.Why = cmp.Or(t.report.Why, tried.Why)
+		}
+	}
+	switch {
+	case len(failed) > 0:
+		code, t.report.Verdict, t.report.Why, text = exitViolated, lab.Violated.String(), "", "with "+strings.Join(failed, "; with ")
+	case interrupted:
+		t.report.Why = "it was interrupted"
+	case len(t.report.Tried) == 0:
+		t.report.Why = "none of these faults can hit this program"
+	}
+	if t.report.Why != "" {
+		code, t.report.Verdict, text = exitUndecided, lab.Undecided.String(), t.report.Why+t.advice()
+	}
+	if t.json {
+		return t.print(code)
+	}
+	if asked > 0 {
+		t.say("asked", "%s: %s", words.Counted(asked, "request"), counts(t.report.Answers))
+	}
+	if len(t.report.Reached) > 0 {
+		t.say("reached", "%s", counts(t.report.Reached))
+	}
+	t.tellWarnings()
+	t.say(map[int]string{exitHolds: "holds", exitViolated: "fails", exitUndecided: "undecided"}[code], "%s", text)
+	if code == exitHolds {
+		return nil
+	}
+	return exit(code)
+}
+
+// advice says what would let a trial test something.
+func (t *trial) advice() string {
+	switch {
+	case t.quiet || t.report.ReadBack > 0 || len(t.report.Tried) == 0:
+		return ""
+	case !slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Writes() }):
+		return "; no request writes anything, so nothing could be lost; --request 'PUT /path $value' names one that does"
+	case t.report.Acknowledged == 0:
+		return "; --request says what clients may ask, --login how they get in, and --verbose shows the answers"
+	}
+	return "; --request 'GET /path' names a read that shows what is written"
+}
+
+// warnOfGaps says what was not tested, and returns the number of requests.
+func (t *trial) warnOfGaps() (asked int) {
+	const most = 8 // routes
+	answered := 0
+	for outcome, n := range t.report.Answers {
+		asked += n
+		if outcome != lab.Unanswered && (outcome < "500" || outcome == "501") {
+			answered += n
+		}
+	}
+	if answered*2 < asked {
+		t.warn(fmt.Sprintf("only %d %% of the requests were answered, so much was not tested", answered*100/asked))
+	}
+	if refused := t.refused(); refused*2 > asked {
+		t.warn(fmt.Sprintf("%d %% of the requests were refused, so much was not tested; --request says what clients may ask", refused*100/asked))
+	}
+	if few := t.cut(); few != "" {
+		t.warn("there was no time for all " + words.Counted(t.seeds, "run") + " with " + few + "; --for 1m gives each kind of faults more")
+	}
+	if skipped := t.report.Skipped; len(skipped) > most {
+		t.warn(fmt.Sprintf("not asked: %s and %d more; --request says how", strings.Join(skipped[:most], ", "), len(skipped)-most))
+	} else if len(skipped) > 0 {
+		t.warn("not asked: " + strings.Join(skipped, ", ") + "; --request says how")
+	}
+	return asked
+}
+
+// refused counts the requests that the program did not want: not those that met something else than they expected.
+func (t *trial) refused() (sum int) {
+	for answer, n := range t.report.Answers {
+		switch status, _ := strconv.Atoi(answer); status {
+		case http.StatusNotFound, http.StatusConflict, http.StatusGone, http.StatusPreconditionFailed:
+		default:
+			if status >= 400 && status < 500 || status == http.StatusNotImplemented {
+				sum += n
+			}
+		}
+	}
+	return sum
+}
+
+// cut names the faults that held, and had the time for a few runs only.
+func (t *trial) cut() string {
+	const few = 10
+	var names []string
+	for i := range t.report.Tried {
+		if tried := &t.report.Tried[i]; tried.Failure == nil && tried.Runs < uint64(min(few, t.seeds)) && t.seed == 0 {
+			names = append(names, groupOf(tried.Faults).trouble)
+		}
+	}
+	return words.List(names)
+}
