@@ -73,9 +73,12 @@ func (l *lister) begin() {
 	l.fetched = make([]fetched, len(l.page.Sources))
 }
 
+// isLate tells whether the page is to end with what it has.
+func (l *lister) isLate(now time.Time) bool { return !now.Before(l.deadline) && l.page.MayEndEarly() }
+
 // join fetches parts until the page has all that it is to have.
 func (l *lister) join(ctx context.Context) *call {
-	for waits := true; waits; waits = l.page.Proceed(!time.Now().Before(l.deadline)) {
+	for waits := true; waits; waits = l.page.Proceed(l.isLate(time.Now())) {
 		if failed := l.fetch(ctx); failed != nil {
 			return failed
 		}
@@ -134,7 +137,7 @@ func (l *lister) fetch(ctx context.Context) (failed *call) {
 func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *fetched) {
 	for s.Lacks() {
 		begin := time.Now()
-		if !begin.Before(l.deadline) {
+		if l.isLate(begin) {
 			return
 		}
 		question := l.page.Question(s)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -96,6 +97,19 @@ func TestListing(t *testing.T) {
 			n := fakeNode(t, listed(shards, test.strange), Config{})
 			wantJSON(t, do(n.Handler(), "GET", listingPath+test.query, ""), test.status, test.want)
 		})
+	}
+}
+
+// A node may be deleted while it makes a page. However late it is then, the client gets the refusal:
+// an empty page would come with an empty token.
+func TestLateListingWithoutStore(t *testing.T) {
+	m := listed(nil, func(shard.ID, *wire.Listing) *core.Response { return &core.Response{Status: wire.StatusRefused} })
+	m.configuration = nil
+	l := &lister{engine: fakeNode(t, m, Config{}).engine, query: pageQuery{Query: page.Query{Limit: 5}}, tokens: "seen"}
+	_, c := l.list(t.Context())
+	defer c.release()
+	if c.response.Status != wire.StatusRefused {
+		t.Errorf("%s, with the token %q", c.response.Status, l.token)
 	}
 }
 

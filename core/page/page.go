@@ -94,6 +94,10 @@ func (s *Source) isAsked(q *Query) bool {
 	return len(q.Keys) == 0
 }
 
+// MayEndEarly tells whether the page may be late, and end with what it has. Without a configuration it
+// can make no token, so its source has to be asked.
+func (p *Page) MayEndEarly() bool { return p.configuration != nil }
+
 // Tokens are those that parts are to be asked for with.
 func (p *Page) Tokens() string { return p.tokens }
 

@@ -149,7 +149,7 @@ func (s *server) turn(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) 
 		s.restart(l)
 	}
 	for range mostTurns {
-		late := now.Mono >= l.since+pagePatience && s.run.plan[l.number].Kind != ofChanges // which are whole, or none
+		late := now.Mono >= l.since+pagePatience && l.page.MayEndEarly() && s.run.plan[l.number].Kind != ofChanges // which are whole, or none
 		if l.closes != 0 && now.Mono >= l.closes {
 			s.stopClosing(now, l, out)
 		}
