@@ -31,6 +31,7 @@ type peer struct {
 	// From its notices.
 	latest     wire.Stamp    // of the last one
 	final      wire.Stamp    // of the last one of a process that has stopped, once another one has followed
+	followedAt wire.Stamp    // when that other one was heard, by the clock of this node
 	stopping   bool          // its process is about to end: it takes nothing more
 	stopsAt    time.Duration // when it was heard to stop
 	unverified bool          // it was heard again after it had stopped, and has sent no notice since
@@ -94,9 +95,11 @@ func (p *peer) stampAt(now time.Duration) wire.Stamp {
 	return wire.StampAt(uint64(p.stamp + wire.Stamp(now.Milliseconds())))
 }
 
-// isOfStoppedProcess tells whether a notice is a late one of the process before the one that runs.
-func (p *peer) isOfStoppedProcess(n *wire.Notice) bool {
-	return n.Stopping && p.final != 0 && !apart(p.final.Since(n.Stamp), 0)
+// isOfStoppedProcess tells whether a notice is a late one of the process before the one that runs. A very
+// old notice looks like that of a new process, too. So a stop counts again if it was announced after that.
+func (p *peer) isOfStoppedProcess(n *wire.Notice, now wire.Stamp) bool {
+	sentSince := n.Sent != 0 && n.Sent.Since(p.followedAt) > 0 && now.Since(n.Sent) >= -patience.Milliseconds()
+	return n.Stopping && p.final != 0 && !apart(p.final.Since(n.Stamp), 0) && !sentSince
 }
 
 // isOfAnotherProcess tells whether a notice is not of the process that has sent the last one.
@@ -140,13 +143,15 @@ func (p *peer) takeHoldings(said *wire.Holdings, now time.Duration, awake bool) 
 }
 
 // takeNotice notes whether the peer stops; false: a later notice has overtaken this one.
-func (p *peer) takeNotice(n *wire.Notice) bool {
+func (p *peer) takeNotice(n *wire.Notice, now wire.Stamp) bool {
 	older := p.latest.Since(n.Stamp)
 	if p.latest != 0 && older > 0 && !apart(older, 0) {
 		return false
 	}
 	if p.stopping && !n.Stopping && apart(older, 0) {
-		p.final = p.latest
+		p.final, p.followedAt = p.latest, now
+	} else if n.Stopping && !apart(p.final.Since(n.Stamp), 0) {
+		p.final = 0 // no other process has followed
 	}
 	p.stopping = n.Stopping || older == 0 && p.stopping
 	p.release, p.latest, p.unverified = release.V030, n.Stamp, false

@@ -182,17 +182,24 @@ func (m *Machine) sendNotice(member int, now wire.Stamp, asks bool) {
 	})
 }
 
+// isOfEarlierStop tells whether a notice seems to announce the stop of a process that is gone: another
+// one has followed it, or it speaks to an earlier process of this node.
+func (m *Machine) isOfEarlierStop(p *peer, n *wire.Notice) bool {
+	return p.isOfStoppedProcess(n, m.stamp()) || n.Stopping && p.isOfAnotherProcess(n) && n.Sent != 0 && !m.isOfThisBoot(n.Sent)
+}
+
 // receiveNotice takes what a member says of itself. What time it is there is known only if the notice was not long under way.
 func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	p := &m.peers[from]
-	if p.isOfStoppedProcess(n) {
+	if m.isOfEarlierStop(p, n) {
+		// The sender may only misjudge the clock of this node. Its answer gives the time back exactly.
+		if p.asksBack(m.mono, m.config.HeartbeatInterval) {
+			m.sendNotice(from, n.Stamp, true)
+		}
 		return
 	}
-	if n.Stopping && p.isOfAnotherProcess(n) && n.Sent != 0 && !m.isOfThisBoot(n.Sent) {
-		return // an earlier process has said that to an earlier one here
-	}
 	wasStopping := p.stopping
-	overtaken := !p.takeNotice(n)
+	overtaken := !p.takeNotice(n, m.stamp())
 	if !overtaken {
 		p.releasedUs = n.Parted && (p.releasedUs || m.isSinceStop(n.Sent))
 	}
