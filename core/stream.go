@@ -98,6 +98,9 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	s.size += sizeOf(b)
 	m.drain()
 	switch {
+	case len(s.held) == 0 && m.progress(b) == gap: // it was next in some slots only
+		m.probe(ProbeStreamGap)
+		m.pullBatch(b, from)
 	case len(s.held) == 0:
 	case m.progress(s.held[0]) == gap:
 		m.probe(ProbeStreamGap)
