@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -293,7 +294,17 @@ func (l *lease) giveUp(c *call) {
 		l.host.answer(c, result{status: wire.StatusUnknown})
 		return
 	}
-	l.host.answer(c, result{status: wire.StatusNoMajority, reason: l.noQuorum() + nothingWritten})
+	l.host.answer(c, result{status: wire.StatusNoMajority, reason: cmp.Or(l.earlierLease(c), l.noQuorum()) + nothingWritten})
+}
+
+// earlierLease says that a call has a quorum and waits for the end of an earlier lease, "" if that is not so.
+func (l *lease) earlierLease(c *call) string {
+	end := l.start()
+	if !l.holder.isActive() || end == mandate.Unknown || l.dateOf(c) > end {
+		return ""
+	}
+	left := time.Duration(end.Millis()-l.wall) * time.Millisecond
+	return fmt.Sprintf("An earlier lease on the key lasts for another %s by the clock of %s; a clock may have been ahead", left, l.addressOf(l.self))
 }
 
 // check tells whether a call waits though enough owners have voted for its result.
