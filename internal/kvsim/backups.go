@@ -87,6 +87,16 @@ func (r *run) planImports(plan []Operation) []Operation {
 // isImport tells whether an operation of the plan comes from a backup.
 func (r *run) isImport(number int32) bool { return number >= r.backups.first }
 
+// bringsBack tells whether an import brings back a key whose tombstone was dropped while its node was deleted
+// (SPEC §27). Sessions that saw the deletion are promised nothing after that.
+func (r *run) bringsBack(s *server, w *write) bool {
+	if r.isAnew(w.operation) || !ofRun[deleted](r).servers.Has(netsim.NodeID(r.plan[w.operation].Node)) {
+		return false
+	}
+	gone := r.vanished(s, w.key)
+	return gone != nil && gone.order.clock > w.order.clock && r.excused(backupRevives, 0)
+}
+
 // importsAt are the numbers of the imports of a server: from the first up to the second one.
 func (r *run) importsAt(server int) (from, to int32) {
 	if len(r.backups.of) == 0 {

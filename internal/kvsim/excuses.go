@@ -152,6 +152,7 @@ func (r *run) noteGrounds(s *server) {
 	if slices.Contains(r.output.Probes, core.ProbeUnconfirmed) && r.lacksRoom(s) {
 		h.crowded = now
 	}
+	r.noteHearsay(s)
 }
 
 // lacksRoom tells whether a server has just answered a write as unconfirmed that its limits keep from waiting.
@@ -323,6 +324,10 @@ var (
 		name: "lease-does-not-fit", grounds: []ground{shortLease, longLease},
 		says: "A conditional write finds no majority, because each lease ends before its votes arrive, or the last one ends too late.",
 	})
+	leaseIsAhead = excuses(excuse{
+		name: "lease-is-ahead", faults: ofClocks, forGood: true,
+		says: "A conditional write fails until a lease from when clocks were ahead is over: the new leaseholder waits, and the old one is outvoted.",
+	})
 	pageWaits = excuses(excuse{
 		name: "page-waits-for-disk", faults: kinds{netsim.SlowSync}, fades: milli,
 		says: "A page takes longer than its time-outs, because a part waits for the disk. The fault must have hit that node.",
@@ -342,6 +347,10 @@ var (
 	noRoom = excuses(excuse{
 		name: "no-room", faults: slices.Concat(ofRoom, kinds{netsim.SlowSync, netsim.Pause, netsim.Slow}), grounds: []ground{slowDisk},
 		says: "A node says that its disk or its memory is full, or that its disk hangs.",
+	})
+	fullEchoes = excuses(excuse{
+		name: "full-disk-echoes", faults: kinds{netsim.Echo},
+		says: "A node refuses a write until the next heartbeat of an owner: it has heard an echo from when that disk was full.",
 	})
 	tooLate = excuses(excuse{
 		name: "too-late", faults: slices.Concat(mishaps, ofClocks, kinds{netsim.Echo, netsim.Duplicate}), grounds: []ground{slowDisk, forming, changing},

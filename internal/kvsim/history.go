@@ -252,6 +252,9 @@ func (r *run) accesses() (all []lab.Access) {
 		if o.Kind == checker.Delete {
 			a.Value = ""
 		}
+		if w := r.shadow.lookup(r.history.versions[i]); o.Node == "" && o.Invoked == 0 && w != nil { // no client has asked for it
+			a.Invoked, a.Returned = w.made, w.made
+		}
 		if o.Node == "" && o.Invoked != 0 { // an expiry, which was noticed then and may be as old as its write
 			if o.Kind == checker.Read {
 				continue

@@ -162,7 +162,7 @@ func (r *run) afterEvent(w *netsim.World[Packet]) error {
 	if r.stopped() {
 		return r.findings.failure
 	}
-	if r.gone() {
+	if r.gone() || r.harm.revived {
 		w.Stop()
 	}
 	return nil

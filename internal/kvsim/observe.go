@@ -231,6 +231,7 @@ func (r *run) minted(s *server, a *core.Accepted) {
 	}
 	if r.isImport(w.operation) {
 		w.order.clock, when = r.plan[w.operation].Time, atImport
+		r.harm.revived = r.harm.revived || r.bringsBack(s, w)
 	}
 	if !r.judge(when, observation{server: s, accepted: a, minted: w}) {
 		return

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -38,6 +39,9 @@ type harm struct {
 	term     uint64               // of this term
 	explored bool                 // the run is a path of an exploration, whose faults are choices and stand in no schedule
 	slowSync netsim.Time          // records of a node were last seen to wait for long
+	revived  bool                 // see bringsBack
+	fullSaid netsim.Time          // a node last got a heartbeat that reports a full disk
+	leaseEnd netsim.Time          // until when an earlier lease lasts that is dated ahead of the clock of a candidate
 	expelled bool                 // a deleted member has ended without a handover, for a cause
 
 	// A crash took back what a disk had called durable. Its node may then give one dot to two writes, lack what it had
@@ -229,7 +233,25 @@ func (r *run) needsWhatIsLost(number int32, status wire.Status) bool {
 		return false
 	}
 	// Who came back without a memory stays outside.
-	return status == wire.StatusForming || slices.ContainsFunc(r.fates[number].need.Vector, r.shadow.lost)
+	return status == wire.StatusForming || slices.ContainsFunc(r.fates[number].need.Vector, func(dot causal.Dot) bool {
+		return r.shadow.lost(dot) || r.isUncoverable(shard.SlotOf(plan.Key), dot)
+	})
+}
+
+// isUncoverable tells whether the writer of a dot is lost, and no member covers the dot in a slot. The
+// write itself may have survived in another slot, by a copy that was split.
+func (r *run) isUncoverable(slot shard.Slot, dot causal.Dot) bool {
+	c := r.shadow.newest
+	a := c.Assignment(dot.Replica)
+	if a == nil || !a.Slots.Has(slot) {
+		return false
+	}
+	if writer := c.MemberOf(a.Life); writer >= 0 && !r.isLost(&c.Members[writer]) {
+		return false
+	}
+	return !slices.ContainsFunc(r.servers, func(s *server) bool {
+		return s != nil && r.isMember(s.index) && s.machine.Have().At(slot).Covers(dot)
+	})
 }
 
 // ruin says what the run did to the store beyond what the store promises to survive; "" for nothing.
@@ -241,6 +263,9 @@ func (r *run) ruin() string {
 	case r.gone():
 		return fmt.Sprintf("everybody who knew of the store was dead or had lost its memory at %s: the run ends there, what came before is judged",
 			seconds(r.world.Now()))
+	case r.harm.revived:
+		return fmt.Sprintf("a deleted node was invited again, and its backup brought a deleted key back at %s: the run ends there, what came before is judged",
+			seconds(r.world.Now()))
 	case !r.harm.ruinous:
 		return ""
 	case r.unformable():
@@ -249,8 +274,11 @@ func (r *run) ruin() string {
 		return ""
 	}
 	var lost []string
-	if r.undecidable() {
-		count, voters, _, _ := r.voters()
+	switch count, voters, _, _ := r.voters(); {
+	case !r.undecidable():
+	case voters == 0:
+		lost = append(lost, "nobody is left who has the configuration log: members and owners stay as they are")
+	default:
 		lost = append(lost, fmt.Sprintf("%d of %d voters are lost for good, too many to decide anything: members and owners stay as they are",
 			count, voters))
 	}

@@ -185,6 +185,8 @@ var _ = excusesRules.define(rule{
 			return nil
 		case o.status() == wire.StatusNoMajority && plan.If != always && r.excused(leaseMisfits, f.invoked):
 			return nil
+		case r.awaitsClock(o), r.heardFullEcho(o):
+			return nil
 		case o.status() == wire.StatusUnknown && plan.Op.Administers() && strings.HasSuffix(o.response.Reason, " since") && r.excused(outcomeSkipped, f.invoked):
 			return nil
 		case o.status() == wire.StatusUnknown && plan.Op.Administers() && o.response.Reason == "" && r.excused(logCrawls, f.invoked):
@@ -199,6 +201,36 @@ var _ = excusesRules.define(rule{
 		return unexcused(e, "%s answers %s with \"%s\"%s", r.names[s.index], plan.name(), o.status(), because(o.response.Reason))
 	},
 })
+
+// noteHearsay notes what a server has just heard of a full disk, or of a lease that lasts longer than any that begins now.
+func (r *run) noteHearsay(s *server) {
+	h, now := &r.harm, r.world.Now()
+	if beat, ok := received[*wire.Heartbeat](r); ok && beat.Full {
+		h.fullSaid = now
+	}
+	if vote, ok := received[*wire.Mandate](r); ok && vote.Answer {
+		if left := netsim.Time(vote.Before.Millis()-s.input.Wall) * milli; left > netsim.Time(r.scenario.Core.RetryInterval) && left <= longestLead {
+			h.leaseEnd = max(h.leaseEnd, now+left)
+		}
+	}
+}
+
+// longestLead is how long a leaseholder waits for its clock at most.
+const longestLead = 60 * second
+
+// awaitsClock tells whether a conditional write has failed while a lease lasted that was dated ahead.
+func (r *run) awaitsClock(o *observation) bool {
+	fits := o.response == nil || o.status() == wire.StatusUnknown ||
+		o.status() == wire.StatusNoMajority && strings.HasPrefix(o.response.Reason, "An earlier lease")
+	return fits && r.plan[o.number].If != always && r.harm.leaseEnd > r.fates[o.number].invoked && r.excused(leaseIsAhead, 0)
+}
+
+// heardFullEcho tells whether a write was refused right after an echo of a disk that was full before.
+func (r *run) heardFullEcho(o *observation) bool {
+	since := r.fates[o.number].invoked
+	return o.status() == wire.StatusFull && r.harm.fullSaid >= max(1, since-2*netsim.Time(r.scenario.Core.HeartbeatInterval)) &&
+		r.excused(fullEchoes, since) && r.excused(noRoom, 0)
+}
 
 // isOutside tells whether the server of an operation has not joined the store, or an operator's deletion has taken effect on it.
 func (r *run) isOutside(s *server, f *fate) bool {

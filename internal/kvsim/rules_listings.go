@@ -247,7 +247,7 @@ var _ = listingsRules.define(rule{
 		case most != 0 && fresh > most && len(o.question.Keys) == 0:
 			return fmt.Errorf("a part tells of %s that have changed, and a step may look at %d", words.Counted(fresh, "key"), most)
 		case since != nil && since.Wait && keys == 0 && part.Last && o.waited < r.shortestWait()/4 &&
-			!r.answererStops(o.server):
+			!r.answererStops(o.server, r.world.Now()-o.waited):
 			return fmt.Errorf("%s waits for a change, and is told too early that there is none", r.names[o.server.index])
 		}
 		return nil
@@ -263,13 +263,12 @@ func (r *run) answerer(s *server) *server {
 }
 
 // answererStops tells whether the part that a server has just got was made by a process that is to end.
-func (r *run) answererStops(s *server) bool {
-	if _, passed := received[*wire.Reply](r); passed {
-		return slices.ContainsFunc(r.servers, func(other *server) bool {
-			return other != nil && other.life == r.received.From && other.stopping.asked
-		}) || s.stopping.asked
-	}
-	return s.stopping.asked
+// That process may be gone by now, if its stop has lasted until the question was asked.
+func (r *run) answererStops(s *server, asked netsim.Time) bool {
+	from := r.answerer(s)
+	return s.stopping.asked || from.stopping.asked || from != s && slices.ContainsFunc(r.faults(), func(f netsim.FaultReport) bool {
+		return (f.Effect.Kind == netsim.Stop || f.Effect.Kind == netsim.Replace) && f.Effect.Nodes.Has(from.id()) && f.Ended >= asked
+	})
 }
 
 var _ = listingsRules.define(rule{
