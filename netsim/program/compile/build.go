@@ -114,7 +114,7 @@ func construct(ctx context.Context, name string, arguments []string) (string, er
 }
 
 func (b *prepared) command(ctx context.Context, name string) (*exec.Cmd, error) {
-	return b.g.command(ctx, name, b.cache, b.ported, append([]string{"-overlay", b.points}, b.given...))
+	return b.g.command(ctx, name, b.cache, b.ported, append([]string{"-overlay", b.points, "-tags", strings.Join(lighter(b.packages), ",")}, b.given...))
 }
 
 // survey lists the packages of the program, and writes their points. It lists again after each change that needs no compiler

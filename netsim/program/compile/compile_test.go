@@ -145,3 +145,11 @@ func TestSecondBuild(t *testing.T) {
 		}
 	}
 }
+
+func TestLighter(t *testing.T) {
+	codec := []string{"fmt", "github.com/ugorji/go/codec"}
+	gin, other := listed{ImportPath: "github.com/gin-gonic/gin/render", Imports: codec}, listed{ImportPath: "other", Imports: codec}
+	if lighter([]listed{gin}) == nil || lighter([]listed{gin, other}) != nil || lighter([]listed{other, gin}) != nil || lighter([]listed{{ImportPath: "other"}}) != nil {
+		t.Error("the tags are for programs in which only Gin imports the library")
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -87,6 +88,20 @@ func (g *goroot) learn(packages []listed, ported map[string][]string) (more bool
 		more = more || !m.Main && len(g.helps(m.Path, ported)) > 0
 	}
 	return more
+}
+
+// lighter are build tags that leave out code without changing what a program does. The MessagePack library of Gin has 100,000
+// generated lines that only make it faster. Code that is generated for that library calls them, so Gin has to be its only importer.
+func lighter(packages []listed) (tags []string) {
+	for i := range packages {
+		if p := &packages[i]; slices.Contains(p.Imports, "github.com/ugorji/go/codec") {
+			if !strings.HasPrefix(p.ImportPath, "github.com/gin-gonic/gin/") {
+				return nil
+			}
+			tags = []string{"codec.notmono", "codec.notfastpath"}
+		}
+	}
+	return tags
 }
 
 // place says which module a directory belongs to, and where it is there. It is "" for a module that is built.
