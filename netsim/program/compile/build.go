@@ -58,8 +58,11 @@ func prepare(ctx context.Context, name string, arguments []string) (*prepared, e
 	if err != nil {
 		return nil, err
 	}
+	if files, _ := split("modfile", arguments); len(files) > 0 {
+		g.modfile = absolute(g.dir, files[len(files)-1])
+	}
 	cache := cacheFolder()
-	if err := errors.Join(g.leaveModules(cache), g.read(ctx)); err != nil {
+	if err := errors.Join(os.MkdirAll(cache, 0o755), g.leaveModules(cache), g.read(ctx)); err != nil {
 		return nil, err
 	}
 	race, arguments := raced(arguments)
@@ -144,6 +147,9 @@ func (b *prepared) survey(ctx context.Context) (err error) {
 // port has packages be built as for Linux. It is false if all of them are.
 func (b *prepared) port(list []obstacle) (more bool, err error) {
 	for _, o := range list {
+		if o.module == sysPath && o.folder == "unix" { // it has all of Linux that can be compiled
+			continue
+		}
 		if o.module != "" {
 			if !slices.Contains(b.ported[o.module], o.folder) {
 				b.ported[o.module], more = append(b.ported[o.module], o.folder), true

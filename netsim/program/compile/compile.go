@@ -118,6 +118,7 @@ func (g *goroot) command(ctx context.Context, name, cache string, ported map[str
 	}
 	if modules != nil {
 		_, arguments = split("mod", arguments)
+		_, arguments = split("modfile", arguments)
 	}
 	tags, arguments := split("tags", append(modules, arguments...))
 	others, arguments := split("overlay", arguments)

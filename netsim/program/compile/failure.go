@@ -138,21 +138,20 @@ var (
 // natively is the error of go build for this machine; nil if that builds what failed. It compiles only the packages that are in
 // the way, if it knows them. A package that has no files for this machine is no such error: it is for other systems, or for cgo.
 func (b *prepared) natively(ctx context.Context, list []obstacle, said string) error {
-	if strings.Contains(said, oneMain) {
+	if strings.Contains(said, oneMain) || strings.Contains(said, "# "+bundlePath) {
 		return nil
 	}
 	_, arguments := split("o", b.native)
 	if len(list) > 0 && !b.g.tests && !unembedded.MatchString(said) && list[0].path != "command-line-arguments" {
-		tags, _ := split("tags", arguments)
-		overlays, _ := split("overlay", arguments)
-		arguments = []string{"-tags=" + strings.Join(tags, ",")}
-		for _, overlay := range overlays {
-			arguments = append(arguments, "-overlay="+overlay)
+		arguments = nil
+		for _, flag := range []string{"tags", "overlay", "mod", "modfile"} {
+			values, _ := split(flag, b.native)
+			for _, value := range values {
+				arguments = append(arguments, "-"+flag+"="+value)
+			}
 		}
 		for _, o := range list {
-			if !strings.HasPrefix(o.path, bundlePath) {
-				arguments = append(arguments, o.path)
-			}
+			arguments = append(arguments, o.path)
 		}
 	}
 	command := []string{"build", "-o", os.DevNull}

@@ -3,6 +3,7 @@
 package compile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,7 @@ func (g *goroot) read(ctx context.Context) error {
 	g.own, g.used, g.renamed = map[string]map[string][]byte{}, map[string]*module{}, map[string]string{}
 	g.unreachable = map[moduleVersion]error{}
 	if info, err := os.Stat(g.Mod); err == nil && info.Mode().IsRegular() {
-		if err := decode(g.tool(ctx, "mod", "edit", "-json", g.Mod), &g.says); err != nil {
+		if err := decode(g.tool(ctx, "mod", "edit", "-json", cmp.Or(g.modfile, g.Mod)), &g.says); err != nil {
 			return err
 		}
 		if err := g.readOwn(filepath.Join(filepath.Dir(g.Mod), ownFolder)); err != nil {
@@ -108,9 +109,6 @@ func (g *goroot) readOverlays(cache string, arguments []string) ([]string, error
 		g.add(name, text)
 		delete(replace, name)
 	}
-	if err := os.MkdirAll(cache, 0o755); err != nil {
-		return nil, err
-	}
 	list, err := writeOverlay(cache, "given", replace)
 	return append([]string{"-overlay", list}, others...), err
 }
@@ -164,7 +162,7 @@ func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[strin
 			edits = append(edits, "-go=1.16")
 		}
 		flags = []string{"-mod=mod", "-modfile", ""}
-		flags[2], err = g.edited(ctx, cache, "mod", g.Mod, edits)
+		flags[2], err = g.edited(ctx, cache, "mod", cmp.Or(g.modfile, g.Mod), edits)
 	}
 	if err != nil {
 		return nil, err

@@ -166,3 +166,21 @@ func wantUnchanged(t *testing.T, dir string, files map[string]string) {
 		t.Errorf("%d files of %d are left: %v", found, len(files), err)
 	}
 }
+
+// TestModfile: a file that -modfile names is read, and not written.
+func TestModfile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles a program")
+	}
+	files := map[string]string{
+		"go.mod":    "module a\n\ngo 1.22\n",
+		"other.mod": "module a\ngo 1.22\nrequire example.com/lib v1.0.0\nreplace example.com/lib => ./lib\n",
+		"main.go":   "package main\n\nimport \"example.com/lib\"\n\nfunc main() { lib.Do() }\n",
+	}
+	maps.Copy(files, linuxOnly)
+	dir := writeFiles(t, files)
+	if _, err := Program(t.Context(), ".", "-C", dir, "-modfile=other.mod", "-mod=readonly"); err != nil {
+		t.Error(err)
+	}
+	wantUnchanged(t, dir, files)
+}

@@ -40,6 +40,7 @@ var additions = map[string]string{
 type goroot struct {
 	Root, Version, Mod string
 	dir                string // where the go command runs
+	modfile            string // what -modfile puts in the place of Mod; "": it is not given
 	work               string // its go.work; "": none
 	modules            string // where it keeps modules
 	tests              bool   // it builds the tests of a package
