@@ -46,7 +46,7 @@ func (t *trial) disturb(ctx context.Context, g group) {
 	t.report.Acknowledged += int(acknowledged.Load())
 	t.report.ReadBack += about.ReadBack
 	switch {
-	case worst != nil && (worst.Verdict == lab.Undecided || slices.Contains([]string{program.OutsideRule, "unsupported"}, worst.Failure.Rule())):
+	case worst != nil && (worst.Verdict == lab.Undecided || slices.Contains([]string{program.OutsideRule, unsupported}, worst.Failure.Rule())):
 		about.Why = oneLine(worst.Failure.Headline())
 	case worst != nil:
 		about.Verdict, about.Failure = lab.Violated.String(), t.explain(step, system(plan), worst, about.Seconds/float64(swept))

@@ -81,8 +81,7 @@ func (t *trial) look(ctx context.Context) error {
 		t.tellSettings()
 		t.tellServers()
 		if port == 0 {
-			t.silent(s)
-			return nil
+			return t.silent(s)
 		}
 		t.say("answers", "at port %d, %.1f s after its start", port, t.report.StartsWithin.Duration().Seconds())
 		if err != nil {
@@ -153,7 +152,10 @@ func private(v needs.Setting) bool {
 func (t *trial) adopt(ctx context.Context, found *survey.Result) error {
 	given := len(t.asked) > 0
 	t.asked, t.slowest, t.limited = found.Requests, found.Slowest, found.Limited
-	t.report.Requests, t.report.Skipped = append([]survey.Trait{}, found.Traits...), found.Skipped
+	t.report.Requests, t.skipped = append([]survey.Trait{}, found.Traits...), found.Skipped
+	for _, route := range found.Skipped {
+		t.report.Skipped = append(t.report.Skipped, route.Request)
+	}
 	if found.Warms > 0 {
 		t.machines[0].program.Warms = 2*found.Warms + netsim.Second
 		t.warn(fmt.Sprintf("what it has is not there until %.1f s after a start, and it answers meanwhile; nothing is lost, and clients wait for that",
@@ -203,7 +205,11 @@ func (t *trial) useless(r survey.Refusal) error {
 }
 
 // silent is for a program that speaks no HTTP. It is judged by how it starts, and by what it says itself.
-func (t *trial) silent(s *scout) {
+func (t *trial) silent(s *scout) error {
+	kept := s.world.Met(keep.Committed)
+	if said := s.first.Output(); kept == 0 && len(s.first.Ports()) == 0 && len(t.routes) > 0 {
+		return errors.New(strings.Join(append([]string{"it listens at no port a minute after its start"}, said[max(0, len(said)-3):]...), "\n"))
+	}
 	t.report.StartsWithin = 0
 	text := "at no port"
 	if ports := s.first.Ports(); len(ports) > 0 {
@@ -211,9 +217,10 @@ func (t *trial) silent(s *scout) {
 	}
 	t.quiet = true
 	t.say("answers", "%s", text)
-	if kept := s.world.Met(keep.Committed); kept > 0 {
+	if kept > 0 {
 		t.say("", "package keep committed %s", words.Counted(kept, "value"))
-		return
+		return nil
 	}
 	t.warn("nothing says what it has to keep, so it was only tested whether it starts again; package netsim/program/keep judges a store in ten lines")
+	return nil
 }

@@ -222,6 +222,11 @@ func (t *trial) load(ctx context.Context, s *server, scripts []needs.Script) err
 	err := s.real.Load(ctx, texts...)
 	if failed := (*outside.ScriptError)(nil); errors.As(err, &failed) && failed.Index >= 0 {
 		t.badScript = fmt.Sprintf("%s fails in %s: %v", scripts[failed.Index].Path, s.real.Version, failed.Err)
+		if strings.Contains(t.badScript, "extension") {
+			t.badScript += "; install that, or name a server that has it by --real"
+		} else {
+			t.badScript += "; --schema PATH names the right files"
+		}
 		return nil
 	}
 	return err
@@ -253,7 +258,7 @@ func (t *trial) tellServers() {
 		t.say("gets", "%s1: %s", s.name, text)
 	}
 	if t.badScript != "" {
-		t.warn(t.badScript + "; --schema PATH names the right files")
+		t.warn(t.badScript)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -44,7 +43,7 @@ func (t *trial) start(ctx context.Context) (s *scout, port int, err error) {
 			first = err
 		}
 		again, failed := st.serve(ctx, s, port != 0)
-		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.world.Met(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) {
+		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.world.Met(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.impossible(first) {
 			again = st.settle(s)
 		}
 		if !again && failed == nil && err == nil {
@@ -56,6 +55,15 @@ func (t *trial) start(ctx context.Context) (s *scout, port int, err error) {
 	}
 	return nil, 0, cmp.Or(first, err, errors.New("it does not start"))
 }
+
+// impossible tells whether the program needs what no setting gives it. Guessed settings would make it another program.
+func (t *trial) impossible(err error) bool {
+	var failure program.Failure
+	return len(t.lacking) > 0 || errors.As(err, &failure) && failure.Rule() == unsupported
+}
+
+// unsupported is the rule of a program that lacks a call of the system.
+const unsupported = "unsupported"
 
 // otherArguments are those that may make the program serve, unless it has been given some.
 func (t *trial) otherArguments() [][]string {
@@ -219,8 +227,9 @@ func (t *trial) findPort(s *scout) (best int, err error) {
 func (t *trial) routesAt(s *scout, port int, patience netsim.Time) (count int, err error) {
 	const enough = 8
 	t.machines[0].program.Port = port
-	answer, err := s.ask(program.Message{Path: "/"}, patience)
-	if answer.Status == 0 {
+	answer, err := s.ask(program.Message{Path: "/no/such/route"}, patience)
+	unknown := answer.Status
+	if unknown == 0 {
 		return 0, err
 	}
 	var paths []string
@@ -234,7 +243,7 @@ func (t *trial) routesAt(s *scout, port int, patience netsim.Time) (count int, e
 		if err == nil {
 			answer, err = s.ask(program.Message{Path: strings.NewReplacer("{", "", "}", "").Replace(path)}, patience)
 		}
-		if answer.Status != 0 && answer.Status != http.StatusNotFound {
+		if answer.Status != 0 && answer.Status != unknown {
 			count++
 		}
 	}

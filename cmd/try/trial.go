@@ -12,6 +12,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
@@ -48,9 +49,10 @@ type trial struct {
 	lacking   []string       // servers that the program has dialed, and that cannot be had
 	login     web.Requests
 	asked     web.Requests
-	slowest   netsim.Time // of their answers
-	limited   bool        // it limits their rate
-	quiet     bool        // the program answers no HTTP
+	skipped   []survey.Trait // routes that write, and that clients do not ask
+	slowest   netsim.Time    // of their answers
+	limited   bool           // it limits their rate
+	quiet     bool           // the program answers no HTTP
 	report    report
 }
 

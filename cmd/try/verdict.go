@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
@@ -41,6 +42,9 @@ func (t *trial) tellWarnings() {
 func (t *trial) conclude(interrupted bool) error {
 	asked := t.warnOfGaps()
 	code, text := exitHolds, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))
+	if untested := t.untested(); untested > 0 {
+		text += fmt.Sprintf("; not tested: %s", words.Counted(untested, "other write"))
+	}
 	if t.quiet {
 		text = "each start found what was committed"
 	}
@@ -82,6 +86,17 @@ func (t *trial) conclude(interrupted bool) error {
 	return exit(code)
 }
 
+// untested counts the routes and requests that write, and of which nothing is known.
+func (t *trial) untested() int {
+	count := len(t.skipped)
+	for _, r := range t.report.Requests {
+		if strings.HasPrefix(r.Meaning, survey.LeftOut) {
+			count++
+		}
+	}
+	return count
+}
+
 // advice says what would let a trial test something.
 func (t *trial) advice() string {
 	switch {
@@ -114,10 +129,15 @@ func (t *trial) warnOfGaps() (asked int) {
 	if few := t.cut(); few != "" {
 		t.warn("there was no time for all " + words.Counted(t.seeds, "run") + " with " + few + "; --for 1m gives each kind of faults more")
 	}
-	if skipped := t.report.Skipped; len(skipped) > most {
-		t.warn(fmt.Sprintf("not asked: %s and %d more; --request says how", strings.Join(skipped[:most], ", "), len(skipped)-most))
-	} else if len(skipped) > 0 {
-		t.warn("not asked: " + strings.Join(skipped, ", ") + "; --request says how")
+	var routes []string
+	for _, route := range t.skipped[:min(most, len(t.skipped))] {
+		routes = append(routes, strings.TrimSuffix(fmt.Sprintf("%s (%d)", route.Request, route.Status), " (0)"))
+	}
+	if len(t.skipped) > most {
+		routes = append(routes, fmt.Sprint(len(t.skipped)-most, " more"))
+	}
+	if len(routes) > 0 {
+		t.warn("not asked: " + words.List(routes) + "; --request says how, --login who may")
 	}
 	return asked
 }

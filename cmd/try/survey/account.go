@@ -77,6 +77,9 @@ func (s *surveyor) logIn() {
 func (s *surveyor) signUp() web.Requests {
 	logins := s.withPassword(signsIn)
 	for _, up := range s.withPassword(signsUp) {
+		if signsIn.MatchString(noun(up.Path)) {
+			continue
+		}
 		for _, d := range s.drafts(up, up.Path) {
 			made, value, answer := s.persist(d, 0)
 			if !done(answer.Status) {

@@ -29,7 +29,7 @@ func (s *surveyor) explore() {
 	}
 	for _, r := range left {
 		if !slices.ContainsFunc(s.Routes, func(other routes.Route) bool { return other.Path == r.Path && other.Method == "" }) {
-			s.result.Skipped = append(s.result.Skipped, r.Method+" "+r.Path)
+			s.result.Skipped = append(s.result.Skipped, Trait{Request: r.Method + " " + r.Path, Status: s.status[r.Method+" "+r.Path]})
 		}
 	}
 	for i := range s.Routes {
@@ -47,6 +47,9 @@ func (s *surveyor) writing() (all []routes.Route) {
 			continue
 		}
 		known := r.Method
+		if known == "" && r.Body == routes.None && len(r.Query) == 0 && !strings.Contains(r.Path, "{") {
+			continue // it takes nothing
+		}
 		for _, r.Method = range methods {
 			if known == "" || known == r.Method {
 				all = append(all, r)
@@ -68,6 +71,9 @@ func (s *surveyor) write(r *routes.Route) (carried bool) {
 		for _, d := range s.drafts(r, path) {
 			d.base.As = as
 			request, value, answer := s.persist(d, 0)
+			if route := r.Method + " " + r.Path; s.status[route] == 0 {
+				s.status[route] = answer.Status
+			}
 			if answer.Status == http.StatusMethodNotAllowed || answer.Status == http.StatusUnauthorized {
 				return false
 			}
@@ -123,6 +129,7 @@ func (s *surveyor) made(r *routes.Route, request web.Request, ids []string) {
 
 var (
 	pageSize   = regexp.MustCompile(`^(limit|pagesize|perpage|size|count|max|maxresults|take|pagelimit)$`)
+	names      = regexp.MustCompile(`^(id|uuid|key|slug|code)$`)
 	pageNumber = regexp.MustCompile(`^(page|pageid|pagenumber|pagenum)$`)
 )
 
@@ -150,7 +157,7 @@ func (s *surveyor) readers(w *routes.Route, write *web.Request, ids []string) we
 		for _, id := range ids {
 			if strings.Contains(r.Path, "{") {
 				add(&ones, r, s.resolved(r.Path, id))
-			} else if i := slices.IndexFunc(r.Query, func(f routes.Field) bool { return idName.MatchString(f.Name) && s.idOf(f.Name) == "" }); i >= 0 {
+			} else if i := slices.IndexFunc(r.Query, func(f routes.Field) bool { return names.MatchString(plain(f.Name)) }); i >= 0 {
 				add(&ones, r, r.Path+"?"+r.Query[i].Name+"="+id)
 			}
 		}

@@ -40,7 +40,7 @@ type Options struct {
 type Result struct {
 	Requests web.Requests
 	Traits   []Trait
-	Skipped  []string    // routes that no request fitted
+	Skipped  []Trait     // routes that write, and that no request fitted
 	Warms    netsim.Time // how long after its start the service answers without what it has
 	Slowest  netsim.Time // of the answers to Requests
 	Limited  bool        // it limits the rate of requests

@@ -22,6 +22,7 @@ var (
 	referenceName = regexp.MustCompile(`(?i:[_-](id|ids|uuid))$|[a-z](ID|Id|IDs|Ids|UUID)$`)
 	keyName       = regexp.MustCompile(`^(key|name|id|slug|path)$`)
 	timeName      = regexp.MustCompile(`date|time$|deadline|birth|^dob$|^(created|updated|expires|due|starts?|ends?|scheduled|published)(at|on)$|^due$`)
+	gives         = regexp.MustCompile(`admin|active|enabled|public|published|accept|agree|visible`) // more can be done, or seen, if it is true
 	loginName     = regexp.MustCompile(`^(login|identifier|identity|user|account|emailorusername|usernameoremail)$`)
 )
 
@@ -48,6 +49,8 @@ func (s *surveyor) choices(f routes.Field, style style) []string {
 		}
 		element.Name = f.Name
 		return []string{"[" + s.choices(element, style)[0] + "]", "[]"}
+	case f.Kind == routes.Bool && gives.MatchString(plain(f.Name)):
+		return []string{"true", "false"}
 	case f.Kind == routes.Bool:
 		return []string{"false", "true"}
 	case len(f.OneOf) > 0:
@@ -101,7 +104,7 @@ var looks = []struct {
 }{
 	{regexp.MustCompile(`mail`), []string{"$value@example.com"}},
 	{regexp.MustCompile(`url|uri$|link$|website`), []string{"https://example.com/$value"}},
-	{regexp.MustCompile(`phone|mobile|e164`), []string{"+155501$number", "07123$number"}},
+	{regexp.MustCompile(`phone|mobile|e164`), []string{"+155501$number", "07123$number", "+4471234$number", "071234$number"}},
 	{regexp.MustCompile(`uuid|^id$|idempotency|requestid|eventid|messageid`), []string{"$newid", "$value"}},
 	{regexp.MustCompile(`numeric|^amount$|^price$`), []string{"$number", "10"}},
 	{regexp.MustCompile(`currency|iso4217`), []string{"USD"}},

@@ -269,3 +269,10 @@ func TestInSimulation(t *testing.T) {
 		}
 	}
 }
+
+func TestStatements(t *testing.T) {
+	got := statements("begin; a ';'; do $x$ b; $$ c; $x$; -- d;\ne; commit;")
+	if want := []string{" a ';';", " do $x$ b; $$ c; $x$;", " -- d;\ne;", ""}; !slices.Equal(got, want) {
+		t.Errorf("%q", got)
+	}
+}

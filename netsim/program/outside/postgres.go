@@ -163,6 +163,11 @@ func (p *postgres) load(ctx context.Context, scripts []string) error {
 		}
 		p.timed = p.timed || timed
 		err = runScript(ctx, conn, "select setseed(0.0"+strconv.Itoa(i)+"1);"+script)
+		if err != nil { // what does not depend on the failure may be enough
+			for _, statement := range append([]string{"rollback"}, statements(script)...) {
+				_ = runScript(ctx, conn, statement)
+			}
+		}
 		_ = conn.Close(ctx) // the server waits for its end before it copies the template
 		if err != nil && first == nil {
 			first = &ScriptError{i - 1, err}

@@ -89,7 +89,8 @@ func unknown(kind Kind) error {
 }
 
 // Load has the database of each later run begin with what these SQL scripts make, in place of earlier ones. A
-// ScriptError names the first script that failed; the others are loaded all the same.
+// ScriptError names the first script that failed; the others are loaded all the same, and by Postgres also
+// the other statements of that one.
 func (s *Server) Load(ctx context.Context, scripts ...string) error {
 	return s.driver.load(ctx, scripts)
 }

@@ -33,3 +33,31 @@ func (r rewriter) replace(sql string, by func(word string) string) string {
 	}
 	return b.String() + sql[done:]
 }
+
+var (
+	borders  = newRewriter(postgresLiterals, `;|\$\w*\$`)
+	controls = regexp.MustCompile(`(?i)^\s*(begin|commit|start transaction|end)\s*;`)
+)
+
+// statements are those of a script for Postgres, without those that begin or end a transaction.
+func statements(script string) (all []string) {
+	begin, quote := 0, ""
+	for _, at := range borders.find.FindAllStringSubmatchIndex(script, -1) {
+		if at[2] < 0 {
+			continue
+		}
+		switch border := script[at[2]:at[3]]; {
+		case border == quote:
+			quote = ""
+		case quote != "":
+		case border != ";":
+			quote = border
+		default:
+			if statement := script[begin:at[3]]; !controls.MatchString(statement) {
+				all = append(all, statement)
+			}
+			begin = at[3]
+		}
+	}
+	return append(all, script[begin:])
+}
