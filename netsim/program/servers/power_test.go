@@ -5,6 +5,7 @@ package servers
 import (
 	"flag"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,24 +21,23 @@ var seeds = flag.Uint64("servers", 0, "build the servers, and cut their power in
 // schema is a migration as a Windows editor saves it.
 const schema = "\ufeff-- +goose Up\r\nCREATE DATABASE shop;\r\nCREATE USER app IDENTIFIED BY 'secret';\r\n" +
 	"CREATE TABLE numbers (id INT PRIMARY KEY, n INT);\r\nALTER TABLE numbers ADD UNIQUE INDEX (n);\r\n" +
-	"CREATE TABLE audit (id INT AUTO_INCREMENT PRIMARY KEY, n INT);\r\nINSERT INTO audit (n) VALUES (0); -- once\r\n" +
+	"CREATE TABLE audit (id INT AUTO_INCREMENT PRIMARY KEY, n INT, FOREIGN KEY (n) REFERENCES numbers (n));\r\n" +
+	"INSERT INTO audit (n) VALUES (NULL); -- once\r\n" +
 	"-- +goose Down\r\nDROP TABLE numbers;\r\n"
 
 // TestPowerLoss has a client library write to each server, which loses power five times and is killed once.
 // The clients in testdata/clients say what has to be there afterwards.
 func TestPowerLoss(t *testing.T) {
-	if *seeds == 0 {
-		t.Skip("it downloads and compiles five servers, which takes minutes: make test-programs WHAT=servers")
-	}
+	needServers(t)
 	for _, s := range All() {
 		t.Run(s.Name, func(t *testing.T) {
 			server, client := programs(t, s)
 			for seed := uint64(1); seed <= *seeds; seed++ {
-				if said := cut(t, s.Name, server, client, seed); !strings.HasPrefix(said, "kept ") {
+				said := cut(t, s.Name, server, client, seed)
+				if !strings.HasPrefix(said, "kept ") {
 					t.Fatalf("seed %d: %s", seed, said)
-				} else if seed == 1 {
-					t.Log(said)
 				}
+				t.Logf("seed %d: %s", seed, said)
 			}
 			server.Env = []string{"NO_SYNC=1"}
 			for seed := uint64(1); seed <= 10; seed++ {
@@ -97,4 +97,42 @@ func cut(t *testing.T, name string, server, client *program.Program, seed uint64
 		return "the client does not finish:\n" + strings.Join(lines[max(0, len(lines)-5):], "\n")
 	}
 	return lines[verdict]
+}
+
+// TestBadSchema checks that MySQL names the file and the line of a statement that fails, also in UTF-16.
+func TestBadSchema(t *testing.T) {
+	needServers(t)
+	mysql, _ := Named("mysql")
+	server, err := mysql.Build(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	const missing = "CREATE DATABASE a;\nUSE a;\nINSERT INTO missing VALUES (1);\n"
+	for text, want := range map[string]string{
+		missing: "init.sql:3: table not found: missing",
+		"\xff\xfe" + strings.Join(strings.Split(missing, ""), "\x00") + "\x00": "init.sql:3: table not found: missing",
+		"SELECT 1;\n\nCREATE TABEL t (n INT);":                                 "init.sql:3: .*syntax error",
+	} {
+		server.Args, server.Files = []string{"init.sql"}, map[string]string{"init.sql": text}
+		got := ""
+		server.Prints = func(_ netsim.Time, line string) { got += line }
+		system, err := lab.New(lab.Plan[program.Message]{Nodes: lab.Nodes("mysql", 1, server.Boot), Heals: netsim.Second})
+		if err != nil {
+			t.Fatal(err)
+		}
+		failures := lab.Sweep(t.Context(), system, lab.SweepOptions{First: 1, Last: 1}).Failures
+		if len(failures) == 0 {
+			t.Fatalf("%q passes", text)
+		}
+		if !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("%q fails without %q: %s", text, want, got)
+		}
+	}
+}
+
+func needServers(t *testing.T) {
+	t.Helper()
+	if *seeds == 0 {
+		t.Skip("it downloads and compiles servers, which takes minutes: make test-programs WHAT=servers")
+	}
 }

@@ -95,6 +95,8 @@ func read(ctx context.Context) (found []int, err error) {
 		err := db.QueryRowContext(ctx, "SELECT id FROM numbers WHERE n = ?", n).Scan(&id)
 		drive.Expect(err == nil && id == -n, "the index finds %d for %d (%v)", id, n, err)
 	}
+	_, err = db.ExecContext(ctx, "INSERT INTO audit (n) VALUES (-1)")
+	drive.Expect(err != nil, "the foreign key is lost")
 	var audited int
 	err = db.QueryRowContext(ctx, "SELECT COUNT(*) FROM audit").Scan(&audited)
 	drive.Expect(audited == len(found)+1, "%d numbers, and %d audits with the one of the script (%v)", len(found), audited, err)
