@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -34,6 +35,9 @@ func parseFetch(text string) (r web.Request, rest string, err error) {
 		return r, "", errScript
 	}
 	d := draft{method: strings.ToUpper(cmp.Or(options.Method, http.MethodGet)), body: options.Body, recorded: true}
+	if !method.MatchString(d.method) {
+		return r, "", fmt.Errorf("%q is no method", options.Method)
+	}
 	if d.address, err = parseAddress(location); err != nil {
 		return r, "", err
 	}

@@ -93,7 +93,7 @@ func parseEntry(of object) (e entry, ok bool) {
 	e.answer = contentOf(content)
 	e.static = !e.writes() && (slices.Contains(staticKinds, asText(of["_resourceType"])) || staticType.MatchString(kind) || staticPath.MatchString(e.path))
 	endless := asText(response["status"]) == "101" || strings.EqualFold(e.get("Upgrade"), "websocket") || strings.HasPrefix(kind, "text/event-stream")
-	return e, e.method != http.MethodOptions && e.method != http.MethodConnect && !endless
+	return e, method.MatchString(e.method) && e.method != http.MethodOptions && e.method != http.MethodConnect && !endless
 }
 
 func pairs(list any) (all []field) {

@@ -113,8 +113,9 @@ func matching(e *syntax.Regexp, times int) string {
 			b.WriteString(matching(part, times))
 		}
 		return b.String()
+	default: // an anchor, or what may be left out
+		return ""
 	}
-	return ""
 }
 
 // letterOf is a plain letter within ranges, which are pairs of the first and the last one.
