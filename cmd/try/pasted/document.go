@@ -17,14 +17,17 @@ import (
 // object is a part of a document. Its members are objects, []any, string, json.Number, bool or nil.
 type object = map[string]any
 
-var versionLine = regexp.MustCompile(`(?m)^["']?(?:openapi|swagger)["']? *:`)
+var (
+	versionLine = regexp.MustCompile(`(?m)^["']?(?:openapi|swagger)["']? *:`)
+	fence       = regexp.MustCompile("\\A```\\w*|\\n```\\s*\\z") // of Markdown, around the whole text
+)
 
 func isDocument(text string) bool {
 	return strings.IndexAny(skipBlank(text), "{[") == 0 || versionLine.MatchString(text)
 }
 
 func parseDocument(text string) (web.Requests, error) {
-	tree, err := parseTree(text)
+	tree, err := parseTree(fence.ReplaceAllString(text, ""))
 	if err != nil {
 		return nil, err
 	}

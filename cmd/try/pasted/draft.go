@@ -128,6 +128,9 @@ var (
 	fieldName   = regexp.MustCompile(`(?:^|[?&])\$[A-Za-z]\w*=`)
 )
 
+// reserved words stand for values that package web makes up.
+var reserved = []string{"$value", "$number", "$newid", "$client"}
+
 // protect escapes each $ that is data, so that package web puts nothing in its place. Where a person may have
 // written $token or $id, only names such as "$set": and $filter= are data.
 func (d *draft) protect(text, escaped string, names *regexp.Regexp) string {
@@ -135,7 +138,7 @@ func (d *draft) protect(text, escaped string, names *regexp.Regexp) string {
 		names = placeholder
 	}
 	return names.ReplaceAllStringFunc(text, func(found string) string {
-		if word := placeholder.FindString(found); !d.literal && (word == "$value" || word == "$number") {
+		if !d.literal && slices.Contains(reserved, placeholder.FindString(found)) {
 			return found
 		}
 		return strings.Replace(found, "$", escaped, 1)

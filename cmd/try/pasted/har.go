@@ -185,7 +185,7 @@ func (e *entry) noteTokens(tokens map[string]string) {
 	}
 	members := web.Members(e.answer)
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		if word := "$" + name; len(members[name]) >= 16 && placeholder.FindString(word) == word && name != "value" && name != "number" {
+		if word := "$" + name; len(members[name]) >= 16 && placeholder.FindString(word) == word && !slices.Contains(reserved, word) {
 			tokens[members[name]] = word
 		}
 	}

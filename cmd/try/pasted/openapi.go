@@ -39,7 +39,9 @@ func parseOpenAPI(root object) (all web.Requests, err error) {
 		for _, method := range methods {
 			if own := d.object(item[strings.ToLower(method)]); own != nil {
 				o := &operation{document: d, draft: draft{method: method, literal: true}, own: own, item: item, route: route}
-				o.build()
+				if err := o.build(); err != nil {
+					return nil, fmt.Errorf("%s %s: %w", method, route, err)
+				}
 				operations = append(operations, o)
 			}
 		}
@@ -60,7 +62,7 @@ func parseOpenAPI(root object) (all web.Requests, err error) {
 // variable stands in a path: {id}, or :id as some write it for swag.
 var variable = regexp.MustCompile(`\{[^}]*\}|/:\w+`)
 
-func (o *operation) build() {
+func (o *operation) build() error {
 	inPath, query := map[string]string{}, url.Values{}
 	var form, bodies []object
 	for _, p := range o.parameters() {
@@ -80,6 +82,8 @@ func (o *operation) build() {
 			bodies = append(bodies, p)
 		case place == "formData":
 			form = append(form, p)
+		case place != nil && place != "query" && place != "header" && place != "cookie" && place != "querystring":
+			return fmt.Errorf("the parameter %s is in %q, which OpenAPI does not know", name, asText(place))
 		}
 	}
 	route, _, _ := strings.Cut(o.route, "#")
@@ -103,6 +107,7 @@ func (o *operation) build() {
 	default:
 		o.setContent(o.object(o.object(o.own["requestBody"])["content"]))
 	}
+	return nil
 }
 
 // parameters are those of the operation, and those of its path that it does not replace.

@@ -54,7 +54,7 @@ func TestEncodings(t *testing.T) {
 		}
 		crlf := strings.ReplaceAll(text, "\n", "\r\n")
 		for name, data := range map[string][]byte{
-			"mark": []byte("\ufeff" + text), "CRLF": []byte(crlf),
+			"mark": []byte("\ufeff" + text), "CRLF": []byte(crlf), "fenced": []byte("```text\n" + text + "\n```\n"),
 			"little": inUTF16("\ufeff"+crlf, binary.LittleEndian), "big": inUTF16("\ufeff"+text, binary.BigEndian),
 			"little without a mark": inUTF16(text, binary.LittleEndian), "big without a mark": inUTF16(text, binary.BigEndian),
 		} {
@@ -79,8 +79,9 @@ var refusedFiles = map[string]string{
 	"PK\x03\x04":                    "compressed",
 	"$session = New-Object Session": "PowerShell",
 
-	"swagger: 2.0\npaths: {/a: {$ref: a.yaml}}":                  "another file, a.yaml",
-	`{"log":{"entries":[{"request":{"url":"http://x/a.css"}}]}}`: "scripts, styles or pictures",
+	"swagger: 2.0\npaths: {/a: {put: {parameters: [{name: b, in: Body}]}}}": `PUT /a: the parameter b is in "Body"`,
+	"swagger: 2.0\npaths: {/a: {$ref: a.yaml}}":                             "another file, a.yaml",
+	`{"log":{"entries":[{"request":{"url":"http://x/a.css"}}]}}`:            "scripts, styles or pictures",
 }
 
 func TestRefusedFiles(t *testing.T) {
