@@ -51,7 +51,7 @@ fmt: $(GOLANGCI) ## format all Go files
 lint: $(GOLANGCI) ## run golangci-lint (installs it at first)
 	GOGC=800 $(GOLANGCI) run
 
-test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, pages, browser, docker or kubernetes
+test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, pages, browser, docker, servers or kubernetes
 	./scripts/test-with $(WHAT)
 
 test-releases: ## compare this tree with each release: WHAT=names (exported names, flags) or upgrade (one store of both); default: both
@@ -62,7 +62,7 @@ test-releases: ## compare this tree with each release: WHAT=names (exported name
 test-shell: ## crash kvnode, with Pebble in it, at any write, in the simulator (NETSIM_FOR=1h for fresh seeds)
 	SHELL_TEST=1 go test -count=1 -timeout 0 -v ./internal/shelltest
 
-test-programs: ## run other programs in the simulator: WHAT=libraries, found or versions; default: all (a quarter of an hour)
+test-programs: ## run other programs in the simulator: WHAT=libraries, found, servers, queue or versions; default: all (half an hour)
 	SEEDS=$(SEEDS) GO=$(GO) ./scripts/test-programs $(WHAT)
 
 simulate-image: ## build the image of the simulator, for deploy/simulate.yaml

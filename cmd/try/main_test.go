@@ -259,7 +259,7 @@ func TestStoryWithoutRepeats(t *testing.T) {
 
 // TestQueue judges what passes a queue: nothing is lost, and nothing comes twice.
 func TestQueue(t *testing.T) {
-	only(t, "NETSIM_INSIDE", "make test-programs WHAT=servers")
+	only(t, "NETSIM_INSIDE", "make test-programs WHAT=queue")
 	t.Chdir("testdata/queued")
 	for variant, want := range map[string]string{"early": "answered and then lost", "twice": "carried out twice", "once": "losses of power          holds"} {
 		_, out, _ := try(t, "--faults", "none,power", "--seeds", "20", "--for", "5m", "--with", "kafka", ".", variant)
