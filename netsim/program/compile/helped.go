@@ -177,7 +177,13 @@ var helpedModules = []helped{
 	{
 		path:   sqlite3Path,
 		pinned: "v1.14.55",
-		files:  map[string]string{"static_mock.go": "modules/sqlite3.go.txt", "world_errors.go": "modules/sqlite3-errors.go.txt"},
+		files: map[string]string{
+			"static_mock.go":     "modules/sqlite3.go.txt",
+			"world_conn.go":      "modules/sqlite3-conn.go.txt",
+			"world_rows.go":      "modules/sqlite3-rows.go.txt",
+			"world_functions.go": "modules/sqlite3-functions.go.txt",
+			"world_errors.go":    "modules/sqlite3-errors.go.txt",
+		},
 	},
 	{
 		path:   "github.com/ncruces/go-sqlite3",
