@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"slices"
@@ -123,6 +124,7 @@ func (t *trial) explain(step *step, system lab.System, r *lab.Result, seconds fl
 	for _, s := range told.Story {
 		f.Story = append(f.Story, sentence{Seconds: s.At.Duration().Seconds(), Text: s.Text, Wrong: s.Mark != ""})
 	}
+	f.Details = cmp.Or(f.Details, f.cause())
 	f.Reproduce = t.again(system.Name(), r.Seed)
 	if keepsNothing {
 		f.Text = "it keeps nothing on its disk: whenever it starts again, all that it answered is lost"

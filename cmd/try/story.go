@@ -36,6 +36,19 @@ func (f *failure) focus(begins netsim.Time) {
 	})
 }
 
+var sqliteFiles = regexp.MustCompile(`Lost: .*?\S-(wal|journal)\b`)
+
+// cause is the known reason of a loss, by its story; "" if there is none.
+func (f *failure) cause() string {
+	for _, s := range f.Story {
+		if m := sqliteFiles.FindStringSubmatch(s.Text); m != nil {
+			return "SQLite may lose its last commits when the power fails, as its setting synchronous allows. If that is not meant, set it to " +
+				map[string]string{"wal": "FULL", "journal": "EXTRA"}[m[1]]
+		}
+	}
+	return ""
+}
+
 // withoutRepeats leaves out most ends of a program that does not start, and says the same each time but for numbers.
 func withoutRepeats(story []sentence) (short []sentence) {
 	seen := map[string]int{}

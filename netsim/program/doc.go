@@ -60,7 +60,8 @@
 //	calls_fd.go, descriptor.go   read, write and close; /dev/null and /dev/urandom
 //	poll.go, output.go           waiting for descriptors and timers; standard output and error, and their last lines
 //	stack.go, conn.go            listen, dial, ports; TCP: retransmission, time-outs, resets. segment.go is what
-//	                             travels; datagram.go is UDP, and answers DNS
+//	                             travels; datagram.go is UDP
+//	forward.go, gateway.go       Program.Forward, and the names that it gives addresses; a machine in front of a real server
 //	calls_file.go, file.go       open, stat, rename, fsync; an open file, paths and symbolic links, a write to a full disk
 //	directory.go, attributes.go  the order in which a directory is listed; chmod and chown
 //	lock.go, map.go              flock and fcntl; mmap

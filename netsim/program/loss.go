@@ -52,7 +52,7 @@ func (n *Node) tellLoss() {
 	text := fmt.Sprintf("finds its %s disk. Lost: %s", n.program.Disk, listed(n.lost, most))
 	var there []string
 	for _, number := range slices.Sorted(maps.Keys(n.disk.inodes)) {
-		if i := n.disk.inodes[number]; !i.dir() && i.links > 0 {
+		if i := n.disk.inodes[number]; !i.dir() && i.links > 0 && i.given == nil {
 			there = append(there, fmt.Sprintf("%s (%s)", i.path(), bytesOf(i.length)))
 		}
 	}

@@ -16,7 +16,8 @@
 // # Reading order
 //
 //	server.go                      Server: start, connect, schema
-//	process.go, process_*.go       a server of this computer, in a temporary folder
+//	process.go                     a server of this computer, in a temporary folder; process_unix.go and
+//	                               process_other.go give it a user, and end it
 //	session.go                     the links of a run, and when the server has said all
 //	steps.go                       what a statement did, for stories
 //	postgres.go, postgres_link.go  databases and roles; the protocol

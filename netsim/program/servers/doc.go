@@ -17,7 +17,7 @@
 //
 //	servers.go            the list, and Build
 //	source/shared         in every module: a journal, a store of values on it, and connections that wait for its sync
-//	source/NAME           the module of a server; main.go says how it keeps its data
+//	source/NAME           the module of a server; its main file says how it keeps its data
 //	source/NAME/_netsim   a file that the build adds to the library, to read and restore its state
 //
 // # Limits
