@@ -127,7 +127,13 @@ func (b *prepared) survey(ctx context.Context) (err error) {
 		if b.packages, err = b.g.list(ctx, b.cache, b.ported, b.given); err != nil {
 			return err
 		}
-		if more = b.g.learn(b.packages, b.ported); more {
+		more = b.g.learn(b.packages, b.ported)
+		if len(b.g.copies) == 0 && slices.ContainsFunc(b.packages, missing) { // with copies the go command would search the proxy for it
+			if err := b.natively(ctx, nil, ""); err != nil {
+				return err
+			}
+		}
+		if more {
 			continue
 		}
 		var empty []obstacle

@@ -161,13 +161,26 @@ func (b *prepared) natively(ctx context.Context, list []obstacle, said string) e
 	out, err := b.g.tool(ctx, append(command, arguments...)...).CombinedOutput()
 	words := strings.TrimSpace(downloads.ReplaceAllString(string(out), ""))
 	m := unembedded.FindStringSubmatch(words)
-	if err == nil || ctx.Err() != nil || m == nil && strings.Contains(words, noFiles) {
+	if err == nil || ctx.Err() != nil || m == nil && strings.Contains(words, noFiles) && !slices.ContainsFunc(b.packages, missing) {
 		return nil
 	}
 	if m != nil {
 		words += "\n" + m[1] + " has to be generated first: //go:embed puts it into the program"
 	}
+	if i := slices.IndexFunc(b.packages, b.g.ungenerated); i >= 0 {
+		words += "\n" + b.packages[i].ImportPath + " is a missing folder of this module: it may have to be generated first"
+	}
 	return cmp.Or(titled(words), fmt.Errorf("compile: it does not build, and go %s fails as well:\n%s", command[0], words))
+}
+
+// ungenerated tells whether a package is missing in a module that is built.
+func (g *goroot) ungenerated(p listed) bool {
+	for _, m := range g.used {
+		if m.Main && missing(p) && strings.HasPrefix(p.ImportPath, m.Path+"/") {
+			return true
+		}
+	}
+	return false
 }
 
 // explain is the error of a build that failed: one line about the first package of another module that is in

@@ -40,6 +40,15 @@ func TestFailures(t *testing.T) {
 			map[string]string{"main.go": "package main\n\nimport \"embed\"\n\n//go:embed all:dist\nvar dist embed.FS\n\nfunc main() {}\n"},
 			both + "main.go:5:12: pattern all:dist: no matching files found", "\ndist has to be generated first",
 		},
+		"generated package": {
+			map[string]string{
+				"go.mod":           "module example.com/a\n\ngo 1.26\n\nrequire example.com/lib v1.0.0\n\nreplace example.com/lib => ./lib\n",
+				"main.go":          "package main\n\nimport _ \"example.com/a/api\"\nimport _ \"example.com/lib\"\n\nfunc main() {}\n",
+				"lib/go.mod":       "module example.com/lib\n",
+				"lib/lib_linux.go": "package lib\n",
+			},
+			both, "\nexample.com/a/api is a missing folder of this module",
+		},
 		"old Go": {
 			map[string]string{"go.mod": "module a\n\ngo 1.999\n", "main.go": "package main\n\nfunc main() {}\n"},
 			"compile: the installed Go is too old: ", "1.999",

@@ -24,6 +24,9 @@ type listed struct {
 	Error                 *struct{ Err string }
 }
 
+// missing tells whether the go command has not found a package.
+func missing(p listed) bool { return p.Error != nil && p.Dir == "" }
+
 // module is one of the build, as go list -json prints it.
 type module struct {
 	Path, Version, Dir, GoMod, GoVersion string
