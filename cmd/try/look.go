@@ -194,6 +194,9 @@ func (t *trial) useless(r survey.Refusal) error {
 		return fmt.Errorf("it lets nobody in; for instance%s\n"+
 			`Say how clients log in: --login 'POST /login {"user":"x","password":"y"}', or what they show: --header 'Authorization: Bearer KEY'`, instance)
 	case r.Status >= http.StatusInternalServerError && r.Status != http.StatusNotImplemented:
+		if t.complaint != "" {
+			instance += "\n  it has printed: " + t.complaint
+		}
 		return fmt.Errorf("it carries out no write that can be read back; for instance%s\n"+
 			"If it lacks tables: --schema PATH; a server: --real or --with\n%s", instance, how)
 	case len(t.report.Requests) > 0:

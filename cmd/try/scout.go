@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -136,7 +138,17 @@ func (s *scout) ask(m program.Message, patience netsim.Time) (answer program.Mes
 }
 
 // Ask implements survey.World.
-func (s *scout) Ask(m program.Message) (program.Message, error) { return s.ask(m, 10*netsim.Second) }
+func (s *scout) Ask(m program.Message) (program.Message, error) {
+	answer, err := s.ask(m, 10*netsim.Second)
+	if said := s.first.Output(); answer.Status >= http.StatusInternalServerError && s.trial.complaint == "" {
+		if i := slices.IndexFunc(said[max(0, len(said)-4):], complains.MatchString); i >= 0 {
+			s.trial.complaint = oneLine(said[max(0, len(said)-4)+i])
+		}
+	}
+	return answer, err
+}
+
+var complains = regexp.MustCompile(`(?i)error|fail|panic`)
 
 // Now implements survey.World.
 func (s *scout) Now() netsim.Time { return s.world.Now() }

@@ -46,6 +46,7 @@ type trial struct {
 	servers   []*server
 	schema    []needs.Script // of --schema
 	badScript string         // one that a server has refused, and why
+	complaint string         // what the program has printed at its first error
 	lacking   []string       // servers that the program has dialed, and that cannot be had
 	login     web.Requests
 	asked     web.Requests

@@ -85,10 +85,11 @@ func (s *surveyor) signUp() web.Requests {
 			if !done(answer.Status) {
 				continue
 			}
-			account := made
+			account, chosen := made, d.slots
 			account.Body = ownName.Replace(made.Body)
 			for _, in := range logins {
 				for _, d := range s.drafts(in, in.Path) {
+					d.agree(chosen)
 					if login, _, answer := s.persist(d, value); done(answer.Status) && in != up {
 						s.provable(made, login, answer.Status)
 						login.Body = ownName.Replace(login.Body)

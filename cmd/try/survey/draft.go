@@ -174,6 +174,9 @@ func (d *draft) mend(refusal string) (changed bool) {
 	for i := range d.slots {
 		f := &d.slots[i]
 		name := plain(f.name)
+		if isPassword(name) && strings.Contains(strings.ToLower(refusal), "password") { // and its confirmation with it
+			words = append(words, name)
+		}
 		if !slices.Contains(words, name) && (len(name) < 5 || !strings.Contains(strings.Join(words, ""), name)) {
 			continue
 		}
@@ -195,4 +198,15 @@ func flat(fields []routes.Field) (all []routes.Field) {
 		all = append(append(all, f), flat(f.Fields)...)
 	}
 	return all
+}
+
+// agree gives fields the values that those with their names have in another draft.
+func (d *draft) agree(other []slot) {
+	for i := range d.slots {
+		for _, f := range other {
+			if f.choices[0] != "" && (plain(f.name) == plain(d.slots[i].name) || isPassword(f.name) && isPassword(d.slots[i].name)) {
+				d.slots[i].choices = f.choices[:1]
+			}
+		}
+	}
 }

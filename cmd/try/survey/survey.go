@@ -114,7 +114,8 @@ func (s *surveyor) value() int {
 // send asks a message. It waits for a limit on the rate of requests.
 func (s *surveyor) send(m program.Message) (answer program.Message) {
 	for pause := netsim.Second; s.err == nil; pause *= 4 {
-		if answer, s.err = s.world.Ask(m); answer.Status != http.StatusTooManyRequests || pause > Late*2 {
+		answer, s.err = s.world.Ask(m)
+		if answer.Status = web.Status(answer); answer.Status != http.StatusTooManyRequests || pause > Late*2 {
 			break
 		}
 		s.result.Limited = true

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	password     = "Tr7-quiet!Sequitur"
+	password     = "Tr7-quiet!Sq"
 	constantUUID = "5e900000-0000-4000-8000-00000000000a"
 )
 
@@ -121,7 +121,7 @@ func texts(f routes.Field) []string {
 	name := plain(f.Name)
 	switch {
 	case isPassword(name) || isPassword(f.Same):
-		return []string{password}
+		return []string{password, "Tr7quietSq", password + "-and-longer"}
 	case f.Kind == routes.Time:
 		return times(name, time.RFC3339)
 	case strings.Contains(f.Format, "06") || strings.Contains(f.Format, "15:04"):

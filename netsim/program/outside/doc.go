@@ -20,7 +20,7 @@
 //	                               process_other.go give it a user, and end it
 //	session.go                     the links of a run, and when the server has said all
 //	steps.go                       what a statement did, for stories
-//	postgres.go, postgres_link.go  databases and roles; the protocol
+//	postgres.go, postgres_link.go  databases and roles; the protocol. postgres_login.go begins and ends a connection
 //	mysql.go, mysql_link.go        the same for MySQL and MariaDB
 //	redis.go, redis_link.go        the same for Redis
 //	sql.go                         changes of a statement outside of its literals

@@ -255,7 +255,7 @@ func (c *mysqlLink) waits(ctx context.Context, _ time.Duration) (bool, error) {
 
 func (c *mysqlLink) sound() {}
 
-// farewell resets the connection first: the server would close it before it rolls back.
-func (c *mysqlLink) farewell() []byte {
-	return append(packet(0, []byte{comReset}), packet(0, []byte{comQuit})...)
+// leave resets the connection first: the server would close it before it rolls back.
+func (c *mysqlLink) leave() {
+	c.link.bid(append(packet(0, []byte{comReset}), packet(0, []byte{comQuit})...))
 }

@@ -224,8 +224,9 @@ type postgresDatabase struct {
 	session *session
 	name    string
 	watch   *pgconn.PgConn // sets the clock, and asks who waits
-	timed   bool           // some statement reads the clock
-	wall    int64          // what it shows
+	idle    []*backend
+	timed   bool  // some statement reads the clock
+	wall    int64 // what it shows
 }
 
 // ask returns the one value of a query.
@@ -258,5 +259,8 @@ func (d *postgresDatabase) tables(ctx context.Context) (int, error) {
 }
 
 func (d *postgresDatabase) close(ctx context.Context) {
+	for _, b := range d.idle {
+		_ = b.conn.Close()
+	}
 	_ = errors.Join(d.watch.Close(ctx), d.server.drop(ctx, d.name)) // nothing more can be done
 }

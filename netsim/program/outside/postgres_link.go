@@ -6,15 +6,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"errors"
-	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
@@ -22,7 +18,7 @@ import (
 type postgresLink struct {
 	transaction
 	database *postgresDatabase
-	pid      uint32
+	*backend
 	prepared map[string]string // statements by their names
 	bound    string            // the statement that is executed next
 	open     []owed            // messages without a complete answer, the oldest first
@@ -67,7 +63,9 @@ func (c *postgresLink) send(ctx context.Context) error {
 		if !whole {
 			break
 		}
-		l.asked = rest
+		if l.asked = rest; kind == 'X' { // the client closes the connection next
+			continue
+		}
 		body = c.request(kind, bytes.ReplaceAll(body, []byte(shownName), []byte(c.database.name)))
 		out = append(be.AppendUint32(append(out, kind), uint32(len(body)+4)), body...)
 	}
@@ -86,69 +84,6 @@ func postgresMessage(data []byte) (kind byte, body, rest []byte, whole bool) {
 		return 0, nil, data, false
 	}
 	return data[0], data[5:end], data[end:], true
-}
-
-// greet answers a message that comes before the login.
-func (c *postgresLink) greet(ctx context.Context, message []byte) error {
-	const cancel, tls, gss = 80877102, 80877103, 80877104
-	switch code := be.Uint32(message); {
-	case code == tls || code == gss:
-		c.link.answer([]byte("N"))
-		return nil
-	case code == cancel && len(message) >= 8:
-		c.link.end()
-		return c.cancel(ctx, int(be.Uint32(message[4:])))
-	}
-	parameters := map[string]string{}
-	for fields := strings.Split(string(message[4:]), "\x00"); len(fields) > 1 && fields[0] != ""; fields = fields[2:] {
-		if fields[0] != "user" && fields[0] != "database" {
-			parameters[fields[0]] = fields[1]
-		}
-	}
-	conn, err := c.database.server.connect(ctx, c.database.name, parameters)
-	if refusal := (*pgconn.PgError)(nil); errors.As(err, &refusal) {
-		c.say(&pgproto3.ErrorResponse{Severity: refusal.Severity, Code: refusal.Code, Message: refusal.Message})
-		c.link.end()
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(conn.Exec(ctx, fmt.Sprintf("select setseed(0.%d)", c.link.seed())).Close(), conn.SyncConn(ctx)); err != nil {
-		return err
-	}
-	taken, err := conn.Hijack()
-	if err != nil {
-		return err
-	}
-	c.link.conn, c.pid = taken.Conn, taken.PID
-	taken.ParameterStatuses["session_authorization"] = shownName
-	c.say(&pgproto3.AuthenticationOk{})
-	for _, name := range slices.Sorted(maps.Keys(taken.ParameterStatuses)) {
-		c.say(&pgproto3.ParameterStatus{Name: name, Value: taken.ParameterStatuses[name]})
-	}
-	c.say(&pgproto3.BackendKeyData{ProcessID: uint32(c.link.number), SecretKey: make([]byte, 4)})
-	c.say(&pgproto3.ReadyForQuery{TxStatus: 'I'})
-	return nil
-}
-
-func (c *postgresLink) say(m pgproto3.BackendMessage) {
-	data, _ := m.Encode(nil) // only a message of gigabytes fails
-	c.link.answer(data)
-}
-
-// cancel ends the statement of the link with a number, if that still runs.
-func (c *postgresLink) cancel(ctx context.Context, number int) error {
-	for _, l := range c.link.session.links {
-		if l.number != number || !l.busy() {
-			continue
-		}
-		if _, err := c.database.ask(ctx, "select pg_cancel_backend(%d)", l.dialect.(*postgresLink).pid); err != nil {
-			return err
-		}
-		l.waiting = false // so its error has the time to come
-	}
-	return nil
 }
 
 var listens = regexp.MustCompile(`(?i)^\s*listen\b`)
@@ -284,5 +219,3 @@ func (c *postgresLink) sound() {
 		c.link.write([]byte{'S', 0, 0, 0, 4})
 	}
 }
-
-func (c *postgresLink) farewell() []byte { return []byte{'X', 0, 0, 0, 4} }

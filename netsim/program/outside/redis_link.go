@@ -247,4 +247,4 @@ func (c *redisLink) sound() {
 	}
 }
 
-func (c *redisLink) farewell() []byte { return redisCommand([]string{"QUIT"}) }
+func (c *redisLink) leave() { c.link.bid(redisCommand([]string{"QUIT"})) }

@@ -45,8 +45,8 @@ type dialect interface {
 	waits(ctx context.Context, since time.Duration) (bool, error)
 	// sound has a link that owes nothing bring what others have sent to it, if it listens to them.
 	sound()
-	// farewell is the last message. The server closes the connection when it has released everything.
-	farewell() []byte
+	// leave ends the connection, and returns when the server has released what that held.
+	leave()
 }
 
 // link implements program.Link.
@@ -172,11 +172,16 @@ func (l *link) Close() {
 
 func (l *link) hangUp() {
 	if l.conn != nil {
-		if l.write(l.farewell()); l.conn != nil {
-			_, _ = io.Copy(io.Discard, l.conn) // any end will do
-		}
-		l.end()
+		l.leave()
 	}
+}
+
+// bid sends the last message, and waits until the server has closed the connection.
+func (l *link) bid(farewell []byte) {
+	if l.write(farewell); l.conn != nil {
+		_, _ = io.Copy(io.Discard, l.conn) // any end will do
+	}
+	l.end()
 }
 
 func (l *link) end() {

@@ -76,12 +76,11 @@ func (r Requests) told(calls []lab.Call) *Told {
 
 func (r Requests) note(known *Told, c *lab.Call) {
 	m := c.Request.(program.Message)
-	answer, _ := c.Answer.(program.Message) // none has the status 0
 	request, value := r.of(&m)
 	if request == nil {
 		request = &Request{Method: m.Method}
 	}
-	known.Note(request, value, answer)
+	known.Note(request, value, answerTo(c))
 }
 
 // again is the last request once more, if the service knows repetitions: while its outcome is unknown, and now and
@@ -97,7 +96,7 @@ func (r Requests) again(earlier []lab.Call) (program.Message, bool) {
 	if request == nil || !request.Repeats {
 		return m, false
 	}
-	answer, _ := last.Answer.(program.Message)
+	answer := answerTo(last)
 	times := (m.ID - 1) / len(r) / apart
 	m.ID += apart * len(r)
 	unknown := answer.Status == 0 || answer.Status >= http.StatusInternalServerError
@@ -132,8 +131,7 @@ func (r Requests) opening(drawn *Request, known *Told, earlier []lab.Call) int {
 	denied := false
 	if len(earlier) > 0 {
 		c := &earlier[len(earlier)-1]
-		answer, _ := c.Answer.(program.Message)
-		last, denied = r.Of(c.Request.(program.Message)), answer.Status == http.StatusUnauthorized
+		last, denied = r.Of(c.Request.(program.Message)), answerTo(c).Status == http.StatusUnauthorized
 	}
 	first, passed := -1, false
 	for i := range r {

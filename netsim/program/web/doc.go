@@ -20,6 +20,7 @@
 //	request.go  Request, and the words that stand for values
 //	clients.go  what clients ask: logins, repetitions, what a request needs first; Audit
 //	told.go     words that stand for parts of earlier answers
+//	status.go   errors that come with the status 200
 //	seen.go     what each call did to which key, and which values an answer shows
 //	judge.go    the rules
 //

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -84,10 +85,14 @@ func twice(all []seen) *lab.Failure {
 		if read.request.Lists == "" || read.Unknown {
 			continue
 		}
-		items := lists(read.answer().Body)
+		body := read.answer.Body
+		items, times := lists(body), map[string]int{}
+		for digits := range strings.FieldsFuncSeq(body, func(c rune) bool { return c < '0' || c > '9' }) {
+			times[digits]++
+		}
 		for j := range all {
 			write := &all[j]
-			if write.value == 0 || write.request.As != read.request.Lists || write.Invoked > read.Returned {
+			if write.value == 0 || write.request.As != read.request.Lists || times[write.Value[1:]] < 2 {
 				continue
 			}
 			if count := write.request.among(items, write.value); count > 1 {
@@ -118,7 +123,7 @@ func lost(all []seen, healed, calm netsim.Time) (wrong *lab.Failure) {
 			case f == nil:
 			case f.Name == Lost && (read.Invoked < calm || shownAfter(all, write, read)):
 				f.Name = WrongAnswer
-				f.Explanation = fmt.Sprintf("%s: %s answers %d without what %s wrote, and not with an error", WrongAnswer, asked(read), read.answer().Status, asked(write))
+				f.Explanation = fmt.Sprintf("%s: %s answers %d without what %s wrote, and not with an error", WrongAnswer, asked(read), read.answer.Status, asked(write))
 				wrong = cmp.Or(wrong, f)
 			default:
 				return f
@@ -191,7 +196,7 @@ func silent(h *lab.History) *lab.Failure {
 		if asked++; asked == 1 || c.Invoked < first {
 			first = c.Invoked
 		}
-		if answer, ok := c.Answer.(program.Message); ok && (answer.Status < http.StatusInternalServerError || answer.Status == http.StatusNotImplemented) {
+		if status := answerTo(c).Status; status != 0 && (status < http.StatusInternalServerError || status == http.StatusNotImplemented) {
 			answered++
 		}
 	}

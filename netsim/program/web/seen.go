@@ -19,16 +19,12 @@ import (
 type seen struct {
 	lab.Access
 	call    *lab.Call
+	answer  program.Message
 	request *Request
 	value   int      // that it writes
 	adds    bool     // some write adds to the key
 	loose   bool     // the key is no register: a write adds, is late or expires, or a read takes
 	values  []string // that the answer to a read contains, of those written to the key
-}
-
-func (s *seen) answer() program.Message {
-	answer, _ := s.call.Answer.(program.Message) // none has the status 0
-	return answer
 }
 
 // see says what each call did, by the time at which it was over. A write whose key nobody knows has none.
@@ -42,9 +38,9 @@ func (r Requests) see(h *lab.History) []seen {
 		}
 		m := c.Request.(program.Message)
 		if request, value := r.of(&m); request != nil && (request.Writes() || request.Reads()) {
-			s := seen{call: c, request: request, value: value}
+			s := seen{call: c, answer: answerTo(c), request: request, value: value}
 			s.Access = lab.Access{
-				Key: r.key(request, c, known), Write: request.Writes(), Unknown: !request.tells(s.answer().Status),
+				Key: r.key(request, c, known), Write: request.Writes(), Unknown: !request.tells(s.answer.Status),
 				Client: c.Client, Operation: c.Operation, Node: c.Node, Invoked: c.Invoked, Returned: c.Returned,
 			}
 			if value != 0 {
@@ -91,7 +87,7 @@ func backIn(m *program.Message, request *Request) int {
 
 // compare notes what the other calls do to its key, and which of their values a read shows.
 func (s *seen) compare(all []seen) {
-	answer := s.answer()
+	answer := s.answer
 	if s.request.Proves {
 		answer.Body = s.call.Request.(program.Message).Body
 	}

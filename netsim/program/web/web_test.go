@@ -163,3 +163,14 @@ func TestFirstThings(t *testing.T) {
 		calls = append(calls, lab.Call{Request: m, Answer: program.Message{Status: step.status, Body: step.body}})
 	}
 }
+
+func TestStatus(t *testing.T) {
+	for body, want := range map[string]int{
+		`{"code":500,"msg":"no database"}`: 500, `{"success":false}`: 500, `{"error":"no"}`: 500, `{"code":401,"message":"who?"}`: 401, `{"errno":-1,"errmsg":"x"}`: 500,
+		`{"code":0,"msg":"ok"}`: 200, `{"code":200,"message":"ok"}`: 200, `{"error":null,"id":1}`: 200, `{"error":""}`: 200, `{"code":30001}`: 200, `[{"ok":false}]`: 200,
+	} {
+		if got := Status(program.Message{Status: 200, Body: body}); got != want {
+			t.Errorf("%s: %d", body, got)
+		}
+	}
+}

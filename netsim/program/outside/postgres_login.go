@@ -1,0 +1,131 @@
+//go:build !js && !wasip1
+
+package outside
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// backend is a process of the server. It serves one link after the other, since its start costs more than most runs.
+type backend struct {
+	conn       net.Conn
+	pid        uint32
+	parameters map[string]string // of the client
+	statuses   map[string]string // of the server
+}
+
+// backend is an idle one with these parameters, or a new one.
+func (d *postgresDatabase) backend(ctx context.Context, parameters map[string]string) (*backend, error) {
+	if i := slices.IndexFunc(d.idle, func(b *backend) bool { return maps.Equal(b.parameters, parameters) }); i >= 0 {
+		b := d.idle[i]
+		d.idle = slices.Delete(d.idle, i, i+1)
+		return b, nil
+	}
+	conn, err := d.server.connect(ctx, d.name, parameters)
+	if err != nil {
+		return nil, err
+	}
+	if err := conn.SyncConn(ctx); err != nil {
+		return nil, err
+	}
+	taken, err := conn.Hijack()
+	if err != nil {
+		return nil, err
+	}
+	taken.ParameterStatuses["session_authorization"] = shownName
+	return &backend{taken.Conn, taken.PID, parameters, taken.ParameterStatuses}, nil
+}
+
+// own runs statements of which the client hears nothing. False: the connection is of no more use.
+func (c *postgresLink) own(statements ...string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	l, before := c.link, c.link.reply
+	var out []byte
+	for _, sql := range statements {
+		out, _ = (&pgproto3.Query{String: sql}).Encode(out) // only a message of gigabytes fails
+		c.open = append(c.open, owed{kind: 'Q'})
+	}
+	l.write(out)
+	_, err := l.await(ctx)
+	before.Ended = l.reply.Ended
+	l.reply = before
+	return err == nil && l.conn != nil && len(c.open) == 0
+}
+
+func (c *postgresLink) leave() {
+	l := c.link
+	if len(c.open) > 0 || c.skipping || c.copying || !c.own("rollback", "discard all") || len(l.heard) > 0 {
+		l.bid([]byte{'X', 0, 0, 0, 4})
+		return
+	}
+	c.database.idle, l.conn = append(c.database.idle, c.backend), nil
+	l.end()
+}
+
+// greet answers a message that comes before the login.
+func (c *postgresLink) greet(ctx context.Context, message []byte) error {
+	const cancel, tls, gss = 80877102, 80877103, 80877104
+	switch code := be.Uint32(message); {
+	case code == tls || code == gss:
+		c.link.answer([]byte("N"))
+		return nil
+	case code == cancel && len(message) >= 8:
+		c.link.end()
+		return c.cancel(ctx, int(be.Uint32(message[4:])))
+	}
+	parameters := map[string]string{}
+	for fields := strings.Split(string(message[4:]), "\x00"); len(fields) > 1 && fields[0] != ""; fields = fields[2:] {
+		if fields[0] != "user" && fields[0] != "database" {
+			parameters[fields[0]] = fields[1]
+		}
+	}
+	b, err := c.database.backend(ctx, parameters)
+	if refusal := (*pgconn.PgError)(nil); errors.As(err, &refusal) {
+		c.say(&pgproto3.ErrorResponse{Severity: refusal.Severity, Code: refusal.Code, Message: refusal.Message})
+		c.link.end()
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	c.backend, c.link.conn = b, b.conn
+	if !c.own(fmt.Sprintf("select setseed(0.%d)", c.link.seed())) {
+		return errors.New("the server has closed a new connection")
+	}
+	c.say(&pgproto3.AuthenticationOk{})
+	for _, name := range slices.Sorted(maps.Keys(b.statuses)) {
+		c.say(&pgproto3.ParameterStatus{Name: name, Value: b.statuses[name]})
+	}
+	c.say(&pgproto3.BackendKeyData{ProcessID: uint32(c.link.number), SecretKey: make([]byte, 4)})
+	c.say(&pgproto3.ReadyForQuery{TxStatus: 'I'})
+	return nil
+}
+
+func (c *postgresLink) say(m pgproto3.BackendMessage) {
+	data, _ := m.Encode(nil) // only a message of gigabytes fails
+	c.link.answer(data)
+}
+
+// cancel ends the statement of the link with a number, if that still runs.
+func (c *postgresLink) cancel(ctx context.Context, number int) error {
+	for _, l := range c.link.session.links {
+		if l.number != number || !l.busy() {
+			continue
+		}
+		if _, err := c.database.ask(ctx, "select pg_cancel_backend(%d)", l.dialect.(*postgresLink).pid); err != nil {
+			return err
+		}
+		l.waiting = false // so its error has the time to come
+	}
+	return nil
+}

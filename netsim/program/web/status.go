@@ -1,0 +1,59 @@
+//go:build !js && !wasip1
+
+package web
+
+import (
+	"encoding/json"
+	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+)
+
+// mayFail finds, without parsing, the bodies that may report an error.
+var mayFail = regexp.MustCompile(`(?i)"(success|ok)"\s*:\s*false|"err(or|ors)?"\s*:\s*[^n\s]|"status"\s*:\s*"(error|fail)|"\w*(code|status|errno)"\s*:\s*(-|[3-9]\d\d|\d{4})`)
+
+// Status is that of an answer as its service means it. Some services answer 200 to everything, and report an error
+// in the body: {"code":500,"message":"…"}, {"success":false}. That counts as 500, or as 401 if the body says so.
+func Status(answer program.Message) int {
+	const longest = 2000 // of such a body
+	var members map[string]any
+	if answer.Status/100 != 2 || len(answer.Body) > longest || !mayFail.MatchString(answer.Body) || json.Unmarshal([]byte(answer.Body), &members) != nil {
+		return answer.Status
+	}
+	failed, explained, code := false, false, 0.0
+	for name, value := range members {
+		name = strings.ToLower(name)
+		explained = explained || strings.Contains(name, "message") || strings.Contains(name, "msg")
+		switch value := value.(type) {
+		case bool:
+			failed = failed || !value && (name == "success" || name == "ok") || value && name == "error"
+		case string:
+			failed = failed || value != "" && (name == "error" || name == "err") || name == "status" && (value == "error" || value == "fail")
+		case float64:
+			if strings.HasSuffix(name, "code") || name == "status" || name == "errno" {
+				code = max(code, value, -1000*value)
+			}
+		case map[string]any:
+			failed = failed || name == "error" && len(value) > 0
+		case []any:
+			failed = failed || name == "errors" && len(value) > 0
+		}
+	}
+	switch {
+	case explained && code == http.StatusUnauthorized:
+		return http.StatusUnauthorized
+	case failed || explained && code >= http.StatusBadRequest:
+		return http.StatusInternalServerError
+	}
+	return answer.Status
+}
+
+// answerTo is the answer of a call, with its Status; none has the status 0.
+func answerTo(c *lab.Call) program.Message {
+	answer, _ := c.Answer.(program.Message)
+	answer.Status = Status(answer)
+	return answer
+}
