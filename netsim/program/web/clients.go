@@ -80,7 +80,8 @@ func (r Requests) note(known *Told, c *lab.Call) {
 	if request == nil {
 		request = &Request{Method: m.Method}
 	}
-	known.Note(request, value, answerTo(c))
+	answer, _ := c.Answer.(program.Message) // none has the status 0
+	known.Note(request, value, answer)
 }
 
 // again is the last request once more, if the service knows repetitions: while its outcome is unknown, and now and

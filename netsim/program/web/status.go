@@ -5,22 +5,26 @@ package web
 import (
 	"encoding/json"
 	"net/http"
-	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// mayFail finds, without parsing, the bodies that may report an error.
-var mayFail = regexp.MustCompile(`(?i)"(success|ok)"\s*:\s*false|"err(or|ors)?"\s*:\s*[^n\s]|"status"\s*:\s*"(error|fail)|"\w*(code|status|errno)"\s*:\s*(-|[3-9]\d\d|\d{4})`)
+// mayFail tells, without parsing, whether a body can report an error.
+func mayFail(body string) bool {
+	const longest = 2000
+	return len(body) <= longest && strings.HasPrefix(body, "{") && slices.ContainsFunc([]string{"false", "rr", "fail", "essage", "sg"}, func(part string) bool {
+		return strings.Contains(body, part)
+	})
+}
 
 // Status is that of an answer as its service means it. Some services answer 200 to everything, and report an error
 // in the body: {"code":500,"message":"…"}, {"success":false}. That counts as 500, or as 401 if the body says so.
 func Status(answer program.Message) int {
-	const longest = 2000 // of such a body
 	var members map[string]any
-	if answer.Status/100 != 2 || len(answer.Body) > longest || !mayFail.MatchString(answer.Body) || json.Unmarshal([]byte(answer.Body), &members) != nil {
+	if answer.Status/100 != 2 || !mayFail(answer.Body) || json.Unmarshal([]byte(answer.Body), &members) != nil {
 		return answer.Status
 	}
 	failed, explained, code := false, false, 0.0

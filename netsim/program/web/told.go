@@ -101,18 +101,19 @@ func (t *Told) means(name string, back int) string {
 			made = append(made, h)
 		}
 	}
-	if len(made) > 0 {
+	for i := range made {
 		if made[0].request.Opens {
 			back = 0
 		}
-		h := made[len(made)-1-back%len(made)]
-		return h.says(name[len(h.request.As)+2:])
+		if h := made[len(made)-1-(back+i)%len(made)]; h.carriedOut() {
+			return h.says(name[len(h.request.As)+2:])
+		}
 	}
 	for _, shows := range []bool{false, true} {
 		for i := range slices.Backward(t.all) {
 			h := &t.all[i]
 			if method := h.request.Method; shows == (method == "" || method == http.MethodGet) {
-				if is := h.says(name[1:]); is != "" {
+				if is := h.says(name[1:]); is != "" && h.carriedOut() {
 					return is
 				}
 			}
@@ -120,6 +121,9 @@ func (t *Told) means(name string, back int) string {
 	}
 	return ""
 }
+
+// carriedOut is asked late, since it reads the body.
+func (h *heard) carriedOut() bool { return Status(h.answer) < http.StatusBadRequest }
 
 // says is the text or the number of that name; "" if there is none.
 func (h *heard) says(name string) string {
