@@ -28,7 +28,7 @@ func (t *trial) read(ctx context.Context) error {
 	found, err := needs.Find(ctx, t.pkg, t.tags, t.env)
 	both.Wait()
 	if t.needs = found; err != nil {
-		t.needs = &needs.Needs{}
+		t.needs = &needs.Needs{Files: map[string]string{}}
 		for _, v := range slices.Backward(t.env) {
 			name, value, _ := strings.Cut(v, "=")
 			t.needs.Env = append(t.needs.Env, needs.Setting{Name: name, Value: value, From: needs.Given})

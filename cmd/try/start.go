@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,15 +23,15 @@ import (
 // starter gives a program what it asks for, until it serves.
 type starter struct {
 	*trial
-	spare     []needs.Setting // not given yet
-	arguments [][]string      // not tried yet
-	toggled   map[*server]bool
+	spare     []needs.Setting  // not given yet
+	arguments [][]string       // not tried yet
+	makes     map[*server]bool // its tables itself
 }
 
 // start returns a world in which the program runs, and the port at which it answers; 0 if there is none.
 func (t *trial) start(ctx context.Context) (s *scout, port int, err error) {
 	const attempts = 40
-	st := starter{trial: t, spare: t.needs.Spare, arguments: t.otherArguments(), toggled: map[*server]bool{}}
+	st := starter{trial: t, spare: t.needs.Spare, arguments: t.otherArguments(), makes: map[*server]bool{}}
 	var first error // without guessed arguments
 	for range attempts {
 		if s, err = t.newScout(ctx, 1); err != nil {
@@ -44,7 +46,7 @@ func (t *trial) start(ctx context.Context) (s *scout, port int, err error) {
 		}
 		again, failed := st.serve(ctx, s, port != 0)
 		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.world.Met(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.impossible(first) {
-			again = st.settle(s)
+			again = st.folder(s) || st.settle(s)
 		}
 		if !again && failed == nil && err == nil {
 			return s, port, nil
@@ -73,7 +75,11 @@ func (t *trial) otherArguments() [][]string {
 	return t.needs.Args
 }
 
-var aboutTables = regexp.MustCompile(`(?i)already exists|does not exist|doesn't exist|duplicate|migrat|schema`)
+// What a database says of a table that is missing, and of one that is made a second time.
+var (
+	tableMissing = regexp.MustCompile(`(?i)does not exist|doesn't exist`)
+	tableThere   = regexp.MustCompile(`(?i)already exists|duplicate (column|key)`)
+)
 
 // serve gives the program the servers that it has dialed, and the tables that it lacks. It tells whether anything has changed.
 func (st *starter) serve(ctx context.Context, s *scout, answers bool) (bool, error) {
@@ -82,19 +88,20 @@ func (st *starter) serve(ctx context.Context, s *scout, answers bool) (bool, err
 	}
 	for _, server := range st.servers {
 		scripts := st.scripts(server)
-		if len(scripts) == 0 || st.toggled[server] || !answers && !aboutTables.MatchString(s.said()) {
-			continue
-		}
-		if len(server.schema) > 0 { // it may make them itself
-			scripts = nil
-		}
-		if answers {
-			if count, err := outside.Tables(ctx, s.session(server)); count > 0 || err != nil || scripts == nil || server.real == nil {
-				continue
+		switch {
+		case len(scripts) == 0 || st.makes[server]:
+		case len(server.schema) > 0:
+			if !answers && tableThere.MatchString(s.said()) {
+				st.makes[server] = true
+				return true, st.load(ctx, server, nil)
 			}
+		case answers:
+			if count, err := outside.Tables(ctx, s.session(server)); count == 0 && err == nil && server.real != nil {
+				return true, st.load(ctx, server, scripts)
+			}
+		case tableMissing.MatchString(s.said()):
+			return true, st.load(ctx, server, scripts)
 		}
-		st.toggled[server] = true
-		return true, st.load(ctx, server, scripts)
 	}
 	return false, nil
 }
@@ -136,6 +143,26 @@ func (t *trial) loadAll(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+var missingPath = regexp.MustCompile(`\b(?:open|mkdir|stat|lstat|chdir) ([\w./-]+): no such file or directory`)
+
+// folder makes one that the program has missed, as its installation would: that of a file, or the path itself.
+func (st *starter) folder(s *scout) bool {
+	for _, m := range missingPath.FindAllStringSubmatch(s.said(), -1) {
+		dir := path.Clean("/" + m[1])
+		if path.Ext(dir) != "" {
+			dir = path.Dir(dir)
+		}
+		file := dir[1:] + "/.keep"
+		if _, err := os.Stat("." + dir); err == nil || strings.Contains(m[1], "..") || st.needs.Files[file] != "" {
+			continue
+		}
+		p := st.machines[0].program
+		st.needs.Files[file], p.Tree = "\n", p.Tree.With(map[string]string{file: "\n"})
+		return true
+	}
+	return false
 }
 
 // settle gives the program the variables that it has named, else other arguments, else all variables. False: there is nothing more.
@@ -185,7 +212,11 @@ func (t *trial) tellSettings() {
 		parts = append(parts, list+" "+from)
 	}
 	if len(t.needs.Files) > 0 {
-		parts = append(parts, "its own "+words.List(slices.Sorted(maps.Keys(t.needs.Files))))
+		files := slices.Sorted(maps.Keys(t.needs.Files))
+		if len(files) > most {
+			files = append(files[:most-1], words.Counted(len(files)-most+1, "more file"))
+		}
+		parts = append(parts, "its own "+strings.ReplaceAll(words.List(files), "/.keep", "/"))
 	}
 	if guessed := t.machines[0].program.Args; len(guessed) > len(t.arguments) {
 		parts = append(parts, "the arguments "+strings.Join(guessed, " "))

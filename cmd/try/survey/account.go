@@ -123,7 +123,8 @@ func (s *surveyor) usualLogin(logins []*routes.Route) web.Requests {
 // provable notes that a login proves a sign-up, if the login of a stranger is refused.
 func (s *surveyor) provable(up, in web.Request, status int) {
 	in.Proves = true
-	if refused := s.ask(in, s.value()).Status; !up.Writes() || !strings.Contains(in.Body, "$value") || refused != http.StatusUnauthorized && refused != http.StatusNotFound {
+	unknown := []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusNotFound}
+	if refused := s.ask(in, s.value()).Status; !up.Writes() || !strings.Contains(in.Body, "$value") || !slices.Contains(unknown, refused) {
 		return
 	}
 	up.As, up.Key = "signup", "the account $signup_sent"

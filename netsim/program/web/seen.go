@@ -110,7 +110,7 @@ func (s *seen) compare(all []seen) {
 
 // tells whether the status of an answer says what happened. That there is nothing says it of a read and of a removal.
 func (r *Request) tells(status int) bool {
-	gone := status == http.StatusNotFound || status == http.StatusGone || r.Proves && status == http.StatusUnauthorized
+	gone := status == http.StatusNotFound || status == http.StatusGone || r.Proves && (status == http.StatusUnauthorized || status == http.StatusBadRequest)
 	reads := r.Reads() || r.Method == http.MethodDelete
 	return status != 0 && status < http.StatusBadRequest || gone && reads
 }
