@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -77,7 +78,7 @@ func (s *surveyor) logIn() {
 func (s *surveyor) signUp() web.Requests {
 	logins := s.withPassword(signsIn)
 	for _, up := range s.withPassword(signsUp) {
-		if signsIn.MatchString(noun(up.Path)) {
+		if signsIn.MatchString(path.Base(up.Path)) {
 			continue
 		}
 		for _, d := range s.drafts(up, up.Path) {

@@ -43,7 +43,7 @@ func (s *surveyor) explore() {
 func (s *surveyor) writing() (all []routes.Route) {
 	methods := []string{http.MethodPost, http.MethodPut, http.MethodPatch}
 	for _, r := range s.Routes {
-		if harmful.MatchString(r.Path) || signsIn.MatchString(noun(r.Path)) && slices.ContainsFunc(r.Fields, func(f routes.Field) bool { return isPassword(f.Name) }) {
+		if harmful.MatchString(r.Path) || signsIn.MatchString(r.Path[strings.LastIndex(r.Path, "/")+1:]) && slices.ContainsFunc(r.Fields, func(f routes.Field) bool { return isPassword(f.Name) }) {
 			continue
 		}
 		known := r.Method

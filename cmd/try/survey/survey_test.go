@@ -56,7 +56,7 @@ func (s *shelf) serve(r *http.Request, owner string) (int, any) {
 			s.oddity == "warms" && s.started > 0 && s.now < s.started+netsim.Second
 	})
 	switch route := r.Method + " " + r.URL.Path; {
-	case route == "POST /register":
+	case route == "POST /auth/register":
 		s.accounts[in.Email] = true
 		return http.StatusCreated, nil
 	case route == "POST /login" && s.accounts[in.Email]:
@@ -87,7 +87,7 @@ func TestOddities(t *testing.T) {
 	all := []routes.Route{
 		{Method: "POST", Path: "/notes", Body: routes.JSON, Fields: []routes.Field{{Name: "text"}, {Name: "kind"}}},
 		{Method: "GET", Path: "/notes"}, {Method: "GET", Path: "/notes/{id}"},
-		{Method: "POST", Path: "/register", Body: routes.JSON, Fields: account}, {Method: "POST", Path: "/login", Body: routes.JSON, Fields: account},
+		{Method: "POST", Path: "/auth/register", Body: routes.JSON, Fields: account}, {Method: "POST", Path: "/login", Body: routes.JSON, Fields: account},
 	}
 	for oddity, fits := range map[string]func(write, read *web.Request, r *Result) bool{
 		"none": func(w, read *web.Request, r *Result) bool {
