@@ -145,7 +145,9 @@ func TestMemory(t *testing.T) {
 
 // TestStart says what a program may need that ends at once, and what one that listens at any port.
 func TestStart(t *testing.T) {
-	code, out, _ := try(t, "./testdata/start")
+	_, out, _ := try(t, "./testdata/start")
+	contains(t, out, "the arguments -listen=:8080", "at port 8080")
+	code, out, _ := try(t, "./testdata/start", "nowhere")
 	if code != exitUndecided {
 		t.Errorf("exit code %d", code)
 	}
@@ -176,7 +178,7 @@ func TestMistakes(t *testing.T) {
 	for _, test := range []struct{ args, want string }{
 		{"", "There is one here: try ."},
 		{"./testdata", "./testdata is no program (package main). There is one here: try ."},
-		{"--faults rain .", "--faults rain: there are none, network"},
+		{"--faults rain .", "--faults rain: there are none, connections"},
 		{"--machines 0 .", "1 to 9"},
 		{"--with back .", `write a name, a package`},
 		{"--with=s_. .", `write a name, a package`},
