@@ -100,8 +100,8 @@ func (t *trial) sweep(ctx context.Context, step *step, system lab.System, calm b
 
 // explain makes a failure small and tells it. A run has taken so many seconds.
 func (t *trial) explain(step *step, system lab.System, r *lab.Result, seconds float64) *failure {
-	const waits = 25 // seconds, that a person does
-	runs := uint64(min(120, max(20, waits/seconds)))
+	const waits = 15 // seconds, that a person does
+	runs := uint64(min(120, max(12, waits/seconds)))
 	keepsNothing := groupOf(system.Name()).ends && r.Failure.Kind == lab.KindHistory && !t.writes() && len(t.servers) == 0
 	if keepsNothing || t.isKnown(system.Name(), r.Failure.Rule()) {
 		runs = 1

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -266,5 +267,24 @@ func TestQueue(t *testing.T) {
 	for variant, want := range map[string]string{"early": "answered and then lost", "twice": "carried out twice", "once": "losses of power          holds"} {
 		_, out, _ := try(t, "--faults", "none,power", "--seeds", "20", "--for", "5m", "--with", "kafka", ".", variant)
 		contains(t, out, "kafka1: kfake", "adds, later", "no faults                holds", want)
+	}
+}
+
+func TestStoryOfOneValue(t *testing.T) {
+	f := failure{Rule: "carried out twice", Text: "GET / has 2 items of POST / v30002"}
+	var want []string
+	for i, text := range []string{
+		"db1: INSERT migration → committed", "connections to db1 break", "c1 asks s1: POST / v30001; answer: 201", "db1: INSERT → committed",
+		"+c1 asks s1: POST / v30002; answer: 201", "+db1: INSERT → committed → the connection broke", "+db1: INSERT → committed",
+		"c1 asks s1: POST / v30003; answer: 201", "db1: INSERT → committed", "+s1 crashed", "+c2 asks s1: GET /; answer: 200 v30002 v30002",
+	} {
+		text, stays := strings.CutPrefix(text, "+")
+		if f.Story = append(f.Story, sentence{Seconds: float64(i) / 100, Text: text, Wrong: i == 10}); stays {
+			want = append(want, text)
+		}
+	}
+	f.focus(1)
+	if !slices.EqualFunc(f.Story, want, func(s sentence, text string) bool { return s.Text == text }) || f.Omitted != 5 {
+		t.Errorf("%+v", f)
 	}
 }

@@ -50,6 +50,7 @@ type failure struct {
 	Details    string     `json:"details,omitempty"`
 	Seed       uint64     `json:"seed"`
 	Story      []sentence `json:"story"`
+	Omitted    int        `json:"omitted,omitempty"` // events that the story leaves out, since they are about other values
 	Conditions []string   `json:"conditions,omitempty"`
 	Reproduce  string     `json:"reproduce"`
 	// KeepsNothing: no program has written a file, so what is lost is all there was.
@@ -113,6 +114,9 @@ func (t *trial) tell(about *tried) {
 			mark = "   " + bad("<- this")
 		}
 		fmt.Fprintf(&b, "    %8.3f s  %s%s\n", s.Seconds, oneLine(s.Text), mark)
+	}
+	if f.Omitted > 0 {
+		fmt.Fprintf(&b, "    (without %s)\n", words.Counted(f.Omitted, "other event"))
 	}
 	for _, text := range append(f.Conditions, f.Details) {
 		if text != "" {

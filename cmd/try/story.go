@@ -10,6 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
 // routine are the lines of a header that explain nothing, or are secret.
@@ -24,16 +25,50 @@ func describe(m program.Message) string {
 var (
 	writtenValue = regexp.MustCompile(`\bv\d{5}\b`)
 	calmRead     = regexp.MustCompile(`^c\d+ asks \S+: GET .*; answer: (200|404)`)
+	call         = regexp.MustCompile(`^c\d+ asks `)
+	deed         = regexp.MustCompile(`^\S+: `) // of a machine
+	lasting      = regexp.MustCompile(`^\S+: (finds its|ended with|interrupted)`)
+	breaks       = regexp.MustCompile(`^connections to `)
 )
 
-// focus leaves out of a story what happened before the clients began, and the reads that have nothing to do with its value.
-// Shrinking keeps some of those, since they let time pass.
+// focus leaves out of a story what happened before the clients began, and what has nothing to do with its value. Shrinking
+// keeps much of that if it has little time, or if a request needs earlier ones.
 func (f *failure) focus(begins netsim.Time) {
+	const short = 6 // lines
 	value := writtenValue.FindString(f.Text)
 	f.Story = slices.DeleteFunc(f.Story, func(s sentence) bool {
 		idle := value != "" && calmRead.MatchString(s.Text) && !strings.Contains(s.Text, value)
 		return !s.Wrong && (idle || s.Seconds < begins.Duration().Seconds())
 	})
+	if value == "" || len(f.Story) <= short {
+		return
+	}
+	var kept []sentence
+	wrote := "" // the client whose request with the value is under way
+	for i, s := range f.Story {
+		keep := false
+		switch client := call.FindString(s.Text); {
+		case client != "":
+			request, _, _ := strings.Cut(s.Text, "; ")
+			if keep = strings.Contains(request, value) || f.Rule != web.Twice && f.Rule != web.Lost && f.Rule != web.WrongAnswer; keep {
+				wrote = client
+			} else if client == wrote {
+				wrote = ""
+			}
+		case deed.MatchString(s.Text):
+			near := len(kept) > 0 && s.Seconds-kept[len(kept)-1].Seconds < 1
+			keep = wrote != "" && near || lasting.MatchString(s.Text) || f.Rule == web.WrongAnswer && i+1 < len(f.Story) && f.Story[i+1].Wrong
+		default:
+			keep = !breaks.MatchString(s.Text) // the server tells each of them
+		}
+		if keep || s.Wrong {
+			kept = append(kept, s)
+		}
+		if s.Wrong {
+			break
+		}
+	}
+	f.Omitted, f.Story = len(f.Story)-len(kept), kept
 }
 
 var sqliteFiles = regexp.MustCompile(`Lost: .*?\S-(wal|journal)\b`)

@@ -165,5 +165,8 @@ func (t *trial) cut() string {
 			names = append(names, groupOf(tried.Faults).trouble)
 		}
 	}
+	if len(names) > 3 {
+		return words.Counted(len(names), "kind") + " of faults"
+	}
 	return words.List(names)
 }
