@@ -50,7 +50,7 @@ func (t *trial) disturb(ctx context.Context, g group) {
 	case worst != nil && (worst.Verdict == lab.Undecided || slices.Contains([]string{program.OutsideRule, unsupported}, worst.Failure.Rule())):
 		about.Why = oneLine(worst.Failure.Headline())
 	case worst != nil:
-		about.Verdict, about.Failure = lab.Violated.String(), t.explain(step, system(plan), worst, about.Seconds/float64(swept))
+		about.Verdict, about.Failure = lab.Violated.String(), t.explain(step, system(plan), worst)
 		about.Failure.focus(plan.Begins)
 	case about.ReadBack > 0 || t.report.Reached[keep.Checked] > 0:
 		about.Verdict = lab.Holds.String()
@@ -98,10 +98,9 @@ func (t *trial) sweep(ctx context.Context, step *step, system lab.System, calm b
 	}
 }
 
-// explain makes a failure small and tells it. A run has taken so many seconds.
-func (t *trial) explain(step *step, system lab.System, r *lab.Result, seconds float64) *failure {
-	const waits = 15 // seconds, that a person does
-	runs := uint64(min(120, max(12, waits/seconds)))
+// explain makes a failure small and tells it.
+func (t *trial) explain(step *step, system lab.System, r *lab.Result) *failure {
+	runs, end := uint64(120), time.Now().Add(t.limit+t.limit/2) // what a person waits for
 	keepsNothing := groupOf(system.Name()).ends && r.Failure.Kind == lab.KindHistory && !t.writes() && len(t.servers) == 0
 	if keepsNothing || t.isKnown(system.Name(), r.Failure.Rule()) {
 		runs = 1
@@ -111,6 +110,7 @@ func (t *trial) explain(step *step, system lab.System, r *lab.Result, seconds fl
 	options := lab.ShrinkOptions{Workers: t.workers(), Events: runs * max(1, r.Events), Progress: func(p lab.ShrinkProgress) {
 		step.next("seed %d fails; making it small: %s and %s left", r.Seed, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "request"))
 	}}
+	options.Enough = func() bool { return time.Now().After(end) }
 	if shrunk, err := lab.Shrink(capsule, options); err == nil {
 		told = shrunk.Result
 	} else {

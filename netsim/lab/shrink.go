@@ -19,6 +19,8 @@ type ShrinkOptions struct {
 	Workers  int    // candidates to run at the same time, at least one; the result does not depend on it
 	Events   uint64 // give up after candidates with that many events in all; zero: 12 million
 	Progress func(ShrinkProgress)
+	// Enough is asked between candidates whether to give up, as after some time; nil: never.
+	Enough func() bool
 }
 
 // ShrinkProgress is how far shrinking has come.
@@ -105,7 +107,7 @@ type shrinker struct {
 
 func (s *shrinker) size() int { return len(s.best.Faults) + len(s.best.Operations) }
 
-func (s *shrinker) spent() bool { return s.left == 0 }
+func (s *shrinker) spent() bool { return s.left == 0 || s.options.Enough != nil && s.options.Enough() }
 
 // candidate changes the best case; ok is false where there is nothing to change.
 type candidate func(c *Case) (ok bool)
