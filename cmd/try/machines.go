@@ -108,7 +108,7 @@ func (t *trial) build(ctx context.Context) error {
 }
 
 // cheapHashes has bcrypt take its lowest cost: logins would take most of the time.
-const cheapHashes = "NETSIM_CHEAP_HASHES=1"
+const cheapHashes = compile.CheapHashes + "=1"
 
 // ownFiles are those that the program gets in place of what the folder has. A file of --file stays as it is.
 func (t *trial) ownFiles() map[string]string {

@@ -33,7 +33,11 @@ func (s *surveyor) conclude() {
 	for _, p := range s.pairs {
 		private := slices.ContainsFunc(s.pairs, func(other *pair) bool { return other.write.About() == p.write.About() && other.write.Private })
 		p.write.Private, p.read.Private = private, private
-		s.add(p.write, meaning(&p.write))
+		text := meaning(&p.write)
+		if p.read.Proves && len(s.pairs) > 1 { // hashes of passwords would take most of a run
+			p.write.Most = 2
+		}
+		s.add(p.write, text)
 		if p.removal != nil {
 			p.removal.Private = private
 			s.add(*p.removal, "removes")

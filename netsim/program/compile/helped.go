@@ -79,6 +79,12 @@ var helpedModules = []helped{
 	{
 		path:  "github.com/dgraph-io/badger/v4",
 		files: map[string]string{"y/world_wasip1.go": "modules/badger.go.txt"},
+		parts: []helped{{changes: []change{{
+			file: "options.go",
+			old:  "ValueLogFileSize: 1<<30 - 1,",
+			new:  "ValueLogFileSize: 1 << 24,",
+			why:  "it maps twice that by default, which is more than a process has",
+		}}}},
 	},
 	{
 		path:  "github.com/dgraph-io/ristretto/v2",
