@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
@@ -101,7 +102,7 @@ const clients = 3
 
 // rest is how long clients wait after the faults before they read once more; zero: they do not.
 func (t *trial) rest() netsim.Time {
-	if len(t.servers) > 0 || slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Late > 0 }) {
+	if len(t.servers) > 0 || slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Late > 0 || r.Absent >= http.StatusInternalServerError }) {
 		return survey.Late + 5*netsim.Second
 	}
 	return 0

@@ -156,6 +156,10 @@ func (t *trial) adopt(ctx context.Context, found *survey.Result) error {
 	for _, route := range found.Skipped {
 		t.report.Skipped = append(t.report.Skipped, route.Request)
 	}
+	t.doubts = found.Doubts
+	for _, text := range found.Warnings {
+		t.warn(text)
+	}
 	if found.Warms > 0 {
 		t.machines[0].program.Warms = 2*found.Warms + netsim.Second
 		t.warn(fmt.Sprintf("what it has is not there until %.1f s after a start, and it answers meanwhile; nothing is lost, and clients wait for that",
@@ -190,6 +194,8 @@ func (t *trial) useless(r survey.Refusal) error {
 		"--requests FILE has one a line, or is an OpenAPI description or an HTTP archive; --verbose shows what was tried; --help lists all flags"
 	instance := "\n  " + oneLine(r.Request) + "\n  answer: " + oneLine(r.Answer)
 	switch {
+	case len(t.doubts) > 0:
+		return errors.New(t.doubt())
 	case r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden:
 		return fmt.Errorf("it lets nobody in; for instance%s\n"+
 			`Say how clients log in: --login 'POST /login {"user":"x","password":"y"}', or what they show: --header 'Authorization: Bearer KEY'`, instance)

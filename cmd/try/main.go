@@ -29,9 +29,24 @@ func main() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // a run leaves much behind, and needs little
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // the second Ctrl-C kills
-	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	context.AfterFunc(ctx, stop)                            // the second Ctrl-C kills
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // servers are cleaned up after "try | head", too
+	os.Exit(run(ctx, os.Args[1:], piped{os.Stdout, stop}, os.Stderr))
+}
+
+// piped is an output that says when nobody reads it any more.
+type piped struct {
+	io.Writer
+	closed func()
+}
+
+func (p piped) Write(data []byte) (int, error) {
+	n, err := p.Writer.Write(data)
+	if err != nil {
+		p.closed()
+	}
+	return n, err
 }
 
 // exit is the error of a command that has printed why it ends with a code.

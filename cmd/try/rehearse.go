@@ -12,7 +12,7 @@ import (
 )
 
 // rehearse lets one client ask without faults. A rule that fails then does not fit the service: the writes of that key are
-// late, or they are left out. Those that a person has named stay, and fail.
+// late, or they are left out, and the verdict is in doubt. Those that a person has named stay, and fail.
 func (t *trial) rehearse(ctx context.Context, given bool) {
 	if !slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Writes() }) {
 		return
@@ -73,7 +73,7 @@ func (t *trial) refit(read web.Request, f *lab.Failure, given bool) (changed boo
 			})
 		}
 	}
-	t.warn("left out, as not meant to keep what is written; --request names it if it is: " + f.Headline())
+	t.doubts = append(t.doubts, f.Headline())
 	t.asked = slices.DeleteFunc(t.asked, about)
 	return slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Writes() })
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -137,13 +138,29 @@ func shorter(text, indent string) string {
 	return strings.Join(lines, "\n"+indent)
 }
 
+// secrets find them in the value of a flag: the first group stays.
+var secrets = []*regexp.Regexp{
+	regexp.MustCompile(`(://[^/:@\s]*:|^[\w=-]+:)\S*(@)`),
+	regexp.MustCompile(`(?i)((?:secret|password|passwd|token|api[_-]?key|(?-i:_KEY))\w*=)[^\s&$'"]+()`),
+	regexp.MustCompile(`(?i)((?:authorization|cookie|api-?key|token): *(?:(?:bearer|basic|token) +)?)[^\s$'"]+(['"]|$)`),
+	regexp.MustCompile(`(?i)("password" *: *")[^"$]+(")`),
+}
+
+// masked is the value of a flag as it may be printed, as into the summary of a job.
+func masked(value string) string {
+	for _, secret := range secrets {
+		value = secret.ReplaceAllString(value, "${1}SECRET$2")
+	}
+	return value
+}
+
 // again is the command that shows a failure again.
 func (t *trial) again(faults string, seed uint64) string {
 	line := []string{"go run github.com/sequitur-kv/sequitur/cmd/try@latest"}
 	add := func(name, usual string, values ...string) {
 		for _, value := range values {
 			if value != usual {
-				line = append(line, name, words.ForShell(value))
+				line = append(line, name, words.ForShell(masked(value)))
 			}
 		}
 	}
@@ -154,9 +171,7 @@ func (t *trial) again(faults string, seed uint64) string {
 	add("--name", "s", t.name)
 	add("--machines", "1", fmt.Sprint(t.count))
 	add("--with", "", t.others...)
-	for _, text := range t.reals {
-		add("--real", "", withoutPassword(text))
-	}
+	add("--real", "", t.reals...)
 	add("--schema", "", t.schemas...)
 	add("--env", "", t.env...)
 	add("--file", "", t.files...)

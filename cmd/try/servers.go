@@ -78,29 +78,12 @@ func parseReal(text string) (*server, error) {
 		}
 	}
 	if kind == "" || named && address == "" {
-		return nil, fmt.Errorf("--real %s: write postgres, mysql or redis to have one started; for one that runs, postgres=HOST:PORT or postgres://USER:PASSWORD@HOST:PORT", withoutPassword(text))
+		return nil, fmt.Errorf("--real %s: write postgres, mysql or redis to have one started; for one that runs, postgres=HOST:PORT or postgres://USER:PASSWORD@HOST:PORT", masked(text))
 	}
 	if name == "" || !named {
 		name = string(kind)
 	}
 	return &server{kind: string(kind), name: name, address: address, where: really}, nil
-}
-
-// withoutPassword is a value of --real as it may be printed.
-func withoutPassword(text string) string {
-	text, _, _ = strings.Cut(text, "?")
-	scheme, rest, found := strings.Cut(text, "://")
-	if !found {
-		scheme, rest = "", text
-	} else {
-		scheme += "://"
-	}
-	if at := strings.LastIndex(rest, "@"); at >= 0 {
-		if user, _, has := strings.Cut(rest[:at], ":"); has {
-			return scheme + user + ":PASSWORD" + rest[at:]
-		}
-	}
-	return text
 }
 
 // named are the servers that flags ask for.
@@ -169,7 +152,7 @@ func (t *trial) startReal(ctx context.Context) error {
 				errs[i] = fmt.Errorf("it needs %s, and %w\nInstall it (Debian: apt-get install %s), or name one that runs: --real %[1]s://USER:PASSWORD@localhost:%[4]d",
 					s.kind, err, map[string]string{"postgres": "postgresql", "mysql": "mariadb-server", "redis": "redis-server"}[s.kind], usualPort(s.kind))
 			case !missing && err != nil:
-				errs[i] = fmt.Errorf("%s: %w", strings.TrimSpace(s.kind+" "+withoutPassword(s.address)), err)
+				errs[i] = fmt.Errorf("%s: %w", strings.TrimSpace(s.kind+" "+masked(s.address)), err)
 			}
 		})
 	}

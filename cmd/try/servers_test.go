@@ -90,8 +90,9 @@ func TestParseReal(t *testing.T) {
 			t.Errorf("%s: %+v, %v", text, s, err)
 		}
 	}
-	for _, text := range []string{"db=postgres://me:hunter2@h/d", "oracle://me:hunter2@h", "me:hunter2@h:1", "postgres://h/d?password=hunter2", "postgres://me:hunter2@%zz"} {
-		if _, err := parseReal(text); strings.Contains(withoutPassword(text), "hunter2") || err != nil && strings.Contains(err.Error(), "hunter2") {
+	for _, text := range []string{"db=postgres://me:hunter2@h/d", "oracle://me:hunter2@h", "me:hunter2@h:1", "host=h password=hunter2", "JWT_SECRET=hunter2", "X-API-Key: hunter2",
+		`curl -H "Authorization: Bearer hunter2" h`, `POST /login {"password":"hunter2"}`, "postgres://h/d?password=hunter2", "postgres://me:hunter2@%zz"} {
+		if _, err := parseReal(text); strings.Contains(masked(text), "hunter2") || err != nil && strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s is printed with its password: %v", text, err)
 		}
 	}

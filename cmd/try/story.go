@@ -35,10 +35,11 @@ var (
 // keeps much of that if it has little time, or if a request needs earlier ones.
 func (f *failure) focus(begins netsim.Time) {
 	const short = 6 // lines
-	value := writtenValue.FindString(f.Text)
+	value, asking := writtenValue.FindString(f.Text), false
 	f.Story = slices.DeleteFunc(f.Story, func(s sentence) bool {
 		idle := value != "" && calmRead.MatchString(s.Text) && !strings.Contains(s.Text, value)
-		return !s.Wrong && (idle || s.Seconds < begins.Duration().Seconds())
+		asking = asking || !deed.MatchString(s.Text)
+		return !s.Wrong && (idle || !asking && s.Seconds < begins.Duration().Seconds())
 	})
 	if value == "" || len(f.Story) <= short {
 		return

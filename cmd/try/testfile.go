@@ -193,6 +193,7 @@ func (t *trial) requestLiterals(b *bytes.Buffer) {
 		}{
 			{r.Adds, "Adds: true"}, {r.Opens, "Opens: true"}, {r.Private, "Private: true"}, {r.Repeats, "Repeats: true"}, {r.Proves, "Proves: true"},
 			{r.Takes, "Takes: true"}, {r.Late > 0, "Late: " + timeLiteral(r.Late)}, {r.Lasts > 0, "Lasts: " + timeLiteral(r.Lasts)}, {r.Most > 0, fmt.Sprint("Most: ", r.Most)},
+			{r.Distinct, "Distinct: true"}, {r.Absent > 0, fmt.Sprint("Absent: ", r.Absent)},
 		} {
 			if f.set {
 				b.WriteString(f.text + ", ")

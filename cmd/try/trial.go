@@ -50,6 +50,7 @@ type trial struct {
 	lacking   []string       // servers that the program has dialed, and that cannot be had
 	login     web.Requests
 	asked     web.Requests
+	doubts    []string       // what was missing for one client without faults
 	skipped   []survey.Trait // routes that write, and that clients do not ask
 	slowest   netsim.Time    // of their answers
 	limited   bool           // it limits their rate

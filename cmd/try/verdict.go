@@ -63,6 +63,8 @@ func (t *trial) conclude(interrupted bool) error {
 		code, t.report.Verdict, t.report.Why, text = exitViolated, lab.Violated.String(), "", "with "+strings.Join(failed, "; with ")
 	case interrupted:
 		t.report.Why = "it was interrupted"
+	case len(t.doubts) > 0:
+		t.report.Why = t.doubt()
 	case len(t.report.Tried) == 0:
 		t.report.Why = "none of these faults can hit this program"
 	}
@@ -84,6 +86,11 @@ func (t *trial) conclude(interrupted bool) error {
 		return nil
 	}
 	return exit(code)
+}
+
+// doubt says what was missing without faults. Only a person knows whether that is a loss.
+func (t *trial) doubt() string {
+	return oneLine(t.doubts[0]) + ", for one client without faults. That is a bug, or a route that is not meant to keep what is written; --request names those that are"
 }
 
 // untested counts the routes and requests that write, and of which nothing is known.

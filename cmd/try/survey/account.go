@@ -18,7 +18,7 @@ var (
 	signsUp = regexp.MustCompile(`(?i)regist|sign.?up|setup|install|(users?|accounts?|customers?|members?)(/create|/new)?/?$`)
 	signsIn = regexp.MustCompile(`(?i)log.?in|sign.?in|session|token|authenticat|auth/?$`)
 	// Requests for these would end the session, or the service.
-	harmful = regexp.MustCompile(`(?i)log.?out|sign.?out|password|refresh|revoke|shutdown|restart|reset|2fa|mfa|totp`)
+	harmful = regexp.MustCompile(`(?i)log.?out|sign.?out|password|refresh|revoke|shutdown|restart|reset|2fa|mfa|totp|/(raft|cluster)/|^/(join|leave)$`)
 )
 
 // The names of the answers to the sign-up and to the login.
@@ -125,7 +125,7 @@ func (s *surveyor) usualLogin(logins []*routes.Route) web.Requests {
 func (s *surveyor) provable(up, in web.Request, status int) {
 	in.Proves = true
 	unknown := []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusNotFound}
-	if refused := s.ask(in, s.value()).Status; !up.Writes() || !strings.Contains(in.Body, "$value") || !slices.Contains(unknown, refused) {
+	if in.Absent = s.ask(in, s.value()).Status; !up.Writes() || !strings.Contains(in.Body, "$value") || !slices.Contains(unknown, in.Absent) {
 		return
 	}
 	up.As, up.Key = "signup", "the account $signup_sent"

@@ -43,7 +43,7 @@ func (s *surveyor) checkNeighbours() {
 				continue
 			}
 			if !s.arrives(w) {
-				s.drop(p, "a read does not show it each time")
+				s.drop(p, s.doubt(p))
 			}
 			held = slices.DeleteFunc(held, func(old written) bool { return s.disturbs(w, old) })
 			held = append(held, w)

@@ -17,18 +17,24 @@ const mostPairs = 12
 
 // explore tries the routes that write: those that make things first, and once more when there are the things that they may need.
 func (s *surveyor) explore() {
-	left := s.writing()
+	left, found := s.writing(), map[string]bool{}
 	for made := -1; made < len(s.makers) && len(left) > 0; {
 		made = len(s.makers)
 		all, tried := len(left), 0
 		left = slices.DeleteFunc(left, func(r routes.Route) bool {
 			tried++
 			s.progress("routes", tried, all)
-			return len(s.pairs) < mostPairs && s.write(&r)
+			if found[r.Path] && s.anyMethod(r.Path) {
+				return true
+			}
+			before := len(s.pairs)
+			carried := before < mostPairs && s.write(&r)
+			found[r.Path] = found[r.Path] || len(s.pairs) > before
+			return carried
 		})
 	}
 	for _, r := range left {
-		if !slices.ContainsFunc(s.Routes, func(other routes.Route) bool { return other.Path == r.Path && other.Method == "" }) {
+		if !s.anyMethod(r.Path) {
 			s.result.Skipped = append(s.result.Skipped, Trait{Request: r.Method + " " + r.Path, Status: s.status[r.Method+" "+r.Path]})
 		}
 	}
@@ -37,6 +43,11 @@ func (s *surveyor) explore() {
 			s.removal(web.Request{Method: r.Method, Path: s.resolved(r.Path, ""), Header: s.headerOf(r)})
 		}
 	}
+}
+
+// anyMethod tells whether the source has a path without a method.
+func (s *surveyor) anyMethod(path string) bool {
+	return slices.ContainsFunc(s.Routes, func(r routes.Route) bool { return r.Path == path && r.Method == "" })
 }
 
 // writing are the routes that may write, each with a method.
@@ -93,7 +104,7 @@ func (s *surveyor) write(r *routes.Route) (carried bool) {
 	if carried && r.Method == http.MethodPost {
 		s.made(r, unseen, made)
 	}
-	if carried && !slices.ContainsFunc(s.pairs, func(p *pair) bool { return p.write.Path == unseen.Path }) {
+	if carried && (r.Method == http.MethodPost || !s.anyMethod(r.Path)) && !slices.ContainsFunc(s.pairs, func(p *pair) bool { return p.write.Path == unseen.Path }) {
 		s.leaveOut(&unseen, "nothing that can be read shows it")
 	}
 	return carried

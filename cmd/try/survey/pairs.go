@@ -2,6 +2,7 @@ package survey
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ type pair struct {
 	write, read web.Request
 	list        *web.Request // shows each of its values in one item; it may be the read
 	removal     *web.Request
+	first       web.Request // the read, about the first thing that was written
 }
 
 // written is a value, and where it can be read.
@@ -118,7 +120,7 @@ func (s *surveyor) describe(first written, readers web.Requests) (why string) {
 	if strings.Contains(query, "$") || len(s.Given) > 0 && query != "" {
 		key = p.read.Path
 	}
-	p.write.Key, p.read.Key = key, key
+	p.write.Key, p.read.Key, p.first = key, key, first.at
 	p.read.Takes = !s.there(first)
 	second, carried := s.next(p)
 	switch {
@@ -128,34 +130,53 @@ func (s *surveyor) describe(first written, readers web.Requests) (why string) {
 		return "a read takes away what it shows"
 	case !s.arrives(second):
 		if second.write.Late = Late; !s.arrives(second) {
-			return "a read does not show the next value; is it cached?"
+			return s.doubt(p)
 		}
 	}
 	p.write.Adds = second.beside(first) && s.there(first)
+	p.write.Distinct = !second.beside(first) && p.write.Method == http.MethodPost
 	if p.read.Takes {
 		return ""
 	}
+	doubled := ""
 	for _, list := range readers {
 		if strings.Contains(list.Path, "$"+p.write.As+"_") || p.write.Method != http.MethodPost && !p.write.Adds {
 			continue
 		}
-		if body := s.ask(list, s.value()).Body; p.write.Items(body, first.value) == 1 && p.write.Items(body, second.value) == 1 {
+		body := s.ask(list, s.value()).Body
+		items := max(p.write.Items(body, first.value), p.write.Items(body, second.value))
+		if items == 1 && p.write.Items(body, first.value) == p.write.Items(body, second.value) {
 			list.Lists, p.list = p.write.As, &list
 			break
 		}
+		if items > 1 && doubled == "" {
+			doubled = fmt.Sprintf("%s has %d items of one %s %s without any fault; if that is not meant, it is carried out twice", list, items, p.write.Method, p.write.Path)
+		}
+	}
+	if p.list == nil && doubled != "" {
+		s.result.Warnings = append(s.result.Warnings, doubled)
 	}
 	s.repeat(second)
 	return ""
 }
 
-// repeat finds out whether clients may ask a write again. A header for that is a promise. An id in the body is one if
-// the service has shown that it knows it.
+// doubt notes a write that is acknowledged, and not always there. It returns why that is left out.
+func (s *surveyor) doubt(p *pair) string {
+	s.result.Doubts = append(s.result.Doubts, fmt.Sprintf("%s lacks what %s %s wrote, now and then", p.read, p.write.Method, p.write.Path))
+	return "a read does not show it each time"
+}
+
+// repeat finds out whether clients may ask a write again. A header for that is a promise if a person has named it. Else
+// the service has to show that it knows the id.
 func (s *surveyor) repeat(w written) {
+	header := ""
 	for line := range strings.Lines(w.write.Header) {
-		name, _, _ := strings.Cut(line, ":")
-		w.write.Repeats = w.write.Repeats || repeatHeader.MatchString(name)
+		if name, _, _ := strings.Cut(line, ":"); repeatHeader.MatchString(name) {
+			header = name
+		}
 	}
-	if w.write.Repeats || w.list == nil || !strings.Contains(repeatField.FindString(w.write.Body), "$") {
+	w.write.Repeats = header != "" && len(s.Given) > 0
+	if w.write.Repeats || w.list == nil || header == "" && !strings.Contains(repeatField.FindString(w.write.Body), "$") {
 		return
 	}
 	status := s.ask(w.write, w.value).Status
@@ -163,6 +184,9 @@ func (s *surveyor) repeat(w written) {
 		s.wait(5 * netsim.Second)
 	}
 	w.write.Repeats = (done(status) || status == http.StatusConflict) && w.write.Items(s.ask(*w.list, s.value()).Body, w.value) == 1
+	if !w.write.Repeats && header != "" {
+		s.result.Warnings = append(s.result.Warnings, fmt.Sprintf("%s %s reads %s, and does not know a request that comes again with the same one", w.write.Method, w.write.Path, header))
+	}
 }
 
 // removal adds a DELETE to the pair whose value it removes. A thing that others belong to, or that another write

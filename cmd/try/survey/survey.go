@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -43,7 +44,10 @@ type Result struct {
 	Skipped  []Trait     // routes that write, and that no request fitted
 	Warms    netsim.Time // how long after its start the service answers without what it has
 	Slowest  netsim.Time // of the answers to Requests
-	Limited  bool        // it limits the rate of requests
+	// Doubts are writes that were acknowledged, and that a read did not show, for a reason that nobody knows.
+	Doubts   []string
+	Warnings []string
+	Limited  bool // it limits the rate of requests
 	// Refusal is an answer that says why nothing could be written, with its request.
 	Refusal Refusal
 }
@@ -181,13 +185,24 @@ func (s *surveyor) open() {
 	}
 }
 
-// anew begins with a service that has one of each thing.
+// usual are the statuses that mean the same everywhere.
+var usual = []int{http.StatusUnauthorized, http.StatusNotFound, http.StatusGone, http.StatusTooManyRequests}
+
+// anew begins with a service that has one of each thing. Before that it learns how reads say that there is nothing.
 func (s *surveyor) anew() {
 	if s.err == nil {
 		s.err = s.world.Reset()
 	}
 	s.as = &account{number: s.as.number}
 	s.open()
+	for _, p := range s.pairs { // nothing is written yet
+		if p.read.Proves {
+			continue
+		}
+		if status := s.ask(p.first, s.value()).Status; status >= http.StatusBadRequest && !slices.Contains(usual, status) {
+			p.read.Absent = status
+		}
+	}
 	for _, r := range s.makers {
 		s.put(r)
 	}

@@ -72,12 +72,15 @@ func (s *shelf) serve(r *http.Request, owner string) (int, any) {
 		return http.StatusOK, visible[:min(10, len(visible))]
 	case route == "GET /notes" && s.oddity != "once":
 		return http.StatusOK, visible
-	case s.oddity == "once":
+	case s.oddity == "once" || s.oddity == "errs":
 		id, _ := strconv.Atoi(strings.TrimPrefix(r.URL.Path, "/notes/"))
 		if id > 0 && id <= len(s.notes) && s.notes[id-1].ID == id {
-			s.notes[id-1].ID = 0
+			if s.oddity == "once" {
+				s.notes[id-1].ID = 0
+			}
 			return http.StatusOK, s.notes[id-1]
 		}
+		return http.StatusInternalServerError, nil
 	}
 	return http.StatusNotFound, nil
 }
@@ -99,6 +102,7 @@ func TestOddities(t *testing.T) {
 		},
 		"late":  func(w, _ *web.Request, r *Result) bool { return w.Late > 0 && w.Adds && r.Warms == 0 },
 		"warms": func(w, _ *web.Request, r *Result) bool { return r.Warms >= netsim.Second && w.Lasts == 0 },
+		"errs":  func(_, read *web.Request, _ *Result) bool { return read.Absent == 500 && !read.Takes },
 		"pages": func(w, _ *web.Request, _ *Result) bool { return w.Most == 3 },
 		"picky": func(w, _ *web.Request, _ *Result) bool { return strings.Contains(w.Body, `"kind":"memo"`) },
 		"closed": func(w, read *web.Request, r *Result) bool {

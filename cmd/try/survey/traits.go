@@ -75,8 +75,11 @@ func (s *surveyor) conclude() {
 // addMakers adds the writes that make what others need, although no read shows them.
 func (s *surveyor) addMakers() {
 	for _, maker := range slices.Backward(s.makers) {
-		needs := func(r web.Request) bool { return strings.Contains(r.Path+r.Body, "$"+maker.As+"_") }
-		if slices.ContainsFunc(s.result.Requests, needs) && !slices.ContainsFunc(s.result.Requests, func(r web.Request) bool { return r.As == maker.As }) {
+		needs := func(r web.Request) bool {
+			path, _, _ := strings.Cut(maker.Path, "?")
+			return strings.Contains(r.Path+r.Body, "$"+maker.As+"_") || len(path) > 1 && r.Writes() && strings.HasPrefix(r.Path, strings.TrimSuffix(path, "/")+"/")
+		}
+		if len(s.Given) == 0 && slices.ContainsFunc(s.result.Requests, needs) && !slices.ContainsFunc(s.result.Requests, func(r web.Request) bool { return r.As == maker.As }) {
 			maker.Key = maker.Method + " " + maker.Path
 			s.add(maker, "makes what others need")
 		}

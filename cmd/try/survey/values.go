@@ -84,6 +84,8 @@ func numbers(f routes.Field, style style) []string {
 		return []string{"$number", "10"}
 	case strings.Contains(name, "year"):
 		usual = 2020
+	case strings.Contains(name, "phone") || strings.Contains(name, "contact") || strings.Contains(name, "mobile"):
+		return []string{"98765$number", "10"}
 	case name == "age":
 		usual = 30
 	case strings.Contains(name, "expir") || strings.Contains(name, "ttl"):

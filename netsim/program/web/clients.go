@@ -14,7 +14,7 @@ import (
 // Clients are so many clients that ask these requests: every second one writes, if any does.
 func (r Requests) Clients(count int) lab.Clients[program.Message] { return r.clients(count, each) }
 
-// clients only read from the request with a number on.
+// clients write some times from the request with a number on, and then only read.
 func (r Requests) clients(count, audit int) lab.Clients[program.Message] {
 	var writes, others, reads []int
 	for i := range r {
@@ -34,6 +34,8 @@ func (r Requests) clients(count, audit int) lab.Clients[program.Message] {
 		Next: func(draw *netsim.Stream, client netsim.NodeID, number int) program.Message {
 			from := others
 			switch {
+			case number >= audit && number < audit+lastWrites && len(writes) > 0:
+				from = writes
 			case number >= audit && len(reads) > 0:
 				from = reads
 			case len(others) == 0 || len(writes) > 0 && draw.Below(2) == 0:
@@ -45,6 +47,9 @@ func (r Requests) clients(count, audit int) lab.Clients[program.Message] {
 		Answers: answers,
 	}
 }
+
+// lastWrites show whether a service still takes any after a rest.
+const lastWrites = 4
 
 // answers takes any answer, also that the service cannot do it: a story then says so.
 func answers(request, message program.Message) bool {
@@ -85,24 +90,32 @@ func (r Requests) note(known *Told, c *lab.Call) {
 }
 
 // again is the last request once more, if the service knows repetitions: while its outcome is unknown, and now and
-// then after its answer.
+// then after its answer. So is a read whose error may say that there is nothing.
 func (r Requests) again(earlier []lab.Call) (program.Message, bool) {
-	const most, apart = 5, 100 * each // repetitions; between their numbers
+	const most = 5 // repetitions
 	if len(earlier) == 0 {
 		return program.Message{}, false
 	}
 	last := &earlier[len(earlier)-1]
 	m := last.Request.(program.Message)
 	request, value := r.of(&m)
-	if request == nil || !request.Repeats {
+	if request == nil || !request.Repeats && request.Absent < http.StatusInternalServerError {
 		return m, false
 	}
-	answer := answerTo(last)
-	times := (m.ID - 1) / len(r) / apart
+	answer, times := answerTo(last), r.repetition(&m)
 	m.ID += apart * len(r)
+	if !request.Repeats {
+		return m, times == 0 && answer.Status == request.Absent
+	}
 	unknown := answer.Status == 0 || answer.Status >= http.StatusInternalServerError
 	return m, unknown && times < most || times == 0 && value%4 == 0
 }
+
+// apart is the distance between the numbers of a request and of its repetition.
+const apart = 100 * each
+
+// repetition counts how often a message was asked before.
+func (r Requests) repetition(m *program.Message) int { return (m.ID - 1) / len(r) / apart }
 
 // instead is the request that has to come in place of a drawn one; -1: none.
 func (r Requests) instead(drawn *Request, known *Told, earlier []lab.Call) int {
@@ -170,9 +183,9 @@ type Audit struct {
 	Rest     netsim.Time // Plan.Ends has to be twice that after Plan.Heals, or later
 }
 
-// Clients are those of Requests, with some reads after the rest.
+// Clients are those of Requests, with some requests after the rest.
 func (a Audit) Clients(count int) lab.Clients[program.Message] {
-	const before, after = 48, 8
+	const before, after = 48, lastWrites + 8
 	clients := a.Requests.clients(count, before)
 	clients.Requests, clients.Last, clients.Rest = before+after, after, a.Rest
 	return clients

@@ -22,7 +22,7 @@
 //	told.go     words that stand for parts of earlier answers
 //	status.go   errors that come with the status 200
 //	seen.go     what each call did to which key, and which values an answer shows
-//	judge.go    the rules
+//	judge.go    the rules about values; silent.go has the one about answers
 //
 // It has a build constraint because package program has one.
 package web

@@ -5,7 +5,6 @@ package web
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -39,7 +38,7 @@ func (r Requests) judge(h *lab.History, calm netsim.Time) *lab.Failure {
 	if missing != nil && missing.Name != WrongAnswer {
 		return missing
 	}
-	if f := cmp.Or(silent(h), missing); f != nil {
+	if f := cmp.Or(overwritten(all), r.silent(h), missing); f != nil {
 		return f
 	}
 	var registers []lab.Access
@@ -96,15 +95,40 @@ func twice(all []seen) *lab.Failure {
 				continue
 			}
 			if count := write.request.among(items, write.value); count > 1 {
+				text := fmt.Sprintf("%s: %s has %d items of %s", Twice, asked(read), count, asked(write))
+				if write.request.Repeats {
+					text += ", which clients repeat with the same id"
+				}
+				return &lab.Failure{Kind: lab.KindHistory, Name: Twice, Operation: read.Operation, Explanation: text}
+			}
+		}
+	}
+	return nil
+}
+
+// overwritten looks for a new thing that has got the id of one that nobody has removed.
+func overwritten(all []seen) *lab.Failure {
+	for i := range all {
+		second := &all[i]
+		if !second.request.Distinct || second.Unknown {
+			continue
+		}
+		removed := slices.ContainsFunc(all, func(w seen) bool { return w.Key == second.Key && w.removes() && w.Invoked < second.Returned })
+		for j := range i {
+			if first := &all[j]; !removed && first.request == second.request && first.Key == second.Key && !first.Unknown && first.value != second.value &&
+				first.request.Lasts == 0 {
 				return &lab.Failure{
-					Kind: lab.KindHistory, Name: Twice, Operation: read.Operation,
-					Explanation: fmt.Sprintf("%s: %s has %d items of %s", Twice, asked(read), count, asked(write)),
+					Kind: lab.KindHistory, Name: Lost, Operation: second.Operation,
+					Explanation: fmt.Sprintf("%s: %s has made %s, and then %s has got the same id", Lost, asked(first), first.Key, asked(second)),
 				}
 			}
 		}
 	}
 	return nil
 }
+
+// removes tells whether a call may take away the value of its key.
+func (s *seen) removes() bool { return s.Write && s.Value == "" || s.request.Takes }
 
 // lost looks for the first read that lacks what was answered, or shows what was overwritten; else for a wrong answer.
 func lost(all []seen, healed, calm netsim.Time) (wrong *lab.Failure) {
@@ -145,8 +169,7 @@ func replaced(all []seen, read, write *seen) *lab.Failure {
 	if read.adds || read.Value == "" {
 		for i := range all {
 			w := &all[i]
-			removes := w.Write && w.Value == "" || w.request.Takes && w != read
-			if removes && w.Key == read.Key && (w.Unknown || !before(w, write)) && w.Invoked < read.Returned {
+			if w.removes() && w != read && w.Key == read.Key && (w.Unknown || !before(w, write)) && w.Invoked < read.Returned {
 				return nil
 			}
 		}
@@ -180,31 +203,4 @@ func asked(s *seen) string {
 		m.Body = "with " + s.Value
 	}
 	return m.String()
-}
-
-// silent is the failure of a service that answers nobody any more, a while after the last fault.
-func silent(h *lab.History) *lab.Failure {
-	const enough = 3
-	grace := (h.End - h.Healed) / 4
-	var asked, answered int
-	var first netsim.Time
-	for i := range h.Calls {
-		c := &h.Calls[i]
-		if c.Invoked < h.Healed+grace {
-			continue
-		}
-		if asked++; asked == 1 || c.Invoked < first {
-			first = c.Invoked
-		}
-		if status := answerTo(c).Status; status != 0 && (status < http.StatusInternalServerError || status == http.StatusNotImplemented) {
-			answered++
-		}
-	}
-	if asked < enough || answered > 0 {
-		return nil
-	}
-	return &lab.Failure{
-		Kind: lab.KindPromise, Name: AnswersAgain, Plain: true, At: first,
-		Explanation: fmt.Sprintf("it does not answer again: all faults are over since %.0f s, and none of the last %d requests was answered", (h.End - h.Healed).Duration().Seconds(), asked),
-	}
 }

@@ -38,6 +38,8 @@ type Request struct {
 	// Private: each client has a key of its own here, as that of its account.
 	Private bool
 
+	// Distinct: each write makes a thing with a key of its own.
+	Distinct bool
 	// Repeats: the service knows a write that comes again, by an id in it. Clients ask again until
 	// they have an answer.
 	Repeats bool
@@ -54,6 +56,9 @@ type Request struct {
 	// Proves: a read of any method that is carried out only if the value that it sends was written, as a login
 	// after a sign-up. Its refusal says that the value is not there.
 	Proves bool
+	// Absent is the status with which a read says that there is nothing, beside 404 and 410. From 500 on it says so only
+	// long after the faults, and twice in a row.
+	Absent int
 	// Takes: a read removes what it shows.
 	Takes bool
 }

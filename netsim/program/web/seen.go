@@ -43,6 +43,9 @@ func (r Requests) see(h *lab.History) []seen {
 				Key: r.key(request, c, known), Write: request.Writes(), Unknown: !request.tells(s.answer.Status),
 				Client: c.Client, Operation: c.Operation, Node: c.Node, Invoked: c.Invoked, Returned: c.Returned,
 			}
+			if s.answer.Status >= http.StatusInternalServerError && s.answer.Status == request.Absent {
+				s.Unknown = r.repetition(&m) == 0 || !recovered(h, c)
+			}
 			if value != 0 {
 				s.Value = text(value)
 			}
@@ -55,6 +58,13 @@ func (r Requests) see(h *lab.History) []seen {
 	}
 	slices.SortStableFunc(all, func(a, b seen) int { return cmp.Compare(a.Returned, b.Returned) })
 	return all
+}
+
+// recovered tells whether the service had carried out a request, well after the faults, before a call began.
+func recovered(h *lab.History, c *lab.Call) bool {
+	return slices.ContainsFunc(h.Calls, func(other lab.Call) bool {
+		return other.Invoked > h.Healed+grace(h) && other.Returned <= c.Invoked && answerTo(&other).Status/100 == 2
+	})
 }
 
 // key is that of a call, with what its client knew before; "": nobody knows what it has made.
@@ -110,7 +120,7 @@ func (s *seen) compare(all []seen) {
 
 // tells whether the status of an answer says what happened. That there is nothing says it of a read and of a removal.
 func (r *Request) tells(status int) bool {
-	gone := status == http.StatusNotFound || status == http.StatusGone || r.Proves && (status == http.StatusUnauthorized || status == http.StatusBadRequest)
+	gone := status == http.StatusNotFound || status == http.StatusGone || status != 0 && status == r.Absent
 	reads := r.Reads() || r.Method == http.MethodDelete
 	return status != 0 && status < http.StatusBadRequest || gone && reads
 }

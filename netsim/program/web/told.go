@@ -55,7 +55,7 @@ func (t *Told) Fill(m program.Message) program.Message {
 
 // back is how many answers a message goes back, round and round.
 func back(m *program.Message) int {
-	drawn := netsim.Seed(m.ID).Draw("back")
+	drawn := netsim.Seed(m.ID % apart).Draw("back") // a repetition asks for the same
 	if m.ID == 0 || m.Method != "" && m.Method != http.MethodGet || drawn%3 == 0 {
 		return 0
 	}

@@ -103,6 +103,12 @@ func TestMade(t *testing.T) {
 // TestTraits has each trait of a request excuse what it explains, and no more.
 func TestTraits(t *testing.T) {
 	const add, list = 3, 4
+	repeated := func(c lab.Call) lab.Call {
+		m := c.Request.(program.Message)
+		m.ID += apart * len(service)
+		c.Request = m
+		return c
+	}
 	added, empty := call(1, add, 10001, 200, ""), func(at int) lab.Call { return call(at, list, 0, 200, "[]") }
 	for name, test := range map[string]struct {
 		write, read Request
@@ -119,9 +125,13 @@ func TestTraits(t *testing.T) {
 		"expired":         {Request{Lasts: 3 * netsim.Second}, Request{}, []lab.Call{added, empty(4)}, ""},
 		"before it is to": {Request{Lasts: 3 * netsim.Second}, Request{}, []lab.Call{added, empty(3)}, Lost},
 		"taken":           {Request{}, Request{Takes: true}, []lab.Call{added, call(2, list, 0, 0, ""), empty(3)}, ""},
+		"absent, by 422":  {Request{}, Request{Absent: 422}, []lab.Call{added, call(2, list, 0, 422, "")}, Lost},
+		"an error":        {Request{}, Request{Absent: 500}, []lab.Call{added, call(2, list, 0, 500, ""), repeated(call(3, list, 0, 500, "")), call(14, 1, 0, 200, ""), call(15, list, 0, 500, "")}, ""},
+		"absent, by 500":  {Request{}, Request{Absent: 500}, []lab.Call{added, call(14, 1, 0, 200, ""), call(15, list, 0, 500, ""), repeated(call(16, list, 0, 500, ""))}, Lost},
 		"never taken":     {Request{}, Request{Takes: true}, []lab.Call{added, empty(3)}, Lost},
 	} {
 		r := slices.Clone(service)
+		r[list].Absent = test.read.Absent
 		r[add].As, r[add].Late, r[add].Lasts, r[list].Lists, r[list].Takes = test.write.As, test.write.Late, test.write.Lasts, test.read.Lists, test.read.Takes
 		if f := r.Judge(&lab.History{Calls: test.calls, Clients: []string{"c1"}, Healed: 10 * netsim.Second, End: 20 * netsim.Second}); f.Rule() != test.rule {
 			t.Errorf("%s: %q, want %q", name, f.Rule(), test.rule)
@@ -171,6 +181,38 @@ func TestStatus(t *testing.T) {
 	} {
 		if got := Status(program.Message{Status: 200, Body: body}); got != want {
 			t.Errorf("%s: %d", body, got)
+		}
+	}
+}
+
+// TestHalfSilent fails a service that takes no write any more, or answers one read no more, although it answers others.
+func TestHalfSilent(t *testing.T) {
+	const put, get, list = 0, 1, 4
+	for broken, rule := range map[int]string{put: AnswersAgain, list: AnswersAgain, -1: ""} {
+		calls := []lab.Call{call(1, put, 10001, 200, ""), call(2, list, 0, 200, "[]")}
+		for at := 40; at < 60; at++ {
+			status := map[bool]int{true: 500, false: 200}
+			calls = append(calls, call(at, put, 10001, status[broken == put], ""), call(at, get, 0, 200, "v10001"), call(at, list, 0, status[broken == list], "[]"))
+		}
+		if f := service.Judge(&lab.History{Calls: calls, Clients: []string{"c1"}, Healed: 10 * netsim.Second, End: 80 * netsim.Second}); f.Rule() != rule {
+			t.Errorf("request %d fails: %q", broken, f.Rule())
+		}
+	}
+}
+
+// TestSameID lets a new thing have the id of an old one only after a removal.
+func TestSameID(t *testing.T) {
+	notes := Requests{{Method: "POST", Path: "/notes", Body: "$value", Key: "/notes/$id", Distinct: true}, {Method: "DELETE", Path: "/notes/$id"}}
+	for rule, asks := range map[string][]int{Lost: {0, 0}, "": {0, 1, 0}} {
+		h := lab.History{Clients: []string{"c1"}, Healed: 10 * netsim.Second, End: 20 * netsim.Second}
+		for at, i := range asks {
+			h.Calls = append(h.Calls, lab.Call{
+				Operation: at + 1, Request: notes.fill(notes.ask(i, 10000+at), h.Calls), Answer: program.Message{Status: 200, Body: `{"id":1}`},
+				Invoked: netsim.Time(2*at) * netsim.Second, Returned: netsim.Time(2*at+1) * netsim.Second,
+			})
+		}
+		if f := notes.Judge(&h); f.Rule() != rule {
+			t.Errorf("%v: %q", asks, f.Rule())
 		}
 	}
 }
