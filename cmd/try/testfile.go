@@ -182,7 +182,7 @@ func (t *trial) requestLiterals(b *bytes.Buffer) {
 	b.WriteString("requests := web.Requests{\n")
 	for _, r := range t.asked {
 		b.WriteString("{")
-		for _, f := range [][2]string{{"Method", r.Method}, {"Path", r.Path}, {"Header", r.Header}, {"Body", r.Body}, {"Key", r.Key}, {"As", r.As}, {"Lists", r.Lists}} {
+		for _, f := range [][2]string{{"Method", r.Method}, {"Path", r.Path}, {"Header", r.Header}, {"Body", r.Body}, {"Key", r.Key}, {"As", r.As}, {"Lists", r.Lists}, {"Says", r.Says}} {
 			if f[1] != "" {
 				fmt.Fprintf(b, "%s: %s, ", f[0], literal(f[1]))
 			}

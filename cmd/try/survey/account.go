@@ -125,7 +125,8 @@ func (s *surveyor) usualLogin(logins []*routes.Route) web.Requests {
 func (s *surveyor) provable(up, in web.Request, status int) {
 	in.Proves = true
 	unknown := []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusNotFound}
-	if in.Absent = s.ask(in, s.value()).Status; !up.Writes() || !strings.Contains(in.Body, "$value") || !slices.Contains(unknown, in.Absent) {
+	refusal := s.ask(in, s.value())
+	if in.Absent, in.Says = refusal.Status, web.Wording(refusal.Body); !up.Writes() || !strings.Contains(in.Body, "$value") || !slices.Contains(unknown, in.Absent) {
 		return
 	}
 	up.As, up.Key = "signup", "the account $signup_sent"

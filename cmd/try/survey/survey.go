@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -199,8 +201,13 @@ func (s *surveyor) anew() {
 		if p.read.Proves {
 			continue
 		}
-		if status := s.ask(p.first, s.value()).Status; status >= http.StatusBadRequest && !slices.Contains(usual, status) {
-			p.read.Absent = status
+		answer := s.ask(p.first, s.value())
+		if answer.Status < http.StatusBadRequest || slices.Contains(usual, answer.Status) {
+			continue
+		}
+		p.read.Absent, p.read.Says = answer.Status, web.Wording(answer.Body)
+		if id := path.Base(p.first.Path); strings.Contains(p.read.Path, "$") && slices.Contains(strings.Fields(p.read.Says), id) { // it differs for each thing
+			p.read.Says = ""
 		}
 	}
 	for _, r := range s.makers {

@@ -105,7 +105,7 @@ func (r Requests) again(earlier []lab.Call) (program.Message, bool) {
 	answer, times := answerTo(last), r.repetition(&m)
 	m.ID += apart * len(r)
 	if !request.Repeats {
-		return m, times == 0 && answer.Status == request.Absent
+		return m, times == 0 && request.absent(answer)
 	}
 	unknown := answer.Status == 0 || answer.Status >= http.StatusInternalServerError
 	return m, unknown && times < most || times == 0 && value%4 == 0

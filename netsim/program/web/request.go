@@ -59,6 +59,8 @@ type Request struct {
 	// Absent is the status with which a read says that there is nothing, beside 404 and 410. From 500 on it says so only
 	// long after the faults, and twice in a row.
 	Absent int
+	// Says is the Wording of such an answer. One with other words is an error; "" fits all.
+	Says string
 	// Takes: a read removes what it shows.
 	Takes bool
 }

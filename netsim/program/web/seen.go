@@ -40,10 +40,10 @@ func (r Requests) see(h *lab.History) []seen {
 		if request, value := r.of(&m); request != nil && (request.Writes() || request.Reads()) {
 			s := seen{call: c, answer: answerTo(c), request: request, value: value}
 			s.Access = lab.Access{
-				Key: r.key(request, c, known), Write: request.Writes(), Unknown: !request.tells(s.answer.Status),
+				Key: r.key(request, c, known), Write: request.Writes(), Unknown: !request.tells(s.answer),
 				Client: c.Client, Operation: c.Operation, Node: c.Node, Invoked: c.Invoked, Returned: c.Returned,
 			}
-			if s.answer.Status >= http.StatusInternalServerError && s.answer.Status == request.Absent {
+			if s.answer.Status >= http.StatusInternalServerError && request.absent(s.answer) {
 				s.Unknown = r.repetition(&m) == 0 || !recovered(h, c)
 			}
 			if value != 0 {
@@ -119,8 +119,9 @@ func (s *seen) compare(all []seen) {
 }
 
 // tells whether the status of an answer says what happened. That there is nothing says it of a read and of a removal.
-func (r *Request) tells(status int) bool {
-	gone := status == http.StatusNotFound || status == http.StatusGone || status != 0 && status == r.Absent
+func (r *Request) tells(answer program.Message) bool {
+	status := answer.Status
+	gone := status == http.StatusNotFound || status == http.StatusGone || r.absent(answer)
 	reads := r.Reads() || r.Method == http.MethodDelete
 	return status != 0 && status < http.StatusBadRequest || gone && reads
 }

@@ -45,13 +45,14 @@ func (r Requests) unanswered(h *lab.History, what string, enough int, kind func(
 		if kind != nil && (request == nil || !kind(request)) {
 			continue
 		}
-		status := answerTo(c).Status
+		answer := answerTo(c)
+		status := answer.Status
 		if c.Invoked < h.Healed+grace(h) {
 			worked = worked || status != 0 && status < http.StatusBadRequest
 			continue
 		}
 		fails := status == 0 || status >= http.StatusInternalServerError && status != http.StatusNotImplemented || kind != nil && !logsIn && status == http.StatusUnauthorized
-		if !fails || kind != nil && status != 0 && status == request.Absent { // lost knows whether there has to be something
+		if !fails || kind != nil && request.absent(answer) { // lost knows whether there has to be something
 			return nil
 		}
 		if asked++; asked == 1 || c.Invoked < first {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
@@ -53,6 +54,19 @@ func Status(answer program.Message) int {
 		return http.StatusInternalServerError
 	}
 	return answer.Status
+}
+
+// Wording is what the bodies of one kind of refusals have in common: their first words, without ids and values.
+func Wording(body string) string {
+	const most, longest = 12, 16 // words, and letters of one
+	all := strings.FieldsFunc(body, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) && c != '-' })
+	all = slices.DeleteFunc(all, func(word string) bool { return len(word) > longest || strings.ContainsAny(word, "0123456789") })
+	return strings.Join(all[:min(most, len(all))], " ")
+}
+
+// absent tells whether an answer is the one with which the request says that there is nothing.
+func (r *Request) absent(answer program.Message) bool {
+	return answer.Status != 0 && answer.Status == r.Absent && (r.Says == "" || r.Says == Wording(answer.Body))
 }
 
 // answerTo is the answer of a call, with its Status; none has the status 0.

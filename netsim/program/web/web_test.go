@@ -126,12 +126,14 @@ func TestTraits(t *testing.T) {
 		"before it is to": {Request{Lasts: 3 * netsim.Second}, Request{}, []lab.Call{added, empty(3)}, Lost},
 		"taken":           {Request{}, Request{Takes: true}, []lab.Call{added, call(2, list, 0, 0, ""), empty(3)}, ""},
 		"absent, by 422":  {Request{}, Request{Absent: 422}, []lab.Call{added, call(2, list, 0, 422, "")}, Lost},
+		"the same words":  {Request{}, Request{Absent: 400, Says: "no note"}, []lab.Call{added, call(2, list, 0, 400, `"no note 17"`)}, Lost},
+		"other words":     {Request{}, Request{Absent: 400, Says: "no note"}, []lab.Call{added, call(2, list, 0, 400, "no database")}, ""},
 		"an error":        {Request{}, Request{Absent: 500}, []lab.Call{added, call(2, list, 0, 500, ""), repeated(call(3, list, 0, 500, "")), call(14, 1, 0, 200, ""), call(15, list, 0, 500, "")}, ""},
 		"absent, by 500":  {Request{}, Request{Absent: 500}, []lab.Call{added, call(14, 1, 0, 200, ""), call(15, list, 0, 500, ""), repeated(call(16, list, 0, 500, ""))}, Lost},
 		"never taken":     {Request{}, Request{Takes: true}, []lab.Call{added, empty(3)}, Lost},
 	} {
 		r := slices.Clone(service)
-		r[list].Absent = test.read.Absent
+		r[list].Absent, r[list].Says = test.read.Absent, test.read.Says
 		r[add].As, r[add].Late, r[add].Lasts, r[list].Lists, r[list].Takes = test.write.As, test.write.Late, test.write.Lasts, test.read.Lists, test.read.Takes
 		if f := r.Judge(&lab.History{Calls: test.calls, Clients: []string{"c1"}, Healed: 10 * netsim.Second, End: 20 * netsim.Second}); f.Rule() != test.rule {
 			t.Errorf("%s: %q, want %q", name, f.Rule(), test.rule)
