@@ -27,6 +27,9 @@ func (t *trial) workers() int {
 	return runtime.GOMAXPROCS(0)
 }
 
+// leastRead is how many writes the runs have to read back on average. Faults would hardly meet fewer.
+const leastRead = 2
+
 // disturb looks for a seed that fails with a kind of faults.
 func (t *trial) disturb(ctx context.Context, g group) {
 	step := t.step("faults: " + g.name)
@@ -52,14 +55,16 @@ func (t *trial) disturb(ctx context.Context, g group) {
 	case worst != nil:
 		about.Verdict, about.Failure = lab.Violated.String(), t.explain(step, system(plan), worst)
 		about.Failure.focus(plan.Begins)
-	case about.ReadBack > 0 || t.report.Reached[keep.Checked] > 0:
+	case about.ReadBack >= leastRead*int(swept) || t.report.Reached[keep.Checked] > 0:
 		about.Verdict = lab.Holds.String()
 	case t.quiet:
 		about.Why = "it starts again, and nothing says what it has to keep"
 	case acknowledged.Load() == 0:
 		about.Why = "no write was carried out"
-	default:
+	case about.ReadBack == 0:
 		about.Why = "no write was read back"
+	default:
+		about.Why = "only " + words.Counted(about.ReadBack, "write") + " could be read back in " + words.Counted(swept, "run")
 	}
 	if len(g.kinds) == 0 && about.Failure != nil {
 		t.warn("it fails without any fault: a bug, or a URL that is not meant to keep what is written. --request names those that are")

@@ -107,7 +107,7 @@ func (t *trial) untested() int {
 // advice says what would let a trial test something.
 func (t *trial) advice() string {
 	switch {
-	case t.quiet || t.report.ReadBack > 0 || len(t.report.Tried) == 0:
+	case t.quiet || len(t.doubts) > 0 || t.report.ReadBack > 0 || len(t.report.Tried) == 0:
 		return ""
 	case !slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Writes() }):
 		return "; no request writes anything, so nothing could be lost; --request 'PUT /path $value' names one that does"

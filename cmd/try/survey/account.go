@@ -169,6 +169,7 @@ func (s *surveyor) headers(answer program.Message) (all []string) {
 			}
 		}
 	}
+	places = append(places, "X-Auth: ", "X-Auth-Token: ", "X-API-Key: ") // a library may read them
 	for _, secret := range append(secrets, s.Keys...) {
 		for _, place := range places {
 			all = append(all, place+secret+"\n"+cookie)

@@ -161,6 +161,7 @@ func inForm(value string) string {
 
 var (
 	enumeration = regexp.MustCompile(`(?i)(?:one of|must be|should be|allowed|valid values|expected|oneof)(?: one of| either| are| is| the following| values)*[:= ]+(.{1,80})`)
+	unwanted    = regexp.MustCompile(`(?i)unknown (key|field)|unexpected (field|property)`)
 	several     = regexp.MustCompile(`^[^"]*([,'\[|]| or )`)
 	enumerated  = regexp.MustCompile(`[A-Za-z][\w-]*`)
 )
@@ -178,6 +179,10 @@ func (d *draft) mend(refusal string) (changed bool) {
 			words = append(words, name)
 		}
 		if !slices.Contains(words, name) && (len(name) < 5 || !strings.Contains(strings.Join(words, ""), name)) {
+			continue
+		}
+		if unwanted.MatchString(refusal) && f.choices[0] != "" {
+			f.choices, changed = []string{""}, true
 			continue
 		}
 		if m := enumeration.FindStringSubmatch(refusal); m != nil && !f.hinted && several.MatchString(m[1]) {
