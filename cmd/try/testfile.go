@@ -140,7 +140,7 @@ func imports(text string) string {
 	} {
 		if path == "" {
 			list += "\n"
-		} else if regexp.MustCompile(`[ \n\[{(]` + filepath.Base(path) + `\.[A-Z]`).MatchString(text) {
+		} else if regexp.MustCompile(`[ \n\[{(*]` + filepath.Base(path) + `\.[A-Z]`).MatchString(text) {
 			list += strconv.Quote(path) + "\n"
 		}
 	}
