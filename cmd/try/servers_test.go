@@ -67,12 +67,15 @@ func TestWrittenTest(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(dir)
-	try(t, "--faults", "none", "--seeds", "1", "--write-test", "notes_test.go", ".")
+	try(t, "--faults", "none", "--seeds", "1", "--write-test", "notes_test.go", ".", "once")
+	t.Setenv("NETSIM_SEEDS", "3")
 	var out []byte
 	for _, line := range []string{"mod edit -require=github.com/sequitur-kv/sequitur@v0.0.0 -replace=github.com/sequitur-kv/sequitur=" + root, "test -mod=mod -vet=off ."} {
 		out, _ = exec.Command("go", strings.SplitN(line, " ", 4)...).CombinedOutput()
 	}
-	contains(t, string(out), "carried out twice")
+	contains(t, string(out), "ok  \texample.com/notes")
+	written, _ := os.ReadFile("notes_test.go") // without it all is missing
+	contains(t, string(written), `outside.Start(t.Context(), "postgres")`, "create table notes", `Lists: "note"`, "netsim.Break", "audit.Judge")
 }
 
 func TestParseReal(t *testing.T) {

@@ -201,10 +201,14 @@ func fail(t testing.TB, system lab.System, r *lab.Result) {
 	capsule := lab.Record(system, r)
 	all := capsule.Case
 	told := *r
-	if shrunk, err := lab.Shrink(capsule, lab.ShrinkOptions{Workers: runtime.GOMAXPROCS(0)}); err == nil {
+	end := time.Now().Add(2 * time.Minute) // runs of a program with a database are slow
+	late := func() bool { return time.Now().After(end) }
+	if shrunk, err := lab.Shrink(capsule, lab.ShrinkOptions{Workers: runtime.GOMAXPROCS(0), Enough: late}); err == nil {
 		capsule, told = shrunk.Capsule, shrunk.Result
 	}
-	told.Story = lab.WithDecided(told.Story, lab.Decided(&capsule, runtime.GOMAXPROCS(0)))
+	if !late() {
+		told.Story = lab.WithDecided(told.Story, lab.Decided(&capsule, runtime.GOMAXPROCS(0)))
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "netsim: seed %d: %s\n", r.Seed, headline(&told))
 	fmt.Fprintf(&b, "  %d of %s and %d of %s are enough:\n", len(capsule.Faults), words.Counted(len(all.Faults), "fault"),

@@ -19,7 +19,7 @@ const (
 	Lost         = "answered and then lost"
 	BackInTime   = "back in time"
 	AnswersAgain = "answers again"
-	// WrongAnswer is a read that lacks what is not lost: a later one shows it, or no server could be asked.
+	// WrongAnswer is a read that lacks what need not be lost: a later one shows it, or the faults were not over.
 	WrongAnswer = "wrong answer"
 )
 
@@ -147,7 +147,7 @@ func lost(all []seen, healed, calm netsim.Time) (wrong *lab.Failure) {
 			case f == nil:
 			case f.Name == Lost && (read.Invoked < calm || shownAfter(all, write, read)):
 				f.Name = WrongAnswer
-				f.Explanation = fmt.Sprintf("%s: %s answers %d without what %s wrote, and not with an error", WrongAnswer, asked(read), read.answer.Status, asked(write))
+				f.Explanation = fmt.Sprintf("%s: %s says by %d that what %s wrote is not there", WrongAnswer, asked(read), read.answer.Status, asked(write))
 				wrong = cmp.Or(wrong, f)
 			default:
 				return f
