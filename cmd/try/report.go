@@ -135,6 +135,9 @@ func shorter(text, indent string) string {
 	if len(lines) > most {
 		lines = append(lines[:most], "…")
 	}
+	for i, line := range lines {
+		lines[i] = plain(line)
+	}
 	return strings.Join(lines, "\n"+indent)
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // routine are the lines of a header that explain nothing, or are secret.
-var routine = regexp.MustCompile(`(?im)^(content-type|accept[\w-]*|user-agent|origin|referer|sec-[\w-]+|authorization|cookie|[\w-]*(api-?key|token)):.*\n?`)
+var routine = regexp.MustCompile(`(?im)^(content-type|accept[\w-]*|user-agent|origin|referer|sec-[\w-]+|authorization|cookie|[\w-]*(api-?key|token|auth)):.*\n?`)
 
 // describe is a message in a story.
 func describe(m program.Message) string {
@@ -27,7 +27,7 @@ var (
 	calmRead     = regexp.MustCompile(`^c\d+ asks \S+: GET .*; answer: (200|404)`)
 	call         = regexp.MustCompile(`^c\d+ asks `)
 	deed         = regexp.MustCompile(`^\S+: `) // of a machine
-	lasting      = regexp.MustCompile(`^\S+: (finds its|ended with|interrupted)`)
+	lasting      = regexp.MustCompile(`^\S+: (finds its|ended with|interrupted|.*had no room)`)
 	breaks       = regexp.MustCompile(`^connections to `)
 )
 
@@ -77,7 +77,7 @@ var sqliteFiles = regexp.MustCompile(`Lost: .*?\S-(wal|journal)\b`)
 // cause is the known reason of a loss, by its story; "" if there is none.
 func (f *failure) cause() string {
 	for _, s := range f.Story {
-		if m := sqliteFiles.FindStringSubmatch(s.Text); m != nil {
+		if m := sqliteFiles.FindStringSubmatch(s.Text); m != nil && f.Rule == web.Lost {
 			return "SQLite may lose its last commits when the power fails, as its setting synchronous allows. If that is not meant, set it to " +
 				map[string]string{"wal": "FULL", "journal": "EXTRA"}[m[1]]
 		}

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
@@ -141,7 +141,10 @@ func (t *trial) say(what, format string, args ...any) {
 	}
 }
 
-// oneLine is a text of a program, or of a person, without what would move the cursor of a terminal.
-func oneLine(text string) string {
-	return strings.Join(strings.FieldsFunc(text, func(c rune) bool { return unicode.IsSpace(c) || unicode.IsControl(c) }), " ")
-}
+var controls = regexp.MustCompile(`\x1b\[[0-9;]*m|[^\s\P{Cc}]|\r`)
+
+// plain is a line of a program, or of a person, without colours and without what would move the cursor of a terminal.
+func plain(line string) string { return controls.ReplaceAllString(line, "") }
+
+// oneLine is a plain line of any text.
+func oneLine(text string) string { return strings.Join(strings.Fields(plain(text)), " ") }

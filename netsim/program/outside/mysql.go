@@ -191,7 +191,7 @@ func (d *mysqlDatabase) inSimulation(sql string) string {
 			"(?:\\b(?:from|into|update|join|table|exists|references)\\s+)(?:`"+alias+"`|"+alias+`)\.`)
 		d.words = &words
 	}
-	return d.words.replace(strings.ReplaceAll(sql, shownName, d.name), func(word string) string {
+	return d.words.replace(sql, func(word string) string {
 		switch {
 		case strings.HasSuffix(word, "."):
 			return strings.Fields(word)[0] + " "

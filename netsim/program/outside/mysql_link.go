@@ -80,7 +80,7 @@ func (c *mysqlLink) send(context.Context) error {
 			c.loggedIn, body = true, c.logIn(body)
 			c.open = append(c.open, command{kind: login})
 		case number == 0 && len(body) > 0:
-			body = c.request(body)
+			body = c.request(bytes.ReplaceAll(body, []byte(shownName), []byte(c.database.name)))
 		}
 		l.write(packet(number, body))
 	}

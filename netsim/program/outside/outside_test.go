@@ -149,6 +149,20 @@ func locks(t *testing.T, kind Kind, s program.Session) {
 	}
 }
 
+// TestOwnName finds a table by the name that the database has told, as GORM does before it creates one.
+func TestOwnName(t *testing.T) {
+	server := started(t, MySQL)
+	must(0, server.Load(t.Context(), accounts))
+	s := must(server.Open(1))
+	defer s.Close()
+	c := connected(MySQL, s)
+	wantIn(t, c.says("select database()"), shownName)
+	prepared, _ := c.send(packet(0, append([]byte{comPrepare}, "select table_name from information_schema.tables where table_schema = ?"...)))
+	const text = 0xfe // the type of the parameter
+	r, _ := c.send(packet(0, slices.Concat([]byte{comExecute}, prepared.Data[5:9], []byte{0, 1, 0, 0, 0, 0, 1, text, 0, byte(len(shownName))}, []byte(shownName))))
+	wantIn(t, string(r.Data), "accounts")
+}
+
 func TestRedis(t *testing.T) {
 	server := started(t, Redis)
 	s, other := must(server.Open(1)), must(server.Open(1))
