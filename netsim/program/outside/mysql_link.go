@@ -8,7 +8,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"time"
 )
 
 // mysqlLink speaks the protocol of MySQL 4.1. It hides the later capabilities, so each result ends with an EOF packet.
@@ -249,7 +248,7 @@ func (c *mysqlLink) result(status uint16) {
 	}
 }
 
-func (c *mysqlLink) waits(ctx context.Context, _ time.Duration) (bool, error) {
+func (c *mysqlLink) waits(ctx context.Context) (bool, error) {
 	return c.database.waits(ctx, c.thread)
 }
 

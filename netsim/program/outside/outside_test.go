@@ -131,7 +131,11 @@ func locks(t *testing.T, kind Kind, s program.Session) {
 	}
 	a.ask("update accounts set sum = sum + 1 where id = 2")
 	r, waits := b.ask("update accounts set sum = sum + 1 where id = 1")
-	if wantIn(t, strings.ToLower(string(r.Data)), "deadlock"); waits || len(a.link.Take().Data) == 0 {
+	other := a.link.Take()
+	if strings.Contains(strings.ToLower(string(other.Data)), "deadlock") { // a server that gets no processor looks for it late
+		a, r, other = b, other, r
+	}
+	if wantIn(t, strings.ToLower(string(r.Data)), "deadlock"); waits || len(other.Data) == 0 {
 		t.Error("the other transaction does not go on after a deadlock")
 	}
 	if r, _ := a.ask("commit"); !r.Committed {

@@ -25,6 +25,7 @@ type postgresLink struct {
 	copying  bool              // the server waits for rows of COPY
 	skipping bool              // after an error the server ignores all up to the next Sync
 	listens  bool
+	blocked  time.Time // since when it is known to wait; zero: it is not
 }
 
 // owed is a message that the server answers.
@@ -36,7 +37,7 @@ type owed struct {
 const sounding = 0
 
 // deadlockTimeout is how long a statement waits before the server looks for a deadlock. The world goes on only after
-// that, so the statement that closes a cycle is always the one that fails.
+// that, so the statement that closes a cycle is the one that fails.
 const deadlockTimeout = 5 * time.Millisecond
 
 var be = binary.BigEndian
@@ -139,6 +140,7 @@ func (c *postgresLink) receive() {
 		if !whole {
 			return
 		}
+		c.blocked = time.Time{}
 		c.owes() // drops the Flush before it
 		if c.response(kind, body) {
 			l.answer(bytes.ReplaceAll(l.heard[:len(l.heard)-len(rest)], []byte(c.database.name), []byte(shownName)))
@@ -203,14 +205,18 @@ func withoutTables(body []byte) {
 }
 
 // waits asks for the locks that the statement waits for. It is no wait if the server will end it as a deadlock.
-func (c *postgresLink) waits(ctx context.Context, since time.Duration) (bool, error) {
-	if !c.link.waiting && since < 3*deadlockTimeout {
-		return false, nil
-	}
+func (c *postgresLink) waits(ctx context.Context) (bool, error) {
 	answer, err := c.database.ask(ctx, `with recursive holders(pid) as (
 		select unnest(pg_blocking_pids(%d)) union select unnest(pg_blocking_pids(pid)) from holders)
 		select count(*) > 0 and count(*) filter (where pid = %[1]d) = 0 from holders`, c.pid)
-	return answer == "t", err
+	switch {
+	case answer != "t":
+		c.blocked = time.Time{}
+		return false, err
+	case c.blocked.IsZero():
+		c.blocked = time.Now()
+	}
+	return time.Since(c.blocked) > 3*deadlockTimeout, nil
 }
 
 func (c *postgresLink) sound() {

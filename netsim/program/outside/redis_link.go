@@ -228,7 +228,7 @@ func (c *redisLink) ran(words []string, reply []byte) {
 
 var blocked = regexp.MustCompile(`flags=\w*b`)
 
-func (c *redisLink) waits(context.Context, time.Duration) (bool, error) {
+func (c *redisLink) waits(context.Context) (bool, error) {
 	about, err := do(c.database.watch, "CLIENT", "LIST", "ID", c.id)
 	if !blocked.MatchString(about) {
 		return false, err

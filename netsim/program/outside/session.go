@@ -42,7 +42,7 @@ type dialect interface {
 	// owes tells whether the server has not answered everything yet.
 	owes() bool
 	// waits tells whether the request goes on only after another connection has done something.
-	waits(ctx context.Context, since time.Duration) (bool, error)
+	waits(ctx context.Context) (bool, error)
 	// sound has a link that owes nothing bring what others have sent to it, if it listens to them.
 	sound()
 	// leave ends the connection, and returns when the server has released what that held.
@@ -207,7 +207,7 @@ func (l *link) answer(data []byte) { l.reply.Data = append(l.reply.Data, data...
 
 // await reads until the link owes nothing, or waits. It tells whether anything has come.
 func (l *link) await(ctx context.Context) (moved bool, err error) {
-	begin, pause := time.Now(), 4*time.Millisecond
+	pause := 4 * time.Millisecond
 	if l.waiting {
 		pause = 100 * time.Microsecond
 	}
@@ -226,7 +226,7 @@ func (l *link) await(ctx context.Context) (moved bool, err error) {
 		if ctx.Err() != nil {
 			return moved, fmt.Errorf("no answer for %v", patience)
 		}
-		waits, err := l.waits(ctx, time.Since(begin))
+		waits, err := l.waits(ctx)
 		if l.waiting = waits; waits || err != nil {
 			return moved, err
 		}
