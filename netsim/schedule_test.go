@@ -19,6 +19,7 @@ at 1s for 2s loss 1/5 n1,n2
 at 1s for 2s loss 1/5 all
 at 1s for 2s duplicate 1/4 all
 at 1s for 2s echo 1/20 8s n1 -> n2
+at 1s for 2s break 1/5 n1
 at 1s for 2s reorder 50ms n1..n3 -> n1..n3
 at 1s for 2s delay 100ms n1 -> n2
 at 1s for 2s clog n1,n2

@@ -1,0 +1,37 @@
+package lab
+
+import (
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// TestPeacefulTimes draws nothing before Begins, no fault for a node that is not Hit, and the last requests after the Rest.
+func TestPeacefulTimes(t *testing.T) {
+	const begins, heals, rest = 2 * netsim.Second, 6 * netsim.Second, 30 * netsim.Second
+	system, err := New(Plan[int]{
+		Nodes: Nodes("n", 3, func(netsim.Boot[int]) *client[int] { return &client[int]{} }),
+		Clients: Clients[int]{
+			Count: 2, Requests: 20, Last: 4, Rest: rest,
+			Next: func(*netsim.Stream, netsim.NodeID, int) int { return 1 }, Answers: func(int, int) bool { return true },
+		},
+		Faults: netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Crash, netsim.Break}}, Hit: netsim.Nodes(1),
+		Begins: begins, Heals: heals, Ends: 2*heals + 2*rest,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for seed := range uint64(20) {
+		c := system.Draw(seed + 1)
+		for _, f := range c.Faults {
+			if f.At < begins || f.Nodes != netsim.Nodes(1) {
+				t.Fatalf("seed %d has the fault %+v", c.Seed, f)
+			}
+		}
+		for _, o := range c.Operations {
+			if o.At < begins || o.At > c.Settled || o.At > rest != (o.Number >= 16) {
+				t.Fatalf("seed %d has request %d at %v", c.Seed, o.Number, o.At)
+			}
+		}
+	}
+}
