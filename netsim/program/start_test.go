@@ -1,0 +1,46 @@
+//go:build !js && !wasip1
+
+package program
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program/compile"
+)
+
+// BenchmarkFirstStart is the wait for a program that no cache has, after another one of its module has run: go build,
+// machine code, and a first run with some requests. The program has one more function, which moves the others and the data.
+func BenchmarkFirstStart(b *testing.B) {
+	s := scene{nodes: "server count, a ask, b ask", end: netsim.Second}
+	play(b, s)
+	added, err := filepath.Abs("testdata/tester/added.go")
+	if err != nil {
+		b.Fatal(err)
+	}
+	source, overlay := filepath.Join(b.TempDir(), "added.go"), filepath.Join(b.TempDir(), "overlay.json")
+	list, _ := json.Marshal(map[string]any{"Replace": map[string]string{added: source}})
+	for b.Loop() {
+		text := fmt.Appendf(nil, "package main\n\nfunc init() { println(\"%x\") }\n", rand.Uint64())
+		if os.WriteFile(source, text, 0o600) != nil || os.WriteFile(overlay, list, 0o600) != nil {
+			b.Fatal("the overlay cannot be written")
+		}
+		wasm, err := compile.Program(context.Background(), "./testdata/tester", "-overlay", overlay)
+		if err != nil {
+			b.Fatal(err)
+		}
+		p, err := New(wasm)
+		if err != nil {
+			b.Fatal(err)
+		}
+		if r := playOf(b, p, s); r.err != nil || len(r.said("a")) < 5 {
+			b.Fatal(r.err, r.said("a"))
+		}
+	}
+}
