@@ -249,9 +249,8 @@ var table = []row{
 	{
 		// It measures programs, not packages, and judges what they answered.
 		packages: "./internal/loadtest",
-		allow:    []string{"./checker", "./core/release", "./internal/earlier", "./internal/words", router},
+		allow:    []string{"./checker", "./core/release", "./internal/earlier", "./internal/words", router, "google.golang.org/protobuf/encoding/protowire"},
 	},
-	{packages: "./internal/simbench", allow: []string{"./internal/earlier"}},
 	{
 		// A test compares what the rows ask of real nodes with what simulated clients ask.
 		packages:  "./internal/apitest",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,17 +21,28 @@ func Tree(ctx context.Context, commit string, use func(dir string) error) (err e
 			commit = r.Commit
 		}
 	}
-	parent, err := os.MkdirTemp("", "earlier")
+	parent, err := claimDir()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(parent)) }()
 	dir := filepath.Join(parent, "tree")
-	if err := git(ctx, "add", "--quiet", "--detach", dir, commit); err != nil {
+	if err := git(ctx, "add", "--quiet", "--force", "--detach", dir, commit); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, git(context.WithoutCancel(ctx), "remove", "--force", dir)) }()
 	return use(dir)
+}
+
+// claimDir makes a temporary directory whose name is the same each time, unless that is taken. Go's
+// build cache knows a package by its directory, so a random name would compile the tree anew.
+func claimDir() (string, error) {
+	for n := 0; ; n++ {
+		dir := filepath.Join(os.TempDir(), fmt.Sprintf("sequitur-earlier-%d", n))
+		if err := os.Mkdir(dir, 0o700); !errors.Is(err, fs.ErrExist) {
+			return dir, err
+		}
+	}
 }
 
 func git(ctx context.Context, args ...string) error {

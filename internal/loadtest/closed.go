@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"io"
@@ -23,9 +24,9 @@ type doors struct {
 }
 
 // makeDoors has kvnode make what closes a store.
-func makeDoors(kvnode, dir string) (d doors, err error) {
+func makeDoors(ctx context.Context, kvnode, dir string) (d doors, err error) {
 	d.dir = dir
-	if err := execute(kvnode, "doors", dir, "127.0.0.1"); err != nil {
+	if err := execute(ctx, kvnode, "doors", dir, "127.0.0.1"); err != nil {
 		return d, err
 	}
 	authority, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
@@ -45,7 +46,7 @@ func makeDoors(kvnode, dir string) (d doors, err error) {
 // whileClosed has a store that is closed and one that is open take turns.
 func whileClosed(o options, w io.Writer) (err error) {
 	closed := o
-	if closed.doors, err = makeDoors(o.kvnode, filepath.Join(o.scratch, "doors")); err != nil {
+	if closed.doors, err = makeDoors(o.ctx, o.kvnode, filepath.Join(o.scratch, "doors")); err != nil {
 		return err
 	}
 	p := pair{does: "has TLS, a secret and clients with rights", names: [2]string{"open", "closed"}, bars: [2]float64{minClosedGet, minClosedPut}}

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"time"
@@ -10,8 +11,10 @@ import (
 
 // cpuTime is the processor time that the nodes have used so far; zero where the system does not tell.
 // It is steadier than a rate when others use the machine, too.
-func (s *store) cpuTime() (used time.Duration) {
-	for _, p := range s.nodes {
+func (s *store) cpuTime() time.Duration { return cpuTimeOfAll(s.nodes) }
+
+func cpuTimeOfAll(processes []*exec.Cmd) (used time.Duration) {
+	for _, p := range processes {
 		used += cpuTimeOf(p.Process.Pid)
 	}
 	return used

@@ -1,5 +1,7 @@
-// Command loadtest measures stores of real processes; "make bench WHAT=help" lists the measurements.
+// Command loadtest measures stores of real processes, and the simulator; "make bench WHAT=help" lists
+// the measurements.
 //
+//	go run ./internal/loadtest table [ROW...] [FLAGS]
 //	go run ./internal/loadtest [MEASUREMENT] [FLAGS]
 //
 // Whatever is compared takes turns, so that both sides see the same load of the machine. The load
@@ -7,17 +9,30 @@
 //
 // # Reading order
 //
-//	main.go                   the table of measurements, with their flags
+//	main.go                   the measurements, with their flags
+//	process.go                child processes, which end with the run
 //	store.go, settle.go       a store of processes; waiting until its replicas are equal
+//	repeat.go                 clients that repeat a step for the time of a turn
 //	load.go, keys.go          connections that send as fast as they can; many keys
 //	session.go, latency.go    sessions that send at a fixed rate; their latencies
 //	cpu.go                    processor time and memory of the nodes
 //
-// The measurements:
+// The table of "make bench":
+//
+//	rows.go                   its rows and their goals
+//	table.go, markdown.go     the systems of a row take turns; the output
+//	flood.go                  GET and PUT beside the ceiling
+//	counting.go               conditional writes
+//	delay.go                  from a write to its watcher
+//	simulator.go              seeds a second
+//	rival.go, redis.go        the other stores; the client of Redis
+//	etcd.go, grpc.go          the client of etcd
+//
+// The other measurements:
 //
 //	measure.go, report.go     one of six nodes beside the ceiling, for each request of workload.go
 //	ceiling.go                the ceiling: a handler behind net/http that returns a constant
-//	durable.go, rival.go      writes on disk beside etcd and Redis (fdatasync_linux.go, fdatasync_other.go)
+//	durable.go                the time of a sync, and writes on disk (fdatasync_linux.go, fdatasync_other.go)
 //	reads.go                  reads beside such writes, on disk and in memory
 //	restart.go                restart, backup and restore of a node with a million keys
 //	reshard.go, members.go    two shards become three; then a node joins, and loses its memory

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"io"
 	"path/filepath"
 
@@ -15,8 +14,8 @@ const minSince = 0.98
 func sinceCommit(o options, w io.Writer) error {
 	before := o
 	before.kvnode = filepath.Join(o.scratch, "earlier-kvnode")
-	err := earlier.Tree(context.Background(), o.base, func(tree string) error {
-		return execute("go", "-C", tree, "build", "-o", before.kvnode, "./cmd/kvnode")
+	err := earlier.Tree(o.ctx, o.base, func(tree string) error {
+		return execute(o.ctx, "go", "-C", tree, "build", "-o", before.kvnode, "./cmd/kvnode")
 	})
 	if err != nil {
 		return err

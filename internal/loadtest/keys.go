@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -63,18 +62,13 @@ const (
 // each sends a request for every key, shared out among clients: key k is one of client k modulo their
 // number. It ends when answered, which is told of failures, too, returns an error.
 func (k *keyspace) each(clients []*client, request func(key int) []byte, answered func(key int, c *client, err error) error) error {
-	errs := make([]error, len(clients))
-	var group sync.WaitGroup
-	for i, c := range clients {
-		group.Go(func() {
-			for first := i; first < len(k.writes) && errs[i] == nil; first += pipelined * len(clients) {
-				last := min(len(k.writes), first+pipelined*len(clients))
-				errs[i] = k.batch(c, first, last, len(clients), request, answered)
-			}
-		})
-	}
-	group.Wait()
-	return errors.Join(errs...)
+	return together(len(clients), func(i int) (err error) {
+		for first := i; first < len(k.writes) && err == nil; first += pipelined * len(clients) {
+			last := min(len(k.writes), first+pipelined*len(clients))
+			err = k.batch(clients[i], first, last, len(clients), request, answered)
+		}
+		return err
+	})
 }
 
 // batch is each for every step-th key from first to last, exclusively.

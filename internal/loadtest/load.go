@@ -9,18 +9,19 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"time"
 )
 
 // client is one connection. It has one user at a time.
 type client struct {
-	conn   net.Conn
-	reader *bufio.Reader
-	token  []byte              // of the last answer, "" for none
-	body   []byte              // likewise
-	answer func(*client) error // reads an answer; nil: of HTTP
+	conn    net.Conn
+	reader  *bufio.Reader
+	token   []byte              // of the last answer, "" for none
+	body    []byte              // likewise
+	tag     []byte              // likewise
+	status  int                 // likewise, 0 for none
+	chunked bool                // the body of the last answer comes in chunks, and is not read yet
+	answer  func(*client) error // reads an answer; nil: of HTTP
 }
 
 // connect connects to an address, by TLS if there is whom to trust.
@@ -46,7 +47,19 @@ func (c *client) exchange(request []byte) error {
 	return c.read()
 }
 
+// ask is exchange with a time limit.
+func (c *client) ask(request []byte) error {
+	c.status = 0
+	if err := c.conn.SetDeadline(time.Now().Add(patience)); err != nil {
+		return err
+	}
+	return c.exchange(request)
+}
+
 var (
+	statusPrefix = []byte("HTTP/1.1 ")
+	chunkedLine  = []byte("Transfer-Encoding: chunked\r\n")
+	tagPrefix    = []byte("ETag: ")
 	lengthPrefix = []byte("Content-Length: ")
 	tokenPrefix  = []byte("X-Causal-Metadata: ")
 )
@@ -58,12 +71,12 @@ func (c *client) read() error {
 	if err != nil {
 		return err
 	}
-	refused := ""
-	if !bytes.HasPrefix(line, []byte("HTTP/1.1 20")) {
-		refused = string(bytes.TrimSpace(line))
+	status := 0
+	if rest, ok := bytes.CutPrefix(line, statusPrefix); ok && len(rest) > 3 {
+		status, _ = strconv.Atoi(string(rest[:3])) // 0 is a refusal, too
 	}
 	length := 0
-	c.token = c.token[:0]
+	c.token, c.tag, c.chunked = c.token[:0], c.tag[:0], false
 	for {
 		if line, err = c.reader.ReadSlice('\n'); err != nil {
 			return err
@@ -77,13 +90,20 @@ func (c *client) read() error {
 			}
 		} else if text, ok := bytes.CutPrefix(line, tokenPrefix); ok {
 			c.token = append(c.token, bytes.TrimSpace(text)...)
+		} else if line[0] == 'E' && len(line) > len(tagPrefix) && bytes.EqualFold(line[:len(tagPrefix)], tagPrefix) {
+			c.tag = append(c.tag, bytes.TrimSpace(line[len(tagPrefix):])...)
+		} else if bytes.Equal(line, chunkedLine) {
+			c.chunked = true
 		}
 	}
 	c.body = slices.Grow(c.body[:0], length)[:length]
-	if _, err = io.ReadFull(c.reader, c.body); err != nil || refused == "" {
+	if _, err = io.ReadFull(c.reader, c.body); err != nil {
 		return err
 	}
-	return refusal(fmt.Sprintf("answer %q: %s", refused, bytes.TrimSpace(c.body)))
+	if c.status = status; status/100 == 2 {
+		return nil
+	}
+	return refusal("answer " + strconv.Itoa(status) + ": " + string(bytes.TrimSpace(c.body)))
 }
 
 // refusal is an answer that is no success.
@@ -92,7 +112,10 @@ type refusal string
 func (r refusal) Error() string { return string(r) }
 
 // load is connections to one address that send requests again and again.
-type load struct{ clients []*client }
+type load struct {
+	clients []*client
+	want    []byte // the body of each answer must contain it
+}
 
 func dial(address string, connections int, trust *tls.Config) (*load, error) {
 	l := new(load)
@@ -116,31 +139,27 @@ func (l *load) close() {
 // send sends the requests in turn over every connection until the time is over, and returns how
 // many were answered in a second.
 func (l *load) send(requests [][]byte, turn time.Duration) (float64, error) {
-	var over atomic.Bool
-	timer := time.AfterFunc(turn, func() { over.Store(true) })
-	defer timer.Stop()
-	var failed error
-	var once sync.Once
-	var count atomic.Int64
-	var clients sync.WaitGroup
-	begin := time.Now()
-	for i, c := range l.clients {
-		clients.Go(func() {
-			n := 0
-			// Connections begin far apart, so that they rarely meet at a key.
-			for next := i * len(requests) / len(l.clients); !over.Load(); next++ {
-				if err := c.exchange(requests[next%len(requests)]); err != nil {
-					once.Do(func() { failed = err })
-					over.Store(true)
-					break
-				}
-				n++
-			}
-			count.Add(int64(n))
-		})
+	t, err := l.count(requests, turn)
+	return t.rate(), err
+}
+
+// count is send with the answers of each connection.
+func (l *load) count(requests [][]byte, turn time.Duration) (tally, error) {
+	deadline := time.Now().Add(turn + patience)
+	for _, c := range l.clients {
+		if err := c.conn.SetDeadline(deadline); err != nil {
+			return tally{}, err
+		}
 	}
-	clients.Wait()
-	return float64(count.Load()) / time.Since(begin).Seconds(), failed
+	return repeat(len(l.clients), turn, func(i, n int) (bool, error) {
+		// Connections begin far apart, so that they rarely meet at a key.
+		c, next := l.clients[i], i*len(requests)/len(l.clients)+n
+		err := c.exchange(requests[next%len(requests)])
+		if err == nil && !bytes.Contains(c.body, l.want) {
+			err = fmt.Errorf("the answer %q lacks %s", c.body, l.want)
+		}
+		return true, err
+	})
 }
 
 // rawRequest is a request as bytes; header is whole lines.

@@ -1,14 +1,16 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
@@ -16,7 +18,8 @@ import (
 
 // options are what a run can be told.
 type options struct {
-	kvnode  string // program to measure; "" builds it
+	ctx     context.Context // ends when the run is interrupted
+	kvnode  string          // program to measure; "" builds it
 	strict  bool
 	durable bool
 	data    string // directory of the nodes' data; "": they keep nothing on disk
@@ -28,6 +31,10 @@ type options struct {
 	connections int
 	turn        time.Duration // of each measurement
 	only        string
+
+	// Of the table.
+	rows   []string // none: all
+	rivals bool     // etcd and Redis take part
 
 	// While shards change, or writes come at a fixed rate.
 	keys   int
@@ -41,8 +48,10 @@ type options struct {
 	scratch string // directory that is removed in the end
 }
 
-// ceilingCommand makes this program serve the constant.
-const ceilingCommand = "ceiling"
+const (
+	ceilingCommand = "ceiling" // makes this program serve the constant
+	tableCommand   = "table"
+)
 
 // errMissed ends a measurement that has missed a bar.
 var errMissed = errors.New("a bar is missed")
@@ -56,22 +65,33 @@ func missedIf(missed bool) error {
 
 // choose returns the measurement of a name, nil if there is none, and declares its flags.
 func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writer) error {
-	inTurns := func(connections int) {
-		flags.IntVar(&o.rounds, "rounds", 7, "rounds; the median counts")
-		flags.IntVar(&o.connections, "connections", connections, "connections at a time")
+	turns := func(rounds int) {
+		flags.IntVar(&o.rounds, "rounds", rounds, "rounds; the median counts")
 		flags.DurationVar(&o.turn, "turn", 700*time.Millisecond, "time of each measurement")
 	}
+	inTurns := func() {
+		turns(7)
+		flags.IntVar(&o.connections, "connections", usualClients, "connections at a time")
+	}
+	before := release.Earlier()
+	last := before[len(before)-1].Number.String()
+	base := func(usual string) { flags.StringVar(&o.base, "base", usual, "the earlier release or commit") }
 	keys := func() { flags.IntVar(&o.keys, "keys", 1_000_000, "keys in the store") }
 	rate := func(usual int) { flags.IntVar(&o.rate, "rate", usual, "requests in a second") }
 	switch name {
+	case tableCommand:
+		turns(5)
+		base(last)
+		flags.BoolVar(&o.rivals, "rivals", true, "measure etcd and Redis, too")
+		return printTable
 	case "":
-		inTurns(64)
+		inTurns()
 		flags.BoolVar(&o.durable, "durable", false, "have the nodes keep their data on disk, in the directory for temporary files")
 		flags.StringVar(&o.only, "only", "", "measure just the workload of this name")
 		return besideCeiling
 	case "durable":
 		o.durable = true
-		inTurns(256)
+		turns(7)
 		flags.IntVar(&o.rate, "rate", 1000, "requests in a second while reads are measured; half of them write. More than the processors are good for measures only who waits for one")
 		flags.DurationVar(&o.period, "period", 2*time.Second, "time of each measurement of reads")
 		return whatIsDurable
@@ -95,20 +115,23 @@ func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writ
 		keys()
 		return whileDeleting
 	case "recording":
-		inTurns(64)
+		inTurns()
 		return whileRecording
 	case "closed":
-		inTurns(64)
+		inTurns()
 		return whileClosed
 	case "watchers":
-		inTurns(64)
+		inTurns()
 		flags.IntVar(&o.keys, "watchers", 10_000, "clients that watch")
 		return whileWatched
 	case "earlier":
-		inTurns(64)
-		before := release.Earlier()
-		flags.StringVar(&o.base, "base", before[len(before)-1].Number.String(), "the earlier release or commit")
+		inTurns()
+		base(last)
 		return sinceCommit
+	case "simulator":
+		flags.IntVar(&o.rounds, "rounds", 7, "rounds; the median counts")
+		base("")
+		return whileSimulating
 	case "soak":
 		o.durable = true
 		rate(300)
@@ -136,7 +159,16 @@ func main() {
 	if measured == nil {
 		exit(fmt.Errorf("there is no measurement %q; make bench WHAT=help lists them", name))
 	}
-	_ = flags.Parse(args) // it exits
+	for _ = flags.Parse(args); flags.NArg() > 0; _ = flags.Parse(flags.Args()[1:]) { // Parse exits at an error
+		o.rows = append(o.rows, flags.Arg(0))
+	}
+	switch {
+	case len(o.rows) > 0 && name != tableCommand:
+		exit(fmt.Errorf("unexpected argument %q", o.rows[0]))
+	case flags.Lookup("rounds") != nil && o.rounds < 1, flags.Lookup("turn") != nil && o.turn <= 0:
+		exit(errors.New("-rounds and -turn must be positive"))
+	}
+	o.ctx, _ = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // until the exit
 	exit(run(o, measured, os.Stdout))
 }
 
@@ -156,26 +188,34 @@ func run(o options, measured func(options, io.Writer) error, w io.Writer) (err e
 	defer func() { err = errors.Join(err, os.RemoveAll(o.scratch)) }()
 	if o.kvnode == "" {
 		o.kvnode = filepath.Join(o.scratch, "kvnode")
-		if err := execute("go", "build", "-o", o.kvnode, "github.com/sequitur-kv/sequitur/cmd/kvnode"); err != nil {
+		if err := execute(o.ctx, "go", "build", "-o", o.kvnode, "github.com/sequitur-kv/sequitur/cmd/kvnode"); err != nil {
 			return err
 		}
 	}
 	if o.durable {
 		o.data = o.scratch
 	}
-	if err = measured(o, w); errors.Is(err, errMissed) && !o.strict {
+	ended := make(chan error, 1)
+	go func() { ended <- measured(o, w) }()
+	select {
+	case err = <-ended:
+	case <-o.ctx.Done(): // its processes are being killed
+		select {
+		case <-ended:
+		case <-time.After(unwindTime):
+		}
+	}
+	switch {
+	case o.ctx.Err() != nil:
+		return errors.New("interrupted")
+	case errors.Is(err, errMissed) && !o.strict:
 		return nil
 	}
 	return err
 }
 
-// execute runs a program that has to succeed.
-func execute(program string, args ...string) error {
-	if text, err := exec.Command(program, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%s %s: %w\n%s", filepath.Base(program), strings.Join(args, " "), err, text)
-	}
-	return nil
-}
+// unwindTime is how long an interrupted measurement may take to notice that its processes are gone.
+const unwindTime = 5 * time.Second
 
 // The store that is measured beside the ceiling.
 const (

@@ -2,11 +2,11 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"syscall"
 )
@@ -27,16 +27,16 @@ func whileRecording(o options, w io.Writer) error {
 		if err = cmp.Or(err, p.stores[1].end(0, syscall.SIGTERM)); err != nil {
 			return err
 		}
-		slow, err := replayNode(filepath.Join(recorded.record, "0"), w)
+		slow, err := replayNode(o.ctx, filepath.Join(recorded.record, "0"), w)
 		return cmp.Or(err, missedIf(slow || missed))
 	})
 }
 
 // replayNode replays the recording of a node, and tells whether that is slow.
-func replayNode(dir string, w io.Writer) (slow bool, err error) {
-	text, err := exec.Command("go", "run", "github.com/sequitur-kv/sequitur/cmd/simulate", "replay-node", "--json", dir).Output()
+func replayNode(ctx context.Context, dir string, w io.Writer) (slow bool, err error) {
+	text, err := output(command(ctx, "go", "run", "github.com/sequitur-kv/sequitur/cmd/simulate", "replay-node", "--json", dir))
 	if err != nil {
-		return false, fmt.Errorf("replay-node: %w\n%s", err, text)
+		return false, err
 	}
 	var told struct {
 		File     string

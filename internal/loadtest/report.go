@@ -58,12 +58,14 @@ func verdict(missed bool) string {
 }
 
 // medianRatio divides the figures of each round, and returns the median.
-func medianRatio(figures, others []float64) float64 {
+func medianRatio(figures, others []float64) float64 { return median(ratios(figures, others)) }
+
+func ratios(figures, others []float64) []float64 {
 	ratios := make([]float64, len(figures))
 	for i := range ratios {
 		ratios[i] = figures[i] / max(others[i], 0.001)
 	}
-	return median(ratios)
+	return ratios
 }
 
 // perRequest is processor time for one request.
@@ -76,5 +78,5 @@ func perRequest(used time.Duration, count float64) string {
 
 func median(figures []float64) float64 {
 	sorted := slices.Sorted(slices.Values(figures))
-	return sorted[len(sorted)/2]
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }

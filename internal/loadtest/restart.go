@@ -59,11 +59,11 @@ func (s *store) restart() (took time.Duration, err error) {
 func (s *store) backUp(o options, w io.Writer) error {
 	file, dir := filepath.Join(s.data, "backup"), filepath.Join(s.data, "restored")
 	begin := time.Now()
-	if err := execute(s.kvnode, "backup", s.addresses[0], file); err != nil {
+	if err := execute(s.ctx, s.kvnode, "backup", s.addresses[0], file); err != nil {
 		return err
 	}
 	saved := time.Now()
-	if err := execute(s.kvnode, "restore", "--data-dir", dir, file); err != nil {
+	if err := execute(s.ctx, s.kvnode, "restore", "--data-dir", dir, file); err != nil {
 		return err
 	}
 	restored := time.Now()

@@ -30,6 +30,14 @@ func (s *status) serves(address string) bool {
 	return false
 }
 
+// writes counts those that the node has applied.
+func (s *status) writes() (n uint64) {
+	for _, last := range s.Have {
+		n += last
+	}
+	return n
+}
+
 func (s *store) status(address string) (told status, err error) {
 	err = s.askFor(&told, http.MethodGet, address, "/sequitur/status", "")
 	return told, err

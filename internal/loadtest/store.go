@@ -25,6 +25,7 @@ const (
 
 // store is nodes, and perhaps the ceiling beside them, a process each.
 type store struct {
+	ctx       context.Context // its end kills the processes
 	kvnode    string
 	data      string   // directory of all data, "" for none
 	record    string   // likewise of what the nodes record
@@ -42,7 +43,7 @@ func startStore(o options, nodes, shards int) (*store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &store{kvnode: o.kvnode, data: o.data, record: o.record, doors: o.doors, addresses: addresses[:nodes]}
+	s := &store{ctx: o.ctx, kvnode: o.kvnode, data: o.data, record: o.record, doors: o.doors, addresses: addresses[:nodes]}
 	s.client.Timeout = time.Minute // some answers come when data is copied
 	if o.doors.trust != nil {
 		s.client.Transport = &http.Transport{TLSClientConfig: o.doors.trust}
@@ -113,7 +114,7 @@ func (s *store) startNode(i int, args ...string) (*exec.Cmd, error) {
 	if i == 0 && s.debug != "" {
 		args = append(args, "--debug-address", s.debug)
 	}
-	return start(s.kvnode, args...)
+	return start(s.ctx, s.kvnode, args...)
 }
 
 // startCeiling starts the ceiling and tells its address.
@@ -126,16 +127,10 @@ func (s *store) startCeiling() (address string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if s.ceiling, err = start(self, ceilingCommand, addresses[0]); err != nil {
+	if s.ceiling, err = start(s.ctx, self, ceilingCommand, addresses[0]); err != nil {
 		return "", err
 	}
 	return addresses[0], s.wait(addresses[0])
-}
-
-func start(program string, args ...string) (*exec.Cmd, error) {
-	command := exec.Command(program, args...)
-	command.Stderr = os.Stderr
-	return command, command.Start()
 }
 
 // stop ends every process that was started.
@@ -158,21 +153,12 @@ func (s *store) end(i int, signal os.Signal) error {
 	return nil
 }
 
-func kill(p *exec.Cmd) error {
-	if p.ProcessState != nil {
-		return nil // it has ended
-	}
-	err := p.Process.Kill()
-	_ = p.Wait() // it says that the process was killed
-	return err
-}
-
 // wait returns when all addresses serve.
 func (s *store) wait(addresses ...string) error {
 	for _, address := range addresses {
 		if _, err := within(startTime, address+" does not serve", func() (bool, error) {
 			status, _, err := s.ask(http.MethodGet, address, keysPath+"x", "")
-			return err == nil && status < http.StatusInternalServerError, nil
+			return err == nil && status < http.StatusInternalServerError, s.ctx.Err()
 		}); err != nil {
 			return err
 		}
@@ -186,7 +172,7 @@ func (s *store) ask(method, address, path, body string) (status int, text []byte
 	if s.doors.trust != nil && address != s.debug {
 		scheme = "https://"
 	}
-	request, err := http.NewRequestWithContext(context.Background(), method, scheme+address+path, strings.NewReader(body))
+	request, err := http.NewRequestWithContext(s.ctx, method, scheme+address+path, strings.NewReader(body))
 	if err != nil {
 		return 0, nil, err
 	}

@@ -52,7 +52,7 @@ func (p *pair) compareWatched(o options, w io.Writer) error {
 	return cmp.Or(errors.Join(err, <-told), missedIf(missed))
 }
 
-func watchedKey(i int) string { return fmt.Sprintf("watched/%d/", i) }
+func watchedKey(i int) string { return fmt.Sprintf("%s%d/", watchedPrefix, i) }
 
 // change changes a watched key of both stores at each tick, and reads what who watches it is told.
 func change(stores [2]*store, watchers []*client, ticks <-chan time.Time, over <-chan struct{}) error {

@@ -24,9 +24,9 @@ const (
 // putBar is less where a PUT waits for the disk.
 func (s *store) putBar() float64 {
 	if s.data != "" {
-		return 0.45
+		return goalDurable
 	}
-	return 0.65
+	return goalPut
 }
 
 // workloads writes the keys and makes the requests.
@@ -56,8 +56,8 @@ func workloads(s *store) ([]workload, error) {
 		}
 	}
 	all := []workload{
-		{name: "GET", bar: 0.85}, {name: "GET, with token", bar: 0}, {name: "PUT", bar: s.putBar(), writes: true},
-		{name: "GET, forwarded", bar: 0.35}, {name: "PUT, forwarded", writes: true},
+		{name: "GET", bar: goalGet}, {name: "GET, with token", bar: 0}, {name: "PUT", bar: s.putBar(), writes: true},
+		{name: "GET, forwarded", bar: goalForwarded}, {name: "PUT, forwarded", writes: true},
 	}
 	for i := range keyCount {
 		mine, theirs := keysPath+own[i], keysPath+other[i]

@@ -5,11 +5,11 @@ import (
 	"testing"
 )
 
-func TestReport(t *testing.T) {
-	now := &program{name: "this tree", took: map[string][]figures{"standard": {{90, 500_000}, {100, 550_000}, {30, 160_000}}}}
-	base := &program{name: "0.1.0", took: map[string][]figures{"standard": {{45, 250_000}, {40, 220_000}, {15, 80_000}}}}
+func TestReportOfSweeps(t *testing.T) {
+	now := &simulator{name: "this tree", took: map[string][]sweepSpeeds{"standard": {{90, 500_000}, {100, 550_000}, {30, 160_000}}}}
+	base := &simulator{name: "0.1.0", took: map[string][]sweepSpeeds{"standard": {{45, 250_000}, {40, 220_000}, {15, 80_000}}}}
 	var out strings.Builder
-	report(&out, []*program{now, base}, []load{{"standard", 200}}, 500e6)
+	reportSweeps(&out, []*simulator{now, base}, []sweep{{"standard", 200}}, 500e6)
 	const want = `on one core, which makes 500 million steps of the calibrated loop a second; medians of 3 turns
 
 scenario                   seeds/s   events/s    seeds/billion steps

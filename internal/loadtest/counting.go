@@ -1,0 +1,175 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// counting is a row in which clients increment keys by conditional writes. The clients are spread
+// over the nodes of a durable store.
+type counting struct{ clients, keys int }
+
+// counter is one client's view of a key that holds a number.
+type counter interface {
+	// create writes 0.
+	create() error
+	// read learns the number from the client's node. With latest it must see all answered writes,
+	// once the system has settled.
+	read(latest bool) (int, error)
+	// increment writes the next number if the known one still holds. Either way it learns the present one.
+	increment() (bool, error)
+}
+
+// Refusals that leave the turn going. They are not counted as work.
+var (
+	errUnavailable = errors.New("nothing was written")
+	errUnknown     = errors.New("the write may have been made")
+)
+
+func (c counting) enter(e *entrant) (turn, error) {
+	key := func(client int) string { return fmt.Sprintf("counter-%d", client%c.keys) }
+	var counters []counter
+	if e.column == ofEtcd {
+		members, err := e.startEtcd()
+		if err != nil {
+			return nil, err
+		}
+		for i := range c.clients {
+			counters = append(counters, &etcdCounter{member: members[i%replicas], key: key(i)})
+		}
+		return c.among(counters, func() error { return nil })
+	}
+	s, err := e.startStore(replicas, 1, true)
+	if err != nil {
+		return nil, err
+	}
+	for i := range c.clients {
+		conn, err := e.connect(s.addresses[i%replicas])
+		if err != nil {
+			return nil, err
+		}
+		counters = append(counters, &storeCounter{client: conn, path: keysPath + key(i)})
+	}
+	return c.among(counters, func() error {
+		_, err := s.settle()
+		return err
+	})
+}
+
+// among creates the keys, and returns the turn. Counter i has key i modulo the number of keys.
+// The figures are the successes in a second, and the fewest of a client relative to the mean.
+func (c counting) among(counters []counter, settle func() error) (turn, error) {
+	if err := together(c.keys, func(key int) error { return counters[key].create() }); err != nil {
+		return nil, err
+	}
+	least, most := make([]int, c.keys), make([]int, c.keys) // of what each key may hold
+	verify := func() error {
+		if err := settle(); err != nil {
+			return err
+		}
+		return together(c.clients, func(i int) error {
+			n, err := counters[i].read(true)
+			if key := i % c.keys; err == nil && (n < least[key] || n > most[key]) {
+				err = fmt.Errorf("a counter is %d after %d successes, and %d writes of unknown outcome", n, least[key], most[key]-least[key])
+			}
+			return err
+		})
+	}
+	return func(length time.Duration) (outcome, error) {
+		refused, unknown, stale := make([]int, c.clients), make([]int, c.clients), make([]bool, c.clients)
+		t, err := repeat(c.clients, length, func(i, _ int) (success bool, err error) {
+			if stale[i] {
+				_, err = counters[i].read(false)
+			}
+			if err == nil {
+				success, err = counters[i].increment()
+			}
+			stale[i] = err != nil || success && c.keys < c.clients // a key of its own needs no read
+			if errors.Is(err, errUnknown) {
+				unknown[i]++
+			} else if !errors.Is(err, errUnavailable) {
+				return success, err
+			}
+			refused[i]++
+			return false, nil
+		})
+		if err != nil {
+			return outcome{}, err
+		}
+		out := t.outcome()
+		out.figures = append(out.figures, float64(slices.Min(t.successes)*c.clients)/float64(t.sum()))
+		for i, n := range t.successes {
+			least[i%c.keys] += n
+			most[i%c.keys] += n + unknown[i]
+			out.refused += refused[i]
+		}
+		return out, verify()
+	}, verify()
+}
+
+// storeCounter is a counter at a node.
+type storeCounter struct {
+	*client
+	path    string
+	known   int
+	request []byte
+}
+
+// create tries again while the store refuses: a node that has just started takes no conditional write.
+func (c *storeCounter) create() error {
+	_, err := within(startTime, "the store takes no conditional write", func() (bool, error) {
+		err := c.ask(rawRequest("PUT", c.path, "If-None-Match: *\r\n", `{"value":0}`))
+		if c.status == http.StatusServiceUnavailable {
+			return false, nil
+		}
+		if c.status == http.StatusPreconditionFailed { // an attempt of unknown outcome has made it
+			return true, nil
+		}
+		return true, err
+	})
+	return err
+}
+
+func (c *storeCounter) read(bool) (int, error) {
+	if err := c.ask(rawRequest("GET", c.path, "", "")); err != nil {
+		return 0, err
+	}
+	err := c.learn()
+	return c.known, err
+}
+
+// learn takes the number from the last answer.
+func (c *storeCounter) learn() (err error) {
+	_, rest, _ := bytes.Cut(c.body, []byte(`"value":`))
+	digits := rest[:max(0, bytes.IndexAny(rest, ",}"))]
+	if c.known, err = strconv.Atoi(string(digits)); err != nil {
+		return fmt.Errorf("no number in the answer %s", c.body)
+	}
+	return nil
+}
+
+func (c *storeCounter) increment() (bool, error) {
+	if len(c.tag) == 0 {
+		return false, fmt.Errorf("no ETag with the answer %s", c.body)
+	}
+	body := `{"value":` + strconv.Itoa(c.known+1) + `}`
+	c.request = fmt.Appendf(c.request[:0], "PUT %s HTTP/1.1\r\nHost: n\r\nIf-Match: %s\r\nContent-Length: %d\r\n\r\n%s", c.path, c.tag, len(body), body)
+	switch err := c.ask(c.request); {
+	case err == nil:
+		c.known++
+		return true, nil
+	case c.status == http.StatusPreconditionFailed:
+		return false, c.learn()
+	case c.status == http.StatusServiceUnavailable && bytes.Contains(c.body, []byte(`"code":"unavailable"`)):
+		return false, errUnavailable
+	case c.status == http.StatusServiceUnavailable:
+		return false, errUnknown
+	default:
+		return false, err
+	}
+}

@@ -1,0 +1,147 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httputil"
+	"slices"
+	"time"
+)
+
+const (
+	watchedPrefix = "watched/"
+
+	// meanPause lies between an event and the next write. Pauses vary, so that writes do not fall
+	// in step with a timer of the server.
+	meanPause = 4 * time.Millisecond
+)
+
+// watched is a writer at one node of a durable store, and a watcher of watchedPrefix at another.
+type watched struct {
+	write func(key string) error
+	event func() ([]byte, error) // waits for the next event, which has the changed keys in it
+}
+
+// enterWatch starts the row that measures the time from a write to its event.
+func enterWatch(e *entrant) (turn, error) {
+	start := watchStore
+	switch e.column {
+	case ofEtcd:
+		start = watchEtcd
+	case ofRedis:
+		start = watchRedis
+	default:
+	}
+	w, err := start(e)
+	if err != nil {
+		return nil, err
+	}
+	return w.turn(e, patience), nil
+}
+
+// arrival is an event, or the end of the events.
+type arrival struct {
+	text []byte
+	at   time.Time
+	err  error
+}
+
+// turn makes one write at a time. The figures are the median and the 99th percentile, in ms.
+func (w watched) turn(e *entrant, limit time.Duration) turn {
+	arrivals, over := make(chan arrival, 64), make(chan struct{})
+	e.later(func() { close(over) })
+	go func() {
+		for a := (arrival{}); a.err == nil; {
+			text, err := w.event()
+			a = arrival{at: time.Now(), text: slices.Clone(text), err: err}
+			if err == nil && !bytes.Contains(text, []byte(watchedPrefix)) {
+				continue
+			}
+			select {
+			case arrivals <- a:
+			case <-over:
+				return
+			}
+		}
+	}()
+	writes := 0
+	return func(length time.Duration) (outcome, error) {
+		var took latencies
+		if _, err := repeat(1, length, func(_, _ int) (bool, error) {
+			time.Sleep(meanPause/2 + rand.N(meanPause))
+			writes++
+			delay, err := w.once(watchedKey(writes), arrivals, limit)
+			took = append(took, delay)
+			return true, err
+		}); err != nil {
+			return outcome{}, err
+		}
+		slices.Sort(took)
+		return outcome{figures: []float64{1000 * took.quantile(0.5).Seconds(), 1000 * took.quantile(0.99).Seconds()}, done: len(took)}, nil
+	}
+}
+
+// once writes a key, and returns the time from sending the write to the arrival of its event.
+func (w watched) once(key string, arrivals <-chan arrival, limit time.Duration) (time.Duration, error) {
+	late := time.After(limit)
+	sent := time.Now()
+	if err := w.write(key); err != nil {
+		return 0, err
+	}
+	for {
+		select {
+		case a := <-arrivals:
+			if a.err != nil || bytes.Contains(a.text, []byte(key)) {
+				return a.at.Sub(sent), a.err
+			}
+		case <-late:
+			return 0, fmt.Errorf("no event tells of %s after %v", key, limit)
+		}
+	}
+}
+
+func watchStore(e *entrant) (watched, error) {
+	s, err := e.startStore(replicas, 1, true)
+	if err != nil {
+		return watched{}, err
+	}
+	return watchNodes(e, s.addresses[0], s.addresses[1])
+}
+
+func watchNodes(e *entrant, writerAddress, watcherAddress string) (watched, error) {
+	writer, err := e.connect(writerAddress)
+	if err != nil {
+		return watched{}, err
+	}
+	watcher, err := e.connect(watcherAddress)
+	if err != nil {
+		return watched{}, err
+	}
+	// The answer has no Content-Length, so that ask reads only its head.
+	if err := watcher.ask(rawRequest(http.MethodGet, listingPath+"?prefix="+watchedPrefix, "Accept: text/event-stream\r\n", "")); err != nil {
+		return watched{}, err
+	}
+	stream := watcher.reader
+	if watcher.chunked {
+		stream = bufio.NewReader(httputil.NewChunkedReader(stream))
+	}
+	event := func() (data []byte, err error) { // an empty line ends it
+		for {
+			line, err := stream.ReadBytes('\n')
+			if err != nil || len(bytes.TrimSpace(line)) == 0 && data != nil {
+				return data, err
+			}
+			if text, ok := bytes.CutPrefix(line, []byte("data:")); ok {
+				data = append(data, text...)
+			}
+		}
+	}
+	if _, err := event(); err != nil { // the keys that exist
+		return watched{}, err
+	}
+	write := func(key string) error { return writer.ask(rawRequest(http.MethodPut, keysPath+key, "", value)) }
+	return watched{write, event}, watcher.conn.SetDeadline(time.Time{})
+}

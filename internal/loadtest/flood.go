@@ -1,0 +1,153 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// flood is a row in which connections to one process send one kind of request as fast as they can.
+type flood struct {
+	workload    string
+	connections int
+	durable     bool
+}
+
+func (f flood) writes() bool { return f.workload == "PUT" }
+
+func (f flood) enter(e *entrant) (turn, error) {
+	switch e.column {
+	case ofCeiling:
+		s := &store{ctx: e.ctx}
+		e.later(func() { _ = s.stop() }) // it fails only if the process has ended
+		address, err := s.startCeiling()
+		if err != nil {
+			return nil, err
+		}
+		e.processes = append(e.processes, s.ceiling)
+		return f.at(e, address, [][]byte{rawRequest("GET", keysPath+"key", "", "")}, plainValue, nil)
+	case ofEtcd:
+		return f.atEtcd(e)
+	case ofRedis:
+		return f.atRedis(e)
+	default:
+		return f.atStore(e)
+	}
+}
+
+// at returns the turn of a server all of whose answers must contain a text.
+func (f flood) at(e *entrant, address string, requests [][]byte, want string, answer func(*client) error) (turn, error) {
+	l, err := dial(address, f.connections, nil)
+	if err != nil {
+		return nil, err
+	}
+	e.later(l.close)
+	l.want = []byte(want)
+	for _, c := range l.clients {
+		c.answer = answer
+	}
+	return func(length time.Duration) (outcome, error) {
+		t, err := l.count(requests, length)
+		return t.outcome(), err
+	}, nil
+}
+
+func (f flood) atStore(e *entrant) (turn, error) {
+	s, err := e.startStore(ceilingNodes, ceilingShards, f.durable)
+	if err != nil {
+		return nil, err
+	}
+	all, err := workloads(s)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.settle(); err != nil { // any replica may answer a forwarded read
+		return nil, err
+	}
+	requests := all[slices.IndexFunc(all, func(w workload) bool { return w.name == f.workload })].requests
+	if !f.writes() {
+		return f.at(e, s.addresses[0], requests, plainValue, nil)
+	}
+	next, err := f.at(e, s.addresses[0], requests, `"replaced":true`, nil)
+	return s.replicating(next), err
+}
+
+// replicating makes a turn fail unless all replicas come to have as many new writes as were answered.
+func (s *store) replicating(next turn) turn {
+	return func(length time.Duration) (outcome, error) {
+		before, err := s.status(s.addresses[0])
+		if err != nil {
+			return outcome{}, err
+		}
+		out, err := next(length)
+		if err != nil {
+			return out, err
+		}
+		if _, err := s.settle(); err != nil {
+			return out, err
+		}
+		after, err := s.status(s.addresses[0])
+		if made := after.writes() - before.writes(); err == nil && made < uint64(out.done) {
+			err = fmt.Errorf("%d writes were answered, and %d were made", out.done, made)
+		}
+		return out, err
+	}
+}
+
+// atEtcd asks the leader: a follower would pass writes on. Reads are serializable, so that they
+// need no quorum, like those of the store.
+func (f flood) atEtcd(e *entrant) (turn, error) {
+	members, err := e.startEtcd()
+	if err != nil {
+		return nil, err
+	}
+	leader := members[0]
+	keys := make([]string, keyCount)
+	for i := range keys {
+		keys[i] = fmt.Sprintf("key-%d", i)
+	}
+	if err := together(f.connections, func(client int) (err error) {
+		for i := client; i < keyCount && err == nil; i += f.connections {
+			err = leader.put(keys[i], plainValue)
+		}
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	return func(length time.Duration) (outcome, error) {
+		t, err := repeat(f.connections, length, func(client, n int) (bool, error) {
+			key := keys[(client*keyCount/f.connections+n)%keyCount]
+			if f.writes() {
+				return true, leader.put(key, plainValue)
+			}
+			pair, err := leader.get(key, true)
+			if err == nil && pair.value != plainValue {
+				err = fmt.Errorf("%s has the value %q", key, pair.value)
+			}
+			return true, err
+		})
+		return t.outcome(), err
+	}, nil
+}
+
+// atRedis asks one process without replicas.
+func (f flood) atRedis(e *entrant) (turn, error) {
+	c, address, err := e.startRedis(f.durable)
+	if err != nil {
+		return nil, err
+	}
+	var gets, sets [][]byte
+	for i := range keyCount {
+		key := fmt.Sprintf("key-%d", i)
+		gets, sets = append(gets, redisCommand("GET", key)), append(sets, redisCommand("SET", key, plainValue))
+	}
+	if f.writes() {
+		return f.at(e, address, sets, "OK", readRedis)
+	}
+	for _, set := range sets {
+		if err := c.exchange(set); err != nil {
+			return nil, err
+		}
+	}
+	return f.at(e, address, gets, plainValue, readRedis)
+}

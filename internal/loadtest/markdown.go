@@ -1,0 +1,202 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/words"
+)
+
+// markdown prints the table, and tells whether a goal is missed or cannot be judged.
+func (t *table) markdown(w io.Writer, all []measured) (missed bool) {
+	fmt.Fprintf(w, "| work | this tree | %s | etcd | Redis | goal | result |\n|---|---|---|---|---|---|---|\n", t.title(ofBase))
+	for _, m := range all {
+		for i, l := range m.lines {
+			texts := []string{l.work}
+			for who := ofTree; who < columns; who++ {
+				texts = append(texts, m.show(i, who))
+			}
+			result, met := t.judge(m, i)
+			missed = missed || !met
+			fmt.Fprintf(w, "| %s |\n", strings.Join(append(texts, t.showGoal(l), result), " | "))
+		}
+	}
+	return missed
+}
+
+// figures returns figure i of each turn of a system, or nil if the system was not measured.
+func (m measured) figures(i int, who column) (figures []float64) {
+	if c := m.cells[who]; c != nil && c.err == nil {
+		for _, out := range c.turns {
+			figures = append(figures, out.figures[i])
+		}
+	}
+	return figures
+}
+
+// show writes one cell.
+func (m measured) show(i int, who column) string {
+	switch c := m.cells[who]; {
+	case c == nil:
+		return "–"
+	case c.missing:
+		return "not installed"
+	case c.err != nil:
+		return "failed"
+	}
+	l, figures := m.lines[i], m.figures(i, who)
+	text := number(median(figures)) + l.unit
+	if ceiling := m.figures(i, ofCeiling); ceiling != nil {
+		shares := ratios(figures, ceiling)
+		return fmt.Sprintf("%.2f%s (%s)", median(shares), spread(shares), text)
+	}
+	return text + spread(figures)
+}
+
+// spread is half the range of the turns, relative to their median.
+func spread(figures []float64) string {
+	if len(figures) < 2 || median(figures) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" ±%.0f %%", 50*(slices.Max(figures)-slices.Min(figures))/median(figures))
+}
+
+// number writes a figure with two or three significant digits.
+func number(figure float64) string {
+	switch {
+	case figure >= 1000:
+		unit := math.Pow(10, math.Floor(math.Log10(figure))-2)
+		return words.Grouped(uint64(math.Round(figure/unit) * unit))
+	case figure >= 100:
+		return strconv.FormatFloat(figure, 'f', 0, 64)
+	case figure >= 10:
+		return strconv.FormatFloat(figure, 'f', 1, 64)
+	}
+	return strconv.FormatFloat(figure, 'f', 2, 64)
+}
+
+func (t *table) showGoal(l line) string {
+	switch g := l.goal; {
+	case g.never:
+		return fmt.Sprintf("> %g in each turn", g.bound)
+	case g.of == ofCeiling:
+		return fmt.Sprintf("≥ %.2f of the ceiling", g.bound)
+	case g.of != ofNone:
+		return fmt.Sprintf("≥ %g × %s", g.bound, t.title(g.of))
+	case g.atMost:
+		return fmt.Sprintf("≤ %g%s", g.bound, l.unit)
+	default:
+		return fmt.Sprintf("≥ %g%s", g.bound, l.unit)
+	}
+}
+
+// judge compares line i of this tree with its goal, and with the release.
+func (t *table) judge(m measured, i int) (result string, met bool) {
+	g, own := m.lines[i].goal, m.figures(i, ofTree)
+	if own == nil {
+		return "not measured", false
+	}
+	figure := median(own)
+	if g.of != ofNone {
+		other := m.figures(i, g.of)
+		if other == nil {
+			return "unknown without " + t.title(g.of), false
+		}
+		figure = medianRatio(own, other)
+	}
+	switch {
+	case g.never:
+		met = slices.Min(own) > g.bound
+	case g.atMost:
+		met = figure <= g.bound
+	default:
+		met = figure >= g.bound
+	}
+	if result = verdict(!met); g.of > ofCeiling {
+		result += ": " + number(figure) + " ×"
+	}
+	if base := m.figures(i, ofBase); base != nil {
+		better, worse := own, base
+		if g.atMost {
+			better, worse = base, own
+		}
+		if medianRatio(worse, better) > 1 {
+			result += "; worse than " + t.title(ofBase)
+		}
+	}
+	return result, met
+}
+
+// footnotes prints how and where the table was measured.
+func (t *table) footnotes(w io.Writer, all []measured, took time.Duration) {
+	fmt.Fprintf(w, "\nMeasured in %.0f s on %d cores of %s (%s/%s), which servers and clients share.\n",
+		took.Seconds(), runtime.NumCPU(), processor(), runtime.GOOS, runtime.GOARCH)
+	fmt.Fprintf(w, "Versions: %s.\n", strings.Join(t.versions(all), ", "))
+	fmt.Fprintf(w, "A figure is the median of %d turns of %v, or of %d longer ones; ± is half their range.\n", t.rounds, t.turn, (t.rounds+1)/2)
+	var ceilings []string
+	for _, m := range all {
+		if figures := m.figures(0, ofCeiling); figures != nil {
+			ceilings = append(ceilings, fmt.Sprintf("%s/s (%s)", number(median(figures)), m.name))
+		}
+	}
+	if ceilings != nil {
+		fmt.Fprintf(w, "The ceiling, a constant handler of net/http, answered %s.\n", strings.Join(ceilings, ", "))
+	}
+	for who := ofTree; who < columns; who++ {
+		missing := false
+		for _, m := range all {
+			if c := m.cells[who]; c != nil {
+				missing = missing || c.missing
+				if n := c.refused(); n > 0 {
+					fmt.Fprintf(w, "Not counted: %d requests that %s refused (%s).\n", n, t.title(who), m.name)
+				}
+			}
+		}
+		if missing {
+			fmt.Fprintf(w, "%s is not installed; on Debian: `apt-get install %s`.\n", t.title(who), rivalOf(who).debian)
+		}
+	}
+}
+
+func (c *cell) refused() (n int) {
+	for _, out := range c.turns {
+		n += out.refused
+	}
+	return n
+}
+
+// versions names Go and the systems that took part.
+func (t *table) versions(all []measured) []string {
+	versions := []string{runtime.Version()}
+	for who := ofTree; who < columns; who++ {
+		if !slices.ContainsFunc(all, func(m measured) bool { return m.figures(0, who) != nil }) {
+			continue
+		}
+		version := "of an unknown commit"
+		if who >= ofEtcd {
+			version = rivalOf(who).version(t.ctx)
+		} else if text, err := output(command(t.ctx, "git", "-C", t.trees[who], "describe", "--always", "--dirty", "--exclude=*")); err == nil {
+			version = "at " + strings.TrimSpace(string(text))
+		}
+		versions = append(versions, t.title(who)+" "+version)
+	}
+	return versions
+}
+
+// processor is the model that /proc/cpuinfo names (Linux).
+func processor() string {
+	text, _ := os.ReadFile("/proc/cpuinfo") // other systems have none
+	for line := range strings.Lines(string(text)) {
+		if name, model, _ := strings.Cut(line, ":"); strings.TrimSpace(name) == "model name" {
+			return strings.TrimSpace(model)
+		}
+	}
+	return "an unknown processor"
+}

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// startRedis starts one process, and returns a connection to it. A durable one syncs before it answers.
+func (e *entrant) startRedis(durable bool, args ...string) (c *client, address string, err error) {
+	addresses, err := freeAddresses(1)
+	if err != nil {
+		return nil, "", err
+	}
+	dir, err := os.MkdirTemp(e.scratch, "redis")
+	if err != nil {
+		return nil, "", err
+	}
+	address = addresses[0]
+	host, port, _ := net.SplitHostPort(address) // a listener wrote it
+	args = append(args, "--bind", host, "--port", port, "--dir", dir, "--save", "")
+	if durable {
+		args = append(args, "--appendonly", "yes", "--appendfsync", "always")
+	}
+	if err := e.begin(rivalOf(ofRedis).program, args...); err != nil {
+		return nil, "", err
+	}
+	_, err = within(startTime, "Redis does not answer", func() (bool, error) {
+		if c, err = e.connect(address); err != nil {
+			return false, e.ctx.Err() // it does not listen yet
+		}
+		c.answer = readRedis
+		return c.ask(redisCommand("PING")) == nil, nil
+	})
+	return c, address, err
+}
+
+func redisCommand(args ...string) []byte {
+	text := fmt.Appendf(nil, "*%d\r\n", len(args))
+	for _, arg := range args {
+		text = fmt.Appendf(text, "$%d\r\n%s\r\n", len(arg), arg)
+	}
+	return text
+}
+
+// readRedis reads one reply into the client's body. Of an array, the last element stays there.
+func readRedis(c *client) error {
+	line, err := c.reader.ReadSlice('\n')
+	if err != nil {
+		return err
+	}
+	kind, text := line[0], bytes.TrimSpace(line[1:])
+	if kind == '+' || kind == ':' {
+		c.body = append(c.body[:0], text...)
+		return nil
+	}
+	n, err := strconv.Atoi(string(text))
+	switch {
+	case err == nil && n >= 0 && kind == '$':
+		c.body = slices.Grow(c.body[:0], n+2)[:n]
+		_, err = io.ReadFull(c.reader, c.body[:n+2])
+		return err
+	case err == nil && n >= 0 && kind == '*':
+		for ; n > 0 && err == nil; n-- {
+			err = readRedis(c)
+		}
+		return err
+	}
+	return refusal(fmt.Sprintf("answer %q", line))
+}
+
+// watchRedis writes at a primary, and subscribes to the keyspace events of one of its replicas.
+func watchRedis(e *entrant) (watched, error) {
+	primary, address, err := e.startRedis(true, "--repl-diskless-sync-delay", "0")
+	if err != nil {
+		return watched{}, err
+	}
+	host, port, _ := net.SplitHostPort(address) // a listener wrote it
+	var replica *client
+	for range replicas - 1 {
+		if replica, _, err = e.startRedis(true, "--replicaof", host, port, "--notify-keyspace-events", "E$"); err != nil {
+			return watched{}, err
+		}
+	}
+	if _, err := within(startTime, "the replicas of Redis do not follow", func() (bool, error) {
+		if err := primary.ask(redisCommand("SET", "ready", "1")); err != nil {
+			return false, err
+		}
+		err := primary.ask(redisCommand("WAIT", strconv.Itoa(replicas-1), "100"))
+		return string(primary.body) == strconv.Itoa(replicas-1), err
+	}); err != nil {
+		return watched{}, err
+	}
+	if err := replica.ask(redisCommand("SUBSCRIBE", "__keyevent@0__:set")); err != nil {
+		return watched{}, err
+	}
+	return watched{
+		write: func(key string) error { return primary.ask(redisCommand("SET", key, plainValue)) },
+		event: func() ([]byte, error) {
+			err := readRedis(replica)
+			return replica.body, err
+		},
+	}, replica.conn.SetDeadline(time.Time{})
+}
