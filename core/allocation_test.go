@@ -57,7 +57,7 @@ func TestAllocations(t *testing.T) {
 		{"DELETE of nothing", core.Request{Op: wire.OpDelete, Key: "z", Tokens: token}, wire.StatusNotFound, 0},
 		{"key count", core.Request{Op: wire.OpKeyCount, Shard: 1}, wire.StatusAnswered, 0},
 		{"node shard", core.Request{Op: wire.OpNodeShard}, wire.StatusAnswered, 0},
-		{"PUT", core.Request{Op: wire.OpPut, Key: "y", Value: []byte("2"), Tokens: token}, wire.StatusReplaced, 8},
+		{"PUT", core.Request{Op: wire.OpPut, Key: "y", Value: []byte("2"), Tokens: token}, wire.StatusReplaced, 6},
 	} {
 		test.request.ID = 1
 		run := func() { w.step(t, test.request, test.status) }

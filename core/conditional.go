@@ -108,8 +108,8 @@ func (m *Machine) writeAnew(c *call, v *store.Version) (*store.Version, Position
 	}
 	again, position := m.mint(c, value, v == nil || v.Deleted, ttl)
 	c.context = context
-	m.out.Accepted = append(m.out.Accepted, Accepted{Dot: again.Dot, Life: m.founder.Life, Anew: again})
-	return again, position
+	m.out.Accepted = append(m.out.Accepted, Accepted{Dot: again.Dot, Life: m.founder.Life, Anew: &again})
+	return &again, position
 }
 
 const nothingWritten = ". Nothing was written"

@@ -24,7 +24,11 @@ type expirer struct {
 
 // lookup is the version of its key that a call meets, and when that is durable.
 func (e *expirer) lookup(c *call) (*store.Version, Position) {
-	v, position := e.store.Lookup(c.key)
+	return e.lookupInto(c, new(store.Version)) // inlined, so on the stack of the caller
+}
+
+func (e *expirer) lookupInto(c *call, into *store.Version) (*store.Version, Position) {
+	v, position := e.store.LookupInto(c.key, into)
 	if v == nil || !v.ExpiredBy(max(e.clocks.now(), c.context.Clock)) {
 		return v, Position(position)
 	}

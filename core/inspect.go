@@ -77,7 +77,7 @@ func (m *Machine) Watermark() causal.Context { return m.collector.watermark }
 
 // Lookup returns the current version of a key held here, a tombstone too; nil if there is none.
 func (m *Machine) Lookup(key string) *store.Version {
-	v, _ := m.store.Lookup(key)
+	v, _ := m.store.LookupInto(key, new(store.Version)) // small enough to be inlined, and then on the stack
 	return v
 }
 

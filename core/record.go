@@ -207,8 +207,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 			m.imports.pending = append(m.imports.pending, pendingImport{number: id.Fixed64(), Saved: ReadSaved(&r)})
 		}
 	case recordVersion:
-		v := store.ReadVersion(&r)
-		m.store.Offer(&v, uint64(m.position))
+		m.store.Restore(&r, uint64(m.position))
 		id = codec.NewReader(nil)
 	default:
 		return fmt.Errorf("%w: unknown kind %q", ErrDamaged, record.Key[0])

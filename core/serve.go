@@ -156,11 +156,11 @@ func (m *Machine) write(c *call, current *store.Version) {
 		}
 	}
 	m.out.Accepted = append(m.out.Accepted, accepted)
-	m.conclude(c, resultOf(status, v, position))
+	m.conclude(c, resultOf(status, &v, position))
 }
 
 // mint makes a version of the key of a call, and sends it to all replicas.
-func (m *Machine) mint(c *call, value []byte, deleted bool, ttl uint32) (*store.Version, Position) {
+func (m *Machine) mint(c *call, value []byte, deleted bool, ttl uint32) (store.Version, Position) {
 	m.written++
 	dot := causal.Dot{Replica: m.replica, Seq: m.written}
 	floor := max(m.clock.Highest(), c.context.Clock)
@@ -176,13 +176,13 @@ func (m *Machine) mint(c *call, value []byte, deleted bool, ttl uint32) (*store.
 	if !c.repeats() && context.Clock.Millis() > m.wall && context.Clock == floor+1 {
 		m.probe(ProbeClockFloor)
 	}
-	v := &store.Version{Key: c.key, Dot: dot, Context: causal.Pack(*context), Value: value, Deleted: deleted, TTL: ttl}
+	v := store.Version{Key: c.key, Dot: dot, Context: causal.Pack(*context), Value: value, Deleted: deleted, TTL: ttl}
 	position := m.change()
 	m.store.Cover(&m.serving.Slots, dot.Seq-1, dot)
-	m.store.Offer(v, uint64(position))
-	m.recordVersion(v)
+	m.store.Offer(&v, uint64(position))
+	m.recordVersion(&v)
 	m.recordState()
-	m.replicate(v, position)
+	m.replicate(&v, position)
 	return v, position
 }
 

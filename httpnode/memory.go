@@ -12,10 +12,10 @@ import (
 // the node makes no new values; the rest is for garbage, for requests, and for starting again: reading everything back
 // takes more than having it.
 
-// Bytes that a process takes without keys, and a key beside itself and its value, about.
+// Bytes that a process takes without keys, and a key beside the length of its record, about.
 const (
 	memoryBase  = 24 << 20
-	keyOverhead = 256
+	keyOverhead = 100
 )
 
 // memory is what the engine knows of the memory of its process.

@@ -105,7 +105,10 @@ func AppendPacked(buf []byte, p Packed) []byte {
 
 // ReadPacked reads what AppendPacked or AppendContext wrote; the result shares no memory with the
 // input.
-func ReadPacked(r *codec.Reader) Packed {
+func ReadPacked(r *codec.Reader) Packed { return bytes.Clone(BorrowPacked(r)) }
+
+// BorrowPacked is ReadPacked, but the result points into the input.
+func BorrowPacked(r *codec.Reader) Packed {
 	start := *r
 	epoch, clock := r.Uint(), r.Uint()
 	n := r.Count(2)
@@ -119,5 +122,5 @@ func ReadPacked(r *codec.Reader) Packed {
 	if r.Err() != nil {
 		return nil
 	}
-	return bytes.Clone(r.After(start))
+	return r.After(start)
 }

@@ -23,6 +23,12 @@ func (s *Store) Since(known causal.Vector) uint64 {
 // has looked at most of them or yield refuses one. It returns the cursor of the next part, and whether nothing was left. What
 // changes between two parts was in one before, or will be in a later one.
 func (s *Store) Changes(cursor uint64, slots *shard.Set, since uint64, most int, yield func(*Version) bool) (next uint64, last bool) {
+	var u unpacker
+	return s.arrivals(cursor, slots, since, most, func(e *entry) bool { return yield(u.version(e)) })
+}
+
+// arrivals is Changes, for entries.
+func (s *Store) arrivals(cursor uint64, slots *shard.Set, since uint64, most int, yield func(*entry) bool) (next uint64, last bool) {
 	slot, number := placeOf(cursor)
 	for at, shelf := range s.shelves.all {
 		if at < slot || !slots.Has(at) {
@@ -35,7 +41,7 @@ func (s *Store) Changes(cursor uint64, slots *shard.Set, since uint64, most int,
 			if a.entry == nil {
 				continue
 			}
-			if most--; most < 0 || !yield(&a.entry.version) {
+			if most--; most < 0 || !yield(a.entry) {
 				return cursorOf(at, a.number), false
 			}
 		}
@@ -75,18 +81,20 @@ func (l *lapses) add(v *Version, most int) {
 
 // Lapsed calls yield for the keys in some slots that expired after a time and up to another one, and were not written since.
 func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Version)) {
-	lapsed := func(v *Version) {
+	var u unpacker
+	lapsed := func(e *entry) {
+		v := e.version()
 		if at := v.Expires(); at > after && at <= now {
-			yield(v)
+			yield(u.version(e))
 		}
 	}
 	if s.due != 0 && s.due <= now {
 		for slot, shelf := range s.shelves.all {
-			if !slots.Has(slot) || len(shelf.expiring.of) == 0 || shelf.expiring.due() > now {
+			if !slots.Has(slot) || shelf.expiring.isEmpty() || shelf.expiring.due() > now {
 				continue
 			}
 			for _, x := range shelf.expiring.next.Items() {
-				lapsed(&x.entry.version)
+				lapsed(x.entry)
 			}
 		}
 	}
@@ -95,11 +103,11 @@ func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Versio
 		latest := now // keys may have expired by a later time, before the clock went back
 		for slot, shelf := range s.shelves.all {
 			for _, e := range shelf.deleted {
-				if e.version.Deleted {
-					latest = max(latest, e.version.Expires())
+				if v := e.version(); v.Deleted {
+					latest = max(latest, v.Expires())
 				}
 				if slots.Has(slot) {
-					lapsed(&e.version)
+					lapsed(e)
 				}
 			}
 		}
@@ -112,8 +120,8 @@ func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Versio
 		if lapse.at <= after || !slots.Has(shard.SlotOf(lapse.key)) {
 			continue
 		}
-		if v, _ := s.Lookup(lapse.key); v != nil {
-			lapsed(v)
+		if e, _ := s.find(lapse.key); e != nil {
+			lapsed(e)
 		}
 	}
 }

@@ -42,6 +42,7 @@ func (s *Store) Tombstones() uint64 { return uint64(s.keys - s.live) }
 // on, and more tells whether there is anything.
 func (s *Store) Collect(epoch uint64, clock hlc.Time, from shard.Slot, most int, dropped func(*Version)) (next shard.Slot, more bool) {
 	w := watermark{epoch: epoch, clock: clock}
+	var u unpacker
 	for slot, shelf := range s.shelves.all {
 		if slot < from || len(shelf.deleted) == 0 {
 			continue
@@ -50,23 +51,23 @@ func (s *Store) Collect(epoch uint64, clock hlc.Time, from shard.Slot, most int,
 			return slot, true
 		}
 		most -= len(shelf.deleted)
-		s.keys -= shelf.clean(w, dropped)
+		s.keys -= shelf.clean(w, func(e *entry) { dropped(u.version(e)) })
 	}
 	return 0, false
 }
 
 // clean drops the tombstones that a watermark covers, and returns how many it were.
-func (s *shelf) clean(w watermark, dropped func(*Version)) (count int) {
+func (s *shelf) clean(w watermark, dropped func(*entry)) (count int) {
 	kept := s.deleted[:0]
 	for _, e := range s.deleted {
-		switch {
-		case !e.version.Deleted:
+		switch v := e.version(); {
+		case !v.Deleted:
 			e.listed = false // the key has been written again
-		case !w.covers(&e.version):
+		case !w.covers(&v):
 			kept = append(kept, e)
 		default:
-			dropped(&e.version)
-			delete(s.entries, e.version.Key)
+			dropped(e)
+			s.entries.remove(e)
 			s.order[e.index].entry = nil
 			e.index = -1
 			count++
@@ -84,17 +85,13 @@ func (s *shelf) clean(w watermark, dropped func(*Version)) (count int) {
 
 // shrink gives memory back once half as many keys have gone as are left.
 func (s *shelf) shrink(gone int) {
-	if s.gone += gone; 2*s.gone <= len(s.entries) {
+	if s.gone += gone; 2*s.gone <= s.entries.count {
 		return
 	}
 	s.gone = 0
 	s.compact()
 	s.order, s.deleted = slices.Clone(s.order), slices.Clone(s.deleted)
-	entries := make(map[string]*entry, len(s.entries))
-	for _, a := range s.order { // without empty places now
-		entries[a.entry.version.Key] = a.entry
-	}
-	s.entries = entries
+	s.entries = tableOf(s.order, s.entries.count)
 }
 
 // drop takes the keys out that are gone.

@@ -2,7 +2,6 @@ package store_test
 
 import (
 	"fmt"
-	"runtime"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -94,13 +93,6 @@ func TestTombstoneUnderWatermarkYields(t *testing.T) {
 
 // The memory of keys that are gone is free, whatever is left.
 func TestCollectGivesMemoryBack(t *testing.T) {
-	heap := func() uint64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return m.HeapAlloc
-	}
 	const keys = 50_000
 	s, seq := full(), uint64(0)
 	put := func(name string, deleted bool) {
@@ -110,14 +102,14 @@ func TestCollectGivesMemoryBack(t *testing.T) {
 		}
 	}
 	put("kept ", false)
-	before := heap()
+	before := liveHeap()
 	put("gone ", false)
 	put("gone ", true)
-	full := heap()
+	full := liveHeap()
 	if got := collect(s, hlc.Time(seq), 1000); got != keys {
 		t.Fatalf("%d tombstones are dropped, want %d", got, keys)
 	}
-	after := heap()
+	after := liveHeap()
 	if after > before+before*15/100 || full < before+before/4 {
 		t.Errorf("%d bytes before, %d with tombstones, %d without", before, full, after)
 	}

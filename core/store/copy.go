@@ -13,8 +13,9 @@ import (
 type Copy struct {
 	to      causal.Coverage
 	shelves shelves
+	last    *shelf        // of the version that came last
 	count   int           // versions that came
-	bytes   int           // of memory that they take, about
+	bytes   int           // that they count as
 	clock   hlc.Time      // the highest of theirs
 	beyond  causal.Vector // the last write of each replica among them that to does not cover
 }
@@ -28,10 +29,11 @@ func (c *Copy) To() causal.Coverage { return c.to }
 // Len is the number of versions that came.
 func (c *Copy) Len() int { return c.count }
 
-// entryBytes is about what a version takes beside its key and its value.
+// entryBytes is what a version counts as beside its key and its value. It is more than it takes: the figure decides where
+// a copy is split, and SPEC.md has it.
 const entryBytes = 256
 
-// Bytes is about how much memory what came takes.
+// Bytes is an estimate, on the high side, of the memory that what came takes.
 func (c *Copy) Bytes() int { return c.bytes }
 
 // Restrict gives up what is not in some slots, of which nothing has come.
@@ -55,7 +57,7 @@ func (c *Copy) Add(versions []Version) {
 	for i := range versions {
 		v := &versions[i]
 		slot := shard.SlotOf(v.Key)
-		c.shelves.need(slot).take(v)
+		c.shelfOf(slot).take(v)
 		c.clock = max(c.clock, v.Known())
 		c.bytes += len(v.Key) + len(v.Value) + entryBytes
 		if !c.to.At(slot).Covers(v.Dot) {
@@ -63,4 +65,15 @@ func (c *Copy) Add(versions []Version) {
 		}
 	}
 	c.count += len(versions)
+}
+
+// shelfOf is the shelf of a slot. A copy goes from slot to slot, and they hold about as many keys each, so a new shelf gets
+// room for as many as the one before.
+func (c *Copy) shelfOf(slot shard.Slot) *shelf {
+	shelf := c.shelves.need(slot)
+	if shelf.order == nil && c.last != nil {
+		shelf.expect(c.last.entries.count)
+	}
+	c.last = shelf
+	return shelf
 }

@@ -36,7 +36,6 @@ func (v *Version) Known() hlc.Time {
 // expiring are the keys of a shelf that expire. The zero value is that of a shelf without any.
 type expiring struct {
 	next heap.Heap[*expiry]
-	of   map[*entry]*expiry
 }
 
 // expiry says when a key expires.
@@ -46,13 +45,13 @@ type expiry struct {
 	place int // in the heap
 }
 
-// schedule notes when a key expires that has another version now.
-func (x *expiring) schedule(e *entry) {
-	if e.version.TTL == 0 && len(x.of) == 0 {
+// schedule notes when a key expires that has the version v now.
+func (x *expiring) schedule(e *entry, v *Version) {
+	if v.TTL == 0 && e.expiry == nil {
 		return
 	}
-	at, known := e.version.Expires(), x.of[e]
-	if e.version.Deleted {
+	at, known := v.Expires(), e.expiry
+	if v.Deleted {
 		at = 0
 	}
 	switch {
@@ -61,21 +60,21 @@ func (x *expiring) schedule(e *entry) {
 		x.next.Fix(known.place)
 	case known != nil:
 		x.next.Remove(known.place)
-		delete(x.of, e)
+		e.expiry = nil
 	case at != 0:
-		if x.of == nil {
-			x.of = make(map[*entry]*expiry)
+		if x.isEmpty() {
 			x.next = heap.New(func(a, b *expiry) bool { return a.at < b.at }, func(e *expiry) *int { return &e.place })
 		}
-		known = &expiry{at: at, entry: e}
-		x.of[e] = known
-		x.next.Push(known)
+		e.expiry = &expiry{at: at, entry: e}
+		x.next.Push(e.expiry)
 	}
 }
 
+func (x *expiring) isEmpty() bool { return len(x.next.Items()) == 0 }
+
 // due is when the next key expires; zero: none does.
 func (x *expiring) due() hlc.Time {
-	if len(x.of) == 0 {
+	if x.isEmpty() {
 		return 0
 	}
 	return x.next.Items()[0].at
@@ -83,19 +82,26 @@ func (x *expiring) due() hlc.Time {
 
 // check is Store.Check for when the keys of a shelf expire.
 func (x *expiring) check(keys []arrival) error {
-	expire := 0
+	expire, noted := 0, 0
 	for _, a := range keys {
 		e := a.entry
-		if e == nil || e.version.TTL == 0 || e.version.Deleted {
+		if e == nil {
+			continue
+		}
+		if e.expiry != nil {
+			noted++
+		}
+		v := e.version()
+		if v.TTL == 0 || v.Deleted {
 			continue
 		}
 		expire++
-		if known := x.of[e]; known == nil || known.entry != e || known.at != e.version.Expires() {
-			return fmt.Errorf("%q expires at %s, and that is not noted", e.version.Key, e.version.Expires())
+		if known := e.expiry; known == nil || known.entry != e || known.at != v.Expires() {
+			return fmt.Errorf("%q expires at %s, and that is not noted", e.key(), v.Expires())
 		}
 	}
-	if queued := len(x.next.Items()); len(x.of) != expire || queued != expire {
-		return fmt.Errorf("%d keys expire; it is noted of %d, and %d are waited for", expire, len(x.of), queued)
+	if queued := len(x.next.Items()); noted != expire || queued != expire {
+		return fmt.Errorf("%d keys expire; it is noted of %d, and %d are waited for", expire, noted, queued)
 	}
 	return x.next.Check()
 }
@@ -116,14 +122,17 @@ func (s *Store) Expire(now hlc.Time, most int, position uint64, expired func(*Ve
 		return
 	}
 	s.due = 0
+	var u unpacker
 	for _, shelf := range s.shelves.all {
-		for most > 0 && len(shelf.expiring.of) > 0 && shelf.expiring.due() <= now {
+		for most > 0 && !shelf.expiring.isEmpty() && shelf.expiring.due() <= now {
 			e := shelf.expiring.next.Items()[0].entry
-			shelf.replace(e, e.version.Expired(), position)
+			v := e.version()
+			v.Key = string(e.key()) // of its own: lapses keep it
+			shelf.replace(e, v.Expired(), position)
 			s.live--
-			s.lapses.add(&e.version, s.limits.Lapses)
+			s.lapses.add(&v, s.limits.Lapses)
 			most--
-			expired(&e.version)
+			expired(u.version(e))
 		}
 		s.awaitExpiry(shelf.expiring.due())
 	}

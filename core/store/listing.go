@@ -1,9 +1,10 @@
 package store
 
 import (
-	"cmp"
+	"bytes"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -37,15 +38,11 @@ type listing struct {
 
 // collect begins to keep the keys of a shelf.
 func (s *shelf) collect() {
-	s.names = names{kept: true, moved: true, all: make([]*entry, 0, len(s.entries)+len(s.entries)/8)}
-	for _, a := range s.order {
-		if a.entry != nil {
-			s.names.all = append(s.names.all, a.entry)
-		}
-	}
+	s.names = names{kept: true, moved: true, all: make([]*entry, 0, s.entries.count+s.entries.count/8)}
+	s.names.all = slices.AppendSeq(s.names.all, s.all)
 }
 
-func byKey(a, b *entry) int { return strings.Compare(a.version.Key, b.version.Key) }
+func byKey(a, b *entry) int { return bytes.Compare(a.key(), b.key()) }
 
 // sort puts at most a number of keys in their places, and returns how many it were.
 func (n *names) sort(most int) int {
@@ -65,12 +62,11 @@ func (n *names) sort(most int) int {
 
 // find returns the first place whose key is not less than from.
 func (n *names) find(from string) int {
-	after := func(i int) bool { return i == len(n.all) || n.all[i].version.Key >= from }
+	after := func(i int) bool { return i == len(n.all) || string(n.all[i].key()) >= from }
 	if i := n.next; i <= len(n.all) && after(i) && (i == 0 || !after(i-1)) {
 		return i
 	}
-	at, _ := slices.BinarySearchFunc(n.all, from, func(e *entry, from string) int { return cmp.Compare(e.version.Key, from) })
-	return at
+	return sort.Search(len(n.all), after)
 }
 
 // head is the next key of a shelf in a listing.
@@ -86,20 +82,21 @@ func (s *Store) List(slots *shard.Set, prefix, after string, yield func(*Version
 	if !s.sortNames(slots) {
 		return after, false
 	}
-	s.gather(slots, prefix, after)
+	var u unpacker
+	s.gather(slots, prefix, after, &u)
 	l := &s.listing
 	heads := l.heads
 	for looked := 0; len(heads) > 0; looked++ {
 		top := &heads[0]
 		e := top.shelf.names.all[top.shelf.names.next]
-		if looked == s.limits.Listed || !yield(&e.version, top.shelf.durableAt(e)) {
+		if looked == s.limits.Listed || !yield(u.version(e), top.shelf.durableAt(e)) {
 			l.heads = heads
 			return l.after, false
 		}
 		l.after = top.key
 		top.shelf.names.next++
 		var more bool
-		if top.key, more = top.shelf.names.head(prefix); !more {
+		if top.key, more = top.shelf.names.head(prefix, &u); !more {
 			heads[0] = heads[len(heads)-1]
 			heads = heads[:len(heads)-1]
 		}
@@ -111,7 +108,7 @@ func (s *Store) List(slots *shard.Set, prefix, after string, yield func(*Version
 
 // gather finds the first key behind after on every shelf, or on those alone where it may be another one than at the end of
 // the last part.
-func (s *Store) gather(slots *shard.Set, prefix, after string) {
+func (s *Store) gather(slots *shard.Set, prefix, after string, u *unpacker) {
 	from := prefix
 	if after >= prefix {
 		from = after + "\x00" // the least key above it
@@ -130,7 +127,7 @@ func (s *Store) gather(slots *shard.Set, prefix, after string) {
 			continue
 		}
 		shelf.names.next, shelf.names.moved = shelf.names.find(from), false
-		if key, ok := shelf.names.head(prefix); ok {
+		if key, ok := shelf.names.head(prefix, u); ok {
 			heads = append(heads, head{key, shelf})
 		}
 	}
@@ -143,11 +140,11 @@ func (s *Store) gather(slots *shard.Set, prefix, after string) {
 }
 
 // head is the key at next, if there is one that begins with prefix.
-func (n *names) head(prefix string) (key string, ok bool) {
+func (n *names) head(prefix string, u *unpacker) (key string, ok bool) {
 	if n.next == len(n.all) {
 		return "", false
 	}
-	key = n.all[n.next].version.Key
+	key = u.key(n.all[n.next])
 	return key, strings.HasPrefix(key, prefix)
 }
 
@@ -203,16 +200,16 @@ func (s *Store) IsFollowed() bool {
 }
 
 // check is Store.Check for the order of the keys of a shelf.
-func (n *names) check(entries map[string]*entry) error {
-	if want := len(entries); n.kept && len(n.all) != want || !n.kept && len(n.all) != 0 {
+func (n *names) check(entries *table) error {
+	if want := entries.count; n.kept && len(n.all) != want || !n.kept && len(n.all) != 0 {
 		return fmt.Errorf("%d keys are kept in order, of %d", len(n.all), want)
 	}
 	for i, e := range n.all {
-		if entries[e.version.Key] != e {
-			return fmt.Errorf("%q is kept in order, and is gone", e.version.Key)
+		if entries.get(string(e.key())) != e {
+			return fmt.Errorf("%q is kept in order, and is gone", e.key())
 		}
 		if i > 0 && i < n.sorted && byKey(n.all[i-1], e) >= 0 {
-			return fmt.Errorf("%q stands behind %q in the order of keys", e.version.Key, n.all[i-1].version.Key)
+			return fmt.Errorf("%q stands behind %q in the order of keys", e.key(), n.all[i-1].key())
 		}
 	}
 	return nil
@@ -228,7 +225,7 @@ func (s *Store) checkListing() error {
 		if h.shelf.names.moved || s.shelves.at(shard.SlotOf(h.key)) != h.shelf {
 			continue // the next part looks for it again
 		}
-		if next, _ := h.shelf.names.head(s.listing.prefix); next != h.key {
+		if next, _ := h.shelf.names.head(s.listing.prefix, new(unpacker)); next != h.key {
 			return fmt.Errorf("a listing goes on with %q, and the next key is %q", h.key, next)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 // shelf holds the versions of one slot. The zero value is empty.
 type shelf struct {
-	entries  map[string]*entry
+	entries  table
 	live     int       // keys that exist
 	order    []arrival // every current version where it arrived; places of superseded ones are empty
 	holes    int       // empty places in order
@@ -17,13 +17,6 @@ type shelf struct {
 	deleted  []*entry  // all tombstones, and some keys that have been written again
 	expiring expiring
 	gone     int // keys whose tombstones were dropped since memory was last given back
-}
-
-type entry struct {
-	version  Version
-	position uint64 // log position that made it durable; 0: the floor
-	index    int    // in order; -1: its tombstone was dropped
-	listed   bool   // in deleted
 }
 
 type arrival struct {
@@ -35,15 +28,16 @@ func (s *shelf) durableAt(e *entry) uint64 { return max(e.position, s.floor) }
 
 // offer lets a version compete for its key, and arrive under a number.
 func (s *shelf) offer(v *Version, position, number uint64, w watermark) Result {
-	e := s.entries[v.Key]
+	e := s.entries.get(v.Key)
 	if e == nil {
 		s.arrive(s.add(v, position), number)
 		return Stored
 	}
 	s.arrive(e, number)
-	order := v.Compare(&e.version)
+	here := e.version()
+	order := v.Compare(&here)
 	switch {
-	case order < 0 && !w.yields(&e.version, v):
+	case order < 0 && !w.yields(&here, v):
 		return Loser
 	case order == 0:
 		return Present
@@ -54,7 +48,7 @@ func (s *shelf) offer(v *Version, position, number uint64, w watermark) Result {
 
 // take has a version of another store take the place of what came from there before.
 func (s *shelf) take(v *Version) {
-	e := s.entries[v.Key]
+	e := s.entries.get(v.Key)
 	if e == nil {
 		e = s.add(v, 0)
 	} else {
@@ -65,28 +59,29 @@ func (s *shelf) take(v *Version) {
 
 // add begins with a key that is new here.
 func (s *shelf) add(v *Version, position uint64) *entry {
-	if s.entries == nil {
-		s.entries = make(map[string]*entry)
+	if s.entries.isFull() {
+		s.entries = tableOf(s.order, s.entries.count*3/2+1)
 	}
-	e := &entry{version: *v, position: position, index: -1}
-	s.entries[v.Key] = e
+	e := &entry{index: -1}
+	e.set(v, position)
+	s.entries.add(e)
 	s.names.add(e)
-	s.live += liveOf(v)
+	s.live += liveOf(v.Deleted)
 	s.bury(e)
-	s.expiring.schedule(e)
+	s.expiring.schedule(e, v)
 	return e
 }
 
 func (s *shelf) replace(e *entry, v *Version, position uint64) {
-	s.live += liveOf(v) - liveOf(&e.version)
-	e.version, e.position = *v, position
+	s.live += liveOf(v.Deleted) - liveOf(e.deleted)
+	e.set(v, position)
 	s.bury(e)
-	s.expiring.schedule(e)
+	s.expiring.schedule(e, v)
 }
 
 // bury lists a key that has a tombstone now.
 func (s *shelf) bury(e *entry) {
-	if e.version.Deleted && !e.listed {
+	if e.deleted && !e.listed {
 		e.listed = true
 		s.deleted = append(s.deleted, e)
 	}
@@ -94,37 +89,55 @@ func (s *shelf) bury(e *entry) {
 
 // expect makes room in an empty shelf.
 func (s *shelf) expect(keys int) {
-	s.entries = make(map[string]*entry, keys)
+	s.entries = tableOf(nil, keys+keys/8)
 	s.order = make([]arrival, 0, keys+keys/8)
 }
 
 // liveOf is 1 for a value, 0 for a tombstone.
-func liveOf(v *Version) int {
-	if v.Deleted {
+func liveOf(deleted bool) int {
+	if deleted {
 		return 0
 	}
 	return 1
 }
 
+// arrive puts a key at the end of the order. Its number is 0 in a copy that is under way.
 func (s *shelf) arrive(e *entry, number uint64) {
 	if e.index >= 0 {
 		s.order[e.index].entry = nil
 		s.holes++
 	}
-	e.index = len(s.order)
+	if len(s.order) == cap(s.order) {
+		s.makeRoom(number != 0)
+	}
+	e.index = int32(len(s.order))
 	s.order = append(s.order, arrival{number: number, entry: e})
 	if s.holes > 16 && s.holes > len(s.order)/2 {
 		s.compact()
 	}
 }
 
+// makeRoom frees a place in an order that is full. It grows by a quarter, and only if few places are empty: append would
+// leave a key that is overwritten with up to four places. The empty places of a copy stay, since exchange numbers them too,
+// and no number may depend on a capacity.
+func (s *shelf) makeRoom(numbered bool) {
+	if numbered && s.holes > len(s.order)/4 {
+		s.compact()
+		return
+	}
+	s.order = append(slices.Grow([]arrival(nil), len(s.order)+len(s.order)/4+4), s.order...)
+}
+
 func (s *shelf) compact() {
 	kept := s.order[:0]
-	for _, a := range s.order {
-		if a.entry != nil {
-			a.entry.index = len(kept)
-			kept = append(kept, a)
+	for i, a := range s.order {
+		if a.entry == nil {
+			continue
 		}
+		if i != len(kept) { // else the entry need not be fetched from memory
+			a.entry.index = int32(len(kept))
+		}
+		kept = append(kept, a)
 	}
 	clear(s.order[len(kept):])
 	s.order, s.holes = kept, 0
@@ -138,22 +151,11 @@ func (s *shelf) since(number uint64) []arrival {
 	return s.order[start:]
 }
 
-// versions calls yield for every current version, in the order of arrival, until it returns false; it
-// tells whether it never did.
-func (s *shelf) versions(yield func(*Version) bool) bool {
+// all yields every key, in the order of arrival.
+func (s *shelf) all(yield func(*entry) bool) {
 	for _, a := range s.order {
-		if a.entry != nil && !yield(&a.entry.version) {
-			return false
-		}
-	}
-	return true
-}
-
-// unrecorded calls yield for every version that is not durable before the floor.
-func (s *shelf) unrecorded(yield func(*Version)) {
-	for _, a := range s.order {
-		if a.entry != nil && a.entry.position == 0 {
-			yield(&a.entry.version)
+		if a.entry != nil && !yield(a.entry) {
+			return
 		}
 	}
 }
@@ -169,25 +171,25 @@ func (s *shelf) check() error {
 		case e == nil:
 			holes++
 			continue
-		case e.index != i || s.entries[e.version.Key] != e:
-			return fmt.Errorf("%q arrived at place %d, and is said to be at %d", e.version.Key, i, e.index)
-		case e.version.Deleted && !e.listed:
-			return fmt.Errorf("%q is deleted, and not listed as that", e.version.Key)
+		case int(e.index) != i || s.entries.get(string(e.key())) != e:
+			return fmt.Errorf("%q arrived at place %d, and is said to be at %d", e.key(), i, e.index)
+		case e.deleted && !e.listed:
+			return fmt.Errorf("%q is deleted, and not listed as that", e.key())
 		case e.listed:
 			listed++
 		}
-		live += liveOf(&e.version)
+		live += liveOf(e.deleted)
 	}
 	for _, e := range s.deleted {
 		if !e.listed || e.index < 0 {
-			return fmt.Errorf("%q is listed as deleted, and does not know of that or is gone", e.version.Key)
+			return fmt.Errorf("%q is listed as deleted, and does not know of that or is gone", e.key())
 		}
 	}
 	switch keys := len(s.order) - holes; {
 	case s.holes != holes:
 		return fmt.Errorf("%d places are said to be empty, %d are", s.holes, holes)
-	case len(s.entries) != keys:
-		return fmt.Errorf("%d keys are found by name, %d by their arrival", len(s.entries), keys)
+	case s.entries.count != keys:
+		return fmt.Errorf("%d keys are found by name, %d by their arrival", s.entries.count, keys)
 	case s.live != live:
 		return fmt.Errorf("%d keys are said to exist, %d do", s.live, live)
 	case 2*s.gone > keys:
@@ -195,5 +197,5 @@ func (s *shelf) check() error {
 	case len(s.deleted) != listed:
 		return fmt.Errorf("%d keys are listed as deleted, and %d know of that", len(s.deleted), listed)
 	}
-	return cmp.Or(s.expiring.check(s.order), s.names.check(s.entries))
+	return cmp.Or(s.entries.check(), s.expiring.check(s.order), s.names.check(&s.entries))
 }

@@ -2,11 +2,10 @@ package store
 
 import (
 	"cmp"
-	"fmt"
-	"math"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
@@ -83,15 +82,15 @@ func (s *Store) Forget(gone func(causal.ReplicaID) bool) {
 // takes no longer for many keys than for none.
 func (s *Store) Drop(slots *shard.Set, dropped func(key string)) {
 	s.have = s.have.Drop(slots)
+	var u unpacker
 	for slot, shelf := range s.shelves.all {
 		if !slots.Has(slot) {
 			continue
 		}
 		if dropped != nil {
-			shelf.versions(func(v *Version) bool {
-				dropped(v.Key)
-				return true
-			})
+			for e := range shelf.all {
+				dropped(u.key(e))
+			}
 		}
 		s.put(slot, nil)
 	}
@@ -100,11 +99,11 @@ func (s *Store) Drop(slots *shard.Set, dropped func(key string)) {
 // put replaces a shelf; nil: by none.
 func (s *Store) put(slot shard.Slot, with *shelf) {
 	if old := s.shelves.at(slot); old != nil {
-		s.keys -= len(old.entries)
+		s.keys -= old.entries.count
 		s.live -= old.live
 	}
 	if with != nil {
-		s.keys += len(with.entries)
+		s.keys += with.entries.count
 		s.live += with.live
 		s.awaitExpiry(with.expiring.due())
 	}
@@ -130,31 +129,50 @@ func (s *Store) Len() uint64 { return uint64(s.keys) }
 // Expect says how many keys are about to be restored in each slot, about: room is made for them at once.
 func (s *Store) Expect(keys int) { s.expected = keys }
 
+// Restore offers the version that AppendVersion wrote, as read from a log. It is ReadVersion and Offer with one copy less.
+func (s *Store) Restore(r *codec.Reader, position uint64) {
+	if v := borrowVersion(r); r.Err() == nil {
+		s.Offer(&v, position)
+	}
+}
+
 // Restored makes have what a log says it is, once every version on record has been offered. The order on
 // record is not the one of growth, and have does not name everybody.
 func (s *Store) Restored(have causal.Coverage) {
 	s.have, s.expected = have, 0
 	var newest causal.Vector
-	s.Versions(func(v *Version) bool {
-		newest = newest.Raise(v.Dot)
-		return true
-	})
+	for _, shelf := range s.shelves.all {
+		for e := range shelf.all {
+			newest = newest.Raise(e.version().Dot)
+		}
+	}
 	for _, dot := range newest {
 		s.covers = append(s.covers, coverage{dot: dot, number: 1})
 	}
 }
 
 // Lookup returns the current version of a key, perhaps a tombstone, and the log position that made
-// it durable; nil if there is none. The version is valid until the key changes.
-func (s *Store) Lookup(key string) (*Version, uint64) {
-	shelf := s.shelves.at(shard.SlotOf(key))
-	if shelf == nil {
+// it durable; nil if there is none. It is inlined, so it allocates only if the caller keeps the pointer.
+func (s *Store) Lookup(key string) (*Version, uint64) { return s.LookupInto(key, new(Version)) }
+
+// LookupInto is Lookup with memory of the caller: the version that it returns is v, or nil.
+func (s *Store) LookupInto(key string, v *Version) (*Version, uint64) {
+	e, shelf := s.find(key)
+	if e == nil {
 		return nil, 0
 	}
-	if e := shelf.entries[key]; e != nil {
-		return &e.version, shelf.durableAt(e)
+	v.Key = key
+	e.read(v)
+	return v, shelf.durableAt(e)
+}
+
+// find returns the entry of a key and its shelf; no entry if there is none.
+func (s *Store) find(key string) (*entry, *shelf) {
+	shelf := s.shelves.at(shard.SlotOf(key))
+	if shelf == nil {
+		return nil, nil
 	}
-	return nil, 0
+	return shelf.entries.get(key), shelf
 }
 
 // Result says what became of an offered version.
@@ -204,16 +222,16 @@ func (s *Store) thin() {
 
 // Offer lets a version compete for its key. Whoever wins arrives anew, even a version that was
 // there before: have may have come to cover it, or one that it beats, just now, and a copy for
-// somebody who lacks that begins no earlier.
+// somebody who lacks that begins no earlier. The store keeps a copy of the version.
 func (s *Store) Offer(v *Version, position uint64) Result {
 	shelf := s.shelves.need(shard.SlotOf(v.Key))
-	if shelf.entries == nil && s.expected > 0 {
+	if shelf.order == nil && s.expected > 0 {
 		shelf.expect(s.expected)
 	}
-	keys, live := len(shelf.entries), shelf.live
+	keys, live := shelf.entries.count, shelf.live
 	result := shelf.offer(v, position, s.next, s.watermark)
 	s.next++
-	s.keys += len(shelf.entries) - keys
+	s.keys += shelf.entries.count - keys
 	s.live += shelf.live - live
 	if v.TTL != 0 {
 		s.awaitExpiry(v.Expires())
@@ -224,185 +242,15 @@ func (s *Store) Offer(v *Version, position uint64) Result {
 	return result
 }
 
-// Installed tells what an installation found.
-type Installed struct {
-	Skipped bool // versions that are here, or were superseded here
-}
-
-// Install takes a whole copy: versions that together hold everything that it covers and that have did not cover
-// when the copy was asked for. gone names replicas that neither vector names any more; a full copy
-// has their writes, of which nothing may be here yet, otherwise all of them are. What falls into slots
-// that are not held any more is left out. It calls stored, if that is not nil, for each version that may have
-// changed a key; otherwise slots of which little is here cost next to nothing. The copy must not be used again.
-func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, position uint64, stored func(*Version)) (n Installed) {
-	before, held := s.have.Clone(), s.have.Slots()
-	for i := range c.to {
-		for _, dot := range c.to[i].Vector {
-			if !gone(dot.Replica) {
-				s.Cover(&c.to[i].Slots, 0, dot)
-			}
-		}
-	}
-	for _, dot := range c.beyond {
-		if !gone(dot.Replica) {
-			s.note(dot) // whoever copies from here has to find that, too
-		}
-	}
-	for slot, theirs := range c.shelves.all {
-		if !held.Has(slot) {
-			continue
-		}
-		switch mine := s.shelves.need(slot); {
-		case full && len(theirs.entries) > len(mine.entries):
-			n.Skipped = s.exchange(slot, theirs, position, stored) || n.Skipped
-		default:
-			have := before.At(slot)
-			theirs.versions(func(v *Version) bool {
-				switch {
-				case have.Covers(v.Dot) || gone(v.Dot.Replica) && !full || s.Offer(v, position) != Stored:
-					n.Skipped = true
-				case stored != nil:
-					stored(v)
-				}
-				return true
-			})
-		}
-	}
-	return n
-}
-
-// exchange puts what a copy brought for a slot in the place of the little that is here, which competes
-// there. It tells whether some of that wins.
-func (s *Store) exchange(slot shard.Slot, theirs *shelf, position uint64, stored func(*Version)) (skipped bool) {
-	mine := s.shelves.at(slot)
-	for _, a := range mine.order {
-		if a.entry != nil {
-			_, both := theirs.entries[a.entry.version.Key]
-			result := theirs.offer(&a.entry.version, mine.durableAt(a.entry), 0, s.watermark)
-			skipped = skipped || both && result != Loser
-		}
-	}
-	for i := range theirs.order { // all of it arrives now
-		theirs.order[i].number = s.next
-		s.next++
-	}
-	theirs.floor = position
-	s.put(slot, theirs)
-	s.Unwatch() // what expired there is among the deleted keys, if anywhere
-	if stored != nil {
-		theirs.unrecorded(stored)
-	}
-	return skipped
-}
-
 // Versions calls yield for every current version until it returns false: by slot, in each in the order of
 // arrival.
 func (s *Store) Versions(yield func(*Version) bool) {
+	var u unpacker
 	for _, shelf := range s.shelves.all {
-		if !shelf.versions(yield) {
-			return
+		for e := range shelf.all {
+			if !yield(u.version(e)) {
+				return
+			}
 		}
 	}
-}
-
-// Request is what a copy is asked for: Slots beyond Have, which covers all of them, and without the
-// writes of the replicas that Gone names; nil if it is to bring those, too.
-type Request struct {
-	Slots shard.Set
-	Have  causal.Vector
-	Gone  func(causal.ReplicaID) bool
-}
-
-// lacks tells whether the requester may lack a write.
-func (r *Request) lacks(dot causal.Dot) bool {
-	return !r.Have.Covers(dot) && (r.Gone == nil || !r.Gone(dot.Replica))
-}
-
-// since is the number of an arrival before which the requester lacks nothing.
-func (s *Store) since(r *Request) uint64 {
-	if r.Gone == nil {
-		return 1
-	}
-	for _, c := range s.covers {
-		if r.lacks(c.dot) {
-			return c.number
-		}
-	}
-	return s.next
-}
-
-// lookCost is what looking at a version counts as, in bytes: a part that brings little ends as well.
-const lookCost = 16
-
-// Part is a piece of a copy: the versions from cursor on that the requester lacks, of about size bytes, and
-// the cursor of the next piece. A copy begins at cursor 0. last tells that nothing was left when the
-// piece was made. A copy goes from slot to slot. A key that is overwritten while it goes on either was copied
-// before, or arrives anew where the copy will come to, so that the copy misses nothing.
-func (s *Store) Part(cursor uint64, r *Request, size int) (versions []Version, next uint64, last bool) {
-	next, last = s.Changes(cursor, &r.Slots, s.since(r), math.MaxInt, func(v *Version) bool {
-		if size <= 0 {
-			return false
-		}
-		if size -= lookCost; r.lacks(v.Dot) {
-			versions = append(versions, *v)
-			size -= len(v.Key) + len(v.Value) + len(v.Context) + 16
-		}
-		return true
-	})
-	return versions, next, last
-}
-
-// A cursor is a slot and the number of an arrival, which starts at 1.
-const cursorBits = 48
-
-func cursorOf(slot shard.Slot, number uint64) uint64 { return uint64(slot)<<cursorBits | number }
-
-// placeOf understands every number: cursors come over the wire.
-func placeOf(cursor uint64) (shard.Slot, uint64) {
-	return shard.Slot(min(cursor>>cursorBits, shard.Slots)), cursor & (1<<cursorBits - 1)
-}
-
-// Check tells which figure of the store is not what follows from the versions that it holds. gone names replicas that have retired; nil:
-// nobody copies from the store.
-// It changes nothing, takes long, and is for tests.
-func (s *Store) Check(gone func(causal.ReplicaID) bool) error {
-	keys, live := 0, 0
-	for slot, shelf := range s.shelves.all {
-		if err := cmp.Or(shelf.check(), s.checkCovers(shelf, gone)); err != nil {
-			return fmt.Errorf("slot %d: %w", slot, err)
-		}
-		keys += len(shelf.entries)
-		live += shelf.live
-		if due := shelf.expiring.due(); due != 0 && (s.due == 0 || s.due > due) {
-			return fmt.Errorf("slot %d has a key that expires at %s, and the store says that none does before %s", slot, due, s.due)
-		}
-	}
-	if i := slices.IndexFunc(s.covers, func(c coverage) bool { return gone != nil && gone(c.dot.Replica) }); i >= 0 {
-		return fmt.Errorf("whoever asks for changes is told all since %s came, which everybody has", s.covers[i].dot)
-	}
-	if s.keys != keys || s.live != live {
-		return fmt.Errorf("the store counts %d keys, %d of them not deleted; it holds %d and %d", s.keys, s.live, keys, live)
-	}
-	return s.checkListing()
-}
-
-// checkCovers tells whether a copy for somebody who lacks a version would begin behind it.
-func (s *Store) checkCovers(shelf *shelf, gone func(causal.ReplicaID) bool) error {
-	if gone == nil {
-		return nil
-	}
-	for _, a := range shelf.order {
-		if a.number >= s.next {
-			return fmt.Errorf("arrival %d is here, and the next one gets number %d", a.number, s.next)
-		}
-		if a.entry == nil || gone(a.entry.version.Dot.Replica) {
-			continue
-		}
-		dot := a.entry.version.Dot
-		behind, _ := slices.BinarySearchFunc(s.covers, a.number+1, func(c coverage, number uint64) int { return cmp.Compare(c.number, number) })
-		if !slices.ContainsFunc(s.covers[:behind], func(c coverage) bool { return c.dot.Replica == dot.Replica && c.dot.Seq >= dot.Seq }) {
-			return fmt.Errorf("%s arrived as number %d, and nothing up to there says that writes of its replica id came", dot, a.number)
-		}
-	}
-	return nil
 }

@@ -4,17 +4,20 @@
 // # Reading order
 //
 //	version.go              a write, and which of two wins: Compare
-//	store.go                Offer, Cover, Lookup; Part and Install, the two ends of a copy
+//	store.go                Offer, Cover, Lookup
 //	shelf.go, shelves.go    the versions of one slot; the shelves of all slots
+//	entry.go, table.go      how a version lies in memory; how a shelf finds it by its key
+//	part.go, install.go     the two ends of a copy: Part and Install
 //	copy.go                 a copy that is under way
 //	listing.go, changes.go  keys in order; what has changed since a vector
 //	expire.go, collect.go   keys that expire; tombstones under the watermark
+//	check.go                what must hold of a store, for tests
 package store
 
 import (
-	"bytes"
 	"cmp"
 	"math"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
@@ -93,14 +96,21 @@ func ReadLifetime(r *codec.Reader) (deleted bool, ttl uint32) {
 
 // ReadVersion reads what AppendVersion wrote; the result shares no memory with the input.
 func ReadVersion(r *codec.Reader) Version {
+	v := borrowVersion(r)
+	v.Context, v.Value = split(slices.Concat(v.Context, v.Value), len(v.Context))
+	return v
+}
+
+// borrowVersion is ReadVersion, but context and value point into the input.
+func borrowVersion(r *codec.Reader) Version {
 	v := Version{
 		Key:     r.String(),
 		Dot:     causal.Dot{Replica: causal.ReplicaID(r.UintMax(1<<32 - 1)), Seq: r.Uint()},
-		Context: causal.ReadPacked(r),
+		Context: causal.BorrowPacked(r),
 	}
 	v.Deleted, v.TTL = ReadLifetime(r)
 	if !v.Deleted {
-		v.Value = bytes.Clone(r.Bytes())
+		v.Value = r.Bytes()
 	}
 	if v.Dot.Replica == 0 || v.Dot.Seq == 0 || !v.Context.Covers(v.Dot) {
 		r.Fail()

@@ -27,17 +27,18 @@ var fixedNumbers = []struct {
 	{"a part of an encoding, which all releases must read alike", []string{
 		"codec/codec.go *", "hlc/hlc.go *", "peer.go takeTime *", "record.go *Schema", "view/entry.go kind*", "view/founding.go Found 16",
 		"consensus/message.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/request.go String *",
-		"token/token.go macLength", "token/token.go parse 17", "store/store.go cursorBits", "changes.go cursorOf *", "page/source.go boot",
+		"token/token.go macLength", "token/token.go parse 17", "store/part.go cursorBits", "changes.go cursorOf *", "page/source.go boot",
 	}},
 	{"a bound of a format: a reader refuses more", []string{
 		"consensus/consensus.go MaxVoters", "token/token.go maxText", "wire/condition.go MaxTags",
 	}},
 	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/shelves.go rowLength"}},
-	{"a weight: it is counted against a bound of Config", []string{"store/copy.go entryBytes", "store/store.go lookCost"}},
+	{"a weight: it is counted against a bound of Config", []string{"store/copy.go entryBytes", "store/part.go lookCost"}},
 	{"so few that runs reach it as it is", []string{
 		"pause.go maxStamped", "peer.go most", "transfer.go maxAsked", "store/shelf.go arrive 16",
 	}},
-	{"the size of an index: the search behind it has the same results", []string{"view/configuration.go maxSpan"}},
+	{"the size of an index: the search behind it has the same results", []string{"view/configuration.go maxSpan", "store/table.go *"}},
+	{"how versions lie in memory, which no run can tell", []string{"store/entry.go *"}},
 	{"a pace, in multiples of a time of Config, or of a measured one", []string{
 		"clocks.go noticeEvery", "contacts.go searchEvery", "contacts.go eagerSearches", "contacts.go longestPause", "install.go times",
 	}},

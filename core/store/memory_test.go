@@ -1,0 +1,144 @@
+package store_test
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"runtime"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+)
+
+func liveHeap() uint64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return m.HeapAlloc
+}
+
+// A key takes at most 150 bytes beside itself and its value: at each size, however often it is overwritten, while it is
+// listed, and in a store that got it by a copy. Its writer has seen three replicas, each with a million writes.
+func TestBytesPerKey(t *testing.T) {
+	const slots, most = 32, 150
+	var keys []string // of few slots, whose shelves are then as full as in a large store
+	for i := 0; len(keys) < 500*slots; i++ {
+		if key := fmt.Sprintf("k%09d", i); shard.SlotOf(key) < slots {
+			keys = append(keys, key)
+		}
+	}
+	s, seq, value := full(), uint64(1_000_000), []byte(`"12345678"`)
+	s.Remember(16)
+	put := func(keys []string) {
+		for _, key := range keys {
+			seq++
+			dot := causal.Dot{Replica: 3, Seq: seq}
+			seen := causal.Vector{{Replica: 1, Seq: seq}, {Replica: 2, Seq: seq}, dot}
+			context := causal.Pack(causal.Context{Epoch: 1, Clock: hlc.At(1_800_000_000_000 + int64(seq)), Vector: seen})
+			apply(s, &store.Version{Key: key, Dot: dot, Context: context, Value: value}, seq)
+		}
+	}
+	empty := liveHeap()
+	check := func(when string) {
+		t.Helper()
+		got := int((liveHeap()-empty)/s.Len()) - len(keys[0]) - len(value)
+		if t.Logf("%d keys %s: %d bytes each", s.Len(), when, got); got > most {
+			t.Errorf("want at most %d", most)
+		}
+	}
+	for n := 100 * slots; n <= len(keys); n += 50 * slots {
+		put(keys[s.Len():n])
+		check("written")
+	}
+	for range 4 {
+		put(keys)
+		check("overwritten")
+	}
+	all := shard.All()
+	c := store.NewCopy(s.Have())
+	part, _, _ := s.Part(0, &store.Request{Slots: all}, math.MaxInt)
+	c.Add(part)
+	s = full()
+	s.Install(c, nobody, true, 1, nil)
+	check("copied")
+	for after, last := "", false; !last; {
+		after, last = s.List(&all, "", after, func(*store.Version, uint64) bool { return true })
+	}
+	check("listed")
+	runtime.KeepAlive(keys)
+}
+
+// A version comes out of a store as it went in, whatever its lengths and numbers, and shares no memory with what went in.
+func TestVersionIsKeptAsItIs(t *testing.T) {
+	text := rapid.Custom(func(t *rapid.T) []byte {
+		times := rapid.SampledFrom([]int{1, 127, 128, 16384}).Draw(t, "times")
+		return append([]byte(nil), bytes.Repeat(rapid.SliceOfN(rapid.Byte(), 0, 3).Draw(t, "bytes"), times)...)
+	})
+	rapid.Check(t, func(t *rapid.T) {
+		dot := causal.Dot{Replica: causal.ReplicaID(rapid.Uint32Min(1).Draw(t, "replica")), Seq: rapid.Uint64Min(1).Draw(t, "seq")}
+		want := store.Version{Key: string(text.Draw(t, "key")), Dot: dot, Deleted: rapid.Bool().Draw(t, "deleted"), TTL: rapid.Uint32().Draw(t, "ttl")}
+		context := causal.Context{Epoch: 1, Clock: 1}
+		for replica := range rapid.SampledFrom([]causal.ReplicaID{0, 100}).Draw(t, "others") {
+			context.Vector = context.Vector.Raise(causal.Dot{Replica: replica + 1, Seq: 1})
+		}
+		context.Vector = context.Vector.Raise(dot)
+		if want.Context = causal.Pack(context); !want.Deleted {
+			want.Value = text.Draw(t, "value")
+		}
+		encoded := store.AppendVersion(nil, &want)
+		first, second := codec.NewReader(encoded), codec.NewReader(encoded)
+		offered, restored, read := store.New(), store.New(), store.ReadVersion(&first)
+		restored.Restore(&second, 1)
+		clear(encoded)
+		offered.Offer(&read, 1)
+		clear(read.Context)
+		clear(read.Value)
+		for _, s := range []*store.Store{offered, restored} {
+			if got, _ := s.Lookup(want.Key); got == nil || !bytes.Equal(store.AppendVersion(nil, got), store.AppendVersion(nil, &want)) ||
+				(got.Value == nil) != (want.Value == nil) || cap(got.Context) != len(got.Context) {
+				t.Fatalf("got %+v, want %+v", got, want)
+			}
+		}
+	})
+}
+
+// Callers may keep the versions that they get: neither the next one nor a later write changes them.
+func TestVersionsMayBeKept(t *testing.T) {
+	const keys = 200
+	all := shard.All()
+	for name, each := range map[string]func(*store.Store, func(*store.Version) bool){
+		"Versions": (*store.Store).Versions,
+		"Changes":  func(s *store.Store, yield func(*store.Version) bool) { s.Changes(0, &all, 1, keys, yield) },
+		"List": func(s *store.Store, yield func(*store.Version) bool) {
+			s.List(&all, "", "", func(v *store.Version, _ uint64) bool { return yield(v) })
+		},
+	} {
+		s, want := full(), map[string]*store.Version{}
+		for i := range uint64(keys) {
+			v := write(1, i+1, fmt.Sprint("key-", i), 1, false)
+			want[v.Key] = v
+			apply(s, v, 1)
+		}
+		var kept []*store.Version
+		each(s, func(v *store.Version) bool {
+			kept = append(kept, v)
+			return true
+		})
+		got := map[string]*store.Version{}
+		for i, v := range kept {
+			apply(s, write(2, uint64(i+1), v.Key, 2, false), 2)
+			got[v.Key] = v
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
+	}
+}
