@@ -10,10 +10,11 @@
 // The node and its machine:
 //
 //	config.go, address.go  Config, its defaults and checks; what a valid host:port is, where a node listens by default
-//	node.go, server.go     New, Run (errors.go) and the heap ballast; the http.Server: time-outs, HTTP/2, draining
+//	node.go, server.go     New, Run (errors.go) and the heap ballast; the http.Server: time-outs, HTTP/2, draining,
+//	                       and the shortcut for keys (package internal/shortcut)
 //	stopping.go, ready.go  an orderly stop (--stop-after, --stop-within); /healthz, /readyz and /startupz
-//	engine.go, machine.go  stepping the machine (feed), holding output until it is durable, halting on a panic or a
-//	                       failed write; call.go is a request that waits for the machine
+//	engine.go, machine.go  stepping the machine (feed), halting on a panic; call.go is a request that waits for the machine
+//	durable.go             giving records to the log, letting output out once it is durable, halting on a failed write
 //	log.go                 the interface of a log on disk (package disk), and the log of --in-memory
 //	space.go, memory.go    when the disk counts as full, and as free again; when memory does (--max-memory)
 //	peers.go               the route of peer messages, which package internal/peers carries
@@ -39,6 +40,7 @@
 //	stream.go              writes the event stream: its parameters, headers, the text of events and keep-alives
 //	watching.go            what one subscriber is told: resuming at Last-Event-ID, catching up, when its stream ends
 //	hub.go, topic.go       recent changes, kept once for all subscribers of a node; whom a change wakes, by prefix
+//	sentinel.go            the question that waits at each shard for the next change
 //	follower.go            how the hub asks the shards for changes, and asks anew when a slot has moved
 //
 // Administration, and what operators see:

@@ -41,6 +41,7 @@ type engine struct {
 
 	position core.Position // of the machine's state
 	durable  core.Position // of the log
+	hurried  core.Position // up to where the log knows that somebody waits
 	replies  held.Queue[core.Position, core.Response]
 	sends    held.Queue[core.Position, core.Send]
 	space    diskSpace
@@ -174,15 +175,14 @@ func (e *engine) detach(c *call) {
 	}
 }
 
-// receive feeds messages of a peer, one after the other. What they make this node send leaves
-// together. The error is that of err.
+// receive feeds messages of a peer, one after the other. The caller flushes what they make this
+// node send, so that it leaves together. The error is that of err.
 func (e *engine) receive(messages []*wire.Message) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, message := range messages {
 		e.feed(core.Input{Kind: core.InputMessage, Message: message})
 	}
-	e.flush()
 	return e.why()
 }
 
@@ -233,18 +233,6 @@ func (e *engine) wake() {
 	e.step(core.Input{Kind: core.InputWake})
 }
 
-// advanced is called by the log.
-func (e *engine) advanced(durable core.Position, err error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if err != nil {
-		e.halt(fmt.Errorf("httpnode: the log cannot be written, so nothing more is accepted: %w", err))
-		return
-	}
-	e.advance(durable)
-	e.step(core.Input{Kind: core.InputWake})
-}
-
 func (e *engine) runs() bool { return e.started && !e.closed && e.fault == nil }
 
 // step is feed with the messages on their way when it returns.
@@ -283,7 +271,7 @@ func (e *engine) feed(input core.Input) {
 		e.position = out.Position
 		e.space.spend(out.Records)
 		e.memory.spend(out.Records)
-		e.advance(e.log.Append(out.Forget, out.Records, out.Position))
+		e.advance(e.append(input.Message, out))
 	}
 	e.figures.observe(out)
 	if e.debug {
@@ -299,6 +287,7 @@ func (e *engine) feed(input core.Input) {
 			e.send(s.To, s.Message)
 		} else {
 			e.sends.Add(s.After, *s)
+			e.hurry(s.After)
 		}
 	}
 	for _, line := range out.Alarms {
@@ -340,6 +329,7 @@ func (e *engine) reply(response *core.Response) {
 		kept := *response
 		kept.Token = bytes.Clone(response.Token)
 		e.replies.Add(response.After, kept)
+		e.hurry(response.After)
 		return
 	}
 	c.answer(response)
@@ -347,16 +337,6 @@ func (e *engine) reply(response *core.Response) {
 		delete(e.calls, c.id)
 		c.done <- struct{}{}
 	}
-}
-
-// advance lets out what waited for the log.
-func (e *engine) advance(durable core.Position) {
-	if durable <= e.durable {
-		return
-	}
-	e.durable = durable
-	e.replies.Release(durable, func(r *core.Response) bool { e.reply(r); return true })
-	e.sends.Release(durable, func(s *core.Send) bool { e.send(s.To, s.Message); return true })
 }
 
 // arm makes sure that the timer fires at wakeAt or before. A timer that fires too early costs one

@@ -116,8 +116,12 @@ func (f *follower) fetch(ctx context.Context, p *page.Page) followed {
 	var fetching sync.WaitGroup
 	outcomes, tokens := make([]followed, len(p.Sources)), make([]string, len(p.Sources))
 	for i := range p.Sources {
-		if p.Sources[i].Lacks() {
-			fetching.Go(func() { outcomes[i], tokens[i] = f.ask(ctx, p, &p.Sources[i]) })
+		switch ask := func() { outcomes[i], tokens[i] = f.ask(ctx, p, &p.Sources[i]) }; {
+		case !p.Sources[i].Lacks():
+		case i == len(p.Sources)-1: // a goroutine would cost two wake-ups
+			ask()
+		default:
+			fetching.Go(ask)
 		}
 	}
 	fetching.Wait()

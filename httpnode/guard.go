@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/socket"
 )
 
 // guard is a listener with a bound on its connections. One more is answered with a 503 at once, so
@@ -66,7 +67,7 @@ func (g *guard) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		if g.open.Add(1) <= g.limit {
-			return &guardedConn{Conn: g.door.Accept(conn), guard: g}, nil
+			return &guardedConn{Conn: g.door.Accept(socket.Quick(conn)), guard: g}, nil
 		}
 		g.open.Add(-1)
 		g.refused.Add(1)

@@ -6,9 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/page"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -25,6 +23,7 @@ type hub struct {
 	running bool
 	watched int               // by so many
 	woken   int               // by the last moment
+	entries int               // of the last moment
 	topics  map[string]*topic // by prefix
 	now     moment            // without entries
 	changed time.Time         // when the last moment with entries came
@@ -54,8 +53,10 @@ type progress struct {
 
 const (
 	hubMemory   = 8 << 20                // of the moments that are kept
-	hubRest     = 5 * time.Millisecond   // between two moments: what changes meanwhile is one,
-	hubWake     = 20 * time.Microsecond  // and for each whom the last one woke
+	hubRest     = 5 * time.Millisecond   // between two moments of a busy store: what changes meanwhile is one
+	hubBusy     = 10                     // entries of a moment from which on the store is busy
+	hubWake     = 20 * time.Microsecond  // of rest for each whom the last moment woke
+	hubBrief    = time.Millisecond / 4   // a shorter rest is left out: timers take a millisecond
 	hubIdle     = 30 * time.Second       // after which it ends when nobody watches
 	hubLook     = 250 * time.Millisecond // before a shard is asked again that has refused
 	hubPulse    = 500 * time.Millisecond // between two moments at most: the owner at which a question waits may hang
@@ -137,10 +138,15 @@ func (h *hub) leave(t *topic) {
 }
 
 // rest is the time between two moments. With it, those who watch leave the processors to others, however many they are.
+// A lone change for a few of them is followed by none.
 func (h *hub) rest() time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return hubRest + time.Duration(h.woken)*hubWake
+	rest := hubRest*time.Duration(min(max(h.entries-1, 0), hubBusy))/hubBusy + time.Duration(h.woken)*hubWake
+	if rest < hubBrief {
+		return 0
+	}
+	return rest
 }
 
 // isApart tells whether the node hears too few members, and nothing was written on its side since. No
@@ -156,7 +162,7 @@ func (h *hub) isApart() bool {
 func (h *hub) publish(m *moment) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.now, h.woken = moment{known: m.known, token: m.token, asOf: m.asOf}, 0
+	h.now, h.woken, h.entries = moment{known: m.known, token: m.token, asOf: m.asOf}, 0, len(m.entries)
 	if len(m.entries) == 0 {
 		return
 	}
@@ -194,7 +200,7 @@ func (h *hub) run() {
 	defer h.end() // everybody asks for what has been missed, and one of them begins anew, or learns why not
 	ctx, cancel := context.WithCancel(h.open)
 	defer cancel()
-	news := make(chan struct{}, 1)
+	told := make(chan news)
 	ticker := time.NewTicker(hubPulse)
 	defer ticker.Stop()
 	var sentinels context.CancelFunc
@@ -206,8 +212,9 @@ func (h *hub) run() {
 			if sentinels != nil {
 				sentinels()
 			}
-			sentinels = h.post(ctx, c, news)
+			sentinels = h.post(ctx, c, told)
 		}
+		var served []news
 		select {
 		case <-ctx.Done():
 			return
@@ -220,8 +227,10 @@ func (h *hub) run() {
 			if time.Since(idle) > hubIdle || h.engine.obstacle() != "" {
 				return
 			}
-		case <-news:
+		case n := <-told:
+			served = append(served, n)
 		}
+		served = gather(served, told)
 		switch outcome := h.advance(ctx); {
 		case outcome == followDone:
 			advanced = time.Now()
@@ -230,7 +239,12 @@ func (h *hub) run() {
 		default:
 			pause(ctx, hubLook)
 		}
-		pause(ctx, h.rest())
+		if rest := h.rest(); rest > 0 {
+			pause(ctx, rest)
+		}
+		for _, n := range served {
+			close(n)
+		}
 	}
 }
 
@@ -253,42 +267,4 @@ func (h *hub) advance(ctx context.Context) followed {
 	m.token = string(token)
 	h.publish(m)
 	return followDone
-}
-
-// post has one question wait for changes at each shard, so that news come at once and nobody asks in vain.
-func (h *hub) post(ctx context.Context, c *view.Configuration, news chan<- struct{}) context.CancelFunc {
-	ctx, cancel := context.WithCancel(ctx)
-	if c == nil {
-		return cancel
-	}
-	for i := range c.Shards {
-		go h.wait(ctx, c, c.Shards[i].ID, news)
-	}
-	return cancel
-}
-
-// wait notifies the hub when there may be something new in a shard.
-func (h *hub) wait(ctx context.Context, c *view.Configuration, id shard.ID, news chan<- struct{}) {
-	for ctx.Err() == nil {
-		_, now, _ := h.here()
-		known := now.known
-		question := wire.Listing{Epoch: c.Epoch, Since: &wire.Since{
-			Epoch: known.Epoch, Vector: known.Vector, Expired: known.Expired, Wait: true,
-		}}
-		call := h.engine.pool.take()
-		h.engine.exchange(ctx, call, core.Request{Op: wire.OpList, Shard: id, Value: wire.AppendListing(nil, &question)})
-		pause := h.rest() + hubRest // until the hub has looked
-		if call.response.Status != wire.StatusAnswered {
-			pause = hubLook
-		}
-		call.release()
-		select {
-		case news <- struct{}{}:
-		default:
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
-	}
 }

@@ -22,6 +22,16 @@ type Log interface {
 	Close() error
 }
 
+// Lazy is a Log that can put off records for which nobody waits, so that more of them share a sync.
+type Lazy interface {
+	Log
+	// AppendLazily is Append without forget. The records may stay in memory for some milliseconds, until
+	// Append or Hurry is called.
+	AppendLazily(records []core.Record, position core.Position) core.Position
+	// Hurry says that somebody waits for all that was appended. It must not block.
+	Hurry()
+}
+
 // Replaceable is a Log that can go on without what it holds.
 type Replaceable interface {
 	Log

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/shortcut"
 )
 
 // Limits of the server. A request may take as long as the machine lets it wait, so the times for
@@ -26,7 +28,8 @@ const (
 // runningServer is an http.Server with the context of its requests.
 type runningServer struct {
 	*http.Server
-	giveUp context.CancelFunc // ends the contexts of all requests
+	shortcut *shortcut.Shortcut // for requests about a key
+	giveUp   context.CancelFunc // ends the contexts of all requests
 }
 
 func (n *Node) newServer() runningServer {
@@ -34,7 +37,7 @@ func (n *Node) newServer() runningServer {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetUnencryptedHTTP2(n.config.Doors.CertFile != "") // as the server sees it: the door takes TLS off
-	return runningServer{
+	s := runningServer{
 		Server: &http.Server{
 			Handler:                      n.handler,
 			DisableGeneralOptionsHandler: true, // the router answers OPTIONS *
@@ -54,15 +57,20 @@ func (n *Node) newServer() runningServer {
 		},
 		giveUp: cancel,
 	}
+	s.shortcut = shortcut.Attach(s.Server, keyPrefix)
+	return s
 }
+
+// Serve serves the connections of a listener.
+func (s runningServer) Serve(listener net.Listener) error { return s.shortcut.Serve(listener) }
 
 // shutdown refuses new requests but goes on listening for peers, whose answers the requests in
 // flight wait for; then it gives up the rest of them, and closes.
 func (n *Node) shutdown(server runningServer) {
 	n.turnClientsAway()
-	n.drain(drainTime)
+	n.drain(server, drainTime)
 	server.giveUp()
-	n.drain(giveUp)
+	n.drain(server, giveUp)
 	ctx, cancel := context.WithTimeout(context.Background(), giveUp)
 	defer cancel()
 	if server.Shutdown(ctx) != nil {
@@ -71,11 +79,11 @@ func (n *Node) shutdown(server runningServer) {
 }
 
 // drain waits until no request of a client is in flight.
-func (n *Node) drain(timeout time.Duration) {
+func (n *Node) drain(server runningServer, timeout time.Duration) {
 	const interval = 2 * time.Millisecond
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
-	for deadline := time.Now().Add(timeout); n.inFlight.Load() > 0 && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(timeout); (n.inFlight.Load() > 0 || server.shortcut.Busy()) && time.Now().Before(deadline); {
 		<-ticker.C
 	}
 }

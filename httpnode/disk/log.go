@@ -1,12 +1,13 @@
 // Package disk keeps what a node must not lose in a directory: the records of its machine, in Pebble.
 // It knows of a record only that it has a key, and replaces the earlier one with the same key.
 //
-// When a write or a sync fails, the log writes nothing more and says so: the node halts (advanced in httpnode/engine.go), and its
+// When a write or a sync fails, the log writes nothing more and says so: the node halts (advanced in httpnode/durable.go), and its
 // process ends.
 //
 // # Reading order
 //
-//	log.go, group.go          Log: Open, Restore, the default of --min-free, one sync for many appends; their batch
+//	log.go                    Log: Open, Restore, Close, the default of --min-free
+//	writer.go, group.go       one sync for many appends, and when it is put off; their batch
 //	directory.go              the data directory: its lock, marker and format, when it is refused, setting damage aside
 //	watermark.go              what is known to be durable, so that a lost end of the log is noticed
 //	pebble.go, filesystem.go  Pebble's options, and its errors in words; failed writes and syncs of its log and manifest
@@ -21,7 +22,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -89,6 +89,9 @@ type Log struct {
 	end     core.Position // of what was appended
 	durable core.Position
 	closing bool
+	wanted  bool        // somebody waits for what is pending
+	lull    *time.Timer // makes pending wanted; nil before Start
+	busy    bool        // the last group was large
 }
 
 // Open claims the directory, which is made if there is none. It changes nothing in a directory that it
@@ -245,6 +248,7 @@ func (l *Log) Replace(damage error) error {
 func (l *Log) Start(advanced func(core.Position, error)) {
 	l.advanced = advanced
 	l.written = make(chan struct{})
+	l.lull = time.AfterFunc(lullTime, l.Hurry)
 	go l.write()
 	go l.reportFailure()
 }
@@ -269,66 +273,6 @@ func (l *Log) Space() (free, least uint64, err error) {
 		free = 0
 	}
 	return free, least, nil
-}
-
-// Append queues records. It never waits for the disk.
-func (l *Log) Append(forget bool, records []core.Record, position core.Position) core.Position {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.pending.add(forget, records)
-	l.end = position
-	l.work.Signal()
-	return l.durable
-}
-
-// write writes one group after the other: what was appended while one was written makes the next.
-func (l *Log) write() {
-	defer close(l.written)
-	batch := l.store.db.NewBatch()
-	for g := new(group); ; {
-		position, more := l.take(g)
-		if !more {
-			return
-		}
-		err := g.encode(batch, position)
-		if err == nil {
-			err = l.commit(batch, position)
-		}
-		if err != nil {
-			l.store.fail(err)
-			return
-		}
-		batch.Reset()
-		g.reset()
-		l.mu.Lock()
-		l.durable = position
-		l.mu.Unlock()
-		l.advanced(position, nil)
-	}
-}
-
-func (l *Log) commit(batch *pebble.Batch, position core.Position) error {
-	l.committing <- struct{}{}
-	defer func() { <-l.committing }()
-	if err := batch.Commit(pebble.Sync); err != nil {
-		return err
-	}
-	return l.watermark.reach(position)
-}
-
-// take waits for something to write, and swaps it for an empty group. There is nothing more when the log closes.
-func (l *Log) take(g *group) (position core.Position, more bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for l.end == l.durable && !l.closing {
-		l.work.Wait()
-	}
-	// Whoever is about to append something does it first, if anybody is: groups grow with the load.
-	l.mu.Unlock()
-	runtime.Gosched()
-	l.mu.Lock()
-	l.pending, *g = *g, l.pending
-	return l.end, l.end != l.durable
 }
 
 // reportFailure tells of a failure: Pebble may find one with locks of its own held, so it is told from here.

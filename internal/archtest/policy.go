@@ -166,7 +166,9 @@ var table = []row{
 	{packages: "./internal/door"},
 	{packages: "./internal/jar"},
 	{packages: "./internal/budget"},
-	{packages: "./internal/peers", allow: []string{"./core/...", "./internal/budget", "./internal/door"}},
+	{packages: "./internal/shortcut"},
+	{packages: "./internal/socket"},
+	{packages: "./internal/peers", allow: []string{"./core/...", "./internal/budget", "./internal/door", "./internal/socket"}},
 	{
 		packages:  "./client",
 		allow:     []string{"./core/shard", "./internal/jar"},
@@ -228,7 +230,7 @@ var table = []row{
 	},
 	{
 		packages: "./httpnode",
-		allow:    []string{"./core/...", "./httpnode/backup", "./internal/budget", "./internal/door", "./internal/held", "./internal/jar", "./internal/peers", "./internal/recording", "./internal/spool", "./internal/words", router, metrics},
+		allow:    []string{"./core/...", "./httpnode/backup", "./internal/budget", "./internal/door", "./internal/held", "./internal/jar", "./internal/peers", "./internal/recording", "./internal/shortcut", "./internal/socket", "./internal/spool", "./internal/words", router, metrics},
 		// Its tests cut the power of nodes.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/apitest"},
 	},

@@ -41,32 +41,86 @@ func (p *peer) gather(closing <-chan struct{}) {
 const lingerTime = 100 * time.Millisecond
 
 // linger waits until something is to be sent, or the other side says something, and tells whether that is so, or the time for
-// it or the transport is over.
+// it or the transport is over. Others may use the link meanwhile.
 func (p *peer) linger(closing <-chan struct{}) (more bool) {
 	if !p.startLinger() {
 		return true
 	}
-	timer := time.NewTimer(lingerTime)
-	defer timer.Stop()
+	defer p.timer.Stop()
+	taken, answers := p.taken, p.link.answers
+	var answer error
+	answered := false
+	p.using.Unlock()
 	select {
-	case <-timer.C:
+	case <-p.timer.C:
+		more = p.letGo()
 	case <-p.hurry:
 		more = true
-	case answer := <-p.link.answers:
-		p.link.hear(answer)
-		more = true
+	case answer = <-answers:
+		answered = true
 	case <-closing:
 	}
+	p.using.Lock()
 	p.endPause()
-	return more
+	if answered {
+		p.link.hear(answer)
+	}
+	return more || answered || !p.taken.Equal(taken) || p.link.unsent != nil
 }
 
-// startLinger tells whether nothing is queued.
+// startLinger tells whether nothing has to be sent now.
 func (p *peer) startLinger() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.lingering = len(p.queue) == 0
-	return p.lingering
+	wait := lingerTime
+	if p.holdsReads() {
+		wait = holdTime
+	} else if len(p.queue) > 0 {
+		return false
+	}
+	p.lingering = true
+	p.timer.Reset(wait)
+	return true
+}
+
+// A peer that has several reads to answer gets the next ones together, as soon as it is heard again.
+// So bodies grow with the load, and a lone read goes at once.
+const (
+	busyReads = 2
+	holdTime  = time.Millisecond // after which they go all the same
+)
+
+// isRead tells whether a message asks for a key. Its owner says something to that at once.
+func isRead(message *wire.Message) bool {
+	f, ok := message.Body.(*wire.Forward)
+	return ok && f.Op == wire.OpGet
+}
+
+// holdsReads tells whether the queue waits for the peer to be heard. The caller holds the mutex.
+func (p *peer) holdsReads() bool { return p.asked >= busyReads && p.reads > 0 && p.reads == p.urgent }
+
+// holds is holdsReads for others.
+func (p *peer) holds() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.holdsReads()
+}
+
+// letGo ends the wait for the peer, and tells whether anything is queued.
+func (p *peer) letGo() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.asked = 0
+	return len(p.queue) > 0
+}
+
+// heard ends the wait for the peer. call is true when start has to be called.
+func (p *peer) heard() (call bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	held := p.holdsReads()
+	p.asked = 0
+	return held && p.call()
 }
 
 // startPause tells whether everything that is queued can wait.

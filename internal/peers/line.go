@@ -34,7 +34,7 @@ type line struct {
 	size    int             // bytes in its chunks
 	writeBy time.Time       // the write deadline
 	dialled time.Time       // when conn was made
-	whole   []byte          // what was last written at once
+	unsent  []byte          // the rest of a chunk that was offered; ready writes it
 
 	tally // since it was last counted
 }
@@ -98,14 +98,14 @@ func (l *line) end(timeout time.Duration) error {
 	return l.write(timeout, []byte(endOfRequest))
 }
 
-// write writes parts of a request.
-func (l *line) write(timeout time.Duration, parts ...[]byte) error {
+// write writes a part of a request.
+func (l *line) write(timeout time.Duration, part []byte) error {
 	var err error
 	if by := time.Now().Add(timeout); by.Sub(l.writeBy) > timeout/4 { // to move it costs as much as a small body
 		l.writeBy, err = by, l.conn.SetWriteDeadline(by)
 	}
 	if err == nil {
-		err = l.writeParts(parts)
+		_, err = l.conn.Write(part)
 	}
 	if err == nil {
 		return nil
@@ -113,23 +113,6 @@ func (l *line) write(timeout time.Duration, parts ...[]byte) error {
 	// Who refuses a request closes the connection while it is written, and has said why.
 	if said := l.await(0, lastWords, false); said != nil && !errors.Is(said, errSilent) {
 		return said
-	}
-	return err
-}
-
-// writeParts hands the connection all parts together. Where there is TLS, each write is a record of its own and a packet.
-func (l *line) writeParts(parts net.Buffers) (err error) {
-	if _, plain := l.conn.(*net.TCPConn); plain {
-		_, err = parts.WriteTo(l.conn)
-		return err
-	}
-	l.whole = l.whole[:0]
-	for _, part := range parts {
-		l.whole = append(l.whole, part...)
-	}
-	_, err = l.conn.Write(l.whole)
-	if cap(l.whole) > maxPooled {
-		l.whole = nil
 	}
 	return err
 }
@@ -207,12 +190,12 @@ func (l *line) close() {
 	for _, s := range l.sent {
 		l.lost.add(s)
 	}
-	l.sent, l.open, l.trouble = l.sent[:0], false, nil
+	l.sent, l.open, l.trouble, l.unsent = l.sent[:0], false, nil, nil
 	if l.conn == nil {
 		return
 	}
 	l.unbind()
-	if conn, ok := door.Wire(l.conn).(*net.TCPConn); ok && unanswered {
+	if conn, ok := door.Wire(l.conn).(interface{ SetLinger(int) error }); ok && unanswered {
 		_ = conn.SetLinger(0) // what has not left yet never does: the system would try for minutes, and a write would be made late
 	}
 	l.conn.Close()

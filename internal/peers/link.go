@@ -12,6 +12,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/socket"
 )
 
 // A request has no end while bodies keep coming: each is a chunk of it, and costs both sides less than a
@@ -58,6 +59,10 @@ func newLink(alive context.Context, dialer Dialer, readers *sync.WaitGroup, self
 // when it does not answer; the connection is closed then, and all that was not answered counts as lost.
 func (l *link) ready(timeout time.Duration) error {
 	err := l.settle()
+	if unsent := l.unsent; err == nil && unsent != nil {
+		l.unsent = nil
+		err = l.write(timeout, unsent)
+	}
 	if err == nil && len(l.sent) > 0 && isClosed(l.owing) {
 		l.leave(timeout)
 	}
@@ -85,12 +90,23 @@ func (l *link) ready(timeout time.Duration) error {
 // transmit sends one body of so many messages, after ready. It keeps the connection that ready has
 // left, so the body can be encoded for the release at its other end. Errors are as of ready.
 func (l *link) transmit(body []byte, messages int, timeout time.Duration) error {
-	more := shipment{messages, 1}
 	err := l.dial()
 	if err != nil {
-		l.lost.add(more)
+		l.lost.add(shipment{messages, 1})
 		return err
 	}
+	if err = l.write(timeout, l.chunk(body, messages)); err != nil {
+		l.close()
+	}
+	if cap(l.buf) > maxPooled {
+		l.buf = nil
+	}
+	return err
+}
+
+// chunk counts a body as sent, and returns its bytes, behind the head of a request if none is open. They
+// are one piece: where there is TLS, each write is a record of its own and a packet.
+func (l *link) chunk(body []byte, messages int) []byte {
 	l.buf = l.buf[:0]
 	if !l.open {
 		l.buf = append(l.buf, l.head...)
@@ -101,12 +117,10 @@ func (l *link) transmit(body []byte, messages int, timeout time.Duration) error 
 		l.sent = append(l.sent, shipment{})
 	}
 	l.size += len(body)
-	l.sent[len(l.sent)-1].add(more)
+	l.sent[len(l.sent)-1].add(shipment{messages, 1})
 	l.buf = append(strconv.AppendInt(l.buf, int64(len(body)), 16), "\r\n"...)
-	if err = l.write(timeout, l.buf, body, l.buf[len(l.buf)-2:]); err != nil {
-		l.close()
-	}
-	return err
+	l.buf = append(append(l.buf, body...), "\r\n"...)
+	return l.buf
 }
 
 // finish ends the last request and waits until all are answered, for at most timeout each. Errors are as of ready.
@@ -205,5 +219,8 @@ func (l *link) connect(giveUp <-chan struct{}) (net.Conn, error) {
 		case <-ctx.Done():
 		}
 	}()
-	return l.door.Dial(ctx, func(ctx context.Context) (net.Conn, error) { return l.dialer.DialContext(ctx, "tcp", l.address) })
+	return l.door.Dial(ctx, func(ctx context.Context) (net.Conn, error) {
+		conn, err := l.dialer.DialContext(ctx, "tcp", l.address)
+		return socket.Quick(conn), err
+	})
 }

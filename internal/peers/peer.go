@@ -36,6 +36,8 @@ type peer struct {
 	queue     []queued
 	bytes     int // weight of the queue
 	urgent    int // messages queued that somebody waits for
+	reads     int // of these, the reads of keys
+	asked     int // reads that were sent since the peer was last heard
 	sending   bool
 	called    bool   // its sender is about to be started or woken up
 	pausing   bool   // the sender gathers
@@ -49,8 +51,10 @@ type peer struct {
 	rest      *time.Timer
 
 	hurry chan struct{} // ends the pause of the sender; capacity 1
+	timer *time.Timer   // ends its lingering
 
-	// Used by the sender only, and while there is none under the mutex.
+	// Used by the sender, which holds using unless it lingers; while there is no sender, under the mutex.
+	using    sync.Mutex
 	link     *link
 	refused  time.Time // when a refusal was last logged; zero: something has arrived since
 	failing  time.Time // since when nothing has arrived; zero: the last try was no failure
@@ -68,7 +72,7 @@ type queued struct {
 }
 
 func newPeer(address string, link *link) *peer {
-	return &peer{address: address, link: link, hurry: make(chan struct{}, 1)}
+	return &peer{address: address, link: link, hurry: make(chan struct{}, 1), timer: time.NewTimer(lingerTime)}
 }
 
 // push queues a message and drops the oldest ones that exceed the bounds: what the machine sent
@@ -82,6 +86,9 @@ func (p *peer) push(message *wire.Message) (call bool) {
 	if !canWait(message) {
 		p.urgent++
 	}
+	if isRead(message) {
+		p.reads++
+	}
 	p.hasten()
 	drop := 0
 	for len(p.queue)-drop > 1 && (len(p.queue)-drop > maxQueued || p.bytes > maxQueuedBytes) {
@@ -93,7 +100,18 @@ func (p *peer) push(message *wire.Message) (call bool) {
 		clear(p.queue[:drop])
 		p.queue = p.queue[drop:]
 	}
-	call = !p.called && (!p.sending || p.lingering)
+	if p.lingering && p.holdsReads() {
+		if p.reads == 1 && isRead(message) {
+			p.timer.Reset(holdTime)
+		}
+		return false
+	}
+	return p.call()
+}
+
+// call tells whether start has to be called for what is queued. The caller holds the mutex.
+func (p *peer) call() bool {
+	call := !p.called && (!p.sending || p.lingering)
 	p.called = p.called || call
 	return call
 }
@@ -104,11 +122,23 @@ func (p *peer) start() (none bool) {
 	defer p.mu.Unlock()
 	none = !p.sending
 	p.called, p.sending = false, true
+	p.endLinger()
+	return none
+}
+
+// wake wakes the sender up if it lingers.
+func (p *peer) wake() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.endLinger()
+}
+
+// endLinger is wake for a caller that holds the mutex.
+func (p *peer) endLinger() {
 	if p.lingering {
 		p.lingering = false
 		p.hurry <- struct{}{}
 	}
-	return none
 }
 
 // end tells whether nothing is queued, and then the sender has to end.
@@ -130,10 +160,16 @@ func (p *peer) take() (ok bool) {
 	if len(p.queue) == 0 {
 		return false
 	}
+	p.takeQueue()
+	return true
+}
+
+// takeQueue is take for a caller that holds the mutex.
+func (p *peer) takeQueue() {
 	p.taken = time.Now()
 	p.batch, p.queue = p.queue, p.batch[:0]
-	p.bytes, p.urgent = 0, 0
-	return true
+	p.asked += p.reads
+	p.bytes, p.urgent, p.reads = 0, 0, 0
 }
 
 // tidy lets go of what was taken.

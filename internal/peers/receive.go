@@ -37,7 +37,8 @@ const (
 	peerTimeout = 10 * time.Second // for one request, which a sender that runs ends much sooner
 )
 
-// NewReceiver makes the receiver of the node that sends by a transport. feed gives messages to the machine.
+// NewReceiver makes the receiver of the node that sends by a transport. feed gives messages to the machine;
+// the receiver flushes the transport after it.
 func NewReceiver(transport *Transport, feed func([]*wire.Message) error) *Receiver {
 	return &Receiver{Frames: budget.Budget{Limit: MaxFrames}, feed: feed, transport: transport, timeout: peerTimeout}
 }
@@ -85,7 +86,7 @@ func (v *Receiver) take(in *frames, from string, runs release.Number) error {
 			if len(messages) > 0 {
 				v.transport.Heard(from, runs) // first: the machine may have an answer
 			}
-			if err := v.feed(messages); err != nil {
+			if err := v.pass(messages); err != nil {
 				return err
 			}
 			messages, size = messages[:0], 0
@@ -104,11 +105,17 @@ func (v *Receiver) take(in *frames, from string, runs release.Number) error {
 			continue
 		}
 		if err != nil {
-			return cmp.Or(v.feed(messages), err)
+			return cmp.Or(v.pass(messages), err)
 		}
 		messages = append(messages, message)
 		size += len(frame)
 	}
+}
+
+// pass feeds messages, and sends what the machine has to say to them.
+func (v *Receiver) pass(messages []*wire.Message) error {
+	defer v.transport.flushDirectly()
+	return v.feed(messages)
 }
 
 // log tells the operator of a peer of another version, once for each peer.

@@ -120,6 +120,9 @@ func (t *Transport) Heard(address string, runs release.Number) {
 	p := t.peers[address]
 	if p != nil {
 		p.met, p.release = true, runs
+		if p.heard() {
+			t.waiting = append(t.waiting, p)
+		}
 	}
 	returned := p != nil && p.link.returns.hear()
 	if t.anybody.hear() {
@@ -205,6 +208,8 @@ func (t *Transport) Close(timeout time.Duration) {
 
 // deliver sends what is queued for a peer until nothing has been for a while.
 func (t *Transport) deliver(p *peer) {
+	p.using.Lock()
+	defer p.using.Unlock()
 	for pause := firstPause; ; {
 		// Whoever is about to send something does it first, if anybody is: bodies grow with the load.
 		runtime.Gosched()
@@ -213,6 +218,8 @@ func (t *Transport) deliver(p *peer) {
 		err := p.link.ready(deliverTimeout) // else what is queued stays so
 		switch {
 		case err != nil:
+		case p.link.open && p.holds() && p.linger(t.closing):
+			continue
 		case p.take():
 			unsent, err = t.pass(p)
 			p.tidy()

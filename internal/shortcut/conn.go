@@ -1,0 +1,183 @@
+package shortcut
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+)
+
+// States of a connection.
+const (
+	fresh = iota // nothing was read yet
+	lent         // net/http reads or answers one request
+	idle         // net/http waits for the next request, and has no byte of it
+	given        // net/http has all further bytes
+)
+
+const (
+	// window is how many bytes of a request are looked at. net/http reads as many at a time.
+	window = 4 << 10
+	// begun is how many bytes end the idle time of a connection, as in net/http.
+	begun = 4
+)
+
+// conn is a connection of the server. The server reads from one goroutine at a time.
+type conn struct {
+	net.Conn
+	shortcut *Shortcut
+	state    atomic.Int32 // HTTP/2 tells of its states while it reads
+	owed     int64        // bytes of the lent request that the server has not read yet
+	ahead    []byte       // read from Conn, and neither answered nor passed on
+	hangup   hangup
+	exchange *exchange // nil until the connection is idle
+}
+
+// exchange is the memory that the requests of a connection share.
+type exchange struct {
+	request  request
+	response response
+	renewed  time.Time // when the deadlines were set; zero: the server has set others since
+}
+
+// follow takes note of what the server says of the connection.
+func (c *conn) follow(state http.ConnState) {
+	switch {
+	case state == http.StateClosed:
+		c.hangup.cancel()
+	case state == http.StateHijacked:
+		c.state.Store(given)
+	case state != http.StateIdle || c.state.Load() != lent:
+	case c.owed == 0:
+		c.state.Store(idle)
+	default:
+		c.state.Store(given)
+	}
+}
+
+// Read returns the bytes of requests that the server has to answer.
+func (c *conn) Read(p []byte) (n int, err error) {
+	if state := c.state.Load(); state == fresh || state == idle {
+		if err = c.await(p, state == idle); err != nil {
+			return 0, err
+		}
+	}
+	switch {
+	case c.state.Load() == given:
+		return c.pass(p)
+	case c.owed > 0:
+		n, err = c.pass(p[:min(int64(len(p)), c.owed)])
+		c.owed -= int64(n)
+		return n, err
+	case len(c.ahead) == 0: // the server only wants to know when the client goes
+		n, err = c.Conn.Read(p)
+		c.ahead = bytes.Clone(p[:n])
+	}
+	return 0, err
+}
+
+// pass reads on behalf of the server.
+func (c *conn) pass(p []byte) (int, error) {
+	if len(c.ahead) == 0 {
+		return c.Conn.Read(p)
+	}
+	n := copy(p, c.ahead)
+	if c.ahead = c.ahead[n:]; len(c.ahead) == 0 {
+		c.ahead = nil
+	}
+	return n, nil
+}
+
+// await returns when a request for the server has begun, and lends or gives the connection. Until
+// then it answers plain requests, if it may. It works in the server's buffer.
+func (c *conn) await(buf []byte, answers bool) error {
+	if len(buf) < max(window, len(c.ahead)) {
+		buf = make([]byte, max(window, len(c.ahead)))
+	}
+	if c.exchange == nil && answers {
+		c.exchange = new(exchange)
+		c.exchange.request.begin(&c.hangup, c.RemoteAddr().String())
+		c.exchange.response.begin(c.Conn)
+	}
+	var r *request
+	if answers {
+		r, c.exchange.renewed = &c.exchange.request, time.Time{}
+	}
+	for n := 0; ; {
+		n += copy(buf[n:], c.ahead)
+		c.ahead = nil
+		for n == 0 || answers && n < begun {
+			more, err := c.Conn.Read(buf[n:])
+			if n += more; more == 0 && err != nil {
+				return err
+			}
+		}
+		length, plain := parse(buf[:n], c.shortcut.prefix, r)
+		if !plain {
+			c.ahead, c.owed = bytes.Clone(buf[:n]), length
+			if c.state.Store(lent); length == 0 {
+				c.state.Store(given)
+			}
+			return nil
+		}
+		if err := c.answer(n == int(length)); err != nil {
+			return err
+		}
+		n = copy(buf, buf[length:n])
+	}
+}
+
+// answer has the handler answer the request that was parsed; last says that nothing has followed
+// it. An error ends the connection.
+func (c *conn) answer(last bool) error {
+	e, server := c.exchange, c.shortcut.server
+	c.shortcut.busy.Add(1)
+	defer c.shortcut.busy.Add(-1)
+	c.handle(last)
+	// A deadline of minutes may be a second early: to move it costs as much as parsing a request.
+	now := time.Now()
+	if now.Sub(e.renewed) >= min(time.Second, server.IdleTimeout/16) {
+		e.renewed = now
+		if err := errors.Join(c.SetReadDeadline(after(now, server.IdleTimeout)), c.SetWriteDeadline(after(now, server.WriteTimeout))); err != nil {
+			return io.EOF
+		}
+	}
+	if !e.response.finish(now) || c.hangup.Err() != nil {
+		return io.EOF
+	}
+	return nil
+}
+
+// handle calls the handler. A panic goes through Read to the server, which closes the connection.
+func (c *conn) handle(watched bool) {
+	e := c.exchange
+	if watched { // else the client has sent more, and net/http would not notice either that it goes
+		c.hangup.enter()
+		defer func() {
+			var read bool
+			if c.ahead, read = c.hangup.leave(); read {
+				e.renewed = time.Time{}
+			}
+		}()
+	}
+	c.shortcut.server.Handler.ServeHTTP(&e.response, &e.request.Request)
+}
+
+// after is the deadline for a time-out, of which 0 stands for none.
+func after(now time.Time, timeout time.Duration) time.Time {
+	if timeout <= 0 {
+		return time.Time{}
+	}
+	return now.Add(timeout)
+}
+
+// CloseWrite tells the other side that nothing more comes.
+func (c *conn) CloseWrite() error {
+	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return errors.ErrUnsupported
+}

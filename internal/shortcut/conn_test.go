@@ -1,0 +1,193 @@
+package shortcut
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+const (
+	headerTimeout = 10 * time.Second
+	idleTimeout   = time.Minute
+	writeTimeout  = 2 * time.Minute
+)
+
+// client has a connection on which net/http has answered the first request.
+type client struct {
+	net.Conn
+	t        *testing.T
+	reader   *bufio.Reader
+	shortcut *Shortcut
+}
+
+// connect serves a handler, which gets all requests but the first.
+func connect(t *testing.T, handler http.HandlerFunc) *client {
+	near, far := net.Pipe()
+	server := &http.Server{ReadHeaderTimeout: headerTimeout, ReadTimeout: time.Minute, IdleTimeout: idleTimeout, WriteTimeout: writeTimeout}
+	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/first" {
+			handler(w, r)
+		}
+	})
+	c := &client{Conn: near, t: t, reader: bufio.NewReader(near), shortcut: Attach(server, "/k/")}
+	_ = c.shortcut.Serve(&once{conn: far}) // it says that the listener is closed
+	t.Cleanup(func() { near.Close() })
+	c.say("GET /first HTTP/1.1\r\nHost: h\r\n\r\n")
+	c.answer()
+	synctest.Wait()
+	return c
+}
+
+func (c *client) say(text string) {
+	c.t.Helper()
+	if _, err := io.WriteString(c, text); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *client) answer() string {
+	c.t.Helper()
+	response, err := http.ReadResponse(c.reader, nil)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return string(text)
+}
+
+// wantEnd wants the server to close the connection after a time, or up to a second earlier.
+func (c *client) wantEnd(after time.Duration) {
+	c.t.Helper()
+	begin := time.Now()
+	if _, err := io.Copy(io.Discard, c.reader); err != nil || time.Since(begin) > after || time.Since(begin) < after-time.Second {
+		c.t.Errorf("closed after %v (%v), want %v", time.Since(begin), err, after)
+	}
+}
+
+// waiting waits for a time, or for its client to go, and says who has served it and what has happened.
+func waiting(d time.Duration, ended chan<- time.Duration) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		begin := time.Now()
+		select {
+		case <-r.Context().Done():
+			ended <- time.Since(begin)
+		case <-time.After(d):
+		}
+		if _, short := w.(*response); short {
+			io.WriteString(w, "short")
+		}
+	}
+}
+
+func TestClientGoes(t *testing.T) {
+	for _, goes := range []time.Duration{0, time.Second, 2 * idleTimeout} {
+		for _, before := range []time.Duration{0, patience / 2, time.Second} {
+			synctest.Test(t, func(t *testing.T) {
+				ended := make(chan time.Duration, 1)
+				wait := before
+				c := connect(t, func(w http.ResponseWriter, r *http.Request) { waiting(wait, ended)(w, r) })
+				c.say(plainGet)
+				c.answer()
+				wait = time.Hour
+				c.say(plainGet)
+				time.Sleep(goes)
+				if synctest.Wait(); !c.shortcut.Busy() {
+					t.Error("not busy while a handler waits")
+				}
+				c.Close()
+				if took := <-ended; took < goes || took > max(goes, 2*patience) {
+					t.Errorf("the client goes after %v, and the context ends after %v", goes, took)
+				}
+				if synctest.Wait(); c.shortcut.Busy() {
+					t.Error("busy without a connection")
+				}
+			})
+		}
+	}
+}
+
+// TestNextWhileWaiting sends a request while the client is watched, whose first byte must not be lost.
+func TestNextWhileWaiting(t *testing.T) {
+	for first, want := range map[string]string{plainGet: "short", "GET /other HTTP/1.1\r\nHost: h\r\n\r\n": ""} {
+		synctest.Test(t, func(t *testing.T) {
+			c := connect(t, waiting(time.Second, nil))
+			c.say(first)
+			time.Sleep(time.Second / 2)
+			c.say(plainGet[:1])
+			if got := c.answer(); got != want {
+				t.Errorf("first answer: %q", got)
+			}
+			c.say(plainGet[1:])
+			if got := c.answer(); got != "short" {
+				t.Errorf("second answer: %q", got)
+			}
+			c.wantEnd(idleTimeout)
+		})
+	}
+}
+
+func TestTimeouts(t *testing.T) {
+	for name, end := range map[string]func(*client){
+		"idle":        func(c *client) { c.wantEnd(idleTimeout) },
+		"slow header": func(c *client) { c.say("GET /k/a HTTP/1.1\r\nHo"); c.wantEnd(headerTimeout) },
+		"slow body": func(c *client) {
+			c.say("PUT /k/a HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{")
+			time.Sleep(time.Minute / 2)
+			c.say("}")
+			if got := c.answer(); got != "{}" {
+				c.t.Errorf("answer %q", got)
+			}
+		},
+		"answer is not read": func(c *client) {
+			c.say(plainGet)
+			time.Sleep(writeTimeout + time.Second)
+			if _, err := c.reader.ReadByte(); !errors.Is(err, io.EOF) {
+				c.t.Errorf("the connection is open: %v", err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := connect(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(w, r.Body) })
+				for range 1000 { // much longer than any time-out
+					time.Sleep(700 * time.Millisecond)
+					c.say(plainGet)
+					c.answer()
+				}
+				end(c)
+			})
+		})
+	}
+}
+
+func TestShutdownClosesIdle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, func(http.ResponseWriter, *http.Request) {})
+		c.say(plainGet)
+		c.answer()
+		if err := c.shortcut.server.Shutdown(t.Context()); err != nil {
+			t.Error(err)
+		}
+		c.wantEnd(0)
+	})
+}
+
+// TestAllocations counts what a request costs: its head as a string, and its URL.
+func TestAllocations(t *testing.T) {
+	var r request
+	r.begin(t.Context(), "")
+	text := []byte("PUT /k/a HTTP/1.1\r\nHost: h\r\nUser-Agent: " + strings.Repeat("x", 40) + "\r\nContent-Length: 2\r\n\r\n{}")
+	if n := testing.AllocsPerRun(100, func() { parse(text, "/k/", &r) }); n > 2 || r.ContentLength != 2 {
+		t.Errorf("%v allocations, and a body of %d bytes", n, r.ContentLength)
+	}
+}

@@ -1,0 +1,122 @@
+package shortcut
+
+import (
+	"net"
+	"net/http"
+	"net/textproto"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// response is the ResponseWriter of a connection. It gathers an answer, and sends it with one write.
+// The bytes are those of net/http, except that no body is sent in chunks.
+type response struct {
+	conn   net.Conn
+	header http.Header
+	names  []string // of the header, sorted
+
+	status       int // 0: the header is not written yet
+	sized, typed bool
+	closes       bool
+	*parts              // nil between answers, so that a quiet connection holds no buffers
+	date         []byte // the line of the header,
+	second       int64  // for this Unix time
+}
+
+// parts are the buffers of an answer.
+type parts struct{ head, body []byte }
+
+const (
+	maxCopied = 8 << 10 // a larger body goes out by a write of its own
+	maxPooled = 2 << 20 // bytes of a body whose buffer is used again
+)
+
+var partsPool = sync.Pool{New: func() any { return new(parts) }}
+
+var lineEnds = strings.NewReplacer("\r", " ", "\n", " ")
+
+func (w *response) begin(conn net.Conn) { w.conn, w.header = conn, http.Header{} }
+
+func (w *response) Header() http.Header { return w.header }
+
+// WriteHeader takes a final status.
+func (w *response) WriteHeader(status int) {
+	if w.status != 0 {
+		return
+	}
+	w.status, w.parts = status, partsPool.Get().(*parts)
+	w.sized, w.typed, w.closes = false, false, false
+	w.names = w.names[:0]
+	for name := range w.header {
+		w.names = append(w.names, name)
+	}
+	slices.Sort(w.names)
+	head := strconv.AppendInt(append(w.head[:0], "HTTP/1.1 "...), int64(status), 10)
+	head = append(append(append(head, ' '), http.StatusText(status)...), "\r\n"...)
+	for _, name := range w.names {
+		values := w.header[name]
+		switch name {
+		case "Content-Length":
+			if w.sized = true; !w.hasBody() {
+				continue
+			}
+		case "Content-Type":
+			if w.typed = true; status == http.StatusNotModified {
+				continue
+			}
+		case "Connection":
+			w.closes = len(values) > 0 && values[0] == "close"
+		}
+		for _, value := range values {
+			if !only(value, inValue) {
+				value = lineEnds.Replace(value)
+			}
+			head = append(append(head, name...), ": "...)
+			head = append(append(head, textproto.TrimString(value)...), "\r\n"...)
+		}
+	}
+	w.head, w.body = head, w.body[:0]
+}
+
+func (w *response) hasBody() bool {
+	return w.status != http.StatusNoContent && w.status != http.StatusNotModified
+}
+
+func (w *response) Write(p []byte) (int, error) {
+	w.WriteHeader(http.StatusOK)
+	if !w.hasBody() {
+		return 0, http.ErrBodyNotAllowed
+	}
+	w.body = append(w.body, p...)
+	return len(p), nil
+}
+
+// finish sends the answer, and tells whether the connection goes on.
+func (w *response) finish(now time.Time) bool {
+	w.WriteHeader(http.StatusOK)
+	if second := now.Unix(); second != w.second {
+		w.second, w.date = second, append(now.UTC().AppendFormat(append(w.date[:0], "Date: "...), http.TimeFormat), "\r\n"...)
+	}
+	head, body := append(w.head, w.date...), w.body
+	if !w.sized && w.hasBody() {
+		head = append(strconv.AppendInt(append(head, "Content-Length: "...), int64(len(body)), 10), "\r\n"...)
+	}
+	if !w.typed && len(body) > 0 {
+		head = append(append(append(head, "Content-Type: "...), http.DetectContentType(body)...), "\r\n"...)
+	}
+	copied := min(len(body), maxCopied)
+	w.head = append(append(head, "\r\n"...), body[:copied]...)
+	_, err := w.conn.Write(w.head)
+	if err == nil && copied < len(body) {
+		_, err = w.conn.Write(body[copied:])
+	}
+	if cap(body) <= maxPooled {
+		partsPool.Put(w.parts)
+	}
+	w.status, w.parts = 0, nil
+	clear(w.header)
+	return err == nil && !w.closes
+}

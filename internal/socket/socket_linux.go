@@ -1,0 +1,108 @@
+//go:build !race
+
+package socket
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"sync"
+	"syscall"
+	"unsafe"
+)
+
+// maxCall bounds the bytes of one system call: the garbage collector cannot stop the world meanwhile.
+const maxCall = 256 << 10
+
+type conn struct {
+	*net.TCPConn
+	raw     syscall.RawConn
+	in, out direction
+}
+
+// direction is the reads of a connection, or its writes.
+type direction struct {
+	mu    sync.Mutex
+	trap  uintptr
+	try   func(fd uintptr) (done bool) // call, bound once: a method value allocates
+	p     []byte
+	waits bool
+	n     int
+	errno syscall.Errno
+}
+
+func quick(tcp *net.TCPConn) net.Conn {
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return tcp
+	}
+	c := &conn{TCPConn: tcp, raw: raw, in: direction{trap: syscall.SYS_READ}, out: direction{trap: syscall.SYS_WRITE}}
+	c.in.try, c.out.try = c.in.call, c.out.call
+	return c
+}
+
+func (d *direction) call(fd uintptr) (done bool) {
+	for {
+		n, _, errno := syscall.RawSyscall(d.trap, fd, uintptr(unsafe.Pointer(&d.p[0])), uintptr(min(len(d.p), maxCall)))
+		if d.errno = errno; errno == 0 {
+			d.n = int(n)
+		}
+		if errno != syscall.EINTR {
+			return errno != syscall.EAGAIN || !d.waits
+		}
+	}
+}
+
+// move moves some bytes of p, which is not empty. The caller holds the mutex of the direction.
+func (c *conn) move(d *direction, p []byte, waits bool) (n int, err error) {
+	d.p, d.waits, d.n, d.errno = p, waits, 0, 0
+	op := "read"
+	if d == &c.in {
+		err = c.raw.Read(d.try)
+	} else {
+		op, err = "write", c.raw.Write(d.try)
+	}
+	switch d.p = nil; {
+	case err != nil:
+		err = errors.Unwrap(err) // it names another operation
+	case d.errno != 0:
+		err = os.NewSyscallError(op, d.errno)
+	default:
+		return d.n, nil
+	}
+	return 0, &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
+}
+
+func (c *conn) Read(p []byte) (int, error) {
+	if len(p) == 0 {
+		return c.TCPConn.Read(p)
+	}
+	c.in.mu.Lock()
+	defer c.in.mu.Unlock()
+	n, err := c.move(&c.in, p, true)
+	if n == 0 && err == nil {
+		return 0, io.EOF
+	}
+	return n, err
+}
+
+func (c *conn) Write(p []byte) (n int, err error) {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	for n < len(p) && err == nil {
+		var more int
+		more, err = c.move(&c.out, p[n:], true)
+		n += more
+	}
+	return n, err
+}
+
+func (c *conn) Offer(p []byte) (n int) {
+	if len(p) == 0 || !c.out.mu.TryLock() {
+		return 0
+	}
+	defer c.out.mu.Unlock()
+	n, _ = c.move(&c.out, p, false)
+	return n
+}

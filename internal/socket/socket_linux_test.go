@@ -1,0 +1,24 @@
+//go:build !race
+
+package socket
+
+import (
+	"io"
+	"testing"
+)
+
+// TestOffer fills a connection that nobody reads. All that was taken arrives.
+func TestOffer(t *testing.T) {
+	near, far := pair(t)
+	c, p, taken := Quick(near).(Offerer), make([]byte, 100_000), int64(0)
+	for n := len(p); n > 0; taken += int64(n) {
+		n = c.Offer(p)
+	}
+	near.Close()
+	if n, err := io.Copy(io.Discard, far); n != taken || n == 0 || err != nil {
+		t.Errorf("%d bytes were taken, and %d arrive: %v", taken, n, err)
+	}
+	if n := c.Offer(p); n != 0 {
+		t.Errorf("a closed connection takes %d bytes", n)
+	}
+}

@@ -1,0 +1,80 @@
+package socket
+
+import (
+	"bytes"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"testing"
+	"time"
+)
+
+// pair is both ends of a connection.
+func pair(t *testing.T) (near net.Conn, far *net.TCPConn) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	if near, err = net.Dial("tcp", listener.Addr().String()); err != nil {
+		t.Fatal(err)
+	}
+	accepted, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { near.Close(); accepted.Close() })
+	return near, accepted.(*net.TCPConn)
+}
+
+// TestEcho moves more than the system's buffers hold, in both directions at once.
+func TestEcho(t *testing.T) {
+	near, far := pair(t)
+	c := Quick(near)
+	sent := make([]byte, 24<<20)
+	rand.Read(sent)
+	go func() {
+		io.Copy(struct{ io.Writer }{Quick(far)}, struct{ io.Reader }{Quick(far)})
+		far.Close()
+	}()
+	go func() {
+		c.Write(sent)
+		_ = c.(interface{ CloseWrite() error }).CloseWrite() // else the test does not end
+	}()
+	if got, err := io.ReadAll(c); err != nil || !bytes.Equal(got, sent) {
+		t.Errorf("%d of %d bytes come back: %v", len(got), len(sent), err)
+	}
+}
+
+// TestSameErrors compares what callers can tell of an error with what Go's own connection says.
+func TestSameErrors(t *testing.T) {
+	for name, trouble := range map[string]func(near net.Conn, far *net.TCPConn) error{
+		"end":      func(_ net.Conn, far *net.TCPConn) error { return far.Close() },
+		"reset":    func(_ net.Conn, far *net.TCPConn) error { return errors.Join(far.SetLinger(0), far.Close()) },
+		"closed":   func(near net.Conn, _ *net.TCPConn) error { return near.Close() },
+		"deadline": func(near net.Conn, _ *net.TCPConn) error { return near.SetDeadline(time.Now().Add(time.Millisecond)) },
+	} {
+		var said [2]string
+		for i, wrap := range []func(net.Conn) net.Conn{Quick, func(c net.Conn) net.Conn { return c }} {
+			near, far := pair(t)
+			c := wrap(near)
+			if err := trouble(c, far); err != nil {
+				t.Fatal(err)
+			}
+			_, read := c.Read(make([]byte, 1))
+			_, written := c.Write(make([]byte, 1))
+			for _, err := range []error{read, written} {
+				said[i] += fmt.Sprintf("%T %v %v; ", err, errors.Is(err, net.ErrClosed), errors.Is(err, os.ErrDeadlineExceeded))
+				if op := (*net.OpError)(nil); errors.As(err, &op) {
+					said[i] += fmt.Sprintln(op.Op, op.Net, op.Err, op.Timeout())
+				}
+			}
+		}
+		if said[0] != said[1] {
+			t.Errorf("%s: %q, want %q", name, said[0], said[1])
+		}
+	}
+}
