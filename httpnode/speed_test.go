@@ -1,0 +1,136 @@
+package httpnode
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// TestKeysTakeShortcut wants requests about keys answered without net/http, whatever came before them.
+func TestKeysTakeShortcut(t *testing.T) {
+	n := newStore(t, 1, Config{})[0]
+	var short atomic.Int64
+	handler := n.handler
+	n.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, flushes := w.(http.Flusher); !flushes {
+			short.Add(1)
+		}
+		handler.ServeHTTP(w, r)
+	})
+	run(t, n)
+	c := connect(t, n.Address())
+	large := `"` + strings.Repeat("x", 100_000) + `"`
+	for _, step := range []struct {
+		method, path, body string
+		status             int
+		part               string
+		short              int64
+	}{
+		{"GET", nodesPath, "", 200, n.Address(), 0},
+		{"PUT", keyPrefix + "a", `{"value":"small"}`, 201, "Added", 1},
+		{"PUT", keyPrefix + "b", `{"value":` + large + `}`, 201, "Added", 0},
+		{"GET", keyPrefix + "b", "", 200, large, 1},
+		{"GET", listingPath + "?prefix=a", "", 200, `"a"`, 0},
+		{"GET", keyPrefix + "a", "", 200, `"small"`, 1},
+		{"DELETE", keyPrefix + "c", "", 404, "does not exist", 1},
+	} {
+		c.say(string(rawRequest(step.method, step.path, step.body)))
+		if c.wantAnswer(t, step.status, step.part); short.Swap(0) != step.short {
+			t.Errorf("%s %s: want %d by the shortcut", step.method, step.path, step.short)
+		}
+	}
+}
+
+// lazyLog notes what it is asked for.
+type lazyLog struct {
+	memoryLog
+	asked []string
+}
+
+func (l *lazyLog) note(what string) core.Position {
+	l.asked = append(l.asked, what)
+	return 0
+}
+
+func (l *lazyLog) Append(bool, []core.Record, core.Position) core.Position { return l.note("now") }
+func (l *lazyLog) AppendLazily([]core.Record, core.Position) core.Position { return l.note("lazily") }
+func (l *lazyLog) Hurry()                                                  { l.note("hurry") }
+
+// TestOnlyStreamsAreLazy wants the log told as soon as a message or an answer waits for it.
+func TestOnlyStreamsAreLazy(t *testing.T) {
+	log := new(lazyLog)
+	e := newEngine(log, slog.New(slog.DiscardHandler), func(string, *wire.Message) {})
+	var position core.Position
+	e.start(&fakeMachine{onStep: func(input core.Input, out *core.Output) {
+		switch {
+		case input.Kind == core.InputRequest:
+			out.Replies = append(out.Replies, core.Response{ID: input.Request.ID, After: position})
+		case input.Kind != core.InputMessage:
+		case input.Message.Epoch == 0:
+			position++
+		default:
+			out.Sends = append(out.Sends, core.Send{Message: heartbeat(0), After: position})
+		}
+		out.Position = position
+	}}, 0)
+	defer e.close()
+	stream, other, question := &wire.Message{Body: new(wire.Batch)}, heartbeat(0), heartbeat(1)
+	if err := e.receive([]*wire.Message{stream, other, question, stream, question, question, stream}); err != nil {
+		t.Fatal(err)
+	}
+	gone, cancel := context.WithCancel(t.Context())
+	cancel()
+	e.ask(gone, core.Request{Op: wire.OpGet}).release()
+	if want := []string{"lazily", "now", "lazily", "hurry", "lazily", "hurry"}; !slices.Equal(log.asked, want) {
+		t.Errorf("the log is asked %q, want %q", log.asked, want)
+	}
+}
+
+// flushed passes on when events leave.
+type flushed struct {
+	*httptest.ResponseRecorder
+	events atomic.Int64
+}
+
+func (f *flushed) Flush() { f.events.Add(1) }
+
+// TestLoneChangesAtOnce wants no timer between a write and its event, unless writes come in crowds.
+func TestLoneChangesAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := realNode(t, Config{})
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w, r := &flushed{ResponseRecorder: httptest.NewRecorder()}, httptest.NewRequestWithContext(ctx, "GET", listingPath, nil)
+		r.Header.Set("Accept", "text/event-stream")
+		go n.Handler().ServeHTTP(w, r)
+		time.Sleep(time.Second / 10)
+		put := func(keys int) (events int64) {
+			w.events.Store(0)
+			for i := range keys {
+				do(n.Handler(), "PUT", fmt.Sprint(keyPrefix, i), `{"value":1}`)
+			}
+			synctest.Wait()
+			return w.events.Load()
+		}
+		for i := range 100 {
+			if events := put(1); events != 1 {
+				t.Fatalf("write %d: %d events", i, events)
+			}
+		}
+		n.hub.publish(&moment{known: n.hub.now.known, entries: make([]wire.Entry, 2*hubBusy)})
+		if rest := n.hub.rest(); rest != hubRest+hubWake {
+			t.Errorf("after many changes the hub rests for %v", rest)
+		}
+	})
+}

@@ -1,0 +1,157 @@
+package peers
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+const otherAddress = "a:1"
+
+// tap is a connection that keeps what is written, and on which nothing comes.
+type tap struct {
+	net.Conn
+	mu             sync.Mutex
+	text           []byte
+	writes, offers int
+	room           int // of each offer
+}
+
+func (c *tap) Write(p []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.text, c.writes = append(c.text, p...), c.writes+1
+	return len(p), nil
+}
+
+func (c *tap) Offer(p []byte) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p = p[:min(len(p), c.room)]
+	c.text, c.offers = append(c.text, p...), c.offers+1
+	return len(p)
+}
+
+func (c *tap) DialContext(context.Context, string, string) (net.Conn, error) { return c, nil }
+
+// tapped is a transport whose sender has sent message 1, and lingers.
+func tapped(t *testing.T, room int) (*Transport, *tap) {
+	near, _ := net.Pipe()
+	c := &tap{Conn: near, room: room}
+	transport := NewTransport(testAddress, slog.New(slog.DiscardHandler), nil, c)
+	t.Cleanup(func() { transport.Close(time.Second) })
+	transport.Heard(otherAddress, release.Current)
+	transport.send(otherAddress, heartbeat(1))
+	synctest.Wait()
+	return transport, c
+}
+
+// want wants the messages 1 to n in their order, in so many writes and offers, once all rest.
+func (c *tap) want(t *testing.T, n uint64, writes, offers int) {
+	t.Helper()
+	synctest.Wait()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	request, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(slices.Concat(c.text, []byte(endOfRequest)))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got uint64
+	receiver := fakeNode(t, func(message *wire.Message) {
+		if got++; message.Epoch != got {
+			t.Errorf("message %d comes as number %d", message.Epoch, got)
+		}
+	}).receiver
+	if err := receiver.Receive(httptest.NewRecorder(), request); err != nil || got != n || c.writes != writes || c.offers != offers {
+		t.Errorf("%d messages in %d writes and %d offers (%v), want %d in %d and %d", got, c.writes, c.offers, err, n, writes, offers)
+	}
+}
+
+func (t *Transport) answer(messages ...*wire.Message) {
+	t.Heard(otherAddress, release.Current)
+	for _, message := range messages {
+		t.Queue(otherAddress, message)
+	}
+	t.flushDirectly()
+}
+
+func TestDirect(t *testing.T) {
+	for room, writes := range map[int]int{1 << 20: 1, 7: 3, 0: 3} {
+		synctest.Test(t, func(t *testing.T) {
+			transport, c := tapped(t, room)
+			transport.answer(heartbeat(2), heartbeat(3))
+			synctest.Wait()
+			time.Sleep(lingerTime - time.Millisecond)
+			transport.answer(heartbeat(4))
+			c.want(t, 4, writes, 2)
+			time.Sleep(2 * time.Millisecond) // the request stays open: its sender counts what others have sent
+			transport.send(otherAddress, heartbeat(5))
+			c.want(t, 5, writes+1, 2)
+		})
+	}
+}
+
+// TestNotDirect leaves to the sender what can wait, and what is large.
+func TestNotDirect(t *testing.T) {
+	large := &wire.Message{From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, maxDirect)}}
+	for _, message := range []*wire.Message{large, {From: 1, To: 2, Body: &wire.Batch{Replica: 1, To: 1}}} {
+		synctest.Test(t, func(t *testing.T) {
+			transport, c := tapped(t, 1<<20)
+			message.Epoch = 2
+			transport.answer(message)
+			synctest.Wait()
+			if c.writes != 2 || c.offers != 0 {
+				t.Errorf("%T: %d writes and %d offers", message.Body, c.writes, c.offers)
+			}
+		})
+	}
+}
+
+func read(n uint64) *wire.Message {
+	return &wire.Message{Epoch: n, From: 1, To: 2, Body: &wire.Forward{Counter: n, Op: wire.OpGet, Key: "k"}}
+}
+
+// TestHoldsReads has two reads under way, and two more that wait for one of three things.
+func TestHoldsReads(t *testing.T) {
+	for name, end := range map[string]func(*testing.T, *Transport, *tap){
+		"the peer is heard": func(t *testing.T, transport *Transport, c *tap) {
+			transport.answer()
+			c.want(t, 5, 3, 1)
+		},
+		"the time is over": func(t *testing.T, _ *Transport, c *tap) {
+			time.Sleep(holdTime / 2)
+			c.want(t, 5, 4, 0)
+		},
+		"another message comes": func(t *testing.T, transport *Transport, c *tap) {
+			transport.send(otherAddress, heartbeat(6))
+			c.want(t, 6, 4, 0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				transport, c := tapped(t, 1<<20)
+				transport.send(otherAddress, read(2))
+				c.want(t, 2, 2, 0)
+				transport.send(otherAddress, read(3))
+				c.want(t, 3, 3, 0)
+				transport.send(otherAddress, read(4))
+				time.Sleep(holdTime / 2)
+				transport.send(otherAddress, read(5))
+				c.want(t, 3, 3, 0)
+				end(t, transport, c)
+			})
+		})
+	}
+}
