@@ -52,8 +52,9 @@ func tapped(t *testing.T, room int) (*Transport, *tap) {
 	c := &tap{Conn: near, room: room}
 	transport := NewTransport(testAddress, slog.New(slog.DiscardHandler), nil, c)
 	t.Cleanup(func() { transport.Close(time.Second) })
+	transport.Queue(otherAddress, heartbeat(1))
 	transport.Heard(otherAddress, release.Current)
-	transport.send(otherAddress, heartbeat(1))
+	transport.Flush()
 	synctest.Wait()
 	return transport, c
 }
