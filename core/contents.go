@@ -64,7 +64,7 @@ func (co *contents) missingOf(othersHave causal.Coverage) (missing causal.Dot, s
 		theirs := &othersHave[i]
 		for j := range co.store.Have() {
 			ours := &co.store.Have()[j]
-			if ours.Vector.CoversAll(theirs.Vector) { // nearly always
+			if ours.Vector.CoversAll(theirs.Vector) || !ours.Slots.Intersects(&theirs.Slots) { // nearly always
 				continue
 			}
 			common := ours.Slots.Intersect(&theirs.Slots)

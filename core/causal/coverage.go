@@ -74,6 +74,9 @@ func (v Vector) Meet(other Vector) Vector {
 
 // CoversAll tells whether c covers, at every slot that other holds, what other covers there.
 func (c Coverage) CoversAll(other Coverage) bool {
+	if len(c) == 1 && len(other) == 1 && c[0].Slots == other[0].Slots { // almost always
+		return c[0].Vector.CoversAll(other[0].Vector)
+	}
 	for i := range other {
 		left := other[i].Slots
 		for j := range c {

@@ -74,6 +74,9 @@ func (v Vector) Raise(dot Dot) Vector {
 		return v
 	}
 	i, ok := v.find(dot.Replica)
+	if i == len(v) { // as when a vector is built in order
+		return append(v, dot)
+	}
 	if !ok {
 		return slices.Insert(v, i, dot)
 	}

@@ -38,16 +38,17 @@ func AppendString(buf []byte, v string) []byte { return append(AppendUint(buf, u
 // returns a zero value, so that a caller checks Err or Close once at the end. The zero value reads
 // from an empty slice.
 type Reader struct {
-	rest   []byte
+	data   []byte
+	read   int // of data; a number is cheaper to move than a slice
 	failed bool
 }
 
 // NewReader reads from data, which the reader never modifies. Bytes returned by it alias data.
-func NewReader(data []byte) Reader { return Reader{rest: data} }
+func NewReader(data []byte) Reader { return Reader{data: data} }
 
 // Fail marks the input as malformed: for callers that find a value out of their range.
 func (r *Reader) Fail() {
-	r.rest = nil
+	r.read = len(r.data)
 	r.failed = true
 }
 
@@ -61,31 +62,34 @@ func (r *Reader) Err() error {
 
 // Close is Err, and ErrMalformed too when input is left over.
 func (r *Reader) Close() error {
-	if len(r.rest) != 0 {
+	if r.Remaining() != 0 {
 		r.Fail()
 	}
 	return r.Err()
 }
 
 // After returns what was read since the reader was as in start; it aliases the input.
-func (r *Reader) After(start Reader) []byte { return start.rest[:len(start.rest)-len(r.rest)] }
+func (r *Reader) After(start Reader) []byte { return r.data[start.read:r.read] }
 
 // Remaining is the number of unread bytes.
-func (r *Reader) Remaining() int { return len(r.rest) }
+func (r *Reader) Remaining() int { return len(r.data) - r.read }
 
 // Uint reads what AppendUint wrote; padded varints are malformed.
 func (r *Reader) Uint() uint64 {
-	if rest := r.rest; len(rest) > 0 && rest[0] < 0x80 { // most are
-		r.rest = rest[1:]
-		return uint64(rest[0])
+	var v uint64
+	for at, shift := r.read, uint(0); uint(at) < uint(len(r.data)); at, shift = at+1, shift+7 {
+		b := r.data[at]
+		if shift == 63 && b != 1 || b == 0 && shift > 0 { // too large, or padded
+			break
+		}
+		v |= uint64(b&0x7f) << (shift & 63)
+		if b < 0x80 {
+			r.read = at + 1
+			return v
+		}
 	}
-	v, n := binary.Uvarint(r.rest)
-	if n <= 0 || n > 1 && r.rest[n-1] == 0 {
-		r.Fail()
-		return 0
-	}
-	r.rest = r.rest[n:]
-	return v
+	r.Fail()
+	return 0
 }
 
 // UintMax reads an integer that must not exceed limit.
@@ -102,7 +106,7 @@ func (r *Reader) UintMax(limit uint64) uint64 {
 // hostile bytes never make a caller allocate for more elements than the input can hold.
 func (r *Reader) Count(size int) int {
 	n := r.Uint()
-	if n > uint64(len(r.rest)/size) { // what is left after the count itself
+	if n > uint64(r.Remaining()/size) { // what is left after the count itself
 		r.Fail()
 		return 0
 	}
@@ -111,23 +115,23 @@ func (r *Reader) Count(size int) int {
 
 // Fixed64 reads what AppendFixed64 wrote.
 func (r *Reader) Fixed64() uint64 {
-	if len(r.rest) < 8 {
+	if r.Remaining() < 8 {
 		r.Fail()
 		return 0
 	}
-	v := binary.BigEndian.Uint64(r.rest)
-	r.rest = r.rest[8:]
+	v := binary.BigEndian.Uint64(r.data[r.read:])
+	r.read += 8
 	return v
 }
 
 // Byte reads one byte.
 func (r *Reader) Byte() byte {
-	if len(r.rest) == 0 {
+	if r.Remaining() == 0 {
 		r.Fail()
 		return 0
 	}
-	v := r.rest[0]
-	r.rest = r.rest[1:]
+	v := r.data[r.read]
+	r.read++
 	return v
 }
 
@@ -147,7 +151,7 @@ func (r *Reader) Bool() bool {
 // Bytes reads what AppendBytes wrote; the result aliases the input.
 func (r *Reader) Bytes() []byte {
 	n := r.Uint()
-	if r.failed || n > uint64(len(r.rest)) {
+	if r.failed || n > uint64(r.Remaining()) {
 		r.Fail()
 		return nil
 	}
@@ -156,12 +160,12 @@ func (r *Reader) Bytes() []byte {
 
 // Raw reads n bytes without a length prefix; the result aliases the input.
 func (r *Reader) Raw(n int) []byte {
-	if len(r.rest) < n {
+	if r.Remaining() < n {
 		r.Fail()
 		return nil
 	}
-	v := r.rest[:n:n]
-	r.rest = r.rest[n:]
+	v := r.data[r.read:][:n:n]
+	r.read += n
 	return v
 }
 

@@ -51,7 +51,11 @@ func (l *Layout) Shards() []Set {
 
 // runEnd is the first slot behind start that another shard owns than that one; Slots if there is none.
 func (l *Layout) runEnd(start int) int {
+	const stride = 64 // arrays are compared many elements at a time
 	end := start + 1
+	for end+stride <= Slots && *(*[stride]ID)(l.owner[end:]) == *(*[stride]ID)(l.owner[end-1:]) {
+		end += stride
+	}
 	for end < Slots && l.owner[end] == l.owner[start] {
 		end++
 	}
@@ -61,8 +65,8 @@ func (l *Layout) runEnd(start int) int {
 // Count is the number of shards: the highest id that owns a slot.
 func (l *Layout) Count() int {
 	highest := ID(0)
-	for _, owner := range l.owner {
-		highest = max(highest, owner)
+	for slot := 0; slot < Slots; slot = l.runEnd(slot) {
+		highest = max(highest, l.owner[slot])
 	}
 	return int(highest)
 }
@@ -158,13 +162,18 @@ func ReadLayout(r *codec.Reader) *Layout {
 		if run == 0 || owner == last || owner == 0 {
 			r.Fail()
 		}
-		for i := range l.owner[slot : slot+run] {
-			l.owner[slot+i] = owner
-		}
+		fill(l.owner[slot:slot+run], owner)
 		slot, last, highest, has[owner] = slot+run, owner, max(highest, owner), true
 	}
 	if slices.Contains(has[1:highest+1], false) { // a shard without slots
 		r.Fail()
 	}
 	return l
+}
+
+// fill gives slots to a shard. Each copy doubles the part that is done.
+func fill(owners []ID, id ID) {
+	for done := copy(owners, []ID{id}); done < len(owners); {
+		done += copy(owners[done:], owners[:done])
+	}
 }

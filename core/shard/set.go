@@ -17,7 +17,7 @@ func (s *Set) Has(slot Slot) bool { return s.words[slot/64]&(1<<(slot%64)) != 0 
 
 // Contains tells whether every slot of other is in the set.
 func (s *Set) Contains(other *Set) bool {
-	for i, word := range other.words {
+	for i, word := range &other.words {
 		if word&^s.words[i] != 0 {
 			return false
 		}
@@ -28,7 +28,7 @@ func (s *Set) Contains(other *Set) bool {
 // Len is the number of slots in the set.
 func (s *Set) Len() int {
 	n := 0
-	for _, word := range s.words {
+	for _, word := range &s.words {
 		n += bits.OnesCount64(word)
 	}
 	return n
@@ -48,7 +48,7 @@ func (s *Set) IsEmpty() bool { return *s == Set{} }
 
 // Intersects tells whether the sets have a slot in common.
 func (s *Set) Intersects(other *Set) bool {
-	for i, word := range other.words {
+	for i, word := range &other.words {
 		if word&s.words[i] != 0 {
 			return true
 		}
@@ -59,7 +59,7 @@ func (s *Set) Intersects(other *Set) bool {
 // Union is the set of the slots of either set.
 func (s *Set) Union(other *Set) Set {
 	union := *s
-	for i, word := range other.words {
+	for i, word := range &other.words {
 		union.words[i] |= word
 	}
 	return union
@@ -68,7 +68,7 @@ func (s *Set) Union(other *Set) Set {
 // Intersect is the set of the slots of both sets.
 func (s *Set) Intersect(other *Set) Set {
 	common := *s
-	for i, word := range other.words {
+	for i, word := range &other.words {
 		common.words[i] &= word
 	}
 	return common
@@ -77,7 +77,7 @@ func (s *Set) Intersect(other *Set) Set {
 // Minus is the set without the slots of other.
 func (s *Set) Minus(other *Set) Set {
 	rest := *s
-	for i, word := range other.words {
+	for i, word := range &other.words {
 		rest.words[i] &^= word
 	}
 	return rest
@@ -99,26 +99,31 @@ func (s *Set) First() (slot Slot, ok bool) {
 // runEnd is the first slot from start on that is in the set if present is false, or not in it if
 // present is true; Slots if there is none.
 func (s *Set) runEnd(start int, present bool) int {
-	for start < Slots {
-		word := s.words[start/64]
-		if present {
-			word = ^word
+	var flip uint64
+	if present {
+		flip = ^flip
+	}
+	from := ^uint64(0) << (uint(start) % 64)
+	for i := uint(start) / 64; i < uint(len(s.words)); i++ {
+		if word := (s.words[i] ^ flip) & from; word != 0 {
+			return int(i)*64 + bits.TrailingZeros64(word)
 		}
-		if word >>= start % 64; word != 0 {
-			return start + bits.TrailingZeros64(word)
-		}
-		start += 64 - start%64
+		from = ^uint64(0)
 	}
 	return Slots
 }
 
 // addRun puts the slots from start to end, exclusively, into the set.
 func (s *Set) addRun(start, end int) {
-	for start < end {
-		next := min(end, start+64-start%64)
-		s.words[start/64] |= (1<<(next-start) - 1) << (start % 64)
-		start = next
+	if start >= end {
+		return
 	}
+	i, last, word := uint(start)/64, uint(end-1)/64, ^uint64(0)<<(uint(start)%64)
+	for ; i < last; i++ {
+		s.words[i] |= word
+		word = ^uint64(0)
+	}
+	s.words[last] |= word & (^uint64(0) >> (63 - uint(end-1)%64))
 }
 
 // AppendSet appends the set as the lengths of its alternating runs, absent slots first: a few bytes

@@ -94,7 +94,7 @@ func readDisguised(k kind, encoded []byte) (Body, error) {
 
 // unwrap reads the plain body in the value of another one, whose other fields must say nothing.
 func unwrap(k kind, value, encoded []byte) (Body, error) {
-	body, err := readBody(k, value)
+	body, err := readBody(new(codec.Reader), k, value)
 	if err == nil && !bytes.Equal(formFor(body, 0).append(nil), encoded) {
 		err = codec.ErrMalformed
 	}

@@ -160,7 +160,7 @@ func Decode(data []byte) (*Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.Body, err = readBody(kind, encoded)
+	m.Body, err = readBody(new(codec.Reader), kind, encoded)
 	if err != nil {
 		return nil, err
 	}
@@ -184,13 +184,14 @@ func (m *Message) readHeader(data []byte) (k kind, body []byte, err error) {
 	return k, r.Raw(r.Remaining()), r.Err()
 }
 
-func readBody(k kind, encoded []byte) (Body, error) {
+// readBody works with the caller's reader, since one of its own would be allocated each time.
+func readBody(r *codec.Reader, k kind, encoded []byte) (Body, error) {
 	body := newBody(k)
 	if body == nil {
 		return readDisguised(k, encoded)
 	}
-	r := codec.NewReader(encoded)
-	body.read(&r)
+	*r = codec.NewReader(encoded)
+	body.read(r)
 	return body, r.Close()
 }
 
@@ -198,6 +199,7 @@ func readBody(k kind, encoded []byte) (Body, error) {
 // of its kind is that one. Heartbeats go to everybody and rarely say anything new. The zero value is ready to use.
 type Decoder struct {
 	message Message
+	reader  codec.Reader
 	last    [kindEnd]struct {
 		encoded []byte
 		body    Body
@@ -213,7 +215,7 @@ func (d *Decoder) Decode(data []byte) (*Message, error) {
 	}
 	last := &d.last[kind]
 	if last.body == nil || !bytes.Equal(last.encoded, encoded) {
-		body, err := readBody(kind, encoded)
+		body, err := readBody(&d.reader, kind, encoded)
 		if err != nil {
 			return nil, err
 		}
