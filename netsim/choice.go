@@ -70,7 +70,7 @@ func (w *World[M]) Choices(into []Choice) []Choice {
 // open appends what is queued and can be chosen, messages behind others of their link included.
 func (w *World[M]) open(into []Choice) []Choice {
 	first := len(into)
-	for _, e := range w.queue.entries {
+	for _, e := range w.queue.all() {
 		if c, ok := w.choice(e); ok {
 			into = append(into, c)
 		}
@@ -122,7 +122,7 @@ func (w *World[M]) choice(e entry) (Choice, bool) {
 // for: only a timer moves the time, to when it is due. What was passed over stays,
 // late if its time has come.
 func (w *World[M]) Take(c Choice) bool {
-	at := slices.IndexFunc(w.queue.entries, func(e entry) bool { return e.slot == c.slot && e.sequence == c.Sequence })
+	at := slices.IndexFunc(w.queue.all(), func(e entry) bool { return e.slot == c.slot && e.sequence == c.Sequence })
 	if at < 0 || w.over {
 		panic("netsim: Take of what cannot happen any more; ask for the Choices anew after each")
 	}

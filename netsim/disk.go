@@ -1,6 +1,9 @@
 package netsim
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // disk is an append-only log of one node in one buffer.
 type disk struct {
@@ -30,6 +33,9 @@ type disk struct {
 func (d *disk) appended() Position { return d.forgotten + Position(len(d.ends)) }
 
 func (d *disk) append(record []byte) Position {
+	if len(record) > cap(d.bytes)-len(d.bytes) && len(d.bytes) < 1<<20 { // append grows by a quarter, and copies a small log often
+		d.bytes = slices.Grow(d.bytes, len(d.bytes)+len(record))
+	}
 	d.bytes = append(d.bytes, record...)
 	d.ends = append(d.ends, len(d.bytes))
 	return d.appended()

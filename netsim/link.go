@@ -60,7 +60,7 @@ const byNetwork int32 = -1
 func (w *World[M]) lost(from, to NodeID, l *link, index uint64) (by int32, lost bool) {
 	for _, i := range w.faultsOn(l, from, to) {
 		fault := &w.faults[i]
-		if fault.Kind != Loss && !fault.Kind.row().cuts {
+		if fault.Kind != Loss && !fault.cuts {
 			continue
 		}
 		if fault.Kind == Loss && !fault.Chance.Hits(l.key.At(drawLoss, index)) {

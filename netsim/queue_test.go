@@ -1,6 +1,7 @@
 package netsim
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
@@ -15,14 +16,16 @@ func TestQueueAgainstSorting(t *testing.T) {
 		var model []entry
 		t.Repeat(map[string]func(*rapid.T){
 			"push": func(t *rapid.T) {
-				at := Time(rapid.IntRange(0, 20).Draw(t, "at"))
-				slot := int32(len(model))
-				q.push(at, slot)
-				model = append(model, entry{at, usual | q.sequence, slot})
-				slices.SortStableFunc(model, func(a, b entry) int { return int(a.at - b.at) })
+				for range rapid.IntRange(1, mostSoon).Draw(t, "count") {
+					at := Time(rapid.IntRange(0, 20).Draw(t, "at")) * soonWithin / 8
+					slot := int32(len(model))
+					q.push(at, slot)
+					model = append(model, entry{at, usual | q.sequence, slot})
+				}
+				slices.SortStableFunc(model, func(a, b entry) int { return cmp.Compare(a.at, b.at) })
 			},
 			"push urgent": func(t *rapid.T) {
-				added := entry{at: Time(rapid.IntRange(0, 20).Draw(t, "at")), slot: int32(len(model))}
+				added := entry{at: Time(rapid.IntRange(0, 20).Draw(t, "at")) * soonWithin / 8, slot: int32(len(model))}
 				q.pushUrgent(added.at, added.slot)
 				added.sequence = q.sequence
 				place := 0 // behind what is urgent already at that time
@@ -42,15 +45,15 @@ func TestQueueAgainstSorting(t *testing.T) {
 				if got != model[0] {
 					t.Fatalf("next is %v, want %v", got, model[0])
 				}
-				q.pop()
+				q.pop(got)
 				model = model[1:]
 			},
 			"remove": func(t *rapid.T) {
-				if len(q.entries) == 0 {
+				if len(q.all()) == 0 {
 					return
 				}
-				place := rapid.IntRange(0, len(q.entries)-1).Draw(t, "place")
-				removed := q.entries[place]
+				place := rapid.IntRange(0, len(q.all())-1).Draw(t, "place")
+				removed := q.all()[place]
 				q.remove(place)
 				model = slices.DeleteFunc(model, func(e entry) bool { return e == removed })
 			},

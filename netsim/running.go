@@ -17,6 +17,7 @@ type runningFault struct {
 	// number counts the faults that began, from 1; zero: not yet.
 	number       uint64
 	began, ended Time
+	cuts         bool // as the row of its kind says
 	// felled are the nodes whose process a failing disk has ended.
 	felled  NodeSet
 	touched uint64
@@ -43,13 +44,22 @@ type FaultReport struct {
 }
 
 // Faults reports on every fault, in the order of the schedule.
-func (w *World[M]) Faults() []FaultReport {
-	reports := make([]FaultReport, len(w.faults))
+func (w *World[M]) Faults() []FaultReport { return w.UpdateFaults(nil) }
+
+// UpdateFaults is Faults in the memory of its earlier result for this world, or nil. It is for
+// invariants that ask often.
+func (w *World[M]) UpdateFaults(reports []FaultReport) []FaultReport {
+	if reports == nil || len(reports) != len(w.faults) {
+		reports = make([]FaultReport, len(w.faults))
+		for i := range reports {
+			reports[i].Fault = w.config.Schedule[i]
+		}
+	}
 	for i := range w.faults {
-		f := &w.faults[i]
-		reports[i] = FaultReport{Fault: w.config.Schedule[i], Met: f.met, Began: f.began, Ended: f.ended, Touched: f.touched}
-		if f.number != 0 {
-			reports[i].Effect = f.Fault
+		f, report := &w.faults[i], &reports[i]
+		report.Met, report.Began, report.Ended, report.Touched = f.met, f.began, f.ended, f.touched
+		if f.number != 0 && report.Effect.Kind == 0 { // what has begun stays as it is
+			report.Effect = f.Fault
 		}
 	}
 	return reports
@@ -119,7 +129,7 @@ func (w *World[M]) begin(index int32) {
 	f := &w.faults[index]
 	w.begun++
 	f.number = w.begun
-	f.began = w.now
+	f.began, f.cuts = w.now, f.Kind.row().cuts
 	w.announce(eventBegin, index, "begins: ")
 	for p := range w.named(f) {
 		switch f.Kind {

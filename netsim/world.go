@@ -68,7 +68,7 @@ func New[M any](c Config[M]) (*World[M], error) {
 
 		probeIndex: make(map[string]int),
 	}
-	w.queue.entries = make([]entry, 0, 64)
+	w.queue.soon, w.queue.later = make([]entry, 0, mostSoon), make([]entry, 0, 64)
 	w.hash.Reset()
 	if w.epoch == 0 {
 		w.epoch = DefaultEpoch
@@ -156,7 +156,7 @@ func (w *World[M]) RunUntil(t Time) {
 
 // take runs the first entry of the queue; false: nothing happened.
 func (w *World[M]) take(next entry) bool {
-	w.queue.pop()
+	w.queue.pop(next)
 	if next.at > w.now { // else it is late: something was chosen before it
 		w.now, w.spin = next.at, 0
 	}
@@ -267,4 +267,4 @@ func (w *World[M]) Events() uint64 { return w.count }
 func (w *World[M]) Names() []string { return w.config.Names }
 
 // Pending is the number of events that are queued: messages under way, timers, syncs.
-func (w *World[M]) Pending() int { return len(w.queue.entries) }
+func (w *World[M]) Pending() int { return len(w.queue.soon) + len(w.queue.later) }
