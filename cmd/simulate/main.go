@@ -1,6 +1,13 @@
 // Command simulate runs the store in a simulated world, many seeds at a time, and says whether it
-// kept its promises. Most commands are those of netsim/lab/command. Its own are in tables.go (rules,
-// scenarios), judge.go, version.go, and replaynode.go with nodestate.go and answer.go.
+// kept its promises. Most commands are those of netsim/lab/command.
+//
+// # Reading order
+//
+//	main.go, version.go      the program and the figures of a sweep; its release
+//	tables.go, cost.go       rules and scenarios; what each rule costs
+//	judge.go                 the verdict on a history from any store
+//	replaynode.go            the replay of a recorded node
+//	nodestate.go, answer.go  its state at a moment; why it gave an answer
 package main
 
 import (

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -17,7 +18,8 @@ import (
 )
 
 func newRules() *cobra.Command {
-	var excuses bool
+	var excuses, cost bool
+	var scenario, seeds string
 	command := &cobra.Command{
 		Use:   "rules [WORD…]",
 		Short: "List what must hold in every run",
@@ -25,10 +27,17 @@ func newRules() *cobra.Command {
 and what must hold. Every scenario judges all rules that it can meet. With words, only rules are
 listed that have all of them; a number is a section. The rules of a promise stand in
 internal/kvsim/rules_PROMISE.go.
---excuses lists what rules let pass instead, and which fault of the run each excuse needs.`,
-		Example: "  simulate rules have.never_falls\n  simulate rules tombstone\n  simulate rules §34\n  simulate rules --excuses wipe",
+--excuses lists what rules let pass instead, and which fault of the run each excuse needs.
+--cost runs some seeds on one core, and lists the share of their time that each rule takes.`,
+		Example: "  simulate rules have.never_falls\n  simulate rules tombstone\n  simulate rules §34\n  simulate rules --excuses wipe\n" +
+			"  simulate rules --cost --scenario membership",
 		RunE: func(c *cobra.Command, wanted []string) error {
-			if excuses {
+			switch {
+			case cost && excuses:
+				return errors.New("--cost is about rules, not about --excuses; choose one of them")
+			case !cost && (c.Flags().Changed("scenario") || c.Flags().Changed("seeds")):
+				return errors.New("--scenario and --seeds say what --cost runs; without it, name a scenario as a word")
+			case excuses:
 				return listExcuses(c, wanted)
 			}
 			found := slices.DeleteFunc(kvsim.Rules(), func(r kvsim.Rule) bool {
@@ -43,6 +52,9 @@ internal/kvsim/rules_PROMISE.go.
 			if len(found) == 0 {
 				return fmt.Errorf("no rule has %q in its name or its sentence", strings.Join(wanted, " "))
 			}
+			if cost {
+				return listCosts(c, found, scenario, seeds)
+			}
 			return show(c, found, func(w io.Writer) {
 				for i, r := range found {
 					if i == 0 || r.Promise != found[i-1].Promise {
@@ -54,6 +66,9 @@ internal/kvsim/rules_PROMISE.go.
 		},
 	}
 	command.Flags().BoolVar(&excuses, "excuses", false, "list what rules let pass, and what that rests on")
+	command.Flags().BoolVar(&cost, "cost", false, "measure what each rule costs, the most expensive first")
+	command.Flags().StringVar(&scenario, "scenario", "standard", "the scenario or mix that --cost runs")
+	command.Flags().StringVar(&seeds, "seeds", "1..20", "the range `A..B` that --cost runs")
 	return command
 }
 

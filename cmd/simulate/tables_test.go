@@ -29,6 +29,24 @@ func TestRules(t *testing.T) {
 	}
 }
 
+func TestCostOfRules(t *testing.T) {
+	stdout, _, _ := start(t, binary, "rules", "--cost", "--seeds", "1", "crash.keeps_its_life")
+	expect(t, stdout, `^standard, 1 seed: a seed takes \d+\.\d ms$`, `^ +\d+\.\d % +\d+\.\d +\d+\.0 +\d+  crash.keeps_its_life$`)
+	if strings.Count(stdout, "%") != 1 {
+		t.Errorf("more than one rule is listed:\n%s", stdout)
+	}
+	stdout, _, _ = start(t, binary, "rules", "--cost", "--json", "--scenario", "swarm", "--seeds", "2..2")
+	var costs kvsim.Costs
+	if err := json.Unmarshal([]byte(stdout), &costs); err != nil || costs.Scenario != "swarm" || costs.Seeds != 1 || len(costs.Rules) < 50 {
+		t.Errorf("%+v: %v", costs, err)
+	}
+	for _, args := range [][]string{{"--cost", "--seeds=2..1"}, {"--cost", "--scenario=nonsense"}, {"--cost", "--excuses"}, {"--seeds=1"}} {
+		if _, stderr, code := start(t, binary, append([]string{"rules"}, args...)...); code != command.ExitUsage {
+			t.Errorf("%v: exit code %d: %s", args, code, stderr)
+		}
+	}
+}
+
 func TestExcuses(t *testing.T) {
 	stdout, _, _ := start(t, binary, "rules", "--excuses")
 	expect(t, stdout, `^lost-for-good +A write`, `^ +rests on: an earlier fault of this run \(wipe, kill,`, `\(any accident, stop`, `^Accidents: partition,`)

@@ -88,9 +88,15 @@ func equalInCommon(a, b causal.Coverage) bool {
 
 // holdsAs tells whether a life holds a slot and has come to a stage, as a configuration says.
 func holdsAs(c *view.Configuration, life view.LifeID, slot shard.Slot, from view.Stage) bool {
-	return c != nil && slices.ContainsFunc(c.AssignmentsOf(life), func(a *view.Assignment) bool {
-		return a.Stage >= from && a.Stage != view.Closed && a.Slots.Has(slot)
-	})
+	if c == nil {
+		return false
+	}
+	for a := range each(c.Assignments) {
+		if a.Life == life && a.Stage >= from && a.Stage != view.Closed && a.Slots.Has(slot) {
+			return true
+		}
+	}
+	return false
 }
 
 // holdsAllOf tells which of the writes of a replica that count a server does not hold in its slots.

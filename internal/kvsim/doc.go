@@ -29,7 +29,8 @@
 //
 // What must hold:
 //
-//	rule.go                     a rule is one value; the moments at which rules look; their memory
+//	rule.go                     a rule is one value; the moments at which rules look
+//	memory.go                   what rules remember
 //	observe.go, judge.go        when those moments come; what follows from a breach
 //	rules_sessions.go           causality, tokens, true answers, w=
 //	rules_requests.go           one answer in time; forwards
@@ -48,6 +49,7 @@
 //	rules_timing.go             prompt answers; time-outs that are neither cut short nor overrun
 //	rules_duties.go             steps of the protocol that a second way would hide: repeats, handovers
 //	rules_excuses.go            losses, refusals, doubts and suspicions have a cause in the run
+//	cost.go                     the time that each rule takes
 //	excuse.go, excuses.go       how a rule asks for an excuse; the table of them
 //
 // What a whole sweep shows:

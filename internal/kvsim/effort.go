@@ -52,12 +52,7 @@ func (e *effort) step(s *server) {
 		e.syncs++
 	}
 	for i := range out.Sends {
-		kind := reflect.TypeOf(out.Sends[i].Message.Body)
-		at := slices.IndexFunc(e.sent, func(s traffic) bool { return s.kind == kind })
-		if at < 0 {
-			at, e.sent = len(e.sent), append(e.sent, traffic{kind: kind})
-		}
-		e.sent[at].count++
+		e.count(reflect.TypeOf(out.Sends[i].Message.Body))
 	}
 	if slices.Contains(out.Probes, core.ProbeMandateSought) {
 		e.leases++
@@ -74,6 +69,17 @@ func (e *effort) step(s *server) {
 			what = "to be ready, after a restart"
 		}
 		e.took(what, s.times.ready-s.times.started)
+	}
+}
+
+// count counts a message. Frequent types move to the front, where the search begins.
+func (e *effort) count(kind reflect.Type) {
+	at := slices.IndexFunc(e.sent, func(s traffic) bool { return s.kind == kind })
+	if at < 0 {
+		at, e.sent = len(e.sent), append(e.sent, traffic{kind: kind})
+	}
+	if e.sent[at].count++; at > 0 && e.sent[at].count > e.sent[at-1].count {
+		e.sent[at-1], e.sent[at] = e.sent[at], e.sent[at-1]
 	}
 }
 

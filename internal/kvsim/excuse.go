@@ -79,10 +79,10 @@ func (r *run) excusedAt(e *excuse, since netsim.Time, nodes netsim.NodeSet) bool
 	return r.harm.explored
 }
 
-// faults are those of the world, which makes a new list each time that it is asked.
+// faults are those of the world, as they were when this event first asked for them.
 func (r *run) faults() []netsim.FaultReport {
 	if h := &r.harm; h.reports == nil || h.reported != r.world.Events() {
-		h.reports, h.reported = r.world.Faults(), r.world.Events()
+		h.reports, h.reported = r.world.UpdateFaults(h.reports), r.world.Events()
 	}
 	return r.harm.reports
 }

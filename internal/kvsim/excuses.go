@@ -35,7 +35,7 @@ var (
 	}}
 	changing = ground{"a change of members or owners that makes progress", func(r *run, since netsim.Time) bool { return r.harm.changed >= since }}
 	slowDisk = ground{"a recent sync of more than 100 ms, on disks that are slow throughout", func(r *run, since netsim.Time) bool {
-		return r.diskModel().Sync.Max > slowSync && r.harm.slowSync >= max(1, since)
+		return r.disk.Sync.Max > slowSync && r.harm.slowSync >= max(1, since)
 	}}
 	lowLimit = ground{"a low limit of waiting requests", func(r *run, _ netsim.Time) bool {
 		return r.scenario.Varies || r.settings().MaxWaiting != 0

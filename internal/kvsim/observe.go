@@ -37,9 +37,7 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 	}
 	r.effort.step(s)
 	r.meetInStep(s)
-	r.tell(atStep|atReceive.when(r.received != nil)|atReceiveWork.when(r.received != nil && isWork(r.received))|
-		atRecord.when(len(out.Records) > 0)|atReplies.when(len(out.Replies) > 0)|atSituation.when(len(out.Probes) > 0)|
-		atLog.when(len(out.Logs)+len(out.Alarms) > 0), o)
+	r.tell(s.momentsOfStep(), o)
 	for i := range out.Accepted {
 		r.minted(s, &out.Accepted[i])
 	}
@@ -58,6 +56,15 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 	if slices.Contains(out.Probes, core.ProbePeerDown) || slices.Contains(out.Probes, core.ProbePeerReturned) {
 		s.times.stirred = r.world.Now()
 	}
+}
+
+// momentsOfStep are the moments from atStep to atLog that the latest step has brought.
+func (s *server) momentsOfStep() moment {
+	m, out := s.run.received, &s.run.output
+	return atStep | atSample.when(s.looksInside()) | atUnready.when(s.adopted == nil || s.times.ready == 0) |
+		atBusy.when(len(s.waits.open)+len(s.shell.listings) > 0) | atReceive.when(m != nil) | atReceiveWork.when(m != nil && isWork(m)) |
+		atRecord.when(len(out.Records) > 0) | atReplies.when(len(out.Replies) > 0) | atSituation.when(len(out.Probes) > 0) |
+		atLog.when(len(out.Logs)+len(out.Alarms) > 0)
 }
 
 // isWork tells whether a message is another one than those that a quiet store sends all the time.

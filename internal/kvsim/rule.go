@@ -58,6 +58,9 @@ type moment uint64
 const (
 	atInput       moment = 1 << iota // a machine is about to take server.input
 	atStep                           // it has made a step,
+	atSample                         // which is drawn for a look inside (looksInside),
+	atUnready                        // outside of a store, or before the process was ever ready,
+	atBusy                           // while requests wait or pages are made there,
 	atReceive                        // which took a message (run.received),
 	atReceiveWork                    // a message other than a heartbeat or one of Raft (few are),
 	atRecord                         // made records (run.output),
@@ -196,33 +199,4 @@ func Rules() (all []Rule) {
 	}
 	slices.SortStableFunc(all, func(a, b Rule) int { return strings.Compare(a.Promise, b.Promise) })
 	return all
-}
-
-// memory holds one value of each type that is asked for.
-type memory []any
-
-// recall finds the value of a type; at first it is the zero value.
-func recall[T any](m *memory) *T {
-	for _, kept := range *m {
-		if value, ok := kept.(*T); ok {
-			return value
-		}
-	}
-	value := new(T)
-	*m = append(*m, value)
-	return value
-}
-
-// ofRun is the memory of a rule that lasts as long as the run.
-func ofRun[T any](r *run) *T { return recall[T](&r.memory) }
-
-// ofProcess is the memory of a rule that ends with the process of a server.
-func ofProcess[T any](s *server) *T { return recall[T](&s.memory) }
-
-// put sets an element of a map that may be nil.
-func put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
-	if *m == nil {
-		*m = make(M)
-	}
-	(*m)[key] = value
 }

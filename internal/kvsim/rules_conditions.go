@@ -397,7 +397,7 @@ var _ = conditionsRules.define(rule{
 			since, isNew := ofRun[voters](r).since[electorate{vote.Owners, s.life}]
 			for _, member := range home.Serving {
 				life := c.Members[member].Life
-				if isNew && since > ofProcess[comeback](s).at && life != s.life && (*ofProcess[heardHoldings](s))[[2]view.LifeID{s.life, life}] < since {
+				if isNew && since > s.often.comeback.at && life != s.life && (*ofProcess[heardHoldings](s))[[2]view.LifeID{s.life, life}] < since {
 					return fmt.Errorf("%s votes on who decides, and %s has not told what it holds since both are owners", r.names[s.index], c.Members[member].Address)
 				}
 				for _, p := range ofRun[voters](r).had[electorate{vote.Owners, life}] {

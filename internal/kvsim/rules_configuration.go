@@ -183,7 +183,7 @@ var _ = configurationRules.define(rule{
 	name: "log.is_shortened", spec: 18, at: atStep,
 	says: "A configuration log that has grown too long is compacted in the next step.",
 	check: func(r *run, o *observation) error {
-		s, now, kept := o.server, &o.server.log, ofProcess[logBefore](o.server)
+		s, now, kept := o.server, &o.server.log, &o.server.often.logBefore
 		before := *kept
 		*kept = logBefore{len(now.Voters) > 0, s.input.Full, now.Applied, now.Snapshot}
 		if s.input.Full || s.adopted == nil || !before.open || now.Snapshot != before.snapshot {

@@ -65,7 +65,7 @@ var _ = breaks("entry.counts_once", func(_ *run, o *observation) func() {
 })
 
 var _ = breaks("log.is_shortened", func(_ *run, o *observation) func() {
-	before := ofProcess[logBefore](o.server)
+	before := &o.server.often.logBefore
 	if o.server.adopted == nil || o.server.input.Full || !before.open {
 		return nil
 	}

@@ -315,12 +315,9 @@ func (s *server) looksInside() bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "machine.agrees_with_itself", spec: 3, at: atStep, weight: lesser,
+	name: "machine.agrees_with_itself", spec: 3, at: atSample, weight: lesser,
 	says: "The counts, heaps and lists of a machine follow from the rest of its state. One step in 128 is tried.",
 	check: func(r *run, o *observation) error {
-		if !o.server.looksInside() {
-			return nil
-		}
 		if err := o.server.machine.Check(); err != nil {
 			return fmt.Errorf("%s contradicts itself: %w", r.names[o.server.index], err)
 		}
@@ -329,7 +326,7 @@ var _ = durabilityRules.define(rule{
 })
 
 // restartedEvery is in how many steps of a machine one is followed by a restart beside it, which reads all that is on its disk.
-const restartedEvery = 1024
+const restartedEvery = 8 * insideEvery
 
 // restarts draws whether that is done after a step. It always is if somebody was told that a key has expired, which must not be forgotten.
 func (r *run) restarts(s *server) bool {
@@ -345,7 +342,7 @@ func (r *run) restarts(s *server) bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "machine.agrees_with_its_records", spec: 10, at: atStep, weight: lesser,
+	name: "machine.agrees_with_its_records", spec: 10, at: atSample | atReplies, weight: lesser,
 	says: "A process that starts from the records of a node has its durable state, field by field. One step in " +
 		"1,024 is tried.",
 	check: func(r *run, o *observation) error {

@@ -80,7 +80,7 @@ var _ = dutiesRules.define(rule{
 	name: "holdings.are_sent_while_wanted", spec: 29, scenario: "collecting", at: atTimer, weight: lesser,
 	says: "A member that hears of tombstones at another one sends its holdings with its next heartbeat.",
 	notes: notes{atStep: func(r *run, o *observation) {
-		s, d := o.server, ofProcess[holdingsOwed](o.server)
+		s, d := o.server, &o.server.often.holdingsOwed
 		if said, ok := received[*wire.Holdings](r); ok && said.Wanted && s.sender() >= 0 && r.received.Epoch == s.adopted.Epoch {
 			d.owe(s)
 		}
@@ -89,7 +89,7 @@ var _ = dutiesRules.define(rule{
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		if ofProcess[holdingsOwed](o.server).isOverdue(o.server, 1) {
+		if o.server.often.holdingsOwed.isOverdue(o.server, 1) {
 			return fmt.Errorf("%s has heard that a member has tombstones, and sends its heartbeat without its holdings", r.names[o.server.index])
 		}
 		return nil
@@ -150,7 +150,7 @@ var _ = dutiesRules.define(rule{
 	says: "The leader sends to its followers every heartbeat interval. Only the voter with the lowest life starts " +
 		"an election before it has waited for a leader.",
 	notes: notes{atStep: func(r *run, o *observation) {
-		s, t := o.server, ofProcess[logTimes](o.server)
+		s, t := o.server, &o.server.often.logTimes
 		if _, ok := received[*wire.Raft](r); ok {
 			t.heard = true
 		}
@@ -161,7 +161,7 @@ var _ = dutiesRules.define(rule{
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		s, t := o.server, ofProcess[logTimes](o.server)
+		s, t := o.server, &o.server.often.logTimes
 		if t.heartbeat.isOverdue(s, 1) {
 			return fmt.Errorf("%s leads the log, and has sent nothing for %s", r.names[s.index], seconds(netsim.Time(s.input.Mono-t.heartbeat.since)))
 		}
@@ -186,7 +186,7 @@ var _ = dutiesRules.define(rule{
 	name: "forward.is_tried_again", spec: 9, at: atTimer, weight: lesser,
 	says: "A node that hears nothing of a forwarded plain read or write sends it again after RetryInterval.",
 	notes: notes{atStep: func(r *run, o *observation) {
-		s, open := o.server, ofProcess[unanswered](o.server)
+		s, open := o.server, &o.server.often.unanswered
 		if len(*open) > 0 {
 			reply, replied := received[*wire.Reply](r)
 			*open = slices.DeleteFunc(*open, func(f firstForward) bool {
@@ -202,7 +202,7 @@ var _ = dutiesRules.define(rule{
 	}},
 	check: func(r *run, o *observation) error {
 		s := o.server
-		for _, f := range *ofProcess[unanswered](s) {
+		for _, f := range s.often.unanswered {
 			if waited := s.input.Mono - f.sent; waited > s.settings.RetryInterval+noticed && r.fates[f.number].replies == 0 && !s.stoodStill(f.sent) {
 				return fmt.Errorf("%s has forwarded %s once, and has heard nothing for %s", r.names[s.index], r.plan[f.number].name(), seconds(netsim.Time(waited)))
 			}
@@ -225,7 +225,7 @@ func (r *run) forwardOf(number int32) *wire.Forward {
 type mending struct {
 	asked time.Duration               // for missing writes, last
 	came  map[causal.ReplicaID]uint64 // up to where the batches before this step have reached
-	last  *wire.Batch                 // of this step
+	last  *wire.Batch                 // that is not counted in came yet
 }
 
 func (p *mending) note(r *run, s *server) {
@@ -243,11 +243,11 @@ func (p *mending) note(r *run, s *server) {
 var _ = dutiesRules.define(rule{
 	name: "gap.starts_a_repair", spec: 8, at: atReceiveWork, weight: lesser,
 	says:  "An owner that finds a gap in the stream of another owner pulls the missing writes, unless a repair is under way.",
-	notes: notes{atStep: func(r *run, o *observation) { ofProcess[mending](o.server).note(r, o.server) }},
+	notes: notes{atReceiveWork | atSendWork: func(r *run, o *observation) { o.server.often.mending.note(r, o.server) }},
 	check: func(r *run, o *observation) error {
 		s := o.server
 		b, ok := received[*wire.Batch](r)
-		if !ok || s.input.Mono-ofProcess[mending](s).asked <= 2*s.settings.RetryInterval || s.sender() < 0 ||
+		if !ok || s.input.Mono-s.often.mending.asked <= 2*s.settings.RetryInterval || s.sender() < 0 ||
 			s.input.Memory == core.MemoryFull || r.received.Epoch != s.adopted.Epoch || !s.adopted.Settled() {
 			return nil
 		}
@@ -256,7 +256,7 @@ var _ = dutiesRules.define(rule{
 			return nil
 		}
 		// Earlier batches may wait in the buffer for writes of other replicas. Then the gap does not show yet.
-		if has := s.machine.Have().At(slot).Get(b.Replica); has < b.From && ofProcess[mending](s).came[b.Replica] <= has {
+		if has := s.machine.Have().At(slot).Get(b.Replica); has < b.From && s.often.mending.came[b.Replica] <= has {
 			return fmt.Errorf("%s has %d writes of replica %d, gets those after %d, and asks for nothing", r.names[s.index], has, b.Replica, b.From)
 		}
 		return nil
@@ -295,7 +295,7 @@ var _ = dutiesRules.define(rule{
 })
 
 var _ = dutiesRules.define(rule{
-	name: "ready.is_prompt", spec: 32, scenario: "rolling", at: atStep, weight: lesser,
+	name: "ready.is_prompt", spec: 32, scenario: "rolling", at: atUnready, weight: lesser,
 	says: "With no fault near, a restarted node does not wait for a time-out to be sure of its clock, or to take " +
 		"part in conditional writes.",
 	check: func(r *run, o *observation) error {
@@ -335,7 +335,7 @@ var _ = dutiesRules.define(rule{
 	name: "clock.jump_is_confirmed", spec: 31, scenario: "clocks", at: atStep,
 	says: "The time of a ready node that knows the clock of another member jumps only when a notice comes.",
 	notes: notes{atStep: func(r *run, o *observation) {
-		s, t := o.server, ofProcess[timeKept](o.server)
+		s, t := o.server, &o.server.often.timeKept
 		ahead := s.machine.Wall() - s.input.Mono.Milliseconds()
 		if t.ahead, t.jump = ahead, ahead-t.ahead; !t.knows {
 			t.jump = 0
@@ -347,7 +347,7 @@ var _ = dutiesRules.define(rule{
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		t := ofProcess[timeKept](o.server)
+		t := &o.server.often.timeKept
 		if _, notice := received[*wire.Notice](r); max(t.jump, -t.jump) > 2*farOff && t.knows && !notice {
 			return fmt.Errorf("the time of %s jumps by %d s, and no member has confirmed that", r.names[o.server.index], t.jump/1000)
 		}
@@ -480,16 +480,16 @@ var _ = dutiesRules.define(rule{
 	says: "A node reserves the counters of its forwards in large blocks, so that few forwards wait for its disk.",
 	only: func(s *Scenario) bool { return !s.Varies },
 	notes: notes{
-		atSendWork: func(r *run, o *observation) { ofProcess[numbering](o.server).needs += len(r.output.Sends) },
-		atNewLife:  func(_ *run, o *observation) { ofProcess[numbering](o.server).blocks = 0 },
+		atSendWork: func(r *run, o *observation) { o.server.often.numbering.needs += len(r.output.Sends) },
+		atNewLife:  func(_ *run, o *observation) { o.server.often.numbering.blocks = 0 },
 		atRecord: func(r *run, o *observation) {
 			if s := o.server; s.adopted != nil && s.former != nil && r.records(recordCounters) { // a first configuration brings a block
-				ofProcess[numbering](s).blocks++
+				s.often.numbering.blocks++
 			}
 		},
 	},
 	check: func(r *run, o *observation) error {
-		if n := ofProcess[numbering](o.server); n.blocks > 2+n.needs/leastBlock {
+		if n := &o.server.often.numbering; n.blocks > 2+n.needs/leastBlock {
 			return fmt.Errorf("%s has reserved counters %d times, and has sent %d messages that may need one", r.names[o.server.index], n.blocks, n.needs)
 		}
 		return nil
@@ -502,7 +502,7 @@ type closings map[int32]bool
 var _ = dutiesRules.define(rule{
 	name: "page.is_torn_as_a_last_resort", spec: 35, scenario: "paging", at: atPage, weight: lesser,
 	says: "A page is torn only if its node has asked a shard for the changes, or its time is over.",
-	notes: notes{atStep: func(r *run, o *observation) {
+	notes: notes{atBusy: func(r *run, o *observation) {
 		for _, l := range o.server.shell.listings {
 			if l.closes != 0 || netsim.Time(o.server.input.Mono) >= l.since+pagePatience {
 				put(ofRun[closings](r), l.number, true)

@@ -339,7 +339,7 @@ var _ = excusesRules.define(rule{
 	name: "unready.has_a_cause", spec: 32, at: atTimer, weight: lesser,
 	says: "A member is ready, unless a cause in this run is a few seconds old at most.",
 	check: func(r *run, o *observation) error {
-		s, now, asked := o.server, r.world.Now(), ofProcess[readinessAsked](o.server)
+		s, now, asked := o.server, r.world.Now(), &o.server.often.readinessAsked
 		if now < netsim.Time(*asked)+second {
 			return nil
 		}

@@ -18,7 +18,7 @@ func withoutCause(name string) bool {
 		quiet.expelled, quiet.changed, quiet.formed = false, -r.scenario.End, -r.scenario.End
 		asks := func() func() { return replace(ofRun[progressAsked](r), 0) }
 		if name == "unready.has_a_cause" {
-			asks = func() func() { return replace(ofProcess[readinessAsked](o.server), 0) }
+			asks = func() func() { return replace(&o.server.often.readinessAsked, 0) }
 		}
 		return ifJudged(name, r, o, all(asks(), replace(&r.harm, quiet)))
 	})

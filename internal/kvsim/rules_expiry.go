@@ -163,12 +163,12 @@ var _ = expiryRules.define(rule{
 		"heartbeat interval.",
 	notes: notes{atReceiveWork: func(r *run, o *observation) {
 		if _, ok := received[*wire.Notice](r); ok {
-			ofProcess[timeKnown](o.server).heard = true
+			o.server.often.timeKnown.heard = true
 		}
 	}},
 	check: func(r *run, o *observation) error {
 		s := o.server
-		if ofProcess[timeKnown](s).heard || s.adopted == nil || r.world.Now()-s.times.entered >= netsim.Time(s.settings.HeartbeatInterval)/2 {
+		if s.often.timeKnown.heard || s.adopted == nil || r.world.Now()-s.times.entered >= netsim.Time(s.settings.HeartbeatInterval)/2 {
 			return nil
 		}
 		for i := range s.adopted.Members {
@@ -184,7 +184,7 @@ var _ = expiryRules.define(rule{
 	name: "clock.is_sure_in_time", spec: 31, at: atStep,
 	says: "A node that is back decides what time it is, also if no member tells it.",
 	check: func(r *run, o *observation) error {
-		s, known := o.server, ofProcess[timeKnown](o.server)
+		s, known := o.server, &o.server.often.timeKnown
 		since := r.world.Now() - max(s.times.entered, netsim.Time(s.waits.awake))
 		if known.sure || s.adopted == nil || s.times.gap > netsim.Time(s.settings.HeartbeatInterval) || since <= netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval*5/4) {
 			return nil

@@ -78,7 +78,7 @@ var _ = breaks("write.waits_for_the_time", func(r *run, o *observation) func() {
 	if s.adopted == nil || !s.machine.Up((s.adopted.MemberOf(s.life)+1)%len(s.adopted.Members)) {
 		return nil
 	}
-	back := replace(&ofProcess[timeKnown](s).heard, false)
+	back := replace(&s.often.timeKnown.heard, false)
 	undo := replace(&s.times.entered, r.world.Now())
 	return func() {
 		undo()
@@ -88,7 +88,7 @@ var _ = breaks("write.waits_for_the_time", func(r *run, o *observation) func() {
 
 var _ = breaks("clock.is_sure_in_time", func(r *run, o *observation) func() {
 	s := o.server
-	undo := all(replace(&ofProcess[timeKnown](s).sure, false), replace(&s.times.entered, -3600*netsim.Second), replace(&s.waits.awake, -time.Hour), replace(&s.settings.HeartbeatInterval, time.Minute))
+	undo := all(replace(&s.often.timeKnown.sure, false), replace(&s.times.entered, -3600*netsim.Second), replace(&s.waits.awake, -time.Hour), replace(&s.settings.HeartbeatInterval, time.Minute))
 	return ifJudged("clock.is_sure_in_time", r, o, undo)
 })
 

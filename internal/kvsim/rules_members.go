@@ -26,7 +26,7 @@ type quest struct {
 }
 
 var _ = membersRules.define(rule{
-	name: "search.asks_all_members", spec: 19, at: atStep,
+	name: "search.asks_all_members", spec: 19, at: atUnready,
 	says:  "A node that learns that it is no member goes on to ask all members, whatever its VIEW names.",
 	notes: notes{atAdopt: func(_ *run, o *observation) { *ofProcess[quest](o.server) = quest{} }},
 	check: func(r *run, o *observation) error {
@@ -338,10 +338,10 @@ var _ = membersRules.define(rule{
 	name: "slot.begins_with_all_that_is_left", spec: 20, scenario: "forgetting", at: atSituation,
 	says: "The first owner of a slot that no member serves has asked all members that may hold some of it.",
 	notes: notes{
-		atInput: func(_ *run, o *observation) { ofProcess[sources](o.server).complete = o.server.machine.Complete() },
+		atInput: func(_ *run, o *observation) { o.server.often.sources.complete = o.server.machine.Complete() },
 		atReceiveWork: func(r *run, o *observation) {
 			if state, ok := received[*wire.State](r); ok && state.Last {
-				put(&ofProcess[sources](o.server).gave, r.received.From, r.received.Epoch)
+				put(&o.server.often.sources.gave, r.received.From, r.received.Epoch)
 			}
 		},
 	},
@@ -350,7 +350,7 @@ var _ = membersRules.define(rule{
 		if s.adopted == nil || !slices.Contains(r.output.Probes, core.ProbeStartedEmpty) {
 			return nil
 		}
-		known, complete := ofProcess[sources](s), s.machine.Complete()
+		known, complete := &s.often.sources, s.machine.Complete()
 		begun := complete.Minus(&known.complete)
 		for a := range each(s.adopted.Assignments) {
 			member := s.adopted.MemberOf(a.Life)

@@ -147,9 +147,9 @@ var _ = breaks("slot.begins_with_all_that_is_left", func(r *run, o *observation)
 		return nil
 	}
 	for i, m := range s.adopted.Members {
-		if a := s.adopted.Assignment(m.Replica); a != nil && m.Life != s.life && !s.machine.Up(i) && a.Slots == ofProcess[sources](s).complete {
+		if a := s.adopted.Assignment(m.Replica); a != nil && m.Life != s.life && !s.machine.Up(i) && a.Slots == s.often.sources.complete {
 			undo := replace(&r.output.Probes, []core.Probe{core.ProbeStartedEmpty})
-			ofProcess[sources](s).complete = shard.Set{}
+			s.often.sources.complete = shard.Set{}
 			return undo
 		}
 	}

@@ -174,7 +174,7 @@ var _ = messagesRules.define(rule{
 	says: "A node sends another node a bounded number of questions of each kind within a heartbeat interval, and " +
 		"one greeting in a step.",
 	check: func(r *run, o *observation) error {
-		m := ofProcess[mail](o.server)
+		m := &o.server.often.mail
 		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); m.sent == nil || now != m.interval {
 			m.interval, m.sent = now, emptied(m.sent, len(r.servers))
 		}
@@ -323,7 +323,7 @@ var _ = messagesRules.define(rule{
 	name: "settled.nodes_sleep", spec: 8, at: atSettled,
 	says: "A settled node wakes up for nothing at most four times within a heartbeat interval.",
 	notes: notes{atTimer: func(r *run, o *observation) {
-		n := ofProcess[naps](o.server)
+		n := &o.server.often.naps
 		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); now != n.interval {
 			n.interval, n.last, n.now = now, n.now, 0
 		}
@@ -336,7 +336,7 @@ var _ = messagesRules.define(rule{
 			return nil
 		}
 		for i, s := range r.servers {
-			if last := ofProcess[naps](s).last; r.isMember(i) && last > mostNaps {
+			if last := s.often.naps.last; r.isMember(i) && last > mostNaps {
 				return fmt.Errorf("nothing is left to do, and %s wakes up for nothing %s within a heartbeat interval", r.names[i], words.Counted(last, "time"))
 			}
 		}

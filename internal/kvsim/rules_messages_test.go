@@ -98,7 +98,7 @@ func hasAskedOften(r *run, o *observation) func() {
 	if send == nil {
 		return nil
 	}
-	l := ofProcess[mail](o.server).count(o.server, send)
+	l := o.server.often.mail.count(o.server, send)
 	return replace(&l.count, l.most)
 }
 
@@ -146,7 +146,7 @@ var _ = breaks("log.goes_on", func(r *run, o *observation) func() {
 
 var _ = wrecks("world.is_quiet", func(_ *testing.T, r *run) { r.scenario.MaxEvents = 200 })
 
-var _ = wrecks("settled.nodes_sleep", func(_ *testing.T, r *run) { ofProcess[naps](r.servers[0]).last = mostNaps + 1 })
+var _ = wrecks("settled.nodes_sleep", func(_ *testing.T, r *run) { r.servers[0].often.naps.last = mostNaps + 1 })
 
 // TestHoldsTogether: a configuration is not taken for one that a log may lead to if its parts disagree.
 func TestHoldsTogether(t *testing.T) {

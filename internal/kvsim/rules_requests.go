@@ -61,10 +61,8 @@ var _ = requestsRules.define(rule{
 		if c == nil || s.stopping.asked || !plan.Op.OnKey() || plan.If != always || plan.Copies != core.CopiesOne || asks || writes || need.Epoch > c.Epoch {
 			return nil
 		}
-		for _, a := range c.AssignmentsOf(s.life) {
-			if _, lacks := c.Missing(slot, s.machine.Have().At(slot), need.Vector); a.Stage == view.Serving && a.Slots.Has(slot) && !lacks {
-				return fmt.Errorf("%s lets %s wait, though it owns %s and has all that the request depends on", r.names[s.index], plan.name(), plan.Key)
-			}
+		if _, lacks := c.Missing(slot, s.machine.Have().At(slot), need.Vector); !lacks && holdsAs(c, s.life, slot, view.Serving) {
+			return fmt.Errorf("%s lets %s wait, though it owns %s and has all that the request depends on", r.names[s.index], plan.name(), plan.Key)
 		}
 		return nil
 	},
@@ -89,7 +87,7 @@ func (r *run) pageWaitsForDisk(s *server, number int32) bool {
 }
 
 var _ = requestsRules.define(rule{
-	name: "wait.ends_in_time", spec: 7, at: atStep,
+	name: "wait.ends_in_time", spec: 7, at: atBusy,
 	says: "A request is answered before its time-out, and the node asks to be woken by then.",
 	check: func(r *run, o *observation) error {
 		w := &o.server.waits

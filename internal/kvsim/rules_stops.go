@@ -252,7 +252,7 @@ var _ = stopsRules.define(rule{
 		},
 	},
 	check: func(r *run, o *observation) error {
-		s, back := o.server, ofProcess[comeback](o.server)
+		s, back := o.server, &o.server.often.comeback
 		if back.missed == nil || s.machine.Unready() != "" {
 			return nil
 		}
@@ -281,7 +281,7 @@ var _ = stopsRules.define(rule{
 
 // comesBack notes what a process may have missed.
 func comesBack(r *run, o *observation) {
-	back := ofProcess[comeback](o.server)
+	back := &o.server.often.comeback
 	*back = comeback{at: r.world.Now()}
 	if !r.turns.inOrder && !r.onlyPauses() || o.server.machine.Configuration() == nil {
 		return
@@ -312,7 +312,7 @@ var _ = stopsRules.define(rule{
 		if s.adopted == nil {
 			return nil
 		}
-		voters, known := s.log.Voters, ofProcess[presentVoters](s)
+		voters, known := s.log.Voters, &s.often.presentVoters
 		if known.in == s.adopted && slices.Equal(known.voters, voters) {
 			return nil
 		}

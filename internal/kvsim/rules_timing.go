@@ -17,8 +17,7 @@ const timingRules promise = "timing"
 
 // hop is the longest that a message takes without a fault, with a sync before it.
 func (r *run) hop() netsim.Time {
-	disk := r.diskModel()
-	hop := r.scenario.Network.Latency.Max + r.scenario.Network.Jitter + disk.Sync.Max + disk.Write.Max
+	hop := r.scenario.Network.Latency.Max + r.scenario.Network.Jitter + r.disk.Sync.Max + r.disk.Write.Max
 	if r.scenario.Varies {
 		hop += gatherTime
 	}
@@ -146,31 +145,33 @@ var _ = timingRules.define(rule{
 
 // hearing is what a process has heard of the other servers.
 type hearing struct {
+	up    uint64          // a bit for each member, before the step
 	beats [64]netsim.Time // by server: when its last heartbeat came
-	up    netsim.NodeSet  // before the step
 }
 
 var _ = timingRules.define(rule{
 	name: "view.follows_what_is_heard", spec: 4, at: atSituation, weight: lesser,
 	says: "A node takes a member for down only after it has listened for SuspectAfter, and no heartbeat of that member has come.",
 	notes: notes{atInput: func(r *run, o *observation) {
-		s, h := o.server, ofProcess[hearing](o.server)
+		s, h := o.server, &o.server.often.hearing
 		if s.adopted == nil {
 			return
 		}
-		h.up = 0
+		var up uint64
 		for i := range s.adopted.Members {
-			if m := &s.adopted.Members[i]; s.machine.Up(i) {
-				at := r.serverAt(m.Address)
-				h.up |= netsim.Nodes(at)
-				if _, beat := received[*wire.Heartbeat](r); beat && r.received.From == m.Life && r.received.To == s.life {
-					h.beats[at] = r.world.Now()
-				}
+			if s.machine.Up(i) {
+				up |= 1 << i
+			}
+		}
+		h.up = up
+		if _, beat := received[*wire.Heartbeat](r); beat && r.received.To == s.life {
+			if i := s.adopted.MemberOf(r.received.From); i >= 0 && up&(1<<i) != 0 {
+				h.beats[r.serverAt(s.adopted.Members[i].Address)] = r.world.Now()
 			}
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		s, h := o.server, ofProcess[hearing](o.server)
+		s, h := o.server, &o.server.often.hearing
 		if !slices.Contains(r.output.Probes, core.ProbePeerDown) || s.adopted == nil || s.adopted != s.former {
 			return nil
 		}
@@ -179,7 +180,7 @@ var _ = timingRules.define(rule{
 			m := &s.adopted.Members[i]
 			at := r.serverAt(m.Address)
 			switch silent := r.world.Now() - h.beats[at]; {
-			case !h.up.Has(at) || s.machine.Up(i) || saysItStops(r, m.Life):
+			case h.up&(1<<i) == 0 || s.machine.Up(i) || saysItStops(r, m.Life):
 			case s.times.gap > suspectAfter:
 				return fmt.Errorf("%s has stood still for %s, and takes %s for down before it has listened", r.names[s.index], seconds(s.times.gap), m.Address)
 			case silent < suspectAfter && h.beats[at] != 0:

@@ -20,6 +20,7 @@ type run struct {
 	world    *netsim.World[Packet]
 	seed     netsim.Seed
 	inside   netsim.Seed // draws what is looked at now and then only
+	disk     netsim.DiskModel
 
 	plan      []Operation // the workload, the repairs, the audit, the imports
 	repairs   int32       // where the repairs begin in plan
@@ -27,6 +28,7 @@ type run struct {
 	backups   backups
 	fates     []fate    // by operation
 	asks      []ask     // likewise
+	answers   []answer  // likewise, the first one of each
 	servers   []*server // the current processes
 	clients   []client
 	removing  []bool  // by server: a deletion of it was asked for and not declined
@@ -76,6 +78,7 @@ func newRun(s *Scenario) *run {
 func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule) {
 	r.seed, r.inside, r.world = seed, seed.Key("inside"), nil
 	r.harm, r.turns = harmOf(r.scenario, schedule), turnsOf(schedule)
+	r.disk = r.diskModel()
 	if plan == nil {
 		r.plan = r.scenario.Plan(seed, r.plan[:0])
 	} else {
@@ -85,7 +88,7 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.plan = r.planRepairs(r.plan)
 	r.audits = int32(len(r.plan))
 	r.plan = r.planAnew(r.planImports(r.planAudit(r.plan)))
-	r.fates, r.asks = resize(r.fates, len(r.plan)), resize(r.asks, len(r.plan))
+	r.fates, r.asks, r.answers = resize(r.fates, len(r.plan)), resize(r.asks, len(r.plan)), resize(r.answers, len(r.plan))
 	for f := range each(r.fates) {
 		*f = fate{need: causal.Context{Vector: f.need.Vector[:0]}, got: causal.Context{Vector: f.got.Vector[:0]}}
 	}

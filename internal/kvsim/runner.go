@@ -61,7 +61,7 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 			run.telling.wanted, run.harm.explored = options.Tell, options.walk != nil
 			return netsim.Config[Packet]{
 				Seed: netsim.Seed(seed), Branches: options.Branches, Names: run.inhabitants(), Boot: run.boot,
-				Network: s.Network, Disk: run.diskModel(), Schedule: schedule,
+				Network: s.Network, Disk: run.disk, Schedule: schedule,
 				StartWithin: s.StartWithin, StartAt: s.startAt(netsim.Seed(seed)), Stored: run.disks(), ChaosEnd: s.ChaosEnd, End: s.End,
 				Encode: encodePacket, Frozen: true, Describe: describePacket, Invariant: run.afterEvent,
 			}

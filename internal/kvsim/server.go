@@ -47,6 +47,8 @@ type server struct {
 	ledger      ledger
 	synced      causal.Coverage     // of what the machine covers, that surely is on the disk
 	syncedUnder *view.Configuration // in force then
+
+	often often
 }
 
 // times say when things last happened to a process.
@@ -292,7 +294,11 @@ func (s *server) reply(response *core.Response, outbox *netsim.Outbox[Packet]) {
 	if w := r.shadow.lookup(response.Dot); w != nil {
 		w.told = true
 	}
-	kept := &answer{response: *response, own: !f.forwarded && !f.proxied, full: outbox.DiskFull(), life: s.life}
+	kept := &r.answers[number]
+	if f.replies > 1 { // the first one may be under way
+		kept = new(answer)
+	}
+	*kept = answer{response: *response, own: !f.forwarded && !f.proxied, full: outbox.DiskFull(), life: s.life}
 	if s.adopted != nil {
 		kept.epoch = s.adopted.Epoch
 	}

@@ -34,7 +34,7 @@ tried and whether it held. Ctrl-C ends it early with the verdict so far.
 			}
 			first, last := fresh()
 			if seeds != "" {
-				if first, last, err = parseSeeds(seeds); err != nil {
+				if first, last, err = ParseSeeds(seeds); err != nil {
 					return err
 				}
 			}
@@ -78,8 +78,8 @@ tried and whether it held. Ctrl-C ends it early with the verdict so far.
 	return command
 }
 
-// parseSeeds reads "A..B", or a single seed.
-func parseSeeds(text string) (first, last uint64, err error) {
+// ParseSeeds reads the value of a flag --seeds: "A..B", or a single seed.
+func ParseSeeds(text string) (first, last uint64, err error) {
 	low, high, ranged := strings.Cut(text, "..")
 	if !ranged {
 		high = low

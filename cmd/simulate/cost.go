@@ -1,0 +1,58 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/netsim/lab/command"
+)
+
+// listCosts runs seeds of a scenario, and prints what some rules cost in them.
+func listCosts(c *cobra.Command, wanted []kvsim.Rule, scenario, seeds string) error {
+	system, err := kvsim.Find(scenario)
+	if err != nil {
+		return err
+	}
+	first, last, err := command.ParseSeeds(seeds)
+	if err != nil {
+		return err
+	}
+	begin := time.Now()
+	costs := kvsim.MeasureRules(c.Context(), system, first, last, func() time.Duration { return time.Since(begin) })
+	costs.Rules = slices.DeleteFunc(costs.Rules, func(cost kvsim.Cost) bool {
+		return !slices.ContainsFunc(wanted, func(r kvsim.Rule) bool { return r.Name == cost.Name })
+	})
+	return show(c, costs, func(w io.Writer) { printCosts(w, &costs, len(wanted)) })
+}
+
+// printCosts prints the table, and how many of the wanted rules are not in it.
+func printCosts(w io.Writer, costs *kvsim.Costs, wanted int) {
+	seeds := float64(costs.Seeds)
+	fmt.Fprintf(w, "%s, %s: a seed takes %.1f ms\n", costs.Scenario, words.Counted(costs.Seeds, "seed"), costs.Time.Seconds()*1e3/seeds)
+	if costs.Failed > 0 {
+		fmt.Fprintf(w, "%s did not hold, and may have ended early; \"simulate sweep\" says why\n", words.Counted(costs.Failed, "seed"))
+	}
+	fmt.Fprintf(w, "\n%7s %10s %13s %10s  rule\n", "share", "µs a seed", "calls a seed", "ns a call")
+	line := func(c kvsim.Cost) {
+		ns := float64(c.Time)
+		fmt.Fprintf(w, "%5.1f %% %10.1f %13.1f %10.0f  %s\n",
+			100*ns/float64(max(1, costs.Time)), ns/1e3/seeds, float64(c.Calls)/seeds, ns/float64(c.Calls), c.Name)
+	}
+	sum := kvsim.Cost{Name: "these " + words.Counted(len(costs.Rules), "rule") + " together"}
+	for _, c := range costs.Rules {
+		line(c)
+		sum.Calls, sum.Time = sum.Calls+c.Calls, sum.Time+c.Time
+	}
+	if len(costs.Rules) > 1 {
+		line(sum)
+	}
+	if idle := wanted - len(costs.Rules); idle > 0 {
+		fmt.Fprintf(w, "\nNot called in these seeds: %s.\n", words.Counted(idle, "rule"))
+	}
+}

@@ -1,0 +1,140 @@
+package kvsim
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Costs says where the time of some seeds goes. Times are sums over the seeds.
+type Costs struct {
+	Scenario string        `json:"scenario"`
+	Seeds    uint64        `json:"seeds"`
+	Failed   uint64        `json:"failed"` // of the seeds; such a run may have ended early
+	Time     time.Duration `json:"ns"`     // of the whole runs, with no clock in the rules
+	Rules    []Cost        `json:"rules"`  // those that were called, the most expensive first
+}
+
+// Cost is the price of a rule: of its check and its notes together.
+type Cost struct {
+	Name  string        `json:"name"`
+	Calls uint64        `json:"calls"`
+	Time  time.Duration `json:"ns"`
+}
+
+// costRounds is how often a seed is timed. Each round does the same work, so the shortest one
+// is the one that other processes have disturbed least.
+const costRounds = 3
+
+// MeasureRules times the rules in the seeds from first to last of a system that Find has returned.
+// now reads a monotonic clock. The measurement ends with the context, but not before its first seed.
+func MeasureRules(ctx context.Context, of lab.System, first, last uint64, now func() time.Duration) Costs {
+	return measure(ctx, of, rules, first, last, now)
+}
+
+func measure(ctx context.Context, of lab.System, all []*rule, first, last uint64, now func() time.Duration) Costs {
+	costs := Costs{Scenario: of.Name(), Rules: make([]Cost, len(all))}
+	meters, metered := make([]meter, len(all)), make([]*rule, len(all))
+	for i, rule := range all {
+		costs.Rules[i].Name, metered[i] = rule.name, meters[i].around(rule, now)
+	}
+	for seed := first; ; seed++ {
+		scenario := scenarioOf(of, seed)
+		plain, timed := runnerWith(scenario, all), runnerWith(scenario, metered)
+		var whole [costRounds]time.Duration
+		var least []meter
+		var verdict lab.Verdict
+		for round := range whole {
+			begin := now()
+			verdict = plain.Run(seed).Verdict
+			whole[round] = now() - begin
+			clear(meters)
+			timed.Run(seed)
+			least = leastOfMeters(least, meters)
+		}
+		costs.add(verdict, slices.Min(whole[:]), least)
+		if seed == last || ctx.Err() != nil {
+			break
+		}
+	}
+	costs.Rules = slices.DeleteFunc(costs.Rules, func(c Cost) bool { return c.Calls == 0 })
+	for c := range each(costs.Rules) {
+		c.Time = max(0, c.Time) // a rule may be cheaper than the error of the clock
+	}
+	slices.SortStableFunc(costs.Rules, func(a, b Cost) int { return cmp.Compare(b.Time, a.Time) })
+	return costs
+}
+
+// add counts a seed.
+func (c *Costs) add(verdict lab.Verdict, whole time.Duration, meters []meter) {
+	c.Seeds++
+	c.Time += whole
+	if verdict != lab.Holds {
+		c.Failed++
+	}
+	for i, m := range meters {
+		c.Rules[i].Calls += m.calls
+		c.Rules[i].Time += m.gross - m.tare
+	}
+}
+
+// scenarioOf is the scenario that a system runs with a seed.
+func scenarioOf(of lab.System, seed uint64) Scenario {
+	if w, ok := of.(swarm); ok {
+		return w.mix(seed)
+	}
+	return of.(system).Scenario
+}
+
+// runnerWith makes a runner that judges by some rules.
+func runnerWith(s Scenario, all []*rule) *Runner {
+	r := NewRunner(s)
+	r.run.panel = newPanel(&r.scenario, all)
+	return r
+}
+
+// meter times the calls of a rule in one run. A reading of the clock takes longer than most
+// calls, so each call is followed by a measurement of nothing: the tare.
+type meter struct {
+	calls       uint64
+	gross, tare time.Duration
+}
+
+// around returns a copy of a rule whose calls the meter counts.
+func (m *meter) around(original *rule, now func() time.Duration) *rule {
+	count := func(begin, end, again time.Duration) {
+		m.calls++
+		m.gross += end - begin
+		m.tare += again - end
+	}
+	timed := *original
+	timed.check = func(r *run, o *observation) error {
+		begin := now()
+		err := original.check(r, o)
+		count(begin, now(), now())
+		return err
+	}
+	timed.notes = notes{}
+	for when, note := range original.notes {
+		timed.notes[when] = func(r *run, o *observation) {
+			begin := now()
+			note(r, o)
+			count(begin, now(), now())
+		}
+	}
+	return &timed
+}
+
+// leastOfMeters lowers the readings of earlier rounds, nil for none, to those of another one.
+func leastOfMeters(least, round []meter) []meter {
+	if least == nil {
+		return slices.Clone(round)
+	}
+	for i, m := range round {
+		least[i].gross, least[i].tare = min(least[i].gross, m.gross), min(least[i].tare, m.tare)
+	}
+	return least
+}

@@ -1,0 +1,52 @@
+package kvsim
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+)
+
+// TestCosts: with a clock that only rules and its own readings move, each price is exact.
+func TestCosts(t *testing.T) {
+	var clock time.Duration
+	now := func() time.Duration { clock += 25; return clock }
+	takes := func(long time.Duration, err error) func(*run, *observation) error {
+		return func(*run, *observation) error { clock += long; return err }
+	}
+	noted := 0
+	all := []*rule{
+		{name: "free", at: atHeal, check: takes(0, nil)},
+		{name: "idle", at: atOverrun, check: takes(1000, nil)},
+		{name: "broken", at: atSettled, weight: lesser, check: takes(7, errors.New("it is broken"))},
+		{name: "noting", at: atHeal, check: takes(10, nil), notes: notes{atSettled: func(*run, *observation) {
+			if clock += 100; noted < 2 { // in the first round, as if another process had run
+				clock += time.Second
+			}
+			noted++
+		}}},
+	}
+	costs := measure(context.Background(), brief().System(), all, 1, 2, now)
+	want := []Cost{{"noting", 4, 220}, {"broken", 2, 14}, {"free", 2, 0}}
+	if !slices.Equal(costs.Rules, want) || costs.Seeds != 2 || costs.Failed != 2 || costs.Time != 2*(25+117) {
+		t.Errorf("%+v, want the rules %v", costs, want)
+	}
+	ended, end := context.WithCancel(context.Background())
+	end()
+	if costs := measure(ended, brief().System(), nil, 1, 1000, now); costs.Seeds != 1 || costs.Failed != 0 {
+		t.Errorf("after the end of its context: %+v", costs)
+	}
+}
+
+// TestCallsOfRules: a rule that looks at every step slows every sweep. Narrower moments are in rule.go.
+func TestCallsOfRules(t *testing.T) {
+	const most = 35
+	var calls uint64
+	for _, c := range MeasureRules(context.Background(), Standard().System(), 1, 1, func() time.Duration { return 0 }).Rules {
+		calls += c.Calls
+	}
+	if events := NewRunner(Standard()).Run(1).Events; calls < events || calls > most*events {
+		t.Errorf("%d calls of rules in %d events, want at most %d an event", calls, events, most)
+	}
+}

@@ -1,0 +1,41 @@
+package kvsim
+
+import (
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// TestMemoryIsInOnePlace: ofProcess would make a second value of a type that often has, and no rule would keep that one.
+func TestMemoryIsInOnePlace(t *testing.T) {
+	files, err := filepath.Glob("*.go")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no sources: %v", err)
+	}
+	for _, file := range files {
+		source := read(t, file)
+		for field := range reflect.TypeFor[often]().Fields() {
+			if call := "ofProcess[" + field.Type.Name() + "]"; strings.Contains(source, call) {
+				t.Errorf("%s calls %s; use the field often.%s of the server", file, call, field.Name)
+			}
+		}
+	}
+}
+
+// TestReportsOfFaultsAreKeptUp: the list that excuses look at is made once, and says what a new one says.
+func TestReportsOfFaultsAreKeptUp(t *testing.T) {
+	var kept []netsim.FaultReport
+	follows := &rule{notes: notes{atTimer: func(r *run, _ *observation) {
+		before := kept
+		if kept = r.world.UpdateFaults(kept); !reflect.DeepEqual(kept, r.world.Faults()) || before != nil && &before[0] != &kept[0] {
+			t.Fatalf("at %s the reports are not current, or are made anew", seconds(r.world.Now()))
+		}
+	}}}
+	runnerWith(scenarioNamed("situations"), []*rule{follows}).Run(1)
+	if len(kept) == 0 {
+		t.Error("the run has no faults")
+	}
+}
