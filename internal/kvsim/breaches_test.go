@@ -162,6 +162,23 @@ func more(o *observation) causal.Coverage {
 	return c
 }
 
+// coversNothing empties the vector that covers a version which a machine holds.
+func coversNothing(r *run, o *observation) func() {
+	s := o.server
+	for _, key := range r.keys {
+		v := s.machine.Lookup(key)
+		if v == nil || s.adopted == nil || s.adopted.Assignment(v.Dot.Replica) == nil {
+			continue
+		}
+		for p := range each(s.machine.Have()) {
+			if p.Slots.Has(shard.SlotOf(key)) && p.Vector.Covers(v.Dot) {
+				return replace(&p.Vector, nil)
+			}
+		}
+	}
+	return nil
+}
+
 // ifJudged takes a breach back at once where its rule has nothing to say.
 func ifJudged(name string, r *run, o *observation, undo func()) func() {
 	if ruleNamed(name).check(r, o) == nil {

@@ -169,20 +169,7 @@ var _ = breaks("hang.others_serve", func(r *run, o *observation) func() {
 	return ifJudged("hang.others_serve", r, o, replace(&r.fates[o.number].ending, refused))
 })
 
-var _ = breaks("machine.agrees_with_itself", deletesUncounted)
-
-// deletesUncounted makes a tombstone of a value, and the store knows nothing of that.
-func deletesUncounted(r *run, o *observation) func() {
-	if !o.server.looksInside() {
-		return nil
-	}
-	for _, key := range r.keys {
-		if v := o.server.machine.Lookup(key); v != nil && !v.Deleted {
-			return replace(&v.Deleted, true)
-		}
-	}
-	return nil
-}
+var _ = breaks("machine.agrees_with_itself", coversNothing)
 
 var _ = breaks("machine.agrees_with_its_records", forgetsName)
 

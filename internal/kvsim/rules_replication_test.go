@@ -101,12 +101,7 @@ var _ = breaks("have.covers_what_is_held", func(r *run, o *observation) func() {
 	if part, ok := r.received.Body.(*wire.State); !ok || !part.Last {
 		return nil
 	}
-	for _, key := range r.keys {
-		if v := o.server.machine.Lookup(key); v != nil && o.server.adopted.Assignment(v.Dot.Replica) != nil {
-			return replace(&v.Dot.Seq, 1<<40)
-		}
-	}
-	return nil
+	return coversNothing(r, o)
 })
 
 var _ = breaks("have.own_is_last_write", anotherOwnWrite)
