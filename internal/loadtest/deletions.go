@@ -74,17 +74,21 @@ func (s *store) tombstones() (n uint64, err error) {
 
 // liveHeap is the memory of the first node without garbage, in bytes.
 func (s *store) liveHeap() (bytes float64, err error) {
-	if _, _, err = s.ask(http.MethodGet, s.debug, "/debug/pprof/heap?gc=1", ""); err != nil {
-		return 0, err
+	var text []byte
+	for range 2 { // pools give up their contents in the second collection
+		if _, text, err = s.ask(http.MethodGet, s.debug, "/debug/pprof/heap?gc=1&debug=1", ""); err != nil {
+			return 0, err
+		}
 	}
-	_, text, err := s.ask(http.MethodGet, s.addresses[0], "/metrics", "")
-	if err != nil {
-		return 0, err
-	}
+	return figureAfter("# HeapAlloc = ", text)
+}
+
+// figureAfter returns the number of the first line that begins with a prefix.
+func figureAfter(prefix string, text []byte) (float64, error) {
 	for line := range strings.Lines(string(text)) {
-		if value, ok := strings.CutPrefix(line, "go_memstats_heap_alloc_bytes "); ok {
+		if value, ok := strings.CutPrefix(line, prefix); ok {
 			return strconv.ParseFloat(strings.TrimSpace(value), 64)
 		}
 	}
-	return 0, errors.New("the node does not tell how large its heap is")
+	return 0, fmt.Errorf("no line of the answer begins with %q", prefix)
 }

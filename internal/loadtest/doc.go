@@ -24,9 +24,10 @@
 //	flood.go                  GET and PUT beside the ceiling
 //	counting.go               conditional writes
 //	delay.go                  from a write to its watcher
-//	simulator.go              seeds a second
+//	simulator.go, programs.go the simulator's seeds a second; ordinary programs in it
+//	footprint.go              memory of a key
 //	rival.go, redis.go        the other stores; the client of Redis
-//	etcd.go, grpc.go          the client of etcd
+//	etcd.go, grpc.go          the client of etcd; protobuf.go has its messages
 //
 // The other measurements:
 //

@@ -26,7 +26,7 @@ func whatIsDurable(o options, w io.Writer) error {
 		return err
 	}
 	fmt.Fprintln(w)
-	o.rows, o.rivals = []string{"durable", "conditional"}, true
+	o.rows, o.rivals, o.keys = []string{"durable", "conditional"}, true, keyCount
 	writes := printTable(o, w)
 	if writes != nil && !errors.Is(writes, errMissed) {
 		return writes

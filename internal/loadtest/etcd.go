@@ -3,10 +3,10 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // etcd is a member of a cluster, asked by its native API. The numbers of the fields are those of
@@ -31,7 +31,17 @@ func (e *entrant) startEtcd() (members []etcd, err error) {
 			"--logger", "zap", "--log-level", "error"); err != nil {
 			return nil, err
 		}
-		members = append(members, etcd{newChannel(e.ctx, clients[i])})
+	}
+	for _, address := range clients {
+		if _, err := within(startTime, "etcd does not listen", func() (bool, error) {
+			c, err := e.connect(address)
+			if err == nil {
+				members = append(members, etcd{newChannel(c.conn)})
+			}
+			return err == nil, e.ctx.Err()
+		}); err != nil {
+			return nil, err
+		}
 	}
 	_, err = within(startTime, "etcd has no leader", func() (bool, error) {
 		if slices.ContainsFunc(members, func(m etcd) bool { return m.put("ready", "") != nil }) {
@@ -126,18 +136,13 @@ func watchEtcd(e *entrant) (watched, error) {
 	if err != nil {
 		return watched{}, err
 	}
-	silence, end := io.Pipe() // keeps the stream of requests open
-	e.later(func() { _ = end.Close() })
 	create := message{}.withBytes(1, []byte(watchedPrefix)).withBytes(2, []byte(watchedPrefix+"\xff")) // key, range_end
-	stream, err := members[1].open("/etcdserverpb.Watch/Watch", message{}.withBytes(1, create), silence)
-	if err != nil {
-		return watched{}, err
-	}
-	if first, err := receive(stream.Body); first.number(3) != 1 { // created
+	stream := members[1].open("/etcdserverpb.Watch/Watch", message{}.withBytes(1, create), false)
+	if first, err := stream.receive(time.After(patience)); first.number(3) != 1 { // created
 		return watched{}, errors.Join(errors.New("etcd has created no watch"), err)
 	}
 	return watched{
 		write: func(key string) error { return members[0].put(key, plainValue) },
-		event: func() ([]byte, error) { return receive(stream.Body) },
+		event: func() ([]byte, error) { return stream.receive(nil) },
 	}, nil
 }

@@ -57,7 +57,7 @@ func (f flood) atStore(e *entrant) (turn, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := workloads(s)
+	all, err := workloads(s, min(keyCount, e.keys))
 	if err != nil {
 		return nil, err
 	}
@@ -102,12 +102,12 @@ func (f flood) atEtcd(e *entrant) (turn, error) {
 		return nil, err
 	}
 	leader := members[0]
-	keys := make([]string, keyCount)
+	keys := make([]string, min(keyCount, e.keys))
 	for i := range keys {
 		keys[i] = fmt.Sprintf("key-%d", i)
 	}
 	if err := together(f.connections, func(client int) (err error) {
-		for i := client; i < keyCount && err == nil; i += f.connections {
+		for i := client; i < len(keys) && err == nil; i += f.connections {
 			err = leader.put(keys[i], plainValue)
 		}
 		return err
@@ -116,7 +116,7 @@ func (f flood) atEtcd(e *entrant) (turn, error) {
 	}
 	return func(length time.Duration) (outcome, error) {
 		t, err := repeat(f.connections, length, func(client, n int) (bool, error) {
-			key := keys[(client*keyCount/f.connections+n)%keyCount]
+			key := keys[(client*len(keys)/f.connections+n)%len(keys)]
 			if f.writes() {
 				return true, leader.put(key, plainValue)
 			}
@@ -137,7 +137,7 @@ func (f flood) atRedis(e *entrant) (turn, error) {
 		return nil, err
 	}
 	var gets, sets [][]byte
-	for i := range keyCount {
+	for i := range min(keyCount, e.keys) {
 		key := fmt.Sprintf("key-%d", i)
 		gets, sets = append(gets, redisCommand("GET", key)), append(sets, redisCommand("SET", key, plainValue))
 	}

@@ -1,108 +1,223 @@
 package main
 
 import (
-	"bytes"
-	"context"
+	"bufio"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
-	"net/http"
-
-	"google.golang.org/protobuf/encoding/protowire"
+	"net"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
 )
 
-// message is an encoded message of Protocol Buffers.
-type message []byte
-
-func (m message) withBytes(field protowire.Number, value []byte) message {
-	return protowire.AppendBytes(protowire.AppendTag(m, field, protowire.BytesType), value)
-}
-
-func (m message) withNumber(field protowire.Number, value uint64) message {
-	return protowire.AppendVarint(protowire.AppendTag(m, field, protowire.VarintType), value)
-}
-
-// find returns the encoded value of the first field of a number, or nil.
-func (m message) find(field protowire.Number) []byte {
-	for {
-		found, _, length := protowire.ConsumeField(m)
-		if length < 0 {
-			return nil
-		}
-		if found == field {
-			return m[protowire.SizeTag(field):length]
-		}
-		m = m[length:]
-	}
-}
-
-// bytes returns a field that is a string or a message; nil if it is absent.
-func (m message) bytes(field protowire.Number) message {
-	value, _ := protowire.ConsumeBytes(m.find(field))
-	return value
-}
-
-// number returns a field that is an integer or a Boolean; 0 if it is absent.
-func (m message) number(field protowire.Number) uint64 {
-	value, _ := protowire.ConsumeVarint(m.find(field))
-	return value
-}
-
-// channel calls methods of gRPC at one server. All calls share one connection of HTTP/2, as those
-// of etcd's own client do.
+// channel calls methods of gRPC at one server. All calls share one connection, as those of etcd's
+// own client do.
+//
+// It speaks just enough HTTP/2 for that. The client of net/http takes a quarter of the processors
+// under this load, which would make etcd look slower than it is. Requests must be small: the
+// server's windows of flow control are not tracked. Headers of answers are not decoded: a call has
+// succeeded if a message comes, which a failed call never has.
 type channel struct {
-	ctx       context.Context
-	address   string
-	transport *http.Transport
+	conn net.Conn
+	wake chan struct{} // tells the writer that out has frames
+
+	mu      sync.Mutex
+	out     []byte
+	indexed [][2]string // the dynamic table of HPACK, oldest first; it stays below 60 entries
+	nextID  uint32
+	streams map[uint32]*stream // nil once the connection has ended
 }
 
-func newChannel(ctx context.Context, address string) *channel {
-	protocols := new(http.Protocols)
-	protocols.SetUnencryptedHTTP2(true)
-	return &channel{ctx, address, &http.Transport{Protocols: protocols, DisableCompression: true, ResponseHeaderTimeout: patience}}
+// stream is one call.
+type stream struct {
+	messages chan message // closed at the end of the call
+	partial  []byte
 }
 
-// prefixLength is that of a flag for compression and a length, which precede each message.
-const prefixLength = 5
+// Types and flags of frames (RFC 9113).
+const (
+	frameData     = 0
+	frameHeaders  = 1
+	frameReset    = 3
+	frameSettings = 4
+	framePing     = 6
+	frameWindow   = 8
 
-// open sends a request, and then whatever more has.
-func (c *channel) open(method string, request message, more ...io.Reader) (*http.Response, error) {
-	var body io.Reader = bytes.NewReader(append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(request))), request...))
-	for _, rest := range more {
-		body = io.MultiReader(body, rest)
+	flagEndStream  = 1
+	flagAck        = 1
+	flagEndHeaders = 4
+)
+
+const (
+	window       = 1 << 30 // bytes that the server may send ahead
+	prefixLength = 5       // a flag for compression and a length precede each message
+)
+
+// newChannel begins to use a connection. Closing the connection ends the channel.
+func newChannel(conn net.Conn) *channel {
+	c := &channel{conn: conn, wake: make(chan struct{}, 1), nextID: 1, streams: make(map[uint32]*stream)}
+	c.out = []byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+	c.send(frameSettings, 0, 0, binary.BigEndian.AppendUint32([]byte{0, 4}, window)) // SETTINGS_INITIAL_WINDOW_SIZE
+	c.send(frameWindow, 0, 0, binary.BigEndian.AppendUint32(nil, window))
+	go c.write()
+	go c.read()
+	return c
+}
+
+// send queues a frame. The caller holds mu.
+func (c *channel) send(kind, flags byte, id uint32, payload []byte) {
+	c.out = binary.BigEndian.AppendUint32(c.out, uint32(len(payload))<<8|uint32(kind))
+	c.out = append(binary.BigEndian.AppendUint32(append(c.out, flags), id), payload...)
+	select {
+	case c.wake <- struct{}{}:
+	default:
 	}
-	r, err := http.NewRequestWithContext(c.ctx, http.MethodPost, "http://"+c.address+method, body)
-	if err != nil {
-		return nil, err
+}
+
+func (c *channel) write() {
+	var frames []byte
+	for range c.wake {
+		runtime.Gosched() // calls that are about to be made share the write
+		c.mu.Lock()
+		frames, c.out = c.out, frames[:0]
+		c.mu.Unlock()
+		if len(frames) == 0 {
+			continue
+		}
+		if _, err := c.conn.Write(frames); err != nil {
+			c.conn.Close() // read ends the calls
+		}
 	}
-	r.Header = http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}}
-	return c.transport.RoundTrip(r)
+}
+
+func (c *channel) read() {
+	reader := bufio.NewReaderSize(c.conn, 64<<10)
+	var head [9]byte
+	var payload []byte
+	for received := 0; ; {
+		if _, err := io.ReadFull(reader, head[:]); err != nil {
+			break
+		}
+		length := int(binary.BigEndian.Uint32(head[:]) >> 8)
+		payload = slices.Grow(payload[:0], length)[:length]
+		if _, err := io.ReadFull(reader, payload); err != nil {
+			break
+		}
+		c.mu.Lock()
+		c.take(head[3], head[4], binary.BigEndian.Uint32(head[5:]), payload)
+		if head[3] == frameData {
+			if received += length; received >= window/2 {
+				c.send(frameWindow, 0, 0, binary.BigEndian.AppendUint32(nil, uint32(received)))
+				received = 0
+			}
+		}
+		c.mu.Unlock()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.streams {
+		close(s.messages)
+	}
+	c.streams = nil
+	close(c.wake)
+}
+
+// take handles a frame of the server. The caller holds mu.
+func (c *channel) take(kind, flags byte, id uint32, payload []byte) {
+	switch {
+	case kind == frameSettings && flags&flagAck == 0:
+		c.send(kind, flagAck, 0, nil)
+	case kind == framePing && flags&flagAck == 0:
+		c.send(kind, flagAck, 0, payload)
+	}
+	s := c.streams[id]
+	if s == nil {
+		return
+	}
+	ended := kind == frameReset || (kind == frameData || kind == frameHeaders) && flags&flagEndStream != 0
+	if kind == frameData {
+		s.partial = append(s.partial, payload...)
+	}
+	for len(s.partial) >= prefixLength {
+		end := prefixLength + int(binary.BigEndian.Uint32(s.partial[1:]))
+		if len(s.partial) < end {
+			break
+		}
+		select {
+		case s.messages <- s.partial[prefixLength:end]:
+		default:
+			ended = true // its receiver does not keep up
+		}
+		s.partial = s.partial[end:]
+	}
+	if ended {
+		close(s.messages)
+		delete(c.streams, id)
+	}
+}
+
+// open begins a call with its first request, which is the last if the call is unary.
+func (c *channel) open(method string, request message, unary bool) *stream {
+	flags, backlog := byte(0), 64
+	if unary {
+		flags, backlog = flagEndStream, 1
+	}
+	s := &stream{messages: make(chan message, backlog)}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.streams == nil {
+		close(s.messages)
+		return s
+	}
+	id := c.nextID
+	c.streams[id], c.nextID = s, id+2
+	c.send(frameHeaders, flagEndHeaders, id, c.encode([][2]string{
+		{":method", "POST"}, {":scheme", "http"}, {":authority", "n"}, {":path", method}, {"content-type", "application/grpc"}, {"te", "trailers"},
+	}))
+	c.send(frameData, flags, id, append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(request))), request...))
+	return s
+}
+
+// encode writes each header as a literal the first time, and as an index from then on (RFC 7541).
+// Names and values are shorter than 127 bytes.
+func (c *channel) encode(headers [][2]string) (block []byte) {
+	const staticEntries, asIndex, asLiteral = 61, 0x80, 0x40
+	for _, header := range headers {
+		if i := slices.Index(c.indexed, header); i >= 0 {
+			block = append(block, asIndex|byte(staticEntries+len(c.indexed)-i))
+			continue
+		}
+		c.indexed, block = append(c.indexed, header), append(block, asLiteral)
+		for _, text := range header {
+			block = append(append(block, byte(len(text))), text...)
+		}
+	}
+	return block
+}
+
+// receive waits for the next message, until a limit if there is one.
+func (s *stream) receive(limit <-chan time.Time) (message, error) {
+	select {
+	case m, ok := <-s.messages:
+		if !ok {
+			return nil, errors.New("the call has failed")
+		}
+		return m, nil
+	case <-limit:
+		return nil, errors.New("no answer")
+	}
 }
 
 // call is a unary call.
 func (c *channel) call(method string, request message) (message, error) {
-	response, err := c.open(method, request)
+	limit := time.NewTimer(patience)
+	defer limit.Stop()
+	response, err := c.open(method, request, true).receive(limit.C)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%s: %w", method, err)
 	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err != nil {
-		return nil, err
-	}
-	if response.Trailer.Get("Grpc-Status") != "0" || len(body) < prefixLength {
-		return nil, refusal(fmt.Sprintf("%s: %s %s%s", method, response.Status, response.Header.Get("Grpc-Message"), response.Trailer.Get("Grpc-Message")))
-	}
-	return body[prefixLength:], nil
-}
-
-// receive reads the next message of a stream.
-func receive(stream io.Reader) (message, error) {
-	var prefix [prefixLength]byte
-	if _, err := io.ReadFull(stream, prefix[:]); err != nil {
-		return nil, err
-	}
-	m := make(message, binary.BigEndian.Uint32(prefix[1:]))
-	_, err := io.ReadFull(stream, m)
-	return m, err
+	return response, nil
 }

@@ -82,6 +82,7 @@ func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writ
 	case tableCommand:
 		turns(5)
 		base(last)
+		flags.IntVar(&o.keys, "keys", 200_000, "keys whose memory is measured; GET and PUT use 1,000 of them at most")
 		flags.BoolVar(&o.rivals, "rivals", true, "measure etcd and Redis, too")
 		return printTable
 	case "":
@@ -165,10 +166,10 @@ func main() {
 	switch {
 	case len(o.rows) > 0 && name != tableCommand:
 		exit(fmt.Errorf("unexpected argument %q", o.rows[0]))
-	case flags.Lookup("rounds") != nil && o.rounds < 1, flags.Lookup("turn") != nil && o.turn <= 0:
-		exit(errors.New("-rounds and -turn must be positive"))
+	case name == tableCommand && (o.rounds < 1 || o.turn <= 0 || o.keys < 1):
+		exit(errors.New("-rounds, -turn and -keys must be positive"))
 	}
-	o.ctx, _ = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // until the exit
+	o.ctx, _ = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // until the exit
 	exit(run(o, measured, os.Stdout))
 }
 

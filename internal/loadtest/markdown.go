@@ -140,6 +140,9 @@ func (t *table) footnotes(w io.Writer, all []measured, took time.Duration) {
 		took.Seconds(), runtime.NumCPU(), processor(), runtime.GOOS, runtime.GOARCH)
 	fmt.Fprintf(w, "Versions: %s.\n", strings.Join(t.versions(all), ", "))
 	fmt.Fprintf(w, "A figure is the median of %d turns of %v, or of %d longer ones; ± is half their range.\n", t.rounds, t.turn, (t.rounds+1)/2)
+	if slices.ContainsFunc(all, func(m measured) bool { return m.pace == single }) {
+		fmt.Fprintln(w, "A figure without ± is of one turn.")
+	}
 	var ceilings []string
 	for _, m := range all {
 		if figures := m.figures(0, ofCeiling); figures != nil {

@@ -21,7 +21,7 @@ type result struct {
 
 // measure has the workloads and the ceiling take turns.
 func measure(o options, s *store) ([]result, error) {
-	all, err := workloads(s)
+	all, err := workloads(s, keyCount)
 	if err != nil {
 		return nil, err
 	}

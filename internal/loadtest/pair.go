@@ -39,7 +39,7 @@ func (p *pair) run(o options, w io.Writer, first, second options) error {
 func (p *pair) compare(o options, w io.Writer) (missed bool, err error) {
 	var workloadsOf [2][]workload
 	for i, s := range p.stores {
-		if workloadsOf[i], err = workloads(s); err != nil {
+		if workloadsOf[i], err = workloads(s, keyCount); err != nil {
 			return false, err
 		}
 	}

@@ -68,6 +68,15 @@ func allRows() []row {
 		{"simulator", ours, long, enterSimulator, []line{
 			{"simulator: seeds of `standard`, one core", "/s", goal{bound: 2, of: ofBase}},
 		}},
+		{"programs", ours, long, enterPrograms, []line{
+			{"programs: runs of three HTTP nodes, 300 requests", "/s", goal{bound: 20}},
+		}},
+		{"start", ours, single, enterFirstStart, []line{
+			{"first start of the second program of a module", " s", goal{bound: 5, atMost: true}},
+		}},
+		{"memory", with(ofRedis), single, enterMemory, []line{
+			{"memory of a key beside itself and its value", " bytes", goal{bound: 150, atMost: true}},
+		}},
 	}
 }
 

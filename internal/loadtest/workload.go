@@ -29,15 +29,15 @@ func (s *store) putBar() float64 {
 	return goalPut
 }
 
-// workloads writes the keys and makes the requests.
-func workloads(s *store) ([]workload, error) {
-	own, other := make([]string, 0, keyCount), make([]string, 0, keyCount)
+// workloads writes so many keys of each shard, and makes the requests.
+func workloads(s *store, keys int) ([]workload, error) {
+	own, other := make([]string, 0, keys), make([]string, 0, keys)
 	tokens := make(map[string]string)
 	home, err := s.status(s.addresses[0])
 	if err != nil {
 		return nil, err
 	}
-	for i := 0; len(own) < keyCount || len(other) < keyCount; i++ {
+	for i := 0; len(own) < keys || len(other) < keys; i++ {
 		key := fmt.Sprintf("key-%d", i)
 		var answer struct {
 			Shard string `json:"shard-id"`
@@ -50,7 +50,7 @@ func workloads(s *store) ([]workload, error) {
 		if answer.Shard != home.Shard {
 			list = &other
 		}
-		if len(*list) < keyCount {
+		if len(*list) < keys {
 			*list = append(*list, key)
 			tokens[key] = answer.Token
 		}
@@ -59,7 +59,7 @@ func workloads(s *store) ([]workload, error) {
 		{name: "GET", bar: goalGet}, {name: "GET, with token", bar: 0}, {name: "PUT", bar: s.putBar(), writes: true},
 		{name: "GET, forwarded", bar: goalForwarded}, {name: "PUT, forwarded", writes: true},
 	}
-	for i := range keyCount {
+	for i := range keys {
 		mine, theirs := keysPath+own[i], keysPath+other[i]
 		token := "X-Causal-Metadata: " + tokens[own[i]] + "\r\n"
 		for w, request := range [][]byte{

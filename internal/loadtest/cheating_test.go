@@ -1,0 +1,252 @@
+//go:build !js && !wasip1
+
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// serve starts a server, and returns an entrant that may connect to it.
+func serve(t *testing.T, handler http.HandlerFunc) (e *entrant, address string) {
+	server := httptest.NewUnstartedServer(handler)
+	server.Config.Protocols = new(http.Protocols)
+	server.Config.Protocols.SetHTTP1(true)
+	server.Config.Protocols.SetUnencryptedHTTP2(true)
+	server.Start()
+	t.Cleanup(server.Close)
+	e = &entrant{options: tiny(t)}
+	t.Cleanup(e.leave)
+	return e, server.Listener.Addr().String()
+}
+
+// expect wants an error that contains a text, or none if the text is empty.
+func expect(t *testing.T, err error, want string) {
+	t.Helper()
+	if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		t.Errorf("the error is %v, want %q", err, want)
+	}
+}
+
+func TestFloodCountsOnlyRightAnswers(t *testing.T) {
+	for name, test := range map[string]struct {
+		status     int
+		body, want string
+	}{
+		"honest":      {200, plainValue, ""},
+		"refusal":     {503, plainValue, "answer 503"},
+		"wrong value": {200, "other", "lacks " + plainValue},
+		"no body":     {204, "", "lacks " + plainValue},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var answers atomic.Int64
+			e, address := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+				if answers.Add(1) != 3 {
+					fmt.Fprint(w, plainValue)
+					return
+				}
+				w.WriteHeader(test.status)
+				fmt.Fprint(w, test.body)
+			})
+			next, err := flood{connections: 4}.at(e, address, [][]byte{rawRequest("GET", "/", "", "")}, plainValue, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			out, err := next(e.turn)
+			if expect(t, err, test.want); err == nil && int64(out.done) != answers.Load() {
+				t.Errorf("%d answers count as %d", answers.Load(), out.done)
+			}
+		})
+	}
+}
+
+func TestAnsweredWritesMustBeMade(t *testing.T) {
+	for made, want := range map[int64]string{10: "", 9: "10 writes were answered, and 9 were made"} {
+		var have atomic.Int64
+		e, address := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprintf(w, `{"have":{"1":%d,"2":50}}`, have.Load())
+		})
+		s := &store{ctx: e.ctx, addresses: []string{address}}
+		_, err := s.replicating(func(time.Duration) (outcome, error) {
+			have.Add(made)
+			return outcome{done: 10}, nil
+		})(e.turn)
+		expect(t, err, want)
+	}
+}
+
+// fakeCounter serves one key. Its trick replaces the handling of the first write whose condition holds.
+type fakeCounter struct {
+	mu               sync.Mutex
+	n, held, answers int
+	extra            int // what the trick has added; it shows with the next write
+	trick            func(f *fakeCounter, w http.ResponseWriter)
+	unconditional    bool
+	stuck            bool // no condition holds
+}
+
+func (f *fakeCounter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var body struct{ Value int }
+	_ = json.NewDecoder(r.Body).Decode(&body) // a GET has none
+	status := http.StatusOK
+	switch tag := r.Header.Get("If-Match"); {
+	case tag == "":
+	case f.stuck || tag != fmt.Sprintf(`"%d"`, f.n) && !f.unconditional:
+		status = http.StatusPreconditionFailed
+	case f.trick != nil && f.held == 0:
+		f.held++
+		w.Header().Set("ETag", tag)
+		f.trick(f, w)
+		return
+	default:
+		f.n, f.held, f.answers = body.Value+f.extra, f.held+1, f.answers+1
+		f.extra = 0
+	}
+	w.Header().Set("ETag", fmt.Sprintf(`"%d"`, f.n))
+	w.WriteHeader(status)
+	fmt.Fprintf(w, `{"value":%d}`, f.n)
+}
+
+func TestCounterEqualsSuccesses(t *testing.T) {
+	answer := func(status int, code string, added int) *fakeCounter {
+		return &fakeCounter{trick: func(f *fakeCounter, w http.ResponseWriter) {
+			f.extra = added
+			w.WriteHeader(status)
+			fmt.Fprintf(w, `{"code":%q}`, code)
+		}}
+	}
+	for name, test := range map[string]struct {
+		fake *fakeCounter
+		want string
+	}{
+		"honest":                {&fakeCounter{}, ""},
+		"refuses":               {answer(503, "unavailable", 0), ""},
+		"does not know":         {answer(503, "unknown", 1), ""},
+		"refuses, and writes":   {answer(503, "unavailable", 1), "a counter is"},
+		"drops a write":         {answer(200, "", 0), "a counter is"},
+		"fails":                 {answer(500, "", 0), "answer 500"},
+		"ignores the condition": {&fakeCounter{unconditional: true}, "a counter is"},
+		"never writes":          {&fakeCounter{stuck: true}, "no request succeeded"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e, address := serve(t, test.fake.ServeHTTP)
+			var counters []counter
+			for range 4 {
+				c, err := e.connect(address)
+				if err != nil {
+					t.Fatal(err)
+				}
+				counters = append(counters, &storeCounter{client: c, path: "/n"})
+			}
+			next, err := counting{clients: 4, keys: 1}.among(counters, func() error { return nil })
+			if err != nil {
+				t.Fatal(err)
+			}
+			out, err := next(e.turn)
+			test.fake.mu.Lock()
+			defer test.fake.mu.Unlock()
+			if expect(t, err, test.want); err == nil && (out.done != test.fake.answers || out.done+out.refused != test.fake.held) {
+				t.Errorf("%d successes and %d refusals are counted; %d of %d writes succeeded", out.done, out.refused, test.fake.answers, test.fake.held)
+			}
+		})
+	}
+}
+
+func TestWatcherMustBeTold(t *testing.T) {
+	for name, test := range map[string]struct {
+		status    int
+		key, want string // the event's key; "": that of the write
+	}{
+		"honest":      {201, "", ""},
+		"another key": {201, watchedKey(0), "no event tells of " + watchedKey(1)},
+		"refusal":     {503, "", "answer 503"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			written := make(chan string, 1)
+			written <- "first"
+			e, address := serve(t, func(w http.ResponseWriter, r *http.Request) {
+				if r.Method == http.MethodPut {
+					written <- cmp.Or(test.key, strings.TrimPrefix(r.URL.Path, keysPath))
+					w.WriteHeader(test.status)
+					return
+				}
+				for {
+					select {
+					case key := <-written:
+						fmt.Fprintf(w, ": age-ms 1\n\nid: x\ndata: {\"entries\":[{\"key\":%q}]}\n\n", key)
+						w.(http.Flusher).Flush()
+					case <-r.Context().Done():
+						return
+					}
+				}
+			})
+			w, err := watchNodes(e, address, address)
+			if err != nil {
+				t.Fatal(err)
+			}
+			limit := patience
+			if test.key != "" {
+				limit = 50 * time.Millisecond
+			}
+			_, err = w.turn(e, limit)(e.turn)
+			expect(t, err, test.want)
+		})
+	}
+}
+
+// TestChannel calls the server of HTTP/2 that net/http has, which echoes a request or fails.
+func TestChannel(t *testing.T) {
+	e, address := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		request, _ := io.ReadAll(r.Body)
+		switch r.URL.Path {
+		case "/echo":
+			w.Write(request[:3])
+			w.(http.Flusher).Flush()
+			w.Write(request[3:])
+		case "/abort":
+			panic(http.ErrAbortHandler)
+		}
+	})
+	c, err := e.connect(address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ch := newChannel(c.conn)
+	expect(t, together(8, func(client int) error {
+		for n := range uint64(20) {
+			got, err := ch.call("/echo", message{}.withBytes(1, []byte("x")).withNumber(2, n<<client))
+			if err != nil || got.number(2) != n<<client || string(got.bytes(1)) != "x" || got.bytes(3) != nil {
+				return fmt.Errorf("the echo is %x, %w", got, err)
+			}
+		}
+		return nil
+	}), "")
+	for _, method := range []string{"/nothing", "/abort"} {
+		_, err = ch.call(method, nil)
+		expect(t, err, method+": the call has failed")
+	}
+	c.conn.Close()
+	_, err = ch.call("/echo", nil)
+	expect(t, err, "the call has failed")
+}
+
+func TestRedisErrorsAreNoAnswers(t *testing.T) {
+	for reply, want := range map[string]string{"+OK\r\n": "", "*2\r\n:1\r\n$2\r\nOK\r\n": "", "-ERR OK\r\n": "-ERR", "$-1\r\n": "$-1"} {
+		c := &client{reader: bufio.NewReader(strings.NewReader(reply))}
+		if expect(t, readRedis(c), want); want == "" && string(c.body) != "OK" {
+			t.Errorf("%q is read as %q", reply, c.body)
+		}
+	}
+}

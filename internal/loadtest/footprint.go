@@ -1,0 +1,88 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+)
+
+// enterMemory starts the row of the memory that a key takes beside itself and its value. The system
+// keeps its keys in memory only: the caches of a disk are no cost of a key.
+func enterMemory(e *entrant) (turn, error) {
+	grow := growStore
+	if e.column == ofRedis {
+		grow = growRedis
+	}
+	return func(time.Duration) (outcome, error) {
+		bytes, err := grow(e)
+		for key := range e.keys {
+			bytes -= float64(len(keyPath(key)) - len(keysPath) + len(valueOf(key, 0)))
+		}
+		return outcome{figures: []float64{bytes / float64(e.keys)}}, err
+	}, nil
+}
+
+// growStore tells by how much the keys enlarge the live heap of one replica. Each replica takes a
+// third of the writes.
+func growStore(e *entrant) (float64, error) {
+	e.heap = true
+	s, err := e.startStore(replicas, 1, false)
+	if err != nil {
+		return 0, err
+	}
+	var clients []*client
+	for _, address := range s.addresses {
+		c, err := e.connect(address)
+		if err != nil {
+			return 0, err
+		}
+		clients = append(clients, c)
+	}
+	before, err := s.liveHeap()
+	if err != nil {
+		return 0, err
+	}
+	keys := newKeyspace(e.keys)
+	if err := keys.load(clients); err != nil {
+		return 0, err
+	}
+	if _, err := s.settle(); err != nil {
+		return 0, err
+	}
+	if lost, err := keys.lost(clients[:1], [][]byte{nil}, os.Stderr); err != nil || lost > 0 {
+		return 0, cmp.Or(err, fmt.Errorf("%d keys are lost", lost))
+	}
+	after, err := s.liveHeap()
+	return after - before, err
+}
+
+// growRedis tells by how much the keys enlarge what Redis has allocated.
+func growRedis(e *entrant) (float64, error) {
+	c, _, err := e.startRedis(false)
+	if err != nil {
+		return 0, err
+	}
+	used := func() (float64, error) {
+		if err := c.ask(redisCommand("INFO", "memory")); err != nil {
+			return 0, err
+		}
+		return figureAfter("used_memory:", c.body)
+	}
+	before, err := used()
+	if err != nil {
+		return 0, err
+	}
+	for first := 0; first < e.keys; first += pipelined {
+		set := []string{"MSET"}
+		for key := first; key < min(e.keys, first+pipelined); key++ {
+			set = append(set, strings.TrimPrefix(keyPath(key), keysPath), valueOf(key, 0))
+		}
+		if err := c.ask(redisCommand(set...)); err != nil {
+			return 0, err
+		}
+	}
+	after, err := used()
+	return after - before, err
+}

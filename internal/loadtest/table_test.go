@@ -1,0 +1,149 @@
+//go:build !js && !wasip1
+
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && os.Args[1] == ceilingCommand {
+		exit(serveCeiling(os.Args[2]))
+	}
+	os.Exit(m.Run())
+}
+
+// tiny are options with which a row only shows that it works.
+func tiny(t *testing.T) options {
+	return options{ctx: t.Context(), scratch: t.TempDir(), rounds: 1, turn: 5 * time.Millisecond, keys: 20}
+}
+
+// TestRows measures real processes, and judges no figure. Without -short, it also measures the
+// rivals that are installed, the simulator and programs.
+func TestRows(t *testing.T) {
+	o := tiny(t)
+	o.rows = []string{"get", "put", "forwarded", "durable", "conditional", "counter", "watch", "memory"}
+	if o.rivals = !testing.Short(); o.rivals {
+		o.rows = append(o.rows, "simulator", "programs")
+	}
+	var out strings.Builder
+	if err := run(o, printTable, &out); err != nil {
+		t.Fatalf("%v\n%s", err, &out)
+	}
+	rows, _ := chooseRows(o.rows)
+	for _, r := range rows {
+		for _, l := range r.lines {
+			if !regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(l.work) + ` \| -?\d`).MatchString(out.String()) {
+				t.Errorf("no figure of %q in\n%s", l.work, &out)
+			}
+		}
+	}
+}
+
+// given is a row whose systems report given figures, one in each turn after the warm-up. A system
+// fails when it has none left.
+func given(l line, figures map[column][]float64) row {
+	r := row{name: l.work, lines: []line{l}}
+	for who := range figures {
+		r.columns = append(r.columns, who)
+	}
+	r.enter = func(e *entrant) (turn, error) {
+		left := append([]float64{-1}, figures[e.column]...)
+		return func(time.Duration) (outcome, error) {
+			if len(left) == 0 {
+				return outcome{}, errors.New("it broke")
+			}
+			out := outcome{figures: left[:1]}
+			left = left[1:]
+			return out, nil
+		}, nil
+	}
+	return r
+}
+
+func TestMarkdown(t *testing.T) {
+	path := t.TempDir() // has etcd, and no Redis
+	if err := os.WriteFile(filepath.Join(path, "etcd"), nil, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", path)
+	o := tiny(t)
+	o.rounds, o.base, o.rivals = 3, "0.1.0", true
+	type turns = map[column][]float64
+	var out strings.Builder
+	err := (&table{options: o, progress: io.Discard}).print([]row{
+		given(line{"share", "/s", goal{bound: 0.9, of: ofCeiling}},
+			turns{ofCeiling: {20000, 10000, 40000}, ofTree: {18000, 9900, 32400}, ofBase: {10000, 5000, 20000}, ofRedis: nil}),
+		given(line{"times", "/s", goal{bound: 3, of: ofEtcd}}, turns{ofTree: {290, 290, 290}, ofBase: {300, 300, 300}, ofEtcd: {100, 100, 100}}),
+		given(line{"delay", " ms", goal{bound: 1, atMost: true}}, turns{ofTree: {0.5, 1, 1.5}, ofBase: {6, 6, 6}}),
+		given(line{"late", " ms", goal{bound: 1, atMost: true}}, turns{ofTree: {7, 7, 7}, ofBase: {6, 6, 6}}),
+		given(line{"starved", "", goal{never: true}}, turns{ofTree: {0.5, 0, 0.5}}),
+		given(line{"alone", "/s", goal{bound: 3, of: ofEtcd}}, turns{ofTree: {5, 5, 5}, ofEtcd: {1}}),
+		given(line{"broken", "/s", goal{bound: 1}}, turns{ofTree: {5, 5}, ofBase: {5, 5, 5}}),
+	}, &out)
+	const want = `| work | this tree | 0.1.0 | etcd | Redis | goal | result |
+|---|---|---|---|---|---|---|
+| share | 0.90 ±10 % (18,000/s) | 0.50 ±0 % (10,000/s) | – | not installed | ≥ 0.90 of the ceiling | met |
+| times | 290/s ±0 % | 300/s ±0 % | 100/s ±0 % | – | ≥ 3 × etcd | missed: 2.90 ×; worse than 0.1.0 |
+| delay | 1.00 ms ±50 % | 6.00 ms ±0 % | – | – | ≤ 1 ms | met |
+| late | 7.00 ms ±0 % | 6.00 ms ±0 % | – | – | ≤ 1 ms | missed; worse than 0.1.0 |
+| starved | 0.50 ±50 % | – | – | – | > 0 in each turn | missed |
+| alone | 5.00/s ±0 % | – | failed | – | ≥ 3 × etcd | unknown without etcd |
+| broken | failed | 5.00/s ±0 % | – | – | ≥ 1/s | not measured |
+
+`
+	if !strings.HasPrefix(out.String(), want) || !strings.Contains(out.String(), "`apt-get install redis-server`") {
+		t.Errorf("got\n%s\nwant\n%s", &out, want)
+	}
+	if err == nil || err.Error() != "alone, etcd: it broke\nbroken, this tree: it broke" {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestChooseRows(t *testing.T) {
+	if rows, err := chooseRows([]string{"watch", "get"}); err != nil || len(rows) != 2 || rows[0].name != "get" || rows[1].name != "watch" {
+		t.Errorf("%d rows, %v", len(rows), err)
+	}
+	if _, err := chooseRows([]string{"get", "gte"}); err == nil || !strings.Contains(err.Error(), `"gte"; the rows are get, put,`) {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+// TestInterrupt ends the context in a turn that would take an hour.
+func TestInterrupt(t *testing.T) {
+	temporary := t.TempDir()
+	t.Setenv("TMPDIR", temporary)
+	o := tiny(t)
+	var interrupt context.CancelFunc
+	o.ctx, interrupt = context.WithCancel(o.ctx)
+	defer interrupt()
+	o.kvnode = "unused"
+	var started *entrant
+	r := row{name: "endless", columns: []column{ofCeiling}, enter: func(e *entrant) (turn, error) {
+		started = e
+		next, err := flood{connections: 2}.enter(e)
+		return func(time.Duration) (outcome, error) {
+			time.AfterFunc(time.Millisecond, interrupt)
+			return next(time.Hour)
+		}, err
+	}}
+	err := run(o, func(o options, w io.Writer) error { return (&table{options: o, progress: w}).print([]row{r}, w) }, io.Discard)
+	if err == nil || err.Error() != "interrupted" {
+		t.Errorf("the error is %v", err)
+	}
+	if len(started.processes) != 1 || started.processes[0].ProcessState == nil {
+		t.Error("the server has not ended")
+	}
+	if left, _ := os.ReadDir(temporary); slices.ContainsFunc(left, os.DirEntry.IsDir) {
+		t.Errorf("left behind: %v", left)
+	}
+}
