@@ -82,12 +82,16 @@ func (c counting) among(counters []counter, settle func() error) (turn, error) {
 	}
 	return func(length time.Duration) (outcome, error) {
 		refused, unknown, stale := make([]int, c.clients), make([]int, c.clients), make([]bool, c.clients)
+		timely, end := tally{make([]int, c.clients), length}, time.Now().Add(length)
 		t, err := repeat(c.clients, length, func(i, _ int) (success bool, err error) {
 			if stale[i] {
 				_, err = counters[i].read(false)
 			}
 			if err == nil {
 				success, err = counters[i].increment()
+			}
+			if success && time.Now().Before(end) { // later there are fewer competitors
+				timely.successes[i]++
 			}
 			stale[i] = err != nil || success && c.keys < c.clients // a key of its own needs no read
 			if errors.Is(err, errUnknown) {
@@ -101,8 +105,8 @@ func (c counting) among(counters []counter, settle func() error) (turn, error) {
 		if err != nil {
 			return outcome{}, err
 		}
-		out := t.outcome()
-		out.figures = append(out.figures, float64(slices.Min(t.successes)*c.clients)/float64(t.sum()))
+		fewest := float64(slices.Min(timely.successes)*c.clients) / float64(max(1, timely.sum()))
+		out := outcome{figures: []float64{timely.rate(), fewest}, done: t.sum()}
 		for i, n := range t.successes {
 			least[i%c.keys] += n
 			most[i%c.keys] += n + unknown[i]

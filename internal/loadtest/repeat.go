@@ -22,7 +22,7 @@ func together(clients int, do func(client int) error) error {
 // tally is what clients achieved in a turn.
 type tally struct {
 	successes []int         // by client
-	took      time.Duration // until the last answer
+	took      time.Duration // in which they came
 }
 
 func (t tally) sum() (n int) {
