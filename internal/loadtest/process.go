@@ -19,8 +19,8 @@ func start(ctx context.Context, program string, args ...string) (*exec.Cmd, erro
 }
 
 func kill(p *exec.Cmd) error {
-	if p.ProcessState != nil {
-		return nil // it has ended
+	if p.Process == nil || p.ProcessState != nil {
+		return nil // it never began, or has ended
 	}
 	err := p.Process.Kill()
 	_ = p.Wait() // it says that the process was killed

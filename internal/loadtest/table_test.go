@@ -147,3 +147,14 @@ func TestInterrupt(t *testing.T) {
 		t.Errorf("left behind: %v", left)
 	}
 }
+
+// TestInterruptBeforeStart leaves rows whose processes could not be started.
+func TestInterruptBeforeStart(t *testing.T) {
+	o := tiny(t)
+	var interrupt context.CancelFunc
+	o.ctx, interrupt = context.WithCancel(o.ctx)
+	interrupt()
+	if err := (&table{options: o, progress: io.Discard}).print(allRows(), io.Discard); !errors.Is(err, context.Canceled) {
+		t.Errorf("the error is %v", err)
+	}
+}
