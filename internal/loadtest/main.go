@@ -65,34 +65,23 @@ func missedIf(missed bool) error {
 
 // choose returns the measurement of a name, nil if there is none, and declares its flags.
 func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writer) error {
-	turns := func(rounds int) {
-		flags.IntVar(&o.rounds, "rounds", rounds, "rounds; the median counts")
-		flags.DurationVar(&o.turn, "turn", 700*time.Millisecond, "time of each measurement")
-	}
-	inTurns := func() {
-		turns(7)
-		flags.IntVar(&o.connections, "connections", usualClients, "connections at a time")
-	}
-	before := release.Earlier()
-	last := before[len(before)-1].Number.String()
-	base := func(usual string) { flags.StringVar(&o.base, "base", usual, "the earlier release or commit") }
 	keys := func() { flags.IntVar(&o.keys, "keys", 1_000_000, "keys in the store") }
 	rate := func(usual int) { flags.IntVar(&o.rate, "rate", usual, "requests in a second") }
 	switch name {
 	case tableCommand:
-		turns(5)
-		base(last)
+		o.turnFlags(flags, 5)
+		o.baseFlag(flags, lastRelease())
 		flags.IntVar(&o.keys, "keys", 200_000, "keys whose memory is measured; GET and PUT use 1,000 of them at most")
 		flags.BoolVar(&o.rivals, "rivals", true, "measure etcd and Redis, too")
 		return printTable
 	case "":
-		inTurns()
+		o.loadFlags(flags)
 		flags.BoolVar(&o.durable, "durable", false, "have the nodes keep their data on disk, in the directory for temporary files")
 		flags.StringVar(&o.only, "only", "", "measure just the workload of this name")
 		return besideCeiling
 	case "durable":
 		o.durable = true
-		turns(7)
+		o.turnFlags(flags, 7)
 		flags.IntVar(&o.rate, "rate", 1000, "requests in a second while reads are measured; half of them write. More than the processors are good for measures only who waits for one")
 		flags.DurationVar(&o.period, "period", 2*time.Second, "time of each measurement of reads")
 		return whatIsDurable
@@ -116,22 +105,22 @@ func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writ
 		keys()
 		return whileDeleting
 	case "recording":
-		inTurns()
+		o.loadFlags(flags)
 		return whileRecording
 	case "closed":
-		inTurns()
+		o.loadFlags(flags)
 		return whileClosed
 	case "watchers":
-		inTurns()
+		o.loadFlags(flags)
 		flags.IntVar(&o.keys, "watchers", 10_000, "clients that watch")
 		return whileWatched
 	case "earlier":
-		inTurns()
-		base(last)
+		o.loadFlags(flags)
+		o.baseFlag(flags, lastRelease())
 		return sinceCommit
 	case "simulator":
 		flags.IntVar(&o.rounds, "rounds", 7, "rounds; the median counts")
-		base("")
+		o.baseFlag(flags, "")
 		return whileSimulating
 	case "soak":
 		o.durable = true
@@ -141,6 +130,25 @@ func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writ
 		return whileSoaking
 	}
 	return nil
+}
+
+func (o *options) turnFlags(flags *flag.FlagSet, rounds int) {
+	flags.IntVar(&o.rounds, "rounds", rounds, "rounds; the median counts")
+	flags.DurationVar(&o.turn, "turn", 700*time.Millisecond, "time of each measurement")
+}
+
+func (o *options) loadFlags(flags *flag.FlagSet) {
+	o.turnFlags(flags, 7)
+	flags.IntVar(&o.connections, "connections", usualClients, "connections at a time")
+}
+
+func (o *options) baseFlag(flags *flag.FlagSet, base string) {
+	flags.StringVar(&o.base, "base", base, "the earlier release or commit")
+}
+
+func lastRelease() string {
+	before := release.Earlier()
+	return before[len(before)-1].Number.String()
 }
 
 func main() {
