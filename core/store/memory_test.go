@@ -142,3 +142,17 @@ func TestVersionsMayBeKept(t *testing.T) {
 		}
 	}
 }
+
+// Numbers of arrivals go into cursors, so they must not depend on when a slice is full, which differs between platforms.
+func TestNumbersOfACopyIgnoreCapacity(t *testing.T) {
+	const again = 12 // more than an order has room for at first, and too few for it to be compacted
+	s := full()
+	c, before := store.NewCopy(s.Have()), s.Arrived()
+	for seq := range uint64(again) {
+		c.Add([]store.Version{*write(1, seq+1, "x", 1, false)})
+	}
+	s.Install(c, nobody, true, 1, nil)
+	if got := s.Arrived() - before; got != again {
+		t.Errorf("%d numbers are used, want %d", got, again)
+	}
+}
