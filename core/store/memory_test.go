@@ -25,10 +25,10 @@ func liveHeap() uint64 {
 	return m.HeapAlloc
 }
 
-// A key takes at most 150 bytes beside itself and its value: at each size, however often it is overwritten, while it is
+// A key takes at most 140 bytes beside itself and its value: at each size, however often it is overwritten, while it is
 // listed, and in a store that got it by a copy. Its writer has seen three replicas, each with a million writes.
 func TestBytesPerKey(t *testing.T) {
-	const slots, most = 32, 150
+	const slots, most = 32, 140
 	var keys []string // of few slots, whose shelves are then as full as in a large store
 	for i := 0; len(keys) < 500*slots; i++ {
 		if key := fmt.Sprintf("k%09d", i); shard.SlotOf(key) < slots {
