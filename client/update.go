@@ -27,6 +27,8 @@ func condition(header, value string) Option {
 // it is to have, nil for none. If somebody else was faster it is called again, with what that one wrote. An error of change ends the
 // update, and nothing is written. It takes more than half of the replicas.
 //
+// Clients that keep colliding on a key get turns from the store. A turn lasts for 50 ms, so change should be quick.
+//
 // Options are for the new value: without TTL it stays for good. A value that is returned unchanged, without TTL, keeps its expiry.
 //
 // If the error is Unknown, nobody knows yet whether the update holds, and a Get may show it though it does not. Another Update that changes

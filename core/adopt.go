@@ -189,7 +189,7 @@ func (m *Machine) reroute() {
 				m.answer(c, result{status: wire.StatusMoved})
 			}
 		case callDeciding:
-			if !c.decided {
+			if !c.decided && c.contest == nil { // a queued one goes on when the lease ends
 				m.route(c)
 			}
 		case callRunning, callConfirming:

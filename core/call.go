@@ -54,6 +54,12 @@ type call struct {
 	writer   view.LifeID   // and who made it
 	decided  bool          // a conditional write: result says whether it was made
 	round    uint64        // of the first question to other owners that can confirm this
+	marked   Position      // of the record that its forward was taken; zero: that comes with the answer
+
+	// A conditional write of a contended key.
+	contest     *contest      // in which it is queued; nil: none
+	queuedUntil time.Duration // at the latest
+	wasQueued   bool          // it is queued once at most
 }
 
 // fromMember tells whether another member has forwarded the call, and gets its answer.
@@ -198,9 +204,9 @@ func (m *Machine) cancel(id RequestID) {
 }
 
 // conclude takes the result of a call that has run. The answer may have to wait: that of a conditional
-// write for a quorum, that of any write for the replicas that its client asked for.
+// write for a quorum and for the turns of others, that of any write for the replicas that its client asked for.
 func (m *Machine) conclude(c *call, r result) {
-	if !m.awaitsQuorum(c, &r) && !m.confirmer.awaits(c, &r) {
+	if !m.awaitsQuorum(c, &r) && !m.contests.queuesWinner(c) && !m.confirmer.awaits(c, &r) {
 		m.answer(c, r)
 	}
 }
@@ -292,6 +298,8 @@ func (m *Machine) tryAgain(c *call) {
 	case c.state == callConfirming:
 		m.waiting.reschedule(c, m.mono+m.config.HeartbeatInterval/4)
 		m.confirmer.ask(c)
+	case c.contest != nil:
+		m.contests.look(c)
 	case c.state == callDeciding:
 		m.waiting.reschedule(c, m.mono+m.config.HeartbeatInterval/4)
 		if !c.decided {

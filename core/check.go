@@ -29,7 +29,8 @@ func (m *Machine) Check() error {
 		return err
 	}
 	return cmp.Or(
-		m.checkPlace(), m.checkStreams(), m.checkParked(), m.confirmer.check(), m.lease.check(), m.lister.checkWatching(), m.lister.checkOrder(),
+		m.checkPlace(), m.checkStreams(), m.checkParked(), m.confirmer.check(), m.lease.check(), m.contests.check(),
+		m.lister.checkWatching(), m.lister.checkOrder(),
 		m.checkWritten(), m.collector.check(), m.checkAlone(), m.numbers.check(),
 		m.claim.check(m.store.Have(), m.position, m.durable, m.gone),
 	)

@@ -57,6 +57,9 @@ func (m *Machine) decideOn(c *call) {
 		value = current.Value
 	}
 	holds := c.when.Holds(exists, value)
+	if !holds && exists && m.contests.queuesLoser(c, current.Dot) {
+		return
+	}
 	writes := holds && (exists || c.op == wire.OpPut)
 	anew := !writes && m.mayBeOvertaken(current)
 	if m.memory != MemoryFree && (writes && c.op == wire.OpPut || anew && exists) {
@@ -77,6 +80,7 @@ func (m *Machine) decideOn(c *call) {
 			c.context = c.context.Clone() // the message that brought it stays as it is
 			current.Context.MergeInto(&c.context)
 		}
+		m.contests.noteWrite(c.key)
 		m.write(c, current)
 	}
 }
@@ -114,16 +118,17 @@ func (m *Machine) writeAnew(c *call, v *store.Version) (*store.Version, Position
 
 const nothingWritten = ". Nothing was written"
 
-// awaitVotes has a call wait for what other owners say.
-func (m *Machine) awaitVotes(c *call) {
+// awaitVotes has a call wait for what other owners say. It returns the call that waits, nil if there is no room.
+func (m *Machine) awaitVotes(c *call) *call {
 	if c.state == callDeciding {
-		return
+		return c
 	}
 	wait := m.config.ForwardTimeout * 3 / 5 // the node that forwarded the call still waits then
 	if c = m.suspend(c, callDeciding, wait, m.config.HeartbeatInterval/4); c != nil {
 		c.deadline = min(c.limit, m.mono+wait)
 		m.waiting.deciding.add(c)
 	}
+	return c
 }
 
 // awaitsQuorum holds the result of a conditional write back until enough owners vote for it. That it was made is on record with it.
@@ -134,8 +139,9 @@ func (m *Machine) awaitsQuorum(c *call, r *result) bool {
 	c.decided, c.result, c.since = true, *r, m.mono
 	if !c.made() {
 		c.round = m.lease.nextRound() // a vote from before this moment says nothing of it
-	} else if c.fromMember() {
-		m.dedup.persist(c.life, c.counter)
+	}
+	if c.fromMember() { // now, so that the answer needs no sync after the votes
+		c.marked = m.dedup.persist(c.life, c.counter)
 	}
 	if m.lease.hasQuorum(c) {
 		return false

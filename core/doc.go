@@ -40,6 +40,7 @@
 //	confirm.go                    answers that wait for replicas (w=majority, w=all)
 //	conditional.go, lease.go      what follows from a condition (wire/condition.go compares); who is leaseholder, and how an owner votes
 //	leaseholder.go, handover.go   winning and renewing the lease, counting votes; passing it to the next owner
+//	contest.go                    turns for the clients of a key on which many conditions fail
 //	listing.go, changes.go        one shard's keys for a page, "moved" after a reshard; its changes for subscribers
 //	receive.go, stream.go         messages by kind, heartbeats received, notices; replication in batches, gaps, their order
 //	transfer.go, install.go       asking for a copy and answering a pull; installing it, full copies and their pace

@@ -211,6 +211,8 @@ func (m *Machine) answerForward(c *call, r result) {
 	case c.op.Writes() && m.readOnly: // that it will not run cannot be put on record, so it is no promise
 		m.probe(ProbeFullForwarded)
 		r = result{status: wire.StatusFull}
+	case c.marked != 0:
+		r.after = max(r.after, c.marked)
 	case c.op.Writes():
 		r.after = max(r.after, m.dedup.persist(c.life, c.counter))
 	}

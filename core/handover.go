@@ -129,7 +129,7 @@ func (l *lease) stepDown() {
 
 // hasUnconfirmed tells whether a conditional write that was made here waits for votes.
 func (l *lease) hasUnconfirmed() bool {
-	return slices.ContainsFunc(l.deciding.calls, func(c *call) bool { return c != nil && c.made() })
+	return slices.ContainsFunc(l.deciding.calls, func(c *call) bool { return c != nil && c.made() && c.contest == nil })
 }
 
 // resign gives the lease up. What was made under it may hold or not.

@@ -211,6 +211,8 @@ func (m *Machine) waitsFor(c *call) string {
 	case c.state == callConfirming:
 		have, want := m.confirmer.copiesOf(c, &c.result)
 		return fmt.Sprintf("the write is made, and %d of the %s wanted are known to have it", have, counted(want, "replica"))
+	case c.contest != nil:
+		return "many clients write the key, and are answered in turns"
 	case c.made():
 		return "the write is made, and other replicas have not confirmed yet that it holds"
 	case c.state == callDeciding:

@@ -23,6 +23,7 @@ type holder struct {
 	round      uint64         // number of the last question
 	wants      uint64         // times that a call began to wait for votes
 	repeated   uint64         // wants when a question was last repeated at once
+	asks       bool           // the voters are asked at the end of this step
 	knows      bool           // what a quorum of the owners had when they voted
 	superseded bool           // it decides nothing more, and waits for the votes on what it has made
 	votes      []vote         // of the other owners
@@ -31,6 +32,9 @@ type holder struct {
 
 // isActive tells whether this node has the lease, or asks for votes.
 func (h *holder) isActive() bool { return h.ballot != mandate.Ballot{} }
+
+// isDeciding tells whether this node has the lease or asks for it, and means to keep it.
+func (l *lease) isDeciding() bool { return !l.readOnly && l.holder.isActive() && !l.holder.superseded }
 
 // vote is what another owner has answered.
 type vote struct {
@@ -50,8 +54,7 @@ type vote struct {
 
 // mayDecide tells whether this node may decide on a call now.
 func (l *lease) mayDecide(c *call) bool {
-	h := &l.holder
-	if l.readOnly || !h.isActive() || h.superseded || !l.hasQuorumState() {
+	if !l.isDeciding() || !l.hasQuorumState() {
 		return false
 	}
 	date := l.dateOf(c)
@@ -79,10 +82,18 @@ func (l *lease) acquire(c *call) bool {
 // nextRound is the least number of a question to the voters that has not been asked yet.
 func (l *lease) nextRound() uint64 { return l.holder.round + 1 }
 
-// wantVotes asks the voters on behalf of a result that has begun to wait for them.
+// wantVotes has the voters asked on behalf of a result that has begun to wait for them.
 func (l *lease) wantVotes() {
 	l.holder.wants++
-	l.askVoters()
+	l.holder.asks = true
+}
+
+// askWanted ends a step: one question serves all results of the step.
+func (l *lease) askWanted() {
+	if l.holder.asks {
+		l.holder.asks = false
+		l.askVoters()
+	}
 }
 
 // end is the time up to which this node may date what it decides.
@@ -273,7 +284,7 @@ func (l *lease) isInherited(c *call) bool {
 func (l *lease) countVotes() {
 	for _, c := range l.deciding.all() {
 		switch {
-		case !c.waits():
+		case !c.waits() || c.contest != nil:
 		case !c.decided:
 			if l.mayDecide(c) {
 				l.host.serve(c)
@@ -289,6 +300,11 @@ func (l *lease) countVotes() {
 
 // giveUp answers a call for which too few owners have voted.
 func (l *lease) giveUp(c *call) {
+	if c.made() && c.contest != nil { // it has its votes
+		c.contest = nil
+		l.host.conclude(c, c.result)
+		return
+	}
 	if c.made() {
 		l.probe(ProbeConditionUnknown)
 		l.host.answer(c, result{status: wire.StatusUnknown})
@@ -310,7 +326,7 @@ func (l *lease) earlierLease(c *call) string {
 // check tells whether a call waits though enough owners have voted for its result.
 func (l *lease) check() error {
 	for _, c := range l.deciding.all() {
-		if c.waits() && c.decided && l.hasQuorum(c) {
+		if c.waits() && c.decided && c.contest == nil && l.hasQuorum(c) {
 			return fmt.Errorf("a call for %q waits for votes, and has enough", c.key)
 		}
 	}

@@ -24,6 +24,8 @@ type Limits struct {
 	// Confirming is how many writes may wait for replicas before a look at all of them is put off.
 	// The pause is some ten times as long as the look; 100.
 	Confirming int
+	// Contended is on how many versions of a key conditions have to fail before its clients get turns; 8.
+	Contended int
 
 	Sorted    int           // keys that one part of a listing puts in order; 2,048
 	Listed    int           // versions that one part of a listing looks at; 256
@@ -57,6 +59,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Changes, 1024)
 	setDefault(&l.ReadOnlyCounters, 1<<20)
 	setDefault(&l.Confirming, 100)
+	setDefault(&l.Contended, 8)
 	setDefault(&l.Sorted, ofStore.Sorted)
 	setDefault(&l.Listed, ofStore.Listed)
 	setDefault(&l.OrderKept, time.Minute)

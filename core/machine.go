@@ -36,6 +36,7 @@ type Machine struct {
 	contacts       contacts
 	clocks         clocks
 	lease          lease
+	contests       contests
 	confirmer      confirmer
 	lister         lister
 	copier         copier
@@ -117,6 +118,7 @@ func (m *Machine) reset(e env) {
 			contents: contents, host: m, deciding: &m.waiting.deciding,
 			numbers: &m.numbers, copier: &m.copier, collector: &m.collector, confirmer: &m.confirmer,
 		},
+		contests:  contests{env: env, host: m, lease: &m.lease, waiting: &m.waiting, byKey: make(map[string]*contest)},
 		confirmer: confirmer{contents: contents, host: m, waiting: &m.waiting, collector: &m.collector},
 		lister:    lister{contents: contents, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},
 		copier:    copier{contents: contents, host: m, collector: &m.collector},
@@ -168,6 +170,7 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.ends = true
 		m.lease.supersede()
 	}
+	m.contests.advance()
 	m.stop()
 	if m.stage == ending && !m.readOnly {
 		m.startOver(m.configuration)
@@ -180,6 +183,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.collector.dropSome()
 	m.runLog()
 	m.lease.finish()
+	m.lease.askWanted()
 	m.lease.yield()
 	m.noteInQuorum()
 	if len(m.administration.requests) > 0 && m.MayEnd() {

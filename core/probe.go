@@ -52,6 +52,8 @@ const (
 	ProbeConditionAnew      Probe = "condition.written_anew"         // writes a key's version again, so that it lasts
 	ProbeConditionUnknown   Probe = "condition.outcome_unknown"      // has made a conditional write that no quorum confirmed
 	ProbeConditionHandedOn  Probe = "condition.handed_on"            // passes a conditional write to the leaseholder
+	ProbeConditionQueued    Probe = "condition.queued"               // holds an answer back, as the clients of a contended key get turns
+	ProbeTurnMissed         Probe = "condition.turn_missed"          // answers all that are queued, as a client has not used its turn
 	ProbeMandateSought      Probe = "mandate.sought"                 // asks for the lease on conditional writes
 	ProbeMandateLost        Probe = "mandate.lost"                   // loses that lease
 	ProbeMandateLevel       Probe = "mandate.owners_level"           // is in sync after a change of owners, and votes
@@ -106,7 +108,8 @@ func Probes() []Probe {
 		ProbePullRestarted, ProbePullOtherSource, ProbeInstallCovered, ProbeInstallOvertaken,
 		ProbeClockFloor, ProbeConcurrentResolved, ProbeForeignMessage, ProbePeerDown, ProbePeerReturned,
 		ProbeRollback, ProbeImportSuperseded, ProbeImportFailed, ProbeConfirming, ProbeUnconfirmed, ProbeCollected, ProbeCopyWithheld, ProbeCopySplit, ProbeExpired, ProbeForwardLate, ProbeClockOff,
-		ProbeConditionUnmet, ProbeConditionAnew, ProbeConditionUnknown, ProbeConditionHandedOn, ProbeMandateSought, ProbeMandateLost, ProbeMandateLevel, ProbeMandateForeign,
+		ProbeConditionUnmet, ProbeConditionAnew, ProbeConditionUnknown, ProbeConditionHandedOn, ProbeConditionQueued, ProbeTurnMissed,
+		ProbeMandateSought, ProbeMandateLost, ProbeMandateLevel, ProbeMandateForeign,
 		ProbeTokenNewer, ProbeForwardMoved, ProbeSlotsDropped, ProbeStreamEnded, ProbeStartedEmpty,
 		ProbeConfigurationHanded, ProbeJoined, ProbeExcluded, ProbeStartedOver, ProbeElsewhere, ProbeNoMajority,
 		ProbeAdministrationUnknown, ProbeProposedByPeer, ProbeReshardGivenUp, ProbeLeaverSilent, ProbeLeaverRedundant,

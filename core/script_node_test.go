@@ -46,6 +46,7 @@ func (d directive) limits() func(*core.Config) {
 		c.Limits.AdminRequests = d.number("max-administrative")
 		c.Limits.Changes = d.number("changes-looked")
 		c.Limits.Tombstones = d.number("tombstones-looked")
+		c.Limits.Contended = d.number("contended")
 		c.CopyPause = d.duration(d.option("copy-pause"))
 		c.Volatile = d.has("volatile")
 		c.KeepTombstones = !d.has("collects")

@@ -75,6 +75,7 @@ func (m *Machine) beat() {
 	m.sendNotices()
 	m.clocks.reportLead()
 	m.lister.forgetOrder()
+	m.contests.forget()
 	m.rerouteListings()
 	if m.readOnly {
 		return

@@ -123,6 +123,7 @@ func (w *waiting) unpark(c *call) {
 		w.ahead.remove(c)
 	case c.state == callDeciding:
 		w.deciding.remove(c)
+		c.contest = nil
 	case c.state == callWatching:
 		w.watching.remove(c)
 	}

@@ -44,6 +44,7 @@ type ledger struct {
 	before   core.Position   // of the disk, before the latest step
 	have     causal.Coverage // all that was ever durable in this boot
 	reserved uint64          // durably, of the counters of forwards
+	taken    []unsynced      // the durable marks of forwards, at position 0
 }
 
 // append notes the records of a step; their memory stays.
@@ -69,6 +70,8 @@ func (l *ledger) synced(upTo core.Position) {
 			join()
 		case recordCounters:
 			l.reserved = max(l.reserved, p.counter())
+		case recordExecuted:
+			l.taken = append(l.taken, unsynced{key: p.key, value: p.value})
 		}
 		count++
 	}
@@ -235,7 +238,7 @@ func (s *server) replyWaits(r *run, after core.Position, m *wire.Message, b *wir
 		if err == nil && !slices.ContainsFunc(s.ledger.pending, func(p unsynced) bool { return taken(&p) }) {
 			err = fmt.Errorf("it ends the forward %d of life %s, which is not on record as taken", b.Counter, m.To)
 		}
-		if err != nil {
+		if err != nil && !s.wasMarkedAtDecision(r, after, forward{m.To, b.Counter}) {
 			return err
 		}
 	}
@@ -246,6 +249,19 @@ func (s *server) replyWaits(r *run, after core.Position, m *wire.Message, b *wir
 		return nil
 	}
 	return s.versionWaits(r, after, b.Dot)
+}
+
+// wasMarkedAtDecision tells whether an earlier step has recorded the forward of a conditional write as taken,
+// and its answer waits for that record.
+func (s *server) wasMarkedAtDecision(r *run, after core.Position, f forward) bool {
+	if request := r.forwards[f].request; request == 0 || request > uint64(len(r.plan)) || r.plan[request-1].If == always {
+		return false
+	}
+	from := codec.AppendFixed64([]byte{recordExecuted}, uint64(f.life))
+	marks := func(p unsynced) bool {
+		return p.at <= after && bytes.HasPrefix(p.key, from) && (p.counter() == f.counter || p.counter() >= f.counter+s.window())
+	}
+	return slices.ContainsFunc(s.ledger.pending, marks) || slices.ContainsFunc(s.ledger.taken, marks)
 }
 
 // window is how many counters of forwards of one life the node tells apart.

@@ -183,10 +183,11 @@ var rows = []Row{
 	{"contended", "standard+deletions+conditions+haste+turns", 300, "two of three nodes both take themselves for the leaseholder of two keys", func(s *Scenario) {
 		s.Servers, s.Shards, s.Faults.Situations, s.Faults.Triggered = 3, 1, ofLeases(), share(1, 2)
 		w := &s.Workload
-		w.Clients, w.Keys, w.Conditional = 5, 2, 2
+		w.Clients, w.Keys, w.Conditional, s.Core.Limits.Contended = 5, 2, 2, 1
 		w.Gets, w.Puts, w.Hot, w.InStep = share(15, 100), share(75, 100), share(90, 100), share(3, 4)
 		s.Reaches = []core.Probe{
 			core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeConditionAnew, core.ProbeMandateLost, probeLeft,
+			core.ProbeConditionQueued, core.ProbeTurnMissed,
 		}
 	}},
 	{"watching", "standard+deletions+expiry+watches+haste+turns", 150, "what the copy of a subscriber lacks, or keeps", func(s *Scenario) {

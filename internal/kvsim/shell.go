@@ -221,6 +221,7 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.LogUncommittedBytes, 20, 400},
 		{&l.LogInflight, 1, 4},
 		{&l.Changes, 1, 8},
+		{&l.Contended, 1, 2},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}
