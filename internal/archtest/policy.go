@@ -106,6 +106,7 @@ var table = []row{
 	},
 	{packages: "./netsim/program/compile", testAllow: []string{"./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program"}},
 	{packages: "./netsim/program/races"},
+	{packages: "./netsim/program/rewrite", testAllow: []string{"./netsim/program/compile"}},
 	{packages: "./netsim/program/build", allow: []string{"./netsim/program/compile"}},
 	{packages: "./netsim/program/gotest", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile"}},
 	{
@@ -130,7 +131,7 @@ var table = []row{
 	{
 		// Nothing else runs WebAssembly, so who simulates no programs does not pay for it.
 		packages:  "./netsim/program",
-		allow:     []string{"./netsim", "./netsim/program/races", wazero, "golang.org/x/sys/unix"},
+		allow:     []string{"./netsim", "./netsim/program/races", "./netsim/program/rewrite", wazero, "golang.org/x/sys/unix"},
 		testAllow: []string{"./netsim/program/compile"},
 	},
 	{

@@ -44,6 +44,7 @@ func exportCalls(ctx context.Context, r wazero.Runtime) error {
 			export(builder, &call{"violated", "iiii", violated})
 			exportPoints(builder)
 			exportRaces(builder)
+			exportLoad(builder)
 		default:
 			export(builder, &call{"proc_exit", "i", exit})
 		}

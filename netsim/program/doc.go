@@ -7,8 +7,9 @@
 //	server, err := program.New(wasm)
 //	plan := lab.Plan[program.Message]{Nodes: lab.Nodes("s", 3, server.Boot), …}
 //
-// A program is compiled to WebAssembly, with a few lines of the standard library replaced (package compile), and
-// wazero runs it. All that it learns of the outside goes through calls.go, and comes from the world: time,
+// A program is compiled to WebAssembly, with a few lines of the standard library replaced (package compile).
+// Package rewrite gives its code a faster shape, and wazero runs it.
+// All that it learns of the outside goes through calls.go, and comes from the world: time,
 // randomness, the order of its goroutines, connections, files. So the same seed is the same run, and the faults of
 // netsim, its capsules, its shrinker and its stories work as for any node.
 //
@@ -46,16 +47,16 @@
 // # Limits
 //
 // Goroutines switch where they wait or call, and between the statements of the module that is built (points.go). A
-// loop elsewhere that never calls anything ends the run after some seconds (fuel.go). There is no cgo, no other
+// loop elsewhere that never calls anything ends the run after some seconds (package rewrite). There is no cgo, no other
 // process to start, and no user. A process has up to 1 GiB of memory.
 //
 // # Reading order
 //
 //	program.go, node.go          Program and its options; a machine: boot, exit status, restart, the failure of a run
 //	message.go, request.go       what travels between nodes; an HTTP request of a client without TCP
-//	process.go, module.go        one run of a program: its clock, randomness and the cost of calls; wazero's compiled code
-//	fuel.go                      rewrites the code: ends endless loops, and works around wazero's miscompiled a&b > 0
-//	memory.go, split.go          a process's memory (memory_mapped.go, memory_copied.go); its initial data
+//	process.go, module.go        one run of a program: its clock, randomness and the cost of calls; machine code, made when needed
+//	needed.go                    the functions that processes have called, in the cache directory of the user
+//	memory.go                    a process's memory (memory_mapped.go, memory_copied.go)
 //	calls.go, errno.go           the table of system calls, those for arguments, time and sockets; error numbers, no texts
 //	calls_fd.go, descriptor.go   read, write and close; /dev/null and /dev/urandom
 //	poll.go, output.go           waiting for descriptors and timers; standard output and error, and their last lines

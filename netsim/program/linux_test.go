@@ -18,7 +18,7 @@ import (
 var roles = []string{
 	"files", "flags", "modes", "lengths", "removed", "times", "locks", "parts", "maps",
 	"directories", "renames", "paths", "below", "links",
-	"connections", "resets", "deadlines", "ports", "datagrams", "sockets", "process", "errors", "calls", "numbers",
+	"connections", "resets", "deadlines", "ports", "datagrams", "sockets", "process", "errors", "calls", "numbers", "shapes",
 }
 
 //go:embed testdata/linux/differences.txt

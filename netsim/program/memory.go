@@ -2,11 +2,15 @@
 
 package program
 
-import "github.com/tetratelabs/wazero/experimental"
+import (
+	"github.com/tetratelabs/wazero/experimental"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
+)
 
 // reserved is the most memory that a process can have, in bytes. Nothing is taken of it
 // before it is used.
-const reserved = 1 << 30
+const reserved = 1<<30 + rewrite.Slack
 
 // Allocate implements experimental.MemoryAllocator: the memory of a process begins with
 // the image of its module.

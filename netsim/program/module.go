@@ -5,45 +5,156 @@ package program
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"runtime"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/tetratelabs/wazero"
+	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/experimental"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
 )
+
+// Most functions of a program never run, so only those get machine code that do. The core has the
+// functions that some process has needed before, of any program (needed.go). Each other one becomes
+// a part when it is first called, and each process that calls it loads the part. A run is the same
+// whichever functions the core has.
+
+// loadsPerFunction is how many loads of parts take as long as to compile one function. A new core is
+// made when the loads have cost as much as it does.
+const loadsPerFunction = 4
 
 // module is compiled code, and all that its processes share.
 type module struct {
+	source  *rewrite.Module
 	runtime wazero.Runtime
-	code    wazero.CompiledModule
 	image   *image
-	writes  atomic.Bool // some process has opened a file for that
+	needed  *needed
+	writes  atomic.Bool  // some process has opened a file for that
+	credit  atomic.Int64 // loads until the next core
+	spent   atomic.Int64 // on machine code, in nanoseconds of this computer
+	renews  sync.Mutex   // is held by who makes it
+
+	mutex sync.RWMutex // for what follows; whoever reads may instantiate
+	core  wazero.CompiledModule
+	parts []lateCode // by function
 }
 
-func newModule(wasm []byte) (*module, error) {
-	code, data, err := split(wasm)
+// lateCode is the machine code of a part.
+type lateCode struct {
+	once sync.Once
+	code wazero.CompiledModule
+	err  error
+}
+
+// anonymous lets a module have many instances, and starts none.
+var anonymous = wazero.NewModuleConfig().WithName("").WithStartFunctions()
+
+func newModule(wasm []byte, needed *needed) (*module, error) {
+	source, err := rewrite.Parse(wasm)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("program: %w; make it with netsim/program/build", err)
 	}
-	image, err := newImage(data)
+	image, err := newImage(source.Data)
 	if err != nil {
 		return nil, fmt.Errorf("program: %w", err)
 	}
-	config := wazero.NewRuntimeConfig().WithDebugInfoEnabled(false).WithMemoryLimitPages(reserved >> 16)
-	if dir, err := os.UserCacheDir(); err == nil { // else it takes its time whenever it is loaded
-		if cache, err := wazero.NewCompilationCacheWithDir(filepath.Join(dir, "netsim-program")); err == nil {
-			config = config.WithCompilationCache(cache)
-		}
-	}
-	ctx := experimental.WithCompilationWorkers(context.Background(), runtime.GOMAXPROCS(0))
-	m := &module{runtime: wazero.NewRuntimeWithConfig(ctx, config), image: image}
+	ctx, config := context.Background(), wazero.NewRuntimeConfig().WithDebugInfoEnabled(false).WithMemoryLimitPages(reserved>>16)
+	m := &module{source: source, runtime: wazero.NewRuntimeWithConfig(ctx, config), image: image, needed: needed}
 	if err := exportCalls(ctx, m.runtime); err != nil {
 		return nil, fmt.Errorf("program: %w", err)
 	}
-	if m.code, err = m.runtime.CompileModule(ctx, code); err != nil {
+	if err := m.renew(); err != nil {
 		return nil, fmt.Errorf("program: this cannot be run: %w; is it made by netsim/program/build?", err)
 	}
 	return m, nil
+}
+
+// renew compiles a core with all functions that were needed until now, and drops the parts. Processes keep the code that they run.
+func (m *module) renew() error {
+	defer m.spend(time.Now())
+	wasm, functions, err := m.source.Core(func(f int) bool { return m.needed.has(m.source.Key(f)) })
+	if err != nil {
+		return err
+	}
+	ctx := experimental.WithCompilationWorkers(context.Background(), runtime.GOMAXPROCS(0))
+	core, err := m.runtime.CompileModule(ctx, wasm)
+	if err != nil {
+		return err
+	}
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	if m.core != nil {
+		_ = m.core.Close(ctx) // it never fails
+	}
+	for f := range m.parts {
+		if code := m.parts[f].code; code != nil {
+			_ = code.Close(ctx)
+		}
+	}
+	m.core, m.parts = core, make([]lateCode, m.source.Functions())
+	m.credit.Store(int64(functions) * loadsPerFunction)
+	return nil
+}
+
+func (m *module) spend(since time.Time) { m.spent.Add(int64(time.Since(since))) }
+
+// instantiate makes the core of a process.
+func (m *module) instantiate(ctx context.Context) (api.Module, error) {
+	if m.renews.TryLock() {
+		var err error
+		if m.credit.Load() < 0 {
+			err = m.renew()
+		}
+		if m.renews.Unlock(); err != nil {
+			return nil, err
+		}
+	}
+	m.mutex.RLock()
+	defer m.mutex.RUnlock()
+	return m.runtime.InstantiateModule(experimental.WithMemoryAllocator(ctx, m.image), m.core, anonymous)
+}
+
+// load gives a core the function for a slot of its table.
+func (m *module) load(core api.Module, slot uint32) (api.Module, error) {
+	f, err := m.source.Function(slot)
+	if err != nil {
+		return nil, err
+	}
+	ctx := experimental.WithImportResolver(context.Background(), func(name string) api.Module {
+		if name == rewrite.Core {
+			return core
+		}
+		return nil
+	})
+	m.mutex.RLock()
+	defer m.mutex.RUnlock()
+	p := &m.parts[f]
+	p.once.Do(func() {
+		defer m.spend(time.Now())
+		var wasm []byte
+		if wasm, p.err = m.source.Part(f); p.err == nil {
+			p.code, p.err = m.runtime.CompileModule(ctx, wasm)
+			m.needed.add(m.source.Key(f))
+		}
+	})
+	if p.err != nil {
+		return nil, p.err
+	}
+	m.credit.Add(-1)
+	return m.runtime.InstantiateModule(ctx, p.code, anonymous)
+}
+
+// exportLoad offers the call for that. It takes no time and leaves no trail.
+func exportLoad(builder wazero.HostModuleBuilder) {
+	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, core api.Module, a []uint64) {
+		p := ctx.Value(processKey{}).(*process)
+		part, err := p.node.program.module.load(core, uint32(a[0]))
+		if err != nil {
+			panic(err)
+		}
+		p.parts = append(p.parts, part)
+	}), []api.ValueType{api.ValueTypeI32}, nil).Export(rewrite.Load)
 }

@@ -9,12 +9,12 @@ import (
 	"iter"
 	"math/rand/v2"
 
-	"github.com/tetratelabs/wazero"
-	"github.com/tetratelabs/wazero/experimental"
+	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/sys"
 
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/races"
+	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
 )
 
 const (
@@ -29,6 +29,8 @@ const (
 	fewPoints = 8
 	// ahead is how far the clock of a process may be before the world while it works.
 	ahead = netsim.Millisecond
+	// spins is the exit status of a process that has run out of fuel. Nobody else takes it.
+	spins = 0x5350494e
 )
 
 // process is one run of a program. It is a coroutine: it runs while the node handles an
@@ -45,6 +47,7 @@ type process struct {
 	mode   uint32      // of the file that it makes next
 	umask  uint32      // what is taken away from that
 	points points
+	parts  []api.Module    // that it has loaded
 	races  *races.Detector // nil: it tells nothing
 	asked  bool            // to say what its goroutines do
 	looks  int             // at the time, since the last other call
@@ -90,7 +93,7 @@ func (n *Node) randomness() *rand.ChaCha8 {
 	return rand.NewChaCha8(seed)
 }
 
-// resume lets the process work until it waits. One that never does ends itself: fuel.go.
+// resume lets the process work until it waits. One that never does ends itself: rewrite/fuel.go.
 func (p *process) resume() {
 	p.points.begin(p.node.out)
 	if p.next(); !p.over {
@@ -99,10 +102,17 @@ func (p *process) resume() {
 }
 
 func (p *process) run(m *module) {
-	ctx := context.WithValue(experimental.WithMemoryAllocator(context.Background(), m.image), processKey{}, p)
-	instance, err := m.runtime.InstantiateModule(ctx, m.code, wazero.NewModuleConfig().WithName(""))
-	if instance != nil {
-		_ = instance.Close(ctx)
+	ctx := context.WithValue(context.Background(), processKey{}, p)
+	core, err := m.instantiate(ctx)
+	if err == nil {
+		_, err = core.ExportedFunction(rewrite.Start).Call(ctx)
+		if core.ExportedGlobal(rewrite.Fuel).Get() == 0 {
+			err = sys.NewExitError(spins)
+		}
+		for _, instance := range append(p.parts, core) {
+			_ = instance.Close(ctx)
+		}
+		p.parts = nil
 	}
 	p.node.mappings = nil // the memory is that of another process now
 	var exit *sys.ExitError

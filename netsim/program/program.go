@@ -4,6 +4,7 @@ package program
 
 import (
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -48,10 +49,11 @@ type Program struct {
 	module *module
 }
 
-// New makes a program of the WebAssembly that package compile returns. The first time
-// takes some seconds; the machine code is kept in the cache directory of the user.
+// New makes a program of the WebAssembly that package compile returns. The program goes on
+// reading wasm, which must not change. Functions get their machine code when they are first called;
+// the cache directory of the user lists those, and New compiles them at once.
 func New(wasm []byte) (*Program, error) {
-	m, err := newModule(wasm)
+	m, err := newModule(wasm, neededByAll())
 	if err != nil {
 		return nil, err
 	}
@@ -68,6 +70,10 @@ func (p *Program) With(args ...string) *Program {
 // Writes tells whether a process has opened a file to write to it, in any run until now. What With made
 // of the program counts, too.
 func (p *Program) Writes() bool { return p.module.writes.Load() }
+
+// Compiling is the real time that the program's machine code has taken until now. Runs make some of
+// it, so a limit for the real time of a run should leave that out.
+func (p *Program) Compiling() time.Duration { return time.Duration(p.module.spent.Load()) }
 
 func (p *Program) port() int {
 	if p.Port == 0 {

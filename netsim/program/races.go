@@ -9,10 +9,8 @@ import (
 	"github.com/tetratelabs/wazero/api"
 
 	"github.com/sequitur-kv/sequitur/netsim/program/races"
+	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
 )
-
-// racesCall is the call by which a program that is compiled with -race tells what it does with its memory.
-const racesCall = "races"
 
 // judge judges what a process tells, and writes down a race for it to print. It returns how long that is.
 func (p *process) judge(m api.Memory, events, count, race, room uint32) uint32 {
@@ -32,11 +30,12 @@ func (p *process) judge(m api.Memory, events, count, race, room uint32) uint32 {
 	return uint32(len(words))
 }
 
-// exportRaces offers that call. It takes no time and leaves no trail, for it changes nothing.
+// exportRaces offers the call by which a program that is compiled with -race tells what it does with its memory.
+// It takes no time and leaves no trail, for it changes nothing.
 func exportRaces(builder wazero.HostModuleBuilder) {
 	const i32 = api.ValueTypeI32
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
 		p := ctx.Value(processKey{}).(*process)
 		a[0] = uint64(p.judge(mod.Memory(), uint32(a[0]), uint32(a[1]), uint32(a[2]), uint32(a[3])))
-	}), []api.ValueType{i32, i32, i32, i32}, []api.ValueType{i32}).Export(racesCall)
+	}), []api.ValueType{i32, i32, i32, i32}, []api.ValueType{i32}).Export(rewrite.Races)
 }

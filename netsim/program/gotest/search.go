@@ -130,14 +130,14 @@ func (x *Search) try(run Run, points int) Outcome {
 
 // begin runs the test as it is. If it fails it is tried again: then the order of goroutines decides, or it is just broken.
 func (x *Search) begin() {
-	begin := time.Now()
+	begin := x.now()
 	first := x.try(Run{Seed: 1}, 0)
-	if first.Verdict == Unable && !x.until.IsZero() && time.Now().After(x.until) && time.Since(begin) < longest {
+	if first.Verdict == Unable && !x.until.IsZero() && time.Now().After(x.until) && x.now().Sub(begin) < longest {
 		x.over = true // there was no time for it
 		return
 	}
 	x.first = &first
-	if time.Since(begin) > longest { // who only computes is late nowhere
+	if x.now().Sub(begin) > longest { // who only computes is late nowhere
 		x.over = true
 		return
 	}

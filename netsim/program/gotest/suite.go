@@ -76,7 +76,7 @@ type runner struct {
 	words  words
 	path   program.Path
 	node   *machine
-	ends   time.Time // of the run, at the latest
+	ends   time.Time // of the run, at the latest, by now
 	until  time.Time // of all runs; zero: there is no such time
 	first  bool      // nothing has run yet
 }
@@ -140,13 +140,16 @@ func (s *Suite) runner(pattern string, environment ...string) (*runner, error) {
 	return r, nil
 }
 
+// now is a clock that stands still while machine code is made.
+func (r *runner) now() time.Time { return time.Now().Add(-r.suite.program.Compiling()) }
+
 // late tells whether the run takes too long.
 func (r *runner) late() bool {
 	select {
 	case <-r.suite.Done:
 		return true
 	default:
-		return time.Now().After(r.ends)
+		return r.now().After(r.ends)
 	}
 }
 
@@ -164,11 +167,11 @@ func (r *runner) scene(run *Run) lab.Case {
 func (r *runner) play(run Run, points int) Outcome {
 	r.words, r.path = words{}, program.Path{Most: points}
 	scene := r.scene(&run)
-	if r.ends = time.Now().Add(longest); r.first {
-		r.ends, r.first = time.Now().Add(longestFirst), false
+	if r.ends = r.now().Add(longest); r.first {
+		r.ends, r.first = r.now().Add(longestFirst), false
 	}
-	if !r.until.IsZero() && r.until.Before(r.ends) {
-		r.ends = r.until
+	if until := r.until.Add(-r.suite.program.Compiling()); !r.until.IsZero() && until.Before(r.ends) {
+		r.ends = until
 	}
 	result := r.system.Replay(&scene, lab.Options{})
 	return r.outcome(&result)
@@ -178,7 +181,7 @@ func (r *runner) play(run Run, points int) Outcome {
 func (r *runner) look(run Run, at netsim.Time) string {
 	r.words, r.path = words{}, program.Path{}
 	scene := r.scene(&run)
-	r.ends = time.Now().Add(longestFirst)
+	r.ends = r.now().Add(longestFirst)
 	r.system.Replay(&scene, lab.Options{Look: &lab.Look{At: at}})
 	return r.node.stacks
 }
@@ -339,7 +342,7 @@ func (s *Suite) Tests(pattern string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.ends = time.Now().Add(longestFirst)
+	r.ends = r.now().Add(longestFirst)
 	list := s.program.With(append([]string{"-test.list=."}, s.Args...)...)
 	var names []string
 	list.Prints = func(_ netsim.Time, line string) {

@@ -15,7 +15,7 @@ var roles = map[string]func(){
 	"files": files, "flags": flags, "modes": modes, "lengths": lengths, "removed": removed, "times": times, "locks": locks, "parts": parts, "maps": maps,
 	"directories": directories, "renames": renames, "paths": paths, "below": below, "links": links,
 	"connections": connections, "resets": resets, "deadlines": deadlines, "ports": ports, "datagrams": datagrams, "sockets": sockets,
-	"process": process, "errors": texts, "calls": calls, "numbers": numbers,
+	"process": process, "errors": texts, "calls": calls, "numbers": numbers, "shapes": shapes,
 }
 
 func main() { roles[os.Args[1]]() }

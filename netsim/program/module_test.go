@@ -1,0 +1,84 @@
+//go:build !js && !wasip1
+
+package program
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program/compile"
+)
+
+// TestAnyCoreGivesTheSameRun plays one scene with parts alone, while the core is renewed, after other
+// scenes, and with the core that the file of needed functions gives to the next program.
+func TestAnyCoreGivesTheSameRun(t *testing.T) {
+	s := scene{seed: 7, nodes: "server count, a ask", faults: "at 300ms for 200ms crash server", end: netsim.Second}
+	want := play(t, s)
+	wasm, err := compile.Program(t.Context(), "./testdata/tester")
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "needed")
+	load := func() *Program {
+		m, err := newModule(wasm, readNeeded(file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &Program{module: m}
+	}
+	loads := func(p *Program) int64 { // of parts, in one run
+		before := p.module.credit.Load()
+		if got := playOf(t, p, s); got.digest != want.digest || !slices.Equal(got.trace, want.trace) {
+			t.Errorf("the digest is %x, want %x; %v", got.digest, want.digest, got.err)
+		}
+		return before - p.module.credit.Load()
+	}
+
+	p := load()
+	p.module.credit.Store(1 << 40)
+	if n := loads(p); n < 1000 {
+		t.Errorf("processes with an empty core load %d parts", n)
+	}
+	p.module.credit.Store(100) // it is used up while other processes run
+	var runs sync.WaitGroup
+	for range 3 {
+		runs.Go(func() {
+			playOf(t, p, scene{nodes: "one order"})
+			loads(p)
+		})
+	}
+	runs.Wait()
+	loads(p)
+	if n := loads(p); n != 0 {
+		t.Errorf("after the core is renewed, a run loads %d parts", n)
+	}
+
+	next := load()
+	if n := loads(next); n != 0 {
+		t.Errorf("the next program loads %d parts", n)
+	}
+	if core, all := int(next.module.credit.Load()/loadsPerFunction), next.module.source.Functions(); core > all/3 {
+		t.Errorf("the core has %d of %d functions", core, all)
+	}
+}
+
+func TestNeededFileBeginsAnew(t *testing.T) {
+	for name, size := range map[string]int{"torn": 12, "too large": mostNeeded + 8} {
+		file := filepath.Join(t.TempDir(), "needed")
+		if err := os.WriteFile(file, make([]byte, size), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		readNeeded(file).add(5)
+		if n := readNeeded(file); n.has(0) || !n.has(5) {
+			t.Errorf("%s: the file has %v", name, n.keys)
+		}
+	}
+	n := readNeeded("")
+	if n.add(5); !n.has(5) {
+		t.Error("without a file nothing is remembered")
+	}
+}

@@ -1,0 +1,62 @@
+//go:build !js && !wasip1
+
+package program
+
+import (
+	"encoding/binary"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+)
+
+// mostNeeded is the size at which the file of needed functions begins anew, in bytes.
+const mostNeeded = 4 << 20
+
+// needed is the set of functions that processes have called, by their keys. It only says what to
+// compile early, so a file that is lost or damaged costs time and changes no run.
+type needed struct {
+	mutex sync.Mutex
+	keys  map[uint64]bool
+	file  *os.File // 8 bytes for each; nil: there is none
+}
+
+// neededByAll is the set in the cache directory of the user, which all programs share.
+var neededByAll = sync.OnceValue(func() *needed {
+	dir, err := os.UserCacheDir()
+	if err != nil {
+		return readNeeded("")
+	}
+	return readNeeded(filepath.Join(dir, "netsim-program", "needed"))
+})
+
+// readNeeded reads a file, and keeps it open to append to it. Other processes may do so, too.
+func readNeeded(name string) *needed {
+	n, flags := &needed{keys: map[uint64]bool{}}, os.O_WRONLY|os.O_APPEND|os.O_CREATE
+	keys, _ := os.ReadFile(name)
+	if len(keys) > mostNeeded || len(keys)%8 != 0 {
+		keys, flags = nil, flags|os.O_TRUNC
+	}
+	for key := range slices.Chunk(keys, 8) {
+		n.keys[binary.LittleEndian.Uint64(key)] = true
+	}
+	if os.MkdirAll(filepath.Dir(name), 0o700) == nil {
+		n.file, _ = os.OpenFile(name, flags, 0o600)
+	}
+	return n
+}
+
+func (n *needed) has(key uint64) bool {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	return n.keys[key]
+}
+
+func (n *needed) add(key uint64) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	if !n.keys[key] && n.file != nil {
+		_, _ = n.file.Write(binary.LittleEndian.AppendUint64(nil, key))
+	}
+	n.keys[key] = true
+}

@@ -1,0 +1,322 @@
+package rewrite
+
+import "slices"
+
+// Go's code moves its stack pointer at each call, and reads it again afterwards. But a call that
+// returns leaves it where it was (plain.go sees to that). So all addresses on the stack are
+// constant offsets from one local, the frame, and the global is written only for callees and callers.
+
+// largestFrame is the size above which a function keeps its code: the bottom of such a frame may
+// be outside of the memory until morestack has run.
+const largestFrame = 1 << 15
+
+// translator improves the code of the segments of a function.
+type translator struct {
+	m *Module
+	f *function
+	g *graph
+	// Positions on the stack are relative to the frame, which is the lowest return address.
+	entry int64 // the stack pointer when the function begins
+	body  int64 // at the beginning of all other segments
+	sp    int64 // now
+
+	frame, zero int64    // locals; zero is the base of variables with a fixed address
+	temporary   [2]int64 // locals, for a copy
+	back        int64    // the local with the return address for toPanic
+	halves      map[int64]int64
+	statics     int // segments that use zero
+
+	out    []instruction
+	stack  []int // for each value the instruction of out that has left it; -1: it is not known
+	known  known
+	ifs    []branch
+	failed bool
+}
+
+// known is what holds on the way from the beginning of a segment: sets of locals.
+type known struct {
+	halved uint64 // their lower half is in translator.halves
+	probed uint64 // that half is known to be an address
+	frame  bool   // the frame is known to be one
+	zero   bool
+}
+
+// branch is the state before an if.
+type branch struct {
+	at    int // in out
+	sp    int64
+	known known
+}
+
+// local adds one to a function of Go's type.
+func (f *function) local(kind byte) int64 {
+	f.locals = append(f.locals, kind)
+	return int64(len(f.locals))
+}
+
+// translate improves all segments. Nil: the function does more with the stack pointer than the compiler would.
+func (m *Module) translate(f *function, g *graph) *translator {
+	size := m.frameSize(g.segments[0].code)
+	if size < 0 || size > largestFrame || len(f.locals) >= 64 {
+		return nil
+	}
+	t := &translator{m: m, f: f, g: g, entry: size + 8, body: 8, halves: map[int64]int64{}}
+	t.frame, t.zero, t.back = localSP, f.local(typeI32), f.local(typeI64)
+	t.temporary = [2]int64{f.local(typeI32), f.local(typeI32)}
+	for s := range g.segments {
+		if t.sp = t.body; s == 0 {
+			t.sp = t.entry
+		}
+		if code := g.segments[s].code; code != nil {
+			if g.segments[s].code = t.segment(code); t.failed {
+				return nil
+			}
+		}
+	}
+	return t
+}
+
+// frameSize is by how much the first segment moves the stack pointer, apart from return addresses.
+func (m *Module) frameSize(code []instruction) (size int64) {
+	for n, i := range code {
+		switch {
+		case m.ofGo(i) && code[n+1].op != opReturn:
+			size -= 8
+		case i.op == opSub32 && n >= 2 && code[n-1].op == opConst32 && code[n-2] == (instruction{opGet, localSP}):
+			if _, moves := cutPrefix(code[n+1:], writeSP); moves {
+				size += code[n-1].a
+			}
+		}
+	}
+	return size
+}
+
+func (t *translator) segment(code []instruction) []instruction {
+	t.out, t.stack, t.known, t.ifs = make([]instruction, 0, len(code)), t.stack[:0], known{}, t.ifs[:0]
+	for len(code) > 0 && !t.failed {
+		if rest, moves := cutPrefix(code, writeSP); moves {
+			t.move()
+			code = rest
+			continue
+		}
+		i := code[0]
+		code = code[1:]
+		if i.op == opCall || i.op == opCallIndirect {
+			t.call(i, code[0].op == opReturn)
+			if code[0].op != opReturn {
+				continue
+			}
+			i, code = instruction{op: opNoReturn}, code[1:] // the callee has left the stack pointer as it must be
+		}
+		if !t.instruction(i) {
+			continue
+		}
+		if len(t.ifs) == 0 { // the rest is dead
+			break
+		}
+		if t.failed = t.failed || code[0].op != opEnd; !t.failed {
+			t.endIf(true)
+			code = code[1:]
+		}
+	}
+	if t.known.zero {
+		t.statics++
+	}
+	return t.out
+}
+
+func (t *translator) emit(code ...instruction) { t.out = append(t.out, code...) }
+
+// push emits an instruction that leaves a value.
+func (t *translator) push(i instruction) {
+	t.stack = append(t.stack, len(t.out))
+	t.emit(i)
+}
+
+func (t *translator) pop(n int) {
+	if t.failed = t.failed || n > len(t.stack); !t.failed {
+		t.stack = t.stack[:len(t.stack)-n]
+	}
+}
+
+// operand is the instruction that has left the value n below the top.
+func (t *translator) operand(n int) *instruction {
+	if n >= len(t.stack) || t.stack[len(t.stack)-1-n] < 0 {
+		return &instruction{op: opNop}
+	}
+	return &t.out[t.stack[len(t.stack)-1-n]]
+}
+
+// latest is the same if only the values above it were pushed since, each by one instruction.
+func (t *translator) latest(n int) *instruction {
+	if n >= len(t.stack) || t.stack[len(t.stack)-1-n] != len(t.out)-1-n {
+		return &instruction{op: opNop}
+	}
+	return t.operand(n)
+}
+
+// retract takes back the latest instruction, which has pushed a value.
+func (t *translator) retract() {
+	t.pop(1)
+	t.out = t.out[:len(t.out)-1]
+}
+
+// move sets the stack pointer.
+func (t *translator) move() {
+	if to := t.latest(0); to.op == opFrame32 {
+		t.sp = to.a
+		t.retract()
+	} else {
+		t.failed = true
+	}
+}
+
+func (t *translator) storeSP() {
+	t.emit(instruction{opFrame32, t.sp}, instruction{opGlobalSet, globalSP})
+}
+
+func (t *translator) call(i instruction, tail bool) {
+	s := t.m.types[goType]
+	if i.op == opCall {
+		_, s = t.m.signature(i.a)
+	} else {
+		t.failed = t.failed || i.a != goType
+		t.pop(1)
+	}
+	t.storeSP()
+	t.emit(i)
+	t.pop(len(s.params))
+	for range s.results {
+		t.stack = append(t.stack, -1)
+	}
+	if t.m.ofGo(i) && !tail {
+		t.sp += 8 // it has taken its return address
+	}
+}
+
+// instruction translates one, and tells whether the next one is never reached from it.
+func (t *translator) instruction(i instruction) (ends bool) {
+	switch i.op {
+	case opJump, opJumpIf:
+		t.failed = t.failed || i.a >= 0 && t.sp != t.body
+		if t.emit(i); i.op == opJumpIf {
+			t.pop(1)
+		}
+		return i.op == opJump
+	case opReturn, opNoReturn:
+		if i.op == opReturn {
+			t.storeSP()
+		}
+		t.pop(1)
+		t.emit(instruction{op: opReturn})
+		return true
+	case opUnreachable:
+		t.emit(i)
+		return true
+	case opIf:
+		t.pop(1)
+		t.ifs = append(t.ifs, branch{len(t.out), t.sp, t.known})
+		t.failed = t.failed || len(t.stack) > 0 && t.stack[len(t.stack)-1] >= len(t.out)
+		t.emit(i)
+	case opEnd:
+		t.endIf(false)
+	case opSet, opTee:
+		t.failed = t.failed || i.a == localSP
+		t.forget(i.a)
+		t.pop(1)
+		if t.emit(instruction{opSet, i.a}); i.op == opTee {
+			t.push(instruction{opGet, i.a})
+		}
+	case opGlobalSet, opDrop:
+		t.failed = t.failed || i == instruction{opGlobalSet, globalSP}
+		t.pop(1)
+		t.emit(i)
+	case opCopy, opFill:
+		t.bulk(i.op)
+	default:
+		if i.op.loads() || i.op.stores() {
+			t.access(i)
+		} else {
+			t.compute(i)
+		}
+	}
+	return false
+}
+
+// endIf closes an if. One that only jumps becomes a conditional jump, and the nil checks share their call.
+func (t *translator) endIf(ended bool) {
+	before := t.ifs[len(t.ifs)-1]
+	t.ifs = t.ifs[:len(t.ifs)-1]
+	if !ended {
+		t.failed = t.failed || t.sp != before.sp
+		t.known.halved, t.known.probed, t.known.frame, t.known.zero = 0, 0, before.known.frame, before.known.zero
+		t.emit(instruction{op: opEnd})
+		return
+	}
+	t.sp, t.known = before.sp, before.known
+	switch body := t.out[before.at+1:]; {
+	case len(body) == 1 && body[0].op == opJump:
+		t.out = append(t.out[:before.at], instruction{opJumpIf, body[0].a})
+		return
+	case t.sp == t.body:
+		t.sharePanic(before.at + 1)
+	}
+	t.emit(instruction{op: opEnd})
+}
+
+// sharePanic replaces the code from a position on, if it pushes a return address and makes the call of graph.panics.
+func (t *translator) sharePanic(at int) {
+	body := slices.DeleteFunc(slices.Clone(t.out[at:]), func(i instruction) bool { return i.op == opNop })
+	n := slices.IndexFunc(body, func(i instruction) bool { return i.op == opConst64 })
+	if n != 1 || len(body) < 7 || body[len(body)-2].op != opCall {
+		return
+	}
+	back, call := body[n], body[len(body)-2]
+	shared := []instruction{
+		{opGet, t.frame}, {opGet, t.back}, {opStore64, 0}, {opConst32, 0}, {opFrame32, 0}, {opGlobalSet, globalSP}, call, {opReturn, 0},
+	}
+	body[n] = shared[n]
+	if body[n+1] == (instruction{opGet, t.frame}) {
+		body = slices.Delete(body, n+1, n+1+probeLength)
+	}
+	if slices.Equal(body, shared) && (t.g.panics == nil || slices.Equal(t.g.panics, shared)) {
+		t.g.panics = shared
+		t.out = append(t.out[:at], back, instruction{opSet, t.back}, instruction{opJump, toPanic})
+	}
+}
+
+// compute translates an instruction without an effect. It folds addresses and negations.
+func (t *translator) compute(i instruction) {
+	top, below := t.latest(0), t.latest(1)
+	small := (top.op == opConst32 || top.op == opConst64) && top.a > -1<<20 && top.a < 1<<20
+	switch {
+	case i == instruction{opGet, localSP}:
+		t.push(instruction{opFrame32, t.sp})
+	case i == instruction{opGlobalGet, globalSP}:
+		t.failed = true
+	case small && (i.op == opAdd32 && below.op == opFrame32 || i.op == opAdd64 && below.op == opFrame64):
+		below.a += top.a
+		t.retract()
+	case small && i.op == opSub32 && below.op == opFrame32:
+		below.a -= top.a
+		t.retract()
+	case i.op == opExtend && top.op == opFrame32:
+		top.op = opFrame64
+	case i.op == opWrap && top.op == opFrame64:
+		top.op = opFrame32
+	case i.op == opWrap && top.op == opConst64:
+		*top = instruction{opConst32, int64(int32(top.a))}
+	case i.op == opWrap && top.op == opExtend:
+		t.retract()
+		t.stack = append(t.stack, -1)
+	case i.op == opWrap && top.op == opGet:
+		t.halve(top.a)
+	case i.op == opEqz32 && top.op != opNop:
+		t.out = negate(t.out)
+		t.stack[len(t.stack)-1] = len(t.out) - 1
+	default:
+		n, _ := i.op.operands()
+		t.pop(n)
+		t.push(i)
+	}
+}

@@ -1,0 +1,66 @@
+package rewrite
+
+// Helpers are functions that each core has, and that parts import from it.
+const (
+	helperFar  = iota // (pc, slot) calls the function in a slot of the table, which the host fills if it is empty
+	helperZero        // (to, size)
+	helperCopy        // (to, from, size)
+	helperFill        // (to, size): zeros, for many
+	helperLoad        // (slot): the host's, and so the last
+)
+
+var helpers = [...]struct {
+	name string
+	signature
+}{
+	helperFar:  {"far", signature{[]byte{typeI32, typeI32}, []byte{typeI32}}},
+	helperZero: {"zero", signature{params: []byte{typeI32, typeI32}}},
+	helperCopy: {"copy", signature{params: []byte{typeI32, typeI32, typeI32}}},
+	helperFill: {"fill", signature{params: []byte{typeI32, typeI32}}},
+	helperLoad: {Load, signature{params: []byte{typeI32}}},
+}
+
+// helper returns the code of one.
+func helper(which int) *function {
+	const to, size = 0, 1
+	switch which {
+	case helperFar:
+		const pc, slot = 0, 1
+		return &function{code: []instruction{
+			{opGet, slot}, {opTableGet, 0}, {opIsNull, 0}, {opIf, typeNone}, {opGet, slot}, {opHelper, helperLoad}, {opEnd, 0},
+			{opGet, pc}, {opGet, slot}, {opCallIndirect, goType}, {opEnd, 0},
+		}}
+	case helperCopy:
+		return &function{code: []instruction{{opGet, 0}, {opGet, 1}, {opGet, 2}, {opCopy, 0}, {opEnd, 0}}}
+	case helperFill:
+		return &function{code: []instruction{{opGet, to}, {opConst32, 0}, {opGet, size}, {opFill, 0}, {opEnd, 0}}}
+	}
+	code := []instruction{
+		{opGet, size}, {opConst32, 1024}, {opGreater32, 0}, {opIf, typeNone},
+		{opGet, to}, {opGet, size}, {opHelper, helperFill}, {opReturn, 0}, {opEnd, 0},
+	}
+	for _, step := range []int64{64, 16, 8, 1} {
+		code = append(code, zeroBy(step)...)
+	}
+	return &function{locals: []byte{typeI32}, code: append(code, instruction{op: opEnd})}
+}
+
+// zeroBy is the part of helperZero for sizes of at least one step. The last step may overlap the one before it.
+func zeroBy(step int64) []instruction {
+	const to, size, last = 0, 1, 2
+	zero := func(base int64) (code []instruction) {
+		c := chunkOf(step)
+		for offset := step - c.size; offset >= 0; offset -= c.size { // the greatest first, for one check
+			code = append(code, instruction{opGet, base}, c.zero, instruction{c.store, offset})
+		}
+		return code
+	}
+	code := []instruction{
+		{opGet, size}, {opConst32, step}, {opAtLeast32, 0}, {opIf, typeNone},
+		{opGet, to}, {opGet, size}, {opAdd32, 0}, {opConst32, step}, {opSub32, 0}, {opSet, last}, {opLoop, typeNone},
+	}
+	code = append(append(code, zero(to)...), []instruction{
+		{opGet, to}, {opConst32, step}, {opAdd32, 0}, {opTee, to}, {opGet, last}, {opLess32, 0}, {opBrIf, 0}, {opEnd, 0},
+	}...)
+	return append(append(code, zero(last)...), instruction{op: opReturn}, instruction{op: opEnd})
+}

@@ -1,0 +1,232 @@
+package rewrite
+
+import (
+	"errors"
+	"hash/fnv"
+	"slices"
+	"sync/atomic"
+)
+
+const (
+	sectionCustom   = 0
+	sectionType     = 1
+	sectionImport   = 2
+	sectionFunction = 3
+	sectionTable    = 4
+	sectionMemory   = 5
+	sectionGlobal   = 6
+	sectionExport   = 7
+	sectionElement  = 9
+	sectionCode     = 10
+	sectionData     = 11
+)
+
+const (
+	magic = "\x00asm\x01\x00\x00\x00"
+	// goType is the type of functions with Go's calling convention. The parameter says where the function
+	// begins or resumes. The result is 1 if the stack of WebAssembly unwinds, as for another goroutine.
+	goType = 0
+	// globalSP and globalG hold Go's stack pointer and its goroutine.
+	globalSP, globalG = 0, 2
+	pageSize          = 1 << 16
+)
+
+// ErrModule says that Go's linker has not written a module.
+var ErrModule = errors.New("this is no WebAssembly of a Go program")
+
+// Module is a program as Go's linker wrote it. Its functions have numbers from 0, without the imported ones.
+// Several goroutines may use it at once.
+type Module struct {
+	// Data is what the memory begins with. Go's linker writes thousands of small pieces, and to
+	// copy them would take most of the start of a process.
+	Data []byte
+
+	types     []signature
+	imports   []imported
+	globals   []global
+	functions []defined
+	pages     int // of the memory at the start
+	firstSlot int // of function 0 in the table
+	start     int // the function
+}
+
+type signature struct{ params, results []byte }
+
+type imported struct {
+	module, name string
+	kind         int
+}
+
+type global struct {
+	kind  byte
+	value int64
+}
+
+type defined struct {
+	kind    int
+	body    []byte
+	name    []byte
+	returns atomic.Int32 // 1 or -1; 0: nobody has asked
+}
+
+// Parse reads the sections of a module, which it goes on using. It does not look into the functions.
+func Parse(wasm []byte) (m *Module, err error) {
+	defer malformed(&err)
+	r, m := reader{wasm}, &Module{start: -1}
+	if string(r.take(len(magic))) != magic {
+		return nil, ErrModule
+	}
+	for len(r.rest) > 0 {
+		id := r.byte()
+		m.section(id, &reader{r.sized()})
+	}
+	if t := m.types[goType]; m.functions[m.start].body == nil || m.pages == 0 || len(m.globals) <= globalG ||
+		!slices.Equal(t.params, []byte{typeI32}) || !slices.Equal(t.results, t.params) {
+		return nil, ErrModule
+	}
+	return m, nil
+}
+
+// malformed makes an error of the panic of a reader.
+func malformed(err *error) {
+	if recover() != nil {
+		*err = ErrModule
+	}
+}
+
+func (m *Module) section(id byte, r *reader) {
+	if id == sectionCustom {
+		if string(r.sized()) == "name" {
+			m.names(r)
+		}
+		return
+	}
+	count := r.number()
+	if id == sectionFunction {
+		m.functions = make([]defined, min(count, len(r.rest)))
+	}
+	for i := range count {
+		switch id {
+		case sectionType:
+			r.byte()
+			m.types = append(m.types, signature{r.sized(), r.sized()})
+		case sectionImport:
+			module, name := string(r.sized()), string(r.sized())
+			if r.byte() != kindFunction {
+				panic("Go imports functions alone")
+			}
+			m.imports = append(m.imports, imported{module, name, r.number()})
+		case sectionFunction:
+			m.functions[i].kind = r.number()
+		case sectionMemory:
+			r.byte()
+			m.pages = r.number()
+		case sectionGlobal:
+			m.globals = append(m.globals, global{r.take(2)[0], constant(r)})
+		case sectionExport:
+			if name, _, index := r.sized(), r.byte(), r.number(); string(name) == Start {
+				m.start = index - len(m.imports)
+			}
+		case sectionElement: // all functions, in their order
+			r.byte()
+			m.firstSlot = int(constant(r))
+		case sectionCode:
+			m.functions[i].body = r.sized()
+		case sectionData:
+			m.piece(r)
+		default:
+			return
+		}
+	}
+}
+
+// constant reads an expression that is one.
+func constant(r *reader) int64 {
+	op, value := operation(r.byte()), r.signed()
+	if op != opConst32 && op != opConst64 || operation(r.byte()) != opEnd {
+		panic("no constant")
+	}
+	return value
+}
+
+// piece puts a piece of data where it belongs.
+func (m *Module) piece(r *reader) {
+	r.byte()
+	place, piece := constant(r), r.sized()
+	end := place + int64(len(piece))
+	if end > min(int64(m.pages)*pageSize, 1<<30) {
+		panic("data outside of the memory")
+	}
+	if int(end) > cap(m.Data) { // the zeros between the pieces are less than half of them
+		m.Data = append(make([]byte, 0, int(end)+len(r.rest)*3/2), m.Data...)
+	}
+	m.Data = m.Data[:max(len(m.Data), int(end))]
+	copy(m.Data[place:], piece)
+}
+
+func (m *Module) names(r *reader) {
+	for len(r.rest) > 0 {
+		const ofFunctions = 1
+		if id, list := r.byte(), (reader{r.sized()}); id == ofFunctions {
+			for range list.number() {
+				if f, name := list.number()-len(m.imports), list.sized(); f >= 0 {
+					m.functions[f].name = name
+				}
+			}
+		}
+	}
+}
+
+// Functions is how many the module has.
+func (m *Module) Functions() int { return len(m.functions) }
+
+// Key is a hash of the name of a function, by which other programs know it. Without names, as after
+// -ldflags=-s, it is a hash of the code.
+func (m *Module) Key(f int) uint64 {
+	hash, name := fnv.New64a(), m.functions[f].name
+	if name == nil {
+		name = m.functions[f].body
+	}
+	_, _ = hash.Write(name) // a hash never fails
+	return hash.Sum64()
+}
+
+// signature is that of a function as a call names it: the imported ones come first.
+func (m *Module) signature(callee int64) (kind int, s signature) {
+	if f := int(callee) - len(m.imports); f >= 0 {
+		kind = m.functions[f].kind
+	} else {
+		kind = m.imports[callee].kind
+	}
+	return kind, m.types[kind]
+}
+
+// ofGo tells whether an instruction calls a function with Go's calling convention.
+func (m *Module) ofGo(i instruction) bool {
+	f := int(i.a) - len(m.imports)
+	return i.op == opCallIndirect && i.a == goType || i.op == opCall && f >= 0 && m.functions[f].kind == goType
+}
+
+// returns tells whether the code behind a call can ever run. It cannot if the callee has no return,
+// and does not switch to another stack, whence the caller could be resumed. So are those that panic.
+func (m *Module) returns(call instruction) bool {
+	if call.op != opCall {
+		return true
+	}
+	f := &m.functions[int(call.a)-len(m.imports)]
+	if f.returns.Load() == 0 {
+		answer, scanned := int32(-1), function{}
+		r := reader{f.body}
+		for range r.number() {
+			r.number()
+			r.byte()
+		}
+		for len(r.rest) > 0 && answer < 0 {
+			if i := scanned.next(&r); i.op == opReturn || i == (instruction{opGlobalSet, globalG}) {
+				answer = 1
+			}
+		}
+		f.returns.Store(answer)
+	}
+	return f.returns.Load() > 0
+}

@@ -1,0 +1,94 @@
+//go:build !js && !wasip1
+
+package rewrite
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/compile"
+)
+
+// Package program tests what the code does: TestAsOnLinux compares it with native code.
+
+func linux(t *testing.T) ([]byte, *Module) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("it compiles a program")
+	}
+	wasm, err := compile.Program(t.Context(), "../testdata/linux")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := Parse(wasm)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return wasm, m
+}
+
+// TestFewFunctionsKeepTheirShape notices a version of Go whose code would be right here, but slow.
+func TestFewFunctionsKeepTheirShape(t *testing.T) {
+	_, m := linux(t)
+	var kept []string
+	for f := range m.functions {
+		if d := &m.functions[f]; d.kind == goType && !strings.HasPrefix(string(d.name), "runtime.call") {
+			code := decode(d.body)
+			if g := m.cut(code); g == nil || m.translate(code, g) == nil {
+				kept = append(kept, string(d.name))
+			}
+		}
+	}
+	if len(kept) > 12 || !slices.Contains(kept, "runtime.systemstack") || !slices.Contains(kept, "main.large") {
+		t.Errorf("%d functions keep their shape: %v", len(kept), kept[:min(len(kept), 30)])
+	}
+}
+
+// TestRepetitionsCount looks for the count of fuel in loops and in a recursion, and for none elsewhere.
+func TestRepetitionsCount(t *testing.T) {
+	_, m := linux(t)
+	for name, least := range map[string]int{"main.deep": 1, "main.nested": 3, "main.large": 1, "runtime.memmove": 0} {
+		for f := range m.functions {
+			if string(m.functions[f].name) != name {
+				continue
+			}
+			counts := 0
+			for _, i := range m.improved(f).code {
+				if i == (instruction{opGlobalSet, m.fuel()}) {
+					counts++
+				}
+			}
+			if counts < least || least == 0 && counts > 0 {
+				t.Errorf("%s counts in %d places, want %d", name, counts, least)
+			}
+			name = ""
+		}
+		if name != "" {
+			t.Errorf("there is no function %s", name)
+		}
+	}
+}
+
+func TestDamagedModule(t *testing.T) {
+	wasm, m := linux(t)
+	for _, length := range []int{0, 8, 200, len(wasm) / 2} {
+		if _, err := Parse(wasm[:length]); !errors.Is(err, ErrModule) {
+			t.Errorf("the first %d bytes: %v", length, err)
+		}
+	}
+	last := len(m.functions) - 1
+	m.functions[last].body = []byte{0, 0xfe, 0x0b}
+	if _, err := m.Part(last); !errors.Is(err, ErrModule) {
+		t.Errorf("a part with an unknown instruction: %v", err)
+	}
+	if _, _, err := m.Core(func(f int) bool { return f == last }); !errors.Is(err, ErrModule) {
+		t.Errorf("a core with an unknown instruction: %v", err)
+	}
+	for _, slot := range []int{0, m.firstSlot + len(m.functions)} {
+		if f, err := m.Function(uint32(slot)); err == nil {
+			t.Errorf("slot %d has the function %d", slot, f)
+		}
+	}
+}

@@ -1,0 +1,202 @@
+package rewrite
+
+import "slices"
+
+// Go's assembler cuts a function into segments: one ends at each call and each basic block. The
+// segments follow each other inside one loop, which begins with a br_table. Its index is the
+// parameter of the function, the "pc". A jump sets the pc and goes to the top of the loop:
+//
+//	block (unwind)  loop  block block block  br_table pc  end SEGMENT-0 end SEGMENT-1 end SEGMENT-2  end  end
+//
+// This file finds the jumps again, and the few segments at which a goroutine can resume.
+
+const (
+	localPC = 0
+	localSP = 1 // a copy of the global
+)
+
+// Targets of opJump that are no segments.
+const (
+	toUnwind = -1 - iota // return 1
+	toTrap
+	toPanic // the shared call of graph.panics
+	exits   = 3
+)
+
+var (
+	readSP  = []instruction{{opGlobalGet, globalSP}, {opSet, localSP}}
+	writeSP = []instruction{{opTee, localSP}, {opGlobalSet, globalSP}}
+)
+
+// segment is code that is entered at its beginning only, and ends with a jump, a return or a trap.
+type segment struct {
+	code    []instruction
+	first   int   // the least pc that means it
+	last    int   // the greatest
+	resumes []int // the pcs by which a goroutine resumes here
+	target  bool  // of a jump
+}
+
+// graph is a function as its segments.
+type graph struct {
+	segments []segment
+	panics   []instruction // the code at toPanic
+}
+
+// cut finds the segments of a function. Nil: it has not the shape that the compiler gives its functions.
+func (m *Module) cut(f *function) *graph {
+	code, found := cutPrefix(f.code, readSP)
+	if !found {
+		return nil
+	}
+	code, unwinds := cutSuffix(code, []instruction{{opUnreachable, 0}, {opEnd, 0}, {opConst32, 1}, {opEnd, 0}})
+	if unwinds {
+		code, found = cutPrefix(code, []instruction{{opBlock, typeNone}})
+	} else {
+		code, found = cutSuffix(code, []instruction{{opUnreachable, 0}, {opEnd, 0}})
+	}
+	code, loops := cutPrefix(code, []instruction{{opLoop, typeNone}})
+	if loops && found {
+		code, found = cutSuffix(code, []instruction{{opEnd, 0}})
+	}
+	table, blocks := []int{0}, slices.IndexFunc(code, func(i instruction) bool { return i != instruction{opBlock, typeNone} })
+	if blocks > 0 {
+		code, table = code[blocks:], nil
+		if len(code) > 2 && code[0] == (instruction{opGet, localPC}) && code[1].op == opBrTable && code[2].op == opEnd {
+			code, table = code[3:], f.tables[code[1].a]
+		}
+	}
+	if !found || table == nil || !slices.IsSorted(table) || table[0] != 0 || table[len(table)-1] != max(blocks, 1)-1 {
+		return nil
+	}
+	c := cutter{m: m, table: table, loops: loops, unwinds: unwinds, segments: make([]segment, max(blocks, 1))}
+	for pc, s := range table {
+		if c.segments[s].last = pc; pc > 0 && table[pc-1] != s {
+			c.segments[s].first = pc
+		}
+	}
+	for s := range c.segments {
+		if code, found = c.segment(s, code); !found {
+			return nil
+		}
+	}
+	if c.segments[0].target {
+		return nil
+	}
+	return &graph{segments: joined(c.segments)}
+}
+
+func cutPrefix(code, prefix []instruction) ([]instruction, bool) {
+	if len(code) >= len(prefix) && slices.Equal(code[:len(prefix)], prefix) {
+		return code[len(prefix):], true
+	}
+	return code, false
+}
+
+func cutSuffix(code, suffix []instruction) ([]instruction, bool) {
+	if n := len(code) - len(suffix); n >= 0 && slices.Equal(code[n:], suffix) {
+		return code[:n], true
+	}
+	return code, false
+}
+
+type cutter struct {
+	m              *Module
+	table          []int // the segment of each pc
+	loops, unwinds bool  // the labels that are there around the segments
+	segments       []segment
+}
+
+// segment takes the segment s from the beginning of the code, and returns the rest. It writes over what it has read.
+func (c *cutter) segment(s int, code []instruction) (rest []instruction, ok bool) {
+	out, depth := code[:0], 0
+	for len(code) > 0 {
+		i := code[0]
+		code = code[1:]
+		switch i.op {
+		case opBlock, opLoop, opElse, opBrTable:
+			return nil, false
+		case opIf:
+			if depth++; i.a != typeNone {
+				return nil, false
+			}
+		case opEnd:
+			if depth--; depth < 0 {
+				c.end(s, out)
+				return code, s+1 < len(c.segments)
+			}
+		case opCall, opCallIndirect:
+			if code, ok = cutPrefix(code, readSP); !ok {
+				return nil, false
+			}
+		case opBr, opBrIf:
+			if out, ok = c.jump(s, out, i, depth); !ok {
+				return nil, false
+			}
+			continue
+		default:
+		}
+		out = append(out, i)
+	}
+	c.segments[s].code = append(slices.Clip(out), instruction{op: opUnreachable})
+	return nil, s+1 == len(c.segments)
+}
+
+// jump appends what a branch means.
+func (c *cutter) jump(s int, out []instruction, i instruction, depth int) ([]instruction, bool) {
+	op, n := opJump, len(out)
+	if i.op == opBrIf {
+		op = opJumpIf
+	}
+	to := s + 1 + int(i.a) - depth
+	switch outer := to - len(c.segments); {
+	case to <= s:
+		return nil, false
+	case outer < 0:
+	case outer == 0 && c.loops:
+		if op != opJump || n < 2 || out[n-2].op != opConst32 || out[n-1] != (instruction{opSet, localPC}) {
+			return nil, false
+		}
+		out, to = out[:n-2], c.table[min(int(out[n-2].a), len(c.table)-1)]
+	case !c.unwinds || op != opJumpIf || n == 0 || !c.m.ofGo(out[n-1]) || outer > 1 || outer == 1 && !c.loops:
+		return nil, false
+	case depth > 0 || !c.m.returns(out[n-1]): // a call in an if has no segment behind it: morestack, sigpanic
+		return append(out, instruction{op: opNoReturn}), true
+	default:
+		return append(out, instruction{opJumpIf, toUnwind}), true
+	}
+	c.segments[to].target = true
+	return append(out, instruction{op, int64(to)}), true
+}
+
+// bareCall is the length of a segment that only pushes a return address, calls, and may unwind.
+const bareCall = 11
+
+// end notes where goroutines resume: behind a call. After a panic, they resume at a call of
+// runtime.deferreturn, which is a segment of its own; each call without arguments may be that one.
+func (c *cutter) end(s int, code []instruction) {
+	this := &c.segments[s]
+	if n := len(code); n > 0 && code[n-1] == (instruction{opJumpIf, toUnwind}) && s+1 < len(c.segments) {
+		next := &c.segments[s+1]
+		next.resumes = append(next.resumes, next.first)
+		if n == bareCall && s > 0 && !slices.Contains(this.resumes, this.last) {
+			this.resumes = append(this.resumes, this.last)
+		}
+	}
+	this.code = slices.Clip(code)
+}
+
+// joined appends each segment that is only fallen into to the one before it. The others are jumped to.
+func joined(segments []segment) []segment {
+	open := &segments[0]
+	for s := 1; s < len(segments); s++ {
+		next := &segments[s]
+		if next.target || next.resumes != nil {
+			open.code = append(open.code, instruction{opJump, int64(s)})
+			open = next
+		} else {
+			open.code, next.code = append(open.code, next.code...), nil
+		}
+	}
+	return segments
+}
