@@ -214,8 +214,10 @@ func (l *configLog) reconcile() {
 	if !l.Leading() {
 		return
 	}
-	members := slices.Clone(l.configuration.Members)
-	slices.SortStableFunc(members, func(a, b view.Member) int { return cmp.Compare(a.Joined, b.Joined) })
+	members, bySeniority := l.configuration.Members, func(a, b view.Member) int { return cmp.Compare(a.Joined, b.Joined) }
+	if !slices.IsSortedFunc(members, bySeniority) {
+		members = slices.SortedStableFunc(slices.Values(members), bySeniority)
+	}
 	desired := make([]consensus.ID, 0, len(members))
 	for i := range members {
 		if members[i].Life != 0 && !members[i].Leaving {

@@ -77,9 +77,10 @@ func (m *Machine) pledge() {
 	if fresh {
 		m.record(recordPledge, nil, view.AppendFounding(nil, founding))
 	}
+	pledge := &wire.Pledge{Founding: founding}
 	for _, f := range founding.Founders {
 		if f.Address != m.founder.Address {
-			m.sendTo(f.Address, f.Life, m.latest(), &wire.Pledge{Founding: founding})
+			m.sendTo(f.Address, f.Life, m.latest(), pledge)
 		}
 	}
 	if formed, ok := m.former.Formed(); ok {

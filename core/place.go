@@ -67,7 +67,11 @@ func (pl *place) adoptSiblings(held shard.Set) {
 		}
 		pl.others = append(pl.others, i)
 		source, listener := sibling{member: i}, sibling{member: i}
-		for _, a := range pl.configuration.AssignmentsOf(life) {
+		for k := range pl.configuration.Assignments {
+			a := &pl.configuration.Assignments[k]
+			if a.Life != life {
+				continue
+			}
 			common := a.Slots.Intersect(&held)
 			source.slots = source.slots.Union(&common)
 			if a.Stage == view.Serving {
@@ -219,6 +223,7 @@ func (pl *place) missingIn(slots *shard.Set, have, need causal.Vector, open bool
 func (m *Machine) checkPlace() error {
 	has := m.store.Have().Slots()
 	again := place{env: &m.env, configuration: m.configuration, self: m.configuration.MemberOf(m.founder.Life)}
+	again.others, again.recipients, again.sources = make([]int, 0, len(m.others)), make([]sibling, 0, len(m.recipients)), make([]sibling, 0, len(m.sources))
 	again.adoptAssignments()
 	again.adoptSiblings(has)
 	var held, growing shard.Set

@@ -15,8 +15,7 @@ var ErrMessageChanged = errors.New("netsim: the message changed between send and
 // w.scratch and hashed when that is worth a call.
 
 func (w *World[M]) note(kind eventKind, id NodeID) {
-	w.scratch = binary.LittleEndian.AppendUint64(w.scratch, uint64(w.now))
-	w.scratch = append(w.scratch, byte(kind), byte(id))
+	w.scratch = append(binary.LittleEndian.AppendUint64(w.scratch, uint64(w.now)), byte(kind), byte(id))
 }
 
 func (w *World[M]) noteNumber(x uint64) {

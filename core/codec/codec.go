@@ -76,17 +76,21 @@ func (r *Reader) Remaining() int { return len(r.data) - r.read }
 
 // Uint reads what AppendUint wrote; padded varints are malformed.
 func (r *Reader) Uint() uint64 {
+	if at := r.read; uint(at) < uint(len(r.data)) && r.data[at] < 0x80 { // most numbers have one byte
+		r.read++
+		return uint64(r.data[at])
+	}
 	var v uint64
-	for at, shift := r.read, uint(0); uint(at) < uint(len(r.data)); at, shift = at+1, shift+7 {
-		b := r.data[at]
-		if shift == 63 && b != 1 || b == 0 && shift > 0 { // too large, or padded
+	for i, b := range r.data[r.read:min(r.read+binary.MaxVarintLen64, len(r.data))] {
+		v |= uint64(b&0x7f) << (7 * i & 63)
+		if b >= 0x80 {
+			continue
+		}
+		if b == 0 || i == binary.MaxVarintLen64-1 && b != 1 { // padded, or too large
 			break
 		}
-		v |= uint64(b&0x7f) << (shift & 63)
-		if b < 0x80 {
-			r.read = at + 1
-			return v
-		}
+		r.read += i + 1
+		return v
 	}
 	r.Fail()
 	return 0

@@ -184,6 +184,8 @@ type Log struct {
 	appliedTerm uint64               // term of the entry at status.Applied
 
 	scratch []byte // working memory
+	// inbox holds the latest message. The answers of the library point into it until Ready has taken them.
+	inbox *fields
 
 	known uint64 // up to which index leaders have said that this node has what is committed
 }

@@ -19,7 +19,10 @@ const (
 // Step takes a message of a peer. The log keeps payload. Tick comes first, so that the log knows
 // what time it is.
 func (l *Log) Step(from ID, payload []byte) Result {
-	m, ok := readMessage(from, payload)
+	if l.dirty || l.inbox == nil {
+		l.inbox = new(fields)
+	}
+	m, ok := readMessage(l.inbox, from, payload)
 	switch {
 	case !ok || !from.valid() || from == l.config.Self:
 		return Malformed

@@ -44,14 +44,14 @@ type fields struct {
 }
 
 // readMessage reads what appendMessage wrote and refuses all that would confuse the library: it
-// trusts its peers, and takes a message without a term for one of its own.
-func readMessage(from ID, payload []byte) (*pb.Message, bool) {
+// trusts its peers, and takes a message without a term for one of its own. The result lies in f.
+func readMessage(f *fields, from ID, payload []byte) (*pb.Message, bool) {
 	r := codec.NewReader(payload)
 	if r.Byte() != messageVersion {
 		return nil, false
 	}
 	kind := pb.MessageType(r.Byte())
-	f := &fields{
+	*f = fields{
 		kind: kind, from: uint64(from), to: r.Fixed64(), term: r.Uint(),
 		logTerm: r.Uint(), index: r.Uint(), commit: r.Uint(), reject: r.Bool(), rejectHint: r.Uint(),
 	}

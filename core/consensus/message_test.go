@@ -48,7 +48,7 @@ func messages(t testing.TB) []*pb.Message {
 func TestMessageIsWholeAndCanonical(t *testing.T) {
 	for _, m := range messages(t) {
 		payload := appendMessage(nil, m)
-		read, ok := readMessage(3, payload)
+		read, ok := readMessage(new(fields), 3, payload)
 		if !ok || !proto.Equal(m, read) {
 			t.Errorf("%v comes back as %v", m, read)
 			continue
@@ -57,7 +57,7 @@ func TestMessageIsWholeAndCanonical(t *testing.T) {
 			t.Errorf("%v is %x, then %x", m, payload, again)
 		}
 		for n := range payload {
-			if _, ok := readMessage(3, payload[:n]); ok {
+			if _, ok := readMessage(new(fields), 3, payload[:n]); ok {
 				t.Errorf("%d of %d bytes of %v are accepted", n, len(payload), m)
 			}
 		}
@@ -94,7 +94,7 @@ func TestMessagesRefused(t *testing.T) {
 			return m
 		},
 	} {
-		if m, ok := readMessage(3, appendMessage(nil, change())); ok {
+		if m, ok := readMessage(new(fields), 3, appendMessage(nil, change())); ok {
 			t.Errorf("%s: accepted %v", name, m)
 		}
 	}
@@ -108,7 +108,7 @@ func FuzzMessage(f *testing.F) {
 		f.Add(appendMessage(nil, m))
 	}
 	f.Fuzz(func(t *testing.T, payload []byte) {
-		m, ok := readMessage(3, payload)
+		m, ok := readMessage(new(fields), 3, payload)
 		if !ok {
 			return
 		}

@@ -125,7 +125,7 @@ func (f *Former) Pledged(life view.LifeID, founding view.Founding) {
 // than before and must be made durable before it is sent, and replaced that there was one before. ok
 // is false while something stands in the way.
 func (f *Former) Pledge() (founding view.Founding, fresh, replaced, ok bool) {
-	if f.Obstacle() != "" {
+	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.Obstacle() != "" { // the first needs no words
 		return view.Founding{}, false, false, false
 	}
 	founding = view.Founding{ShardCount: f.count(), Founders: make([]view.Founder, len(f.peers))}
@@ -146,8 +146,13 @@ func (f *Former) Founding() view.Founding { return f.peers[f.self].pledged }
 // Formed returns the founding when every founder has pledged what this one pledges.
 func (f *Former) Formed() (founding view.Founding, ok bool) {
 	founding = f.peers[f.self].pledged
-	if len(founding.Founders) == 0 || len(f.waitsFor()) > 0 {
+	if len(founding.Founders) == 0 {
 		return view.Founding{}, false
+	}
+	for i := range f.peers {
+		if !f.peers[i].pledged.Equal(founding) {
+			return view.Founding{}, false
+		}
 	}
 	return founding, true
 }

@@ -7,27 +7,30 @@ import (
 )
 
 // Layout says which shard owns each slot. The zero value owns nothing (every slot in shard 0).
-type Layout struct{ owner [Slots]ID }
+type Layout struct{ owner [Slots]smallID }
+
+// smallID is an ID up to MaxShards. Every configuration has a layout, so its size counts.
+type smallID uint16
 
 // Initial spreads the slots over shards 1 to count in contiguous ranges whose sizes differ by at
 // most one. count is between 1 and MaxShards.
 func Initial(count int) *Layout {
 	l := new(Layout)
 	for slot := range l.owner {
-		l.owner[slot] = ID(slot*count/Slots) + 1
+		l.owner[slot] = smallID(slot*count/Slots) + 1
 	}
 	return l
 }
 
 // Owner is the shard of a slot.
-func (l *Layout) Owner(slot Slot) ID { return l.owner[slot] }
+func (l *Layout) Owner(slot Slot) ID { return ID(l.owner[slot]) }
 
 // SlotsOf is the set of slots that a shard owns.
 func (l *Layout) SlotsOf(id ID) Set {
 	var s Set
-	for slot, owner := range l.owner {
-		if owner == id {
-			s.Add(Slot(slot))
+	for start, end := 0, 0; start < Slots; start = end {
+		if end = l.runEnd(start); ID(l.owner[start]) == id {
+			s.addRun(start, end)
 		}
 	}
 	return s
@@ -51,10 +54,13 @@ func (l *Layout) Shards() []Set {
 
 // runEnd is the first slot behind start that another shard owns than that one; Slots if there is none.
 func (l *Layout) runEnd(start int) int {
-	const stride = 64 // arrays are compared many elements at a time
+	const long, short = 128, 8 // arrays are compared many elements at a time
 	end := start + 1
-	for end+stride <= Slots && *(*[stride]ID)(l.owner[end:]) == *(*[stride]ID)(l.owner[end-1:]) {
-		end += stride
+	for end+long <= Slots && *(*[long]smallID)(l.owner[end:]) == *(*[long]smallID)(l.owner[end-1:]) {
+		end += long
+	}
+	for end+short <= Slots && *(*[short]smallID)(l.owner[end:]) == *(*[short]smallID)(l.owner[end-1:]) {
+		end += short
 	}
 	for end < Slots && l.owner[end] == l.owner[start] {
 		end++
@@ -64,7 +70,7 @@ func (l *Layout) runEnd(start int) int {
 
 // Count is the number of shards: the highest id that owns a slot.
 func (l *Layout) Count() int {
-	highest := ID(0)
+	highest := smallID(0)
 	for slot := 0; slot < Slots; slot = l.runEnd(slot) {
 		highest = max(highest, l.owner[slot])
 	}
@@ -93,7 +99,7 @@ func (l *Layout) Resized(count int) *Layout {
 	}
 	wanted := append(Even(Slots, count, sizes), make([]int, len(sizes)-count-1)...) // none for the rest
 	resized := *l
-	receiver := ID(1)
+	receiver := smallID(1)
 	// From the highest slot down, and one receiver after the other, so that the sets stay contiguous.
 	for slot := Slots - 1; slot >= 0; slot-- {
 		owner := l.owner[slot]
@@ -155,10 +161,10 @@ func AppendLayout(buf []byte, l *Layout) []byte {
 func ReadLayout(r *codec.Reader) *Layout {
 	l := new(Layout)
 	var has [MaxShards + 1]bool
-	highest := ID(0)
-	for slot, last := 0, ID(0); slot < Slots && r.Err() == nil; {
+	highest := smallID(0)
+	for slot, last := 0, smallID(0); slot < Slots && r.Err() == nil; {
 		run := int(r.UintMax(uint64(Slots - slot)))
-		owner := ID(r.UintMax(MaxShards))
+		owner := smallID(r.UintMax(MaxShards))
 		if run == 0 || owner == last || owner == 0 {
 			r.Fail()
 		}
@@ -172,8 +178,8 @@ func ReadLayout(r *codec.Reader) *Layout {
 }
 
 // fill gives slots to a shard. Each copy doubles the part that is done.
-func fill(owners []ID, id ID) {
-	for done := copy(owners, []ID{id}); done < len(owners); {
+func fill(owners []smallID, id smallID) {
+	for done := copy(owners, []smallID{id}); done < len(owners); {
 		done += copy(owners[done:], owners[:done])
 	}
 }

@@ -41,10 +41,13 @@ func (s *Store) checkCovers(shelf *shelf, gone func(causal.ReplicaID) bool) erro
 		if a.number >= s.next {
 			return fmt.Errorf("arrival %d is here, and the next one gets number %d", a.number, s.next)
 		}
-		if a.entry == nil || gone(a.entry.version().Dot.Replica) {
+		if a.entry == nil {
 			continue
 		}
 		dot := a.entry.version().Dot
+		if gone(dot.Replica) {
+			continue
+		}
 		behind, _ := slices.BinarySearchFunc(s.covers, a.number+1, func(c coverage, number uint64) int { return cmp.Compare(c.number, number) })
 		if !slices.ContainsFunc(s.covers[:behind], func(c coverage) bool { return c.dot.Replica == dot.Replica && c.dot.Seq >= dot.Seq }) {
 			return fmt.Errorf("%s arrived as number %d, and nothing up to there says that writes of its replica id came", dot, a.number)

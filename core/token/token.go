@@ -117,7 +117,7 @@ func (k Codec) parse(text string, scratch []byte, spare causal.Vector) (causal.C
 	scratch, err := k.base64.AppendDecode(scratch, scratch)
 	raw := scratch[min(len(text), len(scratch)):]
 	// The base64 decoder skips line breaks, which no token contains.
-	if err != nil || len(raw) < 1+8+macLength || strings.ContainsAny(text, "\r\n") {
+	if err != nil || len(raw) < 1+8+macLength || strings.Contains(text, "\r") || strings.Contains(text, "\n") {
 		return causal.Context{}, scratch, ErrMalformed
 	}
 	body, mac := raw[:len(raw)-macLength], codec.NewReader(raw[len(raw)-macLength:])

@@ -8,11 +8,13 @@ type Detector struct {
 	timeout time.Duration
 	heard   []time.Duration // by member; zero: never
 	up      []bool
+	// quietUntil is a time before which nobody expires. It stays true, since time does not go back.
+	quietUntil time.Duration
 }
 
 // NewDetector watches members 0 to count-1. All are presumed up at first, as if just heard from.
 func NewDetector(count int, timeout, now time.Duration) *Detector {
-	d := &Detector{timeout: timeout, heard: make([]time.Duration, count), up: make([]bool, count)}
+	d := &Detector{timeout: timeout, quietUntil: now, heard: make([]time.Duration, count), up: make([]bool, count)}
 	for i := range d.up {
 		d.heard[i], d.up[i] = now, true
 	}
@@ -41,10 +43,18 @@ func (d *Detector) Heard(member int, now time.Duration) (returned bool) {
 // Expire marks as down every member, self excepted, that was silent for longer than the time-out,
 // and appends to buf those that were up until now.
 func (d *Detector) Expire(self int, now time.Duration, buf []int) []int {
+	if now < d.quietUntil {
+		return buf
+	}
+	d.quietUntil = now + d.timeout
 	for i := range d.up {
-		if i != self && d.up[i] && now-d.heard[i] > d.timeout {
+		switch {
+		case i == self || !d.up[i]:
+		case now-d.heard[i] > d.timeout:
 			d.up[i] = false
 			buf = append(buf, i)
+		default:
+			d.quietUntil = min(d.quietUntil, d.heard[i]+d.timeout)
 		}
 	}
 	return buf

@@ -77,6 +77,9 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	for n := r.Count(8); n > 0; n-- {
 		c.Ended = append(c.Ended, LifeID(r.Fixed64()))
 	}
+	if r.Err() != nil {
+		return nil
+	}
 	c.Layout = shard.ReadLayout(r)
 	if r.Bool() {
 		c.Target = shard.ReadLayout(r)

@@ -22,13 +22,8 @@ const damagedInside = 20
 // decoding is how a message is read and written anew, if a test puts something else in the place of messageAgain.
 type decoding struct{ again func([]byte) ([]byte, bool) }
 
-// damages draws whether the message of a step is looked at, and what is wrong with it then.
-func (s *server) damages() (draw netsim.Stream, ok bool) {
-	if s.chance>>32%damagedEvery != 0 {
-		return draw, false
-	}
-	return netsim.Seed(s.chance).Stream("damage"), true
-}
+// damages draws whether the message of a step is looked at.
+func (s *server) damages() bool { return s.chance>>32%damagedEvery == 0 }
 
 func messageAgain(data []byte) ([]byte, bool) {
 	m, err := wire.Decode(data)

@@ -33,6 +33,7 @@ const (
 // effort is what a run has cost so far.
 type effort struct {
 	sent                []traffic
+	heartbeats          uint64 // are half of all messages, and not in sent until the run is over
 	steps, syncs, bytes uint64
 	elections, leases   uint64
 	times               lab.Tally
@@ -52,7 +53,11 @@ func (e *effort) step(s *server) {
 		e.syncs++
 	}
 	for i := range out.Sends {
-		e.count(reflect.TypeOf(out.Sends[i].Message.Body))
+		if _, beat := out.Sends[i].Message.Body.(*wire.Heartbeat); beat {
+			e.heartbeats++
+		} else {
+			e.count(reflect.TypeOf(out.Sends[i].Message.Body))
+		}
 	}
 	if slices.Contains(out.Probes, core.ProbeMandateSought) {
 		e.leases++
@@ -85,7 +90,7 @@ func (e *effort) count(kind reflect.Type) {
 
 // took notes how long something has taken. Less than a millisecond counts as one.
 func (e *effort) took(what string, long netsim.Time) {
-	e.times.Count(effortPrefix+timePrefix+what, uint64(math.Round(logUnit*math.Log2(float64(max(long, milli))/float64(milli)))), 1)
+	e.times.Count(what, uint64(math.Round(logUnit*math.Log2(float64(max(long, milli))/float64(milli)))), 1)
 }
 
 // tallyEffort counts the effort of a run that has held: any other one has ended early.
@@ -95,6 +100,7 @@ func (r *run) tallyEffort(result *lab.Result) {
 	}
 	e, t := &r.effort, &result.Tally
 	var asked, failed, forwarded uint64
+	var slow lab.Tally
 	for number := range r.fates[:r.repairs] {
 		f := &r.fates[number]
 		if !f.delivered {
@@ -106,14 +112,22 @@ func (r *run) tallyEffort(result *lab.Result) {
 		} else if what := timedAs(&r.plan[number], f); what != "" {
 			e.took(what, f.returned-f.invoked)
 			if !r.plan[number].Op.Administers() && !overlaps(f, result.Faults) {
-				t.Count(effortPrefix+"share of slow ones without a fault, "+what, uint64(min(1, (f.returned-f.invoked)/(promptHops*r.hop()))), 1)
+				slow.Count(what, uint64(min(1, (f.returned-f.invoked)/(promptHops*r.hop()))), 1)
 			}
 		}
 		if f.forwarded || f.proxied {
 			forwarded++
 		}
 	}
-	t.Add(e.times)
+	for what := range e.times {
+		t.Count(effortPrefix+timePrefix+what, e.times.At(what, 0), e.times.At(what, 1))
+	}
+	for what := range slow {
+		t.Count(effortPrefix+"share of slow ones without a fault, "+what, slow.At(what, 0), slow.At(what, 1))
+	}
+	if e.heartbeats > 0 {
+		e.sent = append(e.sent, traffic{reflect.TypeFor[*wire.Heartbeat](), e.heartbeats})
+	}
 	for _, s := range e.sent {
 		t.Count(effortPrefix+"messages per operation: "+s.kind.Elem().Name(), s.count)
 		if s.kind == reflect.TypeFor[*wire.Forward]() {

@@ -132,7 +132,7 @@ func (r *run) aftermath() netsim.Time {
 
 func (r *run) grant(g grant) {
 	if !slices.ContainsFunc(r.harm.grants, func(had grant) bool { return had.excuse == g.excuse && had.kind == g.kind }) {
-		g.at, g.rule = r.world.Now(), r.panel.judging
+		g.at, g.rule = r.world.Now(), r.panel.rules[r.panel.judging]
 		r.harm.grants = append(r.harm.grants, g)
 	}
 }

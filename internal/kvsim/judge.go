@@ -19,38 +19,40 @@ type panel struct {
 	checks    [moments][]check
 	sightings [sightingTurns][]sighting
 	observed  observation
-	judging   *rule // whose check runs, nil for none
+	rules     []*rule // by the numbers of their checks; the first is nil
+	judging   int     // the number of the check that runs, zero for none; a pointer would cost a write barrier
 }
 
 // check is that of a rule, with the excuses that the rule has.
 type check struct {
-	call func(r *run, o *observation) error
-	rule *rule
+	call   func(r *run, o *observation) error
+	number int // of its rule in the panel
 }
 
-func checkOf(rule *rule) check {
+func checkOf(rule *rule, number int) check {
 	if !rule.trusting && !rule.atRest {
-		return check{rule.check, rule}
+		return check{rule.check, number}
 	}
 	return check{func(r *run, o *observation) error {
 		if rule.trusting && r.harm.betrayed || rule.atRest && r.unfinished() {
 			return nil
 		}
 		return rule.check(r, o)
-	}, rule}
+	}, number}
 }
 
 // newPanel picks the rules that have something to judge in a scenario.
 func newPanel(s *Scenario, all []*rule) (p panel) {
 	p.sightings, all = sightingsOf(s), slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b *rule) int { return cmp.Compare(a.weight, b.weight) })
-	for _, rule := range all {
+	p.rules = append([]*rule{nil}, all...)
+	for number, rule := range all {
 		if rule.only != nil && !rule.only(s) {
 			continue
 		}
 		for i := range moments {
 			if rule.at&(1<<i) != 0 {
-				p.checks[i] = append(p.checks[i], checkOf(rule))
+				p.checks[i] = append(p.checks[i], checkOf(rule, number+1))
 			}
 		}
 		for _, when := range slices.Sorted(maps.Keys(rule.notes)) {
@@ -89,14 +91,14 @@ func (r *run) tell(when moment, o *observation) bool {
 			continue
 		}
 		for _, c := range r.panel.checks[i] {
-			r.panel.judging = c.rule
+			r.panel.judging = c.number
 			if err := c.call(r, o); err != nil {
-				if r.broken(c.rule, o, err); r.findings.failure != nil {
+				if r.broken(r.panel.rules[c.number], o, err); r.findings.failure != nil {
 					break
 				}
 			}
 		}
-		r.panel.judging = nil
+		r.panel.judging = 0
 	}
 	return !r.stopped()
 }

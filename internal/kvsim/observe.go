@@ -36,8 +36,9 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 		s.noteSynced()
 	}
 	r.effort.step(s)
+	s.moments = s.momentsOfStep()
 	r.meetInStep(s)
-	r.tell(s.momentsOfStep(), o)
+	r.tell(s.moments, o)
 	for i := range out.Accepted {
 		r.minted(s, &out.Accepted[i])
 	}
@@ -48,7 +49,7 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 		s.have = have.CopyInto(s.have)
 	}
 	if len(out.Sends) > 0 {
-		r.tell(atSend|atSendWork.when(slices.ContainsFunc(out.Sends, func(send core.Send) bool { return isWork(send.Message) })), o)
+		r.tell(momentsOfSends(out.Sends), o)
 	}
 	if s.adopted != s.former && (s.adopted == nil || s.former == nil || s.adopted.Epoch != s.former.Epoch) {
 		s.times.epoch = r.world.Now()
@@ -60,21 +61,51 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 
 // momentsOfStep are the moments from atStep to atLog that the latest step has brought.
 func (s *server) momentsOfStep() moment {
-	m, out := s.run.received, &s.run.output
+	out := &s.run.output
 	return atStep | atSample.when(s.looksInside()) | atUnready.when(s.adopted == nil || s.times.ready == 0) |
-		atBusy.when(len(s.waits.open)+len(s.shell.listings) > 0) | atReceive.when(m != nil) | atReceiveWork.when(m != nil && isWork(m)) |
+		atBusy.when(len(s.waits.open)+len(s.shell.listings) > 0) | s.momentsOfReceipt(s.run.received) |
 		atRecord.when(len(out.Records) > 0) | atReplies.when(len(out.Replies) > 0) | atSituation.when(len(out.Probes) > 0) |
 		atLog.when(len(out.Logs)+len(out.Alarms) > 0)
 }
 
-// isWork tells whether a message is another one than those that a quiet store sends all the time.
-func isWork(m *wire.Message) bool {
-	switch m.Body.(type) {
-	case *wire.Heartbeat, *wire.Raft:
-		return false
-	default:
-		return true
+// momentsOfReceipt are the moments of a step that has taken a message; none for nil.
+func (s *server) momentsOfReceipt(m *wire.Message) moment {
+	if m == nil {
+		return 0
 	}
+	when := atDamage.when(s.damages()) | atOtherEpoch.when(s.adopted != s.former || s.adopted != nil && m.Epoch != s.adopted.Epoch)
+	work := when | atReceiveWork
+	switch m.Body.(type) {
+	case *wire.Heartbeat, *wire.Raft: // which a quiet store sends all the time
+		return when
+	case *wire.Batch:
+		return work | atReceiveBatch
+	case *wire.Forward:
+		return work | atReceiveForward
+	case *wire.Reply:
+		return work | atReceiveReply
+	case *wire.State:
+		return work | atReceiveState
+	default:
+		return work
+	}
+}
+
+// momentsOfSends are the moments of a step that sends messages.
+func momentsOfSends(sends []core.Send) moment {
+	when := atSend
+	for i := range sends {
+		switch sends[i].Message.Body.(type) {
+		case *wire.Heartbeat, *wire.Raft:
+		case *wire.Forward:
+			when |= atSendWork | atSendForward
+		case *wire.Pull, *wire.State:
+			when |= atSendWork | atSendCopy
+		default:
+			when |= atSendWork
+		}
+	}
+	return when
 }
 
 // when is the moment if it has come, else none.
@@ -319,8 +350,10 @@ func (r *run) noteRoute(s *server, m *wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.Forward:
 		way := route{op: b.Op, request: r.origin(m.From, b.Request), sent: r.world.Now()}
-		if question, err := wire.ReadListing(b.Value); b.Op == wire.OpList && err == nil {
-			way.listing = &question
+		if b.Op == wire.OpList {
+			if question, err := wire.ReadListing(b.Value); err == nil {
+				way.listing = &question
+			}
 		}
 		if first := r.forwards[forward{m.From, b.Counter}]; first.request == way.request {
 			way.gone = first.gone // it is sent once more, and may have been answered

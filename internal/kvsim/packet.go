@@ -37,6 +37,14 @@ type answer struct {
 
 // encodePacket appends the content of a packet for the world's digest.
 func encodePacket(buf []byte, p Packet) []byte {
+	if p.frame != nil {
+		return append(buf, p.frame...)
+	}
+	return encodeOfClient(buf, &p)
+}
+
+// encodeOfClient is encodePacket for what a client sends or gets.
+func encodeOfClient(buf []byte, p *Packet) []byte {
 	switch {
 	case p.ask != nil:
 		r := &p.ask.request
@@ -65,10 +73,8 @@ func encodePacket(buf []byte, p Packet) []byte {
 			buf = codec.AppendString(buf, m)
 		}
 		return buf
-	case p.cancelled != 0:
-		return codec.AppendUint(append(buf, 'C'), uint64(p.cancelled))
 	default:
-		return append(buf, p.frame...)
+		return codec.AppendUint(append(buf, 'C'), uint64(p.cancelled))
 	}
 }
 

@@ -26,7 +26,8 @@ type party struct {
 
 	operation     func(o *Operation, f *fate) bool // while such an operation is under way
 	configuration func(c *view.Configuration) bool // while the newest configuration is so
-	step          func(s *server) bool             // in such a step
+	moment        moment                           // in a step that brings it
+	importing     func(s *server) bool             // in such a step of a run with backups
 	probes        []core.Probe                     // when a node meets one of these situations
 	fault         func(r *run, kind netsim.FaultKind) bool
 }
@@ -34,7 +35,7 @@ type party struct {
 var features = []party{
 	{name: "forwarding", says: "a node has sent a request on to an owner", operation: func(_ *Operation, f *fate) bool { return f.forwarded }},
 	{name: "waiting", says: "a request waits for a write that it depends on", operation: func(_ *Operation, f *fate) bool { return f.waited }},
-	{name: "copy", says: "a node gets a part of a copy", step: func(s *server) bool { _, ok := received[*wire.State](s.run); return ok }},
+	{name: "copy", says: "a node gets a part of a copy", moment: atReceiveState},
 	{name: "condition", by: "conditions", says: "a conditional write is under way", operation: func(o *Operation, _ *fate) bool { return o.If != always }},
 	{name: "quorum", by: "quorums", says: "a write waits for replicas", operation: func(o *Operation, _ *fate) bool { return o.Copies != core.CopiesOne }},
 	{name: "listing", by: "listings", says: "a page is made, or several keys are read as one", operation: func(o *Operation, _ *fate) bool {
@@ -49,7 +50,7 @@ var features = []party{
 	{name: "limit", by: "limits", says: "a queue, a buffer, a window of counters or a copy is full", probes: []core.Probe{
 		core.ProbeOverloaded, core.ProbeStreamOverflow, core.ProbeForwardTooOld, core.ProbeCopySplit,
 	}},
-	{name: "restore", by: "backups", says: "a member has keys of a backup left to import", step: (*server).restores},
+	{name: "restore", by: "backups", says: "a member has keys of a backup left to import", importing: (*server).restores},
 	{name: "reshard", by: "administration", says: "new owners copy", configuration: func(c *view.Configuration) bool { return c.Reshard.Phase == view.Copying }},
 	{name: "joining", by: "administration", says: "an added member, or a new life, copies its shard", configuration: func(c *view.Configuration) bool {
 		return slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage == view.Learning && !a.Target })
@@ -133,8 +134,9 @@ type meetings struct {
 func (r *run) window(t netsim.Time) int { return int(min(t*windows/max(1, r.scenario.End), windows-1)) }
 
 func (r *run) present(party int, from, to netsim.Time) {
+	at := &r.meetings.at[party]
 	for w, last := r.window(from), r.window(to); w <= last; w++ {
-		r.meetings.at[party][w/64] |= 1 << (w % 64)
+		at[w/64] |= 1 << (w % 64)
 	}
 }
 
@@ -142,7 +144,7 @@ func (r *run) present(party int, from, to netsim.Time) {
 var stepParties, probeParties = func() (steps []int, probes map[core.Probe]int) {
 	probes = make(map[core.Probe]int)
 	for i := range features {
-		if features[i].step != nil {
+		if features[i].moment != 0 || features[i].importing != nil {
 			steps = append(steps, i)
 		}
 		for _, probe := range features[i].probes {
@@ -156,7 +158,7 @@ var stepParties, probeParties = func() (steps []int, probes map[core.Probe]int) 
 func (r *run) meetInStep(s *server) {
 	now := r.world.Now()
 	for _, i := range stepParties {
-		if features[i].step(s) {
+		if f := &features[i]; s.moments&f.moment != 0 || len(r.backups.of) > 0 && f.importing != nil && f.importing(s) {
 			r.present(i, now, now)
 		}
 	}
@@ -188,12 +190,15 @@ func (r *run) tallyPairs(result *lab.Result) {
 		}
 	}
 	var ended [windows][ofDoubtful + 1]uint16
+	var endings presence
 	for number := range r.fates[:r.repairs] {
 		f := &r.fates[number]
 		if !f.delivered || f.ending == pending || r.plan[number].Op.Administers() {
 			continue
 		}
-		ended[r.window(f.returned)][[...]int{succeeded: ofSucceeded, refused: ofRefused, unknown: ofDoubtful, expired: ofDoubtful}[f.ending]]++
+		w := r.window(f.returned)
+		endings[w/64] |= 1 << (w % 64)
+		ended[w][[...]int{succeeded: ofSucceeded, refused: ofRefused, unknown: ofDoubtful, expired: ofDoubtful}[f.ending]]++
 		for i := range features {
 			if is := features[i].operation; is != nil && is(&r.plan[number], f) {
 				r.present(i, f.invoked, f.returned)
@@ -203,9 +208,12 @@ func (r *run) tallyPairs(result *lab.Result) {
 	for _, p := range pairs {
 		var row [ofDoubtful + 1]uint64
 		for word, one := range &r.meetings.at[p.first] {
-			for both := one & r.meetings.at[p.second][word]; both != 0; both &= both - 1 {
-				in := &ended[word*64+bits.TrailingZeros64(both)]
+			both := one & r.meetings.at[p.second][word]
+			if both != 0 {
 				row[inRuns] = 1
+			}
+			for both &= endings[word]; both != 0; both &= both - 1 {
+				in := &ended[word*64+bits.TrailingZeros64(both)]
 				for column := ofSucceeded; column <= ofDoubtful; column++ {
 					row[column] += uint64(in[column])
 				}

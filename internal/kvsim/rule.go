@@ -56,24 +56,31 @@ type promise string
 type moment uint64
 
 const (
-	atInput       moment = 1 << iota // a machine is about to take server.input
-	atStep                           // it has made a step,
-	atSample                         // which is drawn for a look inside (looksInside),
-	atUnready                        // outside of a store, or before the process was ever ready,
-	atBusy                           // while requests wait or pages are made there,
-	atReceive                        // which took a message (run.received),
-	atReceiveWork                    // a message other than a heartbeat or one of Raft (few are),
-	atRecord                         // made records (run.output),
-	atReplies                        // answers,
-	atSituation                      // met situations,
-	atLog                            // wrote lines for the operator,
-	atCover                          // changed what the machine covers (server.have is that of before),
-	atSend                           // sends messages,
-	atSendWork                       // or sends such other messages
-	atTimer                          // the step was one that the machine had asked for
-	atMint                           // a client's write got its dot: accepted, minted
-	atImport                         // so did a write from a backup, or one that a leaseholder made anew
-	atCollect                        // a machine dropped a tombstone: minted
+	atInput          moment = 1 << iota // a machine is about to take server.input
+	atStep                              // it has made a step,
+	atSample                            // which is drawn for a look inside (looksInside),
+	atUnready                           // outside of a store, or before the process was ever ready,
+	atBusy                              // while requests wait or pages are made there,
+	atDamage                            // which took a message (run.received) that is drawn to be damaged (damages),
+	atOtherEpoch                        // a message of another epoch than is in force, or one that came with a new configuration,
+	atReceiveWork                       // a message other than a heartbeat or one of Raft (few are),
+	atReceiveBatch                      // namely writes of a replica,
+	atReceiveForward                    // a forward,
+	atReceiveReply                      // the answer to one,
+	atReceiveState                      // or a part of a copy,
+	atRecord                            // made records (run.output),
+	atReplies                           // answers,
+	atSituation                         // met situations,
+	atLog                               // wrote lines for the operator,
+	atCover                             // changed what the machine covers (server.have is that of before),
+	atSend                              // sends messages,
+	atSendWork                          // sends such other messages,
+	atSendForward                       // among them a forward,
+	atSendCopy                          // or a question for a copy, or a part of one
+	atTimer                             // the step was one that the machine had asked for
+	atMint                              // a client's write got its dot: accepted, minted
+	atImport                            // so did a write from a backup, or one that a leaseholder made anew
+	atCollect                           // a machine dropped a tombstone: minted
 
 	atBoot     // a process was made from what its disk kept
 	atRestored // it made its first step

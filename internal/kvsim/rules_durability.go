@@ -375,7 +375,7 @@ var _ = durabilityRules.define(rule{
 	only: func(s *Scenario) bool { return s.Workload.Listing.Num > 0 },
 	notes: notes{
 		atAdopt: func(_ *run, o *observation) { *ofProcess[dropped](o.server) = nil },
-		atReceiveWork: func(r *run, o *observation) {
+		atReceiveBatch: func(r *run, o *observation) {
 			s := o.server
 			b, ok := received[*wire.Batch](r)
 			if !ok || !s.input.Full && s.input.Memory != core.MemoryFull || s.adopted == nil || r.received.To != s.life || r.received.Epoch != s.adopted.Epoch {
@@ -420,7 +420,7 @@ func (s *server) lists() bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "forward.avoids_full_disks", spec: 9, scenario: "disks", at: atSendWork, weight: lesser,
+	name: "forward.avoids_full_disks", spec: 9, scenario: "disks", at: atSendForward, weight: lesser,
 	says: "No new forward of a write goes to an owner whose disk is known to be full.",
 	check: func(r *run, o *observation) error {
 		s := o.server

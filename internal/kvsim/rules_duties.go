@@ -100,7 +100,7 @@ var _ = dutiesRules.define(rule{
 type handedAt map[view.LifeID]time.Duration
 
 var _ = dutiesRules.define(rule{
-	name: "configuration.is_handed_on", spec: 18, scenario: "membership", at: atReceive, weight: lesser,
+	name: "configuration.is_handed_on", spec: 18, scenario: "membership", at: atOtherEpoch, weight: lesser,
 	says: "A member answers a heartbeat of an older epoch with its configuration, unless it has just sent it. It " +
 		"adopts a later configuration that it is sent.",
 	notes: notes{atSendWork: func(r *run, o *observation) {
@@ -241,7 +241,7 @@ func (p *mending) note(r *run, s *server) {
 }
 
 var _ = dutiesRules.define(rule{
-	name: "gap.starts_a_repair", spec: 8, at: atReceiveWork, weight: lesser,
+	name: "gap.starts_a_repair", spec: 8, at: atReceiveBatch, weight: lesser,
 	says:  "An owner that finds a gap in the stream of another owner pulls the missing writes, unless a repair is under way.",
 	notes: notes{atReceiveWork | atSendWork: func(r *run, o *observation) { o.server.often.mending.note(r, o.server) }},
 	check: func(r *run, o *observation) error {

@@ -258,7 +258,7 @@ var _ = expiryRules.define(rule{
 })
 
 var _ = expiryRules.define(rule{
-	name: "copy.begins_at_the_watermark", spec: 29, scenario: "collecting", at: atSendWork,
+	name: "copy.begins_at_the_watermark", spec: 29, scenario: "collecting", at: atSendCopy,
 	says: "The receiver of a copy knows beforehand up to which time the source has dropped tombstones.",
 	only: func(s *Scenario) bool { return !s.Core.KeepTombstones },
 	check: func(r *run, o *observation) error {

@@ -339,7 +339,7 @@ var _ = membersRules.define(rule{
 	says: "The first owner of a slot that no member serves has asked all members that may hold some of it.",
 	notes: notes{
 		atInput: func(_ *run, o *observation) { o.server.often.sources.complete = o.server.machine.Complete() },
-		atReceiveWork: func(r *run, o *observation) {
+		atReceiveState: func(r *run, o *observation) {
 			if state, ok := received[*wire.State](r); ok && state.Last {
 				put(&o.server.often.sources.gave, r.received.From, r.received.Epoch)
 			}

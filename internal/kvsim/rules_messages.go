@@ -67,14 +67,11 @@ var _ = messagesRules.define(rule{
 })
 
 var _ = messagesRules.define(rule{
-	name: "message.has_one_encoding", spec: 11, at: atReceive, weight: lesser,
+	name: "message.has_one_encoding", spec: 11, at: atDamage, weight: lesser,
 	says: "A damaged message is refused, or encodes to exactly the damaged bytes. So do the entries and " +
 		"configurations inside. One message in 32 is tried.",
 	check: func(r *run, o *observation) error {
-		draw, ok := o.server.damages()
-		if !ok {
-			return nil
-		}
+		draw := netsim.Seed(o.server.chance).Stream("damage")
 		again := messageAgain
 		if instead := ofRun[decoding](r).again; instead != nil {
 			again = instead
@@ -208,7 +205,7 @@ var _ = messagesRules.define(rule{
 	name: "message.serves_a_purpose", spec: 8, scenario: "membership", at: atSendWork, weight: lesser,
 	says: "A node sends requests and writes only to members that it takes for up. It proposes no entry without " +
 		"effect, asks for no part of a copy twice, and begins one full copy at a time.",
-	notes: notes{atReceiveWork: func(r *run, o *observation) {
+	notes: notes{atReceiveState: func(r *run, o *observation) {
 		s := o.server
 		b, ok := received[*wire.State](r)
 		if !ok || s.input.Memory == core.MemoryFull || s.adopted == nil || r.received.Epoch != s.adopted.Epoch || s.machine.Full(s.adopted.MemberOf(s.life)) {

@@ -51,18 +51,12 @@ func changedSince(r *run, o *observation) func() {
 	return replace(&o.server.shell.frames, []framed{{&message, frame}})
 }
 
-var _ = breaks("message.has_one_encoding", func(r *run, o *observation) func() {
-	if _, ok := o.server.damages(); !ok {
-		return nil
-	}
+var _ = breaks("message.has_one_encoding", func(r *run, _ *observation) func() {
 	return replace(&ofRun[decoding](r).again, func([]byte) ([]byte, bool) { return nil, true })
 }, takesAnything)
 
 // takesAnything has the node take any message as it is.
-func takesAnything(r *run, o *observation) func() {
-	if _, ok := o.server.damages(); !ok {
-		return nil
-	}
+func takesAnything(r *run, _ *observation) func() {
 	if _, ok := r.received.Body.(*wire.Batch); !ok {
 		return nil
 	}

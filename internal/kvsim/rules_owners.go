@@ -235,7 +235,7 @@ type fullCopies map[view.LifeID][]fullCopy
 var _ = ownersRules.define(rule{
 	name: "learner.copies_anew", spec: 21, scenario: "membership", at: atEntry,
 	says: "A learner reports only a full copy that began after the log had voided its previous copy.",
-	notes: notes{atSendWork: func(r *run, _ *observation) {
+	notes: notes{atSendCopy: func(r *run, _ *observation) {
 		for send, pull := range sends[*wire.Pull](r) {
 			if m := send.Message; pull.Full && pull.Boot == 0 {
 				begun := ofRun[fullCopies](r)

@@ -100,7 +100,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "write.is_of_a_known_epoch", spec: 8, at: atReceiveWork,
+	name: "write.is_of_a_known_epoch", spec: 8, at: atReceiveBatch,
 	says: "A node takes a write only if it knows the epoch of that write.",
 	check: func(r *run, o *observation) error {
 		batch, ok := received[*wire.Batch](r)
@@ -206,7 +206,7 @@ type copying struct {
 }
 
 var _ = replicationRules.define(rule{
-	name: "copy.brings_nothing_twice", spec: 8, at: atSendWork,
+	name: "copy.brings_nothing_twice", spec: 8, at: atSendCopy,
 	says: "A node does not ask again for a write that a copy has brought.",
 	notes: notes{
 		atCover: func(r *run, o *observation) {
@@ -263,7 +263,7 @@ type transfers struct {
 }
 
 var _ = replicationRules.define(rule{
-	name: "copy.is_of_one_source", spec: 8, at: atSendWork,
+	name: "copy.is_of_one_source", spec: 8, at: atSendCopy,
 	says: "A copy goes from one process to one process, in one epoch, and covers the same slots throughout.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -301,7 +301,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "copy.mends_what_is_complete", spec: 8, at: atSendWork, trusting: true,
+	name: "copy.mends_what_is_complete", spec: 8, at: atSendCopy, trusting: true,
 	says: "A node asks for missing writes only in slots that it has once copied in full.",
 	check: func(r *run, o *observation) error {
 		if o.server.adopted != o.server.former {

@@ -135,10 +135,10 @@ type forwardsSeen struct {
 }
 
 var _ = requestsRules.define(rule{
-	name: "forward.has_an_answer", spec: 9, at: atReceiveWork,
+	name: "forward.has_an_answer", spec: 9, at: atReceiveForward,
 	says: "A node answers a forward, or says that it waits, in the step that takes it. Only conditional writes and " +
 		"subscribers wait silently.",
-	notes: notes{atReceiveWork: func(r *run, _ *observation) {
+	notes: notes{atReceiveForward: func(r *run, _ *observation) {
 		if f, ok := received[*wire.Forward](r); ok {
 			seen, link := ofRun[forwardsSeen](r), [2]view.LifeID{r.received.From, r.received.To}
 			if seen.repeated = f.Op.Writes() && f.Counter <= seen.highest[link]; f.Op.Writes() && !seen.repeated {
@@ -165,7 +165,7 @@ var _ = requestsRules.define(rule{
 type reconfigured struct{ at netsim.Time }
 
 var _ = requestsRules.define(rule{
-	name: "reply.is_passed_on", spec: 9, at: atReceiveWork, trusting: true,
+	name: "reply.is_passed_on", spec: 9, at: atReceiveReply, trusting: true,
 	says: "The answer to a forward reaches the client in the step that takes it. A page whose slots have moved " +
 		"begins anew at once.",
 	notes: notes{atAdopt: func(_ *run, o *observation) { ofProcess[reconfigured](o.server).at = netsim.Time(o.server.input.Mono) }},
@@ -211,7 +211,7 @@ func (s *server) waitsFor(id core.RequestID) bool {
 }
 
 var _ = requestsRules.define(rule{
-	name: "forward.ends_at_an_owner", spec: 9, at: atSendWork,
+	name: "forward.ends_at_an_owner", spec: 9, at: atSendForward,
 	says: "An owner asks another owner only for what that owner has. Otherwise both could wait for each other.",
 	check: func(r *run, o *observation) error {
 		s := o.server

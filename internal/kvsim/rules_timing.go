@@ -80,7 +80,7 @@ var _ = timingRules.define(rule{
 	says: "A node that gives a request up by its own timer has waited for the time-out, or has just missed a member. " +
 		"An owner's word that the request waits makes that time-out DependencyWait.",
 	notes: notes{
-		atReceiveWork: func(r *run, o *observation) {
+		atReceiveReply: func(r *run, o *observation) {
 			reply, ok := received[*wire.Reply](r)
 			if ok && reply.Status == wire.StatusWaiting && r.received.To == o.server.life {
 				request := r.forwards[forward{o.server.life, reply.Counter}].request
@@ -122,7 +122,7 @@ var _ = timingRules.define(rule{
 	name: "forward.runs_in_time", spec: 9, at: atMint,
 	says: "An owner does not make a forwarded write that has waited there for more than RetryInterval, if the forward " +
 		"has told its time.",
-	notes: notes{atReceiveWork: func(r *run, o *observation) {
+	notes: notes{atReceiveForward: func(r *run, o *observation) {
 		f, ok := received[*wire.Forward](r)
 		if !ok || !f.Op.Writes() {
 			return
@@ -157,15 +157,18 @@ var _ = timingRules.define(rule{
 		if s.adopted == nil {
 			return
 		}
-		var up uint64
-		for i := range s.adopted.Members {
-			if s.machine.Up(i) {
-				up |= 1 << i
+		// Who is up changes with a situation, a notice or a configuration, here in the step before.
+		if s.moments&(atSituation|atReceiveWork) != 0 || s.adopted != s.former {
+			h.up = 0
+			for i := range s.adopted.Members {
+				if s.machine.Up(i) {
+					h.up |= 1 << i
+				}
 			}
 		}
-		h.up = up
 		if _, beat := received[*wire.Heartbeat](r); beat && r.received.To == s.life {
-			if i := s.adopted.MemberOf(r.received.From); i >= 0 && up&(1<<i) != 0 {
+			if i := s.adopted.MemberOf(r.received.From); i >= 0 && s.machine.Up(i) {
+				h.up |= 1 << i
 				h.beats[r.serverAt(s.adopted.Members[i].Address)] = r.world.Now()
 			}
 		}

@@ -60,6 +60,10 @@ type shadow struct {
 	expired [][]causal.Dot // by server: versions that its present life has called expired
 	dotOf   []causal.Dot   // by operation: the write it became, zero for none
 
+	// overheard is, by server, its heartbeat that arrived last. That goes to all, and says nothing new the
+	// second time. What lowers the knowledge of the shadow, or adds lives or replicas, clears this.
+	overheard []wire.Message
+
 	clock     int64               // the latest time that a server has gone by, or its clock has shown, in milliseconds
 	lives     []view.LifeID       // by server: the present one
 	lifeShown []bool              // by server: somebody received a message of that life
@@ -103,7 +107,7 @@ func (g *shadow) reset(servers, keys, operations int) {
 	g.writes, g.byKey, g.collected = emptied(g.writes, servers+1), emptied(g.byKey, keys), emptied(g.collected, keys)
 	g.shown = resize(g.shown, servers)
 	g.answers, g.expired, g.left = resize(g.answers, servers), resize(g.expired, servers), resize(g.left, servers)
-	g.lifeShown = resize(g.lifeShown, servers)
+	g.lifeShown, g.overheard = resize(g.lifeShown, servers), resize(g.overheard, servers)
 	for i := range g.shown {
 		g.unsee(i)
 	}
@@ -120,6 +124,7 @@ func (g *shadow) reset(servers, keys, operations int) {
 func (g *shadow) unsee(server int) {
 	g.shown[server], g.answers[server], g.lifeShown[server] = g.shown[server][:0], g.answers[server][:0], false
 	g.expired[server], g.left[server] = g.expired[server][:0], departure{}
+	clear(g.overheard)
 }
 
 // resize returns s with length n, old elements and their memory kept.
@@ -150,6 +155,7 @@ func (g *shadow) all(yield func(causal.Dot, *write) bool) {
 // born notes that a server lives a life.
 func (g *shadow) born(life view.LifeID, server int) {
 	g.lives[server] = life
+	clear(g.overheard)
 	if g.serverOf(life) < 0 {
 		g.births = append(g.births, birth{life: life, server: server})
 	}
@@ -183,6 +189,7 @@ func (g *shadow) founds(server int, c *view.Configuration) bool {
 
 // adopted notes what a configuration says that a server has put in force.
 func (g *shadow) adopted(server int, c *view.Configuration) {
+	clear(g.overheard)
 	g.witnessed = g.witnessed || server != g.founder
 	if c.Cluster != g.cluster || g.newest != nil && c.Index <= g.newest.Index {
 		return
@@ -312,6 +319,13 @@ func (g *shadow) seePacked(context causal.Packed) {
 // overhear notes what a message that arrived says about its sender. One that an earlier life sent says
 // nothing about the present one.
 func (g *shadow) overhear(from int, m *wire.Message) {
+	if beat, ok := m.Body.(*wire.Heartbeat); ok {
+		last := &g.overheard[from]
+		if same, _ := last.Body.(*wire.Heartbeat); same == beat && last.From == m.From && last.Epoch == m.Epoch && last.Cluster == m.Cluster {
+			return
+		}
+		*last = *m
+	}
 	present := g.lives[from] == m.From
 	g.lifeShown[from] = g.lifeShown[from] || present
 	g.witnessed = g.witnessed || m.Cluster != 0

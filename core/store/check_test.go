@@ -1,0 +1,43 @@
+package store
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+)
+
+// TestCheckFindsWrongCountsOfTombstones falsifies each figure that tells tombstones from values.
+func TestCheckFindsWrongCountsOfTombstones(t *testing.T) {
+	for name, c := range map[string]struct {
+		falsify func(s *Store, tombstone *entry, of *shelf)
+		says    string
+	}{
+		"the store counts one too few":  {func(s *Store, _ *entry, _ *shelf) { s.live++ }, "2 of them not deleted"},
+		"the store counts one too many": {func(s *Store, _ *entry, _ *shelf) { s.live-- }, "0 of them not deleted"},
+		"its slot counts one too few":   {func(s *Store, _ *entry, of *shelf) { s.live++; of.live++ }, "said to exist"},
+		"it has become a value":         {func(_ *Store, e *entry, _ *shelf) { e.deleted = false }, "said to exist"},
+		"it is missing in the list":     {func(_ *Store, _ *entry, of *shelf) { of.deleted = nil }, "0 keys are listed as deleted"},
+		"it is not marked as listed":    {func(_ *Store, e *entry, _ *shelf) { e.listed = false }, "not listed as that"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, all := New(), shard.All()
+			s.Hold(&all)
+			for i, v := range []*Version{{Key: "kept", Value: []byte("v")}, {Key: "gone", Deleted: true}} {
+				v.Dot = causal.Dot{Replica: 1, Seq: uint64(i + 1)}
+				v.Context = causal.Pack(causal.Context{Epoch: 1, Clock: 1, Vector: causal.Vector{v.Dot}})
+				s.Cover(&all, v.Dot.Seq-1, v.Dot)
+				s.Offer(v, 1)
+			}
+			if err := s.Check(nil); err != nil {
+				t.Fatalf("before anything is wrong: %v", err)
+			}
+			tombstone, of := s.find("gone")
+			c.falsify(s, tombstone, of)
+			if err := s.Check(nil); err == nil || !strings.Contains(err.Error(), c.says) {
+				t.Errorf("Check says %v, want %q", err, c.says)
+			}
+		})
+	}
+}
