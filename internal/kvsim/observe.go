@@ -36,9 +36,9 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 		s.noteSynced()
 	}
 	r.effort.step(s)
-	s.moments = s.momentsOfStep()
-	r.meetInStep(s)
-	r.tell(s.moments, o)
+	when := s.momentsOfStep()
+	r.meetInStep(s, when)
+	r.tell(when, o)
 	for i := range out.Accepted {
 		r.minted(s, &out.Accepted[i])
 	}

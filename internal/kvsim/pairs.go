@@ -155,10 +155,10 @@ var stepParties, probeParties = func() (steps []int, probes map[core.Probe]int) 
 }()
 
 // meetInStep notes the features of the step that a server has just made.
-func (r *run) meetInStep(s *server) {
+func (r *run) meetInStep(s *server, when moment) {
 	now := r.world.Now()
 	for _, i := range stepParties {
-		if f := &features[i]; s.moments&f.moment != 0 || len(r.backups.of) > 0 && f.importing != nil && f.importing(s) {
+		if f := &features[i]; when&f.moment != 0 || len(r.backups.of) > 0 && f.importing != nil && f.importing(s) {
 			r.present(i, now, now)
 		}
 	}

@@ -157,18 +157,15 @@ var _ = timingRules.define(rule{
 		if s.adopted == nil {
 			return
 		}
-		// Who is up changes with a situation, a notice or a configuration, here in the step before.
-		if s.moments&(atSituation|atReceiveWork) != 0 || s.adopted != s.former {
-			h.up = 0
-			for i := range s.adopted.Members {
-				if s.machine.Up(i) {
-					h.up |= 1 << i
-				}
+		var up uint64
+		for i := range s.adopted.Members {
+			if s.machine.Up(i) {
+				up |= 1 << i
 			}
 		}
+		h.up = up
 		if _, beat := received[*wire.Heartbeat](r); beat && r.received.To == s.life {
-			if i := s.adopted.MemberOf(r.received.From); i >= 0 && s.machine.Up(i) {
-				h.up |= 1 << i
+			if i := s.adopted.MemberOf(r.received.From); i >= 0 && up&(1<<i) != 0 {
 				h.beats[r.serverAt(s.adopted.Members[i].Address)] = r.world.Now()
 			}
 		}

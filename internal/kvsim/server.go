@@ -31,7 +31,6 @@ type server struct {
 	stepped    bool
 	input      core.Input
 	times      times
-	moments    moment // from atStep to atLog
 	chance     uint64 // draws what is looked at now and then only: by the time, so that earlier steps do not matter
 	life       view.LifeID
 	formerLife view.LifeID         // before the step
