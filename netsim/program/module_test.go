@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -63,6 +64,32 @@ func TestAnyCoreGivesTheSameRun(t *testing.T) {
 	}
 	if core, all := int(next.module.credit.Load()/loadsPerFunction), next.module.source.Functions(); core > all/3 {
 		t.Errorf("the core has %d of %d functions", core, all)
+	}
+}
+
+// TestDeepRecursion needs more of wazero's stack than there is, and with parts twice as much.
+func TestDeepRecursion(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles a program")
+	}
+	wasm, err := compile.Program(t.Context(), "./testdata/recursion")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := newModule(wasm, readNeeded(""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.credit.Store(1 << 40)
+	p := &Program{module: m}
+	wantSaid(t, playOf(t, p, scene{nodes: "one 4000000"}), "one", "4000000")
+	first := playOf(t, p, scene{nodes: "one -1"})
+	if err := m.renew(); err != nil {
+		t.Fatal(err)
+	}
+	second := playOf(t, p, scene{nodes: "one -1"})
+	if first.err == nil || !strings.Contains(first.err.Error(), "stack overflow: a function") || first.digest != second.digest {
+		t.Errorf("without an end: %v; the digests are %x and %x", first.err, first.digest, second.digest)
 	}
 }
 

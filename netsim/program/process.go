@@ -106,8 +106,11 @@ func (p *process) run(m *module) {
 	core, err := m.instantiate(ctx)
 	if err == nil {
 		_, err = core.ExportedFunction(rewrite.Start).Call(ctx)
-		if core.ExportedGlobal(rewrite.Fuel).Get() == 0 {
+		switch core.ExportedGlobal(rewrite.Fuel).Get() {
+		case 0:
 			err = sys.NewExitError(spins)
+		case rewrite.Overflow:
+			err = errors.New("stack overflow")
 		}
 		for _, instance := range append(p.parts, core) {
 			_ = instance.Close(ctx)

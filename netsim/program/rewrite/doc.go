@@ -7,7 +7,8 @@
 //     memory share their bounds checks. A function that this package does not understand keeps its shape.
 //   - It comes in pieces. Module.Core has the functions that are likely to run, and Module.Part has
 //     one more. So the others never need machine code.
-//   - It ends. Loops and recursion count down between calls of the host, and trap at zero.
+//   - It ends. Loops and recursion count down between calls of the host, and trap at zero. A stack
+//     has a limit, which is the same on each machine.
 //
 // # Reading order
 //
@@ -18,4 +19,5 @@
 //	frame.go, memory.go    a segment with constant offsets on the stack; bounds checks, copies and zeros
 //	loops.go, flow.go      segments sorted into nested loops; written with branches
 //	plain.go, fuel.go      a function that keeps its shape; the count of loops
+//	depth.go               deep recursion, and its limit
 package rewrite

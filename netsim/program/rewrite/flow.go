@@ -14,7 +14,7 @@ type writer struct {
 }
 
 // structured is the code of a function whose segments are translated.
-func (t *translator) structured(counts bool) []instruction {
+func (t *translator) structured(slot int, counts, unwinds bool) []instruction {
 	whole, places := sorted(t.g)
 	size := 0
 	for s := range t.g.segments {
@@ -48,6 +48,12 @@ func (t *translator) structured(counts bool) []instruction {
 			w.openIf()
 			w.pass(whole.doors)
 			w.jump(instruction{opJump, toTrap})
+			w.end()
+		}
+		if unwinds {
+			w.write(t.m.tooDeep()...)
+			w.openIf()
+			w.write(instruction{opConst32, int64(slot)}, instruction{opHelper, helperUnwind}, instruction{op: opReturn})
 			w.end()
 		}
 		w.jump(instruction{opJump, 0})

@@ -216,7 +216,6 @@ func (t *translator) instruction(i instruction) (ends bool) {
 	case opIf:
 		t.pop(1)
 		t.ifs = append(t.ifs, branch{len(t.out), t.sp, t.known})
-		t.failed = t.failed || len(t.stack) > 0 && t.stack[len(t.stack)-1] >= len(t.out)
 		t.emit(i)
 	case opEnd:
 		t.endIf(false)

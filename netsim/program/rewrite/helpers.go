@@ -2,26 +2,28 @@ package rewrite
 
 // Helpers are functions that each core has, and that parts import from it.
 const (
-	helperFar  = iota // (pc, slot) calls the function in a slot of the table, which the host fills if it is empty
-	helperZero        // (to, size)
-	helperCopy        // (to, from, size)
-	helperFill        // (to, size): zeros, for many
-	helperLoad        // (slot): the host's, and so the last
+	helperFar    = iota // (pc, slot) calls the function in a slot of the table, which the host fills if it is empty
+	helperZero          // (to, size)
+	helperCopy          // (to, from, size)
+	helperFill          // (to, size): zeros, for many
+	helperUnwind        // (slot): see depth.go
+	helperLoad          // (slot): the host's, and so the last
 )
 
 var helpers = [...]struct {
 	name string
 	signature
 }{
-	helperFar:  {"far", signature{[]byte{typeI32, typeI32}, []byte{typeI32}}},
-	helperZero: {"zero", signature{params: []byte{typeI32, typeI32}}},
-	helperCopy: {"copy", signature{params: []byte{typeI32, typeI32, typeI32}}},
-	helperFill: {"fill", signature{params: []byte{typeI32, typeI32}}},
-	helperLoad: {Load, signature{params: []byte{typeI32}}},
+	helperFar:    {"far", signature{[]byte{typeI32, typeI32}, []byte{typeI32}}},
+	helperZero:   {"zero", signature{params: []byte{typeI32, typeI32}}},
+	helperCopy:   {"copy", signature{params: []byte{typeI32, typeI32, typeI32}}},
+	helperFill:   {"fill", signature{params: []byte{typeI32, typeI32}}},
+	helperUnwind: {"unwind", signature{[]byte{typeI32}, []byte{typeI32}}},
+	helperLoad:   {Load, signature{params: []byte{typeI32}}},
 }
 
 // helper returns the code of one.
-func helper(which int) *function {
+func (m *Module) helper(which int) *function {
 	const to, size = 0, 1
 	switch which {
 	case helperFar:
@@ -30,6 +32,8 @@ func helper(which int) *function {
 			{opGet, slot}, {opTableGet, 0}, {opIsNull, 0}, {opIf, typeNone}, {opGet, slot}, {opHelper, helperLoad}, {opEnd, 0},
 			{opGet, pc}, {opGet, slot}, {opCallIndirect, goType}, {opEnd, 0},
 		}}
+	case helperUnwind:
+		return &function{code: m.unwind()}
 	case helperCopy:
 		return &function{code: []instruction{{opGet, 0}, {opGet, 1}, {opGet, 2}, {opCopy, 0}, {opEnd, 0}}}
 	case helperFill:

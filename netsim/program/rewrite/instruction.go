@@ -65,6 +65,7 @@ const (
 	opSub64        operation = 0x7d
 	opAnd64        operation = 0x83
 	opOr64         operation = 0x84
+	opShift64      operation = 0x86 // to the left
 	opWrap         operation = 0xa7
 	opExtend       operation = 0xad // without sign
 	opIsNull       operation = 0xd1
@@ -205,12 +206,12 @@ func (f *function) encode() []byte {
 		if masked = masks(masked, i.op); masked {
 			b = appendUnmasked(b, f.code[max(n, 1)-1], i.op)
 		}
-		b = f.append(b, i)
+		b = f.appendOne(b, i)
 	}
 	return appendSized(nil, b)
 }
 
-func (f *function) append(b []byte, i instruction) []byte {
+func (f *function) appendOne(b []byte, i instruction) []byte {
 	if i.op >= opTruncate {
 		b = append(b, byte(i.op>>8))
 	}

@@ -38,8 +38,9 @@ func (m *Module) improved(number int) *function {
 	counts := m.mayRecur(number, f)
 	if d.kind == goType {
 		if g := m.cut(f); g != nil {
+			unwinds := counts && splits(g)
 			if t := m.translate(f, g); t != nil {
-				f.code = t.structured(counts)
+				f.code = t.structured(m.firstSlot+number, counts, unwinds)
 				return f
 			}
 		}
@@ -111,7 +112,7 @@ func (m *Module) Core(wanted func(function int) bool) (wasm []byte, functions in
 	}
 	imports = append(imports, imported{Host, Load, len(m.types) + helperLoad}.encode())
 	for h := range helperLoad {
-		f := helper(h)
+		f := m.helper(h)
 		for n, i := range f.code {
 			if i.op == opHelper {
 				at, _ := index(i)
@@ -218,7 +219,10 @@ func (m *Module) header() []byte {
 	return appendSection([]byte(magic), sectionType, types...)
 }
 
-func (m *Module) allGlobals() []global { return append(slices.Clip(m.globals), global{typeI64, loops}) }
+// allGlobals has fuel and window behind those of Go.
+func (m *Module) allGlobals() []global {
+	return append(slices.Clip(m.globals), global{typeI64, loops}, global{kind: typeI32})
+}
 
 func (m *Module) globalName(i int) string {
 	if int64(i) == m.fuel() {

@@ -1,5 +1,7 @@
 package rewrite
 
+import "iter"
+
 // wazero checks the bounds of each access to memory, with some 60 bytes of machine code and a taken
 // branch. It leaves the check out if the same value has passed one with a greater offset. So accesses
 // share their base here, and a probe comes first: a load with a great offset, of which only the
@@ -162,10 +164,13 @@ func chunkOf(size int64) chunk {
 }
 
 // chunks yields the offsets of those that cover a size. The last one may overlap the one before it.
-func chunks(size int64) func(yield func(int64) bool) {
+func chunks(size int64) iter.Seq[int64] {
 	return func(yield func(int64) bool) {
 		step := chunkOf(size).size
-		for offset := int64(0); offset < size && yield(min(offset, size-step)); offset += step {
+		for offset := int64(0); offset < size; offset += step {
+			if !yield(min(offset, size-step)) {
+				return
+			}
 		}
 	}
 }

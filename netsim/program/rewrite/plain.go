@@ -19,6 +19,9 @@ func (m *Module) plain(f *function, ofGo, counts bool) []instruction {
 		if i.op == opReturn {
 			code = append(code, moved...)
 		}
+		if i.op == opCallIndirect && !ofGo {
+			code = append(code, m.mark()...)
+		}
 		if code = append(code, i); i.op == opLoop {
 			code = append(code, burn...)
 		}
