@@ -27,7 +27,7 @@ func BenchmarkFirstStart(b *testing.B) {
 	source, overlay := filepath.Join(b.TempDir(), "added.go"), filepath.Join(b.TempDir(), "overlay.json")
 	list, _ := json.Marshal(map[string]any{"Replace": map[string]string{added: source}})
 	for b.Loop() {
-		text := fmt.Appendf(nil, "package main\n\nfunc init() { println(\"%x\") }\n", rand.Uint64())
+		text := fmt.Appendf(nil, "package main\n\nfunc init() { println(\"added\", %d) }\n", rand.Int64()) // in the code, not in the data
 		if os.WriteFile(source, text, 0o600) != nil || os.WriteFile(overlay, list, 0o600) != nil {
 			b.Fatal("the overlay cannot be written")
 		}
