@@ -2,7 +2,9 @@ package kvsim
 
 import (
 	"slices"
+	"strings"
 
+	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -127,6 +129,38 @@ func (r *run) mayBeDeclined(o *Operation, status wire.Status) bool {
 	}
 }
 
+// forwardSyncs is how many syncs a forwarded write may wait for. Its number waits at the sender and its
+// answer at the owner, each for the sync that runs and for the next one.
+const forwardSyncs = 4
+
+// syncsOutlast tells whether a forwarded write has ended in doubt after a time-out that its syncs alone may take.
+func (r *run) syncsOutlast(o *observation) bool {
+	f := &r.fates[o.number]
+	if o.status() != wire.StatusUnknown || !f.forwarded {
+		return false
+	}
+	timeout := netsim.Time(f.process.settings.ForwardTimeout)
+	return r.world.Now()-f.invoked >= timeout && forwardSyncs*r.disk.Sync.Max > timeout && r.excused(forwardOutlasted, f.invoked)
+}
+
+// awaitsVote tells whether a member only lacks its vote, while a slow log still replaces the voters that were lost.
+func (r *run) awaitsVote(complaint string) bool {
+	since := r.world.Now() - r.aftermath()
+	return strings.HasPrefix(complaint, "This node has no vote yet") && r.harm.reseated >= since && throttled.holds(r, since) &&
+		r.excused(voteIsLate, 0)
+}
+
+// expiredAlike turns the values that a replica has given up early into the tombstones that they will be.
+func (r *run) expiredAlike(list []checker.Entry) []checker.Entry {
+	for _, e := range r.harm.early {
+		at := slices.IndexFunc(list, func(held checker.Entry) bool { return held.Key == e.key && held.Version == e.dot.String() })
+		if w := r.shadow.lookup(e.dot); at >= 0 && w != nil && r.excusedAt(expiredAlone, 0, netsim.Nodes(e.server)) {
+			list[at] = r.deletion(e.key, w.order, true)
+		}
+	}
+	return list
+}
+
 // crowds tells whether more clients than may wait there send their last write to a node that one waits at.
 // The leaseholder gets all conditional writes, and may be any owner.
 func (r *run) crowds(last *Operation) bool {
@@ -158,7 +192,10 @@ func (r *run) countKeys() census {
 		if at := slices.IndexFunc(r.servers, func(s *server) bool { return r.isMember(s.index) && s.machine.Shard() == id }); at >= 0 {
 			v = r.servers[at].machine.Lookup(key)
 		}
-		if disputed := r.isDisputed(key); disputed || v != nil && !v.Deleted {
+		early := slices.ContainsFunc(r.harm.early, func(e earlyExpiry) bool {
+			return e.key == key && e.due > r.rightTime() && (v == nil || v.Dot == e.dot)
+		})
+		if disputed := early || r.isDisputed(key); disputed || v != nil && !v.Deleted {
 			c.live[id]++
 			if disputed || v.TTL != 0 {
 				c.passing[id]++

@@ -3,10 +3,8 @@ package kvsim
 import (
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -112,68 +110,6 @@ func (r *run) outlastsLease(since netsim.Time) bool {
 	})
 }
 
-// slowSync is from how long on a sync is a ground.
-const slowSync = 100 * milli
-
-// longBacklog is from how many uncommitted entries on a log is a ground. A log of the addition limits may take a sync for each.
-const longBacklog = 12
-
-// noteGrounds notes when the grounds last held that show in a step.
-func (r *run) noteGrounds(s *server) {
-	h, c, now := &r.harm, s.adopted, r.world.Now()
-	part, copies := received[*wire.State](r)
-	switch {
-	case c == nil:
-	case c != s.former && c.Epoch > 1, copies && len(part.Versions) > 0 && !c.Settled():
-		h.changed = now
-	case s.former == nil && s.stepped:
-		h.formed = now
-	}
-	if s.times.unsynced != 0 && now-s.times.unsynced > slowSync {
-		h.slowSync = now
-	}
-	if s.durable >= s.position {
-		s.times.unsynced = 0
-	} else if s.times.unsynced == 0 {
-		s.times.unsynced = now
-	}
-	if s.isLeader() && s.log.Last >= s.log.Applied+longBacklog {
-		h.backlog = now
-	}
-	if s.isLeader() && s.log.Term > h.term {
-		h.elected, h.term = now, s.log.Term
-	}
-	if slices.Contains(r.output.Probes, core.ProbeForwardTooOld) {
-		h.tooOld = now
-	}
-	if slices.Contains(r.output.Probes, core.ProbeMandateSought) {
-		h.sought = now
-	}
-	if slices.Contains(r.output.Probes, core.ProbeUnconfirmed) && r.lacksRoom(s) {
-		h.crowded = now
-	}
-	r.noteHearsay(s)
-}
-
-// lacksRoom tells whether a server has just answered a write as unconfirmed that its limits keep from waiting.
-func (r *run) lacksRoom(s *server) bool {
-	f, c := s.machine.Figures(), &s.settings
-	gone := len(r.output.Replies) - 1 // what the write has released in the same step, such as subscribers
-	for i := range r.output.Sends {
-		if _, ok := r.output.Sends[i].Message.Body.(*wire.Reply); ok {
-			gone++
-		}
-	}
-	return slices.ContainsFunc(r.output.Replies, func(reply core.Response) bool {
-		if reply.Status != wire.StatusUnconfirmed {
-			return false
-		}
-		plan := &r.plan[reply.ID-1]
-		return c.MaxWaiting != 0 && f.Waiting+gone >= c.MaxWaiting ||
-			c.MaxWaitingBytes != 0 && (gone > 0 || f.WaitingBytes+len(plan.Key)+len(plan.Value) > c.MaxWaitingBytes)
-	})
-}
-
 // What is lost, and who belongs to the store.
 var (
 	diskHasLied = excuses(excuse{
@@ -219,6 +155,10 @@ var (
 	restoreCrawls = excuses(excuse{
 		name: "restore-crawls", grounds: []ground{fewCounters},
 		says: "A restore is not over in time: owners ignore imports that were overtaken, and each waits for its time-out.",
+	})
+	expiredAlone = excuses(excuse{
+		name: "expired-alone", faults: ofClocks, forGood: true,
+		says: "One replica has given a key up before its time: it heard no member, and its clock was ahead. The fault must have hit that node.",
 	})
 	misdatedWrite = excuses(excuse{
 		name: "misdated", faults: ofClocks,
@@ -275,6 +215,10 @@ var (
 	logCrawls = excuses(excuse{
 		name: "log-crawls", grounds: []ground{backlog}, fades: milli,
 		says: "An administrative request is not decided in time: it waits behind repeated reports.",
+	})
+	voteIsLate = excuses(excuse{
+		name: "vote-is-late", faults: destroying, forGood: true,
+		says: "A settled member has no vote yet: a log of the addition limits on slow disks still replaces lost voters, and makes progress.",
 	})
 	leaderHangs = excuses(excuse{
 		name: "leader-hangs", faults: kinds{netsim.SlowSync}, fades: milli,
@@ -379,6 +323,10 @@ var (
 	askedInVain = excuses(excuse{
 		name: "first-notices-lost", faults: kinds{netsim.Partition, netsim.Block, netsim.Bridge, netsim.Isolate, netsim.Loss},
 		says: "A sender goes by the clock of an owner's last process for a second round of notices: the first notices of the new one were lost.",
+	})
+	forwardOutlasted = excuses(excuse{
+		name: "syncs-outlast-forward", grounds: []ground{slowDisk},
+		says: "A healed store leaves a forwarded write in doubt: four syncs may take longer than the time-out of its sender.",
 	})
 	auditDeclined = excuses(excuse{
 		name: "healed-and-declined", grounds: []ground{impatience, slowDisk, crippling},

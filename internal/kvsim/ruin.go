@@ -43,6 +43,10 @@ type harm struct {
 	fullSaid netsim.Time          // a node last got a heartbeat that reports a full disk
 	leaseEnd netsim.Time          // until when an earlier lease lasts that is dated ahead of the clock of a candidate
 	expelled bool                 // a deleted member has ended without a handover, for a cause
+	early    []earlyExpiry        // writes that a node alone has given up before their time
+
+	voters, learners []consensus.ID // of the log, as a leader last had them,
+	reseated         netsim.Time    // since then
 
 	// A crash took back what a disk had called durable. Its node may then give one dot to two writes, lack what it had
 	// revealed, and run a forward again, until it learns of that from others. Trusting rules are not judged any more.

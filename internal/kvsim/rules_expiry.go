@@ -115,7 +115,7 @@ var _ = expiryRules.define(rule{
 	only: func(s *Scenario) bool { return s.Tolerance > 0 },
 	notes: notes{atMint | atImport: func(r *run, o *observation) {
 		m, in := ofRun[misdated](r), &o.server.input
-		now := floorDivide(netsim.DefaultEpoch+int64(r.world.Now()), int64(netsim.Millisecond))
+		now := r.rightTime()
 		wrong := max(in.Wall-now, now-in.Wall) > time.Second.Milliseconds() && o.server.hearsNobody() &&
 			r.excusedAt(misdatedWrite, r.world.Now(), netsim.Nodes(o.server.id()))
 		if wrong {

@@ -373,7 +373,8 @@ var _ = replicationRules.define(rule{
 		var replicas []checker.Replica
 		for i, s := range r.servers {
 			if r.isMember(i) && s.machine.Shard() != 0 {
-				replicas = append(replicas, checker.Replica{Name: r.names[i], Shard: s.machine.Shard().String(), Entries: r.undisputed(r.entries(s))})
+				entries := r.expiredAlike(r.undisputed(r.entries(s)))
+				replicas = append(replicas, checker.Replica{Name: r.names[i], Shard: s.machine.Shard().String(), Entries: entries})
 			}
 		}
 		if len(replicas) == 0 && r.ruin() != "" {

@@ -368,6 +368,8 @@ var _ = requestsRules.define(rule{
 			return fmt.Errorf("%s does not answer the question for %s within %s, though everything healed", node, questionInWords(plan), seconds(plan.Timeout))
 		case o.response == nil, plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.shadow.newest.Shards), plan.Op.Writes() && r.mayBeDeclined(plan, status):
 			return nil
+		case r.awaitsClock(o), r.syncsOutlast(o):
+			return nil
 		}
 		return fmt.Errorf("%s answers \"%s\" to the question for %s after everything healed%s", node, status, questionInWords(plan), because(o.response.Reason))
 	},

@@ -338,7 +338,7 @@ var _ = stopsRules.define(rule{
 			if !r.isMember(i) {
 				continue
 			}
-			if wrong := r.complains(s); wrong != "" {
+			if wrong := r.complains(s); wrong != "" && !r.awaitsVote(wrong) {
 				return fmt.Errorf("all is well, and %s says: %s", r.names[i], wrong)
 			}
 		}

@@ -1,0 +1,106 @@
+package kvsim
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// slowSync is from how long on a sync is a ground.
+const slowSync = 100 * milli
+
+// longBacklog is from how many uncommitted entries on a log is a ground. A log of the addition limits may take a sync for each.
+const longBacklog = 12
+
+// noteGrounds notes when the grounds last held that show in a step.
+func (r *run) noteGrounds(s *server) {
+	h, c, now := &r.harm, s.adopted, r.world.Now()
+	part, copies := received[*wire.State](r)
+	switch {
+	case c == nil:
+	case c != s.former && c.Epoch > 1, copies && len(part.Versions) > 0 && !c.Settled():
+		h.changed = now
+	case s.former == nil && s.stepped:
+		h.formed = now
+	}
+	if s.times.unsynced != 0 && now-s.times.unsynced > slowSync {
+		h.slowSync = now
+	}
+	if s.durable >= s.position {
+		s.times.unsynced = 0
+	} else if s.times.unsynced == 0 {
+		s.times.unsynced = now
+	}
+	if s.isLeader() && s.log.Last >= s.log.Applied+longBacklog {
+		h.backlog = now
+	}
+	if s.isLeader() && s.log.Term > h.term {
+		h.elected, h.term = now, s.log.Term
+	}
+	if s.isLeader() && (!slices.Equal(s.log.Voters, h.voters) || !slices.Equal(s.log.Learners, h.learners)) {
+		h.reseated, h.voters, h.learners = now, s.log.Voters, s.log.Learners
+	}
+	if c != nil && slices.Contains(r.output.Probes, core.ProbeExpired) && s.hearsNobody() {
+		r.noteEarlyExpiries(s)
+	}
+	if slices.Contains(r.output.Probes, core.ProbeForwardTooOld) {
+		h.tooOld = now
+	}
+	if slices.Contains(r.output.Probes, core.ProbeMandateSought) {
+		h.sought = now
+	}
+	if slices.Contains(r.output.Probes, core.ProbeUnconfirmed) && r.lacksRoom(s) {
+		h.crowded = now
+	}
+	r.noteHearsay(s)
+}
+
+// lacksRoom tells whether a server has just answered a write as unconfirmed that its limits keep from waiting.
+func (r *run) lacksRoom(s *server) bool {
+	f, c := s.machine.Figures(), &s.settings
+	gone := len(r.output.Replies) - 1 // what the write has released in the same step, such as subscribers
+	for i := range r.output.Sends {
+		if _, ok := r.output.Sends[i].Message.Body.(*wire.Reply); ok {
+			gone++
+		}
+	}
+	return slices.ContainsFunc(r.output.Replies, func(reply core.Response) bool {
+		if reply.Status != wire.StatusUnconfirmed {
+			return false
+		}
+		plan := &r.plan[reply.ID-1]
+		return c.MaxWaiting != 0 && f.Waiting+gone >= c.MaxWaiting ||
+			c.MaxWaitingBytes != 0 && (gone > 0 || f.WaitingBytes+len(plan.Key)+len(plan.Value) > c.MaxWaitingBytes)
+	})
+}
+
+// earlyExpiry is a write that a server has given up before its time, while it heard no member.
+type earlyExpiry struct {
+	key    string
+	dot    causal.Dot
+	server netsim.NodeID
+	due    int64 // when its time is over, in milliseconds
+}
+
+// rightTime is what a right clock shows, in milliseconds.
+func (r *run) rightTime() int64 {
+	return floorDivide(netsim.DefaultEpoch+int64(r.world.Now()), int64(milli))
+}
+
+// noteEarlyExpiries notes the tombstones that a server has just made of writes whose time is not over.
+func (r *run) noteEarlyExpiries(s *server) {
+	for _, key := range r.keys {
+		v := s.machine.Lookup(key)
+		if v == nil || !v.Deleted || v.TTL == 0 {
+			continue
+		}
+		at := v.Expires().Millis()
+		e := earlyExpiry{key, v.Dot, s.id(), at}
+		if r.rightTime() < at && at <= s.input.Wall && !slices.Contains(r.harm.early, e) {
+			r.harm.early = append(r.harm.early, e)
+		}
+	}
+}
