@@ -36,6 +36,7 @@ type contest struct {
 	lost  int        // versions that losers have met, since the last turn that nobody used
 	turn  turn
 	until time.Duration // when the turn is over, unless its answer waits for votes
+	rests time.Duration // until when no turn is given, after one that nobody used
 }
 
 // turn is the state of the one loser that knows the current value.
@@ -70,7 +71,7 @@ func (cs *contests) queuesLoser(c *call, met causal.Dot) bool {
 		return true
 	}
 	k.until = cs.mono + cs.turnTime()
-	if k.lost == cs.config.Limits.Contended {
+	if k.lost == cs.config.Limits.Contended && cs.mono >= k.rests {
 		k.turn = turnGiven
 	}
 	return false
@@ -108,7 +109,7 @@ func (cs *contests) queue(c *call, k *contest) bool {
 	if c.wasQueued {
 		return false
 	}
-	end := cs.mono + min(cs.config.RetryInterval, cs.config.ForwardTimeout/5)
+	end := cs.mono + min(cs.config.RetryInterval/2, cs.config.ForwardTimeout/5)
 	if c.state != callRunning {
 		end = min(end, c.deadline-cs.config.ForwardTimeout*2/5) // the votes need the rest
 	}
@@ -135,7 +136,8 @@ func (cs *contests) dequeue(c *call) {
 }
 
 // look is the timer of a queued call. A turn that nobody uses shows that the losers do not try again,
-// or too slowly: all are answered then, and the key has to prove anew that it is contended.
+// or too slowly: all are answered then, and the key has no turns for a while. So such clients hold the
+// others up for a twentieth of the time at most.
 func (cs *contests) look(c *call) {
 	k := c.contest
 	if cs.mono >= c.queuedUntil {
@@ -147,6 +149,7 @@ func (cs *contests) look(c *call) {
 		if !slices.ContainsFunc(cs.waiting.deciding.calls, awaitsVotes) {
 			cs.probe(ProbeTurnMissed)
 			k.turn, k.lost, cs.news = turnNone, 0, true
+			k.rests = cs.mono + cs.config.RetryInterval
 		}
 		k.until = cs.mono + cs.turnTime()
 	}
