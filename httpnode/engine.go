@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/held"
 	"github.com/sequitur-kv/sequitur/internal/recording"
+	"github.com/sequitur-kv/sequitur/internal/shortcut"
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
@@ -140,8 +142,12 @@ func (e *engine) exchange(ctx context.Context, c *call, request core.Request) {
 		return
 	}
 	e.calls[c.id] = c
+	revocable := request.Op.Writes() && !setsOff(&e.output)
 	e.mu.Unlock()
 
+	if revocable { // it must not be made after its client has given it up
+		shortcut.WatchClient(ctx)
+	}
 	select {
 	case <-c.done:
 	case <-ctx.Done():
@@ -149,6 +155,14 @@ func (e *engine) exchange(ctx context.Context, c *call, request core.Request) {
 	case <-e.halted:
 		e.forget(c)
 	}
+}
+
+// setsOff tells whether a step has made a write, or has handed one to its owner.
+func setsOff(out *core.Output) bool {
+	return len(out.Accepted) > 0 || slices.ContainsFunc(out.Sends, func(s core.Send) bool {
+		f, ok := s.Message.Body.(*wire.Forward)
+		return ok && f.Op.Writes()
+	})
 }
 
 func (e *engine) cancel(c *call) {

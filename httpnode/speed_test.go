@@ -1,9 +1,11 @@
 package httpnode
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -50,6 +52,44 @@ func TestKeysTakeShortcut(t *testing.T) {
 			t.Errorf("%s %s: want %d by the shortcut", step.method, step.path, step.short)
 		}
 	}
+}
+
+// oneConn is a listener with one connection.
+type oneConn struct {
+	net.Listener
+	conn net.Conn
+}
+
+func (l *oneConn) Accept() (conn net.Conn, err error) {
+	if conn, l.conn = l.conn, nil; conn == nil {
+		err = net.ErrClosed
+	}
+	return conn, err
+}
+
+func (*oneConn) Close() error { return nil }
+
+// TestAbandonedWrite wants the machine told at once when the client of a waiting write goes.
+func TestAbandonedWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cancelled atomic.Bool
+		n := fakeNode(t, &fakeMachine{onStep: func(input core.Input, _ *core.Output) {
+			if input.Kind == core.InputCancel {
+				cancelled.Store(true)
+			}
+		}}, Config{})
+		near, far := net.Pipe()
+		_ = n.newServer().Serve(&oneConn{conn: far}) // it says that the listener is closed
+		c := &client{near, bufio.NewReader(near)}
+		c.say(string(rawRequest("GET", "/nothing", "")))
+		c.wantAnswer(t, http.StatusNotFound, "")
+		c.say(string(rawRequest("PUT", keyPrefix+"a", `{"value":1}`)))
+		time.Sleep(time.Millisecond)
+		c.Close()
+		if synctest.Wait(); !cancelled.Load() {
+			t.Error("the write still waits")
+		}
+	})
 }
 
 // lazyLog notes what it is asked for.

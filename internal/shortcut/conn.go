@@ -73,7 +73,7 @@ func (c *conn) Read(p []byte) (n int, err error) {
 		c.owed -= int64(n)
 		return n, err
 	case len(c.ahead) == 0: // the server only wants to know when the client goes
-		n, err = c.Conn.Read(p)
+		n, err = c.Conn.Read(p[:min(len(p), window)])
 		c.ahead = bytes.Clone(p[:n])
 	}
 	return 0, err
@@ -94,75 +94,68 @@ func (c *conn) pass(p []byte) (int, error) {
 // await returns when a request for the server has begun, and lends or gives the connection. Until
 // then it answers plain requests, if it may. It works in the server's buffer.
 func (c *conn) await(buf []byte, answers bool) error {
-	if len(buf) < max(window, len(c.ahead)) {
-		buf = make([]byte, max(window, len(c.ahead)))
-	}
-	if c.exchange == nil && answers {
-		c.exchange = new(exchange)
-		c.exchange.request.begin(&c.hangup, c.RemoteAddr().String())
-		c.exchange.response.begin(c.Conn)
+	if len(buf) < window {
+		buf = make([]byte, window)
 	}
 	var r *request
 	if answers {
+		if c.exchange == nil {
+			c.exchange = new(exchange)
+			c.exchange.request.begin(&c.hangup, c.RemoteAddr().String())
+			c.exchange.response.begin(c.Conn)
+		}
 		r, c.exchange.renewed = &c.exchange.request, time.Time{}
 	}
-	for n := 0; ; {
-		n += copy(buf[n:], c.ahead)
-		c.ahead = nil
-		for n == 0 || answers && n < begun {
+	for {
+		n := copy(buf, c.ahead)
+		for c.ahead = nil; n == 0 || answers && n < begun; {
 			more, err := c.Conn.Read(buf[n:])
 			if n += more; more == 0 && err != nil {
 				return err
 			}
 		}
-		length, plain := parse(buf[:n], c.shortcut.prefix, r)
-		if !plain {
-			c.ahead, c.owed = bytes.Clone(buf[:n]), length
-			if c.state.Store(lent); length == 0 {
-				c.state.Store(given)
-			}
-			return nil
+		switch length, plain := parse(buf[:n], c.shortcut.prefix, r); {
+		case length < int64(n): // its end is not known, or the client does not wait for answers
+			c.state.Store(given)
+		case !plain:
+			c.owed = length
+			c.state.Store(lent)
+		case c.answer():
+			continue
+		default:
+			return io.EOF
 		}
-		if err := c.answer(n == int(length)); err != nil {
-			return err
-		}
-		n = copy(buf, buf[length:n])
+		c.ahead = bytes.Clone(buf[:n])
+		return nil
 	}
 }
 
-// answer has the handler answer the request that was parsed; last says that nothing has followed
-// it. An error ends the connection.
-func (c *conn) answer(last bool) error {
+// answer has the handler answer the request that was parsed, and tells whether the connection goes on.
+func (c *conn) answer() bool {
 	e, server := c.exchange, c.shortcut.server
 	c.shortcut.busy.Add(1)
 	defer c.shortcut.busy.Add(-1)
-	c.handle(last)
+	c.handle()
 	// A deadline of minutes may be a second early: to move it costs as much as parsing a request.
 	now := time.Now()
 	if now.Sub(e.renewed) >= min(time.Second, server.IdleTimeout/16) {
 		e.renewed = now
-		if err := errors.Join(c.SetReadDeadline(after(now, server.IdleTimeout)), c.SetWriteDeadline(after(now, server.WriteTimeout))); err != nil {
-			return io.EOF
-		}
+		_ = c.SetReadDeadline(after(now, server.IdleTimeout)) // if the connection is closed, the write says so
+		_ = c.SetWriteDeadline(after(now, server.WriteTimeout))
 	}
-	if !e.response.finish(now) || c.hangup.Err() != nil {
-		return io.EOF
-	}
-	return nil
+	return e.response.finish(now)
 }
 
 // handle calls the handler. A panic goes through Read to the server, which closes the connection.
-func (c *conn) handle(watched bool) {
+func (c *conn) handle() {
 	e := c.exchange
-	if watched { // else the client has sent more, and net/http would not notice either that it goes
-		c.hangup.enter()
-		defer func() {
-			var read bool
-			if c.ahead, read = c.hangup.leave(); read {
-				e.renewed = time.Time{}
-			}
-		}()
-	}
+	c.hangup.enter()
+	defer func() {
+		var watched bool
+		if c.ahead, watched = c.hangup.leave(); watched {
+			e.renewed = time.Time{}
+		}
+	}()
 	c.shortcut.server.Handler.ServeHTTP(&e.response, &e.request.Request)
 }
 

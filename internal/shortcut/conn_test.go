@@ -116,6 +116,25 @@ func TestClientGoes(t *testing.T) {
 	}
 }
 
+// TestClientGoesAtOnce has no patience: if the handler says so, and if more has followed the request.
+func TestClientGoesAtOnce(t *testing.T) {
+	for _, text := range []string{plainGet, plainGet + "\r\n", "GET /other HTTP/1.1\r\nHost: h\r\n\r\n\r\n"} {
+		synctest.Test(t, func(t *testing.T) {
+			ended := make(chan time.Duration, 1)
+			c := connect(t, func(w http.ResponseWriter, r *http.Request) {
+				WatchClient(r.Context())
+				waiting(time.Hour, ended)(w, r)
+			})
+			c.say(text)
+			time.Sleep(patience / 10)
+			c.Close()
+			if took := <-ended; took != patience/10 {
+				t.Errorf("%q: the context ends after %v", text, took)
+			}
+		})
+	}
+}
+
 // TestNextWhileWaiting sends a request while the client is watched, whose first byte must not be lost.
 func TestNextWhileWaiting(t *testing.T) {
 	for first, want := range map[string]string{plainGet: "short", "GET /other HTTP/1.1\r\nHost: h\r\n\r\n": ""} {

@@ -6,7 +6,7 @@
 // writes the answer. Only a request that is not plain makes Read return.
 //
 // net/http keeps everything else: accepting, the first request of a connection, HTTP/2, large and
-// slow requests, streams, and every refusal. A connection is in one of three states:
+// slow requests, pipelining, streams, and every refusal. A connection is in one of three states:
 //
 //	lent ──── net/http has answered ────► idle ──── a plain request: answered here
 //	 ▲                                     │

@@ -39,18 +39,28 @@ func (h *hangup) Done() <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.running && !h.armed && h.reading == nil {
-		h.arm()
+		h.arm(patience)
 	}
 	return h.Context.Done()
 }
 
+// WatchClient has the context of a request end as soon as its client goes, without patience. It is
+// for a handler that is about to wait, and must not act for a client that is gone.
+func WatchClient(ctx context.Context) {
+	if h, ok := ctx.(*hangup); ok {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.arm(0)
+	}
+}
+
 // arm sets the timer. No request stops it, so a busy connection sets it once for many requests.
-func (h *hangup) arm() {
+func (h *hangup) arm(after time.Duration) {
 	h.armed, h.young = true, false
 	if h.timer == nil {
-		h.timer = time.AfterFunc(patience, h.watch)
+		h.timer = time.AfterFunc(after, h.watch)
 	} else {
-		h.timer.Reset(patience)
+		h.timer.Reset(after)
 	}
 }
 
@@ -95,12 +105,13 @@ func (h *hangup) beginReading() chan struct{} {
 	defer h.mu.Unlock()
 	h.armed = false
 	switch {
-	case !h.running:
+	case !h.running, h.reading != nil:
 	case h.young:
-		h.arm()
+		h.arm(patience)
 	default:
 		_ = h.conn.SetReadDeadline(time.Time{}) // as in leave
 		h.reading = make(chan struct{})
+		return h.reading
 	}
-	return h.reading
+	return nil
 }

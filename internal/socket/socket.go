@@ -3,7 +3,6 @@
 // Go's sockets never block, yet each of their system calls counts as one that might. The first call
 // after a pause wakes the runtime's monitor, which then polls every 20 µs, and hands the processor of
 // a slow call to another thread. A node that answers bursts of its peers spends a third of its time so.
-// The price: after a pause, a goroutine that never waits is not preempted before the next timer is due.
 //
 // socket_linux.go has the system calls. Elsewhere, and under the race detector, which learns the order
 // of events from Go's own calls, connections stay as they are (socket_other.go).

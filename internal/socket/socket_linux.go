@@ -15,6 +15,10 @@ import (
 // maxCall bounds the bytes of one system call: the garbage collector cannot stop the world meanwhile.
 const maxCall = 256 << 10
 
+// maxStreak is how many reads in a row may succeed without Go's knowledge. The next one wakes the
+// monitor, which alone preempts a goroutine that never has to wait.
+const maxStreak = 16
+
 type conn struct {
 	*net.TCPConn
 	raw     syscall.RawConn
@@ -23,13 +27,14 @@ type conn struct {
 
 // direction is the reads of a connection, or its writes.
 type direction struct {
-	mu    sync.Mutex
-	trap  uintptr
-	try   func(fd uintptr) (done bool) // call, bound once: a method value allocates
-	p     []byte
-	waits bool
-	n     int
-	errno syscall.Errno
+	mu     sync.Mutex
+	trap   uintptr
+	try    func(fd uintptr) (done bool) // call, bound once: a method value allocates
+	p      []byte
+	waits  bool
+	n      int
+	errno  syscall.Errno
+	streak int // reads since one had to wait
 }
 
 func quick(tcp *net.TCPConn) net.Conn {
@@ -48,8 +53,12 @@ func (d *direction) call(fd uintptr) (done bool) {
 		if d.errno = errno; errno == 0 {
 			d.n = int(n)
 		}
+		if errno == syscall.EAGAIN {
+			d.streak = 0
+			return !d.waits
+		}
 		if errno != syscall.EINTR {
-			return errno != syscall.EAGAIN || !d.waits
+			return true
 		}
 	}
 }
@@ -80,6 +89,10 @@ func (c *conn) Read(p []byte) (int, error) {
 	}
 	c.in.mu.Lock()
 	defer c.in.mu.Unlock()
+	if c.in.streak++; c.in.streak > maxStreak {
+		c.in.streak = 0
+		return c.TCPConn.Read(p)
+	}
 	n, err := c.move(&c.in, p, true)
 	if n == 0 && err == nil {
 		return 0, io.EOF
