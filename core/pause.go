@@ -44,6 +44,12 @@ func (e *env) isOfThisBoot(sent wire.Stamp) bool {
 	return sent != 0 && age >= -patience && age <= farOff
 }
 
+// isSince tells whether a time that another member gives back is one of this process, and not before a moment.
+func (e *env) isSince(sent wire.Stamp, moment time.Duration) bool {
+	age := e.stamp().Since(sent)
+	return sent != 0 && age >= -patience.Milliseconds() && age <= e.mono.Milliseconds()-moment.Milliseconds()
+}
+
 // isLate sends a forwarded write back that was long under way, or has waited here for long.
 func (m *Machine) isLate(c *call) bool {
 	if c.sent == 0 || c.state == callDeciding || !m.isOld(c.sent) { // a call that waits for votes has been heard in time

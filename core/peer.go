@@ -30,6 +30,7 @@ type peer struct {
 
 	// From its notices.
 	latest     wire.Stamp    // of the last one
+	latestWall uint64        // and the wall clock that it showed
 	final      wire.Stamp    // of the last one of a process that has stopped, once another one has followed
 	followedAt wire.Stamp    // when that other one was heard, by the clock of this node
 	stopping   bool          // its process is about to end: it takes nothing more
@@ -154,7 +155,7 @@ func (p *peer) takeNotice(n *wire.Notice, now wire.Stamp) bool {
 		p.final = 0 // no other process has followed
 	}
 	p.stopping = n.Stopping || older == 0 && p.stopping
-	p.release, p.latest, p.unverified = release.V030, n.Stamp, false
+	p.release, p.latest, p.latestWall, p.unverified = release.V030, n.Stamp, n.Wall, false
 	return true
 }
 

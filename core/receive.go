@@ -188,10 +188,23 @@ func (m *Machine) isOfEarlierStop(p *peer, n *wire.Notice) bool {
 	return p.isOfStoppedProcess(n, m.stamp()) || n.Stopping && p.isOfAnotherProcess(n) && n.Sent != 0 && !m.isOfThisBoot(n.Sent)
 }
 
+// isFromBeforeStop tells whether a notice seems to be older than the stop of its sender, though it looks
+// like that of a new process. It names a time of this node before the stop, or else shows an earlier clock.
+func (m *Machine) isFromBeforeStop(p *peer, n *wire.Notice) bool {
+	switch {
+	case !p.stopping || n.Stopping || !p.isOfAnotherProcess(n):
+		return false
+	case n.Sent == 0:
+		return n.Wall < p.latestWall
+	default:
+		return !m.isSince(n.Sent, p.stopsAt)
+	}
+}
+
 // receiveNotice takes what a member says of itself. What time it is there is known only if the notice was not long under way.
 func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	p := &m.peers[from]
-	if m.isOfEarlierStop(p, n) {
+	if m.isOfEarlierStop(p, n) || m.isFromBeforeStop(p, n) {
 		// The sender may only misjudge the clock of this node. Its answer gives the time back exactly.
 		if p.asksBack(m.mono, m.config.HeartbeatInterval) {
 			m.sendNotice(from, n.Stamp, true)

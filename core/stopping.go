@@ -38,8 +38,7 @@ func (m *Machine) stop() {
 // isSinceStop tells whether a time that a member gives back is of this stop. Its word on an earlier
 // stop says nothing of what it has handed to this process since.
 func (m *Machine) isSinceStop(sent wire.Stamp) bool {
-	age := m.stamp().Since(sent)
-	return m.stopping && sent != 0 && age >= -patience.Milliseconds() && age <= m.mono.Milliseconds()-m.stoppedAt.Milliseconds()
+	return m.stopping && m.isSince(sent, m.stoppedAt)
 }
 
 // holdsUpStop tells whether a call may wait for long, here or at an owner, and has changed nothing. A
