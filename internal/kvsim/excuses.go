@@ -216,6 +216,10 @@ var (
 		name: "log-crawls", grounds: []ground{backlog}, fades: milli,
 		says: "An administrative request is not decided in time: it waits behind repeated reports.",
 	})
+	reportsDrain = excuses(excuse{
+		name: "reports-drain", grounds: []ground{backlog},
+		says: "Settled members differ in the index of their configuration, not in its epoch: the log still commits repeated reports.",
+	})
 	voteIsLate = excuses(excuse{
 		name: "vote-is-late", faults: destroying, forGood: true,
 		says: "A settled member has no vote yet: a log of the addition limits on slow disks still replaces lost voters, and makes progress.",

@@ -78,7 +78,11 @@ var _ = configurationRules.define(rule{
 			return nil // no store has formed, and whoever could form one is gone
 		}
 		for i, s := range r.servers {
-			if own := s.machine.Configuration(); r.isMember(i) && own != nil && own.Index != c.Index && (own.Epoch != c.Epoch || !r.crippled()) {
+			own := s.machine.Configuration()
+			if !r.isMember(i) || own == nil || own.Index == c.Index {
+				continue
+			}
+			if own.Epoch != c.Epoch || !r.crippled() && !r.excused(reportsDrain, r.world.Now()) {
 				return fmt.Errorf("the newest configuration is that of index %d, epoch %d; %s has that of index %d, epoch %d",
 					c.Index, c.Epoch, r.names[i], own.Index, own.Epoch)
 			}
