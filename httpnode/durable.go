@@ -29,6 +29,7 @@ func (e *engine) hurry(after core.Position) {
 
 // advanced is called by the log.
 func (e *engine) advanced(durable core.Position, err error) {
+	defer e.flushDirectly()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err != nil {
@@ -36,7 +37,7 @@ func (e *engine) advanced(durable core.Position, err error) {
 		return
 	}
 	e.advance(durable)
-	e.step(core.Input{Kind: core.InputWake})
+	e.feed(core.Input{Kind: core.InputWake})
 }
 
 // advance lets out what waited for the log.

@@ -22,11 +22,12 @@ import (
 // engine steps a machine: it serializes the inputs, reads the clocks, arms the timer, and lets no
 // output out before the log is durable up to its After position.
 type engine struct {
-	log    Log
-	logger *slog.Logger
-	send   func(to string, message *wire.Message) // must not block
-	flush  func()                                 // nothing more follows send for now; must not block
-	follow func(members []string)                 // the configuration has other members now; must not block
+	log           Log
+	logger        *slog.Logger
+	send          func(to string, message *wire.Message) // must not block
+	flush         func()                                 // nothing more follows send for now; must not block
+	flushDirectly func()                                 // the same, for a caller that has time to write, and does not hold the mutex
+	follow        func(members []string)                 // the configuration has other members now; must not block
 
 	refused func(machine) string // says that peers refuse the node, "" if they do not; must not block
 
@@ -76,7 +77,7 @@ type engine struct {
 
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
 	return &engine{
-		log: log, logger: logger, send: send, flush: func() {}, follow: func([]string) {}, calls: make(map[core.RequestID]*call),
+		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, follow: func([]string) {}, calls: make(map[core.RequestID]*call),
 		figures: newEngineFigures(), ready: make(chan struct{}), free: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recorded: make(chan struct{}),
 		refused: func(machine) string { return "" }, memory: newMemory(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
 	}

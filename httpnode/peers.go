@@ -14,7 +14,7 @@ import (
 func (n *Node) connect() {
 	n.transport = peers.NewTransport(n.Address(), n.logger, n.door, n.config.Dialer)
 	n.engine = newEngine(n.config.Log, n.logger, n.transport.Queue)
-	n.engine.flush = n.transport.Flush
+	n.engine.flush, n.engine.flushDirectly = n.transport.Flush, n.transport.FlushDirectly
 	n.engine.follow = n.transport.Follow
 	n.engine.refused = func(m machine) string { return n.transport.ShutOut(m.Configuration(), m.Up) }
 	n.receiver = peers.NewReceiver(n.transport, n.engine.receive)

@@ -91,7 +91,6 @@ type Log struct {
 	closing bool
 	wanted  bool        // somebody waits for what is pending
 	lull    *time.Timer // makes pending wanted; nil before Start
-	busy    bool        // the last group was large
 }
 
 // Open claims the directory, which is made if there is none. It changes nothing in a directory that it

@@ -19,12 +19,9 @@ func (l *Log) Append(forget bool, records []core.Record, position core.Position)
 	return l.durable
 }
 
-// A sync costs as much as many records in it. So after a large group, records for which nobody waits
-// let more come.
-const (
-	lullTime  = 10 * time.Millisecond
-	busyGroup = 16 // records
-)
+// lullTime is how long records wait for which nobody else does. A sync costs as much as many records in
+// it, and holds up the syncs for which somebody waits.
+const lullTime = 10 * time.Millisecond
 
 // AppendLazily is Append for records that may wait until Append or Hurry is called, or for lullTime.
 func (l *Log) AppendLazily(records []core.Record, position core.Position) core.Position {
@@ -33,11 +30,7 @@ func (l *Log) AppendLazily(records []core.Record, position core.Position) core.P
 	first := len(l.pending.records) == 0
 	l.pending.add(false, records)
 	l.end = position
-	switch {
-	case l.wanted:
-	case !l.busy:
-		l.want()
-	case first:
+	if first && !l.wanted {
 		l.lull.Reset(lullTime)
 	}
 	return l.durable
@@ -56,12 +49,15 @@ func (l *Log) want() {
 	l.work.Signal()
 }
 
+// busyGroup is the number of records from which on a group counts as one of many steps.
+const busyGroup = 16
+
 // write writes one group after the other: what was appended while one was written makes the next.
 func (l *Log) write() {
 	defer close(l.written)
 	batch := l.store.db.NewBatch()
-	for g := new(group); ; {
-		position, more := l.take(g)
+	for g, busy := new(group), false; ; {
+		position, more := l.take(g, busy)
 		if !more {
 			return
 		}
@@ -74,6 +70,7 @@ func (l *Log) write() {
 			return
 		}
 		batch.Reset()
+		busy = len(g.records) >= busyGroup
 		g.reset()
 		l.mu.Lock()
 		l.durable = position
@@ -92,19 +89,22 @@ func (l *Log) commit(batch *pebble.Batch, position core.Position) error {
 }
 
 // take waits for something to write, and swaps it for an empty group. There is nothing more when the log closes.
-func (l *Log) take(g *group) (position core.Position, more bool) {
+func (l *Log) take(g *group, busy bool) (position core.Position, more bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for (l.end == l.durable || !l.wanted) && !l.closing {
 		l.wanted = false
 		l.work.Wait()
 	}
-	// Whoever is about to append something does it first, if anybody is: groups grow with the load.
-	l.mu.Unlock()
-	runtime.Gosched()
-	l.mu.Lock()
+	// Whoever is about to append something does it first: groups grow with the load. Without load
+	// that would only wake another thread.
+	if busy {
+		l.mu.Unlock()
+		runtime.Gosched()
+		l.mu.Lock()
+	}
 	l.pending, *g = *g, l.pending
-	l.wanted, l.busy = false, len(g.records) >= busyGroup
+	l.wanted = false
 	l.lull.Stop()
 	return l.end, l.end != l.durable
 }

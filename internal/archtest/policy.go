@@ -168,7 +168,7 @@ var table = []row{
 	{packages: "./internal/jar"},
 	{packages: "./internal/budget"},
 	{packages: "./internal/shortcut"},
-	{packages: "./internal/socket"},
+	{packages: "./internal/socket", allow: []string{"golang.org/x/sys/unix"}},
 	{packages: "./internal/peers", allow: []string{"./core/...", "./internal/budget", "./internal/door", "./internal/socket"}},
 	{
 		packages:  "./client",

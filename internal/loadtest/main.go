@@ -210,7 +210,7 @@ func run(o options, measured func(options, io.Writer) error, w io.Writer) (err e
 	case err = <-ended:
 	case <-o.ctx.Done(): // its processes are being killed
 		select {
-		case <-ended:
+		case err = <-ended:
 		case <-time.After(unwindTime):
 		}
 	}

@@ -9,14 +9,15 @@ import (
 )
 
 // To wake a sender costs more than a small body: another thread starts, looks for work, and sleeps
-// again. So the goroutine that has received messages writes the answers itself, while their sender
-// lingers. It never waits for the network: what the system does not take at once is left to the sender.
+// again. So the goroutine that has received messages, or has synced the log, writes the next ones itself
+// while the sender lingers. It never waits for the network: what the system does not take at once is
+// left to the sender.
 
 // maxDirect is the greatest weight of a queue that is written so.
 const maxDirect = 64 << 10
 
-// flushDirectly is Flush for a caller that has nothing else to do.
-func (t *Transport) flushDirectly() {
+// FlushDirectly is Flush for a caller that has time to write.
+func (t *Transport) FlushDirectly() {
 	for p := t.borrow(); p != nil; p = t.borrow() {
 		n := t.encode(p, p.batch) // all of them: they are far less than a body may be
 		whole := p.link.offer(p.body, n)
@@ -46,11 +47,11 @@ func (t *Transport) borrow() *peer {
 	return nil
 }
 
-// takeDirectly is take in place of a sender that lingers, if somebody waits for a small queue.
+// takeDirectly is take in place of a sender that lingers, if the queue is small and would not gather.
 func (p *peer) takeDirectly() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.lingering || p.urgent == 0 || p.bytes > maxDirect || !p.link.takesOffer() {
+	if !p.lingering || len(p.queue) == 0 || p.urgent == 0 && len(p.batch) >= busyBatch || p.bytes > maxDirect || !p.link.takesOffer() {
 		return false
 	}
 	p.called = false

@@ -85,7 +85,7 @@ func (t *Transport) answer(messages ...*wire.Message) {
 	for _, message := range messages {
 		t.Queue(otherAddress, message)
 	}
-	t.flushDirectly()
+	t.FlushDirectly()
 }
 
 func TestDirect(t *testing.T) {
@@ -104,40 +104,40 @@ func TestDirect(t *testing.T) {
 	}
 }
 
-// TestNotDirect leaves to the sender what can wait, and what is large.
+// TestNotDirect leaves to the sender what is large, and what a busy one gathers.
 func TestNotDirect(t *testing.T) {
-	large := &wire.Message{From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, maxDirect)}}
-	for _, message := range []*wire.Message{large, {From: 1, To: 2, Body: &wire.Batch{Replica: 1, To: 1}}} {
-		synctest.Test(t, func(t *testing.T) {
-			transport, c := tapped(t, 1<<20)
-			message.Epoch = 2
-			transport.answer(message)
-			synctest.Wait()
-			if c.writes != 2 || c.offers != 0 {
-				t.Errorf("%T: %d writes and %d offers", message.Body, c.writes, c.offers)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		transport, c := tapped(t, 1<<20)
+		transport.answer(&wire.Message{Epoch: 2, From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, maxDirect)}})
+		if synctest.Wait(); c.writes != 2 || c.offers != 0 {
+			t.Errorf("a large answer: %d writes and %d offers", c.writes, c.offers)
+		}
+		transport.answer(slices.Repeat([]*wire.Message{batch(1, 1)}, busyBatch)...)
+		transport.answer(batch(2, 1))
+		if synctest.Wait(); c.writes != 2 || c.offers != 1 {
+			t.Errorf("a write after many: %d writes and %d offers", c.writes, c.offers)
+		}
+	})
 }
 
 func read(n uint64) *wire.Message {
 	return &wire.Message{Epoch: n, From: 1, To: 2, Body: &wire.Forward{Counter: n, Op: wire.OpGet, Key: "k"}}
 }
 
-// TestHoldsReads has two reads under way, and two more that wait for one of three things.
+// TestHoldsReads has a read under way, and two more that wait for one of three things.
 func TestHoldsReads(t *testing.T) {
 	for name, end := range map[string]func(*testing.T, *Transport, *tap){
 		"the peer is heard": func(t *testing.T, transport *Transport, c *tap) {
 			transport.answer()
-			c.want(t, 5, 3, 1)
+			c.want(t, 4, 2, 1)
 		},
 		"the time is over": func(t *testing.T, _ *Transport, c *tap) {
 			time.Sleep(holdTime / 2)
-			c.want(t, 5, 4, 0)
+			c.want(t, 4, 3, 0)
 		},
 		"another message comes": func(t *testing.T, transport *Transport, c *tap) {
-			transport.send(otherAddress, heartbeat(6))
-			c.want(t, 6, 4, 0)
+			transport.send(otherAddress, heartbeat(5))
+			c.want(t, 5, 3, 0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -146,11 +146,9 @@ func TestHoldsReads(t *testing.T) {
 				transport.send(otherAddress, read(2))
 				c.want(t, 2, 2, 0)
 				transport.send(otherAddress, read(3))
-				c.want(t, 3, 3, 0)
-				transport.send(otherAddress, read(4))
 				time.Sleep(holdTime / 2)
-				transport.send(otherAddress, read(5))
-				c.want(t, 3, 3, 0)
+				transport.send(otherAddress, read(4))
+				c.want(t, 2, 2, 0)
 				end(t, transport, c)
 			})
 		})

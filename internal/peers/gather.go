@@ -83,12 +83,9 @@ func (p *peer) startLinger() bool {
 	return true
 }
 
-// A peer that has several reads to answer gets the next ones together, as soon as it is heard again.
-// So bodies grow with the load, and a lone read goes at once.
-const (
-	busyReads = 2
-	holdTime  = time.Millisecond // after which they go all the same
-)
+// A peer that has a read to answer gets the next ones together, as soon as it is heard again, or after
+// holdTime. So bodies grow with the load, and a lone read goes at once.
+const holdTime = time.Millisecond
 
 // isRead tells whether a message asks for a key. Its owner says something to that at once.
 func isRead(message *wire.Message) bool {
@@ -97,7 +94,7 @@ func isRead(message *wire.Message) bool {
 }
 
 // holdsReads tells whether the queue waits for the peer to be heard. The caller holds the mutex.
-func (p *peer) holdsReads() bool { return p.asked >= busyReads && p.reads > 0 && p.reads == p.urgent }
+func (p *peer) holdsReads() bool { return p.asked && p.reads > 0 && p.reads == p.urgent }
 
 // holds is holdsReads for others.
 func (p *peer) holds() bool {
@@ -110,7 +107,7 @@ func (p *peer) holds() bool {
 func (p *peer) letGo() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.asked = 0
+	p.asked = false
 	return len(p.queue) > 0
 }
 
@@ -119,7 +116,7 @@ func (p *peer) heard() (call bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	held := p.holdsReads()
-	p.asked = 0
+	p.asked = false
 	return held && p.call()
 }
 

@@ -34,10 +34,10 @@ type peer struct {
 
 	mu        sync.Mutex
 	queue     []queued
-	bytes     int // weight of the queue
-	urgent    int // messages queued that somebody waits for
-	reads     int // of these, the reads of keys
-	asked     int // reads that were sent since the peer was last heard
+	bytes     int  // weight of the queue
+	urgent    int  // messages queued that somebody waits for
+	reads     int  // of these, the reads of keys
+	asked     bool // a read was sent since the peer was last heard
 	sending   bool
 	called    bool   // its sender is about to be started or woken up
 	pausing   bool   // the sender gathers
@@ -168,7 +168,7 @@ func (p *peer) take() (ok bool) {
 func (p *peer) takeQueue() {
 	p.taken = time.Now()
 	p.batch, p.queue = p.queue, p.batch[:0]
-	p.asked += p.reads
+	p.asked = p.asked || p.reads > 0
 	p.bytes, p.urgent, p.reads = 0, 0, 0
 }
 

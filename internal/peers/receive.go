@@ -114,7 +114,7 @@ func (v *Receiver) take(in *frames, from string, runs release.Number) error {
 
 // pass feeds messages, and sends what the machine has to say to them.
 func (v *Receiver) pass(messages []*wire.Message) error {
-	defer v.transport.flushDirectly()
+	defer v.transport.FlushDirectly()
 	return v.feed(messages)
 }
 

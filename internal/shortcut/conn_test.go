@@ -84,7 +84,7 @@ func waiting(d time.Duration, ended chan<- time.Duration) http.HandlerFunc {
 		case <-time.After(d):
 		}
 		if _, short := w.(*response); short {
-			io.WriteString(w, "short")
+			w.Write([]byte("short"))
 		}
 	}
 }
@@ -177,7 +177,7 @@ func TestTimeouts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := connect(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(w, r.Body) })
+				c := connect(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) })
 				for range 1000 { // much longer than any time-out
 					time.Sleep(700 * time.Millisecond)
 					c.say(plainGet)

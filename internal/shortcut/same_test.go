@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"log"
+	"log/slog"
 	"maps"
 	"net"
 	"net/http"
@@ -100,8 +100,8 @@ func echo(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(status)
 		w.Header().Set("X-Late", "1")
 	}
-	io.WriteString(w, text[:10])
-	io.WriteString(w, text[10:])
+	fmt.Fprint(w, text[:10])
+	fmt.Fprint(w, text[10:])
 }
 
 var date = regexp.MustCompile(`\r\nDate: \w{3}, \d\d \w{3} \d{4} \d\d:\d\d:\d\d GMT\r\n`)
@@ -112,7 +112,7 @@ func play(segments []string, attached bool) (answers string, short int) {
 	for _, segment := range segments {
 		s.segments = append(s.segments, []byte(segment))
 	}
-	server := &http.Server{ErrorLog: log.New(io.Discard, "", 0), IdleTimeout: time.Minute, ReadHeaderTimeout: time.Minute}
+	server := &http.Server{ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug), IdleTimeout: time.Minute, ReadHeaderTimeout: time.Minute}
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, ok := w.(*response); ok {
 			short++

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // maxCall bounds the bytes of one system call: the garbage collector cannot stop the world meanwhile.
@@ -42,14 +44,14 @@ func quick(tcp *net.TCPConn) net.Conn {
 	if err != nil {
 		return tcp
 	}
-	c := &conn{TCPConn: tcp, raw: raw, in: direction{trap: syscall.SYS_READ}, out: direction{trap: syscall.SYS_WRITE}}
+	c := &conn{TCPConn: tcp, raw: raw, in: direction{trap: unix.SYS_RECVFROM}, out: direction{trap: unix.SYS_SENDTO}}
 	c.in.try, c.out.try = c.in.call, c.out.call
 	return c
 }
 
 func (d *direction) call(fd uintptr) (done bool) {
 	for {
-		n, _, errno := syscall.RawSyscall(d.trap, fd, uintptr(unsafe.Pointer(&d.p[0])), uintptr(min(len(d.p), maxCall)))
+		n, _, errno := syscall.RawSyscall6(d.trap, fd, uintptr(unsafe.Pointer(&d.p[0])), uintptr(min(len(d.p), maxCall)), 0, 0, 0)
 		if d.errno = errno; errno == 0 {
 			d.n = int(n)
 		}

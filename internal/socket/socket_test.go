@@ -37,11 +37,12 @@ func TestEcho(t *testing.T) {
 	sent := make([]byte, 24<<20)
 	rand.Read(sent)
 	go func() {
-		io.Copy(struct{ io.Writer }{Quick(far)}, struct{ io.Reader }{Quick(far)})
-		far.Close()
+		echo := Quick(far)
+		_, _ = io.Copy(struct{ io.Writer }{echo}, struct{ io.Reader }{echo}) // an error shows in what comes back
+		echo.Close()
 	}()
 	go func() {
-		c.Write(sent)
+		_, _ = c.Write(sent)
 		_ = c.(interface{ CloseWrite() error }).CloseWrite() // else the test does not end
 	}()
 	if got, err := io.ReadAll(c); err != nil || !bytes.Equal(got, sent) {
