@@ -70,7 +70,7 @@ simulate-image: ## build the image of the simulator, for deploy/simulate.yaml
 	docker build -t sequitur-simulate -f deploy/simulate.Dockerfile bin/image
 
 bench: ## print the table of speeds (five minutes), or measure WHAT=go, ceiling, durable, restart, reshard, listing, deletions, recording, closed, watchers, earlier or simulator
-	BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)
+	@BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)
 
 soak: ## use and disturb a store of processes for MINUTES=10, judge every answer, and draw how it was (soak.html)
 	go run ./internal/loadtest soak $(if $(MINUTES),-for $(MINUTES)m)
