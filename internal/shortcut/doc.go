@@ -1,6 +1,6 @@
 // Package shortcut answers plain HTTP/1.1 requests while net/http waits for the next request.
 //
-// net/http starts a goroutine, moves five deadlines and allocates 2 KB for each request. A node
+// net/http starts a goroutine, moves deadlines and allocates for each request. A node
 // needs none of that to answer about a key. So a connection of this package does not return from
 // the Read with which an idle server waits. It parses what arrives, calls the server's handler, and
 // writes the answer. Only a request that is not plain makes Read return.
