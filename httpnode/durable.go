@@ -10,13 +10,19 @@ import (
 // append gives the records of a step to the log, and returns up to where that is durable. Nobody waits
 // for the writes of another replica's stream, unless an output shows them: hurry says so then.
 func (e *engine) append(cause *wire.Message, out *core.Output) core.Position {
-	if log, ok := e.log.(Lazy); ok && cause != nil && !out.Forget {
-		if _, streamed := cause.Body.(*wire.Batch); streamed {
-			return log.AppendLazily(out.Records, out.Position)
-		}
+	if log, ok := e.log.(Lazy); ok && isStream(cause) && !out.Forget {
+		log.Postpone()
+	} else {
+		e.hurried = out.Position
 	}
-	e.hurried = out.Position
 	return e.log.Append(out.Forget, out.Records, out.Position)
+}
+
+func isStream(message *wire.Message) (ok bool) {
+	if message != nil {
+		_, ok = message.Body.(*wire.Batch)
+	}
+	return ok
 }
 
 // hurry tells the log that an output waits for a position.

@@ -25,9 +25,9 @@ type Log interface {
 // Lazy is a Log that can put off records for which nobody waits, so that more of them share a sync.
 type Lazy interface {
 	Log
-	// AppendLazily is Append without forget. The records may stay in memory for some milliseconds, until
-	// Append or Hurry is called.
-	AppendLazily(records []core.Record, position core.Position) core.Position
+	// Postpone says that nobody waits for the next Append. Its records may stay in memory for some
+	// milliseconds, until Hurry, or an Append without Postpone. It must not block.
+	Postpone()
 	// Hurry says that somebody waits for all that was appended. It must not block.
 	Hurry()
 }

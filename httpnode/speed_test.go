@@ -103,8 +103,8 @@ func (l *lazyLog) note(what string) core.Position {
 	return 0
 }
 
-func (l *lazyLog) Append(bool, []core.Record, core.Position) core.Position { return l.note("now") }
-func (l *lazyLog) AppendLazily([]core.Record, core.Position) core.Position { return l.note("lazily") }
+func (l *lazyLog) Append(bool, []core.Record, core.Position) core.Position { return l.note("append") }
+func (l *lazyLog) Postpone()                                               { l.note("postpone") }
 func (l *lazyLog) Hurry()                                                  { l.note("hurry") }
 
 // TestOnlyStreamsAreLazy wants the log told as soon as a message or an answer waits for it.
@@ -132,7 +132,7 @@ func TestOnlyStreamsAreLazy(t *testing.T) {
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	e.ask(gone, core.Request{Op: wire.OpGet}).release()
-	if want := []string{"lazily", "now", "lazily", "hurry", "lazily", "hurry"}; !slices.Equal(log.asked, want) {
+	if want := strings.Fields("postpone append append postpone append hurry postpone append hurry"); !slices.Equal(log.asked, want) {
 		t.Errorf("the log is asked %q, want %q", log.asked, want)
 	}
 }

@@ -83,14 +83,15 @@ type Log struct {
 	restored atomic.Uint64 // records that were read back
 	told     time.Time     // when a log line said so
 
-	mu      sync.Mutex
-	work    sync.Cond     // signalled when there is more to write, or nothing more will come
-	pending group         // appended, and not being written yet
-	end     core.Position // of what was appended
-	durable core.Position
-	closing bool
-	wanted  bool        // somebody waits for what is pending
-	lull    *time.Timer // makes pending wanted; nil before Start
+	mu        sync.Mutex
+	work      sync.Cond     // signalled when there is more to write, or nothing more will come
+	pending   group         // appended, and not being written yet
+	end       core.Position // of what was appended
+	durable   core.Position
+	closing   bool
+	postponed bool        // the next Append does not make pending wanted
+	wanted    bool        // somebody waits for what is pending
+	lull      *time.Timer // makes pending wanted; nil before Start
 }
 
 // Open claims the directory, which is made if there is none. It changes nothing in a directory that it

@@ -13,9 +13,16 @@ import (
 func (l *Log) Append(forget bool, records []core.Record, position core.Position) core.Position {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	first := len(l.pending.records) == 0
 	l.pending.add(forget, records)
 	l.end = position
-	l.want()
+	switch {
+	case !l.postponed:
+		l.want()
+	case first && !l.wanted:
+		l.lull.Reset(lullTime)
+	}
+	l.postponed = false
 	return l.durable
 }
 
@@ -23,17 +30,11 @@ func (l *Log) Append(forget bool, records []core.Record, position core.Position)
 // it, and holds up the syncs for which somebody waits.
 const lullTime = 10 * time.Millisecond
 
-// AppendLazily is Append for records that may wait until Append or Hurry is called, or for lullTime.
-func (l *Log) AppendLazily(records []core.Record, position core.Position) core.Position {
+// Postpone lets the records of the next Append wait until another Append or Hurry, or for lullTime.
+func (l *Log) Postpone() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	first := len(l.pending.records) == 0
-	l.pending.add(false, records)
-	l.end = position
-	if first && !l.wanted {
-		l.lull.Reset(lullTime)
-	}
-	return l.durable
+	l.postponed = true
 }
 
 // Hurry has all that was appended written as soon as may be.

@@ -20,7 +20,7 @@ func TestLazily(t *testing.T) {
 		want time.Duration
 	}{
 		{"nobody waits", func(*appender) {}, lullTime},
-		{"more come", func(a *appender) { a.AppendLazily(records, 3) }, lullTime},
+		{"more come", func(a *appender) { a.Postpone(); a.Append(false, records, 3) }, lullTime},
 		{"somebody waits", func(a *appender) { a.Hurry() }, early},
 		{"others cannot wait", func(a *appender) { a.Append(false, records, 3) }, early},
 	} {
@@ -33,7 +33,8 @@ func TestLazily(t *testing.T) {
 				log.Hurry() // it is about what is durable already
 				synctest.Wait()
 				begin := time.Now()
-				log.AppendLazily(records, 2)
+				log.Postpone()
+				log.Append(false, records, 2)
 				defer time.AfterFunc(early, func() { test.then(log) }).Stop()
 				if must(t, log.wait(2)); time.Since(begin) != test.want {
 					t.Errorf("durable after %v, want %v", time.Since(begin), test.want)
