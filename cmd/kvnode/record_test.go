@@ -119,7 +119,8 @@ func TestRecord(t *testing.T) {
 	for _, p := range c.processes {
 		p.terminate(t)
 	}
-	if files, requests := replayAll(t, dir); files != 5 || requests < 160 {
+	// Of the 160 answers about keys, the killed process gave 20: it may not have written them yet.
+	if files, requests := replayAll(t, dir); files != 5 || requests < 140 {
 		t.Errorf("%d recordings with %d answers", files, requests)
 	}
 	if n := requestsNamed(t, dir, "page"); n < 4 { // two pages, of two shards
