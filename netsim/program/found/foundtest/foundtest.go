@@ -4,9 +4,9 @@
 // has to fail as before. Then it builds the same program with the change that mends the cause, and wants the capsule
 // and some seeds to hold.
 //
-//	go test ./NAME                       replays the capsule, and tries the mended code
-//	go test ./NAME -found.seeds=1000     with that many seeds
-//	go test ./NAME -found.search=1000    looks for the failure anew, and writes testdata/found.capsule
+//	go test ./NAME/simulated                       replays the capsule, and tries the mended code
+//	go test ./NAME/simulated -found.seeds=1000     with that many seeds
+//	go test ./NAME/simulated -found.search=1000    looks for the failure anew, and writes testdata/found.capsule
 package foundtest
 
 import (
@@ -30,7 +30,7 @@ var (
 
 // Finding is a failure of a program in the folder of the test.
 type Finding struct {
-	// Module is whose code mend.patch changes.
+	// Module is whose code ../fix.patch changes.
 	Module string
 	// Text is a part of what the failure says.
 	Text string
@@ -40,7 +40,7 @@ type Finding struct {
 
 const (
 	file  = "testdata/found.capsule"
-	patch = "mend.patch"
+	patch = "../fix.patch"
 )
 
 // Check shows the failure, and that the change mends it.

@@ -1,0 +1,128 @@
+//go:build !js && !wasip1
+
+// Package found checks each finding as its maintainer would: natively, in a copy of the library, by the commands of
+// its README.
+package found
+
+import (
+	"flag"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/found/internal/checkout"
+	"github.com/sequitur-kv/sequitur/netsim/program/found/internal/report"
+)
+
+var (
+	own     = flag.Bool("own", false, "also run the library's own tests with the patch")
+	systems = flag.String("systems", "", "also check the types of the changed packages for these `GOOS,GOOS`")
+)
+
+// longestProgram is the most lines that a maintainer is asked to read.
+const longestProgram = 60
+
+func TestFindings(t *testing.T) {
+	for _, name := range findings(t) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, err := report.Read(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			check(t, r)
+		})
+	}
+}
+
+// findings names the folders with a patch.
+func findings(t *testing.T) []string {
+	t.Helper()
+	names, err := filepath.Glob(filepath.Join("*", report.Patch))
+	if err != nil || len(names) == 0 {
+		t.Fatalf("no findings: %v", err)
+	}
+	for i := range names {
+		names[i] = filepath.Dir(names[i])
+	}
+	return names
+}
+
+func check(t *testing.T, r *report.Report) {
+	program, err := os.ReadFile(filepath.Join(r.Dir, report.Program))
+	if lines := strings.Count(string(program), "\n"); err != nil || lines > longestProgram {
+		t.Fatalf("%s has %d lines, want at most %d (%v)", report.Program, lines, longestProgram, err)
+	}
+	c := checkout.New(t, r.Module)
+	for _, name := range r.Attachments {
+		c.Add(t, filepath.Join(r.Dir, name))
+	}
+	changed := c.Changes(t, report.Patch)
+
+	const onlyTests = " --include='*_test.go' --include='*testdata/*' " + report.Patch
+	c.Must(t, "git apply"+onlyTests)
+	red := c.Run(t, r.NewTest)
+	failed := verdicts(red.Stdout, "FAIL")
+	if len(failed) == 0 {
+		t.Fatalf("without the change no test fails: %s\n%s", r.NewTest, red)
+	}
+	c.Must(t, "git apply --reverse"+onlyTests)
+
+	for _, step := range r.Steps {
+		follow(t, c, step)
+	}
+
+	green := c.Must(t, r.NewTest)
+	for _, name := range failed {
+		if !slices.Contains(verdicts(green, "PASS"), name) {
+			t.Fatalf("with the change %s does not pass:\n%s", name, green)
+		}
+	}
+	if *own {
+		for _, command := range r.OwnTests {
+			t.Logf("%d tests pass: %s", len(verdicts(c.Must(t, command), "PASS")), command)
+		}
+	}
+	for system := range strings.FieldsFuncSeq(*systems, func(r rune) bool { return r == ',' }) {
+		// One check of vet is enough to have the types checked, also those of the tests.
+		c.Must(t, "go vet -atomic "+packages(changed), "GOOS="+system, "CGO_ENABLED=0")
+	}
+}
+
+// follow runs a step of the README, which has to print what the README says.
+func follow(t *testing.T, c checkout.Checkout, step report.Step) {
+	t.Helper()
+	command := strings.ReplaceAll(step.Command, "sudo ", "")
+	if command != step.Command && os.Geteuid() != 0 {
+		t.Skip("not shown, since this needs root: ", step.Command)
+	}
+	if step.Output == "" {
+		c.Must(t, command)
+	} else if got := c.Run(t, command); got.Stdout != step.Output {
+		t.Fatalf("$ %s\n%s\nbut the README says\n%s\nstandard error:\n%s", command, got.Stdout, step.Output, got.Stderr)
+	}
+}
+
+// verdicts names the tests that have ended with a verdict, by the output of go test -v.
+func verdicts(output, verdict string) (names []string) {
+	for _, line := range regexp.MustCompile(`(?m)^--- `+verdict+`: (\S+)`).FindAllStringSubmatch(output, -1) {
+		names = append(names, line[1])
+	}
+	return names
+}
+
+// packages lists the packages of the Go files among files, for a command line.
+func packages(files []string) string {
+	var dirs []string
+	for _, file := range files {
+		if path.Ext(file) == ".go" {
+			dirs = append(dirs, "./"+path.Dir(file))
+		}
+	}
+	slices.Sort(dirs)
+	return strings.Join(slices.Compact(dirs), " ")
+}
