@@ -21,6 +21,7 @@ import (
 var (
 	own     = flag.Bool("own", false, "also run the library's own tests with the patch")
 	systems = flag.String("systems", "", "also check the types of the changed packages for these `GOOS,GOOS`")
+	wine    = flag.Bool("wine", false, "also run the library's own tests for Windows, with Wine 10")
 )
 
 // longestProgram is the most lines that a maintainer is asked to read.
@@ -90,6 +91,41 @@ func check(t *testing.T, r *report.Report) {
 	for system := range strings.FieldsFuncSeq(*systems, func(r rune) bool { return r == ',' }) {
 		// One check of vet is enough to have the types checked, also those of the tests.
 		c.Must(t, "go vet -atomic "+packages(changed), "GOOS="+system, "CGO_ENABLED=0")
+	}
+	if *wine {
+		underWine(t, c, r)
+	}
+}
+
+// underWine wants no test to fail on Windows because of the patch. Some fail without it, since Wine is not Windows.
+func underWine(t *testing.T, c checkout.Checkout, r *report.Report) {
+	t.Helper()
+	run := func() (said string) {
+		for _, command := range r.OwnTests {
+			said += c.Run(t, strings.Replace(command, "go test", "go test -exec wine -timeout 3m", 1),
+				"GOOS=windows", "CGO_ENABLED=0").String()
+		}
+		return said
+	}
+	with := run()
+	passed, failed := verdicts(with, "PASS"), verdicts(with, "FAIL")
+	t.Logf("under Wine %d tests pass, and these fail: %q", len(passed), failed)
+	if len(passed) > 0 && !strings.Contains(with, "\nFAIL") {
+		return
+	}
+	c.Must(t, "git apply --reverse "+report.Patch)
+	without := run()
+	if len(verdicts(without, "PASS")) == 0 {
+		t.Skipf("no test runs under Wine, also without the change:\n%s", without)
+	}
+	broken := slices.DeleteFunc(verdicts(without, "PASS"), func(name string) bool { return slices.Contains(passed, name) })
+	for _, name := range failed {
+		if !slices.Contains(verdicts(without, "FAIL"), name) && !slices.Contains(broken, name) {
+			broken = append(broken, name) // a test of the patch
+		}
+	}
+	if len(broken) > 0 {
+		t.Errorf("under Wine the change breaks %q:\n%s", broken, with)
 	}
 }
 
