@@ -7,23 +7,25 @@ import (
 	"errors"
 	"time"
 
-	"github.com/go-git/go-billy/v5/memfs"
-	"github.com/go-git/go-billy/v5/osfs"
-	"github.com/go-git/go-git/v5"
-	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/cache"
-	"github.com/go-git/go-git/v5/plumbing/object"
-	"github.com/go-git/go-git/v5/plumbing/transport/client"
-	"github.com/go-git/go-git/v5/plumbing/transport/server"
-	"github.com/go-git/go-git/v5/storage/filesystem"
-	"github.com/go-git/go-git/v5/storage/memory"
+	"github.com/go-git/go-billy/v6/memfs"
+	"github.com/go-git/go-git/v6"
+	"github.com/go-git/go-git/v6/plumbing"
+	"github.com/go-git/go-git/v6/plumbing/client"
+	"github.com/go-git/go-git/v6/plumbing/object"
+	"github.com/go-git/go-git/v6/plumbing/transport"
+	"github.com/go-git/go-git/v6/storage/memory"
 
 	"github.com/sequitur-kv/sequitur/netsim/program/found/served"
 )
 
-const url = "memory://upstream/project"
+const url = "file:///upstream"
 
 type store struct{ upstream *git.Repository }
+
+// network leads from the url to the repository in memory.
+func (s store) network() []client.Option {
+	return []client.Option{client.WithLoader(transport.MapLoader{"/upstream": s.upstream.Storer})}
+}
 
 // commit adds an empty commit. It is the same one for the same message.
 func (s store) commit(message string) error {
@@ -39,11 +41,10 @@ func (s store) commit(message string) error {
 }
 
 // mirror opens the mirror, as each process does that uses it.
-func mirror() (*git.Repository, error) {
-	disk := filesystem.NewStorage(osfs.New("/mirror", osfs.WithBoundOS()), cache.NewObjectLRUDefault())
-	repository, err := git.Open(disk, nil)
+func (s store) mirror() (*git.Repository, error) {
+	repository, err := git.PlainOpen("/mirror")
 	if errors.Is(err, git.ErrRepositoryNotExists) {
-		return git.Clone(disk, nil, &git.CloneOptions{URL: url})
+		return git.PlainClone("/mirror", &git.CloneOptions{URL: url, Bare: true, ClientOptions: s.network()})
 	}
 	return repository, err
 }
@@ -60,16 +61,16 @@ func (s store) Put(_, value string) error {
 	if err := s.commit(value); err != nil {
 		return err
 	}
-	repository, err := mirror()
+	repository, err := s.mirror()
 	if err != nil {
 		return err
 	}
-	return repository.Fetch(&git.FetchOptions{})
+	return repository.Fetch(&git.FetchOptions{ClientOptions: s.network()})
 }
 
 // Get reads the first commit, which was cloned at the start.
-func (store) Get(string) (string, error) {
-	repository, err := mirror()
+func (s store) Get(string) (string, error) {
+	repository, err := s.mirror()
 	if err != nil {
 		return "", err
 	}
@@ -83,12 +84,10 @@ func (store) Get(string) (string, error) {
 
 func main() {
 	served.Run(func() (served.Store, error) {
-		storage := memory.NewStorage()
-		upstream, err := git.Init(storage, memfs.New())
+		upstream, err := git.Init(memory.NewStorage(), git.WithWorkTree(memfs.New()))
 		if err != nil {
 			return nil, err
 		}
-		client.InstallProtocol("memory", server.NewClient(server.MapLoader{url: storage}))
 		s := store{upstream}
 		if err := s.commit("first"); err != nil {
 			return nil, err

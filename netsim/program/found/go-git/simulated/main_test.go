@@ -18,5 +18,5 @@ func later(p *program.Program) lab.Plan[program.Message] {
 }
 
 func TestFound(t *testing.T) {
-	foundtest.Check(t, foundtest.Finding{Module: "github.com/go-git/go-git/v5", Text: "does not open: EOF", Plan: later})
+	foundtest.Check(t, foundtest.Finding{Module: "github.com/go-git/go-git/v6", Text: "does not open: EOF", Plan: later})
 }
