@@ -24,7 +24,8 @@ func (l *lister) changes(c *call, q *wire.Listing) {
 		l.host.answer(c, result{status: wire.StatusUncovered})
 		return
 	}
-	now := max(l.clocks.now(), c.context.Clock, since.Expired)
+	// The time of a subscriber may come from a clock that was set back since. Writes are not dated after it, so it must not expire them.
+	now := max(l.clocks.now(), c.context.Clock, min(since.Expired, l.clock.Highest()))
 	a := changesAnswer{limit: l.config.ChunkBytes, q: q, now: now, met: causal.Context{Vector: l.spare[:0]}}
 	from := uint64(1)
 	retired := func(r causal.ReplicaID) bool { return l.configuration.Retired(r, since.Epoch) }
