@@ -61,7 +61,7 @@ func (m *Machine) decideOn(c *call) {
 		return
 	}
 	writes := holds && (exists || c.op == wire.OpPut)
-	anew := !writes && m.mayBeOvertaken(current)
+	anew := !writes && (m.mayBeOvertaken(current) || m.expiredAhead(current))
 	if m.memory != MemoryFree && (writes && c.op == wire.OpPut || anew && exists) {
 		m.refuseValue(c)
 		return
@@ -93,6 +93,12 @@ func (m *Machine) mayBeOvertaken(v *store.Version) bool {
 		date = max(date, v.Clock())
 	}
 	return date <= m.lease.start()
+}
+
+// expiredAhead tells whether a key has expired by a hybrid time that the clock of this node has not reached. Owners go by
+// such a time only up to farAhead, so a later request might find the value again, here or at the next leaseholder.
+func (m *Machine) expiredAhead(v *store.Version) bool {
+	return v != nil && v.Deleted && v.Expires().Millis() > m.wall
 }
 
 // writeAnew writes what a key has once more, or that it has nothing, so that it stays so.

@@ -160,6 +160,10 @@ var (
 		name: "expired-alone", faults: ofClocks, forGood: true,
 		says: "One replica has given a key up before its time: it heard no member, and its clock was ahead. The fault must have hit that node.",
 	})
+	expiredAhead = excuses(excuse{
+		name: "expired-ahead", faults: ofClocks, forGood: true,
+		says: "A client without that token finds a key that a plain read has found expired, by a time more than a minute ahead of the owner's.",
+	})
 	misdatedWrite = excuses(excuse{
 		name: "misdated", faults: ofClocks,
 		says: "A key lives for another time than it was written for. The fault must have hit the clock of its writer.",

@@ -229,6 +229,9 @@ func (r *run) final() (final []checker.Final) {
 			if gone := r.vanished(s, e.Key); e.Deleted && gone != nil && r.shadow.erased(gone.order.dot) {
 				continue // of what was there before, nobody has anything
 			}
+			if v := s.machine.Lookup(e.Key); !e.Deleted && slices.Contains(r.history.expiries, v.Dot) && r.expiresTooFarAhead(s, v.Expires()) {
+				e = r.deletion(e.Key, orderOf(v), true)
+			}
 			final = append(final, checker.Final{Key: e.Key, Version: e.Version, Stamp: e.Stamp})
 		}
 	}

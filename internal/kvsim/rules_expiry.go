@@ -42,7 +42,7 @@ var _ = expiryRules.define(rule{
 			if !unsure && hlc.At(min(s.input.Wall, r.earlierHalf())) >= at && !misled() {
 				return fmt.Errorf("%s answers with %s at %d ms of its clock, which expired at %d ms", r.names[s.index], w.order.dot, s.input.Wall, at.Millis())
 			}
-			if slices.Contains(r.shadow.expired[s.index], w.order.dot) {
+			if slices.Contains(r.shadow.expired[s.index], w.order.dot) && !r.expiresTooFarAhead(s, at) {
 				return fmt.Errorf("%s answers with %s, and had answered that it has expired", r.names[s.index], w.order.dot)
 			}
 		case wire.StatusNotFound:
@@ -54,6 +54,12 @@ var _ = expiryRules.define(rule{
 		return nil
 	},
 })
+
+// expiresTooFarAhead tells whether a time of expiry counts only for the sessions that know it, and not for a server that has seen it.
+// Only another node can have told a session such a time.
+func (r *run) expiresTooFarAhead(s *server, at hlc.Time) bool {
+	return len(r.servers) > 1 && at > hlc.At(s.machine.Wall()+longestLead.Duration().Milliseconds()) && r.excused(expiredAhead, 0)
+}
 
 // toldWithin is how old the time may be that a node has heard from another one.
 const toldWithin = 20 * second
