@@ -95,7 +95,7 @@ func (ad *administration) advance() {
 // tells whether it was.
 func (ad *administration) decide(p *adminRequest) bool {
 	own := &ad.configuration.Members[ad.self]
-	if p.number != 0 && own.LastRequest >= p.number {
+	if p.offered && own.LastRequest == p.number {
 		p.decided, p.outcome = true, own.LastOutcome
 		p.deadline = ad.mono + ad.config.ReshardPatience
 		return true
@@ -103,12 +103,12 @@ func (ad *administration) decide(p *adminRequest) bool {
 	if ad.mono < p.due || ad.readOnly {
 		return false
 	}
-	if p.number == 0 {
-		if ad.awaitsMember(p) {
-			p.due = ad.mono + ad.config.HeartbeatInterval/4
-			return false
-		}
-		p.number, _ = ad.numbers.next()
+	if p.number == 0 && ad.awaitsMember(p) {
+		p.due = ad.mono + ad.config.HeartbeatInterval/4
+		return false
+	}
+	if !p.offered && p.number <= own.LastRequest { // it has no number, or one that a disk that lied has given twice
+		p.number = ad.numbers.above(own.LastRequest)
 	}
 	p.due = ad.mono + ad.config.RetryInterval/2
 	if ad.raft.propose(view.Request{By: ad.founder.Life, Number: p.number, Operation: p.operation}) {
@@ -195,6 +195,9 @@ func (ad *administration) finished(p *adminRequest) (over bool, status Status) {
 func (ad *administration) noteProgress(c *view.Configuration, handed bool) {
 	reshard := &c.Reshard
 	for _, p := range ad.requests {
+		if !p.offered {
+			continue // whatever has its number is another request
+		}
 		if reshard.By == ad.founder.Life && reshard.Number == p.number {
 			if p.phase == view.Copying && reshard.Phase == view.Switched {
 				p.deadline = ad.mono + ad.config.ReshardPatience
@@ -212,7 +215,7 @@ func (ad *administration) noteProgress(c *view.Configuration, handed bool) {
 // assignedBy is the replica id that a request led to, zero for none that is known.
 func (ad *administration) assignedBy(p *adminRequest, c *view.Configuration) causal.ReplicaID {
 	outcome := p.outcome
-	if i := c.MemberOf(ad.founder.Life); !p.decided && p.number != 0 && i >= 0 && c.Members[i].LastRequest == p.number {
+	if i := c.MemberOf(ad.founder.Life); !p.decided && i >= 0 && c.Members[i].LastRequest == p.number {
 		outcome = c.Members[i].LastOutcome
 	}
 	return outcome.Replica

@@ -108,6 +108,13 @@ func (n *numbers) next() (counter uint64, after Position) {
 	return n.last, n.reservedAt
 }
 
+// above is next, beyond a number that others know this life to have used. A disk that lied may have lost its reservation.
+func (n *numbers) above(used uint64) uint64 {
+	n.last = max(n.last, used)
+	number, _ := n.next()
+	return number
+}
+
 // reserve puts on record that the next numbers may be used.
 func (n *numbers) reserve() {
 	more := uint64(n.config.Limits.Counters)
