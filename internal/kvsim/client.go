@@ -159,6 +159,9 @@ func (c *client) ask(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 	}
 	if plan.Op == wire.OpList {
 		c.asksForPage(number)
+		if r.isAudit(number) && r.undecidable() { // a value may follow a write that nobody can declare lost: the page ends torn
+			c.deadline += closePatience
+		}
 	}
 	c.asksWith(number)
 	r.judge(atAsk, observation{number: number})

@@ -365,7 +365,8 @@ var _ = requestsRules.define(rule{
 		case o.response == nil && plan.Op.Writes() && plan.Copies != core.CopiesOne && r.undecidable() && r.mayBeDeclined(plan, wire.StatusUnconfirmed):
 			return nil // the wait for a lost replica outlasts the run
 		case o.response == nil && !(r.scenario.Varies && r.mayBeDeclined(plan, wire.StatusUnknown)): // or syncs outlast a short RetryInterval
-			return fmt.Errorf("%s does not answer the question for %s within %s, though everything healed", node, questionInWords(plan), seconds(plan.Timeout))
+			waited := r.fates[o.number].returned - r.fates[o.number].invoked
+			return fmt.Errorf("%s does not answer the question for %s within %s, though everything healed", node, questionInWords(plan), seconds(waited))
 		case o.response == nil, plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.shadow.newest.Shards), plan.Op.Writes() && r.mayBeDeclined(plan, status):
 			return nil
 		case r.awaitsClock(o), r.syncsOutlast(o):
