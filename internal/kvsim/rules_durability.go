@@ -193,15 +193,28 @@ var _ = durabilityRules.define(rule{
 
 var _ = durabilityRules.define(rule{
 	name: "disk.full_writes_nothing", spec: 3, at: atRecord,
-	says: "A node with a full disk records nothing but a reservation of numbers for its forwards.",
+	says: "A node with a full disk records nothing but reservations of numbers for its forwards: one in a step, unless " +
+		"the step uses that up.",
 	check: func(r *run, o *observation) error {
-		if !o.server.input.Full || len(r.output.Records) == 1 && string(r.output.Records[0].Key) == "c" {
+		if !o.server.input.Full || r.onlyReserves(o.server) {
 			return nil
 		}
 		return fmt.Errorf("%s was told that its disk is full and puts %s on record, the first with key %q", r.names[o.server.index],
 			words.Counted(len(r.output.Records), "record"), r.output.Records[0].Key)
 	},
 })
+
+// onlyReserves tells whether all records of a step of a read-only server are reservations that its forwards need.
+func (r *run) onlyReserves(s *server) bool {
+	records, writes := r.output.Records, 0
+	for _, f := range sends[*wire.Forward](r) {
+		if f.Op.Writes() {
+			writes++
+		}
+	}
+	return len(records) > 0 && !slices.ContainsFunc(records, func(record core.Record) bool { return string(record.Key) != "c" }) &&
+		len(records)-1 <= writes/s.settings.Limits.WithDefaults().ReadOnlyCounters
+}
 
 var _ = durabilityRules.define(rule{
 	name: "disk.is_blamed_rightly", spec: 8, at: atSituation, trusting: true,

@@ -139,7 +139,18 @@ var _ = breaks("disk.full_writes_nothing", func(r *run, o *observation) func() {
 		return nil
 	}
 	return replace(&o.server.input.Full, true)
-})
+}, whileFull("c", "c"), whileFull("c", "s"), whileFull("s"))
+
+// whileFull has a step that forwards nothing make records on a full disk.
+func whileFull(keys ...string) breach {
+	return func(r *run, o *observation) func() {
+		var records []core.Record
+		for _, key := range keys {
+			records = append(records, core.Record{Key: []byte(key), Value: []byte{1}})
+		}
+		return all(replace(&o.server.input.Full, true), replace(&r.output.Records, records), replace(&r.output.Sends, nil))
+	}
+}
 
 var _ = breaks("disk.is_blamed_rightly", blamesDisk)
 
