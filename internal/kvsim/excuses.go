@@ -248,6 +248,10 @@ var (
 		name: "sender-is-impatient", grounds: []ground{impatience},
 		says: "A conditional write ends in doubt that its owner may refuse: the sender's time-out is shorter than the owner's.",
 	})
+	votesOutlast = excuses(excuse{
+		name: "votes-outlast-the-wait", grounds: []ground{impatience},
+		says: "A conditional write ends in doubt on slightly slow links or disks: its wait for the lease has left less time than its votes may take.",
+	})
 	unavailable = excuses(excuse{
 		name: "unavailable", faults: mishaps, grounds: []ground{forming, changing, slowDisk, liar, crippling},
 		says: "A request is refused, stays without an answer, or finds too few replicas.",

@@ -257,7 +257,7 @@ func (s *server) leaveSlots() {
 // minted notes a write that a step made.
 func (r *run) minted(s *server, a *core.Accepted) {
 	w, when := &r.buffers.write, atMint
-	*w = write{at: s.position, made: r.world.Now()}
+	*w = write{at: s.position, server: s.index, made: r.world.Now()}
 	a.Request = core.RequestID(r.origin(a.Life, uint64(a.Request)))
 	if a.Anew != nil {
 		a.Request = core.RequestID(r.writesAnew(s, a.Anew) + 1)

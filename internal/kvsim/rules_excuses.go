@@ -191,7 +191,7 @@ var _ = excusesRules.define(rule{
 			return nil
 		case o.status() == wire.StatusUnknown && plan.Op.Administers() && o.response.Reason == "" && r.excused(logCrawls, f.invoked):
 			return nil
-		case o.status() == wire.StatusUnknown && r.outwaited(s, o.number):
+		case o.status() == wire.StatusUnknown && (r.outwaited(s, o.number) || r.madeTooLate(o.number)):
 			return nil
 		case o.response == nil && plan.Op.Writes() && r.excused(inDoubt, f.invoked):
 			return nil // its client has left before the node would say so
@@ -253,6 +253,22 @@ func (r *run) outwaited(s *server, number int32) bool {
 	f := &r.fates[number]
 	return r.scenario.Varies && r.plan[number].If != always && f.returned-f.invoked >= netsim.Time(s.settings.ForwardTimeout) &&
 		(r.excusedAt(unavailable, f.invoked, r.concerned(number)) || r.excused(leaseMisfits, f.invoked)) && r.excused(senderIsShorter, f.invoked)
+}
+
+// madeTooLate tells whether a leaseholder has waited all its time for a conditional write, and has made it so late that a
+// slowness may have kept the votes away. These take two round trips, as a question may be under way, and four syncs.
+func (r *run) madeTooLate(number int32) bool {
+	f, w := &r.fates[number], r.shadow.lookup(r.shadow.dotOf[number])
+	if w == nil || r.plan[number].If == always {
+		return false
+	}
+	timeout := netsim.Time(r.servers[w.server].settings.ForwardTimeout)
+	forLease, forVotes := timeout*3/5, timeout/6
+	left := max(forVotes, f.invoked+forLease+forVotes-w.made) // at least
+	return f.returned-w.made >= left && slices.ContainsFunc(r.faults(), func(slow netsim.FaultReport) bool {
+		return slices.Contains(slowing, slow.Effect.Kind) && slow.Touched > 0 && (slow.Ended == 0 || slow.Ended >= w.made) &&
+			4*(slow.Effect.Amount+r.disk.Sync.Max) > left
+	}) && r.excused(votesOutlast, f.invoked)
 }
 
 // noticeEvery is how many heartbeat intervals lie between two notices of a node's clock.

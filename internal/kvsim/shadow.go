@@ -25,6 +25,7 @@ type write struct {
 	order     order
 	context   causal.Context // as stored; zero if it was overwritten in its own step, unseen
 	at        core.Position  // of the step that made it, on the disk of its node
+	server    int            // index of its node
 	made      netsim.Time    // when its node made it
 	told      bool           // to a client
 	destroyed bool           // every durable copy was, by intention
