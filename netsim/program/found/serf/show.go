@@ -30,8 +30,7 @@ func main() {
 }
 
 func open(dir string) (chan<- serf.Event, *serf.Snapshotter) {
-	const limit = 128 << 10 // as in serf.Create
-	events, s, err := serf.NewSnapshotter(dir+"/snapshot", limit, false, log.Default(), new(serf.LamportClock), nil, nil)
+	events, s, err := serf.NewSnapshotter(dir+"/snapshot", 128<<10, false, log.Default(), new(serf.LamportClock), nil, nil)
 	if err != nil {
 		panic(err)
 	}
@@ -53,7 +52,9 @@ func node(fault, dir string) {
 	}
 	for i := range 10000 { // enough for one compaction
 		events <- serf.UserEvent{LTime: serf.LamportTime(i)}
-		time.Sleep(100 * time.Microsecond)
+		if i%100 == 0 {
+			time.Sleep(30 * time.Millisecond)
+		}
 	}
 	time.Sleep(5 * time.Second)
 }
