@@ -4,8 +4,10 @@
 GOLANGCI_VERSION := v2.15.0
 GOLANGCI := bin/golangci-lint-$(GOLANGCI_VERSION)
 
-# The part of test-with, test-programs, test-releases or bench to run.
+# The part of test-with, test-programs, test-found, test-releases or bench to run.
 WHAT ?=
+# More checks of test-found.
+WITH ?=
 FUZZTIME ?= 30s
 BENCH ?= .
 BENCHTIME ?= 1s
@@ -28,7 +30,7 @@ TESTFLAGS ?=
 export CGO_ENABLED ?= 0
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test test-all check fmt lint test-with test-releases test-shell test-programs \
+.PHONY: help demo test test-all check fmt lint test-with test-releases test-shell test-programs test-found \
 	simulate-image bench soak sweep seeds hunt planted scorecard mutants fuzz cover clean
 
 help: ## list the targets
@@ -64,6 +66,9 @@ test-shell: ## crash kvnode, with Pebble in it, at any write, in the simulator (
 
 test-programs: ## run other programs in the simulator: WHAT=libraries, found, servers, queue or versions; default: all (half an hour)
 	SEEDS=$(SEEDS) GO=$(GO) ./scripts/test-programs $(WHAT)
+
+test-found: ## show the bugs found in other projects, and their fixes, without the simulator (ten minutes; WHAT=NAME for one; power cuts need root)
+	@WITH='$(WITH)' ./scripts/test-found $(WHAT)
 
 simulate-image: ## build the image of the simulator, for deploy/simulate.yaml
 	CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o bin/image/simulate ./cmd/simulate

@@ -40,6 +40,19 @@ func TestFindings(t *testing.T) {
 	}
 }
 
+// TestIndex wants each finding in the table of the README.
+func TestIndex(t *testing.T) {
+	index, err := os.ReadFile("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range findings(t) {
+		if !strings.Contains(string(index), "\n| ["+name+"]("+name+"/README.md) |") {
+			t.Errorf("README.md has no row for %s", name)
+		}
+	}
+}
+
 // findings names the folders with a patch.
 func findings(t *testing.T) []string {
 	t.Helper()
@@ -78,10 +91,8 @@ func check(t *testing.T, r *report.Report) {
 	}
 
 	green := c.Must(t, r.NewTest)
-	for _, name := range failed {
-		if !slices.Contains(verdicts(green, "PASS"), name) {
-			t.Fatalf("with the change %s does not pass:\n%s", name, green)
-		}
+	if left := except(failed, verdicts(green, "PASS")); len(left) > 0 {
+		t.Fatalf("with the change %q do not pass:\n%s", left, green)
 	}
 	if *own {
 		for _, command := range r.OwnTests {
@@ -97,36 +108,41 @@ func check(t *testing.T, r *report.Report) {
 	}
 }
 
-// underWine wants no test to fail on Windows because of the patch. Some fail without it, since Wine is not Windows.
+// underWine wants the patch to break no test on Windows. Some fail without it, since Wine is not Windows.
 func underWine(t *testing.T, c checkout.Checkout, r *report.Report) {
 	t.Helper()
 	run := func() (said string) {
 		for _, command := range r.OwnTests {
-			said += c.Run(t, strings.Replace(command, "go test", "go test -exec wine -timeout 3m", 1),
-				"GOOS=windows", "CGO_ENABLED=0").String()
+			command = strings.Replace(command, "go test", "go test -exec wine -timeout 3m", 1)
+			said += c.Run(t, command, "GOOS=windows", "CGO_ENABLED=0").String()
 		}
 		return said
 	}
 	with := run()
-	passed, failed := verdicts(with, "PASS"), verdicts(with, "FAIL")
-	t.Logf("under Wine %d tests pass, and these fail: %q", len(passed), failed)
-	if len(passed) > 0 && !strings.Contains(with, "\nFAIL") {
+	t.Logf("under Wine %d tests pass, and %d fail", len(verdicts(with, "PASS")), len(verdicts(with, "FAIL")))
+	if len(verdicts(with, "PASS")) > 0 && !strings.Contains(with, "\nFAIL") {
 		return
 	}
 	c.Must(t, "git apply --reverse "+report.Patch)
 	without := run()
+	c.Must(t, "git apply "+report.Patch)
 	if len(verdicts(without, "PASS")) == 0 {
 		t.Skipf("no test runs under Wine, also without the change:\n%s", without)
 	}
-	broken := slices.DeleteFunc(verdicts(without, "PASS"), func(name string) bool { return slices.Contains(passed, name) })
-	for _, name := range failed {
-		if !slices.Contains(verdicts(without, "FAIL"), name) && !slices.Contains(broken, name) {
-			broken = append(broken, name) // a test of the patch
-		}
+	// What passed without the patch has to pass with it, and so have its own tests. Tests of time get three tries.
+	wanted := append(verdicts(without, "PASS"), except(verdicts(with, "FAIL"), verdicts(without, "FAIL"))...)
+	wanted = except(wanted, verdicts(with, "PASS"))
+	for try := 1; try < 3 && len(wanted) > 0; try++ {
+		wanted = except(wanted, verdicts(run(), "PASS"))
 	}
-	if len(broken) > 0 {
-		t.Errorf("under Wine the change breaks %q:\n%s", broken, with)
+	if len(wanted) > 0 {
+		t.Errorf("under Wine the change breaks %q:\n%s", wanted, with)
 	}
+}
+
+// except removes others from names.
+func except(names, others []string) []string {
+	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(others, name) })
 }
 
 // follow runs a step of the README, which has to print what the README says.

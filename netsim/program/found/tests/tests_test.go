@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	_ "github.com/sequitur-kv/sequitur/netsim/program/found/foundtest" // whose flags "go test ./..." gives to all
 	"github.com/sequitur-kv/sequitur/netsim/program/found/internal/checkout"
 )
 
