@@ -4,6 +4,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"log"
@@ -19,7 +20,9 @@ import (
 func main() {
 	log.SetOutput(io.Discard)
 	composer := handler.NewStoreComposer()
-	filestore.New(".").UseIn(composer)
+	store := filestore.New(".")
+	json.Unmarshal([]byte(`{"SyncOnFinish": true}`), &store) // no effect without the patch
+	store.UseIn(composer)
 	server := httptest.NewServer(must(handler.NewHandler(handler.Config{
 		StoreComposer: composer,
 		PreUploadCreateCallback: func(handler.HookEvent) (handler.HTTPResponse, handler.FileInfoChanges, error) {
@@ -28,15 +31,11 @@ func main() {
 	})))
 	defer server.Close()
 
-	send := func(method, path, body string) {
+	send := func(method, path, body string, header ...string) {
 		request := must(http.NewRequest(method, server.URL+path, strings.NewReader(body)))
 		request.Header.Set("Tus-Resumable", "1.0.0")
-		switch method {
-		case "POST":
-			request.Header.Set("Upload-Length", "11")
-		case "PATCH":
-			request.Header.Set("Upload-Offset", "0")
-			request.Header.Set("Content-Type", "application/offset+octet-stream")
+		for i := 0; i < len(header); i += 2 {
+			request.Header.Set(header[i], header[i+1])
 		}
 		response := must(http.DefaultClient.Do(request))
 		defer response.Body.Close()
@@ -44,8 +43,8 @@ func main() {
 	}
 
 	if os.Args[1] == "before" {
-		send("POST", "/", "")
-		send("PATCH", "/report", "hello world")
+		send("POST", "/", "", "Upload-Length", "11")
+		send("PATCH", "/report", "hello world", "Upload-Offset", "0", "Content-Type", "application/offset+octet-stream")
 	}
 	send("GET", "/report", "")
 	fmt.Println("the file has", must(os.Stat("report")).Size(), "bytes")
