@@ -5,6 +5,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -20,7 +21,9 @@ import (
 
 func main() {
 	ctx, bucket := context.Background(), "bucket"
-	backend := must(posix.New(".", meta.XattrMeta{}, posix.PosixOpts{}))
+	var opts posix.PosixOpts
+	json.Unmarshal([]byte(`{"EnableFsync": true}`), &opts) // no effect without the patch
+	backend := must(posix.New(".", meta.XattrMeta{}, opts))
 	put := func(key, body string) {
 		must(backend.PutObject(ctx, s3response.PutObjectInput{
 			Bucket: &bucket, Key: &key, Body: strings.NewReader(body),
