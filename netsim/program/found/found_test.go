@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -82,7 +83,10 @@ func check(t *testing.T, r *report.Report) {
 	red := c.Run(t, r.NewTest)
 	failed := verdicts(red.Stdout, "FAIL")
 	if len(failed) == 0 {
-		t.Fatalf("without the change no test fails: %s\n%s", r.NewTest, red)
+		if red.Err != nil || len(verdicts(red.Stdout, "SKIP")) == 0 && runtime.GOOS == "linux" {
+			t.Fatalf("without the change no test fails: %s\n%s", r.NewTest, red)
+		}
+		defer t.Skipf("the new test cannot tell on this machine:\n%s", red.Stdout)
 	}
 	c.Must(t, "git apply --reverse"+onlyTests)
 
@@ -149,8 +153,8 @@ func except(names, others []string) []string {
 func follow(t *testing.T, c checkout.Checkout, step report.Step) {
 	t.Helper()
 	command := strings.ReplaceAll(step.Command, "sudo ", "")
-	if command != step.Command && os.Geteuid() != 0 {
-		t.Skip("not shown, since this needs root: ", step.Command)
+	if command != step.Command && (runtime.GOOS != "linux" || os.Geteuid() != 0) {
+		t.Skip("not shown, since a power cut needs Linux and root: ", step.Command)
 	}
 	if step.Output == "" {
 		c.Must(t, command)
