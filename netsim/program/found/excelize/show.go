@@ -4,6 +4,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"syscall"
@@ -21,19 +22,24 @@ func main() {
 	check(err)
 
 	// A limit on the file size stands for a temporary directory with little room.
-	var limit syscall.Rlimit
-	check(syscall.Getrlimit(syscall.RLIMIT_FSIZE, &limit))
-	limit.Cur = 1 << 20
-	check(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &limit))
+	var free syscall.Rlimit
+	check(syscall.Getrlimit(syscall.RLIMIT_FSIZE, &free))
+	full := syscall.Rlimit{Cur: 1 << 20, Max: free.Max}
 
-	f, err = excelize.OpenReader(workbook)
-	check(err)
-	defer f.Close()
-	rows, err := f.GetRows("Sheet1")
-	fmt.Printf("GetRows: %d of 2000 rows, error %v\n", len(rows), err)
-	for _, cell := range []string{"A105", "A2000"} {
-		value, err := f.GetCellValue("Sheet1", cell)
-		fmt.Printf("GetCellValue(%s): %d of 10000 characters, error %v\n", cell, len(value), err)
+	for _, when := range []string{"before", "after"} {
+		if when == "before" {
+			check(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &full))
+		}
+		f, err := excelize.OpenReader(bytes.NewReader(workbook.Bytes()))
+		check(err)
+		check(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &full))
+		rows, rowsErr := f.GetRows("Sheet1")
+		value, cellErr := f.GetCellValue("Sheet1", "A105")
+		check(f.Close())
+		check(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &free))
+
+		fmt.Printf("full %s OpenReader: %d of 2000 rows, A105 has %d of 10000 characters, errors %v %v\n",
+			when, len(rows), len(value), rowsErr, cellErr)
 	}
 }
 
