@@ -21,7 +21,7 @@ func main() {
 	log.SetOutput(io.Discard)
 	composer := handler.NewStoreComposer()
 	store := filestore.New(".")
-	json.Unmarshal([]byte(`{"SyncOnFinish": true}`), &store) // no effect without the patch
+	json.Unmarshal([]byte(`{"SyncWrites": true}`), &store) // no effect without the patch
 	store.UseIn(composer)
 	server := httptest.NewServer(must(handler.NewHandler(handler.Config{
 		StoreComposer: composer,
