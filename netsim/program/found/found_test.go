@@ -6,6 +6,7 @@ package found
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"path"
 	"path/filepath"
@@ -20,6 +21,7 @@ import (
 )
 
 var (
+	tell    = flag.Bool("tell", false, "print each command, and what it has printed")
 	own     = flag.Bool("own", false, "also run the library's own tests with the patch")
 	systems = flag.String("systems", "", "also check the types of the changed packages for these `GOOS,GOOS`")
 	wine    = flag.Bool("wine", false, "also run the library's own tests for Windows, with Wine 10")
@@ -72,6 +74,7 @@ func check(t *testing.T, r *report.Report) {
 	if lines := strings.Count(string(program), "\n"); err != nil || lines > longestProgram {
 		t.Fatalf("%s has %d lines, want at most %d (%v)", report.Program, lines, longestProgram, err)
 	}
+	say(t, "%s: %s\n", r.Module, r.Title)
 	c := checkout.New(t, r.Module)
 	for _, name := range r.Attachments {
 		c.Add(t, filepath.Join(r.Dir, name))
@@ -98,6 +101,7 @@ func check(t *testing.T, r *report.Report) {
 	if left := except(failed, verdicts(green, "PASS")); len(left) > 0 {
 		t.Fatalf("with the change %q do not pass:\n%s", left, green)
 	}
+	say(t, "failed without the patch, and passes with it: %s\n", strings.Join(failed, ", "))
 	if *own {
 		for _, command := range r.OwnTests {
 			t.Logf("%d tests pass: %s", len(verdicts(c.Must(t, command), "PASS")), command)
@@ -144,9 +148,9 @@ func underWine(t *testing.T, c checkout.Checkout, r *report.Report) {
 	}
 }
 
-// except removes others from names.
+// except returns the names that are not among others.
 func except(names, others []string) []string {
-	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(others, name) })
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }
 
 // follow runs a step of the README, which has to print what the README says.
@@ -156,10 +160,20 @@ func follow(t *testing.T, c checkout.Checkout, step report.Step) {
 	if command != step.Command && (runtime.GOOS != "linux" || os.Geteuid() != 0) {
 		t.Skip("not shown, since a power cut needs Linux and root: ", step.Command)
 	}
+	say(t, "$ %s\n", step.Command)
 	if step.Output == "" {
 		c.Must(t, command)
 	} else if got := c.Run(t, command); got.Stdout != step.Output {
 		t.Fatalf("$ %s\n%s\nbut the README says\n%s\nstandard error:\n%s", command, got.Stdout, step.Output, got.Stderr)
+	}
+	say(t, "%s", step.Output)
+}
+
+// say prints, if -tell asks for it.
+func say(t *testing.T, format string, args ...any) {
+	t.Helper()
+	if *tell {
+		fmt.Fprintf(t.Output(), format, args...)
 	}
 }
 

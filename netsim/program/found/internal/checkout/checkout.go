@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -67,7 +68,7 @@ type Result struct {
 // String is all that the command has said.
 func (r Result) String() string { return r.Stdout + r.Stderr }
 
-// Run runs a command of the shell in the root. Its arguments after the command are variables of the environment.
+// Run runs a command of the shell in the root, with more variables of the environment.
 func (c Checkout) Run(t *testing.T, command string, environment ...string) Result {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
@@ -85,7 +86,10 @@ func (c Checkout) Must(t *testing.T, command string, environment ...string) stri
 	t.Helper()
 	r := c.Run(t, command, environment...)
 	if r.Err != nil {
-		t.Fatalf("%s: %v\n%s", command, r.Err, r)
+		t.Fatalf("%s: %v\n%s", command, r.Err, passing.ReplaceAllString(r.String(), ""))
 	}
 	return r.Stdout
 }
+
+// passing matches the lines of go test -v that tell of no failure.
+var passing = regexp.MustCompile(`(?m)^ *(=== |--- PASS).*\n`)
