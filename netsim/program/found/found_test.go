@@ -43,13 +43,24 @@ func TestFindings(t *testing.T) {
 	}
 }
 
-// TestIndex wants each finding in the table of the README.
-func TestIndex(t *testing.T) {
+// TestForm wants of each finding a report that can be printed, a short program, and a row in the README.
+func TestForm(t *testing.T) {
 	index, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range findings(t) {
+		r, err := report.Read(name)
+		if err == nil {
+			_, err = r.Markdown()
+		}
+		if err != nil {
+			t.Error(err)
+		}
+		program, _ := os.ReadFile(filepath.Join(name, report.Program)) // Markdown has read it
+		if lines := strings.Count(string(program), "\n"); lines > longestProgram {
+			t.Errorf("%s/%s has %d lines, want at most %d", name, report.Program, lines, longestProgram)
+		}
 		if !strings.Contains(string(index), "\n| ["+name+"]("+name+"/README.md) |") {
 			t.Errorf("README.md has no row for %s", name)
 		}
@@ -70,10 +81,6 @@ func findings(t *testing.T) []string {
 }
 
 func check(t *testing.T, r *report.Report) {
-	program, err := os.ReadFile(filepath.Join(r.Dir, report.Program))
-	if lines := strings.Count(string(program), "\n"); err != nil || lines > longestProgram {
-		t.Fatalf("%s has %d lines, want at most %d (%v)", report.Program, lines, longestProgram, err)
-	}
 	say(t, "%s: %s\n", r.Module, r.Title)
 	c := checkout.New(t, r.Module)
 	for _, name := range r.Attachments {
@@ -84,6 +91,9 @@ func check(t *testing.T, r *report.Report) {
 	const onlyTests = " --include='*_test.go' --include='*testdata/*' " + report.Patch
 	c.Must(t, "git apply"+onlyTests)
 	red := c.Run(t, r.NewTest)
+	if red.Err == nil { // a test that looks for unsynced data passes if the kernel has just written it
+		red = c.Run(t, r.NewTest)
+	}
 	failed := verdicts(red.Stdout, "FAIL")
 	if len(failed) == 0 {
 		if red.Err != nil || len(verdicts(red.Stdout, "SKIP")) == 0 && runtime.GOOS == "linux" {
