@@ -90,9 +90,10 @@ func check(t *testing.T, r *report.Report) {
 
 	const onlyTests = " --include='*_test.go' --include='*testdata/*' " + report.Patch
 	c.Must(t, "git apply"+onlyTests)
-	red := c.Run(t, r.NewTest)
+	newTest := withFlags(r.NewTest, "-v")
+	red := c.Run(t, newTest)
 	if red.Err == nil { // a test that looks for unsynced data passes if the kernel has just written it
-		red = c.Run(t, r.NewTest)
+		red = c.Run(t, newTest)
 	}
 	failed := verdicts(red.Stdout, "FAIL")
 	if len(failed) == 0 {
@@ -107,14 +108,14 @@ func check(t *testing.T, r *report.Report) {
 		follow(t, c, step)
 	}
 
-	green := c.Must(t, r.NewTest)
+	green := c.Must(t, newTest)
 	if left := except(failed, verdicts(green, "PASS")); len(left) > 0 {
 		t.Fatalf("with the change %q do not pass:\n%s", left, green)
 	}
 	say(t, "failed without the patch, and passes with it: %s\n", strings.Join(failed, ", "))
 	if *own {
 		for _, command := range r.OwnTests {
-			t.Logf("%d tests pass: %s", len(verdicts(c.Must(t, command), "PASS")), command)
+			t.Logf("%d tests pass: %s", len(verdicts(c.Must(t, withFlags(command, "-v")), "PASS")), command)
 		}
 	}
 	for system := range strings.FieldsFuncSeq(*systems, func(r rune) bool { return r == ',' }) {
@@ -131,8 +132,7 @@ func underWine(t *testing.T, c checkout.Checkout, r *report.Report) {
 	t.Helper()
 	run := func() (said string) {
 		for _, command := range r.OwnTests {
-			command = strings.Replace(command, "go test", "go test -exec wine -timeout 3m", 1)
-			said += c.Run(t, command, "GOOS=windows", "CGO_ENABLED=0").String()
+			said += c.Run(t, withFlags(command, "-v -exec wine -timeout 3m"), "GOOS=windows", "CGO_ENABLED=0").String()
 		}
 		return said
 	}
@@ -156,6 +156,11 @@ func underWine(t *testing.T, c checkout.Checkout, r *report.Report) {
 	if len(wanted) > 0 {
 		t.Errorf("under Wine the change breaks %q:\n%s", wanted, with)
 	}
+}
+
+// withFlags adds flags to the go test in a command.
+func withFlags(command, flags string) string {
+	return strings.Replace(command, "go test", "go test "+flags, 1)
 }
 
 // except returns the names that are not among others.

@@ -75,7 +75,7 @@ func (c Checkout) Run(t *testing.T, command string, environment ...string) Resul
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", command)
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = c.Dir, &stdout, &stderr, 5*time.Second
 	// A module from a proxy has no vendor folder and no history. Without paths, all copies share what is compiled.
-	cmd.Env = append(cmd.Environ(), "GOFLAGS=-mod=mod -buildvcs=false -trimpath -count=1 -v", "GOWORK=off")
+	cmd.Env = append(cmd.Environ(), "GOFLAGS=-mod=mod -buildvcs=false -trimpath -count=1", "GOWORK=off")
 	cmd.Env = append(cmd.Env, environment...)
 	err := cmd.Run()
 	return Result{stdout.String(), stderr.String(), err}
