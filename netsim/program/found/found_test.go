@@ -5,15 +5,18 @@
 package found
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/netsim/program/found/internal/checkout"
@@ -61,6 +64,9 @@ func TestForm(t *testing.T) {
 		if lines := strings.Count(string(program), "\n"); lines > longestProgram {
 			t.Errorf("%s/%s has %d lines, want at most %d", name, report.Program, lines, longestProgram)
 		}
+		if patch, _ := os.ReadFile(filepath.Join(name, report.Patch)); strings.Contains(string(patch), "\r\ndiff --git") {
+			t.Errorf("%s/%s has CRLF line ends, with which git apply refuses it", name, report.Patch)
+		}
 		if !strings.Contains(string(index), "\n| ["+name+"]("+name+"/README.md) |") {
 			t.Errorf("README.md has no row for %s", name)
 		}
@@ -96,15 +102,22 @@ func check(t *testing.T, r *report.Report) {
 		red = c.Run(t, newTest)
 	}
 	failed := verdicts(red.Stdout, "FAIL")
+	var unchecked []string
 	if len(failed) == 0 {
-		if red.Err != nil || len(verdicts(red.Stdout, "SKIP")) == 0 && runtime.GOOS == "linux" {
+		// Many of the tests are for Linux only, and skip where its kernel cannot tell.
+		skipped := len(verdicts(red.Stdout, "SKIP")) > 0 || runtime.GOOS != "linux"
+		if !skipped || red.Err != nil || len(verdicts(red.Stdout, "PASS")) > 0 {
 			t.Fatalf("without the change no test fails: %s\n%s", r.NewTest, red)
 		}
-		defer t.Skipf("the new test cannot tell on this machine:\n%s", red.Stdout)
+		unchecked = append(unchecked, "the new test cannot tell on this machine:\n"+red.Stdout)
 	}
 	c.Must(t, "git apply --reverse"+onlyTests)
 
 	for _, step := range r.Steps {
+		if strings.Contains(step.Command, "sudo ") && noPowerCut() != "" {
+			unchecked = append(unchecked, "not run, since a power cut needs Linux and root: "+step.Command+"\n"+noPowerCut())
+			continue
+		}
 		follow(t, c, step)
 	}
 
@@ -112,7 +125,9 @@ func check(t *testing.T, r *report.Report) {
 	if left := except(failed, verdicts(green, "PASS")); len(left) > 0 {
 		t.Fatalf("with the change %q do not pass:\n%s", left, green)
 	}
-	say(t, "failed without the patch, and passes with it: %s\n", strings.Join(failed, ", "))
+	for _, name := range failed {
+		say(t, "%s fails without the patch, and passes with it\n", name)
+	}
 	if *own {
 		for _, command := range r.OwnTests {
 			t.Logf("%d tests pass: %s", len(verdicts(c.Must(t, withFlags(command, "-v")), "PASS")), command)
@@ -123,12 +138,24 @@ func check(t *testing.T, r *report.Report) {
 		c.Must(t, "go vet -atomic "+packages(changed), "GOOS="+system, "CGO_ENABLED=0")
 	}
 	if *wine {
-		underWine(t, c, r)
+		underWine(t, c, r, failed)
+	}
+	if len(unchecked) > 0 {
+		t.Skip(strings.Join(slices.Compact(unchecked), "\n"))
 	}
 }
 
+// noPowerCut says why this process cannot cut the power, and nothing if it can.
+var noPowerCut = sync.OnceValue(func() string {
+	said, err := exec.CommandContext(context.Background(), "sh", "powercut.sh", "0", "/bin/true").CombinedOutput()
+	if err != nil {
+		return fmt.Sprintf("%s(%v)", said, err)
+	}
+	return ""
+})
+
 // underWine wants the patch to break no test on Windows. Some fail without it, since Wine is not Windows.
-func underWine(t *testing.T, c checkout.Checkout, r *report.Report) {
+func underWine(t *testing.T, c checkout.Checkout, r *report.Report, added []string) {
 	t.Helper()
 	run := func() (said string) {
 		for _, command := range r.OwnTests {
@@ -147,9 +174,13 @@ func underWine(t *testing.T, c checkout.Checkout, r *report.Report) {
 	if len(verdicts(without, "PASS")) == 0 {
 		t.Skipf("no test runs under Wine, also without the change:\n%s", without)
 	}
-	// What passed without the patch has to pass with it, and so have its own tests. Tests of time get three tries.
-	wanted := append(verdicts(without, "PASS"), except(verdicts(with, "FAIL"), verdicts(without, "FAIL"))...)
-	wanted = except(wanted, verdicts(with, "PASS"))
+	// What passed without the patch has to pass with it, and the added tests must not fail. Each gets three tries.
+	wanted := except(verdicts(without, "PASS"), verdicts(with, "PASS"))
+	for _, name := range verdicts(with, "FAIL") {
+		if slices.Contains(added, name) {
+			wanted = append(wanted, name)
+		}
+	}
 	for try := 1; try < 3 && len(wanted) > 0; try++ {
 		wanted = except(wanted, verdicts(run(), "PASS"))
 	}
@@ -172,9 +203,6 @@ func except(names, others []string) []string {
 func follow(t *testing.T, c checkout.Checkout, step report.Step) {
 	t.Helper()
 	command := strings.ReplaceAll(step.Command, "sudo ", "")
-	if command != step.Command && (runtime.GOOS != "linux" || os.Geteuid() != 0) {
-		t.Skip("not shown, since a power cut needs Linux and root: ", step.Command)
-	}
 	say(t, "$ %s\n", step.Command)
 	if step.Output == "" {
 		c.Must(t, command)
