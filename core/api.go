@@ -32,7 +32,9 @@ type Config struct {
 	RetryInterval      time.Duration // pulls, proxied and forwarded reads, hellos are tried again after this; 1 s
 	AdministrationWait time.Duration // how long an administrative request waits to be decided; 10 s
 	ReshardPatience    time.Duration // a reshard is rolled back after this long without progress, and what is decided is waited for as long; 30 s
+	RepeatWindow       time.Duration // how long the id of a write is remembered; 5 min. That of a write made alone for 1 min at most
 
+	MaxSetBytes     int           // of the JSON text of a set, beyond which nothing is put into it; 1 MiB
 	MaxWaiting      int           // requests waiting here for dependencies, and as many for other nodes; 10,000
 	MaxWaitingBytes int           // keys and values of these requests, likewise; 64 MiB
 	MaxBuffered     int           // replicated writes held per replica until what they follow arrives; 1,024
@@ -100,12 +102,12 @@ type Request struct {
 	ID     RequestID
 	Op     Op
 	Key    string    // OpGet, OpPut, OpDelete
-	Value  []byte    // OpPut: JSON text, kept by the machine; OpList: a wire.Listing
+	Value  []byte    // OpPut: JSON text, kept by the machine; OpList: a wire.Listing; OpChange: a wire.Write
 	Tokens string    // causal-metadata texts, separated by commas; "" depends on nothing
 	Shard  shard.ID  // OpShardMembers, OpKeyCount, OpAddMember, OpList
 	Member string    // OpInvite, OpRemove, OpAddMember: its address
 	Count  int       // OpReshard: how many shards; at least 1
-	Copies Copies    // OpPut, OpDelete: that are to be durable before the answer
+	Copies Copies    // OpPut, OpDelete, OpChange: that are to be durable before the answer
 	TTL    uint32    // OpPut: seconds after which the key is deleted, unless it is written again; 0: never
 	If     Condition // OpPut, OpDelete: that must hold
 }
@@ -119,7 +121,7 @@ type Response struct {
 	After  Position // must not be shown before the log is durable up to here
 	Status Status
 
-	Value   []byte     // StatusFound: JSON text, not to be modified; OpList: a wire.Part
+	Value   []byte     // StatusFound: JSON text, not to be modified; OpList: a wire.Part; OpChange: a wire.Outcome
 	Token   []byte     // causal-metadata text; valid until the next Step
 	Shard   shard.ID   // owner of the key; for OpNodeShard the node's own
 	Dot     causal.Dot // the version read or written; of a tombstone too; zero for none
@@ -176,6 +178,8 @@ type Accepted struct {
 	Request RequestID   // there
 	// Anew is what was written again, as no client asked for it: see SPEC §34. Nil: a client did.
 	Anew *store.Version
+	// Made is what was written for an OpChange, or to keep an id: a hidden key, or a key of a client. Request is zero then.
+	Made *store.Version
 }
 
 // Collected is a deletion whose tombstone was dropped: from now on, a read that finds nothing stands for it. For histories.
@@ -233,6 +237,8 @@ func (c *Config) setDefaults() {
 	setDefault(&c.MaxBuffered, 1024)
 	setDefault(&c.MaxBufferedSize, 16<<20)
 	setDefault(&c.ChunkBytes, 16<<10)
+	setDefault(&c.RepeatWindow, 5*time.Minute)
+	setDefault(&c.MaxSetBytes, 1<<20)
 	setDefault(&c.CopyBytes, 2<<20)
 	setDefault(&c.CopyPause, 15*time.Millisecond)
 	c.Limits = c.Limits.WithDefaults()

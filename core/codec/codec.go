@@ -17,6 +17,9 @@ var ErrMalformed = errors.New("codec: malformed encoding")
 // AppendUint appends v as a minimal varint of 1 to 10 bytes.
 func AppendUint(buf []byte, v uint64) []byte { return binary.AppendUvarint(buf, v) }
 
+// AppendInt appends a signed number as a varint whose lowest bit is the sign.
+func AppendInt(buf []byte, v int64) []byte { return binary.AppendVarint(buf, v) }
+
 // AppendFixed64 appends v as 8 big-endian bytes.
 func AppendFixed64(buf []byte, v uint64) []byte { return binary.BigEndian.AppendUint64(buf, v) }
 
@@ -94,6 +97,12 @@ func (r *Reader) Uint() uint64 {
 	}
 	r.Fail()
 	return 0
+}
+
+// Int reads what AppendInt wrote.
+func (r *Reader) Int() int64 {
+	v := r.Uint()
+	return int64(v>>1) ^ -int64(v&1)
 }
 
 // UintMax reads an integer that must not exceed limit.

@@ -36,5 +36,26 @@ func ParseID(text string) (id ID, ok bool) {
 	return ID(n), true
 }
 
-// SlotOf hashes a key (XXH64, its highest bits).
-func SlotOf(key string) Slot { return Slot(xxhash.Sum64String(key) >> (64 - 10)) }
+// SlotOf hashes a key (XXH64, its highest bits). A hidden key names its slot.
+func SlotOf(key string) Slot {
+	if IsHidden(key) {
+		return (Slot(key[len(hiddenMark)])<<8 | Slot(key[len(hiddenMark)+1])) % Slots
+	}
+	return Slot(xxhash.Sum64String(key) >> (64 - 10))
+}
+
+// hiddenMark begins the keys in which the store keeps its own state. It is no text in any encoding.
+const hiddenMark = "\xff\x00\xfe\x01sq\x00\xff"
+
+// HiddenPrefix is the length of what Hide puts before a name.
+const HiddenPrefix = len(hiddenMark) + 2
+
+// IsHidden tells whether a key is one of the store itself. Clients can neither read nor write it.
+func IsHidden[Key string | []byte](key Key) bool {
+	return len(key) > HiddenPrefix && key[0] == hiddenMark[0] && string(key[:len(hiddenMark)]) == hiddenMark
+}
+
+// Hide returns the hidden key of a name in a slot. The name must not be empty.
+func Hide(slot Slot, name []byte) string {
+	return hiddenMark + string([]byte{byte(slot >> 8), byte(slot)}) + string(name)
+}

@@ -32,14 +32,20 @@ const (
 	OpList         // some keys of a shard: see Listing
 )
 
+// The operations since 0.4.0. The two numbers before them are those of disguise.go.
+const (
+	OpChange Op = OpList + 3 + iota // a Write. The node that is asked makes steps of it
+	OpStep                          // between nodes only: a Step
+)
+
 // Writes tells whether the operation changes a key.
-func (o Op) Writes() bool { return o == OpPut || o == OpDelete }
+func (o Op) Writes() bool { return o == OpPut || o == OpDelete || o == OpChange || o == OpStep }
 
 // OnKey tells whether the operation names a key.
-func (o Op) OnKey() bool { return o == OpGet || o.Writes() }
+func (o Op) OnKey() bool { return o == OpGet || o.Writes() && o != OpChange }
 
 // Follows tells whether the operation follows what its client has seen, and tells what it has met.
-func (o Op) Follows() bool { return o.OnKey() || o == OpList }
+func (o Op) Follows() bool { return o.OnKey() || o == OpList || o == OpChange }
 
 // Administers tells whether the operation changes who belongs to the store or who owns what.
 func (o Op) Administers() bool { return o >= OpInvite && o <= OpReshard }
@@ -47,8 +53,8 @@ func (o Op) Administers() bool { return o >= OpInvite && o <= OpReshard }
 // String is the name of the operation as in the HTTP API.
 func (o Op) String() string {
 	names := [...]string{"invalid", "GET", "PUT", "DELETE", "key count", "view", "shard ids", "node shard", "shard members",
-		"add to view", "delete from view", "add member", "reshard", "reshard progress", "list"}
-	if o > OpList {
+		"add to view", "delete from view", "add member", "reshard", "reshard progress", "list", "invalid", "invalid", "POST", "step"}
+	if o > OpStep {
 		o = 0
 	}
 	return names[o]
@@ -97,6 +103,13 @@ const (
 
 	// StatusUnmet is that of a conditional write that was not made: the key has another value, which comes along, or none.
 	StatusUnmet
+
+	// More ways in which nothing happened, and nothing will. Only an OpChange ends so; Reason says more.
+	StatusUnfit   // the value of a key is none that can be added to, or amended
+	StatusReused  // the id is that of another write
+	StatusTooOld  // a member runs a release that knows no such write
+	StatusBusy    // other writes of several keys hold a key
+	StatusInvalid // the Write is malformed, or contradicts itself
 	statusEnd
 )
 
@@ -105,6 +118,7 @@ func (s Status) String() string {
 	names := [...]string{
 		"invalid", "found", "not found", "created", "replaced", "deleted", "answered", "waiting", "uncovered", "moved",
 		"bad token", "unsatisfied", "shard down", "overloaded", "forming", "refused", "no shard", "no answer", "declined", "no majority", "rolled back", "outcome unknown", "unfinished", "disk full", "unconfirmed", "condition not met",
+		"unfit", "id reused", "earlier release", "busy", "invalid write",
 	}
 	return names[min(int(s), len(names)-1)]
 }
@@ -114,7 +128,9 @@ func (s Status) String() string {
 func (s Status) Succeeded() bool { return s >= StatusFound && s <= StatusAnswered }
 
 // Tells tells whether the answer shows what the key has, so that its client depends on that.
-func (s Status) Tells() bool { return s.Succeeded() || s == StatusUnconfirmed || s == StatusUnmet }
+func (s Status) Tells() bool {
+	return s.Succeeded() || s == StatusUnconfirmed || s == StatusUnmet || s == StatusUnfit
+}
 
 // Forward hands a client's request to an owner, or a read to a sibling. The triple of the sender's
 // life, Counter and the target's life names it for ever: a target executes it at most once.
@@ -179,7 +195,7 @@ func (b *Forward) readRequest(r *codec.Reader) {
 
 // isValid tells whether the operation is one that is forwarded, and has a use for the fields that are set.
 func (b *Forward) isValid() bool {
-	return b.Op.Writes() || (b.Op == OpGet || b.Op == OpKeyCount || b.Op == OpList) && !b.If.Asked && b.Time == 0
+	return b.Op.Writes() && b.Op != OpChange || (b.Op == OpGet || b.Op == OpKeyCount || b.Op == OpList) && !b.If.Asked && b.Time == 0
 }
 
 // Reply answers a Forward; with the lives in the message's header it repeats the triple.
