@@ -1,9 +1,11 @@
 package core
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -22,6 +24,7 @@ type call struct {
 	time    hlc.Time       // of an import: that of the write that it repeats; else zero
 	slot    shard.Slot     // of the key
 	shard   shard.ID       // owner of the key, or the shard asked about
+	step    *hidden.Step   // OpStep: its value
 	state   callState
 
 	// Who is answered.
@@ -33,7 +36,7 @@ type call struct {
 	here    bool        // answer from what is here, without waiting
 	sent    wire.Stamp  // when a write was forwarded, by the clock here; zero: not known
 	copies  Copies      // that its client wants; of an own client only
-	when    Condition   // that must hold for a write
+	when    Condition   // that must hold for a write; Asked also marks a step that the leaseholder decides
 
 	// While it waits.
 	deadline time.Duration
@@ -55,6 +58,9 @@ type call struct {
 	decided  bool          // a conditional write: result says whether it was made
 	round    uint64        // of the first question to other owners that can confirm this
 	marked   Position      // of the record that its forward was taken; zero: that comes with the answer
+	hold     *hold         // nil: it has met no intent
+	locked   bool          // it waits for the end of an intent, as the leaseholder last saw
+	confirms []byte        // receipts that last once a quorum has the result
 
 	// A conditional write of a contended key.
 	contest     *contest      // in which it is queued; nil: none
@@ -66,7 +72,10 @@ type call struct {
 func (c *call) fromMember() bool { return c.request == 0 }
 
 // fromRestore tells whether this node asks for itself, to bring a key from a backup.
-func (c *call) fromRestore() bool { return c.request&importMark != 0 }
+func (c *call) fromRestore() bool { return c.request&errandMark == importMark }
+
+// fromErrand tells whether this node asks for itself, on behalf of an errand.
+func (c *call) fromErrand() bool { return c.request&errandMark == errandMark }
 
 // repeats tells whether a write repeats one of long ago, under its time: what a restore asks for, here or at another member.
 func (c *call) repeats() bool { return c.time != 0 }
@@ -107,6 +116,7 @@ type result struct {
 	status  Status
 	value   []byte
 	context causal.Packed // of the version read, written or deleted
+	joined  bool          // context is the union of several, and may name what had retired at its epoch
 	merged  bool          // context is that of the request and the version already
 	clock   hlc.Time      // of the version
 	expires hlc.Time      // of a value: when it is deleted; zero: never
@@ -123,7 +133,7 @@ func (r *result) isWrite() bool {
 
 // resultOf describes a version with a status.
 func resultOf(status Status, v *store.Version, after Position) result {
-	r := result{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after}
+	r := result{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after, joined: v.Merges()}
 	switch {
 	case v.TTL == 0:
 	case v.Deleted: // a session that hears that must know that it is that late
@@ -171,8 +181,9 @@ func (m *Machine) suspend(c *call, state callState, wait, next time.Duration) *c
 	*kept = *c
 	kept.context = c.context.Clone()
 	kept.inLine, kept.state = -1, state
-	kept.deadline, kept.limit = m.mono+wait, m.mono+m.config.DependencyWait+2*m.config.ForwardTimeout
-	kept.due = m.mono + min(wait, next)
+	kept.limit = cmp.Or(c.limit, m.mono+m.config.DependencyWait+2*m.config.ForwardTimeout)
+	kept.deadline = min(m.mono+wait, kept.limit)
+	kept.due = min(m.mono+next, kept.deadline)
 	m.waiting.add(kept)
 	return kept
 }
@@ -206,7 +217,13 @@ func (m *Machine) cancel(id RequestID) {
 // conclude takes the result of a call that has run. The answer may have to wait: that of a conditional
 // write for a quorum and for the turns of others, that of any write for the replicas that its client asked for.
 func (m *Machine) conclude(c *call, r result) {
-	if !m.awaitsQuorum(c, &r) && !m.contests.queuesWinner(c) && !m.confirmer.awaits(c, &r) {
+	if m.awaitsQuorum(c, &r) {
+		return
+	}
+	if c.decided {
+		m.confirmed(c, &r)
+	}
+	if !m.contests.queuesWinner(c) && !m.confirmer.awaits(c, &r) {
 		m.answer(c, r)
 	}
 }
@@ -221,6 +238,9 @@ func (m *Machine) answer(c *call, r result) {
 		return
 	case c.fromRestore():
 		m.imports.finish(c, r)
+		return
+	case c.fromErrand():
+		m.errands.finish(c, r)
 		return
 	}
 	response := Response{
@@ -247,7 +267,7 @@ func (m *Machine) token(c *call, r result) []byte {
 
 // isUnion tells whether the context of a result has what the call depended on, and is trimmed: the owner that the
 // call was passed on to did that, who may know a newer epoch than this node, or there was nothing to add to a write.
-func (r *result) isUnion(c *call) bool { return r.merged || c.context.IsZero() }
+func (r *result) isUnion(c *call) bool { return r.merged || c.context.IsZero() && !r.joined }
 
 // meet makes m.reply the union of what a request depended on and what it met, without what had retired
 // at its epoch. The owner does this, who knows that epoch; the node that asked it may not yet.
@@ -306,7 +326,7 @@ func (m *Machine) tryAgain(c *call) {
 			m.route(c) // another owner may have the lease by now
 		}
 		m.lease.countVotes()
-	case c.state == callParked && c.missing == causal.Dot{} && c.ttl != 0:
+	case c.state == callParked && c.missing == causal.Dot{} && (c.ttl != 0 || c.hold != nil):
 		m.route(c)
 	case c.state == callParked && c.missing == causal.Dot{}: // heartbeats show others that this node needs their configuration
 	case c.state == callParked:

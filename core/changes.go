@@ -32,12 +32,10 @@ func (l *lister) changes(c *call, q *wire.Listing) {
 	if since.Epoch != 0 && since.Epoch == l.configuration.Epoch {
 		from = l.store.Since(since.Vector)
 	}
-	look := func(v *store.Version) bool {
-		if since.Vector.Covers(v.Dot) || since.Epoch != 0 && retired(v.Dot.Replica) {
-			return true
-		}
-		return a.add(v)
+	isNew := func(dot causal.Dot) bool {
+		return !since.Vector.Covers(dot) && (since.Epoch == 0 || !retired(dot.Replica))
 	}
+	look := func(v *store.Version) bool { return !v.HasWrite(isNew) || a.add(v) }
 	next, last := cursor, true
 	if a.whole = len(q.Keys) > 0; !a.whole {
 		next, last = l.store.Changes(cursor, &l.home.Slots, from, l.config.Limits.Changes, look)
@@ -60,6 +58,10 @@ func (l *lister) changes(c *call, q *wire.Listing) {
 	l.listed = max(l.mono, 1)
 	if a.count == 0 && last && cursor == 0 && since.Wait && l.awaitChange(c) {
 		return
+	}
+	a.part, _ = l.appendPending(a.part, q.Asks, &a.met)
+	if traces := l.store.Traces() &^ store.TraceAny; traces != 0 {
+		a.part = wire.AppendTraces(a.part, byte(traces))
 	}
 	up := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.boot), next)
 	l.answer(c, result{value: wire.AppendEnd(a.part, string(up), last), after: l.latest(), clock: now}, a.met, a.expired)

@@ -230,7 +230,7 @@ func (c *cluster) sync(name string) {
 func (c *cluster) flush(n *node) {
 	n.sends.Release(n.durable, func(s *core.Send) bool {
 		e := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body), data: c.encode(s)}
-		unknown := n.earlier && (e.kind == "holdings" || e.kind == "notice")
+		unknown := n.earlier && (e.kind == "holdings" || e.kind == "notice" || e.kind == "release")
 		if !e.in(c.cut) && !unknown {
 			c.inflight = append(c.inflight, e)
 		}

@@ -29,7 +29,9 @@ type collector struct {
 	ready     bool           // nobody makes writes under old times any more
 	until     time.Duration  // when this node stops to tell of itself, unless tombstones are wanted away still
 
-	// Tombstones may go that all members know to be under the watermark.
+	// Tombstones may go that all members know to be under the watermark, once all is here that they had written until then:
+	// a part of a write of several keys has an earlier time, and an addition may be on a value from before the deletion.
+	agreed   causal.Context // that watermark, with the vector of those writes; zero: none is waited for
 	epoch    uint64
 	below    hlc.Time
 	dropping bool
@@ -38,6 +40,8 @@ type collector struct {
 	due      time.Duration // when
 	moved    time.Duration // when there was progress, or nothing to do
 	lapsed   hlc.Time      // of the keys that expired up to then, some may be gone without a trace here
+
+	carriers []*store.Version // dropped in this Step, with notes
 }
 
 // wants tells whether there are tombstones here that should go.
@@ -50,6 +54,14 @@ func (c *collector) isReady() bool { return !c.config.KeepTombstones && !c.impor
 
 // promises tells whether what this node says that it has comes with a promise: all its later writes are dated after it.
 func (c *collector) promises() bool { return c.ready && c.configuration.Settled() }
+
+// promise is that time. The key of an intent is yet to be written, under a time just after that of the intent.
+func (c *collector) promise() hlc.Time {
+	if first := c.firstIntent(); first != 0 {
+		return first - 1
+	}
+	return c.clock.Highest()
+}
 
 // moveWatermark looks whether the watermark can rise, and what can go by now.
 func (c *collector) moveWatermark() {
@@ -83,7 +95,7 @@ func (c *collector) nextWatermark() causal.Context {
 	if !c.promises() {
 		return causal.Context{}
 	}
-	next := causal.Context{Epoch: c.configuration.Epoch, Clock: c.clock.Highest()}
+	next := causal.Context{Epoch: c.configuration.Epoch, Clock: c.promise()}
 	for i := range c.configuration.Members {
 		member, have := &c.configuration.Members[i], c.store.Have()
 		if member.Life == 0 {
@@ -163,8 +175,22 @@ func (c *collector) agreeOnWatermark() {
 			lowest = said.Watermark
 		}
 	}
-	if lowest.Clock > c.below && !c.config.KeepTombstones {
-		c.epoch, c.below = lowest.Epoch, lowest.Clock
+	c.dropAgreed()
+	if lowest.Clock > c.below && c.agreed.Clock == 0 && !c.config.KeepTombstones {
+		c.agreed = causal.Context{Epoch: lowest.Epoch, Clock: lowest.Clock}
+		for _, i := range c.others {
+			for _, part := range c.peers[i].holdings.Have {
+				c.agreed.Vector = c.agreed.Vector.RaiseAll(part.Vector)
+			}
+		}
+		c.dropAgreed()
+	}
+}
+
+// dropAgreed begins to drop tombstones, if nothing is missing for that.
+func (c *collector) dropAgreed() {
+	if c.agreed.Clock != 0 && c.memberCovers(c.self, c.agreed.Vector) {
+		c.epoch, c.below, c.agreed = c.agreed.Epoch, c.agreed.Clock, causal.Context{}
 		c.dropping, c.from, c.due, c.moved = true, 0, c.mono, c.mono
 	}
 }
@@ -189,9 +215,15 @@ func (c *collector) dropSome() {
 }
 
 func (c *collector) dropTombstone(v *store.Version) {
+	c.record(recordVersion, []byte(v.Key), nil)
+	if shard.IsHidden(v.Key) {
+		return
+	}
 	c.lapsed = max(c.lapsed, v.Expires())
 	c.out.Collected = append(c.out.Collected, Collected{Key: v.Key, Dot: v.Dot, Clock: v.Clock()})
-	c.record(recordVersion, []byte(v.Key), nil)
+	if len(v.Notes) > 0 {
+		c.carriers = append(c.carriers, v)
+	}
 }
 
 // check compares what follows from the watermark with it.

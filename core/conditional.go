@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/sequitur-kv/sequitur/core/mandate"
+	"github.com/sequitur-kv/sequitur/core/merge"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -47,8 +48,16 @@ func (m *Machine) decideOn(c *call) {
 		m.answer(c, result{status: wire.StatusNoMajority, reason: reason + nothingWritten})
 		return
 	}
-	if !m.lease.acquire(c) {
+	m.numberLease(c)
+	if c.locked = false; !m.lease.acquire(c) {
 		m.awaitVotes(c)
+		return
+	}
+	if m.isLocked(c) {
+		return
+	}
+	if c.step != nil {
+		m.runStep(c)
 		return
 	}
 	current, after := m.expirer.lookup(c)
@@ -62,7 +71,7 @@ func (m *Machine) decideOn(c *call) {
 		return
 	}
 	writes := holds && (exists || c.op == wire.OpPut)
-	anew := !writes && (m.mayBeOvertaken(current) || m.expiredAhead(current))
+	anew := !writes && m.mayNotLast(current)
 	if m.memory != MemoryFree && (writes && c.op == wire.OpPut || anew && exists) {
 		m.refuseValue(c)
 		return
@@ -78,18 +87,24 @@ func (m *Machine) decideOn(c *call) {
 		m.conclude(c, m.found(wire.StatusNotFound, current, after))
 	default:
 		if current != nil { // it follows what it takes the place of
-			c.context = c.context.Clone() // the message that brought it stays as it is
-			current.Context.MergeInto(&c.context)
+			c.follow(current.Context)
 		}
 		m.contests.noteWrite(c.key)
 		m.write(c, current)
 	}
 }
 
+// mayNotLast tells whether an answer must not rest on a version as it is.
+func (m *Machine) mayNotLast(v *store.Version) bool { return m.mayBeOvertaken(v) || m.expiredAhead(v) }
+
 // mayBeOvertaken tells whether an earlier leaseholder may have written a key after the version that is here,
 // without any vote. That write would win once it arrives.
 func (m *Machine) mayBeOvertaken(v *store.Version) bool {
 	date := m.collector.watermark.Clock
+	if v != nil && v.Merges() { // its dot must be that of the last decision, or the votes would be on another write
+		state := v.State()
+		return state.DecidedAt() != v.Clock() || max(date, v.Clock()) <= m.lease.start()
+	}
 	if v != nil {
 		date = max(date, v.Clock())
 	}
@@ -106,21 +121,38 @@ func (m *Machine) expiredAhead(v *store.Version) bool {
 func (m *Machine) writeAnew(c *call, v *store.Version) (*store.Version, Position) {
 	m.probe(ProbeConditionAnew)
 	context := c.context
-	var value []byte
-	var ttl uint32
+	again := store.Version{Key: c.key, Deleted: true}
 	if v != nil {
-		c.context = context.Clone()
-		v.Context.MergeInto(&c.context)
-		value = v.Value
+		c.follow(v.Context)
+		again.Value, again.Deleted = v.Value, v.Deleted
 		if !v.Deleted && v.TTL != 0 {
 			left := v.Expires().Millis() - m.dateOf(c).Millis()
-			ttl = uint32(max(1, (left+999)/1000))
+			again.TTL = uint32(max(1, (left+999)/1000))
 		}
 	}
-	again, position := m.mint(c, value, v == nil || v.Deleted, ttl)
+	receipts := m.unrecorded(c, v)
+	again.Notes, c.confirms = store.Notes{Receipts: receipts}.Encode(), receipts
+	if state, ok := m.stateToKeep(c, v); ok {
+		state.Touch(m.markOf(c))
+		again.SetState(&state, receipts)
+	}
+	again, position := m.mint(c, again)
 	c.context = context
 	m.out.Accepted = append(m.out.Accepted, Accepted{Dot: again.Dot, Life: m.founder.Life, Anew: &again})
 	return &again, position
+}
+
+// stateToKeep is the state of a key that is written anew as a counter or a set: a plain write would end concurrent changes.
+func (m *Machine) stateToKeep(c *call, v *store.Version) (state merge.State, ok bool) {
+	action := wire.Check
+	if c.step != nil {
+		action = c.step.Change.Action
+	}
+	if (v == nil || !v.Merges()) && action != wire.Add && action != wire.Amend {
+		return state, false
+	}
+	state, ok = m.stateOf(v)
+	return state, ok && (state.Founded != merge.Set || v.Merges()) && !m.expiredAhead(v) // a plain array would be sorted
 }
 
 const nothingWritten = ". Nothing was written"

@@ -41,6 +41,10 @@
 //	conditional.go, lease.go      what follows from a condition (wire/condition.go compares); who is leaseholder, and how an owner votes
 //	leaseholder.go, handover.go   winning and renewing the lease, counting votes; passing it to the next owner
 //	contest.go                    turns for the clients of a key on which many conditions fail
+//	errand.go, change.go          requests that a node makes itself; a wire.Write of one key, its repetition, earlier releases
+//	step.go, receipt.go           an owner changes a key, a counter or a set, or takes a lease; the first answer to an id
+//	joint.go, decision.go         a write of several keys at the node that was asked; its decision, locks and end at the owners
+//	pending.go, recover.go        readers that meet an intent; intents and decisions that stay open
 //	listing.go, changes.go        one shard's keys for a page, "moved" after a reshard; its changes for subscribers
 //	receive.go, stream.go         messages by kind, heartbeats received, notices; replication in batches, gaps, their order
 //	transfer.go, install.go       asking for a copy and answering a pull; installing it, full copies and their pace

@@ -45,7 +45,11 @@ func (e *expirer) expireSome() {
 	e.store.Expire(e.clocks.now(), e.config.Limits.Expired, uint64(e.position+1), func(v *store.Version) {
 		last = max(last, v.Known())
 		e.collector.again = e.collector.again || v.Known() <= e.collector.below
-		e.recordVersion(v)
+		if kept, _ := e.store.Lookup(v.Key); kept != nil {
+			e.recordVersion(v)
+		} else { // a receipt
+			e.record(recordVersion, []byte(v.Key), nil)
+		}
 	})
 	if last != 0 {
 		e.probe(ProbeExpired)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -17,7 +18,7 @@ import (
 func (pl *place) owner(c *call, tries int) (owner, full int) {
 	members := pl.configuration.Shard(c.shard).Serving
 	start := int(c.slot) + tries
-	if c.when.Asked {
+	if c.when.Asked || c.step != nil && c.step.Kind == hidden.Settle && c.step.Attempt.Arbiter == 0 {
 		start = 0 // one of them decides on all keys
 	}
 	full = -1
@@ -87,6 +88,9 @@ func (m *Machine) dispatch(c *call, target int, final bool) {
 	}
 	if c.fromMember() && c.op.Writes() { // or another copy of its forward could be handed on, or refused, after a crash
 		after = m.dedup.persist(c.life, c.counter)
+	}
+	if c.fromErrand() { // its context may name writes of this node
+		after = max(after, c.after)
 	}
 	c.after, c.forward = after, &wire.Forward{
 		Counter: counter, Request: origin, Final: final, Op: c.op, Key: c.key, Value: c.value, Shard: c.shard, Context: c.context, Time: c.time, TTL: c.ttl,
@@ -186,7 +190,13 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 		life: life, counter: f.Counter, origin: f.Request, here: f.Final, sent: f.Sent, when: f.If, client: f.Client, timer: -1, inLine: -1,
 	}
 	c := &m.current
+	var err error
+	if f.Op == wire.OpStep {
+		c.step, err = hidden.ReadStep(f.Value)
+	}
 	switch {
+	case err != nil:
+		m.answer(c, result{status: wire.StatusInvalid, reason: "The step is malformed"})
 	case m.declines(c):
 		m.sendBack(c)
 	case m.stage == ending:

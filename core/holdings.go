@@ -38,7 +38,7 @@ func (c *collector) holdings(asks bool) *wire.Holdings {
 		Watermark: c.watermark,
 	}
 	if c.promises() {
-		said.Promise = c.clock.Highest()
+		said.Promise = c.promise()
 	}
 	return said
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -185,6 +186,9 @@ func SavedOf(record Record) (s Saved, ok bool, err error) {
 	case kind == recordVersion:
 		v := store.ReadVersion(&r)
 		s = (Saved{Key: v.Key, Value: v.Value, Deleted: v.Deleted, TTL: v.TTL})
+		if r.Err() == nil && shard.IsHidden(v.Key) {
+			return Saved{}, false, nil
+		}
 		if r.Err() == nil {
 			s.Time = v.Clock()
 		}

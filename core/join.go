@@ -158,6 +158,7 @@ func (m *Machine) abandonAll() {
 			m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
 		}
 	}
+	m.errands.abandon()
 	m.administration.abandon()
 }
 

@@ -53,7 +53,9 @@ func (j *journal) recordVersion(v *store.Version) {
 		j.change()
 		return
 	}
-	if v.TTL != 0 {
+	if v.IsNoted() {
+		j.needSchema(notedSchema)
+	} else if v.TTL != 0 {
 		j.needSchema(expiringSchema)
 	}
 	j.scratch = store.AppendVersion(j.scratch[:0], v)

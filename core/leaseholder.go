@@ -317,6 +317,10 @@ func (l *lease) giveUp(c *call) {
 		l.host.answer(c, result{status: wire.StatusUnknown})
 		return
 	}
+	if c.locked {
+		l.host.answer(c, result{status: wire.StatusBusy, reason: keyLocked})
+		return
+	}
 	l.host.answer(c, result{status: wire.StatusNoMajority, reason: cmp.Or(l.earlierLease(c), l.noQuorum()) + nothingWritten})
 }
 

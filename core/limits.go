@@ -17,6 +17,7 @@ type Limits struct {
 	Executed      int // forwards of writes that are told apart, below the highest counter of a life; the same in all boots; 65,536
 	AdminRequests int // administrative requests that wait; 64
 	Changes       int // versions that one step looks at for a subscriber; 1,024
+	Recoveries    int // intents and decisions that an owner tries to end at a time; 64
 
 	// ReadOnlyCounters is Counters for a read-only node. Writes of its clients go on at other nodes,
 	// and the reservation is the only record that it makes for them; 1,048,576.
@@ -57,6 +58,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Executed, 1<<16)
 	setDefault(&l.AdminRequests, 64)
 	setDefault(&l.Changes, 1024)
+	setDefault(&l.Recoveries, 64)
 	setDefault(&l.ReadOnlyCounters, 1<<20)
 	setDefault(&l.Confirming, 100)
 	setDefault(&l.Contended, 8)

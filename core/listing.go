@@ -95,9 +95,14 @@ func (m *Machine) list(c *call) {
 		m.park(c, missing)
 		return
 	}
-	if q.Since != nil {
+	switch {
+	case q.Decisions:
+		if !m.isHeld(c) {
+			m.lister.decisions(c, &q)
+		}
+	case q.Since != nil:
 		m.lister.changes(c, &q)
-	} else {
+	default:
 		m.lister.keys(c, &q)
 	}
 }
@@ -132,6 +137,10 @@ func (l *lister) keys(c *call, q *wire.Listing) {
 		after = max(after, Position(position))
 		return true
 	})
+	part, pending := l.appendPending(part, func(key string) bool { return q.Asks(key) && key > q.After && (last || key <= up) }, &met)
+	if pending {
+		after = l.latest()
+	}
 	l.answer(c, result{value: wire.AppendEnd(part, up, last), after: after, clock: now}, met, expired)
 }
 
@@ -154,7 +163,7 @@ func (l *lister) listIn(q *wire.Listing, yield func(*store.Version, uint64) bool
 	}
 	up = q.After
 	for _, key := range q.Keys {
-		if key <= q.After || !l.home.Slots.Has(shard.SlotOf(key)) {
+		if key <= q.After || shard.IsHidden(key) || !l.home.Slots.Has(shard.SlotOf(key)) {
 			continue
 		}
 		if v, position := l.store.Lookup(key); v != nil && !yield(v, position) {

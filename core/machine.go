@@ -43,6 +43,9 @@ type Machine struct {
 	collector      collector
 	expirer        expirer
 	imports        imports
+	errands        errands
+	changer        changer
+	recoverer      recoverer
 	numbers        numbers
 	dedup          dedup
 
@@ -58,6 +61,8 @@ type Machine struct {
 
 	waiting waiting
 	streams []stream // of other replicas, by replica
+	turns   uint64   // of the store, when held calls were last looked at
+	unheld  bool     // one of them has learned something since
 
 	// Whether this node was away, or is about to go: pause.go, catchup.go, stopping.go.
 	disk      diskWatch
@@ -75,6 +80,7 @@ type Machine struct {
 	reply, minted causal.Context
 	spare, vector causal.Vector
 	expired       []int
+	group         []store.Version // writes that are replicated as one; nil: each by itself
 }
 
 // New makes a machine from the records that were durable when the last boot ended (all of them in
@@ -125,6 +131,9 @@ func (m *Machine) reset(e env) {
 		collector: collector{contents: contents, imports: &m.imports},
 		expirer:   expirer{contents: contents, collector: &m.collector, clocks: &m.clocks},
 		imports:   imports{journal: journal, submit: m.importKey},
+		errands:   newErrands(env, m.submit),
+		changer:   changer{contents: contents, host: m, errands: &m.errands, running: make(map[RequestID]*writing)},
+		recoverer: recoverer{contents: contents, errands: &m.errands, running: make(map[string]bool)},
 		numbers:   numbers{journal: journal},
 		dedup:     dedup{journal: journal},
 		waiting:   newWaiting(),
@@ -164,6 +173,7 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.request(&input.Request)
 	case InputCancel:
 		m.cancel(input.Request.ID)
+		m.changer.cancel(input.Request.ID)
 	case InputMessage:
 		m.receive(input.Message)
 	case InputStop:
@@ -181,7 +191,9 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.lister.notify()
 	m.imports.importSome()
 	m.collector.dropSome()
+	m.rescueReceipts()
 	m.runLog()
+	m.runErrands()
 	m.lease.finish()
 	m.lease.campaignOnceInSync()
 	m.lease.askWanted()

@@ -19,7 +19,9 @@ type peer struct {
 
 	// The least release that its messages have shown: holdings take 0.2.0, and notices 0.3.0. A peer
 	// that does not understand holdings is at 0.1.0, also if it was further before. Zero: not known.
-	release release.Number
+	release        release.Number
+	releaseAsked   time.Duration // when it was last asked for that; 0: never
+	releaseDoubted time.Duration // and since when
 
 	// From its heartbeats.
 	have, lastHave causal.Coverage // durable; as of the last one, and of the one before

@@ -87,6 +87,19 @@ const (
 	ProbeAmnesiacVoter         Probe = "raft.amnesiac_voter"                 // is asked to enter a life that replaces a voter (§18)
 )
 
+// The probes of writes with ids, and of several keys.
+const (
+	ProbeWriteRepeated  Probe = "write.repeated"       // asks again for a write with an id, or a decision, whose outcome is unknown (§36)
+	ProbeWriteReplayed  Probe = "write.replayed"       // gives the first answer to a write with an id (§36)
+	ProbeKeyLocked      Probe = "joint.key_locked"     // has a decided write wait for an intent on its key (§37)
+	ProbeJointAgain     Probe = "joint.attempt_again"  // begins a second attempt at a write of several keys
+	ProbeJointAlone     Probe = "joint.without_quorum" // goes on with such a write without quorums
+	ProbeJointFenced    Probe = "joint.fenced"         // learns that the owners have given its attempt up
+	ProbeJointRecovered Probe = "joint.recovered"      // tries to end an intent or a decision that has stayed open
+	ProbeIntentMet      Probe = "joint.intent_met"     // has a request wait for the decision on an intent that it follows
+	ProbeIntentHelped   Probe = "joint.intent_helped"  // writes the key of a commit for a reader
+)
+
 // The probes of a disk without room.
 const (
 	ProbeFull          Probe = "disk.full"           // has run out of room for records (§3)
@@ -115,6 +128,8 @@ func Probes() []Probe {
 		ProbeAdministrationUnknown, ProbeProposedByPeer, ProbeReshardGivenUp, ProbeLeaverSilent, ProbeLeaverRedundant,
 		ProbeTokenNewerAtOwner, ProbeUnawareOwner,
 		ProbeEndedLife, ProbeHeldDropped, ProbeCopyVoided, ProbeFinalRaised, ProbeAmnesiacVoter,
+		ProbeWriteRepeated, ProbeWriteReplayed, ProbeKeyLocked, ProbeJointAgain, ProbeJointAlone, ProbeJointFenced, ProbeJointRecovered,
+		ProbeIntentMet, ProbeIntentHelped,
 		ProbeFull, ProbeFullRefused, ProbeFullAvoided, ProbeFullForwarded, ProbeDiskHangs,
 	}
 }

@@ -35,7 +35,7 @@ func (m *Machine) checkDisk(full bool) {
 // change of durable state. It is lost then, like any message may be.
 func (m *Machine) needsDisk(body wire.Body) bool {
 	switch body.(type) {
-	case *wire.Heartbeat, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice, *wire.NotUnderstood:
+	case *wire.Heartbeat, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice, *wire.Release, *wire.NotUnderstood:
 		return false
 	case *wire.Hello:
 		return m.newborn // the answer would name a life that is not on record

@@ -100,6 +100,8 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 		m.receiveReply(from, message.Epoch, body)
 	case *wire.Notice:
 		m.receiveNotice(from, body)
+	case *wire.Release:
+		m.changer.receiveRelease(from, body)
 	case *wire.Mandate:
 		m.lease.receive(from, message.Epoch, body)
 	case *wire.Raft:

@@ -40,7 +40,8 @@ const (
 	expiringSchema  = 3 // keys expire
 	// There are conditional writes: an earlier release would forget what its node has granted.
 	conditionalSchema = 4
-	recordSchema      = conditionalSchema
+	notedSchema       = 5 // there are hidden keys, or versions with notes
+	recordSchema      = notedSchema
 )
 
 func (m *Machine) recordLife() {

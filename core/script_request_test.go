@@ -31,8 +31,9 @@ func (s *script) cmdDelete(d directive) {
 }
 
 // condition reads if=…: the value that the key must have, or must not; whether it must have any.
-func (d directive) condition() (c core.Condition) {
-	text := d.option("if")
+func (d directive) condition() core.Condition { return conditionOf(d.option("if")) }
+
+func conditionOf(text string) (c core.Condition) {
 	value, not := strings.CutPrefix(text, "not:")
 	c.Asked, c.Not = text != "", not || text == "none"
 	if c.Asked && text != "none" && text != "any" {
@@ -73,8 +74,8 @@ func (d directive) shard(i int) shard.ID {
 	return id
 }
 
-// ask sends a request to the node that the first word names, with the tokens of earlier answers.
-func (s *script) ask(d directive, r core.Request) {
+// tokensOf reads after=LABEL,…: the tokens of earlier answers.
+func (s *script) tokensOf(d directive) string {
 	var tokens []string
 	for _, label := range strings.Split(d.option("after"), ",") {
 		if text, ok := s.spoiled[label]; ok {
@@ -85,7 +86,12 @@ func (s *script) ask(d directive, r core.Request) {
 			d.fail("nothing is called %s", label)
 		}
 	}
-	r.Tokens = strings.Join(tokens, ",")
+	return strings.Join(tokens, ",")
+}
+
+// ask sends a request to the node that the first word names.
+func (s *script) ask(d directive, r core.Request) {
+	r.Tokens = s.tokensOf(d)
 	label := d.option("as")
 	if label == "" {
 		label = "answer"

@@ -86,6 +86,7 @@ type script struct {
 	out     strings.Builder
 	ids     map[string]core.RequestID // by label
 	labels  map[core.RequestID]string
+	writes  map[core.RequestID]bool // requests whose answers have outcomes
 	spoiled map[string]string       // token texts that no node gave
 	saved   map[string][]core.Saved // backups, by label
 	ejected map[string]*node        // nodes that do not run, by the label of their disk
@@ -106,7 +107,7 @@ func (s *script) handlers() map[string]func(directive) {
 		"hold": s.cmdHold, "release": s.cmdRelease, "cut": s.cmdCut, "heal": s.cmdHeal, "deliver": s.cmdDeliver, "drop": s.cmdDrop,
 		"duplicate": s.cmdDuplicate, "reverse": s.cmdReverse, "change": s.cmdChange, "inflight": s.cmdInflight, "trace": s.cmdTrace, "hide": s.cmdHide, "show": s.cmdShow,
 
-		"put": s.cmdPut, "get": s.cmdGet, "delete": s.cmdDelete, "count": s.cmdCount, "list": s.cmdList, "changes": s.cmdChanges, "view": s.cmdView, "shards": s.cmdShards,
+		"write": s.cmdWrite, "page": s.cmdPage, "put": s.cmdPut, "get": s.cmdGet, "delete": s.cmdDelete, "count": s.cmdCount, "list": s.cmdList, "changes": s.cmdChanges, "view": s.cmdView, "shards": s.cmdShards,
 		"node-shard": s.cmdNodeShard, "members": s.cmdMembers, "cancel": s.cmdCancel, "spoil": s.cmdSpoil,
 		"invite": s.cmdInvite, "remove": s.cmdRemove, "add-member": s.cmdAddMember, "reshard": s.cmdReshard, "progress": s.cmdProgress,
 
@@ -139,6 +140,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 // reset begins anew with count nodes, all of which boot at once.
 func (s *script) reset(t testing.TB, count, shards int, adapt func(*core.Config)) {
 	s.ids, s.labels, s.spoiled = map[string]core.RequestID{}, map[core.RequestID]string{}, map[string]string{}
+	s.writes = map[core.RequestID]bool{}
 	s.transfers, s.ejected = map[view.LifeID][]uint64{}, map[string]*node{}
 	if s.saved == nil {
 		s.saved = map[string][]core.Saved{}
@@ -181,6 +183,10 @@ func (s *script) probed(name string, p core.Probe) {
 }
 
 func (s *script) replied(_ string, r core.Response, token string) {
+	if s.writes[r.ID] {
+		s.print("%s: %s\n", s.labels[r.ID], describeOutcome(&r))
+		return
+	}
 	s.print("%s: %s\n", s.labels[r.ID], s.describeAnswer(r, token))
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 // hidden are the kinds of messages that are printed only when traced.
-var hidden = map[string]bool{"heartbeat": true, "hello": true, "welcome": true, "pledge": true, "raft": true, "holdings": true, "notice": true}
+var hidden = map[string]bool{"heartbeat": true, "hello": true, "welcome": true, "pledge": true, "raft": true, "holdings": true, "notice": true, "release": true}
 
 // describe tells a message in words.
 func (s *script) describe(m *wire.Message) string {
@@ -63,6 +63,8 @@ func (s *script) describe(m *wire.Message) string {
 			text += "; and you?"
 		}
 		return text
+	case *wire.Release:
+		return "release " + b.Number.String()
 	case *wire.Mandate:
 		return describeMandate(b)
 	case *wire.Batch:
@@ -133,7 +135,12 @@ func describeMandate(b *wire.Mandate) string {
 
 func describeForward(b *wire.Forward) string {
 	text := fmt.Sprintf("forward #%s: %s", counterText(b.Counter), b.Op)
-	if b.Op.OnKey() {
+	switch {
+	case b.Op == wire.OpStep:
+		text += " " + describeStep(b)
+	case store.KindOf(b.Key) != 0:
+		text += " decision"
+	case b.Op.OnKey():
 		text += " " + keyName(b.Key)
 	}
 	if b.Op == wire.OpPut {
@@ -171,7 +178,7 @@ func describeReply(b *wire.Reply) string {
 	text := fmt.Sprintf("reply #%s: %s", counterText(b.Counter), b.Status)
 	if b.Status == wire.StatusAnswered && len(b.Value) > 0 {
 		text += " " + describePart(b.Value)
-	} else if len(b.Value) > 0 {
+	} else if len(b.Value) > 0 && b.Value[0] >= ' ' { // else it is the answer to a step
 		text += " " + string(b.Value)
 	}
 	if b.Dot.Seq > 0 {
@@ -201,6 +208,8 @@ func describeVersions(versions []store.Version) string {
 func describeVersion(v *store.Version) string {
 	text := keyName(v.Key) + "=" + string(v.Value)
 	switch {
+	case describeHidden(v) != "":
+		text = describeHidden(v)
 	case v.Deleted && v.TTL != 0:
 		text = keyName(v.Key) + " expired"
 	case v.Deleted:

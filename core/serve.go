@@ -24,6 +24,10 @@ func (m *Machine) request(r *Request) {
 		m.administration.request(r)
 		return
 	}
+	if r.Op == wire.OpStep || r.Op.OnKey() && shard.IsHidden(r.Key) {
+		m.answer(c, result{status: wire.StatusInvalid, reason: reservedKey})
+		return
+	}
 	if !r.Op.Follows() {
 		m.answerQuery(c, r.Shard)
 		return
@@ -44,6 +48,10 @@ func (m *Machine) request(r *Request) {
 		m.answer(c, result{status: wire.StatusBadToken, reason: err.Error()})
 		return
 	}
+	if r.Op == wire.OpChange {
+		m.changer.begin(c)
+		return
+	}
 	m.route(c)
 }
 
@@ -58,6 +66,9 @@ func (m *Machine) importKey(id RequestID, s Saved) {
 
 // route sends a call on a key to where it can be answered in the configuration of now.
 func (m *Machine) route(c *call) {
+	if c.hold != nil {
+		c.hold.waits = false
+	}
 	if c.op == wire.OpList {
 		m.routeListing(c)
 		return
@@ -70,6 +81,8 @@ func (m *Machine) route(c *call) {
 		return
 	}
 	switch {
+	case m.stopping && c.when.Asked && c.fromErrand():
+		m.handOn(c)
 	case m.stopping && c.when.Asked:
 		m.turnAway(c)
 	case !c.fromMember() && c.op.Writes() && !c.repeats() && !m.isAwake():
@@ -86,7 +99,7 @@ func (m *Machine) route(c *call) {
 			m.postpone(c, m.config.RetryInterval)
 			return
 		}
-		if c.when.Asked && m.forwardsToLeaseholder(c) {
+		if c.step != nil && m.forwardsStep(c) || c.when.Asked && m.forwardsToLeaseholder(c) {
 			return
 		}
 		m.serve(c)
@@ -109,7 +122,9 @@ func (m *Machine) serve(c *call) {
 		m.park(c, missing)
 		return
 	}
-	m.execute(c)
+	if !m.isHeld(c) {
+		m.execute(c)
+	}
 }
 
 func (m *Machine) execute(c *call) {
@@ -118,6 +133,10 @@ func (m *Machine) execute(c *call) {
 	}
 	if c.when.Asked {
 		m.decideOn(c)
+		return
+	}
+	if c.step != nil {
+		m.runStep(c)
 		return
 	}
 	current, after := m.expirer.lookup(c)
@@ -147,7 +166,13 @@ func (m *Machine) write(c *call, current *store.Version) {
 	} else if current == nil || current.Deleted {
 		status = wire.StatusCreated
 	}
-	v, position := m.mint(c, c.value, c.op == wire.OpDelete, c.ttl)
+	receipts := m.unrecorded(c, current)
+	if c.when.Asked {
+		c.confirms = receipts
+	}
+	v, position := m.mint(c, store.Version{
+		Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: store.Notes{Receipts: receipts}.Encode(),
+	})
 	accepted := Accepted{Dot: v.Dot, Life: m.founder.Life, Request: c.request}
 	if c.fromMember() {
 		accepted.Life, accepted.Request = c.life, RequestID(c.origin)
@@ -159,8 +184,8 @@ func (m *Machine) write(c *call, current *store.Version) {
 	m.conclude(c, resultOf(status, &v, position))
 }
 
-// mint makes a version of the key of a call, and sends it to all replicas.
-func (m *Machine) mint(c *call, value []byte, deleted bool, ttl uint32) (store.Version, Position) {
+// mint gives a version the next dot and the context of a call, and sends it to all replicas.
+func (m *Machine) mint(c *call, v store.Version) (store.Version, Position) {
 	m.written++
 	dot := causal.Dot{Replica: m.replica, Seq: m.written}
 	floor := max(m.clock.Highest(), c.context.Clock)
@@ -176,14 +201,27 @@ func (m *Machine) mint(c *call, value []byte, deleted bool, ttl uint32) (store.V
 	if !c.repeats() && context.Clock.Millis() > m.wall && context.Clock == floor+1 {
 		m.probe(ProbeClockFloor)
 	}
-	v := store.Version{Key: c.key, Dot: dot, Context: causal.Pack(*context), Value: value, Deleted: deleted, TTL: ttl}
+	v.Dot, v.Context = dot, causal.Pack(*context)
 	position := m.change()
 	m.store.Cover(&m.serving.Slots, dot.Seq-1, dot)
-	m.store.Offer(&v, uint64(position))
-	m.recordVersion(&v)
+	m.offer(&v, position)
+	if m.group != nil {
+		m.group = append(m.group, v)
+		return v, position
+	}
 	m.recordState()
-	m.replicate(&v, position)
+	m.replicate([]store.Version{v}, position)
 	return v, position
+}
+
+// together replicates the writes of one slot that write makes in one batch, so that no replica has only some of them. The
+// first must follow all that the others do.
+func (m *Machine) together(write func()) {
+	m.group = make([]store.Version, 0, 2)
+	write()
+	m.recordState()
+	m.replicate(m.group, m.latest())
+	m.group = nil
 }
 
 // park makes a call wait for a write that is not here, or for a newer configuration if missing is

@@ -59,6 +59,15 @@ func (m *Machine) turnAway(c *call) {
 	}
 }
 
+// handOn has another owner decide on the step of an errand, which this node finishes before it ends.
+func (m *Machine) handOn(c *call) {
+	if target, _ := m.owner(c, 0); target >= 0 {
+		m.forwardTo(c, target, false)
+		return
+	}
+	m.turnAway(c)
+}
+
 const stopsNow = "This node stops; ask another one. Nothing was done"
 
 // declines tells whether a forwarded call is to be asked of another owner, as this node stops. A member of an earlier release would ask
@@ -79,7 +88,7 @@ func (m *Machine) MayEnd() bool {
 		}
 	}
 	slots, taken := m.heldAlone()
-	return m.waiting.len() == 0 && m.position <= m.durable && (slots.IsEmpty() || !taken)
+	return m.waiting.len() == 0 && len(m.changer.running) == 0 && m.position <= m.durable && (slots.IsEmpty() || !taken)
 }
 
 // stillNeeds tells whether a member that stops is to stay for this node: to answer a call, to vote on what was decided before it said so, or

@@ -24,7 +24,7 @@ type stream struct {
 
 func sizeOf(b *wire.Batch) (size int) {
 	for i := range b.Writes {
-		size += len(b.Writes[i].Key) + len(b.Writes[i].Value)
+		size += len(b.Writes[i].Key) + len(b.Writes[i].Value) + len(b.Writes[i].Notes)
 	}
 	return size
 }
@@ -38,10 +38,10 @@ func (m *Machine) streamOf(replica causal.ReplicaID) *stream {
 	return nil
 }
 
-// replicate sends an own write to the replicas of its slots that are up; the others catch up when they
+// replicate sends own writes of one slot, which it does not keep, to the replicas of its slots that are up; the others catch up when they
 // return. One that holds some of the slots only is told of every write, or its stream would have gaps.
-func (m *Machine) replicate(v *store.Version, position Position) {
-	slot := shard.SlotOf(v.Key)
+func (m *Machine) replicate(writes []store.Version, position Position) {
+	slot, first, last := shard.SlotOf(writes[0].Key), writes[0].Dot, writes[len(writes)-1].Dot
 	var whole *wire.Batch
 	for i := range m.recipients {
 		a := &m.recipients[i]
@@ -50,9 +50,9 @@ func (m *Machine) replicate(v *store.Version, position Position) {
 		}
 		b := whole
 		if b == nil || b.Slots != a.slots {
-			b = &wire.Batch{Replica: m.replica, From: v.Dot.Seq - 1, To: v.Dot.Seq, Slots: a.slots}
+			b = &wire.Batch{Replica: m.replica, From: first.Seq - 1, To: last.Seq, Slots: a.slots}
 			if a.slots.Has(slot) {
-				b.Writes = []store.Version{*v}
+				b.Writes = slices.Clone(writes)
 			}
 			whole = b
 		}
@@ -240,10 +240,17 @@ func (m *Machine) applyBatch(b *wire.Batch) (done, changed bool) {
 // apply takes a write of a sibling into the store.
 func (m *Machine) apply(v *store.Version) {
 	m.clocks.observe(v)
-	position := m.change()
+	m.offer(v, m.change())
+}
+
+// offer lets a version compete for its key, and puts on record what the key has then.
+func (m *Machine) offer(v *store.Version, position Position) {
 	switch m.store.Offer(v, uint64(position)) {
 	case store.Stored:
 		m.recordVersion(v)
+	case store.Joined:
+		joined, _ := m.store.Lookup(v.Key)
+		m.recordVersion(joined)
 	case store.Loser:
 		m.probe(ProbeConcurrentResolved)
 	case store.Present:

@@ -81,6 +81,7 @@ func (m *Machine) beat() {
 		return
 	}
 	m.collector.announce()
+	m.recoverer.look()
 	usual := m.contacts.isUsualBeat()
 	if usual {
 		m.askSiblings()
@@ -185,7 +186,7 @@ func (m *Machine) nextWake() time.Duration {
 	if m.confirmer.news && len(m.waiting.confirming) > 0 {
 		next = min(next, m.confirmer.due)
 	}
-	next = min(next, m.expirer.due())
+	next = m.errands.due(min(next, m.expirer.due()))
 	if m.collector.mayDrop() {
 		next = min(next, m.collector.due)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/door"
@@ -38,6 +39,11 @@ type watcher struct {
 	topic  *topic
 	next   int                   // moment of the hub
 	newest map[string]wire.Entry // what the client knows and the hub did not when the client joined; nil: the hub knows all that
+
+	// Counters, sets and writes of several keys are not ordered by their times. Where the store has them, a client that is
+	// ahead of the hub is told nothing until the hub knows as much.
+	ahead time.Time    // since when it is; zero: it is not
+	held  []wire.Entry // what the hub has told meanwhile
 }
 
 // watch answers with a stream of events. It ends when the client goes or loses its right, and when the node cannot tell of changes any more.
@@ -139,7 +145,9 @@ func (t *watcher) catchUp(ctx context.Context) bool {
 		case !running:
 			t.pages.hub.start(moment{known: t.known, token: t.token, asOf: t.asOf}) // it goes on from here, or from where somebody else was
 		case time.Since(began) <= watchJoins:
-			t.next = next
+			if t.next, t.ahead, t.held = next, (time.Time{}), nil; p.Traces() != 0 && !t.isBehind(&hub) {
+				t.ahead, t.newest = time.Now(), nil
+			}
 			return true
 		}
 	}
@@ -202,6 +210,16 @@ func (t *watcher) live(ctx context.Context) bool {
 		if t.next = news.next; len(news.moments) > 0 {
 			continue
 		}
+		var look <-chan time.Time // a moment without a change of its keys wakes no client
+		if !t.ahead.IsZero() {
+			if entries := t.await(&news.now); len(entries) > 0 && !t.send(entries, t.token, false) {
+				return false
+			}
+			if !t.ahead.IsZero() && time.Since(t.ahead) > hubStuck {
+				return true
+			}
+			look = time.After(hubLook / 8)
+		}
 		if quiet {
 			t.reach(&news.now)
 			if !t.tell(nil, t.token) || t.isCutOff() {
@@ -214,10 +232,35 @@ func (t *watcher) live(ctx context.Context) bool {
 		case <-ctx.Done():
 			return false
 		case <-news.more:
+		case <-look:
 		case <-pulse.C:
 			quiet = true
 		}
 	}
+}
+
+// isBehind tells whether a moment has all that the client knows.
+func (t *watcher) isBehind(m *moment) bool {
+	c := t.pages.engine.currentConfiguration()
+	known := causal.Context{Epoch: t.known.Epoch, Vector: t.known.Vector}
+	return c != nil && hidden.Includes(c, &m.known.Context, &known)
+}
+
+// await is reach for a client that is ahead of the hub.
+func (t *watcher) await(m *moment) (entries []wire.Entry) {
+	t.held = append(t.held, m.entries...)
+	if !t.isBehind(m) {
+		return nil
+	}
+	told := make(map[string]bool)
+	for _, e := range slices.Backward(t.held) {
+		if key := string(e.Key); !told[key] && strings.HasPrefix(key, t.prefix) {
+			told[key], entries = true, append(entries, e)
+		}
+	}
+	slices.Reverse(entries)
+	t.known, t.token, t.asOf, t.ahead, t.held = m.known, m.token, m.asOf, time.Time{}, nil
+	return entries
 }
 
 // isCutOff tells whether the client is better off at another node.
@@ -227,6 +270,9 @@ func (t *watcher) isCutOff() bool {
 
 // reach goes on to a moment, and returns what the client has to be told then.
 func (t *watcher) reach(m *moment) (entries []wire.Entry) {
+	if !t.ahead.IsZero() {
+		return t.await(m)
+	}
 	t.asOf = m.asOf
 	for _, e := range m.entries {
 		if newest, ok := t.newest[string(e.Key)]; ok && byTime(e, newest) < 0 || !strings.HasPrefix(string(e.Key), t.prefix) {

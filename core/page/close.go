@@ -28,7 +28,7 @@ func (p *Page) begin() {
 	p.complete, p.places = true, make(map[string]int)
 	for i := range p.Sources {
 		s := &p.Sources[i]
-		s.part.Last, s.hasVector, s.asks = true, true, true
+		s.part.Last, s.hasVector, s.asks = true, true, !s.idle
 		s.have, s.expired = p.query.Since.Vector.Clone(), p.query.Since.Expired
 	}
 	p.tokens, p.asked = string(p.token()), p.seen.Vector.Clone()
@@ -50,7 +50,10 @@ func (p *Page) Forgotten(s *Source) {
 }
 
 // Skip goes on without what a shard does not tell now, while the others have nothing that follows it. It is for those who ask for changes.
-func (p *Page) Skip(s *Source) { s.asks, s.after, s.until, s.changed = false, "", 0, nil }
+func (p *Page) Skip(s *Source) {
+	s.skipped = s.skipped || len(s.lookups) == 0
+	s.asks, s.after, s.until, s.changed, s.lookups = false, "", 0, nil, nil
+}
 
 // Drain takes what has changed so far off the page, so that it does not grow. What changes again is on it again.
 func (p *Page) Drain() []wire.Entry {
@@ -88,6 +91,12 @@ func (p *Page) close(late bool) (waits bool) {
 	if late || p.rounds > p.query.Rounds && p.query.Since == nil {
 		p.torn, waits = p.torn || waits, false
 	}
+	if !waits && !p.torn && p.configuration != nil {
+		waits = p.lookUp()
+		if p.torn, waits = p.torn || waits && late, waits && !late; !waits {
+			p.promote()
+		}
+	}
 	p.cut()
 	return waits
 }
@@ -97,7 +106,7 @@ func (p *Page) ask() (waits bool) {
 	for i := range p.Sources {
 		s := &p.Sources[i]
 		switch {
-		case !p.isBehind(s):
+		case s.idle || !p.isBehind(s):
 		case !s.hasVector:
 			p.torn = true
 		default:
@@ -108,6 +117,7 @@ func (p *Page) ask() (waits bool) {
 		return false
 	}
 	p.rounds++
+	p.forgetDecisions()
 	p.tokens, p.asked = string(p.token()), p.seen.Vector.Clone()
 	return true
 }
@@ -176,9 +186,10 @@ func (p *Page) cut() {
 // Known is what whoever takes the changes knows then. They are no page: ask for it once no more parts have to come.
 func (p *Page) Known() Known {
 	k := Known{Context: p.seen.Clone()}
+	first := true
 	for i := range p.Sources {
-		if s := &p.Sources[i]; i == 0 || s.expired < k.Expired {
-			k.Expired = s.expired
+		if s := &p.Sources[i]; !s.idle && (first || s.expired < k.Expired) {
+			k.Expired, first = s.expired, false
 		}
 	}
 	k.Epoch = max(k.Epoch, p.configuration.Epoch)

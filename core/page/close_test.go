@@ -24,7 +24,7 @@ func changes(entries ...wire.Entry) (part []byte) {
 
 // TestClosed: one shard tells of a reply before the other one has the post, which is asked for it, and for nothing else.
 func TestClosed(t *testing.T) {
-	c := store()
+	c := twoShards()
 	post, reply := causal.Dot{Replica: 1, Seq: 2}, causal.Dot{Replica: 2, Seq: 1}
 	token, _ := c.Tokens.Append(nil, nil, causal.Context{Epoch: 1, Clock: 9, Vector: causal.Vector{post, reply}})
 	for _, earlier := range []bool{false, true} {
@@ -64,7 +64,7 @@ func TestClosed(t *testing.T) {
 // TestHalfClosed: a shard is asked on from where its part of what has changed ended. If no more comes, as it is late or the shard does not
 // tell it, the page is torn.
 func TestHalfClosed(t *testing.T) {
-	c := store()
+	c := twoShards()
 	post, reply := causal.Dot{Replica: 1, Seq: 2}, causal.Dot{Replica: 2, Seq: 1}
 	token, _ := c.Tokens.Append(nil, nil, causal.Context{Epoch: 1, Clock: 9, Vector: causal.Vector{post, reply}})
 	for _, late := range []bool{false, true} {
@@ -91,7 +91,7 @@ func TestHalfClosed(t *testing.T) {
 
 // TestChangedMeanwhile: what has changed since its shard told it takes its place on the page, if it has one there.
 func TestChangedMeanwhile(t *testing.T) {
-	c := store()
+	c := twoShards()
 	post, reply := causal.Dot{Replica: 1, Seq: 2}, causal.Dot{Replica: 2, Seq: 1}
 	token, _ := c.Tokens.Append(nil, nil, causal.Context{Epoch: 1, Clock: 9, Vector: causal.Vector{post, reply}})
 	for _, test := range []struct {
@@ -138,7 +138,7 @@ func TestChangedMeanwhile(t *testing.T) {
 
 // TestNeverClosed: keys that change faster than it can be told do not keep a page for ever.
 func TestNeverClosed(t *testing.T) {
-	c := store()
+	c := twoShards()
 	p := New(c, Query{Limit: 9}, "")
 	if p.Sources[0].Take(part("a."), of(causal.Dot{Replica: 1, Seq: 1}), 5) != nil || p.Sources[1].Take(part("b."), of(causal.Dot{Replica: 2, Seq: 1}), 5) != nil {
 		t.Fatal("a part is refused")
@@ -160,7 +160,7 @@ func TestNeverClosed(t *testing.T) {
 
 // TestPartsOfTwoOwners: of what one owner has told, and another one after it, no more is known than both have.
 func TestPartsOfTwoOwners(t *testing.T) {
-	p := New(store(), Query{Limit: 9}, "")
+	p := New(twoShards(), Query{Limit: 9}, "")
 	s := &p.Sources[0]
 	if s.Take(part("a"), of(causal.Dot{Replica: 1, Seq: 3}), 7) != nil || s.Take(part("b."), of(causal.Dot{Replica: 1, Seq: 5}), 9) != nil {
 		t.Fatal("a part is refused")
@@ -172,7 +172,7 @@ func TestPartsOfTwoOwners(t *testing.T) {
 
 // TestSteps: whoever follows the changes knows what all shards have told, and when keys were looked at last.
 func TestSteps(t *testing.T) {
-	c := store()
+	c := twoShards()
 	known := Known{Context: causal.Context{Epoch: 1, Vector: causal.Vector{{Replica: 1, Seq: 3}}}, Expired: 5}
 	p := New(c, Query{Since: &known}, "")
 	if since := p.Question(&p.Sources[0]).Since; since.Epoch != 1 || since.Vector.Get(1) != 3 || since.Expired != 5 {

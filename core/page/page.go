@@ -9,10 +9,12 @@
 //	page.go    a page, from its first part to its last
 //	source.go  what one shard tells
 //	close.go   whether something is missing, and who is asked for it
+//	pending.go writes of several keys that have not reached all of them
 package page
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -73,9 +75,11 @@ func New(c *view.Configuration, q Query, tokens string) *Page {
 		return p
 	}
 	for i := range c.Shards {
-		if s := (Source{Shard: c.Shards[i].ID, slots: &c.Shards[i].Slots, part: wire.Part{Up: q.After}}); s.isAsked(&q) {
-			p.Sources = append(p.Sources, s)
+		s := Source{Shard: c.Shards[i].ID, slots: &c.Shards[i].Slots, part: wire.Part{Up: q.After}}
+		if s.idle = !s.isAsked(&q); s.idle {
+			s.part.Last, s.hasVector = true, true
 		}
+		p.Sources = append(p.Sources, s)
 	}
 	p.See(tokens) // though no part may come in time
 	if q.Since != nil {
@@ -107,6 +111,11 @@ func (p *Page) Question(s *Source) wire.Listing {
 	question := wire.Listing{Prefix: p.query.Prefix, After: s.part.Up, Values: p.query.Values, Keys: p.query.Keys}
 	if p.configuration != nil {
 		question.Epoch = p.configuration.Epoch
+	}
+	if len(s.lookups) > 0 {
+		slices.Sort(s.lookups)
+		s.lookups = slices.Compact(s.lookups)
+		return wire.Listing{Epoch: question.Epoch, Keys: s.lookups, Since: &wire.Since{}, Decisions: true}
 	}
 	if s.asks {
 		question.After, question.Since = s.after, p.since(s)

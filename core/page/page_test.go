@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// store is a configuration of two shards.
-func store() *view.Configuration {
+// twoShards is a configuration of two shards.
+func twoShards() *view.Configuration {
 	return view.Found(view.Founding{ShardCount: 2, Founders: []view.Founder{{Address: "a:1", Life: 1}, {Address: "b:1", Life: 2}}})
 }
 
@@ -50,7 +50,7 @@ func TestLateParts(t *testing.T) {
 		{".", "a b.", 9, "ab", "b", false},
 		{".", ".", 9, "", "0", false},
 	} {
-		p := New(store(), Query{After: "0", Limit: test.limit}, "")
+		p := New(twoShards(), Query{After: "0", Limit: test.limit}, "")
 		for i, text := range []string{test.one, test.other} {
 			if text == "" {
 				continue
@@ -72,7 +72,7 @@ func TestLateParts(t *testing.T) {
 // TestQuestions: a shard is asked for its share of the page and some more, but never for more than there is room for.
 func TestQuestions(t *testing.T) {
 	for _, test := range []struct{ limit, put, asked int }{{9, 0, 9}, {800, 0, 508}, {800, 400, 258}, {9, 8, 1}} {
-		p := New(store(), Query{Limit: test.limit}, "")
+		p := New(twoShards(), Query{Limit: test.limit}, "")
 		p.entries = make([]wire.Entry, test.put)
 		if got := p.Question(&p.Sources[0]).Limit; got != test.asked {
 			t.Errorf("with %d of %d keys on the page a shard is asked for %d, want %d", test.put, test.limit, got, test.asked)
@@ -82,11 +82,14 @@ func TestQuestions(t *testing.T) {
 
 // TestNamedKeys: only the shards are asked that have one of the keys, and for as many as there is room for.
 func TestNamedKeys(t *testing.T) {
-	c := store()
+	c := twoShards()
 	for _, key := range []string{"a", "b", "c", "d"} {
 		p := New(c, Query{Keys: []string{key}, Limit: 100}, "")
-		if len(p.Sources) != 1 || p.Sources[0].Shard != c.Layout.Owner(shard.SlotOf(key)) || p.Question(&p.Sources[0]).Limit != 100 {
-			t.Errorf("for %s these are asked: %+v", key, p.Sources)
+		for i := range p.Sources {
+			s := &p.Sources[i]
+			if s.Lacks() != (s.Shard == c.Layout.Owner(shard.SlotOf(key))) || p.Question(s).Limit != 100 {
+				t.Errorf("for %s, shard %v is asked: %v", key, s.Shard, s.Lacks())
+			}
 		}
 	}
 }
@@ -94,7 +97,7 @@ func TestNamedKeys(t *testing.T) {
 // TestFull: no more parts have to come for a page that has as many keys as it may, or as many bytes.
 func TestFull(t *testing.T) {
 	for _, q := range []Query{{Limit: 2}, {Limit: 9, Bytes: 2}} {
-		p := New(store(), q, "")
+		p := New(twoShards(), q, "")
 		if p.Sources[0].Take(part("a b bb"), nil, 1) != nil || p.Sources[1].Take(part("c."), nil, 1) != nil {
 			t.Fatal("a part is refused")
 		}
@@ -106,7 +109,7 @@ func TestFull(t *testing.T) {
 
 // TestTokens: who reads a page has seen what it had before, though no part came, and what every part tells.
 func TestTokens(t *testing.T) {
-	c := store()
+	c := twoShards()
 	token := func(replica causal.ReplicaID, seq uint64) string {
 		text, _ := c.Tokens.Append(nil, nil, causal.Context{Epoch: 1, Vector: causal.Vector{{Replica: replica, Seq: seq}}})
 		return string(text)

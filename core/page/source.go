@@ -3,8 +3,10 @@ package page
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -12,6 +14,7 @@ import (
 type Source struct {
 	Shard shard.ID
 	slots *shard.Set
+	idle  bool // it has none of the keys, and is asked for decisions at most
 
 	part  wire.Part // that came last
 	has   bool      // there is a next entry; else a part has to come before anything is known
@@ -27,6 +30,12 @@ type Source struct {
 	expired   hlc.Time      // and no key among them had expired by then
 	next      causal.Vector // the same, once all that has changed is told
 	until     hlc.Time
+
+	pending []hidden.Pending           // intents on its keys
+	lookups []string                   // decisions that it is asked for
+	decided map[string]hidden.Decision // and those that it has told
+	skipped bool                       // it has not told its changes
+	traces  store.Traces
 }
 
 // Lacks tells whether another part of the shard has to come before the page goes on.
@@ -46,9 +55,14 @@ func (s *Source) Take(part, have []byte, now hlc.Time) error {
 			return r.Err()
 		}
 	}
-	if s.asks {
-		s.takeChanges(&p, of, now)
+	if len(s.lookups) > 0 {
+		s.takeDecisions(&p)
 		return nil
+	}
+	if s.asks {
+		before := len(s.changed)
+		s.takeChanges(&p, of, now)
+		return s.takePending(&p, s.changed[before:])
 	}
 	if !s.begun {
 		s.have, s.expired, s.hasVector, s.begun = of, now, len(have) > 0, true
@@ -57,7 +71,7 @@ func (s *Source) Take(part, have []byte, now hlc.Time) error {
 	}
 	s.part = p
 	s.entry, s.has = s.part.Next()
-	return nil
+	return s.takePending(&p, nil)
 }
 
 // takeChanges takes a part of what has changed. If another process made it than the one before, that began anew.
@@ -69,5 +83,5 @@ func (s *Source) takeChanges(p *wire.Part, of causal.Vector, now hlc.Time) {
 	for e, ok := p.Next(); ok; e, ok = p.Next() {
 		s.changed = append(s.changed, e)
 	}
-	s.after, s.asks = p.Up, !p.Last
+	s.after, s.asks, s.skipped = p.Up, !p.Last, false
 }

@@ -65,6 +65,9 @@ type lapse struct {
 
 // add notes a key that has expired. It forgets the older half if most keys are remembered already.
 func (l *lapses) add(v *Version, most int) {
+	if shard.IsHidden(v.Key) {
+		return
+	}
 	l.count++
 	if !l.kept {
 		return
@@ -93,9 +96,7 @@ func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Versio
 			if !slots.Has(slot) || shelf.expiring.isEmpty() || shelf.expiring.due() > now {
 				continue
 			}
-			for _, x := range shelf.expiring.next.Items() {
-				lapsed(x.entry)
-			}
+			shelf.expiring.until(now, lapsed)
 		}
 	}
 	l := &s.lapses

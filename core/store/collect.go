@@ -67,20 +67,28 @@ func (s *shelf) clean(w watermark, dropped func(*entry)) (count int) {
 			kept = append(kept, e)
 		default:
 			dropped(e)
-			s.entries.remove(e)
-			s.order[e.index].entry = nil
-			e.index = -1
+			s.remove(e)
 			count++
 		}
 	}
 	clear(s.deleted[len(kept):])
 	s.deleted = kept
 	if count > 0 {
-		s.holes += count
 		s.names.drop()
 		s.shrink(count)
 	}
 	return count
+}
+
+// remove takes a key off the shelf that neither exists nor expires.
+func (s *shelf) remove(e *entry) {
+	if shard.IsHidden(e.key()) {
+		s.hidden.all--
+	}
+	s.entries.remove(e)
+	s.order[e.index].entry = nil
+	e.index = -1
+	s.holes++
 }
 
 // shrink gives memory back once half as many keys have gone as are left.

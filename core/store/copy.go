@@ -18,6 +18,7 @@ type Copy struct {
 	bytes   int           // that they count as
 	clock   hlc.Time      // the highest of theirs
 	beyond  causal.Vector // the last write of each replica among them that to does not cover
+	traces  Traces
 }
 
 // NewCopy begins a copy that will hold everything that to covers.
@@ -59,9 +60,15 @@ func (c *Copy) Add(versions []Version) {
 		slot := shard.SlotOf(v.Key)
 		c.shelfOf(slot).take(v)
 		c.clock = max(c.clock, v.Known())
-		c.bytes += len(v.Key) + len(v.Value) + entryBytes
-		if !c.to.At(slot).Covers(v.Dot) {
-			c.beyond = c.beyond.Raise(v.Dot)
+		c.bytes += len(v.Key) + len(v.Value) + len(v.Notes) + entryBytes
+		var one [1]causal.Dot
+		for _, dot := range v.Writes(one[:0]) {
+			if !c.to.At(slot).Covers(dot) {
+				c.beyond = c.beyond.Raise(dot)
+			}
+		}
+		if v.IsNoted() {
+			c.traces |= tracesOf(v)
 		}
 	}
 	c.count += len(versions)

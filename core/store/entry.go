@@ -10,7 +10,7 @@ import (
 
 // entry is a key on its shelf. It takes 48 bytes, a size class of the allocator: one more field costs each key 16.
 type entry struct {
-	// data is the current version in one allocation: key, dot, time to live, context and value. Another version gets
+	// data is the current version in one allocation: key, dot, time to live, notes, context and value. Another version gets
 	// new memory, as contexts and values that were handed out point into the old one.
 	data     []byte
 	expiry   *expiry // nil: the key does not expire
@@ -18,20 +18,24 @@ type entry struct {
 	index    int32   // in order; -1: its tombstone was dropped
 	deleted  bool    // the version is a tombstone
 	listed   bool    // in the shelf's deleted
+	noted    bool    // the version has notes
 }
 
 // set has the entry hold a copy of a version.
 func (e *entry) set(v *Version, position uint64) {
-	var buf [5 * binary.MaxVarintLen64]byte
+	var buf [6 * binary.MaxVarintLen64]byte
 	before := codec.AppendUint(buf[:0], uint64(len(v.Key)))
 	behind := codec.AppendUint(before[len(before):], uint64(v.Dot.Replica))
 	behind = codec.AppendUint(behind, v.Dot.Seq)
 	behind = codec.AppendUint(behind, uint64(v.TTL))
 	behind = codec.AppendUint(behind, uint64(len(v.Context)))
+	if e.noted = len(v.Notes) > 0; e.noted {
+		behind = codec.AppendUint(behind, uint64(len(v.Notes)))
+	}
 
-	data := make([]byte, 0, len(before)+len(v.Key)+len(behind)+len(v.Context)+len(v.Value))
+	data := make([]byte, 0, len(before)+len(v.Key)+len(behind)+len(v.Notes)+len(v.Context)+len(v.Value))
 	data = append(append(append(data, before...), v.Key...), behind...)
-	e.data = append(append(data, v.Context...), v.Value...)
+	e.data = append(append(append(data, v.Notes...), v.Context...), v.Value...)
 	e.position, e.deleted = position, v.Deleted
 }
 
@@ -66,6 +70,11 @@ func (e *entry) read(v *Version) {
 	ttl, at := e.number(at)
 	length, at = e.number(at)
 	v.Dot, v.Deleted, v.TTL = causal.Dot{Replica: causal.ReplicaID(replica), Seq: seq}, e.deleted, uint32(ttl)
+	if v.Notes = nil; e.noted {
+		notes, from := e.number(at)
+		at = from + int(notes)
+		v.Notes = e.data[from:at:at]
+	}
 	v.Context, v.Value = split(e.data[at:], int(length))
 }
 

@@ -22,7 +22,7 @@ func (v *Version) ExpiredBy(now hlc.Time) bool { return v.TTL != 0 && !v.Deleted
 // Expired is what becomes of a version when it expires: a tombstone that takes its place among the writes of the key, so that it
 // beats what the version beats.
 func (v *Version) Expired() *Version {
-	return &Version{Key: v.Key, Dot: v.Dot, Context: v.Context, Deleted: true, TTL: v.TTL}
+	return &Version{Key: v.Key, Dot: v.Dot, Context: v.Context, Deleted: true, TTL: v.TTL, Notes: v.Notes}
 }
 
 // Known is the time that whoever hears of the version has reached: a key that has expired for one reader has for the next.
@@ -80,6 +80,26 @@ func (x *expiring) due() hlc.Time {
 	return x.next.Items()[0].at
 }
 
+// until yields the keys that have expired at a time, in the order of the heap.
+func (x *expiring) until(now hlc.Time, yield func(*entry)) {
+	items := x.next.Items()
+	for places := []int{0}; len(places) > 0; places = places[1:] {
+		if i := places[0]; i < len(items) && items[i].at <= now {
+			yield(items[i].entry)
+			places = append(places, 2*i+1, 2*i+2)
+		}
+	}
+}
+
+// discard takes a receipt off the shelf that has expired.
+func (s *shelf) discard(e *entry) {
+	s.expiring.next.Remove(e.expiry.place)
+	s.live--
+	s.hidden.live--
+	s.remove(e)
+	s.shrink(1)
+}
+
 // check is Store.Check for when the keys of a shelf expire.
 func (x *expiring) check(keys []arrival) error {
 	expire, noted := 0, 0
@@ -117,22 +137,28 @@ func (s *Store) awaitExpiry(at hlc.Time) {
 }
 
 // Expire puts tombstones in the place of versions that have expired at a time, of some keys at most, and calls expired for each.
+// Receipts go without a tombstone, and eight of them count as one key.
 func (s *Store) Expire(now hlc.Time, most int, position uint64, expired func(*Version)) {
 	if s.due == 0 || s.due > now {
 		return
 	}
-	s.due = 0
-	var u unpacker
+	s.due, most = 0, most*8
 	for _, shelf := range s.shelves.all {
 		for most > 0 && !shelf.expiring.isEmpty() && shelf.expiring.due() <= now {
 			e := shelf.expiring.next.Items()[0].entry
 			v := e.version()
 			v.Key = string(e.key()) // of its own: lapses keep it
-			shelf.replace(e, v.Expired(), position)
 			s.live--
-			s.lapses.add(&v, s.limits.Lapses)
-			most--
-			expired(u.version(e))
+			if KindOf(v.Key) == KindReceipt && !e.listed {
+				shelf.discard(e)
+				s.keys--
+				most--
+			} else {
+				shelf.replace(e, v.Expired(), position)
+				s.lapses.add(&v, s.limits.Lapses)
+				most -= 8
+			}
+			expired(v.Expired())
 		}
 		s.awaitExpiry(shelf.expiring.due())
 	}

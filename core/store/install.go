@@ -18,6 +18,7 @@ type Installed struct {
 func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, position uint64, stored func(*Version)) (n Installed) {
 	before, held := s.have.Clone(), s.have.Slots()
 	var u unpacker
+	s.meet(c.traces)
 	for i := range c.to {
 		for _, dot := range c.to[i].Vector {
 			if !gone(dot.Replica) {
@@ -39,11 +40,19 @@ func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, po
 			n.Skipped = s.exchange(slot, theirs, position, stored, &u) || n.Skipped
 		default:
 			have := before.At(slot)
+			lacks := func(dot causal.Dot) bool { return !have.Covers(dot) && (full || !gone(dot.Replica)) }
 			for e := range theirs.all {
-				switch v := u.version(e); {
-				case have.Covers(v.Dot) || gone(v.Dot.Replica) && !full || s.Offer(v, position) != Stored:
+				v, result := u.version(e), Loser
+				if v.HasWrite(lacks) {
+					result = s.Offer(v, position)
+				}
+				switch {
+				case result != Stored && result != Joined:
 					n.Skipped = true
-				case stored != nil:
+				case stored == nil:
+				case result == Joined:
+					stored(u.version(mine.entries.get(v.Key)))
+				default:
 					stored(v)
 				}
 			}
@@ -60,6 +69,9 @@ func (s *Store) exchange(slot shard.Slot, theirs *shelf, position uint64, stored
 		v := u.version(e)
 		both := theirs.entries.get(v.Key) != nil
 		result := theirs.offer(v, mine.durableAt(e), 0, s.watermark)
+		if result == Joined {
+			theirs.entries.get(v.Key).position = 0
+		}
 		skipped = skipped || both && result != Loser
 	}
 	for i := range theirs.order { // all of it arrives now

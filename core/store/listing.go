@@ -39,7 +39,11 @@ type listing struct {
 // collect begins to keep the keys of a shelf.
 func (s *shelf) collect() {
 	s.names = names{kept: true, moved: true, all: make([]*entry, 0, s.entries.count+s.entries.count/8)}
-	s.names.all = slices.AppendSeq(s.names.all, s.all)
+	for e := range s.all {
+		if s.hidden.all == 0 || !shard.IsHidden(e.key()) {
+			s.names.all = append(s.names.all, e)
+		}
+	}
 }
 
 func byKey(a, b *entry) int { return bytes.Compare(a.key(), b.key()) }
@@ -200,8 +204,8 @@ func (s *Store) IsFollowed() bool {
 }
 
 // check is Store.Check for the order of the keys of a shelf.
-func (n *names) check(entries *table) error {
-	if want := entries.count; n.kept && len(n.all) != want || !n.kept && len(n.all) != 0 {
+func (n *names) check(entries *table, hidden int) error {
+	if want := entries.count - hidden; n.kept && len(n.all) != want || !n.kept && len(n.all) != 0 {
 		return fmt.Errorf("%d keys are kept in order, of %d", len(n.all), want)
 	}
 	for i, e := range n.all {

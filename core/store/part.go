@@ -47,10 +47,10 @@ func (s *Store) Part(cursor uint64, r *Request, size int) (versions []Version, n
 			return false
 		}
 		v := e.version()
-		if size -= lookCost; r.lacks(v.Dot) {
+		if size -= lookCost; v.HasWrite(r.lacks) {
 			v.Key = u.key(e)
 			versions = append(versions, v)
-			size -= len(v.Key) + len(v.Value) + len(v.Context) + 16
+			size -= len(v.Key) + len(v.Value) + len(v.Notes) + len(v.Context) + 16
 		}
 		return true
 	})

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
 // shelf holds the versions of one slot. The zero value is empty.
@@ -16,6 +18,7 @@ type shelf struct {
 	names    names     // the keys in order, while somebody lists them
 	deleted  []*entry  // all tombstones, and some keys that have been written again
 	expiring expiring
+	hidden   hiddenKeys
 	gone     int // keys whose tombstones were dropped since memory was last given back
 }
 
@@ -35,6 +38,9 @@ func (s *shelf) offer(v *Version, position, number uint64, w watermark) Result {
 	}
 	s.arrive(e, number)
 	here := e.version()
+	if here.Merges() || v.Merges() {
+		return s.join(e, &here, v, position)
+	}
 	order := v.Compare(&here)
 	switch {
 	case order < 0 && !w.yields(&here, v):
@@ -44,6 +50,19 @@ func (s *shelf) offer(v *Version, position, number uint64, w watermark) Result {
 	}
 	s.replace(e, v, position)
 	return Stored
+}
+
+// join is offer where one of the versions merges.
+func (s *shelf) join(e *entry, here, v *Version, position uint64) Result {
+	joined := Join(here, v)
+	if joined == here {
+		return Loser
+	}
+	s.replace(e, joined, position)
+	if joined == v {
+		return Stored
+	}
+	return Joined
 }
 
 // take has a version of another store take the place of what came from there before.
@@ -65,7 +84,11 @@ func (s *shelf) add(v *Version, position uint64) *entry {
 	e := &entry{index: -1}
 	e.set(v, position)
 	s.entries.add(e)
-	s.names.add(e)
+	if shard.IsHidden(v.Key) {
+		s.hidden.note(e, v, true, false)
+	} else {
+		s.names.add(e)
+	}
 	s.live += liveOf(v.Deleted)
 	s.bury(e)
 	s.expiring.schedule(e, v)
@@ -73,6 +96,9 @@ func (s *shelf) add(v *Version, position uint64) *entry {
 }
 
 func (s *shelf) replace(e *entry, v *Version, position uint64) {
+	if shard.IsHidden(v.Key) {
+		s.hidden.note(e, v, false, !e.deleted)
+	}
 	s.live += liveOf(v.Deleted) - liveOf(e.deleted)
 	e.set(v, position)
 	s.bury(e)
@@ -197,5 +223,5 @@ func (s *shelf) check() error {
 	case len(s.deleted) != listed:
 		return fmt.Errorf("%d keys are listed as deleted, and %d know of that", len(s.deleted), listed)
 	}
-	return cmp.Or(s.entries.check(), s.expiring.check(s.order), s.names.check(&s.entries))
+	return cmp.Or(s.entries.check(), s.expiring.check(s.order), s.hidden.check(s), s.names.check(&s.entries, s.hidden.all))
 }

@@ -28,6 +28,8 @@ type Store struct {
 	expected int // keys in a slot, while the store is restored; 0: unknown
 	listing  listing
 	lapses   lapses
+	traces   Traces
+	turns    uint64
 }
 
 // coverage says that the writes of a dot's replica up to its number, beyond the coverage before, are
@@ -110,14 +112,22 @@ func (s *Store) put(slot shard.Slot, with *shelf) {
 	s.shelves.put(slot, with)
 }
 
-// Live is the number of keys that exist: tombstones do not count.
-func (s *Store) Live() uint64 { return uint64(s.live) }
+// Live is the number of keys that exist: tombstones and hidden keys do not count.
+func (s *Store) Live() uint64 {
+	live := s.live
+	if s.traces != 0 {
+		for _, shelf := range s.shelves.all {
+			live -= shelf.hidden.live
+		}
+	}
+	return uint64(live)
+}
 
 // LiveIn is the number of keys that exist in some slots.
 func (s *Store) LiveIn(slots *shard.Set) (n uint64) {
 	for slot, shelf := range s.shelves.all {
 		if slots.Has(slot) {
-			n += uint64(shelf.live)
+			n += uint64(shelf.live - shelf.hidden.live)
 		}
 	}
 	return n
@@ -143,7 +153,11 @@ func (s *Store) Restored(have causal.Coverage) {
 	var newest causal.Vector
 	for _, shelf := range s.shelves.all {
 		for e := range shelf.all {
-			newest = newest.Raise(e.version().Dot)
+			if v := e.version(); e.noted {
+				newest = newest.RaiseAll(v.Writes(nil))
+			} else {
+				newest = newest.Raise(v.Dot)
+			}
 		}
 	}
 	for _, dot := range newest {
@@ -183,6 +197,7 @@ const (
 	Stored  Result = iota // it is the current one now
 	Present               // it was the current one already
 	Loser                 // a later write of the key is kept
+	Joined                // it has merged with the current one: the key has a version that is neither
 )
 
 // Cover raises have to cover dot at those of the slots where it covers the writes up to from. The
@@ -233,6 +248,9 @@ func (s *Store) Offer(v *Version, position uint64) Result {
 	s.next++
 	s.keys += shelf.entries.count - keys
 	s.live += shelf.live - live
+	if v.IsNoted() {
+		s.meet(tracesOf(v))
+	}
 	if v.TTL != 0 {
 		s.awaitExpiry(v.Expires())
 		if v.Deleted && result == Stored { // it has expired elsewhere

@@ -111,7 +111,7 @@ func ReadWrite(data []byte) (w Write, err error) {
 	w.ID, w.Alone = r.String(), r.Bool()
 	w.Changes = make([]Change, r.UintMax(MaxChanges))
 	for i := range w.Changes {
-		w.Changes[i] = readChange(&r)
+		w.Changes[i] = ReadChangeOfKey(&r)
 	}
 	if len(w.Changes) == 0 {
 		r.Fail()
@@ -139,7 +139,8 @@ func AppendChangeOfKey(buf []byte, c *Change) []byte {
 	return codec.AppendUint(buf, c.Lease)
 }
 
-func readChange(r *codec.Reader) Change {
+// ReadChangeOfKey reads what AppendChangeOfKey wrote; the values alias the input.
+func ReadChangeOfKey(r *codec.Reader) Change {
 	c := Change{Key: r.String(), Action: Action(r.Byte())}
 	switch c.Action {
 	case Put, Acquire:
@@ -212,16 +213,11 @@ func AppendOutcome(buf []byte, o *Outcome) []byte {
 // ReadOutcome reads what AppendOutcome wrote; the values alias data. The error is codec.ErrMalformed.
 func ReadOutcome(data []byte) (o Outcome, err error) {
 	r := codec.NewReader(data)
-	o = readOutcome(&r)
-	return o, r.Close()
-}
-
-func readOutcome(r *codec.Reader) Outcome {
-	o := Outcome{Repeated: r.Bool(), Failed: int(r.UintMax(MaxChanges - 1))}
+	o = Outcome{Repeated: r.Bool(), Failed: int(r.UintMax(MaxChanges - 1))}
 	for n := r.UintMax(MaxChanges); n > 0; n-- {
-		o.Effects = append(o.Effects, ReadEffect(r))
+		o.Effects = append(o.Effects, ReadEffect(&r))
 	}
-	return o
+	return o, r.Close()
 }
 
 // AppendEffect appends the encoding of e.

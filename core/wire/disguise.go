@@ -20,6 +20,7 @@ import (
 //	holdings, mandate        a key count with that word as key   answers forward 0: NotUnderstood
 //	listing                  a key count with a value            answers without a part, or "moved"
 //	notice                   the reply to forward 2^64-1         drops it
+//	release                  the reply to forward 2^64-2         drops it
 //	time to live, condition  other operations, with more fields  refuses it, so it gets none
 //	stamp of a write         the shard                           ignores it
 //	expiry in a reply        the count                           ignores it
@@ -35,9 +36,10 @@ const (
 	opExpiring    = OpList + 1
 	opConditional = OpList + 2
 
-	holdingsKey   = "holdings"
-	mandateKey    = "mandate"
-	noticeCounter = math.MaxUint64
+	holdingsKey    = "holdings"
+	mandateKey     = "mandate"
+	noticeCounter  = math.MaxUint64
+	releaseCounter = math.MaxUint64 - 1
 )
 
 // formFor is the form in which a node of a release reads a body.
@@ -58,6 +60,8 @@ func formFor(body Body, to release.Number) form {
 		return &oldForward{Op: OpKeyCount, Key: mandateKey, Value: b.append(nil)}
 	case *Notice:
 		return &oldReply{Counter: noticeCounter, Status: StatusAnswered, Value: b.append(nil)}
+	case *Release:
+		return &oldReply{Counter: releaseCounter, Status: StatusAnswered, Value: b.append(nil)}
 	}
 	return body
 }
@@ -84,6 +88,8 @@ func readDisguised(k kind, encoded []byte) (Body, error) {
 		switch err := r.Close(); {
 		case err == nil && reply.Counter == noticeCounter:
 			return unwrap(kindNotice, reply.Value, encoded)
+		case err == nil && reply.Counter == releaseCounter:
+			return unwrap(kindRelease, reply.Value, encoded)
 		case reply.Counter == 0:
 			return &NotUnderstood{said: reply}, err
 		default:

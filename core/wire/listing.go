@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
 // Listing asks for a part of the keys of a shard, in the order of their bytes. It is the value of an OpList.
@@ -19,6 +20,9 @@ type Listing struct {
 
 	Keys  []string // if there are any: these alone, in the order of their bytes
 	Since *Since   // if it is not nil: what has changed, in any order
+
+	// Decisions asks instead which of the decisions that Keys names are commits: see package hidden. Since says nothing then.
+	Decisions bool
 }
 
 // Since asks for changes: the current versions that somebody lacks, deletions too. After is then where the last part ended, or
@@ -34,6 +38,7 @@ type Since struct {
 const (
 	listingKeys = 1 << iota
 	listingSince
+	listingDecisions
 	listingEnd
 )
 
@@ -50,6 +55,9 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	}
 	if l.Since != nil {
 		more |= listingSince
+	}
+	if l.Decisions {
+		more |= listingDecisions
 	}
 	if more == 0 {
 		return buf
@@ -79,6 +87,7 @@ func ReadListing(data []byte) (l Listing, err error) {
 	if more == 0 || more >= listingEnd {
 		r.Fail()
 	}
+	l.Decisions = more&listingDecisions != 0
 	if more&listingKeys != 0 {
 		n := r.Count(1)
 		if n == 0 {
@@ -96,6 +105,9 @@ func ReadListing(data []byte) (l Listing, err error) {
 
 // Asks tells whether a key is asked for, as far as that depends on the key alone.
 func (l *Listing) Asks(key string) bool {
+	if shard.IsHidden(key) {
+		return false
+	}
 	if len(l.Keys) > 0 {
 		_, found := slices.BinarySearch(l.Keys, key)
 		return found
@@ -108,6 +120,9 @@ func (l *Listing) Asks(key string) bool {
 type Part struct {
 	Up   string // all keys up to this one are in this part or before it: the next part begins after it. Of changes: where that begins
 	Last bool   // there are no more
+
+	Pending [][]byte // what writes of several keys are about to do to the keys of the part, each a hidden.Pending
+	Traces  byte     // of changes: the store.Traces of the owner, if it has met more than receipts
 
 	entries codec.Reader
 }
@@ -130,6 +145,8 @@ const (
 	entryExpires // the time of that comes first
 	entryChanged // so does the write, and when the key expires
 	entryDeleted // so does the write
+	entryPending // no key: Part.Pending. These and the next kind follow all keys
+	entryTraces  // no key: Part.Traces
 )
 
 // AppendEntry appends the encoding of a key of a part, with its value, JSON text, or without.
@@ -155,6 +172,14 @@ func AppendChange(buf []byte, e *Entry) []byte {
 	return codec.AppendBytes(codec.AppendBytes(buf, e.Key), e.Value)
 }
 
+// AppendPending appends one of Part.Pending to the keys of a part.
+func AppendPending(buf, pending []byte) []byte {
+	return codec.AppendBytes(append(buf, entryPending), pending)
+}
+
+// AppendTraces appends Part.Traces to the keys of a part.
+func AppendTraces(buf []byte, traces byte) []byte { return append(buf, entryTraces, traces) }
+
 // AppendEnd finishes a part that begins with its entries.
 func AppendEnd(buf []byte, up string, last bool) []byte {
 	return codec.AppendBool(codec.AppendString(append(buf, entryNone), up), last)
@@ -163,12 +188,26 @@ func AppendEnd(buf []byte, up string, last bool) []byte {
 // ReadPart checks a part. It aliases data. The error is codec.ErrMalformed.
 func ReadPart(data []byte) (p Part, err error) {
 	r := codec.NewReader(data)
-	for {
-		if _, ok := readEntry(&r); !ok {
-			break
+	p.entries = r
+	keys := r // behind the last key
+	for _, ok := readEntry(&r); ok; _, ok = readEntry(&r) {
+		keys = r
+	}
+	if r.Err() != nil {
+		return p, r.Err()
+	}
+	r = keys
+	for kind := r.Byte(); kind != entryNone; kind = r.Byte() {
+		switch kind {
+		case entryPending:
+			p.Pending = append(p.Pending, r.Bytes())
+		case entryTraces:
+			p.Traces = r.Byte()
+		default:
+			r.Fail()
 		}
 	}
-	p = Part{Up: r.String(), Last: r.Bool(), entries: codec.NewReader(data)}
+	p.Up, p.Last = r.String(), r.Bool()
 	return p, r.Close()
 }
 
@@ -177,7 +216,7 @@ func (p *Part) Next() (e Entry, ok bool) { return readEntry(&p.entries) }
 
 func readEntry(r *codec.Reader) (e Entry, ok bool) {
 	switch kind := r.Byte(); kind {
-	case entryNone:
+	case entryNone, entryPending, entryTraces:
 		return Entry{}, false
 	case entryChanged, entryDeleted:
 		e.Deleted, e.Clock, e.Dot = kind == entryDeleted, hlc.Time(r.Uint()), readDot(r)

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 // Notice is what a node says of itself now and then, beside its heartbeats.
@@ -33,6 +34,22 @@ func (b *Notice) read(r *codec.Reader) {
 	if b.Stamp == 0 {
 		r.Fail()
 	}
+}
+
+// Release tells a member which release the sender runs. Releases before 0.4.0 do not answer.
+type Release struct {
+	Number release.Number
+	Asked  bool // the receiver is to say the same of itself
+}
+
+func (*Release) kind() kind { return kindRelease }
+
+func (b *Release) append(buf []byte) []byte {
+	return codec.AppendBool(codec.AppendUint(buf, uint64(b.Number)), b.Asked)
+}
+
+func (b *Release) read(r *codec.Reader) {
+	b.Number, b.Asked = release.Number(r.UintMax(math.MaxUint32)), r.Bool()
 }
 
 // Stamp is a time of a node's own, which others give back to it: milliseconds of its monotonic clock, counted from anywhere,

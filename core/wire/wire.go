@@ -70,8 +70,9 @@ const (
 	kindHoldings kind = 19
 	kindMandate  kind = 20
 	kindNotice   kind = 21
+	kindRelease  kind = 22
 
-	kindEnd kind = 22
+	kindEnd kind = 23
 )
 
 func newBody(k kind) Body {
@@ -112,6 +113,8 @@ func newBody(k kind) Body {
 		return new(Mandate)
 	case kindNotice:
 		return new(Notice)
+	case kindRelease:
+		return new(Release)
 	default:
 		return nil
 	}

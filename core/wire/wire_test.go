@@ -302,10 +302,10 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	if text := err.Error(); !strings.Contains(text, "version 2") || !strings.Contains(text, "version 1") {
 		t.Errorf("%q does not name both versions", text)
 	}
-	for _, kind := range []byte{0, 10, 22, 255} {
+	for _, kind := range []byte{0, 10, 23, 255} {
 		data := bytes.Clone(data)
 		data[0], data[1] = wire.Version, kind
-		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 22) {
+		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 23) {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 	}
@@ -345,7 +345,7 @@ func TestRangesAreChecked(t *testing.T) {
 // FuzzDecode: no bytes make Decode panic, and what it accepts is one of the two forms of a message.
 func FuzzDecode(f *testing.F) {
 	f.Add(wire.Append(nil, &wire.Message{From: 1, Body: &wire.Hello{Address: "a:1", Challenge: 5, View: []string{"a:1", "b:1"}, ShardCount: 1}}))
-	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut}, &wire.Reply{Status: wire.StatusFound}, &wire.Holdings{}, &wire.Mandate{}, &wire.Notice{Stamp: wire.StampAt(1)}} {
+	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut}, &wire.Reply{Status: wire.StatusFound}, &wire.Holdings{}, &wire.Mandate{}, &wire.Notice{Stamp: wire.StampAt(1)}, &wire.Release{}} {
 		f.Add(wire.AppendFor(nil, &wire.Message{From: 1, To: 2, Body: body}, release.Current))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -108,12 +108,17 @@ func (s *server) turnPages(now netsim.Clock, out *netsim.Outbox[Packet]) {
 // awaitChange asks all shards at once to tell when something changes, as a real node does for those who watch.
 func (s *server) awaitChange(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) {
 	for i := range l.page.Sources {
-		l.waits = append(l.waits, firstPart+core.RequestID(s.shell.parted)+core.RequestID(i))
+		if l.waits = append(l.waits, 0); l.page.Sources[i].Lacks() { // else it has none of the keys
+			l.waits[i] = firstPart + core.RequestID(s.shell.parted)
+			s.shell.parted++
+		}
 	}
-	s.shell.parted += uint64(len(l.waits))
 	for i, id := range slices.Clone(l.waits) {
 		if l.changed {
 			return // a node that knows of a change answers at once
+		}
+		if id == 0 {
+			continue
 		}
 		source := &l.page.Sources[i]
 		question := l.page.Question(source)

@@ -1,0 +1,78 @@
+package merge
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+)
+
+// Outlives tells whether a state is not ended by a plain write of some rank. empty says that the write left no value.
+func (s *State) Outlives(write Rank, empty bool) bool {
+	return write.Compare(s.Floor) <= 0 || empty && write.Clock <= s.Since
+}
+
+// Meets tells whether two states join. If not, the one with the later Floor has begun anew, and ends the other.
+func (s *State) Meets(other *State) bool {
+	return s.Outlives(other.Floor, other.Founded == Nothing) && other.Outlives(s.Floor, s.Founded == Nothing)
+}
+
+// Join is what two states that meet come to. It shares the texts of their elements.
+func Join(a, b *State) State {
+	if a.Floor.Compare(b.Floor) < 0 {
+		a, b = b, a
+	}
+	s := State{
+		Floor: a.Floor, Since: max(a.Since, b.Since), Founded: a.Founded, Base: a.Base,
+		Writes: a.Writes.Clone().RaiseAll(b.Writes), Shares: slices.Clone(a.Shares),
+	}
+	for _, share := range b.Shares {
+		if share.Seq > s.last(share.Author) {
+			*s.Touch(share.Mark) = share
+		}
+	}
+	for left, right := a.Elements, b.Elements; len(left) > 0 || len(right) > 0; {
+		var one, other Element
+		order := compareHeads(left, right)
+		if order <= 0 {
+			one, left = left[0], left[1:]
+		}
+		if order >= 0 {
+			other, right = right[0], right[1:]
+		}
+		if e := joinElement(a, b, one, other); len(e.Marks) > 0 {
+			s.Elements = append(s.Elements, e)
+		}
+	}
+	return s
+}
+
+// compareHeads compares the first elements. A list that is at its end comes last.
+func compareHeads(left, right []Element) int {
+	if len(left) == 0 || len(right) == 0 {
+		return cmp.Compare(len(right), len(left))
+	}
+	return bytes.Compare(left[0].Text, right[0].Text)
+}
+
+// joinElement keeps the insertions that neither state has removed. An element that a state lacks is the zero value.
+func joinElement(a, b *State, inA, inB Element) Element {
+	if slices.Equal(inA.Marks, inB.Marks) {
+		return inA
+	}
+	e := Element{Text: inA.Text}
+	if len(inA.Marks) == 0 {
+		e.Text = inB.Text
+	}
+	for _, m := range inA.Marks {
+		if m.Seq > b.last(m.Author) || slices.Contains(inB.Marks, m) {
+			e.Marks = append(e.Marks, m)
+		}
+	}
+	for _, m := range inB.Marks {
+		if m.Seq > a.last(m.Author) {
+			e.Marks = append(e.Marks, m)
+		}
+	}
+	slices.SortFunc(e.Marks, func(x, y Mark) int { return cmp.Compare(x.Author, y.Author) })
+	return e
+}

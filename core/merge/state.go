@@ -1,0 +1,206 @@
+// Package merge is the state of a counter or a set: values whose concurrent changes join, instead of one replacing the other.
+//
+// A state is founded on a plain write of its key, or on nothing. Each replica changes only its own share, so the later of two
+// shares has all of the earlier one. The decisions of all leaseholders make one further share, ordered by their times. So a
+// decision that never got its quorum loses against the next one, and the repetition of a write does not count twice.
+//
+// A set is an observed-remove set without tombstones (Bieniusa and others, 2012). An element names the changes that inserted
+// it. A state that has such a change and lacks the element has removed it.
+//
+//	state.go     the state, its changes and its value
+//	join.go      which of two states lives, and what they come to together
+//	encoding.go  its bytes
+package merge
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+)
+
+// Rank orders the plain writes of a key.
+type Rank struct {
+	Clock   hlc.Time
+	Joint   uint64           // names the write of several keys that this is a part of; else zero
+	Replica causal.ReplicaID // zero with Joint: any replica may make such a part
+}
+
+// Compare is negative if r is the earlier one.
+func (r Rank) Compare(other Rank) int {
+	return cmp.Or(cmp.Compare(r.Clock, other.Clock), cmp.Compare(r.Joint, other.Joint), cmp.Compare(r.Replica, other.Replica))
+}
+
+// Kind is what a value is. If concurrent changes disagree, the greater kind shows.
+type Kind uint8
+
+// The kinds.
+const (
+	Nothing Kind = iota
+	Counter
+	Set
+)
+
+// State is a counter or a set. The zero value is founded on nothing.
+type State struct {
+	Floor Rank // of the plain write that it is founded on; zero: none was there
+	// Since is the watermark under which the key was found missing. Deletions up to that time were before this state.
+	Since   hlc.Time
+	Founded Kind  // the value of the plain write
+	Base    int64 // that value, of a counter
+
+	Writes   causal.Vector // the last write of each replica that went into the state
+	Shares   []Share       // by author
+	Elements []Element     // by text
+}
+
+// Mark names a change. The author is a replica, and Seq the number of its write. Or the author is Decided, and Seq the time of the
+// decision. The zero value names the plain write that a state is founded on.
+type Mark struct {
+	Author causal.ReplicaID
+	Seq    uint64
+}
+
+// Decided is the author of what leaseholders decide.
+const Decided causal.ReplicaID = 0
+
+// Share is what one author has done, up to its last change.
+type Share struct {
+	Mark
+	Kind   Kind
+	Amount int64 // the sum of its additions, modulo 2⁶⁴
+}
+
+// Element is a member of a set.
+type Element struct {
+	Text  []byte
+	Marks []Mark // of the insertions that nobody has removed, by author
+}
+
+// Found makes a state of a plain value, compact JSON text. ok is false unless that is a whole number or an array.
+func Found(floor Rank, value []byte) (s State, ok bool) {
+	s.Floor = floor
+	if len(value) > 0 && value[0] == '[' {
+		s.Founded = Set
+		for _, text := range split(value) {
+			s.Elements = append(s.Elements, Element{Text: text, Marks: []Mark{{}}})
+		}
+		slices.SortFunc(s.Elements, func(a, b Element) int { return bytes.Compare(a.Text, b.Text) })
+		s.Elements = slices.CompactFunc(s.Elements, func(a, b Element) bool { return bytes.Equal(a.Text, b.Text) })
+		return s, true
+	}
+	if len(value) > len("-9223372036854775808") {
+		return s, false
+	}
+	n, err := strconv.ParseInt(string(value), 10, 64)
+	s.Founded, s.Base = Counter, n
+	return s, err == nil
+}
+
+// split returns the elements of a compact JSON array.
+func split(array []byte) (elements [][]byte) {
+	depth, begin, quoted := 0, 1, false
+	for i := 0; i < len(array); i++ {
+		switch b := array[i]; {
+		case quoted && b == '\\':
+			i++
+		case b == '"':
+			quoted = !quoted
+		case quoted:
+		case b == '[' || b == '{':
+			depth++
+		case depth == 1 && (b == ',' || b == ']'):
+			if i > begin {
+				elements = append(elements, array[begin:i])
+			}
+			begin = i + 1
+		case b == ']' || b == '}':
+			depth--
+		}
+	}
+	return elements
+}
+
+// Kind is what the value is.
+func (s *State) Kind() Kind {
+	kind := s.Founded
+	for i := range s.Shares {
+		kind = max(kind, s.Shares[i].Kind)
+	}
+	return kind
+}
+
+// Sum is the value of a counter.
+func (s *State) Sum() int64 {
+	sum := s.Base
+	for i := range s.Shares {
+		sum += s.Shares[i].Amount
+	}
+	return sum
+}
+
+// Value is the JSON text of the value; nil for Nothing.
+func (s *State) Value() []byte {
+	switch s.Kind() {
+	case Counter:
+		return strconv.AppendInt(nil, s.Sum(), 10)
+	case Set:
+		text := []byte{'['}
+		for i := range s.Elements {
+			if i > 0 {
+				text = append(text, ',')
+			}
+			text = append(text, s.Elements[i].Text...)
+		}
+		return append(text, ']')
+	default:
+		return nil
+	}
+}
+
+// DecidedAt is the time of the last decision; zero for none.
+func (s *State) DecidedAt() hlc.Time { return hlc.Time(s.last(Decided)) }
+
+func (s *State) last(author causal.ReplicaID) uint64 {
+	if at, found := s.find(author); found {
+		return s.Shares[at].Seq
+	}
+	return 0
+}
+
+func (s *State) find(author causal.ReplicaID) (int, bool) {
+	return slices.BinarySearchFunc(s.Shares, author, func(share Share, a causal.ReplicaID) int { return cmp.Compare(share.Author, a) })
+}
+
+// Touch makes a change that leaves the value as it is. Its mark must be later than all of its author.
+func (s *State) Touch(by Mark) *Share {
+	at, found := s.find(by.Author)
+	if !found {
+		s.Shares = slices.Insert(s.Shares, at, Share{})
+	}
+	s.Shares[at].Mark = by
+	return &s.Shares[at]
+}
+
+// Add adds to a counter.
+func (s *State) Add(by Mark, amount int64) {
+	share := s.Touch(by)
+	share.Kind, share.Amount = max(share.Kind, Counter), share.Amount+amount
+}
+
+// Amend takes elements out of a set, and then puts others in.
+func (s *State) Amend(by Mark, insert, remove [][]byte) {
+	s.Touch(by).Kind = Set
+	gone := slices.SortedFunc(slices.Values(slices.Concat(insert, remove)), bytes.Compare)
+	s.Elements = slices.DeleteFunc(s.Elements, func(e Element) bool {
+		_, found := slices.BinarySearchFunc(gone, e.Text, bytes.Compare)
+		return found
+	})
+	for _, text := range slices.CompactFunc(slices.SortedFunc(slices.Values(insert), bytes.Compare), bytes.Equal) {
+		s.Elements = append(s.Elements, Element{Text: text, Marks: []Mark{by}})
+	}
+	slices.SortFunc(s.Elements, func(a, b Element) int { return bytes.Compare(a.Text, b.Text) })
+}

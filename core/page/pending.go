@@ -1,0 +1,155 @@
+package page
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// A write of several keys reaches its keys one by one. A part that lacks one of them has its intent, as the others name that.
+// The write belongs on the page if the page has seen all that the commit names. Asking for the decisions adds nothing to what
+// the page has seen, so this ends after one round, however busy the keys are.
+
+// takePending notes the intents of a part. What it says of a key replaces what earlier parts have said.
+func (s *Source) takePending(p *wire.Part, changed []wire.Entry) error {
+	s.traces |= store.Traces(p.Traces)
+	if len(s.pending) > 0 && len(changed) > 0 {
+		keys := make(map[string]bool, len(changed))
+		for i := range changed {
+			keys[string(changed[i].Key)] = true
+		}
+		s.pending = slices.DeleteFunc(s.pending, func(old hidden.Pending) bool { return keys[keyOf(&old)] })
+	}
+	for _, encoded := range p.Pending {
+		pending, err := hidden.ReadPending(encoded)
+		if err != nil {
+			return err
+		}
+		s.pending = slices.DeleteFunc(s.pending, func(old hidden.Pending) bool { return old.Intent.Key == pending.Intent.Key })
+		s.pending = append(s.pending, pending)
+	}
+	return nil
+}
+
+func keyOf(p *hidden.Pending) string {
+	key, _ := hidden.KeyOf(p.Intent.Key)
+	return key
+}
+
+// takeDecisions takes the answer to the lookups of a source. Those that it leaves out are no commits.
+func (s *Source) takeDecisions(p *wire.Part) {
+	if s.decided == nil {
+		s.decided = make(map[string]hidden.Decision)
+	}
+	for _, key := range s.lookups {
+		s.decided[key] = hidden.Decision{}
+	}
+	for e, ok := p.Next(); ok; e, ok = p.Next() {
+		s.decided[string(e.Key)] = hidden.DecisionOf(e.Value)
+	}
+	s.lookups, s.asks = nil, false
+}
+
+// followed calls yield for the intents that the page follows, with the shard that has their decision.
+func (p *Page) followed(yield func(pending *hidden.Pending, intent *hidden.Intent, home *Source)) {
+	for i := range p.Sources {
+		for j := range p.Sources[i].pending {
+			pending := &p.Sources[i].pending[j]
+			if !hidden.Within(p.configuration, &p.seen, pending.Intent.Dot) {
+				continue
+			}
+			intent := hidden.IntentOf(&pending.Intent)
+			home := slices.IndexFunc(p.Sources, func(s Source) bool { return s.slots.Has(shard.SlotOf(intent.Decision)) })
+			yield(pending, &intent, &p.Sources[home])
+		}
+	}
+}
+
+// lookUp asks for the decisions that are not known, and tells whether there are any. A shard that has told nothing may have
+// intents as well, so it is asked again where the store has such writes.
+func (p *Page) lookUp() (waits bool) {
+	for i := range p.Sources {
+		if s := &p.Sources[i]; s.skipped && p.query.Since != nil && p.Traces()&store.TraceIntents != 0 {
+			s.asks, s.after, waits = true, "", true
+		}
+	}
+	if waits {
+		p.forgetDecisions()
+	} else {
+		p.followed(func(_ *hidden.Pending, intent *hidden.Intent, home *Source) {
+			switch _, known := home.decided[intent.Decision]; {
+			case known:
+			case !home.hasVector:
+				p.torn = true
+			default:
+				home.lookups, home.asks, waits = append(home.lookups, intent.Decision), true, true
+			}
+		})
+	}
+	if waits {
+		p.tokens, p.asked = string(p.token()), p.seen.Vector.Clone()
+	}
+	return waits
+}
+
+// forgetDecisions drops what shards have told, as the page is about to see more.
+func (p *Page) forgetDecisions() {
+	for i := range p.Sources {
+		p.Sources[i].decided = nil
+	}
+}
+
+// promote puts the writes on the page whose commits it has seen.
+func (p *Page) promote() {
+	var keys []string
+	versions := make(map[string]*store.Version)
+	p.followed(func(pending *hidden.Pending, intent *hidden.Intent, home *Source) {
+		key := intent.Next.Key
+		versions[key] = join(versions[key], pending.Current)
+		if d := home.decided[intent.Decision]; d.Commits(&intent.Attempt) && hidden.Includes(p.configuration, &p.seen, &d.Context) {
+			intent.Next.Dot, intent.Next.Context = pending.Intent.Dot, causal.Pack(d.Context)
+			keys, versions[key] = append(keys, key), join(versions[key], &intent.Next)
+		}
+	})
+	for _, key := range keys {
+		p.show(versions[key])
+	}
+}
+
+// join is store.Join for versions that may be nil.
+func join(here, v *store.Version) *store.Version {
+	if here == nil || v == nil {
+		return cmp.Or(here, v)
+	}
+	return store.Join(here, v)
+}
+
+// show puts a version on the page.
+func (p *Page) show(v *store.Version) {
+	e := wire.Entry{Key: []byte(v.Key), Deleted: v.Deleted, Clock: v.Clock(), Dot: v.Dot}
+	for i := range p.Sources {
+		if s := &p.Sources[i]; s.slots.Has(shard.SlotOf(v.Key)) && v.ExpiredBy(s.expired) {
+			e.Deleted, p.seen.Clock = true, max(p.seen.Clock, v.Expires())
+		}
+	}
+	if !e.Deleted {
+		if e.Expires = v.Expires(); p.query.Values {
+			e.Value = v.Value
+		}
+	}
+	p.change(&e)
+}
+
+// Traces tells what the owners that told of changes have met. Changes of counters, of sets and of several keys cannot be put
+// in order by their times.
+func (p *Page) Traces() (t store.Traces) {
+	for i := range p.Sources {
+		t |= p.Sources[i].traces
+	}
+	return t
+}

@@ -1,0 +1,179 @@
+package core_test
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core"
+	inner "github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/page"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// write NODE [id=ID] [alone] [w=majority|all] [as=LABEL] [after=LABEL,…]: one write with the changes in the lines below. Each is
+// KEY and one of "put VALUE", "delete", "add N", "insert VALUE…", "remove VALUE…", "lease HOLDER" and "check", perhaps with if=…,
+// ttl=SECONDS, min=N, and number=LABEL for the lease that this answer gave.
+func (s *script) cmdWrite(d directive) {
+	w := wire.Write{ID: d.option("id"), Alone: d.has("alone")}
+	for line := range strings.Lines(d.data.Input) {
+		w.Changes = append(w.Changes, s.changeOf(d, strings.Fields(line)))
+	}
+	s.writes[s.request+1] = true
+	s.ask(d, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &w), Copies: d.copies()})
+}
+
+func (s *script) changeOf(d directive, words []string) wire.Change {
+	c := wire.Change{Key: s.key(words[0])}
+	var values [][]byte
+	for _, word := range words[2:] {
+		name, value, _ := strings.Cut(word, "=")
+		number, _ := strconv.ParseInt(value, 10, 64)
+		switch name {
+		case "if":
+			c.If = conditionOf(value)
+		case "ttl":
+			c.TTL = uint32(number)
+		case "min":
+			c.Bounds = &wire.Bounds{Min: number, Max: math.MaxInt64}
+		case "number":
+			outcome, _ := wire.ReadOutcome(s.replies[s.ids[value]].Value)
+			if _, err := fmt.Sscanf(string(outcome.Effects[0].Value), `{"number":%d`, &c.Lease); err != nil {
+				d.fail("%s is no lease: %v", value, err)
+			}
+		default:
+			values = append(values, []byte(word))
+		}
+	}
+	switch words[1] {
+	case "put":
+		c.Action, c.Value = wire.Put, values[0]
+	case "lease":
+		c.Action, c.Value = wire.Acquire, values[0]
+	case "delete":
+		c.Action = wire.Delete
+	case "check":
+		c.Action = wire.Check
+	case "add":
+		c.Action = wire.Add
+		c.Amount, _ = strconv.ParseInt(string(values[0]), 10, 64)
+	case "insert":
+		c.Action, c.Insert = wire.Amend, values
+	case "remove":
+		c.Action, c.Remove = wire.Amend, values
+	default:
+		d.fail("unknown change %q", words[1])
+	}
+	return c
+}
+
+// page NODE [keys=KEY,…] [as=LABEL] [after=LABEL,…]: a whole page with values, of all shards. A shard that has to wait tears it.
+func (s *script) cmdPage(d directive) {
+	p := page.New(s.nodes[d.word(0)].machine.Configuration(), page.Query{Limit: 100, Values: true, Keys: s.keysOf(d)}, s.tokensOf(d))
+	replied := s.watch.replied
+	s.watch.replied = nil
+	for waits := true; waits; waits = p.Proceed(false) {
+		for i := range p.Sources {
+			if source := &p.Sources[i]; source.Lacks() {
+				s.fetch(d, p, source)
+			}
+		}
+	}
+	s.watch.replied = replied
+	var words []string
+	for _, e := range p.Entries() {
+		words = append(words, keyName(string(e.Key))+"="+string(e.Value))
+	}
+	if p.Torn() {
+		words = append(words, "torn")
+	}
+	if _, _, token := p.End(); d.option("as") != "" {
+		s.spoiled[d.option("as")] = string(token)
+	}
+	s.print("page: %s\n", strings.Join(words, " "))
+}
+
+func (s *script) fetch(d directive, p *page.Page, source *page.Source) {
+	question := p.Question(source)
+	id := s.do(d.word(0), core.Request{Op: wire.OpList, Shard: source.Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &question)})
+	s.settle()
+	r, answered := s.replies[id]
+	switch {
+	case answered && r.Status == wire.StatusAnswered && source.Take(r.Value, r.Have, r.Clock) == nil:
+		p.See(s.tokens[id])
+	case question.Since == nil:
+		d.fail("shard %v tells no keys: %s", source.Shard, s.answer(id))
+	default:
+		s.step(d.word(0), core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}})
+		p.Forgotten(source)
+	}
+}
+
+// describeOutcome tells the answer to a write in words.
+func describeOutcome(r *core.Response) string {
+	if !r.Status.Tells() {
+		return strings.TrimSuffix(r.Status.String()+": "+r.Reason, ": ")
+	}
+	outcome, _ := wire.ReadOutcome(r.Value)
+	var words []string
+	for _, e := range outcome.Effects {
+		text := strings.TrimSpace(e.Status.String() + " " + string(e.Value))
+		if e.Failed() && outcome.Failed > 0 {
+			text += fmt.Sprintf(" in change %d", outcome.Failed+1)
+		}
+		if e.Expires != 0 {
+			text += " until " + clockText(e.Expires)
+		}
+		words = append(words, text)
+	}
+	if r.Status == wire.StatusUnconfirmed {
+		words = append(words, "unconfirmed")
+	}
+	if outcome.Repeated {
+		words = append(words, "as before")
+	}
+	return strings.Join(words, ", ")
+}
+
+// describeHidden tells a version of a hidden key in words; "" for any other.
+func describeHidden(v *store.Version) string {
+	switch kind := store.KindOf(v.Key); {
+	case kind == 0:
+		return ""
+	case kind == store.KindReceipt:
+		return "receipt"
+	case kind == store.KindIntent:
+		key, _ := inner.KeyOf(v.Key)
+		if v.Deleted {
+			return "no intent on " + keyName(key)
+		}
+		return "intent on " + keyName(key)
+	case v.Deleted:
+		return "no decision"
+	}
+	d := inner.DecisionOf(v.Value)
+	words := []string{[...]string{"fence", "commit", "failure"}[d.Verdict], "final", "finished"}
+	if v.TTL == 0 || d.Verdict != inner.Committed {
+		words = slices.Delete(words, 2, 3)
+	}
+	if !d.Final {
+		words = words[:1]
+	}
+	return strings.Join(words, " ")
+}
+
+// describeStep tells the value of an OpStep in words.
+func describeStep(f *wire.Forward) string {
+	step, err := inner.ReadStep(f.Value)
+	if err != nil {
+		return err.Error()
+	}
+	text := [...]string{"", "apply", "prepare", "decide", "settle", "finish"}[step.Kind]
+	if store.KindOf(f.Key) == 0 {
+		text += " " + keyName(f.Key)
+	}
+	return text
+}
