@@ -104,10 +104,10 @@ const (
 	// StatusUnmet is that of a conditional write that was not made: the key has another value, which comes along, or none.
 	StatusUnmet
 
-	// More ways in which nothing happened, and nothing will. Only an OpChange ends so; Reason says more.
-	StatusUnfit   // the value of a key is none that can be added to, or amended
+	// More ways in which nothing happened, and nothing will. Only an OpChange or its steps end so; Reason says more.
+	StatusUnfit   // the value of a key is none that can be added to, or amended. Never between nodes
 	StatusReused  // the id is that of another write
-	StatusTooOld  // a member runs a release that knows no such write
+	StatusTooOld  // a member runs a release that knows no such write. Never between nodes
 	StatusBusy    // other writes of several keys hold a key
 	StatusInvalid // the Write is malformed, or contradicts itself
 	statusEnd
@@ -241,7 +241,7 @@ func (b *Reply) readResult(r *codec.Reader) {
 	b.Value = bytes.Clone(r.Bytes())
 	b.Context = causal.ReadPacked(r)
 	b.Clock, b.Dot, b.Count, b.Reason = hlc.Time(r.Uint()), readDot(r), r.Uint(), r.String()
-	if b.Status == 0 || b.Status == StatusUnconfirmed || b.Status >= statusEnd {
+	if b.Status == 0 || b.Status == StatusUnconfirmed || b.Status == StatusUnfit || b.Status == StatusTooOld || b.Status >= statusEnd {
 		r.Fail()
 	}
 }

@@ -222,6 +222,7 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.LogInflight, 1, 4},
 		{&l.Changes, 1, 8},
 		{&l.Contended, 1, 2},
+		{&l.Recoveries, 1, 4},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}
