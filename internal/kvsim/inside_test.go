@@ -16,7 +16,7 @@ var facts = map[string][]string{
 	"claim":   nil,
 	"copies":  {"begun", "repair", "installed", "vain", "vainUntil"},
 	"stream":  nil,
-	"Store":   {"next", "growth", "expected", "listing", "limits"},
+	"Store":   {"next", "growth", "expected", "listing", "limits", "traces", "turns"},
 	"shelf":   {"floor", "gone"},
 }
 

@@ -1,0 +1,154 @@
+package merge_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/merge"
+)
+
+// change is what a model remembers of one change. A replica of the model is the set of the changes that it has.
+type change struct {
+	amount  int64
+	inserts string
+	removes []int // the changes whose insertions it takes back
+}
+
+// replica is a state, and the changes that went into it, by number.
+type replica struct {
+	state merge.State
+	has   map[int]bool
+}
+
+// again makes a state that shares no memory with another one.
+func again(t *rapid.T, s *merge.State) merge.State {
+	data := merge.Append(nil, s)
+	r := codec.NewReader(data)
+	read := merge.Read(&r)
+	if r.Close() != nil || !bytes.Equal(merge.Append(nil, &read), data) {
+		t.Fatalf("%+v is read back as %+v", s, read)
+	}
+	return read
+}
+
+func elementsOf(changes []change, has map[int]bool) string {
+	present := []string{}
+	for i, c := range changes {
+		removes := func(n int) bool { return slices.Contains(changes[n].removes, i) }
+		if has[i] && c.inserts != "" && !slices.ContainsFunc(slices.Collect(maps.Keys(has)), removes) {
+			present = append(present, c.inserts)
+		}
+	}
+	slices.Sort(present)
+	text, _ := json.Marshal(slices.Compact(present))
+	return string(text)
+}
+
+// TestAgainstChanges has replicas change a value and hear of each other in any order. Each value must be what its changes say.
+func TestAgainstChanges(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		isSet := rapid.Bool().Draw(t, "set")
+		changes, base := []change{{amount: 7}}, `7`
+		if isSet {
+			changes, base = []change{{inserts: "a"}}, `["a"]`
+		}
+		replicas := make([]replica, 3)
+		for i := range replicas {
+			replicas[i].state, _ = merge.Found(merge.Rank{Clock: 1}, []byte(base))
+			replicas[i].has = map[int]bool{0: true}
+		}
+		var sent []replica
+		for range rapid.IntRange(1, 40).Draw(t, "steps") {
+			at := rapid.IntRange(0, 2).Draw(t, "at")
+			r, mark := &replicas[at], merge.Mark{Author: causal.ReplicaID(at + 1), Seq: uint64(len(changes))}
+			var c change
+			switch kind := rapid.IntRange(0, 3).Draw(t, "kind"); {
+			case kind < 2 && len(sent) > 0:
+				other := rapid.SampledFrom(sent).Draw(t, "other")
+				joined, reversed := merge.Join(&r.state, &other.state), merge.Join(&other.state, &r.state)
+				if !bytes.Equal(merge.Append(nil, &joined), merge.Append(nil, &reversed)) {
+					t.Fatalf("the order matters: %+v, %+v", joined, reversed)
+				}
+				r.state = again(t, &joined)
+				maps.Copy(r.has, other.has)
+			case isSet:
+				name := rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "element")
+				for i := range changes {
+					if r.has[i] && changes[i].inserts == name {
+						c.removes = append(c.removes, i)
+					}
+				}
+				if text := [][]byte{[]byte(strconv.Quote(name))}; kind%2 == 0 {
+					c.inserts = name
+					r.state.Amend(mark, text, nil)
+				} else {
+					r.state.Amend(mark, nil, text)
+				}
+			default:
+				c.amount = rapid.Int64Range(-9, 9).Draw(t, "amount")
+				r.state.Add(mark, c.amount)
+			}
+			r.has[len(changes)], changes = true, append(changes, c)
+			sent = append(sent, replica{again(t, &r.state), maps.Clone(r.has)})
+
+			want, sum := elementsOf(changes, r.has), int64(0)
+			for i := range changes {
+				if r.has[i] {
+					sum += changes[i].amount
+				}
+			}
+			if !isSet {
+				want = strconv.FormatInt(sum, 10)
+			}
+			if got := string(r.state.Value()); got != want {
+				t.Fatalf("the value is %s, want %s", got, want)
+			}
+		}
+	})
+}
+
+// TestUnconfirmedDecisionLoses: two leaseholders decide on the same state. Only the later decision counts, beside what replicas add.
+func TestUnconfirmedDecisionLoses(t *testing.T) {
+	var first, second merge.State
+	first.Add(merge.Mark{Seq: 10}, 5)
+	first.Add(merge.Mark{Author: 1, Seq: 1}, 100)
+	second.Add(merge.Mark{Seq: 20}, 5)
+	if joined := merge.Join(&first, &second); joined.Sum() != 105 {
+		t.Errorf("the sum is %d", joined.Sum())
+	}
+	first, second = merge.State{}, merge.State{}
+	first.Amend(merge.Mark{Seq: 10}, [][]byte{[]byte("1")}, nil)
+	second.Amend(merge.Mark{Seq: 20}, [][]byte{[]byte("2")}, nil)
+	if joined := merge.Join(&first, &second); string(joined.Value()) != "[2]" {
+		t.Errorf("the set is %s", joined.Value())
+	}
+}
+
+func TestFound(t *testing.T) {
+	for _, test := range [][2]string{
+		{`-12`, `-12`}, {`[]`, `[]`}, {`[2,1,2]`, `[1,2]`}, {`["b,]","a\",\\"]`, `["a\",\\","b,]"]`}, {`[{"a":[1,2]},[[],{}]]`, `[[[],{}],{"a":[1,2]}]`},
+		{`1.0`, ``}, {`1e3`, ``}, {`"1"`, ``}, {`{}`, ``}, {`null`, ``}, {`99999999999999999999`, ``},
+	} {
+		s, ok := merge.Found(merge.Rank{}, []byte(test[0]))
+		if ok != (test[1] != "") || ok && string(s.Value()) != test[1] {
+			t.Errorf("%s: %s, %v; want %s", test[0], s.Value(), ok, test[1])
+		}
+	}
+}
+
+// TestMeets: a state on a dropped tombstone and one on that tombstone are the same counter. One from before the deletion is not.
+func TestMeets(t *testing.T) {
+	before, onTombstone, onNothing := merge.State{Since: 5}, merge.State{Floor: merge.Rank{Clock: 10}}, merge.State{Since: 20}
+	onValue := merge.State{Floor: merge.Rank{Clock: 15}, Founded: merge.Counter}
+	if !onTombstone.Meets(&onNothing) || !before.Meets(&onNothing) || before.Meets(&onTombstone) || onNothing.Meets(&onValue) {
+		t.Error("the wrong states meet")
+	}
+}

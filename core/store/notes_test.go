@@ -1,0 +1,124 @@
+package store_test
+
+import (
+	"bytes"
+	"strconv"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/merge"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+)
+
+// drawWrites has three replicas put, delete and add to one key, each on some of what the others have written.
+func drawWrites(t *rapid.T) (writes []store.Version) {
+	stores := []*store.Store{store.New(), store.New(), store.New()}
+	for n := range rapid.Uint64Range(1, 12).Draw(t, "writes") {
+		at := rapid.IntRange(0, 2).Draw(t, "at")
+		for i := range writes {
+			if rapid.Bool().Draw(t, "has") {
+				stores[at].Offer(&writes[i], 0)
+			}
+		}
+		dot := causal.Dot{Replica: causal.ReplicaID(at + 1), Seq: n + 1}
+		v := store.Version{Key: "k", Dot: dot, Context: causal.Pack(causal.Context{Epoch: 1, Clock: hlc.Time(n + 1), Vector: causal.Vector{dot}})}
+		switch kind := rapid.IntRange(0, 5).Draw(t, "kind"); kind {
+		case 0:
+			v.Deleted = true
+		case 1:
+			v.Value = strconv.AppendUint(nil, n<<20, 10)
+			v.Notes = store.Notes{Joint: rapid.Uint64Range(0, 2).Draw(t, "joint")}.Encode()
+		default:
+			var state merge.State
+			switch here, _ := stores[at].Lookup("k"); {
+			case here == nil:
+			case here.Merges():
+				state = here.State()
+				state.Writes = here.Writes(nil)
+			case here.Deleted:
+				state.Floor = here.Rank()
+			default:
+				state, _ = merge.Found(here.Rank(), here.Value)
+			}
+			state.Add(merge.Mark{Author: dot.Replica, Seq: dot.Seq}, 1<<n)
+			v.SetState(&state, nil)
+		}
+		stores[at].Offer(&v, 0)
+		writes = append(writes, v)
+	}
+	return writes
+}
+
+// TestJoinInAnyOrder: replicas that get the same writes have the same version, byte for byte, and can read it back.
+func TestJoinInAnyOrder(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		writes := drawWrites(t)
+		var encoded [2][]byte
+		for i, order := range [][]store.Version{writes, rapid.Permutation(append(writes[:len(writes):len(writes)], writes...)).Draw(t, "order")} {
+			s := store.New()
+			for j := range order {
+				s.Offer(&order[j], 0)
+			}
+			v, _ := s.Lookup("k")
+			if v.Merges() { // a version that has met no other does not name its own write twice
+				v = store.Join(v, v)
+			}
+			encoded[i] = store.AppendVersion(nil, v)
+			r := codec.NewReader(encoded[i])
+			if read := store.ReadVersion(&r); r.Close() != nil || !bytes.Equal(store.AppendVersion(nil, &read), encoded[i]) || s.Check(nil) != nil {
+				t.Fatalf("%+v is read back as %+v; %v", v, read, s.Check(nil))
+			}
+		}
+		if !bytes.Equal(encoded[0], encoded[1]) {
+			t.Fatalf("two orders end in %x and %x", encoded[0], encoded[1])
+		}
+	})
+}
+
+// TestCopyBringsEveryAddition: the requester has the write that the source's version is named after, and lacks another one in it.
+func TestCopyBringsEveryAddition(t *testing.T) {
+	source := store.New()
+	for replica := range causal.ReplicaID(2) {
+		dot := causal.Dot{Replica: replica + 1, Seq: 1}
+		v := store.Version{Key: "k", Dot: dot, Context: causal.Pack(causal.Context{Clock: hlc.Time(replica + 1), Vector: causal.Vector{dot}})}
+		var state merge.State
+		state.Add(merge.Mark{Author: dot.Replica, Seq: 1}, 1)
+		v.SetState(&state, nil)
+		source.Offer(&v, 0)
+	}
+	request := store.Request{Have: causal.Vector{{Replica: 2, Seq: 1}}}
+	request.Slots.Add(shard.SlotOf("k"))
+	if part, _, _ := source.Part(0, &request, 1000); len(part) != 1 || string(part[0].Value) != "2" {
+		t.Errorf("the copy brings %+v", part)
+	}
+}
+
+// TestHiddenKeys are neither counted nor listed, and a receipt leaves nothing behind.
+func TestHiddenKeys(t *testing.T) {
+	s := store.New()
+	var slots shard.Set
+	slots.Add(7)
+	for i, kind := range []byte{store.KindReceipt, store.KindDecision, store.KindIntent} {
+		dot := causal.Dot{Replica: 1, Seq: uint64(i + 1)}
+		s.Offer(&store.Version{
+			Key: shard.Hide(7, []byte{kind, 'x'}), Dot: dot, Context: causal.Pack(causal.Context{Clock: 1, Vector: causal.Vector{dot}}),
+			Value: []byte("v"), TTL: uint32(1 - i/2),
+		}, 0)
+	}
+	s.List(&slots, "", "", func(v *store.Version, _ uint64) bool {
+		t.Errorf("%q is listed", v.Key)
+		return true
+	})
+	if s.Live() != 0 || s.LiveIn(&slots) != 0 || len(s.OpenAt(7)) != 1 {
+		t.Errorf("%d keys are counted, %d are open", s.Live(), len(s.OpenAt(7)))
+	}
+	s.Expire(hlc.At(2000), 10, 1, func(*store.Version) {})
+	if s.Len() != 2 || s.Tombstones() != 1 || s.Check(nil) != nil {
+		t.Errorf("%d keys are left, %d of them tombstones; %v", s.Len(), s.Tombstones(), s.Check(nil))
+	}
+}
