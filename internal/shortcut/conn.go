@@ -34,6 +34,8 @@ type conn struct {
 	ahead    []byte       // read from Conn, and neither answered nor passed on
 	hangup   hangup
 	exchange *exchange // nil until the connection is idle
+
+	posted, lentPost bool // the last request was a POST; the last one that the server has seen was
 }
 
 // exchange is the memory that the requests of a connection share.
@@ -114,20 +116,35 @@ func (c *conn) await(buf []byte, answers bool) error {
 				return err
 			}
 		}
-		switch length, plain := parse(buf[:n], c.shortcut.prefix, r); {
-		case length < int64(n): // its end is not known, or the client does not wait for answers
-			c.state.Store(given)
-		case !plain:
-			c.owed = length
+		length, plain := parse(buf[:n], c.shortcut.prefix, r)
+		if length < int64(n) { // its end is not known, or the client does not wait for answers
+			c.give(buf[:n])
+			return nil
+		}
+		if c.posted = bytes.HasPrefix(buf[:n], []byte("POST ")); !plain {
+			c.owed, c.ahead, c.lentPost = length, bytes.Clone(buf[:n]), c.posted
 			c.state.Store(lent)
-		case c.answer():
-			continue
-		default:
+			return nil
+		}
+		if !c.answer() {
 			return io.EOF
 		}
-		c.ahead = bytes.Clone(buf[:n])
-		return nil
 	}
+}
+
+// give leaves the connection to the server, from text on. The server skips some line ends after a POST, and goes by the last
+// request that it has seen itself.
+func (c *conn) give(text []byte) {
+	const skipped = "\r\n\r\n" // at most
+	if c.posted {
+		head := text[:min(len(text), len(skipped))]
+		text = text[len(head)-len(bytes.TrimLeft(head, "\r\n")):]
+	}
+	if c.lentPost {
+		c.ahead = []byte(skipped)
+	}
+	c.ahead = append(c.ahead, text...)
+	c.state.Store(given)
 }
 
 // answer has the handler answer the request that was parsed, and tells whether the connection goes on.

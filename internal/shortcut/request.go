@@ -103,11 +103,11 @@ func (r *request) add(name, value string) {
 	r.Header[name] = r.values[n-1 : n : n]
 }
 
-// parseLine reads the first line of a request. POST is left out: net/http allows empty lines after it.
+// parseLine reads the first line of a request.
 func parseLine(line string) (method, target string, ok bool) {
 	method, line, _ = strings.Cut(line, " ")
 	switch method {
-	case http.MethodGet, http.MethodPut, http.MethodDelete, http.MethodHead:
+	case http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete, http.MethodHead:
 		target, ok = strings.CutSuffix(line, " HTTP/1.1")
 	}
 	return method, target, ok && strings.HasPrefix(target, "/") && only(target, inTarget)

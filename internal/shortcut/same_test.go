@@ -130,6 +130,11 @@ func play(segments []string, attached bool) (answers string, short int) {
 
 const plainGet = "GET /k/a HTTP/1.1\r\nHost: h\r\n\r\n"
 
+const (
+	plainPost = "POST /k/a HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}"
+	otherPost = "POST /other HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}"
+)
+
 // wantSame compares the answers with those of net/http alone, byte by byte.
 func wantSame(t interface{ Fatalf(string, ...any) }, segments []string) (short int) {
 	want, _ := play(segments, false)
@@ -151,13 +156,15 @@ var requests = map[string]int{
 	"GET /k/a?status=204&long HTTP/1.1\r\nHost: h\r\n\r\n":                                                                4,
 	"GET /k/a?status=503&long&untyped HTTP/1.1\r\nHost: h\r\n\r\n":                                                        4,
 	"GET /k/a?silent HTTP/1.1\r\nHost: h\r\n\r\n":                                                                         4,
-	"GET /k/a?close HTTP/1.1\r\nHost: h\r\n\r\n":                                                                          2,
-	"GET /k/a?panic HTTP/1.1\r\nHost: h\r\n\r\n":                                                                          2,
+	plainPost: 4,
+	"GET /k/a?close HTTP/1.1\r\nHost: h\r\n\r\n": 2,
+	"GET /k/a?panic HTTP/1.1\r\nHost: h\r\n\r\n": 2,
 
-	"GET /other HTTP/1.1\r\nHost: h\r\n\r\n":                                                              3,
-	"HEAD /k/a HTTP/1.1\r\nHost: h\r\n\r\n":                                                               3,
-	"GET /k/a HTTP/1.1\r\nHost: h\r\nPragma: no-cache\r\n\r\n":                                            3,
-	"GET /k/a HTTP/1.1\r\nHost: h%20\r\n\r\n":                                                             3,
+	"GET /other HTTP/1.1\r\nHost: h\r\n\r\n":                   3,
+	otherPost:                                                  3,
+	"HEAD /k/a HTTP/1.1\r\nHost: h\r\n\r\n":                    3,
+	"GET /k/a HTTP/1.1\r\nHost: h\r\nPragma: no-cache\r\n\r\n": 3,
+	"GET /k/a HTTP/1.1\r\nHost: h%20\r\n\r\n":                  3,
 	"PUT /k/a HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n{}":                 3,
 	"PUT /k/a HTTP/1.1\r\nHost: h\r\nContent-Length: 6000\r\n\r\n" + strings.Repeat(plainGet, 200):        3,
 	"PUT /k/a?unread HTTP/1.1\r\nHost: h\r\nContent-Length: 6000\r\n\r\n" + strings.Repeat(plainGet, 200): 3,
@@ -187,6 +194,21 @@ func TestWhoAnswers(t *testing.T) {
 		for request, want := range requests {
 			if short := wantSame(t, []string{plainGet, plainGet, request, plainGet, plainGet}); short != want {
 				t.Errorf("%.200q: %d requests take the shortcut, want %d", request, short, want)
+			}
+		}
+	})
+}
+
+// TestEmptyLinesAfterPost wants them skipped after a POST only, whoever has answered the requests before.
+func TestEmptyLinesAfterPost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		kinds := []string{plainGet, plainPost, otherPost}
+		for _, first := range kinds {
+			for _, second := range kinds {
+				for _, lines := range []string{"\n", "\r\n", "\r\n\r\n", "\r\n\r\n\r\n"} {
+					wantSame(t, []string{plainGet, first, second, lines + plainGet, plainGet})
+					wantSame(t, []string{plainGet, first, second, lines, plainGet, plainGet})
+				}
 			}
 		}
 	})

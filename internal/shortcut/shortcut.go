@@ -14,9 +14,9 @@ type Shortcut struct {
 	busy   atomic.Int64
 }
 
-// Attach prepares a server, whose ConnState must be unset. The shortcut takes GET, PUT and DELETE of
-// the paths that begin with prefix. Their handlers must keep neither the Request nor its Header,
-// and get a ResponseWriter that can neither flush nor hijack.
+// Attach prepares a server, whose ConnState must be unset. The shortcut takes GET, PUT, POST and
+// DELETE of the paths that begin with prefix. Their handlers must keep neither the Request nor its
+// Header, and get a ResponseWriter that can neither flush nor hijack.
 func Attach(server *http.Server, prefix string) *Shortcut {
 	s := &Shortcut{server: server, prefix: prefix}
 	before := server.ConnContext
