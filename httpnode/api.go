@@ -30,7 +30,7 @@ func (a *api) refuse(w http.ResponseWriter, r *http.Request, op wire.Op, c *call
 		unavailable(w, r, "Shard does not answer; try again later")
 	case wire.StatusShardDown:
 		unavailable(w, r, "Shard is down")
-	case wire.StatusForming, wire.StatusFull:
+	case wire.StatusForming, wire.StatusFull, wire.StatusBusy:
 		unavailable(w, r, response.Reason)
 	case wire.StatusRefused:
 		fail(w, r, http.StatusServiceUnavailable, response.Reason)
@@ -38,10 +38,16 @@ func (a *api) refuse(w http.ResponseWriter, r *http.Request, op wire.Op, c *call
 		decline(w, r, response)
 	case wire.StatusNoMajority, wire.StatusRolledBack, wire.StatusUnfinished:
 		if !op.Administers() {
-			unavailable(w, r, response.Reason)
+			lacks(w, r, "quorum", response.Reason)
 			return
 		}
 		notDone(w, r, op, response)
+	case wire.StatusTooOld:
+		lacks(w, r, "release", response.Reason)
+	case wire.StatusReused:
+		fail(w, r, http.StatusUnprocessableEntity, response.Reason)
+	case wire.StatusInvalid:
+		fail(w, r, http.StatusBadRequest, response.Reason)
 	case wire.StatusUnknown:
 		if op.Administers() {
 			notDone(w, r, op, response)
@@ -51,6 +57,13 @@ func (a *api) refuse(w http.ResponseWriter, r *http.Request, op wire.Op, c *call
 	default:
 		a.unanswered(w, r, op, c)
 	}
+}
+
+// lacks is unavailable with a word for what the write needs: a client may know one that does without it.
+func lacks(w http.ResponseWriter, r *http.Request, needs, text string) {
+	w.Header()["Retry-After"] = retryAfter
+	body := append(appendError(nil, r.Method, codeUnavailable, text), `,"needs":`...)
+	write(w, http.StatusServiceUnavailable, append(appendQuoted(body, needs), '}'))
 }
 
 const unknownOutcome = "Outcome unknown: the write may have taken effect"

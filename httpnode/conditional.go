@@ -125,15 +125,20 @@ func (k *keys) withhold(w http.ResponseWriter, r *http.Request, status int, resp
 	}
 	buf := takeBuffer()
 	defer giveBuffer(buf)
-	*buf = append(appendToken(appendError((*buf)[:0], r.Method, codeNotMet, unmetText(r, response)), response), '}')
+	*buf = append(appendToken(appendError((*buf)[:0], r.Method, codeNotMet, headerUnmet(r, response)), response), '}')
 	write(w, status, *buf)
 }
 
-// unmetText says why a condition does not hold.
-func unmetText(r *http.Request, response *core.Response) string {
+// headerUnmet says why the condition in the header of a request does not hold.
+func headerUnmet(r *http.Request, response *core.Response) string {
 	c, _ := conditionOf(r.Header)
+	return unmetText(&c, response.Value)
+}
+
+// unmetText says why a condition does not hold of a value.
+func unmetText(c *core.Condition, value []byte) string {
 	switch {
-	case len(response.Value) == 0:
+	case len(value) == 0:
 		return "Condition does not hold: the key does not exist"
 	case len(c.Tags) == 1 && c.Tags[0] == foreignTag:
 		return "Condition does not hold: the tag is not one that this store gave in ETag"

@@ -63,7 +63,7 @@ func TestConditionalAnswers(t *testing.T) {
 		{"nothing there", "DELETE", []string{ifMatch, five}, core.Response{Status: wire.StatusUnmet, Token: []byte("T")}, 412, "",
 			`{"error":"Condition does not hold: the key does not exist","code":"not-met","message":"Error in DELETE","doesExist":false,"causal-metadata":"T"}`},
 		{"too few", "PUT", []string{ifMatch, five}, core.Response{Status: wire.StatusNoMajority, Reason: "Too few. Nothing was written"}, 503, "",
-			`{"error":"Too few. Nothing was written","code":"unavailable","message":"Error in PUT"}`},
+			`{"error":"Too few. Nothing was written","code":"unavailable","message":"Error in PUT","needs":"quorum"}`},
 	} {
 		var asked []core.Request
 		n := fakeNode(t, answering(test.response, &asked), Config{})

@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/forming"
@@ -21,6 +22,9 @@ const (
 	DefaultMaxValueSize = 1 << 20 // bytes
 
 	DefaultMaxConnections = 16_384
+
+	defaultRepeatWindow = 5 * time.Minute
+	leastRepeatWindow   = time.Minute // clients repeat a write for some time, and nodes finish open writes within half of it
 
 	// LargestMaxValueSize bounds Config.MaxValueSize: a value, and all that a message may carry beside
 	// it, fits into a frame, or its replicas would never get it.
@@ -93,6 +97,8 @@ func (c Config) Check() error {
 		return fmt.Errorf("httpnode: the largest size of a value is %d bytes; at most %d fit into a message between nodes", c.MaxValueSize, LargestMaxValueSize)
 	case c.MaxKeyLength < 0 || c.MaxKeyLength > LargestMaxKeyLength:
 		return fmt.Errorf("httpnode: the greatest length of a key is %d bytes; at most %d fit into a request", c.MaxKeyLength, LargestMaxKeyLength)
+	case c.Machine.RepeatWindow != 0 && c.Machine.RepeatWindow < leastRepeatWindow:
+		return fmt.Errorf("httpnode: the ids of writes are to be remembered for %v; give a minute or more", c.Machine.RepeatWindow)
 	case shards < 0:
 		return fmt.Errorf("httpnode: the number of shards is %d; give 1 or more", shards)
 	case shards > 1 && len(nodes) < 2*shards:
@@ -122,6 +128,12 @@ func (c *Config) setDefaults() {
 	}
 	if c.MaxValueSize == 0 {
 		c.MaxValueSize = DefaultMaxValueSize
+	}
+	if c.Machine.MaxSetBytes == 0 {
+		c.Machine.MaxSetBytes = c.MaxValueSize
+	}
+	if c.Machine.RepeatWindow == 0 {
+		c.Machine.RepeatWindow = defaultRepeatWindow
 	}
 	if c.MaxConnections == 0 {
 		c.MaxConnections = DefaultMaxConnections

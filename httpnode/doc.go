@@ -29,7 +29,9 @@
 //	openapi.go              serves openapi.yaml, the description of the routes, which tests compare with the node
 //	body.go, scanner.go     a body, its limits and causal-metadata; strict JSON: nesting, duplicate names (quote.go)
 //	keys.go                 GET, PUT and DELETE of a key: the limits of key and value, the JSON of the answer
-//	terms.go                w=, ttl= and until=, whose deadline is checked here; refused parameters such as nx and ex
+//	post.go, change.go      POST of a key and of several keys; the members of a change, and which go together
+//	outcome.go              a POST or a write with an id at the machine, and the JSON of its answer
+//	terms.go                w=, ttl=, until= (checked here) and Idempotency-Key; refused parameters such as nx and ex
 //	conditional.go          If-Match, If-None-Match and ETag; 304 and 412
 //	cookies.go              a session in cookies; package internal/jar has their names and limits
 //	reply.go, code.go       how an answer is written, with Retry-After and no caching; the code of an error

@@ -8,6 +8,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/door"
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
@@ -105,11 +106,13 @@ func (n *Node) admitted(t *route) httprouter.Handle {
 		if t.prefix != nil {
 			prefix = t.prefix(r, params)
 		}
+		if t.path == listingPath && t.right == door.Write { // its keys are in the body
+			n.admit(w, r, params, t, n.door.AdmitSome(r, t.right))
+			return
+		}
 		client, denied := n.door.Admit(r, t.right, prefix)
-		if denied == nil && t.right == door.Write && isConditional(r.Header) {
-			if _, blind := n.door.Admit(r, door.Read, prefix); blind != nil {
-				denied = &door.Denial{Status: http.StatusForbidden, Reason: "A write that depends on the value of its key takes the right to read it. Nothing was written"}
-			}
+		if denied == nil && t.right == door.Write && (r.Method == http.MethodPost || isConditional(r.Header)) {
+			denied = n.denyBlind(r, prefix)
 		}
 		if t.audited && client != nil {
 			a := &audited{ResponseWriter: w, status: http.StatusOK}
@@ -120,6 +123,33 @@ func (n *Node) admitted(t *route) httprouter.Handle {
 		}
 		n.admit(w, r, params, t, denied)
 	}
+}
+
+// denyBlind denies a write whose answer shows the value of a key, unless its client may read that.
+func (n *Node) denyBlind(r *http.Request, key string) *door.Denial {
+	if _, blind := n.door.Admit(r, door.Read, key); blind != nil {
+		return &door.Denial{Status: http.StatusForbidden, Reason: "A write that depends on the value of its key takes the right to read it. Nothing was written"}
+	}
+	return nil
+}
+
+// admitChanges tells whether a client has the rights for each of some changes; if not it answers.
+func (n *Node) admitChanges(w http.ResponseWriter, r *http.Request, changes []wire.Change) bool {
+	for i := range changes {
+		c, right := &changes[i], door.Write
+		if c.Action == wire.Check {
+			right = door.Read
+		}
+		_, denied := n.door.Admit(r, right, c.Key)
+		if denied == nil && (c.NeedsQuorum() || c.Action == wire.Add || c.Action == wire.Amend) {
+			denied = n.denyBlind(r, c.Key)
+		}
+		if denied != nil {
+			n.deny(w, r, &door.Denial{Status: denied.Status, Reason: fmt.Sprintf("changes[%d]: %s", i, denied.Reason)})
+			return false
+		}
+	}
+	return true
 }
 
 // secretCookie has the secret of a client for an EventSource, which can send no header. It counts for
@@ -139,16 +169,20 @@ func withSecretOfCookie(r *http.Request) *http.Request {
 // admit handles a request unless it is denied.
 func (n *Node) admit(w http.ResponseWriter, r *http.Request, params httprouter.Params, t *route, denied *door.Denial) {
 	if denied != nil {
-		why := deniedRight
-		if denied.Status == http.StatusUnauthorized {
-			why = deniedSecret
-			w.Header()["Www-Authenticate"] = []string{`Bearer realm="sequitur"`}
-		}
-		n.denied[why].Add(1)
-		fail(w, r, denied.Status, denied.Reason)
+		n.deny(w, r, denied)
 		return
 	}
 	t.handle(w, r, params)
+}
+
+func (n *Node) deny(w http.ResponseWriter, r *http.Request, denied *door.Denial) {
+	why := deniedRight
+	if denied.Status == http.StatusUnauthorized {
+		why = deniedSecret
+		w.Header()["Www-Authenticate"] = []string{`Bearer realm="sequitur"`}
+	}
+	n.denied[why].Add(1)
+	fail(w, r, denied.Status, denied.Reason)
 }
 
 // audited notes how a request ends.

@@ -21,9 +21,10 @@ const (
 
 // Operations on keys are counted one by one.
 const (
-	countedOther          = 0                      // questions that concern no key
-	countedAdministration = int(wire.OpDelete) + 1 // changes of members and shards
-	countedEnd            = countedAdministration + 1
+	countedOther          = 0                         // questions that concern no key
+	countedAdministration = int(wire.OpDelete) + 1    // changes of members and shards
+	countedPost           = countedAdministration + 1 // counters, sets, leases and writes of several keys
+	countedEnd            = countedPost + 1
 )
 
 // durationBounds are the upper bounds of the buckets of a histogram.
@@ -61,11 +62,18 @@ func counted(op wire.Op) int {
 	switch {
 	case op.OnKey():
 		return int(op)
+	case op == wire.OpChange:
+		return countedPost
 	case op.Administers():
 		return countedAdministration
 	default:
 		return countedOther
 	}
+}
+
+// countsWrites tells whether the operations that are counted so write keys.
+func countsWrites(as int) bool {
+	return as == countedPost || as < countedAdministration && wire.Op(as).Writes()
 }
 
 // end counts a request that a machine was asked.
@@ -76,6 +84,9 @@ func (f *requestFigures) end(op wire.Op, c *call, took time.Duration) {
 		if c.accepted && (op.Writes() || op.Administers()) {
 			result = outcomeUnknown
 		}
+	}
+	if c.response.Status == wire.StatusInvalid {
+		result = outcomeInvalid
 	}
 	as := counted(op)
 	f.ended[as][result].Add(1)

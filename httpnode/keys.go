@@ -10,6 +10,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -25,6 +26,7 @@ type keys struct {
 	*api
 	maxKeyLength int
 	maxValueSize int
+	admitChanges func(http.ResponseWriter, *http.Request, []wire.Change) bool // answers if the client lacks a right
 }
 
 // key is the decoded key: whatever follows the prefix, byte for byte.
@@ -46,71 +48,73 @@ func (k *keys) put(w http.ResponseWriter, r *http.Request, params httprouter.Par
 
 // serve validates the request, asks the machine, and answers.
 func (k *keys) serve(w http.ResponseWriter, r *http.Request, request core.Request) {
-	if request.Key == "" {
-		k.figures.invalid(request.Op)
-		fail(w, r, http.StatusNotFound, "Key is missing: name one after "+keyPrefix)
-		return
-	}
-	var session cookies
-	if !k.validate(w, r, &request, &session) {
+	o := order{request: request}
+	if !namesKey(w, r, request.Key) || !k.validate(w, r, &o) {
 		k.figures.invalid(request.Op)
 		return
 	}
-	c := k.engine.ask(r.Context(), request) // the body's memory is free again: this may take long
+	if o.ID != "" {
+		k.changeKey(w, r, &o)
+		return
+	}
+	c := k.engine.ask(r.Context(), o.request) // the body's memory is free again: this may take long
 	defer c.release()
-	note(w, &request, c)
-	session.keep(w, r, c.response.Token)
+	note(w, &o.request, c)
+	o.session.keep(w, r, c.response.Token)
 	if s := c.response.Status; s == wire.StatusCreated || s == wire.StatusReplaced || s == wire.StatusUnconfirmed && request.Op == wire.OpPut {
-		showTag(w, request.Value)
+		showTag(w, o.request.Value)
 	}
 	k.respond(w, r, request.Op, c)
 }
 
+// namesKey tells whether a path has a key of clients; if not it answers.
+func namesKey(w http.ResponseWriter, r *http.Request, key string) bool {
+	switch {
+	case key == "":
+		fail(w, r, http.StatusNotFound, "Key is missing: name one after "+keyPrefix)
+	case shard.IsHidden(key):
+		fail(w, r, http.StatusBadRequest, reservedKey)
+	default:
+		return true
+	}
+	return false
+}
+
+// bodyLimit bounds a body with one value. That counts twice, since white space is no part of its size.
+func (k *keys) bodyLimit() int64 { return 2*int64(k.maxValueSize) + bodySlack }
+
 // validate fills in what the body and the header say; when they are wrong it answers and returns false.
-func (k *keys) validate(w http.ResponseWriter, r *http.Request, request *core.Request, session *cookies) bool {
+func (k *keys) validate(w http.ResponseWriter, r *http.Request, o *order) bool {
 	b := k.takeBody()
 	defer b.release()
+	request := &o.request
 	t := terms{op: request.Op}
-	limit := 2*int64(k.maxValueSize) + bodySlack // twice: white space does not count
-	if err := b.object(r, limit, t.member); err != nil {
+	if err := b.object(r, k.bodyLimit(), t.member); err != nil {
 		failBody(w, r, err)
 		return false
 	}
-	if r.URL.RawQuery != "" {
-		t.query(r.URL.RawQuery)
+	t.complete(k.engine, r, request, &o.session)
+	request.TTL, request.If = t.ttl, t.when
+	action := wire.Delete
+	if request.Op == wire.OpPut {
+		action, request.Value = wire.Put, t.value.compact()
 	}
-	t.headers(r.Header)
-	var ok bool
-	if request.Tokens, ok = tokens(r, t.token); !ok {
-		t.refuse(wrongMetadata)
-	}
-	session.wanted = t.cookie
-	session.take(k.engine, r, t.token.text != nil)
-	if t.token.text == nil {
-		request.Tokens += t.tokens + session.tokens()
-	}
-	if t.problem != "" {
-		fail(w, r, http.StatusBadRequest, t.problem)
-		return false
-	}
-	if t.late {
-		unavailable(w, r, "It is later than until, by the clock of this node; nothing was written")
-		return false
-	}
-	request.Copies, request.TTL, request.If = t.copies, t.ttl, t.when
-	if request.Op != wire.OpPut {
-		return true
+	if t.id != "" {
+		o.Changes = []wire.Change{{Key: request.Key, Action: action, Value: request.Value, TTL: t.ttl, If: t.when}}
+		t.apply(&o.Write)
 	}
 	switch {
+	case !t.hold(w, r):
+	case request.Op != wire.OpPut:
+		return true
 	case len(request.Key) > k.maxKeyLength:
 		fail(w, r, http.StatusBadRequest, "Key is too long")
 	case t.value.text == nil:
 		fail(w, r, http.StatusBadRequest, "Value is missing")
-	default:
-		if request.Value = t.value.compact(); len(request.Value) <= k.maxValueSize {
-			return true
-		}
+	case len(request.Value) > k.maxValueSize:
 		fail(w, r, http.StatusRequestEntityTooLarge, "Value is too large")
+	default:
+		return true
 	}
 	return false
 }
@@ -128,8 +132,10 @@ func (k *keys) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *ca
 	response := &c.response
 	buf := takeBuffer()
 	defer giveBuffer(buf)
-	if len(response.Token) > 0 {
-		w.Header()[tokenHeader] = []string{string(response.Token)}
+	showToken(w, response)
+	var made []byte // the value of a counter or a lease
+	if op == wire.OpChange {
+		made = response.Value
 	}
 	status := http.StatusOK
 	out := (*buf)[:0]
@@ -146,10 +152,10 @@ func (k *keys) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *ca
 	case wire.StatusCreated:
 		status = http.StatusCreated
 		out = append(out, `{"message":"Added successfully","replaced":false`...)
-		out = appendVersion(out, response)
+		out = appendVersion(appendValue(out, made), response)
 	case wire.StatusReplaced:
 		out = append(out, `{"message":"Updated successfully","replaced":true`...)
-		out = appendVersion(out, response)
+		out = appendVersion(appendValue(out, made), response)
 	case wire.StatusDeleted:
 		out = append(out, `{"message":"Deleted successfully","doesExist":true`...)
 		out = appendVersion(out, response)
@@ -159,13 +165,13 @@ func (k *keys) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *ca
 		out = appendToken(out, response)
 	case wire.StatusUnmet:
 		status = http.StatusPreconditionFailed
-		out = appendUnmet(appendError(out, r.Method, codeNotMet, unmetText(r, response)), response)
+		out = appendUnmet(appendError(out, r.Method, codeNotMet, headerUnmet(r, response)), response)
 		if len(response.Value) > 0 {
 			showTag(w, response.Value)
 		}
 	case wire.StatusUnconfirmed:
 		status = http.StatusServiceUnavailable
-		out = appendVersion(appendError(out, r.Method, codeTookEffect, response.Reason), response)
+		out = appendVersion(appendValue(appendError(out, r.Method, codeTookEffect, response.Reason), made), response)
 	default:
 		k.refuse(w, r, op, c)
 		return
@@ -173,6 +179,20 @@ func (k *keys) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *ca
 	out = append(out, '}')
 	write(w, status, out)
 	*buf = out
+}
+
+func showToken(w http.ResponseWriter, response *core.Response) {
+	if len(response.Token) > 0 {
+		w.Header()[tokenHeader] = []string{string(response.Token)}
+	}
+}
+
+// appendValue appends the member of a value, if there is one.
+func appendValue(buf, value []byte) []byte {
+	if len(value) == 0 {
+		return buf
+	}
+	return append(append(buf, `,"value":`...), value...)
 }
 
 func appendVersion(buf []byte, response *core.Response) []byte {

@@ -166,7 +166,7 @@ func TestBadInput(t *testing.T) {
 		{"case matters", "GET", "/KEY-VALUE-STORE/x", ``, 404, `{"error":"Path does not exist: keys are under /key-value-store/<key>","message":"Error in GET"}`},
 		{"root", "GET", "/", ``, 404, `{"error":"Path does not exist: keys are under /key-value-store/<key>","message":"Error in GET"}`},
 		{"trailing slash elsewhere", "GET", "/key-value-store-view/", ``, 404, `{"error":"Path does not exist: keys are under /key-value-store/<key>","message":"Error in GET"}`},
-		{"wrong method", "POST", key, `{"value":1}`, 405, `{"error":"Method not allowed: this path understands DELETE, GET, HEAD, OPTIONS, PUT","message":"Error in POST"}`},
+		{"wrong method", "PATCH", key, `{"value":1}`, 405, `{"error":"Method not allowed: this path understands DELETE, GET, HEAD, OPTIONS, POST, PUT","message":"Error in PATCH"}`},
 		{"unknown method", "BREW", "/key-value-store-shard/shard-ids", ``, 405, `{"error":"Method not allowed: this path understands GET, HEAD, OPTIONS","message":"Error in BREW"}`},
 		{"health is read only", "PUT", "/healthz", ``, 405, `{"error":"Method not allowed: this path understands GET, HEAD, OPTIONS","message":"Error in PUT"}`},
 		{"address missing", "PUT", "/key-value-store-view", `{}`, 400, `{"error":"Socket address is missing","message":"Error in PUT"}`},
@@ -229,7 +229,7 @@ func TestLimits(t *testing.T) {
 func TestOptions(t *testing.T) {
 	n := fakeNode(t, &fakeMachine{}, Config{})
 	w := do(n.Handler(), "OPTIONS", "/key-value-store/x", "")
-	if got := w.Header().Get("Allow"); w.Code != http.StatusNoContent || got != "DELETE, GET, HEAD, OPTIONS, PUT" {
+	if got := w.Header().Get("Allow"); w.Code != http.StatusNoContent || got != "DELETE, GET, HEAD, OPTIONS, POST, PUT" {
 		t.Errorf("%d, Allow %q", w.Code, got)
 	}
 }

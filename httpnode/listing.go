@@ -13,6 +13,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/page"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
@@ -108,6 +109,9 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 	if q.Keys != nil {
 		if others {
 			return q, "key is given with a parameter that is about a range of keys"
+		}
+		if slices.ContainsFunc(q.Keys, shard.IsHidden[string]) {
+			return q, reservedKey
 		}
 		slices.Sort(q.Keys)
 		q.Keys = slices.Compact(q.Keys)

@@ -67,6 +67,8 @@ func operationName(as int) string {
 		return "other"
 	case countedAdministration:
 		return "administration"
+	case countedPost:
+		return "post"
 	default:
 		return strings.ToLower(wire.Op(as).String())
 	}
@@ -80,22 +82,26 @@ func outcomeName(as int, o outcome) string {
 		return "invalid"
 	case o == outcomeGivenUp:
 		return "given_up"
-	case o == outcomeUnknown || status == 0 || status > wire.StatusUnmet:
+	case o == outcomeUnknown || status == 0 || status >= wire.StatusInvalid:
 		return ""
 	}
 	switch status {
 	case wire.StatusWaiting, wire.StatusUncovered, wire.StatusMoved:
 		return "" // between nodes only
 	case wire.StatusNoMajority:
-		if as != countedAdministration && !wire.Op(as).Writes() {
+		if as != countedAdministration && !countsWrites(as) {
 			return ""
 		}
 	case wire.StatusDeclined, wire.StatusRolledBack, wire.StatusUnfinished:
 		if as != countedAdministration {
 			return ""
 		}
-	case wire.StatusUnconfirmed, wire.StatusUnmet:
-		if !wire.Op(as).Writes() {
+	case wire.StatusUnconfirmed, wire.StatusUnmet, wire.StatusReused, wire.StatusTooOld, wire.StatusBusy:
+		if !countsWrites(as) {
+			return ""
+		}
+	case wire.StatusUnfit:
+		if as != countedPost {
 			return ""
 		}
 	default:
@@ -114,7 +120,7 @@ func (m metrics) requests(out sink) {
 			count := ended[o].Load()
 			if wire.Status(o) == wire.StatusUnknown { // whoever found it out
 				count += ended[outcomeUnknown].Load()
-				if wire.Op(as).Writes() {
+				if countsWrites(as) {
 					indeterminate += count
 				}
 			}

@@ -70,6 +70,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/W"
         - $ref: "#/components/parameters/Until"
+        - $ref: "#/components/parameters/IdempotencyKey"
         - {name: ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}}
       requestBody:
         required: true
@@ -94,6 +95,7 @@ paths:
         "412": {$ref: "#/components/responses/NotMet"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Compressed"}
+        "422": {$ref: "#/components/responses/Reused"}
         "503": {$ref: "#/components/responses/WriteFailed"}
     delete:
       operationId: deleteKey
@@ -103,6 +105,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/W"
         - $ref: "#/components/parameters/Until"
+        - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
         content:
           application/json:
@@ -121,6 +124,50 @@ paths:
         "412": {$ref: "#/components/responses/NotMet"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Compressed"}
+        "422": {$ref: "#/components/responses/Reused"}
+        "503": {$ref: "#/components/responses/WriteFailed"}
+    post:
+      operationId: changeKey
+      tags: [keys]
+      summary: Add to a counter, change a set, or take a lease.
+      description: >-
+        The body has one action: `add`; `insert` and `remove`; or `lease` with `ttl`. Unknown fields
+        and parameters get 400. The request needs the right to read as well.
+      security: [{secret: [write]}, {}]
+      parameters:
+        - $ref: "#/components/parameters/W"
+        - $ref: "#/components/parameters/Until"
+        - $ref: "#/components/parameters/IdempotencyKey"
+        - {name: ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                add: {$ref: "#/components/schemas/Amount"}
+                min: {$ref: "#/components/schemas/Bound"}
+                max: {$ref: "#/components/schemas/Bound"}
+                insert: {$ref: "#/components/schemas/Elements"}
+                remove: {$ref: "#/components/schemas/Elements"}
+                lease: {$ref: "#/components/schemas/Holder"}
+                ttl: {$ref: "#/components/schemas/TTL"}
+                w: {$ref: "#/components/schemas/W"}
+                until: {$ref: "#/components/schemas/Until"}
+                causal-metadata: {$ref: "#/components/schemas/SentToken"}
+      responses:
+        "200": {$ref: "#/components/responses/Written"}
+        "201": {$ref: "#/components/responses/Written"}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Unfit"}
+        "412": {$ref: "#/components/responses/NotMet"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Compressed"}
+        "422": {$ref: "#/components/responses/Reused"}
         "503": {$ref: "#/components/responses/WriteFailed"}
 
   /key-value-store-keys:
@@ -206,6 +253,47 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Compressed"}
         "503": {$ref: "#/components/responses/Unavailable"}
+    post:
+      operationId: changeKeys
+      tags: [keys]
+      summary: Write several keys as one.
+      description: >-
+        All changes are made, or none. Their values together may be as large as one value. Unknown
+        fields and parameters get 400. A key that is only checked needs the right to read. A key with
+        a condition, a counter, a set or a lease needs both rights.
+      security: [{secret: [write]}, {}]
+      parameters:
+        - $ref: "#/components/parameters/W"
+        - $ref: "#/components/parameters/Until"
+        - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/TokenHeader"
+        - $ref: "#/components/parameters/TokenQuery"
+        - $ref: "#/components/parameters/Session"
+        - $ref: "#/components/parameters/SessionCookie"
+        - $ref: "#/components/parameters/RequestId"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [changes]
+              properties:
+                changes: {type: array, minItems: 1, maxItems: 128, items: {$ref: "#/components/schemas/KeyChange"}}
+                w: {$ref: "#/components/schemas/W"}
+                until: {$ref: "#/components/schemas/Until"}
+                causal-metadata: {$ref: "#/components/schemas/SentToken"}
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "409": {$ref: "#/components/responses/Unfit"}
+        "412": {$ref: "#/components/responses/NotMet"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Compressed"}
+        "422": {$ref: "#/components/responses/Reused"}
+        "503": {$ref: "#/components/responses/WriteFailed"}
 
   /key-value-store-view:
     parameters:
@@ -586,6 +674,13 @@ components:
       in: header
       description: The key must not exist (`*`), or must not have a value with one of these tags.
       schema: {type: string}
+    IdempotencyKey:
+      name: Idempotency-Key
+      in: header
+      description: >-
+        The id of a write: 1 to 255 printable ASCII characters, with or without double quotes around
+        them. A repetition at any node gets the first answer, within `repeat-window-seconds`.
+      schema: {type: string, minLength: 1, maxLength: 257}
     RequestId:
       name: X-Request-Id
       in: header
@@ -605,6 +700,9 @@ components:
     SetCookie:
       description: Adds the token of the answer to a session in cookies, and removes those that it covers.
       schema: {type: string}
+    Replayed:
+      description: An earlier request with the same `Idempotency-Key` has decided this answer.
+      schema: {type: string, enum: ["true"]}
     RetryAfter:
       description: The seconds after which a retry may help.
       schema: {type: integer}
@@ -653,6 +751,7 @@ components:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+        Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Written"}}}
     Deleted:
       description: The key existed, and is deleted.
@@ -660,7 +759,15 @@ components:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+        Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Deleted"}}}
+    Results:
+      description: All changes are made.
+      headers:
+        X-Causal-Metadata: {$ref: "#/components/headers/Token"}
+        Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+        Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Results"}}}
     Invalid:
       description: The request is wrong, or its token is damaged or of another store.
       x-codes: [invalid, drop-metadata]
@@ -672,7 +779,7 @@ components:
         WWW-Authenticate: {schema: {type: string}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NoRight:
-      description: The client lacks the right.
+      description: The client lacks the right. Or a page of another site has sent a POST whose type is not JSON.
       x-codes: [denied]
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NoKey:
@@ -682,6 +789,7 @@ components:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+        Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     NotFound:
       description: There is no such shard or member, or the path names no key.
@@ -698,9 +806,23 @@ components:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+        Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
+    Unfit:
+      description: The value is no counter or no set, or would become too large. The answer has it.
+      x-codes: [invalid]
+      headers:
+        X-Causal-Metadata: {$ref: "#/components/headers/Token"}
+        ETag: {$ref: "#/components/headers/ETag"}
+        Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+        Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
+    Reused:
+      description: The `Idempotency-Key` is that of another write.
+      x-codes: [invalid]
+      content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     TooLarge:
-      description: The body, the value, or the values that are read as one are too large.
+      description: The body, the value, or the values that are read or written as one are too large.
       x-codes: [invalid]
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Compressed:
@@ -716,13 +838,14 @@ components:
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     WriteFailed:
-      description: The code says whether the write was made. Repeat it only after `unavailable`.
+      description: The code says whether the write was made. Without an `Idempotency-Key`, repeat it only after `unavailable`.
       x-codes: [unavailable, took-effect, unknown]
       headers:
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+        Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     ChangeFailed:
       description: The code says whether the change was made. Repeating it is safe.
@@ -742,12 +865,69 @@ components:
     TTL: {type: integer, minimum: 1, maximum: 4294967295, description: The seconds after which the key expires.}
     W: {type: string, enum: ["1", majority, all], description: How many replicas the answer waits for.}
     Until: {type: string, format: date-time, description: "A write that arrives later gets 503, and is not made."}
+    Amount:
+      type: integer
+      format: int64
+      minimum: -9007199254740991
+      maximum: 9007199254740991
+      description: What is added to a counter. A missing key counts as 0.
+    Bound:
+      type: integer
+      format: int64
+      minimum: -9007199254740991
+      maximum: 9007199254740991
+      description: The least or the greatest sum that the addition may lead to.
+    Elements: {type: array, items: {$ref: "#/components/schemas/Value"}, description: Elements of a set. Removals come first.}
+    Holder: {description: Any JSON value. It takes the key as a lease if the key does not exist.}
+    Tags:
+      description: "`*`, a tag, or a list of tags. Tags are those of `ETag`, with or without quotes."
+      oneOf:
+        - {type: string}
+        - {type: array, minItems: 1, maxItems: 256, items: {type: string}}
     Phase: {type: string, enum: [idle, copying, switched]}
     Key:
       description: A key that is not UTF-8 is URL-encoded, in an object.
       oneOf:
         - {type: string}
         - {type: object, required: [url], properties: {url: {type: string}}}
+    KeyChange:
+      type: object
+      description: >-
+        It has at most one action, and at most one condition beside `if-lease`. Without an action the
+        key only has to meet its conditions.
+      required: [key]
+      properties:
+        key: {$ref: "#/components/schemas/Key"}
+        value: {$ref: "#/components/schemas/Value"}
+        delete: {type: boolean}
+        add: {$ref: "#/components/schemas/Amount"}
+        min: {$ref: "#/components/schemas/Bound"}
+        max: {$ref: "#/components/schemas/Bound"}
+        insert: {$ref: "#/components/schemas/Elements"}
+        remove: {$ref: "#/components/schemas/Elements"}
+        lease: {$ref: "#/components/schemas/Holder"}
+        ttl: {$ref: "#/components/schemas/TTL"}
+        if-match: {$ref: "#/components/schemas/Tags"}
+        if-none-match: {$ref: "#/components/schemas/Tags"}
+        if-value: {$ref: "#/components/schemas/Value"}
+        if-lease: {type: integer, format: int64, minimum: 1, description: The key is the lease with this number.}
+    Results:
+      type: object
+      required: [message, results, causal-metadata]
+      properties:
+        message: {$ref: "#/components/schemas/Message"}
+        results: {type: array, items: {$ref: "#/components/schemas/Result"}}
+        causal-metadata: {$ref: "#/components/schemas/Token"}
+    Result:
+      type: object
+      description: What a change did. Results stand in the order of the changes.
+      required: [key, existed]
+      properties:
+        key: {$ref: "#/components/schemas/Key"}
+        existed: {type: boolean}
+        value: {description: The new value of a counter or a lease.}
+        tag: {type: string, description: "The tag of a value written, a counter or a lease, with its quotes."}
+        expires: {$ref: "#/components/schemas/Expires"}
     Code:
       type: string
       enum: [invalid, denied, not-found, conflict, not-met, drop-metadata, unavailable, took-effect, unknown]
@@ -762,7 +942,7 @@ components:
         | `drop-metadata` | no | ask again without the token |
         | `unavailable` | no | ask again, or ask another node |
         | `took-effect` | yes | nothing; it is not yet as safe or as complete as you asked for |
-        | `unknown` | perhaps | read before you write again |
+        | `unknown` | perhaps | repeat the write with its `Idempotency-Key`; without one, read first |
     Error:
       type: object
       required: [code, message]
@@ -772,12 +952,15 @@ components:
         message: {$ref: "#/components/schemas/Message"}
     KeyError:
       type: object
-      description: An error, with what the node knows of the key.
+      description: An error, with what the node knows of the key. A write of several keys names that key.
       required: [error, code, message]
       properties:
         error: {type: string}
         code: {$ref: "#/components/schemas/Code"}
         message: {$ref: "#/components/schemas/Message"}
+        needs: {type: string, enum: [quorum, release], description: What the store lacks for this write.}
+        key: {$ref: "#/components/schemas/Key"}
+        results: {type: array, items: {$ref: "#/components/schemas/Result"}}
         doesExist: {type: boolean}
         value: {$ref: "#/components/schemas/Value"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
@@ -799,6 +982,7 @@ components:
       properties:
         message: {$ref: "#/components/schemas/Message"}
         replaced: {type: boolean}
+        value: {description: The new value of a counter or a lease.}
         shard-id: {$ref: "#/components/schemas/ShardId"}
         expires: {$ref: "#/components/schemas/Expires"}
         causal-metadata: {$ref: "#/components/schemas/Token"}
@@ -854,6 +1038,7 @@ components:
         message: {$ref: "#/components/schemas/Message"}
         address: {$ref: "#/components/schemas/Address"}
         cluster: {type: string, description: The id of the store. Empty until it has formed.}
+        repeat-window-seconds: {type: integer, description: How long the id of a write is remembered. Absent before 0.4.0.}
         nodes:
           type: array
           items:

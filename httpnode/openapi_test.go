@@ -115,11 +115,17 @@ func queryReaders() map[string]func(query string) bool {
 		return func(query string) bool {
 			asked := terms{op: op}
 			asked.query(query)
-			return !reflect.DeepEqual(asked, terms{op: op}) && !strings.Contains(asked.problem, "has no meaning here")
+			return !reflect.DeepEqual(asked, terms{op: op}) && !strings.Contains(asked.problem, "has no meaning here") &&
+				!strings.Contains(asked.problem, "is no parameter")
 		}
 	}
 	return map[string]func(string) bool{
 		"getKey": onKey(wire.OpGet), "putKey": onKey(wire.OpPut), "deleteKey": onKey(wire.OpDelete),
+		"changeKey": onKey(wire.OpChange),
+		"changeKeys": func(query string) bool { // each change has a ttl of its own
+			name, _, _ := strings.Cut(query, "=")
+			return onKey(wire.OpChange)(query) && meaningOf(name) != lifetime
+		},
 		"listKeys page": func(query string) bool {
 			_, problem := parsePageQuery(query)
 			return !strings.Contains(problem, "is no parameter")
@@ -136,7 +142,7 @@ func TestDescribedParameters(t *testing.T) {
 	candidates := map[string]bool{}
 	inspectSource(t, func(file string, n ast.Node) {
 		candidates[textOf(n)] = true
-		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"keys.go", "listing.go", "stream.go"}, file) {
+		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"terms.go", "listing.go", "stream.go"}, file) {
 			ofURL, _ := s.X.(*ast.SelectorExpr)
 			if ofURL != nil && ofURL.Sel.Name == "URL" && strings.HasSuffix(s.Sel.Name, "Query") || s.Sel.Name == "FormValue" {
 				t.Errorf("%s reads a query: add it to queryReaders, and to this list", file)

@@ -22,12 +22,14 @@ type route struct {
 func (n *Node) routes(a *api) []route {
 	const get, put, del, post = http.MethodGet, http.MethodPut, http.MethodDelete, http.MethodPost
 	const shards = "/key-value-store-shard/"
-	k := &keys{api: a, maxKeyLength: n.config.MaxKeyLength, maxValueSize: n.config.MaxValueSize}
+	k := &keys{api: a, maxKeyLength: n.config.MaxKeyLength, maxValueSize: n.config.MaxValueSize, admitChanges: n.admitChanges}
 	one := func(_ *http.Request, params httprouter.Params) string { return key(params) }
 	return []route{
 		{get, keyPrefix + "*key", door.Read, one, false, k.get},
 		{put, keyPrefix + "*key", door.Write, one, false, k.put},
 		{del, keyPrefix + "*key", door.Write, one, false, k.delete},
+		{post, keyPrefix + "*key", door.Write, one, false, k.post},
+		{post, listingPath, door.Write, nil, false, k.postSeveral}, // admitChanges looks at each key
 		{get, listingPath, door.Read, askedAbout, false, newPages(a, n.hub, n.door).get},
 
 		{get, "/key-value-store-view", door.Observe, nil, false, a.getView},

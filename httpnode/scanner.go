@@ -68,6 +68,19 @@ func (s span) isString() bool { return len(s.text) > 0 && s.text[0] == '"' }
 // isNull tells whether the value is null.
 func (s span) isNull() bool { return len(s.text) > 0 && s.text[0] == 'n' }
 
+// isArray tells whether the value is an array.
+func (s span) isArray() bool { return len(s.text) > 0 && s.text[0] == '[' }
+
+// elements returns the compact texts of the elements of an array. They share one copy of it.
+func (s span) elements() (texts [][]byte) {
+	inner := scanner{text: s.compact(), at: len("[")}
+	for start := inner.at; inner.value() == nil; start = inner.at {
+		texts = append(texts, inner.text[start:inner.at:inner.at])
+		inner.next(',')
+	}
+	return texts
+}
+
 // str is the decoded content of a string value.
 func (s span) str() string { return string(unquote(s.text[1 : len(s.text)-1])) }
 

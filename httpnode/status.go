@@ -132,6 +132,7 @@ func (n *Node) nodes(w http.ResponseWriter, _ *http.Request, _ httprouter.Params
 	s := n.Status()
 	text := appendQuoted([]byte(`{"message":"Nodes retrieved successfully","address":`), s.Address)
 	text = appendQuoted(append(text, `,"cluster":`...), s.Cluster)
+	text = strconv.AppendInt(append(text, `,"repeat-window-seconds":`...), int64(n.config.Machine.RepeatWindow/time.Second), 10)
 	text = append(text, `,"nodes":[`...)
 	separator := ""
 	for i := range s.Members {

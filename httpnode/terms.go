@@ -41,6 +41,7 @@ var meanings = map[string]meaning{
 	"ifexists": condition, "ifpresent": condition, "ifmatch": condition, "ifnonematch": condition, "ifunmodifiedsince": condition,
 	"ifeq": condition, "ifversion": condition, "ifgenerationmatch": condition, "ifseqno": condition,
 	"prevexist": condition, "prevvalue": condition, "previndex": condition, "conditionexpression": condition,
+	"ifvalue": condition, "iflease": condition,
 
 	"writeconcern": likeW, "durability": likeW, "consistency": likeW, "quorum": likeW, "acks": likeW, "dw": likeW, "pw": likeW,
 
@@ -91,6 +92,7 @@ type terms struct {
 	copied  bool // copies is given
 	ttl     uint32
 	when    core.Condition
+	id      string // of a write; "": none
 	late    bool   // its time is over
 	problem string // the first one; "": none
 }
@@ -130,6 +132,9 @@ func (t *terms) query(raw string) {
 	t.cookie = parameters.Get(sessionParameter) == sessionAsCookie
 	for name, texts := range parameters {
 		m := meaningOf(name)
+		if m == nothing && t.op == wire.OpChange && name != sessionParameter { // it may be a bound that belongs into the body
+			t.refuse("%.100q is no parameter of a POST: there are w, until, ttl, causal-metadata and session", name)
+		}
 		for _, text := range texts {
 			if m == seen {
 				t.tokens += "," + text
@@ -140,18 +145,86 @@ func (t *terms) query(raw string) {
 	}
 }
 
-// headers takes what the value of the key is to be, and refuses other conditions of writes.
+// headers takes the id of a write and what the value of its key is to be, and refuses other conditions of writes.
 func (t *terms) headers(header http.Header) {
 	if t.op.Writes() {
 		when, problem := conditionOf(header)
 		if t.when = when; problem != "" {
 			t.refuse("%s", problem)
 		}
+		if ids := header[idempotencyKey]; len(ids) > 0 {
+			t.askID(ids)
+		}
 	}
 	for _, name := range otherConditions {
 		if len(header[name]) > 0 {
 			t.ask(condition, name, "")
 		}
+	}
+}
+
+// complete takes all that stands outside the body, and gives the request its tokens and its copies.
+func (t *terms) complete(e *engine, r *http.Request, request *core.Request, session *cookies) {
+	if r.URL.RawQuery != "" {
+		t.query(r.URL.RawQuery)
+	}
+	t.headers(r.Header)
+	var ok bool
+	if request.Tokens, ok = tokens(r, t.token); !ok {
+		t.refuse(wrongMetadata)
+	}
+	session.wanted = t.cookie
+	session.take(e, r, t.token.text != nil)
+	if t.token.text == nil {
+		request.Tokens += t.tokens + session.tokens()
+	}
+	request.Copies = t.copies
+}
+
+// apply gives a write its id, and has it made alone if the client has asked for that. Without an id w=1 is the least that a client
+// takes, as for a conditional PUT.
+func (t *terms) apply(write *wire.Write) {
+	write.ID = t.id
+	if !t.copied || t.copies != core.CopiesOne || t.problem != "" {
+		return
+	}
+	if write.Alone = !write.NeedsQuorum(); !write.Alone && t.id != "" {
+		t.refuse("w=1 goes with an Idempotency-Key only in a PUT or DELETE without a condition; this write needs a quorum, so leave w out")
+	}
+}
+
+// hold tells whether the request can be made; if not it answers.
+func (t *terms) hold(w http.ResponseWriter, r *http.Request) bool {
+	switch {
+	case t.problem != "":
+		fail(w, r, http.StatusBadRequest, t.problem)
+	case t.late:
+		unavailable(w, r, "It is later than until, by the clock of this node; nothing was written")
+	default:
+		return true
+	}
+	return false
+}
+
+const (
+	idempotencyKey = "Idempotency-Key"
+	maxIDLength    = 255
+)
+
+func (t *terms) askID(ids []string) {
+	id := ids[0]
+	if len(id) >= 2 && id[0] == '"' && id[len(id)-1] == '"' {
+		id = id[1 : len(id)-1]
+	}
+	switch {
+	case len(ids) > 1:
+		t.refuse("Idempotency-Key is given %d times; a write has one id", len(ids))
+	case strings.ContainsFunc(id, func(c rune) bool { return c < ' ' || c > '~' }):
+		t.refuse("Idempotency-Key is %.100q; printable ASCII characters are expected", id)
+	case id == "" || len(id) > maxIDLength:
+		t.refuse("Idempotency-Key has %d characters; 1 to %d are expected", len(id), maxIDLength)
+	default:
+		t.id = id
 	}
 }
 
@@ -167,7 +240,7 @@ func (t *terms) ask(m meaning, name, text string) {
 		t.refuse("%s has no meaning here; the headers If-Match and If-None-Match make a write depend on the value of its key. Nothing was written", name)
 	case m == likeW:
 		t.refuse("%s has no meaning here; w=majority or w=all waits for more replicas. Nothing was written", name)
-	case t.op != wire.OpPut:
+	case t.op == wire.OpDelete:
 	case m == lifetime:
 		t.askTTL(text)
 	case m == likeTTL:

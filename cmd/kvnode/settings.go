@@ -38,6 +38,7 @@ func (o *options) settings() []setting {
 		{"max-memory", size(&o.MaxMemory), "bytes that the process may take; before it does it refuses values, and still reads and deletes (default the limit of its container)"},
 		{"max-key-length", size(&o.MaxKeyLength), "longest key in bytes, after URL-decoding (default 1024, at most 8 KiB)"},
 		{"max-value-size", size(&o.MaxValueSize), "largest value in bytes of JSON text (default 1 MiB, at most 32 MiB)"},
+		{"repeat-window", &o.Machine.RepeatWindow, "how long the Idempotency-Key of a write is remembered; the same on all nodes (default 5m, at least 1m)"},
 		{"keep-deletions", &o.Machine.KeepTombstones, "remember for ever what was deleted, in all of the store, so that an older backup does not bring it back"},
 
 		{"no-page", &o.NoPage, "show nothing to a browser that opens the address of the node"},

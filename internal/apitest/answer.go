@@ -8,6 +8,7 @@
 //	store.go              the rows for a whole store; sentences.go has answers that many rows share
 //	keys.go, listing.go   the rows for keys, and for pages of keys
 //	conditions.go         the rows for conditional writes
+//	changes.go            the rows for ids, counters, sets, leases and several keys
 //	badinput.go           the rows for wrong requests
 //	ledger.go             a session that knows what its keys must hold
 package apitest
@@ -44,7 +45,7 @@ func (a Answer) String() string { return fmt.Sprintf("%d %.400s", a.Status, a.Te
 
 // Check compares an answer with a status and the members of a JSON object, in
 // any order but byte for byte, so that numbers keep their digits; "*" stands
-// for any text but "", "?" for any, "#" for any number. A want of "" is no body at all. In any case the token of
+// for any text but "", "?" for any, "#" for any number, "{}" for any object. A want of "" is no body at all. In any case the token of
 // the body must be that of the header, and methods must be listed when another
 // one was wrong or when they were asked for.
 func (a Answer) Check(status int, want string) error {
@@ -113,6 +114,8 @@ func matches(got, want json.RawMessage) bool {
 		return len(got) > len(`""`) && got[0] == '"'
 	case `"#"`:
 		return len(got) > 0 && '0' <= got[0] && got[0] <= '9'
+	case `"{}"`:
+		return len(got) > 0 && got[0] == '{'
 	case `"?"`:
 		return len(got) > 0 && got[0] == '"'
 	}

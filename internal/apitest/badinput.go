@@ -7,6 +7,7 @@ import "strings"
 func BadInput(limits Limits) []Row {
 	const key = KeysPath + "bad"
 	rows := append(badPuts(key, limits), badTokens(key)...)
+	rows = append(rows, badPosts(key)...)
 	rows = append(rows, tooMuch(key)...)
 	rows = append(rows, wrongPlaces(key)...)
 	rows = append(rows, badListings()...)
@@ -81,9 +82,9 @@ func wrongPlaces(key string) []Row {
 	for _, path := range []string{"/", "/x", KeysPath, noKey, ViewPath + "/", ShardsPath, ShardsPath + "x"} {
 		rows = append(rows, refusal("GET", path, ``, 404, "*"))
 	}
-	rows = append(rows, refusal("POST", key, `{"value":1}`, 405, "*"))
+	rows = append(rows, refusal("PATCH", key, `{"value":1}`, 405, "*"))
 	for _, request := range [][2]string{
-		{"POST", key}, {"PATCH", key}, {"POST", ViewPath}, {"PATCH", ViewPath}, {"PUT", ShardsPath + "shard-ids"},
+		{"PATCH", key}, {"POST", ViewPath}, {"PATCH", ViewPath}, {"PUT", ShardsPath + "shard-ids"},
 		{"DELETE", ShardsPath + "node-shard-id"}, {"PUT", ShardsPath + "shard-id-members/1"}, {"POST", ShardsPath + "shard-id-key-count/1"},
 		{"GET", ShardsPath + "add-member/1"}, {"DELETE", ShardsPath + "reshard"}, {"PUT", healthPath},
 	} {

@@ -18,6 +18,7 @@ type Row struct {
 	Want               string // see Answer.Check
 	Returns            string // token of the answer, where Want cannot tell; "" is not looked at
 	Retry              bool   // the answer must say when to try again
+	Replayed           bool   // the answer must say that it is that of an earlier request; no other one may
 	Save               string // variable that gets the token; with ".shard" the shard of the answer
 }
 
@@ -58,6 +59,8 @@ func play(t *testing.T, c Client, url string, variables map[string]string, r Row
 		err = fmt.Errorf("its token is %q, want %q", a.Token(), fill(r.Returns))
 	case r.Retry && a.Header.Get("Retry-After") == "":
 		err = fmt.Errorf("it has no header Retry-After")
+	case r.Replayed != (a.Header.Get("Idempotent-Replayed") == "true"):
+		err = fmt.Errorf("its header Idempotent-Replayed is %q", a.Header.Get("Idempotent-Replayed"))
 	}
 	if err != nil {
 		t.Errorf("%s %s%.100s %.100s %s\ngot  %v\n%v", r.Method, url, fill(r.Path), fill(r.Body), r.Header, a, err)

@@ -6,6 +6,7 @@ func Everywhere() []Story {
 	return []Story{
 		{"a key's life", keyLife()},
 		{"conditions", conditions()},
+		{"counters, sets, leases, ids and several keys", changes()},
 		{"a listing", listing()},
 		{"view and shards", viewAndShards()},
 		{"administration", administration()},

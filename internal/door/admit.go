@@ -54,6 +54,19 @@ func (d *Door) Admit(r *http.Request, right Right, prefix string) (*Client, *Den
 	}
 }
 
+// AdmitSome denies a request unless its client has a right on some keys at least. So a body that names the keys is not read first.
+func (d *Door) AdmitSome(r *http.Request, right Right) *Denial {
+	client, denied := d.Admit(r, right, "")
+	if denied == nil || client != nil && client.Has(right) {
+		return nil
+	}
+	known := client != nil || len(r.Header["Authorization"]) == 0
+	if all := d.now.Load().clients.all; known && all != nil && all.Has(right) {
+		return nil
+	}
+	return denied
+}
+
 // While returns a context of a request that ends when its client loses a right: for answers that take
 // long. The caller cancels it.
 func (d *Door) While(r *http.Request, right Right, prefix string) (context.Context, context.CancelFunc) {

@@ -1,0 +1,165 @@
+package httpnode
+
+import (
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// replayedHeader marks the answer to a repetition.
+const replayedHeader = "Idempotent-Replayed"
+
+var replayed = []string{"true"}
+
+// run has the machine make the write of an order. A response about one key is left as that of a request on this key would be. The
+// outcome has no effects if the write was refused. The caller releases the call.
+func (k *keys) run(w http.ResponseWriter, r *http.Request, o *order) (c *call, outcome wire.Outcome) {
+	begin := time.Now()
+	text := make([]byte, 0, 32+len(o.ID)+len(o.request.Key)+sizeOf(o.Changes))
+	c = k.engine.pool.take()
+	k.engine.exchange(r.Context(), c, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(text, &o.Write), Tokens: o.request.Tokens, Copies: o.request.Copies})
+	response := &c.response
+	if response.Status.Tells() {
+		var err error
+		if outcome, err = wire.ReadOutcome(response.Value); err != nil || !fits(&outcome, o.Changes) {
+			outcome, response.Status = wire.Outcome{}, wire.StatusUnknown
+		}
+	}
+	if len(outcome.Effects) == 1 {
+		effect := &outcome.Effects[0]
+		if response.Value, response.Expires = effect.Value, effect.Expires; response.Status == wire.StatusAnswered && o.request.Key != "" {
+			response.Status = effect.Status
+		}
+	}
+	k.figures.end(o.request.Op, c, time.Since(begin))
+	note(w, &o.request, c)
+	o.session.keep(w, r, response.Token)
+	if outcome.Repeated {
+		w.Header()[replayedHeader] = replayed
+	}
+	return c, outcome
+}
+
+// fits tells whether an outcome can be that of some changes. Ids are told apart by hashes, which two writes may share.
+func fits(o *wire.Outcome, changes []wire.Change) bool {
+	if len(o.Effects) == 1 && o.Effects[0].Failed() {
+		return o.Failed < len(changes)
+	}
+	return len(o.Effects) == len(changes)
+}
+
+// changeKey runs the order of a request on a key, and answers.
+func (k *keys) changeKey(w http.ResponseWriter, r *http.Request, o *order) {
+	c, outcome := k.run(w, r, o)
+	defer c.release()
+	if len(outcome.Effects) == 0 {
+		k.refuse(w, r, o.request.Op, c)
+		return
+	}
+	if outcome.Effects[0].Failed() {
+		refuseChange(w, r, &o.Changes[0], &c.response, false)
+		return
+	}
+	if value := written(&o.Changes[0], &outcome.Effects[0]); value != nil {
+		showTag(w, value)
+	}
+	k.respond(w, r, o.request.Op, c)
+}
+
+// written is the value that a change has left; nil: none, or it is not known.
+func written(change *wire.Change, effect *wire.Effect) []byte {
+	if change.Action == wire.Put {
+		return change.Value
+	}
+	return effect.Value
+}
+
+// changeSeveral runs the order of a write of several keys, and answers.
+func (k *keys) changeSeveral(w http.ResponseWriter, r *http.Request, o *order) {
+	c, outcome := k.run(w, r, o)
+	defer c.release()
+	response := &c.response
+	if len(outcome.Effects) == 0 {
+		k.refuse(w, r, o.request.Op, c)
+		return
+	}
+	if outcome.Effects[0].Failed() {
+		refuseChange(w, r, &o.Changes[outcome.Failed], response, true)
+		return
+	}
+	buf := takeBuffer()
+	defer giveBuffer(buf)
+	status, out := http.StatusOK, append((*buf)[:0], `{"message":"Written successfully"`...)
+	if response.Status == wire.StatusUnconfirmed {
+		status, out = http.StatusServiceUnavailable, appendError(out[:0], r.Method, codeTookEffect, response.Reason)
+	}
+	out = append(out, `,"results":[`...)
+	for i := range o.Changes {
+		if i > 0 {
+			out = append(out, ',')
+		}
+		out = appendResult(out, &o.Changes[i], &outcome.Effects[i])
+	}
+	*buf = append(appendToken(append(out, ']'), response), '}')
+	showToken(w, response)
+	write(w, status, *buf)
+}
+
+func appendResult(buf []byte, change *wire.Change, effect *wire.Effect) []byte {
+	buf = appendKey(append(buf, `{"key":`...), []byte(change.Key))
+	buf = strconv.AppendBool(append(buf, `,"existed":`...), effect.Status != wire.StatusCreated && effect.Status != wire.StatusNotFound)
+	buf = appendValue(buf, effect.Value)
+	if value := written(change, effect); value != nil {
+		buf = appendQuoted(append(buf, `,"tag":`...), entityTag(value))
+	}
+	if effect.Expires != 0 {
+		buf = appendExpires(buf, timeOf(effect.Expires))
+	}
+	return append(buf, '}')
+}
+
+// refuseChange answers that a change could not be made, and shows what its key has. listed: the request has a list of changes.
+func refuseChange(w http.ResponseWriter, r *http.Request, change *wire.Change, response *core.Response, listed bool) {
+	buf := takeBuffer()
+	defer giveBuffer(buf)
+	status, as, text := http.StatusConflict, codeInvalid, response.Reason
+	if response.Status != wire.StatusUnfit {
+		status, as, text = http.StatusPreconditionFailed, codeNotMet, whyUnmet(change, response.Value)
+	}
+	out := appendError((*buf)[:0], r.Method, as, text)
+	if listed {
+		out = appendKey(append(out, `,"key":`...), []byte(change.Key))
+		out = appendValue(strconv.AppendBool(append(out, `,"doesExist":`...), response.Value != nil), response.Value)
+		if response.Expires != 0 {
+			out = appendExpires(out, timeOf(response.Expires))
+		}
+		out = appendToken(out, response)
+	} else if out = appendUnmet(out, response); response.Value != nil {
+		showTag(w, response.Value)
+	}
+	*buf = append(out, '}')
+	showToken(w, response)
+	write(w, status, *buf)
+}
+
+// whyUnmet says why a change was not made on a value; nil: the key does not exist.
+func whyUnmet(change *wire.Change, value []byte) string {
+	exists := value != nil
+	switch {
+	case change.If.Asked && !change.If.Holds(exists, value):
+		return unmetText(&change.If, value)
+	case change.Holds(exists, value) && change.Bounds != nil:
+		return "Condition does not hold: the sum would be out of bounds"
+	case change.Holds(exists, value): // a repetition that shows the value of now
+		return "Condition did not hold when the write was first sent"
+	case change.Action == wire.Acquire:
+		return "Condition does not hold: the key exists"
+	case exists:
+		return "Condition does not hold: the key is not the lease with this number"
+	default:
+		return "Condition does not hold: the lease has ended"
+	}
+}

@@ -1,0 +1,131 @@
+package httpnode
+
+import (
+	"mime"
+	"net/http"
+	"strings"
+
+	"github.com/julienschmidt/httprouter"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// order is what a client asks for. The machine gets the Write in place of the request if that has changes.
+type order struct {
+	wire.Write
+	request core.Request // its Op is that of the method; a write of several keys has no Key
+	session cookies
+}
+
+// post changes a counter, a set or a lease.
+func (k *keys) post(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+	o := order{request: core.Request{Op: wire.OpChange, Key: key(params)}}
+	if !namesKey(w, r, o.request.Key) || !isOwnSite(w, r) || !k.readPost(w, r, &o) {
+		k.figures.invalid(wire.OpChange)
+		return
+	}
+	k.changeKey(w, r, &o)
+}
+
+// postSeveral writes several keys as one.
+func (k *keys) postSeveral(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	o := order{request: core.Request{Op: wire.OpChange}}
+	switch {
+	case !isOwnSite(w, r) || !k.readSeveral(w, r, &o):
+		k.figures.invalid(wire.OpChange)
+	case k.admitChanges(w, r, o.Changes):
+		k.changeSeveral(w, r, &o)
+	}
+}
+
+// readPost reads the request of post; if that is wrong it answers and returns false.
+func (k *keys) readPost(w http.ResponseWriter, r *http.Request, o *order) bool {
+	b := k.takeBody()
+	defer b.release()
+	t := terms{op: wire.OpChange}
+	d := draft{terms: &t, Change: wire.Change{Key: o.request.Key}}
+	err := b.object(r, k.bodyLimit(), func(name []byte, value span) {
+		switch {
+		case d.member(string(name), value):
+		case meaningOf(name) != nothing:
+			t.member(name, value)
+		default:
+			t.refuse("%.100q has no meaning in a POST: "+keyActions, name)
+		}
+	})
+	if err != nil {
+		failBody(w, r, err)
+		return false
+	}
+	t.complete(k.engine, r, &o.request, &o.session)
+	if d.Action == 0 && d.Bounds == nil {
+		t.refuse("Action is missing: " + keyActions)
+	}
+	d.If = t.when
+	d.finish(t.ttl, k.maxKeyLength)
+	o.Changes = []wire.Change{d.Change}
+	return k.accepts(w, r, &t, o)
+}
+
+// readSeveral reads the request of postSeveral; if that is wrong it answers and returns false.
+func (k *keys) readSeveral(w http.ResponseWriter, r *http.Request, o *order) bool {
+	b := k.takeBody()
+	defer b.release()
+	t := terms{op: wire.OpChange}
+	var list span
+	keys := wire.MaxChanges * int64(len(`\u0000`)*k.maxKeyLength)
+	err := b.object(r, k.bodyLimit()+int64(k.maxValueSize)+keys, func(name []byte, value span) { // a value more, for if-value
+		switch m := meaningOf(name); {
+		case string(name) == "changes":
+			list = value
+		case m == nothing || m == condition:
+			t.refuse("%.100q has no meaning here: the body has changes, and perhaps causal-metadata, w and until", name)
+		default:
+			t.member(name, value)
+		}
+	})
+	if err != nil {
+		failBody(w, r, err)
+		return false
+	}
+	if isConditional(r.Header) {
+		t.refuse("The headers If-Match and If-None-Match name no key here; give a change if-match or if-none-match")
+	}
+	if t.complete(k.engine, r, &o.request, &o.session); t.ttl != 0 {
+		t.refuse("ttl names no key here; give it to a change")
+	}
+	o.Changes = readChanges(&t, list, k.maxKeyLength)
+	return k.accepts(w, r, &t, o)
+}
+
+// accepts completes the order of a POST; if that is wrong it answers and returns false.
+func (k *keys) accepts(w http.ResponseWriter, r *http.Request, t *terms, o *order) bool {
+	if t.apply(&o.Write); !t.hold(w, r) {
+		return false
+	}
+	switch {
+	case sizeOf(o.Changes) <= k.maxValueSize:
+		return true
+	case len(o.Changes) == 1:
+		fail(w, r, http.StatusRequestEntityTooLarge, "Value is too large")
+	default:
+		fail(w, r, http.StatusRequestEntityTooLarge, "Values are too large: together they may be as large as one value")
+	}
+	return false
+}
+
+var sites = http.NewCrossOriginProtection()
+
+// isOwnSite refuses a POST that a page of another site can have a browser send unasked. Browsers ask the server before a PUT, a
+// DELETE or a POST of JSON, so a proxy can allow those.
+func isOwnSite(w http.ResponseWriter, r *http.Request) bool {
+	if sites.Check(r) == nil {
+		return true
+	}
+	if kind, _, _ := mime.ParseMediaType(strings.Join(r.Header["Content-Type"], ",")); kind == jsonType[0] {
+		return true
+	}
+	fail(w, r, http.StatusForbidden, "A POST from a page of another site needs Content-Type: application/json. Nothing was written")
+	return false
+}

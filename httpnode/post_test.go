@@ -1,0 +1,231 @@
+package httpnode
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+const keyX = keyPrefix + "x"
+
+func list(changes ...string) string { return `{"changes":[` + strings.Join(changes, ",") + `]}` }
+
+func byteTexts(texts ...string) (all [][]byte) {
+	for _, text := range texts {
+		all = append(all, []byte(text))
+	}
+	return all
+}
+
+// TestWritesAsked wants the write that the machine gets for a request.
+func TestWritesAsked(t *testing.T) {
+	one, two := wire.TagOf([]byte("1")), wire.TagOf([]byte(`{"a":[2]}`))
+	quoted := entityTag([]byte("1"))
+	id := []string{idempotencyKey, "7f"}
+	type changes = []wire.Change
+	add := changes{{Key: "x", Action: wire.Add, Amount: 1}}
+	both := changes{{Key: "a", Action: wire.Put, Value: []byte("null")}, {Key: "b", Action: wire.Delete}}
+	plain := list(`{"key":"a","value":null}`, `{"key":"b","delete":true}`)
+	for _, test := range []struct {
+		method, target, body string
+		header               []string
+		want                 wire.Write
+	}{
+		{"POST", keyX, `{"add":1,"min":null,"insert":null,"ttl":null}`, nil, wire.Write{Changes: add}},
+		{"POST", keyX, `{"add":1}`, []string{idempotencyKey, `"a b"`}, wire.Write{ID: "a b", Changes: add}},
+		{"POST", keyX + "?w=1", `{"add":1}`, nil, wire.Write{Alone: true, Changes: add}},
+		{"POST", keyX + "?w=1", `{"min":0,"add":-9007199254740991}`, nil, wire.Write{Changes: changes{
+			{Key: "x", Action: wire.Add, Amount: -wire.MaxCount, Bounds: &wire.Bounds{Max: wire.MaxCount}}}}},
+		{"POST", keyX, `{"add":0,"max":-3}`, []string{ifMatch, quoted}, wire.Write{Changes: changes{
+			{Key: "x", Action: wire.Add, Bounds: &wire.Bounds{Min: -wire.MaxCount, Max: -3}, If: wire.Condition{Asked: true, Tags: []wire.Tag{one}}}}}},
+		{"POST", keyX, `{"insert": [ "a, b]" , { "c" : [ 1 , 2 ] }, null ], "remove":[[]]}`, nil, wire.Write{Changes: changes{
+			{Key: "x", Action: wire.Amend, Insert: byteTexts(`"a, b]"`, `{"c":[1,2]}`, "null"), Remove: byteTexts("[]")}}}},
+		{"POST", keyX, `{"insert":[ ]}`, nil, wire.Write{Changes: changes{{Key: "x", Action: wire.Amend}}}},
+		{"POST", keyX + "?ttl=10", `{"lease":{ "a": 1 }}`, nil, wire.Write{Changes: changes{{Key: "x", Action: wire.Acquire, Value: []byte(`{"a":1}`), TTL: 10}}}},
+		{"PUT", keyX + "?w=1", `{"value": [ 1 ],"ttl":5}`, id, wire.Write{ID: "7f", Alone: true, Changes: changes{{Key: "x", Action: wire.Put, Value: []byte("[1]"), TTL: 5}}}},
+		{"DELETE", keyX, ``, append([]string{ifMatch, "*"}, id...), wire.Write{ID: "7f", Changes: changes{{Key: "x", Action: wire.Delete, If: wire.Condition{Asked: true}}}}},
+		{"POST", listingPath, plain, id, wire.Write{ID: "7f", Changes: both}},
+		{"POST", listingPath + "?w=1", plain, nil, wire.Write{Alone: true, Changes: both}},
+		{"POST", listingPath, list(
+			`{"key":{"url":"%FF"}, "if-value": { "a": [ 2 ] }, "if-lease":7}`,
+			`{"key":"a","value":{ "b": 1 },"ttl":9,"if-none-match":"*"}`,
+			fmt.Sprintf(`{"key":"b","add":2,"if-match":[%q,%s]}`, quoted, quoted),
+			`{"key":"c","lease":"ada","ttl":3}`,
+		), nil, wire.Write{Changes: changes{
+			{Key: "\xff", Action: wire.Check, If: wire.Condition{Asked: true, Tags: []wire.Tag{two}}, Lease: 7},
+			{Key: "a", Action: wire.Put, Value: []byte(`{"b":1}`), TTL: 9, If: wire.Condition{Asked: true, Not: true}},
+			{Key: "b", Action: wire.Add, Amount: 2, If: wire.Condition{Asked: true, Tags: []wire.Tag{one, one}}},
+			{Key: "c", Action: wire.Acquire, Value: []byte(`"ada"`), TTL: 3},
+		}}},
+	} {
+		var asked []core.Request
+		n := fakeNode(t, answering(core.Response{Status: wire.StatusShardDown}, &asked), Config{})
+		w := do(n.Handler(), test.method, test.target, test.body, test.header...)
+		if len(asked) != 1 || asked[0].Op != wire.OpChange {
+			t.Errorf("%s %s %s: the machine was asked %+v; the answer is %s", test.method, test.target, test.body, asked, w.Body)
+			continue
+		}
+		got, err := wire.ReadWrite(asked[0].Value)
+		if diff := cmp.Diff(test.want, got, cmpopts.EquateEmpty()); diff != "" || err != nil {
+			t.Errorf("%s %s %s: %v\n%s", test.method, test.target, test.body, err, diff)
+		}
+	}
+}
+
+func TestWritesKeepTerms(t *testing.T) {
+	for _, request := range [][3]string{
+		{"PUT", keyX + "?w=all", `{"value":1,"causal-metadata":"T"}`},
+		{"POST", keyX, `{"add":1,"w":"all","causal-metadata":"T"}`},
+		{"POST", listingPath, `{"w":"all","causal-metadata":"T","changes":[{"key":"a","value":1}]}`},
+	} {
+		var asked []core.Request
+		n := fakeNode(t, answering(core.Response{Status: wire.StatusShardDown}, &asked), Config{})
+		do(n.Handler(), request[0], request[1], request[2], idempotencyKey, "1")
+		if len(asked) != 1 || asked[0].Tokens != "T" || asked[0].Copies != core.CopiesAll {
+			t.Errorf("%s: the machine was asked %+v", request, asked)
+		}
+	}
+}
+
+// TestBadWrites wants each mistake named, and kept from the machine.
+func TestBadWrites(t *testing.T) {
+	var asked []core.Request
+	n := fakeNode(t, answering(core.Response{Status: wire.StatusShardDown}, &asked), Config{MaxKeyLength: 20, MaxValueSize: 100})
+	refused := func(status int, want, method, target, body string, header ...string) {
+		t.Helper()
+		w := do(n.Handler(), method, target, body, header...)
+		var answer struct{ Error string }
+		if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil || w.Code != status || !strings.Contains(answer.Error, want) || len(asked) > 0 {
+			t.Errorf("%s %s %.200s %s: %d %s, after %d requests; want %d %s", method, target, body, header, w.Code, w.Body, len(asked), status, want)
+		}
+		asked = nil
+	}
+	for members, want := range map[string]string{ // of a change, wherever it stands
+		`"add":1,"add":2`:                 "duplicate member",
+		`"add":1,"mni":0`:                 `"mni"`,
+		`"add":1,"insert":[1]`:            "add and insert are both given",
+		`"remove":[],"lease":1,"ttl":1`:   "remove and lease are both given",
+		`"add":1.5`:                       "add is 1.5; a whole number",
+		`"add":1e3`:                       "add is 1e3",
+		`"add":"1"`:                       `add is "1"`,
+		`"add":null`:                      "add is null",
+		`"add":9007199254740992`:          "to 9007199254740991",
+		`"add":1,"min":-9007199254740992`: "min is -9007199254740992",
+		`"add":1,"max":1e400`:             "max is 1e400",
+		`"add":1,"min":2,"max":1`:         "min is 2 and max is 1",
+		`"min":2`:                         "add is missing",
+		`"insert":[1],"max":2`:            "add is missing",
+		`"add":1,"ttl":5`:                 "counters and sets do not expire",
+		`"insert":[1],"ttl":5`:            "counters and sets do not expire",
+		`"insert":"tea"`:                  `insert is "tea"; an array`,
+		`"lease":"ada"`:                   "ttl is missing",
+		`"lease":"ada","ttl":0.5`:         "ttl is 0.5",
+	} {
+		refused(400, want, "POST", keyX, "{"+members+"}")
+		refused(400, want, "POST", listingPath, list(`{"key":"a","value":1}`, `{"key":"x",`+members+"}"))
+	}
+	hidden := url.PathEscape(shard.Hide(1, []byte("a")))
+	for change, want := range map[string]string{
+		`7`:                                 "changes[1]: an object is expected",
+		`{"value":1}`:                       "key is missing",
+		`{"key":"","value":1}`:              "key is empty",
+		`{"key":7,"value":1}`:               "key is 7",
+		`{"key":"\ud800","value":1}`:        "whole characters",
+		`{"key":{"url":"%61"},"value":1}`:   `changes[1]: key "a" is that of changes[0] too`,
+		`{"key":"x"}`:                       "Neither an action nor a condition",
+		`{"key":"x","delete":1}`:            "delete is 1",
+		`{"key":"x","delete":true,"ttl":1}`: "ttl goes with a value or a lease",
+		`{"key":"x","value":1,"w":1}`:       `"w" is no member of a change`,
+		`{"key":"x","if-lease":0}`:          "if-lease is 0",
+		`{"key":"x","if-match":null}`:       "if-match has null",
+		`{"key":"x","if-match":""}`:         `if-match has ""`,
+		`{"key":"x","if-match":[]}`:         "if-match has 0 tags",
+		`{"key":"x","if-match":["*"]}`:      `if-match has "*"`,
+		`{"key":"x","if-none-match":"7"}`:   `if-none-match has "7"`,
+
+		`{"key":"x","value":1,"delete":true}`:               "value and delete are both given",
+		`{"key":"x","if-match":"*","if-value":1}`:           "if-match and if-value are both given",
+		`{"key":"x","lease":1,"ttl":1,"if-lease":1}`:        "can never hold",
+		`{"key":"` + strings.Repeat("k", 21) + `","add":1}`: "Key is too long",
+		`{"key":{"url":"` + hidden + `"},"delete":true}`:    reservedKey,
+	} {
+		refused(400, want, "POST", listingPath, list(`{"key":"a","value":1}`, change))
+	}
+	one := `{"key":"a","value":1}`
+	for body, want := range map[string]string{
+		``: "changes is missing", `{"changes":{}}`: "no array", list(): "changes has 0 elements", one: `"key" has no meaning here`,
+		list(strings.Repeat(one+",", 128) + one):        "changes has 129 elements",
+		`{"ttl":1,"changes":[` + one + `]}`:             "give it to a change",
+		`{"if-match":"*","changes":[` + one + `]}`:      `"if-match" has no meaning here`,
+		`{"causal-metadata":1,"changes":[` + one + `]}`: wrongMetadata,
+	} {
+		refused(400, want, "POST", listingPath, body)
+	}
+	refused(400, "name no key here", "POST", listingPath, list(one), ifNoneMatch, "*")
+	refused(400, "Action is missing", "POST", keyX, ``)
+	refused(400, "PUT writes a value", "POST", keyX, `{"value":1}`)
+	refused(400, "the headers If-Match", "POST", keyX, `{"add":1,"if-match":"*"}`)
+	refused(400, "the headers If-Match", "PUT", keyX, `{"value":1,"if-lease":7}`)
+	refused(400, `"min" is no parameter`, "POST", keyX+"?min=0", `{"add":-1}`)
+	refused(400, "can never hold", "POST", keyX, `{"lease":1,"ttl":1}`, ifMatch, "*")
+	refused(400, "Key is too long", "POST", keyX+strings.Repeat("k", 20), `{"add":1}`)
+	refused(404, "Key is missing", "POST", keyPrefix, `{"add":1}`)
+	refused(503, "later than until", "POST", keyX+"?until=2000-01-01T00:00:00Z", `{"add":1}`)
+	refused(503, "later than until", "POST", listingPath+"?until=2000-01-01T00:00:00Z", list(one))
+
+	sixty := `"` + strings.Repeat("v", 58) + `"`
+	refused(413, "Values are too large", "POST", listingPath, list(`{"key":"a","value":`+sixty+`}`, `{"key":"b","insert":[`+sixty+`]}`))
+	refused(413, "Value is too large", "POST", keyX, `{"insert":[`+sixty+`],"remove":[`+sixty+`]}`)
+	refused(413, "Value is too large", "POST", keyX, `{"lease":[`+sixty+`,1234567],"ttl":1}`) // the value of the lease would be
+	refused(413, "Value is too large", "PUT", keyX, `{"value":[`+sixty+`,`+sixty+`]}`, idempotencyKey, "1")
+
+	for _, request := range [][3]string{{"PUT", keyX, `{"value":1}`}, {"DELETE", keyX, ``}, {"POST", keyX, `{"add":1}`}, {"POST", listingPath, list(one)}} {
+		method, target, body := request[0], request[1], request[2]
+		refused(400, "given 2 times", method, target, body, idempotencyKey, "a", idempotencyKey, "a")
+		refused(400, "has 0 characters", method, target, body, idempotencyKey, `""`)
+		refused(400, "has 256 characters", method, target, body, idempotencyKey, strings.Repeat("i", 256))
+		refused(400, "printable ASCII", method, target, body, idempotencyKey, "é")
+	}
+	refused(400, "leave w out", "POST", keyX+"?w=1", `{"add":1}`, idempotencyKey, "1")
+	refused(400, "leave w out", "PUT", keyX, `{"value":1,"w":1}`, idempotencyKey, "1", ifMatch, "*")
+	refused(400, "leave w out", "POST", listingPath+"?w=1", list(one, `{"key":"b","value":1}`), idempotencyKey, "1")
+
+	for _, method := range []string{"GET", "PUT", "DELETE", "POST"} {
+		refused(400, reservedKey, method, keyPrefix+hidden, `{"value":1}`)
+	}
+	refused(400, reservedKey, "GET", listingPath+"?key=a&key="+hidden, ``)
+}
+
+// TestPostOfOtherSites refuses what a foreign page can send without the browser asking first.
+func TestPostOfOtherSites(t *testing.T) {
+	n := realNode(t, Config{})
+	for _, test := range []struct {
+		header  []string
+		refused bool
+	}{
+		{[]string{"Content-Type", "application/x-www-form-urlencoded"}, false}, // curl
+		{[]string{"Sec-Fetch-Site", "same-origin", "Content-Type", "text/plain"}, false},
+		{[]string{"Sec-Fetch-Site", "cross-site", "Content-Type", "application/json; charset=utf-8"}, false},
+		{[]string{"Sec-Fetch-Site", "cross-site", "Content-Type", "text/plain; application/json"}, true},
+		{[]string{"Origin", "http://other.example"}, true},
+	} {
+		for target, body := range map[string]string{keyX: `{"add":1}`, listingPath: list(`{"key":"x","add":1}`)} {
+			if w := do(n.Handler(), "POST", target, body, test.header...); (w.Code == http.StatusForbidden) != test.refused || w.Code == http.StatusBadRequest {
+				t.Errorf("%s %s: %d %s", target, test.header, w.Code, w.Body)
+			}
+		}
+	}
+	if w := do(n.Handler(), "GET", keyX, ""); !strings.Contains(w.Body.String(), `"value":6,`) {
+		t.Errorf("six additions were let in: %s", w.Body)
+	}
+}
