@@ -142,10 +142,12 @@ func (m *Machine) settle(c *call) {
 	m.conclude(c, resultOf(wire.StatusDeleted, &end, after))
 }
 
-// writePart writes one key of a commit, unless the key has a later write.
+// writePart writes one key of a commit, unless the key has a later write. Then the call follows that write: no replica may
+// lose the intent and keep the value from before.
 func (m *Machine) writePart(c *call, next store.Version, at hlc.Time) {
 	next.Dot, next.Context = causal.Dot{Replica: m.replica, Seq: m.written + 1}, causal.Pack(causal.Context{Clock: at})
 	if current, _ := m.store.Lookup(c.key); current != nil && store.Join(current, &next) == current {
+		c.follow(current.Context)
 		return
 	}
 	m.mintMade(&call{context: c.context, time: at}, next)
