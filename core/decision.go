@@ -63,7 +63,11 @@ func (m *Machine) decide(c *call) {
 		return
 	}
 	proposal := &c.step.Proposal
-	d, current, _ := m.decisionAt(c.key)
+	d, current, after := m.decisionAt(c.key)
+	if current != nil && current.Deleted && proposal.Verdict == hidden.Undecided && proposal.Attempt.Time <= current.Clock() {
+		m.conclude(c, resultOf(wire.StatusNotFound, current, after)) // a fence would tell readers that it was no commit
+		return
+	}
 	if current != nil {
 		c.follow(current.Context)
 	}
@@ -100,7 +104,7 @@ func (m *Machine) keepDecision(c *call, d *hidden.Decision, finished bool) (stor
 // finalize notes that a quorum has a decision. Beyond its lease this node could overwrite what the next leaseholder decides.
 func (m *Machine) finalize(c *call, r *result) {
 	d, current, _ := m.decisionAt(c.key)
-	if current == nil || current.Dot != r.dot || d.Final || !m.serves(c.slot) {
+	if current == nil || current.Deleted || current.Dot != r.dot || d.Final || !m.serves(c.slot) {
 		return
 	}
 	if final := (call{key: c.key, context: current.Context.Unpack()}); m.lease.mayDecide(&final) {

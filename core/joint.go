@@ -290,20 +290,23 @@ func (e *errand) settle(key string, a hidden.Attempt, at hlc.Time, context causa
 }
 
 // settleAll writes all keys of a commit, which the context covers, and then lets the decision expire. then learns whether all keys
-// have enough replicas. An intent that a quorum has needs its decision until a quorum has its end.
+// have enough replicas. An intent that a quorum has needs its decision until a quorum has its end. What is left of the decision
+// follows all these ends, so a replica that still has an intent then waits for them.
 func (e *errand) settleAll(d *hidden.Decision, context causal.Context, copies Copies, then func(done bool)) {
 	if d.Attempt.Arbiter == 0 {
 		copies = max(copies, CopiesMajority)
 	}
-	left, done := len(d.Keys), true
+	left, done, ends := len(d.Keys), true, context.Clone()
 	for _, key := range d.Keys {
 		e.settle(key, d.Attempt, d.Context.Clock, context, copies, func(r result) {
-			done = done && r.status.Succeeded()
+			if done = done && r.status.Succeeded(); done {
+				r.context.MergeInto(&ends)
+			}
 			if left--; left > 0 {
 				return
 			}
 			if then(done); done {
-				e.ask(query{key: d.Attempt.Decision, step: &hidden.Step{Kind: hidden.Finish}, context: context}, func(result) {})
+				e.ask(query{key: d.Attempt.Decision, step: &hidden.Step{Kind: hidden.Finish}, context: ends}, func(result) {})
 			}
 		})
 	}

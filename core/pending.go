@@ -92,7 +92,7 @@ func (m *Machine) lookUp(intent *hidden.Intent, seen causal.Context, h *hold) {
 	e.ask(query{key: intent.Decision, context: seen}, func(r result) {
 		d := hidden.DecisionOf(r.value)
 		switch {
-		case !r.status.Succeeded() || e.abandoned:
+		case !r.status.Succeeded() || e.abandoned, r.status == wire.StatusNotFound && r.dot.Seq != 0: // or it has just expired
 			h.asks = false // the call tries again by itself
 		case d.Final && d.Commits(&intent.Attempt) && hidden.Includes(m.configuration, &seen, &d.Context):
 			m.probe(ProbeIntentHelped)

@@ -73,6 +73,7 @@ func (rc *recoverer) recover(v *store.Version) {
 		case isIntent && d.Commits(&intent.Attempt):
 			e.settle(intent.Next.Key, intent.Attempt, d.Context.Clock, r.context.Unpack(), CopiesOne, func(result) { done() })
 		case isIntent:
+			r.context.MergeInto(&context) // the decision may be a commit that has expired
 			e.settle(intent.Next.Key, intent.Attempt, 0, context, CopiesOne, func(result) { done() })
 		case d.Verdict == hidden.Committed:
 			e.settleAll(d, r.context.Unpack(), CopiesOne, func(bool) { done() })
