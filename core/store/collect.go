@@ -63,7 +63,7 @@ func (s *shelf) clean(w watermark, dropped func(*entry)) (count int) {
 		switch v := e.version(); {
 		case !v.Deleted:
 			e.listed = false // the key has been written again
-		case !w.covers(&v):
+		case !w.covers(&v) || s.hidden.awaits(e):
 			kept = append(kept, e)
 		default:
 			dropped(e)

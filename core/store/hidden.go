@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 
@@ -43,6 +44,14 @@ func (h *hiddenKeys) note(e *entry, v *Version, isNew, was bool) {
 	case !open && at >= 0:
 		h.open = slices.Delete(h.open, at, at+1)
 	}
+}
+
+// awaits tells whether an intent may be about a key: its name ends with that key. The tombstone of such a key has to stay,
+// as the intent may hold a counter or a set from before the deletion.
+func (h *hiddenKeys) awaits(e *entry) bool {
+	return slices.ContainsFunc(h.open, func(open *entry) bool {
+		return KindOf(open.key()) == KindIntent && bytes.HasSuffix(open.key(), e.key())
+	})
 }
 
 // Traces tells which kinds of versions a store has met since it was made.
