@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -222,7 +223,7 @@ func importsEnd(n, schema uint64) []Record {
 	}
 }
 
-// Hide returns the record with what hide makes of the value of a key, if there is one in it.
+// Hide returns the record with what hide makes of the values in it.
 func (r Record) Hide(hide func(value []byte) []byte) Record {
 	if len(r.Key) == 0 || len(r.Value) == 0 {
 		return r
@@ -231,7 +232,7 @@ func (r Record) Hide(hide func(value []byte) []byte) Record {
 	switch kind := r.Key[0]; {
 	case kind == recordVersion:
 		if v := store.ReadVersion(&reader); reader.Close() == nil {
-			v.Value = hide(v.Value)
+			v = hidden.Mask(hide).Version(v)
 			r.Value = store.AppendVersion(nil, &v)
 		}
 	case kind == recordImport && len(r.Key) > 1:

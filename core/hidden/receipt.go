@@ -5,6 +5,7 @@
 //	intent.go    what a write of several keys is about to do to one of them
 //	decision.go  whether such a write takes place
 //	step.go      what one node asks of an owner for all this
+//	mask.go      all of this without the values, for recordings
 package hidden
 
 import (

@@ -276,8 +276,8 @@ var table = []row{
 	{
 		packages: "./httpnode",
 		allow:    []string{"./core/...", "./httpnode/backup", "./internal/budget", "./internal/door", "./internal/held", "./internal/jar", "./internal/peers", "./internal/recording", "./internal/shortcut", "./internal/socket", "./internal/spool", "./internal/words", router, metrics},
-		// Its tests cut the power of nodes, and read openapi.yaml.
-		testAllow: []string{"./httpnode/disk", pebble, "./internal/apitest", "go.yaml.in/yaml/v3"},
+		// Its tests cut the power of nodes, and read openapi.yaml and recordings.
+		testAllow: []string{"./httpnode/disk", pebble, "./internal/apitest", "go.yaml.in/yaml/v3", s2},
 	},
 	{
 		packages:  "./httpnode/backup",

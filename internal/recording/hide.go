@@ -3,11 +3,12 @@ package recording
 import (
 	"bytes"
 
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// hide returns JSON text of the same length that says nothing. The machine never looks at more than the length.
+// hide returns JSON text of the same length that says nothing. Only conditions, counters and sets look at more than the length.
 func hide(value []byte) []byte {
 	switch len(value) {
 	case 0:
@@ -15,46 +16,45 @@ func hide(value []byte) []byte {
 	case 1:
 		return []byte("0")
 	}
-	hidden := bytes.Repeat([]byte("x"), len(value))
-	hidden[0], hidden[len(hidden)-1] = '"', '"'
-	return hidden
+	masked := bytes.Repeat([]byte("x"), len(value))
+	masked[0], masked[len(masked)-1] = '"', '"'
+	return masked
 }
 
 // hideMessage returns a message without the values in it, which is shared.
 func hideMessage(message *wire.Message) *wire.Message {
-	hidden := *message
+	masked := *message
 	switch body := message.Body.(type) {
 	case *wire.Batch:
 		b := *body
 		b.Writes = hideVersions(b.Writes)
-		hidden.Body = &b
+		masked.Body = &b
 	case *wire.State:
 		b := *body
 		b.Versions = hideVersions(b.Versions)
-		hidden.Body = &b
+		masked.Body = &b
 	case *wire.Forward:
-		if b := *body; b.Op == wire.OpPut {
-			b.Value = hide(b.Value)
-			hidden.Body = &b
-		}
+		b := *body
+		b.Value = hidden.Mask(hide).Request(b.Op, b.Value)
+		masked.Body = &b
 	case *wire.Reply:
 		b := *body
-		b.Value = hide(b.Value)
 		if b.Status == wire.StatusAnswered {
-			b.Value = hidePart(body.Value)
+			b.Value = hidePart(b.Value)
+		} else {
+			b.Value = hidden.Mask(hide).Reply(b.Value)
 		}
-		hidden.Body = &b
+		masked.Body = &b
 	}
-	return &hidden
+	return &masked
 }
 
 func hideVersions(versions []store.Version) []store.Version {
-	hidden := make([]store.Version, len(versions))
+	masked := make([]store.Version, len(versions))
 	for i := range versions {
-		hidden[i] = versions[i]
-		hidden[i].Value = hide(versions[i].Value)
+		masked[i] = hidden.Mask(hide).Version(versions[i])
 	}
-	return hidden
+	return masked
 }
 
 // hidePart hides the values of a listing.
@@ -63,14 +63,20 @@ func hidePart(value []byte) []byte {
 	if err != nil {
 		return nil // no answer to a listing
 	}
-	var hidden []byte
+	var masked []byte
 	for entry, ok := part.Next(); ok; entry, ok = part.Next() {
 		entry.Value = hide(entry.Value)
 		if entry.Deleted || entry.Clock != 0 {
-			hidden = wire.AppendChange(hidden, &entry)
+			masked = wire.AppendChange(masked, &entry)
 		} else {
-			hidden = wire.AppendEntry(hidden, string(entry.Key), entry.Value, entry.Expires)
+			masked = wire.AppendEntry(masked, string(entry.Key), entry.Value, entry.Expires)
 		}
 	}
-	return wire.AppendEnd(hidden, part.Up, part.Last)
+	for _, pending := range part.Pending {
+		masked = wire.AppendPending(masked, hidden.Mask(hide).Pending(pending))
+	}
+	if part.Traces != 0 {
+		masked = wire.AppendTraces(masked, part.Traces)
+	}
+	return wire.AppendEnd(masked, part.Up, part.Last)
 }

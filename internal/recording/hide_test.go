@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -15,6 +17,10 @@ func TestHiddenPartsKeepAllButValues(t *testing.T) {
 		buf := wire.AppendEntry(nil, "listed", []byte(value), 7)
 		buf = wire.AppendChange(buf, &wire.Entry{Key: []byte("changed"), Value: []byte(value), Clock: 5, Dot: dot, Expires: 7})
 		buf = wire.AppendChange(buf, &wire.Entry{Key: []byte("deleted"), Deleted: true, Clock: 5, Dot: dot})
+		current := store.Version{Key: "pending", Value: []byte(value), Dot: dot, Context: causal.Pack(causal.Context{Clock: 5, Vector: causal.Vector{dot}})}
+		intent, kept := hidden.Intent{Writes: true, Next: current}, current
+		kept.Key, kept.Value = hidden.IntentKey(current.Key, 1), intent.Encode()
+		buf = wire.AppendTraces(wire.AppendPending(buf, (&hidden.Pending{Intent: kept, Current: &current}).Encode()), 2)
 		return wire.AppendEnd(buf, "up", true)
 	}
 	if got, want := hidePart(part(`"secret"`)), part(`"xxxxxx"`); !bytes.Equal(got, want) {

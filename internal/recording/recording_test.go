@@ -150,6 +150,27 @@ func TestTheSameAgain(t *testing.T) {
 	}
 }
 
+// TestHiddenRecords begins a recording with a stored set, and with the receipt of a write that has met it.
+func TestHiddenRecords(t *testing.T) {
+	n := newLonely(t, t.TempDir(), 1<<20, header(false))
+	for i, change := range []wire.Change{{Key: "k", Action: wire.Amend, Insert: [][]byte{[]byte(`"secret"`)}}, {Key: "k", Action: wire.Add}} {
+		write := wire.AppendWrite(nil, &wire.Write{ID: strings.Repeat("i", i+1), Changes: []wire.Change{change}})
+		n.step(core.Input{Kind: core.InputRequest, Request: core.Request{ID: core.RequestID(i + 1), Op: wire.OpChange, Value: write}})
+		n.step(core.Input{Kind: core.InputWake})
+	}
+	n.close()
+	for _, hidden := range []bool{false, true} {
+		var text []byte
+		_, err := recording.NewWriter(header(hidden), n.records, func(block []byte) []byte {
+			text = append(text, block...)
+			return block
+		})
+		if found := bytes.Count(text, []byte("secret")); err != nil || hidden && found > 0 || !hidden && found < 3 {
+			t.Errorf("hidden %t: the value stands there %d times; %v", hidden, found, err)
+		}
+	}
+}
+
 // TestAnotherMachine replays what happened to one machine to another one.
 func TestAnotherMachine(t *testing.T) {
 	n := newLonely(t, t.TempDir(), 1<<20, header(false))

@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -96,8 +97,8 @@ func (w *Writer) Input(in *core.Input) {
 		b = codec.AppendUint(b, uint64(in.Request.ID))
 	case core.InputRequest:
 		r := in.Request
-		if w.hidden && r.Op == wire.OpPut {
-			r.Value = hide(r.Value)
+		if w.hidden {
+			r.Value = hidden.Mask(hide).Request(r.Op, r.Value)
 		}
 		b = appendRequest(b, &r)
 	case core.InputMessage:

@@ -1,0 +1,137 @@
+package hidden
+
+import (
+	"bytes"
+	"math/bits"
+
+	"github.com/sequitur-kv/sequitur/core/merge"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// Mask makes a text that says nothing of a value. Its methods put such texts in place of all values in an encoding, which stays
+// well-formed. Amounts, bounds, fingerprints and the elements of a set's state are dropped. No method modifies its argument.
+type Mask func(value []byte) []byte
+
+// Version masks a version of any key.
+func (m Mask) Version(v store.Version) store.Version {
+	switch kind := store.KindOf(v.Key); {
+	case kind == 0 || v.Deleted:
+		v.Value = m(v.Value)
+	case kind == store.KindReceipt:
+		v.Value = m.receipts(v.Value)
+	case kind == store.KindIntent:
+		intent := IntentOf(&v)
+		intent.Next = m.Version(intent.Next)
+		v.Value = intent.Encode()
+	case kind == store.KindDecision:
+		d := m.decision(DecisionOf(v.Value))
+		v.Value = AppendDecision(nil, &d)
+	default:
+		v.Value = m(v.Value)
+	}
+	notes := v.Noted()
+	if notes.Receipts = m.receipts(notes.Receipts); notes.State != nil {
+		state := v.State()
+		state.Base, state.Elements = 0, nil
+		for i := range state.Shares {
+			state.Shares[i].Amount = 0
+		}
+		notes.State = merge.Append(nil, &state)
+	}
+	v.Notes = notes.Encode()
+	return v
+}
+
+// Request masks the value of a request or a forward.
+func (m Mask) Request(op wire.Op, value []byte) []byte {
+	switch op {
+	case wire.OpPut:
+		return m(value)
+	case wire.OpChange:
+		w, err := wire.ReadWrite(value)
+		if err != nil {
+			return nil
+		}
+		for i := range w.Changes {
+			m.change(&w.Changes[i])
+		}
+		return wire.AppendWrite(nil, &w)
+	case wire.OpStep:
+		s, err := ReadStep(value)
+		if err != nil {
+			return nil
+		}
+		m.change(&s.Change)
+		s.Print, s.Proposal = blurred(s.Print), m.decision(s.Proposal)
+		return s.Encode()
+	default:
+		return value
+	}
+}
+
+// Reply masks the value of a reply that is no wire.Part. A reply does not say what it answers. But an outcome and a decision
+// begin with a byte that no JSON text has.
+func (m Mask) Reply(value []byte) []byte {
+	if len(value) == 0 || value[0] > 1 {
+		return m(value)
+	}
+	if d := DecisionOf(value); bytes.Equal(AppendDecision(nil, &d), value) {
+		d = m.decision(d)
+		return AppendDecision(nil, &d)
+	}
+	return m.outcome(value)
+}
+
+// Pending masks an item of wire.Part.Pending.
+func (m Mask) Pending(item []byte) []byte {
+	p, err := ReadPending(item)
+	if err != nil {
+		return nil
+	}
+	if p.Intent = m.Version(p.Intent); p.Current != nil {
+		*p.Current = m.Version(*p.Current)
+	}
+	return p.Encode()
+}
+
+// change masks a change that was just read, in place.
+func (m Mask) change(c *wire.Change) {
+	c.Value, c.Amount = m(c.Value), 0
+	if c.Bounds != nil {
+		*c.Bounds = wire.Bounds{Min: -wire.MaxCount, Max: wire.MaxCount}
+	}
+	for _, elements := range [...][][]byte{c.Insert, c.Remove} {
+		for i := range elements {
+			elements[i] = m(elements[i])
+		}
+	}
+}
+
+func (m Mask) receipts(list []byte) (masked []byte) {
+	for _, first, rest := Next(list); len(first) > 0; _, first, rest = Next(rest) {
+		r := ReadReceipt(first)
+		r.Print, r.Effect.Value = blurred(r.Print), m(r.Effect.Value)
+		masked = AppendReceipt(masked, &r)
+	}
+	return masked
+}
+
+func (m Mask) decision(d Decision) Decision {
+	d.Print, d.Outcome = blurred(d.Print), m.outcome(d.Outcome)
+	return d
+}
+
+func (m Mask) outcome(encoded []byte) []byte {
+	o, err := wire.ReadOutcome(encoded)
+	if err != nil {
+		return nil
+	}
+	for i := range o.Effects {
+		o.Effects[i].Value = m(o.Effects[i].Value)
+	}
+	return wire.AppendOutcome(nil, &o)
+}
+
+// blurred keeps of a fingerprint the length of its encoding. The rest would let a short value be guessed.
+func blurred(fingerprint uint32) uint32 { return uint32(uint64(1) << bits.Len32(fingerprint) >> 1) }

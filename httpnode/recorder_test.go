@@ -1,0 +1,119 @@
+package httpnode
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/klauspost/compress/s2"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/internal/recording"
+)
+
+// recordedStore sends requests to each of four nodes in two shards, and returns their recordings. A request is a method, a path,
+// a body and an id, which gets the number of the node.
+func recordedStore(t *testing.T, hide bool, requests [][4]string) (files [][]byte) {
+	t.Helper()
+	dir := t.TempDir()
+	nodes := newStore(t, 4, Config{Machine: core.Config{ShardCount: 2}, Recording: Recording{Dir: dir, HideValues: hide}})
+	stop := run(t, nodes...)
+	for i, n := range nodes {
+		for _, r := range requests {
+			var header []string
+			if r[3] != "" {
+				header = []string{idempotencyKey, fmt.Sprint(r[3], i)}
+			}
+			waitFor(t, r[0]+" "+r[1], func() bool {
+				w := do(n.Handler(), r[0], r[1], r[2], header...)
+				if w.Code == http.StatusBadRequest {
+					t.Fatal(w.Body)
+				}
+				return w.Code != http.StatusServiceUnavailable
+			})
+		}
+	}
+	stop()
+	paths, _ := filepath.Glob(filepath.Join(dir, "*"+recording.Extension))
+	for _, path := range paths {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, data)
+	}
+	if len(files) != len(nodes) {
+		t.Fatalf("%d recordings", len(files))
+	}
+	return files
+}
+
+// replays has a recording happen again, and returns why that ends.
+func replays(data []byte) error {
+	p, err := recording.Play(bytes.NewReader(data))
+	for err == nil {
+		if err = p.Next(); err == nil {
+			err = p.Step()
+		}
+	}
+	return err
+}
+
+// TestHiddenValuesOfChanges looks for values in the recordings of all kinds of writes.
+func TestHiddenValuesOfChanges(t *testing.T) {
+	const amount = 77_777_777_777
+	add := fmt.Sprintf(`"add":%d,"min":%d`, amount, -amount)
+	requests := [][4]string{
+		{"PUT", keyPrefix + "a", `{"value":"secret"}`, "put"},
+		{"POST", keyPrefix + "a", `{"add":1}`, "unfit"},
+		{"POST", keyPrefix + "counter", "{" + add + "}", "add"},
+		{"POST", keyPrefix + "set", `{"insert":["secret"],"remove":["secret too"]}`, ""},
+		{"POST", keyPrefix + "lease", `{"lease":"secret","ttl":600}`, "take"},
+		{"POST", listingPath, list(`{"key":"b","value":"secret"}`, `{"key":"c",`+add+`}`, `{"key":"set","insert":["secret three"]}`), "all"},
+		{"POST", listingPath, list(`{"key":"d","lease":"secret","ttl":600}`, `{"key":"e","value":"secret"}`), "lease"},
+		{"GET", listingPath + "?values=true"},
+	}
+	traces := [][]byte{[]byte("secret"), fmt.Append(nil, amount), codec.AppendInt(nil, amount), codec.AppendInt(nil, -amount)}
+	for _, hide := range []bool{false, true} {
+		var all []byte
+		for _, file := range recordedStore(t, hide, requests) {
+			_, compressed, _ := bytes.Cut(file, []byte("\n"))
+			text, err := io.ReadAll(s2.NewReader(bytes.NewReader(compressed)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, text...)
+			if err := replays(file); !errors.Is(err, io.EOF) && (!hide || !errors.Is(err, recording.ErrDiffers)) {
+				t.Errorf("hidden %t: %v", hide, err)
+			}
+		}
+		for _, trace := range traces {
+			if bytes.Contains(all, trace) == hide {
+				t.Errorf("hidden %t, and the recordings have %q: %t", hide, trace, hide)
+			}
+		}
+	}
+}
+
+// TestHiddenValuesReplay has writes that do not depend on values.
+func TestHiddenValuesReplay(t *testing.T) {
+	several := list(`{"key":"a","value":"secret"}`, `{"key":"b","value":[1,2]}`, `{"key":"c","delete":true}`)
+	for _, file := range recordedStore(t, true, [][4]string{
+		{"PUT", keyPrefix + "c?w=1", `{"value":"secret"}`, "alone"},
+		{"PUT", keyPrefix + "b", `{"value":"secret"}`, "decided"},
+		{"POST", listingPath, several, "several"},
+		{"POST", listingPath + "?w=1", several},
+		{"GET", listingPath + "?values=true"},
+		{"DELETE", keyPrefix + "a", "", "delete"},
+	}) {
+		if err := replays(file); !errors.Is(err, io.EOF) {
+			t.Error(err)
+		}
+	}
+}
