@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,14 +20,18 @@ const tokenHeader = "X-Causal-Metadata"
 // request is what a call asks for, of whichever node.
 type request struct {
 	method string
-	path   string // with its query
+	path   string // of a read: with its query
 	body   []byte
-	key    string // "" for none
-	slot   int    // of the key, -1 for none
-	ttl    string // of a value, in seconds; "" for none
-	repeat bool   // it does no harm to be done twice
-	// condition is a header that makes a write depend on the value of the key, and what it says; "" for none.
-	condition [2]string
+	key    string // "" for none, or several
+	slot   int    // of the first key, -1 for none
+
+	// Of a write.
+	condition   [2]string // a header that makes it depend on the value of the key, and what it says; "" for none
+	copies      string    // the parameter w; "" for none
+	repeat      bool      // it does no harm to be done twice
+	needsQuorum bool      // even without an id
+	naming      naming
+	id          string // if naming is ownID
 }
 
 func (r *request) writes() bool { return r.method != http.MethodGet }
@@ -44,6 +49,13 @@ type answer struct {
 	Entries []Entry
 	Reason  string `json:"error"`
 	Code    Code
+	Needs   string    // what the store lacks for a write
+	Key     listedKey // of the change that has failed
+	Results []struct {
+		Existed bool
+		Value   json.RawMessage
+		Expires time.Time
+	}
 
 	status int
 	again  bool // it says when to ask again
@@ -51,6 +63,7 @@ type answer struct {
 
 // outcome is how it went with one node.
 type outcome struct {
+	attempt
 	node   *node
 	seen   []string // what this request was sent with: its answer covers no more
 	sent   time.Time
@@ -66,49 +79,74 @@ const (
 )
 
 // send sends a request to a node.
-func (s *Store) send(ctx context.Context, method, url string, body []byte, seen []string, condition [2]string) (*http.Response, error) {
+func (s *Store) send(ctx context.Context, method, url string, body []byte, seen []string, headers ...[2]string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	r.Header = s.header
-	if len(seen) > 0 || condition[0] != "" {
+	if len(seen)+len(headers) > 0 {
 		r.Header = s.header.Clone()
 	}
 	if len(seen) > 0 {
 		r.Header[tokenHeader] = []string{strings.Join(seen, ",")}
 	}
-	if condition[0] != "" {
-		r.Header[condition[0]] = []string{condition[1]}
+	for _, header := range headers {
+		r.Header[header[0]] = []string{header[1]}
 	}
 	return s.http.Do(r)
 }
 
 // try asks one node.
-func (s *Store) try(ctx context.Context, n *node, r *request, seen []string) outcome {
+func (s *Store) try(ctx context.Context, n *node, r *request, seen []string, how attempt) outcome {
+	if !r.writes() {
+		return s.exchange(ctx, n, r, r.path, seen)
+	}
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	path := r.path
-	if r.writes() {
-		if !s.nodes.isMet(n) { // its clock has to be known, and the connection serves the write, too
-			if _, err := s.status(ctx, n, "/sequitur/nodes"); err != nil {
-				return outcome{node: n, err: noAnswer(ctx, n, r.key, err)}
-			}
+	if !s.nodes.isMet(n) { // its clock and its release have to be known, and the connection serves the write, too
+		if _, err := s.status(ctx, n, nodesPath); err != nil {
+			return outcome{node: n, err: noAnswer(ctx, n, r.key, err)}
 		}
-		if until := s.nodes.until(n); until != "" && strings.Contains(path, "?") {
-			path += "&until=" + until
-		} else if until != "" {
-			path += "?until=" + until
-		}
-		defer time.AfterFunc(attendAfter, func() { s.attend(ctx, n, giveUp) }).Stop()
 	}
+	window, earlier := s.nodes.windowOf(n)
+	if why := how.fit(r, window, earlier); why != "" {
+		return outcome{node: n, answer: &answer{Reason: why}, err: &Error{Code: Unavailable, Key: r.key, Node: n.base, Reason: why}}
+	}
+	if err := ctx.Err(); err != nil {
+		return outcome{node: n, err: noAnswer(ctx, n, r.key, err)}
+	}
+	var query []string
+	if how.alone {
+		query = append(query, "w=1")
+	} else if r.copies != "" {
+		query = append(query, "w="+r.copies)
+	}
+	if until := s.nodes.until(n); until != "" {
+		query = append(query, "until="+until)
+	}
+	headers := make([][2]string, 0, 2)
+	if r.condition[0] != "" {
+		headers = append(headers, r.condition)
+	}
+	if how.id != "" {
+		headers = append(headers, [2]string{idHeader, how.id})
+	}
+	defer time.AfterFunc(attendAfter, func() { s.attend(ctx, n, giveUp) }).Stop()
+	o := s.exchange(ctx, n, r, strings.TrimSuffix(r.path+"?"+strings.Join(query, "&"), "?"), seen, headers...)
+	o.attempt = how
+	return o
+}
+
+// exchange sends a request, and reads its answer.
+func (s *Store) exchange(ctx context.Context, n *node, r *request, path string, seen []string, headers ...[2]string) outcome {
 	var dials atomic.Bool // and nothing of the request is on its way
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { dials.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { dials.Store(false) },
 	})
 	begin := time.Now()
-	response, err := s.send(traced, r.method, n.base+path, r.body, seen, r.condition)
+	response, err := s.send(traced, r.method, n.base+path, r.body, seen, headers...)
 	var text []byte
 	if err == nil {
 		text, err = io.ReadAll(response.Body)
@@ -131,7 +169,7 @@ func (s *Store) try(ctx context.Context, n *node, r *request, seen []string) out
 	if code == "" || code == notFound && r.key != "" {
 		return outcome{node: n, answer: a}
 	}
-	return outcome{node: n, sent: begin, answer: a, err: &Error{Code: code, Key: r.key, Node: n.base, Reason: a.reason()}}
+	return outcome{node: n, sent: begin, answer: a, err: &Error{Code: code, Key: cmp.Or(r.key, string(a.Key)), Node: n.base, Reason: a.reason()}}
 }
 
 // noAnswer says why the answer of a node has not come.
@@ -193,7 +231,7 @@ func (silentError) Error() string { return "it has stopped answering" }
 func (s *Store) attend(ctx context.Context, n *node, giveUp context.CancelCauseFunc) {
 	for ctx.Err() == nil {
 		asked, cancel := context.WithTimeout(ctx, attendTime)
-		response, err := s.send(asked, http.MethodGet, n.base+"/healthz", nil, nil, [2]string{})
+		response, err := s.send(asked, http.MethodGet, n.base+"/healthz", nil, nil)
 		if err == nil {
 			response.Body.Close()
 			<-asked.Done() // it lives: the next question comes when this one's time is over

@@ -13,12 +13,13 @@ import (
 const parallel = 16
 
 // PutAll writes several keys at a time. Each is a write of its own: others may see some of them before the rest. What fails is joined
-// in the error, as one *Error for each key.
+// in the error, as one *Error for each key. The writes go WithoutID, since a store keeps each id in memory. Write changes several keys as one.
 func (s *Store) PutAll(ctx context.Context, values map[string]any, options ...Option) error {
+	options = append([]Option{WithoutID()}, options...)
 	return each(slices.Collect(maps.Keys(values)), func(key string) error { return s.Put(ctx, key, values[key], options...) })
 }
 
-// GetAll reads several keys at a time. Those that do not exist are not in the result. Each is a read of its own; Snapshot has
+// GetAll reads several keys at a time. Those that do not exist are not in the result. Each is a read of its own; Read has
 // keys of one moment.
 func (s *Store) GetAll(ctx context.Context, keys ...string) (map[string]json.RawMessage, error) {
 	var mu sync.Mutex

@@ -5,9 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"slices"
-	"strings"
 	"time"
-	"unicode"
 )
 
 // Between rounds in which nobody could answer.
@@ -17,34 +15,28 @@ const (
 )
 
 // call has a request answered by the best node, or by the next ones. A write is with one node at a time, and goes on to another one
-// only if it was not made, or may be made twice. A read asks another node also while it waits.
+// only if it was not made, has an id, or may be made twice. A read asks another node also while it waits.
 func (s *Store) call(ctx context.Context, r *request) (*answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.patience)
 	defer cancel() // the other nodes of a read
 	if why := s.nodes.wrong(); why != "" {
 		return nil, &Error{Code: Invalid, Key: r.key, Reason: why}
 	}
-	if r.slot >= 0 && r.key == "" {
-		return nil, &Error{Code: Invalid, Reason: "the key is empty"}
-	}
-	if strings.ContainsFunc(r.condition[1], unicode.IsControl) {
-		return nil, &Error{Code: Invalid, Key: r.key, Reason: "the tag is none that Entry.Tag gives"}
-	}
 	if err := ctx.Err(); err != nil {
 		return nil, &Error{Code: Unavailable, Key: r.key, Reason: "the call was over before it began: " + err.Error(), Cause: err}
 	}
 	c := &calling{
 		store: s, request: r, session: s.sessionOf(ctx), patience: s.nodes.patience(), pause: firstPause,
-		ended: make(chan outcome), over: make(chan struct{}),
+		ended: make(chan outcome), over: make(chan struct{}), once: s.newOnce(r),
 	}
 	defer close(c.over)
 	c.begin()
 	for {
+		if why := c.hopeless(ctx); why != "" {
+			return nil, c.unknown(ctx, why)
+		}
 		c.next(ctx)
-		switch answer, done, err := c.wait(ctx); {
-		case done && err != nil && c.mayBeMade() && !errors.Is(err, Unknown) && !errors.Is(err, TookEffect):
-			return nil, c.last // the refusal of a repetition says nothing of the first attempt
-		case done:
+		if answer, done, err := c.wait(ctx); done {
 			return answer, err
 		}
 	}
@@ -59,6 +51,7 @@ func (s *Store) sessionOf(ctx context.Context) *session {
 
 // calling is a request on its way to an answer.
 type calling struct {
+	once
 	store    *Store
 	request  *request
 	session  *session
@@ -74,14 +67,10 @@ type calling struct {
 	last     *Error
 }
 
-// mayBeMade tells whether an attempt of a write has had an unknown outcome.
-func (c *calling) mayBeMade() bool {
-	return c.request.writes() && c.last != nil && c.last.Code == Unknown
-}
-
 // begin begins a round.
 func (c *calling) begin() {
 	c.store.keepLooking()
+	c.beginRound()
 	c.nodes, c.asked, c.seen = c.store.nodes.order(c.request.slot), 0, nil
 	if !c.blind {
 		c.seen = c.store.brand.of(c.session.seen())
@@ -93,11 +82,17 @@ func (c *calling) next(ctx context.Context) {
 	if c.asked == len(c.nodes) {
 		return
 	}
-	n, r, seen := c.nodes[c.asked], c.request, c.seen
+	n, r, seen, how, limit := c.nodes[c.asked], c.request, c.seen, c.plan(), c.limit
 	c.asked++
 	c.flying = append(c.flying, n)
 	go func() {
-		o := c.store.try(ctx, n, r, seen)
+		ctx := ctx
+		if !limit.IsZero() {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithDeadline(ctx, limit)
+			defer cancel()
+		}
+		o := c.store.try(ctx, n, r, seen, how)
 		o.seen = seen
 		select {
 		case c.ended <- o:
@@ -167,8 +162,12 @@ func (c *calling) judge(ctx context.Context, o *outcome) (a *answer, done bool, 
 		}
 		return o.answer, true, nil
 	}
-	if c.last == nil || c.last.Code != Unknown { // a write that may have been made stays one
+	if !c.doubt { // a write that may have been made stays one
 		c.last = o.err
+	}
+	if c.dropsID(ctx, o) {
+		c.asked--
+		return nil, false, nil
 	}
 	if (o.err.Code == Unavailable || o.err.Code == Unknown) && !errors.Is(ctx.Err(), context.Canceled) {
 		c.store.nodes.failed(o.node, o.isSilence())
@@ -181,42 +180,36 @@ func (c *calling) judge(ctx context.Context, o *outcome) (a *answer, done bool, 
 		c.blind = true
 		c.begin()
 		return nil, false, nil
-	case NotMet:
-		return o.answer, true, o.err // it says what the key has
 	case Unavailable:
 	case Unknown:
-		if c.request.writes() {
-			o.settle(ctx)
-		}
-		if c.request.writes() && !c.request.repeat {
-			return nil, true, o.err
+		if c.request.writes() && !c.repeats(ctx, o) {
+			return nil, true, c.unknown(ctx, "")
 		}
 	case notFound, conflict: // of something else than a key
 		o.err.Code = Invalid
-		return nil, true, o.err
+		return c.fail(ctx, o)
 	default:
-		return nil, true, o.err
+		return c.fail(ctx, o)
 	}
 	if distrusted := new(tls.CertificateVerificationError); errors.As(o.err.Cause, &distrusted) && c.asked == len(c.nodes) && len(c.flying) == 0 {
-		return nil, true, o.err // of the last node, too: waiting does not help
+		return c.fail(ctx, o) // of the last node, too: waiting does not help
+	}
+	if c.request.writes() && ctx.Err() != nil {
+		return nil, true, c.outOfTime(ctx)
 	}
 	return nil, false, nil
 }
 
+// fail ends a call with a failure. The answer says what a key has whose condition is not met.
+func (c *calling) fail(ctx context.Context, o *outcome) (a *answer, done bool, err error) {
+	if !c.decides(o) {
+		return nil, true, c.unknown(ctx, "its repetition was refused: "+o.err.Reason)
+	}
+	return o.answer, true, o.err
+}
+
 // isSilence tells of a failure whether the node has said nothing: at most a proxy has.
 func (o *outcome) isSilence() bool { return o.answer == nil || o.answer.Reason == "" }
-
-// settle waits until a write whose outcome is unknown has been made, or never will be: then it cannot undo what comes after it.
-func (o *outcome) settle(ctx context.Context) {
-	at := time.Now().Add(time.Second) // as nodes promise
-	if o.isSilence() {                // it may be on its way still
-		at = o.sent.Add(lateAfter + time.Second)
-	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Until(at)):
-	}
-}
 
 // outOfTime says why there is no answer.
 func (c *calling) outOfTime(ctx context.Context) error {

@@ -20,22 +20,36 @@
 // Only nodes that it reaches by the address that members know are learned: behind a
 // balancer, or if ports are mapped, give all URLs that there are.
 //
-// # What is unknown
+// # Exactly once
 //
-// If the answer to a write does not come, nobody knows whether it was made. It is not made again, since that could undo what others
-// have written meanwhile: the error is Unknown. It comes when the write has been made or never will be, or when the context ends. So
-// read the key, and decide; as long as the node that took the write is away, a read may miss it. A write that may well be made twice says so by Repeatable.
+// Each write carries a random id. If its answer does not come, the client sends it again, to any node, and the store gives the first
+// answer. So a write is made once, and its caller learns the outcome, while nodes fail or shards change.
+//
+// The error Unknown remains if the context or the Patience ends first, if no quorum has been up for 10 s, or if the write had no id.
+// A write has none with WithoutID, in PutAll, while a node is of a release before 0.4.0, and where it goes on without a quorum. Then
+// read the key, and decide; as long as the node that took the write is away, a read may miss it. A write that may well be made twice
+// says so by Repeatable. ID lets a repetition come from another process.
+//
+// # Several keys, counters, sets and leases
+//
+// Store.Write changes several keys as one, and Store.Transact does so depending on their values. Store.Add counts; Store.Insert and
+// Store.Remove change a set. Store.Acquire takes a Lease, and Holding lets a write demand it.
 //
 // Package storetest has a store for tests, whose nodes can hang, be killed and be cut off.
 //
 // # Reading order
 //
-//	store.go, errors.go   Config and New; Error and its codes
-//	keys.go, update.go    Get, Put, Delete and options (TTL, OnMajority, Repeatable); IfAbsent, IfMatch, Update's retries
-//	list.go, batch.go     Keys, Entries, Snapshot and the tag of a value; PutAll and GetAll
-//	call.go, ask.go       retries, a second node for a slow read, waiting out an Unknown write; one HTTP request
-//	nodes.go, look.go     which node is asked first, its patience, the until= of a write; how members are learned
-//	session.go, brand.go  the tokens of a session; dropping the tokens of another store
-//	pass.go               Handler, Transport, CookieHandler: sessions between services, and in cookies
-//	watch.go, stream.go   Watch, its Age, and going on at another node; parsing the event stream, and its silence
+//	store.go, errors.go     Config and New; Error and its codes
+//	keys.go, option.go      Get, Put and Delete; the options of writes
+//	merge.go                Add, Insert and Remove
+//	part.go, write.go       the change of one key; Write, and the request that any write becomes
+//	update.go, transact.go  the retries of Update; Read, and the retries of Transact
+//	lease.go                taking, renewing, demanding and releasing a lease
+//	list.go, batch.go       Keys, Entries, Snapshot and the tag of a value; PutAll and GetAll
+//	call.go, ask.go         retries, and a second node for a slow read; one HTTP request
+//	once.go                 the id of a write: when it is sent, repeated or dropped
+//	nodes.go, look.go       which node is asked first, its patience, the until= of a write; how members are learned
+//	session.go, brand.go    the tokens of a session; dropping the tokens of another store
+//	pass.go                 Handler, Transport, CookieHandler: sessions between services, and in cookies
+//	watch.go, stream.go     Watch, its Age, and going on at another node; parsing the event stream, and its silence
 package client

@@ -12,10 +12,10 @@ type Code string
 const (
 	Invalid     Code = "invalid"     // nothing was done, nor will it be: the request is wrong
 	Denied      Code = "denied"      // nothing was done: this client has no right to it
-	NotMet      Code = "not-met"     // nothing was done: the key has another value than it should have, or has one
+	NotMet      Code = "not-met"     // nothing was done: a condition, a bound or a lease does not hold
 	Unavailable Code = "unavailable" // nothing was done: nobody could, as long as the call had time
 	TookEffect  Code = "took-effect" // the write was made, and fewer replicas are known to have it than were asked for
-	Unknown     Code = "unknown"     // the write has been made, or never will be: read the key before you write it again
+	Unknown     Code = "unknown"     // the write may have been made, and no repetition could tell: read the key before you write it again
 )
 
 func (c Code) Error() string { return string(c) }
@@ -23,7 +23,7 @@ func (c Code) Error() string { return string(c) }
 // Error is why a call failed. A batch joins several.
 type Error struct {
 	Code   Code
-	Key    string // "" for none
+	Key    string // "" for none; of a Write, the key whose change has failed
 	Node   string // its URL; "" if nobody was asked
 	Reason string // in words
 	Cause  error  // such as that of a context; may be nil

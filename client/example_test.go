@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
 )
@@ -19,12 +20,64 @@ func Example() {
 	defer store.Close()
 
 	ctx := client.WithSession(context.Background())
-	if err := store.Put(ctx, "greeting", "hello"); errors.Is(err, client.Unknown) {
-		slog.Warn("it may have been written", "error", err)
-	} else if err != nil {
-		slog.Error("nothing was written", "error", err)
+	if err := store.Put(ctx, "greeting", "hello"); err != nil {
+		slog.Error("the write has failed", "error", err)
 	}
 	var greeting string
 	exists, err := store.Get(ctx, "greeting", &greeting)
 	fmt.Println(greeting, exists, err)
+}
+
+// The examples below take a store and a context as given.
+var (
+	shop       *client.Store
+	background = context.Background()
+)
+
+// The id of the order makes the sale safe to repeat, even after the program has restarted.
+func ExampleStore_Add() {
+	switch left, err := shop.Add(background, "stock/tea", -3, client.AtLeast(0), client.ID("order 7")); {
+	case errors.Is(err, client.NotMet):
+		fmt.Println("only", left, "are there")
+	case err != nil:
+		fmt.Println(err)
+	default:
+		fmt.Println(left, "are left")
+	}
+}
+
+// A name is taken together with its user, or not at all.
+func ExampleStore_Write() {
+	_, err := shop.Write(background,
+		client.Put("name/ada", 7, client.IfAbsent()),
+		client.Put("user/7", map[string]string{"name": "ada"}, client.IfAbsent()),
+		client.Insert("team/red", 7))
+	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Code == client.NotMet {
+		fmt.Println(failed.Key, "exists")
+	}
+}
+
+// One of two doctors may leave, as long as the other one is on call.
+func ExampleStore_Transact() {
+	_, err := shop.Transact(background, []string{"on-call/ada", "on-call/bo"}, func(read map[string]client.Entry) ([]client.Part, error) {
+		if len(read) < 2 {
+			return nil, errors.New("nobody else is on call")
+		}
+		return []client.Part{client.Delete("on-call/ada")}, nil
+	})
+	fmt.Println(err)
+}
+
+// A leader writes until it loses its lease. The store refuses a write that comes later.
+func ExampleStore_Acquire() {
+	lease, err := shop.Acquire(background, "leader", "ada", 15*time.Second)
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	for err == nil && lease.Context().Err() == nil {
+		err = shop.Put(background, "heartbeat", time.Now(), client.Holding(lease))
+		time.Sleep(time.Second)
+	}
+	fmt.Println(err, lease.Release(background))
 }

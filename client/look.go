@@ -11,12 +11,15 @@ import (
 	"time"
 )
 
+const nodesPath = "/sequitur/nodes"
+
 // status is what a node tells of the store. Nodes of the first release have Members, and tell who may observe alone.
 type status struct {
 	Address string
 	Cluster string
 	Nodes   []member
 	Members []member
+	Window  float64 `json:"repeat-window-seconds"` // 0: the node ignores the ids of writes
 }
 
 type member struct {
@@ -79,7 +82,7 @@ func (s *Store) visit(nodes []*node) []*status {
 	for i, n := range nodes {
 		asked.Go(func() {
 			begin := time.Now()
-			st, err := s.status(s.ctx, n, "/sequitur/nodes")
+			st, err := s.status(s.ctx, n, nodesPath)
 			if st == nil && err == nil {
 				st, err = s.status(s.ctx, n, "/sequitur/status")
 			}
@@ -95,13 +98,24 @@ func (s *Store) visit(nodes []*node) []*status {
 func (s *Store) status(ctx context.Context, n *node, path string) (st *status, err error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTime)
 	defer cancel()
-	response, err := s.send(ctx, http.MethodGet, n.base+path, nil, nil, [2]string{})
+	response, err := s.send(ctx, http.MethodGet, n.base+path, nil, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
 	s.nodes.heard(n, response.Header)
-	if response.StatusCode != http.StatusOK || json.NewDecoder(response.Body).Decode(&st) != nil || st == nil || st.Cluster == "" {
+	st = new(status)
+	if response.StatusCode == http.StatusOK {
+		if err := json.NewDecoder(response.Body).Decode(st); err != nil && ctx.Err() != nil {
+			return nil, err
+		} else if err != nil {
+			st = new(status)
+		}
+	}
+	if path == nodesPath && response.StatusCode < http.StatusInternalServerError {
+		s.nodes.told(n, time.Duration(st.Window*float64(time.Second)), st.Cluster != "" && st.Window == 0)
+	}
+	if st.Cluster == "" {
 		return nil, nil
 	}
 	for _, m := range st.Members {

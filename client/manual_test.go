@@ -3,8 +3,8 @@ package client_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -13,73 +13,98 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-var errNotMine = errors.New("somebody else has it")
+// These functions are what docs/applications.md shows of counters, several keys and leases, line by line.
 
-// coordinate is what docs/applications.md shows of locks, counters and queues, line by line.
-func coordinate(ctx context.Context, store *client.Store, me string) (has bool, err error) {
-	// A counter.
-	_, err = client.Update(ctx, store, "visits", func(n int, _ bool) (int, error) { return n + 1, nil })
-	if err != nil {
-		return false, err
+func buy(ctx context.Context, store *client.Store) error {
+	left, err := store.Add(ctx, "stock/tea", -3, client.AtLeast(0))
+	if errors.Is(err, client.NotMet) {
+		return fmt.Errorf("only %d are left", left)
+	} else if err != nil {
+		return err
 	}
-	// A job of a queue, which lists "job/": one client gets it, for a minute.
-	err = store.Put(ctx, "taken/7", me, client.IfAbsent(), client.TTL(time.Minute))
-	if errors.Is(err, client.NotMet) { // somebody else has it
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	if err := store.Put(ctx, "lock", me, client.IfAbsent(), client.TTL(time.Minute)); err != nil {
-		return false, err
-	}
-	// A lock is taken like a job. Who has it lets it go, unless it has expired, and another one has it now.
-	_, err = client.Update(ctx, store, "lock", func(holder string, _ bool) (string, error) {
-		if holder != me {
-			return "", errNotMine
-		}
-		return "", client.ErrDelete
-	})
-	return true, err
+	return store.Insert(ctx, "cart/ada", "tea")
 }
 
+func transfer(ctx context.Context, store *client.Store) error {
+	results, err := store.Write(ctx,
+		client.Add("account/ada", -30, client.AtLeast(0)),
+		client.Add("account/bo", 30),
+		client.Check("frozen/ada", client.IfAbsent()))
+	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Code == client.NotMet {
+		return fmt.Errorf("%s forbids the transfer", failed.Key)
+	}
+	left := results["account/ada"].Count
+	return errors.Join(err, store.Put(ctx, "left", left))
+}
+
+func publish(ctx context.Context, store *client.Store) error {
+	_, err := client.Update(ctx, store, "record", func(n int, _ bool) (int, error) { return max(n, 17), nil })
+	if err != nil {
+		return err
+	}
+	_, err = store.Transact(ctx, []string{"draft"}, func(read map[string]client.Entry) ([]client.Part, error) {
+		draft, exists := read["draft"]
+		if !exists {
+			return nil, errors.New("there is no draft")
+		}
+		return []client.Part{client.Put("post", draft.Value), client.Delete("draft")}, nil
+	})
+	return err
+}
+
+//nolint:errcheck // a deferred Release, as the manual has it
+func doJob(ctx context.Context, store *client.Store) error {
+	me, work := "ada", func(ctx context.Context) bool { return ctx.Err() == nil }
+	// Take the job, if it is still there.
+	lease, err := store.TryAcquire(ctx, "taken/7", me, 15*time.Second, client.Check("job/7", client.IfExists()))
+	if err != nil {
+		return err
+	}
+	defer lease.Release(ctx)
+	result := work(lease.Context())
+
+	// Write only as the holder.
+	if err := store.Put(ctx, "progress/7", "nearly done", client.Holding(lease)); err != nil {
+		return err
+	}
+	// End the job together with its lease.
+	return lease.Release(ctx, client.Delete("job/7"), client.Put("result/7", result))
+}
+
+// TestManual runs each function twice. The second call finds nothing to do.
 func TestManual(t *testing.T) {
-	nodes := storetest.Start(t, 3, 1).Nodes
-	store := open(t, client.Config{Nodes: []string{nodes[0].Address}})
-	ctx := client.WithSession(t.Context())
-	for i, want := range []bool{true, false, false} {
-		if has, err := coordinate(ctx, store, "client "+strconv.Itoa(i)); has != want || err != nil {
-			t.Errorf("client %d has the job: %t %v", i, has, err)
+	t.Parallel()
+	store, ctx := storetest.New(t).Client(), t.Context()
+	is(t, store.PutAll(ctx, map[string]any{"stock/tea": 5, "account/ada": 50, "draft": "hello", "job/7": 1}), nil)
+	for refusal, call := range map[string]call{"only 2 are left": buy, "account/ada forbids": transfer, "no draft": publish, `key "job/7"`: doJob} {
+		is(t, call(ctx, store), nil)
+		if err := call(ctx, store); err == nil || !strings.Contains(err.Error(), refusal) {
+			t.Errorf("%v, want %q", err, refusal)
 		}
 	}
-	var visits int
-	if _, err := store.Get(ctx, "visits", &visits); visits != 3 || err != nil {
-		t.Errorf("%d visits: %v", visits, err)
-	}
-	if exists, err := store.Get(ctx, "lock", nil); exists || err != nil {
-		t.Errorf("the lock is held still: %v", err)
-	}
+	has(ctx, t, store, map[string]string{
+		"stock/tea": "2", "cart/ada": `["tea"]`, "left": "20", "account/bo": "30", "record": "17", "post": `"hello"`, "result/7": "true", "taken/7": "",
+	})
 }
 
 // TestManualIsRun wants every line of that code to be in this file.
 func TestManualIsRun(t *testing.T) {
 	manual, err := os.ReadFile("../docs/applications.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	is(t, err, nil)
 	own, err := os.ReadFile("manual_test.go")
-	if err != nil {
-		t.Fatal(err)
+	is(t, err, nil)
+	_, sections, _ := strings.Cut(string(manual), "### Counters and sets")
+	sections, _, _ = strings.Cut(sections, "### A cache")
+	blocks := strings.Split(sections, "```go\n")[1:]
+	if len(blocks) != 4 {
+		t.Fatalf("the manual has %d pieces of code", len(blocks))
 	}
-	_, section, _ := strings.Cut(string(manual), "### Locks, counters, queues")
-	_, code, _ := strings.Cut(section, "```go\n")
-	code, _, found := strings.Cut(code, "```")
-	if !found || len(code) < 500 {
-		t.Fatalf("the manual has no code: %q", code)
-	}
-	for line := range strings.Lines(code) {
-		if line = strings.Replace(strings.TrimSpace(line), "err := ", "err = ", 1); !strings.Contains(strings.ReplaceAll(string(own), "err := ", "err = "), line) {
-			t.Errorf("the manual has a line that is not run: %s", line)
+	for _, block := range blocks {
+		code, _, _ := strings.Cut(block, "```")
+		for line := range strings.Lines(code) {
+			if !strings.Contains(string(own), strings.TrimSpace(line)) {
+				t.Errorf("the manual has a line that is not run: %s", line)
+			}
 		}
 	}
 }

@@ -30,6 +30,9 @@ type node struct {
 	silent  bool          // its last answer has not come: others are asked first until one does
 	clock   time.Duration // by which its clock is ahead, at least: an answer tells the second
 	clocked bool          // it has answered
+	asked   bool          // it has answered the question for its window, if only with a refusal
+	window  time.Duration // for which it keeps the id of a write; 0: it has not told
+	earlier bool          // it has told of the store, and of no window
 	rank    uint32        // drawn, so that clients divide themselves among nodes that are equally near
 }
 
@@ -42,7 +45,8 @@ type nodes struct {
 	typical time.Duration       // smoothed time of answers
 	looked  time.Time
 	looking bool
-	trouble string // with the nodes that were given
+	noIDs   time.Time // until then a member counts as one of an earlier release
+	trouble string    // with the nodes that were given
 }
 
 func (s *nodes) add(base string) {
@@ -130,7 +134,34 @@ func (s *nodes) patience() time.Duration {
 func (s *nodes) isMet(n *node) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return (n.clocked || n.delay > 0) && !n.silent
+	return n.asked && !n.silent
+}
+
+// told notes what a node says of the ids of writes.
+func (s *nodes) told(n *node, window time.Duration, earlier bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n.asked, n.window, n.earlier = true, max(window, 0), earlier
+}
+
+func (s *nodes) windowOf(n *node) (window time.Duration, earlier bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return n.window, n.earlier
+}
+
+// mixed notes that a node has refused an id, since another member is of an earlier release.
+func (s *nodes) mixed() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.noIDs = time.Now().Add(releaseTime)
+}
+
+// isMixed tells whether the store would refuse an id.
+func (s *nodes) isMixed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Now().Before(s.noIDs) || slices.ContainsFunc(s.all, func(n *node) bool { return n.earlier && !n.silent })
 }
 
 // measured notes how long a node took to say where the others are.

@@ -98,7 +98,7 @@ func baseOf(text, scheme string) (string, error) {
 	return u.Scheme + "://" + u.Host, nil
 }
 
-// Close closes connections that rest. Calls that are under way end as they would have.
+// Close closes connections that rest. Calls that are under way end as they would have. Leases are renewed no more.
 func (s *Store) Close() {
 	s.cancel()
 	s.looking.Wait()

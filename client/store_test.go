@@ -114,18 +114,16 @@ func TestTwoStores(t *testing.T) {
 	}
 }
 
-// TestNodesStop stops nodes one after the other under load. A call may fail only as one whose outcome is unknown, and what was
-// written stays.
+// TestNodesStop stops nodes one after the other under load. No call may fail, and what was written stays.
 func TestNodesStop(t *testing.T) {
 	nodes := storetest.Start(t, 6, 2).Nodes
 	store := open(t, client.Config{Nodes: []string{nodes[0].Address, nodes[1].Address}})
-	type count struct{ written, unknown int }
-	counts := make(chan count)
+	counts := make(chan int)
 	over := make(chan struct{})
 	for worker := range 4 {
 		go func() {
-			var c count
-			defer func() { counts <- c }()
+			written := 0
+			defer func() { counts <- written }()
 			ctx := client.WithSession(context.Background())
 			for i := 0; ; i++ {
 				select {
@@ -134,15 +132,11 @@ func TestNodesStop(t *testing.T) {
 				default:
 				}
 				key := fmt.Sprint("counter/", worker)
-				switch err := store.Put(ctx, key, i); {
-				case errors.Is(err, client.Unknown):
-					c.unknown++
-					continue
-				case err != nil:
+				if err := store.Put(ctx, key, i); err != nil {
 					t.Error(err)
 					return
 				}
-				c.written++
+				written++
 				var got int
 				if exists, err := store.Get(ctx, key, &got); !exists || err != nil || got != i {
 					t.Errorf("%s is %d %t %v after %d was written", key, got, exists, err, i)
@@ -155,8 +149,8 @@ func TestNodesStop(t *testing.T) {
 	nodes[4].Stop()
 	close(over)
 	for range 4 {
-		if c := <-counts; c.written == 0 || c.unknown > 2 {
-			t.Errorf("%d written, of %d nobody knows", c.written, c.unknown)
+		if <-counts == 0 {
+			t.Error("a client has written nothing")
 		}
 	}
 }

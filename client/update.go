@@ -6,22 +6,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net/http"
-	"net/url"
 	"reflect"
 	"slices"
 )
-
-// IfAbsent has a value written only if the key has none. Else the error is NotMet. If it is Unknown, an Update that changes nothing finds
-// out what the key has.
-func IfAbsent() Option { return condition("If-None-Match", "*") }
-
-// IfMatch has a key written or deleted only if its value has a tag: that of an Entry. Else the error is NotMet.
-func IfMatch(tag string) Option { return condition("If-Match", tag) }
-
-func condition(header, value string) Option {
-	return Option{func(r *request, _ url.Values) { r.condition = [2]string{header, value} }}
-}
 
 // Update changes a key, if nobody else does at the same time: change gets the value that it has, nil for none, and returns the one that
 // it is to have, nil for none. If somebody else was faster it is called again, with what that one wrote. An error of change ends the
@@ -31,41 +18,49 @@ func condition(header, value string) Option {
 //
 // Options are for the new value: without TTL it stays for good. A value that is returned unchanged, without TTL, keeps its expiry.
 //
-// If the error is Unknown, nobody knows yet whether the update holds, and a Get may show it though it does not. Another Update that changes
-// nothing finds that out.
+// If the error is Unknown, a Get may show the update though it does not hold. Another Update that changes nothing finds that out.
 func (s *Store) Update(ctx context.Context, key string, change func(old json.RawMessage) (any, error), options ...Option) error {
-	asked := s.onKey(http.MethodPut, key, options)
-	if asked.condition[0] != "" {
-		return &Error{Code: Invalid, Key: key, Reason: "an update has a condition of its own; IfAbsent and IfMatch are for Put and Delete"}
+	asked := writeOn(putting(key, nil), options)
+	if asked.refuseOwnID("an update"); asked.changes[0].condition[0] != "" {
+		asked.refuse(key, "an update has a condition of its own; IfAbsent and IfMatch are for Put and Delete")
+	}
+	if asked.wrong != nil {
+		return asked.wrong
 	}
 	options = slices.Clip(options)
-	a, err := s.call(ctx, s.onKey(http.MethodGet, key, nil))
+	a, err := s.get(ctx, key)
 	for err == nil {
-		old, when := a.Value, IfAbsent()
-		if a.Exists {
-			when = IfMatch(tagOf(old))
-		}
+		old, when := a.Value, ifStill(a.Value, a.Exists)
 		value, wrong := change(bytes.Clone(old))
-		switch raw, isRaw := value.(json.RawMessage); {
-		case wrong != nil:
+		if wrong != nil {
 			return wrong
-		case value == nil, isRaw && raw == nil:
-			a, err = s.call(ctx, s.onKey(http.MethodDelete, key, append(options, when)))
-		case asked.ttl == "" && !a.Expires.IsZero() && isSame(value, old):
-			// A condition that never holds writes nothing, and its answer has the value that does hold.
-			a, err = s.put(ctx, key, old, append(options, IfMatch(tagOf(nil))))
-			if errors.Is(err, NotMet) && bytes.Equal(a.Value, old) {
-				return nil
-			}
-		default:
-			a, err = s.put(ctx, key, value, append(options, when))
 		}
-		if !errors.Is(err, NotMet) {
+		next, looks := putting(key, value), false
+		switch raw, isRaw := value.(json.RawMessage); {
+		case value == nil, isRaw && raw == nil:
+			next = deleting(key)
+		case asked.changes[0].TTL == "" && !a.Expires.IsZero() && isSame(value, old):
+			// A condition that never holds writes nothing, and its answer has the value that does hold.
+			when, looks = IfMatch(tagOf(nil)), true
+		}
+		w := writeOn(next, append(options, when))
+		a, err = s.write(ctx, w)
+		if failed, _ := unmetKey(err); failed != key || !w.changes[0].isOvertaken(a) {
 			return err
 		}
-		err = nil
+		if err = nil; looks && bytes.Equal(a.Value, old) {
+			break
+		}
 	}
 	return err
+}
+
+// ifStill is the condition that a key is as it was read.
+func ifStill(value json.RawMessage, exists bool) Option {
+	if exists {
+		return IfMatch(tagOf(value))
+	}
+	return IfAbsent()
 }
 
 // isSame tells whether two values are the same JSON, whatever the order of their fields.

@@ -78,6 +78,12 @@ func (n *Node) Kill() {
 	})
 }
 
+// LoseDisk kills the node, and empties its disk. After Start it joins again, and copies its shard from the others.
+func (n *Node) LoseDisk() {
+	n.Kill()
+	n.disk.Append(true, nil, 0)
+}
+
 // Stop ends the node in order, as SIGTERM does, and waits for that.
 func (n *Node) Stop() {
 	n.Resume()

@@ -6,14 +6,20 @@
 //
 // The nodes are those of kvnode. They speak HTTP on 127.0.0.1, and their disks are in memory. A client
 // chooses its node by itself; Node.Client gives one that meets a certain node. Time is real: nodes
-// count each other as down after 2 s, and a write at a node that hangs ends as unknown after 3 s.
+// count each other as down after 2 s, and a node that hangs holds a write up for 3 s.
 package storetest
 
 import (
+	"context"
+	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/httpnode"
@@ -94,6 +100,42 @@ func (s *Store) Cut(nodes ...*Node) {
 			s.net.side[n.Address] = s.net.cuts
 		}
 	})
+}
+
+// Reshard divides keys and nodes among so many shards, and waits until these serve. All nodes should be up.
+func (s *Store) Reshard(shards int) {
+	var err error
+	for begin := time.Now(); time.Since(begin) < patience; time.Sleep(100 * time.Millisecond) {
+		var again bool
+		if again, err = s.askReshard(shards); !again {
+			break
+		}
+	}
+	if err != nil {
+		s.t.Errorf("storetest: no reshard to %d: %v", shards, err)
+	}
+}
+
+func (s *Store) askReshard(shards int) (again bool, err error) {
+	at := s.Nodes[max(0, slices.IndexFunc(s.Nodes, func(n *Node) bool { return n.running() != nil }))]
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	body := strings.NewReader(fmt.Sprintf(`{"shard-count":%d}`, shards))
+	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+at.Address+"/key-value-store-shard/reshard", body)
+	if err != nil {
+		return false, err
+	}
+	answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
+	if err != nil {
+		return false, err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode == http.StatusOK {
+		return false, nil
+	}
+	text, _ := io.ReadAll(answer.Body)
+	// A busy machine can make a node count as down for a moment, and the store then has too few nodes.
+	return shards >= 1 && 2*shards <= len(s.Nodes), fmt.Errorf("%s: %s", answer.Status, text)
 }
 
 // Heal ends all faults: the network is whole, and each node is ready and hears the others.

@@ -51,7 +51,7 @@ func TestServices(t *testing.T) {
 func TestClientsMoveOn(t *testing.T) {
 	store := plan(t)
 	session := programtest.Build(t, "./testdata/session")
-	for role, met := range map[string]string{"watcher": "watch.old", "writer": "write.failed"} {
+	for role, met := range map[string]string{"watcher": "watch.old", "writer": "write.late"} {
 		t.Run(role, func(t *testing.T) {
 			p := using(store, lab.Nodes("c", 4, session.With(role).Boot))
 			p.Script = "at 3s for 8s pause n1\nat 14s for 8s isolate n2 from n1,n3"

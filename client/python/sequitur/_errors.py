@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from ._entry import Entry
+from ._entry import Entry
 
 
 class Error(Exception):
@@ -54,7 +51,7 @@ class TookEffect(Error):
 
 
 class OutcomeUnknown(Error):
-    """The write may have been made, and no repetition has found that out."""
+    """The write may have been made. Read the key before you write it again."""
 
     code = "unknown"
 

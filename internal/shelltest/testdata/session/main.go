@@ -2,7 +2,7 @@
 //
 //	session counter       counts in a key of its own, and watches those of others
 //	session watcher       follows a key that it writes
-//	session writer        writes, and counts its failures
+//	session writer        writes, and counts its delays
 //	session back          writes what it is asked to
 //	session front [plain] has back write, and reads itself; plain: without passing its session on
 package main
@@ -59,8 +59,12 @@ func count(store *client.Store, name string) {
 			break
 		}
 	}
+	var naming client.Option
+	if name == counters[0] { // the other counter repeats its writes, and hardly meets Unknown
+		naming = client.WithoutID()
+	}
 	for next := seen[name] + 1; ; next++ {
-		switch err := store.Put(ctx, name, next); {
+		switch err := store.Put(ctx, name, next, naming); {
 		case errors.Is(err, client.Unknown):
 			sim.Reached("client.unknown")
 			var now int

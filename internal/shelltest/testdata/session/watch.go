@@ -62,13 +62,16 @@ func watch(store *client.Store, name string) {
 	}
 }
 
-// write is for the same runs: a node that hangs may cost one write.
+// write is for the same runs: a node that hangs may delay one write, and fails none.
 func write(store *client.Store, name string) {
-	for failed := 0; ; time.Sleep(3 * pause) {
-		if err := store.Put(client.WithSession(context.Background()), name, 1); err != nil {
-			sim.Reached("write.failed")
-			failed++
-			sim.Always(failed == 1, "sticks", "a second write fails: %v", err)
+	for late := 0; ; time.Sleep(3 * pause) {
+		begin := time.Now()
+		err := store.Put(client.WithSession(context.Background()), name, 1)
+		sim.Always(err == nil, "fails", "a write fails: %v", err)
+		if took := time.Since(begin); took >= 3*time.Second {
+			sim.Reached("write.late")
+			late++
+			sim.Always(late == 1, "sticks", "a second write takes %v", took)
 		}
 	}
 }

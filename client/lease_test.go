@@ -1,0 +1,128 @@
+package client_test
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/client/storetest"
+)
+
+func TestLease(t *testing.T) {
+	t.Parallel()
+	store, ctx := storetest.Start(t, 4, 2).Client(), t.Context()
+	unmetAt(t, second(store.Acquire(ctx, "taken", "ada", time.Hour, client.Check("job", client.IfExists()))), "job")
+	is(t, store.Put(ctx, "job", 1), nil)
+	first, err := store.TryAcquire(ctx, "taken", "<ada>", time.Hour, client.Check("job", client.IfExists()))
+	is(t, err, nil)
+	unmetAt(t, second(store.TryAcquire(ctx, "taken", "bo", time.Hour)), "taken")
+
+	count := func(n int, _ bool) (int, error) { return n + 1, nil }
+	is(t, store.Put(ctx, "put", 1, client.Holding(first)), nil)
+	is(t, second(client.Update(ctx, store, "put", count, client.Holding(first))), nil)
+	if sum, err := store.Add(ctx, "sum", 3, client.Holding(first)); sum != 3 || err != nil {
+		t.Errorf("0 + 3 = %d: %v", sum, err)
+	}
+	unmetAt(t, store.Put(ctx, "put", 9, client.Holding(first), client.IfAbsent()), "put")
+	is(t, first.Context().Err(), nil)
+
+	waiting := make(chan *client.Lease)
+	go func() {
+		next, err := store.Acquire(ctx, "taken", "bo", time.Hour)
+		if err != nil {
+			t.Error(err)
+		}
+		waiting <- next
+	}()
+	is(t, first.Release(first.Context(), client.Delete("job")), nil)
+	is(t, context.Cause(first.Context()), client.ErrLeaseReleased)
+	next := <-waiting
+	if next.Number() <= first.Number() {
+		t.Errorf("number %d follows %d", next.Number(), first.Number())
+	}
+	is(t, first.Release(ctx), nil)
+	unmetAt(t, first.Release(ctx, client.Delete("put")), "taken")
+	unmetAt(t, store.Put(ctx, "put", 9, client.Holding(first)), "taken")
+	unmetAt(t, second(client.Update(ctx, store, "put", count, client.Holding(first))), "taken")
+
+	unmetAt(t, next.Release(ctx, client.Delete("job", client.IfExists()), client.Delete("put")), "job")
+	has(ctx, t, store, map[string]string{"taken": "", "job": "", "put": "2"})
+}
+
+// TestLeaseIsKept wants a lease to be renewed while its holder lives, and to pass on afterwards.
+func TestLeaseIsKept(t *testing.T) {
+	t.Parallel()
+	store, ctx := storetest.New(t).Client(), t.Context()
+	life, die := context.WithCancel(ctx)
+	defer die()
+	first, err := store.Acquire(life, "leader", map[string]string{"name": "<ada>"}, 4*time.Second)
+	is(t, err, nil)
+	taken, _, err := store.GetEntry(ctx, "leader")
+	is(t, err, nil)
+	eventually(t, "a renewal", func() bool {
+		now, _, _ := store.GetEntry(ctx, "leader")
+		return now.Expires.After(taken.Expires) && now.Tag() == taken.Tag()
+	})
+	die()
+	next, err := store.Acquire(ctx, "leader", "bo", time.Hour)
+	is(t, err, nil)
+	unmetAt(t, store.Put(ctx, "x", 1, client.Holding(first)), "leader")
+
+	is(t, second(store.Delete(ctx, "leader", client.IfExists())), nil)
+	unmetAt(t, store.Put(ctx, "x", 1, client.Holding(next)), "leader")
+	is(t, context.Cause(next.Context()), client.ErrLeaseLost)
+}
+
+// TestLeaseEndsInTime has each answer take a while. The time of a lease of 12 s counts from before the last request that succeeded.
+func TestLeaseEndsInTime(t *testing.T) {
+	for _, test := range []struct {
+		name     string
+		taking   time.Duration
+		renewals int64 // that succeed, in a second each
+		then     int
+		closes   bool
+		ends     time.Duration
+	}{
+		{"never renewed", time.Second, 0, 503, false, 12 * time.Second},
+		{"renewed at 4 s and 8 s", time.Second, 2, 503, false, 20 * time.Second},
+		{"another one has it at 8 s", time.Second, 1, 412, false, 9 * time.Second},
+		{"taken late, and renewed", 13 * time.Second, 1, 503, false, 25 * time.Second},
+		{"taken late, and gone", 13 * time.Second, 0, 412, false, 14 * time.Second},
+		{"the client is closed", time.Second, 9, 503, true, time.Second},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var renewals atomic.Int64
+				store := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(r *http.Request) (int, string) {
+					switch {
+					case r.Method == http.MethodGet:
+						return 200, "{}"
+					case r.Method == http.MethodPost:
+						time.Sleep(test.taking)
+						return 201, `{"value":{"number":7,"holder":1}}`
+					case renewals.Add(1) <= test.renewals:
+						time.Sleep(time.Second)
+						return 200, "{}"
+					case test.then == 412:
+						time.Sleep(time.Second)
+						return 412, `{"code":"not-met"}`
+					}
+					return 503, `{"code":"unavailable"}`
+				})})
+				begin := time.Now()
+				lease, err := store.TryAcquire(t.Context(), "x", 1, 12*time.Second)
+				if is(t, err, nil); test.closes {
+					store.Close()
+				}
+				<-lease.Context().Done()
+				if is(t, context.Cause(lease.Context()), client.ErrLeaseLost); time.Since(begin) != test.ends {
+					t.Errorf("it ends after %v, want %v", time.Since(begin), test.ends)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,270 @@
+package client_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/client/storetest"
+)
+
+// Further answers of nodes.
+const (
+	noQuorum  = `503 {"error":"No quorum","code":"unavailable","needs":"quorum"}`
+	noRelease = `503 {"error":"An earlier release","code":"unavailable","needs":"release"}`
+	unfit     = `409 {"error":"No number","code":"invalid","doesExist":true,"value":"a"}`
+	reused    = `422 {"error":"The id is that of another write","code":"invalid"}`
+	written   = `200 {"results":[{},{}]}`
+
+	keepsIDs = `200 {"cluster":"c","repeat-window-seconds":300}`
+	earlier  = `200 {"cluster":"c"}`
+)
+
+// ledger is a network whose nodes answer writes with the next of some lines, and with the last one for ever.
+type ledger struct {
+	mu    sync.Mutex
+	tells []string // answers at /sequitur/nodes: before the first write, and afterwards
+	lines []string
+	ids   []string
+	asked []string // "id1 w=1 0s": the first id, w, and the time since the first write
+	begin time.Time
+}
+
+func (l *ledger) RoundTrip(r *http.Request) (*http.Response, error) {
+	line := l.line(r)
+	if line == "broken" {
+		return nil, io.ErrUnexpectedEOF
+	}
+	code, body, _ := strings.Cut(line, " ")
+	status, err := strconv.Atoi(code)
+	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body))}, err
+}
+
+func (l *ledger) line(r *http.Request) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if r.Method == http.MethodGet {
+		return l.tells[min(len(l.asked), len(l.tells)-1)]
+	}
+	var words []string
+	for name, values := range r.Header {
+		if strings.EqualFold(name, "Idempotency-Key") {
+			if !slices.Contains(l.ids, values[0]) {
+				l.ids = append(l.ids, values[0])
+			}
+			words = append(words, fmt.Sprint("id", 1+slices.Index(l.ids, values[0])))
+		}
+	}
+	if w := r.URL.Query().Get("w"); w != "" {
+		words = append(words, "w="+w)
+	}
+	l.begin = cmp.Or(l.begin, time.Now())
+	l.asked = append(l.asked, strings.Join(append(words, time.Since(l.begin).String()), " "))
+	return l.lines[min(len(l.asked), len(l.lines))-1]
+}
+
+type call func(context.Context, *client.Store) error
+
+func put(options ...client.Option) call {
+	return func(ctx context.Context, s *client.Store) error { return s.Put(ctx, "x", 1, options...) }
+}
+
+func add(options ...client.Option) call {
+	return func(ctx context.Context, s *client.Store) error { return second(s.Add(ctx, "x", 1, options...)) }
+}
+
+func write(parts ...client.Part) call {
+	return func(ctx context.Context, s *client.Store) error { return second(s.Write(ctx, parts...)) }
+}
+
+func second[T any](_ T, err error) error { return err }
+
+// TestRepetitions has one write meet one answer after the other, and looks at each attempt.
+func TestRepetitions(t *testing.T) {
+	absent, own, repeatable := client.IfAbsent(), client.ID("own"), client.Repeatable()
+	batch := func(ctx context.Context, s *client.Store) error { return s.PutAll(ctx, map[string]any{"x": 1}) }
+	for _, test := range []struct {
+		name  string
+		call  call
+		tells []string // nil: the nodes keep ids
+		lines []string
+		asked string // "…" stands for further attempts like the last one
+		want  error
+		after time.Duration
+	}{
+		{"a plain write needs no quorum", put(), nil, []string{busy, done}, "id1 w=1 0s, id1 w=1 0s", nil, 0},
+		{"its repetition waits for until", put(), nil, []string{"broken", done}, "id1 w=1 0s, id1 3s", nil, 3 * time.Second},
+		{"or for the node's second", put(), nil, []string{perhaps, perhaps, done}, "id1 w=1 0s, id1 1s, id1 1.05s", nil, 1050 * time.Millisecond},
+		{"a conditional one is repeated at once", put(absent), nil, []string{"broken", done}, "id1 0s, id1 0s", nil, 0},
+		{"so is one with copies", put(client.OnAll()), nil, []string{"502 <html>", fewer}, "id1 w=all 0s, id1 w=all 0s", client.TookEffect, 0},
+		{"the first answer was 412", put(absent), nil, []string{perhaps, unmet}, "id1 0s, id1 0s", client.NotMet, 0},
+		{"the first answer was 409", add(), nil, []string{perhaps, unfit}, "id1 0s, id1 0s", client.Invalid, 0},
+		{"a refusal is no first answer", put(absent), nil, []string{"broken", wrong}, "id1 0s, id1 0s", client.Unknown, 3 * time.Second},
+		{"nor is a 503", put(absent), nil, []string{perhaps, busy}, "id1 0s, id1 …", client.Unknown, 30 * time.Second},
+		{"the quorum is gone", add(), nil, []string{perhaps, noQuorum}, "id1 0s, id1 …", client.Unknown, 10550 * time.Millisecond},
+		{"it returns", add(), nil, []string{perhaps, noQuorum, noQuorum, done}, "id1 0s, id1 …", nil, 50 * time.Millisecond},
+		{"the window ends", add(), []string{`200 {"cluster":"c","repeat-window-seconds":4}`}, []string{perhaps, busy}, "id1 0s, id1 …", client.Unknown, 2550 * time.Millisecond},
+
+		{"an addition goes on without a quorum", add(), nil, []string{noQuorum, done}, "id1 0s, 0s", nil, 0},
+		{"and is not repeated then", add(), nil, []string{noQuorum, perhaps, done}, "id1 0s, 0s", client.Unknown, time.Second},
+		{"one with a bound does not", add(client.AtLeast(0)), nil, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
+		{"values go on", write(client.Put("a", 1), client.Delete("b")), nil, []string{noQuorum, written}, "id1 0s, 0s", nil, 0},
+		{"a counter beside them does not", write(client.Put("a", 1), client.Add("b", 1)), nil, []string{noQuorum, written}, "id1 0s, id1 0s", nil, 0},
+		{"copies go on", put(client.OnMajority()), nil, []string{noQuorum, fewer}, "id1 w=majority 0s, w=majority 0s", client.TookEffect, 0},
+		{"a repeatable write goes on after a doubt", put(repeatable), nil, []string{"broken", noQuorum, done}, "id1 w=1 0s, id1 3s, 3s", nil, 3 * time.Second},
+		{"once the doubt is settled", add(repeatable), nil, []string{"broken", noQuorum, done}, "id1 0s, id1 0s, 3s", nil, 3 * time.Second},
+
+		{"an own id may be a repetition", put(own), nil, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
+		{"it may be used up", put(own), nil, []string{reused}, "id1 0s", client.Invalid, 0},
+		{"it is not ignored", put(own), []string{earlier}, []string{done}, "", client.Unavailable, 30 * time.Second},
+		{"no id", put(client.WithoutID()), nil, []string{perhaps, done}, "0s", client.Unknown, time.Second},
+		{"a batch has none", batch, nil, []string{done}, "0s", nil, 0},
+
+		{"an earlier release", put(), []string{earlier}, []string{perhaps, done}, "0s", client.Unknown, time.Second},
+		{"it gets no addition", add(), []string{earlier}, []string{done}, "", client.Unavailable, 30 * time.Second},
+		{"a proxy hides the window", add(), []string{"403 <html>"}, []string{perhaps, done}, "0s", client.Unknown, time.Second},
+		{"a member is of an earlier release", put(absent), nil, []string{noRelease, done}, "id1 0s, 0s", nil, 0},
+		{"and a repetition meets it", put(absent), nil, []string{perhaps, noRelease}, "id1 0s, id1 …", client.Unknown, 30 * time.Second},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := &ledger{tells: test.tells, lines: test.lines}
+				if l.tells == nil {
+					l.tells = []string{keepsIDs}
+				}
+				begin := time.Now()
+				err := test.call(t.Context(), open(t, client.Config{Nodes: []string{"a", "b"}, Transport: l}))
+				if took := time.Since(begin); !errors.Is(err, test.want) || took != test.after {
+					t.Errorf("after %v: %v\nwant after %v: %v", took, err, test.after, test.want)
+				}
+				asked := strings.Join(l.asked, ", ")
+				if head, more := strings.CutSuffix(test.asked, "…"); more && strings.HasPrefix(asked, head) && strings.Count(asked, "id1 ") == len(l.asked) {
+					asked = test.asked
+				}
+				if asked != test.asked {
+					t.Errorf("asked %s\nwant  %s", asked, test.asked)
+				}
+			})
+		})
+	}
+}
+
+// TestNoRepetitionAtEarlierRelease has the only URL lead to an earlier release after the first attempt.
+func TestNoRepetitionAtEarlierRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &ledger{tells: []string{keepsIDs, earlier}, lines: []string{"broken", done}}
+		err := open(t, client.Config{Nodes: []string{"a"}, Transport: l}).Put(t.Context(), "x", 1)
+		if !errors.Is(err, client.Unknown) || len(l.asked) != 1 {
+			t.Errorf("%q: %v", l.asked, err)
+		}
+	})
+}
+
+// TestEarlierMemberIsRemembered wants writes to go without ids for some seconds, and each write to have an id of its own.
+func TestEarlierMemberIsRemembered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &ledger{tells: []string{keepsIDs}, lines: []string{noRelease, done}}
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: l})
+		for range 4 {
+			if err := store.Put(t.Context(), "x", 1); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(3 * time.Second)
+		}
+		if want := []string{"id1 w=1 0s", "0s", "3s", "id2 w=1 6s", "id3 w=1 9s"}; !slices.Equal(l.asked, want) {
+			t.Errorf("%q, want %q", l.asked, want)
+		}
+	})
+}
+
+// TestTransportRepeatsNothing has a node take a write on a used connection, and end. If net/http repeated the request, the client
+// would see only a connection that is refused, and say that nothing was written.
+func TestTransportRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	node := httptest.NewUnstartedServer(nil)
+	node.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/last") {
+			node.Listener.Close()
+			panic(http.ErrAbortHandler)
+		}
+		fmt.Fprint(w, strings.TrimPrefix(keepsIDs, "200 "))
+	})
+	node.Start()
+	defer node.Close()
+	store := open(t, client.Config{Nodes: []string{node.URL}, Patience: 2 * time.Second})
+	if err := store.Put(t.Context(), "first", 1); err != nil {
+		t.Fatal(err)
+	}
+	if err := store.Put(t.Context(), "last", 1); !errors.Is(err, client.Unknown) {
+		t.Error(err)
+	}
+}
+
+// TestLostAnswers reaches real nodes through a balancer that loses the first answer to each write.
+func TestLostAnswers(t *testing.T) {
+	t.Parallel()
+	nodes := storetest.Start(t, 4, 2)
+	var turn, writes atomic.Int64
+	balancer := httptest.NewServer(&httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(&url.URL{Scheme: "http", Host: nodes.Nodes[turn.Add(1)%4].Address})
+		},
+		ModifyResponse: func(r *http.Response) error {
+			if r.Request.Method != http.MethodGet && writes.Add(1)%2 == 1 {
+				return errors.New("lost")
+			}
+			return nil
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
+	})
+	defer balancer.Close()
+	only := func(r *http.Request) (*url.URL, error) {
+		if "http://"+r.URL.Host != balancer.URL {
+			return nil, errors.New("only the balancer is in reach")
+		}
+		return nil, nil
+	}
+	store, ctx := open(t, client.Config{Nodes: []string{balancer.URL}, Transport: &http.Transport{Proxy: only}}), t.Context()
+
+	is(t, store.Put(ctx, "lock", "me", client.IfAbsent()), nil)
+	is(t, store.Put(ctx, "lock", "you", client.IfAbsent()), client.NotMet)
+	if existed, err := store.Delete(ctx, "lock"); !existed || err != nil {
+		t.Errorf("the key existed: %t, %v", existed, err)
+	}
+	if sum, err := store.Add(ctx, "a", 5); sum != 5 || err != nil {
+		t.Errorf("0 + 5 = %d: %v", sum, err)
+	}
+	is(t, second(client.Update(ctx, store, "b", func(n int, _ bool) (int, error) { return n + 1, nil })), nil)
+	is(t, second(store.Write(ctx, client.Add("a", -5, client.AtLeast(0)), client.Add("b", 5))), nil)
+	has(ctx, t, store, map[string]string{"a": "0", "b": "6", "lock": ""})
+	if writes.Load() < 12 {
+		t.Errorf("only %d requests for 6 writes", writes.Load())
+	}
+}
+
+// TestOwnID has a second client repeat the write of a first one.
+func TestOwnID(t *testing.T) {
+	t.Parallel()
+	nodes, ctx := storetest.New(t), t.Context()
+	for _, node := range nodes.Nodes {
+		if sum, err := node.Client().Add(ctx, "paid", 30, client.ID("order 7")); sum != 30 || err != nil {
+			t.Errorf("%d are paid: %v", sum, err)
+		}
+	}
+	is(t, second(nodes.Client().Add(ctx, "paid", 31, client.ID("order 7"))), client.Invalid)
+}

@@ -1,0 +1,73 @@
+package client
+
+import (
+	"context"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+)
+
+// Read reads several keys as of one moment: it has all of a Write or none of it. Keys that do not exist are not in the result.
+func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, error) {
+	entries := make(map[string]Entry, len(keys))
+	if len(keys) == 0 {
+		return entries, nil
+	}
+	if slices.Contains(keys, "") {
+		return nil, &Error{Code: Invalid, Reason: emptyKey}
+	}
+	query := url.Values{"key": slices.Compact(slices.Sorted(slices.Values(keys)))}
+	a, err := s.call(ctx, &request{method: http.MethodGet, path: listPath + "?" + query.Encode(), slot: -1})
+	if err != nil {
+		return nil, err
+	}
+	for _, entry := range a.Entries {
+		entries[entry.Key] = entry
+	}
+	return entries, nil
+}
+
+// Transact is Update for several keys. It reads the keys as one, and gives those that exist to decide. Then it writes the parts that
+// decide returns, if none of the keys has changed meanwhile. Else it reads again, and calls decide again. An error of decide ends the
+// call, and nothing is written.
+//
+// The parts may change other keys too, and have conditions on those. If such a condition or a bound fails, the error is NotMet.
+func (s *Store) Transact(ctx context.Context, keys []string, decide func(read map[string]Entry) ([]Part, error)) (map[string]Result, error) {
+	for pause := time.Millisecond; ; pause = min(2*pause, firstPause) {
+		read, err := s.Read(ctx, keys...)
+		if err != nil {
+			return nil, err
+		}
+		unchanged := make(map[string]change, len(keys)) // before decide gets the values, which it may write to
+		for _, key := range keys {
+			entry, exists := read[key]
+			unchanged[key] = change{key: key}.with([]Option{ifStill(entry.Value, exists)})
+		}
+		parts, err := decide(read)
+		if err != nil {
+			return nil, err
+		}
+		w := writeOf(parts)
+		for _, key := range keys {
+			unchanged[key].addTo(w)
+		}
+		w.refuseOwnID("Transact")
+		w.listed = true
+		a, err := s.write(ctx, w)
+		if err == nil {
+			return w.results(a), nil
+		}
+		if key, failed := unmetKey(err); !failed || !slices.Contains(keys, key) || !w.changeOf(key).isOvertaken(a) {
+			return nil, err
+		}
+		sleep(ctx, rand.N(pause)) // so that two callers do not collide for ever
+	}
+}
+
+// isOvertaken tells of a change that has failed whether its condition is the cause, and not its bounds or its lease.
+func (c *change) isOvertaken(a *answer) bool {
+	now := change{}.with([]Option{ifStill(a.Value, a.Exists)})
+	return now.condition != c.condition || !c.bounded() && c.lease == nil
+}

@@ -1,0 +1,181 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/client/storetest"
+)
+
+func is(t *testing.T, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Fatalf("%v, want %v", err, want)
+	}
+}
+
+// unmetAt wants the condition of a key to have failed.
+func unmetAt(t *testing.T, err error, key string) {
+	t.Helper()
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.NotMet || e.Key != key {
+		t.Fatalf("%v, want a condition of %q to fail", err, key)
+	}
+}
+
+// has wants keys to have values; "" stands for none.
+func has(ctx context.Context, t *testing.T, store *client.Store, want map[string]string) {
+	t.Helper()
+	read, err := store.Read(ctx, slices.Collect(maps.Keys(want))...)
+	is(t, err, nil)
+	for key, value := range want {
+		if got := string(read[key].Value); got != value {
+			t.Errorf("%q is %s, want %s", key, got, value)
+		}
+	}
+}
+
+func TestCountersAndSets(t *testing.T) {
+	t.Parallel()
+	store, ctx := storetest.New(t).Client(), t.Context()
+	for _, step := range []struct {
+		n, sum int64
+		bound  client.Option
+		err    error
+	}{
+		{5, 5, client.Option{}, nil}, {-7, 5, client.AtLeast(0), client.NotMet}, {-5, 0, client.AtLeast(0), nil},
+		{0, 0, client.Option{}, nil}, {3, 3, client.AtMost(3), nil}, {1, 3, client.AtMost(3), client.NotMet}, {1, 4, client.WithoutID(), nil},
+	} {
+		if sum, err := store.Add(ctx, "stock", step.n, step.bound); sum != step.sum || !errors.Is(err, step.err) {
+			t.Errorf("adding %d gives %d, %v; want %d, %v", step.n, sum, err, step.sum, step.err)
+		}
+	}
+	is(t, errors.Join(store.Insert(ctx, "cart", "tea"), store.Insert(ctx, "cart", "milk"), store.Remove(ctx, "cart", "tea")), nil)
+	is(t, second(store.Write(ctx, client.Insert("cart", 1), client.Remove("cart", "milk"), client.Insert("cart", "<b>"))), nil)
+	is(t, second(store.Add(ctx, "cart", 1)), client.Invalid)
+	is(t, store.Insert(ctx, "none", 1, client.IfExists()), client.NotMet)
+	has(ctx, t, store, map[string]string{"stock": "4", "cart": `["\u003cb\u003e",1]`, "none": ""})
+}
+
+// TestBothSidesWrite cuts one node off. Its client adds, inserts and writes several keys all the same.
+func TestBothSidesWrite(t *testing.T) {
+	t.Parallel()
+	nodes := storetest.New(t)
+	nodes.Cut(nodes.Nodes[0])
+	var seen []string
+	for i, name := range []string{"few", "many"} {
+		store, ctx := nodes.Nodes[i].Client(), client.WithSession(t.Context())
+		is(t, second(store.Add(ctx, "count", 1)), nil)
+		is(t, store.Insert(ctx, "set", name), nil)
+		is(t, second(store.Write(ctx, client.Put(name+"/1", 1), client.Put(name+"/2", 2))), nil)
+		seen = append(seen, client.Seen(ctx))
+	}
+	nodes.Heal()
+	has(client.WithSession(t.Context(), seen...), t, nodes.Client(), map[string]string{"count": "2", "set": `["few","many"]`, "few/2": "2", "many/2": "2"})
+}
+
+func TestWrite(t *testing.T) {
+	t.Parallel()
+	store, ctx := storetest.Start(t, 4, 2).Client(), t.Context()
+	const odd = "\xff/a b"
+	results, err := store.Write(ctx, client.Put("a", "<1>", client.TTL(time.Hour)), client.Add("b", 7), client.Put(odd, nil), client.Delete("c"), client.OnAll())
+	is(t, err, nil)
+	if a, b := results["a"], results["b"]; len(results) != 4 || a.Existed || a.Expires.IsZero() || b.Count != 7 || !b.Expires.IsZero() {
+		t.Errorf("%+v", results)
+	}
+	unmetAt(t, second(store.Write(ctx, client.Delete("a"), client.Add("b", -8, client.AtLeast(0)))), "b")
+	unmetAt(t, second(store.Write(ctx, client.Delete("a"), client.Check(odd, client.IfAbsent()))), odd)
+	unmetAt(t, second(store.Write(ctx, client.Check("a", client.IfMatch(results["b"].Tag)), client.Delete("a"))), "a")
+	is(t, second(store.Write(ctx, client.Delete("a"), client.Insert("b", 1))), client.Invalid)
+	has(ctx, t, store, map[string]string{"a": `"\u003c1\u003e"`, "b": "7", odd: "null", "c": ""})
+
+	either := client.IfMatch(results["a"].Tag + ", " + results["b"].Tag)
+	results, err = store.Write(ctx, client.Delete("a", either), client.Put("b", 0, either), client.Check(odd, client.IfExists()))
+	if err != nil || !results["a"].Existed || !results[odd].Existed {
+		t.Errorf("%+v, %v", results, err)
+	}
+	has(ctx, t, store, map[string]string{"a": "", "b": "0", odd: "null"})
+}
+
+// TestWrongWrites wants them refused before a node is asked.
+func TestWrongWrites(t *testing.T) {
+	store := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(r *http.Request) (int, string) {
+		t.Errorf("%s %s was sent", r.Method, r.URL)
+		return 400, "{}"
+	})})
+	for why, call := range map[string]call{
+		"has no key":         write(client.OnAll()),
+		"key is empty":       write(client.Put("a", 1), client.Delete("")),
+		"no JSON":            write(client.Insert("a", func() {})),
+		"changes it twice":   write(client.Put("a", 1), client.Add("a", 1)),
+		"two conditions":     write(client.Delete("a", client.IfExists()), client.Check("a", client.IfAbsent())),
+		"needs a condition":  write(client.Check("a", client.Option{})),
+		"belong to one key":  write(client.Put("a", 1), client.IfAbsent()),
+		"concerns the whole": write(client.Put("a", 1, client.OnAll())),
+		"are for Add":        put(client.AtLeast(0)),
+		"TTL is for Put":     add(client.TTL(time.Second)),
+		"an id has 1 to 255": put(client.ID("")),
+		"printable":          put(client.ID("a\nb")),
+		"needs a time":       func(ctx context.Context, s *client.Store) error { return second(s.Acquire(ctx, "a", 1, 0)) },
+		"a lease chooses": func(ctx context.Context, s *client.Store) error {
+			return second(s.Acquire(ctx, "a", 1, 1, client.ID("x")))
+		},
+		"an update chooses":   func(ctx context.Context, s *client.Store) error { return s.Update(ctx, "a", nil, client.ID("x")) },
+		"condition of its ow": func(ctx context.Context, s *client.Store) error { return s.Update(ctx, "a", nil, client.IfAbsent()) },
+	} {
+		if err := call(t.Context(), store); !errors.Is(err, client.Invalid) || !strings.Contains(err.Error(), why) {
+			t.Errorf("%v, want %q", err, why)
+		}
+	}
+}
+
+// TestTransact has clients take from either of two keys while their sum is positive. Without a condition on the key that is only
+// read, two clients would take the last one.
+func TestTransact(t *testing.T) {
+	t.Parallel()
+	nodes, ctx := storetest.Start(t, 4, 2), client.WithSession(t.Context())
+	store, keys, errEmpty := nodes.Client(), []string{"a", "b"}, errors.New("empty")
+	is(t, second(store.Write(ctx, client.Put("a", 10), client.Put("b", 10))), nil)
+	var clients sync.WaitGroup
+	for i, node := range nodes.Nodes {
+		store := node.Client()
+		clients.Go(func() {
+			var err error
+			for err == nil {
+				_, err = store.Transact(ctx, keys, func(read map[string]client.Entry) ([]client.Part, error) {
+					var a, b int
+					if err := errors.Join(new(read["a"]).Decode(&a), new(read["b"]).Decode(&b)); err != nil || a+b <= 0 {
+						return nil, errors.Join(err, errEmpty)
+					}
+					return []client.Part{client.Add(keys[i%2], -1), client.Add("taken", 1)}, nil
+				})
+			}
+			if !errors.Is(err, errEmpty) {
+				t.Error(err)
+			}
+		})
+	}
+	clients.Wait()
+	has(ctx, t, store, map[string]string{"taken": "20"})
+
+	// A key that is only read changes meanwhile. Then the caller's own conditions fail, which is no reason to try again.
+	calls := 0
+	_, err := store.Transact(ctx, []string{"new"}, func(read map[string]client.Entry) ([]client.Part, error) {
+		if calls++; calls == 1 {
+			is(t, store.Put(ctx, "new", 1), nil)
+		}
+		return []client.Part{client.Put("found", len(read))}, nil
+	})
+	is(t, err, nil)
+	has(ctx, t, store, map[string]string{"found": "1"})
+	for key, part := range map[string]client.Part{"new": client.Add("new", -2, client.AtLeast(0)), "found": client.Check("found", client.IfAbsent())} {
+		unmetAt(t, second(store.Transact(ctx, []string{"new"}, func(map[string]client.Entry) ([]client.Part, error) { return []client.Part{part}, nil })), key)
+	}
+}
