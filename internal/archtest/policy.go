@@ -309,6 +309,7 @@ var table = []row{
 		testAllow: []string{"./cmd/simulate/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest"},
 	},
 	{packages: "./internal/clienttest", testAllow: []string{"./client/...", "./core", "./httpnode", "./internal/door"}},
+	{packages: "./internal/apps", allow: []string{"./client"}, testAllow: []string{"./client/storetest", "./internal/apps"}},
 	{packages: "./internal/dockertest", testAllow: []string{"./internal/apitest"}},
 	{
 		packages:  "./internal/browsertest",

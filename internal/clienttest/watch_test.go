@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
@@ -54,7 +55,8 @@ func testWatchFailsOver(t *testing.T, d *driver) {
 	store.Nodes[1].Hang()
 	store.Nodes[0].Start()
 	must(t, witness.Put(t.Context(), "new", 2))
-	await(t, "the watch is stale", func() bool { return c.do("fresh").is(false) })
+	time.Sleep(2 * time.Second)
+	c.do("fresh").gives(false)
 	c.do("step").gives(step(false, object{"new": 2}))
 }
 

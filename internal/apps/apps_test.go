@@ -1,0 +1,177 @@
+package apps_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/client/storetest"
+)
+
+const (
+	faultTime = 3500 * time.Millisecond // nodes count each other as down after 2 s
+	patience  = 2 * time.Minute         // of clients and of the test: far more than any disturbance takes
+)
+
+// TestDisturbed runs all applications at once while the nodes are disturbed. No call may fail, least of all as Unknown.
+func TestDisturbed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes most of a minute")
+	}
+	nodes := storetest.Start(t, 6, 2)
+	w := &world{t: t, nodes: nodes, counts: map[string]int{}, stopped: make(chan struct{})}
+	defer w.stop()
+	checks := []func(context.Context){runInventory(w), runBank(w), runQueue(w), runElection(w)}
+
+	some := func() *storetest.Node { return nodes.Nodes[rand.IntN(len(nodes.Nodes))] }
+	lasting := func(begin func()) func() { return func() { begin(); time.Sleep(faultTime) } }
+	for _, d := range []struct {
+		name string
+		do   func()
+	}{
+		{"calm", func() {}},
+		{"kill", lasting(some().Kill)},
+		{"hang", lasting(some().Hang)},
+		{"orderly stop", lasting(some().Stop)},
+		{"partition", lasting(func() { nodes.Cut(oneOfEachShard(nodes)...) })},
+		{"reshard", func() { nodes.Reshard(3); w.awaitProgress(); nodes.Reshard(2) }},
+		{"lost disk", some().LoseDisk},
+		{"kill of all", func() {
+			for _, n := range nodes.Nodes {
+				n.Kill()
+			}
+		}},
+	} {
+		begin, before := time.Now(), w.counted()
+		d.do()
+		nodes.Heal()
+		w.awaitProgress()
+		t.Logf("%-12s %4.1f s: %s", d.name, time.Since(begin).Seconds(), w.since(before))
+		if t.Failed() {
+			t.FailNow()
+		}
+	}
+	w.stop()
+	for _, check := range checks {
+		check(client.WithSession(t.Context(), w.seen...))
+	}
+	t.Logf("in all: %s", w.since(nil))
+}
+
+func oneOfEachShard(nodes *storetest.Store) []*storetest.Node {
+	byShard := map[int]*storetest.Node{}
+	for _, i := range rand.Perm(len(nodes.Nodes)) {
+		byShard[nodes.Nodes[i].Shard()] = nodes.Nodes[i]
+	}
+	return slices.Collect(maps.Values(byShard))
+}
+
+// world is the store with the clients that use it.
+type world struct {
+	t       *testing.T
+	nodes   *storetest.Store
+	clients sync.WaitGroup
+	stopped chan struct{}
+	once    sync.Once
+
+	mu     sync.Mutex
+	counts map[string]int // of events, by name
+	seen   []string       // by the clients that have ended
+}
+
+// progress names the events that show all applications to be at work.
+var progress = []string{"sales", "transfers", "listings", "watch steps", "jobs", "decisions"}
+
+func (w *world) client(transport http.RoundTripper) *client.Store {
+	store, err := client.New(client.Config{Nodes: w.nodes.Addresses(), Patience: patience, Transport: transport})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.t.Cleanup(store.Close)
+	return store
+}
+
+// repeat has a client with a session of its own do something again and again, with pauses of up to some time, until stop.
+func (w *world) repeat(pause time.Duration, do func(context.Context) error) {
+	ctx := client.WithSession(w.t.Context())
+	w.clients.Go(func() {
+		for !w.isStopped() {
+			if err := do(ctx); err != nil {
+				w.t.Error(err)
+				return
+			}
+			time.Sleep(rand.N(pause))
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.seen = append(w.seen, client.Seen(ctx))
+	})
+}
+
+// stop lets each client end its call, since a write that is cancelled has an unknown outcome.
+func (w *world) stop() {
+	w.once.Do(func() { close(w.stopped) })
+	w.clients.Wait()
+}
+
+func (w *world) isStopped() bool {
+	select {
+	case <-w.stopped:
+		return true
+	default:
+		return false
+	}
+}
+
+func (w *world) count(event string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.counts[event]++
+}
+
+func (w *world) counted() map[string]int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return maps.Clone(w.counts)
+}
+
+func (w *world) since(before map[string]int) string {
+	var words []string
+	now := w.counted()
+	for _, event := range slices.Sorted(maps.Keys(now)) {
+		words = append(words, fmt.Sprint(now[event]-before[event], " ", event))
+	}
+	return strings.Join(words, ", ")
+}
+
+func (w *world) awaitProgress() {
+	before := w.counted()
+	for _, event := range progress {
+		w.await(event, func() bool { return w.counted()[event] >= before[event]+5 })
+	}
+}
+
+func (w *world) await(what string, is func() bool) {
+	for begin := time.Now(); !is() && !w.t.Failed(); time.Sleep(10 * time.Millisecond) {
+		if time.Since(begin) > patience {
+			w.t.Fatalf("waited in vain for %s", what)
+		}
+	}
+}
+
+// unless returns an error if it is not the one that is expected.
+func unless(err, expected error) error {
+	if errors.Is(err, expected) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,240 @@
+package apps_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/apps"
+)
+
+// Each function starts the users of one application. They note what they are told, and the returned check compares that with the store.
+
+func runInventory(w *world) (check func(context.Context)) {
+	var stocks [2]atomic.Int64
+	for range 6 {
+		inventory := apps.Inventory{Store: w.client(nil)}
+		w.repeat(50*time.Millisecond, func(ctx context.Context) error {
+			item, n := rand.IntN(len(stocks)), 1+rand.Int64N(5)
+			if rand.IntN(5) < 2 {
+				stocks[item].Add(n)
+				return inventory.Restock(ctx, strconv.Itoa(item), n)
+			}
+			sold, err := inventory.Sell(ctx, strconv.Itoa(item), n)
+			if sold {
+				stocks[item].Add(-n)
+				w.count("sales")
+			}
+			return err
+		})
+	}
+	return func(ctx context.Context) {
+		for item := range stocks {
+			if n, err := (apps.Inventory{Store: w.client(nil)}).Stock(ctx, strconv.Itoa(item)); n != stocks[item].Load() || n < 0 || err != nil {
+				w.t.Errorf("item %d has %d pieces, want %d: %v", item, n, stocks[item].Load(), err)
+			}
+		}
+	}
+}
+
+func runBank(w *world) (check func(context.Context)) {
+	const accounts, each = 16, 100
+	var mu sync.Mutex
+	want := apps.Balances{}
+	for i := range accounts {
+		want[strconv.Itoa(i)] = each
+	}
+	opened := client.WithSession(w.t.Context())
+	if err := (apps.Bank{Store: w.client(nil)}).Open(opened, want); err != nil {
+		w.t.Fatal(err)
+	}
+	audit := func(what string, balances apps.Balances) {
+		var sum, least int64
+		for _, amount := range balances {
+			sum, least = sum+amount, min(least, amount)
+		}
+		if w.count(what); sum != accounts*each || least < 0 {
+			w.t.Errorf("one of the %s has the sum %d, want %d: %v", what, sum, accounts*each, balances)
+		}
+	}
+	for range 20 {
+		bank := apps.Bank{Store: w.client(nil)}
+		w.repeat(300*time.Millisecond, func(ctx context.Context) error {
+			pair := rand.Perm(accounts)
+			from, to, amount := strconv.Itoa(pair[0]), strconv.Itoa(pair[1]), 1+rand.Int64N(60)
+			covered, err := bank.Transfer(ctx, from, to, amount)
+			if mu.Lock(); covered {
+				want[from], want[to] = want[from]-amount, want[to]+amount
+				w.count("transfers")
+			}
+			mu.Unlock()
+			return err
+		})
+	}
+	watching, cancel := context.WithCancel(w.t.Context())
+	go func() { <-w.stopped; cancel() }()
+	for range 2 {
+		bank := apps.Bank{Store: w.client(tornPages{w, new(http.Transport)})}
+		w.repeat(50*time.Millisecond, func(context.Context) error {
+			balances, err := bank.List(client.WithSession(w.t.Context(), client.Seen(opened))) // it has seen no transfer
+			if err == nil {
+				audit("listings", balances)
+			}
+			return err
+		})
+		w.repeat(time.Millisecond, func(context.Context) error {
+			return bank.Watch(client.WithSession(watching, client.Seen(opened)), func(b apps.Balances) { audit("watch steps", b) })
+		})
+	}
+	return func(ctx context.Context) {
+		if got, err := (apps.Bank{Store: w.client(nil)}).List(ctx); !maps.Equal(got, want) || err != nil {
+			w.t.Errorf("the balances are %v, want %v: %v", got, want, err)
+		}
+	}
+}
+
+// tornPages counts the pages that are not of one moment. Snapshot reads these again.
+type tornPages struct {
+	*world
+	next http.RoundTripper
+}
+
+func (p tornPages) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := p.next.RoundTrip(r)
+	if err != nil || !r.URL.Query().Has("values") {
+		return answer, err
+	}
+	defer answer.Body.Close()
+	page, err := io.ReadAll(answer.Body)
+	if err != nil {
+		return nil, err
+	}
+	if bytes.Contains(page, []byte(`"torn":true`)) {
+		p.count("torn pages")
+	}
+	whole := *answer
+	whole.Body = io.NopCloser(bytes.NewReader(page))
+	return &whole, nil
+}
+
+func runQueue(w *world) (check func(context.Context)) {
+	errDied := errors.New("the worker has died")
+	submitted, queue := 0, apps.Queue{Store: w.client(nil), Lease: 3 * time.Second}
+	w.repeat(200*time.Millisecond, func(ctx context.Context) error {
+		submitted++
+		return queue.Submit(ctx, strconv.Itoa(submitted))
+	})
+	finish := func(_ context.Context, job string) ([]client.Part, error) {
+		w.count("jobs")
+		return []client.Part{client.Add("finished/"+job, 1)}, nil
+	}
+	for i := range 3 {
+		worker := apps.Queue{Store: w.client(nil), Lease: queue.Lease}
+		w.repeat(200*time.Millisecond, func(ctx context.Context) error {
+			life, die := context.WithCancel(ctx)
+			defer die()
+			return unless(worker.Drain(life, fmt.Sprint("worker ", i), func(ctx context.Context, job string) ([]client.Part, error) {
+				if rand.IntN(20) > 0 {
+					return finish(ctx, job)
+				}
+				die() // its lease stays until it expires
+				w.count("dead workers")
+				return nil, errDied
+			}), errDied)
+		})
+	}
+	return func(ctx context.Context) {
+		w.await("an empty queue", func() bool {
+			err := queue.Drain(ctx, "the last worker", finish)
+			left, listed := queue.Store.Snapshot(ctx, "job/")
+			if err := errors.Join(err, listed); err != nil {
+				w.t.Error(err)
+			}
+			return len(left) == 0
+		})
+		finished, err := queue.Store.Snapshot(ctx, "finished/")
+		if len(finished) != submitted || err != nil {
+			w.t.Errorf("%d of %d jobs are finished: %v", len(finished), submitted, err)
+		}
+		for _, times := range finished {
+			if string(times.Value) != "1" {
+				w.t.Errorf("%s: %s times", times.Key, times.Value)
+			}
+		}
+	}
+}
+
+func runElection(w *world) (check func(context.Context)) {
+	var mu sync.Mutex
+	var highest int64 // of the numbers that candidates have got
+	decisions := map[int64]int{}
+	latest := func(number int64) int64 {
+		mu.Lock()
+		defer mu.Unlock()
+		highest = max(highest, number)
+		return highest
+	}
+	decide := func(ctx context.Context, election apps.Election, lease *client.Lease) error {
+		deposed := latest(0) > lease.Number()
+		if err := election.Decide(ctx, lease); err != nil {
+			return err
+		}
+		if w.count("decisions"); deposed {
+			return fmt.Errorf("leader %d has written after leader %d began", lease.Number(), latest(0))
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		decisions[lease.Number()]++
+		return nil
+	}
+	for i := range 3 {
+		election := apps.Election{Store: w.client(nil), Lease: 2 * time.Second}
+		var last *client.Lease
+		w.repeat(500*time.Millisecond, func(ctx context.Context) error {
+			life, pause := context.WithCancel(ctx)
+			defer pause()
+			before := latest(0)
+			lease, err := election.Campaign(life, fmt.Sprint("candidate ", i))
+			if err != nil {
+				return err
+			}
+			if latest(lease.Number()); lease.Number() <= before {
+				return fmt.Errorf("number %d follows %d", lease.Number(), before)
+			}
+			if last != nil {
+				err = unless(decide(ctx, election, last), client.NotMet) // the key exists, and is another lease
+			}
+			last = lease
+			paused := rand.IntN(4) == 0
+			if w.count("terms"); paused {
+				pause() // it renews no more, and goes on writing until the store refuses that
+				w.count("paused leaders")
+			}
+			for n := 0; err == nil && (paused || n < 5); n++ {
+				time.Sleep(20 * time.Millisecond)
+				err = decide(ctx, election, lease)
+			}
+			return errors.Join(unless(err, client.NotMet), unless(lease.Release(ctx), client.NotMet))
+		})
+	}
+	return func(ctx context.Context) {
+		var want []apps.Term
+		for _, number := range slices.Sorted(maps.Keys(decisions)) {
+			want = append(want, apps.Term{Number: number, Decisions: decisions[number]})
+		}
+		if got, err := (apps.Election{Store: w.client(nil)}).Journal(ctx); !slices.Equal(got, want) || err != nil {
+			w.t.Errorf("the journal is %v, want %v: %v", got, want, err)
+		}
+	}
+}
