@@ -126,7 +126,7 @@ func (r *run) checkAdministration() *lab.Failure {
 		}
 	}
 	until := theEnd
-	if r.ruin() != "" { // then it need not come to rest
+	if r.ruin() != "" || r.harm.betrayed && r.undecidable() { // then it need not come to rest
 		until = r.shadow.newest.Index
 	}
 	switch r.succeeds(until) {

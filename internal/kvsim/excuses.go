@@ -70,10 +70,11 @@ var (
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
 	}}
-	outside    = ground{"an operator's deletion of that node, or a node that has not joined yet", func(*run, netsim.Time) bool { return true }} // see isOutside
-	impatience = ground{"the short time-outs of the addition limits", func(r *run, _ netsim.Time) bool { return r.scenario.Varies }}
-	liar       = ground{"a disk that has lied", func(r *run, _ netsim.Time) bool { return r.harm.betrayed }}
-	crippling  = ground{"what is lost beyond repair", func(r *run, _ netsim.Time) bool { return r.crippled() || r.unformable() }}
+	outside     = ground{"an operator's deletion of that node, or a node that has not joined yet", func(*run, netsim.Time) bool { return true }} // see isOutside
+	oldHoldings = ground{"holdings of that member from before the return, which arrived after it", func(*run, netsim.Time) bool { return true }} // see noteOldHoldings
+	impatience  = ground{"the short time-outs of the addition limits", func(r *run, _ netsim.Time) bool { return r.scenario.Varies }}
+	liar        = ground{"a disk that has lied", func(r *run, _ netsim.Time) bool { return r.harm.betrayed }}
+	crippling   = ground{"what is lost beyond repair", func(r *run, _ netsim.Time) bool { return r.crippled() || r.unformable() }}
 )
 
 // deletesNothing tells whether a write is a deletion that no client has asked for, of a key that never had a value.
@@ -164,6 +165,10 @@ var (
 		name: "expired-ahead", faults: ofClocks, forGood: true,
 		says: "A client without that token finds a key that a plain read or deletion has found expired, by a time more than a minute ahead of the owner's.",
 	})
+	jumpUnconfirmed = excuses(excuse{
+		name: "jump-is-unconfirmed", faults: ofClocks,
+		says: "A key outlives its time at a node that has heard no member since its clock jumped. The fault must have hit that node.",
+	})
 	misdatedWrite = excuses(excuse{
 		name: "misdated", faults: ofClocks,
 		says: "A key lives for another time than it was written for. The fault must have hit the clock of its writer.",
@@ -183,6 +188,10 @@ var (
 	slowReturn = excuses(excuse{
 		name: "return-is-slow", faults: slices.Concat(accidents, ofClocks, kinds{netsim.Echo}), slight: true, grounds: []ground{liar, crippling},
 		says: "A restarted node waits for a time-out before it is ready.",
+	})
+	readyByOldNews = excuses(excuse{
+		name: "ready-by-old-holdings", grounds: []ground{oldHoldings},
+		says: "A node that is back calls itself ready, and lacks writes of a member: holdings do not say when they were sent.",
 	})
 	slowVotes = excuses(excuse{
 		name: "syncs-add-up", grounds: []ground{slowDisk},
@@ -218,7 +227,7 @@ var (
 	})
 	noLeader = excuses(excuse{
 		name: "no-leader", grounds: []ground{electing},
-		says: "An administrative request is not decided in time, or a request needs a member that is still to be replaced.",
+		says: "An administrative request is not decided in time, or a request needs a replacement or a retirement that is still to be decided.",
 	})
 	logCrawls = excuses(excuse{
 		name: "log-crawls", grounds: []ground{backlog}, fades: milli,
@@ -247,6 +256,10 @@ var (
 	inDoubt = excuses(excuse{
 		name: "in-doubt", faults: mishaps, grounds: []ground{fewCounters, slowDisk, liar, crippling},
 		says: "A write ends with an unknown outcome.",
+	})
+	sentToLostLife = excuses(excuse{
+		name: "newcomer-trusts-lost-life", faults: destroying, forGood: true,
+		says: "A write ends in doubt: a node that has just joined takes all members for up, and forwards to a lost one. The fault must have hit that member.",
 	})
 	senderIsShorter = excuses(excuse{
 		name: "sender-is-impatient", grounds: []ground{impatience},
@@ -338,7 +351,7 @@ var (
 	})
 	askedInVain = excuses(excuse{
 		name: "first-notices-lost", faults: kinds{netsim.Partition, netsim.Block, netsim.Bridge, netsim.Isolate, netsim.Loss},
-		says: "A sender goes by the clock of an owner's last process for a second round of notices: the first notices of the new one were lost.",
+		says: "A sender goes by the clock of an owner's last process for two more rounds of notices: the notices of the new one were lost so far.",
 	})
 	forwardOutlasted = excuses(excuse{
 		name: "syncs-outlast-forward", grounds: []ground{slowDisk},

@@ -5,6 +5,8 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -103,4 +105,36 @@ func (r *run) noteEarlyExpiries(s *server) {
 			r.harm.early = append(r.harm.early, e)
 		}
 	}
+}
+
+// needsLog tells whether an operation may wait for a decision of the log. It is an operator's, or the store still counts
+// on a life that is over, or it has a condition and a replica id of its slot is still to retire.
+func (r *run) needsLog(plan *Operation) bool {
+	c := r.shadow.newest
+	if c == nil || plan.Op.Administers() {
+		return plan.Op.Administers()
+	}
+	retires := func(a view.Assignment) bool { return a.Stage == view.Closed && a.Slots.Has(shard.SlotOf(plan.Key)) }
+	return slices.ContainsFunc(c.Members, func(m view.Member) bool { return r.isLost(&m) }) ||
+		plan.If != always && slices.ContainsFunc(c.Assignments, retires)
+}
+
+// trustedLostLife tells whether a server has forwarded a request to a life that is over, before it could miss that life.
+func (r *run) trustedLostLife(s *server, f *fate) bool {
+	way, ok := r.forwards[forward{f.life, f.counter}]
+	if !ok || way.sent > s.times.entered+netsim.Time(s.settings.SuspectAfter) {
+		return false
+	}
+	target := r.servers[r.shadow.serverOf(way.to)]
+	return (target.life != way.to || target.wiped()) && r.excusedAt(sentToLostLife, 0, netsim.Nodes(target.id()))
+}
+
+// lossesBegan is since when faults had lost messages without a break, at a moment. It is that moment if none did then.
+func (r *run) lossesBegan(at netsim.Time) netsim.Time {
+	for f := range each(r.faults()) {
+		if slices.Contains(askedInVain.faults, f.Effect.Kind) && f.Touched > 0 && f.Began < at && (f.Ended == 0 || f.Ended >= at) {
+			return r.lossesBegan(f.Began)
+		}
+	}
+	return at
 }

@@ -218,6 +218,11 @@ func (r *run) deletion(key string, o order, expired bool) checker.Entry {
 
 // final is what the shards hold in the end, sorted by key.
 func (r *run) final() (final []checker.Final) {
+	for dot, w := range r.shadow.all {
+		if w.collected && r.expires(w) != 0 && r.shadow.lost(dot) {
+			r.noteExpiry(dot) // no server may be left whose entries tell of that
+		}
+	}
 	seen := make([]bool, len(r.shadow.newest.Shards)+1)
 	for i, s := range r.servers {
 		id := s.machine.Shard()

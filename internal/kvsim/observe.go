@@ -343,13 +343,14 @@ type route struct {
 	gone    causal.Dot // the deletion that its answer "nothing" stands for
 	listing *wire.Listing
 	sent    netsim.Time
+	to      view.LifeID
 }
 
 // noteRoute notes what a message that a server sends tells about the way of a request.
 func (r *run) noteRoute(s *server, m *wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.Forward:
-		way := route{op: b.Op, request: r.origin(m.From, b.Request), sent: r.world.Now()}
+		way := route{op: b.Op, request: r.origin(m.From, b.Request), sent: r.world.Now(), to: m.To}
 		if b.Op == wire.OpList {
 			if question, err := wire.ReadListing(b.Value); err == nil {
 				way.listing = &question

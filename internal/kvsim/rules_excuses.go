@@ -180,7 +180,7 @@ var _ = excusesRules.define(rule{
 			return nil
 		case o.status() == wire.StatusForming && s.adopted == nil && r.excused(e, f.invoked):
 			return nil // it needs all founders
-		case (plan.Op.Administers() && e == inDoubt || (plan.Op.Administers() || r.awaitsReplacement()) && e == unavailable) && r.excused(noLeader, f.invoked):
+		case (plan.Op.Administers() && e == inDoubt || r.needsLog(plan) && e == unavailable) && r.excused(noLeader, f.invoked):
 			return nil
 		case r.excusedAt(e, f.invoked, r.concerned(o.number)), o.status() == wire.StatusUnconfirmed && r.excused(cannotWait, f.invoked):
 			return nil
@@ -192,7 +192,7 @@ var _ = excusesRules.define(rule{
 			return nil
 		case o.status() == wire.StatusUnknown && plan.Op.Administers() && o.response.Reason == "" && r.excused(logCrawls, f.invoked):
 			return nil
-		case o.status() == wire.StatusUnknown && (r.outwaited(s, o.number) || r.madeTooLate(o.number)):
+		case o.status() == wire.StatusUnknown && (r.outwaited(s, o.number) || r.madeTooLate(o.number) || r.trustedLostLife(s, f)):
 			return nil
 		case o.response == nil && plan.Op.Writes() && r.excused(inDoubt, f.invoked):
 			return nil // its client has left before the node would say so
@@ -243,12 +243,6 @@ func (r *run) isOutside(s *server, f *fate) bool {
 	return member < 0 && (s.adopted == nil || r.deletionAsked(s.index) != 0 || c.HasEnded(f.life)) || member >= 0 && c.Members[member].Leaving
 }
 
-// awaitsReplacement tells whether the store still counts on a life that is over.
-func (r *run) awaitsReplacement() bool {
-	c := r.shadow.newest
-	return c != nil && slices.ContainsFunc(c.Members, func(m view.Member) bool { return r.isLost(&m) })
-}
-
 // outwaited tells whether a server has given up on a conditional write that waits for the lease, for a cause.
 func (r *run) outwaited(s *server, number int32) bool {
 	f := &r.fates[number]
@@ -295,7 +289,7 @@ func (r *run) missedNotices(s *server, probe core.Probe) bool {
 	since := r.world.Now() - period
 	return probe == core.ProbeClockOff && r.excused(clockLooksWrong, 0) && r.excused(staleClock, since) ||
 		probe == core.ProbeForwardLate && (r.excusedAt(staleStamp, since, netsim.Nodes(s.id())) ||
-			r.excusedAt(staleStamp, since-period, netsim.Nodes(s.id())) && r.excused(askedInVain, since-period) ||
+			r.excusedAt(staleStamp, r.lossesBegan(since-period), netsim.Nodes(s.id())) && r.excused(askedInVain, since-period) ||
 			r.scenario.Varies && r.excused(tooLate, since)) // the sender may have taken a slower notice than this node would
 }
 

@@ -38,7 +38,8 @@ var _ = expiryRules.define(rule{
 			unsure := s.waits.now < s.waits.first+s.settings.SuspectAfter+s.settings.HeartbeatInterval
 			// A node goes by the last clock that a member has told, and one that has stopped tells no correction.
 			misled := func() bool {
-				return hlc.At(s.machine.Wall()) < at && !r.allCount(nil) && r.excused(clockLooksWrong, r.world.Now()-toldWithin)
+				return hlc.At(s.machine.Wall()) < at && !r.allCount(nil) &&
+					(r.excused(clockLooksWrong, r.world.Now()-toldWithin) || r.jumpedAlone(s))
 			}
 			if !unsure && hlc.At(min(s.input.Wall, r.earlierHalf())) >= at && !misled() {
 				return fmt.Errorf("%s answers with %s at %d ms of its clock, which expired at %d ms", r.names[s.index], w.order.dot, s.input.Wall, at.Millis())
@@ -55,6 +56,20 @@ var _ = expiryRules.define(rule{
 		return nil
 	},
 })
+
+// jumpedAlone tells whether a server has heard no member since its clock jumped.
+func (r *run) jumpedAlone(s *server) bool {
+	if s.adopted == nil || len(s.adopted.Members) == 1 {
+		return false
+	}
+	heard := netsim.Time(0)
+	for i := range s.adopted.Members {
+		if life := s.adopted.Members[i].Life; life != 0 && life != s.life {
+			heard = max(heard, r.world.Now()-netsim.Time(s.machine.Silent(i)))
+		}
+	}
+	return heard != 0 && r.excusedAt(jumpUnconfirmed, heard, netsim.Nodes(s.id()))
+}
 
 // expiresTooFarAhead tells whether a time of expiry counts only for the sessions that know it, and not for a server that has seen it.
 // Only another node can have told a session such a time.

@@ -290,13 +290,15 @@ func (r *run) awaySince(address string, since netsim.Time) bool {
 // comeback is what a process may have missed when it started, or went on after a long pause.
 type comeback struct {
 	at     netsim.Time
-	missed []held // until it is ready
+	heeds  netsim.Time // from when on it cannot tell old holdings from new ones
+	missed []held      // until it is ready
 }
 
 // held is what another process had on its disk.
 type held struct {
 	by   *server
 	have causal.Coverage
+	told causal.Coverage // the last holdings of it that have arrived since, and are older than that
 }
 
 var _ = stopsRules.define(rule{
@@ -308,7 +310,9 @@ var _ = stopsRules.define(rule{
 		atStep: func(r *run, o *observation) {
 			if s := o.server; s.times.gap > netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval) && r.onlyPauses() {
 				comesBack(r, o)
+				s.often.comeback.heeds += netsim.Time(s.settings.HeartbeatInterval) / 4
 			}
+			o.server.often.comeback.noteOldHoldings(r)
 		},
 	},
 	check: func(r *run, o *observation) error {
@@ -330,7 +334,7 @@ var _ = stopsRules.define(rule{
 				if member := c.MemberOf(b.by.life); member < 0 || !s.machine.Up(member) || r.servers[b.by.index] != b.by {
 					continue
 				}
-				if dot, lacks := c.Missing(slot, s.machine.Have().At(slot), b.have.At(slot)); lacks {
+				if dot, lacks := c.Missing(slot, s.machine.Have().At(slot), b.have.At(slot)); lacks && !b.hid(r, slot, dot) {
 					return fmt.Errorf("%s says that it is ready, and lacks the write %s, which %s had when it started", r.names[s.index], dot, r.names[b.by.index])
 				}
 			}
@@ -342,15 +346,33 @@ var _ = stopsRules.define(rule{
 // comesBack notes what a process may have missed.
 func comesBack(r *run, o *observation) {
 	back := &o.server.often.comeback
-	*back = comeback{at: r.world.Now()}
+	*back = comeback{at: r.world.Now(), heeds: r.world.Now()}
 	if !r.turns.inOrder && !r.onlyPauses() || o.server.machine.Configuration() == nil {
 		return
 	}
 	for _, other := range r.servers {
 		if other != nil && other != o.server && other.stepped && r.world.Up(other.id()) {
-			back.missed = append(back.missed, held{other, other.synced.Clone()})
+			back.missed = append(back.missed, held{by: other, have: other.synced.Clone()})
 		}
 	}
+}
+
+// noteOldHoldings notes holdings that have just arrived, and lack what their sender had at the return.
+func (back *comeback) noteOldHoldings(r *run) {
+	said, ok := received[*wire.Holdings](r)
+	if !ok || r.world.Now() < back.heeds {
+		return
+	}
+	for b := range each(back.missed) {
+		if b.by.life == r.received.From && !said.Have.CoversAll(b.have) {
+			b.told = said.Have.Clone()
+		}
+	}
+}
+
+// hid tells whether old holdings have hidden a write.
+func (b *held) hid(r *run, slot shard.Slot, dot causal.Dot) bool {
+	return b.told != nil && !b.told.At(slot).Covers(dot) && r.excused(readyByOldNews, 0)
 }
 
 // onlyPauses tells whether the run has no other faults than pauses.

@@ -72,7 +72,7 @@ func missedMore(r *run, o *observation) func() {
 		for i := range have {
 			have[i].Vector = have[i].Vector.Raise(causal.Dot{Replica: other.machine.Replica(), Seq: 1 << 40})
 		}
-		return all(replace(&s.often.comeback.missed, []held{{other, have}}), replace(&r.turns.inOrder, true), replace(&s.times.stirred, 0))
+		return all(replace(&s.often.comeback.missed, []held{{by: other, have: have}}), replace(&r.turns.inOrder, true), replace(&s.times.stirred, 0))
 	}
 	return nil
 }
