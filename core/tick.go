@@ -92,9 +92,11 @@ func (m *Machine) beat() {
 	if usual {
 		m.contacts.greetSilent()
 	}
-	m.copier.learn()                  // copies of what is new here
-	m.raft.report(m.finishesWrites()) // to the configuration, what it waits for
-	m.raft.reconcile()                // the members of the log with those of the store
+	m.copier.learn() // copies of what is new here
+	if usual || m.mono >= m.raft.nextReport {
+		m.raft.report(m.finishesWrites()) // to the configuration, what it waits for
+	}
+	m.raft.reconcile() // the members of the log with those of the store
 	m.administration.expelRedundantLeavers()
 	m.administration.abortStalledReshard()
 	m.administration.expelSilentLeavers()

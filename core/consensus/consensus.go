@@ -229,11 +229,25 @@ func New(config Config, records []Record) (*Log, error) {
 // surely not. A proposal is lost or repeated as easily as a message: propose it again until it is
 // committed, and apply it once. The log keeps data, which must not be empty.
 func (l *Log) Propose(data []byte) bool {
+	if l.holdsUncommitted(data) {
+		return true
+	}
 	if len(data) == 0 || l.unsteady() || l.node.Propose(data) != nil {
 		return false
 	}
 	l.dirty = true
 	return true
+}
+
+// holdsUncommitted tells whether this node leads, and has an equal proposal that waits for its commit.
+// A slow log that took each repetition would fall further and further behind.
+func (l *Log) holdsUncommitted(data []byte) bool {
+	for index := l.storage.last(); l.leading && index > l.status.Applied; index-- {
+		if held, _ := l.Entry(index); len(held) > 0 && bytes.Equal(held, data) {
+			return true
+		}
+	}
+	return false
 }
 
 // unsteady tells whether this leader's log may hold a change of voters that is not committed. Nothing is

@@ -57,7 +57,7 @@ func (l *Log) judge(m *pb.Message) Result {
 	}
 	switch m.GetType() {
 	case pb.MsgProp: // one hop is enough: who was taken for the leader is none
-		if !l.leading || l.unsteady() {
+		if !l.leading || l.unsteady() || len(m.GetEntries()) == 1 && l.holdsUncommitted(m.GetEntries()[0].GetData()) {
 			return Ignored
 		}
 	case pb.MsgPreVote: // whoever hears from a leader wants no other (Raft thesis, 6.2)

@@ -479,6 +479,26 @@ func TestBounds(t *testing.T) {
 	}
 }
 
+// TestRepeatedProposals: a leader appends a proposal once while it waits for its commit, and anew afterwards.
+func TestRepeatedProposals(t *testing.T) {
+	w := newCluster(t, 2, 100)
+	w.must("op 0")
+	leader := w.leader()
+	follower := w.others(leader)[0]
+	before := leader.log.Status().Last
+	w.sever(leader, follower)
+	for range 3 {
+		w.propose(leader, "op 1")
+		w.propose(follower, "op 1")
+		w.propose(follower, "op 2")
+		w.flow(10 * time.Millisecond)
+	}
+	w.propose(leader, "op 0")
+	if grown := leader.log.Status().Last - before; grown != 3 {
+		t.Errorf("the log has grown by %d entries, want 3", grown)
+	}
+}
+
 // TestBytesAskForCompaction: few entries, but large ones.
 func TestBytesAskForCompaction(t *testing.T) {
 	w := newCluster(t, 1, 1000)
