@@ -43,6 +43,7 @@ func (m *Machine) replays(c *call, current *store.Version, after Position) bool 
 	}
 	m.probe(ProbeWriteReplayed)
 	if !receipt.Wrote() {
+		c.follow(kept.Context) // it shows the value of that time
 		if receipt.Large && current != nil {
 			receipt.Effect.Value = current.Value
 		}

@@ -38,6 +38,7 @@ func (d directive) limits() func(*core.Config) {
 		c.MaxWaitingBytes = d.number("max-waiting-bytes")
 		c.MaxBuffered = d.number("max-buffered")
 		c.MaxBufferedSize = d.number("max-buffered-size")
+		c.MaxSetBytes = d.number("max-set-bytes")
 		c.ChunkBytes = d.number("chunk-bytes")
 		c.CopyBytes = d.number("copy-bytes")
 		c.DependencyWait = d.duration(d.option("dependency-wait"))

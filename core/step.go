@@ -153,6 +153,8 @@ func (m *Machine) stateOf(v *store.Version) (state merge.State, ok bool) {
 		return state, true
 	case v.Deleted:
 		return merge.State{Floor: v.Rank()}, true
+	case len(v.Value) > m.config.MaxSetBytes:
+		return state, false
 	default:
 		state, ok = merge.Found(v.Rank(), v.Value)
 		return state, ok && v.TTL == 0

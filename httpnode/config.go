@@ -26,6 +26,9 @@ const (
 	defaultRepeatWindow = 5 * time.Minute
 	leastRepeatWindow   = time.Minute // clients repeat a write for some time, and nodes finish open writes within half of it
 
+	// maxSetBytes bounds the text of a set. Its version is up to five times as large, and grows when replicas join their sets.
+	maxSetBytes = 1 << 20
+
 	// LargestMaxValueSize bounds Config.MaxValueSize: a value, and all that a message may carry beside
 	// it, fits into a frame, or its replicas would never get it.
 	LargestMaxValueSize = 32 << 20 // bytes
@@ -130,7 +133,7 @@ func (c *Config) setDefaults() {
 		c.MaxValueSize = DefaultMaxValueSize
 	}
 	if c.Machine.MaxSetBytes == 0 {
-		c.Machine.MaxSetBytes = c.MaxValueSize
+		c.Machine.MaxSetBytes = min(c.MaxValueSize, maxSetBytes)
 	}
 	if c.Machine.RepeatWindow == 0 {
 		c.Machine.RepeatWindow = defaultRepeatWindow

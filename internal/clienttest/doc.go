@@ -12,5 +12,7 @@
 //	keys_test.go       cases: keys, values, conditions, listings, bad input, closed stores
 //	sessions_test.go   cases: what a session has seen
 //	faults_test.go     cases: nodes that fail, answers that are lost
+//	once_test.go       cases: ids, and for how long a write is repeated
+//	changes_test.go    cases: counters, sets, several keys, leases
 //	watch_test.go      cases: watches
 package clienttest

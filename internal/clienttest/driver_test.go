@@ -19,7 +19,11 @@ var cases = map[string]func(*testing.T, *driver){
 	"bad input": testBadInput, "closed store": testClosedStore,
 	"read your writes": testReadYourWrites, "concurrent calls": testConcurrentCalls, "foreign tokens": testForeignTokens,
 	"node dies": testNodeDies, "node hangs": testNodeHangs, "answer cut off": testAnswerCutOff,
-	"repeatable": testRepeatable, "late write": testLateWrite, "refusals": testRefusals, "took effect": testTookEffect,
+	"late write": testLateWrite, "refusals": testRefusals, "took effect": testTookEffect,
+	"lost answers": testLostAnswers, "plain write": testPlainWrite, "own id": testOwnID, "hang after a write": testHangAfterWrite,
+	"stays unknown": testStaysUnknown, "majority gone": testMajorityGone, "window": testWindow,
+	"earlier release": testEarlierRelease, "partition": testPartition,
+	"counters and sets": testCountersAndSets, "several keys": testSeveralKeys, "lease": testLease, "lease cut off": testLeaseCutOff,
 	"watch": testWatch, "watch fails over": testWatchFailsOver, "half a step": testHalfAStep,
 }
 
@@ -170,14 +174,18 @@ func (o outcome) succeeds() outcome {
 	return o.fails("")
 }
 
-// shows compares the result, or what a failed condition has found.
-func (o outcome) shows(want any) {
+// is compares the result, or what a failed condition has found.
+func (o outcome) is(want any) bool {
 	o.t.Helper()
 	var got, wanted any
-	text := encode(o.t, want)
-	must(o.t, cmp.Or(json.Unmarshal(o.Result, &got), json.Unmarshal(text, &wanted)))
-	if !reflect.DeepEqual(got, wanted) {
-		o.t.Fatalf("%.200s: %.300s, want %.300s", o.command, o.Result, text)
+	must(o.t, cmp.Or(json.Unmarshal(o.Result, &got), json.Unmarshal(encode(o.t, want), &wanted)))
+	return reflect.DeepEqual(got, wanted)
+}
+
+func (o outcome) shows(want any) {
+	o.t.Helper()
+	if !o.is(want) {
+		o.t.Fatalf("%.200s: %.300s, want %.300s", o.command, o.Result, encode(o.t, want))
 	}
 }
 
@@ -190,6 +198,23 @@ func (o outcome) text() (text string) {
 	o.t.Helper()
 	must(o.t, json.Unmarshal(o.succeeds().Result, &text))
 	return text
+}
+
+func (o outcome) number() (n int64) {
+	o.t.Helper()
+	must(o.t, json.Unmarshal(o.succeeds().Result, &n))
+	return n
+}
+
+// await waits until a condition holds. Any goroutine may call it.
+func await(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for begin := time.Now(); !holds(); time.Sleep(50 * time.Millisecond) {
+		if time.Since(begin) > 20*time.Second {
+			t.Errorf("it waits in vain until %s", what)
+			return
+		}
+	}
 }
 
 func must(t *testing.T, err error) {

@@ -5,19 +5,17 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// learned is a client that was given the first node, and has had the time to learn the others.
+// learned is a client that was given the first node, and has learned the others.
 func learned(d *driver, store *storetest.Store) remote {
 	d.t.Helper()
 	c := d.open("a", object{}, store.Nodes[0].Address)
 	c.do("put", "k", 0, object{"replicas": "all"}).succeeds()
-	time.Sleep(time.Second)
+	await(d.t, "the client has reached all nodes", func() bool { return c.do("reached").is(len(store.Nodes)) })
 	return c
 }
 
@@ -27,7 +25,6 @@ func testNodeDies(t *testing.T, d *driver) {
 	c := learned(d, store)
 	for i, node := range store.Nodes {
 		node.Kill()
-		time.Sleep(100 * time.Millisecond) // for the end of idle connections to arrive
 		c.do("put", "k", i+1, object{"replicas": "majority"}).succeeds()
 		c.do("get", "k").gives(i + 1)
 		node.Start()
@@ -42,7 +39,7 @@ func testNodeHangs(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	c := learned(d, store)
 	pinned := d.only("b", 600, store.Nodes[0].Address) // it must not wait for its time-out
-	pinned.do("get", "k").gives(0)
+	pinned.do("put", "k", 0, object{"replicas": "all"}).succeeds()
 	store.Nodes[0].Hang()
 	store.Nodes[1].Hang()
 	c.do("get", "k").gives(0)
@@ -58,24 +55,12 @@ func testAnswerCutOff(t *testing.T, d *driver) {
 	c := d.only("a", 6, f.url)
 	for _, share := range []float64{-1, 0.5} {
 		f.first(node, cutOff(node, share))
-		c.do("put", "k", share).fails("unknown")
+		c.do("put", "k", share, object{"id": false}).fails("unknown")
 		f.wantAsked(t, 1, 1)
 		f.first(node, cutOff(node, share))
 		c.do("get", "k").gives(share)
 		f.wantAsked(t, 2, 3)
 	}
-}
-
-func testRepeatable(t *testing.T, d *driver) {
-	node := storetest.Start(t, 1, 1).Nodes[0]
-	f := newFront(t, node)
-	c := d.only("a", 20, f.url)
-	f.first(node, cutOff(node, 0.5))
-	c.do("put", "k", 1, object{"repeatable": true}).succeeds()
-	f.wantAsked(t, 2, 2)
-	// The repetition finds the client's own write. "not-met" would say that nothing was done.
-	f.first(node, cutOff(node, 0.5))
-	c.do("put", "new", 1, object{"repeatable": true, "ifAbsent": true}).fails("unknown")
 }
 
 // testLateWrite delivers a write after its client was told that the outcome is unknown.
@@ -91,9 +76,8 @@ func testLateWrite(t *testing.T, d *driver) {
 		held <- late
 		w.WriteHeader(http.StatusGatewayTimeout)
 	})
-	c.do("put", "k", "late").fails("unknown")
-	answer := httptest.NewRecorder()
-	if pass(node, answer, (<-held).WithContext(t.Context())); answer.Code != http.StatusServiceUnavailable {
+	c.do("put", "k", "late", object{"id": false}).fails("unknown")
+	if answer := recorded(node, (<-held).WithContext(t.Context())); answer.Code != http.StatusServiceUnavailable {
 		t.Errorf("the late write gets %d %s", answer.Code, answer.Body)
 	}
 	c.do("get", "k").gives("absent")

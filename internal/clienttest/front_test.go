@@ -1,24 +1,36 @@
 package clienttest
 
 import (
+	"encoding/json"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
+const idHeader = "Idempotency-Key"
+
 // front is a proxy. A case decides what becomes of each request about keys.
 type front struct {
 	url    string
 	handle atomic.Pointer[disturbance]
-	asked  atomic.Int64 // requests about keys since the last call of set
+	window atomic.Pointer[string] // which it tells in place of the node's
+
+	mu    sync.Mutex
+	asked []request // about keys, since the last call of set
 }
+
+// request is what a case wants to know of one.
+type request struct{ id, w string }
 
 // disturbance handles a request about keys; n counts them from 1.
 type disturbance func(n int64, w http.ResponseWriter, r *http.Request)
@@ -28,9 +40,23 @@ func newFront(t *testing.T, node *storetest.Node) *front {
 	f := new(front)
 	f.leadTo(node)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/key-value-store") {
-			(*f.handle.Load())(f.asked.Add(1), w, r)
-		} else {
+		switch window := f.window.Load(); {
+		case strings.HasPrefix(r.URL.Path, "/key-value-store"):
+			f.mu.Lock()
+			f.asked = append(f.asked, request{r.Header.Get(idHeader), r.URL.Query().Get("w")})
+			n := len(f.asked)
+			f.mu.Unlock()
+			(*f.handle.Load())(int64(n), w, r)
+		case r.URL.Path == "/sequitur/nodes" && window != nil:
+			var told object
+			if json.Unmarshal(recorded(node, r).Body.Bytes(), &told) != nil {
+				panic(http.ErrAbortHandler)
+			}
+			if told["repeat-window-seconds"] = json.Number(*window); *window == "" {
+				delete(told, "repeat-window-seconds")
+			}
+			_ = json.NewEncoder(w).Encode(told) // the client may be gone
+		default:
 			pass(node, w, r)
 		}
 	}))
@@ -43,9 +69,14 @@ func newFront(t *testing.T, node *storetest.Node) *front {
 }
 
 func (f *front) set(d disturbance) {
-	f.asked.Store(0)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.asked = nil
 	f.handle.Store(&d)
 }
+
+// tellWindow sets for how many seconds the node seems to keep ids; "": it does not tell.
+func (f *front) tellWindow(seconds string) { f.window.Store(&seconds) }
 
 func (f *front) leadTo(node *storetest.Node) {
 	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) { pass(node, w, r) })
@@ -62,9 +93,30 @@ func (f *front) first(node *storetest.Node, disturb http.HandlerFunc) {
 	})
 }
 
-func (f *front) wantAsked(t *testing.T, least, most int64) {
+// attempts describes the requests so far: "none" has no id, and "id2 w=1" has the second id and that w.
+func (f *front) attempts() (all []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	names := map[string]string{"": "none"}
+	for _, r := range f.asked {
+		if names[r.id] == "" {
+			names[r.id] = fmt.Sprint("id", len(names))
+		}
+		all = append(all, strings.TrimSuffix(names[r.id]+" w="+r.w, " w="))
+	}
+	return all
+}
+
+func (f *front) wantAttempts(t *testing.T, want ...string) {
 	t.Helper()
-	if n := f.asked.Load(); n < least || n > most {
+	if got := f.attempts(); !slices.Equal(got, want) {
+		t.Fatalf("the client has sent %q, want %q", got, want)
+	}
+}
+
+func (f *front) wantAsked(t *testing.T, least, most int) {
+	t.Helper()
+	if n := len(f.attempts()); n < least || n > most {
 		t.Fatalf("the client has sent %d requests, want %d to %d", n, least, most)
 	}
 }
@@ -76,11 +128,34 @@ func pass(node *storetest.Node, w http.ResponseWriter, r *http.Request) {
 	proxy.ServeHTTP(w, r)
 }
 
+// recorded is the answer of a node.
+func recorded(node *storetest.Node, r *http.Request) *httptest.ResponseRecorder {
+	answer := httptest.NewRecorder()
+	pass(node, answer, r)
+	return answer
+}
+
+// awaitAlone waits until a node counts all others as down.
+func awaitAlone(t *testing.T, node *storetest.Node) {
+	t.Helper()
+	await(t, "the node is alone", func() bool {
+		view := recorded(node, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+node.Address+"/key-value-store-view", nil))
+		return strings.Contains(view.Body.String(), fmt.Sprintf(`"view":%q`, node.Address))
+	})
+}
+
+// refusal answers as a node does that has done nothing.
+func refusal(status int, code, needs string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(status)
+		fmt.Fprintf(w, `{"error":"refused","code":%q,"needs":%q,"message":"Error in %s"}`, code, needs, r.Method)
+	}
+}
+
 // cutOff has a node answer, and breaks the connection after a share of the body; below 0, before the status.
 func cutOff(node *storetest.Node, share float64) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		whole := httptest.NewRecorder()
-		pass(node, whole, r)
+		whole := recorded(node, r)
 		if share >= 0 {
 			for name, values := range whole.Header() {
 				w.Header()[name] = values

@@ -69,12 +69,12 @@ func testConditions(t *testing.T, d *driver) {
 	c.do("put", "k", 3, object{"ifMatch": ""}).fails("invalid") // and not a write without a condition
 
 	c.do("put", "k", 5, object{"ttl": 599.5}).succeeds()
-	c.do("add", "k", 0).gives(5)
+	c.do("update", "k", 0).gives(5)
 	c.do("entries", "k").gives(list{entry("k", 5, true)})
-	c.do("add", "k", 1).gives(6)
+	c.do("update", "k", 1).gives(6)
 	c.do("entry", "k").gives(entry("k", 6, false))
 	for range 2 {
-		c.do("remove", "k").gives(true)
+		c.do("update away", "k").gives(true)
 		c.do("get", "k").gives("absent")
 	}
 }
@@ -108,6 +108,11 @@ func testBadInput(t *testing.T, d *driver) {
 		{"get", ""}, {"get", json.RawMessage(`"\ud800"`)}, {"put NaN", "k"}, {"put", strings.Repeat("k", 1025), 1},
 		{"put", "k", strings.Repeat("v", 1<<20)}, {"put", "k", 1, object{"ttl": 0}},
 		{"put", "k", 1, object{"ifMatch": "a\nb"}}, {"put", "k", 1, object{"replicas": "some"}},
+		{"put", "k", 1, object{"id": ""}}, {"put", "k", 1, object{"id": "é"}}, {"put", "k", 1, object{"id": strings.Repeat("i", 256)}},
+		{"add", "k", 0.5}, {"add", "", 1}, {"read", list{"k", ""}}, {"read", "k"}, {"try acquire", "k", "ada", 0}, {"write", list{}},
+		{"write", list{object{"key": "k", "value": 1, "add": 1}}}, {"write", list{object{"key": "k", "insert": "tea"}}},
+		{"write", list{object{"key": "k", "value": 1, "ifMatch": ""}}}, {"write", list{object{"key": "k", "value": 1, "ifLease": 0}}},
+		{"write", list{object{"key": "k", "value": 1}, object{"key": "k", "value": 2}}},
 	} {
 		c.do(command...).fails("invalid")
 	}
@@ -154,6 +159,7 @@ func testClosedStore(t *testing.T, d *driver) {
 	c.do("put", "app/k", 1).succeeds()
 	c.do("get", "app/k").gives(1)
 	c.do("put", "other", 1).fails("denied")
+	c.do("write", list{object{"key": "app/k", "value": 2}, object{"key": "other", "value": 2}}).fails("denied")
 	c.do("watch", "app/").succeeds()
 	c.do("step").gives(step(true, object{"app/k": 1}))
 	for code, c := range map[string]remote{

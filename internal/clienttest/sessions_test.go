@@ -15,6 +15,7 @@ func testReadYourWrites(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	f := newFront(t, store.Nodes[0])
 	writer := d.only("a", 2, f.url)
+	d.only("first", 20, f.url).do("put", "other", 0).succeeds() // the first id of a store waits for the releases of its members
 	store.Cut(store.Nodes[2])
 	writer.do("put", "k", 1).succeeds()
 	seen := writer.do("seen").text()
@@ -52,7 +53,7 @@ func testConcurrentCalls(t *testing.T, d *driver) {
 
 	c, adds := d.open("b", object{}, store.Addresses()...), list{"together"}
 	for range 16 {
-		adds = append(adds, list{"add", "n", 1})
+		adds = append(adds, list{"update", "n", 1})
 	}
 	c.do(adds...).succeeds()
 	c.do("get", "n").gives(16)
@@ -79,6 +80,7 @@ func testForeignTokens(t *testing.T, d *driver) {
 	bad := foreign + ", no\ntoken é," + good[:len(good)-4]
 
 	d.only("a", 2, store.Nodes[2].Address).session("a", bad+","+good).do("get", "k").fails("unavailable")
+	d.only("c", 20, store.Nodes[0].Address).session("c", bad+","+good).do("add", "k", 1).gives(2)
 	c := d.only("b", 20, store.Nodes[0].Address).session("b", bad+","+good)
 	c.do("put", "k", 2).succeeds()
 	c.do("get", "k").gives(2)

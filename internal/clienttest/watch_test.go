@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
@@ -55,8 +54,7 @@ func testWatchFailsOver(t *testing.T, d *driver) {
 	store.Nodes[1].Hang()
 	store.Nodes[0].Start()
 	must(t, witness.Put(t.Context(), "new", 2))
-	time.Sleep(2 * time.Second)
-	c.do("fresh").gives(false)
+	await(t, "the watch is stale", func() bool { return c.do("fresh").is(false) })
 	c.do("step").gives(step(false, object{"new": 2}))
 }
 

@@ -21,7 +21,7 @@ type counter interface {
 	// read learns the number from the client's node. With latest it must see all answered writes,
 	// once the system has settled.
 	read(latest bool) (int, error)
-	// increment writes the next number if the known one still holds. Either way it learns the present one.
+	// increment adds 1, and tells whether it has. A conditional one learns the present number either way.
 	increment() (bool, error)
 }
 
@@ -32,18 +32,25 @@ var (
 )
 
 func (c counting) enter(e *entrant) (turn, error) {
-	key := func(client int) string { return fmt.Sprintf("counter-%d", client%c.keys) }
-	var counters []counter
 	if e.column == ofEtcd {
+		var counters []counter
 		members, err := e.startEtcd()
 		if err != nil {
 			return nil, err
 		}
 		for i := range c.clients {
-			counters = append(counters, &etcdCounter{member: members[i%replicas], key: key(i)})
+			counters = append(counters, &etcdCounter{member: members[i%replicas], key: c.key(i)})
 		}
 		return c.among(counters, func() error { return nil })
 	}
+	return c.atStore(e, func(conn *client, path string) counter { return &storeCounter{client: conn, path: path} })
+}
+
+func (c counting) key(client int) string { return fmt.Sprintf("counter-%d", client%c.keys) }
+
+// atStore starts a store, and makes the counter of each client.
+func (c counting) atStore(e *entrant, counterAt func(conn *client, path string) counter) (turn, error) {
+	var counters []counter
 	s, err := e.startStore(replicas, 1, true)
 	if err != nil {
 		return nil, err
@@ -53,7 +60,7 @@ func (c counting) enter(e *entrant) (turn, error) {
 		if err != nil {
 			return nil, err
 		}
-		counters = append(counters, &storeCounter{client: conn, path: keysPath + key(i)})
+		counters = append(counters, counterAt(conn, keysPath+c.key(i)))
 	}
 	return c.among(counters, func() error {
 		_, err := s.settle()
@@ -169,11 +176,7 @@ func (c *storeCounter) increment() (bool, error) {
 		return true, nil
 	case c.status == http.StatusPreconditionFailed:
 		return false, c.learn()
-	case c.status == http.StatusServiceUnavailable && bytes.Contains(c.body, []byte(`"code":"unavailable"`)):
-		return false, errUnavailable
-	case c.status == http.StatusServiceUnavailable:
-		return false, errUnknown
 	default:
-		return false, err
+		return false, c.writeError(err)
 	}
 }

@@ -23,6 +23,7 @@
 //	table.go, markdown.go     the systems of a row take turns; the output
 //	flood.go                  GET and PUT beside the ceiling
 //	counting.go               conditional writes
+//	adding.go, transfers.go   additions to one counter; writes of two keys
 //	delay.go                  from a write to its watcher
 //	simulator.go, programs.go the simulator's seeds a second; ordinary programs in it
 //	footprint.go              memory of a key

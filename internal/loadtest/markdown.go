@@ -84,6 +84,8 @@ func number(figure float64) string {
 
 func (t *table) showGoal(l line) string {
 	switch g := l.goal; {
+	case g == goal{}:
+		return "–"
 	case g.never:
 		return fmt.Sprintf("> %g in each turn", g.bound)
 	case g.of == ofCeiling:
@@ -102,6 +104,9 @@ func (t *table) judge(m measured, i int) (result string, met bool) {
 	g, own := m.lines[i].goal, m.figures(i, ofTree)
 	if own == nil {
 		return "not measured", false
+	}
+	if g == (goal{}) {
+		return "–", true
 	}
 	figure := median(own)
 	if g.of != ofNone {

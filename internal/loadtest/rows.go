@@ -30,7 +30,7 @@ type line struct {
 	goal goal
 }
 
-// goal bounds the figure of this tree.
+// goal bounds the figure of this tree. The zero value is no goal.
 type goal struct {
 	bound  float64
 	of     column // the bound is a multiple of this column's figure; ofNone: it is absolute
@@ -60,6 +60,15 @@ func allRows() []row {
 		{"counter", with(ofEtcd), long, counting{usualClients, 1}.enter, []line{
 			{"conditional write, 64 clients increment one key", "/s", goal{bound: 10, of: ofBase}},
 			{"… fewest successes of a client ÷ mean", "", goal{never: true}},
+		}},
+		{"add", []column{ofTree, ofEtcd, ofRedis}, long, adding{usualClients, true}.enter, []line{
+			{"64 clients add to one counter, exactly once", "/s", goal{bound: 3000}},
+		}},
+		{"add-no-id", []column{ofTree, ofRedis}, long, adding{usualClients, false}.enter, []line{
+			{"64 clients add to one counter, without ids", "/s", goal{}},
+		}},
+		{"transfer", []column{ofTree}, long, enterTransfers, []line{
+			{"transfer between two shards, 64 clients", "/s", goal{}},
 		}},
 		{"watch", with(ofEtcd, ofRedis), long, enterWatch, []line{
 			{"from a write to its watcher, median", " ms", goal{bound: 1, atMost: true}},

@@ -31,7 +31,7 @@ func tiny(t *testing.T) options {
 // rivals that are installed, the simulator and programs.
 func TestRows(t *testing.T) {
 	o := tiny(t)
-	o.rows = []string{"get", "put", "forwarded", "durable", "conditional", "counter", "watch", "memory"}
+	o.rows = []string{"get", "put", "forwarded", "durable", "conditional", "counter", "add", "add-no-id", "transfer", "watch", "memory"}
 	if o.rivals = !testing.Short(); o.rivals {
 		o.rows = append(o.rows, "simulator", "programs")
 	}
@@ -87,6 +87,7 @@ func TestMarkdown(t *testing.T) {
 		given(line{"delay", " ms", goal{bound: 1, atMost: true}}, turns{ofTree: {0.5, 1, 1.5}, ofBase: {6, 6, 6}}),
 		given(line{"late", " ms", goal{bound: 1, atMost: true}}, turns{ofTree: {7, 7, 7}, ofBase: {6, 6, 6}}),
 		given(line{"starved", "", goal{never: true}}, turns{ofTree: {0.5, 0, 0.5}}),
+		given(line{"free", "/s", goal{}}, turns{ofTree: {5, 5, 5}}),
 		given(line{"alone", "/s", goal{bound: 3, of: ofEtcd}}, turns{ofTree: {5, 5, 5}, ofEtcd: {1}}),
 		given(line{"broken", "/s", goal{bound: 1}}, turns{ofTree: {5, 5}, ofBase: {5, 5, 5}}),
 	}, &out)
@@ -97,6 +98,7 @@ func TestMarkdown(t *testing.T) {
 | delay | 1.00 ms ±50 % | 6.00 ms ±0 % | – | – | ≤ 1 ms | met |
 | late | 7.00 ms ±0 % | 6.00 ms ±0 % | – | – | ≤ 1 ms | missed; worse than 0.1.0 |
 | starved | 0.50 ±50 % | – | – | – | > 0 in each turn | missed |
+| free | 5.00/s ±0 % | – | – | – | – | – |
 | alone | 5.00/s ±0 % | – | failed | – | ≥ 3 × etcd | unknown without etcd |
 | broken | failed | 5.00/s ±0 % | – | – | ≥ 1/s | not measured |
 

@@ -2,82 +2,22 @@
 
 from __future__ import annotations
 
-import json
 import ssl
 import time
-from dataclasses import dataclass, field
-from datetime import datetime, timezone
-from http.client import HTTPResponse
-from typing import Any
+from typing import NoReturn
 
-from ._entry import Entry, entry_of
-from ._errors import BY_CODE, Error, Invalid, NotMet, OutcomeUnknown, Unavailable
+from ._entry import path_of
+from ._errors import Error, Unavailable
 from ._http import BROKEN, NotSent, Waiting, until
 from ._nodes import LOOK_TIME, Node, Nodes
+from ._once import Once
+from ._request import Answer, Request, read_answer
 from ._session import BRAND, Session
 
 TOKEN_HEADER = "X-Causal-Metadata"
 FIRST_PAUSE, LAST_PAUSE = 0.05, 1.0  # seconds between rounds in which nobody could answer
 READ_PATIENCE = 0.5  # with the first node of a read; it doubles with each one that is too slow
-LATE_AFTER = 2.0  # a write that is so long on its way must not be made
-SETTLE_TIME = 1.0  # a write that a node has forwarded is made within this time, or never
-
-
-@dataclass
-class Request:
-    method: str
-    path: str  # with its query
-    key: str = ""
-    body: bytes | None = None
-    headers: dict[str, str] = field(default_factory=dict)
-    repeatable: bool = False
-
-    @property
-    def writes(self) -> bool:
-        return self.method != "GET"
-
-
-@dataclass
-class Answer:
-    """What a node said. Without an answer, or with that of a proxy, fields is empty."""
-
-    code: str  # "" for a success
-    reason: str = ""
-    fields: dict[str, Any] = field(default_factory=dict)
-    tag: str | None = None
-    cause: BaseException | None = None
-
-    def entry(self, key: str) -> Entry | None:
-        return entry_of(key, self.fields, self.tag) if self.fields.get("doesExist") else None
-
-    def error(self, key: str, node: Node) -> Error:
-        error = BY_CODE.get(self.code, Invalid)(self.reason, key, node.base)
-        error.__cause__ = self.cause
-        if isinstance(error, NotMet):
-            error.current = self.entry(key)
-        return error
-
-
-def read_answer(response: HTTPResponse, writes: bool) -> Answer:
-    try:
-        fields = json.loads(response.read())
-    except ValueError:
-        fields = None
-    status = response.status
-    if isinstance(fields, dict) and "message" in fields:
-        code = fields.get("code")
-        if status < 300 and "causal-metadata" in fields:
-            return Answer("", "", fields, response.getheader("ETag"))
-        if status >= 400 and isinstance(code, str) and "error" in fields:
-            return Answer(code, fields["error"], fields, response.getheader("ETag"))
-    reason = f"the answer, with status {status}, is none of a store"
-    if status in (401, 403):
-        return Answer("denied", reason)
-    if status in (408, 429):
-        return Answer("unavailable", reason)
-    if 300 <= status < 500:
-        return Answer("invalid", reason)
-    return Answer("unknown" if writes else "unavailable", reason)
+FIRST_ANSWERS = (409, 412, 422)  # these refusals speak of a write, the others only of one attempt
 
 
 class Call:
@@ -85,7 +25,7 @@ class Call:
         self._nodes, self._session, self._request = nodes, session, request
         self._deadline = time.monotonic() + timeout
         self._patience = READ_PATIENCE
-        self._sent = 0.0  # when the last request was
+        self._once = Once(nodes, request)
         self._failure: Error = Unavailable("no node has answered in time", request.key)
 
     def run(self) -> Answer:
@@ -94,34 +34,42 @@ class Call:
             distrusted = True
             for node in self._nodes.order(self._request.key):
                 if self._left() <= 0:
-                    raise self._failure
+                    self._give_up()
                 answer = self._ask_in_session(node)
+                if self._once.drops_id(answer):
+                    answer = self._ask_in_session(node)
                 if self._is_final(node, answer):
                     return answer
                 distrusted &= isinstance(answer.cause, ssl.SSLCertVerificationError)
-            if distrusted:  # waiting does not help
-                raise self._failure
-            self._sleep(pause)
+            if distrusted or self._once.is_hopeless():  # waiting does not help
+                self._give_up()
+            time.sleep(min(pause, self._left()))
             pause = min(2 * pause, LAST_PAUSE)
 
     def _is_final(self, node: Node, answer: Answer) -> bool:
         """Tell whether an answer is the result. Raise if no other node may be asked."""
-        request = self._request
+        once = self._once
         if not answer.code or answer.code == "not-found" and "doesExist" in answer.fields:
             return True
-        # A write that may have been made stays one, whatever its repetition is told.
-        if answer.code == "took-effect" or not isinstance(self._failure, OutcomeUnknown):
-            self._failure = answer.error(request.key, node)
+        error = answer.error(self._request.key, node.base)
+        if answer.code == "took-effect" or answer.status in FIRST_ANSWERS:
+            raise error
+        if not once.doubt:  # a write that may have been made stays one
+            self._failure = error
         if answer.code not in ("unavailable", "unknown"):
-            raise self._failure
+            self._give_up()
         node.failed(silent=not answer.fields)
-        if answer.code == "unknown":
-            # Wait until the write is made or never will be, so it cannot undo a later one.
-            on_its_way = 0 if answer.fields else self._sent + 1 + LATE_AFTER - time.monotonic()
-            self._sleep(max(on_its_way, 0) + SETTLE_TIME)
-            if not request.repeatable:
-                raise self._failure
+        once.failed(answer)
+        if answer.code == "unknown" and once.alone:  # a replica without the id could still make it
+            self._settle()
         return False
+
+    def _give_up(self) -> NoReturn:
+        self._settle()  # so that the write cannot undo a later one
+        raise self._failure
+
+    def _settle(self) -> None:
+        time.sleep(max(min(self._once.settled, self._deadline) - time.monotonic(), 0))
 
     def _ask_in_session(self, node: Node) -> Answer:
         """Ask with the tokens of the session, without those that the store cannot read."""
@@ -131,7 +79,7 @@ class Call:
             return answer
         # Nothing was done. A read with each token alone shows which of them still count.
         brand, nodes.brand, seen = nodes.brand, "", session.tokens()
-        read = Request("GET", request.path)
+        read = Request("GET", path_of(request.key) if request.writes else request.path)
         bad = [t for t in seen if self._ask(node, read, [t]).code in ("drop-metadata", "denied")]
         session.replace([t for t in bad if t[:BRAND] == brand], "")  # other stores need theirs
         answer = self._ask(node, request, [t for t in seen if t not in bad])
@@ -143,15 +91,14 @@ class Call:
         path, sent = request.path, False
         headers = {**request.headers, TOKEN_HEADER: ",".join(seen)} if seen else request.headers
         try:
-            if request.writes and (node.silent or not node.met):
-                self._nodes.greet(node, "/healthz", min(LOOK_TIME, self._left()))
-            if request.writes and node.clock is not None:
-                late = time.monotonic() + node.clock + 1 + LATE_AFTER
-                text = f"{datetime.fromtimestamp(late, timezone.utc):%Y-%m-%dT%H:%M:%S.%fZ}"
-                path += f"{'&' if '?' in path else '?'}until={text}"
+            if request.writes:
+                if node.silent or node.window is None:
+                    self._nodes.meet(node, min(LOOK_TIME, self._left()))
+                path, id_header = self._once.attempt(node)
+                headers = {**headers, **id_header}
             if (left := self._left()) <= 0:
                 raise TimeoutError("timed out")
-            self._sent, sent = time.monotonic(), True
+            sent = True
             with self._nodes.transport.send(
                 node.base, request.method, path, headers, request.body, left,
                 self._waiting(node, request),
@@ -172,7 +119,7 @@ class Call:
 
     def _waiting(self, node: Node, request: Request) -> Waiting:
         """A write waits as long as its node lives. A read soon tries another node."""
-        in_time, attend = until(self._deadline), self._nodes.attend(node)
+        in_time, attend = until(time.monotonic() + self._left()), self._nodes.attend(node)
 
         def waiting(silent: float) -> None:
             in_time(silent)
@@ -185,7 +132,4 @@ class Call:
         return waiting
 
     def _left(self) -> float:
-        return max(self._deadline - time.monotonic(), 0)
-
-    def _sleep(self, seconds: float) -> None:
-        time.sleep(min(seconds, self._left()))
+        return max(min(self._deadline, self._once.end) - time.monotonic(), 0)

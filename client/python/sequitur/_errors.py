@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from ._entry import Entry
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from ._entry import Entry
 
 
 class Error(Exception):
@@ -51,7 +54,7 @@ class TookEffect(Error):
 
 
 class OutcomeUnknown(Error):
-    """The write may have been made. Read the key before you write it again."""
+    """The write may have been made, and no repetition has found that out."""
 
     code = "unknown"
 

@@ -34,7 +34,7 @@ class Node:
     delay: float = math.inf  # of its answer to the last look
     rest: float = -math.inf  # others are asked first until then
     silent: bool = False  # its last answer has not come
-    met: bool = False  # it has answered once
+    window: float | None = None  # for which it keeps ids; 0: it tells none; None: it was not asked
     clock: float | None = None  # its time less time.monotonic(), at least: Date tells the second
     rank: float = field(default_factory=random.random)  # spreads clients over equal nodes
 
@@ -42,7 +42,7 @@ class Node:
         with suppress(TypeError, ValueError):
             date = parsedate_to_datetime(response.getheader("Date", ""))
             self.clock = date.timestamp() - time.monotonic()
-        self.met, self.silent = True, False
+        self.silent = False
 
     def failed(self, silent: bool) -> None:
         self.rest, self.silent = time.monotonic() + REST_TIME, silent
@@ -61,6 +61,7 @@ class Nodes:
     def __init__(self, bases: Iterable[str], transport: Transport, discover: bool) -> None:
         self.transport = transport
         self.brand = ""  # how the tokens of the store begin, once it has given one
+        self.idless = -math.inf  # until then a member is too old for ids
         self._all = [Node(base, given=True) for base in bases]
         self._discover = discover
         self._owners: dict[str, str] = {}
@@ -91,6 +92,17 @@ class Nodes:
         with self.transport.send(node.base, "GET", path, {}, None, timeout, waiting) as response:
             node.heard(response)
             return response.read()
+
+    def meet(self, node: Node, timeout: float) -> dict[str, Any]:
+        """Ask a node about its store. A refusal, or what is no node, tells nothing."""
+        status = None
+        text = self.greet(node, "/sequitur/nodes", timeout)
+        with suppress(ValueError):
+            status = json.loads(text)
+        status = status if isinstance(status, dict) else {}
+        if "address" in status or node.window is None:
+            node.window = status.get("repeat-window-seconds", 0)
+        return status
 
     def attend(self, node: Node) -> Waiting:
         """Wait for a node as long as it lives. It may hold a request for what a session has seen."""
@@ -141,15 +153,13 @@ class Nodes:
         def visit(node: Node) -> None:
             begin = time.monotonic()
             try:
-                text = self.greet(node, "/sequitur/nodes", LOOK_TIME)
+                status = self.meet(node, LOOK_TIME)
             except BROKEN:
                 node.delay, node.silent = math.inf, True
                 return
             node.delay = time.monotonic() - begin
-            with suppress(ValueError, TypeError, KeyError):  # a refusal, or no node at all
-                status = json.loads(text)
-                if status["cluster"]:
-                    found[node] = status
+            if status.get("cluster"):
+                found[node] = status
 
         threads = [threading.Thread(target=visit, args=[node], daemon=True) for node in nodes]
         with suppress(RuntimeError):  # the interpreter ends, and starts no thread any more

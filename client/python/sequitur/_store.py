@@ -5,23 +5,26 @@ from __future__ import annotations
 import copy
 import json
 import math
-import posixpath
 import re
 import ssl
+import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, Literal
-from urllib.parse import quote
 
-from ._call import Answer, Call, Request
-from ._entry import Entry, entry_of, key_of
+from ._call import Call
+from ._change import Change, Result, fields_of, many, needs_quorum, positive, result_of, seconds
+from ._entry import Entry, entry_of, escape, key_of, path_of
 from ._errors import Invalid, NotMet
 from ._http import Transport
+from ._lease import Lease
 from ._nodes import Nodes, base_of
+from ._request import Answer, Request
 from ._session import Session
 from ._watch import Watch
 
-KEY_PATH, LIST_PATH = "/key-value-store", "/key-value-store-keys"
+LIST_PATH = "/key-value-store-keys"
 NO_TAG = '"none"'  # matches no value
+LEASE_PAUSE = 0.1  # seconds between two looks at another's lease
 
 DELETE: Final = object()
 """Has the key deleted, if the function of an update returns it."""
@@ -35,6 +38,9 @@ class Store:
     nodes are some members, as host:port or as URLs. The others are learned from them, unless
     discover is false. secret is that of this client, if the store is closed. tls says whom to trust;
     with it, host:port means https. A call goes on for timeout seconds while nobody can answer it.
+
+    Each write has a random id, and is repeated under it until its outcome is known. With an own id,
+    a later call gets the first answer too. With id=False a write is never repeated.
     """
 
     def __init__(
@@ -48,7 +54,7 @@ class Store:
         transport = Transport(_header("secret", secret.strip()), tls)
         self._nodes = Nodes(bases, transport, discover)
         self._session = Session()
-        self._timeout = _positive("timeout", timeout)
+        self._timeout = positive("timeout", timeout)
 
     def close(self) -> None:
         """Close the idle connections, which all sessions of this client share."""
@@ -83,33 +89,86 @@ class Store:
 
     def get_entry(self, key: str) -> Entry | None:
         """Return the value of a key with its tag and its expiry."""
-        return self._call(Request("GET", _path(key), key)).entry(key)
+        return self._call(Request("GET", path_of(key), key)).entry(key)
+
+    def read(self, keys: Iterable[str]) -> dict[str, Entry]:
+        """Return the entries of several keys as of one moment. Missing keys are left out."""
+        wanted = dict.fromkeys(many("keys", keys) or [])
+        if "" in wanted:
+            raise Invalid("a key is empty")
+        query = "&".join("key=" + escape(key) for key in wanted)
+        return {entry.key: entry for entry in self._entries(query)} if wanted else {}
 
     def put(
         self, key: str, value: Any, *, ttl: float | None = None, if_absent: bool = False,
-        if_match: str | None = None, replicas: Replicas | None = None, repeatable: bool = False,
+        if_match: str | None = None, replicas: Replicas | None = None, id: str | bool = True,
     ) -> str | None:
         """Write a value, and return its tag, unless a proxy drops that.
 
         The key expires after ttl seconds, rounded up. if_absent and if_match, the tag of an entry,
-        raise NotMet unless they hold. The answer waits for the disks of replicas. A repeatable
-        write goes to another node if its outcome is unknown: use that for keys with one writer.
+        raise NotMet unless they hold. The answer waits for the disks of replicas.
         """
         fields = {"value": value}
         if ttl is not None:
-            fields["ttl"] = math.ceil(_positive("ttl", ttl))
-        request = _write("PUT", key, if_match, replicas, repeatable)
+            fields["ttl"] = seconds(ttl)
+        request = _write("PUT", key, if_absent, if_match, replicas, id)
         request.body = _encode(key, fields)
-        if if_absent:
-            request.headers["If-None-Match"] = "*"
         return self._call(request).tag
 
     def delete(
         self, key: str, *, if_match: str | None = None, replicas: Replicas | None = None,
-        repeatable: bool = False,
+        id: str | bool = True,
     ) -> bool:
         """Delete a key, and tell whether it existed. The options are those of put."""
-        return not self._call(_write("DELETE", key, if_match, replicas, repeatable)).code
+        return not self._call(_write("DELETE", key, False, if_match, replicas, id)).code
+
+    def write(
+        self, changes: Iterable[Change], *, replicas: Replicas | None = None, id: str | bool = True
+    ) -> list[Result]:
+        """Make all changes or none, and return their results. NotMet names a key that failed."""
+        changes = list(changes)
+        if not changes:
+            raise Invalid("no change is given")
+        key, fields = changes[0].key, [fields_of(change) for change in changes]
+        body = _encode(key, {"changes": fields})
+        request = Request("POST", LIST_PATH, key, body, {}, replicas, _id(id), needs_quorum(fields))
+        return [result_of(result) for result in self._call(request).fields["results"]]
+
+    def add(
+        self, key: str, amount: int, *, min: int | None = None, max: int | None = None,
+        replicas: Replicas | None = None, id: str | bool = True,
+    ) -> int:
+        """Add to a counter, and return the sum. A sum beyond min or max raises NotMet."""
+        change = Change(key, add=amount, min=min, max=max)
+        return int(self.write([change], replicas=replicas, id=id)[0].value)
+
+    def insert(
+        self, key: str, element: Any, *, replicas: Replicas | None = None, id: str | bool = True
+    ) -> None:
+        """Put an element into a set. Elements are equal if their JSON text is."""
+        self.write([Change(key, insert=[element])], replicas=replicas, id=id)
+
+    def remove(
+        self, key: str, element: Any, *, replicas: Replicas | None = None, id: str | bool = True
+    ) -> None:
+        """Take an element out of a set."""
+        self.write([Change(key, remove=[element])], replicas=replicas, id=id)
+
+    def try_acquire(self, key: str, holder: Any, *, ttl: float) -> Lease:
+        """Take a lease, which a thread renews until it ends. Another's lease raises NotMet."""
+        return Lease(self, key, holder, seconds(ttl))
+
+    def acquire(self, key: str, holder: Any, *, ttl: float, wait: float = math.inf) -> Lease:
+        """Take a lease once it is free. Raise NotMet if it is another's after so many seconds."""
+        end = time.monotonic() + wait
+        while True:
+            try:
+                return self.try_acquire(key, holder, ttl=ttl)
+            except NotMet:
+                while time.monotonic() < end and self.get_entry(key):  # a read costs no sync
+                    time.sleep(LEASE_PAUSE)
+                if time.monotonic() >= end:
+                    raise
 
     def update(
         self, key: str, change: Callable[[Any], Any], *, default: Any = None,
@@ -144,17 +203,20 @@ class Store:
 
     def keys(self, prefix: str = "") -> Iterator[str]:
         """Yield the keys of a prefix in byte order. Each page is read at its own moment."""
-        for page in self._pages(f"{LIST_PATH}?prefix={_quote(prefix)}"):
+        for page in self._pages(f"{LIST_PATH}?prefix={escape(prefix)}"):
             yield from map(key_of, page["keys"])
 
     def entries(self, prefix: str = "") -> Iterator[Entry]:
         """Yield the keys of a prefix with their values."""
-        for page in self._pages(f"{LIST_PATH}?prefix={_quote(prefix)}&values=true"):
-            yield from (entry_of(key_of(entry["key"]), entry) for entry in page["entries"])
+        return self._entries(f"prefix={escape(prefix)}&values=true")
 
     def watch(self, prefix: str = "") -> Watch:
         """Follow a prefix: first all of its keys, then each change. The session sees the steps."""
-        return Watch(self._nodes, self._session, f"{LIST_PATH}?prefix={_quote(prefix)}&pulse=1")
+        return Watch(self._nodes, self._session, f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1")
+
+    def _entries(self, query: str) -> Iterator[Entry]:
+        for page in self._pages(f"{LIST_PATH}?{query}"):
+            yield from (entry_of(key_of(entry["key"]), entry) for entry in page["entries"])
 
     def _pages(self, path: str) -> Iterator[dict[str, Any]]:
         while path:
@@ -167,27 +229,19 @@ class Store:
 
 
 def _write(
-    method: str, key: str, if_match: str | None, replicas: Replicas | None, repeatable: bool
+    method: str, key: str, if_absent: bool, if_match: str | None, replicas: Replicas | None,
+    id: str | bool,
 ) -> Request:
-    path = _path(key) + (f"?w={_quote(replicas)}" if replicas else "")
     headers = {} if if_match is None else {"If-Match": _header("tag", if_match)}
-    return Request(method, path, key, None, headers, repeatable)
+    if if_absent:
+        headers["If-None-Match"] = "*"
+    return Request(method, path_of(key), key, None, headers, replicas, _id(id), bool(headers))
 
 
-def _path(key: str) -> str:
-    """Slashes stay, since Apache refuses %2F, unless a proxy would tidy them up."""
-    if not key:
-        raise Invalid("the key is empty")
-    tidy = posixpath.normpath(f"{KEY_PATH}/{key}") == f"{KEY_PATH}/{key}"
-    slash = "%2F" if key in (".", "..") else "/"
-    return KEY_PATH + slash + _quote(key, "/" if tidy else "")
-
-
-def _quote(text: str, safe: str = "") -> str:
-    try:
-        return quote(text, safe, errors="surrogateescape")
-    except UnicodeEncodeError:
-        raise Invalid("it has half of a surrogate pair", text) from None
+def _id(id: str | bool) -> str | bool:
+    if not isinstance(id, bool) and not (isinstance(id, str) and _header("id", id).strip()):
+        raise Invalid(f"the id is {id!r}; a text, or False for none, is expected")
+    return id
 
 
 def _encode(key: str, value: Any) -> bytes:
@@ -202,9 +256,3 @@ def _header(name: str, text: str) -> str:
     if not re.fullmatch(r"[ -~]*", text):
         raise Invalid(f"the {name} is not one line of ASCII")
     return text
-
-
-def _positive(name: str, seconds: float) -> float:
-    if not 0 < seconds < math.inf:
-        raise Invalid(f"{name} is {seconds}; a positive number of seconds is expected")
-    return seconds

@@ -11,10 +11,11 @@ from collections.abc import Generator, Iterator
 from dataclasses import dataclass, field
 from http.client import HTTPResponse
 
-from ._call import FIRST_PAUSE, LAST_PAUSE, TOKEN_HEADER, Answer, read_answer
+from ._call import FIRST_PAUSE, LAST_PAUSE, TOKEN_HEADER
 from ._entry import Entry, entry_of, key_of
 from ._http import BROKEN, CONNECT_TIME
 from ._nodes import Node, Nodes
+from ._request import Answer, read_answer
 from ._session import Session
 
 FIRST_SILENCE = 15.0  # seconds before the first event: a node lets a client wait for its turn
@@ -80,14 +81,14 @@ class Watch:
                 if self._closed.is_set():
                     return
                 if end.code != "unavailable":
-                    raise end.error("", node)
+                    raise end.error("", node.base)
                 node.failed(silent=end.cause is not None)
                 distrusted &= isinstance(end.cause, ssl.SSLCertVerificationError)
                 if self._as_of != before:  # other nodes may be known by now
                     pause = FIRST_PAUSE
                     break
             if distrusted:
-                raise end.error("", node)
+                raise end.error("", node.base)
             self._closed.wait(pause)
             pause = min(2 * pause, LAST_PAUSE)
 

@@ -7,7 +7,7 @@ export type Code =
   | "not-met" // nothing was done: the condition does not hold
   | "unavailable" // nothing was done: no node could do it in time, or the call was aborted
   | "took-effect" // the write was made, and fewer replicas are known to have it than were asked for
-  | "unknown"; // the write may have been made: read the key before you write it again
+  | "unknown"; // the write may have been made, and no repetition has found that out
 
 /** Why a call failed. `key` and `node` are empty if there is none. */
 export class StoreError extends Error {

@@ -3,7 +3,7 @@ import { now, Scope, sleep } from "./time.js";
 
 const LOOK_EVERY = 30_000; // ms between two looks at the members, as long as there are calls
 const LOOK_AGAIN = 1000; // likewise, after a failure
-export const LOOK_TIME = 2000; // for one node
+const LOOK_TIME = 2000; // for one node
 const REST_TIME = 2000; // after a failure, others are asked first
 const ATTEND_TIME = 1000; // before a node is asked whether it lives, and for its answer
 const MOST_OWNERS = 10_000; // keys whose shards are remembered
@@ -13,7 +13,7 @@ export class Node {
   delay = Infinity; // of its answer to the last look
   rest = -Infinity; // others are asked first until then
   silent = false; // its last answer has not come
-  met = false; // it has answered once
+  window?: number; // ms for which it keeps ids, once it was asked; 0: it tells none
   clock?: number; // its time less now(), at least: Date tells the second
   readonly rank = Math.random(); // spreads clients over equal nodes
 
@@ -28,6 +28,7 @@ export class Node {
 interface Status {
   address: string;
   cluster: string;
+  "repeat-window-seconds"?: number;
   nodes: { address: string; "shard-id": string }[];
 }
 
@@ -44,6 +45,7 @@ export function baseOf(text: string): string {
 /** The nodes that a client knows, and which of them it asks first. */
 export class Nodes {
   brand = ""; // how the tokens of the store begin, once it has given one
+  idless = -Infinity; // until then a member is too old for ids
   #all: Node[];
   readonly #owners = new Map<string, string>();
   readonly #headers: Record<string, string>;
@@ -79,7 +81,6 @@ export class Nodes {
     const response = await this.#fetch(node.base + path, { ...init, headers, redirect: "manual" });
     const date = Date.parse(response.headers.get("Date") ?? "");
     if (date) node.clock = date - now();
-    node.met = true;
     node.silent = false;
     return response;
   }
@@ -92,6 +93,19 @@ export class Nodes {
     } finally {
       scope.end();
     }
+  }
+
+  /** Asks a node about its store. A refusal, or what is no node, tells nothing. */
+  async meet(node: Node, signal?: AbortSignal): Promise<Status | undefined> {
+    const text = await this.greet(node, "/sequitur/nodes", LOOK_TIME, signal);
+    let status: Status | undefined;
+    try {
+      status = JSON.parse(text);
+    } catch {
+      // It is the page of a proxy.
+    }
+    if (status?.address || node.window === undefined) node.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
+    return status;
   }
 
   /** Ends a request when its node no longer lives. A node may hold it for what a session has seen. */
@@ -143,13 +157,16 @@ export class Nodes {
 
   async #visit(nodes: Node[]): Promise<Map<Node, Status>> {
     const found = new Map<Node, Status>();
-    await Promise.allSettled(nodes.map(async (node) => {
+    await Promise.all(nodes.map(async (node) => {
       const begin = now();
-      const text = await this.greet(node, "/sequitur/nodes", LOOK_TIME).catch(() => undefined);
-      node.silent = text === undefined;
-      node.delay = node.silent ? Infinity : now() - begin;
-      const status: Status = JSON.parse(text ?? ""); // what throws here tells nothing
-      if (status.cluster && Array.isArray(status.nodes)) found.set(node, status);
+      try {
+        const status = await this.meet(node);
+        node.delay = now() - begin;
+        if (status?.cluster && Array.isArray(status.nodes)) found.set(node, status);
+      } catch {
+        node.delay = Infinity;
+        node.silent = true;
+      }
     }));
     return found;
   }

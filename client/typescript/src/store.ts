@@ -1,13 +1,17 @@
-import { Call, entryIn, type Answer, type Fields, type Request } from "./call.js";
+import { Call } from "./call.js";
+import { fieldsOf, needsQuorum, positive, resultOf, seconds, type Change, type Result } from "./change.js";
 import { entryOf, escape, keyOf, pathOf, type Entry } from "./entry.js";
 import { StoreError } from "./errors.js";
+import { Lease } from "./lease.js";
 import { baseOf, Nodes } from "./nodes.js";
+import { entryIn, type Answer, type Fields, type Request } from "./request.js";
 import { Session } from "./session.js";
-import { Scope } from "./time.js";
+import { now, Scope, sleep } from "./time.js";
 import { Watch } from "./watch.js";
 
 const LIST_PATH = "/key-value-store-keys";
 const NO_TAG = '"none"'; // matches no value
+const LEASE_PAUSE = 100; // ms between two looks at another's lease
 
 export interface Config {
   /** The secret of this client, if the store is closed. */
@@ -26,12 +30,29 @@ export interface CallOptions {
 }
 
 export interface WriteOptions extends CallOptions {
-  /** The tag of an entry. The write fails with "not-met" if the key has another value. */
-  ifMatch?: string;
   /** The answer waits for the disks of so many replicas. */
   replicas?: "majority" | "all";
-  /** The write goes to another node if its outcome is unknown. Use it for keys with one writer. */
-  repeatable?: boolean;
+  /**
+   * Each write has a random id, and is repeated under it until its outcome is known. With an own id, a
+   * later call gets the first answer too. With `false` a write is never repeated.
+   */
+  id?: string | boolean;
+}
+
+export interface DeleteOptions extends WriteOptions {
+  /** The tag of an entry. The write fails with "not-met" if the key has another value. */
+  ifMatch?: string;
+}
+
+export interface AddOptions extends WriteOptions {
+  /** The write fails with "not-met" if the sum would be beyond a bound. */
+  min?: number;
+  max?: number;
+}
+
+export interface LeaseOptions extends CallOptions {
+  /** The lease expires so many seconds after its last renewal, rounded up. */
+  ttl: number;
 }
 
 export interface UpdateOptions extends CallOptions {
@@ -39,7 +60,7 @@ export interface UpdateOptions extends CallOptions {
   ttl?: number;
 }
 
-export interface PutOptions extends WriteOptions, UpdateOptions {
+export interface PutOptions extends DeleteOptions, UpdateOptions {
   /** The write fails with "not-met" if the key exists. */
   ifAbsent?: boolean;
 }
@@ -89,18 +110,72 @@ export class Store {
     return entryIn(await this.#call({ method: "GET", path: pathOf(key), key }, options), key);
   }
 
+  /** Returns the entries of several keys as of one moment. Missing keys are left out. */
+  async read<T = unknown>(keys: readonly string[], options: CallOptions = {}): Promise<Map<string, Entry<T>>> {
+    if (!Array.isArray(keys) || keys.includes("")) throw new StoreError("invalid", "a list of keys, none empty, is expected");
+    const found = new Map<string, Entry<T>>();
+    const query = [...new Set(keys)].map((key) => "key=" + escape(key)).join("&");
+    if (query) for await (const entry of this.#entries<T>(query, options)) found.set(entry.key, entry);
+    return found;
+  }
+
   /** Writes a value, and returns its tag, unless a proxy drops that. */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<string | undefined> {
     const request = write("PUT", key, options);
-    const ttl = options.ttl === undefined ? "" : `,"ttl":${Math.ceil(positive("ttl", options.ttl))}`;
+    const ttl = options.ttl === undefined ? "" : `,"ttl":${seconds(options.ttl)}`;
     request.body = `{"value":${encode(key, value)}${ttl}}`;
-    if (options.ifAbsent) request.headers = { ...request.headers, "If-None-Match": "*" };
     return (await this.#call(request, options)).tag;
   }
 
   /** Deletes a key, and tells whether it existed. */
-  async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
+  async delete(key: string, options: DeleteOptions = {}): Promise<boolean> {
     return !(await this.#call(write("DELETE", key, options), options)).code;
+  }
+
+  /** Makes all changes or none, and returns their results. "not-met" names a key that failed. */
+  async write(changes: readonly Change[], options: WriteOptions = {}): Promise<Result[]> {
+    if (!changes[0]) throw new StoreError("invalid", "no change is given");
+    const { key } = changes[0];
+    const fields = changes.map(fieldsOf);
+    const request: Request = {
+      method: "POST", path: LIST_PATH, key, body: encode(key, { changes: fields }),
+      replicas: options.replicas, id: idOf(options), needsQuorum: needsQuorum(fields),
+    };
+    return ((await this.#call(request, options)).fields?.results ?? []).map(resultOf);
+  }
+
+  /** Adds to a counter, and returns the sum. */
+  async add(key: string, amount: number, { min, max, ...options }: AddOptions = {}): Promise<number> {
+    const [result] = await this.write([{ key, add: amount, min, max }], options);
+    return result?.value as number;
+  }
+
+  /** Puts an element into a set. Elements are equal if their JSON text is. */
+  async insert(key: string, element: unknown, options: WriteOptions = {}): Promise<void> {
+    await this.write([{ key, insert: [element] }], options);
+  }
+
+  /** Takes an element out of a set. */
+  async remove(key: string, element: unknown, options: WriteOptions = {}): Promise<void> {
+    await this.write([{ key, remove: [element] }], options);
+  }
+
+  /** Takes a lease, and renews it until it ends. Another's lease fails with "not-met". */
+  async tryAcquire(key: string, holder: unknown, { ttl, signal }: LeaseOptions): Promise<Lease> {
+    return Lease.take(this, key, holder, seconds(ttl), signal);
+  }
+
+  /** Takes a lease once it is free. It fails with "not-met" if the lease is another's after `waitMs`. */
+  async acquire(key: string, holder: unknown, options: LeaseOptions & { waitMs?: number }): Promise<Lease> {
+    for (const end = now() + (options.waitMs ?? Infinity); ; ) {
+      try {
+        return await this.tryAcquire(key, holder, options);
+      } catch (error) {
+        if (!(error instanceof StoreError && error.code === "not-met")) throw error;
+        while (now() < end && (await this.getEntry(key, options))) await sleep(LEASE_PAUSE); // a read costs no sync
+        if (now() >= end) throw error;
+      }
+    }
   }
 
   /**
@@ -141,14 +216,18 @@ export class Store {
 
   /** Yields the keys of a prefix with their values. */
   async *entries<T = unknown>(prefix = "", options: CallOptions = {}): AsyncIterableIterator<Entry<T>> {
-    for await (const page of this.#pages(`${LIST_PATH}?prefix=${escape(prefix)}&values=true`, options)) {
-      yield* (page.entries ?? []).map((entry) => entryOf<T>(entry));
-    }
+    yield* this.#entries<T>(`prefix=${escape(prefix)}&values=true`, options);
   }
 
   /** Follows a prefix: first all of its keys, then each change. The session sees the steps. */
   watch<T = unknown>(prefix = "", options: CallOptions = {}): Watch<T> {
     return new Watch(this.#nodes, this.#session, `${LIST_PATH}?prefix=${escape(prefix)}&pulse=1`, options.signal);
+  }
+
+  async *#entries<T>(query: string, options: CallOptions): AsyncIterable<Entry<T>> {
+    for await (const page of this.#pages(`${LIST_PATH}?${query}`, options)) {
+      yield* (page.entries ?? []).map((entry) => entryOf<T>(entry));
+    }
   }
 
   async *#pages(first: string, options: CallOptions): AsyncGenerator<Fields, void> {
@@ -169,10 +248,16 @@ export class Store {
   }
 }
 
-function write(method: Request["method"], key: string, { ifMatch, replicas, repeatable }: WriteOptions): Request {
-  const path = pathOf(key) + (replicas ? "?w=" + escape(replicas) : "");
-  const headers = ifMatch === undefined ? undefined : { "If-Match": header("tag", ifMatch) };
-  return { method, path, key, repeatable, headers };
+function write(method: Request["method"], key: string, options: PutOptions): Request {
+  const { ifMatch, ifAbsent, replicas } = options;
+  const headers: Record<string, string> = ifMatch === undefined ? {} : { "If-Match": header("tag", ifMatch) };
+  if (ifAbsent) headers["If-None-Match"] = "*";
+  return { method, path: pathOf(key), key, headers, replicas, id: idOf(options), needsQuorum: ifAbsent || ifMatch !== undefined };
+}
+
+function idOf({ id = true }: WriteOptions): string | boolean {
+  if (typeof id === "boolean" || (typeof id === "string" && header("id", id).trim())) return id;
+  throw new StoreError("invalid", `the id is ${JSON.stringify(id)}; a text, or false for none, is expected`);
 }
 
 function encode(key: string, value: unknown): string {
@@ -191,9 +276,4 @@ function encode(key: string, value: unknown): string {
 function header(name: string, text: string): string {
   if (/[^ -~]/.test(text)) throw new StoreError("invalid", `the ${name} is not one line of ASCII`);
   return text;
-}
-
-function positive(name: string, n: number): number {
-  if (!(n > 0 && n < Infinity)) throw new StoreError("invalid", `${name} is ${n}; a positive number is expected`);
-  return n;
 }

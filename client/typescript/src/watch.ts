@@ -1,7 +1,7 @@
-import { errorOf, FIRST_PAUSE, isDistrusted, LAST_PAUSE, noAnswer, readAnswer, TOKEN_HEADER } from "./call.js";
-import type { Answer } from "./call.js";
+import { FIRST_PAUSE, LAST_PAUSE, TOKEN_HEADER } from "./call.js";
 import { entryOf, keyOf, type Entry, type ListedEntry } from "./entry.js";
 import type { Node, Nodes } from "./nodes.js";
+import { errorOf, isDistrusted, noAnswer, readAnswer, type Answer } from "./request.js";
 import type { Session } from "./session.js";
 import { now, Scope, sleep } from "./time.js";
 

@@ -4,6 +4,8 @@ import { Store, StoreError } from "sequitur-kv";
 
 const stores = {};
 const watches = {};
+const leases = {};
+const reached = {}; // the nodes that have answered
 
 const shown = (entry) => entry && { key: entry.key, value: entry.value, expires: entry.expires > new Date(0) };
 
@@ -13,13 +15,21 @@ async function all(items) {
   return list;
 }
 
+async function write(n, changes, ...more) {
+  const results = await stores[n].write([...changes, ...more]);
+  return results.map(({ key, existed, value = null }) => ({ key, existed, value }));
+}
+
 const commands = {
   open(n, nodes, { timeout, authority, ...config }) {
+    const origins = (reached[n] = new Set());
+    const noting = (url, init) => fetch(url, init).then((response) => (origins.add(new URL(url).origin), response));
     // Node has the authority from NODE_EXTRA_CA_CERTS.
-    stores[n] = new Store(nodes, { ...config, timeoutMs: timeout && timeout * 1000 });
+    stores[n] = new Store(nodes, { ...config, timeoutMs: timeout && timeout * 1000, fetch: noting });
   },
   together: async (n, ...list) => void (await Promise.all(list.map((command) => run(n, ...command)))),
   session: (n, name, seen) => void (stores[name] = stores[n].session(seen)),
+  reached: (n) => reached[n].size,
   seen: (n) => stores[n].seen,
   merge: (n, seen) => stores[n].merge(seen),
   get: (n, key) => stores[n].get(key).then((value) => (value === undefined ? "absent" : value)),
@@ -28,8 +38,19 @@ const commands = {
   put: async (n, key, value, options) => Boolean(await stores[n].put(key, value, options)),
   "put NaN": (n, key) => stores[n].put(key, [NaN]),
   delete: (n, key, options) => stores[n].delete(key, options),
-  add: (n, key, more) => stores[n].update(key, (old = 0) => old + more),
-  remove: async (n, key) => (await stores[n].update(key, () => undefined)) === undefined,
+  update: (n, key, more) => stores[n].update(key, (old = 0) => old + more),
+  "update away": async (n, key) => (await stores[n].update(key, () => undefined)) === undefined,
+  add: (n, key, amount, options) => stores[n].add(key, amount, options),
+  insert: (n, key, element) => stores[n].insert(key, element),
+  remove: (n, key, element) => stores[n].remove(key, element),
+  write,
+  read: async (n, keys) => Object.fromEntries([...(await stores[n].read(keys))].map(([key, entry]) => [key, entry.value])),
+  "try acquire": async (n, key, holder, ttl) => (leases[n] = await stores[n].tryAcquire(key, holder, { ttl })).number,
+  acquire: async (n, key, holder, ttl, wait) =>
+    (leases[n] = await stores[n].acquire(key, holder, { ttl, waitMs: wait * 1000 })).number,
+  "write holding": (n, changes) => write(n, changes, leases[n].holding),
+  ended: (n) => leases[n].signal.aborted,
+  release: (n) => leases[n].release(),
   keys: (n, prefix) => all(stores[n].keys(prefix)),
   entries: async (n, prefix) => (await all(stores[n].entries(prefix))).map(shown),
   watch(n, prefix) {

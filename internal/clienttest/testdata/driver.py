@@ -1,13 +1,14 @@
 """Takes lines of [client, command, arguments…], and answers {"result": …} or {"error": code}."""
 
 import json
+import re
 import ssl
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import sequitur
 
-stores, watches = {}, {}
+stores, watches, leases = {}, {}, {}
 
 
 def shown(entry):
@@ -15,7 +16,7 @@ def shown(entry):
 
 
 def snake(options):
-    return {{"ifAbsent": "if_absent", "ifMatch": "if_match"}.get(k, k): v for k, v in options.items()}
+    return {re.sub("[A-Z]", lambda m: "_" + m[0].lower(), k): v for k, v in options.items()}
 
 
 def open_store(name, nodes, config):
@@ -34,10 +35,21 @@ def step(name):
     return told and {"all": told.all, "changes": {k: e.value if e else "deleted" for k, e in told.changes.items()}}
 
 
+def write(name, changes, *more):
+    results = stores[name].write([*(sequitur.Change(**snake(change)) for change in changes), *more])
+    return [{"key": r.key, "existed": r.existed, "value": r.value} for r in results]
+
+
+def hold(name, lease):
+    leases[name] = lease
+    return lease.number
+
+
 COMMANDS = {
     "open": open_store,
     "together": together,
     "session": lambda n, new, seen: stores.update({new: stores[n].session(seen)}),
+    "reached": lambda n: len(stores[n]._nodes._all),
     "seen": lambda n: stores[n].seen,
     "merge": lambda n, seen: stores[n].merge(seen),
     "get": lambda n, key: stores[n].get(key, "absent"),
@@ -46,8 +58,18 @@ COMMANDS = {
     "put": lambda n, key, value, options={}: bool(stores[n].put(key, value, **snake(options))),
     "put NaN": lambda n, key: stores[n].put(key, [float("nan")]),
     "delete": lambda n, key, options={}: stores[n].delete(key, **snake(options)),
-    "add": lambda n, key, more: stores[n].update(key, lambda old: old + more, default=0),
-    "remove": lambda n, key: stores[n].update(key, lambda _: sequitur.DELETE) is sequitur.DELETE,
+    "update": lambda n, key, more: stores[n].update(key, lambda old: old + more, default=0),
+    "update away": lambda n, key: stores[n].update(key, lambda _: sequitur.DELETE) is sequitur.DELETE,
+    "add": lambda n, key, amount, options={}: stores[n].add(key, amount, **options),
+    "insert": lambda n, key, element: stores[n].insert(key, element),
+    "remove": lambda n, key, element: stores[n].remove(key, element),
+    "write": write,
+    "read": lambda n, keys: {key: entry.value for key, entry in stores[n].read(keys).items()},
+    "try acquire": lambda n, key, holder, ttl: hold(n, stores[n].try_acquire(key, holder, ttl=ttl)),
+    "acquire": lambda n, key, holder, ttl, wait: hold(n, stores[n].acquire(key, holder, ttl=ttl, wait=wait)),
+    "write holding": lambda n, changes: write(n, changes, leases[n].holding),
+    "ended": lambda n: leases[n].ended.is_set(),
+    "release": lambda n: leases[n].release(),
     "keys": lambda n, prefix: list(stores[n].keys(prefix)),
     "entries": lambda n, prefix: [shown(entry) for entry in stores[n].entries(prefix)],
     "watch": lambda n, prefix: watches.update({n: stores[n].watch(prefix)}),

@@ -1,0 +1,91 @@
+"""The changes of a write of several keys, and their results."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final
+
+from ._entry import expiry_of, key_of, listed
+from ._errors import Invalid
+
+_UNSET: Final = object()  # None is a value
+
+
+@dataclass(frozen=True)
+class Change:
+    """What a write does to one key, and what has to hold of the key.
+
+    A change has at most one of value, delete, add, insert with remove, and lease. Without any, the
+    key only has to meet the conditions. It may have if_lease and one other condition.
+    """
+
+    key: str
+    value: Any = _UNSET
+    ttl: float | None = None
+    delete: bool = False
+    add: int | None = None
+    min: int | None = None
+    max: int | None = None
+    insert: Iterable[Any] | None = None
+    remove: Iterable[Any] | None = None
+    lease: Any = _UNSET
+    """The holder of a lease that nobody renews. It needs a ttl."""
+    if_absent: bool = False
+    if_match: str | None = None
+    """The tag of an entry, or "*" for any value."""
+    if_value: Any = _UNSET
+    if_lease: int | None = None
+
+
+@dataclass(frozen=True)
+class Result:
+    """What a change has done. value is that of a counter or a lease."""
+
+    key: str
+    existed: bool
+    value: Any = None
+    tag: str | None = None
+    expires: datetime | None = None
+
+
+def fields_of(change: Change) -> dict[str, Any]:
+    values = {"value": change.value, "lease": change.lease, "if-value": change.if_value}
+    others = {
+        "key": listed(change.key), "ttl": None if change.ttl is None else seconds(change.ttl),
+        "delete": change.delete or None, "add": change.add, "min": change.min, "max": change.max,
+        "insert": many("elements", change.insert), "remove": many("elements", change.remove),
+        "if-none-match": "*" if change.if_absent else None, "if-match": change.if_match,
+        "if-lease": change.if_lease,
+    }
+    fields = {name: value for name, value in others.items() if value is not None}
+    return {**fields, **{name: value for name, value in values.items() if value is not _UNSET}}
+
+
+def needs_quorum(changes: list[dict[str, Any]]) -> bool:
+    """Tell whether a write needs a quorum even without an id."""
+    free = {"key", "value", "ttl", "delete", *(["add", "insert", "remove"] if len(changes) == 1 else [])}
+    return any(len(change) == 1 or not free.issuperset(change) for change in changes)
+
+
+def result_of(fields: dict[str, Any]) -> Result:
+    key, existed = key_of(fields["key"]), fields["existed"]
+    return Result(key, existed, fields.get("value"), fields.get("tag"), expiry_of(fields))
+
+
+def many(name: str, items: Iterable[Any] | None) -> list[Any] | None:
+    if isinstance(items, (str, bytes, dict)):  # its parts are not meant
+        raise Invalid(f"the {name} are a {type(items).__name__}; a list is expected")
+    return None if items is None else list(items)
+
+
+def seconds(ttl: float) -> int:
+    return math.ceil(positive("ttl", ttl))
+
+
+def positive(name: str, number: float) -> float:
+    if not 0 < number < math.inf:
+        raise Invalid(f"{name} is {number}; a positive number of seconds is expected")
+    return number

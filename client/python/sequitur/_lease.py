@@ -1,0 +1,73 @@
+"""A lease, and its renewal."""
+
+from __future__ import annotations
+
+import threading
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from ._change import Change
+from ._errors import Error, NotMet, OutcomeUnknown, Unavailable
+
+if TYPE_CHECKING:
+    from ._store import Store
+
+RENEW_AFTER = 1 / 3  # of the time to live
+TRUSTED = 0.95  # of the time to live; the rest is for clocks that differ
+
+
+class Lease:
+    """A key that this program holds, and a context manager that releases it."""
+
+    def __init__(self, store: Store, key: str, holder: Any, ttl: int) -> None:
+        self._store, self._ttl = store, ttl
+        self._since = time.monotonic()  # the time to live began no earlier
+        self._value = store.write([Change(key, lease=holder, ttl=ttl)])[0].value
+        self.key = key
+        self.number: int = self._value["number"]
+        """Is greater than that of each earlier holder."""
+        self.holding = Change(key, if_lease=self.number)
+        """Beside other changes, it lets their write fail with NotMet unless the lease lasts."""
+        self.ended = threading.Event()
+        """Is set when the lease is released or lost, or may have expired."""
+        self._own = store.session()  # a renewal must not wait for what the holder has seen
+        if self._left(TRUSTED - RENEW_AFTER) < 0:  # the answer took most of its time
+            self._renew(ttl)
+        threading.Thread(target=self._keep, name="sequitur lease", daemon=True).start()
+
+    def release(self) -> None:
+        """End the lease, and delete its key unless that is another's. Any thread may call this."""
+        self.ended.set()
+        with suppress(NotMet):
+            self._store.write([Change(self.key, delete=True, if_lease=self.number)])
+
+    def __enter__(self) -> Lease:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with suppress(Unavailable, OutcomeUnknown):  # the key expires by itself
+            self.release()
+
+    def _keep(self) -> None:
+        while not self.ended.wait(self._left(RENEW_AFTER)):
+            expiry = threading.Timer(self._left(TRUSTED), self.ended.set)  # a call may overrun its time
+            expiry.daemon = True
+            expiry.start()
+            try:
+                self._renew(self._left(TRUSTED))
+            except (Unavailable, OutcomeUnknown):
+                pass  # it tries again until the lease ends
+            except Error:
+                self.ended.set()
+            expiry.cancel()
+            if self._left(TRUSTED) <= 0:
+                self.ended.set()
+
+    def _renew(self, timeout: float) -> None:
+        since, self._own._timeout = time.monotonic(), timeout
+        self._own.write([Change(self.key, self._value, self._ttl, if_lease=self.number)])
+        self._since = since
+
+    def _left(self, share: float) -> float:
+        return self._since + share * self._ttl - time.monotonic()

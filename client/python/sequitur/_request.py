@@ -1,0 +1,72 @@
+"""Requests and answers."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, field
+from http.client import HTTPResponse
+from typing import Any
+
+from ._entry import Entry, entry_of, key_of
+from ._errors import BY_CODE, Error, Invalid, NotMet
+
+
+@dataclass
+class Request:
+    method: str
+    path: str  # a read has its query here
+    key: str = ""  # of several, the first
+    body: bytes | None = None
+    headers: dict[str, str] = field(default_factory=dict)
+    replicas: str | None = None
+    id: str | bool = False  # True: a random one
+    needs_quorum: bool = False  # even without an id
+
+    @property
+    def writes(self) -> bool:
+        return self.method != "GET"
+
+
+@dataclass
+class Answer:
+    """What a node said. Without an answer, or with that of a proxy, fields is empty."""
+
+    code: str  # "" for a success
+    reason: str = ""
+    fields: dict[str, Any] = field(default_factory=dict)
+    tag: str | None = None
+    status: int = 0
+    cause: BaseException | None = None
+
+    def entry(self, key: str) -> Entry | None:
+        return entry_of(key, self.fields, self.tag) if self.fields.get("doesExist") else None
+
+    def error(self, key: str, node: str) -> Error:
+        key = key_of(self.fields.get("key", key))
+        error = BY_CODE.get(self.code, Invalid)(self.reason, key, node)
+        error.__cause__ = self.cause
+        if isinstance(error, NotMet):
+            error.current = self.entry(key)
+        return error
+
+
+def read_answer(response: HTTPResponse, writes: bool) -> Answer:
+    try:
+        fields = json.loads(response.read())
+    except ValueError:
+        fields = None
+    status = response.status
+    if isinstance(fields, dict) and "message" in fields:
+        code = fields.get("code")
+        if status < 300 and "causal-metadata" in fields:
+            return Answer("", "", fields, response.getheader("ETag"), status)
+        if status >= 400 and isinstance(code, str) and "error" in fields:
+            return Answer(code, fields["error"], fields, response.getheader("ETag"), status)
+    reason = f"the answer, with status {status}, is none of a store"
+    if status in (401, 403):
+        return Answer("denied", reason)
+    if status in (408, 429):
+        return Answer("unavailable", reason)
+    if 300 <= status < 500:
+        return Answer("invalid", reason)
+    return Answer("unknown" if writes else "unavailable", reason)

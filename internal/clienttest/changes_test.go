@@ -1,0 +1,107 @@
+package clienttest
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/client/storetest"
+)
+
+// result is how drivers show one.
+func result(key string, existed bool, value any) object {
+	return object{"key": key, "existed": existed, "value": value}
+}
+
+func testCountersAndSets(t *testing.T, d *driver) {
+	c := d.open("a", object{}, storetest.New(t).Addresses()...)
+	c.do("add", "n", 0).gives(0)
+	c.do("add", "n", -1, object{"min": 0}).fails("not-met").shows(entry("n", 0, false))
+	c.do("add", "n", 1, object{"max": 0}).fails("not-met")
+	adds := list{"together"}
+	for range 16 {
+		adds = append(adds, list{"add", "n", 1})
+	}
+	c.do(adds...).succeeds()
+	c.do("add", "n", 1<<53-17, object{"min": 0, "max": 1<<53 - 1}).gives(1<<53 - 1)
+	c.do("add", "n", 1).fails("invalid")
+
+	for _, element := range (list{"tea", nil, list{1}, "tea", object{"é": 0}}) {
+		c.do("insert", "s", element).succeeds()
+	}
+	c.do("remove", "s", list{1}).succeeds()
+	c.do("write", list{object{"key": "s", "insert": list{1, 2}, "remove": list{nil}}}).succeeds()
+	c.do("get", "s").gives(list{"tea", 1, 2, object{"é": 0}})
+	c.do("add", "s", 1).fails("invalid")
+}
+
+func testSeveralKeys(t *testing.T, d *driver) {
+	c := d.open("a", object{}, storetest.Start(t, 4, 2).Addresses()...)
+	c.do("write", list{
+		object{"key": "a&b", "value": nil, "ifAbsent": true}, object{"key": "ключ", "add": 5},
+		object{"key": "t", "value": 1, "ttl": 599.5}, object{"key": "gone", "delete": true},
+	}).gives(list{result("a&b", false, nil), result("ключ", false, 5), result("t", false, nil), result("gone", false, nil)})
+	c.do("entry", "t").gives(entry("t", 1, true))
+	c.do("read", list{"a&b", "ключ", "gone", "a&b"}).gives(object{"a&b": nil, "ключ": 5})
+	c.do("read", list{}).gives(object{})
+
+	deletion := object{"key": "t", "delete": true}
+	for _, failing := range []object{
+		{"ifAbsent": true}, {"ifValue": nil}, {"ifMatch": c.do("tag", "t").text()}, {"ifLease": 1}, {"add": -6, "min": 0},
+	} {
+		failing["key"] = "ключ"
+		c.do("write", list{deletion, failing}).fails("not-met").shows(entry("ключ", 5, false))
+	}
+	c.do("write", list{deletion, object{"key": "a&b", "ifValue": nil}, object{"key": "ключ", "ifMatch": c.do("tag", "ключ").text()}}).
+		gives(list{result("t", true, nil), result("a&b", true, nil), result("ключ", true, nil)})
+	c.do("get", "t").gives("absent")
+
+	bytes := json.RawMessage(`"b/\udcff"`) // no UTF-8
+	c.do("write", list{object{"key": bytes, "value": 7}, deletion}).succeeds()
+	c.do("get", bytes).gives(7)
+	if got := string(c.do("read", list{bytes}).Result); !strings.Contains(got, string(bytes)) {
+		t.Errorf("the read gives %s", got)
+	}
+}
+
+func testLease(t *testing.T, d *driver) {
+	store := storetest.New(t)
+	ada, bo := d.open("a", object{}, store.Addresses()...), d.open("b", object{}, store.Addresses()...)
+	first := ada.do("try acquire", "lease", object{"name": "é <ada>"}, 4).number()
+	held := object{"number": first, "holder": object{"name": "é <ada>"}}
+	ada.do("put", "clock", 0, object{"ttl": 5}).succeeds()
+	await(t, "the first time to live is over", func() bool { return ada.do("get", "clock").is("absent") })
+	ada.do("ended").gives(false)
+	bo.do("try acquire", "lease", "bo", 4).fails("not-met").shows(entry("lease", held, true))
+	bo.do("acquire", "lease", "bo", 4, 0.5).fails("not-met")
+	ada.do("write holding", list{object{"key": "k", "value": "ada"}}).succeeds()
+
+	ada.do("release").succeeds()
+	ada.do("ended").gives(true)
+	if second := bo.do("try acquire", "lease", "bo", 30).number(); second <= first {
+		t.Errorf("the number %d follows on %d", second, first)
+	}
+	ada.do("write holding", list{object{"key": "k", "value": "late"}}).fails("not-met")
+	ada.do("release").succeeds()
+	bo.do("write holding", list{object{"key": "k", "ifValue": "ada"}}).succeeds()
+
+	// Its next renewal tells it, 10 s after the start; its time would last for 28 s.
+	must(t, store.Client().Put(t.Context(), "lease", "taken away", client.IfMatch("*")))
+	await(t, "the lease ends", func() bool { return bo.do("ended").is(true) })
+	bo.do("get", "lease").gives("taken away")
+}
+
+// testLeaseCutOff wants a lease to end for its holder before another one has it.
+func testLeaseCutOff(t *testing.T, d *driver) {
+	store := storetest.New(t)
+	ada, bo := d.only("a", 600, store.Nodes[0].Address), d.only("b", 30, store.Nodes[1].Address)
+	ada.do("try acquire", "lease", "ada", 8).succeeds()
+	store.Cut(store.Nodes[0])
+	ada.do("ended").gives(false)
+	bo.do("acquire", "lease", "bo", 8, 40).succeeds()
+	ada.do("ended").gives(true)
+	store.Heal()
+	ada.do("write holding", list{object{"key": "k", "value": 1}}).fails("not-met")
+	bo.do("write holding", list{object{"key": "k", "value": 2}}).succeeds()
+}

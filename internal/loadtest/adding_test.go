@@ -1,0 +1,88 @@
+//go:build !js && !wasip1
+
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"sync"
+	"testing"
+)
+
+// TestAdditionsAreExact has a server that makes its first addition, and does not say so.
+func TestAdditionsAreExact(t *testing.T) {
+	for name, test := range map[string]struct {
+		keepsIDs   bool
+		code, want string
+	}{
+		"honest":            {true, "unknown", ""},
+		"forgets the id":    {false, "unknown", "a counter is"},
+		"refuses, and adds": {true, "unavailable", "a counter is"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var mu sync.Mutex
+			n, known := 0, map[string]bool{}
+			e, address := serve(t, func(w http.ResponseWriter, r *http.Request) {
+				mu.Lock()
+				defer mu.Unlock()
+				if id := r.Header.Get("Idempotency-Key"); r.Method == http.MethodPost && !known[id] {
+					known[id] = test.keepsIDs
+					if n++; n == 1 {
+						w.WriteHeader(http.StatusServiceUnavailable)
+					}
+				}
+				fmt.Fprintf(w, `{"code":%q,"value":%d}`, test.code, n)
+			})
+			var counters []counter
+			for range 4 {
+				conn, err := e.connect(address)
+				if err != nil {
+					t.Fatal(err)
+				}
+				counters = append(counters, adding{ids: true}.counter(conn, "/n"))
+			}
+			next, err := counting{clients: 4, keys: 1}.among(counters, func() error { return nil })
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = next(e.turn)
+			expect(t, err, test.want)
+		})
+	}
+}
+
+func TestTransfersMustBeMade(t *testing.T) {
+	for made, want := range map[int]string{2: "", 1: "the answered transfers leave", 0: "the answered transfers leave"} {
+		balances := map[string]int{"a": openingBalance, "b": openingBalance}
+		var mu sync.Mutex
+		e, address := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			mu.Lock()
+			defer mu.Unlock()
+			var body struct {
+				Changes []struct {
+					Key string
+					Add int
+				}
+			}
+			if json.NewDecoder(r.Body).Decode(&body) == nil {
+				for _, change := range body.Changes[:made] {
+					balances[change.Key] += change.Add
+				}
+			}
+			fmt.Fprintf(w, `{"entries":[{"key":"a","value":%d},{"key":"b","value":%d}]}`, balances["a"], balances["b"])
+		})
+		b := bank{shards: [2][]*account{{{key: "a"}}, {{key: "b"}}}}
+		for _, accounts := range b.shards {
+			accounts[0].balance.Store(openingBalance)
+		}
+		conn, err := e.connect(address)
+		if err == nil {
+			_, err = b.transfer(newPoster(conn))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		expect(t, b.verify(&store{ctx: e.ctx, addresses: []string{address}}), want)
+	}
+}

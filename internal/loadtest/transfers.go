@@ -1,0 +1,138 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"sync/atomic"
+	"time"
+)
+
+// The accounts of the row of transfers.
+const (
+	accountPrefix  = "account-"
+	mostAccounts   = 1000 // one page lists them
+	openingBalance = 1000
+	largestAmount  = 10
+)
+
+// account is a key, with what the answered transfers have made of it.
+type account struct {
+	key     string
+	balance atomic.Int64
+}
+
+// bank has clients move amounts between the accounts of two shards. Each transfer is one write with
+// an id, and with a bound on the account that pays.
+type bank struct {
+	shards  [2][]*account
+	posters []*poster
+}
+
+func enterTransfers(e *entrant) (turn, error) {
+	s, err := e.startStore(2*replicas, 2, true)
+	if err != nil {
+		return nil, err
+	}
+	var b bank
+	if err := b.open(s, min(e.keys, mostAccounts)); err != nil {
+		return nil, err
+	}
+	for i := range usualClients {
+		conn, err := e.connect(s.addresses[i%len(s.addresses)])
+		if err != nil {
+			return nil, err
+		}
+		b.posters = append(b.posters, newPoster(conn))
+	}
+	if _, err := within(startTime, "the store takes no transfer", func() (bool, error) { // it has just started
+		return b.transfer(b.posters[0])
+	}); err != nil {
+		return nil, err
+	}
+	return func(length time.Duration) (outcome, error) {
+		out, err := b.turn(length)
+		if err != nil {
+			return out, err
+		}
+		if _, err := s.settle(); err != nil {
+			return out, err
+		}
+		return out, b.verify(s)
+	}, nil
+}
+
+// open writes so many accounts, and more until each shard has one.
+func (b *bank) open(s *store, accounts int) error {
+	for i := 0; i < accounts || len(b.shards[0]) == 0 || len(b.shards[1]) == 0; i++ {
+		a := &account{key: fmt.Sprint(accountPrefix, i)}
+		a.balance.Store(openingBalance)
+		var answer struct {
+			Shard int `json:"shard-id,string"`
+		}
+		if err := s.askFor(&answer, http.MethodPut, s.addresses[0], keysPath+a.key, fmt.Sprintf(`{"value":%d}`, openingBalance)); err != nil {
+			return err
+		}
+		b.shards[answer.Shard%2] = append(b.shards[answer.Shard%2], a)
+	}
+	_, err := s.settle()
+	return err
+}
+
+func (b *bank) turn(length time.Duration) (outcome, error) {
+	var refused atomic.Int64
+	t, err := repeat(len(b.posters), length, func(i, _ int) (bool, error) {
+		made, err := b.transfer(b.posters[i])
+		if !made {
+			refused.Add(1)
+		}
+		return made, err
+	})
+	out := t.outcome()
+	out.refused = int(refused.Load())
+	return out, err
+}
+
+// transfer tells whether the store has made one. A refusal that has written nothing is no error.
+func (b *bank) transfer(p *poster) (made bool, err error) {
+	pick := func(shard int) *account { return b.shards[shard][rand.IntN(len(b.shards[shard]))] }
+	side, amount := rand.IntN(2), 1+rand.Int64N(largestAmount)
+	from, to := pick(side), pick(1-side)
+	err = p.once(listingPath, fmt.Sprintf(`{"changes":[{"key":%q,"add":%d,"min":0},{"key":%q,"add":%d}]}`, from.key, -amount, to.key, amount))
+	if errors.Is(err, errUnavailable) || p.status == http.StatusPreconditionFailed {
+		return false, nil
+	}
+	if err == nil {
+		from.balance.Add(-amount)
+		to.balance.Add(amount)
+	}
+	return err == nil, err
+}
+
+// verify wants each account, in a listing of each node, to have what the answers have told.
+func (b *bank) verify(s *store) error {
+	for _, address := range s.addresses {
+		var page struct {
+			Entries []struct {
+				Key   string `json:"key"`
+				Value int64  `json:"value"`
+			} `json:"entries"`
+		}
+		if err := s.askFor(&page, http.MethodGet, address, listingPath+"?values=true&prefix="+accountPrefix, ""); err != nil {
+			return err
+		}
+		listed := make(map[string]int64)
+		for _, entry := range page.Entries {
+			listed[entry.Key] = entry.Value
+		}
+		for _, accounts := range b.shards {
+			for _, a := range accounts {
+				if has, want := listed[a.key], a.balance.Load(); has != want || has < 0 {
+					return fmt.Errorf("%s has %d at %s; the answered transfers leave %d", a.key, has, address, want)
+				}
+			}
+		}
+	}
+	return nil
+}
