@@ -34,7 +34,7 @@ type Config struct {
 	ReshardPatience    time.Duration // a reshard is rolled back after this long without progress, and what is decided is waited for as long; 30 s
 	RepeatWindow       time.Duration // how long the id of a write is remembered; 5 min. That of a write made alone for 1 min at most
 
-	MaxSetBytes     int           // of the JSON text of a set, beyond which nothing is put into it; 1 MiB
+	MaxSetBytes     int           // of the JSON text of a set, beyond which nothing is put into it; 128 KiB
 	MaxWaiting      int           // requests waiting here for dependencies, and as many for other nodes; 10,000
 	MaxWaitingBytes int           // keys and values of these requests, likewise; 64 MiB
 	MaxBuffered     int           // replicated writes held per replica until what they follow arrives; 1,024
@@ -238,7 +238,7 @@ func (c *Config) setDefaults() {
 	setDefault(&c.MaxBufferedSize, 16<<20)
 	setDefault(&c.ChunkBytes, 16<<10)
 	setDefault(&c.RepeatWindow, 5*time.Minute)
-	setDefault(&c.MaxSetBytes, 1<<20)
+	setDefault(&c.MaxSetBytes, 128<<10)
 	setDefault(&c.CopyBytes, 2<<20)
 	setDefault(&c.CopyPause, 15*time.Millisecond)
 	c.Limits = c.Limits.WithDefaults()

@@ -27,7 +27,8 @@ const (
 	leastRepeatWindow   = time.Minute // clients repeat a write for some time, and nodes finish open writes within half of it
 
 	// maxSetBytes bounds the text of a set. Its version is up to five times as large, and grows when replicas join their sets.
-	maxSetBytes = 1 << 20
+	// Each change works through all of it, within a step of the machine.
+	maxSetBytes = 128 << 10
 
 	// LargestMaxValueSize bounds Config.MaxValueSize: a value, and all that a message may carry beside
 	// it, fits into a frame, or its replicas would never get it.

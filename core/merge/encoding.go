@@ -13,7 +13,8 @@ func Append(buf []byte, s *State) []byte {
 	buf = causal.AppendVector(buf, s.Writes)
 	buf = codec.AppendUint(codec.AppendUint(buf, uint64(s.Floor.Clock)), s.Floor.Joint)
 	buf = codec.AppendUint(codec.AppendUint(buf, uint64(s.Floor.Replica)), uint64(s.Since))
-	buf = codec.AppendInt(append(buf, byte(s.Founded)), s.Base)
+	buf = codec.AppendInt(append(codec.AppendBool(buf, s.OnValue), byte(s.Founded)), s.Base)
+	buf = codec.AppendInt(buf, s.Absorbed)
 	buf = codec.AppendUint(buf, uint64(len(s.Shares)))
 	for _, share := range s.Shares {
 		buf = codec.AppendInt(append(appendMark(buf, share.Mark), byte(share.Kind)), share.Amount)
@@ -36,7 +37,7 @@ func appendMark(buf []byte, m Mark) []byte {
 func Read(r *codec.Reader) State {
 	s := State{Writes: causal.ReadVector(r, nil)}
 	s.Floor = Rank{Clock: hlc.Time(r.Uint()), Joint: r.Uint(), Replica: readReplica(r)}
-	s.Since, s.Founded, s.Base = hlc.Time(r.Uint()), readKind(r), r.Int()
+	s.Since, s.OnValue, s.Founded, s.Base, s.Absorbed = hlc.Time(r.Uint()), r.Bool(), readKind(r), r.Int(), r.Int()
 	for n := r.Count(4); n > 0; n-- {
 		s.Shares = append(s.Shares, Share{Mark: readMark(r), Kind: readKind(r), Amount: r.Int()})
 	}

@@ -11,18 +11,30 @@ func (s *State) Outlives(write Rank, empty bool) bool {
 	return write.Compare(s.Floor) <= 0 || empty && write.Clock <= s.Since
 }
 
-// Meets tells whether two states join. If not, the one with the later Floor has begun anew, and ends the other.
-func (s *State) Meets(other *State) bool {
-	return s.Outlives(other.Floor, other.Founded == Nothing) && other.Outlives(s.Floor, s.Founded == Nothing)
+// Meet makes two states such that they join. If it cannot, the one with the later Floor has begun anew, and ends the other.
+func Meet(a, b *State) bool {
+	if a.Floor.Compare(b.Floor) > 0 {
+		a, b = b, a
+	}
+	if a.Outlives(b.Floor, !b.OnValue) {
+		return true
+	}
+	at, decided := a.find(Decided)
+	if !decided || a.DecidedAt() <= b.Floor.Clock || a.Shares[at].Kind == Set {
+		return false
+	}
+	a.Floor, a.OnValue, a.Base, a.Absorbed = b.Floor, b.OnValue, a.Base+a.Absorbed, 0
+	a.Shares, a.Elements = a.Shares[at:at+1], nil
+	return true
 }
 
-// Join is what two states that meet come to. It shares the texts of their elements.
+// Join is what two states come to that have met. It shares the texts of their elements.
 func Join(a, b *State) State {
 	if a.Floor.Compare(b.Floor) < 0 {
 		a, b = b, a
 	}
 	s := State{
-		Floor: a.Floor, Since: max(a.Since, b.Since), Founded: a.Founded, Base: a.Base,
+		Floor: a.Floor, OnValue: a.OnValue, Since: max(a.Since, b.Since),
 		Writes: a.Writes.Clone().RaiseAll(b.Writes), Shares: slices.Clone(a.Shares),
 	}
 	for _, share := range b.Shares {
@@ -30,6 +42,11 @@ func Join(a, b *State) State {
 			*s.Touch(share.Mark) = share
 		}
 	}
+	later := a
+	if b.DecidedAt() > a.DecidedAt() {
+		later = b
+	}
+	s.Founded, s.Base, s.Absorbed = later.Founded, later.Base, later.Absorbed
 	for left, right := a.Elements, b.Elements; len(left) > 0 || len(right) > 0; {
 		var one, other Element
 		order := compareHeads(left, right)

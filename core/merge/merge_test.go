@@ -147,8 +147,22 @@ func TestFound(t *testing.T) {
 // TestMeets: a state on a dropped tombstone and one on that tombstone are the same counter. One from before the deletion is not.
 func TestMeets(t *testing.T) {
 	before, onTombstone, onNothing := merge.State{Since: 5}, merge.State{Floor: merge.Rank{Clock: 10}}, merge.State{Since: 20}
-	onValue := merge.State{Floor: merge.Rank{Clock: 15}, Founded: merge.Counter}
-	if !onTombstone.Meets(&onNothing) || !before.Meets(&onNothing) || before.Meets(&onTombstone) || onNothing.Meets(&onValue) {
+	onValue := merge.State{Floor: merge.Rank{Clock: 15}, OnValue: true}
+	if !merge.Meet(&onTombstone, &onNothing) || !merge.Meet(&before, &onNothing) || merge.Meet(&before, &onTombstone) || merge.Meet(&onNothing, &onValue) {
 		t.Error("the wrong states meet")
+	}
+}
+
+// TestDecisionOutlastsEarlierWrite: the value that a leaseholder has decided stays. Additions that it has not seen go.
+func TestDecisionOutlastsEarlierWrite(t *testing.T) {
+	s, _ := merge.Found(merge.Rank{Clock: 1}, []byte("1000"))
+	s.Add(merge.Mark{Author: 1, Seq: 1}, 100)
+	s.Add(merge.Mark{Seq: 20}, 10)
+	s.Add(merge.Mark{Author: 1, Seq: 2}, 1)
+	if merge.Meet(&s, &merge.State{Floor: merge.Rank{Clock: 21}}) {
+		t.Error("a later write does not end the counter")
+	}
+	if !merge.Meet(&s, &merge.State{Floor: merge.Rank{Clock: 19}}) || s.Sum() != 1110 {
+		t.Errorf("after an earlier write the sum is %d", s.Sum())
 	}
 }

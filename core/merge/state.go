@@ -4,6 +4,9 @@
 // shares has all of the earlier one. The decisions of all leaseholders make one further share, ordered by their times. So a
 // decision that never got its quorum loses against the next one, and the repetition of a write does not count twice.
 //
+// A plain write begins anew, and ends the shares that do not know of it. The exception is a counter with a later decision: the
+// value of that decision stays. So the unconfirmed write of an earlier leaseholder cannot undo confirmed additions.
+//
 // A set is an observed-remove set without tombstones (Bieniusa and others, 2012). An element names the changes that inserted
 // it. A state that has such a change and lacks the element has removed it.
 //
@@ -46,11 +49,15 @@ const (
 
 // State is a counter or a set. The zero value is founded on nothing.
 type State struct {
-	Floor Rank // of the plain write that it is founded on; zero: none was there
+	Floor   Rank // of the last plain write that it knows; zero: none was there
+	OnValue bool // that write has left a value
 	// Since is the watermark under which the key was found missing. Deletions up to that time were before this state.
-	Since   hlc.Time
-	Founded Kind  // the value of the plain write
-	Base    int64 // that value, of a counter
+	Since hlc.Time
+
+	// These belong to the share of the leaseholders.
+	Founded  Kind  // of the value that the state began with
+	Base     int64 // that value, of a counter
+	Absorbed int64 // the sum of the other shares, as the last decision has seen them
 
 	Writes   causal.Vector // the last write of each replica that went into the state
 	Shares   []Share       // by author
@@ -82,7 +89,7 @@ type Element struct {
 
 // Found makes a state of a plain value, compact JSON text. ok is false unless that is a whole number or an array.
 func Found(floor Rank, value []byte) (s State, ok bool) {
-	s.Floor = floor
+	s.Floor, s.OnValue = floor, true
 	if len(value) > 0 && value[0] == '[' {
 		s.Founded = Set
 		for _, text := range split(value) {
@@ -181,8 +188,11 @@ func (s *State) Touch(by Mark) *Share {
 	if !found {
 		s.Shares = slices.Insert(s.Shares, at, Share{})
 	}
-	s.Shares[at].Mark = by
-	return &s.Shares[at]
+	share := &s.Shares[at]
+	if share.Mark = by; by.Author == Decided {
+		share.Kind, s.Absorbed = s.Kind(), s.Sum()-s.Base-share.Amount
+	}
+	return share
 }
 
 // Add adds to a counter.

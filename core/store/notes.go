@@ -83,29 +83,37 @@ func (v *Version) HasWrite(holds func(causal.Dot) bool) bool {
 // Join is what a key has once two versions have come, in either order: one of them, or a new one of two that merge.
 // Of two that are the same it is here.
 func Join(here, v *Version) *Version {
-	switch mine, theirs := here.Merges(), v.Merges(); {
-	case mine && theirs:
-		return joinStates(here, v)
-	case mine && outlives(here, v), !mine && !theirs && v.Compare(here) <= 0, theirs && !outlives(v, here):
+	mine, theirs := here.Merges(), v.Merges()
+	if !mine && !theirs {
+		if v.Compare(here) <= 0 {
+			return here
+		}
+		return v
+	}
+	a, b := here.asState(), v.asState()
+	switch {
+	case !theirs && a.Outlives(b.Floor, !b.OnValue):
+		return here
+	case !mine && b.Outlives(a.Floor, !a.OnValue):
+		return v
+	case merge.Meet(&a, &b):
+		return joinStates(here, v, a, b)
+	case a.Floor.Compare(b.Floor) > 0:
 		return here
 	default:
 		return v
 	}
 }
 
-func outlives(merging, plain *Version) bool {
-	s := merging.State()
-	return s.Outlives(plain.Rank(), plain.Deleted || plain.TTL != 0) // what has expired here may not have elsewhere
+// asState is the state of a version. That of a plain one has nothing but its floor.
+func (v *Version) asState() merge.State {
+	if v.Merges() {
+		return v.State()
+	}
+	return merge.State{Floor: v.Rank(), OnValue: !v.Deleted && v.TTL == 0} // what has expired here may not have elsewhere
 }
 
-func joinStates(here, v *Version) *Version {
-	a, b := here.State(), v.State()
-	if !a.Meets(&b) {
-		if a.Floor.Compare(b.Floor) > 0 {
-			return here
-		}
-		return v
-	}
+func joinStates(here, v *Version, a, b merge.State) *Version {
 	joined := &Version{Key: v.Key, Dot: here.Dot}
 	if cmp.Or(cmp.Compare(v.Clock(), here.Clock()), cmp.Compare(v.Dot.Replica, here.Dot.Replica), cmp.Compare(v.Dot.Seq, here.Dot.Seq)) > 0 {
 		joined.Dot = v.Dot

@@ -45,7 +45,11 @@ func drawWrites(t *rapid.T) (writes []store.Version) {
 			default:
 				state, _ = merge.Found(here.Rank(), here.Value)
 			}
-			state.Add(merge.Mark{Author: dot.Replica, Seq: dot.Seq}, 1<<n)
+			mark := merge.Mark{Author: dot.Replica, Seq: dot.Seq}
+			if kind > 3 {
+				mark.Author = merge.Decided
+			}
+			state.Add(mark, 1<<n)
 			v.SetState(&state, nil)
 		}
 		stores[at].Offer(&v, 0)
@@ -54,7 +58,7 @@ func drawWrites(t *rapid.T) (writes []store.Version) {
 	return writes
 }
 
-// TestJoinInAnyOrder: replicas that get the same writes have the same version, byte for byte, and can read it back.
+// TestJoinInAnyOrder: replicas that get the same writes have the same value and state, and can read it back.
 func TestJoinInAnyOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		writes := drawWrites(t)
@@ -65,13 +69,15 @@ func TestJoinInAnyOrder(t *testing.T) {
 				s.Offer(&order[j], 0)
 			}
 			v, _ := s.Lookup("k")
-			if v.Merges() { // a version that has met no other does not name its own write twice
-				v = store.Join(v, v)
-			}
 			encoded[i] = store.AppendVersion(nil, v)
 			r := codec.NewReader(encoded[i])
 			if read := store.ReadVersion(&r); r.Close() != nil || !bytes.Equal(store.AppendVersion(nil, &read), encoded[i]) || s.Check(nil) != nil {
 				t.Fatalf("%+v is read back as %+v; %v", v, read, s.Check(nil))
+			}
+			if v.Merges() { // it may name writes that it has outlasted, or not
+				state := v.State()
+				state.Writes = nil
+				encoded[i] = merge.Append(v.Value[:len(v.Value):len(v.Value)], &state)
 			}
 		}
 		if !bytes.Equal(encoded[0], encoded[1]) {
