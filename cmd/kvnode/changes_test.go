@@ -1,0 +1,59 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/apitest"
+)
+
+// TestChangesAfterRestartAndRestore wants ids to outlast a kill, and a counter, a set and a lease to come back from a backup.
+func TestChangesAfterRestartAndRestore(t *testing.T) {
+	lengthy(t)
+	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1", "REPEAT_WINDOW=10m")
+	if a := c.ask(t, 0, "GET", "/sequitur/nodes", ""); a.Members["repeat-window-seconds"] != 600.0 {
+		t.Errorf("the window is not 10 min: %v", a)
+	}
+	token := ""
+	ask := func(method, path, body, id string, status int, value string) apitest.Answer {
+		t.Helper()
+		header := []string{apitest.TokenHeader, token}
+		if id != "" {
+			header = append(header, "Idempotency-Key", id)
+		}
+		a := c.ask(t, 0, method, path, body, header...)
+		for deadline := time.Now().Add(30 * time.Second); a.Members["code"] == "unavailable" && time.Now().Before(deadline); {
+			pause(50 * time.Millisecond)
+			a = c.ask(t, 0, method, path, body, header...)
+		}
+		if token = a.Token(); a.Status != status || value != "" && fmt.Sprint(a.Members["value"]) != value {
+			t.Fatalf("%s %s %s: %v; want %d %s", method, path, body, a, status, value)
+		}
+		return a
+	}
+	ask("POST", keysPath+"counter", `{"add":5}`, "five", 201, "5")
+	ask("POST", "/key-value-store-keys", `{"changes":[{"key":"counter","add":2},{"key":"set","insert":["tea","milk"]}]}`, "both", 200, "")
+	lease := ask("POST", keysPath+"lease", `{"lease":"ada","ttl":600}`, "", 201, "").Members["value"].(map[string]any)
+
+	for i, p := range c.processes {
+		p.kill()
+		c.start(t, i)
+	}
+	c.waitServing(t)
+	ask("POST", keysPath+"counter", `{"add":5}`, "five", 201, "5")
+	ask("GET", keysPath+"counter", "", "", 200, "7")
+
+	file := filepath.Join(t.TempDir(), "backup")
+	command(t, exitOK, "backup", c.addresses[0], file)
+	if saved := savedIn(t, file); len(saved) != 3 {
+		t.Errorf("the backup has %d keys; clients have written 3", len(saved))
+	}
+	c.restoreAll(t, 1, map[int][]string{0: {file}})
+	token = ""
+	ask("POST", keysPath+"counter", `{"add":1}`, "", 200, "8")
+	ask("POST", keysPath+"counter", `{"add":-8,"min":0}`, "all", 200, "0")
+	ask("POST", "/key-value-store-keys", fmt.Sprintf(`{"changes":[{"key":"lease","if-lease":%.0f},{"key":"set","remove":["milk"],"insert":["rum"]}]}`, lease["number"]), "", 200, "")
+	ask("GET", keysPath+"set", "", "", 200, "[rum tea]")
+}
