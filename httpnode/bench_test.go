@@ -138,14 +138,23 @@ func skipResponse(r *bufio.Reader) error {
 func BenchmarkHandler(b *testing.B) {
 	n := realNode(b, Config{})
 	h := n.Handler()
-	for _, test := range []struct{ method, body string }{{"PUT", `{"value":"0123456789","causal-metadata":""}`}, {"GET", ""}} {
-		b.Run(strings.ToLower(test.method), func(b *testing.B) {
+	const value = `{"value":"0123456789","causal-metadata":""}`
+	ids := 0
+	for _, test := range []struct{ name, method, key, body string }{
+		{"put", "PUT", "key", value}, {"get", "GET", "key", ""},
+		{"put-id", "PUT", "key?w=1", value}, {"add-id", "POST", "counter", `{"add":1}`},
+	} {
+		b.Run(test.name, func(b *testing.B) {
 			b.ReportAllocs()
 			body := strings.NewReader(test.body)
-			r := httptest.NewRequest(test.method, "/key-value-store/key", io.NopCloser(body))
+			r := httptest.NewRequest(test.method, keyPrefix+test.key, io.NopCloser(body))
 			r.ContentLength = int64(len(test.body))
 			w := &discardWriter{header: http.Header{}}
+			hasID := strings.HasSuffix(test.name, "-id")
 			for b.Loop() {
+				if ids++; hasID {
+					r.Header.Set(idempotencyKey, strconv.Itoa(ids))
+				}
 				body.Reset(test.body)
 				clear(w.header)
 				h.ServeHTTP(w, r)
