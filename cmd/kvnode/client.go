@@ -25,7 +25,7 @@ the secret itself is nowhere but where you put it. Nodes read the file again whe
 The client sends its secret with each request: "Authorization: Bearer SECRET". It may do what the line says:
 
   read        read and list keys; without --under also read backups
-  write       write and delete keys
+  write       write and delete keys; conditions, counters, sets and leases need read as well
   administer  say who belongs to the store, and how many shards it has
   observe     ask for status, metrics, members and shards`,
 		Args: func(_ *cobra.Command, args []string) error {
