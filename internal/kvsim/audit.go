@@ -186,7 +186,7 @@ type census struct {
 func (r *run) countKeys() census {
 	size := len(r.shadow.newest.Shards) + 1
 	c := census{make([]uint64, size), make([]uint64, size)}
-	for _, key := range r.keys {
+	for _, key := range r.scenario.Workload.allKeys() {
 		id := r.shadow.newest.Layout.Owner(shard.SlotOf(key))
 		var v *store.Version
 		if at := slices.IndexFunc(r.servers, func(s *server) bool { return r.isMember(s.index) && s.machine.Shard() == id }); at >= 0 {

@@ -73,6 +73,7 @@ type client struct {
 	last, before int32             // operations whose tokens it keeps, -1 for none
 	seen         map[string]string // values of keys that it writes under conditions
 	walk         walk
+	agent        agent
 	copies       map[topic]keptCopy
 }
 
@@ -131,7 +132,7 @@ func (c *client) ask(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 		wait += 3 * netsim.Second
 	}
 	late := now.Mono+wait >= r.scenario.Settled || plan.Op.Administers() && now.Mono >= r.scenario.ChaosEnd
-	if number < r.repairs && late {
+	if number < r.repairs && late || c.withholds(plan, now.Mono) {
 		f.ending = withheld
 		c.next++
 		return false
@@ -163,7 +164,9 @@ func (c *client) ask(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 			c.deadline += closePatience
 		}
 	}
-	c.asksWith(number)
+	if c.asksWith(number); plan.Op == wire.OpChange {
+		c.asksForDeed(number)
+	}
 	r.judge(atAsk, observation{number: number})
 	out.Send(netsim.NodeID(node), Packet{ask: &r.asks[number]}, 0)
 	return true
@@ -273,6 +276,9 @@ func (c *client) conclude(now netsim.Clock, server int, answer *answer) {
 	if r.scenario.Workload.Conditional > 0 && how == succeeded {
 		c.sees(number, response)
 	}
+	if how == succeeded && r.plan[number].isDeed() {
+		c.takesDeed(number, response)
+	}
 	r.ended(number, response)
 	r.answered(server, number, answer)
 	if how == succeeded && r.plan[number].Op == wire.OpList {
@@ -286,7 +292,7 @@ func (c *client) conclude(now netsim.Clock, server int, answer *answer) {
 
 // hangsUp tells whether clients close their connections.
 func (s *Scenario) hangsUp() bool {
-	return s.Varies || s.GivenUp > 0 || s.Workload.Listing.Num > 0 || s.Workload.Conditional > 0
+	return s.Varies || s.GivenUp > 0 || s.Workload.Listing.Num > 0 || s.Workload.Conditional > 0 || hasDeeds(s)
 }
 
 // hangUp tells the server that is asked that nobody waits for the answer.

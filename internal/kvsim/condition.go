@@ -11,11 +11,12 @@ import (
 type condition uint8
 
 const (
-	always  condition = iota
-	ifNone            // the key has no value
-	ifSeen            // it has the value that the client saw there last, or none if it saw none
-	ifAny             // it has a value
-	ifOther           // it has another value than the client saw there last, or none
+	always    condition = iota
+	ifNone              // the key has no value
+	ifSeen              // it has the value that the client saw there last, or none if it saw none
+	ifAny               // it has a value
+	ifOther             // it has another value than the client saw there last, or none
+	ifDecided           // of a deed: a leaseholder decides on it, with or without a condition
 )
 
 // tagList says that a condition names several tags. All but one are the tags of no value.

@@ -34,7 +34,10 @@ func messageAgain(data []byte) ([]byte, bool) {
 	if bytes.Equal(buf, data) { // a message has two forms
 		return buf, true
 	}
-	return wire.Append(buf[:0], m), true
+	if early := wire.Append(nil, m); !hasHiddenKey(m) || len(buf) != len(data)+1 && len(early) != len(data)+1 {
+		return early, true
+	}
+	return nil, false // an earlier release writes any key without the mark of a hidden one, which takes a byte
 }
 
 func configurationAgain(data []byte) ([]byte, bool) {

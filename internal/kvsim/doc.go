@@ -10,6 +10,7 @@
 //	scenario.go, system.go      what a row comes to, and how package lab takes it
 //	operation.go, request.go    the workload that a seed draws; an operation as a line of a capsule
 //	variety.go, spelling.go     all shapes of requests; keys of any bytes as words
+//	deeds.go, deeds_text.go     writes with ids and of several keys, counters, sets and leases; their words
 //	faults.go, founders.go      the faults that a seed draws; the plans that take founders away
 //	turns.go                    stops in turns, and how long a run is in order
 //	administration.go           the requests of operators
@@ -35,6 +36,8 @@
 //	rules_sessions.go           causality, tokens, true answers, w=
 //	rules_requests.go           one answer in time; forwards
 //	rules_conditions.go         conditional writes and leases
+//	rules_deeds.go              writes of several keys are whole in every view
+//	rules_once.go               ids, counters, sets and the leases of clients
 //	rules_listings.go           pages and subscribers
 //	rules_questions.go          questions about the store; wrong tokens
 //	rules_expiry.go             times to live, wrong clocks, tombstones
@@ -62,6 +65,7 @@
 // The evidence that rules share:
 //
 //	shadow.go, history.go       every write that was made; what the sessions saw
+//	books.go, made.go           what clients saw of deeds; the versions that their steps made
 //	ledger.go, cover.go         the records of a process; comparisons of coverage
 //	entries.go, reports.go      the configuration log entry by entry, also made up; what its reports say
 //	losses.go, namesakes.go     writes that count no more; two writes with one dot

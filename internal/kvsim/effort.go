@@ -151,6 +151,8 @@ func timedAs(o *Operation, f *fate) string {
 		return "of a change: " + o.Op.String()
 	case o.Op == wire.OpList:
 		return "of a page"
+	case o.Op == wire.OpChange:
+		return "of a deed"
 	case o.If != always:
 		return "of a conditional write"
 	case o.Copies != core.CopiesOne:

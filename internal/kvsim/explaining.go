@@ -24,7 +24,7 @@ type reason struct {
 
 // explains tells whether somebody wants to hear why an operation is answered as it is.
 func (r *run) explains(number int32) bool {
-	return r.telling.wanted && number >= 0 && number < r.repairs && r.plan[number].Op.OnKey()
+	return r.telling.wanted && number >= 0 && number < r.repairs && r.plan[number].Op.OnKey() && !r.plan[number].isDeed()
 }
 
 // explain notes a reason, if it is a new one.

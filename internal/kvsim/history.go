@@ -44,6 +44,9 @@ func (h *history) add(o checker.Operation, number int32, version causal.Dot) {
 // record adds an operation to the history.
 func (r *run) record(session int, number int32, response *core.Response, outcome checker.Outcome) {
 	plan, f := &r.plan[number], &r.fates[number]
+	if plan.isDeed() {
+		return // see books
+	}
 	o := checker.Operation{
 		Session: session, Key: plan.Key, Value: plan.Value, Outcome: outcome,
 		Invoked: int64(f.invoked), Returned: int64(f.returned), Node: r.names[f.asks],
@@ -130,7 +133,7 @@ func (r *run) tellImports() {
 	if r.backups.told == nil {
 		return
 	}
-	for _, dots := range r.shadow.byKey {
+	for _, dots := range r.shadow.byKey[:len(r.keys)] {
 		for _, dot := range dots {
 			if w := r.shadow.lookup(dot); w != nil && r.isImport(w.operation) && !r.backups.told[dot] {
 				r.backups.told[dot] = true
@@ -194,6 +197,9 @@ func (r *run) entries(s *server) []checker.Entry {
 		}
 	}
 	s.machine.Versions(func(v *store.Version) bool {
+		if !isPlain(v.Key) {
+			return true
+		}
 		if v.Deleted {
 			list = append(list, r.deletion(v.Key, orderOf(v), v.TTL != 0))
 			return true

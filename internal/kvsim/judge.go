@@ -45,6 +45,9 @@ func checkOf(rule *rule, number int) check {
 func newPanel(s *Scenario, all []*rule) (p panel) {
 	p.sightings, all = sightingsOf(s), slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b *rule) int { return cmp.Compare(a.weight, b.weight) })
+	for i := 0; hasDeeds(s) && i < len(all); i++ {
+		all[i] = sparingDeeds(all[i])
+	}
 	p.rules = append([]*rule{nil}, all...)
 	for number, rule := range all {
 		if rule.only != nil && !rule.only(s) {

@@ -146,6 +146,9 @@ func (r *run) listed(response *core.Response) (list []listed, up string, last bo
 	}
 	bare := response.ID > 0 && r.plan[response.ID-1].Bare
 	for e, ok := p.Next(); ok; e, ok = p.Next() {
+		if isDeedKey(string(e.Key)) && response.ID > 0 && !r.plan[response.ID-1].isDeed() {
+			continue
+		}
 		list = append(list, listed{key: string(e.Key), w: r.writeOf(string(e.Key), string(e.Value), e.Expires, bare)})
 	}
 	return list, p.Up, p.Last

@@ -254,7 +254,7 @@ func (s *server) replyWaits(r *run, after core.Position, m *wire.Message, b *wir
 // wasMarkedAtDecision tells whether an earlier step has recorded the forward of a conditional write as taken,
 // and its answer waits for that record.
 func (s *server) wasMarkedAtDecision(r *run, after core.Position, f forward) bool {
-	if request := r.forwards[f].request; request == 0 || request > uint64(len(r.plan)) || r.plan[request-1].If == always {
+	if !r.forwards[f].decided {
 		return false
 	}
 	from := codec.AppendFixed64([]byte{recordExecuted}, uint64(f.life))
@@ -279,7 +279,7 @@ func (s *server) versionWaits(r *run, after core.Position, dot causal.Dot) error
 		return tooEarly(after, "the write "+dot.String(), w.at)
 	}
 	for i := range s.ledger.pending {
-		if p := &s.ledger.pending[i]; p.at > after && p.version() == dot && !r.notesExpiry(p) {
+		if p := &s.ledger.pending[i]; p.at > after && p.version() == dot && !r.notesExpiry(p) && !s.rejoins(after, dot) {
 			return tooEarly(after, "the version "+dot.String(), p.at)
 		}
 	}
@@ -341,7 +341,7 @@ func (l *ledger) reserves(after core.Position, counter uint64) error {
 
 // listingWaits: of the versions of the keys that a part tells of, and of the tombstones that it leaves out.
 func (s *server) listingWaits(after core.Position, question *wire.Listing, part []byte) error {
-	if question.Since != nil {
+	if question.Since != nil && !question.Decisions {
 		return s.everythingWaits(after, "what has changed")
 	}
 	told, err := wire.ReadPart(part)
@@ -359,7 +359,9 @@ func (s *server) listingWaits(after core.Position, question *wire.Listing, part 
 		}
 		key, w := string(p.key[1:]), r.shadow.lookup(p.version())
 		switch {
-		case r.notesExpiry(p):
+		case question.Decisions:
+			return shown[key] != "" && p.at <= s.ledger.before
+		case r.notesExpiry(p), shard.IsHidden(key), p.at > s.ledger.before && isDeedKey(key):
 			return false
 		case p.at > s.ledger.before && (w == nil || r.plan[w.operation].Op == wire.OpDelete || shown[key] != r.plan[w.operation].Value):
 			return false // it came in the same step, and later than the part; of a deletion nobody can tell

@@ -152,6 +152,9 @@ func hasApplied(m *core.Machine, w *write, dot causal.Dot) bool {
 
 // hasAtLeast tells whether a server holds a write, or what beats it.
 func (r *run) hasAtLeast(s *server, w *write) bool {
+	if w.version != nil {
+		return r.hasMade(s, w)
+	}
 	v := s.machine.Lookup(w.key)
 	if v != nil && orderOf(v).compare(w.order) >= 0 {
 		return true
@@ -170,7 +173,7 @@ func (r *run) revives(dot causal.Dot, gone *write) bool {
 // kept the tombstone.
 func (s *server) standsFor(response *core.Response) {
 	r := s.run
-	if shown(response.Status, response.Value) != wire.StatusNotFound || response.Dot != (causal.Dot{}) {
+	if shown(response.Status, response.Value) != wire.StatusNotFound || response.Dot != (causal.Dot{}) || r.plan[response.ID-1].isDeed() {
 		return
 	}
 	if b, ok := received[*wire.Reply](r); ok && shown(b.Status, b.Value) == wire.StatusNotFound {
@@ -199,6 +202,9 @@ func (s *server) noteReply(m *wire.Message, b *wire.Reply) {
 	}
 	at := forward{m.To, b.Counter}
 	f := r.forwards[at]
+	if f.request == 0 {
+		return // of an errand
+	}
 	if gone := r.vanished(s, r.plan[f.request-1].Key); gone != nil {
 		f.gone = gone.order.dot
 		r.forwards[at] = f
@@ -207,6 +213,9 @@ func (s *server) noteReply(m *wire.Message, b *wire.Reply) {
 
 // expires is when a write expires; zero: never.
 func (r *run) expires(w *write) hlc.Time {
+	if w.version != nil {
+		return w.version.Expires()
+	}
 	if ttl := r.plan[w.operation].TTL; ttl != 0 {
 		return w.order.clock + hlc.At(int64(ttl)*1000)
 	}

@@ -256,6 +256,10 @@ func (s *server) leaveSlots() {
 
 // minted notes a write that a step made.
 func (r *run) minted(s *server, a *core.Accepted) {
+	if made := madeBy(a); made != nil {
+		r.mintedForDeed(s, a, made)
+		return
+	}
 	w, when := &r.buffers.write, atMint
 	*w = write{at: s.position, server: s.index, made: r.world.Now()}
 	a.Request = core.RequestID(r.origin(a.Life, uint64(a.Request)))
@@ -339,6 +343,7 @@ type forward struct {
 // route is what is known of a forward.
 type route struct {
 	op      core.Op
+	decided bool       // by the leaseholder
 	request uint64     // at the node that forwarded it
 	gone    causal.Dot // the deletion that its answer "nothing" stands for
 	listing *wire.Listing
@@ -350,7 +355,7 @@ type route struct {
 func (r *run) noteRoute(s *server, m *wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.Forward:
-		way := route{op: b.Op, request: r.origin(m.From, b.Request), sent: r.world.Now(), to: m.To}
+		way := route{op: b.Op, decided: b.If.Asked, request: r.origin(m.From, b.Request), sent: r.world.Now(), to: m.To}
 		if b.Op == wire.OpList {
 			if question, err := wire.ReadListing(b.Value); err == nil {
 				way.listing = &question

@@ -40,6 +40,7 @@ type Operation struct {
 	TTL     uint32       // OpPut: seconds for which the value is written; 0: for good
 	If      condition    // OpPut, OpDelete: that must hold
 	Tags    tagList      // that ifSeen and ifOther name
+	Deed    deed         // OpChange; Key has its keys, with commas between them
 	Time    hlc.Time     // of a write that a node imports from a backup; zero: a client asks for it
 }
 
@@ -69,6 +70,9 @@ type Workload struct {
 	Waiting      netsim.Ratio // share of those who follow the changes that wait for the next one
 	Conditional  int          // so many of the keys, the hottest first, are written under conditions only
 	Variety      bool         // requests have all shapes, see diversify
+
+	Deeds         int  // trains of deeds of all clients together, beside the operations
+	OnlyTransfers bool // these write nothing else
 }
 
 // A client acts trainLength times in a row, with up to trainGap in between: about the time that a
@@ -286,7 +290,7 @@ func (w *Workload) asksAnew(seed netsim.Seed, client, train, number int, keys []
 		o.Kind, o.Key = ofSeveral, keyList(several)
 	}
 	if o.Kind != ofRange {
-		o.Count = len(keys)
+		o.Count = len(w.allKeys())
 	}
 }
 

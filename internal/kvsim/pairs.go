@@ -36,7 +36,7 @@ var features = []party{
 	{name: "forwarding", says: "a node has sent a request on to an owner", operation: func(_ *Operation, f *fate) bool { return f.forwarded }},
 	{name: "waiting", says: "a request waits for a write that it depends on", operation: func(_ *Operation, f *fate) bool { return f.waited }},
 	{name: "copy", says: "a node gets a part of a copy", moment: atReceiveState},
-	{name: "condition", by: "conditions", says: "a conditional write is under way", operation: func(o *Operation, _ *fate) bool { return o.If != always }},
+	{name: "condition", by: "conditions", says: "a conditional write is under way", operation: func(o *Operation, _ *fate) bool { return o.If != always && !o.isDeed() }},
 	{name: "quorum", by: "quorums", says: "a write waits for replicas", operation: func(o *Operation, _ *fate) bool { return o.Copies != core.CopiesOne }},
 	{name: "listing", by: "listings", says: "a page is made, or several keys are read as one", operation: func(o *Operation, _ *fate) bool {
 		return o.Op == wire.OpList && o.Kind != ofChanges
@@ -44,6 +44,9 @@ var features = []party{
 	{name: "watch", by: "watches", says: "a subscriber asks for changes", operation: func(o *Operation, _ *fate) bool { return o.Kind == ofChanges }},
 	{name: "oddity", by: "variety", says: "a request has unusual tokens or tags, or asks about the store", operation: func(o *Operation, _ *fate) bool {
 		return o.Sends != 0 || o.Tags != tagList{} || !o.Op.Follows()
+	}},
+	{name: "change", by: "changes", says: "a write with an id, of several keys, or of a counter or set is under way", operation: func(o *Operation, _ *fate) bool {
+		return o.Op == wire.OpChange
 	}},
 	{name: "expiry", by: "expiry", says: "a node removes expired values", probes: []core.Probe{core.ProbeExpired}},
 	{name: "collection", by: "deletions", says: "a node drops tombstones", probes: []core.Probe{core.ProbeCollected}},

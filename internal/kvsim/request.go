@@ -45,6 +45,9 @@ var questionsInWords = []string{
 
 // Text implements lab.Request.
 func (r request) Text() (ask, flags string) {
+	if r.Op == wire.OpChange {
+		return r.deedText()
+	}
 	key := (*Operation)(&r).keysInWords()
 	switch r.Op {
 	case wire.OpGet:
@@ -83,6 +86,9 @@ func wordIf(is bool, word string) string {
 
 // Simpler implements lab.Simplifier.
 func (r request) Simpler() []lab.Request {
+	if r.Op == wire.OpChange {
+		return r.simplerDeeds()
+	}
 	less := slices.Repeat([]request{r}, 12)
 	less[0].Fresh, less[1].Both, less[2].Copies, less[3].TTL = false, false, core.CopiesOne, 0
 	less[4].Sends, less[5].Tags, less[6].Bare, less[7].After, less[8].Bytes = itsToken, tagList{}, false, "", 0
@@ -107,6 +113,9 @@ func (s system) ParseRequest(o *lab.Operation, words, flags []string) (lab.Reque
 	r := request{}
 	if len(words) < 2 {
 		return nil, fmt.Errorf("%q is too short; ask for something like: get k1", strings.Join(words, " "))
+	}
+	if kind := deedNamed(words[0]); kind != 0 {
+		return s.parseDeed(kind, words[1:], flags)
 	}
 	read := s.onKey
 	switch words[0] {
@@ -192,7 +201,7 @@ func (s system) onKey(r *request, word string, words []string) (rest []string, e
 	case "watch-keys":
 		return s.several(r, ofChanges, words)
 	case "watch":
-		r.Op, r.Kind, r.Key, r.Count = wire.OpList, ofChanges, keyOf(words[0]), len(s.Workload.keys())
+		r.Op, r.Kind, r.Key, r.Count = wire.OpList, ofChanges, keyOf(words[0]), len(s.Workload.allKeys())
 		return rest, nil
 	case "ask":
 		return r.question(words)
@@ -212,7 +221,7 @@ func (s system) onKey(r *request, word string, words []string) (rest []string, e
 	default:
 		return nil, fmt.Errorf("%q is unknown; known are get, put, delete, list, read, watch, watch-keys, ask, invite, remove, add-member and reshard", word)
 	}
-	if r.Key = keyOf(words[0]); !slices.Contains(s.Workload.keys(), r.Key) {
+	if r.Key = keyOf(words[0]); !slices.Contains(s.Workload.allKeys(), r.Key) {
 		return nil, fmt.Errorf("%q is no key of the scenario; known are %s", r.Key, legible(strings.Join(s.Workload.keys(), ", ")))
 	}
 	return rest, nil
@@ -233,9 +242,9 @@ func (s system) listing(r *request, words []string) (rest []string, err error) {
 // several reads the keys that are read as one, or watched.
 func (s system) several(r *request, kind questionKind, words []string) (rest []string, err error) {
 	keys := keysOf(words[0])
-	r.Op, r.Kind, r.Named, r.Key, r.Count = wire.OpList, kind, kind == ofChanges, keyList(keys), len(s.Workload.keys())
+	r.Op, r.Kind, r.Named, r.Key, r.Count = wire.OpList, kind, kind == ofChanges, keyList(keys), len(s.Workload.allKeys())
 	for _, key := range keys {
-		if !slices.Contains(s.Workload.keys(), key) && !slices.Contains(missingKeys, key) {
+		if !slices.Contains(s.Workload.allKeys(), key) && !slices.Contains(missingKeys, key) {
 			return nil, fmt.Errorf("%q is no key of the scenario; write several like: read k1,k2", key)
 		}
 	}

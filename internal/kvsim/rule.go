@@ -80,6 +80,7 @@ const (
 	atTimer                             // the step was one that the machine had asked for
 	atMint                              // a client's write got its dot: accepted, minted
 	atImport                            // so did a write from a backup, or one that a leaseholder made anew
+	atMade                              // so did a version that a step of a deed made
 	atCollect                           // a machine dropped a tombstone: minted
 
 	atBoot     // a process was made from what its disk kept

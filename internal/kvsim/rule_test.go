@@ -177,7 +177,7 @@ func TestEveryWreckIsNoticed(t *testing.T) {
 func TestEveryMomentComes(t *testing.T) {
 	var come moment
 	listens := []*rule{{notes: notes{1<<moments - 1: func(_ *run, o *observation) { come |= o.moment }}}}
-	for _, name := range []string{"listing", "restoring", "rolling-two", "abandoned", "membership"} {
+	for _, name := range []string{"listing", "restoring", "rolling-two", "abandoned", "membership", "changes"} {
 		runner := NewRunner(scenarioNamed(name))
 		runner.run.panel = newPanel(&runner.scenario, listens)
 		for seed := range uint64(4) {

@@ -143,7 +143,7 @@ var _ = durabilityRules.define(rule{
 			return s.everythingWaits(response.After, "the number of its keys")
 		}
 		own := r.shadow.replica(response.Dot.Replica)
-		confirmed := plan.Copies != core.CopiesOne && own != nil && own.life != s.life // its owner answered long ago
+		confirmed := (plan.Copies != core.CopiesOne || plan.Op == wire.OpChange) && own != nil && own.life != s.life // its owner answered long ago
 		if response.Dot == (causal.Dot{}) || r.relays(response.Dot) || r.fates[o.number].vanished || confirmed {
 			return nil
 		}

@@ -274,7 +274,7 @@ var _ = expiryRules.define(rule{
 })
 
 var _ = expiryRules.define(rule{
-	name: "write.is_later_than_what_was_dropped", spec: 29, scenario: "confirming", at: atMint, trusting: true,
+	name: "write.is_later_than_what_was_dropped", spec: 29, scenario: "confirming", at: atMint | atMade, trusting: true,
 	says: "No member makes a write that a dropped tombstone would have beaten.",
 	check: func(r *run, o *observation) error {
 		if r.shadow.newest.HasEnded(o.server.life) {

@@ -278,7 +278,7 @@ var _ = listingsRules.define(rule{
 		s := o.server
 		for i := range r.output.Replies {
 			reason := r.output.Replies[i].Reason
-			if strings.Contains(reason, "runs an earlier release") && strings.Contains(reason, "update it") {
+			if strings.Contains(reason, "runs an earlier release") && strings.Contains(reason, "update it") && !r.releaseIsUntold(r.output.Replies[i].Status) {
 				return errors.New("a node is said to run an earlier release, and does not: " + reason)
 			}
 			if _, passed := received[*wire.Reply](r); passed || s.adopted == nil || !strings.Contains(reason, "no other node can list") {

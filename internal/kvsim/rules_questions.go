@@ -146,7 +146,7 @@ type counted map[int32][][2]uint64
 // noteCount counts the keys of a shard that a server holds. One that expires may be gone or not.
 func (r *run) noteCount(s *server, number int32) {
 	var count [2]uint64
-	for _, key := range r.keys {
+	for _, key := range r.scenario.Workload.allKeys() {
 		v := s.machine.Lookup(key)
 		if v == nil || v.Deleted && v.TTL == 0 || s.adopted.Layout.Owner(shard.SlotOf(key)) != r.plan[number].Shard {
 			continue

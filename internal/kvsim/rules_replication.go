@@ -19,7 +19,7 @@ import (
 const replicationRules promise = "replication"
 
 var _ = replicationRules.define(rule{
-	name: "dot.belongs_to_its_minter", spec: 8, at: atMint | atImport, weight: guard,
+	name: "dot.belongs_to_its_minter", spec: 8, at: atMint | atImport | atMade, weight: guard,
 	says: "A node writes only under its own replica id.",
 	check: func(r *run, o *observation) error {
 		life := o.server.machine.Life()
@@ -31,7 +31,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "dot.is_an_owners", spec: 8, at: atMint | atImport, weight: guard,
+	name: "dot.is_an_owners", spec: 8, at: atMint | atImport | atMade, weight: guard,
 	says: "A node writes only in slots that it owns, by the configuration before or after the step.",
 	check: func(r *run, o *observation) error {
 		dot := o.accepted.Dot
@@ -66,13 +66,13 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "dot.is_new", spec: 8, at: atMint | atImport, trusting: true,
+	name: "dot.is_new", spec: 8, at: atMint | atImport | atMade, trusting: true,
 	says:  "A dot names one write, and the writes of a replica id are numbered without gaps.",
 	check: func(r *run, o *observation) error { return r.shadow.admits(o.accepted.Dot) },
 })
 
 var _ = replicationRules.define(rule{
-	name: "write.is_sent_to_every_holder", spec: 22, at: atMint | atImport,
+	name: "write.is_sent_to_every_holder", spec: 22, at: atMint | atImport | atMade,
 	says: "The step that makes a write also sends it to all holders of its slot that are up, as the writer sees " +
 		"them.",
 	check: func(r *run, o *observation) error {

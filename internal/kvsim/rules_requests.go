@@ -154,6 +154,11 @@ var _ = requestsRules.define(rule{
 			answers(r, func(reply *wire.Reply) bool { return reply.Counter == f.Counter }) {
 			return nil
 		}
+		for _, next := range sends[*wire.Forward](r) {
+			if f.Op == wire.OpStep && next.Key == f.Key {
+				return nil // it goes on to the leaseholder, or to the arbiter
+			}
+		}
 		if question, _ := wire.ReadListing(f.Value); f.Op == wire.OpList && question.Since != nil && question.Since.Wait {
 			return nil
 		}

@@ -64,7 +64,7 @@ var _ = timingRules.define(rule{
 			return nil
 		}
 		for dot, w := range r.shadow.all {
-			if late := f.returned - w.made; w.made > f.invoked && late > r.longest(plan) && plan.isAbout(w.key) && !r.excused(slowAnswer, f.invoked) && !r.deletesNothing(w) {
+			if late := f.returned - w.made; w.version == nil && w.made > f.invoked && late > r.longest(plan) && plan.isAbout(w.key) && !r.excused(slowAnswer, f.invoked) && !r.deletesNothing(w) {
 				return unexcused(slowAnswer, "%s waits for a change at %s, and for %s has not heard of %s, a write of %s", plan.name(), r.names[f.server], seconds(late), dot, w.key)
 			}
 		}

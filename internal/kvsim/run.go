@@ -38,6 +38,7 @@ type run struct {
 	shadow   shadow
 	forwards map[forward]route
 	history  history
+	books    books
 	harm     harm
 	turns    turns
 	telling  telling
@@ -87,7 +88,7 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.repairs = int32(len(r.plan))
 	r.plan = r.planRepairs(r.plan)
 	r.audits = int32(len(r.plan))
-	r.plan = r.planAnew(r.planImports(r.planAudit(r.plan)))
+	r.plan = r.planMade(r.planAnew(r.planImports(r.planAudit(r.plan))))
 	r.fates, r.asks, r.answers = resize(r.fates, len(r.plan)), resize(r.asks, len(r.plan)), resize(r.answers, len(r.plan))
 	for f := range each(r.fates) {
 		*f = fate{need: causal.Context{Vector: f.need.Vector[:0]}, got: causal.Context{Vector: f.got.Vector[:0]}}
@@ -105,7 +106,7 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.shadow.reset(r.scenario.Servers, len(r.keys), len(r.plan))
 	r.history.reset(r.scenario.Workload.Clients)
 	r.collected, r.settled = r.collected[:0], false
-	r.telling, r.memory, r.findings = telling{}, nil, findings{}
+	r.telling, r.memory, r.findings, r.books = telling{}, nil, findings{}, books{}
 	r.meetings, r.effort = meetings{at: make([]presence, len(parties))}, effort{}
 	r.buffers.arena.release()
 }
@@ -144,6 +145,9 @@ func (r *run) serverAt(address string) netsim.NodeID {
 func (r *run) keyIndex(key string) int {
 	if i := slices.Index(r.keys, key); i >= 0 {
 		return i
+	}
+	if !isPlain(key) {
+		return r.shadow.indexOfOther(key)
 	}
 	panic(fmt.Errorf("key %q is not one of the scenario's", key))
 }

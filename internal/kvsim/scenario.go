@@ -194,6 +194,9 @@ func (s *Scenario) Plan(seed netsim.Seed, into []Operation) []Operation {
 	into = s.Workload.Plan(seed, s.Servers, s.Workload.keys(), into)
 	into = s.Administration.Plan(seed, s.Workload.Clients, s.Servers, into)
 	s.diversify(seed, into[first:])
+	if hasDeeds(s) {
+		into = append(into[:first], s.planDeeds(seed, into[first:])...)
+	}
 	return s.planForgetting(seed, s.planReplacement(seed, into))
 }
 

@@ -215,6 +215,32 @@ var rows = []Row{
 		s.Faults.Kinds = kinds{netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause, netsim.Crash, netsim.Delay, netsim.Reorder}
 		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeForeignMessage, probeReshardSwitched, probeMemberJoined, probeMemberLeft, probeKilled}
 	}},
+	{"changes", "standard+deletions+changes", 60, "ids, counters, sets, leases and writes of several keys, with all faults of standard", func(s *Scenario) {
+		s.Workload.Operations, s.Workload.Deeds, s.Core.MaxWaiting = 30, 120, 30
+		s.Faults.Situations, s.Faults.Triggered = ofDeeds(), share(1, 3)
+		s.Reaches = slices.Concat(probesOfDeeds, []core.Probe{core.ProbeJointAlone, core.ProbeCollected})
+	}},
+	{"transfers", "standard+administration+deletions+haste+changes", 100, "20 clients move money between shards, while nodes are killed, resharded and cut off", func(s *Scenario) {
+		w, c, a := &s.Workload, &s.Core, &s.Administration
+		w.Clients, w.Operations, w.Deeds, w.OnlyTransfers, w.From, w.To, s.Audits = 20, 0, 60, true, 1500*milli, 9*second, 0
+		c.HeartbeatInterval, c.SuspectAfter = 400*time.Millisecond, 1200*time.Millisecond
+		c.DependencyWait, c.ForwardTimeout, c.RetryInterval = 2*time.Second, time.Second, 500*time.Millisecond
+		c.AdministrationWait, c.ReshardPatience, c.CopyPause = 3*time.Second, 3*time.Second, 20*time.Millisecond
+		c.ChunkBytes, c.CopyBytes = 2000, 0
+		s.Servers, s.Founders, s.StartWithin, s.Losses = 6, 0, second/2, Losses{}
+		a.Clients, a.Operations, a.From, a.To = 1, 6, 2*second, 9*second
+		s.Faults = netsim.Swarm{
+			Count: 10, Longest: 3 * second, Strongest: 500 * milli, Situations: ofDeeds(), Triggered: share(1, 2),
+			Kinds: kinds{netsim.Crash, netsim.Crash, netsim.Partition, netsim.Isolate, netsim.Block, netsim.Pause, netsim.Delay},
+		}
+		s.Phases = phases(10, 22, 30)
+		s.Reaches = slices.Concat(probesOfDeeds, []core.Probe{probeReshardSwitched, probeCrashUnsynced})
+	}},
+	{"changes-membership", "changes+administration+turns", 0, "such writes while owners change, lose their disks, or are stopped in turns", nil},
+	{"changes-disks", "changes+disk-faults", 0, "such writes with crashes at any write, and full disks", nil},
+	{"changes-rolling", "rolling+deletions+changes", 0, "such writes while all nodes are stopped in turns", nil},
+	{"changes-clocks", "changes+wrong-clock", 0, "leases, fences and ids if one clock is wrong", nil},
+	{"changes-limited", "changes+limits", 0, "such writes where few requests may wait, and few intents are recovered at a time", nil},
 }
 
 // clocks has all clocks agree but one, so that the end of each key is known. The tolerance is what nodes

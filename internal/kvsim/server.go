@@ -298,7 +298,7 @@ func (s *server) reply(response *core.Response, outbox *netsim.Outbox[Packet]) {
 	if f.replies > 1 { // the first one may be under way
 		kept = new(answer)
 	}
-	*kept = answer{response: *response, own: !f.forwarded && !f.proxied, full: outbox.DiskFull(), life: s.life}
+	*kept = answer{response: *response, own: !f.forwarded && !f.proxied && r.plan[number].Op != wire.OpChange, full: outbox.DiskFull(), life: s.life}
 	if s.adopted != nil {
 		kept.epoch = s.adopted.Epoch
 	}

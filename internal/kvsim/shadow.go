@@ -24,6 +24,7 @@ type write struct {
 	slot      shard.Slot // of the key
 	order     order
 	context   causal.Context // as stored; zero if it was overwritten in its own step, unseen
+	version   *store.Version // of a key that is not plain, see made.go
 	at        core.Position  // of the step that made it, on the disk of its node
 	server    int            // index of its node
 	made      netsim.Time    // when its node made it
@@ -52,6 +53,7 @@ func (o order) compare(p order) int {
 type shadow struct {
 	writes    [][]write      // by replica id, then by sequence number - 1
 	byKey     [][]causal.Dot // by index of the key
+	others    map[string]int // the indexes of the keys that are not plain
 	collected [][]causal.Dot // likewise: deletions whose tombstones somebody dropped
 	shown     []causal.Coverage
 	// shown[server] is what the present life of the server claimed in messages that somebody
@@ -106,7 +108,7 @@ type replica struct {
 
 func (g *shadow) reset(servers, keys, operations int) {
 	g.writes, g.byKey, g.collected = emptied(g.writes, servers+1), emptied(g.byKey, keys), emptied(g.collected, keys)
-	g.shown = resize(g.shown, servers)
+	g.shown, g.others = resize(g.shown, servers), nil
 	g.answers, g.expired, g.left = resize(g.answers, servers), resize(g.expired, servers), resize(g.left, servers)
 	g.lifeShown, g.overheard = resize(g.lifeShown, servers), resize(g.overheard, servers)
 	for i := range g.shown {

@@ -101,6 +101,9 @@ func (r *run) lastSentence(f *lab.Failure) lab.Sentence {
 
 func (r *run) operationInWords(number int32) string {
 	plan, f := &r.plan[number], &r.fates[number]
+	if plan.isDeed() {
+		return r.deedInWords(number)
+	}
 	who, node := clientName(plan.Client), r.names[f.asks]
 	if plan.Fresh && f.need.IsZero() {
 		who += " begins a new session and"

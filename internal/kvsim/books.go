@@ -1,0 +1,286 @@
+package kvsim
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/bits"
+	"slices"
+	"strconv"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// books are what clients have asked for and seen of the keys of deeds. The rules judge them when the store has settled.
+type books struct {
+	acts    []*act
+	actOf   map[int32]*act // by operation, also by one that repeats
+	sights  []sight        // in the order of their answers
+	entries []entry        // likewise
+	terms   map[string][]term
+}
+
+// entry is an answer that a session has got: to an act, or with a sight.
+type entry struct {
+	number  int32
+	session int
+	act     *act
+	sight   int
+}
+
+// act is a write, with all requests that ask for it.
+type act struct {
+	wire.Write
+	plan     *Operation // of the first request
+	requests []int32
+	sessions []int // of these
+	answers  []told
+
+	lease   uint64 // that it renews, releases or demands
+	expects string // the value that it is to replace, if it has a condition
+	undoes  *act   // the insertion whose element it takes out
+}
+
+// told is an answer that says what became of an act.
+type told struct {
+	wire.Outcome
+	number int32
+	status wire.Status
+	clock  hlc.Time
+}
+
+// term is what an act adds to a key.
+type term struct {
+	amount int64
+	act    *act
+}
+
+// sight is what one answer shows of the keys of deeds.
+type sight struct {
+	number int32    // of the operation; -1: it is what the settled store has
+	about  uint64   // a bit for each of deedKeys that it speaks of
+	values []string // by deedKeys; "": none
+	torn   bool
+}
+
+func (s *sight) shows(key string) (value string, ok bool) {
+	at := slices.Index(deedKeys, key)
+	return s.values[at], s.about&(1<<at) != 0
+}
+
+func (s *sight) show(key, value string) {
+	at := slices.Index(deedKeys, key)
+	s.values[at], s.about = value, s.about|1<<at
+}
+
+// succeeded tells whether a client has heard that the act was made, and failed whether that it was not.
+func (a *act) succeeded() bool { return len(a.answers) > 0 && !a.failed() }
+func (a *act) failed() bool {
+	return len(a.answers) > 0 && (a.answers[0].status == wire.StatusUnmet || a.answers[0].status == wire.StatusUnfit)
+}
+
+// isDecided tells whether a quorum has had the act by the time of its answer.
+func (a *act) isDecided() bool { return a.NeedsQuorum() || a.ID != "" && !a.Alone }
+
+// mayVanish tells whether a reader may see the act, and then lose it: a leaseholder has made it, and has not got its quorum.
+func (a *act) mayVanish() bool { return a.isDecided() && len(a.Changes) == 1 }
+
+// wasRefused tells whether all requests for an act have been answered with "nothing happened".
+func (r *run) wasRefused(a *act) bool {
+	return !slices.ContainsFunc(a.requests, func(number int32) bool { return r.fates[number].ending != refused })
+}
+
+// began is when an act was first asked for, and finished when it was first answered.
+func (r *run) began(a *act) netsim.Time    { return r.fates[a.requests[0]].invoked }
+func (r *run) finished(a *act) netsim.Time { return r.fates[a.answers[0].number].returned }
+
+// agent is what a client remembers for its deeds.
+type agent struct {
+	seen     map[string]string
+	last     *act // with an id
+	inserted *act
+	lease    string // its value
+}
+
+// deedsLinger is how long a node may go on with a write whose client has gone.
+const deedsLinger = 5 * second
+
+// withholds tells whether a client leaves a deed out: it has nothing to repeat, to take out or to renew.
+func (c *client) withholds(plan *Operation, now netsim.Time) bool {
+	switch kind, g := plan.Deed.Kind, &c.agent; {
+	case kind == 0:
+		return false
+	case now+plan.Timeout+deedsLinger >= c.run.scenario.Settled:
+		return true
+	case kind == repeats:
+		return g.last == nil || len(g.last.answers) > 0 && !plan.Deed.Anyway
+	case kind == takesOut:
+		return g.inserted == nil
+	default:
+		return (kind == renews || kind == releases || kind == fences) && g.lease == ""
+	}
+}
+
+// asksForDeed puts the write of a deed into its request.
+func (c *client) asksForDeed(number int32) {
+	r, b := c.run, &c.run.books
+	plan, a := &r.plan[number], c.agent.last
+	if plan.Deed.Kind != repeats {
+		a = c.agent.actFor(plan)
+		b.acts = append(b.acts, a)
+		b.noteTerms(a)
+	}
+	a.requests, a.sessions = append(a.requests, number), append(a.sessions, c.session)
+	put(&b.actOf, number, a)
+	write := a.Write
+	write.Alone = write.Alone && len(a.requests) == 1
+	request := &r.asks[number].request
+	request.Key, request.If, request.Value = "", core.Condition{}, wire.AppendWrite(nil, &write)
+}
+
+// actFor makes the write of a deed, from what the client knows now.
+func (g *agent) actFor(plan *Operation) *act {
+	d := &plan.Deed
+	a := &act{plan: plan, Write: wire.Write{Alone: d.Alone}}
+	if d.ID {
+		a.ID, g.last = plan.name(), a
+	}
+	for i, key := range plan.changedKeys() {
+		change, amount := wire.Change{Key: key}, amountAt(plan, i)
+		switch d.Kind {
+		case moves, adds, fences:
+			if change.Action, change.Amount = wire.Add, amount; d.Bounded && amount < 0 {
+				change.Bounds = &wire.Bounds{Min: overdraft, Max: wire.MaxCount}
+			}
+			if d.Kind == fences && i == 0 {
+				a.lease = leaseNumber(g.lease)
+				change = wire.Change{Key: key, Action: wire.Check, Lease: a.lease}
+			}
+		case swaps:
+			change.Action, change.Value, change.If = wire.Put, strconv.AppendInt(nil, sumOf(g.seen[key])+amount, 10), ifValue(g.seen[key])
+		case inserts:
+			change.Action, change.Insert, g.inserted = wire.Amend, [][]byte{[]byte(plan.Value)}, a
+		case takesOut:
+			change.Action, change.Remove, a.undoes, g.inserted = wire.Amend, g.inserted.Changes[0].Insert, g.inserted, nil
+		case assigns:
+			change.Action, change.Value = wire.Put, []byte(plan.Value)
+		case acquires:
+			change.Action, change.Value, change.TTL = wire.Acquire, []byte(plan.Value), leaseSeconds
+		case renews:
+			change.Action, change.Value, change.TTL = wire.Put, []byte(g.lease), leaseSeconds
+		case erases, releases, repeats:
+			change.Action = wire.Delete
+		}
+		if d.Kind == renews || d.Kind == releases {
+			a.lease, change.If = leaseNumber(g.lease), ifValue(g.lease)
+		} else if d.IfSeen {
+			a.expects, change.If = g.seen[key], ifValue(g.seen[key])
+		}
+		a.Changes = append(a.Changes, change)
+	}
+	return a
+}
+
+// amountAt is what a deed adds to one of its keys.
+func amountAt(plan *Operation, key int) int64 {
+	switch kind := plan.Deed.Kind; {
+	case key > 0 || kind == adds:
+		return plan.Deed.Amount
+	case kind == fences:
+		return 0
+	default:
+		return -plan.Deed.Amount
+	}
+}
+
+// ifValue is the condition that a key has a value; "": that it has none.
+func ifValue(value string) wire.Condition {
+	if value == "" {
+		return wire.Condition{Asked: true, Not: true}
+	}
+	return wire.Condition{Asked: true, Tags: []wire.Tag{wire.TagOf([]byte(value))}}
+}
+
+// sumOf reads a counter; a missing one is 0.
+func sumOf(value string) int64 {
+	sum, _ := strconv.ParseInt(value, 10, 64)
+	return sum
+}
+
+func leaseNumber(value string) uint64 {
+	var lease struct{ Number uint64 }
+	_ = json.Unmarshal([]byte(value), &lease) // zero is the number of no lease
+	return lease.Number
+}
+
+func lowestBit(amount int64) int { return bits.TrailingZeros64(uint64(amount)) }
+
+// noteTerms keeps the amounts of each key in the order of their lowest bits.
+func (b *books) noteTerms(a *act) {
+	for i := range a.Changes {
+		if key, amount := a.Changes[i].Key, amountAt(a.plan, i); amount != 0 {
+			at, _ := slices.BinarySearchFunc(b.terms[key], amount, func(t term, amount int64) int { return lowestBit(t.amount) - lowestBit(amount) })
+			put(&b.terms, key, slices.Insert(b.terms[key], at, term{amount, a}))
+		}
+	}
+}
+
+// actsIn finds the acts whose amounts make the value of a key. exact is false if no choice of them does.
+func (b *books) actsIn(key, value string) (acts []*act, exact bool) {
+	sum, err := strconv.ParseInt(value, 10, 64)
+	for _, t := range b.terms[key] {
+		if sum&(1<<lowestBit(t.amount)) != 0 {
+			sum, acts = sum-t.amount, append(acts, t.act)
+		}
+	}
+	return acts, sum == 0 && (err == nil || value == "")
+}
+
+// takesDeed notes an answer that tells something of the keys of deeds.
+func (c *client) takesDeed(number int32, response *core.Response) {
+	r, b := c.run, &c.run.books
+	if a := b.actOf[number]; a != nil {
+		outcome, err := wire.ReadOutcome(response.Value)
+		if err != nil {
+			panic(fmt.Errorf("the outcome of a write does not decode: %w", err))
+		}
+		a.answers = append(a.answers, told{outcome, number, response.Status, response.Clock})
+		b.entries = append(b.entries, entry{number: number, session: c.session, act: a})
+		if a.plan.Deed.Kind == acquires && a.succeeded() {
+			c.agent.lease = string(a.answers[0].Effects[0].Value)
+		}
+		return
+	}
+	s := r.sightOf(number, response)
+	for _, key := range deedKeys {
+		if value, ok := s.shows(key); ok {
+			put(&c.agent.seen, key, value)
+		}
+	}
+	b.entries, b.sights = append(b.entries, entry{number: number, session: c.session, sight: len(b.sights)}), append(b.sights, s)
+}
+
+// sightOf reads the answer to a GET, a page, or the copy of a subscriber.
+func (r *run) sightOf(number int32, response *core.Response) sight {
+	plan := &r.plan[number]
+	s := sight{number: number, values: make([]string, len(deedKeys)), torn: response.Reason == tornPage}
+	if plan.Op == wire.OpGet {
+		s.show(plan.Key, string(response.Value))
+		return s
+	}
+	part, err := wire.ReadPart(response.Value)
+	if err != nil {
+		panic(fmt.Errorf("a page does not decode: %w", err))
+	}
+	for e, ok := part.Next(); ok; e, ok = part.Next() {
+		s.show(string(e.Key), string(e.Value))
+	}
+	for i, key := range deedKeys {
+		if key > r.pageAfter(number) && (part.Last || key <= part.Up) && plan.isAbout(key) {
+			s.about |= 1 << i
+		}
+	}
+	return s
+}

@@ -1,0 +1,128 @@
+package kvsim
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// The steps of deeds make versions that no single request has asked for: hidden keys, parts of commits, states
+// that join. The shadow has them like all writes, so the rules about dots, copies and disks watch them too.
+
+// plainOnly names the rules that count on one request, one key and one write. They leave deeds to rules_deeds.go.
+var plainOnly = []string{
+	"read.follows_its_token", "answer.tells_the_truth", "token.is_request_and_version", "write.has_the_copies_it_wants",
+	"write.is_confirmed_when_all_have_it", "answer.needs_nobody_else", "answer.is_prompt", "watch.is_prompt",
+	"condition.is_judged_with_fresh_votes", "key.lives_its_time", "part.has_what_is_wanted",
+	"listing.tells_the_truth", "listing.follows_its_token", "listing.leaves_nothing_out", "token.covers_its_page", "listing.is_closed",
+	"watch.tells_what_expired",
+}
+
+// sparingDeeds is a rule as a scenario with deeds has it.
+func sparingDeeds(original *rule) *rule {
+	if !slices.Contains(plainOnly, original.name) {
+		return original
+	}
+	spares := *original
+	spares.check = func(r *run, o *observation) error {
+		if r.plan[o.number].isDeed() {
+			return nil
+		}
+		return original.check(r, o)
+	}
+	return &spares
+}
+
+// isPlain tells whether a key is one of the scenario's, and neither hidden nor one of deeds.
+func isPlain(key string) bool { return !isDeedKey(key) && !shard.IsHidden(key) }
+
+// hasHiddenKey tells whether a message brings a version of a hidden key.
+func hasHiddenKey(m *wire.Message) bool {
+	var versions []store.Version
+	switch b := m.Body.(type) {
+	case *wire.Batch:
+		versions = b.Writes
+	case *wire.State:
+		versions = b.Versions
+	default:
+	}
+	return slices.ContainsFunc(versions, func(v store.Version) bool { return shard.IsHidden(v.Key) })
+}
+
+// rejoins tells whether the records of a counter or a set have its dot once more, after a server had it on disk by a position.
+func (s *server) rejoins(after core.Position, dot causal.Dot) bool {
+	w := s.run.shadow.lookup(dot)
+	return w != nil && w.version != nil && w.version.Merges() && s.ledger.coveredAt(after).At(w.slot).Covers(dot)
+}
+
+// planMade ends the plan with the operation that stands for all steps of deeds.
+func (r *run) planMade(plan []Operation) []Operation {
+	if !hasDeeds(r.scenario) {
+		return plan
+	}
+	return append(plan, Operation{})
+}
+
+// madeBy is the version that a step of a deed has made; nil for a write of a plain key.
+func madeBy(a *core.Accepted) *store.Version {
+	if a.Anew != nil && !isPlain(a.Anew.Key) {
+		return a.Anew
+	}
+	return a.Made
+}
+
+// mintedForDeed is minted for such a version.
+func (r *run) mintedForDeed(s *server, a *core.Accepted, made *store.Version) {
+	v := *made
+	v.Value, v.Notes = bytes.Clone(v.Value), bytes.Clone(v.Notes)
+	w := &r.buffers.write
+	*w = write{
+		operation: int32(len(r.plan) - 1), key: v.Key, slot: shard.SlotOf(v.Key), order: orderOf(&v), version: &v,
+		at: s.position, server: s.index, made: r.world.Now(),
+	}
+	if !r.judge(atMade, observation{server: s, accepted: a, minted: w}) {
+		return
+	}
+	if r.shadow.admits(a.Dot) != nil { // after a disk has lied
+		r.noteNamesake(w.key, w.order)
+		return
+	}
+	r.shadow.mint(a.Dot, *w, r.keyIndex(w.key))
+}
+
+// indexOfOther is keyIndex for a key that is not plain. The shadow makes room for it when it first meets it.
+func (g *shadow) indexOfOther(key string) int {
+	at, known := g.others[key]
+	if !known {
+		at = len(g.byKey)
+		g.byKey, g.collected = append(g.byKey, nil), append(g.collected, nil)
+		put(&g.others, key, at)
+	}
+	return at
+}
+
+// hasMade is hasAtLeast for a version that a step has made.
+func (r *run) hasMade(s *server, w *write) bool {
+	v, made := s.machine.Lookup(w.key), w.version
+	switch gone := r.vanished(s, w.key); {
+	case gone != nil && gone.order.clock >= w.order.clock:
+		return true
+	case v == nil: // a machine does not tell when it drops what is left of a hidden key
+		return shard.IsHidden(w.key) && slices.ContainsFunc(r.shadow.byKey[r.keyIndex(w.key)], func(dot causal.Dot) bool {
+			end := r.shadow.lookup(dot).version
+			return end.Compare(made) >= 0 && (end.Deleted || end.TTL != 0 && end.Expires().Millis() <= r.shadow.clock)
+		})
+	case v.Merges() && v.Writes(nil).Covers(made.Dot):
+		return true
+	case v.Merges() && made.Merges():
+		held, state := v.State(), made.State()
+		return held.Floor.Compare(state.Floor) > 0
+	default:
+		return store.Join(v, made) == v
+	}
+}

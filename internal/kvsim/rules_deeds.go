@@ -1,0 +1,284 @@
+package kvsim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Deeds: a write of several keys is whole in every view, and leaves nothing open. rules_once.go has the rules of ids,
+// counters, sets and leases.
+const deedsRules promise = "deeds"
+
+// ofBooks defines a rule that judges the books when the store has settled: only then is it known which writes are lost.
+func (p promise) ofBooks(r rule) *rule {
+	r.scenario, r.at, r.only, r.trusting = "changes", atSettled, hasDeeds, true
+	return p.define(r)
+}
+
+// blame is the failure of a rule that shows in the answer to an operation; -1: in none.
+func (r *run) blame(number int32, format string, args ...any) error {
+	if number < 0 {
+		return fmt.Errorf("the settled store "+format, args...)
+	}
+	return r.atItsClient(&lab.Failure{
+		Kind: lab.KindInvariant, Name: r.panel.rules[r.panel.judging].name, At: r.world.Now(), Operation: int(number) + 1,
+		Explanation: "the answer to " + r.plan[number].name() + " " + fmt.Sprintf(format, args...),
+	})
+}
+
+// fewOwners says that a shard has had one owner only.
+type fewOwners bool
+
+// mayBeLost tells whether lost disks excuse what has become of an act. One that a quorum has outlives any one loss.
+func (r *run) mayBeLost(decided bool) bool {
+	losses := max(r.harm.wipes+r.world.Killed().Len(), len(r.shadow.newest.Ended))
+	return (!decided || losses > 1 || bool(*ofRun[fewOwners](r))) && r.shadow.anyLost() && r.bereaved()
+}
+
+// settledSight is what the first owner of each key has in the end; it speaks of no key if the store cannot come to rest.
+func (r *run) settledSight() sight {
+	s := sight{number: -1, values: make([]string, len(deedKeys))}
+	for _, key := range deedKeys {
+		if owners := r.ownersOf(key); len(owners) > 0 {
+			s.show(key, liveValue(owners[0].machine.Lookup(key)))
+		}
+	}
+	return s
+}
+
+// ownersOf are the members that serve a key in a store that has come to rest.
+func (r *run) ownersOf(key string) (owners []*server) {
+	if r.crippled() {
+		return nil
+	}
+	for i, s := range r.servers {
+		if r.isMember(i) && holdsAs(s.adopted, s.life, shard.SlotOf(key), view.Serving) {
+			owners = append(owners, s)
+		}
+	}
+	return owners
+}
+
+func liveValue(v *store.Version) string {
+	if v == nil || v.Deleted {
+		return ""
+	}
+	return string(v.Value)
+}
+
+// wholeSights yields all sights but torn pages. The last one is that of the settled store.
+func (r *run) wholeSights(yield func(*sight) bool) {
+	for s := range each(r.books.sights) {
+		if !s.torn && !yield(s) {
+			return
+		}
+	}
+}
+
+// settledValue is what the settled store has of a key.
+func (b *books) settledValue(key string) (value string, ok bool) {
+	return b.sights[len(b.sights)-1].shows(key)
+}
+
+var _ = deedsRules.ofBooks(rule{
+	name: "transfer.keeps_the_sum", spec: 37,
+	says: "The accounts of a bank add up to zero: on each page that is not torn, in each read of several keys, after each " +
+		"step of a subscriber, and in the end.",
+	notes: notes{
+		atSettled: func(r *run, _ *observation) { r.books.sights = append(r.books.sights, r.settledSight()) },
+		atAdopt: func(r *run, o *observation) {
+			few := ofRun[fewOwners](r)
+			*few = *few || fewOwners(slices.ContainsFunc(o.server.adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }))
+		},
+	},
+	check: func(r *run, _ *observation) error {
+		for s := range r.wholeSights {
+			for _, bank := range banks {
+				sum, whole := int64(0), true
+				for _, key := range bank {
+					value, ok := s.shows(key)
+					sum, whole = sum+sumOf(value), whole && ok
+				}
+				if whole && sum != 0 && !r.mayBeLost(true) {
+					return r.blame(s.number, "has accounts %s… that add up to %s: %s", bank[0][:2], amountInWords(sum), s)
+				}
+			}
+		}
+		return nil
+	},
+})
+
+var _ = deedsRules.ofBooks(rule{
+	name: "joint.is_seen_whole", spec: 37,
+	says: "A view that has a transfer in one account has it in the other. Keys that are only written together show the same write.",
+	check: func(r *run, _ *observation) error {
+		for s := range r.wholeSights {
+			if err := cmp.Or(r.showsTransfersWhole(s), r.showsGroupWhole(s)); err != nil {
+				return err
+			}
+		}
+		return nil
+	},
+})
+
+func (r *run) showsTransfersWhole(s *sight) error {
+	in := make(map[string][]*act)
+	for _, key := range slices.Concat(banks...) {
+		if value, ok := s.shows(key); ok {
+			in[key], _ = r.books.actsIn(key, value)
+		}
+	}
+	for _, key := range slices.Concat(banks...) {
+		for _, a := range in[key] {
+			for change := range each(a.Changes) {
+				if others, ok := in[change.Key]; ok && !slices.Contains(others, a) && !r.mayBeLost(true) {
+					return r.blame(s.number, "has the transfer %s in %s, and not in %s", a.plan.name(), key, change.Key)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (r *run) showsGroupWhole(s *sight) error {
+	for i, key := range groupKeys {
+		other := groupKeys[(i+1)%len(groupKeys)]
+		value, ok := s.shows(key)
+		if otherValue, also := s.shows(other); ok && also && value != otherValue && !r.mayBeLost(false) {
+			return r.blame(s.number, "has %s at %s and %s at %s, which are only written together", sumInWords(value), key, sumInWords(otherValue), other)
+		}
+	}
+	return nil
+}
+
+var _ = deedsRules.ofBooks(rule{
+	name: "session.keeps_its_additions", spec: 37,
+	says: "A session that has made an addition or a transfer finds it in every later read. So does a session that has seen " +
+		"a transfer in either account, or an addition that needs no quorum.",
+	check: func(r *run, _ *observation) error {
+		b, known := &r.books, make([][]*act, len(r.history.sessions))
+		for _, e := range b.entries {
+			knows := &known[e.session]
+			if e.act != nil {
+				if e.act.succeeded() && e.act.plan.Deed.Amount != 0 {
+					*knows = append(*knows, e.act)
+				}
+				continue
+			}
+			s, before := &b.sights[e.sight], *knows
+			for _, key := range deedKeys {
+				value, ok := s.shows(key)
+				if !ok || s.torn || len(b.terms[key]) == 0 {
+					continue
+				}
+				in, _ := b.actsIn(key, value)
+				for _, t := range b.terms[key] {
+					switch has := slices.Contains(in, t.act); {
+					case !has && slices.Contains(before, t.act) && !r.mayBeLost(t.act.isDecided()):
+						return r.blame(e.number, "lacks %s in %s, and its session has made or seen that", t.act.plan.name(), key)
+					case has && !t.act.mayVanish() && !slices.Contains(*knows, t.act):
+						*knows = append(*knows, t.act)
+					}
+				}
+			}
+		}
+		return nil
+	},
+})
+
+var _ = deedsRules.ofBooks(rule{
+	name: "transactions.are_causal", spec: 37,
+	says: "Writes and reads of several keys are causally convergent as transactions, and so read atomic.",
+	check: func(r *run, _ *observation) error {
+		history, of := r.transactions()
+		failure := lab.CheckCausal(history, func(operation int) int { return int(of[operation]) + 1 })
+		if failure == nil || r.mayBeLost(false) {
+			return nil
+		}
+		return r.atItsClient(failure)
+	},
+})
+
+// transactions is the history of the tangled keys. of has the operation of the plan for each of its operations.
+func (r *run) transactions() (h checker.History, of []int32) {
+	b := &r.books
+	h = checker.History{Sessions: slices.Clone(r.history.sessions), Exact: true}
+	add := func(number int32, o checker.Operation) {
+		f := &r.fates[number]
+		o.Transaction, o.Invoked, o.Returned, o.Node = int(number)+1, int64(f.invoked), int64(f.returned), r.names[f.asks]
+		h.Operations, of = append(h.Operations, o), append(of, number)
+	}
+	sights := make(map[int32]entry)
+	for _, e := range b.entries {
+		if e.act == nil && !b.sights[e.sight].torn {
+			sights[e.number] = e
+		}
+	}
+	for number := range r.repairs { // in the order of each client
+		if e, ok := sights[number]; ok {
+			for _, key := range tangledKeys {
+				if value, shown := b.sights[e.sight].shows(key); shown {
+					add(number, checker.Operation{Session: e.session, Kind: checker.Read, Outcome: checker.Acknowledged, Key: key, Version: value})
+				}
+			}
+		}
+		a := b.actOf[number]
+		if a == nil || a.requests[0] != number || !slices.Contains(tangledKeys, a.Changes[0].Key) || r.wasRefused(a) {
+			continue
+		}
+		o := checker.Operation{Session: a.sessions[0], Kind: checker.Write, Outcome: checker.Indeterminate, Version: a.plan.Value}
+		switch first := r.fates[number].ending == succeeded; {
+		case !first && slices.Max(a.sessions) != o.Session: // a request without the past of that session may have made it
+			o.Session, h.Sessions = len(h.Sessions), append(h.Sessions, a.plan.name())
+		case a.succeeded() && !slices.ContainsFunc(r.plan[number:a.answers[0].number], func(o Operation) bool { return o.Op != a.plan.Op }):
+			o.Outcome = checker.Acknowledged
+		}
+		for change := range each(a.Changes) {
+			o.Key = change.Key
+			add(number, o)
+		}
+	}
+	return h, of
+}
+
+var _ = deedsRules.ofBooks(rule{
+	name: "settled.deeds_agree", spec: 38,
+	says: "The owners of a counter, a set or a key that is written with others have the same value in the end.",
+	check: func(r *run, _ *observation) error {
+		for _, key := range deedKeys {
+			want, _ := r.books.settledValue(key)
+			for _, s := range r.ownersOf(key) {
+				if v := s.machine.Lookup(key); liveValue(v) != want && key != leaseKeys[0] { // which expires by each clock
+					return fmt.Errorf("%s has %s at %s, and another owner has %s", r.names[s.index], sumInWords(liveValue(v)), key, sumInWords(want))
+				}
+			}
+		}
+		return nil
+	},
+})
+
+var _ = deedsRules.ofBooks(rule{
+	name: "settled.nothing_is_open", spec: 37,
+	says: "A settled store has no intent, and no decision that is still to be finished.",
+	check: func(r *run, _ *observation) (err error) {
+		for i, s := range r.servers {
+			if !r.isMember(i) || r.crippled() {
+				continue
+			}
+			s.machine.Versions(func(v *store.Version) bool {
+				if shard.IsHidden(v.Key) && !v.Deleted && v.TTL == 0 {
+					err = fmt.Errorf("%s still has the open key %q, written as %s", r.names[i], v.Key[shard.HiddenPrefix:], v.Dot)
+				}
+				return err == nil
+			})
+		}
+		return err
+	},
+})
