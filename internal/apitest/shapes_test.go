@@ -33,7 +33,7 @@ import (
 // TestSimulatedClientsAskAsRowsDo plays the rows against real nodes, and looks for the shape of each
 // request that reaches a machine in simulated runs. A missing shape belongs into kvsim/variety.go.
 func TestSimulatedClientsAskAsRowsDo(t *testing.T) {
-	const mix, seeds = "membership+conditions+listings+watches+variety", 100
+	const mix, seeds = "membership+conditions+listings+watches+variety+changes", 100
 	missing := map[string]core.Request{}
 	for _, request := range playRows(t) {
 		for _, shape := range shapesOf(t, &request) {
