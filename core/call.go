@@ -24,7 +24,7 @@ type call struct {
 	time    hlc.Time       // of an import: that of the write that it repeats; else zero
 	slot    shard.Slot     // of the key
 	shard   shard.ID       // owner of the key, or the shard asked about
-	step    *hidden.Step   // OpStep: its value
+	step    *hidden.Step   // OpStep
 	state   callState
 
 	// Who is answered.

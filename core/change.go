@@ -26,6 +26,7 @@ type changer struct {
 	running  map[RequestID]*writing
 	upgraded bool          // no member that was up has been of an earlier release
 	starts   []*pausedWork // of writes that wait for members to tell their releases
+	answered call          // working memory
 }
 
 // writing is a wire.Write under way.
@@ -219,12 +220,13 @@ func (w *writing) answer(r result) {
 		return
 	}
 	delete(ch.running, w.request)
-	c := call{op: wire.OpChange, request: w.request, timer: -1, inLine: -1}
+	c := &ch.answered
+	*c = call{op: wire.OpChange, request: w.request, timer: -1, inLine: -1}
 	if len(w.Changes) == 1 && ch.configuration != nil {
 		c.shard = ch.configuration.Layout.Owner(shard.SlotOf(w.Changes[0].Key))
 	}
 	r.after = max(r.after, w.after)
-	ch.host.answer(&c, r)
+	ch.host.answer(c, r)
 }
 
 // cancel notes that a client is gone. Its write is not made any more, unless it is under way.

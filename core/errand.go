@@ -20,7 +20,7 @@ const errandMark RequestID = 3 << 62
 // errands runs the work that is due, one piece after the other, at the end of a Step.
 type errands struct {
 	*env
-	submit func(*call) // routes a call, which comes back to finish
+	submit func(call) // routes a call, which comes back to finish
 
 	last      RequestID
 	open      map[RequestID]func(result) // what follows on each request
@@ -35,7 +35,7 @@ type pausedWork struct {
 	place int
 }
 
-func newErrands(e *env, submit func(*call)) errands {
+func newErrands(e *env, submit func(call)) errands {
 	pauses := heap.New(func(a, b *pausedWork) bool { return a.due < b.due }, func(p *pausedWork) *int { return &p.place })
 	return errands{env: e, submit: submit, open: make(map[RequestID]func(result)), pauses: pauses}
 }
@@ -124,7 +124,7 @@ func (e *errand) ask(q query, then func(result)) RequestID {
 		request: errandMark | e.last, after: e.after, limit: e.limit, timer: -1, inLine: -1,
 	}
 	if q.step != nil {
-		c.op, c.value = wire.OpStep, q.step.Encode()
+		c.op, c.value = wire.OpStep, q.step.Change.Value // counted while it waits; a forward has the whole step
 	}
 	if c.when.Asked = q.decided; q.decided && q.step.Kind == hidden.Apply && q.step.Change.If.Asked {
 		c.when = q.step.Change.If // losers get turns
@@ -138,7 +138,7 @@ func (e *errand) ask(q query, then func(result)) RequestID {
 	if e.abandoned {
 		e.finish(&c, result{status: wire.StatusRefused, reason: e.refusal})
 	} else {
-		e.submit(&c)
+		e.submit(c)
 	}
 	return c.request
 }
@@ -153,8 +153,8 @@ func (e *errand) retry(again func()) bool {
 }
 
 // submit routes the request of an errand.
-func (m *Machine) submit(c *call) {
-	m.current = *c
+func (m *Machine) submit(c call) {
+	m.current = c
 	if status, reason := m.obstacle(); status != 0 {
 		m.answer(&m.current, result{status: status, reason: reason})
 		return

@@ -96,6 +96,9 @@ func (m *Machine) dispatch(c *call, target int, final bool) {
 		Counter: counter, Request: origin, Final: final, Op: c.op, Key: c.key, Value: c.value, Shard: c.shard, Context: c.context, Time: c.time, TTL: c.ttl,
 		Sent: m.stampFor(c, target), If: c.when, Client: client,
 	}
+	if c.step != nil {
+		c.forward.Value = c.step.Encode()
+	}
 	m.send(target, after, c.forward)
 }
 
