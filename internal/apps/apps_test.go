@@ -1,9 +1,11 @@
 package apps_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -91,13 +93,43 @@ type world struct {
 // progress names the events that show all applications to be at work.
 var progress = []string{"sales", "transfers", "listings", "watch steps", "jobs", "decisions"}
 
-func (w *world) client(transport http.RoundTripper) *client.Store {
-	store, err := client.New(client.Config{Nodes: w.nodes.Addresses(), Patience: patience, Transport: transport})
+func (w *world) client() *client.Store {
+	transport := new(http.Transport)
+	w.t.Cleanup(transport.CloseIdleConnections)
+	store, err := client.New(client.Config{Nodes: w.nodes.Addresses(), Patience: patience, Transport: network{w, transport}})
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	w.t.Cleanup(store.Close)
 	return store
+}
+
+// network loses some answers to writes with ids, since few faults fall between a write and its answer. It also counts the pages
+// that are not of one moment, which Snapshot reads again.
+type network struct {
+	*world
+	next http.RoundTripper
+}
+
+func (n network) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := n.next.RoundTrip(r)
+	if err != nil || r.Header.Get("Accept") == "text/event-stream" {
+		return answer, err
+	}
+	body, err := io.ReadAll(answer.Body)
+	if answer.Body.Close(); err != nil {
+		return nil, err
+	}
+	hasID := slices.ContainsFunc(slices.Collect(maps.Keys(r.Header)), func(name string) bool { return strings.EqualFold(name, "Idempotency-Key") })
+	if hasID && answer.StatusCode < http.StatusInternalServerError && rand.IntN(50) == 0 {
+		n.count("lost answers")
+		return nil, io.ErrUnexpectedEOF
+	}
+	if bytes.Contains(body, []byte(`"torn":true`)) {
+		n.count("torn pages")
+	}
+	answer.Body = io.NopCloser(bytes.NewReader(body))
+	return answer, nil
 }
 
 // repeat has a client with a session of its own do something again and again, with pauses of up to some time, until stop.

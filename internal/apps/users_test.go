@@ -1,14 +1,11 @@
 package apps_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"strconv"
 	"sync"
@@ -24,7 +21,7 @@ import (
 func runInventory(w *world) (check func(context.Context)) {
 	var stocks [2]atomic.Int64
 	for range 6 {
-		inventory := apps.Inventory{Store: w.client(nil)}
+		inventory := apps.Inventory{Store: w.client()}
 		w.repeat(50*time.Millisecond, func(ctx context.Context) error {
 			item, n := rand.IntN(len(stocks)), 1+rand.Int64N(5)
 			if rand.IntN(5) < 2 {
@@ -41,7 +38,7 @@ func runInventory(w *world) (check func(context.Context)) {
 	}
 	return func(ctx context.Context) {
 		for item := range stocks {
-			if n, err := (apps.Inventory{Store: w.client(nil)}).Stock(ctx, strconv.Itoa(item)); n != stocks[item].Load() || n < 0 || err != nil {
+			if n, err := (apps.Inventory{Store: w.client()}).Stock(ctx, strconv.Itoa(item)); n != stocks[item].Load() || n < 0 || err != nil {
 				w.t.Errorf("item %d has %d pieces, want %d: %v", item, n, stocks[item].Load(), err)
 			}
 		}
@@ -56,7 +53,7 @@ func runBank(w *world) (check func(context.Context)) {
 		want[strconv.Itoa(i)] = each
 	}
 	opened := client.WithSession(w.t.Context())
-	if err := (apps.Bank{Store: w.client(nil)}).Open(opened, want); err != nil {
+	if err := (apps.Bank{Store: w.client()}).Open(opened, want); err != nil {
 		w.t.Fatal(err)
 	}
 	audit := func(what string, balances apps.Balances) {
@@ -69,7 +66,7 @@ func runBank(w *world) (check func(context.Context)) {
 		}
 	}
 	for range 20 {
-		bank := apps.Bank{Store: w.client(nil)}
+		bank := apps.Bank{Store: w.client()}
 		w.repeat(300*time.Millisecond, func(ctx context.Context) error {
 			pair := rand.Perm(accounts)
 			from, to, amount := strconv.Itoa(pair[0]), strconv.Itoa(pair[1]), 1+rand.Int64N(60)
@@ -85,7 +82,7 @@ func runBank(w *world) (check func(context.Context)) {
 	watching, cancel := context.WithCancel(w.t.Context())
 	go func() { <-w.stopped; cancel() }()
 	for range 2 {
-		bank := apps.Bank{Store: w.client(tornPages{w, new(http.Transport)})}
+		bank := apps.Bank{Store: w.client()}
 		w.repeat(50*time.Millisecond, func(context.Context) error {
 			balances, err := bank.List(client.WithSession(w.t.Context(), client.Seen(opened))) // it has seen no transfer
 			if err == nil {
@@ -98,39 +95,15 @@ func runBank(w *world) (check func(context.Context)) {
 		})
 	}
 	return func(ctx context.Context) {
-		if got, err := (apps.Bank{Store: w.client(nil)}).List(ctx); !maps.Equal(got, want) || err != nil {
+		if got, err := (apps.Bank{Store: w.client()}).List(ctx); !maps.Equal(got, want) || err != nil {
 			w.t.Errorf("the balances are %v, want %v: %v", got, want, err)
 		}
 	}
 }
 
-// tornPages counts the pages that are not of one moment. Snapshot reads these again.
-type tornPages struct {
-	*world
-	next http.RoundTripper
-}
-
-func (p tornPages) RoundTrip(r *http.Request) (*http.Response, error) {
-	answer, err := p.next.RoundTrip(r)
-	if err != nil || !r.URL.Query().Has("values") {
-		return answer, err
-	}
-	defer answer.Body.Close()
-	page, err := io.ReadAll(answer.Body)
-	if err != nil {
-		return nil, err
-	}
-	if bytes.Contains(page, []byte(`"torn":true`)) {
-		p.count("torn pages")
-	}
-	whole := *answer
-	whole.Body = io.NopCloser(bytes.NewReader(page))
-	return &whole, nil
-}
-
 func runQueue(w *world) (check func(context.Context)) {
 	errDied := errors.New("the worker has died")
-	submitted, queue := 0, apps.Queue{Store: w.client(nil), Lease: 3 * time.Second}
+	submitted, queue := 0, apps.Queue{Store: w.client(), Lease: 3 * time.Second}
 	w.repeat(200*time.Millisecond, func(ctx context.Context) error {
 		submitted++
 		return queue.Submit(ctx, strconv.Itoa(submitted))
@@ -140,7 +113,7 @@ func runQueue(w *world) (check func(context.Context)) {
 		return []client.Part{client.Add("finished/"+job, 1)}, nil
 	}
 	for i := range 3 {
-		worker := apps.Queue{Store: w.client(nil), Lease: queue.Lease}
+		worker := apps.Queue{Store: w.client(), Lease: queue.Lease}
 		w.repeat(200*time.Millisecond, func(ctx context.Context) error {
 			life, die := context.WithCancel(ctx)
 			defer die()
@@ -199,7 +172,7 @@ func runElection(w *world) (check func(context.Context)) {
 		return nil
 	}
 	for i := range 3 {
-		election := apps.Election{Store: w.client(nil), Lease: 2 * time.Second}
+		election := apps.Election{Store: w.client(), Lease: 2 * time.Second}
 		var last *client.Lease
 		w.repeat(500*time.Millisecond, func(ctx context.Context) error {
 			life, pause := context.WithCancel(ctx)
@@ -233,7 +206,7 @@ func runElection(w *world) (check func(context.Context)) {
 		for _, number := range slices.Sorted(maps.Keys(decisions)) {
 			want = append(want, apps.Term{Number: number, Decisions: decisions[number]})
 		}
-		if got, err := (apps.Election{Store: w.client(nil)}).Journal(ctx); !slices.Equal(got, want) || err != nil {
+		if got, err := (apps.Election{Store: w.client()}).Journal(ctx); !slices.Equal(got, want) || err != nil {
 			w.t.Errorf("the journal is %v, want %v: %v", got, want, err)
 		}
 	}

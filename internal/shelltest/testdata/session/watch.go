@@ -16,6 +16,7 @@ import (
 // hangs or is cut off: the watch has to leave that node, and to tell its age truly.
 func watch(store *client.Store, name string) {
 	// A watch cannot leave a node for another one that lacks its writes. So they are made where no fault is.
+	// With an id they would be made by the leaseholder, which may be any node.
 	writer, err := client.New(client.Config{Nodes: []string{"n3:8085"}, Transport: &http.Transport{Proxy: http.ProxyURL(&url.URL{Scheme: "http", Host: "n3:8085"})}})
 	if err != nil {
 		panic(err)
@@ -37,7 +38,7 @@ func watch(store *client.Store, name string) {
 	go func() {
 		for ; ; time.Sleep(3 * pause) {
 			at := time.Now()
-			if writer.Put(context.Background(), name, at.UnixMilli(), client.OnMajority()) == nil {
+			if writer.Put(context.Background(), name, at.UnixMilli(), client.OnMajority(), client.WithoutID()) == nil {
 				mu.Lock()
 				answered = append(answered, [2]time.Time{at, time.Now()})
 				mu.Unlock()
