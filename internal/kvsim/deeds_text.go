@@ -8,6 +8,9 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -175,4 +178,68 @@ func sumInWords(value string) string {
 		return amountInWords(sum)
 	}
 	return valueInWords(value)
+}
+
+// writeInWords names the keys and the id of an encoded wire.Write, for traces.
+func writeInWords(encoded []byte) string {
+	write, _ := wire.ReadWrite(encoded) // a client has encoded it
+	var keys []string
+	for change := range each(write.Changes) {
+		keys = append(keys, change.Key)
+	}
+	return "change " + strings.Join(keys, ",") + wordIf(write.ID != "", " with id "+write.ID) + wordIf(write.Alone, ", alone")
+}
+
+// stepInWords is what the forward of a step asks for, for traces.
+func stepInWords(f *wire.Forward) string {
+	step, err := hidden.ReadStep(f.Value)
+	if err != nil {
+		return err.Error()
+	}
+	switch step.Kind {
+	case hidden.Prepare:
+		return fmt.Sprintf("prepare %s for attempt %x of %s", f.Key, step.Attempt.Nonce, hiddenKeyInWords(step.Attempt.Decision))
+	case hidden.Decide:
+		return fmt.Sprintf("propose %s for %s", decisionInWords(&step.Proposal), hiddenKeyInWords(f.Key))
+	case hidden.Settle:
+		return fmt.Sprintf("settle %s for attempt %x at %s", f.Key, step.Attempt.Nonce, step.At)
+	case hidden.Finish:
+		return "finish " + hiddenKeyInWords(f.Key)
+	default:
+		return "apply to " + f.Key
+	}
+}
+
+func hiddenKeyInWords(key string) string {
+	name := key[shard.HiddenPrefix+1:]
+	switch store.KindOf(key) {
+	case store.KindIntent:
+		of, _ := hidden.KeyOf(key)
+		return "an intent on " + of
+	case store.KindDecision:
+		return fmt.Sprintf("decision %.4x", name)
+	default:
+		return fmt.Sprintf("receipt %.4x", name)
+	}
+}
+
+func decisionInWords(d *hidden.Decision) string {
+	verdict := [...]string{hidden.Undecided: "a fence", hidden.Committed: "the commit", hidden.Failed: "the failure"}[d.Verdict]
+	return fmt.Sprintf("%s of attempt %x%s", verdict, d.Attempt.Nonce, wordIf(d.Final, " (final)"))
+}
+
+// hiddenInWords is what a version of a hidden key says.
+func hiddenInWords(v *store.Version) string {
+	switch name, kind := hiddenKeyInWords(v.Key), store.KindOf(v.Key); {
+	case v.Deleted:
+		return "the end of " + name
+	case kind == store.KindIntent:
+		intent := hidden.IntentOf(v)
+		return fmt.Sprintf("%s for attempt %x of %s", name, intent.Nonce, hiddenKeyInWords(intent.Decision))
+	case kind == store.KindDecision:
+		d := hidden.DecisionOf(v.Value)
+		return name + ": " + decisionInWords(&d) + wordIf(v.TTL != 0, ", which expires")
+	default:
+		return name
+	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -83,6 +84,9 @@ func describePacket(p Packet) string {
 	switch {
 	case p.ask != nil:
 		r := &p.ask.request
+		if r.Op == wire.OpChange {
+			return fmt.Sprintf("request %d: %s", r.ID, writeInWords(r.Value))
+		}
 		if r.Op.Administers() {
 			return fmt.Sprintf("request %d: %s %s shard %s count %d", r.ID, r.Op, r.Member, r.Shard, r.Count)
 		}
@@ -92,7 +96,7 @@ func describePacket(p Packet) string {
 		if r.Outcome != (view.Outcome{}) {
 			return fmt.Sprintf("answer %d: %s, %s %s", r.ID, r.Status, r.Outcome.Result, r.Reason)
 		}
-		return fmt.Sprintf("answer %d: %s %s, dot %s at %s %s", r.ID, r.Status, folded(string(r.Value)), r.Dot, r.Clock, r.Reason)
+		return fmt.Sprintf("answer %d: %s %s, dot %s at %s %s", r.ID, r.Status, legible(folded(string(r.Value))), r.Dot, r.Clock, r.Reason)
 	}
 	if p.cancelled != 0 {
 		return fmt.Sprintf("nobody waits for the answer to request %d", p.cancelled)
@@ -126,6 +130,9 @@ func describeMessage(m *wire.Message) string {
 	case *wire.State:
 		return fmt.Sprintf("state for pull %d, %d versions, up to %s, last %t", b.Transfer, len(b.Versions), b.To, b.Last)
 	case *wire.Forward:
+		if b.Op == wire.OpStep {
+			return fmt.Sprintf("forward %d: %s", b.Counter, stepInWords(b))
+		}
 		return fmt.Sprintf("forward %d of request %d: %s %s", b.Counter, b.Request, b.Op, b.Key)
 	case *wire.Reply:
 		return fmt.Sprintf("reply to forward %d: %s, dot %s", b.Counter, b.Status, b.Dot)
@@ -143,6 +150,8 @@ func describeMessage(m *wire.Message) string {
 		return fmt.Sprintf("proposal for the configuration log, %d bytes", len(b.Entry))
 	case *wire.Notice:
 		return fmt.Sprintf("notice, clock %d ms, asks %t, stopping %t, parted %t", b.Wall, b.Asked, b.Stopping, b.Parted)
+	case *wire.Release:
+		return fmt.Sprintf("release %d, asks %t", b.Number, b.Asked)
 	case *wire.Pledge:
 		return fmt.Sprintf("pledge of %d founders", len(b.Founding.Founders))
 	}
@@ -153,6 +162,9 @@ func describeMessage(m *wire.Message) string {
 func writesInWords(writes []store.Version) string {
 	if len(writes) == 0 {
 		return ""
+	}
+	if shard.IsHidden(writes[0].Key) {
+		return hiddenInWords(&writes[0]) + ", "
 	}
 	if writes[0].Deleted {
 		return writes[0].Key + " deleted, "

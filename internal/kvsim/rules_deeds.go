@@ -274,7 +274,7 @@ var _ = deedsRules.ofBooks(rule{
 			}
 			s.machine.Versions(func(v *store.Version) bool {
 				if shard.IsHidden(v.Key) && !v.Deleted && v.TTL == 0 {
-					err = fmt.Errorf("%s still has the open key %q, written as %s", r.names[i], v.Key[shard.HiddenPrefix:], v.Dot)
+					err = fmt.Errorf("%s still has %s, written as %s", r.names[i], hiddenInWords(v), v.Dot)
 				}
 				return err == nil
 			})
