@@ -56,8 +56,8 @@ func (m *Machine) forwardsStep(c *call) bool {
 	return true
 }
 
-// decide makes a proposal the decision, unless another one stands. It writes in either case: what an earlier leaseholder has
-// decided holds only once a quorum has it. An arbiter that has retired can commit nothing any more.
+// decide makes a proposal the decision, unless another one stands. It writes again what an earlier leaseholder has
+// decided: that holds only once a quorum has it. An arbiter that has retired can commit nothing any more.
 func (m *Machine) decide(c *call) {
 	if m.answersDecided(c) {
 		return
@@ -70,6 +70,10 @@ func (m *Machine) decide(c *call) {
 	}
 	if current != nil {
 		c.follow(current.Context)
+	}
+	if current != nil && !current.Deleted && c.when.Asked && d.Settles(proposal) && !m.mayBeOvertaken(current) {
+		m.confirmDecision(c, &d, resultOf(wire.StatusFound, current, after))
+		return
 	}
 	arbiter, date := proposal.Attempt.Arbiter, m.dateOf(c)
 	// A fence expires. So an attempt that is old enough to have outlived its fence is refused by its age.
@@ -90,6 +94,18 @@ func (m *Machine) decide(c *call) {
 	r := resultOf(wire.StatusReplaced, &v, position)
 	r.value = v.Value
 	m.conclude(c, r)
+}
+
+// confirmDecision answers with a decision of the present lease. Another version would need a quorum of its own, so that owners
+// who keep asking could keep the decision from ever being final.
+func (m *Machine) confirmDecision(c *call, d *hidden.Decision, r result) {
+	if c.result = r; !m.lease.hasQuorum(c) {
+		m.conclude(c, r)
+		return
+	}
+	d.Final = true
+	v, position := m.keepDecision(c, d, false)
+	m.answer(c, resultOf(wire.StatusFound, &v, position))
 }
 
 // keepDecision writes a decision. A commit stays until it is finished.
