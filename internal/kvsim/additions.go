@@ -148,10 +148,6 @@ var additions = []Addition{
 	{"few-faults", "half of the seeds have no fault, the others two at most: little is excused", false, 3, func(s *Scenario) { s.FewFaults = true }},
 	{"changes", "clients also transfer, count, keep sets, take leases and write several keys as one, and repeat writes with ids", true, 4, func(s *Scenario) {
 		s.Workload.Deeds, s.MaxEvents = 60, 3*s.MaxEvents
-		if c := &s.Core; c.MaxBuffered != 0 { // such a write makes some ten versions
-			c.MaxBuffered *= 8
-		}
-		s.Core.ChunkBytes, s.Core.CopyBytes = 10*s.Core.ChunkBytes, 10*s.Core.CopyBytes
 		s.reach(core.ProbeWriteReplayed, core.ProbeKeyLocked, core.ProbeJointAgain)
 	}},
 }

@@ -26,7 +26,12 @@ const writeGap = 50 * netsim.Millisecond
 const longSync = 200 * netsim.Millisecond
 
 // auditGap is how long after another client the next one begins.
-const auditGap = netsim.Second
+func (s *Scenario) auditGap() netsim.Time {
+	if s.Workload.Clients > 10 {
+		return second / 10
+	}
+	return second
+}
 
 // planAudit appends the questions of the audit, each client's share in turn.
 func (r *run) planAudit(plan []Operation) []Operation {
@@ -36,7 +41,7 @@ func (r *run) planAudit(plan []Operation) []Operation {
 		ask := func(o Operation) {
 			// One client after the other: together they might overload a node.
 			o.Number, asked = asked, asked+1
-			o.Client, o.At, o.Timeout = client, s.Settled+netsim.Time(client)*auditGap, auditTimeout
+			o.Client, o.At, o.Timeout = client, s.Settled+netsim.Time(client)*s.auditGap(), auditTimeout
 			plan = append(plan, o)
 		}
 		for number := range s.Audits {
@@ -66,7 +71,7 @@ func (r *run) planAudit(plan []Operation) []Operation {
 func (r *run) auditWrite(client int) Operation {
 	s, draw := r.scenario, r.seed.Stream("audit write", uint64(client))
 	o := Operation{
-		Client: client, Number: 1000, At: s.Settled + netsim.Time(s.Workload.Clients)*auditGap + netsim.Time(client)*writeGap,
+		Client: client, Number: 1000, At: s.Settled + netsim.Time(s.Workload.Clients)*s.auditGap() + netsim.Time(client)*writeGap,
 		Node: int(draw.Below(uint64(s.Servers))), Op: wire.OpPut, Key: r.keys[draw.Below(uint64(len(r.keys)))], Value: `"` + clientName(client) + `-last"`,
 		Copies: core.Copies(draw.Below(3)),
 	}

@@ -96,6 +96,14 @@ func (r *run) wasRefused(a *act) bool {
 func (r *run) began(a *act) netsim.Time    { return r.fates[a.requests[0]].invoked }
 func (r *run) finished(a *act) netsim.Time { return r.fates[a.answers[0].number].returned }
 
+// keysOf are the keys that an operation is about.
+func (r *run) keysOf(number int32) []string {
+	if a := r.books.actOf[number]; a != nil {
+		return a.plan.changedKeys()
+	}
+	return []string{r.plan[number].Key}
+}
+
 // agent is what a client remembers for its deeds.
 type agent struct {
 	seen     map[string]string

@@ -54,6 +54,7 @@
 //	rules_excuses.go            losses, refusals, doubts and suspicions have a cause in the run
 //	cost.go                     the time that each rule takes
 //	excuse.go, excuses.go       how a rule asks for an excuse; the table of them
+//	excuses_deeds.go            those of deeds
 //	grounds.go                  what the steps of a run show that an excuse may rest on
 //
 // What a whole sweep shows:

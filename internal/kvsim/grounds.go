@@ -51,6 +51,12 @@ func (r *run) noteGrounds(s *server) {
 	if slices.Contains(r.output.Probes, core.ProbeForwardTooOld) {
 		h.tooOld = now
 	}
+	if slices.Contains(r.output.Probes, core.ProbeKeyLocked) {
+		h.locked = now
+	}
+	if slices.Contains(r.output.Probes, core.ProbeIntentMet) {
+		h.held = now
+	}
 	if slices.Contains(r.output.Probes, core.ProbeMandateSought) {
 		h.sought = now
 	}

@@ -76,8 +76,8 @@ func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 func TestWhatAReplacementExcuses(t *testing.T) {
 	r := replayed(t, "replacing-outlasts-the-wait", scenarioNamed("hanging+conditions+turns+stops")).run
 	f := &r.fates[0]
-	if f.status != wire.StatusNoMajority || !r.outlastedByReplacement(0) {
-		t.Fatalf("the answer is %q, and excused: %t", f.status, r.outlastedByReplacement(0))
+	if f.status != wire.StatusNoMajority || !r.outlastedByReplacement(0, r.plan[0].Key) {
+		t.Fatalf("the answer is %q, and excused: %t", f.status, r.outlastedByReplacement(0, r.plan[0].Key))
 	}
 	for what, change := range map[string]func() (undo func()){
 		"an early refusal": func() func() { return replace(&f.returned, f.invoked+second) },
@@ -85,7 +85,7 @@ func TestWhatAReplacementExcuses(t *testing.T) {
 		"fast links":       func() func() { return replace(&r.faults()[0].Effect.Amount, 10*milli) },
 	} {
 		undo := change()
-		if r.outlastedByReplacement(0) {
+		if r.outlastedByReplacement(0, r.plan[0].Key) {
 			t.Errorf("%s is excused", what)
 		}
 		undo()

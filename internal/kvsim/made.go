@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 // The steps of deeds make versions that no single request has asked for: hidden keys, parts of commits, states
@@ -18,7 +19,7 @@ import (
 var plainOnly = []string{
 	"read.follows_its_token", "answer.tells_the_truth", "token.is_request_and_version", "write.has_the_copies_it_wants",
 	"write.is_confirmed_when_all_have_it", "answer.needs_nobody_else", "answer.is_prompt", "watch.is_prompt",
-	"condition.is_judged_with_fresh_votes", "key.lives_its_time", "part.has_what_is_wanted",
+	"condition.agrees_with_its_answer", "condition.is_judged_with_fresh_votes", "key.lives_its_time", "part.has_what_is_wanted",
 	"listing.tells_the_truth", "listing.follows_its_token", "listing.leaves_nothing_out", "token.covers_its_page", "listing.is_closed",
 	"watch.tells_what_expired",
 }
@@ -36,6 +37,29 @@ func sparingDeeds(original *rule) *rule {
 		return original.check(r, o)
 	}
 	return &spares
+}
+
+// makeRoomForDeeds raises the limits that a scenario has lowered for plain writes. A deed makes some ten versions, and larger
+// ones: replicas that copy them one by one would never catch up.
+func makeRoomForDeeds(c *core.Config) {
+	for _, limit := range []*int{&c.MaxWaitingBytes, &c.MaxBufferedSize, &c.ChunkBytes, &c.CopyBytes} {
+		if *limit != 0 {
+			*limit = 10**limit + 600
+		}
+	}
+	c.MaxBuffered, c.Limits.Changes = 8*c.MaxBuffered, 8*c.Limits.Changes
+}
+
+// fitLeases makes disks fast enough for a vote to come within the shortest lease. Without a lease no intent ever ends.
+func (s *Scenario) fitLeases(disk netsim.DiskModel) netsim.DiskModel {
+	lease := netsim.Time(s.Core.RetryInterval)
+	if s.Varies {
+		lease = min(lease*5/6, 200*milli)
+	}
+	if hasDeeds(s) {
+		disk.Sync.Max = min(disk.Sync.Max, lease/5)
+	}
+	return disk
 }
 
 // isPlain tells whether a key is one of the scenario's, and neither hidden nor one of deeds.

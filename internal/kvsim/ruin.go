@@ -35,6 +35,8 @@ type harm struct {
 	crowded  netsim.Time          // a node last had no room for a write that was to wait for replicas
 	backlog  netsim.Time          // the leader of the log last had many entries that were not committed
 	sought   netsim.Time          // an owner last asked for the lease
+	held     netsim.Time          // a reader last waited for a decision
+	locked   netsim.Time          // a write last waited for a locked key
 	elected  netsim.Time          // the log last got a leader,
 	term     uint64               // of this term
 	explored bool                 // the run is a path of an exploration, whose faults are choices and stand in no schedule

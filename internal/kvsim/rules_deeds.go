@@ -33,15 +33,6 @@ func (r *run) blame(number int32, format string, args ...any) error {
 	})
 }
 
-// fewOwners says that a shard has had one owner only.
-type fewOwners bool
-
-// mayBeLost tells whether lost disks excuse what has become of an act. One that a quorum has outlives any one loss.
-func (r *run) mayBeLost(decided bool) bool {
-	losses := max(r.harm.wipes+r.world.Killed().Len(), len(r.shadow.newest.Ended))
-	return (!decided || losses > 1 || bool(*ofRun[fewOwners](r))) && r.shadow.anyLost() && r.bereaved()
-}
-
 // settledSight is what the first owner of each key has in the end; it speaks of no key if the store cannot come to rest.
 func (r *run) settledSight() sight {
 	s := sight{number: -1, values: make([]string, len(deedKeys))}

@@ -157,7 +157,7 @@ func excuseFor(op core.Op, status wire.Status) *excuse {
 	case wire.StatusFull:
 		return noRoom
 	case 0, wire.StatusUnsatisfied, wire.StatusShardDown, wire.StatusForming, wire.StatusRefused, wire.StatusNoAnswer,
-		wire.StatusNoMajority, wire.StatusUnconfirmed, wire.StatusMoved, wire.StatusRolledBack, wire.StatusUnfinished:
+		wire.StatusNoMajority, wire.StatusUnconfirmed, wire.StatusMoved, wire.StatusRolledBack, wire.StatusUnfinished, wire.StatusBusy:
 		return unavailable
 	default:
 		return nil
@@ -186,7 +186,7 @@ var _ = excusesRules.define(rule{
 			return nil
 		case o.status() == wire.StatusNoMajority && plan.If != always && r.excused(leaseMisfits, f.invoked):
 			return nil
-		case r.awaitsClock(o), r.heardFullEcho(o):
+		case r.awaitsClock(o), r.takesItsSteps(o), r.heardFullEcho(o):
 			return nil
 		case o.status() == wire.StatusUnknown && plan.Op.Administers() && strings.HasSuffix(o.response.Reason, " since") && r.excused(outcomeSkipped, f.invoked):
 			return nil

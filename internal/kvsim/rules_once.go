@@ -46,26 +46,6 @@ func (r *run) mayForget(a *act, t *told) bool {
 		(r.fates[t.number].returned-r.began(a) > window || r.excused(idExpires, 0))
 }
 
-// clocksRanAhead tells whether any receipt may have expired early.
-func (r *run) clocksRanAhead() bool {
-	return r.shadow.clock-r.rightTime() > int64(2*60*second/milli) && r.excused(idExpires, 0)
-}
-
-// releaseIsUntold tells whether a fault may have kept a member from telling its release.
-func (r *run) releaseIsUntold(status wire.Status) bool {
-	return status == wire.StatusTooOld && r.excused(releaseUntold, r.world.Now())
-}
-
-var releaseUntold = excuses(excuse{
-	name: "release-is-not-told", faults: accidents,
-	says: "A node refuses its first write with an id or of several keys, and blames an earlier release: a member is heard, and does not answer.",
-})
-
-var idExpires = excuses(excuse{
-	name: "id-expires-early", faults: ofClocks, forGood: true,
-	says: "A repetition is made anew: a clock was so far ahead that the store had forgotten the id.",
-})
-
 var _ = onceRules.ofBooks(rule{
 	name: "addition.counts_once", spec: 36,
 	says: "Every value of a counter or an account is a sum of additions that were asked for, each at most once, and none that " +

@@ -224,6 +224,9 @@ var _ = requestsRules.define(rule{
 			return nil // or it may have become an owner after it had asked
 		}
 		for send, f := range sends[*wire.Forward](r) {
+			if f.Op == wire.OpStep && s.stopping.asked {
+				continue // it hands its own step on, and lets nothing of others wait
+			}
 			if !f.Final && f.Op.OnKey() && holdsAs(s.adopted, s.life, shard.SlotOf(f.Key), view.Serving) {
 				if _, again := r.forwards[forward{s.life, f.Counter}]; again {
 					continue // it was no owner the first time

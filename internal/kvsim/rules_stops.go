@@ -171,7 +171,7 @@ var _ = stopsRules.define(rule{
 		},
 		atStep: func(r *run, _ *observation) {
 			c := r.shadow.newest
-			if !r.turns.inOrder || c == nil || r.scenario.Workload.Conditional == 0 || r.scenario.Administration.Clients == 0 {
+			if !r.turns.inOrder || c == nil || r.scenario.Workload.Conditional == 0 && !hasDeeds(r.scenario) || r.scenario.Administration.Clients == 0 {
 				return
 			}
 			m := ofRun[service](r)
@@ -208,6 +208,9 @@ func (r *run) failedInOrder(number int32) bool {
 func (r *run) mayRefuse(number int32, status wire.Status) bool {
 	f, plan := &r.fates[number], &r.plan[number]
 	c := r.shadow.newest
+	if r.awaitedQuorum(number, status) {
+		return true
+	}
 	switch status {
 	case wire.StatusOverloaded: // calls that a fault has made wait may fill the queue for as long as they wait
 		return r.disturbed(f.invoked-netsim.Time(r.servers[f.server].settings.DependencyWait)) || r.excused(overloaded, f.invoked)
@@ -224,10 +227,12 @@ func (r *run) mayRefuse(number int32, status wire.Status) bool {
 	case wire.StatusNoAnswer:
 		return plan.Op == wire.OpList && r.excused(slowVotes, f.invoked)
 	case wire.StatusNoMajority:
-		owners := c.Shard(c.Layout.Owner(shard.SlotOf(plan.Key))).Members
-		away := len(owners) == 2 && slices.ContainsFunc(owners, func(i int) bool { return r.awaySince(c.Members[i].Address, f.invoked) })
+		away := slices.ContainsFunc(r.keysOf(number), func(key string) bool {
+			owners := c.Shard(c.Layout.Owner(shard.SlotOf(key))).Members
+			return len(owners) == 2 && slices.ContainsFunc(owners, func(i int) bool { return r.awaySince(c.Members[i].Address, f.invoked) })
+		})
 		return (away || ofRun[service](r).rearranged >= f.invoked) && r.excused(unavailable, f.invoked) || r.excused(leaseMisfits, f.invoked) ||
-			r.outlastedByReplacement(number)
+			slices.ContainsFunc(r.keysOf(number), func(key string) bool { return r.outlastedByReplacement(number, key) })
 	default:
 		return false
 	}
@@ -241,9 +246,9 @@ const (
 
 // outlastedByReplacement tells whether a conditional write has waited all its time for a lease among the owners
 // that a replaced disk has left, while slowness made the round trips for that take longer.
-func (r *run) outlastedByReplacement(number int32) bool {
+func (r *run) outlastedByReplacement(number int32, key string) bool {
 	f, c := &r.fates[number], r.shadow.newest
-	id := c.Layout.Owner(shard.SlotOf(r.plan[number].Key))
+	id := c.Layout.Owner(shard.SlotOf(key))
 	changed, ok := ofRun[service](r).replaced[id]
 	if !ok || r.hasDecided(id, changed, f.invoked) {
 		return false
@@ -267,7 +272,7 @@ func (r *run) outlastedByReplacement(number int32) bool {
 func (r *run) hasDecided(id shard.ID, from, to netsim.Time) bool {
 	for number := range r.fates {
 		f, plan := &r.fates[number], &r.plan[number]
-		if plan.If != always && f.ending == succeeded && f.invoked > from && f.returned < to && r.shadow.newest.Layout.Owner(shard.SlotOf(plan.Key)) == id {
+		if plan.If != always && !plan.isDeed() && f.ending == succeeded && f.invoked > from && f.returned < to && r.shadow.newest.Layout.Owner(shard.SlotOf(plan.Key)) == id {
 			return true
 		}
 	}

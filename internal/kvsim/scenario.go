@@ -203,7 +203,7 @@ func (s *Scenario) Plan(seed netsim.Seed, into []Operation) []Operation {
 // disk draws the disks of a seed.
 func (s *Scenario) disk(seed netsim.Seed) netsim.DiskModel {
 	if s.SlowDisks.Hits(seed.Draw("slow disks")) {
-		return s.SlowDisk
+		return s.fitLeases(s.SlowDisk)
 	}
 	return s.Disk
 }

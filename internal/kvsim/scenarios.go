@@ -222,18 +222,18 @@ var rows = []Row{
 	}},
 	{"transfers", "standard+administration+deletions+haste+changes", 100, "20 clients move money between shards, while nodes are killed, resharded and cut off", func(s *Scenario) {
 		w, c, a := &s.Workload, &s.Core, &s.Administration
-		w.Clients, w.Operations, w.Deeds, w.OnlyTransfers, w.From, w.To, s.Audits = 20, 0, 60, true, 1500*milli, 9*second, 0
+		w.Clients, w.Operations, w.Deeds, w.OnlyTransfers, w.From, w.To, s.Audits = 20, 0, 60, true, 1500*milli, 8*second, 0
 		c.HeartbeatInterval, c.SuspectAfter = 400*time.Millisecond, 1200*time.Millisecond
 		c.DependencyWait, c.ForwardTimeout, c.RetryInterval = 2*time.Second, time.Second, 500*time.Millisecond
 		c.AdministrationWait, c.ReshardPatience, c.CopyPause = 3*time.Second, 3*time.Second, 20*time.Millisecond
-		c.ChunkBytes, c.CopyBytes = 2000, 0
+		c.ChunkBytes, c.CopyBytes = 200, 0
 		s.Servers, s.Founders, s.StartWithin, s.Losses = 6, 0, second/2, Losses{}
-		a.Clients, a.Operations, a.From, a.To = 1, 6, 2*second, 9*second
+		a.Clients, a.Operations, a.From, a.To = 1, 6, 2*second, 8*second
 		s.Faults = netsim.Swarm{
 			Count: 10, Longest: 3 * second, Strongest: 500 * milli, Situations: ofDeeds(), Triggered: share(1, 2),
 			Kinds: kinds{netsim.Crash, netsim.Crash, netsim.Partition, netsim.Isolate, netsim.Block, netsim.Pause, netsim.Delay},
 		}
-		s.Phases = phases(10, 22, 30)
+		s.Phases = phases(9, 18, 23)
 		s.Reaches = slices.Concat(probesOfDeeds, []core.Probe{probeReshardSwitched, probeCrashUnsynced})
 	}},
 	{"changes-membership", "changes+administration+turns", 0, "such writes while owners change, lose their disks, or are stopped in turns", nil},

@@ -87,6 +87,9 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	if r.scenario.Workload.Variety && config.MaxWaitingBytes != 0 {
 		config.MaxWaitingBytes += 2 * longestKey // or no request about that key could ever wait
 	}
+	if hasDeeds(r.scenario) {
+		makeRoomForDeeds(&config)
+	}
 	for i := range 4 {
 		word := netsim.Seed(boot.Random).At(uint64(i))
 		binary.BigEndian.PutUint64(config.Entropy[8*i:], word)

@@ -211,7 +211,7 @@ func (s *Scenario) slowness() netsim.Swarm {
 // fit into the time that a request may take.
 func (r *run) diskModel() netsim.DiskModel {
 	disk := r.scenario.disk(r.seed)
-	if w := &r.scenario.Workload; r.turns.heedsTurn || r.turns.heedsReady && (w.Conditional > 0 || w.Listing.Num > 0) {
+	if w := &r.scenario.Workload; r.turns.heedsTurn || r.turns.heedsReady && (w.Conditional > 0 || w.Listing.Num > 0 || w.Deeds > 0) {
 		disk.Sync.Max = min(disk.Sync.Max, 30*netsim.Millisecond)
 	}
 	return disk

@@ -1,0 +1,72 @@
+package kvsim
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestDeedsAreNotHollow: each kind of deed succeeds, some fail or are repeated, views have something to compare, and few pages are torn.
+func TestDeedsAreNotHollow(t *testing.T) {
+	for name, kinds := range map[string][]deedKind{
+		"transfers": {moves, swaps},
+		"changes":   {moves, swaps, adds, inserts, takesOut, assigns, erases, acquires, renews, releases, fences},
+	} {
+		runner, made := NewRunner(scenarioNamed(name)), map[deedKind]int{}
+		var failed, replayed, pages, torn, sums int
+		const runs = 20
+		for seed := range uint64(runs) {
+			runner.Run(seed)
+			r := runner.run
+			for _, a := range r.books.acts {
+				switch {
+				case a.failed():
+					failed++
+				case a.succeeded() && a.answers[0].Repeated: // the first answer was lost
+					replayed++
+					fallthrough
+				case a.succeeded():
+					made[a.plan.Deed.Kind]++
+				}
+			}
+			for s := range each(r.books.sights) {
+				if s.number < 0 || r.plan[s.number].Kind == ofRange && s.about&(s.about-1) == 0 {
+					continue // no page
+				}
+				if pages++; s.torn {
+					torn++
+				} else if value, _ := s.shows(addedAccounts[0]); value != "" {
+					sums++
+				}
+			}
+		}
+		t.Logf("%s, %d runs: made %v, failed %d, replayed %d, pages %d, torn %d, with a balance %d", name, runs, made, failed, replayed, pages, torn, sums)
+		for _, kind := range kinds {
+			if made[kind] < runs/2 {
+				t.Errorf("%s: %s succeeds %d times in %d runs", name, deedForms[kind].word, made[kind], runs)
+			}
+		}
+		if min(failed, replayed, sums) < runs/2 || 20*torn > pages {
+			t.Errorf("%s: %d failures, %d lost answers, %d balances; %d of %d pages are torn", name, failed, replayed, sums, torn, pages)
+		}
+	}
+}
+
+func TestWrongDeedsInCapsules(t *testing.T) {
+	changes := system{scenarioNamed("changes")}
+	for line, want := range map[string]string{
+		"transfer xa0 1+0x1":      "are not the keys for transfer",
+		"transfer xa0,k1 1+0x1":   "are not the keys for transfer",
+		"add xc0":                 "add which amount?",
+		"add xc0 3":               "add which amount?",
+		"write xg0,xg1 text":      "write which value?",
+		"erase xg0,xg1 sometimes": `"sometimes" is too much`,
+		"repeat twice":            "repeat unanswered, or repeat anyway",
+	} {
+		if _, err := changes.ParseRequest(nil, strings.Fields(line), nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", line, err, want)
+		}
+	}
+	if _, err := (system{Standard()}).ParseRequest(nil, []string{"erase", "xg0"}, nil); err == nil {
+		t.Error("a scenario without deeds takes one")
+	}
+}
