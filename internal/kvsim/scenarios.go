@@ -220,13 +220,13 @@ var rows = []Row{
 		s.Faults.Situations, s.Faults.Triggered = ofDeeds(), share(1, 3)
 		s.Reaches = slices.Concat(probesOfDeeds, []core.Probe{core.ProbeJointAlone, core.ProbeCollected})
 	}},
-	{"transfers", "standard+administration+deletions+haste+changes", 100, "20 clients move money between shards, while nodes are killed, resharded and cut off", func(s *Scenario) {
+	{"transfers", "standard+administration+haste+changes", 100, "20 clients move money between shards, while nodes are killed, resharded and cut off", func(s *Scenario) {
 		w, c, a := &s.Workload, &s.Core, &s.Administration
 		w.Clients, w.Operations, w.Deeds, w.OnlyTransfers, w.From, w.To, s.Audits = 20, 0, 60, true, 1500*milli, 8*second, 0
 		c.HeartbeatInterval, c.SuspectAfter = 400*time.Millisecond, 1200*time.Millisecond
 		c.DependencyWait, c.ForwardTimeout, c.RetryInterval = 2*time.Second, time.Second, 500*time.Millisecond
 		c.AdministrationWait, c.ReshardPatience, c.CopyPause = 3*time.Second, 3*time.Second, 20*time.Millisecond
-		c.ChunkBytes, c.CopyBytes = 200, 0
+		c.KeepTombstones = false // of intents
 		s.Servers, s.Founders, s.StartWithin, s.Losses = 6, 0, second/2, Losses{}
 		a.Clients, a.Operations, a.From, a.To = 1, 6, 2*second, 8*second
 		s.Faults = netsim.Swarm{
