@@ -80,6 +80,7 @@ type Machine struct {
 	reply, minted causal.Context
 	spare, vector causal.Vector
 	expired       []int
+	receipts      [][]byte
 	group         []store.Version // writes that are replicated as one; nil: each by itself
 }
 

@@ -105,8 +105,7 @@ func (m *Machine) recordReceipts(slot shard.Slot, list []byte, context causal.Pa
 	if !m.serves(slot) || m.readOnly || m.stage != member {
 		return
 	}
-	var all [64][]byte
-	receipts := all[:0]
+	receipts := m.receipts[:0]
 	for _, first, rest := hidden.Next(list); len(first) > 0; _, first, rest = hidden.Next(rest) {
 		receipts = append(receipts, first)
 	}
@@ -121,6 +120,8 @@ func (m *Machine) recordReceipts(slot shard.Slot, list []byte, context causal.Pa
 		receipt := hidden.ReadReceipt(encoded)
 		m.keepReceipt(slot, &receipt, context, m.config.RepeatWindow)
 	}
+	clear(receipts)
+	m.receipts = receipts
 }
 
 // keepReceipt writes the hidden key of a receipt, which follows a context.

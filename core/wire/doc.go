@@ -11,8 +11,9 @@
 //	replication.go          heartbeats, batches, and copies
 //	request.go              a request that is forwarded, and its reply; operations and statuses
 //	condition.go            the condition of a write
+//	change.go               a write with an id, of several keys, of a counter, a set or a lease; its outcome
 //	listing.go              a question for keys or changes, and the parts that answer it
-//	holdings.go, notice.go  what a node holds; its clocks, and whether it stops
+//	holdings.go, notice.go  what a node holds; its clocks, whether it stops, and its release
 //	mandate.go              the lease for conditional writes
 //	disguise.go             the form in which releases before 0.4.0 read some of these
 package wire

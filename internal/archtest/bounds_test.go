@@ -28,12 +28,14 @@ var fixedNumbers = []struct {
 		"codec/codec.go *", "hlc/hlc.go *", "peer.go takeTime *", "record.go *Schema", "view/entry.go kind*", "view/founding.go Found 16",
 		"consensus/message.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/request.go String *",
 		"token/token.go macLength", "token/token.go parse 17", "store/part.go cursorBits", "changes.go cursorOf *", "page/source.go boot",
+		"hidden/intent.go *", "step.go leaseBits",
 	}},
 	{"a bound of a format: a reader refuses more", []string{
-		"consensus/consensus.go MaxVoters", "token/token.go maxText", "wire/condition.go MaxTags",
+		"consensus/consensus.go MaxVoters", "token/token.go maxText", "wire/condition.go MaxTags", "wire/change.go Max*",
 	}},
 	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/shelves.go rowLength"}},
-	{"a weight: it is counted against a bound of Config", []string{"store/copy.go entryBytes", "store/part.go lookCost"}},
+	{"a weight: it is counted against a bound of Config", []string{"store/copy.go entryBytes", "store/part.go lookCost", "store/expire.go Expire 8"}},
+	{"a promise of the API, which scripts reach", []string{"hidden/receipt.go MaxShown", "receipt.go aloneWindow"}},
 	{"so few that runs reach it as it is", []string{
 		"pause.go maxStamped", "peer.go most", "transfer.go maxAsked", "store/shelf.go arrive 16",
 	}},
