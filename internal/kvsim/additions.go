@@ -233,6 +233,8 @@ func (s *Scenario) refuses(name string) error {
 	switch {
 	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk", "losses"}, name):
 		return fmt.Errorf("kvsim: %s has one node, and %s needs more", s.Name, name)
+	case name == "stalls" && s.ChaosEnd < 20*second:
+		return fmt.Errorf("kvsim: the faults of %s end too soon for %s", s.Name, name)
 	case s.Planned && slices.Contains([]string{"haste", "administration", "few-faults"}, name):
 		return fmt.Errorf("kvsim: %s plans what happens to its nodes, and %s would change that", s.Name, name)
 	}

@@ -95,8 +95,8 @@ func (e *effort) took(what string, long netsim.Time) {
 
 // tallyEffort counts the effort of a run that has held: any other one has ended early.
 func (r *run) tallyEffort(result *lab.Result) {
-	if result.Verdict != lab.Holds {
-		return
+	if result.Verdict != lab.Holds || hasDeeds(r.scenario) && strings.Contains(r.scenario.Name, "+") {
+		return // deeds take many steps, and would drown the figures of the swarm
 	}
 	e, t := &r.effort, &result.Tally
 	var asked, failed, forwarded uint64

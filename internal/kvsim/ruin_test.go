@@ -89,7 +89,7 @@ func TestTheDeadAreDeleted(t *testing.T) {
 // TestRuinExcusesNothingElse breaks the rules of a settled store in a run that has lost half of its nodes.
 func TestRuinExcusesNothingElse(t *testing.T) {
 	for _, rule := range rules {
-		if rule.at != atSettled {
+		if rule.at != atSettled || rule.scenario == "changes" { // there are no deeds here
 			continue
 		}
 		switch rule.name { // see TestEveryWreckIsNoticed
