@@ -164,7 +164,7 @@ func (m *Machine) submit(c call) {
 
 // runErrands ends a Step. What errands do may end the waits of other calls, and their answers may be those of errands.
 func (m *Machine) runErrands() {
-	for m.releaseHeld(); m.errands.run(); m.releaseHeld() {
+	for m.releaseHeld() || m.errands.run() {
 		m.contests.advance()
 		m.lister.notify()
 	}

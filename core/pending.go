@@ -106,10 +106,10 @@ func (m *Machine) lookUp(intent *hidden.Intent, seen causal.Context, h *hold) {
 	})
 }
 
-// releaseHeld goes on with the calls that have waited for an intent or a decision, if any of these has changed.
-func (m *Machine) releaseHeld() {
+// releaseHeld goes on with the calls that have waited for an intent or a decision, and tells whether any of these has changed.
+func (m *Machine) releaseHeld() bool {
 	if m.configuration == nil || m.turns == m.store.Turns() && !m.unheld {
-		return
+		return false
 	}
 	m.turns, m.unheld = m.store.Turns(), false
 	for _, c := range m.waiting.ahead.all() {
@@ -125,6 +125,7 @@ func (m *Machine) releaseHeld() {
 			m.serve(c)
 		}
 	}
+	return true
 }
 
 // appendPending appends to a part the intents on the keys that a question is about. Whoever reads the part has met what these keys have.
