@@ -28,6 +28,10 @@ var (
 		name: "decision-is-open", grounds: []ground{openDecision}, fades: milli,
 		says: "A request fails while nodes stop in turns: it has met an intent, and a shard has no quorum to end that.",
 	})
+	ownersChangeSlowly = excuses(excuse{
+		name: "steps-outlast-new-owners", faults: slowing, slight: true,
+		says: "A write with an id stays in doubt on slightly slow links: its owners change, and their lease takes longer than its repetitions.",
+	})
 	releaseUntold = excuses(excuse{
 		name: "release-is-not-told", faults: accidents,
 		says: "A node refuses its first write with an id or of several keys, and blames an earlier release: a member is heard, and does not answer.",
@@ -51,6 +55,8 @@ func (r *run) takesItsSteps(o *observation) bool {
 	switch o.status() {
 	case 0:
 		return f.returned-f.invoked < hopsOfDeed*r.hop() || r.excused(keyIsLocked, f.invoked) || r.excused(slowAnswer, f.invoked)
+	case wire.StatusUnknown:
+		return changing.holds(r, f.invoked) && r.excused(ownersChangeSlowly, f.invoked)
 	case wire.StatusBusy:
 		return r.excused(keyIsLocked, f.invoked) || stepWasIgnored()
 	case wire.StatusUnconfirmed: // its steps crowd a node that has room for a few
