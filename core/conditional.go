@@ -103,12 +103,12 @@ func (m *Machine) mayBeOvertaken(v *store.Version) bool {
 	date := m.collector.watermark.Clock
 	if v != nil && v.Merges() { // its dot must be that of the last decision, or the votes would be on another write
 		state := v.State()
-		return state.DecidedAt() != v.Clock() || max(date, v.Clock()) <= m.lease.start()
+		return state.DecidedAt() != v.Clock() || m.lease.mayHaveMissed(max(date, v.Clock()))
 	}
 	if v != nil {
 		date = max(date, v.Clock())
 	}
-	return date <= m.lease.start()
+	return m.lease.mayHaveMissed(date)
 }
 
 // expiredAhead tells whether a key has expired by a hybrid time that the clock of this node has not reached. Owners go by
@@ -142,13 +142,10 @@ func (m *Machine) writeAnew(c *call, v *store.Version) (*store.Version, Position
 	return &again, position
 }
 
-// stateToKeep is the state of a key that is written anew as a counter or a set: a plain write would end concurrent changes.
+// stateToKeep is the state of a key that is written anew as a counter or a set: a plain write would end concurrent changes. A
+// number or a missing key may have become one elsewhere, unless the store has never had such values.
 func (m *Machine) stateToKeep(c *call, v *store.Version) (state merge.State, ok bool) {
-	action := wire.Check
-	if c.step != nil {
-		action = c.step.Change.Action
-	}
-	if (v == nil || !v.Merges()) && action != wire.Add && action != wire.Amend {
+	if c.step == nil && m.store.Traces()&store.TraceMerges == 0 {
 		return state, false
 	}
 	state, ok = m.stateOf(v)

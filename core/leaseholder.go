@@ -25,6 +25,7 @@ type holder struct {
 	repeated   uint64         // wants when a question was last repeated at once
 	asks       bool           // the voters are asked at the end of this step
 	knows      bool           // what a quorum of the owners had when they voted
+	knowsAll   bool           // and what all of them had
 	superseded bool           // it decides nothing more, and waits for the votes on what it has made
 	votes      []vote         // of the other owners
 	rest       time.Duration  // before which this node does not ask for another ballot
@@ -116,6 +117,20 @@ func (l *lease) start() hlc.Time {
 		}
 	}
 	return mandate.Begins(before)
+}
+
+// mayHaveMissed tells whether an earlier leaseholder may have made a write after a time that is not here. An owner decides nothing
+// more once it has voted, so no such write is left when this node has what all had then.
+func (l *lease) mayHaveMissed(after hlc.Time) bool {
+	h := &l.holder
+	if start := l.start(); start == 0 || after > start {
+		return false
+	}
+	h.knowsAll = h.knowsAll || !slices.ContainsFunc(h.votes, func(v vote) bool {
+		_, _, lacks := l.missingOf(v.first)
+		return v.round == 0 || lacks
+	})
+	return !h.knowsAll
 }
 
 // hasQuorumState tells whether this node has what a quorum of the owners had when they voted, and goes to get it.

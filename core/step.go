@@ -126,9 +126,9 @@ func (m *Machine) merged(c *call, current, next *store.Version) Status {
 		}
 		state.Amend(m.markOf(c), change.Insert, change.Remove)
 	} else {
-		before := state.Sum()
+		before := state.Sum() // additions that have merged can be beyond the range, and may come back
 		sum := before + change.Amount
-		if !ok || kind == merge.Set || max(before, sum) > wire.MaxCount || min(before, sum) < -wire.MaxCount {
+		if !ok || kind == merge.Set || sum > max(before, wire.MaxCount) || sum < min(before, -wire.MaxCount) || !isCount(before, current) {
 			return wire.StatusUnfit
 		}
 		if b := change.Bounds; b != nil && (sum < b.Min || sum > b.Max) {
@@ -140,6 +140,11 @@ func (m *Machine) merged(c *call, current, next *store.Version) Status {
 		return wire.StatusUnfit
 	}
 	return 0
+}
+
+// isCount tells whether the sum of a key is one to add to.
+func isCount(sum int64, v *store.Version) bool {
+	return v != nil && v.Merges() || -wire.MaxCount <= sum && sum <= wire.MaxCount
 }
 
 // stateOf is a key as a counter or a set; ok is false if its value is neither.
