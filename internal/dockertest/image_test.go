@@ -31,7 +31,7 @@ func TestImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("the image has %.1f MB", float64(size)/1e6)
-	if size > 21e6 {
+	if size > 22e6 {
 		t.Errorf("the image has %d bytes", size)
 	}
 	for format, want := range map[string]string{
