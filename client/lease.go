@@ -37,7 +37,7 @@ type Lease struct {
 // The parts are written together with the lease: with Check(job, IfExists()) the lease is taken only if the job is still there.
 func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {
 	take := change{key: key}.with([]Option{TTL(ttl)})
-	take.Holder = take.encode(holder)
+	take.Holder = take.encode(json.Marshal, holder)
 	w := writeOf(append([]Part{take}, parts...))
 	if w.refuseOwnID("a lease"); ttl <= 0 {
 		w.refuse(key, "a lease needs a time to live")

@@ -18,7 +18,10 @@ func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option)
 }
 
 // Insert inserts an element into a set. A set is a key whose value is an array, and Get reads it into a slice; a missing key counts as
-// empty. Elements are equal if encoding/json makes the same text of them. Changes on both sides of a partition merge.
+// empty. Changes on both sides of a partition merge.
+//
+// Elements are equal if their JSON text is. Insert leaves <, >, &, U+2028 and U+2029 unescaped, as the clients for Python and
+// TypeScript do. Put escapes them, so Insert takes such an element of a Put for another one. Remove removes both.
 //
 // Each change stores the whole set, so keep sets to some thousand elements. Write changes many elements at once.
 func (s *Store) Insert(ctx context.Context, key string, element any, options ...Option) error {

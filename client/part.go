@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"net/url"
@@ -55,7 +56,7 @@ type change struct {
 
 func putting(key string, value any) change {
 	c := change{key: key}
-	c.Value = c.encode(value)
+	c.Value = c.encode(json.Marshal, value)
 	return c
 }
 
@@ -63,22 +64,41 @@ func deleting(key string) change { return change{key: key, Delete: true} }
 
 func inserting(key string, element any) change {
 	c := change{key: key}
-	c.Insert = []json.RawMessage{c.encode(element)}
+	c.Insert = []json.RawMessage{c.encode(marshalElement, element)}
 	return c
 }
 
 func removing(key string, element any) change {
 	c := change{key: key}
-	c.Remove = []json.RawMessage{c.encode(element)}
+	c.Remove = []json.RawMessage{c.encode(marshalElement, element)}
+	if asPut := c.encode(json.Marshal, element); !bytes.Equal(asPut, c.Remove[0]) { // a Put may have begun the set
+		c.Remove = append(c.Remove, asPut)
+	}
 	return c
 }
 
-func (c *change) encode(value any) json.RawMessage {
-	text, err := json.Marshal(value)
+func (c *change) encode(marshal func(any) ([]byte, error), value any) json.RawMessage {
+	text, err := marshal(value)
 	if err != nil {
 		c.wrong = &Error{Code: Invalid, Key: c.key, Reason: "its value is no JSON: " + err.Error(), Cause: err}
 	}
 	return text
+}
+
+// marshalPlain is json.Marshal without escapes for HTML. It keeps the text of a json.RawMessage.
+func marshalPlain(value any) ([]byte, error) {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), err
+}
+
+// marshalElement spells strings as the clients for Python and TypeScript do, since the store compares the text of elements.
+func marshalElement(element any) ([]byte, error) {
+	text, err := marshalPlain(element)
+	// The first pair passes over an escaped backslash, which begins no escape.
+	return []byte(strings.NewReplacer(`\\`, `\\`, `\u2028`, "\u2028", `\u2029`, "\u2029").Replace(string(text))), err
 }
 
 // with applies the options of a part.

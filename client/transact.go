@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -9,7 +10,13 @@ import (
 	"time"
 )
 
+// maxQuery is what a node takes as the line and the headers of a request. Its slack of 4 KiB is left for the headers.
+const maxQuery = 32 << 10
+
 // Read reads several keys as of one moment: it has all of a Write or none of it. Keys that do not exist are not in the result.
+//
+// The keys travel in a URL, and may take 32 KiB there; else the call is Invalid. A key takes 5 bytes more than its length, and a byte
+// other than a letter or digit of ASCII up to 3. A proxy may allow less.
 func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, error) {
 	entries := make(map[string]Entry, len(keys))
 	if len(keys) == 0 {
@@ -18,8 +25,11 @@ func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, err
 	if slices.Contains(keys, "") {
 		return nil, &Error{Code: Invalid, Reason: emptyKey}
 	}
-	query := url.Values{"key": slices.Compact(slices.Sorted(slices.Values(keys)))}
-	a, err := s.call(ctx, &request{method: http.MethodGet, path: listPath + "?" + query.Encode(), slot: -1})
+	query := url.Values{"key": slices.Compact(slices.Sorted(slices.Values(keys)))}.Encode()
+	if len(query) > maxQuery {
+		return nil, &Error{Code: Invalid, Reason: fmt.Sprintf("the keys take %d bytes in a URL, and the limit is %d KiB; read fewer at once", len(query), maxQuery>>10)}
+	}
+	a, err := s.call(ctx, &request{method: http.MethodGet, path: listPath + "?" + query, slot: -1})
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +41,7 @@ func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, err
 
 // Transact is Update for several keys. It reads the keys as one, and gives those that exist to decide. Then it writes the parts that
 // decide returns, if none of the keys has changed meanwhile. Else it reads again, and calls decide again. An error of decide ends the
-// call, and nothing is written.
+// call, and nothing is written. The limits of Read and Write apply: 128 keys, which take at most 32 KiB in a URL.
 //
 // The parts may change other keys too, and have conditions on those. If such a condition or a bound fails, the error is NotMet.
 func (s *Store) Transact(ctx context.Context, keys []string, decide func(read map[string]Entry) ([]Part, error)) (map[string]Result, error) {

@@ -168,7 +168,7 @@ func (w *write) request() *request {
 			changes[i] = w.changes[i].listed()
 		}
 		r.path, r.key = listPath, ""
-		r.body, _ = json.Marshal(map[string]any{"changes": changes}) // its values are JSON already
+		r.body, _ = marshalPlain(map[string]any{"changes": changes}) // its values are JSON already
 		return r
 	}
 	switch r.condition = first.condition; {
@@ -180,7 +180,7 @@ func (w *write) request() *request {
 		r.method = http.MethodPut
 		fallthrough
 	default:
-		r.body, _ = json.Marshal(first) // likewise
+		r.body, _ = marshalPlain(first) // likewise
 	}
 	return r
 }

@@ -61,7 +61,7 @@ func TestCountersAndSets(t *testing.T) {
 	is(t, second(store.Write(ctx, client.Insert("cart", 1), client.Remove("cart", "milk"), client.Insert("cart", "<b>"))), nil)
 	is(t, second(store.Add(ctx, "cart", 1)), client.Invalid)
 	is(t, store.Insert(ctx, "none", 1, client.IfExists()), client.NotMet)
-	has(ctx, t, store, map[string]string{"stock": "4", "cart": `["\u003cb\u003e",1]`, "none": ""})
+	has(ctx, t, store, map[string]string{"stock": "4", "cart": `["<b>",1]`, "none": ""})
 }
 
 // TestBothSidesWrite cuts one node off. Its client adds, inserts and writes several keys all the same.
@@ -177,5 +177,39 @@ func TestTransact(t *testing.T) {
 	has(ctx, t, store, map[string]string{"found": "1"})
 	for key, part := range map[string]client.Part{"new": client.Add("new", -2, client.AtLeast(0)), "found": client.Check("found", client.IfAbsent())} {
 		unmetAt(t, second(store.Transact(ctx, []string{"new"}, func(map[string]client.Entry) ([]client.Part, error) { return []client.Part{part}, nil })), key)
+	}
+}
+
+func TestElementsAreSpelledAsOtherClientsDo(t *testing.T) {
+	t.Parallel()
+	store, ctx := storetest.New(t).Client(), t.Context()
+	const element, text = "<R&D>\u2028\u2029\\u2028", `["<R&D>` + "\u2028\u2029" + `\\u2028"]`
+	is(t, store.Insert(ctx, "one", element), nil)
+	_, err := store.Write(ctx, client.Insert("listed", element), client.Put("put", []string{"R&D"}))
+	is(t, err, nil)
+	has(ctx, t, store, map[string]string{"one": text, "listed": text, "put": `["R\u0026D"]`})
+	is(t, store.Remove(ctx, "one", element), nil)
+	_, err = store.Write(ctx, client.Remove("listed", element), client.Remove("put", "R&D"))
+	is(t, err, nil)
+	has(ctx, t, store, map[string]string{"one": "[]", "listed": "[]", "put": "[]"})
+}
+
+func TestReadNamesTheLimitOfItsKeys(t *testing.T) {
+	t.Parallel()
+	store, ctx := storetest.New(t).Client(), t.Context()
+	keys := make([]string, 128)
+	for i := range keys {
+		keys[i] = string(rune(0x100+i)) + strings.Repeat("ü", 83) + "key" // 512 bytes in a URL
+	}
+	is(t, store.Put(ctx, keys[0], 1), nil)
+	if read, err := store.Read(ctx, keys[:64]...); err != nil || len(read) != 1 {
+		t.Fatalf("a read at the limit gives %d entries, %v", len(read), err)
+	}
+	_, errRead := store.Read(ctx, keys[:65]...)
+	_, errTransact := store.Transact(ctx, keys, func(map[string]client.Entry) ([]client.Part, error) { return nil, nil })
+	for _, err := range []error{errRead, errTransact} {
+		if !errors.Is(err, client.Invalid) || !strings.Contains(err.Error(), "32 KiB") {
+			t.Errorf("%v, want the limit to be named", err)
+		}
 	}
 }

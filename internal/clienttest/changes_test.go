@@ -65,6 +65,55 @@ func testSeveralKeys(t *testing.T, d *driver) {
 	}
 }
 
+// testMissingTag names a condition without a tag. No such write may be made.
+func testMissingTag(t *testing.T, d *driver) {
+	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
+	c.do("put", "k", 1).succeeds()
+	for _, how := range []string{"write", "put", "delete"} {
+		c.do("as read", "k", how).fails("invalid").says("give no tags")
+	}
+	for _, empty := range []string{"", " "} {
+		c.do("write", list{object{"key": "k", "value": 2, "ifMatch": empty}}).fails("invalid").says("is empty")
+		c.do("put", "k", 2, object{"ifMatch": empty}).fails("invalid").says("is empty")
+	}
+	c.do("get", "k").gives(1)
+}
+
+func testNoJSON(t *testing.T, d *driver) {
+	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
+	c.do("put", "k", list{nil}).succeeds()
+	for _, kind := range []string{"nothing", "function"} {
+		for _, field := range []string{"value", "ifValue", "insert", "remove"} {
+			c.do("write no JSON", "k", field, kind).fails("invalid").says("no JSON")
+		}
+	}
+	c.do("get", "k").gives(list{nil})
+}
+
+func testElementsOfGo(t *testing.T, d *driver) {
+	store := storetest.Start(t, 1, 1)
+	c, other := d.open("a", object{}, store.Addresses()...), store.Client()
+	const element = "<R&D> \u2028\u2029 \\u2028 é\b\f\x01\x7f"
+	must(t, other.Insert(t.Context(), "s", element))
+	c.do("remove", "s", element).succeeds()
+	c.do("get", "s").gives(list{})
+	c.do("insert", "s", element).succeeds()
+	must(t, other.Remove(t.Context(), "s", element))
+	c.do("get", "s").gives(list{})
+}
+
+// testLongLease has a lease whose renewal is further away than one timer of JavaScript reaches.
+func testLongLease(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f := newFront(t, node)
+	c, direct := d.only("a", 20, f.url), d.only("b", 20, node.Address)
+	c.do("try acquire", "lease", "ada", 365*24*3600).succeeds()
+	direct.do("put", "clock", 0, object{"ttl": 1}).succeeds()
+	await(t, "a second is over", func() bool { return direct.do("get", "clock").is("absent") })
+	c.do("ended").gives(false)
+	f.wantAttempts(t, "id1")
+}
+
 func testLease(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	ada, bo := d.open("a", object{}, store.Addresses()...), d.open("b", object{}, store.Addresses()...)

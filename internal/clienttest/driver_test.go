@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 )
@@ -25,6 +26,8 @@ var cases = map[string]func(*testing.T, *driver){
 	"earlier release": testEarlierRelease, "partition": testPartition,
 	"counters and sets": testCountersAndSets, "several keys": testSeveralKeys, "lease": testLease, "lease cut off": testLeaseCutOff,
 	"watch": testWatch, "watch fails over": testWatchFailsOver, "half a step": testHalfAStep,
+	"missing tag": testMissingTag, "no JSON": testNoJSON, "elements of Go": testElementsOfGo, "long lease": testLongLease,
+	"earlier node": testEarlierNode,
 }
 
 func TestPython(t *testing.T) {
@@ -172,6 +175,14 @@ func (o outcome) fails(code string) outcome {
 func (o outcome) succeeds() outcome {
 	o.t.Helper()
 	return o.fails("")
+}
+
+// says wants words in the text of an error.
+func (o outcome) says(words string) {
+	o.t.Helper()
+	if !strings.Contains(o.Text, words) {
+		o.t.Fatalf("%.200s: %s; want %q", o.command, o.Text, words)
+	}
 }
 
 // is compares the result, or what a failed condition has found.

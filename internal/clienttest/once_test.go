@@ -187,6 +187,22 @@ func testEarlierRelease(t *testing.T, d *driver) {
 	})
 }
 
+// testEarlierNode has a node that tells of no window, as releases before 0.4.0 do. It must get no POST.
+func testEarlierNode(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	earlier, updated := newFront(t, node), newFront(t, node)
+	earlier.tellWindow("")
+	c := d.only("a", 2.5, earlier.url)
+	c.do("put", "k", 1).succeeds()
+	c.do("add", "n", 1).fails("unavailable").says("update it")
+	updated.first(node, refusal(http.StatusServiceUnavailable, "unavailable", "")) // so that both nodes have their turn
+	d.only("b", 20, earlier.url, updated.url).do("add", "n", 1).gives(1)
+	earlier.wantAttempts(t, "none")
+
+	earlier.tellWindow("300")
+	c.do("add", "n", 1).gives(2)
+}
+
 // testPartition writes on both sides. The smaller one makes all that needs no quorum by nature.
 func testPartition(t *testing.T, d *driver) {
 	store := storetest.New(t)

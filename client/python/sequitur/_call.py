@@ -94,6 +94,8 @@ class Call:
             if request.writes:
                 if node.silent or node.window is None:
                     self._nodes.meet(node, min(LOOK_TIME, self._left()))
+                if objection := self._once.objection(node):
+                    return Answer("unavailable", objection)
                 path, id_header = self._once.attempt(node)
                 headers = {**headers, **id_header}
             if (left := self._left()) <= 0:

@@ -47,7 +47,7 @@ class Result:
     key: str
     existed: bool
     value: Any = None
-    tag: str | None = None
+    tag: str = ""
     expires: datetime | None = None
 
 
@@ -57,11 +57,19 @@ def fields_of(change: Change) -> dict[str, Any]:
         "key": listed(change.key), "ttl": None if change.ttl is None else seconds(change.ttl),
         "delete": change.delete or None, "add": change.add, "min": change.min, "max": change.max,
         "insert": many("elements", change.insert), "remove": many("elements", change.remove),
-        "if-none-match": "*" if change.if_absent else None, "if-match": change.if_match,
-        "if-lease": change.if_lease,
+        "if-none-match": "*" if change.if_absent else None, "if-lease": change.if_lease,
+        "if-match": None if change.if_match is None else tag_for(change.key, change.if_match),
     }
     fields = {name: value for name, value in others.items() if value is not None}
     return {**fields, **{name: value for name, value in values.items() if value is not _UNSET}}
+
+
+def tag_for(key: str, tag: str) -> str:
+    """Refuse an empty tag, which would leave a write without its condition."""
+    if not (tag.strip() if isinstance(tag, str) else tag):
+        reason = "if_match is empty; read, entries and watch give no tags, so use get_entry or if_value"
+        raise Invalid(reason, key)
+    return tag
 
 
 def needs_quorum(changes: list[dict[str, Any]]) -> bool:
@@ -72,7 +80,7 @@ def needs_quorum(changes: list[dict[str, Any]]) -> bool:
 
 def result_of(fields: dict[str, Any]) -> Result:
     key, existed = key_of(fields["key"]), fields["existed"]
-    return Result(key, existed, fields.get("value"), fields.get("tag"), expiry_of(fields))
+    return Result(key, existed, fields.get("value"), fields.get("tag", ""), expiry_of(fields))
 
 
 def many(name: str, items: Iterable[Any] | None) -> list[Any] | None:

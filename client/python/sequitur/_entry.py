@@ -20,8 +20,8 @@ class Entry:
     key: str
     value: Any
     expires: datetime | None = None
-    tag: str | None = None
-    """Names the value, for if_match. Listings and watches have no tags."""
+    tag: str = ""
+    """Names the value, for if_match. read, entries and watch leave it empty, which if_match refuses."""
 
 
 def key_of(listed: str | dict[str, str]) -> str:
@@ -32,7 +32,7 @@ def listed(key: str) -> str | dict[str, str]:
     return key if key.isascii() else {"url": escape(key)}
 
 
-def entry_of(key: str, fields: dict[str, Any], tag: str | None = None) -> Entry:
+def entry_of(key: str, fields: dict[str, Any], tag: str = "") -> Entry:
     return Entry(key, fields["value"], expiry_of(fields), tag)
 
 

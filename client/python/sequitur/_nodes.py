@@ -35,6 +35,7 @@ class Node:
     rest: float = -math.inf  # others are asked first until then
     silent: bool = False  # its last answer has not come
     window: float | None = None  # for which it keeps ids; 0: it tells none; None: it was not asked
+    earlier: bool = False  # it runs a release before 0.4.0
     clock: float | None = None  # its time less time.monotonic(), at least: Date tells the second
     rank: float = field(default_factory=random.random)  # spreads clients over equal nodes
 
@@ -101,6 +102,7 @@ class Nodes:
             status = json.loads(text)
         status = status if isinstance(status, dict) else {}
         if "address" in status or node.window is None:
+            node.earlier = "cluster" in status and not status.get("repeat-window-seconds")
             node.window = status.get("repeat-window-seconds", 0)
         return status
 

@@ -8,7 +8,6 @@ import time
 from datetime import datetime, timezone
 from urllib.parse import urlencode
 
-from ._http import NotSent
 from ._nodes import Node, Nodes
 from ._request import Answer, Request
 
@@ -36,14 +35,20 @@ class Once:
         """The write may be known by its id. The caller may have sent an own id before."""
         return self.doubt or isinstance(self._request.id, str)
 
+    def objection(self, node: Node) -> str:
+        """Say why a node must not get the write; "" if it may."""
+        if node.earlier and (self._bound or self._request.method == "POST"):
+            return "it runs a release before 0.4.0, which knows no such write; update it"
+        if self._bound and not (self._id and node.window):
+            return "it tells of no window for repetitions"
+        return ""
+
     def attempt(self, node: Node) -> tuple[str, dict[str, str]]:
         """Return the path and the further headers of the next attempt."""
         request, self._sent = self._request, time.monotonic()
         simple = request.method != "POST" and not self._bound
         idless = not self._id or simple and self._sent < self._nodes.idless
         self._window = 0 if idless else node.window or 0
-        if self._bound and not self._window:
-            raise NotSent("it tells of no window for repetitions")
         self.alone = simple and self._window > 0 and not (request.needs_quorum or request.replicas)
         query = {"w": "1"} if self.alone else {"w": request.replicas} if request.replicas else {}
         if node.clock is not None:

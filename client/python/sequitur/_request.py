@@ -34,7 +34,7 @@ class Answer:
     code: str  # "" for a success
     reason: str = ""
     fields: dict[str, Any] = field(default_factory=dict)
-    tag: str | None = None
+    tag: str = ""
     status: int = 0
     cause: BaseException | None = None
 
@@ -55,13 +55,13 @@ def read_answer(response: HTTPResponse, writes: bool) -> Answer:
         fields = json.loads(response.read())
     except ValueError:
         fields = None
-    status = response.status
+    status, tag = response.status, response.getheader("ETag", "")
     if isinstance(fields, dict) and "message" in fields:
         code = fields.get("code")
         if status < 300 and "causal-metadata" in fields:
-            return Answer("", "", fields, response.getheader("ETag"), status)
+            return Answer("", "", fields, tag, status)
         if status >= 400 and isinstance(code, str) and "error" in fields:
-            return Answer(code, fields["error"], fields, response.getheader("ETag"), status)
+            return Answer(code, fields["error"], fields, tag, status)
     reason = f"the answer, with status {status}, is none of a store"
     if status in (401, 403):
         return Answer("denied", reason)

@@ -12,7 +12,9 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, Literal
 
 from ._call import Call
-from ._change import Change, Result, fields_of, many, needs_quorum, positive, result_of, seconds
+from ._change import (
+    Change, Result, fields_of, many, needs_quorum, positive, result_of, seconds, tag_for,
+)
 from ._entry import Entry, entry_of, escape, key_of, path_of
 from ._errors import Invalid, NotMet
 from ._http import Transport
@@ -102,8 +104,8 @@ class Store:
     def put(
         self, key: str, value: Any, *, ttl: float | None = None, if_absent: bool = False,
         if_match: str | None = None, replicas: Replicas | None = None, id: str | bool = True,
-    ) -> str | None:
-        """Write a value, and return its tag, unless a proxy drops that.
+    ) -> str:
+        """Write a value, and return its tag, which is empty if a proxy drops it.
 
         The key expires after ttl seconds, rounded up. if_absent and if_match, the tag of an entry,
         raise NotMet unless they hold. The answer waits for the disks of replicas.
@@ -232,7 +234,7 @@ def _write(
     method: str, key: str, if_absent: bool, if_match: str | None, replicas: Replicas | None,
     id: str | bool,
 ) -> Request:
-    headers = {} if if_match is None else {"If-Match": _header("tag", if_match)}
+    headers = {} if if_match is None else {"If-Match": _header("tag", tag_for(key, if_match))}
     if if_absent:
         headers["If-None-Match"] = "*"
     return Request(method, path_of(key), key, None, headers, replicas, _id(id), bool(headers))

@@ -106,6 +106,8 @@ export class Call {
     try {
       if (writes) {
         if (node.silent || node.window === undefined) await this.nodes.meet(node, scope.signal);
+        const reason = this.#once.objection(node);
+        if (reason) return { code: "unavailable", reason };
         const [withQuery, idHeader] = this.#once.attempt(node);
         path = withQuery;
         headers = { ...headers, ...idHeader };

@@ -42,15 +42,33 @@ export type ListedResult = Omit<Result, "key" | "expires"> & { key: ListedKey; e
 export function fieldsOf(change: Change): object {
   for (const name of ["value", "lease", "ifValue", "add", "ifLease"] as const) {
     // Left out, it would make another change of this one.
-    if (name in change && change[name] === undefined) throw new StoreError("invalid", `${name} is undefined`, change.key);
+    if (name in change) refuseNoJSON(change.key, name, change[name]);
   }
-  const { key, ttl, delete: deletes, ifAbsent, ifMatch, ifValue, ifLease, ...same } = change;
+  for (const elements of [change.insert, change.remove]) {
+    if (Array.isArray(elements)) for (const element of elements) refuseNoJSON(change.key, "an element", element);
+  }
+  const { key, ttl, delete: deletes, ifAbsent, ifMatch: _, ifValue, ifLease, ...same } = change;
   const fields = {
     ...same, key: /[^\0-\x7f]/.test(key) ? { url: escape(key) } : key, delete: deletes || undefined,
     ttl: ttl === undefined ? ttl : seconds(ttl),
-    "if-none-match": ifAbsent ? "*" : undefined, "if-match": ifMatch, "if-value": ifValue, "if-lease": ifLease,
+    "if-none-match": ifAbsent ? "*" : undefined, "if-match": tagFor(key, change), "if-value": ifValue, "if-lease": ifLease,
   };
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+}
+
+/** JSON.stringify drops these values, or makes null of them. */
+function refuseNoJSON(key: string, name: string, value: unknown): void {
+  if (["undefined", "function", "symbol"].includes(typeof value)) {
+    throw new StoreError("invalid", `${name} is no JSON: it is of type ${typeof value}`, key);
+  }
+}
+
+/** Refuses an `ifMatch` that is named and empty, which would leave a write without its condition. */
+export function tagFor(key: string, conditions: Pick<Change, "ifMatch" | "ifAbsent">): string | undefined {
+  const { ifMatch, ifAbsent } = conditions;
+  if (ifMatch === undefined && (ifAbsent || !("ifMatch" in conditions))) return undefined;
+  if (String(ifMatch ?? "").trim()) return ifMatch;
+  throw new StoreError("invalid", "ifMatch is empty; read, entries and watch give no tags, so use getEntry or ifValue", key);
 }
 
 /** Tells whether a write needs a quorum even without an id. */

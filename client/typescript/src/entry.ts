@@ -5,7 +5,7 @@ export interface Entry<T = unknown> {
   key: string;
   value: T;
   expires?: Date;
-  /** Names the value, for `ifMatch`. Listings and watches have no tags. */
+  /** Names the value, for `ifMatch`. `read`, `entries` and `watch` give none, which `ifMatch` refuses. */
   tag?: string;
 }
 

@@ -14,6 +14,7 @@ export class Node {
   rest = -Infinity; // others are asked first until then
   silent = false; // its last answer has not come
   window?: number; // ms for which it keeps ids, once it was asked; 0: it tells none
+  earlier = false; // it runs a release before 0.4.0
   clock?: number; // its time less now(), at least: Date tells the second
   readonly rank = Math.random(); // spreads clients over equal nodes
 
@@ -104,7 +105,10 @@ export class Nodes {
     } catch {
       // It is the page of a proxy.
     }
-    if (status?.address || node.window === undefined) node.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
+    if (status?.address || node.window === undefined) {
+      node.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
+      node.earlier = Boolean(status?.cluster) && !node.window;
+    }
     return status;
   }
 

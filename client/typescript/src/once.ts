@@ -33,6 +33,14 @@ export class Once {
     return this.doubt || typeof this.request.id === "string";
   }
 
+  /** Says why a node must not get the write; "" if it may. */
+  objection(node: Node): string {
+    if (node.earlier && (this.#bound || this.request.method === "POST")) {
+      return "it runs a release before 0.4.0, which knows no such write; update it";
+    }
+    return this.#bound && !(this.#id && node.window) ? "it tells of no window for repetitions" : "";
+  }
+
   /** Returns the path and the further headers of the next attempt. */
   attempt(node: Node): [string, Record<string, string>] {
     const { method, path, needsQuorum, replicas } = this.request;
@@ -40,7 +48,6 @@ export class Once {
     const simple = method !== "POST" && !this.#bound;
     const idless = !this.#id || (simple && this.#sent < this.nodes.idless);
     this.#window = idless ? 0 : node.window ?? 0;
-    if (this.#bound && !this.#window) throw new Error("it tells of no window for repetitions");
     this.alone = simple && this.#window > 0 && !needsQuorum && !replicas;
     const query = new URLSearchParams(this.alone ? { w: "1" } : replicas ? { w: replicas } : {});
     if (node.clock !== undefined) query.set("until", new Date(this.#sent + node.clock + 1000 + LATE_AFTER).toISOString());

@@ -1,5 +1,5 @@
 import { Call } from "./call.js";
-import { fieldsOf, needsQuorum, positive, resultOf, seconds, type Change, type Result } from "./change.js";
+import { fieldsOf, needsQuorum, positive, resultOf, seconds, tagFor, type Change, type Result } from "./change.js";
 import { entryOf, escape, keyOf, pathOf, type Entry } from "./entry.js";
 import { StoreError } from "./errors.js";
 import { Lease } from "./lease.js";
@@ -249,7 +249,8 @@ export class Store {
 }
 
 function write(method: Request["method"], key: string, options: PutOptions): Request {
-  const { ifMatch, ifAbsent, replicas } = options;
+  const { ifAbsent, replicas } = options;
+  const ifMatch = tagFor(key, options);
   const headers: Record<string, string> = ifMatch === undefined ? {} : { "If-Match": header("tag", ifMatch) };
   if (ifAbsent) headers["If-None-Match"] = "*";
   return { method, path: pathOf(key), key, headers, replicas, id: idOf(options), needsQuorum: ifAbsent || ifMatch !== undefined };

@@ -1,16 +1,28 @@
 /** Milliseconds on a clock that nobody sets. */
 export const now = (): number => performance.now();
 
+const LONGEST_TIMER = 2 ** 31 - 1; // ms; a longer one fires at once
+
+/** Calls `act` after any number of milliseconds, and returns a function that cancels the call. */
+function after(ms: number, act: () => void): () => void {
+  let timer: ReturnType<typeof setTimeout>;
+  const wait = (left: number) => {
+    timer = left > LONGEST_TIMER ? setTimeout(() => wait(left - LONGEST_TIMER), LONGEST_TIMER) : setTimeout(act, left);
+  };
+  wait(ms);
+  return () => clearTimeout(timer);
+}
+
 /** Waits for some milliseconds, or until the signal aborts. */
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted) return resolve();
     const wake = () => {
-      clearTimeout(timer);
+      cancel();
       signal?.removeEventListener("abort", wake);
       resolve();
     };
-    const timer = setTimeout(wake, ms);
+    const cancel = after(ms, wake);
     signal?.addEventListener("abort", wake);
   });
 }
@@ -20,7 +32,7 @@ export class Scope {
   readonly #controller = new AbortController();
   readonly signal = this.#controller.signal;
   timedOut = false;
-  #timer?: ReturnType<typeof setTimeout>;
+  #cancel?: () => void;
   readonly #follow = () => this.end(this.parent?.reason);
 
   constructor(private readonly parent?: AbortSignal, ms?: number) {
@@ -31,12 +43,12 @@ export class Scope {
 
   /** Sets the time anew; without one there is no limit. */
   limit(ms?: number): void {
-    clearTimeout(this.#timer);
+    this.#cancel?.();
     if (ms === undefined) return;
-    this.#timer = setTimeout(() => {
+    this.#cancel = after(ms, () => {
       this.timedOut = true;
       this.end(new Error("timed out"));
-    }, Math.min(ms, 2 ** 31 - 1)); // a longer timer fires at once
+    });
   }
 
   end(reason?: unknown): void {

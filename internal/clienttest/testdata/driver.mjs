@@ -44,6 +44,16 @@ const commands = {
   insert: (n, key, element) => stores[n].insert(key, element),
   remove: (n, key, element) => stores[n].remove(key, element),
   write,
+  async "as read"(n, key, how) {
+    const ifMatch = (await stores[n].read([key])).get(key).tag;
+    if (how === "write") await stores[n].write([{ key, value: "stale", ifMatch }]);
+    else if (how === "put") await stores[n].put(key, "stale", { ifMatch });
+    else await stores[n].delete(key, { ifMatch });
+  },
+  "write no JSON"(n, key, field, kind) {
+    const value = { nothing: undefined, function: () => 1 }[kind];
+    return write(n, [{ key, ifMatch: "*", [field]: ["insert", "remove"].includes(field) ? [value] : value }]);
+  },
   read: async (n, keys) => Object.fromEntries([...(await stores[n].read(keys))].map(([key, entry]) => [key, entry.value])),
   "try acquire": async (n, key, holder, ttl) => (leases[n] = await stores[n].tryAcquire(key, holder, { ttl })).number,
   acquire: async (n, key, holder, ttl, wait) =>

@@ -40,6 +40,22 @@ def write(name, changes, *more):
     return [{"key": r.key, "existed": r.existed, "value": r.value} for r in results]
 
 
+def as_read(name, key, how):
+    store = stores[name]
+    tag = store.read([key])[key].tag
+    if how == "write":
+        store.write([sequitur.Change(key, "stale", if_match=tag)])
+    elif how == "put":
+        store.put(key, "stale", if_match=tag)
+    else:
+        store.delete(key, if_match=tag)
+
+
+def write_no_json(name, key, field, kind):
+    value = {"nothing": ..., "function": print}[kind]
+    return write(name, [{"key": key, "ifMatch": "*", field: [value] if field in ("insert", "remove") else value}])
+
+
 def hold(name, lease):
     leases[name] = lease
     return lease.number
@@ -64,6 +80,8 @@ COMMANDS = {
     "insert": lambda n, key, element: stores[n].insert(key, element),
     "remove": lambda n, key, element: stores[n].remove(key, element),
     "write": write,
+    "as read": as_read,
+    "write no JSON": write_no_json,
     "read": lambda n, keys: {key: entry.value for key, entry in stores[n].read(keys).items()},
     "try acquire": lambda n, key, holder, ttl: hold(n, stores[n].try_acquire(key, holder, ttl=ttl)),
     "acquire": lambda n, key, holder, ttl, wait: hold(n, stores[n].acquire(key, holder, ttl=ttl, wait=wait)),
