@@ -140,14 +140,15 @@ func (ch *changer) findEarlier() (address string, waits bool) {
 
 // receiveRelease takes what a member says of its release.
 func (ch *changer) receiveRelease(from int, said *wire.Release) {
-	ch.peers[from].release = max(ch.peers[from].release, said.Number)
+	p := &ch.peers[from]
+	p.release, p.releaseAsked = max(p.release, said.Number), 0 // a notice lowers it again, and the next question begins anew
 	if said.Asked {
 		ch.send(from, 0, &wire.Release{Number: release.Current})
 	}
-	for _, p := range ch.starts {
-		if p.then != nil {
-			ch.errands.soon(p.then)
-			ch.errands.skip(p)
+	for _, start := range ch.starts {
+		if start.then != nil {
+			ch.errands.soon(start.then)
+			ch.errands.skip(start)
 		}
 	}
 	ch.starts = nil
