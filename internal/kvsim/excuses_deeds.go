@@ -61,8 +61,9 @@ func (r *run) takesItsSteps(o *observation) bool {
 		return r.excused(keyIsLocked, f.invoked) || stepWasIgnored()
 	case wire.StatusUnconfirmed: // its steps crowd a node that has room for a few
 		return stepWasIgnored() || r.scenario.Varies && r.excused(overloaded, f.invoked)
-	case wire.StatusNoMajority: // the clock of the leaseholder is behind
-		return strings.HasPrefix(o.response.Reason, "An earlier lease") && r.excused(clockLooksWrong, f.invoked)
+	case wire.StatusNoMajority: // the clock of the leaseholder is behind, or a short lease has ended during the wait for a lock
+		return strings.HasPrefix(o.response.Reason, "An earlier lease") && r.excused(clockLooksWrong, f.invoked) ||
+			r.scenario.Varies && r.excused(keyIsLocked, f.invoked)
 	default:
 		return false
 	}

@@ -236,7 +236,7 @@ var _ = listingsRules.define(rule{
 			switch {
 			case !since.Vector.Covers(e.Dot) && !r.shadow.newest.Retired(e.Dot.Replica, since.Epoch):
 				fresh++
-			case w != nil && r.expires(w) <= since.Expired:
+			case w != nil && w.version == nil && r.expires(w) <= since.Expired: // a joined version has several dots
 				return fmt.Errorf("%s is told of %s, %s, and has known that", r.names[o.server.index], e.Key, e.Dot)
 			}
 		}
