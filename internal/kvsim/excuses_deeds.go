@@ -45,6 +45,9 @@ var (
 // hopsOfDeed is how many messages with a sync a write of several keys takes at most: two attempts, and a lease for each step.
 const hopsOfDeed = 40
 
+// fewWaiting is a limit of waiting requests that the steps of a few deeds reach.
+const fewWaiting = 10
+
 // takesItsSteps tells whether a deed has ended without a result because of its own steps, or the locks of others.
 func (r *run) takesItsSteps(o *observation) bool {
 	f := &r.fates[o.number]
@@ -60,7 +63,7 @@ func (r *run) takesItsSteps(o *observation) bool {
 	case wire.StatusBusy:
 		return r.excused(keyIsLocked, f.invoked) || stepWasIgnored()
 	case wire.StatusUnconfirmed: // its steps crowd a node that has room for a few
-		return stepWasIgnored() || r.scenario.Varies && r.excused(overloaded, f.invoked)
+		return stepWasIgnored() || (r.scenario.Varies || r.scenario.Core.MaxWaiting <= fewWaiting) && r.excused(overloaded, f.invoked)
 	case wire.StatusNoMajority: // the clock of the leaseholder is behind, or a short lease has ended during the wait for a lock
 		return strings.HasPrefix(o.response.Reason, "An earlier lease") && r.excused(clockLooksWrong, f.invoked) ||
 			r.scenario.Varies && r.excused(keyIsLocked, f.invoked)

@@ -226,12 +226,20 @@ var _ = expiryRules.define(rule{
 			return nil
 		}
 		why := s.machine.Unready()
-		if known.sure = why == ""; strings.HasPrefix(why, "This node compares its clock") {
+		if known.sure = why == ""; strings.HasPrefix(why, "This node compares its clock") && !r.clockWasSet(s) {
 			return fmt.Errorf("%s is back for %s, and says: %s", r.names[s.index], seconds(since), why)
 		}
 		return nil
 	},
 })
+
+// clockWasSet tells whether a fault has set the clock of a server so lately that it may be comparing it anew.
+func (r *run) clockWasSet(s *server) bool {
+	since := max(s.times.entered, r.world.Now()-netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval))
+	return slices.ContainsFunc(r.faults(), func(f netsim.FaultReport) bool {
+		return slices.Contains(ofClocks, f.Effect.Kind) && f.Effect.Nodes.Has(s.id()) && f.Touched > 0 && max(f.Began, f.Ended) > since
+	}) && r.excused(clockLooksWrong, since)
+}
 
 var _ = expiryRules.define(rule{
 	name: "tombstone.did_its_work", spec: 29, scenario: "confirming", at: atCollect, trusting: true,

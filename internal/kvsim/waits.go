@@ -90,6 +90,8 @@ func patience(c *core.Config, op core.Op) (time.Duration, bool) {
 		return 0, false
 	case op.Administers():
 		return c.AdministrationWait + c.ReshardPatience + c.HeartbeatInterval/2, true // it looks for what is over so often
+	case op == wire.OpChange: // the answer to a commit waits a while for its keys
+		return c.DependencyWait + 2*c.ForwardTimeout + c.RetryInterval, true
 	case op == wire.OpList: // the last part is asked for by then
 		return pagePatience.Duration() + c.DependencyWait + 2*c.ForwardTimeout, true
 	default:
