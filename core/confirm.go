@@ -158,10 +158,12 @@ func (cf *confirmer) unconfirmed(c *call, r *result) {
 
 const mayBeLost = "The write took effect, and the replica that took it is gone; it may be lost"
 
-// giveUp answers a write that too few replicas have confirmed.
+// giveUp answers a write whose time is over. The last replica may have confirmed it in this very Step.
 func (cf *confirmer) giveUp(c *call) {
 	r := c.result
-	cf.unconfirmed(c, &r)
+	if have, want := cf.copiesOf(c, &r); have < want {
+		cf.unconfirmed(c, &r)
+	}
 	cf.host.answer(c, r)
 }
 
