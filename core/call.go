@@ -39,28 +39,29 @@ type call struct {
 	when    Condition   // that must hold for a write; Asked also marks a step that the leaseholder decides
 
 	// While it waits.
-	deadline time.Duration
-	limit    time.Duration // of the deadline, however often others say that the call waits there
-	due      time.Duration // of its next step: deadline, or another try
-	timer    int           // place among all that wait, -1: none
-	missing  causal.Dot    // what it is parked for; zero: a newer configuration
-	inLine   int           // place among those that wait for missing.Replica, -1: none
-	listed   int           // place among those that wait for something else
-	epoch    uint64        // of the configuration that it needs at least
-	attempts []attempt     // forwards under way: any of them may bring the answer
-	forward  *wire.Forward // the last of them,
-	after    Position      // and what has to be durable before it leaves
-	tries    int           // forwards made
-	delayed  bool          // an owner has said that it waits there
-	result   result        // of a write that waits for copies,
-	since    time.Duration // from when on,
-	writer   view.LifeID   // and who made it
-	decided  bool          // a conditional write: result says whether it was made
-	round    uint64        // of the first question to other owners that can confirm this
-	marked   Position      // of the record that its forward was taken; zero: that comes with the answer
-	hold     *hold         // nil: it has met no intent
-	locked   bool          // it waits for the end of an intent, as the leaseholder last saw
-	confirms []byte        // receipts that last once a quorum has the result
+	deadline  time.Duration
+	limit     time.Duration // of the deadline, however often others say that the call waits there
+	due       time.Duration // of its next step: deadline, or another try
+	timer     int           // place among all that wait, -1: none
+	missing   causal.Dot    // what it is parked for; zero: a newer configuration
+	inLine    int           // place among those that wait for missing.Replica, -1: none
+	listed    int           // place among those that wait for something else
+	epoch     uint64        // of the configuration that it needs at least
+	attempts  []attempt     // forwards under way: any of them may bring the answer
+	forward   *wire.Forward // the last of them,
+	after     Position      // and what has to be durable before it leaves
+	tries     int           // forwards made
+	delayed   bool          // an owner has said that it waits there
+	result    result        // of a write that waits for copies,
+	since     time.Duration // from when on,
+	writer    view.LifeID   // and who made it
+	decided   bool          // a conditional write: result says whether it was made
+	round     uint64        // of the first question to other owners that can confirm this
+	marked    Position      // of the record that its forward was taken; zero: that comes with the answer
+	hold      *hold         // nil: it has met no intent
+	locked    bool          // it waits for the end of an intent, as the leaseholder last saw
+	wasLocked bool          // it has done so at some time
+	confirms  []byte        // receipts that last once a quorum has the result
 
 	// A conditional write of a contended key.
 	contest     *contest      // in which it is queued; nil: none

@@ -182,7 +182,7 @@ func (m *Machine) awaitsQuorum(c *call, r *result) bool {
 	if m.lease.hasQuorum(c) {
 		return false
 	}
-	if c.made() && c.state == callDeciding { // the wait for the lease may have taken all its time
+	if (c.made() || c.wasLocked) && c.state == callDeciding { // the wait for the lease, or for a lock, may have taken all its time
 		c.deadline = min(c.limit, c.deadline+mandate.WaitForVotes(m.config.ForwardTimeout))
 	}
 	m.awaitVotes(c)

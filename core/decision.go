@@ -184,6 +184,7 @@ func (co *contents) intentsOn(c *call) []*store.Version {
 // isLocked tells whether the leaseholder has to wait with a call, as a write of several keys has an intent on its key.
 func (m *Machine) isLocked(c *call) bool {
 	c.locked = slices.ContainsFunc(m.intentsOn(c), func(v *store.Version) bool { return hidden.IntentOf(v).Arbiter == 0 })
+	c.wasLocked = c.wasLocked || c.locked
 	switch {
 	case !c.locked:
 	case c.step != nil && c.step.Kind == hidden.Prepare && !c.step.Waits:
