@@ -202,10 +202,13 @@ type Output struct {
 	Forget    bool          // all records of earlier Steps are void: a new life began
 	Records   []Record      // to be made durable as one unit, which is number Position; empty if Volatile
 	Position  Position      // of the state after this Step; unchanged if nothing durable changed
-	WakeAt    time.Duration // monotonic time of the next InputWake; always set
+	WakeAt    time.Duration // monotonic time of the next InputWake; never zero, and a time in the past means now
 
 	text []byte // memory of the tokens in Replies
 }
+
+// Immediately is the earliest Output.WakeAt. It is not zero, because timers commonly treat zero as "not set".
+const Immediately = time.Nanosecond
 
 func (o *Output) reset() {
 	clear(o.Sends)

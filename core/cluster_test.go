@@ -178,7 +178,12 @@ func (c *cluster) step(name string, input core.Input) {
 	if n.full && !reserves && (len(out.Records) > 0 || out.Forget || out.Position != core.Position(len(n.log))) {
 		c.t.Fatalf("%s has no room and makes %d records, from position %d to %d", name, len(out.Records), len(n.log), out.Position)
 	}
-	n.wake = out.WakeAt
+	switch n.wake = out.WakeAt; {
+	case n.wake <= 0:
+		c.t.Fatalf("%s requests a wake-up at %v, which a timer may take for never", name, n.wake)
+	case n.wake == core.Immediately:
+		n.wake = c.now // which may be zero
+	}
 	for _, p := range out.Probes {
 		c.probes[p]++
 		if c.watch.probed != nil {

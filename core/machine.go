@@ -66,7 +66,7 @@ type Machine struct {
 
 	// Whether this node was away, or is about to go: pause.go, catchup.go, stopping.go.
 	disk      diskWatch
-	dueAt     time.Duration // when this node wanted to be woken
+	dueAt     time.Duration // the last Output.WakeAt; zero before the first step
 	awakeAt   time.Duration // until when writes of clients wait after a pause
 	lagging   bool          // this node was away, and may lack what was written meanwhile
 	catchUpBy time.Duration // when writes wait for that no longer
@@ -209,6 +209,6 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.dirty = false
 	}
 	output.Position = m.position
-	m.dueAt = m.nextWake()
+	m.dueAt = max(m.nextWake(), Immediately)
 	output.WakeAt = m.dueAt
 }

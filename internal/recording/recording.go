@@ -61,7 +61,11 @@ func (d *digest) add(v uint64) {
 
 func (d *digest) observe(out *core.Output) {
 	d.add(uint64(out.Position))
-	d.add(uint64(out.WakeAt))
+	if out.WakeAt == core.Immediately {
+		d.add(0) // as in recordings of 0.4.0 and earlier
+	} else {
+		d.add(uint64(out.WakeAt))
+	}
 	for i := range out.Sends {
 		s := &out.Sends[i]
 		d.add(uint64(s.After))
