@@ -279,11 +279,18 @@ func (s *server) versionWaits(r *run, after core.Position, dot causal.Dot) error
 		return tooEarly(after, "the write "+dot.String(), w.at)
 	}
 	for i := range s.ledger.pending {
-		if p := &s.ledger.pending[i]; p.at > after && p.version() == dot && !r.notesExpiry(p) && !s.rejoins(after, dot) {
+		if p := &s.ledger.pending[i]; p.at > after && p.version() == dot && !r.notesExpiry(p) && !s.durableBy(after, dot) {
 			return tooEarly(after, "the version "+dot.String(), p.at)
 		}
 	}
 	return nil
+}
+
+// durableBy reports whether a write is durable once the log is durable up to a position. A later record can repeat
+// such a write: a full copy rewrites the versions of a slot, and so does the merge of a counter or set.
+func (s *server) durableBy(after core.Position, dot causal.Dot) bool {
+	w := s.run.shadow.lookup(dot)
+	return w != nil && s.ledger.coveredAt(after).At(w.slot).Covers(dot)
 }
 
 // notesExpiry tells whether a record says that a value is over: it may be lost, since the time of that is on record.

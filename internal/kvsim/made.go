@@ -78,12 +78,6 @@ func hasHiddenKey(m *wire.Message) bool {
 	return slices.ContainsFunc(versions, func(v store.Version) bool { return shard.IsHidden(v.Key) })
 }
 
-// rejoins tells whether the records of a counter or a set have its dot once more, after a server had it on disk by a position.
-func (s *server) rejoins(after core.Position, dot causal.Dot) bool {
-	w := s.run.shadow.lookup(dot)
-	return w != nil && w.version != nil && w.version.Merges() && s.ledger.coveredAt(after).At(w.slot).Covers(dot)
-}
-
 // planMade ends the plan with the operation that stands for all steps of deeds.
 func (r *run) planMade(plan []Operation) []Operation {
 	if !hasDeeds(r.scenario) {

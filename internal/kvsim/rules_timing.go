@@ -48,7 +48,8 @@ var _ = timingRules.define(rule{
 	check: func(r *run, o *observation) error {
 		plan, f := &r.plan[o.number], &r.fates[o.number]
 		took, most := f.returned-f.invoked, r.longest(plan)
-		if f.ending != succeeded || plan.Waits || took <= most || r.excusedAt(slowAnswer, f.invoked, r.concerned(o.number)) {
+		// An unconfirmed write has timed out. The rule failure.has_a_cause checks whether it was allowed to.
+		if f.ending != succeeded || o.status() == wire.StatusUnconfirmed || plan.Waits || took <= most || r.excusedAt(slowAnswer, f.invoked, r.concerned(o.number)) {
 			return nil
 		}
 		return unexcused(slowAnswer, "%s takes %s at %s, and its messages and syncs take %s at most", plan.name(), seconds(took), r.names[f.server], seconds(most))
