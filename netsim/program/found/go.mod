@@ -12,12 +12,14 @@ require (
 	github.com/hashicorp/raft v1.8.0
 	github.com/hashicorp/yamux v0.1.2
 	github.com/ipfs/boxo v0.43.0
+	github.com/lib/pq v1.12.3
 	github.com/libp2p/go-libp2p v0.52.0
 	github.com/mochi-mqtt/server/v2 v2.7.9
 	github.com/opencontainers/image-spec v1.1.1
 	github.com/peterbourgon/diskv/v3 v3.0.1
 	github.com/seaweedfs/raft v1.2.4
 	github.com/sequitur-kv/sequitur v0.0.0
+	github.com/tetratelabs/wazero v1.12.0
 	golang.org/x/crypto v0.62.0
 	oras.land/oras-go/v2 v2.7.1
 )
@@ -72,7 +74,6 @@ require (
 	github.com/rogpeppe/go-internal v1.14.1 // indirect
 	github.com/rs/xid v1.4.0 // indirect
 	github.com/sergi/go-diff v1.4.0 // indirect
-	github.com/tetratelabs/wazero v1.12.0 // indirect
 	github.com/yuin/gopher-lua v1.1.1 // indirect
 	go.uber.org/multierr v1.11.0 // indirect
 	go.uber.org/zap v1.28.0 // indirect

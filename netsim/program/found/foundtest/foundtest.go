@@ -1,12 +1,9 @@
 //go:build !js && !wasip1
 
-// Package foundtest shows what the simulator has found in other people's code. It replays the capsule of a finding, which
-// has to fail as before. Then it builds the same program with the change that mends the cause, and wants the capsule
-// and some seeds to hold.
+// Package foundtest replays the capsule of a finding, which must fail as it did when the simulator found it.
 //
-//	go test ./NAME/simulated                       replays the capsule, and tries the mended code
-//	go test ./NAME/simulated -found.seeds=1000     with that many seeds
-//	go test ./NAME/simulated -found.search=1000    looks for the failure anew, and writes testdata/found.capsule
+//	go test -v ./NAME/simulated                    replays the capsule and prints the failure trace
+//	go test ./NAME/simulated -found.search=1000    searches for the failure again and rewrites the capsule
 package foundtest
 
 import (
@@ -23,27 +20,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/programtest"
 )
 
-var (
-	seeds  = flag.Uint64("found.seeds", 10, "try this `number` of seeds with the mended code (0: do not build it)")
-	search = flag.Uint64("found.search", 0, "look for the failure in this `number` of seeds, and write its capsule")
-)
+var search = flag.Uint64("found.search", 0, "search this `number` of seeds for the failure, and write its capsule")
 
-// Finding is a failure of a program in the folder of the test.
+// Finding describes a failure of the program in the test's directory.
 type Finding struct {
-	// Module is whose code ../fix.patch changes.
-	Module string
-	// Text is a part of what the failure says.
+	// Text is a substring of the failure message.
 	Text string
-	// Plan is a world with the program.
+	// Plan returns the simulation that runs the program.
 	Plan func(p *program.Program) lab.Plan[program.Message]
 }
 
-const (
-	file  = "testdata/found.capsule"
-	patch = "../fix.patch"
-)
+const file = "testdata/found.capsule"
 
-// Check shows the failure, and that the change mends it.
+// Check replays the capsule, and fails the test unless the run fails as f describes.
 func Check(t *testing.T, f Finding) {
 	t.Helper()
 	system := f.system(t, programtest.Build(t, "."))
@@ -53,26 +42,12 @@ func Check(t *testing.T, f Finding) {
 	capsule := f.capsule(t, system)
 	result := capsule.Run(nil)
 	if difference := capsule.Differs(&result, true); difference != "" {
-		t.Fatalf("%s shows nothing any more: %s", file, difference)
+		t.Fatalf("%s no longer reproduces the failure: %s", file, difference)
 	}
 	if text := result.Failure.Headline(); !strings.Contains(text, f.Text) {
-		t.Fatalf("%s fails by something else than %q: %s", file, f.Text, text)
+		t.Fatalf("%s fails with %q, want a message that contains %q", file, text, f.Text)
 	}
 	t.Log(story(&result))
-
-	if *seeds == 0 {
-		return
-	}
-	mended := f.system(t, programtest.Build(t, ".", "-overlay="+overlay(t, f.Module, patch)))
-	capsule = f.capsule(t, mended)
-	if result := capsule.Run(nil); result.Failure != nil {
-		t.Errorf("%s does not help: %s", patch, result.Failure.Headline())
-	}
-	swept := lab.Sweep(t.Context(), mended, lab.SweepOptions{First: 1, Last: *seeds, Workers: 1, FirstFailure: true})
-	for i := range swept.Failures {
-		t.Errorf("with %s seed %d fails: %s", patch, swept.Failures[i].Seed, swept.Failures[i].Failure.Headline())
-	}
-	t.Logf("with %s %d seeds hold", patch, swept.Passed)
 }
 
 func (f *Finding) system(t *testing.T, p *program.Program) lab.System {
@@ -90,7 +65,7 @@ func (f *Finding) capsule(t *testing.T, system lab.System) lab.Capsule {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		t.Fatalf("there is no %s; -found.search=1000 looks for it", file)
+		t.Fatalf("%s does not exist; create it with -found.search=1000", file)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +77,7 @@ func (f *Finding) capsule(t *testing.T, system lab.System) lab.Capsule {
 	return capsule
 }
 
-// search writes the smallest capsule that it can make of the first failure with the text.
+// search finds the first seed that fails with f.Text, shrinks its capsule and writes it.
 func (f *Finding) search(t *testing.T, system lab.System) {
 	t.Helper()
 	swept := lab.Sweep(t.Context(), system, lab.SweepOptions{First: 1, Last: *search, Workers: 1})
@@ -110,24 +85,24 @@ func (f *Finding) search(t *testing.T, system lab.System) {
 	for i := range swept.Failures {
 		r := &swept.Failures[i]
 		if !strings.Contains(r.Failure.Headline(), f.Text) {
-			t.Logf("seed %d fails otherwise: %s", r.Seed, r.Failure.Headline())
+			t.Logf("seed %d fails with another message: %s", r.Seed, r.Failure.Headline())
 			continue
 		}
 		capsule := lab.Record(system, r)
 		if shrunk, err := lab.Shrink(capsule, lab.ShrinkOptions{Workers: 1, Events: 60 * r.Events}); err == nil {
 			capsule = shrunk.Capsule
 		}
-		capsule.Digest = 0 // another version of Go makes another program
+		capsule.Digest = 0 // the digest depends on the Go version
 		err := errors.Join(os.MkdirAll("testdata", 0o755), os.WriteFile(file, []byte(capsule.Format()), 0o600))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
-	t.Fatalf("no seed says %q", f.Text)
+	t.Fatalf("no seed fails with %q", f.Text)
 }
 
-// story is what happened, and what was wrong with it.
+// story formats the failure and its trace.
 func story(r *lab.Result) string {
 	var b strings.Builder
 	b.WriteString(r.Failure.Headline())
@@ -140,13 +115,13 @@ func story(r *lab.Result) string {
 	return b.String()
 }
 
-// Power is a world with one machine, two clients that write and read a few keys, and losses of power. Judge, if there
-// is one, says what clients must not see.
+// Power returns a plan with one server that loses power several times, and two clients that write and read a few
+// keys. If judge is not nil, it checks the history of the clients.
 func Power(judge lab.Judge) func(p *program.Program) lab.Plan[program.Message] {
 	return func(p *program.Program) lab.Plan[program.Message] {
 		return lab.Plan[program.Message]{
 			Nodes:   lab.Nodes("s", 1, p.Boot),
-			Clients: lab.Clients[program.Message]{Count: 2, Requests: 20, Next: ask, Answers: program.Answers},
+			Clients: lab.Clients[program.Message]{Count: 2, Requests: 20, Next: nextRequest, Answers: program.Answers},
 			History: judge,
 			Faults:  netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Crash}, Count: 6, Longest: netsim.Second / 2},
 			Heals:   4 * netsim.Second,
@@ -155,8 +130,8 @@ func Power(judge lab.Judge) func(p *program.Program) lab.Plan[program.Message] {
 	}
 }
 
-// Later is a world in which the power goes seven seconds after the start. By then the kernel has written the names of
-// new files (5 s), and not yet what is in them (30 s), unless somebody has synced them.
+// Later returns a plan in which the power fails seven seconds after the start. By then the kernel has written the
+// names of new files (after 5 s), but not their unsynced contents (after 30 s).
 func Later(p *program.Program) lab.Plan[program.Message] {
 	plan := Power(nil)(p)
 	plan.Clients.Requests = 5

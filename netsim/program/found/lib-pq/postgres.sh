@@ -12,8 +12,8 @@ server() { (cd "$dir" && $owner "$@" >/dev/null); }
 trap 'server pg_ctl -D data -m immediate stop || true; rm -rf "$dir"' EXIT
 trap 'exit 1' INT TERM
 
-export PGHOST=127.0.0.1 PGPORT=$((20000 + $$ % 10000)) PGUSER=pqgo PGDATABASE=pqgo PGSSLMODE=disable
-server initdb -D data -U pqgo -A trust -E UTF8 --no-locale --no-sync
+export PGHOST=127.0.0.1 PGPORT=$((20000 + $$ % 10000)) PGUSER=demo PGDATABASE=demo PGSSLMODE=disable
+server initdb -D data -U demo -A trust -E UTF8 --no-locale --no-sync
 server pg_ctl -D data -l log -w -o "-F -h $PGHOST -p $PGPORT -k $dir" start
-createdb pqgo
+createdb demo
 "$@"

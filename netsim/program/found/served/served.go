@@ -1,4 +1,4 @@
-// Package served puts a library that keeps values behind HTTP, so that simulated clients can ask it:
+// Package served exposes a storage library to simulated clients over HTTP:
 // PUT /key with the value, and GET /key.
 package served
 
@@ -12,33 +12,33 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/sim"
 )
 
-// Store is a library that keeps values.
+// Store is an adapter for a storage library.
 type Store interface {
 	Put(key, value string) error
 	// Get returns the value of a key, "" if it has none.
 	Get(key string) (string, error)
 }
 
-// Run opens the store and serves it. That it cannot be opened or read is a failure of the run, by the rule "opens"
-// or "reads".
+// Run opens the store and serves it. An error from open violates the rule "opens", and an error from Get the rule
+// "reads".
 func Run(open func() (Store, error)) {
 	store, err := open()
 	if err != nil {
-		sim.Always(false, "opens", "it does not open: %v", err)
+		sim.Always(false, "opens", "cannot open the store: %v", err)
 		os.Exit(1)
 	}
-	var alone sync.Mutex
+	var mu sync.Mutex
 	http.HandleFunc("/{key}", func(w http.ResponseWriter, r *http.Request) {
-		alone.Lock()
-		defer alone.Unlock()
-		if err := answer(store, w, r); err != nil {
+		mu.Lock()
+		defer mu.Unlock()
+		if err := handle(store, w, r); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
 	})
 	fmt.Println(http.ListenAndServe(":8080", nil))
 }
 
-func answer(store Store, w http.ResponseWriter, r *http.Request) error {
+func handle(store Store, w http.ResponseWriter, r *http.Request) error {
 	key := r.PathValue("key")
 	if r.Method == http.MethodPut {
 		value, err := io.ReadAll(r.Body)

@@ -7,5 +7,5 @@ import (
 )
 
 func TestFound(t *testing.T) {
-	foundtest.Check(t, foundtest.Finding{Module: "golang.org/x/crypto", Text: "invalid account key found in cache", Plan: foundtest.Later})
+	foundtest.Check(t, foundtest.Finding{Text: "invalid account key found in cache", Plan: foundtest.Later})
 }

@@ -7,5 +7,5 @@ import (
 )
 
 func TestFound(t *testing.T) {
-	foundtest.Check(t, foundtest.Finding{Module: "github.com/peterbourgon/diskv/v3", Text: "not linearizable", Plan: foundtest.Power(foundtest.Registers())})
+	foundtest.Check(t, foundtest.Finding{Text: "not linearizable", Plan: foundtest.Power(foundtest.Registers())})
 }

@@ -22,12 +22,12 @@ const url = "file:///upstream"
 
 type store struct{ upstream *git.Repository }
 
-// network leads from the url to the repository in memory.
+// network returns options that resolve url to the in-memory repository.
 func (s store) network() []client.Option {
 	return []client.Option{client.WithLoader(transport.MapLoader{"/upstream": s.upstream.Storer})}
 }
 
-// commit adds an empty commit. It is the same one for the same message.
+// commit adds an empty commit. Its hash is the same after a restart.
 func (s store) commit(message string) error {
 	files, err := s.upstream.Worktree()
 	if err != nil {
@@ -40,7 +40,7 @@ func (s store) commit(message string) error {
 	return err
 }
 
-// mirror opens the mirror, as each process does that uses it.
+// mirror opens the mirror, or clones it if it does not exist.
 func (s store) mirror() (*git.Repository, error) {
 	repository, err := git.PlainOpen("/mirror")
 	if errors.Is(err, git.ErrRepositoryNotExists) {

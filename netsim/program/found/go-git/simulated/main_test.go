@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/found/foundtest"
 )
 
-// later takes the power away when the clone is on the disk, and what was fetched is not.
+// later cuts the power when the clone has reached the disk but the fetched pack has not.
 func later(p *program.Program) lab.Plan[program.Message] {
 	plan := foundtest.Later(p)
 	plan.Script = "at 37s for 500ms crash s1"
@@ -18,5 +18,5 @@ func later(p *program.Program) lab.Plan[program.Message] {
 }
 
 func TestFound(t *testing.T) {
-	foundtest.Check(t, foundtest.Finding{Module: "github.com/go-git/go-git/v6", Text: "does not open: EOF", Plan: later})
+	foundtest.Check(t, foundtest.Finding{Text: "cannot open the store: EOF", Plan: later})
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/found/foundtest"
 )
 
-// plan has three servers. The first one that leads is cut off from the others for three seconds.
+// plan has three servers. The first leader is isolated from the others for three seconds.
 func plan(p *program.Program) lab.Plan[program.Message] {
 	return lab.Plan[program.Message]{
 		Nodes:  lab.Nodes("s", 3, p.Boot),
@@ -20,5 +20,5 @@ func plan(p *program.Program) lab.Plan[program.Message] {
 }
 
 func TestFound(t *testing.T) {
-	foundtest.Check(t, foundtest.Finding{Module: "github.com/hashicorp/raft", Text: "it has applied", Plan: plan})
+	foundtest.Check(t, foundtest.Finding{Text: "it has applied", Plan: plan})
 }

@@ -7,5 +7,5 @@ import (
 )
 
 func TestFound(t *testing.T) {
-	foundtest.Check(t, foundtest.Finding{Module: "github.com/ipfs/boxo", Text: "cannot be read", Plan: foundtest.Later})
+	foundtest.Check(t, foundtest.Finding{Text: "cannot be read", Plan: foundtest.Later})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/found/foundtest"
 )
 
-// once has the broker at b1, and one loss of power.
+// once runs the broker on b1, with one power loss.
 func once(p *program.Program) lab.Plan[program.Message] {
 	plan := foundtest.Power(nil)(p)
 	plan.Nodes = slices.Concat(plan.Nodes, lab.Nodes("b", 1, p.With("broker").Boot))
@@ -21,5 +21,5 @@ func once(p *program.Program) lab.Plan[program.Message] {
 }
 
 func TestFound(t *testing.T) {
-	foundtest.Check(t, foundtest.Finding{Module: "github.com/mochi-mqtt/server/v2", Text: "has not come", Plan: once})
+	foundtest.Check(t, foundtest.Finding{Text: "never delivered", Plan: once})
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/found/foundtest"
 )
 
-// restart has the broker at s1, which ends in the middle, and Redis at r1, which goes on.
+// restart crashes the broker on s1 while Redis on r1 keeps running.
 func restart(p *program.Program) lab.Plan[program.Message] {
 	plan := foundtest.Power(nil)(p)
 	plan.Nodes = slices.Concat(plan.Nodes, lab.Nodes("r", 1, p.With("redis").Boot))
@@ -19,5 +19,5 @@ func restart(p *program.Program) lab.Plan[program.Message] {
 }
 
 func TestFound(t *testing.T) {
-	foundtest.Check(t, foundtest.Finding{Module: "github.com/mochi-mqtt/server/v2", Text: "closed the connection", Plan: restart})
+	foundtest.Check(t, foundtest.Finding{Text: "closed the connection", Plan: restart})
 }

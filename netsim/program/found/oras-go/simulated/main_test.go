@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/found/foundtest"
 )
 
-// later takes the power away during a pull, when the store is on the disk. After that there is time for another pull.
+// later cuts the power during a pull, after the empty store has reached the disk, and leaves time for a second pull.
 func later(p *program.Program) lab.Plan[program.Message] {
 	plan := foundtest.Later(p)
 	plan.Script = "at 37s for 500ms crash s1"
@@ -18,5 +18,5 @@ func later(p *program.Program) lab.Plan[program.Message] {
 }
 
 func TestFound(t *testing.T) {
-	foundtest.Check(t, foundtest.Finding{Module: "oras.land/oras-go/v2", Text: "cannot be read", Plan: later})
+	foundtest.Check(t, foundtest.Finding{Text: "cannot be read", Plan: later})
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/found/foundtest"
 )
 
-// plan has a broker, and a device that wakes up a second after it has done its work. The broker loses its power as the
-// second reading comes.
+// plan has a broker, and a device that restarts a second after it exits. The broker loses power when the second
+// reading arrives.
 func plan(p *program.Program) lab.Plan[program.Message] {
 	device := p.With("device")
 	device.Restart = netsim.Second
@@ -24,5 +24,5 @@ func plan(p *program.Program) lab.Plan[program.Message] {
 }
 
 func TestFound(t *testing.T) {
-	foundtest.Check(t, foundtest.Finding{Module: "github.com/eclipse/paho.mqtt.golang", Text: "has not", Plan: plan})
+	foundtest.Check(t, foundtest.Finding{Text: "has not", Plan: plan})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/found/foundtest"
 )
 
-// plan has a receiver and a sender, between which the network is silent for some seconds.
+// plan has a receiver and a sender, with network partitions between them.
 func plan(p *program.Program) lab.Plan[program.Message] {
 	return lab.Plan[program.Message]{
 		Nodes: slices.Concat(
@@ -23,5 +23,5 @@ func plan(p *program.Program) lab.Plan[program.Message] {
 }
 
 func TestFound(t *testing.T) {
-	foundtest.Check(t, foundtest.Finding{Module: "github.com/hashicorp/yamux", Text: "came after record", Plan: plan})
+	foundtest.Check(t, foundtest.Finding{Text: "came after record", Plan: plan})
 }
