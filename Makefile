@@ -6,8 +6,6 @@ GOLANGCI := bin/golangci-lint-$(GOLANGCI_VERSION)
 
 # The part of test-with, test-programs, test-found, test-releases, judge-binaries or bench to run.
 WHAT ?=
-# More checks of test-found.
-WITH ?=
 FUZZTIME ?= 30s
 BENCH ?= .
 BENCHTIME ?= 1s
@@ -67,8 +65,8 @@ test-shell: ## crash kvnode, with Pebble in it, at any write, in the simulator (
 test-programs: ## run other programs in the simulator: WHAT=libraries, found, servers, queue or versions; default: all (half an hour)
 	SEEDS=$(SEEDS) GO=$(GO) ./scripts/test-programs $(WHAT)
 
-test-found: ## show the bugs found in other projects, and their fixes, without the simulator (ten minutes; WHAT=NAME for one; power cuts need root)
-	@WITH='$(WITH)' ./scripts/test-found $(WHAT)
+test-found: ## reproduce the bugs found in other projects (WHAT=NAME for one; power cuts need root)
+	./scripts/test-found $(WHAT)
 
 simulate-image: ## build the image of the simulator, for deploy/simulate.yaml
 	CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o bin/image/simulate ./cmd/simulate
