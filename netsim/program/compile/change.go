@@ -2,381 +2,173 @@
 
 package compile
 
-// A change replaces a piece of a file of the standard library.
-type change struct {
-	file string // below GOROOT/src
-	old  string // has to be there exactly once
-	new  string
-	why  string
-}
+import "slices"
 
-// changes are all that differs from the installed Go, but for the files in std.
-var changes = []change{
-	{
-		file: "testing/testing.go",
-		old:  "func (c *common) Fail() {\n",
-		new:  "func (c *common) Fail() {\n\tc.worldFailed()\n",
-		why:  "who runs tests hears when one fails, behind the words that say why",
-	},
-	{
-		file: "testing/testing.go",
-		old:  "\tparseCpuList()\n\n\tm.before()\n",
-		new:  "\tparseCpuList()\n\tm.worldOrder()\n\n\tm.before()\n",
-		why:  "tests run in any order",
-	},
-	{
-		file: "testing/testing.go",
-		old:  "\t\tm.stopAlarm()\n",
-		new:  "\t\tm.stopAlarm()\n\t\tworldAfter()\n",
-		why:  "what a test has left behind goes on, as it does while others run",
-	},
-	{
-		file: "net/net_fake.go",
-		old:  "\tif raddr != nil && ctrlCtxFn != nil {\n\t\treturn nil, os.NewSyscallError(\"socket\", syscall.ENOTSUP)\n\t}\n",
-		new:  "\tif err := worldControl(ctx, net, family, laddr, raddr, ctrlCtxFn); err != nil {\n\t\treturn nil, err\n\t}\n",
-		why:  "programs set options of sockets",
-	},
-	{
-		file: "net/net_fake.go",
-		old:  "\t\t\tip = IPv4(127, 0, 0, 1)\n\t\t}\n",
-		new:  "\t\t\tip = IPv4zero\n\t\t}\n\t\tif ip.IsUnspecified() {\n\t\t\tip = worldLocal(ffd.fd)\n\t\t}\n",
-		why:  "a UDP socket knows its address",
-	},
-	{
-		file: "net/net_fake.go",
-		old:  "nextPortCounter.CompareAndSwap(port, 0)",
-		new:  "nextPortCounter.CompareAndSwap(port, worldFirstPort-1)",
-		why:  "free ports of UDP are those that servers do not use",
-	},
-	{
-		file: "net/net_fake.go",
-		old:  "\tfd := &netFD{\n\t\tfamily: family,\n",
-		new:  "\tif sotype == syscall.SOCK_STREAM && net[0] == 't' {\n\t\treturn worldSocket(ctx, net, family, laddr, raddr)\n\t}\n\tif sotype == syscall.SOCK_DGRAM && net[1] == 'd' {\n\t\tworldReceive()\n\t}\n\tfd := &netFD{\n\t\tfamily: family,\n",
-		why:  "TCP and UDP leave the process",
-	},
-	{
-		file: "net/net_fake.go",
-		old:  "\tpeer := ffd.peer\n\tif peer == nil {\n",
-		new:  "\tif to, ok := ffd.fd.raddr.(*UDPAddr); ok {\n\t\treturn worldSend(\"write\", ffd.fd, to, p)\n\t}\n\tpeer := ffd.peer\n\tif peer == nil {\n",
-		why:  "what is written to a connected UDP socket leaves the process",
-	},
-	{
-		file: "net/net_fake.go",
-		old:  "\t\treturn 0, os.NewSyscallError(\"writeTo\", syscall.EINVAL)\n\t}\n",
-		new:  "\t\treturn 0, os.NewSyscallError(\"writeTo\", syscall.EINVAL)\n\t}\n\tif to, ok := raddr.(*UDPAddr); ok {\n\t\treturn worldSend(\"sendto\", ffd.fd, to, p)\n\t}\n",
-		why:  "datagrams leave the process",
-	},
-	{
-		file: "net/fd_fake.go",
-		old:  "\tnetfd = newFD(\"tcp\", d)\n",
-		new:  "\tnetfd = newFD(\"tcp\", d)\n\tnetfd.laddr, netfd.raddr = worldAddr(d, 0), worldAddr(d, 1)\n",
-		why:  "a connection that was accepted knows its addresses",
-	},
-	{
-		file: "os/signal/signal_unix.go",
-		old:  "func loop() {\n\tfor {\n\t\tprocess(syscall.Signal(signal_recv()))\n\t}\n}\n",
-		new:  "func loop() { worldSignals() }\n",
-		why:  "the runtime would spin while it waits for signals",
-	},
-	{
-		file: "runtime/sigqueue.go",
-		old:  "\tfor sig.state.Load() != sigReceiving {\n",
-		new:  "\tfor false {\n",
-		why:  "signal.Stop would spin until the runtime waits for signals, which it never does",
-	},
-	{
-		file: "runtime/proc.go",
-		old:  "const randomizeScheduler = raceenabled\n",
-		new:  "const randomizeScheduler = true\n",
-		why:  "the seed decides which goroutine runs next, as under the race detector",
-	},
-	{
-		file: "runtime/proc.go",
-		old:  "\tif !haveSysmon && next {\n",
-		new:  "\tif !haveSysmon && next && !worldShuffles() {\n",
-		why:  "a goroutine that can run goes before others, as it does natively",
-	},
-	{
-		file: "internal/poll/fd_fsync_posix.go",
-		old:  "\treturn ignoringEINTR(func() error {\n\t\treturn syscall.Fsync(fd.Sysfd)\n\t})\n",
-		new:  "\treturn worldSync(fd.Sysfd)\n",
-		why:  "a sync holds up the goroutine that asked for it, not the whole process",
-	},
-	{
-		file: "internal/poll/fd_fsync_posix.go",
-		old:  "import \"syscall\"\n",
-		new:  "",
-		why:  "the file does not import what it no longer needs",
-	},
-	{
-		file: "os/sys_bsd.go",
-		old:  "func hostname() (name string, err error) {\n",
-		new:  "func hostname() (name string, err error) {\n\tif args := runtime_args(); len(args) > 0 {\n\t\treturn args[0], nil\n\t}\n",
-		why:  "os.Hostname is the name of the node",
-	},
-	{
-		file: "runtime/timestub.go",
-		old:  "func time_now() (sec int64, nsec int32, mono int64) {\n",
-		new:  "func time_now() (sec int64, nsec int32, mono int64) {\n\tworldLook()\n",
-		why:  "a goroutine that only looks at the time lets others run",
-	},
-	{
-		file: "runtime/time.go",
-		old:  "func time_runtimeNano() int64 {\n",
-		new:  "func time_runtimeNano() int64 {\n\tworldLook()\n",
-		why:  "a goroutine that only looks how long something takes lets others run",
-	},
-	{
-		file: "net/net_fake.go",
-		old:  "\t\t\tif i <= 0 {\n",
-		new:  "\t\t\tif i == 0 && !os.IsPathSeparator(sa.Name[0]) {\n\t\t\t\treturn nil\n\t\t\t}\n\t\t\tif i < 0 {\n",
-		why:  "a Unix socket can be in the current directory",
-	},
-	{
-		file: "net/net_fake.go",
-		old:  "\t\t\terr = os.NewSyscallError(\"listen\", errno)\n",
-		new:  "\t\t\terr = os.NewSyscallError(\"bind\", errno)\n",
-		why:  "errors of sockets read as on Linux",
-	},
-	{
-		file: "net/net_fake.go",
-		old:  "\tlni, ok := sockets.Load(fa)\n\tif !ok {\n\t\treturn wrapErr(syscall.ECONNREFUSED)\n",
-		new:  "\tlni, ok := sockets.Load(fa)\n\tif !ok {\n\t\treturn os.NewSyscallError(\"connect\", syscall.ENOENT)\n",
-		why:  "a Unix socket where nobody listens is a file that is not there",
-	},
-	{
-		file: "net/interface_stub.go",
-		old:  "func interfaceTable(ifindex int) ([]Interface, error) {\n\treturn nil, nil\n",
-		new:  "func interfaceTable(ifindex int) ([]Interface, error) {\n\treturn worldInterfaces(ifindex), nil\n",
-		why:  "programs find the network",
-	},
-	{
-		file: "net/interface_stub.go",
-		old:  "func interfaceAddrTable(ifi *Interface) ([]Addr, error) {\n\treturn nil, nil\n",
-		new:  "func interfaceAddrTable(ifi *Interface) ([]Addr, error) {\n\treturn worldAddresses(ifi), nil\n",
-		why:  "programs find their own address",
-	},
-	{
-		file: "syscall/syscall_wasip1.go",
-		old:  "\t\tif s != \"\" {\n\t\t\treturn s\n",
-		new:  "\t\tif s != \"\" {\n\t\t\treturn worldText(e, s)\n",
-		why:  "errors read as on Linux",
-	},
-	{
-		file: "syscall/syscall_wasip1.go",
-		old:  "\t\treturn e == ENOSYS\n",
-		new:  "\t\treturn e == ENOSYS || e == ENOTSUP || e == EOPNOTSUPP\n",
-		why:  "errors say that something is unsupported as on Linux",
-	},
-	{
-		file: "syscall/syscall_wasip1.go",
-		old:  "\treturn e == EINTR || e == EMFILE || e.Timeout()\n",
-		new:  "\treturn e == EINTR || e == EMFILE || e == ENFILE || e.Timeout()\n",
-		why:  "errors are temporary as on Linux",
-	},
-	{
-		file: "net/fd_fake.go",
-		old:  "\treadSyscallName  = \"fd_read\"\n\twriteSyscallName = \"fd_write\"\n",
-		new:  "\treadSyscallName  = \"read\"\n\twriteSyscallName = \"write\"\n",
-		why:  "errors of connections read as on Linux",
-	},
-	accepted("net/sockopt_fake.go", "setKeepAlive(fd *netFD, keepalive bool)", "on := int32(0)\n\tif keepalive {\n\t\ton = 1\n\t}\n\tworldKeep(int32(fd.pfd.Sysfd), worldKeepOn, on)"),
-	{
-		file: "net/sockopt_fake.go",
-		old:  "\t\treturn fd.fakeNetFD.setLinger(sec)\n\t}\n\treturn syscall.ENOPROTOOPT\n",
-		new:  "\t\treturn fd.fakeNetFD.setLinger(sec)\n\t}\n\tworldLinger(int32(fd.pfd.Sysfd), int32(sec))\n\treturn nil\n",
-		why:  "a connection can be reset",
-	},
-	{
-		file: "net/sockopt_fake.go",
-		old:  "\t\treturn fd.fakeNetFD.setReadBuffer(bytes)\n\t}\n\treturn syscall.ENOPROTOOPT\n",
-		new:  "\t\treturn fd.fakeNetFD.setReadBuffer(bytes)\n\t}\n\treturn nil\n",
-		why:  "programs that insist on the size of a buffer go on",
-	},
-	{
-		file: "net/sockopt_fake.go",
-		old:  "\t\treturn fd.fakeNetFD.setWriteBuffer(bytes)\n\t}\n\treturn syscall.ENOPROTOOPT\n",
-		new:  "\t\treturn fd.fakeNetFD.setWriteBuffer(bytes)\n\t}\n\treturn nil\n",
-		why:  "programs that insist on the size of a buffer go on",
-	},
-	{
-		file: "runtime/netpoll_wasip1.go",
-		old:  "\t\t// If a timed sleep was interrupted,",
-		new:  "\t\ttracebackothers(getg())\n\t\t// If a timed sleep was interrupted,",
-		why:  "a process says what its goroutines wait for when somebody asks",
-	},
-	{
-		file: "runtime/netpoll_wasip1.go",
-		old:  "uint32(len(pollsubs)), &nevents)\n",
-		new:  "uint32(len(pollsubs)), &nevents)\n\tif nevents>>31 != 0 {\n\t\tnevents &^= 1 << 31\n\t\tworldRedraw()\n\t}\n",
-		why:  "the order of goroutines is another one after a branch of the run",
-	},
-	called("Syscall(trap, a1, a2, a3 uintptr)", "0, 0, 0"),
-	called("Syscall6(trap, a1, a2, a3, a4, a5, a6 uintptr)", "a4, a5, a6"),
-	called("RawSyscall(trap, a1, a2, a3 uintptr)", "0, 0, 0"),
-	called("RawSyscall6(trap, a1, a2, a3, a4, a5, a6 uintptr)", "a4, a5, a6"),
-	{
-		file: "syscall/net_wasip1.go",
-		old:  "func SetsockoptInt(fd, level, opt int, value int) error {\n\treturn ENOSYS\n",
-		new:  "func SetsockoptInt(fd, level, opt int, value int) error {\n\treturn nil\n",
-		why:  "programs that insist on a socket option go on",
-	},
-	{
-		file: "os/executable_wasm.go",
-		old:  "import (\n\t\"errors\"\n\t\"runtime\"\n)\n",
-		new:  "",
-		why:  "the file does not import what it no longer needs",
-	},
-	{
-		file: "os/executable_wasm.go",
-		old:  "\treturn \"\", errors.New(\"Executable not implemented for \" + runtime.GOOS)\n",
-		new:  "\treturn \"/\" + runtime_args()[0], nil\n",
-		why:  "programs look for their files beside themselves",
-	},
-	{
-		file: "syscall/syscall_wasip1.go",
-		old:  "type SysProcAttr struct {\n}\n",
-		new:  "",
-		why:  "it has the fields that it has on Linux",
-	},
-	{
-		file: "syscall/syscall_wasip1.go",
-		old: "\tF_GETOWN  = 5\n\tF_SETOWN  = 6\n\tF_GETLK   = 7\n\tF_SETLK   = 8\n\tF_SETLKW  = 9\n\tF_RGETLK  = 10\n\tF_RSETLK  = 11\n\tF_CNVT    = 12\n\tF_RSETLKW = 13\n" +
-			"\n\tF_RDLCK   = 1\n\tF_WRLCK   = 2\n\tF_UNLCK   = 3\n\tF_UNLKSYS = 4\n",
-		new: "",
-		why: "locks have the numbers that they have on Linux, and in golang.org/x/sys/unix",
-	},
-	{
-		file: "runtime/runtime.go",
-		old:  "func syscall_Getpagesize() int { return int(physPageSize) }",
-		new:  "func syscall_Getpagesize() int { return 4096 }",
-		why:  "databases have pages as large as on Linux",
-	},
-	{
-		file: "syscall/syscall_wasip1.go",
-		old:  "func Getpid() int {\n\treturn 3\n",
-		new:  "func Getpid() int {\n\treturn int(worldPid())\n",
-		why:  "each process has a number of its own",
-	},
-	{
-		file: "syscall/syscall_wasip1.go",
-		old:  "\t\treturn ESRCH\n\t}\n",
-		new:  "\t\treturn ESRCH\n\t}\n\tif signum == 0 {\n\t\treturn nil\n\t}\n",
-		why:  "a process can ask whether it is there",
-	},
-	{
-		file: "os/file_open_wasip1.go",
-		old:  "syscall.EINVAL\n",
-		new:  "syscall.ENOENT\n",
-		why:  "a path that is not set is one where nothing is",
-	},
-	{
-		file: "syscall/fs_wasip1.go",
-		old:  "\tif (openmode & O_CREATE) != 0 {\n",
-		new:  "\tif (openmode & O_CREATE) != 0 {\n\t\tWorldMode(perm)\n",
-		why:  "a new file has its mode",
-	},
-	{
-		file: "syscall/fs_wasip1.go",
-		old:  "\terrno := path_create_directory(dirFd, pathPtr, pathLen)\n",
-		new:  "\tWorldMode(perm)\n\terrno := path_create_directory(dirFd, pathPtr, pathLen)\n",
-		why:  "a new directory has its mode",
-	},
-	{
-		file: "internal/syscall/unix/at_wasip1.go",
-		old:  "\treturn errnoErr(path_create_directory(\n",
-		new:  "\tsyscall.WorldMode(mode)\n\treturn errnoErr(path_create_directory(\n",
-		why:  "a new directory below an os.Root has its mode",
-	},
-	{
-		file: "internal/syscall/unix/at_wasip1.go",
-		old:  "\t// WASI preview 1 doesn't support changing file modes.\n\treturn syscall.ENOSYS\n",
-		new:  "\treturn syscall.WorldAttributes(dirfd, path, flags&AT_SYMLINK_NOFOLLOW == 0, int(mode), -1, -1)\n",
-		why:  "modes can be changed below an os.Root",
-	},
-	{
-		file: "internal/syscall/unix/at_wasip1.go",
-		old:  "\t// WASI preview 1 doesn't support changing file ownership.\n\treturn syscall.ENOSYS\n",
-		new:  "\treturn syscall.WorldAttributes(dirfd, path, flags&AT_SYMLINK_NOFOLLOW == 0, -1, uid, gid)\n",
-		why:  "owners can be changed below an os.Root",
-	},
-	{
-		file: "syscall/fs_wasip1.go",
-		old:  "\tif st.Filetype == FILETYPE_DIRECTORY {\n\t\tst.Mode = 0700\n\t} else {\n\t\tst.Mode = 0600\n\t}\n",
-		new:  "\tst.worldLinux()\n",
-		why:  "files have the modes that they were given",
-	},
-	{
-		file: "syscall/fs_wasip1.go",
-		old:  "\tUid uint32\n\tGid uint32\n}\n",
-		new:  "\tUid uint32\n\tGid uint32\n\n\tRdev             uint64\n\tBlksize, Blocks  int64\n\tAtim, Mtim, Ctim Timespec\n}\n",
-		why:  "programs read what Linux says of a file",
-	},
-	{
-		file: "os/stat_wasip1.go",
-		old:  "\tif fs.sys.Filetype == syscall.FILETYPE_DIRECTORY {\n\t\tfs.mode |= 0700\n\t} else {\n\t\tfs.mode |= 0600\n\t}\n",
-		new:  "\tfs.mode |= worldMode(fs.sys.Mode)\n",
-		why:  "files show the modes that they were given",
-	},
-	ownCall("syscall/fs_wasip1.go", "Chmod(path string, mode uint32) error {\n\tvar stat Stat_t\n\treturn Stat(path, &stat)\n}\n"),
-	ownCall("syscall/fs_wasip1.go", "Fchmod(fd int, mode uint32) error {\n\tvar stat Stat_t\n\treturn Fstat(fd, &stat)\n}\n"),
-	ownCall("syscall/fs_wasip1.go", "Chown(path string, uid, gid int) error {\n\treturn ENOSYS\n}\n"),
-	ownCall("syscall/fs_wasip1.go", "Fchown(fd int, uid, gid int) error {\n\treturn ENOSYS\n}\n"),
-	ownCall("syscall/fs_wasip1.go", "Lchown(path string, uid, gid int) error {\n\treturn ENOSYS\n}\n"),
-	ownCall("syscall/syscall_wasip1.go", "Umask(mask int) int {\n\treturn 0\n}\n"),
-	root("Getuid"),
-	root("Geteuid"),
-	root("Getgid"),
-	root("Getegid"),
-	nameless("Stat(path string, st *Stat_t) error"),
-	nameless("Lstat(path string, st *Stat_t) error"),
-	accepted("net/tcpsockopt_stub.go", "setNoDelay(fd *netFD, noDelay bool)", ""),
-	accepted("net/tcpsockopt_stub.go", "setKeepAliveIdle(fd *netFD, d time.Duration)", "worldKeepAlive(fd, worldKeepIdle, int(roundDurationUp(d, time.Second)))"),
-	accepted("net/tcpsockopt_stub.go", "setKeepAliveInterval(fd *netFD, d time.Duration)", "worldKeepAlive(fd, worldKeepInterval, int(roundDurationUp(d, time.Second)))"),
-	accepted("net/tcpsockopt_stub.go", "setKeepAliveCount(fd *netFD, n int)", "worldKeepAlive(fd, worldKeepCount, n)"),
-}
+// changes are all edits of the standard library, applied in order. The functions that they call are in std.
+var changes = slices.Concat(testingChanges, runtimeChanges, socketChanges, optionChanges, processChanges, fileChanges)
 
-// accepted has a socket option do something, or nothing, where the standard library refuses it.
-func accepted(file, function, does string) change {
-	return change{
-		file: file,
-		old:  "func " + function + " error {\n\treturn syscall.ENOPROTOOPT\n",
-		new:  "func " + function + " error {\n\t_ = syscall.ENOPROTOOPT\n\t" + does + "\n\treturn nil\n",
-		why:  "programs that insist on a socket option go on",
+// Files that have many changes.
+const (
+	fakeNet      = "net/net_fake.go"
+	fakeOptions  = "net/sockopt_fake.go"
+	tcpOptions   = "net/tcpsockopt_stub.go"
+	wasiSyscalls = "syscall/syscall_wasip1.go"
+	wasiFiles    = "syscall/fs_wasip1.go"
+	wasiAt       = "internal/syscall/unix/at_wasip1.go"
+	wasiPoller   = "runtime/netpoll_wasip1.go"
+)
+
+// because returns changes of one file that have the same purpose.
+func because(why, file string, edits ...edit) []change {
+	all := make([]change, len(edits))
+	for i, e := range edits {
+		all[i] = change{file, e, why}
 	}
+	return all
 }
 
-// ownCall takes away a function that a file of std has.
-func ownCall(file, function string) change {
-	return change{file: file, old: "func " + function, new: "", why: "modes and owners of files are those of the simulated machine"}
-}
-
-// root has a process be one of root, as its environment says.
-func root(function string) change {
-	return change{
-		file: "syscall/syscall_wasip1.go",
-		old:  "func " + function + "() int {\n\treturn 1\n",
-		new:  "func " + function + "() int {\n\treturn 0\n",
-		why:  "a process is one of root",
+// each returns one edit for each name.
+func each(of func(name string) edit, names ...string) []edit {
+	edits := make([]edit, len(names))
+	for i, name := range names {
+		edits[i] = of(name)
 	}
+	return edits
 }
 
-// nameless has a call find nothing where the path is empty.
-func nameless(function string) change {
-	return change{
-		file: "syscall/fs_wasip1.go",
-		old:  "func " + function + " {\n\tif path == \"\" {\n\t\treturn EINVAL\n",
-		new:  "func " + function + " {\n\tif path == \"\" {\n\t\treturn ENOENT\n",
-		why:  "a path that is not set is one where nothing is",
-	}
+var testingChanges = slices.Concat(
+	because("the simulator learns of a failure right after its message", "testing/testing.go",
+		function("common.Fail").atStart("c.worldFailed()")),
+	because("tests can run in any order", "testing/testing.go",
+		function("M.Run").call("parseCpuList").after("m.worldOrder()")),
+	because("goroutines that outlive the last test keep running for a while", "testing/testing.go",
+		function("M.Run").call("m.stopAlarm").after("worldAfter()")),
+)
+
+var runtimeChanges = slices.Concat(
+	because("the runtime does not spin while it waits for signals", "os/signal/signal_unix.go",
+		function("loop").replaceBody("worldSignals()")),
+	because("signal.Stop does not wait for a signal receiver that never starts", "runtime/sigqueue.go",
+		function("signalWaitUntilIdle").loopOn("sigReceiving").condition().replace("false")),
+	because("the seed decides which goroutine runs next, as under the race detector", "runtime/proc.go",
+		declaration("randomizeScheduler").value().replace("true")),
+	because("a goroutine that becomes runnable can run first, as it does natively", "runtime/proc.go",
+		function("runqput").ifOn("haveSysmon").condition().wrap("(", ") && !worldShuffles()")),
+	because("a goroutine that polls the wall clock yields", "runtime/timestub.go",
+		function("time_now").atStart("worldLook()")),
+	because("a goroutine that polls the monotonic clock yields", "runtime/time.go",
+		function("time_runtimeNano").atStart("worldLook()")),
+	because("the simulator can request the stacks of all goroutines", wasiPoller,
+		function("netpoll").ifOn("_EINTR").after("tracebackothers(getg())")),
+	because("each branch of a run schedules goroutines differently", wasiPoller,
+		function("netpoll").call("poll_oneoff").after("if nevents>>31 != 0 { nevents &^= 1 << 31; worldRedraw() }")),
+	because("databases use the page size of Linux", "runtime/runtime.go",
+		function("syscall_Getpagesize").result().replace("4096")),
+)
+
+var socketChanges = slices.Concat(
+	because("programs can set socket options in a Control function", fakeNet,
+		function("socket").ifOn("ctrlCtxFn").replace("if err := worldControl(ctx, net, family, laddr, raddr, ctrlCtxFn); err != nil { return nil, err }")),
+	because("TCP and UDP use the simulated network", fakeNet,
+		function("socket").definition("fd").before("if sotype == syscall.SOCK_STREAM && net[0] == 't' { return worldSocket(ctx, net, family, laddr, raddr) }"),
+		function("socket").definition("fd").before("if sotype == syscall.SOCK_DGRAM && net[1] == 'd' { worldReceive() }"),
+		function("fakeNetFD.Write").atStart(`if to, ok := ffd.fd.raddr.(*UDPAddr); ok { return worldSend("write", ffd.fd, to, p) }`),
+		function("fakeNetFD.writeTo").call("sockets.Load").before(`if to, ok := raddr.(*UDPAddr); ok { return worldSend("sendto", ffd.fd, to, p) }`)),
+	because("a UDP socket has the address of its machine", fakeNet,
+		function("fakeNetFD.assignFakeAddr").ifOn("ip").using("IPv4").after("if ip.IsUnspecified() { ip = worldLocal(ffd.fd) }"),
+		function("fakeNetFD.assignFakeAddr").call("IPv4").replace("IPv4zero")),
+	because("ephemeral UDP ports do not collide with the ports of servers", fakeNet,
+		function("fakeNetFD.assignFakeAddr").call("nextPortCounter.CompareAndSwap").argument(1).replace("worldFirstPort-1")),
+	because("a Unix socket can be in the current directory", fakeNet,
+		function("validateResolvedAddr").ifOn("i").condition().replace("i < 0"),
+		function("validateResolvedAddr").ifOn("i").before("if i == 0 && !os.IsPathSeparator(sa.Name[0]) { return nil }")),
+	because("socket errors are those of Linux", fakeNet,
+		function("fakeListen").call("os.NewSyscallError").argument(0).replace(`"bind"`),
+		function("fakeConnect").call("sockets.Load").statement().next().result().replace(`os.NewSyscallError("connect", syscall.ENOENT)`)),
+	because("socket errors are those of Linux", "net/fd_fake.go",
+		declaration("readSyscallName").value().replace(`"read"`),
+		declaration("writeSyscallName").value().replace(`"write"`)),
+	because("an accepted connection has its addresses", "net/fd_fake.go",
+		function("netFD.accept").call("newFD").after("netfd.laddr, netfd.raddr = worldAddr(d, 0), worldAddr(d, 1)")),
+	because("programs find the network interfaces and their addresses", "net/interface_stub.go",
+		function("interfaceTable").replaceBody("return worldInterfaces(ifindex), nil"),
+		function("interfaceAddrTable").replaceBody("return worldAddresses(ifi), nil")),
+)
+
+var optionChanges = slices.Concat(
+	because("setting a socket option succeeds", fakeOptions,
+		rejection("setReadBuffer").replace("return nil"),
+		rejection("setWriteBuffer").replace("return nil"),
+		rejection("setLinger").replace("worldLinger(int32(fd.pfd.Sysfd), int32(sec)); return nil"),
+		acceptOption("setKeepAlive", "on := int32(0); if keepalive { on = 1 }; worldKeep(int32(fd.pfd.Sysfd), worldKeepOn, on)")),
+	because("setting a TCP option succeeds", tcpOptions,
+		acceptOption("setNoDelay", ""),
+		acceptOption("setKeepAliveIdle", "worldKeepAlive(fd, worldKeepIdle, int(roundDurationUp(d, time.Second)))"),
+		acceptOption("setKeepAliveInterval", "worldKeepAlive(fd, worldKeepInterval, int(roundDurationUp(d, time.Second)))"),
+		acceptOption("setKeepAliveCount", "worldKeepAlive(fd, worldKeepCount, n)")),
+	because("setting a socket option succeeds", "syscall/net_wasip1.go",
+		function("SetsockoptInt").use("ENOSYS").replace("nil")),
+)
+
+// rejection selects the statement with which a function rejects a socket option.
+func rejection(name string) locator { return function(name).use("syscall.ENOPROTOOPT").statement() }
+
+// acceptOption makes a function run statements and succeed. The blank assignment keeps the import of syscall in use.
+func acceptOption(name, statements string) edit {
+	return rejection(name).replace("_ = syscall.ENOPROTOOPT; " + statements + "; return nil")
 }
 
-// called has calls by number do what they can.
-func called(function, more string) change {
-	return change{
-		file: "syscall/syscall_wasip1.go",
-		old:  "func " + function + " (r1, r2 uintptr, err Errno) {\n\treturn 0, 0, ENOSYS\n",
-		new:  "func " + function + " (r1, r2 uintptr, err Errno) {\n\treturn worldCall(trap, a1, a2, a3, " + more + ")\n",
-		why:  "libraries that call by number go on",
-	}
-}
+var processChanges = slices.Concat(
+	because("errors have the texts and the classes that they have on Linux", wasiSyscalls,
+		function("Errno.Error").ifOn("s").result().wrap("worldText(e, ", ")"),
+		function("Errno.Is").caseOf("errors.ErrUnsupported").result().wrap("", " || e == ENOTSUP || e == EOPNOTSUPP"),
+		function("Errno.Temporary").result().wrap("e == ENFILE || ", "")),
+	because("system calls by number work", wasiSyscalls,
+		function("Syscall").replaceBody("return worldCall(trap, a1, a2, a3, 0, 0, 0)"),
+		function("RawSyscall").replaceBody("return worldCall(trap, a1, a2, a3, 0, 0, 0)"),
+		function("Syscall6").replaceBody("return worldCall(trap, a1, a2, a3, a4, a5, a6)"),
+		function("RawSyscall6").replaceBody("return worldCall(trap, a1, a2, a3, a4, a5, a6)")),
+	because("SysProcAttr and the constants of fcntl can be declared as on Linux", wasiSyscalls,
+		each(func(name string) edit { return declaration(name).remove() },
+			"SysProcAttr", "F_GETOWN", "F_SETOWN", "F_GETLK", "F_SETLK", "F_SETLKW", "F_RGETLK", "F_RSETLK", "F_CNVT", "F_RSETLKW",
+			"F_RDLCK", "F_WRLCK", "F_UNLCK", "F_UNLKSYS")...),
+	because("each process has its own ID", wasiSyscalls,
+		function("Getpid").result().replace("int(worldPid())")),
+	because("signal 0 only checks that the process exists", wasiSyscalls,
+		function("Kill").ifOn("pid").after("if signum == 0 { return nil }")),
+	because("processes run as root", wasiSyscalls,
+		each(func(name string) edit { return function(name).result().replace("0") }, "Getuid", "Geteuid", "Getgid", "Getegid")...),
+	because("os.Hostname returns the name of the node", "os/sys_bsd.go",
+		function("hostname").atStart("if args := runtime_args(); len(args) > 0 { return args[0], nil }")),
+	because("programs find files next to their executable", "os/executable_wasm.go",
+		function("executable").replaceBody(`return "/" + runtime_args()[0], nil`),
+		importOf("errors").remove(),
+		importOf("runtime").remove()),
+)
+
+var fileChanges = slices.Concat(
+	because("a sync blocks only the calling goroutine", "internal/poll/fd_fsync_posix.go",
+		function("FD.Fsync").call("ignoringEINTR").replace("worldSync(fd.Sysfd)"),
+		importOf("syscall").remove()),
+	because("an empty path is reported as not found", "os/file_open_wasip1.go",
+		function("open").use("syscall.EINVAL").replace("syscall.ENOENT")),
+	because("an empty path is reported as not found", wasiFiles,
+		function("Stat").use("EINVAL").replace("ENOENT"),
+		function("Lstat").use("EINVAL").replace("ENOENT")),
+	because("new files and directories get the requested mode", wasiFiles,
+		function("openat").ifOn("O_CREATE").atStart("WorldMode(perm)"),
+		function("Mkdir").call("path_create_directory").before("WorldMode(perm)")),
+	because("modes and owners work below an os.Root", wasiAt,
+		function("Mkdirat").call("path_create_directory").before("syscall.WorldMode(mode)"),
+		function("Fchmodat").result().replace("syscall.WorldAttributes(dirfd, path, flags&AT_SYMLINK_NOFOLLOW == 0, int(mode), -1, -1)"),
+		function("Fchownat").result().replace("syscall.WorldAttributes(dirfd, path, flags&AT_SYMLINK_NOFOLLOW == 0, -1, uid, gid)")),
+	because("Stat_t has the mode and the fields that it has on Linux", wasiFiles,
+		function("setDefaultMode").replaceBody("st.worldLinux()"),
+		declaration("Stat_t").field("Gid").wrap("", "; Rdev uint64; Blksize, Blocks int64; Atim, Mtim, Ctim Timespec")),
+	because("os.Stat reports the mode of a file", "os/stat_wasip1.go",
+		function("fillFileStatFromSys").ifOn("syscall.FILETYPE_DIRECTORY").replace("fs.mode |= worldMode(fs.sys.Mode)")),
+	because("the simulated machine keeps modes and owners", wasiFiles,
+		each(func(name string) edit { return function(name).remove() }, "Chmod", "Fchmod", "Chown", "Fchown", "Lchown")...),
+	because("the simulated machine keeps the umask", wasiSyscalls,
+		function("Umask").remove()),
+)

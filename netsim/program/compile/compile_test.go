@@ -23,16 +23,31 @@ func TestInstalledGo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range changes {
-		c := &changes[i]
-		source := string(files[installed.source(c.file)])
-		if !strings.Contains(source, c.new) || strings.Contains(c.new, c.old) != strings.Contains(source, c.old) {
-			t.Errorf("%s is not changed so that %s", c.file, c.why)
-		}
-	}
+	checkChanged(t, installed, files, changes)
 	for name := range additions {
 		if _, err := os.Stat(installed.source(name)); err == nil {
 			t.Errorf("%s has a file %s of its own, which the overlay would hide", installed.Version, name)
+		}
+	}
+}
+
+// checkChanged checks that each changed file of the standard library differs from the original, and has as many lines.
+func checkChanged(t *testing.T, g *goroot, files map[string][]byte, changes []change) {
+	t.Helper()
+	for _, c := range changes {
+		original, err := os.ReadFile(g.source(c.file))
+		if additions[c.file] != "" {
+			original, err = std.ReadFile(additions[c.file])
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		changed := files[g.source(c.file)]
+		if bytes.Equal(changed, original) {
+			t.Errorf("%s is not changed so that %s", c.file, c.why)
+		}
+		if got, want := bytes.Count(changed, []byte("\n")), bytes.Count(original, []byte("\n")); got != want {
+			t.Errorf("%s has %d lines, want %d", c.file, got, want)
 		}
 	}
 }
@@ -56,7 +71,7 @@ func TestOtherGo(t *testing.T) {
 	if err == nil {
 		t.Fatal("a standard library without the lines to change passes")
 	}
-	for _, want := range []string{changes[0].file, "go9.9", changes[0].why} {
+	for _, want := range []string{changes[0].file, "go9.9", "func common.Fail", changes[0].why} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("the error does not name %q:\n%v", want, err)
 		}

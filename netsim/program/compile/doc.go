@@ -14,13 +14,14 @@
 //
 //	compile.go, build.go      Program and Tests; go build, again as for Linux if it fails
 //	list.go, failure.go       the packages and modules of a program; why a build has failed, and whether go build fails as well
-//	change.go                 each replaced line of the standard library. The code that these lines call is in std/:
+//	locate.go, edit.go        select a syntax node by declaration and structure; rewrite it and keep the line numbers
+//	change.go                 the edits of the standard library. The code that they call is in std/:
 //	                          errors (Linux's texts), net, os, poll, runtime (scheduling), signal, testing, race
-//	overlay.go                applies the changes, each exactly once, to the installed Go, and caches the overlay
+//	overlay.go                applies the edits to the installed Go, and caches the overlay
 //	linux.go, borrow.go       which names of Linux a package lacks; their generated constants and failing functions
 //	gomod.go, vendor.go       the go.mod or go.work of the build, and the user's added files; vendored modules
 //	module.go, pinned.go      the copies of modules that are changed; the versions of golang.org/x/sys and SQLite that all share
-//	port.go, helped.go        a package gets its Linux files, without assembly; patches for SQLite, bbolt, bcrypt (modules/)
+//	port.go, helped.go        a package gets its Linux files, without assembly; edits for SQLite, bbolt, bcrypt (modules/)
 //	points.go                 inserts a call before each statement, where a goroutine can be interrupted
 //	race.go, racecompiler.go  -race, and a compiler that allows it for WebAssembly
 //

@@ -2,7 +2,10 @@
 
 package compile
 
-import "path"
+import (
+	"path"
+	"slices"
+)
 
 // A helped module does not compile for WebAssembly as it is, or does something else there. Go
 // refuses to replace files in its module cache, so a copy with some more files, or with other
@@ -49,29 +52,16 @@ var helpedModules = []helped{
 		only:  "bolt_386.go",
 	},
 	{
-		path:  "github.com/coreos/go-systemd/v22",
-		files: map[string]string{"journal/world_wasip1.go": "modules/systemd-journal.go.txt"},
-		changes: []change{{
-			file: "journal/journal_unix.go",
-			old:  "//go:build !windows\n",
-			new:  "//go:build !windows && !wasip1\n",
-			why:  "there is no journal to write to",
-		}},
+		path:    "github.com/coreos/go-systemd/v22",
+		files:   map[string]string{"journal/world_wasip1.go": "modules/systemd-journal.go.txt"},
+		changes: because("the package does not write to a journal", "journal/journal_unix.go", treatAs("wasip1", "windows")),
 	},
 	{
 		path: "github.com/gofrs/flock",
 		only: "flock_others.go",
-		changes: []change{{
-			file: "flock_unix.go",
-			old:  " || openbsd\n",
-			new:  " || openbsd || wasip1\n",
-			why:  "files can be locked",
-		}, {
-			file: "flock_others.go",
-			old:  "(!unix && !windows)",
-			new:  "(!unix && !windows && !wasip1)",
-			why:  "files can be locked",
-		}},
+		changes: slices.Concat(
+			because("files can be locked", "flock_unix.go", treatAs("wasip1", "openbsd")),
+			because("files can be locked", "flock_others.go", treatAs("wasip1", "unix"))),
 	},
 	// These two compile, and fail.
 	{path: "github.com/edsrzf/mmap-go", ported: []string{"."}},
@@ -79,12 +69,8 @@ var helpedModules = []helped{
 	{
 		path:  "github.com/dgraph-io/badger/v4",
 		files: map[string]string{"y/world_wasip1.go": "modules/badger.go.txt"},
-		parts: []helped{{changes: []change{{
-			file: "options.go",
-			old:  "ValueLogFileSize: 1<<30 - 1,",
-			new:  "ValueLogFileSize: 1 << 24,",
-			why:  "it maps twice that by default, which is more than a process has",
-		}}}},
+		parts: []helped{{changes: because("the value log, which is mapped at twice its size, fits into a process", "options.go",
+			function("DefaultOptions").element("ValueLogFileSize").replace("1 << 24"))}},
 	},
 	{
 		path:  "github.com/dgraph-io/ristretto/v2",
@@ -95,25 +81,17 @@ var helpedModules = []helped{
 		files: map[string]string{"leveldb/storage/file_storage_wasip1.go": "modules/goleveldb.go.txt"},
 	},
 	{
-		path: "github.com/hashicorp/go-sockaddr",
-		changes: []change{{
-			file: "route_info_default.go",
-			old:  "//go:build nacl || plan9 || js\n",
-			new:  "//go:build nacl || plan9 || js || wasip1\n",
-			why:  "it does without routes, as on other systems that have none",
-		}},
+		path:    "github.com/hashicorp/go-sockaddr",
+		changes: because("it works without routes, as on other systems that have none", "route_info_default.go", treatAs("wasip1", "js")),
 	},
 	// They compile, and use connections of their pools that the server has closed.
 	checksPool("github.com/go-sql-driver/mysql", "conncheck.go"),
 	{
 		path:   "github.com/go-sql-driver/mysql",
 		ported: []string{"."},
-		changes: []change{{
-			file: "conncheck.go",
-			old:  "n, _, err := syscall.Recvfrom(int(fd), buf[:], syscall.MSG_PEEK)\n\t\tif err == syscall.ENOTSOCK {\n",
-			new:  "n, err := 0, error(syscall.ENOTSOCK)\n\t\tif err == syscall.ENOTSOCK {\n",
-			why:  "the check reads, as it does where it cannot peek",
-		}},
+		changes: because("the connection check reads, as it does where it cannot peek", "conncheck.go",
+			function("connCheck").ifOn("syscall.ENOTSOCK").require(),
+			function("connCheck").definition("n").using("syscall.Recvfrom").replace("n, err := 0, error(syscall.ENOTSOCK)")),
 	},
 	checksPool("github.com/redis/go-redis/v9", "internal/pool/conn_check.go"),
 	// It compiles. Its password hashes take most of the time of a run.
@@ -121,63 +99,37 @@ var helpedModules = []helped{
 		path: "golang.org/x/crypto",
 		parts: []helped{{
 			files: map[string]string{"bcrypt/world.go": "modules/bcrypt.go.txt"},
-			changes: []change{{
-				file: "bcrypt/bcrypt.go",
-				old:  ":= newFromPassword(password, cost)\n",
-				new:  ":= newFromPassword(password, worldCost(cost))\n",
-				why:  "new hashes have the lowest cost",
-			}},
+			changes: because("new hashes have the lowest cost", "bcrypt/bcrypt.go",
+				function("GenerateFromPassword").call("newFromPassword").argument(1).wrap("worldCost(", ")")),
 		}, {
 			files: map[string]string{"argon2/world.go": "modules/argon2.go.txt"},
-			changes: []change{{
-				file: "argon2/argon2.go",
-				old:  "func deriveKey(mode int, password, salt, secret, data []byte, time, memory uint32, threads uint8, keyLen uint32) []byte {",
-				new:  "func worldDerive(mode int, password, salt, secret, data []byte, time, memory uint32, threads uint8, keyLen uint32) []byte {",
-				why:  "a process derives each key once",
-			}},
+			changes: because("a process derives each key once", "argon2/argon2.go",
+				function("deriveKey").signature("(int, []byte, []byte, []byte, []byte, uint32, uint32, uint8, uint32) ([]byte)").name().replace("worldDerive")),
 		}},
 	},
 	// SQLite without cgo, and what it stands on.
 	{path: "modernc.org/sqlite", ported: []string{"lib"}},
 	{path: "modernc.org/memory", ported: []string{"."}},
 	{
-		path:   "modernc.org/libc",
-		files:  map[string]string{"world/world.go": "modules/libc.go.txt"},
-		ported: []string{"."},
-		plain:  true,
-		changes: []change{{
-			file: "syscall_musl.go",
-			old:  "\"golang.org/x/sys/unix\"\n",
-			new:  "unix \"modernc.org/libc/world\"\n",
-			why:  "C gets the errors of Linux",
-		}},
+		path:    "modernc.org/libc",
+		files:   map[string]string{"world/world.go": "modules/libc.go.txt"},
+		ported:  []string{"."},
+		plain:   true,
+		changes: because(linuxErrors, "syscall_musl.go", importOf("golang.org/x/sys/unix").replace(`unix "modernc.org/libc/world"`)),
 	},
 	{
-		path:   "modernc.org/libc",
-		files:  map[string]string{"world/world.go": "modules/libc.go.txt"},
-		ported: []string{"."},
-		changes: []change{{
-			file: "syscall_musl.go",
-			old:  "\"syscall\"\n",
-			new:  "syscall \"modernc.org/libc/world\"\n",
-			why:  "C gets the errors of Linux",
-		}},
+		path:    "modernc.org/libc",
+		files:   map[string]string{"world/world.go": "modules/libc.go.txt"},
+		ported:  []string{"."},
+		changes: because(linuxErrors, "syscall_musl.go", importOf("syscall").replace(`syscall "modernc.org/libc/world"`)),
 	},
 	{
 		path:   "modernc.org/libc",
 		files:  map[string]string{"world/world.go": "modules/libc.go.txt", "world.go": "modules/libc-1.22.go.txt"},
 		ported: []string{"."},
-		changes: []change{{
-			file: "etc.go",
-			old:  "\tcase syscall.Errno:\n\t\t*(*int32)(unsafe.Pointer(t.errnop)) = int32(x)\n",
-			new:  "\tcase syscall.Errno:\n\t\t*(*int32)(unsafe.Pointer(t.errnop)) = worldErrno(x)\n",
-			why:  "C gets the errors of Linux",
-		}, {
-			file: "libc_linux.go",
-			old:  "_, _, err := unix.Syscall(unix.SYS_FSYNC, uintptr(fd), 0, 0)",
-			new:  "err := worldFsync(fd)",
-			why:  "a sync holds up nobody else",
-		}},
+		changes: slices.Concat(
+			because(linuxErrors, "etc.go", function("TLS.setErrno").caseOf("syscall.Errno").call("int32").replace("worldErrno(x)")),
+			because(ownSync, "libc_linux.go", function("Xfsync").definition("err").using("unix.SYS_FSYNC").replace("err := worldFsync(fd)"))),
 	},
 	// It is cgo. The same SQLite without cgo takes its place, behind the same names.
 	{
@@ -194,41 +146,38 @@ var helpedModules = []helped{
 	{
 		path:   "github.com/ncruces/go-sqlite3",
 		ported: []string{"vfs"},
-		changes: []change{
-			ownMemory("vfs/shm_ofd.go", "(linux || darwin) && ", "darwin && "),
-			ownMemory("vfs/shm_dotlk.go", "go:build sqlite3_dotlk\n", "go:build linux || sqlite3_dotlk\n"),
-			ownMemory("vfs/shm_copy.go", "go:build sqlite3_dotlk\n", "go:build linux || sqlite3_dotlk\n"),
-			ownMemory("vfs/shm_memlk.go", "go:build freebsd ", "go:build linux || freebsd "),
-			ownMemory("vfs/map.go", "linux || ", ""),
-			ownMemory("vfs/map_other.go", "linux || ", ""),
-			{
-				file: "vfs/os_linux.go",
-				old:  "unix.Fdatasync(int(file.Fd()))",
-				new:  "file.Sync()",
-				why:  "a sync holds up nobody else",
-			},
-		},
+		changes: slices.Concat(
+			because(privateIndex, "vfs/shm_ofd.go", ignoreTag("linux")),
+			because(privateIndex, "vfs/map.go", ignoreTag("linux")),
+			because(privateIndex, "vfs/map_other.go", ignoreTag("linux")),
+			because(privateIndex, "vfs/shm_dotlk.go", treatAs("linux", "sqlite3_dotlk")),
+			because(privateIndex, "vfs/shm_copy.go", treatAs("linux", "sqlite3_dotlk")),
+			because(privateIndex, "vfs/shm_memlk.go", treatAs("linux", "freebsd")),
+			because(ownSync, "vfs/os_linux.go", function("osSync").call("unix.Fdatasync").replace("file.Sync()"))),
 	},
-	// Its versions before 0.35 have another vfs. They work with the build tag sqlite3_dotlk.
-	{
-		path: "github.com/ncruces/go-sqlite3",
-		changes: []change{{
-			file: "vfs/os_std.go",
-			old:  "= false\n",
-			new:  "= true\n",
-			why:  "SQLite syncs directories, as it does on any Unix",
-		}},
-	},
+	// Its older versions have another vfs. They work with the build tag sqlite3_dotlk.
+	syncsDirectories("isUnix"),
+	syncsDirectories("canSyncDirs"),
 }
 
-// ownMemory has SQLite share the index of its write-ahead log within the process, as where it cannot map files.
-func ownMemory(file, old, replaced string) change {
-	return change{file: file, old: old, new: replaced, why: "a machine has one process, and the memory of WebAssembly cannot be another one's"}
+// Purposes that several changes share.
+const (
+	linuxErrors  = "C code gets the error numbers of Linux"
+	ownSync      = "a sync blocks only the calling goroutine"
+	privateIndex = "SQLite keeps the index of its write-ahead log in the process, since WebAssembly has no shared mappings"
+)
+
+// syncsDirectories fits the versions of github.com/ncruces/go-sqlite3 in which this constant turns on the sync of directories.
+func syncsDirectories(constant string) helped {
+	return helped{
+		path:    "github.com/ncruces/go-sqlite3",
+		changes: because("SQLite syncs directories, as it does on Unix", "vfs/os_std.go", declaration(constant).value().replace("true")),
+	}
 }
 
 // checksPool has a client check an idle connection before it uses it, as on Linux. It fits the versions that read for that: a
 // simulated socket has no MSG_PEEK.
 func checksPool(module, file string) helped {
-	const read = "n, err := syscall.Read(int(fd), buf[:])\n"
-	return helped{path: module, ported: []string{path.Dir(file)}, changes: []change{{file: file, old: read, new: read, why: "the check can work"}}}
+	reads := function("connCheck").definition("n").call("syscall.Read").require()
+	return helped{path: module, ported: []string{path.Dir(file)}, changes: because("the connection check works", file, reads)}
 }

@@ -102,15 +102,8 @@ func (h *helped) content(from string) (added map[string][]byte, err error) {
 		}
 		added[name] = inLanguage(text, addedLanguage)
 	}
-	for i := range h.changes {
-		c := &h.changes[i]
-		source, err := os.ReadFile(filepath.Join(from, filepath.FromSlash(c.file)))
-		if err != nil {
-			return nil, errUnfit
-		}
-		if added[c.file], err = c.apply(source, ""); err != nil {
-			return nil, errUnfit
-		}
+	if err := changeModule(added, from, h.changes); err != nil {
+		return nil, fmt.Errorf("%w: %w", errUnfit, err)
 	}
 	for i := range h.parts {
 		part, err := h.parts[i].content(from)
@@ -123,6 +116,21 @@ func (h *helped) content(from string) (added map[string][]byte, err error) {
 		return nil, errUnfit
 	}
 	return added, nil
+}
+
+// changeModule applies changes to the module in dir, and stores the changed files by their relative paths.
+func changeModule(files map[string][]byte, dir string, changes []change) (err error) {
+	for _, c := range changes {
+		if files[c.file] == nil {
+			if files[c.file], err = os.ReadFile(filepath.Join(dir, filepath.FromSlash(c.file))); err != nil {
+				return err
+			}
+		}
+		if files[c.file], err = c.apply(files[c.file]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // copy makes the copy of a module below dir, unless it is there.

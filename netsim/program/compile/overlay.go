@@ -11,7 +11,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 )
 
@@ -123,8 +122,7 @@ func (g *goroot) overlay() (map[string][]byte, error) {
 
 // change adds changed files of the standard library to others, or changes those.
 func (g *goroot) change(files map[string][]byte, changes []change) error {
-	for i := range changes {
-		c := &changes[i]
+	for _, c := range changes {
 		name := g.source(c.file)
 		if files[name] == nil {
 			source, err := os.ReadFile(name)
@@ -133,27 +131,13 @@ func (g *goroot) change(files map[string][]byte, changes []change) error {
 			}
 			files[name] = source
 		}
-		changed, err := c.apply(files[name], g.Version)
+		changed, err := c.apply(files[name])
 		if err != nil {
-			return err
+			return fmt.Errorf("compile: %s: %w\nUse a version of Go that this module supports, or adapt netsim/program/compile", g.Version, err)
 		}
 		files[name] = changed
 	}
 	return nil
-}
-
-// apply returns the source with the change in it.
-func (c *change) apply(source []byte, version string) ([]byte, error) {
-	places := regexp.MustCompile(regexp.QuoteMeta(c.old)).FindAllIndex(source, -1)
-	if len(places) != 1 {
-		return nil, fmt.Errorf(`compile: %s of %s has changed: %d places look like this, not one:
-
-%s
-It is replaced so that %s. Use a version that this module supports, or adapt netsim/program/compile to this one`,
-			c.file, version, len(places), c.old, c.why)
-	}
-	at := places[0]
-	return append(append(append([]byte(nil), source[:at[0]]...), c.new...), source[at[1]:]...), nil
 }
 
 // write writes the overlay into a directory of its own below dir, and returns the

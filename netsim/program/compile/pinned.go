@@ -54,6 +54,12 @@ var bundled = []moduleVersion{
 	{"github.com/remyoudompheng/bigfft", "v0.0.0-20230129092748-24d4a6f8daec"},
 }
 
+// bundledChanges are the edits that a module gets only as a part of the bundle, by module path.
+var bundledChanges = map[string][]change{
+	"modernc.org/sqlite": because("the program can register its own driver named sqlite", "sqlite.go",
+		function("init").call("sql.Register").argument(0).replace(`"`+bundlePath+`"`)),
+}
+
 // origin is the module that a copy is made of.
 type origin struct {
 	*module
@@ -111,7 +117,7 @@ func (g *goroot) download(ctx context.Context, v moduleVersion) (*module, error)
 
 // bundle makes the module of bundlePath below cache, unless it is there.
 func (g *goroot) bundle(ctx context.Context, cache string) (string, error) {
-	parts := []any{bundled, portVersion}
+	parts := []any{bundled, bundledChanges, portVersion}
 	for _, v := range bundled {
 		for _, h := range g.helps(v.Path, nil) {
 			parts = append(parts, h.changes, h.ported, h.plain)
@@ -145,14 +151,13 @@ func (g *goroot) writeBundled(to string, m *module) error {
 			break
 		}
 	}
+	if err := changeModule(added, m.Dir, bundledChanges[m.Path]); err != nil {
+		return err
+	}
 	if err := errors.Join(h.write(to, g, m.Dir, added, "testdata", "include"), os.RemoveAll(filepath.Join(to, "go.mod"))); err != nil {
 		return err
 	}
-	return rewrite(to, func(text []byte) []byte {
-		// The program may have a driver of that name.
-		text = bytes.Replace(text, []byte("sql.Register(driverName, "), []byte(`sql.Register("`+bundlePath+`", `), 1)
-		return inLanguage(importBundled(text), m.GoVersion)
-	})
+	return rewrite(to, func(text []byte) []byte { return inLanguage(importBundled(text), m.GoVersion) })
 }
 
 // importBundled has a Go file import the bundled modules from the bundle.

@@ -3,75 +3,38 @@
 package compile
 
 import (
+	"slices"
 	"strings"
 )
 
 // With -race, the compiler of Go has a program call its runtime at each access to memory, as it does natively. The
 // runtime tells the host, which finds the races: netsim/program/races.
 
-// raceChanges are further changes of such a program, also of what was added.
-var raceChanges = []change{
-	{
-		file: "runtime/malloc.go",
-		old:  "\t\t\tthrow(\"too many address space collisions for -race mode\")\n",
-		new:  "",
-		why:  "the heap can be where it always is",
-	},
-	{
-		file: "runtime/netpoll_wasip1.go",
-		old:  "retry:\n",
-		new:  "retry:\n\tworldJudge()\n",
-		why:  "races are known when a process waits",
-	},
-	{
-		file: "runtime/os_wasip1.go",
-		old:  "func exit(code int32)\n",
-		new:  "func worldExit(code int32)\n\n//go:nosplit\nfunc exit(code int32) {\n\tworldJudge()\n\tworldExit(code)\n}\n",
-		why:  "races are known when a process ends",
-	},
-	told("Store", "(ptr *uintptr, new uintptr)"),
-	told("Swap", "(ptr *uintptr, new uintptr) uintptr"),
-	told("CompareAndSwap", "(ptr *uintptr, old, new uintptr) bool"),
-	reads("fd_read(int32(fd), makeIOVec(b), 1, &nread)"),
-	reads("fd_pread(int32(fd), makeIOVec(b), 1, filesize(offset), &nread)"),
-	wrote("fd_write(int32(fd), makeIOVec(b), 1, &nwritten)"),
-	wrote("fd_pwrite(int32(fd), makeIOVec(b), 1, filesize(offset), &nwritten)"),
-	directory("\t\tdir = cwd\n\t}\n\tpath = joinPath(dir, path)\n\n\tfor", "\t\tdir = worldDirectory()\n\t}\n\tpath = joinPath(dir, path)\n\n\tfor"),
-	directory("\t\tdir = cwd\n\t}\n\tpath = joinPath(dir, path)\n\n\tvar", "\t\tdir = worldDirectory()\n\t}\n\tpath = joinPath(dir, path)\n\n\tvar"),
-	directory("\treturn cwd, nil\n", "\treturn worldDirectory(), nil\n"),
-	directory("\tcwd = path\n", "\tworldEnter(path)\n"),
-	{
-		file: "syscall/world_wasip1.go",
-		old:  "\tif flags&MAP_ANON == 0 {\n",
-		new:  "\truntime.WorldIgnore(at, length)\n\tif flags&MAP_ANON == 0 {\n",
-		why:  "files that are memory are no matter of the race detector, as natively",
-	},
-}
-
-// told takes away a declaration: package runtime has the function itself.
-func told(function, parameters string) change {
-	name := function + "Uintptr"
-	return change{
-		file: "runtime/atomic_pointer.go",
-		old:  "//go:linkname sync_atomic_" + name + " sync/atomic." + name + "\nfunc sync_atomic_" + name + parameters + "\n",
-		new:  "",
-		why:  "atomic accesses are told",
-	}
-}
-
-func reads(call string) change {
-	const why = "who reads a file or from a connection knows what others did before they wrote"
-	return change{file: "syscall/fs_wasip1.go", old: "\terrno := " + call + "\n", new: "\terrno := " + call + "\n\tworldReads(b, nread, errno)\n", why: why}
-}
-
-func wrote(call string) change {
-	const why = "who writes to a file or a connection tells readers what was done before"
-	return change{file: "syscall/fs_wasip1.go", old: "\terrno := " + call + "\n", new: "\tworldWrites()\n\terrno := " + call + "\n\tworldWrote(b, nwritten)\n", why: why}
-}
-
-func directory(old, replaced string) change {
-	return change{file: "syscall/fs_wasip1.go", old: old, new: replaced, why: "the current directory is no variable that goroutines race for"}
-}
+// raceChanges are the further edits for -race. They are applied after the files of std have been added.
+var raceChanges = slices.Concat(
+	because("the heap can stay at its usual address", "runtime/malloc.go",
+		function("mheap.sysAlloc").ifOn("raceenabled").call("throw").statement().remove()),
+	because("races are reported when a process waits", wasiPoller,
+		function("netpoll").label("retry").before("worldJudge()")),
+	because("races are reported when a process exits", "runtime/os_wasip1.go",
+		function("exit").name().replace("worldExit")),
+	because("the runtime can define atomic operations that report their accesses", "runtime/atomic_pointer.go",
+		each(func(name string) edit { return function("sync_atomic_" + name + "Uintptr").remove() }, "Store", "Swap", "CompareAndSwap")...),
+	because("a write to a file or connection happens before later reads", wasiFiles,
+		function("Read").call("fd_read").after("worldReads(b, nread, errno)"),
+		function("Pread").call("fd_pread").after("worldReads(b, nread, errno)"),
+		function("Write").call("fd_write").before("worldWrites()"),
+		function("Write").call("fd_write").after("worldWrote(b, nwritten)"),
+		function("Pwrite").call("fd_pwrite").before("worldWrites()"),
+		function("Pwrite").call("fd_pwrite").after("worldWrote(b, nwritten)")),
+	because("accesses to the current directory are not reported as races", wasiFiles,
+		function("Chdir").assignment("cwd").replace("worldEnter(path)"),
+		function("Chdir").use("cwd").replace("worldDirectory()"),
+		function("Getwd").use("cwd").replace("worldDirectory()"),
+		function("preparePath").use("cwd").replace("worldDirectory()")),
+	because("the race detector ignores mapped files, as it does natively", "syscall/world_wasip1.go",
+		function("MmapPtr").ifOn("MAP_ANON").before("runtime.WorldIgnore(at, length)")),
+)
 
 // raced tells whether -race is given, and returns the other arguments.
 func raced(arguments []string) (race bool, others []string) {

@@ -23,11 +23,7 @@ func TestInstalledGoRaces(t *testing.T) {
 	if err := installed.change(files, []change{compilerChange}); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range append(raceChanges, compilerChange) {
-		if !strings.Contains(string(files[installed.source(c.file)]), c.new) {
-			t.Errorf("%s is not changed so that %s", c.file, c.why)
-		}
-	}
+	checkChanged(t, installed, files, append(slices.Clip(raceChanges), compilerChange))
 }
 
 func TestRaceFlags(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"go/ast"
+	"go/types"
 	"hash/fnv"
 	"maps"
 	"math/rand/v2"
@@ -18,36 +20,30 @@ import (
 	"strings"
 )
 
-// compilerChange has the compiler agree to -race.
+// compilerChange makes the compiler accept -race.
 var compilerChange = change{
 	file: "internal/platform/supported.go",
-	old:  "func RaceDetectorSupported(goos, goarch string) bool {\n",
-	new:  "func RaceDetectorSupported(goos, goarch string) bool {\n\tif goos == \"wasip1\" {\n\t\treturn true\n\t}\n",
-	why:  "the compiler takes -race",
+	edit: function("RaceDetectorSupported").atStart(`if goos == "wasip1" { return true }`),
+	why:  "the compiler accepts -race for WebAssembly",
 }
 
 var (
-	processor = regexp.MustCompile(`(?m)^\t"\w+": +(\w+)\.Init,\n`)
-	rules     = regexp.MustCompile(`^rewrite(386|[A-Z]\w*)\.go$`)
-	rewriting = regexp.MustCompile(`(?m)^func rewrite(?:Value|Block)[A-Za-z0-9]+\(\w+ \*\w+\) bool \{`)
+	// rules matches the names of the files that hold the rewrite rules of one architecture.
+	rules = regexp.MustCompile(`^rewrite(386|[A-Z]\w*)\.go$`)
+	// ruleEntry matches the names of the functions through which the compiler enters such a file.
+	ruleEntry = regexp.MustCompile(`^rewrite(Value|Block)[A-Za-z0-9]+$`)
 )
 
-// onlyWasm takes from the compiler what it knows of other processors: a third of the work of building it. Where the source
-// of a future Go is not as expected, more of it stays.
+// onlyWasm removes the other architectures from the compiler, which saves a third of the time to build it.
 func (g *goroot) onlyWasm(files map[string][]byte) error {
-	main := g.source("cmd/compile/main.go")
-	text, err := os.ReadFile(main)
+	const main = "cmd/compile/main.go"
+	file, _, err := readGo(g.source(main))
 	if err != nil {
-		return fmt.Errorf("compile: %s has no source of its compiler, which -race needs: %w", g.Version, err)
+		return fmt.Errorf("compile: -race needs the source of the compiler of %s: %w", g.Version, err)
 	}
-	source := string(text)
-	for _, m := range processor.FindAllStringSubmatch(source, -1) {
-		if m[1] != "wasm" {
-			source = strings.ReplaceAll(source, m[0], "")
-			source = strings.ReplaceAll(source, "\t\"cmd/compile/internal/"+m[1]+"\"\n", "")
-		}
+	if err := g.change(files, because("the compiler has only one back end", main, otherBackEnds(file)...)); err != nil {
+		return err
 	}
-	files[main] = []byte(source)
 	ssa := g.source("cmd/compile/internal/ssa")
 	entries, err := os.ReadDir(ssa)
 	if err != nil {
@@ -58,17 +54,57 @@ func (g *goroot) onlyWasm(files map[string][]byte) error {
 			continue
 		}
 		name := filepath.Join(ssa, e.Name())
-		text, err := os.ReadFile(name)
-		if err != nil {
+		if files[name], err = withoutRules(name); err != nil {
 			return fmt.Errorf("compile: %w", err)
 		}
-		empty := "package ssa\n"
-		for _, f := range rewriting.FindAllString(string(text), -1) {
-			empty += "\n" + f + " panic(\"this compiler is for WebAssembly\") }\n"
-		}
-		files[name] = []byte(empty)
 	}
 	return nil
+}
+
+// otherBackEnds returns the edits that remove all back ends but wasm from the compiler's main file. A back end is a package whose
+// Init function is a value of a map literal. If a future Go lists them in another way, they stay.
+func otherBackEnds(file *ast.File) (edits []edit) {
+	removed := map[string]bool{}
+	for n := range ast.Preorder(file) {
+		entry, ok := n.(*ast.KeyValueExpr)
+		if !ok {
+			continue
+		}
+		name, isBackEnd := strings.CutSuffix(types.ExprString(entry.Value), ".Init")
+		if !isBackEnd || name == "wasm" {
+			continue
+		}
+		edits = append(edits, locator{}.element(types.ExprString(entry.Key)).replace("nil"))
+		if !removed[name] {
+			removed[name], edits = true, append(edits, importOf("cmd/compile/internal/"+name).remove())
+		}
+	}
+	return edits
+}
+
+// withoutRules returns a replacement for a file of rewrite rules, which has only the entry points.
+func withoutRules(name string) ([]byte, error) {
+	file, text, err := readGo(name)
+	if err != nil {
+		return nil, err
+	}
+	stubs := fmt.Appendf(nil, "package %s\n", file.Name)
+	for _, d := range file.Decls {
+		if f, ok := d.(*ast.FuncDecl); ok && ruleEntry.MatchString(f.Name.Name) {
+			header := text[f.Pos()-file.FileStart : f.Type.End()-file.FileStart]
+			stubs = fmt.Appendf(stubs, "\n%s { panic(\"this compiler is for WebAssembly\") }\n", header)
+		}
+	}
+	return stubs, nil
+}
+
+func readGo(name string) (*ast.File, []byte, error) {
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	file, err := parseGo(text)
+	return file, text, err
 }
 
 // raceCompiler returns the program by which the go command is to run its tools. It is the compiler of this Go, with these
