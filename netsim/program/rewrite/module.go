@@ -7,18 +7,20 @@ import (
 	"sync/atomic"
 )
 
+// Section IDs of the WebAssembly binary format.
 const (
-	sectionCustom   = 0
-	sectionType     = 1
-	sectionImport   = 2
-	sectionFunction = 3
-	sectionTable    = 4
-	sectionMemory   = 5
-	sectionGlobal   = 6
-	sectionExport   = 7
-	sectionElement  = 9
-	sectionCode     = 10
-	sectionData     = 11
+	sectionCustom = iota
+	sectionType
+	sectionImport
+	sectionFunction
+	sectionTable
+	sectionMemory
+	sectionGlobal
+	sectionExport
+	_ // the start section
+	sectionElement
+	sectionCode
+	sectionData
 )
 
 const (
