@@ -38,10 +38,12 @@ runs:
           go build -o "$RUNNER_TEMP/try-split" cmd/try/pasted/split.go
         )
         [ -z "$TESTS" ] || ARGUMENTS="test $TESTS"
-        "$RUNNER_TEMP/try-split" "$ARGUMENTS" >"$RUNNER_TEMP/try.words" # with quotes as in a shell, and nothing else of it
+        # try-split handles quotes as a shell does, and expands nothing. The words may be secrets, so no file gets them.
+        "$RUNNER_TEMP/try-split" "$ARGUMENTS" >/dev/null # ends the step if the input is malformed
         words=()
-        while IFS= read -r -d '' word; do words+=("$word"); done <"$RUNNER_TEMP/try.words"
+        while IFS= read -r -d '' word; do words+=("$word"); done < <("$RUNNER_TEMP/try-split" "$ARGUMENTS")
         code=0
         "$RUNNER_TEMP/try" "${words[@]}" | tee "$RUNNER_TEMP/try.txt" || code=$?
-        printf '```\n%s\n```\n' "$(<"$RUNNER_TEMP/try.txt")" >>"$GITHUB_STEP_SUMMARY"
+        # An indented code block, because the report could close a fenced one.
+        { echo; sed 's/^/    /' "$RUNNER_TEMP/try.txt"; } >>"$GITHUB_STEP_SUMMARY"
         exit "$code"

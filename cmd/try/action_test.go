@@ -82,7 +82,9 @@ case "$*" in
 esac
 `
 
-func TestActionWithOtherGo(t *testing.T) {
+// withOtherGo returns the environment in which the action finds otherGo.
+func withOtherGo(t *testing.T, version string) []string {
+	t.Helper()
 	installed, err := exec.LookPath("go")
 	if err != nil {
 		t.Fatal(err)
@@ -91,6 +93,21 @@ func TestActionWithOtherGo(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(bin, "go"), []byte(otherGo), 0o700); err != nil {
 		t.Fatal(err)
 	}
+	return []string{"PATH=" + bin + string(os.PathListSeparator) + os.Getenv("PATH"), "CLAIMED=" + version,
+		"REAL_GO=" + installed, "REAL_TOOLCHAIN=" + os.Getenv("GOTOOLCHAIN"), "GOTOOLCHAIN=local", "GOFLAGS=-mod=vendor"}
+}
+
+func TestActionSummaryIsCode(t *testing.T) {
+	_, _, summary := runAction(t, "'a\n```\n<img src=x>\n# b'", "", withOtherGo(t, "go1.99.0")...)
+	contains(t, summary, "\n    ```\n    <img src=x>\n    # b")
+	for line := range strings.Lines(summary) {
+		if line != "\n" && !strings.HasPrefix(line, "    ") {
+			t.Errorf("line %q is outside the code block", line)
+		}
+	}
+}
+
+func TestActionWithOtherGo(t *testing.T) {
 	for _, test := range []struct {
 		version, try string
 		code         int
@@ -100,10 +117,9 @@ func TestActionWithOtherGo(t *testing.T) {
 		{"go1.20", ".", exitUsage, "and finds go1.20; put actions/setup-go before"},
 		{"go1.99rc1", `-r "POST /x {\"a\":1}" '' * $HOME $(id) \` + "\n" + `'a` + "\n" + `b' ;` + "\n", exitHolds,
 			"built by local, runs with local\n" + `<-r><POST /x {"a":1}><><*><$HOME><$(id)><a` + "\nb><;>"},
-		{"go1.99.0", `-r "open`, exitUsage, "a quote is open"},
+		{"go1.99.0", `--env KEY=hunter2 -r "open`, exitUsage, "try: the input of the action: a quote is open"},
 	} {
-		code, out, _ := runAction(t, test.try, "", "PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"), "CLAIMED="+test.version,
-			"REAL_GO="+installed, "REAL_TOOLCHAIN="+os.Getenv("GOTOOLCHAIN"), "GOTOOLCHAIN=local", "GOFLAGS=-mod=vendor")
+		code, out, _ := runAction(t, test.try, "", withOtherGo(t, test.version)...)
 		if code != test.code {
 			t.Errorf("%s: exit code %d\n%s", test.version, code, out)
 		}

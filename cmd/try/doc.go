@@ -16,7 +16,8 @@
 //	faults.go, disturb.go     the kinds of faults and their plans; the runs under each, and shrinking a failure
 //	verdict.go                holds, fails or undecided, and what was not tested
 //	report.go, story.go       --json, a failure in words and the command that repeats it; the lines of its story
-//	progress.go, testfile.go  the progress line; --write-test
+//	progress.go, testfile.go  the progress line; --write-test, with testsecrets.go for the secrets that the test needs
+//	secrets.go                collecting secrets; package internal/output masks them in all that is printed
 //
 // The files of "try test":
 //

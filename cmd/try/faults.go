@@ -120,11 +120,19 @@ func (t *trial) plan(g group, count int) lab.Plan[program.Message] {
 		plan.Heals *= 6
 	}
 	asked := t.askedWith(g)
-	plan.Describe = describe
+	plan.Describe = t.describe
 	plan.Clients, plan.History, plan.Ends = asked.Clients(count), asked.Judge, 2*plan.Heals+4*starts
 	if audit := (web.Audit{Requests: asked, Rest: t.rest()}); audit.Rest > 0 {
 		plan.Clients, plan.History = audit.Clients(count), audit.Judge
 		plan.Ends += 2 * audit.Rest
+	}
+	judge := plan.History
+	plan.History = func(h *lab.History) *lab.Failure {
+		failure := judge(h)
+		if failure != nil { // it quotes requests
+			t.collectHistory(h)
+		}
+		return failure
 	}
 	if len(t.servers) > 0 { // they are near, and the first migration is not disturbed
 		plan.Network = netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond / 4, Max: netsim.Millisecond}}

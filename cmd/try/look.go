@@ -131,21 +131,14 @@ func (t *trial) queued() bool {
 
 var keyName = regexp.MustCompile(`(?i)api_?keys?$|(auth|admin|access|api|bearer)_?token$|admin_?(password|pass|key)$`)
 
-// keys are the settings that may let a client in. Those of a .env are left out, since stories print what clients send.
+// keys are the settings that may let a client in.
 func (t *trial) keys() (all []string) {
 	for _, v := range t.needs.Env {
-		if keyName.MatchString(v.Name) && v.Value != "" && !private(v) && len(all) < 4 {
+		if keyName.MatchString(v.Name) && v.Value != "" && len(all) < 4 {
 			all = append(all, v.Value)
 		}
 	}
 	return all
-}
-
-var example = regexp.MustCompile(`(?i)example|sample|template|dist|compose`)
-
-// private tells whether a setting may be a secret of the user.
-func private(v needs.Setting) bool {
-	return v.From != needs.MadeUp && v.From != needs.Given && !example.MatchString(v.From)
 }
 
 // adopt has clients ask what a survey has found.

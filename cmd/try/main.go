@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,15 +71,31 @@ or Redis that the program needs is started, if it is installed; connections to i
 
 Exit codes: 0 all held; 1 a failure was found; 2 bad usage, or it does not build; 3 undecided: no write was read back.`
 
-func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+// run executes a command line and returns its exit code. Only the console writes to the two streams.
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int) {
+	c := newConsole(stdout, stderr)
+	defer func() {
+		if cause := recover(); cause != nil { // the runtime would print it unmasked
+			code = c.exitCode(fmt.Errorf("panic: %v\n\n%s", cause, debug.Stack()))
+		}
+	}()
+	c.secrets.Environment(os.Environ())
+	err := c.execute(ctx, args)
+	if err != nil { // it may quote an argument that was not understood
+		c.secrets.Arguments("the command line", args)
+	}
+	return c.exitCode(cmp.Or(err, c.out.Flush(), c.progress.Flush()))
+}
+
+func (c console) execute(ctx context.Context, args []string) error {
 	if len(args) > 0 && args[0] == "test" {
-		return ended(runTests(ctx, args[1:], stdout, stderr), stderr)
+		return runTests(ctx, args[1:], c)
 	}
 	if len(args) == 1 && (args[0] == "version" || args[0] == "--version") {
-		_, err := io.WriteString(stdout, version.Line("try"))
-		return ended(err, stderr)
+		_, err := io.WriteString(c.out, version.Line("try"))
+		return err
 	}
-	t := trial{out: stdout, progress: stderr}
+	t := trial{console: c}
 	command := &cobra.Command{
 		Use:           "try [flags] PACKAGE [ARGUMENTS]",
 		Short:         "Run a Go program in a simulated world",
@@ -123,13 +140,13 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	flags.BoolVarP(&t.verbose, "verbose", "v", false, "print what the program says, and each request, while try looks at it")
 	command.CompletionOptions.DisableDefaultCmd = true
 	command.SetArgs(args)
-	command.SetOut(stdout)
-	command.SetErr(stderr)
-	return ended(command.ExecuteContext(ctx), stderr)
+	command.SetOut(c.out)
+	command.SetErr(c.progress)
+	return command.ExecuteContext(ctx)
 }
 
-// ended is the exit code of a command that returns an error, which is printed unless that has been done.
-func ended(err error, stderr io.Writer) int {
+// exitCode returns the exit code for the error of a command, and prints the error unless the command has done so.
+func (c console) exitCode(err error) int {
 	var end exit
 	switch {
 	case err == nil:
@@ -137,6 +154,6 @@ func ended(err error, stderr io.Writer) int {
 	case errors.As(err, &end):
 		return int(end)
 	}
-	_, _ = fmt.Fprintf(stderr, "try: %s\n", strings.TrimSpace(strings.TrimPrefix(err.Error(), "compile: ")))
+	_, _ = fmt.Fprintf(c.progress, "try: %s\n", strings.TrimSpace(strings.TrimPrefix(err.Error(), "compile: ")))
 	return exitUsage
 }

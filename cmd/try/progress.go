@@ -2,22 +2,19 @@ package main
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"sync"
 	"time"
 
-	"golang.org/x/term"
+	"github.com/sequitur-kv/sequitur/cmd/try/internal/output"
 )
 
 // step is something that takes a while. Somebody who waits sees what it is, and that it goes on: a line that
 // changes on a terminal, a line every few seconds elsewhere.
 type step struct {
-	out      io.Writer
-	begin    time.Time
-	stop     chan struct{}
-	over     sync.WaitGroup
-	terminal bool
+	out   *output.Writer
+	begin time.Time
+	stop  chan struct{}
+	over  sync.WaitGroup
 
 	mutex sync.Mutex
 	text  string
@@ -30,11 +27,8 @@ const (
 
 func (t *trial) step(text string) *step {
 	s := &step{out: t.progress, begin: time.Now(), stop: make(chan struct{}), text: text}
-	if file, ok := t.progress.(*os.File); ok {
-		s.terminal = term.IsTerminal(int(file.Fd()))
-	}
 	every := reminder
-	if s.terminal {
+	if s.out.IsTerminal() {
 		every = redraws
 	}
 	s.over.Go(func() {
@@ -55,13 +49,7 @@ func (t *trial) step(text string) *step {
 func (s *step) show() {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	line := fmt.Sprintf("  … %s, %s", s.text, s.took())
-	if s.terminal {
-		line = "\r\x1b[K" + line
-	} else {
-		line += "\n"
-	}
-	_, _ = io.WriteString(s.out, line) // who cannot be told still gets the result
+	s.out.Status(fmt.Sprintf("  … %s, %s", s.text, s.took()))
 }
 
 // next says what is done now.
@@ -82,7 +70,5 @@ func (s *step) end() {
 	}
 	close(s.stop)
 	s.over.Wait()
-	if s.terminal {
-		_, _ = io.WriteString(s.out, "\r\x1b[K")
-	}
+	s.out.Status("")
 }

@@ -42,6 +42,7 @@ func (t *trial) alone() (lab.Result, *lab.History) {
 	judge, history := plan.History, &lab.History{}
 	plan.History = func(h *lab.History) *lab.Failure {
 		history = h
+		t.collectHistory(h)
 		return judge(h)
 	}
 	result := system(plan).Runner().Run(1)
@@ -101,6 +102,7 @@ func (t *trial) compareRuns(first *lab.Result, before *lab.History) {
 		b, _ := after.Calls[i].Answer.(program.Message)
 		if a.Status != b.Status || a.Body != b.Body {
 			asked := before.Calls[i].Request.(program.Message)
+			a.Body, b.Body = t.secrets.Mask(a.Body), t.secrets.Mask(b.Body) // an excerpt may start inside a secret
 			t.warn(fmt.Sprintf("the real server answers otherwise in each run, so a seed may not repeat a failure: %s %s got %s",
 				asked.Method, asked.Path, difference(fmt.Sprint(a.Status, " ", a.Body), fmt.Sprint(b.Status, " ", b.Body))))
 			return

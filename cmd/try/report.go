@@ -1,15 +1,12 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/fatih/color"
-
+	"github.com/sequitur-kv/sequitur/cmd/try/internal/output"
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -78,9 +75,9 @@ func (r *report) count(s *lab.Swept) {
 }
 
 var (
-	good   = color.New(color.FgGreen).SprintFunc()
-	unsure = color.New(color.FgYellow).SprintFunc()
-	bad    = color.New(color.FgRed, color.Bold).SprintFunc()
+	good   = output.Good.Paint
+	unsure = output.Unsure.Paint
+	bad    = output.Bad.Paint
 )
 
 // tell prints what a kind of faults came to. The story of a rule that was broken before is not told again.
@@ -135,26 +132,7 @@ func shorter(text, indent string) string {
 	if len(lines) > most {
 		lines = append(lines[:most], "…")
 	}
-	for i, line := range lines {
-		lines[i] = plain(line)
-	}
 	return strings.Join(lines, "\n"+indent)
-}
-
-// secrets find them in the value of a flag: the first group stays.
-var secrets = []*regexp.Regexp{
-	regexp.MustCompile(`(://[^/:@\s]*:|^[\w=-]+:)\S*(@)`),
-	regexp.MustCompile(`(?i)((?:secret|password|passwd|token|api[_-]?key|(?-i:_KEY))\w*=)[^\s&$'"]+()`),
-	regexp.MustCompile(`(?i)((?:authorization|cookie|api-?key|token): *(?:(?:bearer|basic|token) +)?)[^\s$'"]+(['"]|$)`),
-	regexp.MustCompile(`(?i)("password" *: *")[^"$]+(")`),
-}
-
-// masked is the value of a flag as it may be printed, as into the summary of a job.
-func masked(value string) string {
-	for _, secret := range secrets {
-		value = secret.ReplaceAllString(value, "${1}SECRET$2")
-	}
-	return value
 }
 
 // again is the command that shows a failure again.
@@ -163,7 +141,7 @@ func (t *trial) again(faults string, seed uint64) string {
 	add := func(name, usual string, values ...string) {
 		for _, value := range values {
 			if value != usual {
-				line = append(line, name, words.ForShell(masked(value)))
+				line = append(line, name, words.ForShell(value))
 			}
 		}
 	}
@@ -204,10 +182,7 @@ func (t *trial) print(code int) error { return t.encode(&t.report, code) }
 
 // encode prints a report as JSON, and returns the error for an exit code.
 func (t *trial) encode(report any, code int) error {
-	encoder := json.NewEncoder(t.out)
-	encoder.SetEscapeHTML(false)
-	encoder.SetIndent("", "  ")
-	if err := encoder.Encode(report); err != nil {
+	if err := t.out.JSON(report); err != nil {
 		return err
 	}
 	if code == exitHolds {

@@ -19,6 +19,7 @@ func (t *trial) requests() (all web.Requests, err error) {
 		}
 		all = append(all, r)
 	}
+	t.collectRequests("--request", all)
 	if t.file == "" {
 		return all, nil
 	}
@@ -28,8 +29,10 @@ func (t *trial) requests() (all web.Requests, err error) {
 	}
 	more, err := pasted.File(text)
 	if err != nil {
+		t.secrets.Text(t.file, string(text)) // the error may quote a line
 		return nil, fmt.Errorf("--requests %s: %w", t.file, err)
 	}
+	t.collectRequests(t.file, more)
 	return append(all, more...), nil
 }
 
@@ -47,5 +50,6 @@ func (t *trial) loginRequests() (all web.Requests, err error) {
 		}
 		all = append(all, r)
 	}
+	t.collectRequests("--login", all)
 	return all, nil
 }

@@ -131,6 +131,8 @@ func (s *scout) ask(m program.Message, patience netsim.Time) (answer program.Mes
 	if err = s.pass(patience, func() bool { return s.asker.answer != nil }); err == nil && s.asker.answer != nil {
 		answer = *s.asker.answer
 	}
+	s.trial.collectMessage(m)
+	s.trial.collectMessage(answer)
 	if s.trial.verbose {
 		fmt.Fprintf(s.trial.progress, "    %8.3f s  %s; answer: %s\n", s.Now().Duration().Seconds(), oneLine(m.String()), said(answer))
 	}

@@ -191,7 +191,7 @@ func (st *starter) settle(s *scout) bool {
 	return true
 }
 
-// tellSettings says what the program has got beside its flags. Values are not printed: they may be secrets.
+// tellSettings says what the program has got beside its flags.
 func (t *trial) tellSettings() {
 	const most = 4 // names of an origin
 	var parts []string

@@ -13,11 +13,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// routine are the lines of a header that explain nothing, or are secret.
-var routine = regexp.MustCompile(`(?im)^(content-type|accept[\w-]*|user-agent|origin|referer|sec-[\w-]+|authorization|cookie|[\w-]*(api-?key|token|auth)):.*\n?`)
+// routine matches the header lines that explain nothing in a story.
+var routine = regexp.MustCompile(`(?im)^(content-type|accept[\w-]*|user-agent|origin|referer|sec-[\w-]+|authorization|cookie):.*\n?`)
 
 // describe is a message in a story.
-func describe(m program.Message) string {
+func (t *trial) describe(m program.Message) string {
+	t.collectMessage(m)
 	m.Header = routine.ReplaceAllString(m.Header, "")
 	return m.String()
 }

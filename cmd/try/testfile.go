@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/internal/output"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -23,37 +24,41 @@ func (t *trial) writeTest() error {
 	dir, name := filepath.Split(t.test)
 	dir = filepath.Clean(dir)
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "// Test%s disturbs the program. What it said to have done has to stay.\nfunc Test%[1]s(t *testing.T) {\n", title(t.pkg))
+	secrets := &testSecrets{set: t.secrets}
 	nodes := slices.Concat(t.buildCalls(&b, dir), t.serverCalls(&b))
 	all := nodes[0]
 	if len(nodes) > 1 {
 		all = "slices.Concat(" + strings.Join(nodes, ", ") + ")"
 	}
-	t.planLiteral(&b, all, len(nodes) > 1)
-	b.WriteString("netsimtest.Sweep(t, 50, plan)\n}\n")
-	text := slices.Concat([]byte("package "+packageOf(dir)+"\n\n"+imports(b.String())), b.Bytes())
-	text, err := format.Source(text)
-	if err != nil {
-		return fmt.Errorf("--write-test: %w", err)
+	t.planLiteral(&b, secrets, all, len(nodes) > 1)
+	body := secrets.rewrite(b.String())
+	if len(secrets.used) == 0 {
+		body += "netsimtest.Sweep(t, 50, plan)\n"
+	} else {
+		body = secrets.declaration() + body + "secrets.Protect(&plan)\nnetsimtest.Sweep(secrets.Masked(t), 50, plan)\n"
 	}
-	file, err := os.OpenFile(t.test, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
-	if err != nil {
-		return fmt.Errorf("--write-test: %w", err)
+	test := fmt.Sprintf("// Test%s injects faults into the program and checks that no acknowledged write is lost.\nfunc Test%[1]s(t *testing.T) {\n%s}\n", title(t.pkg), body)
+	text, err := format.Source([]byte("package " + packageOf(dir) + "\n\n" + imports(test) + test))
+	if err == nil {
+		err = output.CreateFile(t.test, string(text), t.secrets)
 	}
-	if _, err = file.Write(text); errors.Join(err, file.Close()) != nil {
+	if err != nil {
 		return fmt.Errorf("--write-test: %w", err)
 	}
 	t.say("wrote", "%s; run it with: go get github.com/sequitur-kv/sequitur && go mod tidy && go test %s", name, map[bool]string{true: ".", false: "./" + filepath.ToSlash(dir)}[dir == "."])
+	if len(secrets.used) > 0 {
+		t.say("", "the test contains no secrets; it reads them from the environment variables %s", strings.Join(secrets.variables(), ", "))
+	}
 	return nil
 }
 
 // planLiteral has the test make its plan, of nodes of which there may be several kinds.
-func (t *trial) planLiteral(b *bytes.Buffer, nodes string, several bool) {
+func (t *trial) planLiteral(b *bytes.Buffer, secrets *testSecrets, nodes string, several bool) {
 	if t.quiet {
 		fmt.Fprintf(b, "plan := lab.Plan[program.Message]{\nNodes: %s,\nFaults: netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Crash, netsim.Stop}},\n}\n", nodes)
 		return
 	}
-	t.requestLiterals(b)
+	t.requestLiterals(b, secrets)
 	judge, more := "requests", ""
 	if plan := t.plan(groupOf("none"), clients); t.rest() > 0 {
 		judge, more = "audit", fmt.Sprintf("Begins: %s,\nHeals: %s,\nEnds: %s,\n", timeLiteral(plan.Begins), timeLiteral(plan.Heals), timeLiteral(plan.Ends))
@@ -100,17 +105,11 @@ func (t *trial) serverCalls(b *bytes.Buffer) (nodes []string) {
 	return nodes
 }
 
-// surroundings has the test give a program its environment, its folder and its servers. What may be secret is left out.
+// surroundings has the test give a program its environment, its folder and its servers.
 func (t *trial) surroundings(b *bytes.Buffer, m *machines, dir string) {
-	name, env, files := variable(m.name), slices.Clone(m.program.Env), maps.Clone(t.needs.Files)
-	for _, v := range t.needs.Env {
-		if i := slices.Index(env, v.Name+"="+v.Value); i >= 0 && private(v) {
-			env = slices.Delete(env, i, i+1)
-			t.warn("the test lacks the settings of " + v.From + ", which may be secret; add those that the program needs")
-		}
-	}
+	name, files := variable(m.name), maps.Clone(t.needs.Files)
 	maps.DeleteFunc(files, func(path, _ string) bool { _, err := os.Stat(path); return err == nil }) // changed copies of the user's own
-	fmt.Fprintf(b, "%s.Env = []string{%s}\n", name, literals(env))
+	fmt.Fprintf(b, "%s.Env = []string{%s}\n", name, literals(m.program.Env))
 	here, _ := filepath.Abs(".") // without it the path is wrong, and the test says so
 	from, _ := filepath.Abs(dir)
 	folder, _ := filepath.Rel(from, here)
@@ -178,9 +177,12 @@ func (t *trial) buildCalls(b *bytes.Buffer, dir string) (nodes []string) {
 // variable is the name of a program in the test.
 func variable(machine string) string { return strings.ReplaceAll(machine, "-", "") + "Program" }
 
-func (t *trial) requestLiterals(b *bytes.Buffer) {
+func (t *trial) requestLiterals(b *bytes.Buffer, secrets *testSecrets) {
 	b.WriteString("requests := web.Requests{\n")
 	for _, r := range t.asked {
+		for _, text := range []*string{&r.Path, &r.Header, &r.Body, &r.Key} {
+			*text = secrets.template(*text) // Secrets.Protect expands it
+		}
 		b.WriteString("{")
 		for _, f := range [][2]string{{"Method", r.Method}, {"Path", r.Path}, {"Header", r.Header}, {"Body", r.Body}, {"Key", r.Key}, {"As", r.As}, {"Lists", r.Lists}, {"Says", r.Says}} {
 			if f[1] != "" {
@@ -254,7 +256,7 @@ func literals(all []string) string {
 
 // literal is a text as people write it in Go.
 func literal(text string) string {
-	if strings.Contains(text, `"`) && !strings.ContainsAny(text, "`\n") {
+	if strings.Contains(text, `"`) && strconv.CanBackquote(text) {
 		return "`" + text + "`"
 	}
 	return fmt.Sprintf("%q", text)

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/internal/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
@@ -84,7 +85,7 @@ func (t *tests) keep(p *gotest.Package, results []gotest.Result) error {
 		fmt.Fprintf(&b, "%s %s\n", test, lines[test])
 	}
 	file := filepath.Join(dir, filepath.FromSlash(keptRuns))
-	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(b.String()), 0o644)); err != nil {
+	if err := output.ReplaceFile(file, b.String(), t.secrets); err != nil {
 		return err
 	}
 	t.say("kept", "%s, which go test repeats from now on: %s", keptRuns, keptTest)
@@ -92,15 +93,11 @@ func (t *tests) keep(p *gotest.Package, results []gotest.Result) error {
 	if err != nil {
 		return err
 	}
-	test, err := os.OpenFile(filepath.Join(dir, keptTest), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+	err = output.CreateFile(filepath.Join(dir, keptTest), fmt.Sprintf(keptSource, beside.Name.Name, moduleVersion()), t.secrets)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(test, keptSource, beside.Name.Name, moduleVersion())
-	return errors.Join(err, test.Close())
+	return err
 }
 
 const keptSource = `//go:build !netsim

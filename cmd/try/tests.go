@@ -92,9 +92,9 @@ func (t *tests) parse(args []string, stderr io.Writer) error {
 }
 
 // runTests is the command.
-func runTests(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	t := tests{trial: trial{out: stdout, progress: stderr}}
-	if err := t.parse(args, stderr); err != nil {
+func runTests(ctx context.Context, args []string, c console) error {
+	t := tests{trial: trial{console: c}}
+	if err := t.parse(args, t.progress); err != nil {
 		return err
 	}
 	packages, err := gotest.List(ctx, t.tags, t.patterns...)
@@ -109,6 +109,10 @@ func runTests(ctx context.Context, args []string, stdout, stderr io.Writer) erro
 	}
 	for i := range packages {
 		p := &packages[i]
+		if i == 0 || p.Root != packages[i-1].Root {
+			t.collectFiles(p.Root)
+		}
+		t.secrets.Public(p.ImportPath)
 		c, err := t.choose(p, since)
 		if err != nil {
 			return err

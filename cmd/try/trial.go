@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +17,7 @@ import (
 
 // trial is one call of the command.
 type trial struct {
-	out, progress io.Writer
+	console
 
 	pkg             string
 	arguments       []string
@@ -68,6 +66,7 @@ func (t *trial) run(ctx context.Context) error {
 	if err := t.read(ctx); err != nil {
 		return err
 	}
+	t.collectSettings()
 	defer t.closeServers(func(*server) bool { return true })
 	started := make(chan error, 1)
 	building, stop := context.WithCancel(ctx)
@@ -103,6 +102,7 @@ func (t *trial) run(ctx context.Context) error {
 
 // understand reads the flags, before anything takes time.
 func (t *trial) understand() (err error) {
+	t.collectFlags()
 	if t.asked, err = t.requests(); err != nil {
 		return err
 	}
@@ -115,9 +115,9 @@ func (t *trial) understand() (err error) {
 	if t.schema, err = needs.ReadSchema(t.schemas...); err != nil {
 		return fmt.Errorf("--schema: %s", strings.TrimPrefix(err.Error(), "needs: "))
 	}
-	for _, v := range t.env {
+	for i, v := range t.env {
 		if name, _, found := strings.Cut(v, "="); !found || name == "" {
-			return fmt.Errorf("--env %s: write NAME=VALUE", v)
+			return fmt.Errorf("--env number %d: write NAME=VALUE", i+1) // without a name, nothing shows whether it is a secret
 		}
 	}
 	if t.servers, err = t.named(); err != nil {
@@ -141,10 +141,5 @@ func (t *trial) say(what, format string, args ...any) {
 	}
 }
 
-var controls = regexp.MustCompile(`\x1b\[[0-9;]*m|[^\s\P{Cc}]|\r`)
-
-// plain is a line of a program, or of a person, without colours and without what would move the cursor of a terminal.
-func plain(line string) string { return controls.ReplaceAllString(line, "") }
-
-// oneLine is a plain line of any text.
-func oneLine(text string) string { return strings.Join(strings.Fields(plain(text)), " ") }
+// oneLine replaces each run of white space in a text with one space.
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -115,7 +115,7 @@ var table = []row{
 		allow:    []string{"./netsim", "./netsim/program", "github.com/jackc/pgx/v5/pgconn", "github.com/jackc/pgx/v5/pgproto3", "github.com/go-sql-driver/mysql"},
 	},
 	{packages: "./netsim/program/web", allow: []string{"./netsim", "./netsim/lab", "./netsim/program"}},
-	{packages: "./netsim/program/programtest", allow: []string{"./netsim/program", "./netsim/program/compile"}},
+	{packages: "./netsim/program/programtest", allow: []string{"./netsim/lab", "./netsim/program", "./netsim/program/compile", "./internal/secret"}},
 	{
 		packages:  "./netsim/program/servers",
 		allow:     []string{"./netsim/program", "./netsim/program/compile"},
@@ -162,6 +162,7 @@ var table = []row{
 		never: portable,
 	},
 	{packages: "./internal/words"},
+	{packages: "./internal/secret"},
 	{packages: "./internal/bounded", allow: []string{porcupine}, never: portable},
 	{packages: "./internal/earlier", allow: []string{"./core/release"}},
 	{packages: "./internal/version/...", allow: []string{"./core/release"}},
@@ -266,7 +267,7 @@ var table = []row{
 	{
 		// It is a program of its own, since it runs WebAssembly.
 		packages: "./cmd/try/...",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/version", "./internal/words", "go.yaml.in/yaml/v3"}, terminal...),
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/secret", "./internal/version", "./internal/words", "go.yaml.in/yaml/v3"}, terminal...),
 	},
 	{
 		packages: "./internal/recording",

@@ -145,6 +145,10 @@ func (f *finder) addConfig(p, from string) {
 	if err != nil || len(text) > 1<<18 || slices.ContainsFunc(f.configs, func(c *config) bool { return c.path == p }) {
 		return
 	}
+	f.configs, f.Configs = append(f.configs, parseConfig(p, text)), append(f.Configs, from)
+}
+
+func parseConfig(p, text string) *config {
 	c := &config{path: p, lines: strings.Split(text, "\n")}
 	type level struct {
 		indent int
@@ -172,7 +176,7 @@ func (f *finder) addConfig(p, from string) {
 			c.entries = append(c.entries, e)
 		}
 	}
-	f.configs = append(f.configs, c)
+	return c
 }
 
 // opensBlock reports whether the value of an entry is a list, a map, or text on the following lines.

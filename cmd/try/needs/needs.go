@@ -30,7 +30,7 @@ type Server struct {
 	Optional bool
 }
 
-// A Setting is an environment variable. Its value may be a secret of the user's: print the name only.
+// A Setting is an environment variable, or an entry of a configuration file. Its value may be a secret.
 type Setting struct {
 	Name, Value string
 	From        string // the path of a file, MadeUp or Given
@@ -59,6 +59,9 @@ type Needs struct {
 	// Files are missing or must differ. Their paths have slashes and start at the working directory, which is the root
 	// of a simulated disk.
 	Files map[string]string
+
+	// Configs are the paths of the configuration files that the program seems to read, or of their examples.
+	Configs []string
 
 	// Args are for a program that does not serve without arguments. The likeliest come first.
 	Args [][]string

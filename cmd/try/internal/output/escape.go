@@ -1,0 +1,75 @@
+package output
+
+import (
+	"crypto/rand"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/fatih/color"
+)
+
+// A Style is a color for text, as the parameters of an SGR escape sequence.
+type Style string
+
+// The styles of verdicts.
+const (
+	Good   Style = "32"
+	Unsure Style = "33"
+	Bad    Style = "31;1"
+)
+
+// marker encloses a Style until a Writer turns it into an escape sequence. It is random so that no input can forge it.
+var marker = rand.Text()
+
+var foreignColor = regexp.MustCompile(`\x1b\[[\d;]*m`)
+
+// Paint marks text that a Writer will print in this style, if standard output is a terminal with colors.
+func (s Style) Paint(text string) string {
+	if color.NoColor {
+		return text
+	}
+	return marker + string(s) + marker + text + marker + "0" + marker
+}
+
+// withoutColors removes the colors of a program's log, which would be unreadable if they were escaped.
+func withoutColors(text string) string { return foreignColor.ReplaceAllString(text, "") }
+
+// isControl reports whether a character can move the cursor, start an escape sequence or reorder text.
+func isControl(r rune) bool {
+	return r != '\n' && r != '\t' && unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+}
+
+// GitHub Actions runs a line of the log as a command if it starts with "::" after white space, or contains "##[".
+var workflowCommand = regexp.MustCompile(`(?m)^([\s\p{Z}\p{Cf}]*)::`)
+
+// escape writes control characters, invalid UTF-8 and the markers of workflow commands as Go escapes.
+func escape(text string) string {
+	var b strings.Builder
+	for text = strings.ReplaceAll(text, "\r\n", "\n"); text != ""; {
+		r, size := utf8.DecodeRuneInString(text)
+		if isControl(r) || r == utf8.RuneError && size == 1 {
+			b.WriteString(strings.Trim(strconv.QuoteToASCII(text[:size]), `"`))
+		} else {
+			b.WriteString(text[:size])
+		}
+		text = text[size:]
+	}
+	return strings.ReplaceAll(workflowCommand.ReplaceAllString(b.String(), `$1\x3a:`), "##[", `#\x23[`)
+}
+
+// escapeJSON does the same for a JSON string, without changing its value.
+func escapeJSON(quoted string) string {
+	var b strings.Builder
+	for _, r := range quoted {
+		if isControl(r) {
+			fmt.Fprintf(&b, `\u%04x`, r)
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return strings.ReplaceAll(b.String(), "##[", `#\u0023[`)
+}

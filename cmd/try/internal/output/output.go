@@ -1,0 +1,149 @@
+// Package output is the only way for text to leave try. It masks secrets in all that is printed, escapes what a
+// terminal or a CI system would interpret, and refuses to save a secret in a file.
+//
+// A test fails if other code of the command uses the standard streams or writes a file.
+package output
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+
+	"golang.org/x/term"
+
+	"github.com/sequitur-kv/sequitur/internal/secret"
+)
+
+// A Writer writes masked and escaped lines. It holds back an incomplete line, so a secret may be split across writes.
+// It is safe for concurrent use.
+type Writer struct {
+	secrets  *secret.Set
+	terminal bool
+
+	mutex   sync.Mutex
+	to      io.Writer
+	pending []byte
+}
+
+// NewWriter returns a Writer that masks the secrets of a set, including those that are added later.
+func NewWriter(to io.Writer, secrets *secret.Set) *Writer {
+	file, isFile := to.(*os.File)
+	return &Writer{to: to, secrets: secrets, terminal: isFile && term.IsTerminal(int(file.Fd()))}
+}
+
+// Write implements io.Writer.
+func (w *Writer) Write(data []byte) (int, error) {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	w.pending = append(w.pending, data...)
+	return len(data), w.emit(bytes.LastIndexByte(w.pending, '\n') + 1)
+}
+
+// Flush writes an incomplete last line.
+func (w *Writer) Flush() error {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	return w.emit(len(w.pending))
+}
+
+// emit writes the first n pending bytes.
+func (w *Writer) emit(n int) error {
+	if n == 0 {
+		return nil
+	}
+	text := w.clean(string(w.pending[:n]))
+	w.pending = w.pending[n:]
+	_, err := io.WriteString(w.to, text)
+	return err
+}
+
+// clean returns text as it is printed. It removes foreign colors before it masks, because they may interrupt a secret.
+func (w *Writer) clean(text string) string {
+	var b strings.Builder
+	for i, piece := range strings.Split(text, marker) {
+		if i%2 == 1 {
+			b.WriteString("\x1b[" + piece + "m")
+		} else {
+			b.WriteString(escape(w.secrets.Mask(withoutColors(piece))))
+		}
+	}
+	return b.String()
+}
+
+// IsTerminal reports whether Status redraws its line.
+func (w *Writer) IsTerminal() bool { return w.terminal }
+
+// Status shows progress. On a terminal it replaces the previous status, and "" erases it. Elsewhere it prints a line.
+func (w *Writer) Status(line string) {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	switch line = strings.ReplaceAll(w.clean(line), "\n", " "); {
+	case w.terminal:
+		line = "\r\x1b[K" + line
+	case line != "":
+		line += "\n"
+	}
+	_, _ = io.WriteString(w.to, line) // the result is still printed if progress cannot be
+}
+
+var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+// JSON writes a value as indented JSON. It masks each string separately, so the document stays valid.
+func (w *Writer) JSON(value any) error {
+	document, err := encodeJSON(value)
+	if err != nil {
+		return err
+	}
+	document = jsonString.ReplaceAllStringFunc(document, func(quoted string) string {
+		var text string
+		_ = json.Unmarshal([]byte(quoted), &text)                   // it has just been encoded
+		quoted, _ = encodeJSON(w.secrets.Mask(withoutColors(text))) // a string always encodes
+		return escapeJSON(strings.TrimSuffix(quoted, "\n"))
+	})
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	_, err = io.WriteString(w.to, document)
+	return err
+}
+
+func encodeJSON(value any) (string, error) {
+	var b strings.Builder
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	encoder.SetIndent("", "  ")
+	err := encoder.Encode(value)
+	return b.String(), err
+}
+
+// CreateFile saves text in a new file. It fails if the file exists or if the text contains a secret.
+func CreateFile(path, text string, secrets *secret.Set) error {
+	return save(path, text, secrets, os.O_EXCL)
+}
+
+// ReplaceFile is like CreateFile, but overwrites an existing file.
+func ReplaceFile(path, text string, secrets *secret.Set) error {
+	return save(path, text, secrets, os.O_TRUNC)
+}
+
+// save refuses a secret instead of masking it, because the files are code and data that masking would break.
+func save(path, text string, secrets *secret.Set, flag int) error {
+	if leaked := secrets.Leaked(text); leaked != nil {
+		return fmt.Errorf("%s was not written: it would contain the secret %s from %s", path, leaked.Variable, leaked.Origin)
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|flag, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteString(text)
+	return errors.Join(err, file.Close())
+}

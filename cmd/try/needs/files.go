@@ -1,0 +1,85 @@
+package needs
+
+import (
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A SettingsFile is a file that may hold secrets.
+type SettingsFile struct {
+	Path     string
+	Private  bool // it is a .env file, and not an example of one
+	Settings []Setting
+	Text     string // without comments; empty if Settings has all that the file says
+}
+
+var (
+	anyDotenv   = regexp.MustCompile(`^\.env|\.env$`)
+	keyFile     = regexp.MustCompile(`\.(pem|key)$`)
+	commentLine = regexp.MustCompile(`(?m)^[ \t]*[#;].*$`)
+)
+
+// SettingsFiles reads the .env, compose, configuration and key files of the module at root, whether or not the program
+// is known to use them. It also reads the named files, and such files in the named directories. It skips paths that
+// cannot be read as text.
+func SettingsFiles(root string, named ...string) (files []SettingsFile) {
+	const mostFiles, mostBytes = 200, 1 << 18
+	var paths []string
+	for _, p := range slices.Concat(named, []string{root}) {
+		if p = filepath.ToSlash(p); isFile(p) {
+			paths = append(paths, p)
+		} else if exists(p) {
+			paths = append(paths, slices.DeleteFunc(walk(p).paths, func(found string) bool { return !holdsSettings(strings.TrimPrefix(found, p+"/")) })...)
+		}
+	}
+	for _, p := range paths {
+		if len(files) == mostFiles || slices.ContainsFunc(files, func(f SettingsFile) bool { return f.Path == p }) {
+			continue
+		}
+		if text, err := readText(p); err == nil && len(text) <= mostBytes {
+			files = append(files, parseSettingsFile(p, text))
+		}
+	}
+	return files
+}
+
+func isDotenv(base string) bool {
+	return anyDotenv.MatchString(base) || dotenvExample.MatchString(base)
+}
+
+// holdsSettings reports whether the path of a file suggests that it has settings or a key.
+func holdsSettings(p string) bool {
+	const secretWords = "SECRET SECRETS CREDENTIALS PASSWORD"
+	base, w := strings.ToLower(path.Base(p)), wordsOf(p)
+	switch {
+	case isDotenv(base), composeName.MatchString(base), keyFile.MatchString(base):
+		return true
+	case w.has("SWAGGER OPENAPI PACKAGE LOCALES I18N"):
+		return false
+	case configPath.MatchString(exampleMark.ReplaceAllString(base, "")):
+		return w.has(configWords + " " + secretWords)
+	}
+	return w.has(secretWords) && (path.Ext(base) == "" || path.Ext(base) == ".txt")
+}
+
+func parseSettingsFile(p, text string) SettingsFile {
+	f := SettingsFile{Path: p}
+	if base := strings.ToLower(path.Base(p)); isDotenv(base) {
+		f.Private, f.Settings = !dotenvExample.MatchString(base), parseDotenv(text, p)
+		for i := range f.Settings {
+			f.Settings[i].Value = strings.ReplaceAll(f.Settings[i].Value, literalDollar, "$")
+		}
+		return f
+	}
+	f.Text = commentLine.ReplaceAllString(text, "")
+	if words := strings.Fields(text); len(words) == 1 && !strings.ContainsAny(words[0], `{["`) { // the file is one key
+		f.Settings = append(f.Settings, Setting{stem(p), words[0], p})
+	}
+	for _, e := range parseConfig(p, text).entries {
+		f.Settings = append(f.Settings, Setting{e.name, e.value, p})
+	}
+	return f
+}

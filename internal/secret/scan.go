@@ -1,0 +1,120 @@
+package secret
+
+import (
+	"encoding/json"
+	"regexp"
+	"strings"
+)
+
+// argument matches one word of a command line. Its closing quote may be missing.
+const argument = `(?:\$?'([^']*)|\^?"((?:[^"\\]|\\.)*)|([^\s'"]+))`
+
+var (
+	// userinfo matches USER:PASSWORD@ in a URL, at the start of a value and in a DSN of MySQL.
+	userinfo = regexp.MustCompile(`://([^\s/:@"]*):([^\s/]+|[^\s"]+?)@|(?:^|=)([\w.-]+):([^\s/]\S*)@|([\w.-]+):([^\s/]\S*)@(?:tcp|unix)\(`)
+	// noPassword matches the word in usage messages, and a port that an @ follows later in the URL.
+	noPassword = regexp.MustCompile(`^PASSWORD$|^\d{1,5}[/?"']`)
+	urlParts   = regexp.MustCompile(`://(?:([^\s/:@]+)@)?[^\s/'"]+([^\s'"]*)`)
+	curlOption = regexp.MustCompile(`(?:^|\s)(-[sSikvLf]*[uUbH] *|--(?:user|proxy-user|cookie|header|oauth2-bearer)[ =]+)` + argument)
+	headerLine = regexp.MustCompile(`(?i)\b((?:set-)?cookie|authorization)"?: *[\["]*([^\r\n'"\]]+)`)
+
+	// assignment matches the name in name=value, name: value and "name": "value".
+	assignment = regexp.MustCompile(`([A-Za-z_][\w.-]*)[\\^"']*(?: *= *|: *| +: +)`)
+	assigned   = regexp.MustCompile(`^(?:"((?:[^"\\\n…]|\\.)*)|'([^'\n…]*)|[\\^]+"([^"\n…]*?)(?:[\\^]+"|…)|([^\s&"'{\[…][^\s&"'…]*))`)
+	element    = regexp.MustCompile(`<([\w:-]+)>([^<>]+)</|name="([^"]+)"\r?\n\r?\n([^\r\n]+)`) // of XML, or of a multipart form
+
+	// selfEvident matches values that are secret under any name: JSON web tokens, and keys with a vendor's prefix.
+	selfEvident = regexp.MustCompile(`\beyJ[\w-]{8,}\.[\w-]+\.[\w-]*|\b(?:[sr]k_(?:live|test)_|gh[pousr]_|github_pat_|glpat-|xox[abp]-)[\w-]{12,}`)
+	privateKey  = regexp.MustCompile(`(?s)PRIVATE KEY-----\s*(.+?)\s*-----END`)
+	sqlPassword = regexp.MustCompile(`(?i)\b((?:password|identified by) +)'([^']+)'`)
+)
+
+// scan collects from unstructured text.
+func (s *Set) scan(from source, text string) {
+	for _, m := range userinfo.FindAllStringSubmatch(text, -1) {
+		user, password := m[1]+m[3]+m[5], m[2]+m[4]+m[6]
+		if !noPassword.MatchString(password) && !noValue.MatchString(password) && (from.supplied() || m[4] == "") {
+			s.addDecoded(from, "password", candidate{user + ":", password, "@"}, from.supplied() || !readable(password))
+		}
+	}
+	for _, token := range selfEvident.FindAllString(text, -1) {
+		s.add(from, "token", candidate{value: token}, true)
+	}
+	for _, m := range privateKey.FindAllStringSubmatch(text, -1) {
+		s.addDecoded(from, "private_key", candidate{value: m[1]}, true)
+	}
+	for _, m := range headerLine.FindAllStringSubmatch(text, -1) {
+		if value := strings.TrimRight(m[2], `\^ `); from.supplied() {
+			s.header(from, m[1], value)
+		} else if _, token, _ := strings.Cut(authScheme.ReplaceAllString(value, "="), "="); random(firstField(token), shortKey) {
+			s.add(from, m[1], candidate{value: firstField(token)}, true)
+		}
+	}
+	if from.supplied() {
+		s.scanCommand(from, text)
+	}
+	s.scanFields(from, text)
+}
+
+// firstField returns the text up to the first separator.
+func firstField(text string) string { return text[:strings.IndexAny(text+" ", " ;,)")] }
+
+// scanCommand collects from URLs and from the options of curl. It also works on a command that cannot be parsed, which
+// an error message will quote.
+func (s *Set) scanCommand(from source, text string) {
+	for _, m := range urlParts.FindAllStringSubmatch(text, -1) {
+		if random(m[1], shortKey) {
+			s.add(from, "key", candidate{value: m[1]}, true)
+		}
+		s.path(from, m[2])
+	}
+	for _, m := range curlOption.FindAllStringSubmatch(text, -1) {
+		option, value := strings.TrimRight(m[1], " ="), strings.TrimSuffix(m[2]+m[3]+m[4], "^")
+		switch {
+		case strings.HasSuffix(option, "bearer"):
+			s.header(from, "Authorization", "Bearer "+value)
+		case strings.HasSuffix(option, "b"), option == "--cookie":
+			s.header(from, "Cookie", value)
+		case strings.HasSuffix(option, "H"), option == "--header":
+			end := strings.IndexAny(value+":", ": ") // the colon may be missing
+			s.header(from, value[:end], strings.TrimLeft(value[end:], ": "))
+		case strings.Contains(value, ":"):
+			s.user(from, value)
+		}
+	}
+}
+
+// scanFields collects named values.
+func (s *Set) scanFields(from source, text string) {
+	for _, at := range assignment.FindAllStringSubmatchIndex(text, -1) {
+		const longest = 8 << 10
+		name, before := text[at[2]:at[3]], text[at[0]:at[1]]
+		// Without a space or a quote, a colon is more often part of an address or a position than a separator.
+		if before == name+":" && (!secretName(name) || strings.HasSuffix(name, ".go")) || before == "PASS: " {
+			continue
+		}
+		m := assigned.FindStringSubmatch(text[at[1]:min(at[1]+longest, len(text))])
+		if m == nil || authScheme.MatchString(m[1]+m[2]+m[3]+m[4]+" ") {
+			continue
+		}
+		s.field(from, name, candidate{before: before, value: m[1] + m[2] + m[3] + firstField(strings.TrimRight(m[4], `}]\^`))})
+		if whole := strings.TrimRight(m[4], `,;)}]\^`); whole != firstField(whole) && secretName(name) && strings.Contains(before, "=") {
+			s.field(from, name, candidate{before: before, value: whole}) // the separators may belong to the value
+		}
+	}
+	for _, m := range element.FindAllStringSubmatch(text, -1) {
+		s.field(from, m[1]+m[3], candidate{before: strings.TrimSuffix(strings.TrimSuffix(m[0], "</"), m[2]+m[4]), value: m[2] + m[4]})
+	}
+}
+
+// SQL collects the passwords of the accounts that an SQL script creates.
+func (s *Set) SQL(origin, script string) {
+	for _, m := range sqlPassword.FindAllStringSubmatch(script, -1) {
+		s.add(source{kind: document, origin: origin}, "sql_password", candidate{before: m[1], value: m[2]}, true)
+	}
+}
+
+func unescapeJSON(text string) (decoded string, err error) {
+	err = json.Unmarshal([]byte(`"`+text+`"`), &decoded)
+	return decoded, err
+}

@@ -1,0 +1,197 @@
+package secret
+
+import (
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"html"
+	"net/url"
+	"strconv"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// TestSources checks that a secret from each source is masked in a text that gives no hint of it.
+func TestSources(t *testing.T) {
+	const key = "Zq7Xw4Vk9J"
+	basic := base64.StdEncoding.EncodeToString([]byte("admin:" + key))
+	sources := map[string]func(*Set){
+		"setting with any name": func(s *Set) { s.Setting("", "STRIPE", key) },
+		"URL":                   func(s *Set) { s.Setting("", "BROKER_URL", "amqp://app:"+key+"@broker/") },
+		"URL without a user":    func(s *Set) { s.Setting("", "REDIS_URL", "redis://:"+key+"@cache:6379") },
+		"URL with a key":        func(s *Set) { s.Setting("", "SENTRY_DSN", "https://"+key+"@sentry.example.com/1") },
+		"escaped in a URL":      func(s *Set) { s.Setting("", "DB_URL", "postgres://app:%5A"+key[1:]+"@db/app") },
+		"MySQL DSN":             func(s *Set) { s.Setting("", "DSN", "app:"+key+"@tcp(db:3306)/app") },
+		"Postgres DSN":          func(s *Set) { s.Setting("", "DSN", "host=db password="+key+" dbname=app") },
+		"entry":                 func(s *Set) { s.Entry("", "DATABASE_PASSWORD", key) },
+		"process":               func(s *Set) { s.Environment([]string{"PGPASSWORD=" + key}) },
+		"flag":                  func(s *Set) { s.Arguments("", []string{"-db-pass", key}) },
+		"flag with =":           func(s *Set) { s.Arguments("", []string{"--token=" + key}) },
+		"unknown header":        func(s *Set) { s.Request("", "/", "X-Tenant: "+key+"\n", "") },
+		"bearer token":          func(s *Set) { s.Request("", "/", "Authorization: Bearer "+key+"\n", "") },
+		"basic authentication":  func(s *Set) { s.Request("", "/", "Authorization: Basic "+basic+"\n", "") },
+		"cookie":                func(s *Set) { s.Request("", "/", "Cookie: lang=en; user="+key+"\n", "") },
+		"query":                 func(s *Set) { s.Request("", "/a?page=1&k="+key, "", "") },
+		"JSON":                  func(s *Set) { s.Request("", "/", "", `{"a":{"clientSecret": "`+key+`"}}`) },
+		"form":                  func(s *Set) { s.Request("", "/", "", "user=a&pw="+key+"&b=1") },
+		"XML":                   func(s *Set) { s.Request("", "/", "", "<password>"+key+"</password>") },
+		"multipart":             func(s *Set) { s.Request("", "/", "", "name=\"password\"\r\n\r\n"+key+"\r\n--x") },
+		"curl -u":               func(s *Set) { s.Text("", "curl --bad -sSu admin:"+key) },
+		"curl -b":               func(s *Set) { s.Text("", "curl -b 'a=1; b="+key) },
+		"curl -H":               func(s *Set) { s.Text("", `curl -H "X-Tenant `+key+`"`) },
+		"curl for cmd":          func(s *Set) { s.Text("", `curl --data-raw ^"^{^\^"password^\^":^\^"`+key+`^\^"^}^"`) },
+		"private key":           func(s *Set) { s.Text("", "-----BEGIN PRIVATE KEY-----\nAAAAB3Nz\n"+key+"\n-----END PRIVATE KEY-----") },
+		"SQL":                   func(s *Set) { s.SQL("", "create user a with password '"+key+"';") },
+		"issued token":          func(s *Set) { s.Traffic("", "", `{"access_token":"`+key+`"}`) },
+		"issued cookie":         func(s *Set) { s.Traffic("", "Set-Cookie: s="+key+"; Path=/\n", "") },
+		"earlier output":        func(s *Set) { s.Mask("created the account, password: " + key) },
+	}
+	for name, collect := range sources {
+		var s Set
+		collect(&s)
+		if got := s.Mask("got " + key + " here"); got != "got SECRET here" {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
+func TestEncodings(t *testing.T) {
+	inJSON := func(text string) string { data, _ := json.Marshal(text); return string(data) }
+	encodings := map[string]func(string) string{
+		"plain":      func(text string) string { return text },
+		"query":      url.QueryEscape,
+		"path":       url.PathEscape,
+		"userinfo":   func(text string) string { return url.UserPassword("me", text).String() },
+		"JSON":       inJSON,
+		"JSON in Go": func(text string) string { return strconv.Quote(inJSON(text)) },
+		"Go twice":   func(text string) string { return strconv.Quote(strconv.Quote(text)) },
+		"shell":      func(text string) string { return strings.ReplaceAll(text, "'", `'\''`) },
+		"HTML":       html.EscapeString,
+		"one line":   func(text string) string { return strings.Join(strings.Fields(text), " ") },
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		value := "Qz" + rapid.StringOfN(rapid.RuneFrom([]rune("ab1 '\"\\^&<>/%+=@:é\t\n$")), 4, 20, -1).Draw(t, "value") + "Jx"
+		var s Set
+		s.Setting("", "PASSWORD", value)
+		for name, encode := range encodings {
+			if got := s.Mask(encode(value)); strings.Contains(got, "Qz") || strings.Contains(got, "Jx") {
+				t.Fatalf("%s: %s", name, got)
+			}
+		}
+	})
+}
+
+func TestBinaryEncodings(t *testing.T) {
+	const value = "correct>horse?battery"
+	var s Set
+	s.Setting("", "PASSWORD", value)
+	if got := s.Mask(hex.EncodeToString([]byte(value))); got != Placeholder {
+		t.Errorf("hex: %s", got)
+	}
+	for _, encoding := range []*base64.Encoding{base64.StdEncoding, base64.URLEncoding} {
+		for _, user := range []string{"a:", "ab:", "abc:"} {
+			got := s.Mask(encoding.EncodeToString([]byte(user + value)))
+			if rest := strings.Replace(strings.TrimRight(got, "="), Placeholder, "", 1); len(rest) > len(user)*4/3+2 {
+				t.Errorf("base64 after %q: %s", user, got)
+			}
+		}
+	}
+}
+
+func TestTruncated(t *testing.T) {
+	const value = "k3Zq7Xw4Vk9Jm2Rt5Ny8"
+	var s Set
+	s.Setting("", "KEY", value)
+	for n := keyLength; n <= len(value); n++ {
+		if got := s.Mask(`{"token":"` + value[:n] + "… (300 bytes)"); got != `{"token":"SECRET… (300 bytes)` {
+			t.Errorf("%d bytes: %s", n, got)
+		}
+	}
+	if got := s.Mask("using " + value[:12] + " now"); got != "using SECRET now" {
+		t.Errorf("without an ellipsis: %s", got)
+	}
+}
+
+// TestMask checks that short and ordinary secrets are masked in their context, and that nothing else is.
+func TestMask(t *testing.T) {
+	var s Set
+	s.Public("/orders/{id}")
+	for _, setting := range []string{
+		"DB_PASS=postgres", "PIN=1", "API_TOKEN=orders", "USE_TOKEN=true", "WORKERS=1", "DB_HOST=database.internal", "TOKEN_TTL=3600s",
+		"UPLOADS=/var/uploads", "DB_URL=postgres://app:app@db/shop", "THEME=midnight", "A_SECRET=abcd1234", "B_SECRET=1234wxyz", "SMTP_PASS=swordfish",
+	} {
+		name, value, _ := strings.Cut(setting, "=")
+		s.Setting("", name, value)
+	}
+	s.Environment([]string{"PWD=/home/me/work", "HOME=/home/me"})
+	s.Request("", "/notes?sort=created_at", "Content-Type: application/json\nX-Action: a\nAuthorization: Bearer $token\n", `{"password":"y","key":"color"}`)
+	s.Request("", "/", "Authorization: Basic YTpi\n", `{"password":"$value","email":"a@example.com","user_id":"550e8400-e29b-41d4-a716-446655440000"}`)
+	s.Traffic("/login", "", `{"password":"v50014"}`)
+	s.Traffic("", "Set-Cookie: s=1; Domain=example.com\n", `{"id":"3bff05ad-e29b-41d4-a716-446655440000","token_type":"Bearer"}`)
+	for _, text := range []string{
+		"postgres1: a real postgres, 1 run, true", "GET /orders/1 at database.internal in /var/uploads for 3600s until midnight", "/home/me/work",
+		"GET /notes?sort=created_at (Content-Type: application/json; X-Action: a; Authorization: Bearer $token)", `{"password":"yes","key":"color"}`,
+		`{"password":"$value"} wrote v50014 for a@example.com`, "3bff05ad-e29b-41d4-a716-446655440000 550e8400-e29b-41d4-a716-446655440000",
+		"write it like postgres://USER:PASSWORD@HOST:PORT", "http://localhost:8080/users/a@example.com", "--- PASS: TestS3UploadV2x (0.00s)",
+		"token.go:12: token: want 3, got 4", "app at shop",
+	} {
+		if got := s.Mask(text); got != text {
+			t.Errorf("%s\nbecomes\n%s", text, got)
+		}
+	}
+	for text, want := range map[string]string{
+		"--env DB_PASS=postgres --env PIN=1":   "--env DB_PASS=SECRET --env PIN=SECRET",
+		"API_TOKEN=orders THEME=midnight":      "API_TOKEN=SECRET THEME=SECRET",
+		"postgres://app:app@db/shop":           "postgres://app:SECRET@db/shop",
+		"user=postgres password=postgres":      "user=postgres password=SECRET",
+		"mysql://never:seen@db":                "mysql://never:SECRET@db",
+		`"{\"password\":\"y\"}"`:               `"{\"password\":\"SECRET\"}"`,
+		"Authorization: Basic YTpi":            "Authorization: Basic SECRET",
+		"abcd1234wxyz and swordfish":           "SECRET and SECRET",
+		"got eyJhbGciOiJIUzI1NiJ9.e30.c2ln":    "got SECRET",
+		"map[Authorization:[Bearer x7Kq92mZ]]": "map[Authorization:[Bearer SECRET]]",
+	} {
+		if got := s.Mask(text); got != want {
+			t.Errorf("%s\nbecomes\n%s, want\n%s", text, got, want)
+		}
+	}
+}
+
+func TestSplit(t *testing.T) {
+	var s Set
+	s.Setting(".env", "DB_URL", "postgres://app:hunter2@db")
+	s.Setting("--env", "KEY", `"quoted1"`)
+	s.Request("a.har", "/", "", `[{"password":"first-one"},{"password":"second-one"}]`)
+	s.Traffic("", "", `{"token":"issued123"}`)
+	got := ""
+	for _, part := range s.Split(`hunter2 "quoted1" first-one second-one issued123`) {
+		if part.Secret == nil {
+			got += part.Text
+		} else if part.Text == part.Secret.Value {
+			got += fmt.Sprintf("<%s %s>", part.Secret.Variable, part.Secret.Origin)
+		}
+	}
+	if want := "<DB_URL_PASSWORD .env> <KEY --env> <PASSWORD a.har> <PASSWORD_2 a.har> issued123"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestSplitKeepsText(t *testing.T) {
+	fragments := rapid.SampledFrom([]string{"password", "token", "=", ": ", `"`, `\`, "'", "://", ":", "@", " -u ", " -H ", "ab12", "x", "…", "\n", "\xff"})
+	rapid.Check(t, func(t *rapid.T) {
+		text := strings.Join(rapid.SliceOfN(fragments, 0, 30).Draw(t, "text"), "")
+		var s Set
+		s.Text("", text)
+		s.Mask(text)
+		joined := ""
+		for _, part := range s.Split(text) {
+			joined += part.Text
+		}
+		if joined != text {
+			t.Fatalf("the parts add up to %q", joined)
+		}
+	})
+}

@@ -1,0 +1,171 @@
+// Package secret collects passwords, keys and tokens, and masks them in text.
+//
+// Secrets are collected where they enter a program and masked by value where text leaves it, so the code in between
+// needs no care. A short or ordinary value, such as the password "postgres", is masked only in the context in which it
+// was found, because masking it everywhere would make a report unreadable.
+//
+// # Reading order
+//
+//	set.go       Set, and the encodings of a value
+//	mask.go      finding the values in a text
+//	collect.go   the sources: settings, arguments, headers, requests and responses
+//	scan.go      finding secrets in unstructured text
+//	classify.go  which names and values are secret
+package secret
+
+import (
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"html"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// A Secret is a value that the user supplied.
+type Secret struct {
+	Value    string
+	Variable string // a name for an environment variable that holds Value, unique within its Set
+	Origin   string // where the value came from, such as "--env" or the path of a file
+}
+
+// A Set holds the secrets collected so far. The zero value is empty and ready to use. It is safe for concurrent use.
+type Set struct {
+	mutex     sync.Mutex
+	patterns  map[string][]pattern // by their first keyLength bytes
+	added     map[candidate]bool   // true if the user supplied it
+	supplied  map[string]*Secret   // by value
+	variables map[string]bool
+	public    string
+}
+
+// A candidate is a secret value with the text that surrounded it.
+type candidate struct{ before, value, after string }
+
+// A pattern is one way in which a secret can appear in a text.
+type pattern struct {
+	text       string  // the secret and its context, without quoting characters
+	start, end int     // the position of the secret in text
+	encoded    string  // the secret, with its quoting characters
+	word       bool    // the secret is readable and has no context, so a match may be a coincidence
+	secret     *Secret // nil unless the user supplied it
+}
+
+// keyLength is the length of the shortest pattern.
+const keyLength = 4
+
+// Public declares text that is no secret, such as the routes of a service. A password that is one of its words is
+// masked only in its context: masking the word in a route would reveal the password.
+func (s *Set) Public(text string) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.public += text + "\n"
+}
+
+// add records a secret. Unless everywhere is set and the value is distinctive, it is masked only in its context.
+func (s *Set) add(from source, name string, c candidate, everywhere bool) {
+	if c.value == "" || c.value == Placeholder || !from.supplied() && generated.MatchString(c.value) {
+		return
+	}
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.added == nil {
+		s.patterns, s.added = map[string][]pattern{}, map[candidate]bool{}
+		s.supplied, s.variables = map[string]*Secret{}, map[string]bool{}
+	}
+	if supplied, known := s.added[c]; supplied || known && !from.supplied() {
+		return
+	}
+	s.added[c] = from.supplied()
+	var secret *Secret
+	if from.supplied() {
+		if secret = s.supplied[c.value]; secret == nil {
+			secret = &Secret{Value: c.value, Variable: s.variable(from.prefix + name), Origin: from.origin}
+			s.supplied[c.value] = secret
+		}
+	}
+	everywhere = everywhere && distinctive(c.value) && c.value != name
+	if !everywhere || readable(c.value) {
+		for _, encoded := range escapes(c.value) {
+			s.index(candidate{c.before, encoded, c.after}, secret, false)
+		}
+	}
+	if everywhere {
+		for _, text := range slices.Concat(escapes(c.value), longLines(c.value)) {
+			s.index(candidate{value: text}, secret, readable(c.value))
+		}
+		for _, text := range binaryEncodings(c.value) {
+			s.index(candidate{value: text}, secret, false)
+		}
+	}
+}
+
+// index adds the pattern for one encoding of a secret.
+func (s *Set) index(c candidate, secret *Secret, word bool) {
+	before, value := withoutQuoting(c.before), withoutQuoting(c.value)
+	p := pattern{before + value + withoutQuoting(c.after), len(before), len(before) + len(value), c.value, word, secret}
+	if value == "" || len(p.text) < keyLength {
+		return
+	}
+	if key := p.text[:keyLength]; !slices.Contains(s.patterns[key], p) {
+		s.patterns[key] = append(s.patterns[key], p)
+	}
+}
+
+// variable returns an unused name for an environment variable.
+func (s *Set) variable(name string) string {
+	if !variableName.MatchString(name) {
+		name = strings.Join(wordsOf(name), "_")
+	}
+	if !variableName.MatchString(name) {
+		name = "SECRET_" + name
+	}
+	unique := name
+	for i := 2; s.variables[unique]; i++ {
+		unique = fmt.Sprintf("%s_%d", name, i)
+	}
+	s.variables[unique] = true
+	return unique
+}
+
+// escapes returns a value as it is, and as URLs, JSON, Go and HTML escape it. Escapes that only add quotes and
+// backslashes need no entry, because matching skips those characters.
+func escapes(value string) []string {
+	inner := func(quoted string) string { return quoted[1 : len(quoted)-1] }
+	inJSON, _ := json.Marshal(value) // a string always encodes
+	query := url.QueryEscape(value)
+	return []string{
+		value, strings.Join(strings.Fields(value), " "),
+		query, strings.ReplaceAll(query, "+", "%20"), url.PathEscape(value), url.User(value).String(),
+		inner(string(inJSON)), inner(strconv.Quote(value)), inner(strconv.QuoteToASCII(value)), html.EscapeString(value),
+	}
+}
+
+// longLines returns the lines of a value that has several, such as a private key. Output is masked line by line.
+func longLines(value string) (lines []string) {
+	for line := range strings.Lines(value) {
+		if line = strings.TrimSpace(line); line != value && distinctive(line) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// binaryEncodings returns a value in hex and in base64. Inside a longer text, such as "user:password", its base64
+// depends on its offset modulo 3, and the characters at both ends also depend on its neighbors.
+func binaryEncodings(value string) []string {
+	all := []string{hex.EncodeToString([]byte(value)), base64.StdEncoding.EncodeToString([]byte(value))}
+	for _, encoding := range []*base64.Encoding{base64.RawStdEncoding, base64.RawURLEncoding} {
+		for offset := range 3 {
+			text := encoding.EncodeToString(append(make([]byte, offset), value...))
+			if text = text[(offset*8+5)/6 : (offset+len(value))*8/6]; len(text) >= 7 {
+				all = append(all, text)
+			}
+		}
+	}
+	return all
+}
