@@ -150,6 +150,51 @@ func releasedProgram(t *testing.T) func(*exec.Cmd) error {
 
 func releasedNumber() release.Number { return release.Parse(os.Getenv("RELEASED_NUMBER")) }
 
+// TestFilesOfTheRelease opens the data directory, the backup and the recording that a release has written. They hold
+// every kind of record of format 5.
+func TestFilesOfTheRelease(t *testing.T) {
+	old := releasedProgram(t)
+	if releasedNumber() < release.V040 {
+		t.Skip("this release has no records of format 5")
+	}
+	recordings, backup := t.TempDir(), filepath.Join(t.TempDir(), "old.backup")
+	c := &cluster{owner: t, addresses: loopbackAddresses(t, 1), processes: make([]*process, 1), data: t.TempDir(), client: newClient(t), launch: old}
+	c.start(t, 0, "RECORD="+recordings)
+	c.until(t, time.Minute, 0, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
+	const transfer = `{"changes":[{"key":"from","add":-3},{"key":"to","add":3}]}`
+	c.ask(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer")
+	c.ask(t, 0, "PUT", keysPath+"plain", `{"value":"text","ttl":1000}`)
+	c.ask(t, 0, "POST", keysPath+"set", `{"insert":["a","b"]}`)
+	lease := c.ask(t, 0, "POST", keysPath+"lease", `{"lease":"ada","ttl":1000}`)
+	want := map[string]any{"from": -3.0, "to": 3.0, "plain": "text", "set": []any{"a", "b"}, "lease": lease.Members["value"]}
+	check := func(token string) {
+		t.Helper()
+		for key, value := range want {
+			if a := c.ask(t, 0, "GET", keysPath+key, "", apitest.TokenHeader, token); a.Status != 200 || !reflect.DeepEqual(a.Members["value"], value) {
+				t.Errorf("GET %s: %v, want %v", key, a, value)
+			}
+		}
+	}
+	check(lease.Token())
+	if output, err := exec.Command(os.Getenv("RELEASED"), "backup", c.addresses[0], backup).CombinedOutput(); err != nil {
+		t.Fatalf("backup: %v\n%s", err, output)
+	}
+	c.processes[0].terminate(t)
+
+	if files, requests := replayAll(t, recordings); files != 1 || requests < len(want) {
+		t.Errorf("replayed %d recordings with %d requests", files, requests)
+	}
+	c.launch = nil
+	c.start(t, 0)
+	c.until(t, time.Minute, 0, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
+	if a := c.ask(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer"); a.Header.Get("Idempotent-Replayed") != "true" {
+		t.Errorf("the retried transaction was not recognized: %v", a)
+	}
+	check(lease.Token())
+	c.restoreAll(t, 1, map[int][]string{0: {backup}})
+	check("")
+}
+
 // TestBackToTheRelease starts the program of 0.1.0 with data of this one. As long as no deletion is forgotten, and no key can
 // expire, it goes on; else it says that the format is another one, and the data stays.
 func TestBackToTheRelease(t *testing.T) {

@@ -22,6 +22,7 @@ type mixed struct {
 	isOld    [4]bool // by node
 	token    string
 	written  int
+	added    int // to the counter and the set of useTransactions
 }
 
 // TestBesideTheRelease forms one store of nodes of the release and of this program, and replaces one after the other.
@@ -118,6 +119,9 @@ func (m *mixed) use(t *testing.T) {
 			m.do(t, i, "PUT", key, `"value":1,`, 201, "If-None-Match", "*")
 			m.do(t, (i+1)%4, "PUT", key, `"value":2,`, 412, "If-None-Match", "*")
 		}
+		if least >= release.V040 {
+			m.useTransactions(t, i)
+		}
 		if !m.isOld[i] {
 			m.wantReleases(t, i)
 		}
@@ -138,16 +142,42 @@ func (m *mixed) listAndExpire(t *testing.T, i int) {
 	}
 }
 
+// useTransactions adds to a counter and a set in one transaction with an idempotency key. It then retries the very
+// first transaction, whose record another release may have written, and checks that each one was applied once.
+func (m *mixed) useTransactions(t *testing.T, i int) {
+	t.Helper()
+	send := func(node, n int) apitest.Answer {
+		changes := fmt.Sprintf(`"changes":[{"key":"total","add":1},{"key":"members","insert":[%d]}],`, n)
+		return m.do(t, node, "POST", "/key-value-store-keys", changes, 200, "Idempotency-Key", fmt.Sprint("add-", n))
+	}
+	send(i, m.added)
+	m.added++
+	other := (i + 1) % len(m.addresses)
+	if a := send(other, 0); a.Header.Get("Idempotent-Replayed") != "true" {
+		t.Errorf("node %d did not recognize a retried transaction: %v", other+1, a)
+	}
+	if a := m.do(t, other, "GET", keysPath+"total", "", 200); a.Members["value"] != float64(m.added) {
+		t.Errorf("counter at node %d: %v, want %d", other+1, a, m.added)
+	}
+	if set, _ := m.do(t, other, "GET", keysPath+"members", "", 200).Members["value"].([]any); len(set) != m.added {
+		t.Errorf("set at node %d: %v, want %d elements", other+1, set, m.added)
+	}
+}
+
 // wantReleases waits until a node shows the release of each member.
 func (m *mixed) wantReleases(t *testing.T, i int) {
 	t.Helper()
 	m.until(t, 10*time.Second, i, "/sequitur/status", func(a apitest.Answer) bool {
 		members := statusOf(t, a).Members
 		return len(members) == 4 && !slices.ContainsFunc(members, func(member httpnode.MemberStatus) bool {
-			if m.isOld[slices.Index(m.addresses, member.Address)] && releasedNumber() < release.V040 {
+			switch {
+			case !m.isOld[slices.Index(m.addresses, member.Address)]:
+				return member.Release != release.Current.String()
+			case releasedNumber() < release.V040:
 				return member.Release != "earlier"
+			default:
+				return member.Release != releasedNumber().String()
 			}
-			return release.Parse(member.Release) == 0
 		})
 	})
 }

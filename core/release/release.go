@@ -18,16 +18,17 @@ const (
 	V020 Number = 2_000
 	V030 Number = 3_000
 	V040 Number = 4_000
+	V050 Number = 5_000
 
 	// Current is the release of this tree.
-	Current = V040
+	Current = V050
 )
 
 // Release is a row of the table.
 type Release struct {
 	Number Number
 	Commit string // "" for Current: a commit cannot name itself
-	Date   string
+	Date   string // or "unreleased"
 }
 
 // All returns the releases, the oldest first. A new release needs a row here, the commit of the
@@ -37,7 +38,8 @@ func All() []Release {
 		{V010, "931a961", "2026-11-29"},
 		{V020, "8fa7afb", "2026-12-20"},
 		{V030, "1a87b9e", "2026-12-21"},
-		{V040, "", "2026-12-25"},
+		{V040, "6188110", "2026-12-26"},
+		{V050, "", "unreleased"},
 	}
 }
 

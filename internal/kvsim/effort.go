@@ -200,14 +200,6 @@ type bound struct {
 	seeds  uint64 // from which on chance does not double it
 }
 
-// dearer are the figures that have grown on purpose, by release and figure, with the ratio that fails instead of two.
-var dearer = map[[2]string]struct {
-	ratio float64
-	why   string
-}{
-	{"0.3.0", "time to be ready, after a restart"}: {3, "since 0.4.0 all members have to confirm the return first"},
-}
-
 // boundsOf reads the figures of a scenario, and the release that they are of.
 func boundsOf(scenario string) (release string, all []bound) {
 	ours := false
@@ -247,17 +239,13 @@ func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.Chapter {
 		}
 		b, remark := bounds[at], ""
 		ratio := figures[name] / b.value
-		grown, onPurpose := dearer[[2]string{release, name}]
-		if onPurpose {
-			remark = fmt.Sprintf("; fails at %g ×: %s", grown.ratio, grown.why)
-		}
 		if seeds < b.seeds {
 			remark = fmt.Sprintf(" (judged from %s on)", words.Counted(b.seeds, "seed"))
 		} else {
 			if judged++; ratio > highest {
-				highest, worst = ratio, name+remark
+				highest, worst = ratio, name
 			}
-			if ratio >= max(2, grown.ratio) {
+			if ratio >= 2 {
 				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, %.1f × that of %s", name, digits(figures[name]), ratio, release))
 			}
 		}

@@ -70,8 +70,7 @@ func TestEffortHasBounds(t *testing.T) {
 	for _, row := range append(Rows(), Row{Name: SwarmName, Seeds: SwarmSeeds}) {
 		release, bounds := boundsOf(row.Name)
 		judged := slices.DeleteFunc(slices.Clone(bounds), func(b bound) bool { return b.seeds > uint64(row.Seeds) })
-		isNew := len(bounds) == 0 && slices.Contains([]string{"changes", "transfers"}, row.Name) && release == "0.3.0"
-		if row.Seeds > 0 && !isNew && (release == "" || len(judged) < 10) {
+		if row.Seeds > 0 && (release == "" || len(judged) < 10) {
 			t.Errorf("%s: %d figures of the release %q are judged in %d seeds", row.Name, len(judged), release, row.Seeds)
 		}
 		if at := slices.IndexFunc(bounds, func(b bound) bool { return b.value <= 0 || b.seeds == 0 || b.figure == "" }); at >= 0 {

@@ -58,7 +58,7 @@ func allRows() []row {
 			{"conditional write, 64 clients with a key each", "/s", goal{bound: 3, of: ofEtcd}},
 		}},
 		{"counter", with(ofEtcd), long, counting{usualClients, 1}.enter, []line{
-			{"conditional write, 64 clients increment one key", "/s", goal{bound: 10, of: ofBase}},
+			{"conditional write, 64 clients increment one key", "/s", goal{}},
 			{"… fewest successes of a client ÷ mean", "", goal{never: true}},
 		}},
 		{"add", []column{ofTree, ofEtcd, ofRedis}, long, adding{usualClients, true}.enter, []line{
@@ -75,7 +75,7 @@ func allRows() []row {
 			{"… 99th percentile", " ms", goal{bound: 5, atMost: true}},
 		}},
 		{"simulator", ours, long, enterSimulator, []line{
-			{"simulator: seeds of `standard`, one core", "/s", goal{bound: 2, of: ofBase}},
+			{"simulator: seeds of `standard`, one core", "/s", goal{}},
 		}},
 		{"programs", ours, long, enterPrograms, []line{
 			{"programs: runs of three HTTP nodes, 300 requests", "/s", goal{bound: 20}},

@@ -17,8 +17,9 @@ import (
 
 // accepted are the differences that stay, each with its reason.
 var accepted = map[string]string{
-	"./httpnode/backup.Format: value changed from 1 to 2": "it names the newest format, and both are read",
-	"./core/wire.Listing: old is comparable, new is not":  "0.3.0 has released its field Keys, a slice: no type can have both",
+	"./core/release.Current: value changed from 4000 to 5000": "it names the release of the tree",
+	"./httpnode/backup.Format: value changed from 1 to 2":     "it names the newest format, and both are read",
+	"./core/wire.Listing: old is comparable, new is not":      "0.3.0 has released its field Keys, a slice: no type can have both",
 }
 
 // TestNames wants each exported name of each release to be there, with a type that fits.

@@ -34,7 +34,7 @@ func TestChangelog(t *testing.T) {
 		want = append(want, heading)
 	}
 	got := regexp.MustCompile(`(?m)^## .*$`).FindAllString(string(text), -1)
-	if got = slices.DeleteFunc(got, func(heading string) bool { return heading == "## Unreleased" }); !slices.Equal(got, want) {
+	if !slices.Equal(got, want) {
 		t.Errorf("CHANGELOG.md has the headings\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
