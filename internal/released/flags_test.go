@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-var write = flag.Bool("write", false, "build the programs of all releases, and write what they understand into testdata")
+var write = flag.Bool("write", false, "build each release that has no file in testdata yet, and list its commands and flags there")
 
 // TestFlags wants each command, flag and variable that the help of a release names. Those of the
 // releases are in testdata, since they never change and take minutes to build.
@@ -19,7 +19,7 @@ func TestFlags(t *testing.T) {
 	now := understood(t, today)
 	for name, commit := range releases() {
 		file := filepath.Join("testdata", name+".txt")
-		if *write {
+		if _, err := os.Stat(file); *write && err != nil {
 			if err := os.WriteFile(file, []byte(strings.Join(understood(t, tree(t, commit)), "\n")+"\n"), 0o644); err != nil {
 				t.Fatal(err)
 			}
