@@ -29,9 +29,7 @@ func capsuleOf(t *testing.T, program program) string {
 
 // TestFailureIsReplayedAndShrunk follows the commands that a failure prints.
 func TestFailureIsReplayedAndShrunk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes long")
-	}
+	lengthy(t)
 	file := capsuleOf(t, broken)
 	stdout, _, code := start(t, broken, "replay", file)
 	if code != command.ExitHolds {
@@ -183,13 +181,14 @@ func TestRuinIsTold(t *testing.T) {
 
 // TestPanicShrinks: a panic is a violation like others, up to the last operation.
 func TestPanicShrinks(t *testing.T) {
+	lengthy(t)
 	file := capsuleOf(t, crashing)
 	stdout, _, code := start(t, crashing, "shrink", file)
 	if code != command.ExitHolds {
 		t.Errorf("exit code %d", code)
 	}
 	expect(t, stdout, `panic: planted   ← must not happen$`)
-	stdout, _, _ = start(t, crashing, "shrink", file, "--json")
+	stdout, _, _ = start(t, crashing, "shrink", strings.TrimSuffix(file, ".capsule")+".min.capsule", "--json")
 	var shrunk struct{ Faults, Operations, FromOperations int }
 	if err := json.Unmarshal([]byte(stdout), &shrunk); err != nil || shrunk.Faults+shrunk.Operations > 6 {
 		t.Errorf("%+v, %v", shrunk, err)
@@ -221,7 +220,13 @@ func TestBadCapsules(t *testing.T) {
 			t.Errorf("%v: exit code %d, output %q, error %q", test.args, code, stdout, stderr)
 		}
 	}
-	_, stderr, code := start(t, broken, "sweep", "--capsules", filepath.Join(bad, "none"))
+}
+
+// TestCapsuleDirectory checks the values of --capsules: a path that cannot be created, a new directory, and none.
+func TestCapsuleDirectory(t *testing.T) {
+	lengthy(t)
+	dir := t.TempDir()
+	_, stderr, code := start(t, broken, "sweep", "--capsules", filepath.Join(os.DevNull, "none"))
 	if code != command.ExitUsage || !strings.Contains(stderr, `the capsule cannot be written`) || !strings.Contains(stderr, `--capsules ""`) {
 		t.Errorf("exit code %d, %q for a folder that cannot be made", code, stderr)
 	}

@@ -21,11 +21,20 @@ func TestUsage(t *testing.T) {
 	}{
 		{[]string{"a", "b"}, "one package is expected"},
 		{[]string{"-o", t.TempDir(), "./no-such-package"}, "does not compile for the browser"},
-		{[]string{"-o", t.TempDir(), "../../netsim"}, "its package has to be main"},
 	} {
 		if err := run(t.Context(), test.args, io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%q: %v, want %q", test.args, err, test.want)
 		}
+	}
+}
+
+func TestNotMain(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles for the browser")
+	}
+	err := run(t.Context(), []string{"-o", t.TempDir(), "../../core/heap"}, io.Discard, io.Discard)
+	if want := "its package has to be main"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }
 

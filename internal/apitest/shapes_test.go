@@ -33,6 +33,9 @@ import (
 // TestSimulatedClientsAskAsRowsDo plays the rows against real nodes, and looks for the shape of each
 // request that reaches a machine in simulated runs. A missing shape belongs into kvsim/variety.go.
 func TestSimulatedClientsAskAsRowsDo(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes long")
+	}
 	const mix, seeds = "membership+conditions+listings+watches+variety+changes", 100
 	missing := map[string]core.Request{}
 	for _, request := range playRows(t) {

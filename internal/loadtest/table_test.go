@@ -27,14 +27,29 @@ func tiny(t *testing.T) options {
 	return options{ctx: t.Context(), scratch: t.TempDir(), rounds: 1, turn: 5 * time.Millisecond, keys: 20}
 }
 
-// TestRows measures real processes, and judges no figure. Without -short, it also measures the
-// rivals that are installed, the simulator and programs.
+// TestRows checks that each row of the store produces a figure from real processes.
 func TestRows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts a cluster for each row")
+	}
 	o := tiny(t)
 	o.rows = []string{"get", "put", "forwarded", "durable", "conditional", "counter", "add", "add-no-id", "transfer", "watch", "memory"}
-	if o.rivals = !testing.Short(); o.rivals {
-		o.rows = append(o.rows, "simulator", "programs")
+	checkRows(t, o)
+}
+
+// TestOtherRows does the same for the simulator, for programs, and for etcd and Redis if they are installed.
+func TestOtherRows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-all runs it")
 	}
+	o := tiny(t)
+	o.rivals = true
+	o.rows = []string{"get", "put", "durable", "conditional", "counter", "add", "add-no-id", "watch", "memory", "simulator", "programs"}
+	checkRows(t, o)
+}
+
+func checkRows(t *testing.T, o options) {
+	t.Helper()
 	var out strings.Builder
 	if err := run(o, printTable, &out); err != nil {
 		t.Fatalf("%v\n%s", err, &out)

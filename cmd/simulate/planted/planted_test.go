@@ -129,7 +129,8 @@ func TestExploration(t *testing.T) {
 	}
 }
 
-// TestBugsApply: every change still fits the tree, all of them compile, and every one has what shows it.
+// TestBugsApply checks that every planted bug still matches the source, and has a capsule or test that detects it.
+// TestPlantedBugs compiles them.
 func TestBugsApply(t *testing.T) {
 	bugs, _, err := List("testdata")
 	if err != nil {
@@ -149,13 +150,6 @@ func TestBugsApply(t *testing.T) {
 		if bug.Configuration && bug.Rule == "" {
 			t.Errorf("%s does not say which rule it breaks", bug.Name)
 		}
-	}
-	builder, err := NewBuilder(root, bugs, t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := builder.Simulate(t.Context(), nil); err != nil {
-		t.Error(err)
 	}
 }
 
