@@ -2,6 +2,7 @@ package merge
 
 import (
 	"math"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
@@ -19,7 +20,9 @@ func Append(buf []byte, s *State) []byte {
 	for _, share := range s.Shares {
 		buf = codec.AppendInt(append(appendMark(buf, share.Mark), byte(share.Kind)), share.Amount)
 	}
-	buf = codec.AppendUint(buf, uint64(len(s.Elements)))
+	// Most elements have one mark: a replica, and a number that is small or a time.
+	const perElement = 12
+	buf = codec.AppendUint(slices.Grow(buf, s.textSize()+perElement*len(s.Elements)), uint64(len(s.Elements)))
 	for _, e := range s.Elements {
 		buf = codec.AppendUint(codec.AppendBytes(buf, e.Text), uint64(len(e.Marks)))
 		for _, m := range e.Marks {
@@ -43,7 +46,7 @@ func Read(r *codec.Reader) State {
 	}
 	n := r.Count(2)
 	marks := make([]Mark, 0, n) // one allocation for all, as most elements have one mark
-	for ; n > 0; n-- {
+	for s.Elements = slices.Grow(s.Elements, n); n > 0; n-- {
 		text, begin := r.Bytes(), len(marks)
 		for m := r.Count(2); m > 0; m-- {
 			marks = append(marks, readMark(r))

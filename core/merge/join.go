@@ -47,6 +47,7 @@ func Join(a, b *State) State {
 		later = b
 	}
 	s.Founded, s.Base, s.Absorbed = later.Founded, later.Base, later.Absorbed
+	s.Elements = slices.Grow(s.Elements, max(len(a.Elements), len(b.Elements)))
 	for left, right := a.Elements, b.Elements; len(left) > 0 || len(right) > 0; {
 		var one, other Element
 		order := compareHeads(left, right)

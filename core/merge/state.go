@@ -92,11 +92,7 @@ func Found(floor Rank, value []byte) (s State, ok bool) {
 	s.Floor, s.OnValue = floor, true
 	if len(value) > 0 && value[0] == '[' {
 		s.Founded = Set
-		for _, text := range split(value) {
-			s.Elements = append(s.Elements, Element{Text: text, Marks: []Mark{{}}})
-		}
-		slices.SortFunc(s.Elements, func(a, b Element) int { return bytes.Compare(a.Text, b.Text) })
-		s.Elements = slices.CompactFunc(s.Elements, func(a, b Element) bool { return bytes.Equal(a.Text, b.Text) })
+		s.Elements = appendMarked(nil, sortDistinct(split(value)), Mark{})
 		return s, true
 	}
 	if len(value) > len("-9223372036854775808") {
@@ -109,6 +105,7 @@ func Found(floor Rank, value []byte) (s State, ok bool) {
 
 // split returns the elements of a compact JSON array.
 func split(array []byte) (elements [][]byte) {
+	elements = make([][]byte, 0, bytes.Count(array, []byte(","))+1)
 	depth, begin, quoted := 0, 1, false
 	for i := 0; i < len(array); i++ {
 		switch b := array[i]; {
@@ -155,7 +152,7 @@ func (s *State) Value() []byte {
 	case Counter:
 		return strconv.AppendInt(nil, s.Sum(), 10)
 	case Set:
-		text := []byte{'['}
+		text := append(make([]byte, 0, s.textSize()+len(s.Elements)+len("[]")), '[')
 		for i := range s.Elements {
 			if i > 0 {
 				text = append(text, ',')
@@ -166,6 +163,14 @@ func (s *State) Value() []byte {
 	default:
 		return nil
 	}
+}
+
+// textSize is the length of all elements together.
+func (s *State) textSize() (size int) {
+	for i := range s.Elements {
+		size += len(s.Elements[i].Text)
+	}
+	return size
 }
 
 // DecidedAt is the time of the last decision; zero for none.
@@ -204,13 +209,36 @@ func (s *State) Add(by Mark, amount int64) {
 // Amend takes elements out of a set, and then puts others in.
 func (s *State) Amend(by Mark, insert, remove [][]byte) {
 	s.Touch(by).Kind = Set
-	gone := slices.SortedFunc(slices.Values(slices.Concat(insert, remove)), bytes.Compare)
-	s.Elements = slices.DeleteFunc(s.Elements, func(e Element) bool {
-		_, found := slices.BinarySearchFunc(gone, e.Text, bytes.Compare)
-		return found
-	})
-	for _, text := range slices.CompactFunc(slices.SortedFunc(slices.Values(insert), bytes.Compare), bytes.Equal) {
-		s.Elements = append(s.Elements, Element{Text: text, Marks: []Mark{by}})
+	gone := make([]bool, len(s.Elements)) // a long list of removals is not copied
+	for _, texts := range [...][][]byte{insert, remove} {
+		for _, text := range texts {
+			if at, found := slices.BinarySearchFunc(s.Elements, text, func(e Element, text []byte) int { return bytes.Compare(e.Text, text) }); found {
+				gone[at] = true
+			}
+		}
 	}
+	kept := s.Elements[:0]
+	for i, e := range s.Elements {
+		if !gone[i] {
+			kept = append(kept, e)
+		}
+	}
+	s.Elements = appendMarked(kept, sortDistinct(slices.Clone(insert)), by)
 	slices.SortFunc(s.Elements, func(a, b Element) int { return bytes.Compare(a.Text, b.Text) })
+}
+
+// sortDistinct sorts texts in place and drops duplicates.
+func sortDistinct(texts [][]byte) [][]byte {
+	slices.SortFunc(texts, bytes.Compare)
+	return slices.CompactFunc(texts, bytes.Equal)
+}
+
+// appendMarked appends an element with one mark for each text.
+func appendMarked(elements []Element, texts [][]byte, by Mark) []Element {
+	elements = slices.Grow(elements, len(texts))
+	marks := slices.Repeat([]Mark{by}, len(texts))
+	for i, text := range texts {
+		elements = append(elements, Element{Text: text, Marks: marks[i : i+1 : i+1]})
+	}
+	return elements
 }

@@ -166,7 +166,11 @@ func ReadChangeOfKey(r *codec.Reader) Change {
 }
 
 func appendElements(buf []byte, elements [][]byte) []byte {
-	buf = codec.AppendUint(buf, uint64(len(elements)))
+	size := 0
+	for _, e := range elements {
+		size += 1 + len(e)
+	}
+	buf = codec.AppendUint(slices.Grow(buf, size), uint64(len(elements)))
 	for _, e := range elements {
 		buf = codec.AppendBytes(buf, e)
 	}
@@ -174,7 +178,8 @@ func appendElements(buf []byte, elements [][]byte) []byte {
 }
 
 func readElements(r *codec.Reader) (elements [][]byte) {
-	for n := r.Count(1); n > 0 && r.Err() == nil; n-- {
+	n := r.Count(1)
+	for elements = slices.Grow(elements, n); n > 0 && r.Err() == nil; n-- {
 		elements = append(elements, r.Bytes())
 	}
 	return elements

@@ -91,7 +91,7 @@ func appendStart(buf []byte, addresses []string, shardCount int) []byte {
 
 func readStart(r *codec.Reader) (addresses []string, shardCount int) {
 	n := r.Count(1)
-	for addresses = slices.Grow(addresses, min(n, 16)); n > 0; n-- {
+	for addresses = slices.Grow(addresses, n); n > 0; n-- {
 		addresses = append(addresses, r.String())
 	}
 	return addresses, int(r.UintMax(1<<31 - 1))

@@ -93,7 +93,7 @@ func ReadListing(data []byte) (l Listing, err error) {
 		if n == 0 {
 			r.Fail()
 		}
-		for ; n > 0 && r.Err() == nil; n-- {
+		for l.Keys = make([]string, 0, n); n > 0 && r.Err() == nil; n-- {
 			l.Keys = append(l.Keys, r.String())
 		}
 	}

@@ -167,7 +167,7 @@ func readVersions(r *codec.Reader) []store.Version {
 	if n == 0 {
 		return nil
 	}
-	versions := make([]store.Version, 0, min(n, 256)) // a hostile count must not make much of a few bytes
+	versions := make([]store.Version, 0, n) // Count has checked n against the input; growing would take five times as much
 	for ; n > 0 && r.Err() == nil; n-- {
 		versions = append(versions, store.ReadVersion(r))
 	}
