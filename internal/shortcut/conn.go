@@ -104,7 +104,7 @@ func (c *conn) await(buf []byte, answers bool) error {
 		if c.exchange == nil {
 			c.exchange = new(exchange)
 			c.exchange.request.begin(&c.hangup, c.RemoteAddr().String())
-			c.exchange.response.begin(c.Conn)
+			c.exchange.response.begin(c.Conn, c.shortcut.server.WriteTimeout)
 		}
 		r, c.exchange.renewed = &c.exchange.request, time.Time{}
 	}

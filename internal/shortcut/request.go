@@ -18,6 +18,9 @@ type request struct {
 	values []string // of the header
 }
 
+// maxNames bounds the header fields of a plain request, because an idle connection keeps their memory.
+const maxNames = 64
+
 type body struct{ bytes.Reader }
 
 func (*body) Close() error { return nil }
@@ -70,7 +73,7 @@ func parse(text []byte, prefix string, r *request) (length int64, plain bool) {
 			}
 			continue
 		}
-		if plain {
+		if plain = plain && len(r.values) < maxNames; plain {
 			r.add(name, value)
 		}
 	}

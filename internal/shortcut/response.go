@@ -11,16 +11,20 @@ import (
 	"time"
 )
 
-// response is the ResponseWriter of a connection. It gathers an answer, and sends it with one write.
+// response is the ResponseWriter of a connection. It gathers a response, and sends it with one write.
+// A large body with a Content-Length goes out as it is written, so that a slow client holds no copy of it.
 // The bytes are those of net/http, except that no body is sent in chunks.
 type response struct {
-	conn   net.Conn
-	header http.Header
-	names  []string // of the header, sorted
+	conn    net.Conn
+	timeout time.Duration // for writing a response; 0: none
+	header  http.Header
+	names   []string // of the header, sorted
 
 	status       int // 0: the header is not written yet
 	sized, typed bool
 	closes       bool
+	sent         bool   // the head is on its way
+	err          error  // of the first write that failed
 	*parts              // nil between answers, so that a quiet connection holds no buffers
 	date         []byte // the line of the header,
 	second       int64  // for this Unix time
@@ -30,15 +34,18 @@ type response struct {
 type parts struct{ head, body []byte }
 
 const (
-	maxCopied = 8 << 10 // a larger body goes out by a write of its own
-	maxPooled = 2 << 20 // bytes of a body whose buffer is used again
+	maxCopied   = 8 << 10  // a larger body goes out by a write of its own
+	maxGathered = 32 << 10 // bytes of a body with a Content-Length
+	maxPooled   = 2 << 20  // bytes of a body whose buffer is used again
 )
 
 var partsPool = sync.Pool{New: func() any { return new(parts) }}
 
 var lineEnds = strings.NewReplacer("\r", " ", "\n", " ")
 
-func (w *response) begin(conn net.Conn) { w.conn, w.header = conn, http.Header{} }
+func (w *response) begin(conn net.Conn, timeout time.Duration) {
+	w.conn, w.timeout, w.header = conn, timeout, http.Header{}
+}
 
 func (w *response) Header() http.Header { return w.header }
 
@@ -90,13 +97,39 @@ func (w *response) Write(p []byte) (int, error) {
 	if !w.hasBody() {
 		return 0, http.ErrBodyNotAllowed
 	}
-	w.body = append(w.body, p...)
-	return len(p), nil
+	if !w.sent && (!w.sized || !w.typed || len(w.body)+len(p) <= maxGathered) {
+		w.body = append(w.body, p...)
+		return len(p), nil
+	}
+	if !w.sent {
+		now := time.Now()
+		_ = w.conn.SetWriteDeadline(after(now, w.timeout)) // if the connection is closed, the write says so
+		w.send(now)
+	}
+	if w.err != nil {
+		return 0, w.err
+	}
+	var n int
+	n, w.err = w.conn.Write(p)
+	return n, w.err
 }
 
-// finish sends the answer, and tells whether the connection goes on.
+// finish sends what is left of the response, and reports whether the connection goes on.
 func (w *response) finish(now time.Time) bool {
-	w.WriteHeader(http.StatusOK)
+	if w.WriteHeader(http.StatusOK); !w.sent {
+		w.send(now)
+	}
+	if cap(w.body) <= maxPooled {
+		partsPool.Put(w.parts)
+	}
+	w.status, w.parts, w.sent = 0, nil, false
+	clear(w.header)
+	return w.err == nil && !w.closes
+}
+
+// send writes the head, and the body that has been gathered.
+func (w *response) send(now time.Time) {
+	w.sent = true
 	if second := now.Unix(); second != w.second {
 		w.second, w.date = second, append(now.UTC().AppendFormat(append(w.date[:0], "Date: "...), http.TimeFormat), "\r\n"...)
 	}
@@ -109,14 +142,7 @@ func (w *response) finish(now time.Time) bool {
 	}
 	copied := min(len(body), maxCopied)
 	w.head = append(append(head, "\r\n"...), body[:copied]...)
-	_, err := w.conn.Write(w.head)
-	if err == nil && copied < len(body) {
-		_, err = w.conn.Write(body[copied:])
+	if _, w.err = w.conn.Write(w.head); w.err == nil && copied < len(body) {
+		_, w.err = w.conn.Write(body[copied:])
 	}
-	if cap(body) <= maxPooled {
-		partsPool.Put(w.parts)
-	}
-	w.status, w.parts = 0, nil
-	clear(w.header)
-	return err == nil && !w.closes
 }
