@@ -5,14 +5,13 @@ import (
 	"net/http"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
 // api is what the handlers of all resources share.
 type api struct {
 	engine  *engine
 	figures *requestFigures
-	bodies  budget.Budget
+	budgets
 }
 
 // refuse answers for every status that is not a success of its operation.

@@ -22,26 +22,26 @@ var (
 // bodySlack is what a body may have beside the value: white space, metadata, unknown members.
 const bodySlack = 64 << 10
 
-// maxBodies bounds the memory of all bodies that are being read, in bytes.
-const maxBodies = 256 << 20
-
 // maxDiscarded bounds what is read and thrown away of a body that is too large. A client that still
 // writes would see a broken connection in place of the response that explains it. Nothing is read if that would not
 // help, or if the client waits for leave to send.
 const maxDiscarded = 64 << 20
 
+// firstRead is how much of a body must arrive before memory is reserved for the rest. An announced length alone reserves
+// nothing.
+const firstRead = 4 << 10
+
 // body is the memory that a request's body is read into. Spans of it are valid until release.
 type body struct {
 	buf    *[]byte
-	budget *budget.Budget
-	held   int64 // of the budget
+	memory budget.Reservation // for buf
 }
 
-func (a *api) takeBody() body { return body{buf: takeBuffer(), budget: &a.bodies} }
+func (a *api) takeBody() body { return body{buf: takeBuffer(), memory: a.bodies.Reserve()} }
 
 func (b *body) release() {
 	giveBuffer(b.buf)
-	b.budget.Give(&b.held)
+	b.memory.Release()
 }
 
 // read reads the whole body.
@@ -54,22 +54,16 @@ func (b *body) read(r *http.Request, limit int64) error {
 		if r.ContentLength > maxDiscarded || asksFirst(r) {
 			return errBodyTooLarge
 		}
-		return discard(r.Body)
+		return b.discard(r, errBodyTooLarge)
 	}
-	if n := r.ContentLength; n > int64(cap(*b.buf)) && n <= maxPooled {
-		if !b.grow(n + 1) { // one more to see the end without growing
-			return errBodyBusy
-		}
-	}
-	source := io.LimitReader(r.Body, limit+1)
 	for {
-		if len(*b.buf) == cap(*b.buf) && !b.grow(max(512, 2*int64(cap(*b.buf)))) {
-			return errBodyBusy
+		if len(*b.buf) == cap(*b.buf) && !b.grow(r, limit) {
+			return b.discard(r, errBodyBusy)
 		}
-		n, err := source.Read((*b.buf)[len(*b.buf):cap(*b.buf)])
+		n, err := r.Body.Read((*b.buf)[len(*b.buf):cap(*b.buf)])
 		*b.buf = (*b.buf)[:len(*b.buf)+n]
 		if int64(len(*b.buf)) > limit {
-			return discard(r.Body)
+			return b.discard(r, errBodyTooLarge)
 		}
 		if err == io.EOF {
 			return nil
@@ -80,9 +74,23 @@ func (b *body) read(r *http.Request, limit int64) error {
 	}
 }
 
-// grow makes room for size bytes in all; false when too much is in use already.
-func (b *body) grow(size int64) bool {
-	if !b.budget.Take(&b.held, size) {
+// grow enlarges the full buffer, and reports whether there was memory for that.
+func (b *body) grow(r *http.Request, limit int64) bool {
+	// One byte more than the body shows its end without another allocation.
+	have := int64(len(*b.buf))
+	size := min(max(512, 2*have), limit+1)
+	if r.ContentLength >= have {
+		if size = r.ContentLength + 1; have < firstRead {
+			size = min(size, firstRead)
+		}
+	}
+	// The streams of an HTTP/2 connection share a flow-control window. The unread body of a waiting request would fill
+	// it, and stall the requests that hold the memory.
+	timeout := memoryTimeout
+	if r.ProtoMajor > 1 {
+		timeout = 0
+	}
+	if !b.memory.Wait(r.Context(), size, timeout) {
 		return false
 	}
 	*b.buf = append(make([]byte, 0, size), *b.buf...)
@@ -95,32 +103,41 @@ func asksFirst(r *http.Request) bool {
 	return r.ProtoAtLeast(1, 1) && strings.EqualFold(r.Header.Get("Expect"), "100-continue")
 }
 
-func discard(body io.Reader) error {
-	if _, err := io.CopyN(io.Discard, body, maxDiscarded); err != nil && !errors.Is(err, io.EOF) {
+// discard frees the buffer and skips the rest of a rejected body. It returns reason unless the body is broken.
+func (b *body) discard(r *http.Request, reason error) error {
+	*b.buf = nil
+	b.memory.Release()
+	if _, err := io.CopyN(io.Discard, r.Body, maxDiscarded); err != nil && !errors.Is(err, io.EOF) {
 		return errBodyBroken
 	}
-	return errBodyTooLarge
+	return reason
 }
 
 // bodyMember reads a body that is one object, and returns a copy of one member of it; an empty body
 // has none. If the body is wrong it answers, and returns false.
 func (a *api) bodyMember(w http.ResponseWriter, r *http.Request, limit int64, name string) (found span, ok bool) {
+	decoded := a.decoded.Reserve()
+	defer decoded.Release()
 	b := a.takeBody()
 	defer b.release()
-	err := b.object(r, limit, finder(name, &found))
+	err := b.object(r, limit, &decoded, plainFootprint, finder(name, &found))
 	if err != nil {
 		failBody(w, r, err)
 	}
 	return span{text: found.compact()}, err == nil
 }
 
-// object reads a body that is one object, and shows its members to visit; an empty body has none.
-func (b *body) object(r *http.Request, limit int64, visit func(name []byte, value span)) error {
+// object reads a body that is one object, and shows its members to visit; an empty body has none. Before the scan
+// it raises decoded to the most that a request with this body can need.
+func (b *body) object(r *http.Request, limit int64, decoded *budget.Reservation, f footprint, visit func(name []byte, value span)) error {
 	if err := b.read(r, limit); err != nil {
 		return err
 	}
 	if len(bytes.TrimLeft(bytes.TrimPrefix(*b.buf, byteOrderMark), " \n\t\r")) == 0 {
 		return nil
+	}
+	if !decoded.Wait(r.Context(), f.ofBody(*b.buf), memoryTimeout) {
+		return errBodyBusy
 	}
 	if err := scanObject(*b.buf, visit); err != nil {
 		if packed(r, *b.buf) {

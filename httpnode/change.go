@@ -3,6 +3,7 @@ package httpnode
 import (
 	"bytes"
 	"errors"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +29,9 @@ type draft struct {
 	terms     *terms // of its request; they get its problems
 	action    string // the member that has named the action
 	condition string // the member that has named If
+
+	// These alias the body. They are copied and split only when the request is known to be within its limits.
+	value, insert, remove span
 }
 
 // member takes a member that says what is done to a counter, a set or a lease; false: it is none of them.
@@ -45,12 +49,12 @@ func (d *draft) member(name string, value span) bool {
 			d.bounds().Max = d.number("max", value, -wire.MaxCount)
 		}
 	case "insert":
-		d.Insert = d.elements("insert", value)
+		d.insert = d.list("insert", value)
 	case "remove":
-		d.Remove = d.elements("remove", value)
+		d.remove = d.list("remove", value)
 	case "lease":
 		d.act("lease", wire.Acquire)
-		d.Value = value.compact()
+		d.value = value
 	default:
 		return false
 	}
@@ -59,12 +63,15 @@ func (d *draft) member(name string, value span) bool {
 
 // listedMember takes a member of a change in a list, which has no path and no headers of its own.
 func (d *draft) listedMember(name []byte, value span) {
+	if d.terms.problem != "" {
+		return
+	}
 	switch string(name) {
 	case "key":
 		d.takeKey(value)
 	case "value":
 		d.act("value", wire.Put)
-		d.Value = value.text
+		d.value = value
 	case "delete":
 		if text := string(value.text); text == "true" {
 			d.act("delete", wire.Delete)
@@ -131,15 +138,16 @@ func (d *draft) number(name string, value span, least int64) int64 {
 	return n
 }
 
-func (d *draft) elements(name string, value span) [][]byte {
+// list checks the value of insert or remove.
+func (d *draft) list(name string, value span) span {
 	if value.isNull() {
-		return nil
+		return span{}
 	}
 	if d.act(name, wire.Amend); !value.isArray() {
 		d.terms.refuse("%s is %.100s; an array of elements is expected", name, value.text)
-		return nil
+		return span{}
 	}
-	return value.elements()
+	return value
 }
 
 // tags reads "*", a tag, or a list of tags. They mean what they mean in a header, and need no quotes.
@@ -147,12 +155,13 @@ func (d *draft) tags(name string, value span, not bool) wire.Condition {
 	c := wire.Condition{Asked: true, Not: not}
 	texts := [][]byte{value.text}
 	if value.isArray() {
-		texts = value.elements()
+		list := value.array()
+		if n := list.count(); n == 0 || n > wire.MaxTags {
+			d.terms.refuse("%s has %d tags; 1 to %d are expected", name, n, wire.MaxTags)
+			return c
+		}
+		texts = list.elements()
 	} else if value.isString() && value.str() == "*" {
-		return c
-	}
-	if len(texts) == 0 || len(texts) > wire.MaxTags {
-		d.terms.refuse("%s has %d tags; 1 to %d are expected", name, len(texts), wire.MaxTags)
 		return c
 	}
 	for _, text := range texts {
@@ -200,17 +209,19 @@ func (d *draft) finish(ttl uint32, maxKeyLength int) {
 }
 
 // readChanges reads the list of a write of several keys. A problem goes to t, and names its change.
-func readChanges(t *terms, list span, maxKeyLength int) (changes []wire.Change) {
+func readChanges(t *terms, list span, maxKeyLength int) (drafts []draft) {
 	if !list.isArray() {
 		t.refuse(`changes is missing, or no array; {"changes":[{"key":"a","value":1},{"key":"b","delete":true}]} writes two keys`)
 		return nil
 	}
-	texts := list.elements()
-	if len(texts) == 0 || len(texts) > wire.MaxChanges {
-		t.refuse("changes has %d elements; 1 to %d are expected", len(texts), wire.MaxChanges)
+	texts := list.array()
+	n := texts.count()
+	if n == 0 || n > wire.MaxChanges {
+		t.refuse("changes has %d elements; 1 to %d are expected", n, wire.MaxChanges)
 		return nil
 	}
-	for i, text := range texts {
+	drafts = make([]draft, 0, n)
+	for i, text := range texts.elements() {
 		d := draft{terms: new(terms)}
 		if !bytes.HasPrefix(text, []byte("{")) || scanObject(text, d.listedMember) != nil {
 			d.terms.refuse("an object is expected")
@@ -219,30 +230,52 @@ func readChanges(t *terms, list span, maxKeyLength int) (changes []wire.Change) 
 			d.Action = wire.Check
 		}
 		d.finish(d.terms.ttl, maxKeyLength)
-		if first := slices.IndexFunc(changes, func(c wire.Change) bool { return c.Key == d.Key }); first >= 0 {
+		if first := slices.IndexFunc(drafts, func(other draft) bool { return other.Key == d.Key }); first >= 0 {
 			d.terms.refuse("key %.100q is that of changes[%d] too; a write has each key once", d.Key, first)
 		}
 		if d.terms.problem != "" {
 			t.refuse("changes[%d]: %s", i, d.terms.problem)
 			return nil
 		}
-		changes = append(changes, d.Change)
+		drafts = append(drafts, d)
 	}
-	return changes
+	return drafts
 }
 
-// sizeOf is how many bytes the values of some changes have together.
-func sizeOf(changes []wire.Change) (size int) {
-	for i := range changes {
-		c := &changes[i]
-		if size += len(c.Value); c.Action == wire.Acquire {
-			size += leaseOverhead
-		}
-		for _, elements := range [...][][]byte{c.Insert, c.Remove} {
-			for _, e := range elements {
-				size += len(e) + len(",")
-			}
+// size is how many bytes of the change count against the largest size of a value.
+func (d *draft) size() int {
+	size := d.value.size()
+	if d.Action == wire.Acquire {
+		size += leaseOverhead
+	}
+	for _, list := range [...]span{d.insert, d.remove} {
+		if n := list.size(); n > len("[]") {
+			size += n - 1 // each element with a comma
 		}
 	}
 	return size
+}
+
+// decode copies the value and the elements out of the body. It reports whether the inserted elements fit into a set of
+// maxSetSize bytes.
+func (d *draft) decode(maxSetSize int) (fits bool) {
+	d.Value = d.value.compact()
+	if d.Insert, fits = elementsOf(d.insert, maxSetSize); fits {
+		d.Remove, _ = elementsOf(d.remove, math.MaxInt)
+	}
+	return fits
+}
+
+// elementsOf copies the elements of a list, unless they need a set of more than limit bytes. The limit is at least
+// maxSetBytes. Only a list longer than that loses its duplicates. Others stay as they were sent, because the fingerprint
+// of a write with an id must be the same in every release.
+func elementsOf(list span, limit int) (elements [][]byte, ok bool) {
+	switch size := list.size(); {
+	case size <= len("[]"):
+		return nil, true
+	case size <= maxSetBytes:
+		return array(list.compact()).elements(), true
+	default:
+		return list.array().distinct(limit)
+	}
 }

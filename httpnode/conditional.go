@@ -69,6 +69,7 @@ func readCondition(header http.Header, name string) (c core.Condition, problem s
 	if strings.TrimSpace(list) == "*" {
 		return c, ""
 	}
+	count := 0
 	for text := range strings.SplitSeq(list, ",") {
 		if text = strings.TrimSpace(text); text == "" { // lists may have empty places
 			continue
@@ -77,13 +78,15 @@ func readCondition(header http.Header, name string) (c core.Condition, problem s
 		if !ok {
 			return c, name + noTag
 		}
-		c.Tags = append(c.Tags, tag)
+		if count++; count <= wire.MaxTags {
+			c.Tags = append(c.Tags, tag)
+		}
 	}
-	if len(c.Tags) == 0 {
+	if count == 0 {
 		return c, name + " is empty; * or a tag is expected"
 	}
-	if len(c.Tags) > wire.MaxTags {
-		return c, fmt.Sprintf("%s has %d tags; %d are the most", name, len(c.Tags), wire.MaxTags)
+	if count > wire.MaxTags {
+		return c, fmt.Sprintf("%s has %d tags; %d are the most", name, count, wire.MaxTags)
 	}
 	return c, ""
 }
@@ -156,6 +159,6 @@ func appendUnmet(buf []byte, response *core.Response) []byte {
 	if len(response.Value) == 0 {
 		return appendToken(append(buf, `,"doesExist":false`...), response)
 	}
-	buf = append(append(buf, `,"doesExist":true,"value":`...), response.Value...)
+	buf = appendShown(append(buf, `,"doesExist":true,"value":`...), response.Value)
 	return appendVersion(buf, response)
 }

@@ -3,11 +3,14 @@ package httpnode
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"net/url"
 	"strconv"
 	"time"
 	"unicode/utf8"
+
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // An entry is a key with its value as an object on one line: so it stands on a page, and in the file of an export.
@@ -27,6 +30,15 @@ func AppendEntry(buf []byte, e *Entry) []byte {
 	buf = append(buf, e.Value...)
 	if !e.Expires.IsZero() {
 		buf = appendExpires(buf, e.Expires)
+	}
+	return append(buf, '}')
+}
+
+// spillEntry is AppendEntry for a response that is written in pieces; see spill.
+func spillEntry(w io.Writer, buf []byte, e *wire.Entry) []byte {
+	buf = append(appendKey(append(buf, `{"key":`...), e.Key), `,"value":`...)
+	if buf = spill(w, buf, e.Value); e.Expires != 0 {
+		buf = appendExpires(buf, timeOf(e.Expires).Truncate(time.Second))
 	}
 	return append(buf, '}')
 }

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -217,7 +218,9 @@ func (n *notify) Read(p []byte) (int, error) {
 func (n *notify) Close() error { return nil }
 
 // TestBodyBudget has more large bodies under way than the node has memory for.
-func TestBodyBudget(t *testing.T) {
+func TestBodyBudget(t *testing.T) { synctest.Test(t, testBodyBudget) }
+
+func testBodyBudget(t *testing.T) {
 	var asked []core.Request
 	n := fakeNode(t, answering(core.Response{Status: wire.StatusCreated, Shard: 1}, &asked), Config{})
 	n.clients.bodies.Limit = 1 << 20

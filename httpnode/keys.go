@@ -26,6 +26,7 @@ type keys struct {
 	*api
 	maxKeyLength int
 	maxValueSize int
+	maxSetSize   int                                                          // no owner of a key accepts a larger set
 	admitChanges func(http.ResponseWriter, *http.Request, []wire.Change) bool // answers if the client lacks a right
 }
 
@@ -48,7 +49,8 @@ func (k *keys) put(w http.ResponseWriter, r *http.Request, params httprouter.Par
 
 // serve validates the request, asks the machine, and answers.
 func (k *keys) serve(w http.ResponseWriter, r *http.Request, request core.Request) {
-	o := order{request: request}
+	o := order{request: request, memory: k.decoded.Reserve()}
+	defer o.memory.Release()
 	if !namesKey(w, r, request.Key) || !k.validate(w, r, &o) {
 		k.figures.invalid(request.Op)
 		return
@@ -89,7 +91,11 @@ func (k *keys) validate(w http.ResponseWriter, r *http.Request, o *order) bool {
 	defer b.release()
 	request := &o.request
 	t := terms{op: request.Op}
-	if err := b.object(r, k.bodyLimit(), t.member); err != nil {
+	f := plainFootprint
+	if len(r.Header[idempotencyKey]) > 0 {
+		f.perByte = changeFootprint.perByte
+	}
+	if err := b.object(r, k.bodyLimit(), &o.memory, f, t.member); err != nil {
 		failBody(w, r, err)
 		return false
 	}
@@ -103,6 +109,7 @@ func (k *keys) validate(w http.ResponseWriter, r *http.Request, o *order) bool {
 		o.Changes = []wire.Change{{Key: request.Key, Action: action, Value: request.Value, TTL: t.ttl, If: t.when}}
 		t.apply(&o.Write)
 	}
+	o.memory.Shrink(f.ofOrder(o))
 	switch {
 	case !t.hold(w, r):
 	case request.Op != wire.OpPut:
@@ -147,7 +154,7 @@ func (k *keys) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *ca
 			return
 		}
 		out = append(out, `{"message":"Retrieved successfully","doesExist":true,"value":`...)
-		out = append(out, response.Value...)
+		out = appendShown(out, response.Value)
 		out = appendVersion(out, response)
 	case wire.StatusCreated:
 		status = http.StatusCreated
@@ -177,7 +184,7 @@ func (k *keys) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *ca
 		return
 	}
 	out = append(out, '}')
-	write(w, status, out)
+	k.writeValue(w, r, status, out, response, false)
 	*buf = out
 }
 

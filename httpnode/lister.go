@@ -12,6 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
 // lister makes one page of keys: it asks an owner of each shard for parts, and joins them.
@@ -21,11 +22,15 @@ type lister struct {
 	tokens   string // what the client has seen
 	deadline time.Time
 
+	mu     sync.Mutex         // for the next three: shards are asked concurrently
+	memory budget.Reservation // for the parts
+	size   int                // of the parts, in bytes
+	busy   bool               // there was no memory for a part
+
 	configuration *view.Configuration // of the page
 	page          *page.Page
 	fetched       []fetched // by source of the page
 
-	text  []byte // of the keys, or entries, as the answer has them
 	torn  bool   // a value may lack what it follows
 	up    string // all keys up to this one are on this page, or before it
 	more  bool   // there may be keys behind it
@@ -49,6 +54,8 @@ func (l *lister) list(ctx context.Context) (problem string, c *call) {
 		l.begin()
 		c = l.join(ctx)
 		switch status := c.response.Status; {
+		case l.busy:
+			return sentence(errBodyBusy), c
 		case status == wire.StatusShardDown:
 			return fmt.Sprintf("Shard %v is down: %s", c.response.Shard, l.owners(c.response.Shard)), c
 		case status == wire.StatusNoAnswer:
@@ -70,7 +77,17 @@ func (l *lister) list(ctx context.Context) (problem string, c *call) {
 func (l *lister) begin() {
 	l.configuration = l.engine.currentConfiguration()
 	l.page = page.New(l.configuration, l.query.Query, l.tokens)
-	l.fetched = make([]fetched, len(l.page.Sources))
+	l.fetched, l.size = make([]fetched, len(l.page.Sources)), 0
+}
+
+// keep reserves memory for the part that a call has fetched, and reports whether there was enough. If not, it fails the call.
+func (l *lister) keep(c *call, f *fetched) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.size += len(c.response.Value); l.busy || !l.memory.Try(charge(l.size)) {
+		l.busy, c.response.Status, f.failed = true, wire.StatusOverloaded, c
+	}
+	return !l.busy
 }
 
 // isLate tells whether the page is to end with what it has.
@@ -83,27 +100,11 @@ func (l *lister) join(ctx context.Context) *call {
 			return failed
 		}
 	}
-	l.text = l.text[:0]
-	for i := range l.page.Entries() {
-		l.add(&l.page.Entries()[i])
-	}
 	l.up, l.more, l.token = l.page.End()
 	l.torn = l.page.Torn()
 	c := l.engine.pool.take()
 	c.accepted, c.response.Status = true, wire.StatusAnswered
 	return c
-}
-
-// add puts a key on the page.
-func (l *lister) add(e *wire.Entry) {
-	if len(l.text) > 0 {
-		l.text = append(l.text, ',')
-	}
-	if l.query.Values {
-		l.text = AppendEntry(l.text, &Entry{Key: string(e.Key), Value: e.Value, Expires: timeOf(e.Expires).Truncate(time.Second)})
-	} else {
-		l.text = appendKey(l.text, e.Key)
-	}
 }
 
 // fetch gets the next part of every shard whose keys have run out, from all of them at a time. It returns a call that failed.
@@ -142,7 +143,9 @@ func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *fetched) {
 		}
 		question := l.page.Question(s)
 		if question.Since != nil {
-			l.fetchChanges(ctx, s, f, question)
+			if l.fetchChanges(ctx, s, f, question); f.failed != nil {
+				return
+			}
 			continue
 		}
 		c := l.engine.pool.take()
@@ -150,6 +153,9 @@ func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *fetched) {
 		f.asked = append(f.asked, c.id)
 		if c.response.Status != wire.StatusAnswered {
 			f.failed = c
+			return
+		}
+		if !l.keep(c, f) {
 			return
 		}
 		if err := s.Take(c.response.Value, c.response.Have, c.response.Clock); err != nil {
@@ -173,9 +179,11 @@ func (l *lister) fetchChanges(ctx context.Context, s *page.Source, f *fetched, q
 	ctx, cancel := context.WithTimeout(ctx, closePatience)
 	defer cancel()
 	c := l.engine.pool.take()
-	defer c.release()
 	l.engine.exchange(ctx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: l.page.Tokens(), Value: wire.AppendListing(nil, &question)})
-	f.asked = append(f.asked, c.id)
+	if f.asked = append(f.asked, c.id); !l.keep(c, f) {
+		return
+	}
+	defer c.release()
 	if c.response.Status != wire.StatusAnswered || s.Take(c.response.Value, c.response.Have, c.response.Clock) != nil {
 		l.page.Forgotten(s)
 		return

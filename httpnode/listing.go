@@ -171,9 +171,8 @@ func (p *pages) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params)
 		}
 	}
 	begin := time.Now()
-	text := takeBuffer()
-	defer giveBuffer(text)
-	l := &lister{engine: p.engine, query: q, tokens: texts, deadline: begin.Add(pagePatience), text: *text}
+	l := &lister{engine: p.engine, query: q, tokens: texts, deadline: begin.Add(pagePatience), memory: p.responses.Reserve()}
+	defer l.memory.Release()
 	problem, c := l.list(r.Context())
 	defer c.release()
 	noteParts(w, l)
@@ -191,7 +190,6 @@ func (p *pages) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params)
 		session.keep(w, r, l.token)
 		p.respond(w, l)
 	}
-	*text = l.text
 }
 
 // metadata is what a client has seen; when it is wrong it answers and returns false.
@@ -217,7 +215,20 @@ func (p *pages) respond(w http.ResponseWriter, l *lister) {
 	} else {
 		out = append(out, `"keys":[`...)
 	}
-	out = append(out, l.text...)
+	if len(l.token) > 0 {
+		w.Header()[tokenHeader] = []string{string(l.token)}
+	}
+	body := &pieces{w: w}
+	for i := range l.page.Entries() {
+		if i > 0 {
+			out = append(out, ',')
+		}
+		if e := &l.page.Entries()[i]; l.query.Values {
+			out = spillEntry(body, out, e)
+		} else {
+			out = spill(body, appendKey(out, e.Key), nil)
+		}
+	}
 	out = append(out, ']')
 	if l.torn {
 		out = append(out, `,"torn":true`...)
@@ -226,10 +237,6 @@ func (p *pages) respond(w http.ResponseWriter, l *lister) {
 		out = append(out, `,"next":`...)
 		out = appendQuoted(out, l.query.link(l.up))
 	}
-	if len(l.token) > 0 {
-		w.Header()[tokenHeader] = []string{string(l.token)}
-	}
-	out = append(appendToken(out, &core.Response{Token: l.token}), '}')
-	write(w, http.StatusOK, out)
-	*buf = out
+	*buf = append(appendToken(out, &core.Response{Token: l.token}), '}')
+	body.finish(*buf)
 }

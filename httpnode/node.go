@@ -55,8 +55,8 @@ func New(config Config) (*Node, error) {
 	n.engine.memory = newMemory(config.MaxMemory)
 	n.hub = newHub(n.engine, config.MaxConnections)
 	n.clients = &api{engine: n.engine, figures: &n.engine.requests}
-	n.clients.bodies.Limit = max(config.share(maxBodies), 8*int64(config.MaxValueSize))
-	n.handler = n.entrance(n.track(n.newRouter(n.routes(n.clients))))
+	n.clients.setLimits(&config)
+	n.handler = n.entrance(n.track(n.clients.limitHeaders(n.newRouter(n.routes(n.clients)))))
 	n.start = n.boot
 	return n, nil
 }

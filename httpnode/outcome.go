@@ -53,6 +53,10 @@ func fits(o *wire.Outcome, changes []wire.Change) bool {
 
 // changeKey runs the order of a request on a key, and answers.
 func (k *keys) changeKey(w http.ResponseWriter, r *http.Request, o *order) {
+	if o.oversized != nil {
+		k.refuseOversized(w, r, o)
+		return
+	}
 	c, outcome := k.run(w, r, o)
 	defer c.release()
 	if len(outcome.Effects) == 0 {
@@ -60,7 +64,7 @@ func (k *keys) changeKey(w http.ResponseWriter, r *http.Request, o *order) {
 		return
 	}
 	if outcome.Effects[0].Failed() {
-		refuseChange(w, r, &o.Changes[0], &c.response, false)
+		k.refuseChange(w, r, &o.Changes[0], &c.response, false)
 		return
 	}
 	if value := written(&o.Changes[0], &outcome.Effects[0]); value != nil {
@@ -79,6 +83,10 @@ func written(change *wire.Change, effect *wire.Effect) []byte {
 
 // changeSeveral runs the order of a write of several keys, and answers.
 func (k *keys) changeSeveral(w http.ResponseWriter, r *http.Request, o *order) {
+	if o.oversized != nil {
+		k.refuseOversized(w, r, o)
+		return
+	}
 	c, outcome := k.run(w, r, o)
 	defer c.release()
 	response := &c.response
@@ -87,7 +95,7 @@ func (k *keys) changeSeveral(w http.ResponseWriter, r *http.Request, o *order) {
 		return
 	}
 	if outcome.Effects[0].Failed() {
-		refuseChange(w, r, &o.Changes[outcome.Failed], response, true)
+		k.refuseChange(w, r, &o.Changes[outcome.Failed], response, true)
 		return
 	}
 	buf := takeBuffer()
@@ -121,8 +129,39 @@ func appendResult(buf []byte, change *wire.Change, effect *wire.Effect) []byte {
 	return append(buf, '}')
 }
 
+// setTooLarge is the text with which the machine rejects a set that grows beyond its limit.
+const setTooLarge = "The value is no array without a time to live, or would become too large. Nothing was written"
+
+// refuseOversized rejects an insertion that fits into no set, without sending it to the owner of its key. It reads the
+// key instead, because the response shows the current value.
+func (k *keys) refuseOversized(w http.ResponseWriter, r *http.Request, o *order) {
+	begin := time.Now()
+	c := k.engine.pool.take()
+	defer c.release()
+	k.engine.exchange(r.Context(), c, core.Request{Op: wire.OpGet, Key: o.oversized.Key, Tokens: o.request.Tokens})
+	response := &c.response
+	exists := response.Status == wire.StatusFound
+	read := exists || response.Status == wire.StatusNotFound
+	if !exists {
+		response.Value, response.Expires = nil, 0
+	}
+	if read && o.oversized.Holds(exists, response.Value) {
+		response.Status, response.Reason = wire.StatusUnfit, setTooLarge
+	} else if read {
+		response.Status = wire.StatusUnmet
+	}
+	k.figures.end(o.request.Op, c, time.Since(begin))
+	note(w, &o.request, c)
+	o.session.keep(w, r, response.Token)
+	if !read {
+		k.refuse(w, r, wire.OpGet, c)
+		return
+	}
+	k.refuseChange(w, r, o.oversized, response, o.request.Key == "")
+}
+
 // refuseChange answers that a change could not be made, and shows what its key has. listed: the request has a list of changes.
-func refuseChange(w http.ResponseWriter, r *http.Request, change *wire.Change, response *core.Response, listed bool) {
+func (k *keys) refuseChange(w http.ResponseWriter, r *http.Request, change *wire.Change, response *core.Response, listed bool) {
 	buf := takeBuffer()
 	defer giveBuffer(buf)
 	status, as, text := http.StatusConflict, codeInvalid, response.Reason
@@ -132,7 +171,9 @@ func refuseChange(w http.ResponseWriter, r *http.Request, change *wire.Change, r
 	out := appendError((*buf)[:0], r.Method, as, text)
 	if listed {
 		out = appendKey(append(out, `,"key":`...), []byte(change.Key))
-		out = appendValue(strconv.AppendBool(append(out, `,"doesExist":`...), response.Value != nil), response.Value)
+		if out = strconv.AppendBool(append(out, `,"doesExist":`...), response.Value != nil); len(response.Value) > 0 {
+			out = appendShown(append(out, `,"value":`...), response.Value)
+		}
 		if response.Expires != 0 {
 			out = appendExpires(out, timeOf(response.Expires))
 		}
@@ -142,7 +183,7 @@ func refuseChange(w http.ResponseWriter, r *http.Request, change *wire.Change, r
 	}
 	*buf = append(out, '}')
 	showToken(w, response)
-	write(w, status, *buf)
+	k.writeValue(w, r, status, *buf, response, true)
 }
 
 // whyUnmet says why a change was not made on a value; nil: the key does not exist.

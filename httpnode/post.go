@@ -9,6 +9,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
 // order is what a client asks for. The machine gets the Write in place of the request if that has changes.
@@ -16,11 +17,15 @@ type order struct {
 	wire.Write
 	request core.Request // its Op is that of the method; a write of several keys has no Key
 	session cookies
+	memory  budget.Reservation // for the decoded request
+
+	oversized *wire.Change // one of Changes that inserts more than a set can hold; it lacks its elements
 }
 
 // post changes a counter, a set or a lease.
 func (k *keys) post(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	o := order{request: core.Request{Op: wire.OpChange, Key: key(params)}}
+	o := order{request: core.Request{Op: wire.OpChange, Key: key(params)}, memory: k.decoded.Reserve()}
+	defer o.memory.Release()
 	if !namesKey(w, r, o.request.Key) || !isOwnSite(w, r) || !k.readPost(w, r, &o) {
 		k.figures.invalid(wire.OpChange)
 		return
@@ -30,7 +35,8 @@ func (k *keys) post(w http.ResponseWriter, r *http.Request, params httprouter.Pa
 
 // postSeveral writes several keys as one.
 func (k *keys) postSeveral(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	o := order{request: core.Request{Op: wire.OpChange}}
+	o := order{request: core.Request{Op: wire.OpChange}, memory: k.decoded.Reserve()}
+	defer o.memory.Release()
 	switch {
 	case !isOwnSite(w, r) || !k.readSeveral(w, r, &o):
 		k.figures.invalid(wire.OpChange)
@@ -45,8 +51,9 @@ func (k *keys) readPost(w http.ResponseWriter, r *http.Request, o *order) bool {
 	defer b.release()
 	t := terms{op: wire.OpChange}
 	d := draft{terms: &t, Change: wire.Change{Key: o.request.Key}}
-	err := b.object(r, k.bodyLimit(), func(name []byte, value span) {
+	err := b.object(r, k.bodyLimit(), &o.memory, changeFootprint, func(name []byte, value span) {
 		switch {
+		case t.problem != "":
 		case d.member(string(name), value):
 		case meaningOf(name) != nothing:
 			t.member(name, value)
@@ -64,8 +71,7 @@ func (k *keys) readPost(w http.ResponseWriter, r *http.Request, o *order) bool {
 	}
 	d.If = t.when
 	d.finish(t.ttl, k.maxKeyLength)
-	o.Changes = []wire.Change{d.Change}
-	return k.accepts(w, r, &t, o)
+	return k.accepts(w, r, &t, o, []draft{d})
 }
 
 // readSeveral reads the request of postSeveral; if that is wrong it answers and returns false.
@@ -75,8 +81,10 @@ func (k *keys) readSeveral(w http.ResponseWriter, r *http.Request, o *order) boo
 	t := terms{op: wire.OpChange}
 	var list span
 	keys := wire.MaxChanges * int64(len(`\u0000`)*k.maxKeyLength)
-	err := b.object(r, k.bodyLimit()+int64(k.maxValueSize)+keys, func(name []byte, value span) { // a value more, for if-value
+	limit := k.bodyLimit() + int64(k.maxValueSize) + keys // a value more, for if-value
+	err := b.object(r, limit, &o.memory, changeFootprint, func(name []byte, value span) {
 		switch m := meaningOf(name); {
+		case t.problem != "":
 		case string(name) == "changes":
 			list = value
 		case m == nothing || m == condition:
@@ -95,17 +103,30 @@ func (k *keys) readSeveral(w http.ResponseWriter, r *http.Request, o *order) boo
 	if t.complete(k.engine, r, &o.request, &o.session); t.ttl != 0 {
 		t.refuse("ttl names no key here; give it to a change")
 	}
-	o.Changes = readChanges(&t, list, k.maxKeyLength)
-	return k.accepts(w, r, &t, o)
+	return k.accepts(w, r, &t, o, readChanges(&t, list, k.maxKeyLength))
 }
 
 // accepts completes the order of a POST; if that is wrong it answers and returns false.
-func (k *keys) accepts(w http.ResponseWriter, r *http.Request, t *terms, o *order) bool {
+func (k *keys) accepts(w http.ResponseWriter, r *http.Request, t *terms, o *order, drafts []draft) bool {
+	size := 0
+	o.Changes = make([]wire.Change, len(drafts))
+	for i := range drafts {
+		o.Changes[i] = drafts[i].Change
+		size += drafts[i].size()
+	}
 	if t.apply(&o.Write); !t.hold(w, r) {
 		return false
 	}
 	switch {
-	case sizeOf(o.Changes) <= k.maxValueSize:
+	case size <= k.maxValueSize:
+		for i := range drafts {
+			if !drafts[i].decode(k.maxSetSize) {
+				o.oversized = &o.Changes[i]
+				break
+			}
+			o.Changes[i] = drafts[i].Change
+		}
+		o.memory.Shrink(changeFootprint.ofOrder(o))
 		return true
 	case len(o.Changes) == 1:
 		fail(w, r, http.StatusRequestEntityTooLarge, "Value is too large")

@@ -39,14 +39,19 @@ func keepNowhere(header http.Header) { header["Cache-Control"] = noStore }
 
 // write sends body, a JSON text.
 func write(w http.ResponseWriter, status int, body []byte) {
+	if len(body) > 1024 { // net/http counts short bodies itself, without an allocation here
+		w.Header()["Content-Length"] = []string{strconv.Itoa(len(body))}
+	}
+	writeHeader(w, status)
+	w.Write(body) // an error means that the client is gone
+}
+
+// writeHeader sends the header of a JSON response.
+func writeHeader(w http.ResponseWriter, status int) {
 	header := w.Header()
 	header["Content-Type"] = jsonType
 	keepNowhere(header)
-	if len(body) > 1024 { // net/http counts short bodies itself, without an allocation here
-		header["Content-Length"] = []string{strconv.Itoa(len(body))}
-	}
 	w.WriteHeader(status)
-	w.Write(body) // an error means that the client is gone
 }
 
 // fail answers {"error":…,"code":…,"message":"Error in METHOD"}.

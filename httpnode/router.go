@@ -22,7 +22,10 @@ type route struct {
 func (n *Node) routes(a *api) []route {
 	const get, put, del, post = http.MethodGet, http.MethodPut, http.MethodDelete, http.MethodPost
 	const shards = "/key-value-store-shard/"
-	k := &keys{api: a, maxKeyLength: n.config.MaxKeyLength, maxValueSize: n.config.MaxValueSize, admitChanges: n.admitChanges}
+	k := &keys{
+		api: a, maxKeyLength: n.config.MaxKeyLength, maxValueSize: n.config.MaxValueSize,
+		maxSetSize: max(n.config.Machine.MaxSetBytes, maxSetBytes), admitChanges: n.admitChanges,
+	}
 	one := func(_ *http.Request, params httprouter.Params) string { return key(params) }
 	return []route{
 		{get, keyPrefix + "*key", door.Read, one, false, k.get},

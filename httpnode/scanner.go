@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -11,7 +13,7 @@ import (
 const maxNesting = 10_000
 
 // fewNames is the number of members of one object up to which duplicates are found by comparing
-// each with each; above, a map is cheaper.
+// each with each; above, a hash set is cheaper.
 const fewNames = 16
 
 var errNesting = fmt.Errorf("nested deeper than %d levels", maxNesting)
@@ -22,67 +24,47 @@ var byteOrderMark = []byte("\ufeff")
 // scanner reads JSON text strictly by RFC 8259 and, beyond it, refuses two members of one name and
 // text that is not UTF-8. A lone surrogate in a \u escape is grammatical and therefore kept: some
 // clients send it, and get back the escape that they sent.
+//
+// It does not recurse: 20 KB of brackets would grow the stack of a connection's goroutine to megabytes.
 type scanner struct {
 	text   []byte
 	at     int
-	depth  int
-	spaced bool     // white space between tokens was seen
-	names  [][]byte // decoded member names of the objects that are open
+	spaced bool         // white space between tokens was seen
+	open   []container  // outermost first
+	names  []memberName // the first fewNames of each open object
+	raw    []byte       // the last member name, between its quotes
+
+	decoded, other []byte // buffers for comparing names with escapes
 }
 
-// span is the text of one value.
-type span struct {
-	text   []byte // aliases the scanned text; nil: not there
-	spaced bool   // contains white space between tokens
+// container is an array or an object whose end has not been scanned yet.
+type container struct {
+	end   byte       // its closing bracket or brace
+	names int32      // where its names begin in scanner.names
+	many  *offsetSet // all its names, once there are more than fewNames
 }
 
-// compact returns a copy of the value's text without insignificant white space.
-func (s span) compact() []byte {
-	if !s.spaced {
-		return bytes.Clone(s.text)
+// memberName is the offset of a name's opening quote, and the hash of the decoded name.
+type memberName struct{ offset, hash uint32 }
+
+var scannerPool = sync.Pool{New: func() any { return new(scanner) }}
+
+func (s *scanner) release() {
+	if cap(s.open)+cap(s.names)+cap(s.decoded)+cap(s.other) <= 1<<10 {
+		clear(s.open)
+		*s = scanner{open: s.open[:0], names: s.names[:0], decoded: s.decoded, other: s.other}
+		scannerPool.Put(s)
 	}
-	out := make([]byte, 0, len(s.text))
-	for i := 0; i < len(s.text); i++ {
-		switch c := s.text[i]; {
-		case isSpace(c):
-		case c == '"':
-			end := i + 1
-			for s.text[end] != '"' {
-				if s.text[end] == '\\' {
-					end++
-				}
-				end++
-			}
-			out = append(out, s.text[i:end+1]...)
-			i = end
-		default:
-			out = append(out, c)
-		}
-	}
-	return bytes.Clone(out) // it is kept for long: no spare capacity
 }
 
-// isString tells whether the value is a string.
-func (s span) isString() bool { return len(s.text) > 0 && s.text[0] == '"' }
-
-// isNull tells whether the value is null.
-func (s span) isNull() bool { return len(s.text) > 0 && s.text[0] == 'n' }
-
-// isArray tells whether the value is an array.
-func (s span) isArray() bool { return len(s.text) > 0 && s.text[0] == '[' }
-
-// elements returns the compact texts of the elements of an array. They share one copy of it.
-func (s span) elements() (texts [][]byte) {
-	inner := scanner{text: s.compact(), at: len("[")}
-	for start := inner.at; inner.value() == nil; start = inner.at {
-		texts = append(texts, inner.text[start:inner.at:inner.at])
-		inner.next(',')
+// push is append with a capacity that doubles. Large slices otherwise grow by a quarter, which leaves four times their
+// size as garbage.
+func push[T any](list []T, item T) []T {
+	if len(list) == cap(list) {
+		list = slices.Grow(list, len(list)+1)
 	}
-	return texts
+	return append(list, item)
 }
-
-// str is the decoded content of a string value.
-func (s span) str() string { return string(unquote(s.text[1 : len(s.text)-1])) }
 
 // finder visits the members of an object, and keeps the value of the one with a name.
 func finder(wanted string, found *span) func(name []byte, value span) {
@@ -98,8 +80,9 @@ func scanObject(text []byte, visit func(name []byte, value span)) error {
 	if isUTF16(text) {
 		return errors.New("it is in UTF-16; send UTF-8")
 	}
-	s := scanner{text: text, depth: -1} // the limit is on what is inside a member
-	if bytes.HasPrefix(text, byteOrderMark) {
+	s := scannerPool.Get().(*scanner)
+	defer s.release()
+	if s.text = text; bytes.HasPrefix(text, byteOrderMark) {
 		s.at = len(byteOrderMark)
 	}
 	s.space()
@@ -109,8 +92,7 @@ func scanObject(text []byte, visit func(name []byte, value span)) error {
 		}
 		return s.unexpected()
 	}
-	s.spaced = false
-	if err := s.object(visit); err != nil {
+	if err := s.members(visit); err != nil {
 		return err
 	}
 	s.space()
@@ -162,18 +144,51 @@ func (s *scanner) comma() bool {
 	return true
 }
 
+// members scans what follows the opening brace of the outermost object.
+func (s *scanner) members(visit func(name []byte, value span)) error {
+	s.open = append(s.open, container{end: '}'})
+	for first := true; ; first = false {
+		if more, err := s.advance(first); err != nil || !more {
+			return err
+		}
+		name, start := s.raw, s.at
+		s.spaced = false
+		if err := s.value(); err != nil {
+			return err
+		}
+		visit(unquote(name), span{text: s.text[start:s.at:s.at], spaced: s.spaced})
+	}
+}
+
 // value scans one value that begins right here.
 func (s *scanner) value() error {
+	for outside := len(s.open); ; {
+		depth := len(s.open)
+		if err := s.token(); err != nil {
+			return err
+		}
+		for first, more := len(s.open) > depth, false; !more; first = false {
+			if len(s.open) == outside {
+				return nil
+			}
+			var err error
+			if more, err = s.advance(first); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// token scans a scalar, or the opening of a container.
+func (s *scanner) token() error {
 	if s.at >= len(s.text) {
 		return s.unexpected()
 	}
 	switch c := s.text[s.at]; {
 	case c == '{':
-		s.at++
-		return s.object(nil)
+		return s.enter('}')
 	case c == '[':
-		s.at++
-		return s.array()
+		return s.enter(']')
 	case c == '"':
 		_, err := s.string()
 		return err
@@ -190,6 +205,30 @@ func (s *scanner) value() error {
 	}
 }
 
+func (s *scanner) enter(end byte) error {
+	if s.at++; len(s.open) > maxNesting { // the outermost object does not count
+		return errNesting
+	}
+	s.open = push(s.open, container{end: end, names: int32(len(s.names))})
+	return nil
+}
+
+// advance moves to the next value of the innermost container. If there is none, it closes the container.
+func (s *scanner) advance(first bool) (more bool, err error) {
+	c := &s.open[len(s.open)-1]
+	switch s.space(); {
+	case s.next(c.end):
+		s.names, s.open, c.many = s.names[:c.names], s.open[:len(s.open)-1], nil
+		return false, nil
+	case !first && !s.comma():
+		return false, s.unexpected()
+	case c.end == '}':
+		return true, s.name(c)
+	default:
+		return true, nil
+	}
+}
+
 func (s *scanner) literal(word string) error {
 	for i := range len(word) {
 		if !s.next(word[i]) {
@@ -199,98 +238,57 @@ func (s *scanner) literal(word string) error {
 	return nil
 }
 
-// object scans what follows an opening brace; visit, if not nil, sees each member.
-func (s *scanner) object(visit func(name []byte, value span)) error {
-	if s.depth++; s.depth > maxNesting {
-		return errNesting
-	}
-	base, many := len(s.names), map[string]struct{}(nil)
-	s.space()
-	for first := true; !s.next('}'); first = false {
-		if !first && !s.comma() {
-			return s.unexpected()
-		}
-		name, err := s.name(base, &many)
-		if err != nil {
-			return err
-		}
-		around := s.spaced
-		s.spaced = false
-		start := s.at
-		if err := s.value(); err != nil {
-			return err
-		}
-		if visit != nil {
-			visit(name, span{text: s.text[start:s.at:s.at], spaced: s.spaced})
-		}
-		s.spaced = s.spaced || around
-		s.space()
-	}
-	s.names = s.names[:base]
-	s.depth--
-	return nil
-}
-
-// name scans a member name with its colon and refuses one that the object already has.
-func (s *scanner) name(base int, many *map[string]struct{}) ([]byte, error) {
+// name scans a member name with its colon, and rejects one that the object already has.
+func (s *scanner) name(object *container) (err error) {
 	start := s.at
 	if start >= len(s.text) || s.text[start] != '"' {
-		return nil, s.unexpected()
+		return s.unexpected()
 	}
-	raw, err := s.string()
-	if err != nil {
-		return nil, err
+	if s.raw, err = s.string(); err != nil {
+		return err
 	}
-	name := unquote(raw)
-	if s.known(name, base, many) {
-		return nil, fmt.Errorf("duplicate member at byte %d", start)
+	if !s.addName(object, uint32(start), decodeName(&s.decoded, s.raw)) {
+		return fmt.Errorf("duplicate member at byte %d", start)
 	}
 	s.space()
 	if !s.next(':') {
-		return nil, s.unexpected()
+		return s.unexpected()
 	}
 	s.space()
-	return name, nil
-}
-
-func (s *scanner) known(name []byte, base int, many *map[string]struct{}) bool {
-	if *many != nil {
-		before := len(*many)
-		(*many)[string(name)] = struct{}{}
-		return len(*many) == before
-	}
-	for _, other := range s.names[base:] {
-		if bytes.Equal(other, name) {
-			return true
-		}
-	}
-	s.names = append(s.names, name)
-	if len(s.names)-base > fewNames {
-		*many = make(map[string]struct{}, 4*fewNames)
-		for _, other := range s.names[base:] {
-			(*many)[string(other)] = struct{}{}
-		}
-	}
-	return false
-}
-
-// array scans what follows an opening bracket.
-func (s *scanner) array() error {
-	if s.depth++; s.depth > maxNesting {
-		return errNesting
-	}
-	s.space()
-	for first := true; !s.next(']'); first = false {
-		if !first && !s.comma() {
-			return s.unexpected()
-		}
-		if err := s.value(); err != nil {
-			return err
-		}
-		s.space()
-	}
-	s.depth--
 	return nil
+}
+
+// addName records a name of an object and reports whether it is new.
+func (s *scanner) addName(object *container, offset uint32, name []byte) bool {
+	hash := hashText(name)
+	same := func(other uint32) bool { return bytes.Equal(s.nameAt(other), name) }
+	rehash := func(other uint32) uint32 { return hashText(s.nameAt(other)) }
+	if object.many == nil {
+		few := s.names[object.names:]
+		if len(few) < fewNames {
+			s.names = push(s.names, memberName{offset, hash})
+			return !slices.ContainsFunc(few, func(n memberName) bool { return n.hash == hash && same(n.offset) })
+		}
+		object.many, s.names = new(offsetSet), s.names[:object.names]
+		for _, n := range few {
+			object.many.add(n.offset, n.hash, func(uint32) bool { return false }, rehash)
+		}
+	}
+	return object.many.add(offset, hash, same, rehash)
+}
+
+// nameAt returns a name that was scanned before. The result is valid until the next call.
+func (s *scanner) nameAt(offset uint32) []byte {
+	return decodeName(&s.other, s.text[offset+1:closingQuote(s.text, int(offset))])
+}
+
+// decodeName is unquote with a reusable buffer.
+func decodeName(buf *[]byte, raw []byte) []byte {
+	if bytes.IndexByte(raw, '\\') < 0 {
+		return raw
+	}
+	*buf = appendUnquoted(slices.Grow((*buf)[:0], len(raw)), raw)
+	return *buf
 }
 
 func (s *scanner) digits() bool {

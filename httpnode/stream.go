@@ -80,6 +80,7 @@ type stream struct {
 	w          http.ResponseWriter
 	controller *http.ResponseController
 	buffer     []byte
+	err        error // of the first write that failed
 
 	opened time.Time
 	wrote  time.Time // zero: the answer can still be another one
@@ -133,7 +134,7 @@ func (s *stream) send(entries []wire.Entry, token string, more bool) bool {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		out = s.appendEntry(out, &entries[i])
+		out = spill(s, s.appendEntry(out, &entries[i]), nil)
 	}
 	if out = append(out, ']'); s.more {
 		out = append(out, `,"more":true`...)
@@ -154,7 +155,7 @@ func (s *stream) appendEntry(out []byte, e *wire.Entry) []byte {
 	case !s.values:
 		return append(appendKey(append(out, `{"key":`...), e.Key), '}')
 	}
-	return AppendEntry(out, &Entry{Key: string(e.Key), Value: e.Value, Expires: timeOf(e.Expires).Truncate(time.Second)})
+	return spillEntry(s, out, e)
 }
 
 // begin sends the header of the answer.
@@ -166,17 +167,23 @@ func (s *stream) begin() {
 	s.w.WriteHeader(http.StatusOK)
 }
 
-// write sends some bytes at once; false: the client is gone, does not take them, or may not have them.
-func (s *stream) write(out []byte) bool {
-	if s.allowed.Err() != nil {
-		return false
+// Write sends a part of an event. Once it has failed, all later calls fail too.
+func (s *stream) Write(p []byte) (n int, err error) {
+	if s.err = cmp.Or(s.err, s.allowed.Err()); s.err != nil {
+		return 0, s.err
 	}
 	if s.wrote.IsZero() {
 		s.begin()
 	}
 	s.wrote = time.Now()
 	_ = s.controller.SetWriteDeadline(s.wrote.Add(watchPatience))
-	_, err := s.w.Write(out)
+	n, s.err = s.w.Write(p)
+	return n, s.err
+}
+
+// write sends some bytes at once; false: the client is gone, does not take them, or may not have them.
+func (s *stream) write(out []byte) bool {
+	_, err := s.Write(out)
 	if s.buffer = out[:0]; cap(out) > maxPooled {
 		s.buffer = nil
 	}

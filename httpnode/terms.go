@@ -86,7 +86,7 @@ type terms struct {
 	op      wire.Op
 	value   span
 	token   span   // what the client has seen, as the body says it
-	tokens  string // and as the query does
+	tokens  []byte // and as the query does
 	cookie  bool   // the client wants to keep it as a cookie
 	copies  core.Copies
 	copied  bool // copies is given
@@ -137,7 +137,7 @@ func (t *terms) query(raw string) {
 		}
 		for _, text := range texts {
 			if m == seen {
-				t.tokens += "," + text
+				t.tokens = append(append(t.tokens, ','), text...)
 			} else {
 				t.ask(m, name, text)
 			}
@@ -176,7 +176,7 @@ func (t *terms) complete(e *engine, r *http.Request, request *core.Request, sess
 	session.wanted = t.cookie
 	session.take(e, r, t.token.text != nil)
 	if t.token.text == nil {
-		request.Tokens += t.tokens + session.tokens()
+		request.Tokens += string(t.tokens) + session.tokens()
 	}
 	request.Copies = t.copies
 }
@@ -237,14 +237,14 @@ func (t *terms) ask(m meaning, name, text string) {
 	case m == deadline:
 		t.askUntil(text)
 	case m == condition:
-		t.refuse("%s has no meaning here; the headers If-Match and If-None-Match make a write depend on the value of its key. Nothing was written", name)
+		t.refuse("%.100s has no meaning here; the headers If-Match and If-None-Match make a write depend on the value of its key. Nothing was written", name)
 	case m == likeW:
-		t.refuse("%s has no meaning here; w=majority or w=all waits for more replicas. Nothing was written", name)
+		t.refuse("%.100s has no meaning here; w=majority or w=all waits for more replicas. Nothing was written", name)
 	case t.op == wire.OpDelete:
 	case m == lifetime:
 		t.askTTL(text)
 	case m == likeTTL:
-		t.refuse("%s has no meaning here; ttl says after how many seconds the key is deleted. Nothing was written", name)
+		t.refuse("%.100s has no meaning here; ttl says after how many seconds the key is deleted. Nothing was written", name)
 	}
 }
 

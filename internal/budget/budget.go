@@ -1,40 +1,145 @@
-// Package budget bounds the memory that requests under way hold together.
+// Package budget bounds the memory that concurrent requests hold together.
 package budget
 
-import "sync/atomic"
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
 
 // Budget is a number of bytes. A small request needs none of it, so that large requests cannot keep
 // a small one out.
 type Budget struct {
 	Limit int64
-	used  atomic.Int64
+
+	mu      sync.Mutex
+	used    int64
+	waiters []*waiter // in order of arrival
+}
+
+type waiter struct {
+	size    int64
+	granted chan struct{}
 }
 
 // freeOfCharge is the size up to which nothing is taken from a budget.
 const freeOfCharge = 4 << 10
 
-// Take raises what its caller holds to at least size; false when there is not enough, and then
-// nothing has changed.
+// Take raises what its caller holds to at least size. It reports whether there was enough; if not, nothing has changed.
 func (b *Budget) Take(held *int64, size int64) bool {
 	if size <= freeOfCharge || size <= *held {
 		return true
 	}
-	more := size - *held
-	if b.used.Add(more) > b.Limit {
-		b.used.Add(-more)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if size-*held > b.Limit-b.used {
 		return false
 	}
+	b.used += size - *held
 	*held = size
 	return true
 }
 
 // Give returns everything that its caller holds.
-func (b *Budget) Give(held *int64) {
-	if *held > 0 {
-		b.used.Add(-*held)
-		*held = 0
+func (b *Budget) Give(held *int64) { b.lower(held, 0) }
+
+func (b *Budget) lower(held *int64, size int64) {
+	if size >= *held {
+		return
 	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.used -= *held - size
+	*held = size
+	b.grant()
+}
+
+// grant serves the waiters in order of arrival, so that a large one does not starve. Small ones may overtake: they
+// should not wait for the memory that a large one needs.
+func (b *Budget) grant() {
+	blocked := false
+	b.waiters = slices.DeleteFunc(b.waiters, func(w *waiter) bool {
+		if w.size > b.Limit-b.used || blocked && w.size > b.Limit/32 {
+			blocked = true
+			return false
+		}
+		b.used += w.size
+		close(w.granted)
+		return true
+	})
+}
+
+// await takes size bytes as soon as they are free, and reports whether that happened in time.
+func (b *Budget) await(ctx context.Context, size int64, timeout time.Duration) bool {
+	b.mu.Lock()
+	if len(b.waiters) == 0 && size <= b.Limit-b.used {
+		b.used += size
+		b.mu.Unlock()
+		return true
+	}
+	w := &waiter{size: size, granted: make(chan struct{})}
+	b.waiters = append(b.waiters, w)
+	b.grant()
+	b.mu.Unlock()
+
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
+	select {
+	case <-w.granted:
+		return true
+	case <-ctx.Done():
+	case <-timer.C:
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	i := slices.Index(b.waiters, w)
+	if i < 0 { // granted at the last moment
+		return true
+	}
+	b.waiters = slices.Delete(b.waiters, i, i+1)
+	b.grant()
+	return false
 }
 
 // Used is the number of bytes that all callers hold.
-func (b *Budget) Used() int64 { return b.used.Load() }
+func (b *Budget) Used() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.used
+}
+
+// Reservation is the part of a budget that one request holds. It is not safe for concurrent use.
+//
+// A reservation counts as at most three quarters of the limit. So a request that needs more than the whole budget still
+// succeeds, but never at the same time as another such request, and it leaves room for smaller ones.
+type Reservation struct {
+	budget *Budget
+	held   int64
+}
+
+// Reserve returns an empty reservation.
+func (b *Budget) Reserve() Reservation { return Reservation{budget: b} }
+
+func (r *Reservation) capped(size int64) int64 { return min(size, r.budget.Limit/4*3) }
+
+// Try raises the reservation to at least size without waiting, and reports whether it could.
+func (r *Reservation) Try(size int64) bool { return r.budget.Take(&r.held, r.capped(size)) }
+
+// Wait is like Try, but an empty reservation waits up to timeout for the memory. One that holds memory never waits, so
+// two reservations cannot wait for each other.
+func (r *Reservation) Wait(ctx context.Context, size int64, timeout time.Duration) bool {
+	if size = r.capped(size); r.held > 0 || size <= freeOfCharge {
+		return r.Try(size)
+	}
+	if r.budget.await(ctx, size, timeout) {
+		r.held = size
+	}
+	return r.held > 0
+}
+
+// Shrink lowers the reservation to at most size.
+func (r *Reservation) Shrink(size int64) { r.budget.lower(&r.held, size) }
+
+// Release returns all of the reservation.
+func (r *Reservation) Release() { r.Shrink(0) }

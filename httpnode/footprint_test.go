@@ -1,0 +1,187 @@
+package httpnode
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+func wantNothingReserved(t *testing.T, n *Node) {
+	t.Helper()
+	if b := &n.clients.budgets; b.bodies.Used() != 0 || b.decoded.Used() != 0 || b.responses.Used() != 0 {
+		t.Errorf("still reserved: %d for bodies, %d for decoded requests, %d for responses", b.bodies.Used(), b.decoded.Used(), b.responses.Used())
+	}
+}
+
+// TestLargeWritesWait checks that a write keeps its reservation while the machine has it, and that others wait for that.
+func TestLargeWritesWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		arrived := make(chan struct{}, 10)
+		n := fakeNode(t, &fakeMachine{onStep: func(input core.Input, _ *core.Output) {
+			if input.Kind == core.InputRequest {
+				arrived <- struct{}{}
+			}
+		}}, Config{MaxMemory: 96 << 20})
+		var clients sync.WaitGroup
+		post := func(body string) (*httptest.ResponseRecorder, context.CancelFunc) {
+			ctx, cancel := context.WithCancel(t.Context())
+			w := httptest.NewRecorder()
+			clients.Go(func() {
+				n.Handler().ServeHTTP(w, httptest.NewRequestWithContext(ctx, "POST", keyX, strings.NewReader(body)))
+			})
+			synctest.Wait()
+			return w, cancel
+		}
+		wantArrived := func(want int) {
+			t.Helper()
+			if synctest.Wait(); len(arrived) != want {
+				t.Errorf("the machine has got %d requests, want %d", len(arrived), want)
+			}
+		}
+		large := `{"remove":[` + sequence("%d", 500_000) + `]}`
+		_, cancelFirst := post(large)
+		_, cancelSecond := post(large)
+		third, cancelThird := post(large)
+		wantArrived(1)
+		_, cancelSmall := post(`{"add":1}`)
+		wantArrived(2)
+		cancelFirst()
+		wantArrived(3)
+		time.Sleep(memoryTimeout)
+		wantArrived(3)
+		cancelSecond()
+		cancelThird()
+		cancelSmall()
+		clients.Wait()
+		wantJSON(t, third, 503, `{"error":"Too many large requests are under way; try again later","message":"Error in POST"}`)
+		wantNothingReserved(t, n)
+	})
+}
+
+// TestResponseBudget rejects what needs memory that other responses hold, and nothing else.
+func TestResponseBudget(t *testing.T) {
+	n := realNode(t, Config{})
+	n.clients.responses.Limit = 1 << 20
+	value := `"` + strings.Repeat("x", 2*maxBuffered) + `"`
+	do(n.Handler(), "PUT", keyX, `{"value":`+value+`}`)
+	var fields []string
+	for i := range 2 * fewFields {
+		fields = append(fields, "X-"+strconv.Itoa(i), "")
+	}
+	for _, test := range []struct {
+		method, target, body string
+		header               []string
+		status               int
+		reserves             bool
+	}{
+		{"GET", keyX, "", nil, 200, false},
+		{"PUT", keyX, `{"value":1}`, []string{ifNoneMatch, "*"}, 412, false},
+		{"GET", keyX, "", fields, 200, true},
+		{"POST", keyX, `{"add":1}`, nil, 409, true},
+		{"POST", listingPath, `{"changes":[{"key":"x","add":1}]}`, nil, 409, true},
+		{"GET", listingPath + "?key=x", "", nil, 200, true},
+		{"GET", listingPath + "?values=true", "", nil, 200, true},
+	} {
+		for _, full := range []bool{false, true} {
+			var held int64
+			want := test.status
+			if full && n.clients.responses.Take(&held, n.clients.responses.Limit) && test.reserves {
+				want = http.StatusServiceUnavailable
+			}
+			w := do(n.Handler(), test.method, test.target, test.body, test.header...)
+			length := cmp.Or(w.Header().Get("Content-Length"), strconv.Itoa(w.Body.Len()))
+			if w.Code != want || !json.Valid(w.Body.Bytes()) || length != strconv.Itoa(w.Body.Len()) ||
+				strings.Contains(w.Body.String(), `"value":`+value) != (want == test.status) {
+				t.Errorf("%s %s, budget full %t: %d with length %s, want %d: %.200s", test.method, test.target, full, w.Code, length, want, w.Body)
+			}
+			n.clients.responses.Give(&held)
+			wantNothingReserved(t, n)
+		}
+	}
+}
+
+// TestForwardedValueBudget checks that a value from another shard counts as a copy.
+func TestForwardedValueBudget(t *testing.T) {
+	var asked []core.Request
+	n := fakeNode(t, answering(core.Response{Status: wire.StatusFound, Shard: 2, Value: []byte(strings.Repeat("1", 2*maxBuffered))}, &asked), Config{})
+	n.clients.responses.Limit = 1 << 20
+	if w := do(n.Handler(), "GET", keyX, ""); w.Code != http.StatusOK {
+		t.Errorf("status %d with a free budget", w.Code)
+	}
+	n.clients.responses.Take(new(int64), 1<<20)
+	wantJSON(t, do(n.Handler(), "GET", keyX, ""), 503, `{"error":"Too many large requests are under way; try again later","message":"Error in GET"}`)
+}
+
+// TestOversizedInsertion compares the early rejection with that of the machine, which gets an insertion that only fits
+// into an empty set.
+func TestOversizedInsertion(t *testing.T) {
+	n := realNode(t, Config{})
+	do(n.Handler(), "POST", keyX, `{"insert":["a"]}`)
+	largest := `"` + strings.Repeat("x", maxSetBytes-len(`[""]`)) + `"`
+	for _, test := range []struct {
+		target, format string
+		header         []string
+		status         int
+	}{
+		{keyX, `{"insert":[%s]}`, nil, 409},
+		{keyX, `{"insert":[%s]}`, []string{ifMatch, "*"}, 409},
+		{keyX, `{"insert":[%s]}`, []string{ifNoneMatch, "*"}, 412},
+		{listingPath, `{"changes":[{"key":"x","insert":[%s]}]}`, nil, 409},
+		{listingPath, `{"changes":[{"key":"y","value":1},{"key":"x","insert":[%s],"if-lease":1}]}`, nil, 412},
+	} {
+		var bodies [2]string
+		for i, elements := range []string{largest, largest + ",1"} {
+			w := do(n.Handler(), "POST", test.target, fmt.Sprintf(test.format, elements), test.header...)
+			if w.Code != test.status || tokenOf(t, w) == "" {
+				t.Errorf("%s: %d %s, want %d with a token", test.format, w.Code, w.Body, test.status)
+			}
+			bodies[i] = strings.Replace(w.Body.String(), tokenOf(t, w), "", 1) + w.Header().Get("Etag")
+		}
+		if bodies[0] != bodies[1] {
+			t.Errorf("%s:\nthe machine gives %s\nearly             %s", test.format, bodies[0], bodies[1])
+		}
+	}
+	// Duplicates do not count, and removals may be longer than any set.
+	for _, step := range [][2]string{
+		{`{"insert":[` + largest + `,` + largest + `],"remove":["a"]}`, `[` + largest + `]`},
+		{`{"insert":[ ` + sequence(`1,12,[1,2],"1,2]"`, 2*maxSetBytes) + `],"remove":[` + sequence("%d", maxSetBytes) + `,` + largest + `]}`, `["1,2]",1,12,[1,2]]`},
+	} {
+		if w := do(n.Handler(), "POST", keyX, step[0]); w.Code != http.StatusOK {
+			t.Errorf("%.50s: %d %.200s", step[0], w.Code, w.Body)
+		}
+		if w := do(n.Handler(), "GET", keyX, ""); !strings.Contains(w.Body.String(), `"value":`+step[1]+",") {
+			t.Errorf("after %.50s: %.200s", step[0], w.Body)
+		}
+	}
+}
+
+// TestLargeEvent checks that an event which is written in pieces arrives whole, and that the stream keeps no copy of it.
+func TestLargeEvent(t *testing.T) {
+	var entries []wire.Entry
+	var want []string
+	for i, size := range []int{1, 4 * maxBuffered, maxBuffered / 2, maxBuffered / 2, 1} {
+		value := strings.Repeat(strconv.Itoa(i+1), size)
+		entries = append(entries, wire.Entry{Key: []byte("k"), Value: []byte(value)})
+		want = append(want, `{"key":"k","value":`+value+`}`)
+	}
+	w := httptest.NewRecorder()
+	s := newStream(t.Context(), w, streamQuery{values: true})
+	if !s.send(entries, "", true) || w.Body.String() != `data: {"all":true,"entries":[`+strings.Join(want, ",")+"],\"more\":true}\n\n" {
+		t.Errorf("got an event of %d bytes: %.100s", w.Body.Len(), w.Body)
+	}
+	if s.buffer == nil {
+		t.Error("the buffer has grown too large to be reused")
+	}
+}
