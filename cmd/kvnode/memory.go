@@ -56,10 +56,13 @@ func readLimit(path string) uint64 {
 	return limit
 }
 
-// boundGarbage has the garbage collector keep the process within its memory, unless GOMEMLIMIT says how: by itself it
-// lets as much garbage come together as there is data. An eighth is left for what the collector does not see.
+// programMemory is about what the garbage collector does not see, in bytes: mostly the pages of the executable.
+const programMemory = 20 << 20
+
+// boundGarbage sets the garbage collector's memory limit, unless GOMEMLIMIT has set it. Without one the heap grows to twice
+// the live data. The limit leaves an eighth of most free, and up to a quarter if the program itself needs that.
 func boundGarbage(most uint64) {
 	if most > 0 && debug.SetMemoryLimit(-1) == math.MaxInt64 {
-		debug.SetMemoryLimit(int64(most - most/8))
+		debug.SetMemoryLimit(int64(most - max(most/8, min(most/4, programMemory))))
 	}
 }
