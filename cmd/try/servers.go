@@ -151,6 +151,8 @@ func (t *trial) startReal(ctx context.Context) error {
 			case missing && (!replaced || s.where == really):
 				errs[i] = fmt.Errorf("it needs %s, and %w\nInstall it (Debian: apt-get install %s), or name one that runs: --real %[1]s://USER:PASSWORD@localhost:%[4]d",
 					s.kind, err, map[string]string{"postgres": "postgresql", "mysql": "mariadb-server", "redis": "redis-server"}[s.kind], usualPort(s.kind))
+			case errors.Is(err, outside.ErrUnsafe):
+				errs[i] = fmt.Errorf("%s %s: %w\nOr let try start a temporary server: --real %[1]s", s.kind, masked(s.address), err)
 			case !missing && err != nil:
 				errs[i] = fmt.Errorf("%s: %w", strings.TrimSpace(s.kind+" "+masked(s.address)), err)
 			}
@@ -230,6 +232,9 @@ func (t *trial) tellServers() {
 		text := inside.Is + " in the simulation; a crash keeps " + inside.Keeps
 		if s.real != nil {
 			text = "a real " + s.real.Version + ", with a new database for each run"
+		}
+		if s.real != nil && s.address != "" && s.kind == string(outside.Redis) {
+			text = "a real " + s.real.Version + ", with a new key prefix and a restricted ACL user for each run"
 		}
 		if len(s.schema) > 0 {
 			text += "; tables from " + s.schema[0].Path

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -76,6 +78,35 @@ func TestWrittenTest(t *testing.T) {
 	contains(t, string(out), "ok  \texample.com/notes")
 	written, _ := os.ReadFile("notes_test.go") // without it all is missing
 	contains(t, string(written), `outside.Start(t.Context(), "postgres")`, "create table notes", `Lists: "note"`, "netsim.Break", "audit.Judge")
+}
+
+// TestUnsafeServer checks the exit code and the advice for a server that is refused.
+func TestUnsafeServer(t *testing.T) {
+	withServers(t)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	address := listener.Addr().String()
+	listener.Close()
+	_, port, _ := net.SplitHostPort(address)
+	redis := exec.CommandContext(t.Context(), "redis-server", "--bind", "127.0.0.1", "--port", port, "--save", "", "--requirepass", "hunter2",
+		"--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru")
+	log, err := redis.StdoutPipe()
+	if err := cmp.Or(err, redis.Start()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = redis.Wait() })
+	for lines := bufio.NewScanner(log); !strings.Contains(lines.Text(), "Ready to accept"); {
+		if !lines.Scan() {
+			t.Fatal("redis-server exited")
+		}
+	}
+	code, _, stderr := try(t, "--real", "redis://:hunter2@"+address, "./others")
+	contains(t, stderr, "could change existing data", "maxmemory-policy allkeys-lru", "--real redis")
+	if code != exitUsage || strings.Contains(stderr, "hunter2") {
+		t.Errorf("exit code %d, want %d and no password:\n%s", code, exitUsage, stderr)
+	}
 }
 
 func TestParseReal(t *testing.T) {

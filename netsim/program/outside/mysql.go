@@ -24,6 +24,7 @@ import (
 type mariadb struct {
 	config  *mysql.Config
 	admin   *sql.DB
+	own     bool // this package started the server
 	mutex   sync.Mutex
 	scripts []string
 }
@@ -47,7 +48,7 @@ func startMySQL(ctx context.Context) (server *Server, err error) {
 		config := mysql.NewConfig()
 		config.User, config.Net, config.Addr = "root", "unix", h.path("socket")
 		err = h.start(ctx, func() (err error) {
-			server, err = newMySQL(ctx, config)
+			server, err = newMySQL(ctx, config, true)
 			return err
 		}, daemon, append(settings, "--socket="+config.Addr, "--skip-networking", "--max-connections=500", "--thread-cache-size=0",
 			"--character-set-server=utf8mb4", "--secure-file-priv="+h.dir)...)
@@ -78,18 +79,21 @@ func connectMySQL(ctx context.Context, address string) (*Server, error) {
 	password, _ := u.User.Password()
 	config := mysql.NewConfig()
 	config.User, config.Passwd, config.Net, config.Addr = cmp.Or(u.User.Username(), "root"), cmp.Or(password, os.Getenv("MYSQL_PWD")), "tcp", u.Host
-	return newMySQL(ctx, config)
+	return newMySQL(ctx, config, false)
 }
 
-func newMySQL(ctx context.Context, config *mysql.Config) (*Server, error) {
+func newMySQL(ctx context.Context, config *mysql.Config, own bool) (*Server, error) {
 	config.MultiStatements, config.Logger = true, &mysql.NopLogger{}
 	connector, err := mysql.NewConnector(config)
 	if err != nil {
 		return nil, err
 	}
-	m := &mariadb{config: config, admin: sql.OpenDB(connector)}
+	m := &mariadb{config: config, admin: sql.OpenDB(connector), own: own}
 	var version string
-	if err = m.admin.QueryRowContext(ctx, "select version()").Scan(&version); err == nil {
+	if err = m.admin.QueryRowContext(ctx, "select version()").Scan(&version); err == nil && !own {
+		err = m.checkPrepared(ctx)
+	}
+	if err == nil {
 		err = m.load(ctx, nil)
 	}
 	if err != nil {
@@ -117,17 +121,6 @@ func (m *mariadb) load(ctx context.Context, scripts []string) error {
 	return d.run(ctx, scripts)
 }
 
-func (m *mariadb) create(ctx context.Context) (*mysqlDatabase, error) {
-	d := &mysqlDatabase{server: m, name: newName()}
-	_, err := m.admin.ExecContext(ctx, fmt.Sprintf("create database %s; create user %s; grant all on `%s`.* to %[2]s",
-		d.name, d.users(), strings.ReplaceAll(d.name, "_", `\_`)))
-	if err != nil {
-		d.close(ctx)
-		return nil, fmt.Errorf("%s cannot create a database and a user for a run: %w", m.config.User, err)
-	}
-	return d, nil
-}
-
 func (m *mariadb) open(ctx context.Context, _ *session) (database, error) {
 	d, err := m.create(ctx)
 	if err != nil {
@@ -151,20 +144,15 @@ type mysqlDatabase struct {
 	name   string
 	alias  string // what the program calls it
 	words  *rewriter
+	undo   []string // statements that remove what was created, oldest first
 }
-
-// users are the accounts of the run. An anonymous account at localhost would hide the first one.
-func (d *mysqlDatabase) users() string { return fmt.Sprintf("%s@'%%', %[1]s@localhost", d.name) }
 
 // run runs scripts as the user of the run.
 func (d *mysqlDatabase) run(ctx context.Context, scripts []string) error {
-	config := d.server.config.Clone()
-	config.User, config.Passwd, config.DBName = d.name, "", d.name
-	connector, err := mysql.NewConnector(config)
+	db, err := d.connect()
 	if err != nil {
 		return err
 	}
-	db := sql.OpenDB(connector)
 	defer func() { _ = db.Close() }()
 	var first error
 	for i, script := range scripts {
@@ -183,20 +171,24 @@ func (d *mysqlDatabase) call(alias string) {
 	}
 }
 
-// inSimulation is a statement about the database of the run, whichever one it names.
+// mysqlGap matches white space and comments, except the /*! comments that the server executes.
+const mysqlGap = `(?:\s|(?:--|#)[^\n]*\n|/\*(?:[^*!][^*]*)?\*+(?:[^/*][^*]*\*+)*/)*`
+
+// inSimulation rewrites a statement to use the database of the run, whichever one it names. This is a convenience:
+// the privileges of the account protect the other databases.
 func (d *mysqlDatabase) inSimulation(sql string) string {
 	if d.words == nil {
 		alias := regexp.QuoteMeta(cmp.Or(d.alias, shownName))
-		words := newRewriter(mysqlLiterals, `(?:^|;)\s*(?:(?:create|drop)\s+(?:database|schema)\b|use\s)[^;]*|`+
+		words := newRewriter(mysqlLiterals, `(?:^|;)`+mysqlGap+`(?:(?:create|drop)\s+(?:database|schema)\b|use\s)[^;]*|`+
 			"(?:\\b(?:from|into|update|join|table|exists|references)\\s+)(?:`"+alias+"`|"+alias+`)\.`)
 		d.words = &words
 	}
 	return d.words.replace(sql, func(word string) string {
 		switch {
-		case strings.HasSuffix(word, "."):
-			return strings.Fields(word)[0] + " "
 		case word[0] == ';':
 			return "; do 0"
+		case strings.HasSuffix(word, "."):
+			return strings.Fields(word)[0] + " "
 		}
 		return "do 0"
 	})
@@ -231,8 +223,4 @@ func (d *mysqlDatabase) waits(ctx context.Context, thread uint32) (bool, error) 
 		}
 	}
 	return false, err
-}
-
-func (d *mysqlDatabase) close(ctx context.Context) {
-	_, _ = d.server.admin.ExecContext(ctx, "drop database if exists "+d.name+"; drop user if exists "+d.users()) // nothing more can be done
 }

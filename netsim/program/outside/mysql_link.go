@@ -32,6 +32,7 @@ type command struct {
 // Commands, and in the last line what this package asks or expects by itself.
 const (
 	comQuit, comInitDB, comQuery                       = 0x01, 0x02, 0x03
+	comChangeUser                                      = 0x11
 	comPrepare, comExecute, comLongData, comClose      = 0x16, 0x17, 0x18, 0x19
 	comFetch, comReset                                 = 0x1c, 0x1f
 	greeting, login, ownQuery                     byte = 0xf0, 0xf1, 0xf2
@@ -39,7 +40,7 @@ const (
 
 // Capabilities.
 const (
-	withDatabase, withPlugin, withLongAuth = 1 << 3, 1 << 19, 1 << 21
+	withDatabase, protocol41, withPlugin, withLongAuth = 1 << 3, 1 << 9, 1 << 19, 1 << 21
 	// Compression, local files, TLS, attributes, tracking of sessions, results without EOF, and all that is later.
 	hidden = 1<<5 | 1<<7 | 1<<11 | 1<<20 | 0x1ff<<23
 )
@@ -88,8 +89,8 @@ func (c *mysqlLink) send(context.Context) error {
 // logIn is the client's answer to the greeting, as the user of the run.
 func (c *mysqlLink) logIn(body []byte) []byte {
 	const fixed = 32
-	if len(body) <= fixed {
-		return body // the server says what is wrong with it
+	if len(body) <= fixed || le.Uint32(body)&protocol41 == 0 {
+		return nil // the server rejects this; an older form of login could name another user
 	}
 	can := le.Uint32(body)
 	_, rest, _ := bytes.Cut(body[fixed:], []byte{0})
@@ -108,6 +109,11 @@ func (c *mysqlLink) request(body []byte) []byte {
 	switch asked.kind {
 	case comQuit, comLongData, comClose:
 		return body
+	case comChangeUser: // the connection keeps the account of the run
+		asked.kind, body = comReset, []byte{comReset}
+		fallthrough
+	case comReset:
+		c.clock = 0
 	case comInitDB:
 		c.database.call(string(body[1:]))
 		body = append([]byte{comInitDB}, c.database.name...)

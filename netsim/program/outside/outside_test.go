@@ -4,7 +4,6 @@ package outside
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -48,7 +47,7 @@ func connected(kind Kind, s program.Session) *talker {
 	case Postgres:
 		c.send(must((&pgproto3.StartupMessage{ProtocolVersion: pgproto3.ProtocolVersion30, Parameters: map[string]string{"user": "any", "database": "shop"}}).Encode(nil)))
 	case MySQL:
-		const protocol41, secure = 1 << 9, 1 << 15
+		const secure = 1 << 15
 		c.send(packet(1, slices.Concat(le.AppendUint32(nil, protocol41|secure|withDatabase), []byte{0, 0, 0, 1, 45}, make([]byte, 23), []byte("any\x00\x03abcshop\x00"))))
 	case Redis:
 		c.ask("AUTH any")
@@ -193,86 +192,6 @@ func TestRedis(t *testing.T) {
 	if got := string(b.link.Take().Data); !strings.Contains(got, "today") || strings.Contains(got, marker) {
 		t.Errorf("a subscriber gets %q", got)
 	}
-}
-
-// overTCP is a port of the loopback address that leads to a socket.
-func overTCP(t *testing.T, socket string) string {
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
-	t.Cleanup(func() { listener.Close() })
-	pass := func(to, from net.Conn) {
-		defer to.Close()
-		for buffer := make([]byte, 1<<16); ; {
-			n, err := from.Read(buffer)
-			if _, failed := to.Write(buffer[:n]); err != nil || failed != nil {
-				return
-			}
-		}
-	}
-	go func() {
-		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			server := must(net.Dial("unix", socket))
-			go pass(client, server)
-			go pass(server, client)
-		}
-	}()
-	return listener.Addr().String()
-}
-
-// TestConnect has a program try to destroy what a server of somebody else has. Nothing of the runs stays there.
-func TestConnect(t *testing.T) {
-	t.Run("postgres", func(t *testing.T) {
-		own := started(t, Postgres).driver.(*postgres)
-		count := func() string {
-			return string(must(own.admin.Exec(t.Context(), "select (select count(*) from pg_database) || ' ' || (select count(*) from pg_roles)").ReadAll())[0].Rows[0][0])
-		}
-		must(0, own.exec(t.Context(), "create database shop"))
-		before := count()
-		server := must(Connect(t.Context(), Postgres, overTCP(t, own.role.Host+"/.s.PGSQL.5432")))
-		s := must(server.Open(1))
-		c := connected(Postgres, s)
-		wantIn(t, c.says("drop database shop"), "DO")
-		wantIn(t, c.says("drop/**/database shop"), "must be owner")
-		wantIn(t, c.says("create table t(made timestamptz default now())"), "CREATE TABLE")
-		s.Close()
-		server.Close()
-		wantIn(t, count(), before)
-	})
-	t.Run("mysql", func(t *testing.T) {
-		own := started(t, MySQL).driver.(*mariadb)
-		count := func() (text string) {
-			must(0, own.admin.QueryRow("select concat((select count(*) from information_schema.schemata), (select count(*) from mysql.user), (select count(*) from shop.t))").Scan(&text))
-			return text
-		}
-		must(own.admin.Exec("create database shop; create table shop.t(a int); insert into shop.t values(1)"))
-		before := count()
-		server := must(Connect(t.Context(), MySQL, overTCP(t, own.config.Addr)))
-		s := must(server.Open(1))
-		c := connected(MySQL, s)
-		c.ask("drop database shop")
-		wantIn(t, c.says("delete from shop.t"), "doesn't exist")
-		wantIn(t, c.says("truncate shop.t"), "denied")
-		s.Close()
-		server.Close()
-		wantIn(t, count(), before)
-	})
-	t.Run("redis", func(t *testing.T) {
-		at := started(t, Redis).driver.(*redis).free[0]
-		at.number = 15
-		own := must(at.dial(t.Context()))
-		defer own.Close()
-		must(do(own, "SET", "theirs", "1"))
-		server := must(Connect(t.Context(), Redis, overTCP(t, at.address)))
-		s := must(server.Open(1))
-		c := connected(Redis, s)
-		for _, command := range []string{"SELECT 15", "FLUSHALL", "SWAPDB 14 15", "SET ours 1"} {
-			c.ask(command)
-		}
-		s.Close()
-		server.Close()
-		if keys := must(do(own, "INFO", "keyspace")); strings.Count(keys, "keys=") != 1 || !strings.Contains(keys, "db15:keys=1,") {
-			t.Error(keys)
-		}
-	})
 }
 
 func TestInSimulation(t *testing.T) {

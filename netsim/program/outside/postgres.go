@@ -22,6 +22,8 @@ import (
 type postgres struct {
 	mutex sync.Mutex
 	admin *pgconn.PgConn
+	login *pgconn.Config // of admin
+	own   bool           // this package started the server
 	role  *pgconn.Config // its name is that of the template, too
 	timed bool           // the template reads the clock
 }
@@ -76,7 +78,7 @@ func connectPostgres(ctx context.Context, address string, own bool) (*Server, er
 			config.User = "postgres"
 		}
 	}
-	p := &postgres{role: config.Copy()}
+	p := &postgres{login: config, role: config.Copy(), own: own}
 	if p.admin, err = pgconn.ConnectConfig(ctx, config); err != nil {
 		return nil, err
 	}
@@ -99,9 +101,20 @@ func connectPostgres(ctx context.Context, address string, own bool) (*Server, er
 	return &Server{Version: "PostgreSQL " + release, driver: p}, nil
 }
 
+// exec runs a statement as the administrator. It reconnects if the server has closed the connection.
 func (p *postgres) exec(ctx context.Context, sql string) error {
+	ctx, cancel := uninterrupted(ctx)
+	defer cancel()
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
+	if p.admin.Ping(ctx) != nil {
+		admin, err := pgconn.ConnectConfig(ctx, p.login)
+		if err != nil {
+			return err
+		}
+		_ = p.admin.Close(ctx)
+		p.admin = admin
+	}
 	return p.admin.Exec(ctx, sql).Close()
 }
 
@@ -150,6 +163,11 @@ func (p *postgres) load(ctx context.Context, scripts []string) error {
 	name := p.role.User
 	if err := errors.Join(p.drop(ctx, name), p.exec(ctx, "create database "+name+" template template0 owner "+name)); err != nil {
 		return err
+	}
+	if !p.own {
+		if err := p.verify(ctx); err != nil {
+			return err
+		}
 	}
 	var first error
 	for i, script := range append([]string{simulated}, scripts...) {

@@ -3,26 +3,22 @@
 package outside
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 )
 
-// redis gives each run a place of its own. Channels belong to no database, so a place is a whole process if this
-// package starts them. On a server of somebody else it is a numbered database that is empty.
+// redis starts a server process for each concurrent run, because channels, scripts and functions belong to no
+// database. A run may do anything to its process.
 type redis struct {
 	mutex sync.Mutex
 	free  []place
 	homes []*home
-	path  string // of redis-server; "": the places are all there are
+	path  string // of redis-server
 }
 
 // place is a database of a Redis.
@@ -52,42 +48,19 @@ func startRedis(ctx context.Context) (*Server, error) {
 		return nil, err
 	}
 	defer c.Close()
-	return &Server{Version: redisVersion(c), driver: r}, nil
+	info, _ := redisInfo(c) // only the version is missing after an error
+	return &Server{Version: strings.TrimSpace("Redis " + info["redis_version"]), driver: r}, nil
 }
 
-func connectRedis(ctx context.Context, address string) (*Server, error) {
-	u, err := parseAddress(address, Redis)
-	if err != nil {
-		return nil, err
+// redisInfo returns the fields of the reply to INFO.
+func redisInfo(c net.Conn) (map[string]string, error) {
+	reply, err := query(c, "INFO")
+	info := map[string]string{}
+	for line := range strings.Lines(reply.text) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
+		info[name] = value
 	}
-	at := place{network: "tcp", address: u.Host}
-	if password, given := u.User.Password(); given {
-		at.login = slices.DeleteFunc([]string{u.User.Username(), password}, func(s string) bool { return s == "" })
-	}
-	c, err := at.dial(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	r := &redis{}
-	for at.number = 1; at.number < 16; at.number++ { // most programs take 0
-		if _, err := do(c, "SELECT", strconv.Itoa(at.number)); err == nil {
-			if size, _ := do(c, "DBSIZE"); size == ":0\r\n" {
-				r.give(at)
-			}
-		}
-	}
-	if len(r.free) < 2 {
-		return nil, errors.New("runs need two of its databases 1 to 15 empty")
-	}
-	return &Server{Version: redisVersion(c), Shared: true, driver: r}, nil
-}
-
-func redisVersion(c net.Conn) string {
-	info, _ := do(c, "INFO", "server") // without it less is known
-	_, rest, _ := strings.Cut(info, "redis_version:")
-	release, _, _ := strings.Cut(rest, "\r")
-	return strings.TrimSpace("Redis " + release)
+	return info, err
 }
 
 // dial connects to the database.
@@ -109,22 +82,6 @@ func (p place) dial(ctx context.Context) (net.Conn, error) {
 	return c, nil
 }
 
-// do returns the reply to a command as it came.
-func do(c net.Conn, words ...string) (string, error) {
-	_ = c.SetDeadline(time.Now().Add(patience / 4)) // Write says the same
-	_, err := c.Write(redisCommand(words))
-	var reply []byte
-	for buffer := make([]byte, 4096); err == nil && valueLength(reply) == 0; {
-		var n int
-		n, err = c.Read(buffer)
-		reply = append(reply, buffer[:n]...)
-	}
-	if bytes.HasPrefix(reply, []byte("-")) {
-		return "", errors.New(strings.TrimSpace(string(reply[1:])))
-	}
-	return string(reply), err
-}
-
 func (r *redis) take(ctx context.Context) (place, error) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -132,9 +89,6 @@ func (r *redis) take(ctx context.Context) (place, error) {
 		p := r.free[last]
 		r.free = r.free[:last]
 		return p, nil
-	}
-	if r.path == "" {
-		return place{}, errors.New("all of its empty databases are in use")
 	}
 	h, err := newHome()
 	if err != nil {
@@ -157,7 +111,9 @@ func (r *redis) give(p place) {
 	r.free = append(r.free, p)
 }
 
-func (r *redis) load(_ context.Context, scripts []string) error {
+func (r *redis) load(_ context.Context, scripts []string) error { return rejectSQL(scripts) }
+
+func rejectSQL(scripts []string) error {
 	if len(scripts) > 0 {
 		return errors.New("a server of Redis takes no SQL")
 	}
@@ -169,15 +125,16 @@ func (r *redis) open(ctx context.Context, s *session) (database, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &redisDatabase{server: r, session: s, place: p}
-	if d.watch, err = p.dial(ctx); err != nil {
+	watch, err := p.dial(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if size, err := do(d.watch, "DBSIZE"); size != ":0\r\n" {
-		_ = d.watch.Close()
-		return nil, errors.Join(fmt.Errorf("its database %d is not empty any more", p.number), err)
-	}
-	return d, nil
+	return &redisDatabase{session: s, place: p, watch: watch, scripts: scriptCache{}, release: func(context.Context) {
+		_, _ = do(watch, "FUNCTION", "FLUSH") // fails before Redis 7, which has no functions
+		if _, err := do(watch, "FLUSHALL"); err == nil {
+			r.give(p)
+		}
+	}}, nil
 }
 
 func (r *redis) close() {
@@ -193,55 +150,46 @@ func (r *redis) close() {
 	all.Wait()
 }
 
-// redisDatabase is that of a run.
+// redisDatabase is the state of one run.
 type redisDatabase struct {
-	server  *redis
 	session *session
 	place   place
-	watch   net.Conn
-	aged    int64     // the simulated time up to which keys have aged
-	since   time.Time // and the real one
+	watch   net.Conn      // the administrator's connection; it runs nothing that comes from the program
+	account *redisAccount // nil on a server that this package started
+	scripts scriptCache
+	clock   redisClock
+	release func(context.Context) // removes the data of the run
 }
 
-// ages takes milliseconds off the life of every key that expires.
-const ages = `for _, key in ipairs(redis.call('KEYS', '*')) do
-	local left = redis.call('PTTL', key)
-	if left >= 0 then redis.call('PEXPIRE', key, left - ARGV[1]) end
-end`
-
-// age lets keys expire by the simulated clock. It waits while a client watches keys, which would take it for a change.
-func (d *redisDatabase) age() (err error) {
-	const step = int64(100 * time.Millisecond)
-	wall := d.session.wall
-	if d.aged > 0 && (wall-d.aged < step || slices.ContainsFunc(d.session.links, func(l *link) bool { return l.conn != nil && l.dialect.(*redisLink).watches })) {
-		return nil
+// prefix returns the prefix of all keys of the run.
+func (d *redisDatabase) prefix() string {
+	if d.account == nil {
+		return ""
 	}
-	if d.aged > 0 {
-		_, err = do(d.watch, "EVAL", ages, "0", fmt.Sprint((time.Duration(wall-d.aged) - time.Since(d.since)).Milliseconds()))
-	}
-	d.aged, d.since = wall, time.Now()
-	return err
+	return d.account.prefix()
 }
-
-var redisNumber = regexp.MustCompile(`\d+`)
 
 func (d *redisDatabase) dial(ctx context.Context, l *link) (dialect, error) {
-	var err error
-	if l.conn, err = d.place.dial(ctx); err != nil {
+	connect := d.place.dial
+	if d.account != nil {
+		connect = d.account.dial
+	}
+	conn, err := connect(ctx)
+	if err != nil {
 		return nil, err
 	}
-	id, err := do(l.conn, "CLIENT", "ID")
-	return &redisLink{link: l, database: d, id: redisNumber.FindString(id)}, err
+	id, err := query(conn, "CLIENT", "ID")
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	l.conn = conn
+	return &redisLink{link: l, database: d, id: id.text}, nil
 }
 
 func (d *redisDatabase) tables(context.Context) (int, error) { return 0, nil }
 
-func (d *redisDatabase) close(context.Context) {
-	defer d.watch.Close()
-	if d.server.path != "" {
-		_, _ = do(d.watch, "SCRIPT", "FLUSH") // the next command says the same
-	}
-	if _, err := do(d.watch, "FLUSHDB"); err == nil {
-		d.server.give(d.place)
-	}
+func (d *redisDatabase) close(ctx context.Context) {
+	d.release(ctx)
+	_ = d.watch.Close()
 }

@@ -21,7 +21,8 @@ type redisLink struct {
 	open       []order // commands without a reply, the oldest first
 	subscribed bool
 	watches    bool
-	queues     bool // between MULTI and EXEC
+	inMulti    bool // MULTI was sent, and EXEC was not
+	queues     bool // the server has confirmed MULTI, and not yet EXEC
 	changed    bool // a queued command writes
 }
 
@@ -46,64 +47,9 @@ var (
 	redisWrites = among(`SET SETNX SETEX PSETEX MSET GETSET GETDEL APPEND DEL UNLINK INCR INCRBY INCRBYFLOAT DECR DECRBY HSET HSETNX HMSET HDEL HINCRBY
 		LPUSH RPUSH LPOP RPOP BLPOP BRPOP LMOVE BLMOVE RPOPLPUSH BRPOPLPUSH LREM LSET LTRIM SADD SREM SPOP ZADD ZREM ZINCRBY ZPOPMIN ZPOPMAX
 		XADD XACK XDEL XREADGROUP PUBLISH RENAME EVAL EVALSHA FCALL`)
-	// These reach beyond the database of the run.
-	redisRefused = among(`ACL BGREWRITEAOF BGSAVE CLUSTER CONFIG COPY DEBUG FAILOVER MIGRATE MODULE MONITOR MOVE PSYNC REPLICAOF RESET SAVE SHUTDOWN
-		SLAVEOF SWAPDB SYNC`)
 	// Their last argument is how many seconds they wait.
 	redisBlocking = among(`BLPOP BRPOP BLMOVE BRPOPLPUSH BZPOPMIN BZPOPMAX`)
 )
-
-func redisCommand(words []string) []byte {
-	out := fmt.Appendf(nil, "*%d\r\n", len(words))
-	for _, word := range words {
-		out = fmt.Appendf(out, "$%d\r\n%s\r\n", len(word), word)
-	}
-	return out
-}
-
-// valueLength is that of the first value; 0 while it is not whole.
-func valueLength(data []byte) int {
-	line, _, whole := bytes.Cut(data, []byte("\r\n"))
-	if !whole {
-		return 0
-	}
-	length := len(line) + 2
-	count, err := strconv.Atoi(string(line[min(1, len(line)):]))
-	if err != nil || count < 0 || count > 1<<29 {
-		return length
-	}
-	switch line[0] {
-	case '$', '=', '!':
-		if length += count + 2; length > len(data) {
-			return 0
-		}
-	case '%', '*', '~', '>':
-		if line[0] == '%' {
-			count *= 2
-		}
-		for range count {
-			next := valueLength(data[length:])
-			if next == 0 {
-				return 0
-			}
-			length += next
-		}
-	}
-	return length
-}
-
-// wordsOf are the texts in a whole array, or in a command that is one line.
-func wordsOf(value []byte) (words []string) {
-	if value[0] != '*' && value[0] != '>' {
-		return strings.Fields(string(value))
-	}
-	_, rest, _ := bytes.Cut(value, []byte("\r\n"))
-	for length := valueLength(rest); length > 0; length = valueLength(rest) {
-		_, text, _ := bytes.Cut(rest[:length], []byte("\r\n"))
-		words, rest = append(words, strings.TrimSuffix(string(text), "\r\n")), rest[length:]
-	}
-	return words
-}
 
 func (c *redisLink) send(context.Context) error {
 	err := c.database.age()
@@ -132,42 +78,39 @@ func (c *redisLink) request(words []string) []byte {
 		}
 	}
 	switch name := words[0]; {
-	case name == "AUTH" || name == "SELECT":
-		words = []string{"SELECT", strconv.Itoa(c.database.place.number)}
+	case name == "AUTH" || name == "SELECT": // the connection keeps its user and its database
+		words = replyWith(luaOK)
 	case name == "HELLO":
 		words = words[:min(2, len(words))]
-	case name == "FLUSHALL":
-		words[0] = "FLUSHDB"
-	case redisRefused[name] && c.database.server.path == "", name == "CLIENT" && (at("KILL") == 1 || at("PAUSE") == 1 || at("REPLY") == 1):
-		words = []string{"NOT-IN-A-SIMULATION", name}
+	case name == "CLIENT" && (at("KILL") == 1 || at("PAUSE") == 1 || at("REPLY") == 1): // replies would never arrive
+		words = unsupported(name)
+	case name == "MULTI":
+		c.inMulti = true
 	case name == "WATCH" || name == "UNWATCH":
 		c.watches = name == "WATCH"
 	case name == "EXEC" || name == "DISCARD":
-		c.watches = false
+		c.watches, c.inMulti = false, false
 	case redisBlocking[name]:
 		waits(len(words)-1, time.Second)
 	case strings.HasPrefix(name, "XREAD") && at("BLOCK") > 0 && at("BLOCK") < len(words)-1:
 		waits(at("BLOCK")+1, time.Millisecond)
-	case name == "EXPIREAT" && len(words) > 2:
-		words[2] = c.really(words[2], time.Second)
-	case name == "PEXPIREAT" && len(words) > 2:
-		words[2] = c.really(words[2], time.Millisecond)
-	case strings.HasSuffix(name, "SUBSCRIBE"): // it has any number of replies
+	}
+	d := c.database
+	words = d.scripts.resolve(words)
+	if d.account != nil {
+		words = d.account.confine(words, d.watch)
+	}
+	out := redisCommand(d.clock.translate(words, d.session.wall))
+	if strings.HasSuffix(words[0], "SUBSCRIBE") { // it has any number of replies
 		c.subscribed, c.open = true, append(c.open, order{})
-		return append(redisCommand(words), redisCommand([]string{"PING", marker})...)
+		return append(out, redisCommand([]string{"PING", marker})...)
 	}
 	c.open = append(c.open, asked)
-	return redisCommand(words)
+	return out
 }
 
-// really is the real time for a simulated one.
-func (c *redisLink) really(moment string, unit time.Duration) string {
-	simulated, err := strconv.ParseInt(moment, 10, 64)
-	if err != nil {
-		return moment
-	}
-	return fmt.Sprint(simulated + (time.Now().UnixNano()-c.link.session.wall)/int64(unit))
-}
+// unsupported returns a command that the server rejects as unknown.
+func unsupported(name string) []string { return []string{"NOT-IN-A-SIMULATION", name} }
 
 func (c *redisLink) owes() bool { return len(c.open) > 0 }
 
@@ -178,6 +121,9 @@ func (c *redisLink) receive() {
 	for length := valueLength(l.heard); length > 0; length = valueLength(l.heard) {
 		value := l.heard[:length]
 		l.heard = l.heard[length:]
+		if account := c.database.account; account != nil {
+			value = account.hide(value)
+		}
 		switch {
 		case len(c.open) == 0 || c.published(value):
 		case c.open[0].words == nil:

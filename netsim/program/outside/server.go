@@ -5,8 +5,10 @@ package outside
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -33,12 +35,17 @@ func (k Kind) Port() int { return map[Kind]int{Postgres: 5432, MySQL: 3306, Redi
 type Server struct {
 	// Version is its name and release, as "PostgreSQL 15.18".
 	Version string
-	// Shared says that runs at the same time can hear each other, so there should be one at a time.
+	// Shared reports that concurrent runs would delay each other, so there should be one at a time.
 	Shared bool
 
-	driver driver
-	stop   func()
+	driver   driver
+	stop     func()
+	sessions sync.Map // the keys are the sessions that are still open
 }
+
+// ErrUnsafe is wrapped by the error of Connect, Load or Open for a server on which a run cannot be kept away from
+// existing data. The error names the cause and the remedy.
+var ErrUnsafe = errors.New("a run could change existing data on this server")
 
 // driver makes the databases of a server.
 type driver interface {
@@ -50,6 +57,12 @@ type driver interface {
 
 // patience is how long a server may take for anything.
 const patience = time.Minute
+
+// uninterrupted returns the context for creating or removing something on a server. It ignores the cancellation of
+// ctx, which would leave a database or an account behind.
+func uninterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), patience)
+}
 
 // Start starts a server that is installed on this computer, with its data in a temporary folder. It listens at
 // a socket in that folder only.
@@ -65,8 +78,9 @@ func Start(ctx context.Context, kind Kind) (*Server, error) {
 	return nil, unknown(kind)
 }
 
-// Connect uses a server that runs. The address is HOST:PORT, or a URL with a user and a password. That user has to be
-// allowed to create databases and users: programs run as a new user, who has no right to what is there.
+// Connect uses a running server. The address is HOST:PORT, or a URL with a user and a password. That user must be
+// allowed to create databases and accounts. Programs and scripts run under a new account, and Connect returns
+// ErrUnsafe if that account could change existing data.
 func Connect(ctx context.Context, kind Kind, address string) (*Server, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience/4)
 	defer cancel()
@@ -113,16 +127,21 @@ func (s *Server) Boot(boot netsim.Boot[program.Message]) *program.Gateway {
 func (s *Server) Open(random uint64) (program.Session, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	opened := &session{random: random, wall: netsim.DefaultEpoch}
+	opened := &session{server: s, random: random, wall: netsim.DefaultEpoch}
 	var err error
 	if opened.database, err = s.driver.open(ctx, opened); err != nil {
 		return nil, fmt.Errorf("%s gives no database for a run: %w", s.Version, err)
 	}
+	s.sessions.Store(opened, nil)
 	return opened, nil
 }
 
-// Close removes what was made on the server, and ends one that Start has started.
+// Close closes the remaining sessions, removes what was created on the server, and stops a server from Start.
+// No run may be in progress.
 func (s *Server) Close() {
+	for open := range s.sessions.Range {
+		open.(*session).Close()
+	}
 	s.driver.close()
 	if s.stop != nil {
 		s.stop()

@@ -17,6 +17,7 @@ import (
 
 // session implements program.Session.
 type session struct {
+	server   *Server
 	database database
 	links    []*link
 	random   uint64
@@ -132,6 +133,9 @@ func (s *session) drain(ctx context.Context) error {
 }
 
 func (s *session) Close() {
+	if _, open := s.server.sessions.LoadAndDelete(s); !open {
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	for _, l := range s.links {

@@ -1,0 +1,184 @@
+//go:build !js && !wasip1
+
+package outside
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// sharedRedis is a server that belongs to someone else. An ACL cannot restrict a user to one database, and other
+// programs may write to any database at any time. So each run gets a random prefix for its keys and channels, and an
+// ACL user that can reach only that prefix. The server enforces this, also in scripts and transactions.
+type sharedRedis struct {
+	admin    place
+	commands commandTable
+}
+
+// redisCategories are the ACL rules for the data types. All of their commands act only on the keys that they name.
+// GEORADIUS is removed because the ACL checks only the first of several STORE options.
+const redisCategories = `+@string +@hash +@list +@set +@sortedset +@stream +@bitmap +@hyperloglog +@geo +@transaction
+	-@admin -@dangerous -georadius -georadiusbymember`
+
+// redisAllowed are the other commands that a run may use, if the server has them.
+const redisAllowed = `del unlink exists type touch rename renamenx dump keys scan sort sort_ro object memory|usage
+	expire pexpire expireat pexpireat expiretime pexpiretime ttl pttl persist
+	publish subscribe unsubscribe psubscribe punsubscribe spublish ssubscribe sunsubscribe
+	eval eval_ro ping echo time info command wait
+	client|id client|info client|getname client|setname client|setinfo client|tracking client|caching`
+
+func connectRedis(ctx context.Context, address string) (*Server, error) {
+	u, err := parseAddress(address, Redis)
+	if err != nil {
+		return nil, err
+	}
+	r := &sharedRedis{admin: place{network: "tcp", address: u.Host}}
+	if password, given := u.User.Password(); given {
+		r.admin.login = slices.DeleteFunc([]string{u.User.Username(), password}, func(s string) bool { return s == "" })
+	}
+	c, err := r.admin.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	info, err := redisInfo(c)
+	if err == nil {
+		err = checkRedis(info)
+	}
+	if err == nil {
+		r.commands, err = readCommands(c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for number := 15; number > 0 && r.admin.number == 0; number-- { // listing the keys of a run is fastest in an empty database
+		if _, err := do(c, "SELECT", strconv.Itoa(number)); err == nil && info[fmt.Sprint("db", number)] == "" {
+			r.admin.number = number
+		}
+	}
+	probe, err := r.open(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	probe.close(ctx)
+	return &Server{Version: "Redis " + info["redis_version"], Shared: true, driver: r}, nil
+}
+
+// checkRedis returns an error if the INFO fields describe a server on which an ACL user is not enough.
+func checkRedis(info map[string]string) error {
+	version, policy := info["redis_version"], info["maxmemory_policy"]
+	first, _, _ := strings.Cut(version, ".")
+	switch major, _ := strconv.Atoi(first); {
+	case major < 7:
+		return fmt.Errorf("%w: restricting a run needs the ACLs of Redis 7 or later, and the server has version %q; upgrade it", ErrUnsafe, version)
+	case info["maxmemory"] != "0" && policy != "noeviction":
+		return fmt.Errorf("%w: with maxmemory-policy %s, its writes could evict other keys; use a server with the policy noeviction", ErrUnsafe, policy)
+	case info["cluster_enabled"] == "1":
+		return errors.New("cluster mode is not supported; use a standalone server")
+	}
+	return nil
+}
+
+func (r *sharedRedis) load(_ context.Context, scripts []string) error { return rejectSQL(scripts) }
+
+func (r *sharedRedis) close() {}
+
+func (r *sharedRedis) open(ctx context.Context, s *session) (database, error) {
+	watch, err := r.admin.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	a := &redisAccount{server: r, name: newName(), password: rand.Text()}
+	d := &redisDatabase{session: s, place: r.admin, watch: watch, account: a, scripts: scriptCache{}, release: a.remove}
+	if err = a.create(watch); err == nil {
+		err = a.verify(ctx)
+	}
+	if err != nil {
+		d.close(ctx)
+		return nil, err
+	}
+	return d, nil
+}
+
+// redisAccount is the ACL user of one run.
+type redisAccount struct {
+	server         *sharedRedis
+	name, password string
+}
+
+func (a *redisAccount) prefix() string { return a.name + ":" }
+
+func (a *redisAccount) create(admin net.Conn) error {
+	words := []string{"ACL", "SETUSER", a.name, "reset", "resetchannels", "on", ">" + a.password, "~" + a.prefix() + "*", "&" + a.prefix() + "*"}
+	words = append(words, strings.Fields(redisCategories)...)
+	for name := range strings.FieldsSeq(redisAllowed) {
+		if _, ok := a.server.commands[name]; ok {
+			words = append(words, "+"+name)
+		}
+	}
+	if _, err := do(admin, words...); err != nil {
+		reason, _, _ := strings.Cut(err.Error(), ", with args") // they include the password
+		return fmt.Errorf("%w: ACL SETUSER cannot create a restricted user (%s); use an account with permission for ACL commands", ErrUnsafe, reason)
+	}
+	return nil
+}
+
+// verify checks, with commands that change nothing, that the server enforces the rules for keys and for commands.
+func (a *redisAccount) verify(ctx context.Context) error {
+	c, err := a.dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for _, words := range [][]string{{"EXISTS", newName()}, {"DBSIZE"}} {
+		if _, err := do(c, words...); err == nil || !strings.HasPrefix(err.Error(), "NOPERM") {
+			return fmt.Errorf("%w: the server does not enforce the ACL of a new user for %s; use Redis or Valkey without a proxy", ErrUnsafe, words[0])
+		}
+	}
+	return nil
+}
+
+// dial returns a connection of the account. The administrator selects the database first, since the account may not.
+func (a *redisAccount) dial(ctx context.Context) (net.Conn, error) {
+	c, err := a.server.admin.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := do(c, "AUTH", a.name, a.password); err != nil {
+		_ = c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// remove deletes the account, which closes its connections, and then the keys with its prefix. It uses a new
+// connection, because the run may have ended with a broken one.
+func (a *redisAccount) remove(ctx context.Context) {
+	ctx, cancel := uninterrupted(ctx)
+	defer cancel()
+	c, err := a.server.admin.dial(ctx)
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	_, _ = do(c, "ACL", "DELUSER", a.name) // the keys are removed either way
+	for cursor := "0"; ; {
+		page, err := query(c, "SCAN", cursor, "MATCH", a.prefix()+"*", "COUNT", "1000")
+		words := []string{"UNLINK"}
+		for _, key := range page.at(1).items {
+			words = append(words, key.text)
+		}
+		if len(words) > 1 {
+			_, err = do(c, words...)
+		}
+		if cursor = page.at(0).text; cursor == "0" || err != nil {
+			return
+		}
+	}
+}

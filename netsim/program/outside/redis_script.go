@@ -1,0 +1,72 @@
+//go:build !js && !wasip1
+
+package outside
+
+import (
+	"crypto/sha1"
+	"encoding/hex"
+	"slices"
+	"strings"
+)
+
+// scriptCache holds the Lua scripts of a run by their SHA-1. It replaces the server's cache, which a run must neither
+// flush nor depend on, and it lets redisClock change the source of a script that is called by its hash.
+type scriptCache map[string]string
+
+const luaOK = "redis.status_reply('OK')"
+
+// replyWith returns a command whose reply is the value of a Lua expression. Unlike a reply made up by the link, it
+// keeps its position in a pipeline or a transaction.
+func replyWith(expression string, arguments ...string) []string {
+	return append([]string{"EVAL", "return " + expression, "0"}, arguments...)
+}
+
+// prepend inserts one line of Lua before the code of a script without changing its line numbers.
+func prepend(code, script string) string {
+	if shebang, rest, _ := strings.Cut(script, "\n"); strings.HasPrefix(script, "#!") {
+		return shebang + "\n" + code + " " + rest
+	}
+	return code + " " + script
+}
+
+func (s scriptCache) add(script string) (hash string) {
+	sum := sha1.Sum([]byte(script))
+	hash = hex.EncodeToString(sum[:])
+	s[hash] = script
+	return hash
+}
+
+// resolve replaces a command that uses the script cache with one that does not.
+func (s scriptCache) resolve(words []string) []string {
+	if len(words) < 2 {
+		return words
+	}
+	switch words[0] {
+	case "EVAL", "EVAL_RO":
+		s.add(words[1])
+	case "EVALSHA", "EVALSHA_RO":
+		script, ok := s[strings.ToLower(words[1])]
+		if !ok {
+			return replyWith("redis.error_reply('NOSCRIPT No matching script. Please use EVAL.')")
+		}
+		return slices.Concat([]string{strings.Replace(words[0], "SHA", "", 1), script}, words[2:])
+	case "SCRIPT":
+		switch subcommand := strings.ToUpper(words[1]); {
+		case subcommand == "LOAD" && len(words) == 3: // the server compiles the script but does not run it
+			return []string{"EVAL", prepend("do return ARGV[1] end", words[2]), "0", s.add(words[2])}
+		case subcommand == "EXISTS" && len(words) > 2:
+			found := make([]string, len(words)-2)
+			for i, hash := range words[2:] {
+				found[i] = "0"
+				if _, ok := s[strings.ToLower(hash)]; ok {
+					found[i] = "1"
+				}
+			}
+			return replyWith("cjson.decode(ARGV[1])", "["+strings.Join(found, ",")+"]")
+		case subcommand == "FLUSH":
+			clear(s)
+			return replyWith(luaOK)
+		}
+	}
+	return words
+}
