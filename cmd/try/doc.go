@@ -17,7 +17,7 @@
 //	verdict.go                holds, fails or undecided, and what was not tested
 //	report.go, story.go       --json, a failure in words and the command that repeats it; the lines of its story
 //	progress.go, testfile.go  the progress line; --write-test, with testsecrets.go for the secrets that the test needs
-//	secrets.go                collecting secrets; package internal/output masks them in all that is printed
+//	secrets.go                collecting secrets; package internal/output masks them in the output
 //
 // The files of "try test":
 //

@@ -50,14 +50,14 @@ func (t *trial) collectFlags() {
 	}
 }
 
-// collectRequests collects the secrets of parsed requests, which include those of the files that curl commands name.
+// collectRequests collects the secrets of parsed requests, including the contents of files named by curl commands.
 func (c console) collectRequests(origin string, requests web.Requests) {
 	for _, r := range requests {
 		c.secrets.Request(origin, r.Path, r.Header, r.Body)
 	}
 }
 
-// collectSettings collects the secrets of all that the program can read.
+// collectSettings collects the secrets in the program's environment, files and schema.
 func (t *trial) collectSettings() {
 	for _, v := range t.needs.Env {
 		if v.From != needs.MadeUp {

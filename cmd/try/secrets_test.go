@@ -146,7 +146,7 @@ func TestSecretsInGoSource(t *testing.T) {
 	}
 }
 
-// bypass matches what can print or write a file without package output.
+// bypass matches the functions and variables that can print or write a file without package output.
 var bypass = regexp.MustCompile(`^(os\.(Stdout|Stderr|Create|CreateTemp|OpenFile|WriteFile|NewFile|OpenRoot|CopyFS)|fmt\.Print.*|print|println|` +
 	`(log|log/slog|io/ioutil|github.com/fatih/color)\..*|runtime/debug\.PrintStack|(syscall|golang.org/x/sys/unix)\.(Write|Open|Std).*)$`)
 

@@ -191,7 +191,7 @@ func (st *starter) settle(s *scout) bool {
 	return true
 }
 
-// tellSettings says what the program has got beside its flags.
+// tellSettings prints the settings, files and arguments that try added.
 func (t *trial) tellSettings() {
 	const most = 4 // names of an origin
 	var parts []string

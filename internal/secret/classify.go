@@ -29,13 +29,13 @@ var (
 		`SECOND|MINUTE|HOUR|DAY|LENGTH|SIZE|COUNT|COST|LIMIT|BOUNDARY|SUM|HASH|DIGEST|ETAG)S?$`)
 )
 
-// harmlessName reports whether the last word of a name says that its value is no secret, as in TOKEN_TTL.
+// harmlessName reports whether the last word of a name marks its value as public, as in TOKEN_TTL.
 func harmlessName(name string) bool {
 	words := strings.Join(wordsOf(name), "_")
 	return harmlessWord.MatchString(words) && !strings.HasSuffix(words, "SESSION_ID")
 }
 
-// secretName reports whether a name says that its value is a secret.
+// secretName reports whether a name marks its value as a secret.
 func secretName(name string) bool {
 	return secretWord.MatchString(strings.Join(wordsOf(name), "_")) && !harmlessName(name)
 }
@@ -71,7 +71,7 @@ var (
 	tokenText  = regexp.MustCompile(`^[\w+~%-][\w+/.~%:-]*=*$`)
 	identifier = regexp.MustCompile(`^(?:[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}|[[:xdigit:]]{24}|\d{4}-\d\d-\d\d.*)$`)
 
-	// noValue matches what stands in for a value: a switch, or a reference to a variable.
+	// noValue matches booleans, nulls and references to variables.
 	noValue = regexp.MustCompile(`^(?:(?i:true|false|null|nil|none)|\$\{.*\}|\{\{.*\}\}|\$[A-Z_]+)$`)
 	// requestWord matches the words of a request that clients fill in, such as $token.
 	requestWord = regexp.MustCompile(`^\$[a-z]\w*$|\$(?:value|number|newid|client)`)
@@ -84,7 +84,7 @@ func readable(value string) bool {
 	return !slices.ContainsFunc(alphanumeric.FindAllString(value, -1), func(run string) bool { return !word.MatchString(run) })
 }
 
-// ordinary reports whether a value is harmless unless its name says otherwise.
+// ordinary reports whether a value is harmless under a name that does not suggest a secret.
 func ordinary(value string) bool {
 	return len(value) < 6 || !distinctive(value) || connection.MatchString(value) ||
 		readable(value) && (plainValue.MatchString(value) || location.MatchString(value))

@@ -11,7 +11,7 @@ import (
 type kind int
 
 const (
-	private  kind = iota // headers and settings of the user: all that are not known to be harmless
+	private  kind = iota // headers and settings of the user: every value not known to be harmless
 	document             // other input of the user: those that look random
 	traffic              // messages of a running service: those that look random and are long
 	printed              // output: none, and a name counts only with a value that looks random or is a known secret
@@ -60,7 +60,7 @@ func (s *Set) setting(from source, name, value string) {
 	s.scan(from.inside(name), value)
 }
 
-// Arguments collects from a command line: -name=value, -name value, and what Text finds in each argument.
+// Arguments collects from a command line: -name=value, -name value, and each argument as Text does.
 func (s *Set) Arguments(origin string, args []string) {
 	from := source{kind: document, origin: origin}
 	for i, arg := range args {
@@ -106,7 +106,7 @@ func (s *Set) message(from source, path, header, body string) {
 	}
 }
 
-// path collects the segments of a URL's path that look like keys, as those of webhooks do.
+// path collects path segments that look like keys, as in the URL of a webhook.
 func (s *Set) path(from source, path string) {
 	path, _, _ = strings.Cut(path, "?")
 	for segment := range strings.SplitSeq(path, "/") {

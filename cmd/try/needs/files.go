@@ -13,7 +13,7 @@ type SettingsFile struct {
 	Path     string
 	Private  bool // it is a .env file, and not an example of one
 	Settings []Setting
-	Text     string // without comments; empty if Settings has all that the file says
+	Text     string // without comments; empty for a .env file
 }
 
 var (

@@ -1,4 +1,4 @@
-// Package output is the only way for text to leave try. It masks secrets in all that is printed, escapes what a
+// Package output is the only way for text to leave try. It masks secrets in printed text, escapes sequences that a
 // terminal or a CI system would interpret, and refuses to save a secret in a file.
 //
 // A test fails if other code of the command uses the standard streams or writes a file.
