@@ -12,6 +12,8 @@ const argument = `(?:\$?'([^']*)|\^?"((?:[^"\\]|\\.)*)|([^\s'"]+))`
 var (
 	// userinfo matches USER:PASSWORD@ in a URL, at the start of a value and in a DSN of MySQL.
 	userinfo = regexp.MustCompile(`://([^\s/:@"]*):([^\s/]+|[^\s"]+?)@|(?:^|=)([\w.-]+):([^\s/]\S*)@|([\w.-]+):([^\s/]\S*)@(?:tcp|unix)\(`)
+	// rawUserinfo matches up to the last @, for a password in which neither / nor @ was escaped.
+	rawUserinfo = regexp.MustCompile(`://([^\s/:@"]*):([^\s"?,]+)@`)
 	// noPassword matches the word in usage messages, and a port that an @ follows later in the URL.
 	noPassword = regexp.MustCompile(`^PASSWORD$|^\d{1,5}[/?"']`)
 	urlParts   = regexp.MustCompile(`://(?:([^\s/:@]+)@)?[^\s/'"]+([^\s'"]*)`)
@@ -21,6 +23,8 @@ var (
 	// assignment matches the name in name=value, name: value and "name": "value".
 	assignment = regexp.MustCompile(`([A-Za-z_][\w.-]*)[\\^"']*(?: *= *|: *| +: +)`)
 	assigned   = regexp.MustCompile(`^(?:"((?:[^"\\\n…]|\\.)*)|'([^'\n…]*)|[\\^]+"([^"\n…]*?)(?:[\\^]+"|…)|([^\s&"'{\[…][^\s&"'…]*))`)
+	stringList = regexp.MustCompile(`^\[(?:\s*"(?:[^"\\]|\\.)*",?)+`)
+	listItem   = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"`)
 	element    = regexp.MustCompile(`<([\w:-]+)>([^<>]+)</|name="([^"]+)"\r?\n\r?\n([^\r\n]+)`) // of XML, or of a multipart form
 
 	// selfEvident matches values that are secret under any name: JSON web tokens, and keys with a vendor's prefix.
@@ -31,10 +35,12 @@ var (
 
 // scan collects from unstructured text.
 func (s *Set) scan(from source, text string) {
+	for _, m := range rawUserinfo.FindAllStringSubmatch(text, -1) {
+		s.password(from, m[1], m[2])
+	}
 	for _, m := range userinfo.FindAllStringSubmatch(text, -1) {
-		user, password := m[1]+m[3]+m[5], m[2]+m[4]+m[6]
-		if !noPassword.MatchString(password) && !noValue.MatchString(password) && (from.supplied() || m[4] == "") {
-			s.addDecoded(from, "password", candidate{user + ":", password, "@"}, from.supplied() || !readable(password))
+		if from.supplied() || m[4] == "" {
+			s.password(from, m[1]+m[3]+m[5], m[2]+m[4]+m[6])
 		}
 	}
 	for _, token := range selfEvident.FindAllString(text, -1) {
@@ -54,6 +60,13 @@ func (s *Set) scan(from source, text string) {
 		s.scanCommand(from, text)
 	}
 	s.scanFields(from, text)
+}
+
+// password adds the password of a URL.
+func (s *Set) password(from source, user, password string) {
+	if !noPassword.MatchString(password) && !noValue.MatchString(password) {
+		s.addDecoded(from, "password", candidate{user + ":", password, "@"}, from.supplied() || !readable(password))
+	}
 }
 
 // firstField returns the text up to the first separator.
@@ -93,7 +106,11 @@ func (s *Set) scanFields(from source, text string) {
 		if before == name+":" && (!secretName(name) || strings.HasSuffix(name, ".go")) || before == "PASS: " {
 			continue
 		}
-		m := assigned.FindStringSubmatch(text[at[1]:min(at[1]+longest, len(text))])
+		rest := text[at[1]:min(at[1]+longest, len(text))]
+		for _, item := range listItem.FindAllStringSubmatch(stringList.FindString(rest), -1) {
+			s.field(from, name, candidate{before: before + "[", value: item[1]})
+		}
+		m := assigned.FindStringSubmatch(rest)
 		if m == nil || authScheme.MatchString(m[1]+m[2]+m[3]+m[4]+" ") {
 			continue
 		}
