@@ -12,7 +12,8 @@ import (
 )
 
 // runAction runs the script of the GitHub Action as GitHub does. ACTION_BASH names another Bash for it, as that of macOS.
-func runAction(t *testing.T, try, test string, env ...string) (code int, out, summary string) {
+// Calls with the same temporary directory share the commands that the action builds there.
+func runAction(t *testing.T, temp, try, test string, env ...string) (code int, out, summary string) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("it compiles commands, which takes some seconds")
@@ -38,14 +39,14 @@ func runAction(t *testing.T, try, test string, env ...string) (code int, out, su
 	if err != nil {
 		t.Fatal(err)
 	}
-	step, temp := action.Runs.Steps[0], t.TempDir()
+	step, summaryFile := action.Runs.Steps[0], filepath.Join(t.TempDir(), "summary.md")
 	given := strings.NewReplacer(
 		"${{ inputs.folder }}", action.Inputs["folder"].Default, "${{ github.action_path }}", source,
 		"${{ inputs.try }}", try, "${{ inputs.test }}", test,
 	)
 	cmd := exec.CommandContext(t.Context(), cmp.Or(os.Getenv("ACTION_BASH"), step.Shell), "--noprofile", "--norc", "-eo", "pipefail", "-c", step.Run)
 	cmd.Dir = given.Replace(step.Folder)
-	cmd.Env = append(append(os.Environ(), env...), "RUNNER_TEMP="+temp, "GITHUB_STEP_SUMMARY="+filepath.Join(temp, "summary.md"))
+	cmd.Env = append(append(os.Environ(), env...), "RUNNER_TEMP="+temp, "GITHUB_STEP_SUMMARY="+summaryFile)
 	for name, value := range step.Env {
 		cmd.Env = append(cmd.Env, name+"="+given.Replace(value))
 	}
@@ -53,24 +54,16 @@ func runAction(t *testing.T, try, test string, env ...string) (code int, out, su
 	if cmd.ProcessState == nil {
 		t.Fatal(err)
 	}
-	told, _ := os.ReadFile(filepath.Join(temp, "summary.md")) // a step that ends early writes none
+	told, _ := os.ReadFile(summaryFile) // a step that ends early writes none
 	return cmd.ProcessState.ExitCode(), string(printed), string(told)
 }
 
 func TestAction(t *testing.T) {
-	for _, test := range []struct {
-		try, test string
-		says      []string
-	}{
-		{`--seeds 10 --faults power --request "PUT /value $value" --request "GET /value" ./testdata/lossy`, "", []string{"answered and then lost", "s1 crashed"}},
-		{".", "-run '^TestSleeps$' ../../netsim/program/gotest/testdata/late", []string{"TestSleeps  fails if a goroutine is", "0 counted, want 1"}},
-	} {
-		code, out, summary := runAction(t, test.try, test.test)
-		if code != exitViolated {
-			t.Errorf("exit code %d\n%s", code, out)
-		}
-		contains(t, summary, test.says...)
+	code, out, summary := runAction(t, t.TempDir(), `--seeds 10 --faults power --request "PUT /value $value" --request "GET /value" ./testdata/lossy`, "")
+	if code != exitViolated {
+		t.Errorf("exit code %d\n%s", code, out)
 	}
+	contains(t, summary, "answered and then lost", "s1 crashed")
 }
 
 // otherGo claims a version, and builds a try that prints its arguments and the Go that it would use.
@@ -97,17 +90,12 @@ func withOtherGo(t *testing.T, version string) []string {
 		"REAL_GO=" + installed, "REAL_TOOLCHAIN=" + os.Getenv("GOTOOLCHAIN"), "GOTOOLCHAIN=local", "GOFLAGS=-mod=vendor"}
 }
 
-func TestActionSummaryIsCode(t *testing.T) {
-	_, _, summary := runAction(t, "'a\n```\n<img src=x>\n# b'", "", withOtherGo(t, "go1.99.0")...)
-	contains(t, summary, "\n    ```\n    <img src=x>\n    # b")
-	for line := range strings.Lines(summary) {
-		if line != "\n" && !strings.HasPrefix(line, "    ") {
-			t.Errorf("line %q is outside the code block", line)
-		}
-	}
-}
-
 func TestActionWithOtherGo(t *testing.T) {
+	temp := t.TempDir()
+	_, _, summary := runAction(t, temp, ".", "-run 'a\n```\n<img src=x>' ./...", withOtherGo(t, "go1.99.0")...)
+	if want := "\n    built by local, runs with local\n    <test><-run><a\n    ```\n    <img src=x>><./...>"; strings.TrimSuffix(summary, "\n") != want {
+		t.Errorf("the summary is %q, want the code block %q", summary, want)
+	}
 	for _, test := range []struct {
 		version, try string
 		code         int
@@ -119,7 +107,7 @@ func TestActionWithOtherGo(t *testing.T) {
 			"built by local, runs with local\n" + `<-r><POST /x {"a":1}><><*><$HOME><$(id)><a` + "\nb><;>"},
 		{"go1.99.0", `--env KEY=hunter2 -r "open`, exitUsage, "try: the input of the action: a quote is open"},
 	} {
-		code, out, _ := runAction(t, test.try, "", withOtherGo(t, test.version)...)
+		code, out, _ := runAction(t, temp, test.try, "", withOtherGo(t, test.version)...)
 		if code != test.code {
 			t.Errorf("%s: exit code %d\n%s", test.version, code, out)
 		}

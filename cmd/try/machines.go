@@ -139,6 +139,16 @@ func insideNames() string {
 	return strings.Join(names, ", ")
 }
 
+// buildProgram compiles and loads a package. It is a variable so that tests can share builds.
+var buildProgram = func(ctx context.Context, step *step, pkg string, flags []string) (*program.Program, error) {
+	wasm, err := compile.Program(ctx, pkg, flags...)
+	if err != nil {
+		return nil, err
+	}
+	step.next("making machine code of %s", pkg)
+	return program.New(wasm)
+}
+
 func (t *trial) compile(ctx context.Context, pkg string) (*program.Program, error) {
 	step := t.step("compiling " + pkg)
 	defer step.end()
@@ -146,7 +156,7 @@ func (t *trial) compile(ctx context.Context, pkg string) (*program.Program, erro
 	if t.tags != "" {
 		flags = []string{"-tags", t.tags}
 	}
-	wasm, err := compile.Program(ctx, pkg, flags...)
+	p, err := buildProgram(ctx, step, pkg, flags)
 	if ctx.Err() != nil {
 		return nil, errInterrupted
 	}
@@ -154,11 +164,6 @@ func (t *trial) compile(ctx context.Context, pkg string) (*program.Program, erro
 		if others := programs(ctx); len(others) > 0 && !isProgram(ctx, pkg) {
 			return nil, fmt.Errorf("%s is no program (package main). There %s", pkg, others.String())
 		}
-		return nil, err
-	}
-	step.next("making machine code of %s", pkg)
-	p, err := program.New(wasm)
-	if err != nil {
 		return nil, err
 	}
 	t.say("builds", "%s, in %s", pkg, step.took())

@@ -10,7 +10,24 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim/program"
 )
+
+// TestMain makes the tests share their builds, so they must not run in parallel or change a program that has been built.
+// Program.Writes is shared too: a test of a service that keeps nothing needs a program that never writes a file.
+func TestMain(m *testing.M) {
+	build, built := buildProgram, map[string]*program.Program{}
+	buildProgram = func(ctx context.Context, step *step, pkg string, flags []string) (*program.Program, error) {
+		dir, err := filepath.Abs(pkg)
+		key := fmt.Sprint(dir, flags)
+		if err == nil && built[key] == nil {
+			built[key], err = build(ctx, step, pkg, flags)
+		}
+		return built[key], err
+	}
+	m.Run()
+}
 
 // try runs the command and returns its exit code and what it printed.
 func try(t *testing.T, args ...string) (code int, stdout, stderr string) {
