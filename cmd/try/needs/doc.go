@@ -21,6 +21,7 @@
 //	settings.go   Env and Spare, and the .env files that the program loads
 //	configs.go    configuration files in YAML, JSON, TOML and INI
 //	unwritten.go  a configuration file that has no example, made from the struct that it fills
+//	files.go      all files that may hold secrets, whether or not the program reads them
 //	image.go      the files and folders that a container image would have
 //	args.go       subcommands and flags
 //	migrates.go   whether the program makes its own tables
