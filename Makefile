@@ -37,10 +37,10 @@ help: ## list the targets
 demo: ## start a store on this machine, use it, print its real answers
 	SEEDS=$(SEEDS) ./scripts/demo
 
-test: ## run the tests, without those that take long (a minute or so)
-	go test -short -vet=off -p 3 $(TESTFLAGS) ./...
+test: ## run the quick tests
+	./scripts/test quick $(TESTFLAGS)
 
-test-all: ## run all tests, with many more random runs (about four minutes)
+test-all: ## run all tests, with many more random runs
 	go test -timeout 30m -vet=off ./...
 
 check: lint test ## what to run before a commit
@@ -62,7 +62,7 @@ test-releases: ## compare this tree with each release: WHAT=names (exported name
 test-shell: ## crash kvnode, with Pebble in it, at any write, in the simulator (NETSIM_FOR=1h for fresh seeds)
 	SHELL_TEST=1 go test -count=1 -timeout 0 -v ./internal/shelltest
 
-test-programs: ## run other programs in the simulator: WHAT=libraries, found, servers, queue or versions; default: all (half an hour)
+test-programs: ## run other programs in the simulator: WHAT=libraries, servers, queue or versions; default: all (half an hour)
 	SEEDS=$(SEEDS) GO=$(GO) ./scripts/test-programs $(WHAT)
 
 test-found: ## reproduce the bugs found in other projects (WHAT=NAME for one; power cuts need root)
@@ -75,7 +75,7 @@ simulate-image: ## build the image of the simulator, for deploy/simulate.yaml
 judge-binaries: ## build static files of the program judge for a release, into bin/release/ (WHAT=linux/amd64 for one)
 	./scripts/judge-binaries $(WHAT)
 
-bench: ## print the table of speeds (five minutes), or measure WHAT=go, ceiling, durable, restart, reshard, listing, deletions, recording, closed, watchers, earlier, simulator or checker
+bench: ## print the table of speeds (seven minutes), or measure WHAT=go, ceiling, durable, restart, reshard, listing, deletions, recording, closed, watchers, earlier, simulator or checker
 	@BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)
 
 soak: ## use and disturb a store of processes for MINUTES=10, judge every answer, and draw how it was (soak.html)
