@@ -39,7 +39,7 @@ func sequence(format string, size int) string {
 	return string(text[:len(text)-1])
 }
 
-// commonShapes are sent to every route. size is that of a body which the route reads.
+// commonShapes are sent to every route. size must be within the route's body limit.
 func commonShapes(size int) []shape {
 	depth := min(maxNesting, size/6)
 	level := `{` + sequence(`"%x":0`, 125) + `,"x":`

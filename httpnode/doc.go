@@ -29,7 +29,7 @@
 //	openapi.go              serves openapi.yaml, the description of the routes, which tests compare with the node
 //	body.go, scanner.go     a body, its limits and causal-metadata; strict JSON: nesting, duplicate names (quote.go)
 //	span.go, offsetset.go   scanned values, and arrays that are counted in place; finding duplicates in little memory
-//	footprint.go, large.go  the memory budgets of requests, and what a request reserves; large responses without copies
+//	footprint.go, large.go  the memory budgets and size estimates of requests; large responses without copies
 //	keys.go                 GET, PUT and DELETE of a key: the limits of key and value, the JSON of the answer
 //	post.go, change.go      POST of a key and of several keys; the members of a change, and which go together
 //	outcome.go              a POST or a write with an id at the machine, and the JSON of its answer

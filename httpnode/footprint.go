@@ -10,12 +10,12 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
-// budgets bound the memory of requests, one for each stage. A request waits only for a budget of which it holds nothing,
-// and never for that of an earlier stage. So requests cannot deadlock.
+// budgets bound the memory of requests, one for each stage. A request waits for bodies first and for decoded second,
+// and only while it holds none of that budget. This order rules out deadlocks.
 type budgets struct {
 	bodies    budget.Budget // from the first bytes of a body until it is decoded
 	decoded   budget.Budget // from before the scan until the response is written
-	responses budget.Budget // copies of values for a response, and large headers; they exist already, so nobody waits
+	responses budget.Budget // copies of values for a response, and large headers; already allocated, so there is no waiting
 }
 
 const (
@@ -32,8 +32,8 @@ func (b *budgets) setLimits(c *Config) {
 	b.decoded.Limit = b.responses.Limit
 }
 
-// charge is what a request of some size reserves of the budgets for decoded requests and responses. The limit on
-// connections covers small requests.
+// charge returns the reservation for a decoded request or a response of the given size. Small ones are free, because the
+// connection limit bounds them.
 func charge(size int) int64 {
 	if size <= connectionMemory {
 		return 0

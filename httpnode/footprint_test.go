@@ -70,7 +70,7 @@ func TestLargeWritesWait(t *testing.T) {
 	})
 }
 
-// TestResponseBudget rejects what needs memory that other responses hold, and nothing else.
+// TestResponseBudget checks that an exhausted budget rejects only the responses that need it.
 func TestResponseBudget(t *testing.T) {
 	n := realNode(t, Config{})
 	n.clients.responses.Limit = 1 << 20
@@ -124,7 +124,7 @@ func TestForwardedValueBudget(t *testing.T) {
 	wantJSON(t, do(n.Handler(), "GET", keyX, ""), 503, `{"error":"Too many large requests are under way; try again later","message":"Error in GET"}`)
 }
 
-// TestOversizedInsertion compares the early rejection with that of the machine, which gets an insertion that only fits
+// TestOversizedInsertion compares the early rejection with the machine's, which gets an insertion that only fits
 // into an empty set.
 func TestOversizedInsertion(t *testing.T) {
 	n := realNode(t, Config{})

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// A response is alive until its client has read it, and a small request can ask for a large one. So large values are
+// A response is alive until its client has read it, and a small request can have a large response. So large values are
 // written from where they are, without a copy for each client.
 
 const (

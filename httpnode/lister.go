@@ -22,7 +22,7 @@ type lister struct {
 	tokens   string // what the client has seen
 	deadline time.Time
 
-	mu     sync.Mutex         // for the next three: shards are asked concurrently
+	mu     sync.Mutex         // guards the next three: parts are fetched concurrently
 	memory budget.Reservation // for the parts
 	size   int                // of the parts, in bytes
 	busy   bool               // there was no memory for a part

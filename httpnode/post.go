@@ -19,7 +19,7 @@ type order struct {
 	session cookies
 	memory  budget.Reservation // for the decoded request
 
-	oversized *wire.Change // one of Changes that inserts more than a set can hold; it lacks its elements
+	oversized *wire.Change // the change whose insertion exceeds the set limit, if any; its elements are not decoded
 }
 
 // post changes a counter, a set or a lease.

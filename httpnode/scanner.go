@@ -144,7 +144,7 @@ func (s *scanner) comma() bool {
 	return true
 }
 
-// members scans what follows the opening brace of the outermost object.
+// members scans the outermost object after its opening brace.
 func (s *scanner) members(visit func(name []byte, value span)) error {
 	s.open = append(s.open, container{end: '}'})
 	for first := true; ; first = false {

@@ -56,7 +56,7 @@ func readLimit(path string) uint64 {
 	return limit
 }
 
-// programMemory is about what the garbage collector does not see, in bytes: mostly the pages of the executable.
+// programMemory approximates the resident bytes outside the Go runtime, mostly the pages of the executable.
 const programMemory = 20 << 20
 
 // boundGarbage sets the garbage collector's memory limit, unless GOMEMLIMIT has set it. Without one the heap grows to twice

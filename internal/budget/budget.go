@@ -26,7 +26,7 @@ type waiter struct {
 // freeOfCharge is the size up to which nothing is taken from a budget.
 const freeOfCharge = 4 << 10
 
-// Take raises what its caller holds to at least size. It reports whether there was enough; if not, nothing has changed.
+// Take raises *held to at least size, and reports whether there was enough. If not, it changes nothing.
 func (b *Budget) Take(held *int64, size int64) bool {
 	if size <= freeOfCharge || size <= *held {
 		return true

@@ -103,7 +103,7 @@ func (w *response) Write(p []byte) (int, error) {
 	}
 	if !w.sent {
 		now := time.Now()
-		_ = w.conn.SetWriteDeadline(after(now, w.timeout)) // if the connection is closed, the write says so
+		_ = w.conn.SetWriteDeadline(after(now, w.timeout)) // on a closed connection the write fails too
 		w.send(now)
 	}
 	if w.err != nil {
@@ -114,7 +114,7 @@ func (w *response) Write(p []byte) (int, error) {
 	return n, w.err
 }
 
-// finish sends what is left of the response, and reports whether the connection goes on.
+// finish sends the rest of the response, and reports whether the connection goes on.
 func (w *response) finish(now time.Time) bool {
 	if w.WriteHeader(http.StatusOK); !w.sent {
 		w.send(now)
