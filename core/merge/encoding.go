@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"encoding/binary"
 	"math"
 	"slices"
 
@@ -20,9 +21,9 @@ func Append(buf []byte, s *State) []byte {
 	for _, share := range s.Shares {
 		buf = codec.AppendInt(append(appendMark(buf, share.Mark), byte(share.Kind)), share.Amount)
 	}
-	// Most elements have one mark: a replica, and a number that is small or a time.
-	const perElement = 12
-	buf = codec.AppendUint(slices.Grow(buf, s.textSize()+perElement*len(s.Elements)), uint64(len(s.Elements)))
+	// The capacity is a hint: most elements have one mark, whose number takes at most one varint.
+	buf = slices.Grow(buf, s.textSize()+len(s.Elements)*(binary.MaxVarintLen64+2))
+	buf = codec.AppendUint(buf, uint64(len(s.Elements)))
 	for _, e := range s.Elements {
 		buf = codec.AppendUint(codec.AppendBytes(buf, e.Text), uint64(len(e.Marks)))
 		for _, m := range e.Marks {
