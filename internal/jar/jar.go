@@ -6,6 +6,7 @@
 package jar
 
 import (
+	"hash/crc32"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,6 +18,9 @@ const (
 	named = 11
 	// MaxToken is the longest token that fits: browsers keep up to 4,096 bytes of a cookie, its attributes included.
 	MaxToken = 4000
+	// maxDeleted limits the cookies that one response deletes, at 54 bytes each. By default nginx fails with 502 if the headers of a
+	// response exceed 4 KiB, and the client would then never get rid of its cookies.
+	maxDeleted = 32
 )
 
 // Sent returns the tokens that came with a request as cookies.
@@ -67,10 +71,14 @@ func Keep(header http.Header, r *http.Request, tokens, sent []string) {
 			header.Add("Set-Cookie", name(token)+"="+token+attributes(r))
 		}
 	}
-	for _, old := range sent {
-		if !slices.Contains(tokens, old) {
-			header.Add("Set-Cookie", name(old)+"=; Path=/; Max-Age=0")
-		}
+	covered := slices.DeleteFunc(slices.Clone(sent), func(old string) bool { return slices.Contains(tokens, old) })
+	if len(covered) > maxDeleted {
+		// The choice depends on the new tokens, so that concurrent responses delete different cookies.
+		first := int(crc32.ChecksumIEEE([]byte(strings.Join(tokens, ",")))>>1) % len(covered)
+		covered = slices.Concat(covered[first:], covered[:first])[:maxDeleted]
+	}
+	for _, old := range covered {
+		header.Add("Set-Cookie", name(old)+"=; Path=/; Max-Age=0")
 	}
 }
 

@@ -105,6 +105,45 @@ func TestKeep(t *testing.T) {
 	}
 }
 
+// TestBurst starts with the cookies of 90 concurrent responses. Later responses must fit nginx's buffer, and leave a single cookie.
+func TestBurst(t *testing.T) {
+	kept, err := cookiejar.New(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := &url.URL{Scheme: "http", Host: "store", Path: "/"}
+	respond := func(n int, sent []string) {
+		header := http.Header{}
+		Keep(header, new(http.Request), []string{fmt.Sprintf("%060d", n)}, sent)
+		var text strings.Builder
+		if err := header.Write(&text); err != nil || text.Len() > 2048 {
+			t.Fatalf("response %d has %d bytes of cookies, want at most 2048: %v", n, text.Len(), err)
+		}
+		kept.SetCookies(at, (&http.Response{Header: header}).Cookies())
+	}
+	sent := func() (tokens []string) {
+		for _, cookie := range kept.Cookies(at) {
+			tokens = append(tokens, cookie.Value)
+		}
+		return tokens
+	}
+	for burst := range 3 {
+		before := sent()
+		for n := range 90 {
+			respond(100*burst+n, before)
+		}
+		if n := len(sent()); n != 90 {
+			t.Fatalf("burst %d leaves %d cookies, want 90", burst, n)
+		}
+	}
+	for n := range 3 {
+		respond(1000+n, sent())
+	}
+	if n := len(sent()); n != 1 {
+		t.Errorf("%d cookies remain, want 1", n)
+	}
+}
+
 // TestSent wants foreign cookies to be left alone.
 func TestSent(t *testing.T) {
 	r := &http.Request{Header: http.Header{"Cookie": {`id=3; sequitur--this-store=a-token-of-this-store; sequitur-x=y`, "sequitur--this-store=changed"}}}
