@@ -23,6 +23,7 @@ type request struct {
 	path   string // of a read: with its query
 	body   []byte
 	key    string // "" for none, or several
+	scope  string // a key or prefix that the request needs permission for
 	slot   int    // of the first key, -1 for none
 
 	// Of a write.
@@ -100,7 +101,15 @@ func (s *Store) send(ctx context.Context, method, url string, body []byte, seen 
 // try asks one node.
 func (s *Store) try(ctx context.Context, n *node, r *request, seen []string, how attempt) outcome {
 	if !r.writes() {
-		return s.exchange(ctx, n, r, r.path, seen)
+		// Merging with the read itself needs no other shard and no other permission.
+		folded, failed := s.fold(ctx, n, r, seen, maxHeader)
+		if failed != nil {
+			return *failed
+		}
+		return s.exchange(ctx, n, r, r.path, folded)
+	}
+	if fit(seen, maxHeader) < len(seen) {
+		r, seen = r.withTokens(seen), nil
 	}
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)

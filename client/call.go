@@ -29,6 +29,8 @@ func (s *Store) call(ctx context.Context, r *request) (*answer, error) {
 		store: s, request: r, session: s.sessionOf(ctx), patience: s.nodes.patience(), pause: firstPause,
 		ended: make(chan outcome), over: make(chan struct{}), once: s.newOnce(r),
 	}
+	c.session.enter(s, r.scope)
+	defer c.session.leave(ctx)
 	defer close(c.over)
 	c.begin()
 	for {
@@ -150,12 +152,14 @@ func (c *calling) tooSlow(nodes []*node) {
 
 // judge decides whether an outcome is the answer.
 func (c *calling) judge(ctx context.Context, o *outcome) (a *answer, done bool, err error) {
+	withheld := false // the request lacked tokens of this store
 	if o.answer != nil && o.answer.Token != "" {
-		c.session.replace(o.seen, o.answer.Token)
 		c.store.brand.learn(o.answer.Token)
+		withheld = c.blind && slices.ContainsFunc(c.store.brand.of(c.session.seen()), func(token string) bool { return token != o.answer.Token })
+		c.session.replace(o.seen, o.answer.Token)
 	}
 	if o.err == nil {
-		if c.blind && o.answer.Token != "" && !c.request.writes() && len(c.store.brand.of(c.session.seen())) > 1 {
+		if withheld && !c.request.writes() {
 			c.blind = false // now it is known what to send
 			c.begin()
 			return nil, false, nil

@@ -13,6 +13,8 @@
 // Between services a session travels by itself: Transport takes it along with a request, and Handler receives it. CookieHandler gives
 // it to browsers. With news by another way, such as a queue, send Seen, and let the receiver begin its session WithSession of that.
 //
+// A session stays small however many calls run concurrently: the client drops tokens that others cover, and has a node merge the rest.
+//
 // # Nodes
 //
 // A client learns the other nodes from those it is given. It asks the nearest one that has a key, and the next one if that fails. A read
@@ -50,6 +52,7 @@
 //	once.go                 the id of a write: when it is sent, repeated or dropped
 //	nodes.go, look.go       which node is asked first, its patience, the until= of a write; how members are learned
 //	session.go, brand.go    the tokens of a session; dropping the tokens of another store
+//	token.go, compact.go    dropping tokens that others cover; having a node merge the rest
 //	pass.go                 Handler, Transport, CookieHandler: sessions between services, and in cookies
 //	watch.go, stream.go     Watch, its Age, and going on at another node; parsing the event stream, and its silence
 package client

@@ -124,7 +124,7 @@ func (s *Store) pages(ctx context.Context, prefix string, values bool) iter.Seq2
 	}
 	return func(yield func(*answer, error) bool) {
 		for path := listPath + "?" + query.Encode(); path != ""; {
-			a, err := s.call(ctx, &request{method: http.MethodGet, path: path, slot: -1})
+			a, err := s.call(ctx, &request{method: http.MethodGet, path: path, scope: prefix, slot: -1})
 			if !yield(a, err) || err != nil {
 				return
 			}

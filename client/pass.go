@@ -24,6 +24,9 @@ func pass(next http.Handler, cookies bool) http.Handler {
 			ctx = WithSession(ctx, slices.Concat(r.Header[tokenHeader], kept)...)
 		}
 		p := &passing{ResponseWriter: w, tell: func() {
+			if own, ok := ctx.Value(sessionKey{}).(*session); ok {
+				own.compact(ctx, maxIdle)
+			}
 			if seen := Seen(ctx); seen != "" {
 				w.Header().Set(tokenHeader, seen)
 			}
@@ -87,6 +90,7 @@ func (t Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !ok {
 		return base.RoundTrip(r)
 	}
+	own.compact(r.Context(), maxHeader)
 	sent := own.seen()
 	if len(sent) > 0 {
 		r = r.Clone(r.Context())

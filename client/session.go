@@ -7,11 +7,14 @@ import (
 	"sync"
 )
 
-// session is what somebody has seen: as few tokens as stand for all of it. An answer has one that covers those that its request
-// was sent with. Answers that are under way at the same time each leave theirs, until a request has taken both.
+// session is a set of tokens that together cover everything a caller has read and written. The token of a response replaces those of
+// its request. Concurrent responses each add one, and prune removes those that become redundant.
 type session struct {
 	mu     sync.Mutex
 	tokens []string
+	calls  int    // in flight
+	store  *Store // of the latest call; nil before the first
+	scope  string // the key or prefix of the latest call
 }
 
 type sessionKey struct{}
@@ -20,9 +23,7 @@ type sessionKey struct{}
 // and read before. It has already seen what seen stands for: what Seen returned elsewhere, or the causal-metadata of an answer.
 func WithSession(ctx context.Context, seen ...string) context.Context {
 	s := new(session)
-	for _, text := range seen {
-		s.replace(nil, split(text)...)
-	}
+	s.replace(nil, split(strings.Join(seen, ","))...)
 	return context.WithValue(ctx, sessionKey{}, s)
 }
 
@@ -34,26 +35,47 @@ func Seen(ctx context.Context) string {
 	return ""
 }
 
-// split takes a list of tokens apart. What cannot be one, since somebody has sent nonsense, is left out.
-func split(text string) []string {
-	tokens := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' })
-	return slices.DeleteFunc(tokens, func(token string) bool {
-		return len(token) <= branded || strings.ContainsFunc(token, func(r rune) bool {
-			return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '-' && r != '_'
-		})
-	})
-}
-
 func (s *session) seen() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.tokens)
 }
 
-// replace puts some tokens in the place of those that they cover.
+// replace adds tokens, and removes covered, which they must cover.
 func (s *session) replace(covered []string, tokens ...string) {
+	gone := make(map[string]bool, len(covered))
+	for _, token := range covered {
+		gone[token] = true
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.tokens = slices.DeleteFunc(s.tokens, func(t string) bool { return slices.Contains(covered, t) || slices.Contains(tokens, t) })
-	s.tokens = append(s.tokens, tokens...)
+	s.tokens = prune(append(slices.DeleteFunc(s.tokens, func(token string) bool { return gone[token] }), tokens...))
+}
+
+// enter records the start of a call.
+func (s *session) enter(store *Store, scope string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.calls, s.store, s.scope = s.calls+1, store, scope
+}
+
+// leave records the end of a call. The last call of a burst compacts the session, so that Seen returns a short text.
+func (s *session) leave(ctx context.Context) {
+	s.mu.Lock()
+	s.calls--
+	last := s.calls == 0
+	s.mu.Unlock()
+	if last {
+		s.compact(ctx, maxIdle)
+	}
+}
+
+// compact tries to shorten the tokens to limit bytes, with the store of the latest call.
+func (s *session) compact(ctx context.Context, limit int) {
+	s.mu.Lock()
+	store, scope, long := s.store, s.scope, exceeds(s.tokens, limit)
+	s.mu.Unlock()
+	if long && store != nil {
+		store.compact(ctx, s, scope, limit)
+	}
 }

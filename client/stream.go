@@ -36,7 +36,13 @@ func (w *watch) listen(ctx context.Context, n *node, pulse bool) *Error {
 	if w.last != "" {
 		r.Header.Set("Last-Event-ID", w.last)
 	} else {
-		r.Header[tokenHeader] = w.store.sessionOf(ctx).seen()
+		seen, err := w.tokens(ctx, n)
+		if err != nil {
+			return err
+		}
+		if len(seen) > 0 {
+			r.Header.Set(tokenHeader, strings.Join(seen, ","))
+		}
 	}
 
 	in.silence = time.AfterFunc(in.patience, func() { giveUp(silentError{}) })
@@ -59,6 +65,17 @@ func (w *watch) listen(ctx context.Context, n *node, pulse bool) *Error {
 		return noAnswer(ctx, n, "", err)
 	}
 	return nil
+}
+
+// tokens returns the session's tokens in a form that fits a request header.
+func (w *watch) tokens(ctx context.Context, n *node) ([]string, *Error) {
+	ctx, cancel := context.WithTimeout(ctx, firstSilence)
+	defer cancel()
+	seen, failed := w.store.fold(ctx, n, mergeRequest(w.prefix), w.store.sessionOf(ctx).seen(), maxHeader)
+	if failed != nil {
+		return nil, failed.err
+	}
+	return seen, nil
 }
 
 // event is what a node tells of changes.

@@ -29,7 +29,7 @@ func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, err
 	if len(query) > maxQuery {
 		return nil, &Error{Code: Invalid, Reason: fmt.Sprintf("the keys take %d bytes in a URL, and the limit is %d KiB; read fewer at once", len(query), maxQuery>>10)}
 	}
-	a, err := s.call(ctx, &request{method: http.MethodGet, path: listPath + "?" + query, slot: -1})
+	a, err := s.call(ctx, &request{method: http.MethodGet, path: listPath + "?" + query, scope: keys[0], slot: -1})
 	if err != nil {
 		return nil, err
 	}

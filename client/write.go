@@ -186,5 +186,5 @@ func (w *write) request() *request {
 }
 
 func onKey(method, key string) *request {
-	return &request{method: method, path: keyPath + escape(key), key: key, slot: int(shard.SlotOf(key))}
+	return &request{method: method, path: keyPath + escape(key), key: key, scope: key, slot: int(shard.SlotOf(key))}
 }

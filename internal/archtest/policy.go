@@ -174,8 +174,8 @@ var table = []row{
 	{packages: "./internal/peers", allow: []string{"./core/...", "./internal/budget", "./internal/door", "./internal/socket"}},
 	{
 		packages:  "./client",
-		allow:     []string{"./core/shard", "./internal/jar"},
-		testAllow: []string{"./client/storetest"},
+		allow:     []string{"./core/causal", "./core/codec", "./core/shard", "./internal/jar"},
+		testAllow: []string{"./client/storetest", "./core/hlc", "./core/token"},
 	},
 	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode"}},
 	{packages: "./internal/lines"},
@@ -309,7 +309,7 @@ var table = []row{
 		packages:  "./internal/shelltest",
 		testAllow: []string{"./cmd/simulate/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest"},
 	},
-	{packages: "./internal/clienttest", testAllow: []string{"./client/...", "./core", "./httpnode", "./internal/door"}},
+	{packages: "./internal/clienttest", testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./httpnode", "./internal/door"}},
 	{packages: "./internal/apps", allow: []string{"./client"}, testAllow: []string{"./client/storetest", "./internal/apps"}},
 	{packages: "./internal/dockertest", testAllow: []string{"./internal/apitest"}},
 	{

@@ -11,6 +11,9 @@
 //	front_test.go      a proxy before a node, through which a case disturbs requests
 //	keys_test.go       cases: keys, values, conditions, listings, bad input, closed stores
 //	sessions_test.go   cases: what a session has seen
+//	size_test.go       cases: sessions stay small
+//	strict_test.go     a proxy with nginx's limits, which records tokens
+//	go_test.go         a driver for the Go client, which runs the cases of size_test.go
 //	faults_test.go     cases: nodes that fail, answers that are lost
 //	once_test.go       cases: ids, and for how long a write is repeated
 //	changes_test.go    cases: counters, sets, several keys, leases

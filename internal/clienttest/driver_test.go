@@ -27,17 +27,29 @@ var cases = map[string]func(*testing.T, *driver){
 	"counters and sets": testCountersAndSets, "several keys": testSeveralKeys, "lease": testLease, "lease cut off": testLeaseCutOff,
 	"watch": testWatch, "watch fails over": testWatchFailsOver, "half a step": testHalfAStep,
 	"missing tag": testMissingTag, "no JSON": testNoJSON, "elements of Go": testElementsOfGo, "long lease": testLongLease,
-	"earlier node": testEarlierNode,
+	"earlier node": testEarlierNode, "corrupt token": testCorruptToken,
 }
 
 func TestPython(t *testing.T) {
 	optIn(t)
-	runCases(t, cmp.Or(os.Getenv("PYTHON"), "python3"), "-B", "-S", "-X", "dev", "testdata/driver.py")
+	t.Parallel()
+	runCases(t, python()...)
 }
 
-// TestTypeScript compiles the package, and puts it where a package manager would.
 func TestTypeScript(t *testing.T) {
 	optIn(t)
+	t.Parallel()
+	runCases(t, typeScript(t)...)
+}
+
+// python returns the command that starts the Python driver.
+func python() []string {
+	return []string{cmp.Or(os.Getenv("PYTHON"), "python3"), "-B", "-S", "-X", "dev", "testdata/driver.py"}
+}
+
+// typeScript compiles the package, puts it where a package manager would, and returns the command that starts its driver.
+func typeScript(t *testing.T) []string {
+	t.Helper()
 	const source = "../../client/typescript"
 	dir := t.TempDir()
 	installed := filepath.Join(dir, "node_modules", "sequitur-kv")
@@ -50,7 +62,7 @@ func TestTypeScript(t *testing.T) {
 			t.Fatalf("%s: %v\n%s", command[0], err, out)
 		}
 	}
-	runCases(t, "node", filepath.Join(dir, "driver.mjs"))
+	return []string{"node", filepath.Join(dir, "driver.mjs")}
 }
 
 func optIn(t *testing.T) {
@@ -58,7 +70,6 @@ func optIn(t *testing.T) {
 	if os.Getenv("SEQUITUR_CLIENTS") == "" {
 		t.Skip("it needs more than Go: make test-with WHAT=clients")
 	}
-	t.Parallel()
 }
 
 func runCases(t *testing.T, command ...string) {
@@ -76,6 +87,7 @@ type driver struct {
 	t         *testing.T
 	command   []string
 	authority string // a file with a certificate to trust, "" for none
+	gated     bool   // the command burst itself holds the calls until all have started
 	in        io.Writer
 	out       *json.Decoder
 }

@@ -1,6 +1,7 @@
 package clienttest
 
 import (
+	"encoding/base64"
 	"net/http"
 	"strings"
 	"sync"
@@ -65,6 +66,29 @@ func wantTokens(t *testing.T, c remote, n int) {
 	if seen := c.do("seen").text(); len(strings.Split(seen, ",")) != n {
 		t.Fatalf("the session has seen %s, want %d tokens", seen, n)
 	}
+}
+
+// testCorruptToken imports a token that appears to cover a good one, but has a wrong MAC. The good one must still count.
+func testCorruptToken(t *testing.T, d *driver) {
+	store := storetest.New(t)
+	writer, ctx := store.Nodes[0].Client(), client.WithSession(t.Context())
+	must(t, writer.Put(ctx, "k", 1))
+	good := client.Seen(ctx)
+	must(t, writer.Put(ctx, "k", 2))
+	raw, err := base64.RawURLEncoding.DecodeString(client.Seen(ctx))
+	must(t, err)
+	raw[len(raw)-1]++
+	corrupt := base64.RawURLEncoding.EncodeToString(raw)
+
+	p := newStrict(t, store, "")
+	c := d.only("a", 20, p.url).session("a", good)
+	c.do("merge", corrupt).succeeds()
+	for range 2 { // the first call learns which store this is, and the second removes the corrupt token
+		c.do("get", "app/other").gives("absent")
+		p.wantCovers("the last request", p.lastSent(), good)
+	}
+	wantTokens(t, c, 1)
+	p.wantCovers("the session", c.do("seen").text(), good)
 }
 
 // testForeignTokens imports a good token among bad ones. The good one still counts.

@@ -15,6 +15,8 @@ Reading order:
     _lease.py    Lease, and its renewal
     _errors.py   an exception for each code
     _session.py  the tokens of a session
+    _token.py    dropping tokens that others cover
+    _compact.py  having a node merge the rest
     _request.py  requests and answers
     _call.py     which failure leads to another node, and which to an exception
     _once.py     which attempts of a write have its id, and for how long it is repeated

@@ -6,15 +6,18 @@ import ssl
 import time
 from typing import NoReturn
 
+from ._compact import (
+    COMPACT_TIMEOUT, MAX_HEADER, MAX_IDLE, TOKEN_HEADER, exceeds, fit, fold, merger, with_tokens,
+)
 from ._entry import path_of
 from ._errors import Error, Unavailable
 from ._http import BROKEN, NotSent, Waiting, until
 from ._nodes import LOOK_TIME, Node, Nodes
 from ._once import Once
 from ._request import Answer, Request, read_answer
-from ._session import BRAND, Session
+from ._session import Session
+from ._token import BRAND
 
-TOKEN_HEADER = "X-Causal-Metadata"
 FIRST_PAUSE, LAST_PAUSE = 0.05, 1.0  # seconds between rounds in which nobody could answer
 READ_PATIENCE = 0.5  # with the first node of a read; it doubles with each one that is too slow
 FIRST_ANSWERS = (409, 412, 422)  # these refusals speak of a write, the others only of one attempt
@@ -25,10 +28,29 @@ class Call:
         self._nodes, self._session, self._request = nodes, session, request
         self._deadline = time.monotonic() + timeout
         self._patience = READ_PATIENCE
+        self._node: Node | None = None  # of the latest attempt
         self._once = Once(nodes, request)
         self._failure: Error = Unavailable("no node has answered in time", request.key)
 
     def run(self) -> Answer:
+        self._session.enter()
+        try:
+            return self._ask_all()
+        finally:
+            if self._session.leave():
+                self._compact()
+
+    def _compact(self) -> None:
+        """Have a node merge the tokens that a burst of calls left. A failure changes nothing."""
+        tokens = self._session.texts(self._nodes.brand)
+        timeout = min(COMPACT_TIMEOUT, self._deadline - time.monotonic())
+        if self._node and exceeds(tokens, MAX_IDLE) and timeout > 0:
+            scope = self._request.key or self._request.scope
+            merged = fold(tokens, MAX_IDLE, merger(self._nodes, self._node, scope, timeout))
+            if isinstance(merged, list):
+                self._session.replace(tokens, *merged)
+
+    def _ask_all(self) -> Answer:
         pause = FIRST_PAUSE
         while True:
             distrusted = True
@@ -74,21 +96,46 @@ class Call:
     def _ask_in_session(self, node: Node) -> Answer:
         """Ask with the tokens of the session, without those that the store cannot read."""
         nodes, session, request = self._nodes, self._session, self._request
-        answer = self._ask(node, request, session.tokens(nodes.brand))
+        answer = self._ask(node, request, session.texts(nodes.brand))
         if answer.code != "drop-metadata":
             return answer
         # Nothing was done. A read with each token alone shows which of them still count.
-        brand, nodes.brand, seen = nodes.brand, "", session.tokens()
+        brand, nodes.brand = nodes.brand, ""
         read = Request("GET", path_of(request.key) if request.writes else request.path)
-        bad = [t for t in seen if self._ask(node, read, [t]).code in ("drop-metadata", "denied")]
-        session.replace([t for t in bad if t[:BRAND] == brand], "")  # other stores need theirs
-        answer = self._ask(node, request, [t for t in seen if t not in bad])
+        pending, tried, good, bad = session.tokens(), set(), [], []
+        while pending:
+            if (token := pending.pop()) in tried:
+                continue
+            tried.add(token)
+            if self._ask(node, read, [token.text]).code in ("drop-metadata", "denied"):
+                bad.append(token)
+                pending += token.displaced
+            else:
+                good.append(token.text)
+        session.reject([t for t in bad if t.text[:BRAND] == brand])  # other stores need theirs
+        answer = self._ask(node, request, good)
         if answer.code == "drop-metadata":  # one of the reads has failed
             answer.code = "unavailable"
         return answer
 
     def _ask(self, node: Node, request: Request, seen: list[str]) -> Answer:
-        path, sent = request.path, False
+        """Send a request with any number of tokens, and add the response's token to the session."""
+        if not request.writes:  # merging with the read itself needs no other shard or permission
+            folded = fold(seen, MAX_HEADER, lambda batch: self._send(node, request, batch))
+            if isinstance(folded, Answer):
+                return folded
+            answer = self._send(node, request, folded)
+        elif fit(seen, MAX_HEADER) < len(seen):
+            answer = self._send(node, with_tokens(request, seen), [])
+        else:
+            answer = self._send(node, request, seen)
+        if token := answer.fields.get("causal-metadata"):
+            self._session.replace(seen, token)
+            self._nodes.brand = token[:BRAND]
+        return answer
+
+    def _send(self, node: Node, request: Request, seen: list[str]) -> Answer:
+        self._node, path, sent = node, request.path, False
         headers = {**request.headers, TOKEN_HEADER: ",".join(seen)} if seen else request.headers
         try:
             if request.writes:
@@ -112,9 +159,6 @@ class Call:
                 cause = error.__cause__ or error
                 return Answer("unavailable", f"it does not answer: {error}", cause=cause)
             return Answer("unknown", f"the write may have been made: {error!r}", cause=error)
-        if token := answer.fields.get("causal-metadata"):
-            self._session.replace(seen, token)
-            self._nodes.brand = token[:BRAND]
         if shard := answer.fields.get("shard-id"):
             self._nodes.owned(request.key, shard)
         return answer

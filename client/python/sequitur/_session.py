@@ -1,4 +1,4 @@
-"""What a session has seen."""
+"""The tokens of a session."""
 
 from __future__ import annotations
 
@@ -6,30 +6,61 @@ import re
 import threading
 from collections.abc import Collection
 
-BRAND = 12
-"""The tokens of one store share so many leading characters."""
+from ._token import BRAND, Token, prune
 
 _TOKEN = re.compile(r"[A-Za-z0-9_-]{%d,}" % (BRAND + 1))
 
 
 class Session:
-    """As few tokens as stand for all that was seen.
+    """A set of tokens that together cover everything a caller has read and written.
 
-    The token of an answer covers those that its request was sent with. Concurrent answers each
-    leave theirs, until one request has taken them all.
+    The token of a response replaces those of its request. Concurrent responses each add one, and
+    prune removes those that become redundant.
     """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._tokens: list[str] = []
+        self._tokens: list[Token] = []
+        self._calls = 0  # in flight
 
-    def tokens(self, brand: str = "") -> list[str]:
+    def tokens(self, brand: str = "") -> list[Token]:
         with self._lock:
-            return [token for token in self._tokens if token.startswith(brand)]
+            return [token for token in self._tokens if token.text.startswith(brand)]
 
-    def replace(self, covered: Collection[str], text: str) -> None:
-        """Put the tokens of a text in the place of others. What cannot be a token is left out."""
-        new = [token for token in re.split(r"[,\s]+", text) if _TOKEN.fullmatch(token)]
+    def texts(self, brand: str = "") -> list[str]:
+        return [token.text for token in self.tokens(brand)]
+
+    def merge(self, seen: str) -> None:
+        """Add a comma-separated list of tokens. Text that cannot be a token is skipped."""
+        texts = filter(_TOKEN.fullmatch, re.split(r"[,\s]+", seen))
+        self._update((), [Token(text, imported=True) for text in texts])
+
+    def replace(self, covered: Collection[str], *texts: str) -> None:
+        """Add tokens that a node returned, and remove the tokens that they cover."""
+        if all(map(_TOKEN.fullmatch, texts)):
+            self._update({*covered, *texts}, [Token(text, imported=False) for text in texts])
+
+    def reject(self, tokens: Collection[Token]) -> None:
+        """Remove tokens that the store has rejected, and restore those that they displaced."""
+        gone = {token.text for token in tokens}
+        self._update(gone, [t for token in tokens for t in token.displaced if t.text not in gone])
+
+    def _update(self, gone: Collection[str], new: list[Token]) -> None:
         with self._lock:
-            kept = [token for token in self._tokens if token not in covered]
-            self._tokens = list(dict.fromkeys(kept + new))
+            distinct = {token.text: token for token in self._tokens if token.text not in gone}
+            for token in new:
+                known = distinct.setdefault(token.text, token)
+                if known is not token and known.imported:
+                    known.displaced += token.displaced
+            self._tokens = prune(list(distinct.values()))
+
+    def enter(self) -> None:
+        """Record the start of a call."""
+        with self._lock:
+            self._calls += 1
+
+    def leave(self) -> bool:
+        """Record the end of a call, and report whether no other one is in flight."""
+        with self._lock:
+            self._calls -= 1
+            return self._calls == 0

@@ -78,11 +78,11 @@ class Store:
     @property
     def seen(self) -> str:
         """Stands for all that the session has seen. Keep it, or send it to other programs."""
-        return ",".join(self._session.tokens())
+        return ",".join(self._session.texts())
 
     def merge(self, seen: str) -> None:
         """Let this session see what another one has seen."""
-        self._session.replace([], seen)
+        self._session.merge(seen)
 
     def get(self, key: str, default: Any = None) -> Any:
         """Return the value of a key, or default if it has none."""
@@ -99,7 +99,7 @@ class Store:
         if "" in wanted:
             raise Invalid("a key is empty")
         query = "&".join("key=" + escape(key) for key in wanted)
-        return {entry.key: entry for entry in self._entries(query)} if wanted else {}
+        return {entry.key: entry for entry in self._entries(query, next(iter(wanted)))} if wanted else {}
 
     def put(
         self, key: str, value: Any, *, ttl: float | None = None, if_absent: bool = False,
@@ -205,24 +205,24 @@ class Store:
 
     def keys(self, prefix: str = "") -> Iterator[str]:
         """Yield the keys of a prefix in byte order. Each page is read at its own moment."""
-        for page in self._pages(f"{LIST_PATH}?prefix={escape(prefix)}"):
+        for page in self._pages(f"{LIST_PATH}?prefix={escape(prefix)}", prefix):
             yield from map(key_of, page["keys"])
 
     def entries(self, prefix: str = "") -> Iterator[Entry]:
         """Yield the keys of a prefix with their values."""
-        return self._entries(f"prefix={escape(prefix)}&values=true")
+        return self._entries(f"prefix={escape(prefix)}&values=true", prefix)
 
     def watch(self, prefix: str = "") -> Watch:
         """Follow a prefix: first all of its keys, then each change. The session sees the steps."""
-        return Watch(self._nodes, self._session, f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1")
+        return Watch(self._nodes, self._session, f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1", prefix)
 
-    def _entries(self, query: str) -> Iterator[Entry]:
-        for page in self._pages(f"{LIST_PATH}?{query}"):
+    def _entries(self, query: str, scope: str) -> Iterator[Entry]:
+        for page in self._pages(f"{LIST_PATH}?{query}", scope):
             yield from (entry_of(key_of(entry["key"]), entry) for entry in page["entries"])
 
-    def _pages(self, path: str) -> Iterator[dict[str, Any]]:
+    def _pages(self, path: str, scope: str) -> Iterator[dict[str, Any]]:
         while path:
-            page = self._call(Request("GET", path)).fields
+            page = self._call(Request("GET", path, scope=scope)).fields
             yield page
             path = page.get("next", "")
 

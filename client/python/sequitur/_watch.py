@@ -11,7 +11,8 @@ from collections.abc import Generator, Iterator
 from dataclasses import dataclass, field
 from http.client import HTTPResponse
 
-from ._call import FIRST_PAUSE, LAST_PAUSE, TOKEN_HEADER
+from ._call import FIRST_PAUSE, LAST_PAUSE
+from ._compact import MAX_HEADER, TOKEN_HEADER, fold, merger
 from ._entry import Entry, entry_of, key_of
 from ._http import BROKEN, CONNECT_TIME
 from ._nodes import Node, Nodes
@@ -36,8 +37,8 @@ class Step:
 class Watch:
     """An iterator of steps, and a context manager. It goes on at another node if one fails."""
 
-    def __init__(self, nodes: Nodes, session: Session, path: str) -> None:
-        self._nodes, self._session, self._path = nodes, session, path
+    def __init__(self, nodes: Nodes, session: Session, path: str, prefix: str) -> None:
+        self._nodes, self._session, self._path, self._prefix = nodes, session, path, prefix
         self._closed = threading.Event()
         self._last = ""  # the id of the last whole step
         self._given = ""  # the token that the session has of this watch
@@ -103,9 +104,15 @@ class Watch:
             if not pulses:
                 attend(silent)
 
-        headers = {"Accept": "text/event-stream", TOKEN_HEADER: ",".join(self._session.tokens())}
+        headers = {"Accept": "text/event-stream"}
         if self._last:
-            headers = {"Accept": "text/event-stream", "Last-Event-ID": self._last}
+            headers["Last-Event-ID"] = self._last
+        else:
+            read = merger(self._nodes, node, self._prefix, FIRST_SILENCE)
+            seen = fold(self._session.texts(), MAX_HEADER, read)
+            if isinstance(seen, Answer):
+                return seen
+            headers[TOKEN_HEADER] = ",".join(seen)
         try:
             with self._nodes.transport.send(
                 node.base, "GET", self._path, headers, None, CONNECT_TIME, waiting

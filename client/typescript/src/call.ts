@@ -1,12 +1,13 @@
+import { COMPACT_TIMEOUT, exceeds, fit, fold, MAX_HEADER, MAX_IDLE, merger, TOKEN_HEADER, withTokens } from "./compact.js";
 import { pathOf } from "./entry.js";
 import { StoreError } from "./errors.js";
 import type { Node, Nodes } from "./nodes.js";
 import { Once } from "./once.js";
 import { errorOf, isDistrusted, isUnsent, noAnswer, readAnswer, type Answer, type Request } from "./request.js";
-import { BRAND, type Session } from "./session.js";
+import type { Session } from "./session.js";
 import { now, Scope, sleep } from "./time.js";
+import { BRAND, type Token } from "./token.js";
 
-export const TOKEN_HEADER = "X-Causal-Metadata";
 export const FIRST_PAUSE = 50; // ms between rounds in which nobody could answer
 export const LAST_PAUSE = 1000;
 const READ_PATIENCE = 500; // with the first node of a read; it doubles with each one that is too slow
@@ -15,6 +16,7 @@ const FIRST_ANSWERS = [409, 412, 422]; // these refusals speak of a write, the o
 /** A request on its way to an answer: which failure leads to another node, and which ends it. */
 export class Call {
   #patience = READ_PATIENCE;
+  #node?: Node; // of the latest attempt
   #failure: StoreError;
   readonly #once: Once;
   readonly #attempts: Scope; // ends with the signal, or with the time for repetitions
@@ -31,6 +33,7 @@ export class Call {
   }
 
   async run(): Promise<Answer> {
+    this.session.calls++;
     try {
       return await this.#askAll();
     } catch (error) {
@@ -38,7 +41,20 @@ export class Call {
       throw error;
     } finally {
       this.#attempts.end();
+      if (--this.session.calls === 0) await this.#compact();
     }
+  }
+
+  /** Has a node merge the tokens that a burst of calls left. A failure changes nothing. */
+  async #compact(): Promise<void> {
+    const { nodes, session, request } = this;
+    const tokens = session.texts(nodes.brand);
+    const node = this.#node;
+    if (!node || !exceeds(tokens, MAX_IDLE)) return;
+    const timeout = new Scope(this.signal, COMPACT_TIMEOUT);
+    const merged = await fold(tokens, MAX_IDLE, merger(nodes, node, request.scope ?? request.key, timeout.signal));
+    timeout.end();
+    if (Array.isArray(merged)) session.replace(tokens, ...merged);
   }
 
   async #askAll(): Promise<Answer> {
@@ -79,23 +95,52 @@ export class Call {
   /** Asks with the tokens of the session, without those that the store cannot read. */
   async #askInSession(node: Node): Promise<Answer> {
     const { nodes, session, request } = this;
-    const first = await this.#ask(node, request, session.tokens(nodes.brand));
+    const first = await this.#ask(node, request, session.texts(nodes.brand));
     if (first.code !== "drop-metadata") return first;
     // Nothing was done. A read with each token alone shows which of them still count.
     const { brand } = nodes;
     nodes.brand = "";
     const good: string[] = [];
     const path = request.method === "GET" ? request.path : pathOf(request.key);
-    for (const token of session.tokens()) {
-      const { code } = await this.#ask(node, { method: "GET", path, key: request.key }, [token]);
-      if (code !== "drop-metadata" && code !== "denied") good.push(token);
-      else if (token.slice(0, BRAND) === brand) session.replace([token], ""); // other stores need theirs
+    const bad: Token[] = [];
+    const pending = new Set(session.tokens());
+    for (const token of pending) {
+      const { code } = await this.#ask(node, { method: "GET", path, key: request.key }, [token.text]);
+      if (code === "drop-metadata" || code === "denied") {
+        bad.push(token);
+        for (const other of token.displaced) pending.add(other);
+      } else {
+        good.push(token.text);
+      }
     }
+    session.reject(bad.filter((token) => token.brand === brand)); // other stores need theirs
     const answer = await this.#ask(node, request, good);
     return answer.code === "drop-metadata" ? { ...answer, code: "unavailable" } : answer; // one of the reads has failed
   }
 
+  /** Sends a request with any number of tokens, and adds the response's token to the session. */
   async #ask(node: Node, request: Request, seen: string[]): Promise<Answer> {
+    let answer: Answer;
+    if (request.method === "GET") {
+      // Merging with the read itself needs no other shard and no other permission.
+      const folded = await fold(seen, MAX_HEADER, (batch) => this.#send(node, request, batch));
+      if (!Array.isArray(folded)) return folded;
+      answer = await this.#send(node, request, folded);
+    } else if (fit(seen, MAX_HEADER) < seen.length) {
+      answer = await this.#send(node, withTokens(request, seen), []);
+    } else {
+      answer = await this.#send(node, request, seen);
+    }
+    const token = answer.fields?.["causal-metadata"];
+    if (token) {
+      this.session.replace(seen, token);
+      this.nodes.brand = token.slice(0, BRAND);
+    }
+    return answer;
+  }
+
+  async #send(node: Node, request: Request, seen: string[]): Promise<Answer> {
+    this.#node = node;
     const { method, body, key } = request;
     const writes = method !== "GET";
     let headers = seen.length > 0 ? { ...request.headers, [TOKEN_HEADER]: seen.join(",") } : request.headers;
@@ -117,11 +162,7 @@ export class Call {
       sent = true;
       const response = await this.nodes.send(node, path, { method, body, headers, signal: scope.signal });
       const answer = await readAnswer(response, writes);
-      const { "causal-metadata": token, "shard-id": shard } = answer.fields ?? {};
-      if (token) {
-        this.session.replace(seen, token);
-        this.nodes.brand = token.slice(0, BRAND);
-      }
+      const shard = answer.fields?.["shard-id"];
       if (shard) this.nodes.owned(key, shard);
       return answer;
     } catch (error) {

@@ -47,10 +47,10 @@ export function fieldsOf(change: Change): object {
   for (const elements of [change.insert, change.remove]) {
     if (Array.isArray(elements)) for (const element of elements) refuseNoJSON(change.key, "an element", element);
   }
-  const { key, ttl, delete: deletes, ifAbsent, ifMatch: _, ifValue, ifLease, ...same } = change;
+  const { key, ttl, delete: deletes, ifAbsent, ifValue, ifLease, ...same } = change;
   const fields = {
-    ...same, key: /[^\0-\x7f]/.test(key) ? { url: escape(key) } : key, delete: deletes || undefined,
-    ttl: ttl === undefined ? ttl : seconds(ttl),
+    ...same, ifMatch: undefined, key: /[^\0-\x7f]/.test(key) ? { url: escape(key) } : key,
+    delete: deletes || undefined, ttl: ttl === undefined ? ttl : seconds(ttl),
     "if-none-match": ifAbsent ? "*" : undefined, "if-match": tagFor(key, change), "if-value": ifValue, "if-lease": ifLease,
   };
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));

@@ -16,6 +16,8 @@
  *     lease.ts    Lease, and its renewal
  *     errors.ts   StoreError and its codes
  *     session.ts  the tokens of a session
+ *     token.ts    dropping tokens that others cover
+ *     compact.ts  having a node merge the rest
  *     request.ts  requests and answers
  *     call.ts     which failure leads to another node, and which to an error
  *     once.ts     which attempts of a write have its id, and for how long it is repeated

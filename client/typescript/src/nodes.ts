@@ -20,6 +20,26 @@ export class Node {
 
   constructor(readonly base: string, readonly given = false) {}
 
+  /** Records a response, and the node's time if the response has it. */
+  heard(response: Response): void {
+    const date = Date.parse(response.headers.get("Date") ?? "");
+    if (date) this.clock = date - now();
+    this.silent = false;
+  }
+
+  /** Records how long the node keeps ids. A refusal does not override what is known. */
+  met(status?: Status): void {
+    if (!status?.address && this.window !== undefined) return;
+    this.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
+    this.earlier = Boolean(status?.cluster) && !this.window;
+  }
+
+  /** Records a round-trip time, which is infinite if the node did not respond. */
+  measured(delay: number): void {
+    this.delay = delay;
+    if (delay === Infinity) this.silent = true;
+  }
+
   failed(silent: boolean): void {
     this.rest = now() + REST_TIME;
     this.silent = silent;
@@ -80,9 +100,7 @@ export class Nodes {
   async send(node: Node, path: string, init: RequestInit & { headers?: Record<string, string> }): Promise<Response> {
     const headers = { ...this.#headers, ...init.headers };
     const response = await this.#fetch(node.base + path, { ...init, headers, redirect: "manual" });
-    const date = Date.parse(response.headers.get("Date") ?? "");
-    if (date) node.clock = date - now();
-    node.silent = false;
+    node.heard(response);
     return response;
   }
 
@@ -105,10 +123,7 @@ export class Nodes {
     } catch {
       // It is the page of a proxy.
     }
-    if (status?.address || node.window === undefined) {
-      node.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
-      node.earlier = Boolean(status?.cluster) && !node.window;
-    }
+    node.met(status);
     return status;
   }
 
@@ -165,11 +180,10 @@ export class Nodes {
       const begin = now();
       try {
         const status = await this.meet(node);
-        node.delay = now() - begin;
+        node.measured(now() - begin);
         if (status?.cluster && Array.isArray(status.nodes)) found.set(node, status);
       } catch {
-        node.delay = Infinity;
-        node.silent = true;
+        node.measured(Infinity);
       }
     }));
     return found;

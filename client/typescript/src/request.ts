@@ -7,6 +7,7 @@ export interface Request {
   method: "GET" | "PUT" | "DELETE" | "POST";
   path: string; // a read has its query here
   key: string; // "" for none; of several, the first
+  scope?: string; // if there is no key: a key or prefix that the request needs permission for
   body?: string;
   headers?: Record<string, string>;
   replicas?: string;

@@ -1,22 +1,50 @@
-/** The tokens of one store share so many leading characters. */
-export const BRAND = 12;
+import { BRAND, prune, Token } from "./token.js";
+
+const isToken = (text: string) => text.length > BRAND && /^[\w-]+$/.test(text);
 
 /**
- * As few tokens as stand for all that was seen. The token of an answer covers those that its request
- * was sent with. Concurrent answers each leave theirs, until one request has taken them all.
+ * A set of tokens that together cover everything a caller has read and written. The token of a response
+ * replaces those of its request. Concurrent responses each add one, and `prune` removes those that
+ * become redundant.
  */
 export class Session {
-  readonly #tokens = new Set<string>();
+  /** The number of calls in flight. */
+  calls = 0;
+  #tokens: Token[] = [];
 
-  tokens(brand = ""): string[] {
-    return [...this.#tokens].filter((token) => token.startsWith(brand));
+  tokens(brand = ""): Token[] {
+    return this.#tokens.filter(({ text }) => text.startsWith(brand));
   }
 
-  /** Puts the tokens of a text in the place of others. What cannot be a token is left out. */
-  replace(covered: string[], text: string): void {
-    for (const token of covered) this.#tokens.delete(token);
-    for (const token of text.split(/[,\s]+/)) {
-      if (token.length > BRAND && /^[\w-]+$/.test(token)) this.#tokens.add(token);
+  texts(brand = ""): string[] {
+    return this.tokens(brand).map(({ text }) => text);
+  }
+
+  /** Adds a comma-separated list of tokens. Text that cannot be a token is skipped. */
+  merge(seen: string): void {
+    const texts = seen.split(/[,\s]+/).filter(isToken);
+    this.#update(new Set(), texts.map((text) => new Token(text, true)));
+  }
+
+  /** Adds tokens that a node returned, and removes the tokens that they cover. */
+  replace(covered: string[], ...texts: string[]): void {
+    if (!texts.every(isToken)) return;
+    this.#update(new Set([...covered, ...texts]), texts.map((text) => new Token(text, false)));
+  }
+
+  /** Removes tokens that the store has rejected, and restores those that they displaced. */
+  reject(tokens: Token[]): void {
+    const gone = new Set(tokens.map(({ text }) => text));
+    this.#update(gone, tokens.flatMap(({ displaced }) => displaced).filter(({ text }) => !gone.has(text)));
+  }
+
+  #update(gone: Set<string>, added: Token[]): void {
+    const distinct = new Map(this.#tokens.filter(({ text }) => !gone.has(text)).map((token) => [token.text, token]));
+    for (const token of added) {
+      const known = distinct.get(token.text);
+      if (!known) distinct.set(token.text, token);
+      else if (known !== token && known.imported) for (const other of token.displaced) known.displaced.push(other);
     }
+    this.#tokens = prune([...distinct.values()]);
   }
 }

@@ -92,12 +92,12 @@ export class Store {
 
   /** Stands for all that the session has seen. Keep it, or send it to other programs. */
   get seen(): string {
-    return this.#session.tokens().join(",");
+    return this.#session.texts().join(",");
   }
 
   /** Lets this session see what another one has seen. */
   merge(seen: string): void {
-    this.#session.replace([], seen);
+    this.#session.merge(seen);
   }
 
   /** Returns the value of a key, or `undefined` if it has none. */
@@ -115,7 +115,8 @@ export class Store {
     if (!Array.isArray(keys) || keys.includes("")) throw new StoreError("invalid", "a list of keys, none empty, is expected");
     const found = new Map<string, Entry<T>>();
     const query = [...new Set(keys)].map((key) => "key=" + escape(key)).join("&");
-    if (query) for await (const entry of this.#entries<T>(query, options)) found.set(entry.key, entry);
+    if (!keys[0]) return found;
+    for await (const entry of this.#entries<T>(query, keys[0], options)) found.set(entry.key, entry);
     return found;
   }
 
@@ -209,30 +210,31 @@ export class Store {
 
   /** Yields the keys of a prefix in byte order. Each page is read at its own moment. */
   async *keys(prefix = "", options: CallOptions = {}): AsyncIterableIterator<string> {
-    for await (const page of this.#pages(`${LIST_PATH}?prefix=${escape(prefix)}`, options)) {
+    for await (const page of this.#pages(`${LIST_PATH}?prefix=${escape(prefix)}`, prefix, options)) {
       yield* (page.keys ?? []).map(keyOf);
     }
   }
 
   /** Yields the keys of a prefix with their values. */
   async *entries<T = unknown>(prefix = "", options: CallOptions = {}): AsyncIterableIterator<Entry<T>> {
-    yield* this.#entries<T>(`prefix=${escape(prefix)}&values=true`, options);
+    yield* this.#entries<T>(`prefix=${escape(prefix)}&values=true`, prefix, options);
   }
 
   /** Follows a prefix: first all of its keys, then each change. The session sees the steps. */
   watch<T = unknown>(prefix = "", options: CallOptions = {}): Watch<T> {
-    return new Watch(this.#nodes, this.#session, `${LIST_PATH}?prefix=${escape(prefix)}&pulse=1`, options.signal);
+    const path = `${LIST_PATH}?prefix=${escape(prefix)}&pulse=1`;
+    return new Watch(this.#nodes, this.#session, path, prefix, options.signal);
   }
 
-  async *#entries<T>(query: string, options: CallOptions): AsyncIterable<Entry<T>> {
-    for await (const page of this.#pages(`${LIST_PATH}?${query}`, options)) {
+  async *#entries<T>(query: string, scope: string, options: CallOptions): AsyncIterable<Entry<T>> {
+    for await (const page of this.#pages(`${LIST_PATH}?${query}`, scope, options)) {
       yield* (page.entries ?? []).map((entry) => entryOf<T>(entry));
     }
   }
 
-  async *#pages(first: string, options: CallOptions): AsyncGenerator<Fields, void> {
+  async *#pages(first: string, scope: string, options: CallOptions): AsyncGenerator<Fields, void> {
     for (let path: string | undefined = first; path; ) {
-      const page: Fields = (await this.#call({ method: "GET", path, key: "" }, options)).fields ?? {};
+      const page: Fields = (await this.#call({ method: "GET", path, key: "", scope }, options)).fields ?? {};
       yield page;
       path = page.next;
     }

@@ -1,4 +1,5 @@
-import { FIRST_PAUSE, LAST_PAUSE, TOKEN_HEADER } from "./call.js";
+import { FIRST_PAUSE, LAST_PAUSE } from "./call.js";
+import { fold, MAX_HEADER, merger, TOKEN_HEADER } from "./compact.js";
 import { entryOf, keyOf, type Entry, type ListedEntry } from "./entry.js";
 import type { Node, Nodes } from "./nodes.js";
 import { errorOf, isDistrusted, noAnswer, readAnswer, type Answer } from "./request.js";
@@ -36,6 +37,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
     private readonly nodes: Nodes,
     private readonly session: Session,
     private readonly path: string,
+    private readonly prefix: string,
     private readonly signal = new AbortController().signal,
   ) {}
 
@@ -67,13 +69,18 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
   /** Yields what one node tells, and returns why that has ended. */
   async *#listen(node: Node): AsyncGenerator<Step<T>, Answer> {
     const headers: Record<string, string> = { Accept: "text/event-stream" };
-    if (this.#last) headers["Last-Event-ID"] = this.#last;
-    else headers[TOKEN_HEADER] = this.session.tokens().join(",");
     const before = this.#asOf;
     const pulses = () => this.#asOf !== before;
     const scope = new Scope(this.signal, FIRST_SILENCE);
     void this.nodes.attend(node, scope, () => !pulses());
     try {
+      if (this.#last) {
+        headers["Last-Event-ID"] = this.#last;
+      } else {
+        const seen = await fold(this.session.texts(), MAX_HEADER, merger(this.nodes, node, this.prefix, scope.signal));
+        if (!Array.isArray(seen)) return seen;
+        headers[TOKEN_HEADER] = seen.join(",");
+      }
       const response = await this.nodes.send(node, this.path, { headers, signal: scope.signal });
       if (response.status !== 200 || !response.body) return await readAnswer(response, false);
       yield* this.#read(lines(response.body, scope, () => (pulses() ? PULSE_SILENCE : FIRST_SILENCE)));

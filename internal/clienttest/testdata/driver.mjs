@@ -21,13 +21,14 @@ async function write(n, changes, ...more) {
 }
 
 const commands = {
-  open(n, nodes, { timeout, authority, ...config }) {
+  open(n, nodes, { timeout, secret, discover }) {
     const origins = (reached[n] = new Set());
     const noting = (url, init) => fetch(url, init).then((response) => (origins.add(new URL(url).origin), response));
     // Node has the authority from NODE_EXTRA_CA_CERTS.
-    stores[n] = new Store(nodes, { ...config, timeoutMs: timeout && timeout * 1000, fetch: noting });
+    stores[n] = new Store(nodes, { secret, discover, timeoutMs: timeout && timeout * 1000, fetch: noting });
   },
   together: async (n, ...list) => void (await Promise.all(list.map((command) => run(n, ...command)))),
+  burst: (n, ...list) => commands.together(n, ...list),
   session: (n, name, seen) => void (stores[name] = stores[n].session(seen)),
   reached: (n) => reached[n].size,
   seen: (n) => stores[n].seen,

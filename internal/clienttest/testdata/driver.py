@@ -1,46 +1,83 @@
 """Takes lines of [client, command, arguments…], and answers {"result": …} or {"error": code}."""
 
+from __future__ import annotations
+
 import json
 import re
 import ssl
 import sys
+import threading
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+from unittest import mock
 
 import sequitur
+from sequitur._call import Call
 
-stores, watches, leases = {}, {}, {}
+Object = dict[str, Any]
 
-
-def shown(entry):
-    return entry and {"key": entry.key, "value": entry.value, "expires": bool(entry.expires)}
-
-
-def snake(options):
-    return {re.sub("[A-Z]", lambda m: "_" + m[0].lower(), k): v for k, v in options.items()}
+stores: dict[str, sequitur.Store] = {}
+watches: dict[str, sequitur.Watch] = {}
+leases: dict[str, sequitur.Lease] = {}
 
 
-def open_store(name, nodes, config):
+def shown(entry: sequitur.Entry | None) -> Object | None:
+    return {"key": entry.key, "value": entry.value, "expires": bool(entry.expires)} if entry else None
+
+
+def snake(options: Object) -> Object:
+    return {re.sub("([A-Z])", r"_\1", k).lower(): v for k, v in options.items()}
+
+
+def open_store(name: str, nodes: list[str], config: Object) -> None:
     if "authority" in config:
         config["tls"] = ssl.create_default_context(cafile=config.pop("authority"))
     stores[name] = sequitur.Store(nodes, **config)
 
 
-def together(name, *commands):
+def together(name: str, *commands: list[Any]) -> None:
     with ThreadPoolExecutor(len(commands)) as pool:
-        list(pool.map(lambda command: run(name, *command), commands))
+        for call in [pool.submit(run, name, *command) for command in commands]:
+            call.result()
 
 
-def step(name):
+def burst(name: str, *commands: list[Any]) -> None:
+    """Run commands in a thread each, and hold them until all have taken the session's tokens.
+
+    A proxy cannot hold them: 1,000 threads that poll their sockets starve the interpreter.
+    """
+    started, sending, thread = threading.Barrier(len(commands)), threading.Semaphore(8), threading.local()
+    send = Call._send
+
+    def gated(*arguments: Any) -> Any:
+        if not hasattr(thread, "started"):
+            thread.started = started.wait()
+        with sending:
+            return send(*arguments)
+
+    with mock.patch.object(Call, "_send", gated):
+        together(name, *commands)
+
+
+def tag(name: str, key: str) -> str | None:
+    entry = stores[name].get_entry(key)
+    return entry.tag if entry else None
+
+
+def step(name: str) -> Object | None:
     told = next(watches[name], None)
-    return told and {"all": told.all, "changes": {k: e.value if e else "deleted" for k, e in told.changes.items()}}
+    if told is None:
+        return None
+    return {"all": told.all, "changes": {k: e.value if e else "deleted" for k, e in told.changes.items()}}
 
 
-def write(name, changes, *more):
+def write(name: str, changes: list[Object], *more: sequitur.Change) -> list[Object]:
     results = stores[name].write([*(sequitur.Change(**snake(change)) for change in changes), *more])
     return [{"key": r.key, "existed": r.existed, "value": r.value} for r in results]
 
 
-def as_read(name, key, how):
+def as_read(name: str, key: str, how: str) -> None:
     store = stores[name]
     tag = store.read([key])[key].tag
     if how == "write":
@@ -51,26 +88,27 @@ def as_read(name, key, how):
         store.delete(key, if_match=tag)
 
 
-def write_no_json(name, key, field, kind):
+def write_no_json(name: str, key: str, field: str, kind: str) -> list[Object]:
     value = {"nothing": ..., "function": print}[kind]
     return write(name, [{"key": key, "ifMatch": "*", field: [value] if field in ("insert", "remove") else value}])
 
 
-def hold(name, lease):
+def hold(name: str, lease: sequitur.Lease) -> int:
     leases[name] = lease
     return lease.number
 
 
-COMMANDS = {
+COMMANDS: dict[str, Callable[..., Any]] = {
     "open": open_store,
     "together": together,
+    "burst": burst,
     "session": lambda n, new, seen: stores.update({new: stores[n].session(seen)}),
     "reached": lambda n: len(stores[n]._nodes._all),
     "seen": lambda n: stores[n].seen,
     "merge": lambda n, seen: stores[n].merge(seen),
     "get": lambda n, key: stores[n].get(key, "absent"),
     "entry": lambda n, key: shown(stores[n].get_entry(key)),
-    "tag": lambda n, key: stores[n].get_entry(key).tag,
+    "tag": tag,
     "put": lambda n, key, value, options={}: bool(stores[n].put(key, value, **snake(options))),
     "put NaN": lambda n, key: stores[n].put(key, [float("nan")]),
     "delete": lambda n, key, options={}: stores[n].delete(key, **snake(options)),
@@ -97,7 +135,7 @@ COMMANDS = {
 }
 
 
-def run(name, command, *arguments):
+def run(name: str, command: str, *arguments: Any) -> Any:
     return COMMANDS[command](name, *arguments)
 
 

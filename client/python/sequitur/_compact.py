@@ -1,0 +1,77 @@
+"""Having a node merge tokens.
+
+Pruning keeps the session of a small cluster far below the limits here. In a large cluster both the
+number and the size of the remaining tokens grow, and a node has to merge them, because only nodes
+can compute a MAC.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from dataclasses import replace
+
+from ._entry import path_of
+from ._http import BROKEN, until
+from ._nodes import Node, Nodes
+from ._request import Answer, Request, read_answer
+
+TOKEN_HEADER = "X-Causal-Metadata"
+MAX_HEADER = 4096  # bytes of tokens in a request header: half of nginx's default limit for a line
+MAX_IDLE = 1024  # in a session with no call in flight: they fit a response header or cookies
+COMPACT_TIMEOUT = 2.0
+MERGE_SUFFIX = ".sequitur-merge"
+
+
+def fit(tokens: list[str], limit: int) -> int:
+    """Return how many leading tokens fit into a list of at most limit bytes."""
+    for i, token in enumerate(tokens):
+        if len(token) > limit:
+            return i
+        limit -= len(token) + 1
+    return len(tokens)
+
+
+def exceeds(tokens: list[str], limit: int) -> bool:
+    """Report whether a list of tokens is longer than limit, and merging could shorten it."""
+    return len(tokens) > 1 and fit(tokens, limit) < len(tokens)
+
+
+def fold(tokens: list[str], limit: int, read: Callable[[list[str]], Answer]) -> list[str] | Answer:
+    """Shorten a list of tokens to limit bytes, or to one token, by a read with each batch of them.
+
+    The result covers all of tokens. If a read fails, return its response instead.
+    """
+    while exceeds(tokens, limit):
+        batch = max(2, fit(tokens, MAX_HEADER))
+        answer = read(tokens[:batch])
+        if answer.code and "doesExist" not in answer.fields:
+            return answer
+        if not (merged := answer.fields.get("causal-metadata")):
+            return Answer("unavailable", "the response has no causal-metadata")
+        tokens = [*tokens[batch:], merged]
+    return tokens
+
+
+def merger(nodes: Nodes, node: Node, scope: str, timeout: float) -> Callable[[list[str]], Answer]:
+    """Return a read for fold that adds no dependency, because its key does not exist.
+
+    It needs permission to read scope, which is a key or a prefix. All reads share the timeout.
+    """
+    path, waiting = path_of(scope + MERGE_SUFFIX), until(time.monotonic() + timeout)
+
+    def read(tokens: list[str]) -> Answer:
+        headers = {TOKEN_HEADER: ",".join(tokens)}
+        try:
+            with nodes.transport.send(node.base, "GET", path, headers, None, timeout, waiting) as response:
+                return read_answer(response, writes=False)
+        except BROKEN as error:
+            return Answer("unavailable", str(error), cause=error.__cause__ or error)
+
+    return read
+
+
+def with_tokens(write: Request, tokens: list[str]) -> Request:
+    """Return a copy of a write with tokens in its body. Unlike fold, this needs no read permission."""
+    rest = b"," + write.body[1:] if write.body else b"}"
+    return replace(write, body=b'{"causal-metadata":"%s"%s' % (",".join(tokens).encode(), rest))

@@ -1,0 +1,156 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/token"
+	_ "github.com/sequitur-kv/sequitur/internal/seeded"
+)
+
+// mint makes and merges the tokens of one store, with the code that nodes use.
+type mint struct{ token.Codec }
+
+func newMint(cluster token.ClusterID) mint { return mint{token.NewCodec(cluster, token.Secret{1})} }
+
+func (m mint) token(c causal.Context) string {
+	text, _ := m.Append(nil, nil, c)
+	return string(text)
+}
+
+// union merges those of tokens that belong to the store into one.
+func (m mint) union(tokens ...string) string {
+	var all causal.Context
+	for _, text := range strings.Split(strings.Join(tokens, ","), ",") {
+		_, _, _ = m.Merge(&all, text, nil, nil) // it fails for a token of another store
+	}
+	return m.token(all)
+}
+
+// write returns the token of the nth of many concurrent writes, in a cluster whose replicas have all been read before.
+func (m mint) write(n, replicas int) string {
+	c := causal.Context{Epoch: 1, Clock: hlc.Time(1<<60 + n)}
+	for replica := range replicas {
+		c.Vector = c.Vector.Raise(causal.Dot{Replica: causal.ReplicaID(replica + 1), Seq: 1000})
+	}
+	c.Vector[n%replicas].Seq += uint64(n + 1)
+	return m.token(c)
+}
+
+// TestPruning checks that a session keeps the union of the tokens of each store, and no token that the union can do without.
+func TestPruning(t *testing.T) {
+	const opaque = "a-token-in-another-format"
+	stores := []mint{newMint(1), newMint(2)}
+	rapid.Check(t, func(t *rapid.T) {
+		tokens := []string{opaque}
+		for range rapid.IntRange(0, 30).Draw(t, "tokens") {
+			c := causal.Context{Epoch: rapid.Uint64Range(1, 3).Draw(t, "epoch"), Clock: hlc.Time(1<<60 + rapid.Uint64Range(0, 3).Draw(t, "clock"))}
+			for _, replica := range []causal.ReplicaID{1, 2, 3, 300} {
+				c.Vector = c.Vector.Raise(causal.Dot{Replica: replica, Seq: 50 * rapid.Uint64Range(0, 4).Draw(t, "seq")})
+			}
+			tokens = append(tokens, rapid.SampledFrom(stores).Draw(t, "store").token(c))
+		}
+		unions := func(tokens []string) [2]string {
+			return [2]string{stores[0].union(tokens...), stores[1].union(tokens...)}
+		}
+		kept := strings.Split(client.Seen(client.WithSession(context.Background(), tokens...)), ",")
+		if unions(kept) != unions(tokens) || kept[0] != opaque {
+			t.Fatalf("%q does not cover %q", kept, tokens)
+		}
+		for i := 1; i < len(kept); i++ {
+			if unions(slices.Delete(slices.Clone(kept), i, i+1)) == unions(tokens) {
+				t.Fatalf("token %d of %q is redundant", i, kept)
+			}
+		}
+	})
+}
+
+// TestTransportBurst makes 1,000 concurrent calls to a service that writes. The next call must carry a short header that covers them all.
+// With 100 replicas pruning is not enough, and the store that the session used last has to merge the tokens.
+func TestTransportBurst(t *testing.T) {
+	const calls = 1000
+	for _, replicas := range []int{6, 100} {
+		m := newMint(1)
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(r *http.Request) (int, string) {
+			return 200, fmt.Sprintf(`{"causal-metadata":%q}`, m.union(m.write(0, replicas), r.Header.Get("X-Causal-Metadata")))
+		})})
+		ctx := client.WithSession(t.Context())
+		if _, err := store.Get(ctx, "x", nil); err != nil {
+			t.Fatal(err)
+		}
+		call := func(service roundTripper) {
+			response, err := client.Transport{Base: service}.RoundTrip(httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			response.Body.Close()
+		}
+		written := make([]string, calls)
+		var arrived, done sync.WaitGroup
+		arrived.Add(calls)
+		for n := range calls {
+			written[n] = m.write(n, replicas)
+			done.Go(func() {
+				call(func(*http.Request) string {
+					arrived.Done()
+					arrived.Wait()
+					return written[n]
+				})
+			})
+		}
+		done.Wait()
+		call(func(r *http.Request) string {
+			if sent := r.Header.Get("X-Causal-Metadata"); len(sent) > 4096 || m.union(sent) != m.union(written...) {
+				t.Errorf("%d replicas: the header has %d bytes and covers %s, want at most 4096 and %s", replicas, len(sent), m.union(sent), m.union(written...))
+			}
+			return ""
+		})
+	}
+}
+
+// roundTripper is a service that returns the tokens of its response.
+type roundTripper func(*http.Request) string
+
+func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"X-Causal-Metadata": {f(r)}}, Body: http.NoBody}, nil
+}
+
+// TestReadAfterForeignToken has a first read rejected for a token of another store. The read without tokens returns an old version,
+// whose token the session covers. The client must read again with the session's token.
+func TestReadAfterForeignToken(t *testing.T) {
+	m := newMint(1)
+	old, current := m.write(0, 1), m.write(1, 1)
+	found := func(value int, token string) string {
+		return fmt.Sprintf(`200 {"doesExist":true,"value":%d,"causal-metadata":%q}`, value, token)
+	}
+	s := &script{lines: map[string][]string{"a": {stranger, found(1, old), found(2, current)}}}
+	ctx := client.WithSession(t.Context(), newMint(2).write(0, 1), current)
+	var got int
+	if _, err := open(t, client.Config{Nodes: []string{"a"}, Transport: s}).Get(ctx, "x", &got); err != nil || got != 2 {
+		t.Errorf("Get returned %d, %v; want 2", got, err)
+	}
+}
+
+// BenchmarkImport imports the session that release 0.4.0 saved after 10,000 concurrent writes.
+func BenchmarkImport(b *testing.B) {
+	m, tokens := newMint(1), make([]string, 10000)
+	for n := range tokens {
+		tokens[n] = m.write(n, 6)
+	}
+	saved := strings.Join(tokens, ",")
+	for b.Loop() {
+		client.WithSession(b.Context(), saved)
+	}
+}

@@ -1,0 +1,114 @@
+package client
+
+import (
+	"encoding/base64"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+)
+
+// split parses a comma-separated list of tokens. It skips text that cannot be a token.
+func split(text string) []string {
+	tokens := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' })
+	return slices.DeleteFunc(tokens, func(token string) bool {
+		return len(token) <= branded || strings.ContainsFunc(token, func(r rune) bool {
+			return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '-' && r != '_'
+		})
+	})
+}
+
+// A component is one of the numbers in a token. Nodes merge tokens by taking the maximum of each component.
+type component struct {
+	id    int64 // a replica id, epochID or clockID
+	value uint64
+}
+
+const (
+	epochID = -1
+	clockID = -2
+)
+
+// decodeToken returns the components of a token in format 1 (SPEC §6), and nil for any other text. It cannot verify the MAC.
+func decodeToken(token string) []component {
+	const header, mac = 9, 8 // bytes
+	raw, err := base64.RawURLEncoding.DecodeString(token)
+	if err != nil || len(raw) < header+mac || raw[0] != 1 {
+		return nil
+	}
+	r := codec.NewReader(raw[header : len(raw)-mac])
+	c := causal.ReadContext(&r, nil)
+	if r.Close() != nil {
+		return nil
+	}
+	components := append(make([]component, 0, 2+len(c.Vector)), component{epochID, c.Epoch}, component{clockID, uint64(c.Clock)})
+	for _, dot := range c.Vector {
+		components = append(components, component{int64(dot.Replica), dot.Seq})
+	}
+	return components
+}
+
+// prune removes duplicates, and every token that the remaining tokens of its store cover together. Each remaining token is the only one
+// with the maximum of some component, so at most one per replica remains, plus two. Tokens that cannot be decoded always remain.
+// prune modifies its argument, and takes time linear in its size.
+func prune(tokens []string) []string {
+	if len(tokens) < 2 {
+		return tokens
+	}
+	type key struct {
+		brand string
+		id    int64
+	}
+	type maximum struct {
+		value   uint64
+		holders int
+	}
+	maxima, decoded := map[key]maximum{}, make(map[string][]component, len(tokens))
+	distinct := tokens[:0]
+	for _, token := range tokens {
+		if _, duplicate := decoded[token]; duplicate {
+			continue
+		}
+		distinct, decoded[token] = append(distinct, token), decodeToken(token)
+		for _, c := range decoded[token] {
+			k := key{token[:branded], c.id}
+			if m := maxima[k]; c.value > m.value {
+				maxima[k] = maximum{c.value, 1}
+			} else if c.value == m.value {
+				maxima[k] = maximum{c.value, m.holders + 1}
+			}
+		}
+	}
+	kept := distinct[:0]
+	for _, token := range distinct {
+		components := decoded[token]
+		if components == nil || slices.ContainsFunc(components, func(c component) bool { return maxima[key{token[:branded], c.id}] == maximum{c.value, 1} }) {
+			kept = append(kept, token)
+			continue
+		}
+		for _, c := range components {
+			k := key{token[:branded], c.id}
+			if m := maxima[k]; c.value == m.value {
+				maxima[k] = maximum{m.value, m.holders - 1}
+			}
+		}
+	}
+	return kept
+}
+
+// fit returns how many leading tokens fit into a list of at most limit bytes.
+func fit(tokens []string, limit int) int {
+	for i, token := range tokens {
+		if limit -= len(token); limit < 0 {
+			return i
+		}
+		limit-- // the comma
+	}
+	return len(tokens)
+}
+
+// exceeds reports whether a list of tokens is longer than limit, and merging could shorten it.
+func exceeds(tokens []string, limit int) bool {
+	return len(tokens) > 1 && fit(tokens, limit) < len(tokens)
+}

@@ -1,0 +1,67 @@
+// Pruning keeps the session of a small cluster far below the limits here. In a large cluster both the
+// number and the size of the remaining tokens grow, and a node has to merge them, because only nodes
+// can compute a MAC.
+
+import { pathOf } from "./entry.js";
+import type { Node, Nodes } from "./nodes.js";
+import { noAnswer, readAnswer, type Answer, type Request } from "./request.js";
+
+export const TOKEN_HEADER = "X-Causal-Metadata";
+export const MAX_HEADER = 4096; // bytes of tokens in a request header: half of nginx's default limit for a line
+export const MAX_IDLE = 1024; // in a session with no call in flight: they fit a response header or cookies
+export const COMPACT_TIMEOUT = 2000;
+const MERGE_SUFFIX = ".sequitur-merge";
+
+type Read = (tokens: string[]) => Promise<Answer>;
+
+/** Returns how many leading tokens fit into a list of at most `limit` bytes. */
+export function fit(tokens: string[], limit: number): number {
+  let left = limit;
+  for (const [i, token] of tokens.entries()) {
+    if (token.length > left) return i;
+    left -= token.length + 1;
+  }
+  return tokens.length;
+}
+
+/** Reports whether a list of tokens is longer than `limit`, and merging could shorten it. */
+export function exceeds(tokens: string[], limit: number): boolean {
+  return tokens.length > 1 && fit(tokens, limit) < tokens.length;
+}
+
+/**
+ * Shortens a list of tokens to `limit` bytes, or to one token, by a read with each batch of them. The
+ * result covers all of `tokens`. If a read fails, it returns the response instead.
+ */
+export async function fold(tokens: string[], limit: number, read: Read): Promise<string[] | Answer> {
+  let left = tokens;
+  while (exceeds(left, limit)) {
+    const batch = Math.max(2, fit(left, MAX_HEADER));
+    const answer = await read(left.slice(0, batch));
+    if (answer.code && answer.fields?.doesExist === undefined) return answer;
+    const merged = answer.fields?.["causal-metadata"];
+    if (!merged) return { code: "unavailable", reason: "the response has no causal-metadata" };
+    left = [...left.slice(batch), merged];
+  }
+  return left;
+}
+
+/**
+ * Returns a read for `fold` that adds no dependency, because its key does not exist. It needs permission
+ * to read `scope`, which is a key or a prefix.
+ */
+export function merger(nodes: Nodes, node: Node, scope: string, signal: AbortSignal): Read {
+  return async (tokens) => {
+    try {
+      const headers = { [TOKEN_HEADER]: tokens.join(",") };
+      return await readAnswer(await nodes.send(node, pathOf(scope + MERGE_SUFFIX), { headers, signal }), false);
+    } catch (error) {
+      return noAnswer(error);
+    }
+  };
+}
+
+/** Returns a copy of a write with tokens in its body. Unlike `fold`, this needs no permission to read. */
+export function withTokens(write: Request, tokens: string[]): Request {
+  return { ...write, body: `{"causal-metadata":"${tokens.join(",")}"${write.body ? "," + write.body.slice(1) : "}"}` };
+}

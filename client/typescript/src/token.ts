@@ -1,0 +1,86 @@
+/** The tokens of one store share so many leading characters. */
+export const BRAND = 12;
+
+const HEADER = 9; // bytes before the numbers of a token
+const MAC = 8; // bytes after them
+
+export class Token {
+  /** Tokens that were dropped on the strength of this imported one. They return if it is corrupt. */
+  readonly displaced: Token[] = [];
+  #components?: Map<string, bigint>;
+
+  /** An imported token did not come from a node, so it may be corrupt. */
+  constructor(readonly text: string, readonly imported: boolean) {}
+
+  get brand(): string {
+    return this.text.slice(0, BRAND);
+  }
+
+  /** The numbers of the token, by store and id. Nodes merge tokens by taking each maximum. */
+  get components(): Map<string, bigint> {
+    return (this.#components ??= new Map(decode(this.text).map(([id, value]) => [this.brand + id, value])));
+  }
+}
+
+/** Returns the components of a token in format 1 (SPEC §6), and none for any other text. */
+function decode(text: string): [id: string, value: bigint][] {
+  if (text.length % 4 === 1) return [];
+  const raw = Uint8Array.from(atob(text.replaceAll("-", "+").replaceAll("_", "/")), (c) => c.charCodeAt(0));
+  const numbers: bigint[] = []; // a clock exceeds 2⁵³
+  let number = 0n;
+  let shift = 0n;
+  for (const byte of raw.subarray(HEADER, -MAC)) {
+    number |= BigInt(byte & 0x7f) << shift;
+    shift += 7n;
+    if (byte < 0x80) {
+      numbers.push(number);
+      number = shift = 0n;
+    } else if (shift >= 64n) {
+      return [];
+    }
+  }
+  const [epoch = 0n, clock = 0n, count = -1n, ...dots] = numbers;
+  if (raw[0] !== 1 || shift > 0n || BigInt(dots.length) !== 2n * count) return [];
+  const components: [string, bigint][] = [["epoch", epoch], ["clock", clock]];
+  let replica = 0n;
+  for (const [i, value] of dots.entries()) {
+    if (i % 2 === 0) replica += value;
+    else components.push([String(replica), value]);
+  }
+  return components;
+}
+
+/**
+ * Removes every token that the remaining tokens of its store cover together. Each remaining token is
+ * the only one with the maximum of some component, so at most one per replica remains, plus two.
+ * Tokens that cannot be decoded always remain.
+ */
+export function prune(tokens: Token[]): Token[] {
+  if (tokens.length < 2) return tokens;
+  const maxima = new Map<string, { value: bigint; holders: number }>();
+  for (const token of tokens) {
+    for (const [key, value] of token.components) {
+      const maximum = maxima.get(key);
+      if (!maximum || value > maximum.value) maxima.set(key, { value, holders: 1 });
+      else if (value === maximum.value) maximum.holders++;
+    }
+  }
+  const kept: Token[] = [];
+  const dropped: Token[] = [];
+  for (const token of tokens) {
+    const held = [...token.components].flatMap(([key, value]) => {
+      const maximum = maxima.get(key);
+      return maximum?.value === value ? [maximum] : [];
+    });
+    if (token.components.size > 0 && held.every(({ holders }) => holders > 1)) {
+      for (const maximum of held) maximum.holders--;
+      dropped.push(token);
+    } else {
+      kept.push(token);
+    }
+  }
+  for (const token of kept.filter(({ imported, components }) => imported && components.size > 0)) {
+    for (const other of dropped) if (other.brand === token.brand) token.displaced.push(other);
+  }
+  return kept;
+}
