@@ -119,7 +119,13 @@ async function refresh() {
 		$("health").textContent = "The node does not answer.";
 		$("health").className = "bad";
 	}
-	if (!document.hidden) timer = setTimeout(refresh, 2000);
+	if (!document.hidden) refreshLater();
+}
+
+// refreshLater replaces the timer, so that two overlapping refreshes do not start two loops.
+function refreshLater() {
+	clearTimeout(timer);
+	timer = setTimeout(refresh, 2000);
 }
 
 document.addEventListener("visibilitychange", () => document.hidden || refresh());

@@ -1,4 +1,5 @@
 "use strict";
+/* global labModule */
 // The laboratory is a Go program. It runs in workers, so that the page answers meanwhile.
 
 /** @type {(id: string) => any} */

@@ -25,6 +25,9 @@ async function search() {
 	$("sweep").textContent = "Stop";
 	say(`Looking from seed ${first} on …`);
 	const pending = new Set();
+	const keepLowest = (seed, answer) => {
+		if (!(found?.seed < seed)) found = { seed, answer };
+	};
 	const look = async (worker) => {
 		while (searching && !found) {
 			const seed = next;
@@ -33,7 +36,7 @@ async function search() {
 			const answer = await worker.ask({ Do: "sweep", System: system, Seed: String(seed), Seeds: atOnce });
 			pending.delete(seed);
 			done += atOnce;
-			if (!answer.holds && !(found?.seed < seed)) found = { seed, answer };
+			if (!answer.holds) keepLowest(seed, answer);
 			const rate = Math.round(done / (performance.now() - begin) * 1000);
 			say(`${done.toLocaleString("en")} seeds from ${first} on: no violation yet. ${rate} a second on ${workers.length} processors.`);
 		}

@@ -1,7 +1,7 @@
 // What happened in a run, so that any moment of it can be shown.
 
 // The kinds of netsim.ObservationKind.
-const STARTED = 1, SENT = 2, ARRIVED = 3, LOST = 4, WOKE = 5, CRASHED = 8, BEGAN = 9, ENDED = 10, TOLD = 11, BECAME = 12;
+const STARTED = 1, SENT = 2, ARRIVED = 3, LOST = 4, WOKE = 5, CRASHED = 8, TOLD = 11, BECAME = 12;
 
 // far is how many messages may lie between what a client asks and what still belongs to it.
 const far = 6;

@@ -1,6 +1,12 @@
 // A page as people write it: plain fetch, the token of the last answer, and an EventSource that is left to itself.
 
+/* exported count, follow, failures */
 var secret = "", token = "", wrong = [], told = 0, seen = 0, failures = 0, source;
+
+// remember keeps the token of the latest response.
+function remember(latest) {
+	token = latest;
+}
 
 async function call(method, key, value, headers = {}) {
 	for (;; await new Promise((done) => setTimeout(done, 100))) {
@@ -11,10 +17,10 @@ async function call(method, key, value, headers = {}) {
 		if (answer.status >= 500) continue;
 		const body = await answer.json();
 		if (body.code === "drop-metadata") {
-			token = "";
+			remember("");
 			continue;
 		}
-		token = body["causal-metadata"];
+		remember(body["causal-metadata"]);
 		if (token !== answer.headers.get("X-Causal-Metadata")) wrong.push(`${method} ${key}: ${answer.status} with the token of another answer`);
 		return { ...body, status: answer.status, tag: answer.headers.get("ETag") };
 	}

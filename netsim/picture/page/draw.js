@@ -29,7 +29,7 @@ function paintRun(g, ratio) {
 	g.rect(stage.left, 0, stage.width - stage.left, stage.height);
 	g.clip();
 	paintGaps(g, ratio);
-	paintFaults(g, ratio);
+	paintFaults(g);
 	paintLines(g);
 	paintArrows(g);
 	paintEvents(g);
@@ -66,7 +66,7 @@ function paintGaps(g, ratio) {
 	}
 }
 
-function paintFaults(g, ratio) {
+function paintFaults(g) {
 	for (const row of rows) {
 		for (const t of row.troubles) {
 			if (t.until < view.from || t.from > view.until) continue;
