@@ -21,7 +21,7 @@ import (
 func newGoDriver(t *testing.T) *driver {
 	t.Helper()
 	responses, w := io.Pipe()
-	t.Cleanup(func() { responses.Close() })
+	t.Cleanup(func() { must(t, responses.Close()) })
 	g := &goDriver{t: t, responses: json.NewEncoder(w), stores: map[string]*client.Store{}, sessions: map[string]context.Context{}}
 	return &driver{t: t, in: g, out: json.NewDecoder(responses)}
 }
