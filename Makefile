@@ -1,4 +1,4 @@
-# Every target but test-with needs only Go and make; test-releases needs the whole git history.
+# Every target but test-with and lint-clients needs only Go and make; test-releases needs the whole git history.
 # Tools are built at pinned versions into bin/, which git ignores.
 
 GOLANGCI_VERSION := v2.15.0
@@ -28,7 +28,7 @@ TESTFLAGS ?=
 export CGO_ENABLED ?= 0
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test test-all check fmt lint test-with test-releases test-shell test-programs test-found \
+.PHONY: help demo test test-all check fmt lint lint-clients test-with test-releases test-shell test-programs test-found \
 	simulate-image judge-binaries bench soak sweep seeds hunt planted scorecard mutants fuzz cover clean
 
 help: ## list the targets
@@ -50,6 +50,9 @@ fmt: $(GOLANGCI) ## format all Go files
 
 lint: $(GOLANGCI) ## run golangci-lint (installs it at first)
 	GOGC=800 $(GOLANGCI) run
+
+lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code (needs flake8, mypy, tsc and eslint)
+	./scripts/lint-clients
 
 test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, pages, clients, browser, docker, servers, kubernetes or histories
 	./scripts/test-with $(WHAT)
