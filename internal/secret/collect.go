@@ -38,8 +38,24 @@ func (s *Set) Add(origin, name, value string) {
 
 // Setting collects from an environment variable of the user. Its value is a secret unless it is known to be harmless.
 func (s *Set) Setting(origin, name, value string) {
-	s.setting(source{kind: private, origin: origin}, name, value)
+	from := source{kind: private, origin: origin}
+	s.setting(from, name, value)
+	// Whatever the name and the format, no part that could be a key stays visible.
+	rest := s.Mask(value)
+	for _, part := range keyText.FindAllString(rest, -1) {
+		if len(part) >= shortKey && !readable(part) && strings.Contains(value, part) {
+			s.add(from.inside(name), "key", candidate{value: part}, true)
+		}
+	}
+	if m := userAndPassword.FindStringSubmatch(rest); m != nil {
+		s.add(from.inside(name), "password", candidate{before: m[1], value: m[2]}, false)
+	}
 }
+
+var (
+	keyText         = regexp.MustCompile(`[\w+.~%$-]+`)
+	userAndPassword = regexp.MustCompile(`^([\w.@-]+:)([^\d\s/\\][^\s/]*)$`)
+)
 
 // Entry collects from an entry of a configuration file. Its value is a secret if its name or its form suggests that.
 func (s *Set) Entry(origin, name, value string) {
@@ -176,6 +192,7 @@ func (s *Set) field(from source, name string, c candidate) {
 	case noValue.MatchString(c.value), from.kind != private && requestWord.MatchString(c.value):
 	case secretName(name):
 		secret = from.kind != printed || len(c.value) >= shortKey && !readable(c.value) || s.isSupplied(c.value)
+		everywhere = from.supplied() || !readable(c.value) // "bad token: missing header" names no token
 	case from.kind == printed:
 	case harmlessName(name):
 		secret = from.kind == private && random(c.value, longKey)

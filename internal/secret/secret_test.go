@@ -26,6 +26,11 @@ func TestSources(t *testing.T) {
 		"escaped in a URL":      func(s *Set) { s.Setting("", "DB_URL", "postgres://app:%5A"+key[1:]+"@db/app") },
 		"MySQL DSN":             func(s *Set) { s.Setting("", "DSN", "app:"+key+"@tcp(db:3306)/app") },
 		"Postgres DSN":          func(s *Set) { s.Setting("", "DSN", "host=db password="+key+" dbname=app") },
+		"header in a setting":   func(s *Set) { s.Setting("", "AUTH_HEADER", "Bearer "+key) },
+		"users in a setting":    func(s *Set) { s.Setting("", "BASIC_AUTH_USERS", "admin:"+key) },
+		"user with an @":        func(s *Set) { s.Setting("", "UPSTREAM_URL", "amqp://me@corp:"+key+"@broker/x") },
+		"Oracle DSN":            func(s *Set) { s.Setting("", "DB_DSN", "scott/"+key+"@db:1521/x") },
+		"short key in a path":   func(s *Set) { s.Setting("", "WEBHOOK_URL", "https://example.com/ping/"+key) },
 		"entry":                 func(s *Set) { s.Entry("", "DATABASE_PASSWORD", key) },
 		"process":               func(s *Set) { s.Environment([]string{"PGPASSWORD=" + key}) },
 		"flag":                  func(s *Set) { s.Arguments("", []string{"-db-pass", key}) },
@@ -123,6 +128,7 @@ func TestMask(t *testing.T) {
 	for _, setting := range []string{
 		"DB_PASS=postgres", "PIN=1", "API_TOKEN=orders", "USE_TOKEN=true", "WORKERS=1", "DB_HOST=database.internal", "TOKEN_TTL=3600s",
 		"UPLOADS=/var/uploads", "DB_URL=postgres://app:app@db/shop", "THEME=midnight", "A_SECRET=abcd1234", "B_SECRET=1234wxyz", "SMTP_PASS=swordfish",
+		"REDIS_AUTH=hunter.two", "MASTERKEY=4815162342", "BASIC_AUTH_USERS=admin:letmein", "PING_URL=https://example.com/7d444840-9dc0-11d1-b245-5ffdce74fad2",
 	} {
 		name, value, _ := strings.Cut(setting, "=")
 		s.Setting("", name, value)
@@ -131,30 +137,33 @@ func TestMask(t *testing.T) {
 	s.Request("", "/notes?sort=created_at", "Content-Type: application/json\nX-Action: a\nAuthorization: Bearer $token\n", `{"password":"y","key":"color"}`)
 	s.Request("", "/", "Authorization: Basic YTpi\n", `{"password":"$value","email":"a@example.com","user_id":"550e8400-e29b-41d4-a716-446655440000"}`)
 	s.Traffic("/login", "", `{"password":"v50014"}`)
+	s.Traffic("", "", `{"error":"bad token: missing header","errors":{"password":"required"},"total_tokens":123456}`)
 	s.Traffic("", "Set-Cookie: s=1; Domain=example.com\n", `{"id":"3bff05ad-e29b-41d4-a716-446655440000","token_type":"Bearer"}`)
 	for _, text := range []string{
 		"postgres1: a real postgres, 1 run, true", "GET /orders/1 at database.internal in /var/uploads for 3600s until midnight", "/home/me/work",
 		"GET /notes?sort=created_at (Content-Type: application/json; X-Action: a; Authorization: Bearer $token)", `{"password":"yes","key":"color"}`,
 		`{"password":"$value"} wrote v50014 for a@example.com`, "3bff05ad-e29b-41d4-a716-446655440000 550e8400-e29b-41d4-a716-446655440000",
 		"write it like postgres://USER:PASSWORD@HOST:PORT", "http://localhost:8080/users/a@example.com", "--- PASS: TestS3UploadV2x (0.00s)",
-		"token.go:12: token: want 3, got 4", "app at shop",
+		"token.go:12: token: want 3, got 4", "app at shop", `the write is missing; {"name":"required"}; seed 123456`,
 	} {
 		if got := s.Mask(text); got != text {
 			t.Errorf("%s\nbecomes\n%s", text, got)
 		}
 	}
 	for text, want := range map[string]string{
-		"--env DB_PASS=postgres --env PIN=1":   "--env DB_PASS=SECRET --env PIN=SECRET",
-		"API_TOKEN=orders THEME=midnight":      "API_TOKEN=SECRET THEME=SECRET",
-		"postgres://app:app@db/shop":           "postgres://app:SECRET@db/shop",
-		"user=postgres password=postgres":      "user=postgres password=SECRET",
-		"amqp://app:a@b/c@d@broker/":           "amqp://app:SECRET@broker/",
-		"mysql://never:seen@db":                "mysql://never:SECRET@db",
-		`"{\"password\":\"y\"}"`:               `"{\"password\":\"SECRET\"}"`,
-		"Authorization: Basic YTpi":            "Authorization: Basic SECRET",
-		"abcd1234wxyz and swordfish":           "SECRET and SECRET",
-		"got eyJhbGciOiJIUzI1NiJ9.e30.c2ln":    "got SECRET",
-		"map[Authorization:[Bearer x7Kq92mZ]]": "map[Authorization:[Bearer SECRET]]",
+		"--env DB_PASS=postgres --env PIN=1":        "--env DB_PASS=SECRET --env PIN=SECRET",
+		"API_TOKEN=orders THEME=midnight":           "API_TOKEN=SECRET THEME=SECRET",
+		"postgres://app:app@db/shop":                "postgres://app:SECRET@db/shop",
+		"user=postgres password=postgres":           "user=postgres password=SECRET",
+		"amqp://app:a@b/c@d@broker/":                "amqp://app:SECRET@broker/",
+		"mysql://never:seen@db":                     "mysql://never:SECRET@db",
+		`"{\"password\":\"y\"}"`:                    `"{\"password\":\"SECRET\"}"`,
+		"Authorization: Basic YTpi":                 "Authorization: Basic SECRET",
+		"abcd1234wxyz and swordfish":                "SECRET and SECRET",
+		"hunter.two 4815162342 admin:letmein":       "SECRET SECRET admin:SECRET",
+		"GET /7d444840-9dc0-11d1-b245-5ffdce74fad2": "GET /SECRET",
+		"got eyJhbGciOiJIUzI1NiJ9.e30.c2ln":         "got SECRET",
+		"map[Authorization:[Bearer x7Kq92mZ]]":      "map[Authorization:[Bearer SECRET]]",
 	} {
 		if got := s.Mask(text); got != want {
 			t.Errorf("%s\nbecomes\n%s, want\n%s", text, got, want)
