@@ -166,7 +166,7 @@ func (a Agreement) Explain(w io.Writer) error {
 	case Violated:
 		b.WriteString("replicas of one shard differ after quiescence: " + plural(len(a.Differences), "key") + "\n\n")
 		for i, d := range a.Differences {
-			if i == longest {
+			if i == maxShown {
 				fmt.Fprintf(&b, "  … and %d more\n", len(a.Differences)-i)
 				break
 			}

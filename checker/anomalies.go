@@ -37,7 +37,7 @@ type anomalies struct {
 
 	// Why no level can be said to hold, why snapshot isolation cannot, and why strict
 	// serializability cannot. Each is empty if there is no such reason.
-	doubt, unarranged, untimed string
+	undecidedReason, snapshotReason, realTimeReason string
 }
 
 // verdict decides SnapshotIsolation, Serializable or StrictSerializable.
@@ -49,12 +49,12 @@ func (a anomalies) verdict(level Level) Verdict {
 		v.Story, v.Edges, v.Witness = found.Story, found.Edges, found.Witness
 		return v
 	}
-	v.Reason = a.doubt
+	v.Reason = a.undecidedReason
 	if level == SnapshotIsolation {
-		v.Reason = cmp.Or(v.Reason, a.unarranged)
+		v.Reason = cmp.Or(v.Reason, a.snapshotReason)
 	}
 	if level == StrictSerializable {
-		v.Reason = cmp.Or(v.Reason, a.untimed)
+		v.Reason = cmp.Or(v.Reason, a.realTimeReason)
 	}
 	if v.Reason == "" {
 		v.Status = Holds
@@ -72,50 +72,50 @@ func findAnomalies(h History, limits Limits) anomalies {
 	// The arcs of the graph, at most a dozen for an operation, are numbered in 31 bits.
 	n, most := len(h.Operations), min(limits.operations(), 1<<26)
 	if n > most {
-		return anomalies{doubt: "the history has " + plural(n, "operation") + ", and the limit is " +
+		return anomalies{undecidedReason: "the history has " + plural(n, "operation") + ", and the limit is " +
 			decimal(int64(most)) + "; check a shorter one"}
 	}
 	transactions := h.Transactions()
 	need := int64(n)*anomalyBytesPerOperation + int64(len(transactions))*anomalyBytesPerTransaction
 	if need > limits.bytes() {
-		return anomaliesBeyond(need)
+		return anomaliesOutOfMemory(need)
 	}
-	x := newAnomalyHunt(h, transactions)
+	x := newAnomalyFinder(h, transactions)
 	for _, ops := range x.byKey() {
 		if need := need + x.strayElements(ops)*anomalyBytesPerElement; need > limits.bytes() {
-			return anomaliesBeyond(need)
+			return anomaliesOutOfMemory(need)
 		}
 		x.examine(ops)
 	}
-	x.joinTails()
-	x.joinSessions()
-	x.joinTokens()
-	x.joinTimes()
-	x.addFaults()
+	x.addTailEdges()
+	x.addSessionEdges()
+	x.addTokenEdges()
+	x.addRealTimeEdges()
+	x.addNonCycles()
 	x.addCycles(x.graph.Tangles(), limits)
 	return x.result
 }
 
-func anomaliesBeyond(need int64) anomalies {
-	return anomalies{doubt: "the search for anomalies may need " + decimal(need>>20+1) +
+func anomaliesOutOfMemory(need int64) anomalies {
+	return anomalies{undecidedReason: "the search for anomalies may need " + decimal(need>>20+1) +
 		" MiB, which is more than the limit; raise it or check a shorter history"}
 }
 
-// anomalyHunt is the state of findAnomalies. Transactions are numbered as in History.Transactions.
-type anomalyHunt struct {
+// anomalyFinder is the state of findAnomalies. Transactions are numbered as in History.Transactions.
+type anomalyFinder struct {
 	history      History
 	ops          []Operation
 	transactions [][]int
 	owner        []int32 // by operation: its transaction
-	shownBy      []int   // by transaction: a read that shows one of its writes, or None
+	seenBy       []int   // by transaction: a read that shows one of its writes, or None
 
 	longest  map[string]int // by key: the read of its longest list
 	position []int32        // by operation: where that list has its element, counted from 1; or 0
 
-	graph  *adya.Graph
-	tails  []anomalyTail
-	faults map[string]Anomaly // by name
-	result anomalies
+	graph     *adya.Graph
+	tails     []anomalyTail
+	nonCycles map[string]Anomaly // by name
+	result    anomalies
 }
 
 // anomalyTail is writes of one key that come after a version, in an order that no read shows.
@@ -126,25 +126,25 @@ type anomalyTail struct {
 	rivals bool  // whether to search for their order
 }
 
-func newAnomalyHunt(h History, transactions [][]int) *anomalyHunt {
-	x := &anomalyHunt{
+func newAnomalyFinder(h History, transactions [][]int) *anomalyFinder {
+	x := &anomalyFinder{
 		history: h, ops: h.Operations, transactions: transactions,
 		owner: make([]int32, len(h.Operations)), position: make([]int32, len(h.Operations)),
-		longest: make(map[string]int), faults: make(map[string]Anomaly),
+		longest: make(map[string]int), nonCycles: make(map[string]Anomaly),
 	}
 	for t, ops := range x.transactions {
 		for _, i := range ops {
 			x.owner[i] = int32(t)
 		}
 	}
-	x.shownBy = slices.Repeat([]int{None}, len(x.transactions))
+	x.seenBy = slices.Repeat([]int{None}, len(x.transactions))
 	x.graph = adya.New(len(x.transactions), x.owner)
 	return x
 }
 
 // byKey returns the operations of each key, transaction by transaction. It leaves out the reads
 // without an answer.
-func (x *anomalyHunt) byKey() [][]int {
+func (x *anomalyFinder) byKey() [][]int {
 	var keys [][]int
 	numbers := make(map[string]int)
 	for _, ops := range x.transactions {
@@ -165,7 +165,7 @@ func (x *anomalyHunt) byKey() [][]int {
 }
 
 // strayElements returns how many elements the search holds for a key beyond its appends, at most.
-func (x *anomalyHunt) strayElements(ops []int) (stray int64) {
+func (x *anomalyFinder) strayElements(ops []int) (stray int64) {
 	var longest List
 	for _, i := range ops {
 		if list := x.ops[i].List; len(list.encoded) > len(longest.encoded) {
@@ -199,75 +199,75 @@ func (x *anomalyHunt) strayElements(ops []int) (stray int64) {
 }
 
 // examine finds the faults and the steps that the operations of one key show.
-func (x *anomalyHunt) examine(ops []int) {
+func (x *anomalyFinder) examine(ops []int) {
 	listed := func(i int) bool { return x.ops[i].Kind == Append || x.ops[i].Kind == ReadList }
 	list := slices.ContainsFunc(ops, func(i int) bool { return listed(i) && !x.failed(i) })
 	register := slices.ContainsFunc(ops, func(i int) bool { return !listed(i) && !x.failed(i) })
 	switch {
 	case list && register:
-		x.doubt(ops[0], "is used as a list and as a register")
+		x.markUndecidable(ops[0], "is used as a list and as a register")
 	case list:
 		x.examineList(slices.DeleteFunc(ops, func(i int) bool { return !listed(i) }))
 	case register:
-		x.doubt(ops[0], "is a register")
+		x.markUndecidable(ops[0], "is a register")
 		x.examineRegister(slices.DeleteFunc(ops, listed))
 	}
 }
 
-// doubt notes that the key of an operation keeps the levels from being decided.
-func (x *anomalyHunt) doubt(i int, why string) {
-	if x.result.doubt == "" {
-		x.result.doubt = "nothing was found against it, but the key " + anomalyText(x.ops[i].Key) + " " + why +
+// markUndecidable notes that the key of an operation keeps the levels from being decided.
+func (x *anomalyFinder) markUndecidable(i int, why string) {
+	if x.result.undecidedReason == "" {
+		x.result.undecidedReason = "nothing was found against it, but the key " + anomalyText(x.ops[i].Key) + " " + why +
 			"; only lists with unique elements can show that it holds"
 	}
 }
 
-// fault counts an anomaly that is no cycle. Only the first of a name is told.
-func (x *anomalyHunt) fault(name string, tell func(*anomalyStory)) {
-	found, known := x.faults[name]
+// countAnomaly counts an anomaly that is no cycle. Only the first of a name is told.
+func (x *anomalyFinder) countAnomaly(name string, explain func(*anomalyExplainer)) {
+	found, known := x.nonCycles[name]
 	if !known {
-		story := x.newStory()
-		tell(story)
+		story := x.newExplainer()
+		explain(story)
 		found = story.anomaly(name)
 	}
 	found.Count++
-	x.faults[name] = found
+	x.nonCycles[name] = found
 }
 
-func (x *anomalyHunt) failed(i int) bool {
+func (x *anomalyFinder) failed(i int) bool {
 	return x.ops[i].Outcome != Acknowledged && x.ops[i].Outcome != Indeterminate
 }
 
 // happened reports whether an operation surely happened. All keys have to be examined before.
-func (x *anomalyHunt) happened(i int) bool {
-	return x.ops[i].Outcome == Acknowledged || x.shownBy[x.owner[i]] != None
+func (x *anomalyFinder) happened(i int) bool {
+	return x.ops[i].Outcome == Acknowledged || x.seenBy[x.owner[i]] != None
 }
 
-// show notes that a read has seen a write.
-func (x *anomalyHunt) show(write, read int) {
-	if x.shownBy[x.owner[write]] == None {
-		x.shownBy[x.owner[write]] = read
+// markSeen notes that a read has seen a write.
+func (x *anomalyFinder) markSeen(write, read int) {
+	if x.seenBy[x.owner[write]] == None {
+		x.seenBy[x.owner[write]] = read
 	}
 }
 
-func (x *anomalyHunt) together(i, j int) bool { return x.owner[i] == x.owner[j] }
+func (x *anomalyFinder) sameTransaction(i, j int) bool { return x.owner[i] == x.owner[j] }
 
-// turns splits the operations of a key by transaction.
-func (x *anomalyHunt) turns(ops []int, visit func(turn []int)) {
+// eachTransaction splits the operations of a key by transaction.
+func (x *anomalyFinder) eachTransaction(ops []int, visit func(turn []int)) {
 	begin := 0
 	for i := range ops {
-		if i+1 == len(ops) || !x.together(ops[i], ops[i+1]) {
+		if i+1 == len(ops) || !x.sameTransaction(ops[i], ops[i+1]) {
 			visit(ops[begin : i+1])
 			begin = i + 1
 		}
 	}
 }
 
-// joinTails adds the steps to the writes of the tails, now that it is known which of them happened.
-func (x *anomalyHunt) joinTails() {
+// addTailEdges adds the steps to the writes of the tails, now that it is known which of them happened.
+func (x *anomalyFinder) addTailEdges() {
 	for _, tail := range x.tails {
 		writes := slices.DeleteFunc(tail.writes, func(i int) bool { return !x.happened(i) })
-		writes = slices.CompactFunc(writes, x.together)
+		writes = slices.CompactFunc(writes, x.sameTransaction)
 		if tail.last != None {
 			for _, write := range writes {
 				x.graph.Add(adya.WW, tail.last, write)
@@ -280,13 +280,13 @@ func (x *anomalyHunt) joinTails() {
 	}
 }
 
-// addFaults adds the anomalies that are no cycles, the plainest first. Every level forbids them.
-func (x *anomalyHunt) addFaults() {
+// addNonCycles adds the anomalies that are no cycles, the plainest first. Every level forbids them.
+func (x *anomalyFinder) addNonCycles() {
 	for _, name := range []string{
 		anomalyGarbage, anomalyAborted, anomalyDirty, anomalyDuplicate, anomalyFuture,
 		anomalyIntermediate, anomalyInternal, anomalyIncompatible, anomalyLost,
 	} {
-		if found, known := x.faults[name]; known {
+		if found, known := x.nonCycles[name]; known {
 			x.result.add(found, SnapshotIsolation)
 		}
 	}
@@ -294,9 +294,9 @@ func (x *anomalyHunt) addFaults() {
 
 // addCycles adds the cycles. If none of them and no fault violates snapshot isolation, the writes
 // whose order no read shows may still do so.
-func (x *anomalyHunt) addCycles(tangles adya.Tangles, limits Limits) {
+func (x *anomalyFinder) addCycles(tangles adya.Tangles, limits Limits) {
 	for _, f := range tangles.Cycles() {
-		story := x.newStory()
+		story := x.newExplainer()
 		story.cycle(f.Class, f.Cycle)
 		found := story.anomaly(f.Class.String())
 		found.Count = f.Count
@@ -318,7 +318,7 @@ func (x *anomalyHunt) addCycles(tangles adya.Tangles, limits Limits) {
 	}
 	cases, decided := tangles.Arrange(steps)
 	if !decided {
-		x.result.unarranged = "the search for an order of the writes that no read shows ran out of steps; " +
+		x.result.snapshotReason = "the search for an order of the writes that no read shows ran out of steps; " +
 			"raise the limit of " + decimal(steps) + ", or read every key at the end"
 	}
 	if cases == nil {
@@ -328,8 +328,8 @@ func (x *anomalyHunt) addCycles(tangles adya.Tangles, limits Limits) {
 	for _, cycle := range cases {
 		class.Shape = max(class.Shape, adya.Classify(cycle).Shape)
 	}
-	story := x.newStory()
-	story.dilemma(cases)
+	story := x.newExplainer()
+	story.alternatives(cases)
 	found := story.anomaly(class.String())
 	found.Count = 1
 	x.result.add(found, SnapshotIsolation)

@@ -151,7 +151,7 @@ func anomalyEdgeHolds(h History, e Edge, witness []int) bool {
 			return read.Key == from.Key && first >= 0 && (second < 0 || first < second)
 		})
 	case ReadsFrom:
-		return from.Key == to.Key && (place(to, from) >= 0 || from.Kind != Append && anomalyFound(&to) == from.Version)
+		return from.Key == to.Key && (place(to, from) >= 0 || from.Kind != Append && observedVersion(&to) == from.Version)
 	case Missed:
 		return from.Key == to.Key && to.Kind.Writes() && from.Kind != Append && place(from, to) < 0
 	case SessionOrder:

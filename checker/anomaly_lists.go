@@ -19,8 +19,8 @@ type anomalyElement struct {
 	lastRead, times int // the last read that was spelled out and has it, or None; and how often
 }
 
-// sure reports whether it is known which append a read of the element has seen.
-func (e *anomalyElement) sure() bool { return e.appends == 1 }
+// unique reports whether it is known which append a read of the element has seen.
+func (e *anomalyElement) unique() bool { return e.appends == 1 }
 
 // anomalySequence is a list that was read, spelled out. It serves for all its prefixes.
 type anomalySequence struct {
@@ -31,7 +31,7 @@ type anomalySequence struct {
 
 // anomalyList examines one key that holds a list.
 type anomalyList struct {
-	*anomalyHunt
+	*anomalyFinder
 	elements   map[string]*anomalyElement
 	longest    int // the read of the longest list, or None
 	order      anomalySequence
@@ -41,12 +41,12 @@ type anomalyList struct {
 	updates    map[List][]int // the first two transactions that read it and appended: read, append, …
 }
 
-func (x *anomalyHunt) examineList(ops []int) {
+func (x *anomalyFinder) examineList(ops []int) {
 	l := anomalyList{
-		anomalyHunt: x, elements: make(map[string]*anomalyElement), longest: None,
+		anomalyFinder: x, elements: make(map[string]*anomalyElement), longest: None,
 		tail: anomalyTail{last: None, rivals: true}, updates: make(map[List][]int),
 	}
-	x.turns(ops, l.collect)
+	x.eachTransaction(ops, l.collect)
 	most := -1
 	for _, i := range ops {
 		if op := &x.ops[i]; op.Kind == ReadList && len(op.List.encoded) > most {
@@ -55,15 +55,15 @@ func (x *anomalyHunt) examineList(ops []int) {
 	}
 	if l.longest != None {
 		x.longest[x.ops[l.longest].Key] = l.longest
-		l.order = l.spell(l.longest)
-		l.joinOrder()
-		x.turns(ops, l.examineTurn)
+		l.order = l.resolve(l.longest)
+		l.addOrderEdges()
+		x.eachTransaction(ops, l.examineTransaction)
 	}
 	for _, i := range ops {
 		if x.ops[i].Kind != Append {
 			continue
 		}
-		if e := l.element(x.ops[i].Version); e.sure() && e.op == i && e.lastRead == None {
+		if e := l.element(x.ops[i].Version); e.unique() && e.op == i && e.lastRead == None {
 			l.tail.writes = append(l.tail.writes, i)
 		}
 	}
@@ -93,8 +93,8 @@ func (l *anomalyList) collect(turn []int) {
 			}
 			continue
 		}
-		if e.appends++; !e.sure() {
-			l.doubt(i, "had "+anomalyText(e.text)+" appended more than once")
+		if e.appends++; !e.unique() {
+			l.markUndecidable(i, "had "+anomalyText(e.text)+" appended more than once")
 		}
 		if previous != nil {
 			previous.followed = i
@@ -103,8 +103,8 @@ func (l *anomalyList) collect(turn []int) {
 	}
 }
 
-// spell finds the appends of all that a read returned.
-func (l *anomalyList) spell(read int) anomalySequence {
+// resolve finds the appends of all that a read returned.
+func (l *anomalyList) resolve(read int) anomalySequence {
 	s := anomalySequence{twice: None}
 	for text := range l.ops[read].List.All() {
 		e, op := l.element(text), None
@@ -114,11 +114,11 @@ func (l *anomalyList) spell(read int) anomalySequence {
 		if e.times++; e.times > max(e.appends, 1) && s.twice == None {
 			s.twice = len(s.elements)
 		}
-		if e.sure() && e.times == 1 {
+		if e.unique() && e.times == 1 {
 			op = e.op
-			l.show(op, read)
-			if before := e.previous; before != nil && before.sure() && before.lastRead != read {
-				l.disorder(func(story *anomalyStory) { story.reordered(read, before.op, op) })
+			l.markSeen(op, read)
+			if before := e.previous; before != nil && before.unique() && before.lastRead != read {
+				l.disorder(func(story *anomalyExplainer) { story.reordered(read, before.op, op) })
 			}
 		}
 		s.elements, s.appends = append(s.elements, e), append(s.appends, op)
@@ -130,15 +130,15 @@ func (l *anomalyList) spell(read int) anomalySequence {
 }
 
 // disorder counts the key, once, as one whose appends have no order.
-func (l *anomalyList) disorder(tell func(*anomalyStory)) {
+func (l *anomalyList) disorder(tell func(*anomalyExplainer)) {
 	if !l.disordered {
 		l.disordered = true
-		l.fault(anomalyIncompatible, tell)
+		l.countAnomaly(anomalyIncompatible, tell)
 	}
 }
 
-// joinOrder adds the steps from each append of the longest list to the next.
-func (l *anomalyList) joinOrder() {
+// addOrderEdges adds the steps from each append of the longest list to the next.
+func (l *anomalyList) addOrderEdges() {
 	aborted := None
 	for at, op := range l.order.appends {
 		if e := l.order.elements[at]; e.appends == 0 && aborted == None {
@@ -148,7 +148,7 @@ func (l *anomalyList) joinOrder() {
 			continue
 		}
 		if aborted != None && l.ops[op].Outcome == Acknowledged {
-			l.fault(anomalyDirty, func(story *anomalyStory) { story.dirty(l.longest, aborted, op) })
+			l.countAnomaly(anomalyDirty, func(story *anomalyExplainer) { story.dirty(l.longest, aborted, op) })
 			aborted = None
 		}
 		if l.tail.last != None {
@@ -164,8 +164,8 @@ func (l *anomalyList) joinOrder() {
 	}
 }
 
-// examineTurn examines the reads of one transaction.
-func (l *anomalyList) examineTurn(turn []int) {
+// examineTransaction examines the reads of one transaction.
+func (l *anomalyList) examineTransaction(turn []int) {
 	var own []int                   // its appends so far
 	earlier, earlierSeen := None, 0 // its last read, and how many elements of others that had
 	for _, i := range turn {
@@ -178,7 +178,7 @@ func (l *anomalyList) examineTurn(turn []int) {
 			continue
 		}
 		if earlier != None && (seen != earlierSeen || !l.ops[i].List.HasPrefix(l.ops[earlier].List)) {
-			l.fault(anomalyInternal, func(story *anomalyStory) { story.unrepeatable(earlier, i) })
+			l.countAnomaly(anomalyInternal, func(story *anomalyExplainer) { story.unrepeatable(earlier, i) })
 		}
 		earlier, earlierSeen = i, seen
 	}
@@ -187,7 +187,7 @@ func (l *anomalyList) examineTurn(turn []int) {
 		if others := l.updates[list]; len(others) < 4 {
 			l.updates[list] = append(others, read, own[0])
 			if len(others) > 0 {
-				l.fault(anomalyLost, func(story *anomalyStory) { story.lost(others[0], others[1], read, own[0]) })
+				l.countAnomaly(anomalyLost, func(story *anomalyExplainer) { story.lost(others[0], others[1], read, own[0]) })
 			}
 		}
 	}
@@ -199,15 +199,15 @@ func (l *anomalyList) examineRead(read int, own []int) (seen int, sound bool) {
 	list, s := l.ops[read].List, l.order
 	fits := l.ops[l.longest].List.HasPrefix(list)
 	if !fits {
-		l.disorder(func(story *anomalyStory) { story.forked(min(read, l.longest), max(read, l.longest)) })
-		s = l.spell(read)
+		l.disorder(func(story *anomalyExplainer) { story.forked(min(read, l.longest), max(read, l.longest)) })
+		s = l.resolve(read)
 	}
 	length := 0
 	for range list.All() {
 		length++
 	}
 	if s.twice < length {
-		l.fault(anomalyDuplicate, func(story *anomalyStory) { story.duplicate(read, s.elements[s.twice]) })
+		l.countAnomaly(anomalyDuplicate, func(story *anomalyExplainer) { story.duplicate(read, s.elements[s.twice]) })
 	}
 	future := l.examineElements(read, s.elements[:length])
 	seen = length - len(own)
@@ -216,7 +216,7 @@ func (l *anomalyList) examineRead(read int, own []int) (seen int, sound bool) {
 	case future:
 		return 0, false
 	case seen < 0 || !slices.EqualFunc(s.elements[seen:length], own, appended):
-		l.fault(anomalyInternal, func(story *anomalyStory) { story.forgotten(read, own) })
+		l.countAnomaly(anomalyInternal, func(story *anomalyExplainer) { story.missedOwnWrites(read, own) })
 		return 0, false
 	}
 	for _, op := range slices.Backward(s.appends[:seen]) {
@@ -226,8 +226,8 @@ func (l *anomalyList) examineRead(read int, own []int) (seen int, sound bool) {
 		}
 	}
 	if seen > 0 {
-		if e := s.elements[seen-1]; e.sure() && e.followed != None && !l.together(e.op, read) {
-			l.fault(anomalyIntermediate, func(story *anomalyStory) { story.intermediate(read, e.op, e.followed) })
+		if e := s.elements[seen-1]; e.unique() && e.followed != None && !l.sameTransaction(e.op, read) {
+			l.countAnomaly(anomalyIntermediate, func(story *anomalyExplainer) { story.intermediate(read, e.op, e.followed) })
 			return seen, true
 		}
 	}
@@ -249,13 +249,13 @@ func (l *anomalyList) examineElements(read int, elements []*anomalyElement) (fut
 		switch {
 		case e.op == None && !garbage:
 			garbage = true
-			l.fault(anomalyGarbage, func(story *anomalyStory) { story.garbage(read, e.text) })
+			l.countAnomaly(anomalyGarbage, func(story *anomalyExplainer) { story.garbage(read, e.text) })
 		case e.op != None && e.appends == 0 && !aborted:
 			aborted = true
-			l.fault(anomalyAborted, func(story *anomalyStory) { story.aborted(read, e.op) })
-		case e.sure() && e.op > read && l.together(e.op, read) && !future:
+			l.countAnomaly(anomalyAborted, func(story *anomalyExplainer) { story.aborted(read, e.op) })
+		case e.unique() && e.op > read && l.sameTransaction(e.op, read) && !future:
 			future = true
-			l.fault(anomalyFuture, func(story *anomalyStory) { story.future(read, e.op) })
+			l.countAnomaly(anomalyFuture, func(story *anomalyExplainer) { story.future(read, e.op) })
 		}
 	}
 	return future

@@ -6,8 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/adya"
 )
 
-// joinSessions puts each transaction after the acknowledged ones before it in its session.
-func (x *anomalyHunt) joinSessions() {
+// addSessionEdges puts each transaction after the acknowledged ones before it in its session.
+func (x *anomalyFinder) addSessionEdges() {
 	var sessions [][]adya.Span
 	numbers := make(map[int]int)
 	for t, ops := range x.transactions {
@@ -27,8 +27,8 @@ func (x *anomalyHunt) joinSessions() {
 	}
 }
 
-// joinTokens puts each operation that was sent with a token after its origin.
-func (x *anomalyHunt) joinTokens() {
+// addTokenEdges puts each operation that was sent with a token after its origin.
+func (x *anomalyFinder) addTokenEdges() {
 	got := x.history.origins()
 	for i := range x.ops {
 		if from, known := got[x.ops[i].After]; known && x.happened(i) {
@@ -37,8 +37,8 @@ func (x *anomalyHunt) joinTokens() {
 	}
 }
 
-// joinTimes puts each transaction after those that were acknowledged before it was sent.
-func (x *anomalyHunt) joinTimes() {
+// addRealTimeEdges puts each transaction after those that were acknowledged before it was sent.
+func (x *anomalyFinder) addRealTimeEdges() {
 	spans := make([]adya.Span, 0, len(x.transactions))
 	untimed := 0
 	for _, ops := range x.transactions {
@@ -46,37 +46,37 @@ func (x *anomalyHunt) joinTimes() {
 			continue
 		}
 		// A transaction without an answer needs no time for it, and may have been sent at 0.
-		sent, answered := x.times(ops)
-		if x.ops[ops[0]].Outcome == Acknowledged && (answered < sent || sent == 0 && answered == 0) {
+		sent, returnedAt := x.times(ops)
+		if x.ops[ops[0]].Outcome == Acknowledged && (returnedAt < sent || sent == 0 && returnedAt == 0) {
 			untimed++
 			continue
 		}
-		spans = append(spans, x.span(ops, sent, answered))
+		spans = append(spans, x.span(ops, sent, returnedAt))
 	}
 	x.graph.Order(adya.RealTime, spans)
 	if untimed > 0 {
-		x.result.untimed = "no anomaly was found, but the history lacks the times of " +
+		x.result.realTimeReason = "no anomaly was found, but the history lacks the times of " +
 			plural(untimed, "transaction") + "; record when each was sent and answered"
 	}
 }
 
 // times returns when a transaction was sent and when it was answered; 0 if that is unknown.
-func (x *anomalyHunt) times(ops []int) (sent, answered int64) {
+func (x *anomalyFinder) times(ops []int) (sent, returnedAt int64) {
 	known := false
 	for _, i := range ops {
 		switch op := &x.ops[i]; {
 		case op.Invoked == 0 && op.Returned == 0:
 		case known:
-			sent, answered = min(sent, op.Invoked), max(answered, op.Returned)
+			sent, returnedAt = min(sent, op.Invoked), max(returnedAt, op.Returned)
 		default:
-			sent, answered, known = op.Invoked, op.Returned, true
+			sent, returnedAt, known = op.Invoked, op.Returned, true
 		}
 	}
-	return sent, answered
+	return sent, returnedAt
 }
 
 // span places a transaction on a scale. One without an answer never ends.
-func (x *anomalyHunt) span(ops []int, begin, end int64) adya.Span {
+func (x *anomalyFinder) span(ops []int, begin, end int64) adya.Span {
 	if x.ops[ops[0]].Outcome != Acknowledged {
 		end = math.MaxInt64
 	}

@@ -35,7 +35,7 @@ func anomalyRandom(rng *rand.Rand) History {
 		}
 	}
 	for key := range keys {
-		anomalyAnswer(rng, h, string(rune('w'+key)), moment, skew)
+		anomalyFillReads(rng, h, string(rune('w'+key)), moment, skew)
 	}
 	if op := &h.Operations[rng.IntN(len(h.Operations))]; op.Kind == ReadList && rng.IntN(3) == 0 {
 		list := slices.Collect(op.List.All())
@@ -50,8 +50,8 @@ func anomalyRandom(rng *rand.Rand) History {
 	return h
 }
 
-// anomalyAnswer fills in the reads of one key.
-func anomalyAnswer(rng *rand.Rand, h History, key string, moment []int, skew int) {
+// anomalyFillReads fills in the reads of one key.
+func anomalyFillReads(rng *rand.Rand, h History, key string, moment []int, skew int) {
 	var ops []*Operation
 	at := make(map[int]int) // by transaction: when it gets at this key
 	for i := range h.Operations {

@@ -14,19 +14,19 @@ type anomalyVersion struct {
 // anomalyRegister examines one key that holds a register. Little is sure about the order of its
 // writes: all follow the initial state, and each follows what its transaction had read.
 type anomalyRegister struct {
-	*anomalyHunt
-	versions map[string]*anomalyVersion
-	written  []*anomalyVersion
-	initial  anomalyVersion
-	all      []int // the writes that did not fail
-	emptied  bool  // a read of nothing need not have returned the initial state
-	nameless bool  // a read may have returned a write that names no version
+	*anomalyFinder
+	versions       map[string]*anomalyVersion
+	written        []*anomalyVersion
+	initial        anomalyVersion
+	all            []int // the writes that did not fail
+	emptied        bool  // a read of nothing need not have returned the initial state
+	hasUnversioned bool  // a read may have returned a write that names no version
 }
 
-func (x *anomalyHunt) examineRegister(ops []int) {
-	r := anomalyRegister{anomalyHunt: x, versions: make(map[string]*anomalyVersion)}
-	x.turns(ops, r.collect)
-	x.turns(ops, r.examineTurn)
+func (x *anomalyFinder) examineRegister(ops []int) {
+	r := anomalyRegister{anomalyFinder: x, versions: make(map[string]*anomalyVersion)}
+	x.eachTransaction(ops, r.collect)
+	x.eachTransaction(ops, r.examineTransaction)
 	for _, v := range r.written {
 		if len(v.updates) > 0 {
 			x.tails = append(x.tails, anomalyTail{last: None, reads: v.reads, writes: v.updates, rivals: true})
@@ -58,13 +58,13 @@ func (r *anomalyRegister) collect(turn []int) {
 		}
 		v.writes++
 		v.op, previous, r.all = i, v, append(r.all, i)
-		r.nameless = r.nameless || op.Version == "" && op.Kind != Delete
+		r.hasUnversioned = r.hasUnversioned || op.Version == "" && op.Kind != Delete
 		r.emptied = r.emptied || op.Kind == Delete && !r.history.Exact
 	}
 }
 
-// examineTurn examines the reads of one transaction. A Swap is a read and then a write.
-func (r *anomalyRegister) examineTurn(turn []int) {
+// examineTransaction examines the reads of one transaction. A Swap is a read and then a write.
+func (r *anomalyRegister) examineTransaction(turn []int) {
 	var source *anomalyVersion // what it has read of others
 	earlier, own := None, None // that read, and its last write
 	for _, i := range turn {
@@ -78,7 +78,7 @@ func (r *anomalyRegister) examineTurn(turn []int) {
 		} else if reads {
 			if v := r.examineRead(i); v != nil {
 				if source != nil && v != source {
-					r.fault(anomalyInternal, func(story *anomalyStory) { story.unrepeatable(earlier, i) })
+					r.countAnomaly(anomalyInternal, func(story *anomalyExplainer) { story.unrepeatable(earlier, i) })
 				}
 				source, earlier = v, i
 			}
@@ -92,8 +92,8 @@ func (r *anomalyRegister) examineTurn(turn []int) {
 	}
 }
 
-// anomalyFound returns the version that a Read or a Swap has found.
-func anomalyFound(op *Operation) string {
+// observedVersion returns the version that a Read or a Swap has found.
+func observedVersion(op *Operation) string {
 	if op.Kind == Swap {
 		return op.Expected
 	}
@@ -102,32 +102,32 @@ func anomalyFound(op *Operation) string {
 
 // examineOwn examines a read that follows a write of its own transaction.
 func (r *anomalyRegister) examineOwn(read, write int) {
-	found, own := anomalyFound(&r.ops[read]), &r.ops[write]
+	found, own := observedVersion(&r.ops[read]), &r.ops[write]
 	if found != own.Version && own.Version != "" && (found != "" || own.Kind != Delete) {
-		r.fault(anomalyInternal, func(story *anomalyStory) { story.forgotten(read, []int{write}) })
+		r.countAnomaly(anomalyInternal, func(story *anomalyExplainer) { story.missedOwnWrites(read, []int{write}) })
 	}
 }
 
 // examineRead returns the version of another transaction that a read has returned, if that is sure.
 func (r *anomalyRegister) examineRead(read int) *anomalyVersion {
-	found := anomalyFound(&r.ops[read])
+	found := observedVersion(&r.ops[read])
 	v := r.versions[found]
 	switch {
 	case found == "" && !r.emptied:
 		r.initial.reads = append(r.initial.reads, read)
 		return &r.initial
-	case found == "", v != nil && v.writes > 1, (v == nil || v.writes == 0) && r.nameless:
+	case found == "", v != nil && v.writes > 1, (v == nil || v.writes == 0) && r.hasUnversioned:
 	case v == nil:
-		r.fault(anomalyGarbage, func(story *anomalyStory) { story.garbage(read, found) })
+		r.countAnomaly(anomalyGarbage, func(story *anomalyExplainer) { story.garbage(read, found) })
 	case v.writes == 0:
-		r.fault(anomalyAborted, func(story *anomalyStory) { story.aborted(read, v.op) })
-	case r.together(v.op, read):
-		r.fault(anomalyFuture, func(story *anomalyStory) { story.future(read, v.op) })
+		r.countAnomaly(anomalyAborted, func(story *anomalyExplainer) { story.aborted(read, v.op) })
+	case r.sameTransaction(v.op, read):
+		r.countAnomaly(anomalyFuture, func(story *anomalyExplainer) { story.future(read, v.op) })
 	case v.followed != None:
-		r.show(v.op, read)
-		r.fault(anomalyIntermediate, func(story *anomalyStory) { story.intermediate(read, v.op, v.followed) })
+		r.markSeen(v.op, read)
+		r.countAnomaly(anomalyIntermediate, func(story *anomalyExplainer) { story.intermediate(read, v.op, v.followed) })
 	default:
-		r.show(v.op, read)
+		r.markSeen(v.op, read)
 		r.graph.Add(adya.WR, v.op, read)
 		v.reads = append(v.reads, read)
 		return v

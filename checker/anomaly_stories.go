@@ -6,73 +6,73 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/adya"
 )
 
-func (s *anomalyStory) garbage(read int, text string) {
+func (s *anomalyExplainer) garbage(read int, text string) {
 	s.begin("a transaction read something that nobody wrote", read)
 	s.marked[text] = true
-	s.say(s.read(read), ", but no transaction wrote ", anomalyText(text), " to ", s.key(read))
+	s.addLine(s.read(read), ", but no transaction wrote ", anomalyText(text), " to ", s.key(read))
 }
 
-func (s *anomalyStory) aborted(read, write int) {
+func (s *anomalyExplainer) aborted(read, write int) {
 	s.begin("a transaction read what a failed one wrote", write, read)
-	s.say(s.read(read), ", but only ", s.who(write), " ", s.wrote(write), ", and it was told that it failed")
+	s.addLine(s.read(read), ", but only ", s.label(write), " ", s.wrote(write), ", and it was told that it failed")
 }
 
-func (s *anomalyStory) dirty(read, aborted, write int) {
+func (s *anomalyExplainer) dirty(read, aborted, write int) {
 	s.begin("a transaction built on what a failed one wrote", aborted, write, read)
-	s.say(s.read(read), ": ", s.who(write), " appended ", s.written(write), " to a list with the ",
-		s.written(aborted), " of ", s.who(aborted), ", which failed")
+	s.addLine(s.read(read), ": ", s.label(write), " appended ", s.written(write), " to a list with the ",
+		s.written(aborted), " of ", s.label(aborted), ", which failed")
 }
 
-func (s *anomalyStory) duplicate(read int, e *anomalyElement) {
+func (s *anomalyExplainer) duplicate(read int, e *anomalyElement) {
 	const sentence = "a list has an element more often than it was appended"
 	if e.op != None {
 		s.begin(sentence, e.op)
 	}
 	s.begin(sentence, read)
 	s.marked[e.text] = true
-	s.say(s.read(read), ", but the history has ", plural(e.appends, "append"), " of ", anomalyText(e.text),
+	s.addLine(s.read(read), ", but the history has ", plural(e.appends, "append"), " of ", anomalyText(e.text),
 		" to ", s.key(read), " that did not fail")
 }
 
-func (s *anomalyStory) future(read, write int) {
+func (s *anomalyExplainer) future(read, write int) {
 	s.begin("a transaction read what it wrote only later", read, write)
-	s.say(s.read(read), " before it ", s.wrote(write))
+	s.addLine(s.read(read), " before it ", s.wrote(write))
 }
 
-func (s *anomalyStory) intermediate(read, write, next int) {
+func (s *anomalyExplainer) intermediate(read, write, next int) {
 	s.begin("a transaction read a state from the middle of another one", write, next, read)
-	s.say(s.read(read), ", as it was after ", s.who(write), " ", s.wrote(write), " and before it ", s.wrote(next))
+	s.addLine(s.read(read), ", as it was after ", s.label(write), " ", s.wrote(write), " and before it ", s.wrote(next))
 }
 
-// forgotten tells of a read that does not show the writes before it in its transaction.
-func (s *anomalyStory) forgotten(read int, own []int) {
+// missedOwnWrites tells of a read that does not show the writes before it in its transaction.
+func (s *anomalyExplainer) missedOwnWrites(read int, own []int) {
 	s.begin("a transaction did not see its own writes as it made them", append(slices.Clone(own), read)...)
 	if s.ops[read].Kind != ReadList {
-		s.say(s.read(read), " after it ", s.wrote(own[0]))
+		s.addLine(s.read(read), " after it ", s.wrote(own[0]))
 		return
 	}
 	appended := ""
 	for _, i := range own {
 		appended += " " + s.written(i)
 	}
-	s.say(s.read(read), ", which does not end with what it had appended:", appended)
+	s.addLine(s.read(read), ", which does not end with what it had appended:", appended)
 }
 
-func (s *anomalyStory) unrepeatable(first, second int) {
+func (s *anomalyExplainer) unrepeatable(first, second int) {
 	s.begin("a key changed between two reads of one transaction", first, second)
 	s.markDifference(first, second)
-	s.say(s.read(first), " and then ", s.found(second), ", which its own writes do not explain")
+	s.addLine(s.read(first), " and then ", s.found(second), ", which its own writes do not explain")
 }
 
-func (s *anomalyStory) forked(first, second int) {
+func (s *anomalyExplainer) forked(first, second int) {
 	s.begin("two reads of a list fit no one order of its appends", first, second)
 	at, a, b := s.markDifference(first, second)
-	s.say("element ", decimal(int64(at+1)), " of ", s.key(first), " is ", anomalyText(a), " for ", s.who(first),
-		" and ", anomalyText(b), " for ", s.who(second))
+	s.addLine("element ", decimal(int64(at+1)), " of ", s.key(first), " is ", anomalyText(a), " for ", s.label(first),
+		" and ", anomalyText(b), " for ", s.label(second))
 }
 
 // markDifference returns the first place where two lists have different elements, and those.
-func (s *anomalyStory) markDifference(first, second int) (at int, a, b string) {
+func (s *anomalyExplainer) markDifference(first, second int) (at int, a, b string) {
 	one, other := slices.Collect(s.ops[first].List.All()), slices.Collect(s.ops[second].List.All())
 	for at := range min(len(one), len(other)) {
 		if one[at] != other[at] {
@@ -83,20 +83,20 @@ func (s *anomalyStory) markDifference(first, second int) (at int, a, b string) {
 	return None, "", ""
 }
 
-func (s *anomalyStory) reordered(read, first, second int) {
+func (s *anomalyExplainer) reordered(read, first, second int) {
 	s.begin("a list does not have the appends of a transaction in their order", first, second, read)
-	s.say(s.read(read), ", with no ", s.written(first), " before ", s.written(second), ", but ",
-		s.who(first), " appended ", s.written(first), " first")
+	s.addLine(s.read(read), ", with no ", s.written(first), " before ", s.written(second), ", but ",
+		s.label(first), " appended ", s.written(first), " first")
 }
 
-func (s *anomalyStory) lost(read, write, otherRead, otherWrite int) {
+func (s *anomalyExplainer) lost(read, write, otherRead, otherWrite int) {
 	s.begin("two transactions read the same list and both appended to it", read, write, otherRead, otherWrite)
-	s.say(s.who(read), " and ", s.who(otherRead), " both read ", s.found(read),
+	s.addLine(s.label(read), " and ", s.label(otherRead), " both read ", s.found(read),
 		", so the one that appended later had not seen the append of the other")
 }
 
 // cycle tells of transactions that each have to come before the next.
-func (s *anomalyStory) cycle(class adya.Class, cycle []adya.Step) {
+func (s *anomalyExplainer) cycle(class adya.Class, cycle []adya.Step) {
 	sentence := [...]string{
 		adya.G0:           "transactions wrote in an order that contradicts itself",
 		adya.G1c:          "a transaction read from one that comes after it",
@@ -116,15 +116,15 @@ func (s *anomalyStory) cycle(class adya.Class, cycle []adya.Step) {
 		}[step.Kind]
 		s.edges = append(s.edges, Edge{From: step.From, To: step.To, Kind: kind, Read: None})
 	}
-	s.say("each has to come before the next, and the last is the first:")
+	s.addLine("each has to come before the next, and the last is the first:")
 	s.arrows(cycle)
 }
 
 // shorten makes one step of those that follow a list from append to append.
-func (s *anomalyStory) shorten(cycle []adya.Step) []adya.Step {
+func (s *anomalyExplainer) shorten(cycle []adya.Step) []adya.Step {
 	joins := func(a, b adya.Step) bool {
 		return a.Kind == adya.WW && b.Kind == adya.WW && s.ops[a.To].Key == s.ops[b.From].Key &&
-			s.position[a.To] != 0 && s.position[a.To] <= s.position[b.From] && !s.together(a.From, b.To)
+			s.position[a.To] != 0 && s.position[a.To] <= s.position[b.From] && !s.sameTransaction(a.From, b.To)
 	}
 	short := []adya.Step{cycle[0]}
 	for _, step := range cycle[1:] {
@@ -140,9 +140,9 @@ func (s *anomalyStory) shorten(cycle []adya.Step) []adya.Step {
 	return short
 }
 
-// dilemma tells of writes in an unknown order, where each order closes one of the cycles. The
+// alternatives tells of writes in an unknown order, where each order closes one of the cycles. The
 // anomaly has no edges, since no single cycle is sure.
-func (s *anomalyStory) dilemma(cases [][]adya.Step) {
+func (s *anomalyExplainer) alternatives(cases [][]adya.Step) {
 	const sentence = "in whichever order some transactions wrote a key, one missed a write that comes before it"
 	told := cases[:min(len(cases), anomalyShown)]
 	for _, step := range slices.Concat(told...) {
@@ -150,14 +150,14 @@ func (s *anomalyStory) dilemma(cases [][]adya.Step) {
 	}
 	for i, cycle := range told {
 		if i == 0 {
-			s.say("no read shows that order, and each one closes a cycle; either")
+			s.addLine("no read shows that order, and each one closes a cycle; either")
 		} else {
-			s.say("or")
+			s.addLine("or")
 		}
 		s.arrows(cycle)
 	}
 	if rest := cases[len(told):]; len(rest) > 0 {
-		s.say("or one of ", plural(len(rest), "more cycle"))
+		s.addLine("or one of ", plural(len(rest), "more cycle"))
 		for _, step := range slices.Concat(rest...) {
 			s.cite(step.From)
 			s.cite(step.To)

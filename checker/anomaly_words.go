@@ -11,46 +11,46 @@ import (
 // anomalyShown is how many elements of a list, or operations of a transaction, are shown in full.
 const anomalyShown = 6
 
-// anomalyStory puts one anomaly into words: a sentence, the transactions, and what they show.
-type anomalyStory struct {
-	*anomalyHunt
+// anomalyExplainer puts one anomaly into words: a sentence, the transactions, and what they show.
+type anomalyExplainer struct {
+	*anomalyFinder
 	sentence string
-	cast     []int32       // the transactions, which are called T1, T2, …
+	involved []int32       // the transactions, which are called T1, T2, …
 	numbers  map[int32]int // by transaction
 	cited    map[int]bool  // by operation
 	witness  []int
 	marked   map[string]bool // the elements that long lists have to show
 	proof    strings.Builder
 	edges    []Edge
-	scale    *timetext.Scale // nil until castScale is called
+	scale    *timetext.Scale // nil until timeScale is called
 }
 
-func (x *anomalyHunt) newStory() *anomalyStory {
-	return &anomalyStory{
-		anomalyHunt: x,
-		numbers:     make(map[int32]int), cited: make(map[int]bool), marked: make(map[string]bool),
+func (x *anomalyFinder) newExplainer() *anomalyExplainer {
+	return &anomalyExplainer{
+		anomalyFinder: x,
+		numbers:       make(map[int32]int), cited: make(map[int]bool), marked: make(map[string]bool),
 	}
 }
 
 // begin sets the first sentence, and introduces the transactions of some operations.
-func (s *anomalyStory) begin(sentence string, ops ...int) {
+func (s *anomalyExplainer) begin(sentence string, ops ...int) {
 	s.sentence = sentence
 	for _, i := range ops {
 		s.cite(i)
 		if s.numbers[s.owner[i]] == 0 {
-			s.cast = append(s.cast, s.owner[i])
-			s.numbers[s.owner[i]] = len(s.cast)
+			s.involved = append(s.involved, s.owner[i])
+			s.numbers[s.owner[i]] = len(s.involved)
 		}
 	}
 }
 
-// castScale returns the way to write the times of the cast, which has to be complete.
-func (s *anomalyStory) castScale() timetext.Scale {
+// timeScale returns the way to write the times of the cast, which has to be complete.
+func (s *anomalyExplainer) timeScale() timetext.Scale {
 	if s.scale == nil {
 		var times []int64
-		for _, t := range s.cast {
-			sent, answered := s.times(s.transactions[t])
-			times = append(times, sent, answered)
+		for _, t := range s.involved {
+			sent, returnedAt := s.times(s.transactions[t])
+			times = append(times, sent, returnedAt)
 		}
 		s.scale = new(timetext.For(len(s.ops), times...))
 	}
@@ -58,7 +58,7 @@ func (s *anomalyStory) castScale() timetext.Scale {
 }
 
 // cite adds an operation to the witness.
-func (s *anomalyStory) cite(i int) {
+func (s *anomalyExplainer) cite(i int) {
 	if !s.cited[i] {
 		s.cited[i], s.witness = true, append(s.witness, i)
 	}
@@ -67,19 +67,21 @@ func (s *anomalyStory) cite(i int) {
 	}
 }
 
-// say adds a line below the transactions.
-func (s *anomalyStory) say(parts ...string) { s.proof.WriteString(strings.Join(parts, "") + "\n") }
+// addLine adds a line below the transactions.
+func (s *anomalyExplainer) addLine(parts ...string) {
+	s.proof.WriteString(strings.Join(parts, "") + "\n")
+}
 
 // anomaly returns what was told. It has no count yet.
-func (s *anomalyStory) anomaly(name string) Anomaly {
+func (s *anomalyExplainer) anomaly(name string) Anomaly {
 	var b strings.Builder
 	b.WriteString(name + ": " + s.sentence + "\n")
-	for _, t := range s.cast {
+	for _, t := range s.involved {
 		ops := s.transactions[t]
-		b.WriteString("  " + s.who(ops[0]) + "  " + s.heading(ops) + ": " + s.deeds(ops) + "\n")
-		if read := s.shownBy[t]; s.ops[ops[0]].Outcome == Indeterminate && read != None {
+		b.WriteString("  " + s.label(ops[0]) + "  " + s.heading(ops) + ": " + s.describeOps(ops) + "\n")
+		if read := s.seenBy[t]; s.ops[ops[0]].Outcome == Indeterminate && read != None {
 			s.cite(read)
-			b.WriteString("      it happened: " + s.who(read) + " saw its write of " + s.key(read) + "\n")
+			b.WriteString("      it happened: " + s.label(read) + " saw its write of " + s.key(read) + "\n")
 		}
 	}
 	slices.Sort(s.witness)
@@ -94,8 +96,8 @@ func anomalyText(text string) string {
 	return text
 }
 
-// who names the transaction of an operation, by its session if it was not introduced.
-func (s *anomalyStory) who(i int) string {
+// label names the transaction of an operation, by its session if it was not introduced.
+func (s *anomalyExplainer) label(i int) string {
 	if number := s.numbers[s.owner[i]]; number != 0 {
 		return "T" + decimal(int64(number))
 	}
@@ -105,12 +107,12 @@ func (s *anomalyStory) who(i int) string {
 	return s.session(i)
 }
 
-func (s *anomalyStory) session(i int) string {
+func (s *anomalyExplainer) session(i int) string {
 	return "session " + anomalyText(s.history.SessionName(s.ops[i].Session))
 }
 
 // details is what is known of the line, the node and the time of some operations.
-func (s *anomalyStory) details(ops []int) []string {
+func (s *anomalyExplainer) details(ops []int) []string {
 	var known []string
 	first := &s.ops[ops[0]]
 	if first.Line != 0 {
@@ -119,15 +121,15 @@ func (s *anomalyStory) details(ops []int) []string {
 	if first.Node != "" {
 		known = append(known, anomalyText(first.Node))
 	}
-	sent, answered := s.times(ops)
-	scale := timetext.For(len(s.ops), sent, answered)
+	sent, returnedAt := s.times(ops)
+	scale := timetext.For(len(s.ops), sent, returnedAt)
 	if s.numbers[s.owner[ops[0]]] != 0 {
-		scale = s.castScale()
+		scale = s.timeScale()
 	}
 	switch {
 	case scale.Counts:
-	case answered > sent && first.Outcome != Indeterminate:
-		known = append(known, scale.Text(sent)+" to "+scale.Text(answered))
+	case returnedAt > sent && first.Outcome != Indeterminate:
+		known = append(known, scale.Text(sent)+" to "+scale.Text(returnedAt))
 	case sent != 0:
 		known = append(known, scale.Text(sent))
 	}
@@ -135,7 +137,7 @@ func (s *anomalyStory) details(ops []int) []string {
 }
 
 // heading says where to find a transaction, and how it ended unless it was acknowledged.
-func (s *anomalyStory) heading(ops []int) string {
+func (s *anomalyExplainer) heading(ops []int) string {
 	parts := append([]string{s.session(ops[0])}, s.details(ops)...)
 	if s.failed(ops[0]) {
 		parts = append(parts, "failed")
@@ -158,8 +160,8 @@ func anomalyAbridge(n int, matters func(int) bool, tell func(int) string) []stri
 	return told
 }
 
-// deeds tells the operations of a transaction.
-func (s *anomalyStory) deeds(ops []int) string {
+// describeOps tells the operations of a transaction.
+func (s *anomalyExplainer) describeOps(ops []int) string {
 	return strings.Join(anomalyAbridge(len(ops), func(i int) bool { return s.cited[ops[i]] }, func(at int) string {
 		i := ops[at]
 		switch s.ops[i].Kind {
@@ -180,10 +182,10 @@ func (s *anomalyStory) deeds(ops []int) string {
 	}), ", ")
 }
 
-func (s *anomalyStory) key(i int) string { return anomalyText(s.ops[i].Key) }
+func (s *anomalyExplainer) key(i int) string { return anomalyText(s.ops[i].Key) }
 
 // written is the element or the version of a write.
-func (s *anomalyStory) written(i int) string {
+func (s *anomalyExplainer) written(i int) string {
 	switch op := &s.ops[i]; {
 	case op.Kind == Delete:
 		return "nothing"
@@ -195,7 +197,7 @@ func (s *anomalyStory) written(i int) string {
 }
 
 // wrote is a write as what its transaction did.
-func (s *anomalyStory) wrote(i int) string {
+func (s *anomalyExplainer) wrote(i int) string {
 	switch s.ops[i].Kind {
 	case Append:
 		return "appended " + s.written(i) + " to " + s.key(i)
@@ -207,13 +209,13 @@ func (s *anomalyStory) wrote(i int) string {
 }
 
 // found is the key of a read with what it returned.
-func (s *anomalyStory) found(i int) string {
+func (s *anomalyExplainer) found(i int) string {
 	op := &s.ops[i]
 	if op.Kind != ReadList {
-		if anomalyFound(op) == "" {
+		if observedVersion(op) == "" {
 			return s.key(i) + " = nothing"
 		}
-		return s.key(i) + " = " + anomalyText(anomalyFound(op))
+		return s.key(i) + " = " + anomalyText(observedVersion(op))
 	}
 	list := slices.Collect(op.List.All())
 	matters := func(at int) bool { return at == 0 || at >= len(list)-2 || s.marked[list[at]] }
@@ -222,29 +224,29 @@ func (s *anomalyStory) found(i int) string {
 }
 
 // read is a read as a clause.
-func (s *anomalyStory) read(i int) string { return s.who(i) + " read " + s.found(i) }
+func (s *anomalyExplainer) read(i int) string { return s.label(i) + " read " + s.found(i) }
 
 // arrows draws a cycle.
-func (s *anomalyStory) arrows(cycle []adya.Step) {
+func (s *anomalyExplainer) arrows(cycle []adya.Step) {
 	arrows := make([]arrow, len(cycle))
 	for i, step := range cycle {
-		arrows[i] = arrow{from: s.who(step.From), to: s.who(step.To), why: s.why(step)}
+		arrows[i] = arrow{from: s.label(step.From), to: s.label(step.To), why: s.why(step)}
 	}
 	var b strings.Builder
-	draw(&b, arrows)
+	writeArrows(&b, arrows)
 	for line := range strings.Lines(b.String()) {
 		s.proof.WriteString("  " + strings.TrimLeft(line, " "))
 	}
 }
 
 // why tells what makes a step hold.
-func (s *anomalyStory) why(step adya.Step) string {
+func (s *anomalyExplainer) why(step adya.Step) string {
 	from, to := step.From, step.To
 	switch step.Kind {
 	case adya.WW:
 		read := s.longest[s.ops[from].Key]
 		s.cite(read)
-		why := s.who(from) + " " + s.wrote(from) + " before " + s.who(to) + " appended " + s.written(to) +
+		why := s.label(from) + " " + s.wrote(from) + " before " + s.label(to) + " appended " + s.written(to) +
 			": " + s.read(read)
 		if s.position[to] == 0 {
 			return why + ", still without " + s.written(to)
@@ -252,32 +254,32 @@ func (s *anomalyStory) why(step adya.Step) string {
 		return why
 	case adya.WR:
 		if s.ops[from].Kind == Append {
-			return s.read(to) + ", with the " + s.written(from) + " that " + s.who(from) + " appended"
+			return s.read(to) + ", with the " + s.written(from) + " that " + s.label(from) + " appended"
 		}
-		return s.read(to) + ", which " + s.who(from) + " wrote"
+		return s.read(to) + ", which " + s.label(from) + " wrote"
 	case adya.RW:
 		switch {
 		case s.ops[to].Kind == Append:
-			return s.read(from) + ", without the " + s.written(to) + " that " + s.who(to) + " appended"
-		case anomalyFound(&s.ops[from]) == "":
-			return s.read(from) + ", as it was before " + s.who(to) + " " + s.wrote(to)
+			return s.read(from) + ", without the " + s.written(to) + " that " + s.label(to) + " appended"
+		case observedVersion(&s.ops[from]) == "":
+			return s.read(from) + ", as it was before " + s.label(to) + " " + s.wrote(to)
 		}
-		return s.read(from) + ", which " + s.who(to) + " read too before it " + s.wrote(to)
+		return s.read(from) + ", which " + s.label(to) + " read too before it " + s.wrote(to)
 	case adya.Session:
-		return s.session(from) + " ran " + s.who(from) + " before " + s.who(to)
+		return s.session(from) + " ran " + s.label(from) + " before " + s.label(to)
 	case adya.Token:
-		return s.who(to) + " was sent with the token " + anomalyText(s.ops[to].After) +
-			", which " + s.who(from) + " got"
+		return s.label(to) + " was sent with the token " + anomalyText(s.ops[to].After) +
+			", which " + s.label(from) + " got"
 	case adya.RealTime:
-		_, answered := s.times(s.transactions[s.owner[from]])
+		_, returnedAt := s.times(s.transactions[s.owner[from]])
 		sent, _ := s.times(s.transactions[s.owner[to]])
-		scale := s.castScale()
+		scale := s.timeScale()
 		if scale.Counts {
-			return s.who(from) + " was answered before " + s.who(to) + " was sent"
+			return s.label(from) + " was answered before " + s.label(to) + " was sent"
 		}
-		return s.who(from) + " was answered at " + scale.Text(answered) + ", before " + s.who(to) +
+		return s.label(from) + " was answered at " + scale.Text(returnedAt) + ", before " + s.label(to) +
 			" was sent at " + scale.Text(sent)
 	case adya.Supposed:
 	}
-	return "suppose that " + s.who(from) + " " + s.wrote(from) + " before " + s.who(to) + " " + s.wrote(to)
+	return "suppose that " + s.label(from) + " " + s.wrote(from) + " before " + s.label(to) + " " + s.wrote(to)
 }

@@ -28,8 +28,8 @@ func newListOrders(x *index) *listOrders {
 			x.unsupported = x.locate(int(other)) + " and " + x.locate(int(i)) + " use " + clip(op.Key) +
 				" as a list and as a single value; only linearizability is decided for such a key"
 			return nil
-		case op.Kind == Append && x.versions.twins[i] != nil:
-			x.unsupported = x.locate(int(i)) + " and " + x.locate(int(x.versions.twins[i][1])) + " append " +
+		case op.Kind == Append && x.versions.duplicates[i] != nil:
+			x.unsupported = x.locate(int(i)) + " and " + x.locate(int(x.versions.duplicates[i][1])) + " append " +
 				clip(op.Version) + " to " + clip(op.Key) + "; give every append an element of its own"
 			return nil
 		case op.Kind == ReadList:

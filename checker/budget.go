@@ -20,7 +20,7 @@ type budget struct {
 
 func newBudget(x *index, limits Limits) *budget {
 	held := operationBytes*int64(len(x.key)) + linkBytes*int64(max(0, x.linksHeld()-x.reads))
-	return &budget{limits: limits, bytes: limits.bytes() - held, steps: limits.steps(), effort: effort}
+	return &budget{limits: limits, bytes: limits.bytes() - held, steps: limits.steps(), effort: witnessEffort}
 }
 
 // linksHeld is how many links take memory. Those of lists have their room from the start.

@@ -64,8 +64,8 @@ func (c *check) decide(level Level) Verdict {
 		c.graph.budget = newBudget(c.index, c.limits)
 		v = c.graph.minimal(level, c.graph.decide(level))
 	}
-	if v.OK() && len(c.index.untold) > 0 {
-		v = undecided(c.index.untoldReason())
+	if v.OK() && len(c.index.unattributed) > 0 {
+		v = undecided(c.index.unattributedReason())
 	}
 	v.Level = level
 	return v

@@ -11,11 +11,11 @@ type chooser struct {
 	limits Limits
 
 	// These serve all levels. A guess has a write for each choice.
-	plan     *plan
-	certain  []int32           // the transactions that happened whatever is chosen, in causal order
-	guesses  map[style][]int32 // nil for one that the budget did not allow
-	doubtful []int             // some choices that a guesser gave up on
-	good     []int32           // the last guess that kept a level
+	plan       *plan
+	certain    []int32           // the transactions that happened whatever is chosen, in causal order
+	guesses    map[style][]int32 // nil for one that the budget did not allow
+	unresolved []int             // some choices that a guesser gave up on
+	good       []int32           // the last guess that kept a level
 
 	level  Level
 	budget *budget
@@ -47,12 +47,12 @@ func (c *chooser) decide(level Level) Verdict {
 			c.guess = guess
 		}
 	}
-	for _, i := range c.doubtful {
+	for _, i := range c.unresolved {
 		if s := c.newSearcher(); c.budget.work(0) && s.refutes(i) {
 			return s.refutation()
 		}
 	}
-	if (!level.Implies(Causal) || level == CausalMemory) && c.mend(c.styles()[1]) {
+	if (!level.Implies(Causal) || level == CausalMemory) && c.repair(c.styles()[1]) {
 		return holds()
 	}
 	return c.newSearcher().searchAll()
@@ -116,8 +116,8 @@ func (c *chooser) replay(s style, a advice) []int32 {
 	done := g.run()
 	for i, choice := range c.choices {
 		reader := c.transaction[c.links[choice.link].operation]
-		if g.lenient(reader) && len(c.doubtful) < 8 && !slices.Contains(c.doubtful, i) {
-			c.doubtful = append(c.doubtful, i)
+		if g.gaveUp(reader) && len(c.unresolved) < 8 && !slices.Contains(c.unresolved, i) {
+			c.unresolved = append(c.unresolved, i)
 		}
 	}
 	if c.budget.steps += share.steps; !done {
@@ -136,23 +136,23 @@ func overlay(guess, picked []int32) []int32 {
 	return guess
 }
 
-// mend is for the levels that a guesser knows nothing of. It forbids the picks that a violation rests on
+// repair is for the levels that a guesser knows nothing of. It forbids the picks that a violation rests on
 // and guesses again, until the level holds or half of the steps are spent.
-func (c *chooser) mend(s style) bool {
-	a := advice{liked: c.guess}
-	for until := c.budget.steps / 2; a.liked != nil && c.budget.steps > until; a.liked = c.replay(s, a) {
-		g, v := c.try(a.liked)
+func (c *chooser) repair(s style) bool {
+	a := advice{previous: c.guess}
+	for until := c.budget.steps / 2; a.previous != nil && c.budget.steps > until; a.previous = c.replay(s, a) {
+		g, v := c.try(a.previous)
 		if v.Status != Violated {
 			return v.OK()
 		}
 		if v.unknownWitness() {
-			if v = g.shrunk(c.level, v, effort/64); v.unknownWitness() {
+			if v = g.shrunk(c.level, v, witnessEffort/64); v.unknownWitness() {
 				return false
 			}
 		}
 		var picks []pick
-		for _, i := range c.restsOn(v) {
-			picks = append(picks, pick{int32(i), a.liked[i]})
+		for _, i := range c.involvedChoices(v) {
+			picks = append(picks, pick{int32(i), a.previous[i]})
 		}
 		if !a.forbid(picks) {
 			return false

@@ -48,7 +48,7 @@ func (s *searcher) tryFixed() Verdict {
 	if future := v.Rule == CyclicCO; v.Status == Violated && (s.first == nil || s.future && !future) {
 		s.first, s.future = slices.Clone(s.fixed), future
 	}
-	if v.Status == Violated && len(s.witness) < small {
+	if v.Status == Violated && len(s.witness) < smallGraph {
 		s.witness = ascending(slices.Concat(s.witness, v.Witness))
 	}
 	return v
@@ -74,7 +74,7 @@ func (s *searcher) search() (blamed []int, ended bool) {
 	case Holds:
 		return s.branch()
 	case Violated:
-		return slices.DeleteFunc(s.restsOn(v), s.free), false
+		return slices.DeleteFunc(s.involvedChoices(v), s.free), false
 	default:
 		s.verdict = v
 		return nil, true
@@ -106,7 +106,7 @@ func (s *searcher) branch() (blamed []int, ended bool) {
 
 // narrowest returns a free choice with few possible writes, among those that a violation rests on.
 func (s *searcher) narrowest(v Verdict) int {
-	free := slices.DeleteFunc(s.restsOn(v), func(i int) bool { return !s.free(i) })
+	free := slices.DeleteFunc(s.involvedChoices(v), func(i int) bool { return !s.free(i) })
 	if len(free) == 0 {
 		return slices.Index(s.fixed, unpicked)
 	}
@@ -126,8 +126,8 @@ func (s *searcher) narrowest(v Verdict) int {
 	})
 }
 
-// restsOn returns the choices without which a violation might not be one, the latest first.
-func (c *chooser) restsOn(v Verdict) (choices []int) {
+// involvedChoices returns the choices without which a violation might not be one, the latest first.
+func (c *chooser) involvedChoices(v Verdict) (choices []int) {
 	if v.unknownWitness() {
 		for i := range c.choices {
 			choices = append(choices, len(c.choices)-1-i)
@@ -156,13 +156,13 @@ func (s *searcher) possibleWrites(i int) []int32 {
 	writes = slices.Clone(s.choices[i].writes)
 	distance := func(write int32) int32 {
 		if write == None {
-			return s.plan.turnOf(read)
+			return s.plan.positionOf(read)
 		}
-		return max(s.plan.turnOf(read)-s.plan.turnOf(write), s.plan.turnOf(write)-s.plan.turnOf(read))
+		return max(s.plan.positionOf(read)-s.plan.positionOf(write), s.plan.positionOf(write)-s.plan.positionOf(read))
 	}
 	slices.SortStableFunc(writes, func(a, b int32) int { return cmp.Compare(distance(a), distance(b)) })
-	if len(s.head) > small {
-		earlier := func(write int32) bool { return write == None || s.plan.turnOf(write) < s.plan.turnOf(read) }
+	if len(s.head) > smallGraph {
+		earlier := func(write int32) bool { return write == None || s.plan.positionOf(write) < s.plan.positionOf(read) }
 		likeliest := writes[max(0, slices.IndexFunc(writes, earlier))]
 		if writes = slices.DeleteFunc(writes, s.ruledOut(read)); len(writes) == 0 {
 			writes = append(writes, likeliest) // to show a violation

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/sample"
 )
 
-func judged(t *testing.T, h checker.History, limits checker.Limits, levels ...checker.Level) checker.Report {
+func mustJudge(t *testing.T, h checker.History, limits checker.Limits, levels ...checker.Level) checker.Report {
 	t.Helper()
 	report, err := checker.Judge(h, checker.Options{Levels: levels, Limits: limits})
 	if err != nil {
@@ -43,7 +43,7 @@ func TestLegalHistoriesWithChoicesHold(t *testing.T) {
 		"one register":               logStore(register),
 	} {
 		for _, level := range []checker.Level{checker.CausalConvergence, checker.Causal, checker.LevelMonotonicReads} {
-			if v := judged(t, h, checker.Limits{Steps: 20_000_000}, level).Verdict(level); !v.OK() {
+			if v := mustJudge(t, h, checker.Limits{Steps: 20_000_000}, level).Verdict(level); !v.OK() {
 				t.Errorf("%s: %v is %v: %s", name, level, v.Status, v.Reason)
 			}
 		}
@@ -53,11 +53,11 @@ func TestLegalHistoriesWithChoicesHold(t *testing.T) {
 // No guess keeps causal memory here until it is mended.
 func TestViewsOfHistoriesWithChoices(t *testing.T) {
 	h := sample.History(sample.Options{Operations: 10_000, Deletions: 30 * sample.Percent, Keys: 10, Seed: 1})
-	if v := judged(t, h, checker.Limits{}, checker.CausalMemory).Verdict(checker.CausalMemory); !v.OK() {
+	if v := mustJudge(t, h, checker.Limits{}, checker.CausalMemory).Verdict(checker.CausalMemory); !v.OK() {
 		t.Errorf("%v: %s", v.Status, v.Reason)
 	}
 	h = withUnexplainedRead(sample.History(sample.Options{Operations: 5000, Deletions: 30 * sample.Percent, Keys: 100}))
-	if v := judged(t, h, checker.Limits{}, checker.PRAM).Verdict(checker.PRAM); v.Status != checker.Violated {
+	if v := mustJudge(t, h, checker.Limits{}, checker.PRAM).Verdict(checker.PRAM); v.Status != checker.Violated {
 		t.Errorf("with a read that no deletion explains: %v: %s", v.Status, v.Reason)
 	}
 }
@@ -74,7 +74,7 @@ func TestReadThatNoDeletionExplains(t *testing.T) {
 			checker.LevelReadYourWrites:  checker.Violated,
 			checker.LevelMonotonicWrites: checker.Holds,
 		} {
-			v := judged(t, h, checker.Limits{Steps: 6_000_000}, level).Verdict(level)
+			v := mustJudge(t, h, checker.Limits{Steps: 6_000_000}, level).Verdict(level)
 			if v.Status != want {
 				t.Errorf("%s: %v is %v, want %v: %s", name, level, v.Status, want, v.Reason)
 			}
@@ -88,7 +88,7 @@ func TestReadThatNoDeletionExplains(t *testing.T) {
 func TestLimitsEndTheSearchAmongChoices(t *testing.T) {
 	o := sample.Options{Operations: 2000, Values: 5, Swaps: 50 * sample.Percent, Keys: 10}
 	h := bySession(withoutTimes(sample.History(o)))
-	v := judged(t, h, checker.Limits{Steps: 50_000}, checker.CausalConvergence).Verdict(checker.CausalConvergence)
+	v := mustJudge(t, h, checker.Limits{Steps: 50_000}, checker.CausalConvergence).Verdict(checker.CausalConvergence)
 	if v.Status != checker.Undecided || !strings.Contains(v.Reason, "Limits.Steps") {
 		t.Errorf("%v: %s", v.Status, v.Reason)
 	}
@@ -99,7 +99,7 @@ func TestLostUpdatesThatNoChoiceAffects(t *testing.T) {
 		"A write x 1\nB swap x 1 2\nC swap x 1 3\nA delete y -\nB read y -": 1,
 		"A write x 1\nB swap x 1 2\nA write x 1\nC swap x 1 3":              0,
 	} {
-		if found := judged(t, oracle.Parse(text), checker.Limits{}).Anomalies; len(found) != want {
+		if found := mustJudge(t, oracle.Parse(text), checker.Limits{}).Anomalies; len(found) != want {
 			t.Errorf("%s\nhas the anomalies %v, want %d", text, found, want)
 		}
 	}

@@ -7,7 +7,7 @@ package checker
 func (g *graph) convergence() Verdict {
 	var spans regions
 	uninitialized := false
-	s := newSweep(g, 1, g.firstOverwriter)
+	s := newClockPass(g, 1, g.firstOverwriter)
 	ok := s.run(func(n int32, past clock) {
 		s.eachNewer(n, past, func(l *link, t int32) {
 			if l.from == None {
@@ -58,7 +58,7 @@ func (g *graph) firstOverwriter(n int32) int32 {
 
 // eachNewer finds for each read of the node being visited the writes of its key that a clock knows,
 // and that come after its source in the order of the nodes: the last one of each lane.
-func (s *sweep) eachNewer(n int32, c clock, found func(l *link, t int32)) {
+func (s *clockPass) eachNewer(n int32, c clock, found func(l *link, t int32)) {
 	if !s.doubts[n] {
 		return
 	}
@@ -78,7 +78,7 @@ func (o *order) collect(spans regions) bool {
 		}
 		return spans[l.from]
 	}
-	s := newSweep(o.graph, 1, func(n int32) int32 {
+	s := newClockPass(o.graph, 1, func(n int32) int32 {
 		earliest := int32(never)
 		links := o.into(n)
 		for i := range links {

@@ -70,7 +70,7 @@ func compareWithOracle(h checker.History) (all checker.Report, found *disagreeme
 		}
 	}()
 	c := comparison{history: h, held: oracle.DecideAll(h), untold: oracle.Untold(h)}
-	if all, found = c.judge("in one pass", oracle.Levels()); found != nil {
+	if all, found = c.check("in one pass", oracle.Levels()); found != nil {
 		return all, found
 	}
 	for _, a := range all.Verdicts {
@@ -81,11 +81,11 @@ func compareWithOracle(h checker.History) (all checker.Report, found *disagreeme
 		}
 	}
 	for _, level := range oracle.Levels() {
-		if _, found = c.judge("alone", []checker.Level{level}); found != nil {
+		if _, found = c.check("alone", []checker.Level{level}); found != nil {
 			return all, found
 		}
 	}
-	if _, found = c.judge("by default", nil); found != nil {
+	if _, found = c.check("by default", nil); found != nil {
 		return all, found
 	}
 	if found = c.stream(); found != nil {
@@ -108,7 +108,7 @@ type comparison struct {
 	confirmed []checker.Verdict // their witnesses need no second look
 }
 
-func (c *comparison) judge(how string, levels []checker.Level) (checker.Report, *disagreement) {
+func (c *comparison) check(how string, levels []checker.Level) (checker.Report, *disagreement) {
 	report, err := checker.Judge(c.history, checker.Options{Levels: levels})
 	if err != nil {
 		return report, &disagreement{"refused", err.Error()}

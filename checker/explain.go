@@ -29,7 +29,7 @@ func (v Verdict) Explain(w io.Writer, h History) error {
 			b.WriteString(": " + v.Guarantee.String())
 		}
 		b.WriteString("\n\n")
-		v.tell(&b, h)
+		v.explainViolation(&b, h)
 	case Undecided:
 		b.WriteString(subject + " is undecided: " + cmp.Or(v.Reason, "nothing was checked") + "\n")
 	}
@@ -50,15 +50,15 @@ func (l Level) subject(h History) string {
 	return strings.Replace(l.String(), "izable", "izability", 1)
 }
 
-// tell writes the witness of a violation.
-func (v Verdict) tell(b *strings.Builder, h History) {
+// explainViolation writes the witness of a violation.
+func (v Verdict) explainViolation(b *strings.Builder, h History) {
 	switch {
 	case v.Story != "":
 		b.WriteString(indented(v.Story))
 	case v.Rule == ThinAirRead || v.isPlain(h):
-		v.narrate(b, newSpeaker(h, v.mentioned()))
+		v.explainPlain(b, newDescriber(h, v.mentioned()))
 	default:
-		v.retell(b, h)
+		v.explainTransactions(b, h)
 	}
 	if v.Guessed {
 		b.WriteString("  Other writes fit what was read here, too. Each of them leads to a violation as well.\n")
@@ -91,10 +91,10 @@ type arrow struct {
 	indent        int
 }
 
-func (v Verdict) narrate(b *strings.Builder, s speaker) {
+func (v Verdict) explainPlain(b *strings.Builder, s describer) {
 	switch v.Rule {
 	case ThinAirRead:
-		narrateThinAir(b, s, v.Read)
+		explainThinAir(b, s, v.Read)
 		return
 	case CyclicCO:
 		b.WriteString("  an operation comes before itself; each arrow follows from what the sessions did and read:\n")
@@ -103,11 +103,11 @@ func (v Verdict) narrate(b *strings.Builder, s speaker) {
 	default:
 		b.WriteString("  " + v.summary(s) + ":\n")
 	}
-	draw(b, s.arrows(v.Edges, v.Read, 0))
+	writeArrows(b, s.arrows(v.Edges, v.Read, 0))
 }
 
 // summary is the sentence that an overwritten read deserves.
-func (v Verdict) summary(s speaker) string {
+func (v Verdict) summary(s describer) string {
 	op := s.history.Operations[v.Read]
 	read := s.assignment(op.Key, v.Stale) + s.from(v.Read)
 	replaced := s.noun(v.Newer) + " replaced " + s.noun(v.Stale)
@@ -139,7 +139,7 @@ func (v Verdict) summary(s speaker) string {
 		s.noun(v.Newer) + ", and " + replaced
 }
 
-func narrateThinAir(b *strings.Builder, s speaker, r int) {
+func explainThinAir(b *strings.Builder, s describer, r int) {
 	op := s.history.Operations[r]
 	value := ""
 	if op.Value != "" {
@@ -166,7 +166,7 @@ func narrateThinAir(b *strings.Builder, s speaker, r int) {
 
 // arrows tells the edges one by one; a read and the write that follows it are one arrow. last is the
 // read at which the path ends, or None.
-func (s speaker) arrows(edges []Edge, last, indent int) []arrow {
+func (s describer) arrows(edges []Edge, last, indent int) []arrow {
 	var arrows []arrow
 	tell := func(from, to, why string) {
 		arrows = append(arrows, arrow{from: from, to: to, why: why, indent: indent})
@@ -191,7 +191,7 @@ func (s speaker) arrows(edges []Edge, last, indent int) []arrow {
 			if s.history.Operations[e.From].Kind != Read {
 				tell(s.label(e.From), s.name(e.To), s.name(e.To)+" "+s.did(e.From)+" itself"+s.source(e.From, "at"))
 			}
-			tell(s.name(e.To), s.name(e.To), s.answer(last))
+			tell(s.name(e.To), s.name(e.To), s.response(last))
 		default:
 			tell(s.label(e.From), s.label(e.To), "session "+s.name(e.From)+" "+s.wrote(e.From)+s.place(e.From)+
 				" before it "+s.wrote(e.To)+s.place(e.To))
@@ -200,8 +200,8 @@ func (s speaker) arrows(edges []Edge, last, indent int) []arrow {
 	return arrows
 }
 
-// answer tells what came back in the end.
-func (s speaker) answer(r int) string {
+// response tells what came back in the end.
+func (s describer) response(r int) string {
 	op := s.history.Operations[r]
 	who := "it was answered"
 	if op.Node != "" {
@@ -227,7 +227,7 @@ func (s speaker) answer(r int) string {
 }
 
 // did is what a session did to its own write, which the arrow names.
-func (s speaker) did(i int) string {
+func (s describer) did(i int) string {
 	if op := s.history.Operations[i]; op.Kind == Delete {
 		return "deleted " + clip(op.Key)
 	}
@@ -235,15 +235,15 @@ func (s speaker) did(i int) string {
 }
 
 // at is the node of a write, with a space before; empty when unknown.
-func (s speaker) at(i int) string {
+func (s describer) at(i int) string {
 	if node := s.history.Operations[i].Node; node != "" {
 		return " at " + printable(node)
 	}
 	return ""
 }
 
-// draw writes the arrows in columns.
-func draw(b *strings.Builder, arrows []arrow) {
+// writeArrows writes the arrows in columns.
+func writeArrows(b *strings.Builder, arrows []arrow) {
 	left, right := 0, 0
 	for _, a := range arrows {
 		left = max(left, a.indent+utf8.RuneCountInString(a.from))

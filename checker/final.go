@@ -96,7 +96,7 @@ func CheckNothingLost(history History, final []Final) (Losses, error) {
 		return Losses{Reason: "the causal order has a cycle; see the verdict on causal consistency"}, nil
 	}
 	c.graph.budget = newBudget(c.index, c.limits)
-	v := newSurvey(c.graph)
+	v := newFinalCheck(c.graph)
 	if !v.compare(final) {
 		return Losses{Reason: c.limits.outOfMemory().Reason}, nil
 	}
@@ -107,24 +107,24 @@ func CheckNothingLost(history History, final []Final) (Losses, error) {
 	return result, nil
 }
 
-// survey holds what the check of a final state needs to know about each key.
-type survey struct {
+// finalCheck holds what the check of a final state needs to know about each key.
+type finalCheck struct {
 	*graph
-	stamp          []Stamp   // by operation, if it is a write: its stamp, also when only a read told it
-	replacedBy     []int32   // by operation, if it may be what is left: a write that knew it, or None
-	decisive       [][]int32 // by key: the last write of each lane
-	greatest       []int32   // by key: the write that happened with the greatest stamp, or None
-	deletes        [][]int32 // by key: deletes that may have happened and whose version is known
-	unversed       []bool    // by key: an indeterminate write has no version
-	unversedDelete []bool    // by key: an indeterminate delete has no version
+	stamp                []Stamp   // by operation, if it is a write: its stamp, also when only a read told it
+	replacedBy           []int32   // by operation, if it may be what is left: a write that knew it, or None
+	decisive             [][]int32 // by key: the last write of each lane
+	greatest             []int32   // by key: the write that happened with the greatest stamp, or None
+	deletes              [][]int32 // by key: deletes that may have happened and whose version is known
+	hasUnversioned       []bool    // by key: an indeterminate write has no version
+	hasUnversionedDelete []bool    // by key: an indeterminate delete has no version
 }
 
-func newSurvey(g *graph) *survey {
+func newFinalCheck(g *graph) *finalCheck {
 	n, keys := len(g.key), len(g.keys)
-	v := &survey{
+	v := &finalCheck{
 		graph: g, stamp: make([]Stamp, n), replacedBy: nones(n),
 		decisive: make([][]int32, keys), greatest: nones(keys), deletes: make([][]int32, keys),
-		unversed: make([]bool, keys), unversedDelete: make([]bool, keys),
+		hasUnversioned: make([]bool, keys), hasUnversionedDelete: make([]bool, keys),
 	}
 	for i := range n {
 		v.stamp[i] = g.history.Operations[i].Stamp
@@ -139,7 +139,7 @@ func newSurvey(g *graph) *survey {
 }
 
 // classify sorts the writes of each key by what they are good for.
-func (v *survey) classify() {
+func (v *finalCheck) classify() {
 	for i := range int32(len(v.key)) {
 		op, key := &v.history.Operations[i], v.key[i]
 		if v.is(i, replaced) && v.nodeOf(i) != None {
@@ -149,8 +149,8 @@ func (v *survey) classify() {
 			continue
 		}
 		if op.Version == "" {
-			v.unversed[key] = true
-			v.unversedDelete[key] = v.unversedDelete[key] || op.Kind == Delete
+			v.hasUnversioned[key] = true
+			v.hasUnversionedDelete[key] = v.hasUnversionedDelete[key] || op.Kind == Delete
 			continue
 		}
 		if op.Kind == Delete {
@@ -175,7 +175,7 @@ func (v *survey) classify() {
 
 // compare finds out which of the writes that may be left were known to a later write of their key. It
 // reports false if the memory does not suffice.
-func (v *survey) compare(final []Final) bool {
+func (v *finalCheck) compare(final []Final) bool {
 	candidates := slices.Clone(v.deletes)
 	for _, f := range final {
 		if key, known := v.keys[f.Key]; known && f.Version != "" {
@@ -195,14 +195,14 @@ func (v *survey) compare(final []Final) bool {
 }
 
 // findKnowing sets replacedBy for the given writers of each key: the first decisive write that knew them.
-func (v *survey) findKnowing(unknown [][]int32) bool {
-	asks := func(n, i int32) bool {
+func (v *finalCheck) findKnowing(unknown [][]int32) bool {
+	needs := func(n, i int32) bool {
 		return v.isLastWrite(i) && v.replacedBy[i] == None && len(unknown[v.key[i]]) > 0 && unknown[v.key[i]][0] < n
 	}
-	s := newSweep(v.graph, 1, func(n int32) int32 {
+	s := newClockPass(v.graph, 1, func(n int32) int32 {
 		earliest := int32(never)
 		for i := range v.operationsOf(v.of[n]) {
-			if asks(n, i) {
+			if needs(n, i) {
 				earliest = min(earliest, unknown[v.key[i]][0])
 			}
 		}
@@ -210,7 +210,7 @@ func (v *survey) findKnowing(unknown [][]int32) bool {
 	})
 	return s.run(func(n int32, past clock) {
 		for i := range v.operationsOf(v.of[n]) {
-			if key := v.key[i]; asks(n, i) {
+			if key := v.key[i]; needs(n, i) {
 				unknown[key] = slices.DeleteFunc(unknown[key], func(t int32) bool {
 					known := t < n && s.knows(past, t)
 					if known {
@@ -223,7 +223,7 @@ func (v *survey) findKnowing(unknown [][]int32) bool {
 	})
 }
 
-func (v *survey) losses(final []Final) []Loss {
+func (v *finalCheck) losses(final []Final) []Loss {
 	var found []Loss
 	left := make([]int, len(v.keys)) // by key: its place in final, plus one
 	var foreign []Loss
@@ -244,13 +244,13 @@ func (v *survey) losses(final []Final) []Loss {
 		}
 	}
 	for key := range len(v.keys) {
-		loss, lost := v.nothing(key)
+		loss, lost := v.checkAbsent(key)
 		if left[key] > 0 {
-			loss, lost = v.something(key, final[left[key]-1])
+			loss, lost = v.checkPresent(key, final[left[key]-1])
 		}
 		if lost {
 			loss.Key, loss.Observer = name[key], None
-			if loss.Lost != None && !v.is(int32(loss.Lost), sure) {
+			if loss.Lost != None && !v.is(int32(loss.Lost), acked) {
 				loss.Observer = int(v.seenBy[v.transaction[loss.Lost]])
 			}
 			found = append(found, loss)
@@ -259,9 +259,9 @@ func (v *survey) losses(final []Final) []Loss {
 	return append(found, foreign...)
 }
 
-// nothing judges a key of which nothing is left.
-func (v *survey) nothing(key int) (Loss, bool) {
-	if len(v.decisive[key]) == 0 || v.unversedDelete[key] {
+// checkAbsent judges a key of which nothing is left.
+func (v *finalCheck) checkAbsent(key int) (Loss, bool) {
+	if len(v.decisive[key]) == 0 || v.hasUnversionedDelete[key] {
 		return Loss{}, false
 	}
 	for _, d := range v.deletes[key] {
@@ -276,12 +276,12 @@ func (v *survey) nothing(key int) (Loss, bool) {
 	return Loss{Cause: HoldsNothing, Kept: None, Lost: int(lost)}, true
 }
 
-// something judges a key of which a version is left.
-func (v *survey) something(key int, final Final) (Loss, bool) {
+// checkPresent judges a key of which a version is left.
+func (v *finalCheck) checkPresent(key int, final Final) (Loss, bool) {
 	kept := v.versions.find(v.index, int32(key), final.Version)
 	stamp := final.Stamp
 	if kept == None {
-		if !v.unversed[key] {
+		if !v.hasUnversioned[key] {
 			return Loss{Cause: UnknownVersion, Final: final, Kept: None, Lost: None}, true
 		}
 	} else if stamp.IsZero() {
@@ -294,7 +294,7 @@ func (v *survey) something(key int, final Final) (Loss, bool) {
 
 // beaten reports whether a write that happened should have prevailed over the given one, which may be
 // None when only its stamp is known.
-func (v *survey) beaten(key int, kept int32, stamp Stamp) (Loss, bool) {
+func (v *finalCheck) beaten(key int, kept int32, stamp Stamp) (Loss, bool) {
 	if kept != None && v.replacedBy[kept] != None {
 		return Loss{Cause: CausallyOlder, Kept: int(kept), Lost: int(v.replacedBy[kept])}, true
 	}

@@ -60,7 +60,7 @@ func (x *index) isGrouped() bool {
 // keepOrder takes the transactions for the nodes, if all are acknowledged and follow their sources.
 // It reports whether they do.
 func (g *graph) keepOrder() bool {
-	if slices.ContainsFunc(g.traits, func(t traits) bool { return t&sure == 0 }) {
+	if slices.ContainsFunc(g.traits, func(t traits) bool { return t&acked == 0 }) {
 		return false
 	}
 	for i := range g.links {
@@ -246,8 +246,8 @@ func (g *graph) nodeOf(operation int32) int32 { return g.node[g.transaction[oper
 // sessionOf returns the session of a node.
 func (g *graph) sessionOf(n int32) int32 { return g.laneSession[g.lane[n]] }
 
-// isSure reports whether a node was acknowledged.
-func (g *graph) isSure(n int32) bool { return int(g.lane[n]) < g.sessions }
+// isAcked reports whether a node was acknowledged.
+func (g *graph) isAcked(n int32) bool { return int(g.lane[n]) < g.sessions }
 
 // writersOf returns the nodes that write a key, ascending.
 func (g *graph) writersOf(key int32) []int32 {

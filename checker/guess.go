@@ -10,8 +10,8 @@ type style struct {
 
 // advice is what the checks of earlier guesses have shown.
 type advice struct {
-	liked   []int32           // the last guess; another one keeps to it where it can
-	nogoods map[pick][][]pick // each is listed under all of its picks
+	previous []int32           // the last guess; another one keeps to it where it can
+	nogoods  map[pick][][]pick // each is listed under all of its picks
 }
 
 // forbid adds a nogood, and reports whether it is new.
@@ -37,11 +37,11 @@ type guesser struct {
 	advice advice
 	budget *budget
 
-	picked  []int32 // by choice: a write, None for the initial state, or unpicked
-	nogoods map[pick][][]pick
-	learned int64   // their bytes
-	doubts  []uint8 // by transaction: the highest round in which it was stuck
-	trouble
+	picked     []int32 // by choice: a write, None for the initial state, or unpicked
+	nogoods    map[pick][][]pick
+	learned    int64   // their bytes
+	stuckRound []uint8 // by transaction: the highest round in which it was stuck
+	recovery
 
 	trail   []placed
 	place   []int32           // by transaction: its place in the trail, or None, or onPath
@@ -77,19 +77,19 @@ type written struct{ operation, place, slot, class int32 }
 // wanted is a transaction that is to be placed next.
 type wanted struct {
 	transaction int32
-	hoped       bool // a read only hopes to return its write
+	speculative bool // a read only hopes to return its write
 	depth       int  // how many are hoped for, up to this one
 	tried       int  // how many writes its own reads have hoped for in vain
 }
 
-// farthest is how many places a guess goes back.
-const farthest = 1 << 16
+// maxBacktrack is how many places a guess goes back.
+const maxBacktrack = 1 << 16
 
 func newGuesser(p *plan, s style, a advice, b *budget) *guesser {
 	n := len(p.head)
 	return &guesser{
 		plan: p, style: s, advice: a, budget: b, picked: slices.Repeat([]int32{unpicked}, len(p.choices)),
-		trouble: trouble{stuck: None}, doubts: make([]uint8, n), trail: make([]placed, 0, n), place: nones(n),
+		recovery: recovery{stuck: None}, stuckRound: make([]uint8, n), trail: make([]placed, 0, n), place: nones(n),
 		clocks: make([]int32, (n+1)*p.width), written: make([][]written, len(p.keys)),
 		readers: make(map[int32][]int32), arbiter: newArbiter(n), cover: make(clock, p.width),
 	}
@@ -107,7 +107,7 @@ func (g *guesser) run() bool {
 			g.want(g.order[g.cursor], false)
 		default:
 			if g.cursor++; g.cursor > g.beyond {
-				g.trouble = trouble{stuck: None}
+				g.recovery = recovery{stuck: None}
 			}
 		}
 	}
@@ -115,15 +115,15 @@ func (g *guesser) run() bool {
 }
 
 func (g *guesser) want(t int32, hoped bool) {
-	w := wanted{transaction: t, hoped: hoped, depth: g.hopes()}
+	w := wanted{transaction: t, speculative: hoped, depth: g.speculationDepth()}
 	if hoped {
 		w.depth++
 	}
 	g.place[t], g.wanted = onPath, append(g.wanted, w)
 }
 
-// hopes returns how many of the wanted transactions are only hoped for.
-func (g *guesser) hopes() int {
+// speculationDepth returns how many of the wanted transactions are only hoped for.
+func (g *guesser) speculationDepth() int {
 	if len(g.wanted) == 0 {
 		return 0
 	}
@@ -244,7 +244,7 @@ func (g *guesser) finish(t, n int32) {
 // abandon gives up the latest hope, and reports whether there was one.
 func (g *guesser) abandon() bool {
 	for i, w := range slices.Backward(g.wanted) {
-		if g.budget.work(1); w.hoped {
+		if g.budget.work(1); w.speculative {
 			g.unwant(i)
 			g.wanted[i-1].tried++
 			return true

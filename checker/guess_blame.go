@@ -41,12 +41,12 @@ func (a *arbiter) dropDemands(n int32) {
 	a.demands = a.demands[:a.firstDemand[n]]
 }
 
-// lenient reports whether the guess has given up on a transaction.
-func (g *guesser) lenient(t int32) bool { return g.doubts[t] == rounds }
+// gaveUp reports whether the guess has given up on a transaction.
+func (g *guesser) gaveUp(t int32) bool { return g.stuckRound[t] == rounds }
 
 // verify checks the reads of a transaction. If one is stale, it returns the picks that are to blame.
 func (g *guesser) verify(t, n int32) (blamed []pick, ok bool) {
-	for l := g.firstLink[t]; l < g.firstLink[t+1] && !g.lenient(t); l++ {
+	for l := g.firstLink[t]; l < g.firstLink[t+1] && !g.gaveUp(t); l++ {
 		link := &g.links[l]
 		if link.kind > open {
 			return nil, false
@@ -55,7 +55,7 @@ func (g *guesser) verify(t, n int32) (blamed []pick, ok bool) {
 			continue
 		}
 		if g.choiceOf[l] == None || len(g.linksOf(t)) > 1 { // or else it has just looked
-			g.look(n, link.key, None)
+			g.findVisible(n, link.key, None)
 		}
 		source := g.source(l)
 		for _, w := range g.visible {
@@ -88,7 +88,7 @@ func (g *guesser) blame(blamed []pick, l int32) []pick {
 
 // trace adds the picks on a path by which the place to knows the place from.
 func (g *guesser) trace(blamed []pick, from, to int32) []pick {
-	for floor := max(from, int32(len(g.trail))-farthest); to > floor; {
+	for floor := max(from, int32(len(g.trail))-maxBacktrack); to > floor; {
 		g.budget.work(2)
 		t := g.trail[to].transaction
 		if p := g.previous[t]; p != None && g.place[p] >= 0 && g.precedes(from, g.place[p]) {
@@ -162,9 +162,9 @@ func (g *guesser) blameCycle(at int32) (blamed []pick) {
 	return blamed
 }
 
-// trouble is the work to get past a transaction that was stuck. It goes in rounds. Each round forgets all
+// recovery is the work to get past a transaction that was stuck. It goes in rounds. Each round forgets all
 // nogoods, has twice the steps of the one before, and hopes for writes that are twice as far away.
-type trouble struct {
+type recovery struct {
 	stuck  int32 // the transaction, or None
 	beyond int32 // the trouble is over when the cursor has passed it
 	round  uint8
@@ -179,22 +179,22 @@ const (
 // recover goes on after the transaction t at the place n got stuck.
 func (g *guesser) recover(t, n int32, blamed []pick) {
 	blamed = slices.DeleteFunc(blamed, func(p pick) bool { // these stay as they are
-		return g.placeOf(p) < max(0, n-farthest) || g.lenient(g.trail[g.placeOf(p)].transaction)
+		return g.placeOf(p) < max(0, n-maxBacktrack) || g.gaveUp(g.trail[g.placeOf(p)].transaction)
 	})
 	if slices.ContainsFunc(blamed, func(p pick) bool { return g.placeOf(p) == n }) {
 		g.forbid(blamed)
 		return
 	}
 	hopeless := len(blamed) == 0 || !g.acknowledged(t) || g.round%2 == 0
-	if hopeless && g.hopes() > 0 {
+	if hopeless && g.speculationDepth() > 0 {
 		g.retract(n)
 		g.abandon()
 		return
 	}
 	if g.stuck == None {
-		g.trouble = trouble{t, g.cursor, 0, g.budget.steps - roundSteps}
+		g.recovery = recovery{t, g.cursor, 0, g.budget.steps - roundSteps}
 	}
-	g.doubts[t] = max(g.doubts[t], g.round)
+	g.stuckRound[t] = max(g.stuckRound[t], g.round)
 	if len(blamed) > 0 && g.budget.steps > g.until {
 		g.forbid(blamed)
 		return
@@ -206,7 +206,7 @@ func (g *guesser) recover(t, n int32, blamed []pick) {
 	g.round++
 	g.until = g.budget.steps - roundSteps<<g.round
 	if g.round == rounds || g.budget.steps < g.reserve() {
-		g.doubts[g.stuck], g.trouble = rounds, trouble{stuck: None}
+		g.stuckRound[g.stuck], g.recovery = rounds, recovery{stuck: None}
 	}
 }
 

@@ -19,12 +19,12 @@ const (
 	costOverwritten = 1 << 46
 )
 
-// mostOptions is how many writes a read considers that it does not know yet.
-const mostOptions = 12
+// maxOptions is how many writes a read considers that it does not know yet.
+const maxOptions = 12
 
-// look finds the writes of a key that the place n knows, and that no other such write knows. If the
+// findVisible finds the writes of a key that the place n knows, and that no other such write knows. If the
 // class is not None, it also finds the options among the writes of that class.
-func (g *guesser) look(n, key, class int32) {
+func (g *guesser) findVisible(n, key, class int32) {
 	g.visible, g.options = g.visible[:0], g.options[:0]
 	clear(g.cover)
 	past, writes := g.clock(n), g.written[key]
@@ -32,7 +32,7 @@ func (g *guesser) look(n, key, class int32) {
 	looked, hidden, stale := 0, 0, false
 	for i := len(writes) - 1; i >= 0 && hidden < 8+g.width; i-- {
 		w, cost := writes[i], int64(0)
-		if w.place >= horizon && (class == None || len(g.options) >= mostOptions) {
+		if w.place >= horizon && (class == None || len(g.options) >= maxOptions) {
 			i, _ = slices.BinarySearchFunc(writes[:i], horizon, func(w written, place int32) int {
 				return int(w.place - place)
 			})
@@ -41,7 +41,7 @@ func (g *guesser) look(n, key, class int32) {
 		looked++
 		switch {
 		case !g.knows(past, w.place, w.slot) && (w.slot != None || !g.precedes(w.place, n)):
-			if len(g.options) >= mostOptions {
+			if len(g.options) >= maxOptions {
 				continue
 			}
 		case g.knows(g.cover, w.place, w.slot):
@@ -74,7 +74,7 @@ func (g *guesser) pickAll(t, n int32) (blamed []pick, ok bool) {
 		if choice == None {
 			continue
 		}
-		g.weigh(n, l, choice)
+		g.rankOptions(n, l, choice)
 		best := option{unpicked, costOverwritten}
 		blamed = blamed[:0]
 		for _, o := range g.options {
@@ -85,10 +85,10 @@ func (g *guesser) pickAll(t, n int32) (blamed []pick, ok bool) {
 			}
 			blamed = append(blamed, nogood...)
 		}
-		if best.cost >= costBackward && g.hope(t, choice) {
+		if best.cost >= costBackward && g.speculate(t, choice) {
 			return nil, false
 		}
-		if best.write == unpicked && !g.lenient(t) {
+		if best.write == unpicked && !g.gaveUp(t) {
 			return slices.DeleteFunc(blamed, func(p pick) bool { return p.choice == choice }), false
 		}
 		if best.write == unpicked && len(g.options) > 0 {
@@ -100,9 +100,9 @@ func (g *guesser) pickAll(t, n int32) (blamed []pick, ok bool) {
 	return nil, true
 }
 
-// weigh finds the options of a read, the best first.
-func (g *guesser) weigh(n, l, choice int32) {
-	g.look(n, g.links[l].key, g.classOf[choice])
+// rankOptions finds the options of a read, the best first.
+func (g *guesser) rankOptions(n, l, choice int32) {
+	g.findVisible(n, g.links[l].key, g.classOf[choice])
 	top, past := int32(-never), g.clock(n)
 	for _, w := range g.visible {
 		top = max(top, g.rank[w.place])
@@ -114,7 +114,7 @@ func (g *guesser) weigh(n, l, choice int32) {
 		if g.rank[place] < top && g.ordered {
 			o.cost += costBackward
 		}
-		if liked := g.advice.liked; liked != nil && liked[choice] != o.write {
+		if liked := g.advice.previous; liked != nil && liked[choice] != o.write {
 			o.cost += costChanged
 		}
 		if !stamp.IsZero() && stamp != g.history.Operations[o.write].Stamp {
@@ -137,15 +137,15 @@ func (g *guesser) weigh(n, l, choice int32) {
 	slices.SortStableFunc(g.options, func(a, b option) int { return cmp.Compare(a.cost, b.cost) })
 }
 
-// hope wants the next write for a choice that is not placed, but near in the plan. What is near grows
+// speculate wants the next write for a choice that is not placed, but near in the plan. What is near grows
 // each time that the transaction is stuck.
-func (g *guesser) hope(t, choice int32) bool {
+func (g *guesser) speculate(t, choice int32) bool {
 	w := &g.wanted[len(g.wanted)-1]
 	skip := w.tried
-	if g.hopes() > 2 || g.lenient(t) {
+	if g.speculationDepth() > 2 || g.gaveUp(t) {
 		return false
 	}
-	for write := range g.nearby(t, choice, int(g.doubts[t])) {
+	for write := range g.nearby(t, choice, int(g.stuckRound[t])) {
 		g.budget.work(1)
 		other := g.transaction[write]
 		if g.place[other] != None || g.forbidding(pick{choice, write}) != nil {

@@ -9,9 +9,9 @@ import (
 // plan is what all guesses about a history share: above all the order in which things likely happened.
 type plan struct {
 	*index
-	order []int32 // the transactions
-	turn  []int32 // by transaction: its place in order
-	timed bool    // the order is that of the answers in time
+	order    []int32 // the transactions
+	position []int32 // by transaction: its place in order
+	timed    bool    // the order is that of the answers in time
 
 	slot  []int32 // by session: its component of a clock
 	width int
@@ -35,7 +35,7 @@ func newPlan(g *graph, widest int) *plan {
 		if !known {
 			class = int32(len(p.members))
 			members := slices.DeleteFunc(slices.Clone(c.writes), func(w int32) bool { return w == None })
-			slices.SortFunc(members, func(a, b int32) int { return cmp.Compare(p.turnOf(a), p.turnOf(b)) })
+			slices.SortFunc(members, func(a, b int32) int { return cmp.Compare(p.positionOf(a), p.positionOf(b)) })
 			for _, w := range members {
 				p.class[w] = class
 			}
@@ -46,14 +46,14 @@ func newPlan(g *graph, widest int) *plan {
 	return p
 }
 
-func (p *plan) turnOf(operation int32) int32 { return p.turn[p.transaction[operation]] }
+func (p *plan) positionOf(operation int32) int32 { return p.position[p.transaction[operation]] }
 
 // arrange orders the transactions by their times. Without times it keeps the order of the history,
 // unless that lists one session after the other.
 func (p *plan) arrange(g *graph) {
 	n := len(p.head)
 	moment := make([]int64, n)
-	p.order, p.turn, p.timed = make([]int32, n), make([]int32, n), true
+	p.order, p.position, p.timed = make([]int32, n), make([]int32, n), true
 	turns := 0
 	for t := range int32(n) {
 		op := &p.history.Operations[p.head[t]]
@@ -74,7 +74,7 @@ func (p *plan) arrange(g *graph) {
 		})
 	}
 	for turn, t := range p.order {
-		p.turn[t] = int32(turn)
+		p.position[t] = int32(turn)
 	}
 }
 
@@ -169,8 +169,8 @@ func (p *plan) assignSlots(widest int) {
 func (p *plan) nearby(t, choice int32, doubts int) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		members := p.members[p.classOf[choice]]
-		at, _ := slices.BinarySearchFunc(members, p.turn[t], func(w, turn int32) int {
-			return cmp.Compare(p.turnOf(w), turn)
+		at, _ := slices.BinarySearchFunc(members, p.position[t], func(w, turn int32) int {
+			return cmp.Compare(p.positionOf(w), turn)
 		})
 		for _, w := range slices.Backward(members[max(0, at-4-doubts):at]) {
 			if !yield(w) {
@@ -179,7 +179,7 @@ func (p *plan) nearby(t, choice int32, doubts int) iter.Seq[int32] {
 		}
 		returned := p.history.Operations[p.head[t]].Returned
 		for _, w := range members[at:min(len(members), at+4+doubts)] {
-			near := int64(p.turnOf(w)-p.turn[t]) <= 64<<doubts
+			near := int64(p.positionOf(w)-p.position[t]) <= 64<<doubts
 			if p.timed {
 				near = p.history.Operations[w].Invoked <= returned || near && doubts > rounds/2
 			}

@@ -8,7 +8,7 @@ import (
 // impossible is the verdict on an answer that no level allows.
 func (g *graph) impossible(l *link) Verdict {
 	read, origin := int(l.operation), int(l.origin)
-	s := newSpeaker(g.history, nil)
+	s := newDescriber(g.history, nil)
 	v := violation(ThinAirRead, ThinAir)
 	did := "session " + s.name(read) + " " + s.performed(read) + s.place(read)
 	switch l.kind {
@@ -60,7 +60,7 @@ func (g *graph) unwritten(v *Verdict, read int, did string) {
 	if failed != None {
 		v.Witness = []int{failed}
 	}
-	switch s := newSpeaker(g.history, nil); {
+	switch s := newDescriber(g.history, nil); {
 	case failed == None && g.tooFewWrites(v, int32(read), did):
 	case op.Kind == Read && g.next == nil:
 	case failed == None:
@@ -76,7 +76,7 @@ func (g *graph) unwritten(v *Verdict, read int, did string) {
 func (g *graph) revertedRead(reads []*link) Verdict {
 	v := violation(RevertedRead, MonotonicReads)
 	v.Read, v.Stale, v.Newer = int(reads[2].operation), int(reads[2].origin), int(reads[1].origin)
-	s := newSpeaker(g.history, nil)
+	s := newDescriber(g.history, nil)
 	lines := []string{"session " + s.name(v.Read) + " went back to a version that it had seen replaced:"}
 	for _, l := range reads {
 		v.Edges = append(v.Edges, l.edge())

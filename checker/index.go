@@ -17,7 +17,7 @@ const (
 	reading  traits = 1 << iota // it returned or expected a version, and that counts if it happened
 	writing                     // it wrote, if it happened
 	listing                     // its key is a list
-	sure                        // it was acknowledged
+	acked                       // it was acknowledged
 	replaced                    // a later write of its transaction has the same key
 	follows                     // it was sent with a token
 )
@@ -40,19 +40,19 @@ type index struct {
 	previous  []int32 // the latest acknowledged one before it in its session, or None
 	firstLink []int32 // one more ends the last
 
-	links   []link
-	choices []choice
-	untold  []int32 // the reads that are left out, since nobody can tell their writes
-	longest []int32 // by key, if there are lists: the longest read, or None
+	links        []link
+	choices      []choice
+	unattributed []int32 // the reads that are left out, since nobody can tell their writes
+	longest      []int32 // by key, if there are lists: the longest read, or None
 
-	keys      map[string]int32
-	sessions  int // one more than the greatest number
-	versions  versions
-	unnamed   unnamed
-	tokens    map[string]int32 // the origin of each
-	reads     int
-	lists     bool // some key is a list
-	uncertain bool // some write has an unknown outcome
+	keys        map[string]int32
+	sessions    int // one more than the greatest number
+	versions    versions
+	unversioned unversionedWrites
+	tokens      map[string]int32 // the origin of each
+	reads       int
+	lists       bool // some key is a list
+	uncertain   bool // some write has an unknown outcome
 
 	unsupported string // why the weak levels cannot be decided, if so
 }
@@ -87,7 +87,7 @@ func newIndex(history History) (*index, error) {
 		}
 	}
 	x.sessions, x.tokens = len(ends), history.origins()
-	x.unnamed.survey(x)
+	x.unversioned.collectReads(x)
 	return x, nil
 }
 
@@ -170,7 +170,7 @@ func (x *index) numberKeys(from, to int) {
 		}
 		x.key[i], hashes = key, append(hashes, hash(key, op.Version))
 	}
-	x.versions.fetch(hashes)
+	x.versions.prefetch(hashes)
 }
 
 // enter notes the traits and the version of an operation. It looks for the source of a read at once,
@@ -182,15 +182,15 @@ func (x *index) enter(i int32) error {
 	}
 	var t traits
 	if op.Outcome == Acknowledged {
-		t |= sure
+		t |= acked
 	}
-	if op.After != "" && (t&sure != 0 || op.Kind.Writes()) {
+	if op.After != "" && (t&acked != 0 || op.Kind.Writes()) {
 		t |= follows
 	}
 	if op.Kind == Append || op.Kind == ReadList {
 		t, x.lists = t|listing, true
 	}
-	if op.Kind == Swap || !op.Kind.Writes() && t&sure != 0 {
+	if op.Kind == Swap || !op.Kind.Writes() && t&acked != 0 {
 		t |= reading
 		x.reads++
 		x.source[i] = x.versions.find(x, x.key[i], op.wanted())
@@ -200,7 +200,7 @@ func (x *index) enter(i int32) error {
 		return nil
 	}
 	x.traits[i] |= writing
-	x.uncertain = x.uncertain || t&sure == 0
+	x.uncertain = x.uncertain || t&acked == 0
 	return x.versions.add(x, i)
 }
 
@@ -248,7 +248,7 @@ func (x *index) lastWriteIn(transaction, key int32) int32 {
 }
 
 // acknowledged reports whether a transaction surely happened.
-func (x *index) acknowledged(transaction int32) bool { return x.is(x.head[transaction], sure) }
+func (x *index) acknowledged(transaction int32) bool { return x.is(x.head[transaction], acked) }
 
 // nones returns n times None.
 func nones(n int) []int32 {

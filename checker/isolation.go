@@ -43,7 +43,7 @@ type isolator struct {
 
 // shows reports whether a link makes its origin visible at a level of isolation.
 func (l *link) shows(level Level) bool {
-	return l.from != None && l.kind.causal() && (l.kind != handed || level == ReadAtomic)
+	return l.from != None && l.kind.causal() && (l.kind != viaToken || level == ReadAtomic)
 }
 
 func (i *isolator) visit(n int32) {

@@ -18,7 +18,7 @@ func Judge(history History, options Options) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	j := judge{check: c, history: history, options: options}
+	j := levelChecker{check: c, history: history, options: options}
 	wanted := options.Levels
 	if len(wanted) == 0 {
 		wanted = append(j.suitable(), j.refuted()...)
@@ -37,19 +37,19 @@ func Judge(history History, options Options) (Report, error) {
 	return Report{Verdicts: j.verdicts, Anomalies: j.anomalies()}, nil
 }
 
-// judge puts the levels together, so that none is decided that follows from another.
-type judge struct {
+// levelChecker puts the levels together, so that none is decided that follows from another.
+type levelChecker struct {
 	*check
 	history  History
 	options  Options
 	verdicts []Verdict
 
 	linearized *Verdict   // nil unless infer has needed it
-	hunted     *anomalies // nil until hunt is called
+	searched   *anomalies // nil until hunt is called
 }
 
 // suitable returns the levels that mean something for the history.
-func (j *judge) suitable() []Level {
+func (j *levelChecker) suitable() []Level {
 	levels := []Level{
 		LevelReadYourWrites, LevelMonotonicReads, LevelMonotonicWrites, LevelWritesFollowReads, CausalConvergence,
 	}
@@ -67,16 +67,16 @@ func (j *judge) suitable() []Level {
 
 // refuted returns the levels of isolation that transactions of reads and writes break. Only lists can
 // show that these hold.
-func (j *judge) refuted() []Level {
+func (j *levelChecker) refuted() []Level {
 	if j.index == nil || j.index.next == nil || j.index.lists {
 		return nil
 	}
 	return slices.DeleteFunc([]Level{SnapshotIsolation, Serializable, StrictSerializable}, func(level Level) bool {
-		return j.hunt().verdict(level).Status != Violated
+		return j.searchAnomalies().verdict(level).Status != Violated
 	})
 }
 
-func (j *judge) decide(level Level) Verdict {
+func (j *levelChecker) decide(level Level) Verdict {
 	v := holds()
 	switch {
 	case slices.ContainsFunc(j.verdicts, func(other Verdict) bool { return other.OK() && other.Level.Implies(level) }):
@@ -87,7 +87,7 @@ func (j *judge) decide(level Level) Verdict {
 	case level == Linearizable:
 		v = j.options.Linearizer(j.history, j.limits)
 	case level >= SnapshotIsolation:
-		v = j.hunt().verdict(level)
+		v = j.searchAnomalies().verdict(level)
 	default:
 		v = j.check.decide(level)
 	}
@@ -97,7 +97,7 @@ func (j *judge) decide(level Level) Verdict {
 
 // infer decides a level that is undecided by a weaker one that is violated, or else by real time.
 // A linearization is often easy to find where the writes that reads returned are not.
-func (j *judge) infer(v Verdict) Verdict {
+func (j *levelChecker) infer(v Verdict) Verdict {
 	for _, other := range j.verdicts {
 		if other.Status == Violated && v.Level.Implies(other.Level) {
 			other.Level = v.Level
@@ -119,23 +119,23 @@ func (j *judge) infer(v Verdict) Verdict {
 	return v
 }
 
-func (j *judge) hunt() *anomalies {
-	if j.hunted == nil {
+func (j *levelChecker) searchAnomalies() *anomalies {
+	if j.searched == nil {
 		limits := j.limits
 		if j.index != nil && j.index.lists { // the links of the elements stay meanwhile
 			limits.Bytes = max(1, limits.bytes()-linkBytes*int64(j.index.linksHeld()))
 		}
-		j.hunted = new(findAnomalies(j.history, limits))
+		j.searched = new(findAnomalies(j.history, limits))
 	}
-	return j.hunted
+	return j.searched
 }
 
 // anomalies returns one of each name. Those of registers, but for lost updates, are sought only for a
 // level that needs them.
-func (j *judge) anomalies() []Anomaly {
+func (j *levelChecker) anomalies() []Anomaly {
 	var found []Anomaly
-	if j.hunted != nil || j.index != nil && j.index.lists {
-		found = j.hunt().found
+	if j.searched != nil || j.index != nil && j.index.lists {
+		found = j.searchAnomalies().found
 	}
 	g := j.graph
 	if j.chooser != nil {

@@ -8,7 +8,7 @@ type linkKind uint8
 const (
 	returned  linkKind = iota // a read returned the write, or the initial state
 	contained                 // a list that was read has the element, and more after it
-	handed                    // the request had the token of the operation
+	viaToken                  // the request had the token of the operation
 	appended                  // the append follows the other one in their list, whether it knew that or not
 	open                      // several writes fit the read and none is chosen, or nobody can tell
 
@@ -20,7 +20,7 @@ const (
 )
 
 // causal reports whether the link passes knowledge on.
-func (k linkKind) causal() bool { return k <= handed }
+func (k linkKind) causal() bool { return k <= viaToken }
 
 // orders reports whether the link puts one transaction before another.
 func (k linkKind) orders() bool { return k <= appended }
@@ -60,7 +60,7 @@ func (x *index) link(limits Limits) {
 		if l.orders = newListOrders(x); x.unsupported != "" {
 			return
 		}
-		x.longest, most = l.orders.longest, x.mostLinks()
+		x.longest, most = l.orders.longest, x.maxLinks()
 		if most > never || linkBytes*(most-int64(x.reads)) > newBudget(x, limits).bytes {
 			x.unsupported = limits.outOfMemory().Reason
 			return
@@ -76,8 +76,8 @@ func (x *index) link(limits Limits) {
 	}
 }
 
-// mostLinks returns how many links a history with lists can have. Each element that was read is one.
-func (x *index) mostLinks() (most int64) {
+// maxLinks returns how many links a history with lists can have. Each element that was read is one.
+func (x *index) maxLinks() (most int64) {
 	for i := range int32(len(x.key)) {
 		if x.is(i, follows) {
 			most++
@@ -127,7 +127,7 @@ func (l *linker) add(kind linkKind, operation, origin int32) {
 func (l *linker) linkOperation(t, i int32) {
 	if l.is(i, follows) {
 		if giver, known := l.tokens[l.history.Operations[i].After]; known && l.transaction[giver] != t {
-			l.add(handed, i, giver)
+			l.add(viaToken, i, giver)
 		}
 	}
 	switch {
@@ -143,8 +143,8 @@ func (l *linker) linkOperation(t, i int32) {
 
 func (l *linker) linkRead(t, i int32) {
 	if own := l.ownWrite(t, i); own != None {
-		if w := &l.history.Operations[own]; w.Version == "" && w.Kind != Delete && l.isUntold(i) {
-			l.untold = append(l.untold, i)
+		if w := &l.history.Operations[own]; w.Version == "" && w.Kind != Delete && l.isUnattributed(i) {
+			l.unattributed = append(l.unattributed, i)
 		} else if !l.versions.fits(l.index, own, i) {
 			l.add(notOwn, i, own)
 		}
@@ -159,8 +159,8 @@ func (l *linker) linkRead(t, i int32) {
 		write = fitting[at]
 	}
 	switch {
-	case !found && l.isUntold(i):
-		l.untold = append(l.untold, i)
+	case !found && l.isUnattributed(i):
+		l.unattributed = append(l.unattributed, i)
 		l.add(open, i, None)
 	case !found:
 		l.add(unwritten, i, None)
@@ -174,12 +174,12 @@ func (l *linker) linkRead(t, i int32) {
 	}
 }
 
-// isUntold reports whether nobody can tell if a write created the version of a read.
-func (l *linker) isUntold(read int32) bool {
-	if !l.readsUnnamed(read) {
+// isUnattributed reports whether nobody can tell if a write created the version of a read.
+func (l *linker) isUnattributed(read int32) bool {
+	if !l.readsUnknownVersion(read) {
 		return false
 	}
-	_, suspect := l.unnamed.fitting(l.index, read)
+	_, suspect := l.unversioned.fitting(l.index, read)
 	return suspect != None
 }
 

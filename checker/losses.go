@@ -22,7 +22,7 @@ func (l Losses) Explain(w io.Writer, h History) error {
 	case Violated:
 		b.WriteString("the final state is not what the writes demand: " + plural(len(l.Losses), "key") + "\n\n")
 		for i, loss := range l.Losses {
-			if i == longest {
+			if i == maxShown {
 				b.WriteString("  … and " + decimal(int64(len(l.Losses)-i)) + " more\n")
 				break
 			}
@@ -40,7 +40,7 @@ func (l Loss) explain(b *strings.Builder, h History) {
 			mentioned = append(mentioned, i)
 		}
 	}
-	s := newSpeaker(h, mentioned)
+	s := newDescriber(h, mentioned)
 	left := "nothing"
 	if l.Final.Version != "" {
 		left = "version " + clip(l.Final.Version)

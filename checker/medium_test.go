@@ -29,11 +29,11 @@ func TestJudgeAgainstReference(t *testing.T) {
 				held[level]++
 			}
 			for order, h := range []checker.History{h, bySession(h)} {
-				if _, err := judgeMedium(h, level, checker.Limits{}, want); err != nil {
+				if _, err := checkMedium(h, level, checker.Limits{}, want); err != nil {
 					t.Fatalf("seed %d, order %d, %v: %v", seed, order, level, err)
 				}
 			}
-			if v, err := judgeMedium(h, level, tight, want); v.Status == checker.Undecided && v.Reason != "" {
+			if v, err := checkMedium(h, level, tight, want); v.Status == checker.Undecided && v.Reason != "" {
 				undecided++
 			} else if err != nil {
 				t.Fatalf("seed %d, %v within %+v: %v", seed, level, tight, err)
@@ -48,8 +48,8 @@ func TestJudgeAgainstReference(t *testing.T) {
 	}
 }
 
-// judgeMedium returns the verdict on a level, and what is wrong with its status or its witness.
-func judgeMedium(h checker.History, level checker.Level, limits checker.Limits, want checker.Status) (
+// checkMedium returns the verdict on a level, and what is wrong with its status or its witness.
+func checkMedium(h checker.History, level checker.Level, limits checker.Limits, want checker.Status) (
 	v checker.Verdict, err error,
 ) {
 	report, err := checker.Judge(h, checker.Options{Levels: []checker.Level{level}, Limits: limits})

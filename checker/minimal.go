@@ -27,7 +27,7 @@ func (x *index) excerpt(transactions []int32) (h History, originals []int) {
 			source, linked := "", false
 			for ; len(links) > 0 && links[0].operation == i; links = links[1:] {
 				switch l := links[0]; {
-				case l.kind == handed && kept(l.origin):
+				case l.kind == viaToken && kept(l.origin):
 					copied.After = name(l.origin)
 				case l.kind == returned && l.origin == None:
 					linked = true
@@ -73,7 +73,7 @@ type shrinker struct {
 
 // minimal returns a verdict with a minimal witness, if the effort suffices. A path to a stale read is
 // a shortest one already.
-func (g *graph) minimal(level Level, v Verdict) Verdict { return g.shrunk(level, v, effort/2) }
+func (g *graph) minimal(level Level, v Verdict) Verdict { return g.shrunk(level, v, witnessEffort/2) }
 
 // shrunk is minimal with a limit on the operations that it judges.
 func (g *graph) shrunk(level Level, v Verdict, operations int) Verdict {
@@ -84,7 +84,7 @@ func (g *graph) shrunk(level Level, v Verdict, operations int) Verdict {
 	kept := g.transactionsOf(v.Witness)
 	if v.Edges == nil {
 		kept = s.around(g.nodeOf(int32(v.Witness[0])))
-	} else if len(kept) > small {
+	} else if len(kept) > smallGraph {
 		return v
 	}
 	for size := len(kept) / 2; size > 0; size /= 2 {
@@ -101,7 +101,7 @@ func (g *graph) shrunk(level Level, v Verdict, operations int) Verdict {
 // around returns the transactions of the least stretch around a node that breaks the level, or nil.
 func (s *shrinker) around(n int32) []int32 {
 	nodeBytes := excerptBytes * int64(len(s.key)) / int64(s.nodes())
-	for reach := int32(small / 2); s.left > 0 && 2*int64(reach)*nodeBytes < s.budget.bytes; reach *= 2 {
+	for reach := int32(smallGraph / 2); s.left > 0 && 2*int64(reach)*nodeBytes < s.budget.bytes; reach *= 2 {
 		transactions := slices.Sorted(slices.Values(s.of[max(0, n-reach):min(s.nodes(), n+reach)]))
 		if s.violates(transactions) {
 			return transactions

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// teller explains a witness with transactions, swaps, lists or tokens. It lists the transactions as
+// transactionExplainer explains a witness with transactions, swaps, lists or tokens. It lists the transactions as
 // T1, T2, …, and then tells the arrows between them.
-type teller struct {
-	speaker
+type transactionExplainer struct {
+	describer
 	level  Level
 	groups [][]int        // the operations of the witness, transaction by transaction
 	names  map[int]string // by operation: that of its transaction
@@ -41,8 +41,8 @@ func (h History) transactionOf(operation int) []int {
 	return ascending(all)
 }
 
-func (v Verdict) retell(b *strings.Builder, h History) {
-	t := teller{speaker: newSpeaker(h, nil), level: v.Level, names: make(map[int]string)}
+func (v Verdict) explainTransactions(b *strings.Builder, h History) {
+	t := transactionExplainer{describer: newDescriber(h, nil), level: v.Level, names: make(map[int]string)}
 	told := v
 	if v.Guessed {
 		told.Witness = nil // that has the other choices too
@@ -61,10 +61,10 @@ func (v Verdict) retell(b *strings.Builder, h History) {
 		b.WriteString("    " + t.names[group[0]] + "  " + t.describe(group, mentioned) + "\n")
 	}
 	b.WriteString("\n")
-	draw(b, t.arrows(v.Edges, 0))
+	writeArrows(b, t.arrows(v.Edges, 0))
 }
 
-func (t teller) summary(v Verdict) string {
+func (t transactionExplainer) summary(v Verdict) string {
 	switch {
 	case v.Rule == CyclicCO && len(v.Edges) == 1:
 		return t.names[v.Edges[0].To] + " read what it wrote only later"
@@ -84,7 +84,7 @@ func (t teller) summary(v Verdict) string {
 }
 
 // describe tells a transaction: all of a short one, else the operations that are mentioned.
-func (t teller) describe(group, mentioned []int) string {
+func (t transactionExplainer) describe(group, mentioned []int) string {
 	var parts []string
 	for _, i := range group {
 		if _, found := slices.BinarySearch(mentioned, i); found || len(group) <= 4 {
@@ -102,7 +102,7 @@ func (t teller) describe(group, mentioned []int) string {
 	return text
 }
 
-func (t teller) arrows(edges []Edge, indent int) (arrows []arrow) {
+func (t transactionExplainer) arrows(edges []Edge, indent int) (arrows []arrow) {
 	for _, e := range edges {
 		from := t.names[e.From]
 		if e.From == None {
@@ -114,7 +114,7 @@ func (t teller) arrows(edges []Edge, indent int) (arrows []arrow) {
 	return arrows
 }
 
-func (t teller) why(e Edge) string {
+func (t transactionExplainer) why(e Edge) string {
 	from, to := t.names[e.From], t.names[e.To]
 	switch e.Kind {
 	case Initial:

@@ -209,7 +209,7 @@ func (g *graph) edges(p path, first, last int32) []Edge {
 func (l *link) edge() Edge {
 	e := Edge{From: int(l.origin), To: int(l.operation), Kind: ReadsFrom, Read: None}
 	switch l.kind {
-	case handed:
+	case viaToken:
 		e.Kind = Handed
 	case appended:
 		e.Kind = ListOrder

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// most is how many stale reads a check looks at, to choose the clearest from.
-const most = 32
+// maxSuspects is how many stale reads a check looks at, to choose the clearest from.
+const maxSuspects = 32
 
 // suspect is a read, and a write of its key that it could see. The read is *stale* if that write is
 // newer than its source.
@@ -27,7 +27,7 @@ func (s *suspects) add(l *link, t int32) {
 	if s.budget.exhausted() {
 		return
 	}
-	if len(s.all) >= most*most && !s.is(l.operation, listing) {
+	if len(s.all) >= maxSuspects*maxSuspects && !s.is(l.operation, listing) {
 		if s.source == nil {
 			s.source = make([]int32, len(s.of))
 		}
@@ -42,20 +42,20 @@ func (s *suspects) add(l *link, t int32) {
 
 // stale returns the first suspects that are stale: reads of nothing if there are any, else the others.
 func (s *suspects) stale() (found []suspect) {
-	var questions []question
+	var questions []pastQuery
 	for _, c := range s.all {
 		if c.read.from != None {
-			questions = append(questions, question{c.read.from, c.writer})
-		} else if len(found) < most {
+			questions = append(questions, pastQuery{c.read.from, c.writer})
+		} else if len(found) < maxSuspects {
 			found = append(found, c)
 		}
 	}
 	if len(found) > 0 || len(questions) == 0 {
 		return found
 	}
-	newer, _ := s.answer(questions)
+	newer, _ := s.inPast(questions)
 	for i, c := range s.all {
-		if (newer[i] || s.is(c.read.operation, listing)) && len(found) < most {
+		if (newer[i] || s.is(c.read.operation, listing)) && len(found) < maxSuspects {
 			found = append(found, c)
 		}
 	}
@@ -71,10 +71,10 @@ func (g *graph) staleRead(level Level) Verdict {
 	case LevelMonotonicReads:
 		reverted = s.readBefore()
 	case Causal:
-		sw := newSweep(g, 1, g.firstOverwriter)
+		sw := newClockPass(g, 1, g.firstOverwriter)
 		sw.run(func(n int32, past clock) { sw.eachNewer(n, past, s.add) })
 	default:
-		sw := newSweep(g, 2, g.firstOverwriter)
+		sw := newClockPass(g, 2, g.firstOverwriter)
 		sw.run(func(n int32, past clock) { sw.eachNewer(n, sw.guaranteed(level, n, past), s.add) })
 	}
 	switch found := s.stale(); {
@@ -90,7 +90,7 @@ func (g *graph) staleRead(level Level) Verdict {
 
 // guaranteed brings the second clock of the node being visited up to date: it stands for the writes
 // that a session guarantee lets the node see.
-func (s *sweep) guaranteed(level Level, n int32, past clock) clock {
+func (s *clockPass) guaranteed(level Level, n int32, past clock) clock {
 	visible := s.second(n)
 	if own := s.sessionOf(n); level == LevelReadYourWrites && s.slot[own] != None && s.owner[s.slot[own]] == own {
 		visible[s.slot[own]] = min(past[s.slot[own]], s.before[n]+1) // without an answer, n may know later ones
@@ -119,7 +119,7 @@ func (g *graph) passes(level Level, l *link, session int32) bool {
 	if g.sessionOf(l.from) != session {
 		return level == LevelWritesFollowReads
 	}
-	if l.kind == handed {
+	if l.kind == viaToken {
 		return level == LevelReadYourWrites
 	}
 	return level == LevelMonotonicWrites

@@ -35,17 +35,17 @@ type Stream struct {
 	err     error
 
 	window
-	graves graves
-	forgot bool // the window is no longer the whole history
+	evictions evictionLog
+	forgot    bool // the window is no longer the whole history
 
 	// The proof that the history holds: see stream_settle.go.
-	reach    int64
-	settled  []settledNode
-	arcs     []arc
-	places   int64             // the next one
-	unwanted map[uint64]bool   // what the proof counts on never to arrive
-	claims   map[uint64]uint64 // see proof.claim
-	doubt    string            // why the proof has ended, if so
+	reach         int64
+	settled       []settledNode
+	arcs          []arc
+	places        int64             // the next one
+	assumedAbsent map[uint64]bool   // what the proof counts on never to arrive
+	claims        map[uint64]uint64 // see proof.claim
+	proofFailure  string            // why the proof has ended, if so
 
 	looked  int64    // the total at the last Look
 	seen    *finding // the violation that Look has found; Close does not depend on it
@@ -61,7 +61,7 @@ func NewStream(options Options) *Stream {
 	s.options.Levels = slices.Clone(options.Levels)
 	bytes := s.bytes()
 	s.window = newWindow(bytes-bytes/4, options.Limits.operations())
-	s.graves = newGraves(bytes / 4)
+	s.evictions = newEvictionLog(bytes / 4)
 	s.reach = min(bytes>>13, int64(options.Limits.operations()/8))
 	_, s.err = Judge(History{}, Options{Levels: options.Levels})
 	return s
@@ -92,9 +92,9 @@ func (s *Stream) add(op *Operation) error {
 			return err
 		}
 	}
-	s.notice(op)
+	s.invalidate(op)
 	if c := s.clients[op.Session]; c.continues(op) && c.sealed {
-		s.seen, s.found, s.orphan, s.doubt = nil, nil, nil, ""
+		s.seen, s.found, s.orphan, s.proofFailure = nil, nil, nil, ""
 		s.stop(s.tooFar("the transaction of " + locate(op, s.total) + " began"))
 	}
 	if !s.stopped {
@@ -151,7 +151,7 @@ func (s *Stream) Violated() bool { return s.found != nil || s.seen != nil }
 // history with deletions only after half the reach. The report of Close is the same with and without it.
 func (s *Stream) Look() bool {
 	if s.err == nil && !s.Violated() && !s.stopped {
-		s.seen, s.err = s.hunt(glimpsed)
+		s.seen, s.err = s.findViolation(findOnLook)
 		s.looked = s.total
 	}
 	return s.Violated()
@@ -178,7 +178,7 @@ func (s *Stream) Close() (Report, History, error) {
 	}
 	defer func() { *s = Stream{err: ErrClosed, stopped: true} }()
 	if !s.forgot {
-		return s.judgeWhole()
+		return s.checkWhole()
 	}
 	if err := s.conclude(); err != nil {
 		return Report{}, History{}, err
@@ -197,16 +197,16 @@ func (s *Stream) conclude() (err error) {
 	if s.found != nil || s.stopped {
 		return nil
 	}
-	if s.doubt == "" {
+	if s.proofFailure == "" {
 		p, err := s.prove(len(s.operations), 0)
 		if err != nil {
 			return err
 		}
-		if s.doubt = p.obstacle; s.doubt == "" {
+		if s.proofFailure = p.reason; s.proofFailure == "" {
 			return nil
 		}
 	}
-	if s.found, err = s.hunt(final); s.found == nil {
+	if s.found, err = s.findViolation(findOnClose); s.found == nil {
 		s.found = s.orphan
 	}
 	return err
@@ -219,20 +219,20 @@ func (s *Stream) makeRoom(op *Operation) (err error) {
 	}
 	s.forgot = true
 	s.dropEchoes()
-	roomy := func() bool { return s.roomy() && s.fits(op) }
-	obstacle := ""
-	if s.found == nil && s.doubt == "" {
-		if obstacle, err = s.settle(); err != nil || roomy() {
+	roomy := func() bool { return s.hasHeadroom() && s.fits(op) }
+	reason := ""
+	if s.found == nil && s.proofFailure == "" {
+		if reason, err = s.settle(); err != nil || roomy() {
 			return err
 		}
 	}
 	if s.found == nil {
-		if s.found, err = s.hunt(early); err != nil {
+		if s.found, err = s.findViolation(findOnEvict); err != nil {
 			return err
 		}
 	}
-	if obstacle == "" {
-		obstacle = s.tooMuch(op)
+	if reason == "" {
+		reason = s.tooMuch(op)
 	}
 	switch here := locate(op, s.total); {
 	case s.found != nil && s.Exact:
@@ -241,11 +241,11 @@ func (s *Stream) makeRoom(op *Operation) (err error) {
 	case s.lists:
 		s.stop("lists are decided only while the history fits, which it does not at " + here + "; " + s.advice())
 		return nil
-	case s.doubt == "":
-		if s.doubt = obstacle; s.found != nil {
-			s.doubt = "a write took back a violation before " + here + ", but came too late for a proof; " + s.advice()
+	case s.proofFailure == "":
+		if s.proofFailure = reason; s.found != nil {
+			s.proofFailure = "a write took back a violation before " + here + ", but came too late for a proof; " + s.advice()
 		}
-		s.orphan, err = s.hunt(orphaned)
+		s.orphan, err = s.findViolation(findOrphan)
 	}
 	if s.dropOldest(); !s.fits(op) {
 		s.stop(s.tooMuch(op))
@@ -255,20 +255,20 @@ func (s *Stream) makeRoom(op *Operation) (err error) {
 
 // stop gives up the window. Operations are still counted, and may take a violation back.
 func (s *Stream) stop(reason string) {
-	if s.doubt == "" {
-		s.doubt = reason
+	if s.proofFailure == "" {
+		s.proofFailure = reason
 	}
 	s.forgot, s.stopped = true, true
-	s.window, s.graves = window{transactions: s.transactions}, graves{}
-	s.settled, s.arcs, s.unwanted, s.claims = nil, nil, nil, nil
+	s.window, s.evictions = window{transactions: s.transactions}, evictionLog{}
+	s.settled, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
 }
 
-// notice takes back what counted on an operation never to arrive.
-func (s *Stream) notice(op *Operation) {
-	if !s.Violated() && s.orphan == nil && len(s.unwanted) == 0 {
+// invalidate takes back what counted on an operation never to arrive.
+func (s *Stream) invalidate(op *Operation) {
+	if !s.Violated() && s.orphan == nil && len(s.assumedAbsent) == 0 {
 		return
 	}
-	for name := range s.offers(op) {
+	for name := range s.provides(op) {
 		if s.found != nil && s.found.reads[name] {
 			s.found = nil
 		}
@@ -278,8 +278,8 @@ func (s *Stream) notice(op *Operation) {
 		if s.orphan != nil && s.orphan.reads[name] {
 			s.orphan = nil
 		}
-		if s.unwanted[name] && s.doubt == "" {
-			s.doubt = s.tooFar("an operation that depends on " + locate(op, s.total) + " arrived")
+		if s.assumedAbsent[name] && s.proofFailure == "" {
+			s.proofFailure = s.tooFar("an operation that depends on " + locate(op, s.total) + " arrived")
 		}
 	}
 }
@@ -313,8 +313,8 @@ func (s *Stream) report(found *finding) Report {
 			v = found.verdict(level)
 		case !CausalConvergence.Implies(level):
 			v = undecided("a stream decides it only while the history fits; " + s.advice())
-		case s.doubt != "":
-			v = undecided(s.doubt)
+		case s.proofFailure != "":
+			v = undecided(s.proofFailure)
 		}
 		v.Level = level
 		report.Verdicts = append(report.Verdicts, v)

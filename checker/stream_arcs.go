@@ -42,7 +42,7 @@ func (p *proof) conflicts() {
 	}
 	type progress struct{ source, writers int32 } // that have their arcs to the source
 	done := make([]progress, len(p.keys))
-	s := newSweep(p.graph, 1, func(n int32) int32 {
+	s := newClockPass(p.graph, 1, func(n int32) int32 {
 		if n < p.first || n >= end {
 			return never
 		}
@@ -90,7 +90,7 @@ func (p *proof) conflicts() {
 		}
 	})
 	if !ok {
-		p.crowded = true
+		p.outOfMemory = true
 		p.fail("too many sessions are alive at a time for the stream; raise Limits.Bytes")
 	}
 }

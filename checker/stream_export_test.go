@@ -1,8 +1,8 @@
 package checker
 
 // Shrink sets the reach of a new stream and the number of its graves.
-func (s *Stream) Shrink(reach, graves int) {
-	s.reach, s.graves.size, s.graves.words = int64(reach), graves, 64
+func (s *Stream) Shrink(reach, evictions int) {
+	s.reach, s.evictions.size, s.evictions.words = int64(reach), evictions, 64
 }
 
 // Forgot reports whether a stream has had to make room.

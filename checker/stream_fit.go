@@ -2,9 +2,9 @@ package checker
 
 import "slices"
 
-// judgeWhole is Close for a history that is all at hand. Its check may still be too large, since clocks
+// checkWhole is Close for a history that is all at hand. Its check may still be too large, since clocks
 // grow with the sessions. A stream that keeps fewer operations has narrower ones, and gets a try then.
-func (s *Stream) judgeWhole() (Report, History, error) {
+func (s *Stream) checkWhole() (Report, History, error) {
 	history, options := s.history(s.operations), s.options
 	options.Limits.Bytes = s.freeBytes()
 	report, err := Judge(history, options)

@@ -12,7 +12,7 @@ func (p *proof) forget() {
 	s.places = p.places
 	keep, old := p.survivors()
 	p.keepUnsettled(keep)
-	linked := p.contested(keep, old)
+	linked := p.cycleCandidates(keep, old)
 
 	number := nones(len(p.nodes))
 	s.settled = s.settled[:0]
@@ -23,7 +23,7 @@ func (p *proof) forget() {
 				node.head = i
 			}
 			if int32(n) < old && keep[i] {
-				s.operations[i].bare()
+				s.operations[i].swapToWrite()
 			}
 		}
 		if node.head != None {
@@ -39,14 +39,14 @@ func (p *proof) forget() {
 	}
 	for i := range s.marks {
 		if m := &s.marks[i]; m.settled {
-			for _, origin := range [...]*int32{&m.source, &m.giver} {
+			for _, origin := range [...]*int32{&m.source, &m.tokenOrigin} {
 				if *origin >= 0 {
 					*origin = moved[*origin]
 				}
 			}
 		}
 	}
-	s.used += arcBytes*int64(len(s.arcs)) + unwantedBytes*int64(len(s.unwanted)+len(s.claims))
+	s.used += arcBytes*int64(len(s.arcs)) + assumptionBytes*int64(len(s.assumedAbsent)+len(s.claims))
 }
 
 // below returns how many nodes have a place below the given one.
@@ -101,7 +101,7 @@ func (p *proof) keepUnsettled(keep []bool) {
 		keep[i] = true
 	}
 	recent := int32(len(p.key)) - int32(s.tail())
-	spare := min(s.room/8, int64(s.most/8)*heldBytes)
+	spare := min(s.room/8, int64(s.maxOperations/8)*heldBytes)
 	for t := int32(len(p.head)) - 1; t >= 0; t-- {
 		if n := p.node[t]; n != None && int(n) < len(p.nodes) {
 			continue
@@ -130,9 +130,9 @@ func (p *proof) superseded(write int32) bool {
 	return n > 0 && marks[p.nodes[writers[n-1]].head].ordinal > marks[write].ordinal+p.stream.reach
 }
 
-// contested returns the nodes that later arcs may tie into a cycle: those that are not old, and the
+// cycleCandidates returns the nodes that later arcs may tie into a cycle: those that are not old, and the
 // old ones with a surviving write that has another one of its key within reach.
-func (p *proof) contested(keep []bool, old int32) []bool {
+func (p *proof) cycleCandidates(keep []bool, old int32) []bool {
 	linked := make([]bool, len(p.nodes))
 	last := nones(len(p.keys))
 	for n := range int32(len(p.nodes)) {

@@ -26,8 +26,8 @@ func nameOf(kind uint64, key, text string) uint64 {
 	return h ^ h>>29
 }
 
-// offers returns the names by which other operations may depend on one.
-func (s *Stream) offers(op *Operation) iter.Seq[uint64] {
+// provides returns the names by which other operations may depend on one.
+func (s *Stream) provides(op *Operation) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		writes := op.Kind.Writes() && op.Outcome <= Indeterminate
 		if writes && op.Version != "" && !yield(nameOf(versionName, op.Key, op.Version)) {
@@ -51,8 +51,8 @@ func (s *Stream) offers(op *Operation) iter.Seq[uint64] {
 	}
 }
 
-// grave is what is left of a forgotten operation, for one of its names.
-type grave struct {
+// eviction is what is left of a forgotten operation, for one of its names.
+type eviction struct {
 	name    uint64
 	ordinal int64
 	line    int32
@@ -61,41 +61,41 @@ type grave struct {
 	outcome Outcome
 }
 
-const graveBytes = 32
+const evictionBytes = 32
 
-// graves remember the latest names that were forgotten. Of the earlier ones a Bloom filter tells which
+// evictionLog remember the latest names that were forgotten. Of the earlier ones a Bloom filter tells which
 // surely never were.
-type graves struct {
-	ring   []grave
+type evictionLog struct {
+	ring   []eviction
 	size   int // of the ring when it is full
 	next   int // the oldest, once it is full
 	filter []uint64
 	words  int // of the filter, once it is needed
 }
 
-func newGraves(bytes int64) graves {
+func newEvictionLog(bytes int64) evictionLog {
 	bytes = min(bytes, 1<<30)
-	return graves{size: int(max(1, bytes*3/4/graveBytes)), words: int(max(1, bytes/4/8))}
+	return evictionLog{size: int(max(1, bytes*3/4/evictionBytes)), words: int(max(1, bytes/4/8))}
 }
 
 // bits returns where the filter has a name. They are in one word, which is one access to memory.
-func (g *graves) bits(name uint64) (word *uint64, mask uint64) {
+func (g *evictionLog) bits(name uint64) (word *uint64, mask uint64) {
 	return &g.filter[(name>>32)*uint64(g.words)>>32], 1<<(name&63) | 1<<(name>>6&63)
 }
 
-func (s *Stream) bury(op *Operation, session int, ordinal int64) {
-	for name := range s.offers(op) {
-		s.graves.add(grave{
+func (s *Stream) logEviction(op *Operation, session int, ordinal int64) {
+	for name := range s.provides(op) {
+		s.evictions.add(eviction{
 			name: name, ordinal: ordinal, line: int32(max(0, min(op.Line, never))), session: int32(session),
 			kind: op.Kind, outcome: op.Outcome,
 		})
 	}
 }
 
-func (g *graves) add(dead grave) {
+func (g *evictionLog) add(dead eviction) {
 	if n := len(g.ring); n < g.size {
 		if n == cap(g.ring) {
-			g.ring = append(make([]grave, 0, min(8*n+16, g.size)), g.ring...)
+			g.ring = append(make([]eviction, 0, min(8*n+16, g.size)), g.ring...)
 		}
 		g.ring = append(g.ring, dead)
 		return
@@ -108,8 +108,8 @@ func (g *graves) add(dead grave) {
 	g.ring[g.next], g.next = dead, (g.next+1)%g.size
 }
 
-// faded reports whether a name may have been forgotten so long ago that it has no grave.
-func (g *graves) faded(name uint64) bool {
+// mayHaveDropped reports whether a name may have been forgotten so long ago that it has no grave.
+func (g *evictionLog) mayHaveDropped(name uint64) bool {
 	if g.filter == nil {
 		return false
 	}
@@ -117,17 +117,17 @@ func (g *graves) faded(name uint64) bool {
 	return *word&mask == mask
 }
 
-// remains are the graves of a name: how many there are, and one of them.
-type remains struct{ count, at int32 }
+// evictionMatch are the graves of a name: how many there are, and one of them.
+type evictionMatch struct{ count, at int32 }
 
 // search fills in the remains of some names.
-func (g *graves) search(names map[uint64]remains) {
+func (g *evictionLog) search(names map[uint64]evictionMatch) {
 	if len(names) == 0 {
 		return
 	}
 	for at := range g.ring {
 		if r, asked := names[g.ring[at].name]; asked {
-			names[g.ring[at].name] = remains{r.count + 1, int32(at)}
+			names[g.ring[at].name] = evictionMatch{r.count + 1, int32(at)}
 		}
 	}
 }

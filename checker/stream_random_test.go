@@ -13,14 +13,14 @@ import (
 )
 
 // narrow is a stream that has to forget.
-type narrow struct{ operations, reach, graves, lookEvery int }
+type narrow struct{ operations, reach, evictions, lookEvery int }
 
-// judge returns the report of a stream on a history, and whether it forgot.
-func (n narrow) judge(t *testing.T, h checker.History, levels []checker.Level) (checker.Report, bool) {
+// check returns the report of a stream on a history, and whether it forgot.
+func (n narrow) check(t *testing.T, h checker.History, levels []checker.Level) (checker.Report, bool) {
 	t.Helper()
 	s := checker.NewStream(checker.Options{Levels: levels, Limits: checker.Limits{Operations: n.operations, Steps: 2e6}})
 	s.Exact = h.Exact
-	s.Shrink(n.reach, n.graves)
+	s.Shrink(n.reach, n.evictions)
 	for i, op := range h.Operations {
 		if s.Add(op) == nil && n.lookEvery > 0 && i%n.lookEvery == 0 {
 			s.Look()
@@ -57,7 +57,7 @@ func TestStreamNeverContradictsExhaustiveSearch(t *testing.T) {
 		n := narrow{3 + rng.IntN(8), rng.IntN(3), 1 + rng.IntN(8), rng.IntN(8)}
 		wrong := func(h checker.History) bool {
 			held, surely := oracle.DecideAll(h), oracle.DecideSurely(h)
-			report, _ := n.judge(t, h, oracle.Levels())
+			report, _ := n.check(t, h, oracle.Levels())
 			return slices.ContainsFunc(report.Verdicts, func(v checker.Verdict) bool {
 				return v.OK() && !surely.Has(v.Level) || v.Status == checker.Violated && held.Has(v.Level)
 			})
@@ -65,7 +65,7 @@ func TestStreamNeverContradictsExhaustiveSearch(t *testing.T) {
 		if wrong(h) {
 			t.Fatalf("%+v is wrong about\n%s", n, oracle.Format(oracle.Shrink(h, wrong)))
 		}
-		if report, forgot := n.judge(t, h, []checker.Level{checker.CausalConvergence}); forgot {
+		if report, forgot := n.check(t, h, []checker.Level{checker.CausalConvergence}); forgot {
 			right := checker.Violated
 			if oracle.Decide(h, checker.CausalConvergence) {
 				right = checker.Holds
@@ -103,8 +103,8 @@ func delay(rng *rand.Rand, h checker.History, most int) {
 	}
 }
 
-// spoil lets a read return another version of its key, mostly one near the right one.
-func spoil(rng *rand.Rand, h checker.History) {
+// corruptRead lets a read return another version of its key, mostly one near the right one.
+func corruptRead(rng *rand.Rand, h checker.History) {
 	for range 100 {
 		read := &h.Operations[rng.IntN(len(h.Operations))]
 		if read.Kind != checker.Read || read.Outcome != checker.Acknowledged {
@@ -128,18 +128,18 @@ func TestStreamNeverContradictsJudge(t *testing.T) {
 	sound, spoiled := tally{}, tally{}
 	for i := range exhaustiveHistories(t) / 40 {
 		h, counts := medium(rng), sound
-		n := narrow{operations: 250, reach: 30, graves: 1 + rng.IntN(300)}
+		n := narrow{operations: 250, reach: 30, evictions: 1 + rng.IntN(300)}
 		if delay(rng, h, 10); i%4 != 0 {
 			n.reach = 1 + rng.IntN(30)
 			n.operations, counts = 40+n.reach*6, spoiled
 			delay(rng, h, 1+rng.IntN(60))
-			spoil(rng, h)
+			corruptRead(rng, h)
 		}
 		right, err := checker.CheckCausalWithin(h, checker.Limits{Steps: 2e6})
 		if err != nil {
 			t.Fatal(err)
 		}
-		report, _ := n.judge(t, h, levels)
+		report, _ := n.check(t, h, levels)
 		if got := report.Status(); got != checker.Undecided && right.Status != checker.Undecided && got != right.Status {
 			t.Fatalf("history %d, %+v: %v, want %v\n%s", i, n, got, right.Status, oracle.Format(h))
 		}
@@ -187,8 +187,8 @@ func TestStreamKeepsThePathsBetweenOldWrites(t *testing.T) {
 			}
 		}
 		right, _ := checker.CheckCausal(h)
-		n := narrow{operations: 110, reach: 25, graves: 1000}
-		report, _ := n.judge(t, h, []checker.Level{checker.CausalConvergence})
+		n := narrow{operations: 110, reach: 25, evictions: 1000}
+		report, _ := n.check(t, h, []checker.Level{checker.CausalConvergence})
 		if report.Status() != checker.Undecided && report.Status() != right.Status {
 			t.Fatalf("%v, want %v\n%s", report.Status(), right.Status, oracle.Format(h))
 		}

@@ -42,9 +42,9 @@ type proof struct {
 	first  int32 // the first node that was not settled before
 	places int64 // the next one
 
-	obstacle string // why a node is left out although it is not in the tail, or why the proof failed
-	failed   bool
-	crowded  bool // it failed for lack of memory
+	reason      string // why a node is left out although it is not in the tail, or why the proof failed
+	failed      bool
+	outOfMemory bool // it failed for lack of memory
 
 	sorted
 }
@@ -58,25 +58,25 @@ func (s *Stream) workBytes() int64 { return min(max(s.bytes()/2, 1<<20), s.freeB
 
 // settle forgets what it can. If the whole window has no proof, a write that explains one of the later
 // reads may still come, so it tries the earlier part. It returns what was in the way, if anything.
-func (s *Stream) settle() (obstacle string, err error) {
+func (s *Stream) settle() (reason string, err error) {
 	for _, eighths := range []int{8, 6, 4} {
 		n := len(s.operations) - len(s.operations)/8*(8-eighths)
 		p, err := s.prove(n, int(s.tail()))
 		if err != nil {
 			return "", err
 		}
-		if obstacle == "" {
-			obstacle = p.obstacle
+		if reason == "" {
+			reason = p.reason
 		}
 		if !p.failed {
 			for i := n; i < len(s.operations); i++ {
-				s.notice(&s.operations[i])
+				s.invalidate(&s.operations[i])
 			}
 			p.forget()
 			break
 		}
 	}
-	return obstacle, nil
+	return reason, nil
 }
 
 // prove tries to settle the first n operations of the window, except for the last of them.
@@ -116,18 +116,18 @@ func (s *Stream) prove(n, tail int) (*proof, error) {
 	if p.conflicts(); !p.failed {
 		p.sort()
 	}
-	if p.crowded && s.places == 0 && s.reach >= 4 { // no earlier proof rests on the reach
+	if p.outOfMemory && s.places == 0 && s.reach >= 4 { // no earlier proof rests on the reach
 		s.reach /= 4
 		return s.prove(n, tail)
 	}
 	if !p.failed {
-		p.borrow()
+		p.recordAssumptions()
 	}
 	return p, nil
 }
 
-func (p *proof) fail(obstacle string) *proof {
-	p.failed, p.obstacle = true, obstacle
+func (p *proof) fail(reason string) *proof {
+	p.failed, p.reason = true, reason
 	return p
 }
 
@@ -144,8 +144,8 @@ func (s *Stream) pin(x *index) (stuck map[int32]bool) {
 	stuck = make(map[int32]bool)
 	for i := range x.links {
 		switch l := &x.links[i]; {
-		case s.marks[l.operation].settled && l.kind == handed:
-			l.origin = s.marks[l.operation].giver
+		case s.marks[l.operation].settled && l.kind == viaToken:
+			l.origin = s.marks[l.operation].tokenOrigin
 		case s.marks[l.operation].settled:
 			l.kind, l.origin = returned, s.marks[l.operation].source
 		case l.kind > open:
@@ -155,7 +155,7 @@ func (s *Stream) pin(x *index) (stuck map[int32]bool) {
 			l.kind, l.origin = open, None
 		}
 	}
-	for _, read := range x.untold {
+	for _, read := range x.unattributed {
 		stuck[read] = true
 	}
 	x.choices = slices.DeleteFunc(x.choices, func(c choice) bool { return s.marks[x.links[c.link].operation].settled })
@@ -170,7 +170,7 @@ func (s *Stream) pin(x *index) (stuck map[int32]bool) {
 func (s *Stream) narrow(x *index) {
 	writes := make([][]int32, len(x.keys))
 	for i := range int32(len(x.key)) {
-		if x.isLastWrite(i) && x.is(i, sure) {
+		if x.isLastWrite(i) && x.is(i, acked) {
 			writes[x.key[i]] = append(writes[x.key[i]], i)
 		}
 	}
@@ -206,7 +206,7 @@ func (s *Stream) arrange(x *index, limits Limits) *graph {
 		g.node[t], g.of = int32(n), append(g.of, t)
 	}
 	var stack []placement
-	prompt := x.prompt()
+	prompt := x.placedOnArrival()
 	for t := range int32(len(x.head)) {
 		if g.node[t] == None && (x.acknowledged(t) || prompt[t]) {
 			stack = g.place(t, stack)
@@ -217,15 +217,15 @@ func (s *Stream) arrange(x *index, limits Limits) *graph {
 	return g
 }
 
-// prompt returns which transactions with several writes get a place although their outcome is unknown.
+// placedOnArrival returns which transactions with several writes get a place although their outcome is unknown.
 // One with a swap has to have been read, since its expectation would count.
-func (x *index) prompt() []bool {
+func (x *index) placedOnArrival() []bool {
 	prompt := make([]bool, len(x.head))
 	if !x.uncertain || x.next == nil {
 		return prompt
 	}
 	for _, l := range x.links {
-		if l.kind == returned && l.origin != None && x.is(l.operation, sure) {
+		if l.kind == returned && l.origin != None && x.is(l.operation, acked) {
 			prompt[x.transaction[l.origin]] = true
 		}
 	}
@@ -253,7 +253,7 @@ func (p *proof) place(stuck map[int32]bool, tail int) {
 		head, length := p.head[p.of[n]], int64(0)
 		for i := range p.operationsOf(p.of[n]) {
 			if length++; len(stuck) > 0 && stuck[i] {
-				p.obstacle = s.locate(i) +
+				p.reason = s.locate(i) +
 					" depends on a write that the stream has forgotten, or that has not arrived in time; " + s.advice()
 				return
 			}
@@ -262,11 +262,11 @@ func (p *proof) place(stuck map[int32]bool, tail int) {
 			}
 		}
 		if p.before[n] >= n || slices.ContainsFunc(p.into(n), func(l link) bool { return l.from >= n }) {
-			p.obstacle = s.locate(head) + " depends on itself; " + s.advice()
+			p.reason = s.locate(head) + " depends on itself; " + s.advice()
 			return
 		}
 		p.nodes = append(p.nodes, settledNode{
-			head: head, place: p.places, latest: p.places, earliest: p.places, dormant: !p.isSure(n),
+			head: head, place: p.places, latest: p.places, earliest: p.places, dormant: !p.isAcked(n),
 		})
 		p.places += length
 	}
@@ -278,14 +278,14 @@ func (p *proof) record() {
 	p.arcs = append(make([]arc, 0, len(p.stream.arcs)+2*len(p.nodes)), p.stream.arcs...)
 	for n := p.first; n < int32(len(p.nodes)); n++ {
 		for i := range p.operationsOf(p.of[n]) {
-			marks[i].source, marks[i].giver = gone, gone
+			marks[i].source, marks[i].tokenOrigin = gone, gone
 		}
 		if p.before[n] != None {
 			p.arcs = append(p.arcs, arc{p.before[n], n})
 		}
 		for _, l := range p.into(n) {
-			if l.kind == handed {
-				marks[l.operation].giver = l.origin
+			if l.kind == viaToken {
+				marks[l.operation].tokenOrigin = l.origin
 			} else {
 				marks[l.operation].source = l.origin
 			}
@@ -296,9 +296,9 @@ func (p *proof) record() {
 	}
 }
 
-// borrow makes sure of the two things that rest on an operation's absence: a read may return a write
+// recordAssumptions makes sure of the two things that rest on an operation's absence: a read may return a write
 // without a version only if no write has its version, and a token says nothing only if nobody gets it.
-func (p *proof) borrow() {
+func (p *proof) recordAssumptions() {
 	s := p.stream
 	type loan struct {
 		name uint64
@@ -313,18 +313,18 @@ func (p *proof) borrow() {
 					loans = append(loans, loan{nameOf(tokenName, "", op.After), None})
 				}
 			}
-			if p.readsUnnamed(i) {
+			if p.readsUnknownVersion(i) {
 				loans = append(loans, loan{nameOf(versionName, op.Key, op.wanted()), i})
 			}
 		}
 	}
-	names := make(map[uint64]remains)
+	names := make(map[uint64]evictionMatch)
 	for _, l := range loans {
-		names[l.name] = remains{}
+		names[l.name] = evictionMatch{}
 	}
-	s.graves.search(names)
+	s.evictions.search(names)
 	for _, l := range loans {
-		if l.read != None && !s.unwanted[l.name] && (names[l.name].count > 0 || s.graves.faded(l.name)) {
+		if l.read != None && !s.assumedAbsent[l.name] && (names[l.name].count > 0 || s.evictions.mayHaveDropped(l.name)) {
 			p.fail(s.tooFar("a write that fits " + s.locate(l.read) + " may have arrived"))
 			return
 		}
@@ -335,7 +335,7 @@ func (p *proof) borrow() {
 	}
 	for _, l := range loans {
 		if names[l.name].count == 0 {
-			s.unwanted = put(s.unwanted, l.name, true)
+			s.assumedAbsent = put(s.assumedAbsent, l.name, true)
 		}
 	}
 }
@@ -352,6 +352,6 @@ func (p *proof) claim(read int32, version uint64) bool {
 		return true
 	}
 	write := s.marks[read].source // gone if it is of the read's own transaction
-	return agrees(version, nameOf(valueName, "", p.unnamed.value(p.index, read).text)) &&
+	return agrees(version, nameOf(valueName, "", p.unversioned.value(p.index, read).text)) &&
 		(write < 0 || agrees(nameOf(ordinalName, "", decimal(s.marks[write].ordinal)), version))
 }

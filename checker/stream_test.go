@@ -73,7 +73,7 @@ func TestStreamAcrossWhatItForgot(t *testing.T) {
 		"A append l 1; …; A list l [1]":                                 undecided,
 		"A append l 1; A list l []; A list l [1]; A list l []; …; …; …": violated,
 	} {
-		report, _ := narrow{operations: 80, reach: 10, graves: 1000}.judge(t, padded(text, 200), nil)
+		report, _ := narrow{operations: 80, reach: 10, evictions: 1000}.check(t, padded(text, 200), nil)
 		if got := report.Verdict(checker.CausalConvergence); got.Status != want {
 			t.Errorf("%s: %v %s, want %v", text, got.Status, got.Reason, want)
 		}
@@ -84,8 +84,8 @@ func TestStreamAcrossWhatItForgot(t *testing.T) {
 func TestStreamLooksChangeNoVerdict(t *testing.T) {
 	for n := 60; n < 90; n++ {
 		h := padded(strings.Repeat("Y read y -;", n)+"A write x 1; A read x -; Y read y -; B delete x -; …", 200)
-		blind, _ := narrow{operations: 80, reach: 10, graves: 1000}.judge(t, h, nil)
-		looking, _ := narrow{operations: 80, reach: 10, graves: 1000, lookEvery: 1}.judge(t, h, nil)
+		blind, _ := narrow{operations: 80, reach: 10, evictions: 1000}.check(t, h, nil)
+		looking, _ := narrow{operations: 80, reach: 10, evictions: 1000, lookEvery: 1}.check(t, h, nil)
 		if blind.Status() != checker.Holds || looking.Status() != checker.Holds {
 			t.Errorf("after %d operations: %v, and with looks %v", n, blind.Status(), looking.Status())
 		}
@@ -94,7 +94,7 @@ func TestStreamLooksChangeNoVerdict(t *testing.T) {
 
 func TestStreamOutlastsAnOutage(t *testing.T) {
 	h := oracle.Parse("A write x 1;" + strings.Repeat("A write x 2 failed; A read x - indeterminate;", 300) + "A read x 1")
-	report, forgot := narrow{operations: 80, reach: 10, graves: 10}.judge(t, h, nil)
+	report, forgot := narrow{operations: 80, reach: 10, evictions: 10}.check(t, h, nil)
 	if !forgot || report.Status() != checker.Holds {
 		t.Errorf("%+v", report)
 	}

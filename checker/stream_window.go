@@ -7,11 +7,11 @@ import (
 
 // What a stream takes for each thing that it holds, in bytes.
 const (
-	heldBytes     = 560 // an operation and its mark, its copy in a hunt, and the tables of a check
-	tableBytes    = 280 // the part of that which is taken only during a check
-	clientBytes   = 120
-	arcBytes      = 16
-	unwantedBytes = 40
+	heldBytes       = 560 // an operation and its mark, its copy in a hunt, and the tables of a check
+	tableBytes      = 280 // the part of that which is taken only during a check
+	clientBytes     = 120
+	arcBytes        = 16
+	assumptionBytes = 40
 )
 
 // window is the operations that a stream has at hand, in the order of their arrival. Its sessions are
@@ -28,8 +28,8 @@ type window struct {
 	lists        bool // there has been one
 	deletions    bool // likewise
 
-	used, room int64 // bytes
-	most       int   // operations
+	used, room    int64 // bytes
+	maxOperations int   // operations
 }
 
 // mark is what a window knows beside an operation.
@@ -38,8 +38,8 @@ type mark struct {
 
 	// Once its transaction is settled: the write that it read, and the operation whose token it used.
 	// Both are indices or gone; the source may be None.
-	source, giver int32
-	settled       bool
+	source, tokenOrigin int32
+	settled             bool
 }
 
 // gone stands for an operation that is forgotten, or that there never was.
@@ -64,7 +64,7 @@ func (c *client) continues(op *Operation) bool {
 }
 
 func newWindow(bytes int64, operations int) window {
-	return window{clients: make(map[int]*client), room: bytes, most: operations}
+	return window{clients: make(map[int]*client), room: bytes, maxOperations: operations}
 }
 
 func (op *Operation) texts() [9]*string {
@@ -81,12 +81,12 @@ func (op *Operation) textBytes() int {
 func (op *Operation) cost() int64 { return heldBytes + int64(op.textBytes()) }
 
 func (w *window) fits(op *Operation) bool {
-	return len(w.operations) < w.most && w.used+op.cost() <= w.room
+	return len(w.operations) < w.maxOperations && w.used+op.cost() <= w.room
 }
 
-// roomy reports whether enough is free to be worth the work of the next round.
-func (w *window) roomy() bool {
-	return len(w.operations) <= w.most-w.most/8 && w.used <= w.room-w.room/8
+// hasHeadroom reports whether enough is free to be worth the work of the next round.
+func (w *window) hasHeadroom() bool {
+	return len(w.operations) <= w.maxOperations-w.maxOperations/8 && w.used <= w.room-w.room/8
 }
 
 func (w *window) client(session int) *client {
@@ -124,7 +124,7 @@ func (w *window) append(op *Operation, ordinal int64) {
 		}
 	}
 	if n := len(w.operations); n == cap(w.operations) {
-		grown := make([]Operation, n, min(4*n+16, w.most, int(min(w.room/heldBytes, 1<<30))))
+		grown := make([]Operation, n, min(4*n+16, w.maxOperations, int(min(w.room/heldBytes, 1<<30))))
 		copy(grown, w.operations)
 		w.operations = grown
 	}
@@ -199,7 +199,7 @@ func (s *Stream) compact(keep []bool) (moved []int32) {
 		}
 		if !keep[i] {
 			moved[i] = gone
-			s.bury(op, c.session, s.marks[i].ordinal)
+			s.logEviction(op, c.session, s.marks[i].ordinal)
 			continue
 		}
 		op.Session = s.number(c)
@@ -220,8 +220,8 @@ func (s *Stream) compact(keep []bool) (moved []int32) {
 	return moved
 }
 
-// bare makes a write of an operation whose transaction loses its reads.
-func (op *Operation) bare() {
+// swapToWrite makes a write of an operation whose transaction loses its reads.
+func (op *Operation) swapToWrite() {
 	if op.Kind == Swap {
 		op.Kind, op.Expected = Write, ""
 	}
@@ -230,9 +230,9 @@ func (op *Operation) bare() {
 // dropOldest makes room without a proof. It keeps the newer half, and if they are few the last write of
 // each key before it, which is what a stale read would contradict.
 func (s *Stream) dropOldest() {
-	s.settled, s.arcs, s.unwanted, s.claims = nil, nil, nil, nil
+	s.settled, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
 	half, spare := len(s.operations), s.room/2
-	for ; half > 0 && len(s.operations)-half < s.most/2 && spare >= s.operations[half-1].cost(); half-- {
+	for ; half > 0 && len(s.operations)-half < s.maxOperations/2 && spare >= s.operations[half-1].cost(); half-- {
 		spare -= s.operations[half-1].cost()
 	}
 	old := make(map[int]bool) // transactions
@@ -247,10 +247,10 @@ func (s *Stream) dropOldest() {
 		switch {
 		case !s.marks[i].settled:
 			keep[i] = true
-		case op.Kind.Writes() && op.Outcome == Acknowledged && !written[op.Key] && len(written) < s.most/4:
+		case op.Kind.Writes() && op.Outcome == Acknowledged && !written[op.Key] && len(written) < s.maxOperations/4:
 			if spare -= op.cost(); spare >= 0 {
 				keep[i], written[op.Key] = true, true
-				op.bare()
+				op.swapToWrite()
 			}
 		}
 	}

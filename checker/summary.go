@@ -30,7 +30,7 @@ func (r Report) Explain(w io.Writer, h History) error {
 	}
 	for _, a := range r.Anomalies {
 		if !slices.ContainsFunc(told, func(v Verdict) bool { return v.Story == a.Story }) {
-			r.tellAnomaly(&b, a)
+			r.explainAnomaly(&b, a)
 		}
 	}
 	_, err := io.WriteString(w, b.String())
@@ -67,7 +67,7 @@ func (r Report) tabulate(b *strings.Builder, h History) {
 	}
 }
 
-func (r Report) tellAnomaly(b *strings.Builder, a Anomaly) {
+func (r Report) explainAnomaly(b *strings.Builder, a Anomaly) {
 	b.WriteString("\n" + strings.TrimRight(a.Story, "\n") + "\n")
 	if a.Count > 1 {
 		b.WriteString("  The history has " + decimal(int64(a.Count-1)) + " more of this kind.\n")

@@ -12,12 +12,12 @@ const never = math.MaxInt32
 // stands for if the component of its lane's slot is greater than t.
 type clock []int32
 
-// sweep visits the nodes in order, and keeps their clocks. Its memory follows what is alive:
+// clockPass visits the nodes in order, and keeps their clocks. Its memory follows what is alive:
 //
 //   - A node keeps its clock only until the last node that depends on it has been visited.
 //   - A lane has a slot only from its first write until nobody will ask about its writes any more. The
 //     next lane takes the slot as it is, since old components are less than all of the new lane's nodes.
-type sweep struct {
+type clockPass struct {
 	*graph
 	horizon []int32 // by node: the earliest node that it or a later one asks about, or never
 
@@ -39,17 +39,17 @@ type sweep struct {
 	calls  int32
 }
 
-// newSweep prepares a sweep. Asks returns the earliest node that the visitor will ask about at a node,
+// newClockPass prepares a sweep. Asks returns the earliest node that the visitor will ask about at a node,
 // or never.
-func newSweep(g *graph, layers int, asks func(n int32) int32) *sweep {
+func newClockPass(g *graph, layers int, needs func(n int32) int32) *clockPass {
 	n := len(g.of)
 	if g.scratch == nil {
 		g.scratch = make([]int32, 3*n)
 	}
-	s := &sweep{graph: g, layers: layers, horizon: g.scratch[:n], row: g.scratch[n : 2*n], users: g.scratch[2*n:]}
+	s := &clockPass{graph: g, layers: layers, horizon: g.scratch[:n], row: g.scratch[n : 2*n], users: g.scratch[2*n:]}
 	earliest := int32(never)
 	for n := g.nodes() - 1; n >= 0; n-- {
-		earliest = min(earliest, asks(n))
+		earliest = min(earliest, needs(n))
 		s.horizon[n] = earliest
 	}
 	return s
@@ -57,7 +57,7 @@ func newSweep(g *graph, layers int, asks func(n int32) int32) *sweep {
 
 // run calls visit for each node, as long as somebody asks. The clock is the node's past without the
 // node itself. Run reports false if the budget does not suffice.
-func (s *sweep) run(visit func(n int32, past clock)) bool {
+func (s *clockPass) run(visit func(n int32, past clock)) bool {
 	end, _ := slices.BinarySearch(s.horizon, never)
 	if end == 0 {
 		return true
@@ -92,7 +92,7 @@ func (s *sweep) run(visit func(n int32, past clock)) bool {
 	return !s.budget.exhausted()
 }
 
-func (s *sweep) assignSlots(end int32) {
+func (s *clockPass) assignSlots(end int32) {
 	s.slot = nones(len(s.laneSession))
 	lastWrite := make([]int32, len(s.laneSession))
 	for n := range end {
@@ -119,7 +119,7 @@ func (s *sweep) assignSlots(end int32) {
 	s.owner, s.taken = nones(s.width), make([]int32, s.width)
 }
 
-func (s *sweep) countUsers(end int32) {
+func (s *clockPass) countUsers(end int32) {
 	for n := range end {
 		s.users[n] = 1 // itself
 		if before := s.before[n]; before != None {
@@ -134,7 +134,7 @@ func (s *sweep) countUsers(end int32) {
 }
 
 // inherit gives a node the row of the one before it in its session, or a copy if others need that.
-func (s *sweep) inherit(n int32) clock {
+func (s *clockPass) inherit(n int32) clock {
 	before := s.before[n]
 	switch {
 	case before == None:
@@ -150,7 +150,7 @@ func (s *sweep) inherit(n int32) clock {
 	return s.clock(n)
 }
 
-func (s *sweep) newRow() int32 {
+func (s *clockPass) newRow() int32 {
 	if len(s.free) == 0 {
 		size, count := s.layers*s.width, min(8+len(s.rows)/4, 256)
 		block := make([]int32, size*count)
@@ -167,17 +167,17 @@ func (s *sweep) newRow() int32 {
 	return row
 }
 
-func (s *sweep) release(n int32) {
+func (s *clockPass) release(n int32) {
 	if s.users[n]--; s.users[n] == 0 {
 		s.free = append(s.free, s.row[n])
 	}
 }
 
 // clock returns the clock of the node being visited, or of one that it has a causal link to.
-func (s *sweep) clock(n int32) clock { return s.rows[s.row[n]][:s.width] }
+func (s *clockPass) clock(n int32) clock { return s.rows[s.row[n]][:s.width] }
 
 // second returns the visitor's clock of the node being visited.
-func (s *sweep) second(n int32) clock { return s.rows[s.row[n]][s.width:] }
+func (s *clockPass) second(n int32) clock { return s.rows[s.row[n]][s.width:] }
 
 func (c clock) join(other clock) {
 	c = c[:len(other)]
@@ -187,10 +187,10 @@ func (c clock) join(other clock) {
 }
 
 // knows reports whether a node that writes, and is not before the horizon, is in the past of a clock.
-func (s *sweep) knows(c clock, t int32) bool { return c[s.slot[s.lane[t]]] > t }
+func (s *clockPass) knows(c clock, t int32) bool { return c[s.slot[s.lane[t]]] > t }
 
 // surelyKnows is knows for any node; it may miss those that are before the horizon.
-func (s *sweep) surelyKnows(c clock, t int32) bool {
+func (s *clockPass) surelyKnows(c clock, t int32) bool {
 	slot := s.slot[s.lane[t]]
 	return slot != None && s.owner[slot] == s.lane[t] && c[slot] > t
 }
@@ -198,7 +198,7 @@ func (s *sweep) surelyKnows(c clock, t int32) bool {
 // lastWriters finds for each lane its last writer of a key that the clock knows. It leaves out those
 // before the node from, and those that the clock except knows, unless that is nil. N is the node being
 // visited.
-func (s *sweep) lastWriters(n, key, from int32, c, except clock, found func(t int32)) {
+func (s *clockPass) lastWriters(n, key, from int32, c, except clock, found func(t int32)) {
 	writers := s.writersOf(key)
 	passed := int(s.passed[key])
 	for passed < len(writers) && writers[passed] < n {
@@ -237,7 +237,7 @@ func (c clock) beyond(other clock, from int32) (slots int, earliest int32) {
 }
 
 // searchWriters is lastWriters for a key with too many writers to look at each.
-func (s *sweep) searchWriters(key, from int32, c, except clock, found func(t int32)) {
+func (s *clockPass) searchWriters(key, from int32, c, except clock, found func(t int32)) {
 	sorted := s.writersByLane(key)
 	for slot, lane := range s.owner {
 		least := from
@@ -254,11 +254,11 @@ func (s *sweep) searchWriters(key, from int32, c, except clock, found func(t int
 	}
 }
 
-// question asks whether the node earlier, which writes, is in the past of the node later.
-type question struct{ earlier, later int32 }
+// pastQuery asks whether the node earlier, which writes, is in the past of the node later.
+type pastQuery struct{ earlier, later int32 }
 
-// answer answers questions in one sweep. It reports false if the budget does not suffice.
-func (g *graph) answer(questions []question) (yes []bool, ok bool) {
+// inPast answers questions in one sweep. It reports false if the budget does not suffice.
+func (g *graph) inPast(questions []pastQuery) (yes []bool, ok bool) {
 	yes = make([]bool, len(questions))
 	first, next := nones(len(g.of)), make([]int32, len(questions))
 	for i, q := range questions {
@@ -268,7 +268,7 @@ func (g *graph) answer(questions []question) (yes []bool, ok bool) {
 			next[i], first[q.later] = first[q.later], int32(i)
 		}
 	}
-	s := newSweep(g, 1, func(n int32) int32 {
+	s := newClockPass(g, 1, func(n int32) int32 {
 		earliest := int32(never)
 		for i := first[n]; i != None; i = next[i] {
 			earliest = min(earliest, questions[i].earlier)

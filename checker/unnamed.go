@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// unnamed matches the versions that no write names with the writes that never learned their version.
+// unversionedWrites matches the versions that no write names with the writes that never learned their version.
 // Operation.Version has the rule. Everything is empty if the history is exact.
-type unnamed struct {
+type unversionedWrites struct {
 	writes map[keyedText][]int32 // by key and value; "" has all
 	blank  map[int32]int32       // by key: the first of them without a value
 
@@ -16,7 +16,7 @@ type unnamed struct {
 }
 
 // add enters a write without a version.
-func (u *unnamed) add(write, key int32, value string) {
+func (u *unversionedWrites) add(write, key int32, value string) {
 	for _, text := range slices.Compact([]string{"", value}) {
 		id := keyedText{key, text}
 		u.writes = put(u.writes, id, append(u.writes[id], write))
@@ -26,8 +26,8 @@ func (u *unnamed) add(write, key int32, value string) {
 	}
 }
 
-// survey notes what the reads say of the versions, once all writes are entered.
-func (u *unnamed) survey(x *index) {
+// collectReads notes what the reads say of the versions, once all writes are entered.
+func (u *unversionedWrites) collectReads(x *index) {
 	if u.writes == nil {
 		return
 	}
@@ -37,7 +37,7 @@ func (u *unnamed) survey(x *index) {
 	}
 	seen := make(map[sighting]bool)
 	for i := range int32(len(x.key)) {
-		if !x.is(i, sure) || !x.readsUnnamed(i) {
+		if !x.is(i, acked) || !x.readsUnknownVersion(i) {
 			continue
 		}
 		op := &x.history.Operations[i]
@@ -55,10 +55,10 @@ func (u *unnamed) survey(x *index) {
 	}
 }
 
-// readsUnnamed reports whether an operation found a version that no write names, of a key that has
+// readsUnknownVersion reports whether an operation found a version that no write names, of a key that has
 // writes without a version.
-func (x *index) readsUnnamed(i int32) bool {
-	if !x.is(i, reading) || x.source[i] != None || x.unnamed.writes[keyedText{key: x.key[i]}] == nil {
+func (x *index) readsUnknownVersion(i int32) bool {
+	if !x.is(i, reading) || x.source[i] != None || x.unversioned.writes[keyedText{key: x.key[i]}] == nil {
 		return false
 	}
 	version := x.history.Operations[i].wanted()
@@ -67,7 +67,7 @@ func (x *index) readsUnnamed(i int32) bool {
 
 // value returns the key of a read and the value that it found: its own, or else the one that other
 // reads had with its version. The value is "" if they had none, or several.
-func (u *unnamed) value(x *index, read int32) keyedText {
+func (u *unversionedWrites) value(x *index, read int32) keyedText {
 	op := &x.history.Operations[read]
 	found := keyedText{x.key[read], op.wantedValue()}
 	if values := u.values[keyedText{found.key, op.wanted()}]; found.text == "" && len(values) == 1 {
@@ -78,7 +78,7 @@ func (u *unnamed) value(x *index, read int32) keyedText {
 
 // fitting returns the writes that fit the read of a version that no write names. If there are none but
 // nobody can tell, suspect is a write that may have created the version; else it is None.
-func (u *unnamed) fitting(x *index, read int32) (writes []int32, suspect int32) {
+func (u *unversionedWrites) fitting(x *index, read int32) (writes []int32, suspect int32) {
 	found := u.value(x, read)
 	all := keyedText{key: found.key}
 	blank, someBlank := u.blank[found.key]
@@ -95,12 +95,14 @@ func (u *unnamed) fitting(x *index, read int32) (writes []int32, suspect int32) 
 }
 
 // outnumbered reports whether more versions were read than the writes can have created.
-func (u *unnamed) outnumbered(id keyedText) bool { return len(u.reads[id]) > len(u.writes[id]) }
+func (u *unversionedWrites) outnumbered(id keyedText) bool {
+	return len(u.reads[id]) > len(u.writes[id])
+}
 
-// untoldReason says why a level that holds without the untold reads is undecided.
-func (x *index) untoldReason() string {
-	read := x.untold[0]
-	_, write := x.unnamed.fitting(x, read)
+// unattributedReason says why a level that holds without the untold reads is undecided.
+func (x *index) unattributedReason() string {
+	read := x.unattributed[0]
+	_, write := x.unversioned.fitting(x, read)
 	op := &x.history.Operations[read]
 	return "nobody can tell whether version " + clip(op.wanted()) + " of " + clip(op.Key) + " (" + x.locate(int(read)) +
 		") is that of the write without an answer (" + x.locate(int(write)) + "); record the value of writes and reads"
@@ -108,10 +110,10 @@ func (x *index) untoldReason() string {
 
 // tooFewWrites completes the verdict on a read, if counting is what refutes it.
 func (x *index) tooFewWrites(v *Verdict, read int32, did string) bool {
-	if !x.readsUnnamed(read) {
+	if !x.readsUnknownVersion(read) {
 		return false
 	}
-	u := &x.unnamed
+	u := &x.unversioned
 	id := u.value(x, read)
 	if _, someBlank := u.blank[id.key]; someBlank {
 		id.text = ""

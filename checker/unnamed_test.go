@@ -10,9 +10,9 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/oracle"
 )
 
-// unnamedHistory is dense in what oracle.Random has rarely: writes without a version or a value,
+// unversionedHistory is dense in what oracle.Random has rarely: writes without a version or a value,
 // versions that no write names, and tokens that are echoed.
-func unnamedHistory(rng *rand.Rand) checker.History {
+func unversionedHistory(rng *rand.Rand) checker.History {
 	var h checker.History
 	pick := func(texts ...string) string { return texts[rng.IntN(len(texts))] }
 	tokens, guessing := rng.IntN(2) == 0, rng.IntN(4) > 0
@@ -50,7 +50,7 @@ func TestUnnamedVersionsAndEchoes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(49, 9))
 	count, statuses := exhaustiveHistories(t)/10, map[checker.Status]int{}
 	for range count {
-		h := unnamedHistory(rng)
+		h := unversionedHistory(rng)
 		report, found := compareWithOracle(h)
 		if found != nil {
 			t.Fatalf("%s: %s\n%s", found.kind, found.detail, oracle.Format(h))
@@ -59,7 +59,7 @@ func TestUnnamedVersionsAndEchoes(t *testing.T) {
 
 		n := narrow{3 + rng.IntN(8), rng.IntN(3), 1 + rng.IntN(8), rng.IntN(4)}
 		held, surely := oracle.DecideAll(h), oracle.DecideSurely(h)
-		report, _ = n.judge(t, h, oracle.Levels())
+		report, _ = n.check(t, h, oracle.Levels())
 		if slices.ContainsFunc(report.Verdicts, func(v checker.Verdict) bool {
 			return v.OK() && !surely.Has(v.Level) || v.Status == checker.Violated && held.Has(v.Level)
 		}) {
@@ -81,8 +81,8 @@ func TestStreamRemembersTheVersionOfAWrite(t *testing.T) {
 			text += "b write y " + strconv.Itoa(i) + "\n"
 		}
 		h := readText(t, text+"b read x "+version+" value=A")
-		n := narrow{operations: 50, reach: 5, graves: 500}
-		report, forgot := n.judge(t, h, []checker.Level{checker.CausalConvergence})
+		n := narrow{operations: 50, reach: 5, evictions: 500}
+		report, forgot := n.check(t, h, []checker.Level{checker.CausalConvergence})
 		if !forgot || report.Status() != want {
 			t.Errorf("%s: %v, want %v", version, report.Status(), want)
 		}

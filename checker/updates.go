@@ -32,7 +32,7 @@ func (g *graph) lostUpdates() []Anomaly {
 	if lost.Count == 0 {
 		return nil
 	}
-	s := newSpeaker(g.history, nil)
+	s := newDescriber(g.history, nil)
 	lost.Story = lost.Name + ": two sessions changed " + clip(g.history.Operations[lost.Witness[0]].Key) +
 		" on the basis of the same version, so one change is lost:"
 	for i := 0; i < len(lost.Witness); i += 2 {

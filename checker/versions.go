@@ -6,8 +6,8 @@ type versions struct {
 	table   []uint64 // open addressing: a hash in the upper half, the first such write plus one in the lower
 	fetched uint64   // only keeps the compiler from dropping fetch
 
-	twins     map[int32][]int32 // by the first write of a version that has several: all of them
-	deletions map[int32][]int32 // by key: None for the initial state, and then all deletions
+	duplicates map[int32][]int32 // by the first write of a version that has several: all of them
+	deletions  map[int32][]int32 // by key: None for the initial state, and then all deletions
 }
 
 // keyedText is a version or a value of a key.
@@ -41,8 +41,8 @@ func hash(key int32, version string) uint64 {
 
 func (v *versions) home(hash uint64) int { return int(hash * uint64(len(v.table)) >> 32) }
 
-// fetch brings the places of some hashes into the processor's cache, which waits for all at once.
-func (v *versions) fetch(hashes []uint64) {
+// prefetch brings the places of some hashes into the processor's cache, which waits for all at once.
+func (v *versions) prefetch(hashes []uint64) {
 	for _, h := range hashes {
 		v.fetched |= v.table[v.home(h)]
 	}
@@ -85,7 +85,7 @@ func (v *versions) add(x *index, write int32) error {
 	}
 	if op.Version == "" {
 		if op.Kind != Delete && !exact {
-			x.unnamed.add(write, key, op.Value)
+			x.unversioned.add(write, key, op.Value)
 		}
 		return nil
 	}
@@ -97,10 +97,10 @@ func (v *versions) add(x *index, write int32) error {
 	case exact:
 		return x.malformed(int(write), "it creates version %q of %q, as %s does; give every write a version of its own",
 			clip(op.Version), clip(op.Key), x.locate(int(first)))
-	case v.twins[first] == nil:
-		v.twins = put(v.twins, first, []int32{first, write})
+	case v.duplicates[first] == nil:
+		v.duplicates = put(v.duplicates, first, []int32{first, write})
 	default:
-		v.twins[first] = append(v.twins[first], write)
+		v.duplicates[first] = append(v.duplicates[first], write)
 	}
 	return nil
 }
@@ -109,16 +109,16 @@ func (v *versions) add(x *index, write int32) error {
 // only one, the list is nil. The list is shared: it must not be changed.
 func (v *versions) fitting(x *index, read int32) (first int32, all []int32, found bool) {
 	if first = x.source[read]; first != None {
-		return first, v.twins[first], true
+		return first, v.duplicates[first], true
 	}
 	op, key := &x.history.Operations[read], x.key[read]
 	if op.wanted() == "" {
 		return None, v.deletions[key], true
 	}
 	if first = v.find(x, key, op.wanted()); first != None {
-		return first, v.twins[first], true
+		return first, v.duplicates[first], true
 	}
-	if all, _ = x.unnamed.fitting(x, read); all != nil {
+	if all, _ = x.unversioned.fitting(x, read); all != nil {
 		return all[0], all, true
 	}
 	return None, nil, false
@@ -131,10 +131,10 @@ func (v *versions) fits(x *index, write, read int32) bool {
 	case r.wanted() == "":
 		return w.Kind == Delete && !x.history.Exact
 	case w.Version == "":
-		if w.Kind == Delete || !x.readsUnnamed(read) {
+		if w.Kind == Delete || !x.readsUnknownVersion(read) {
 			return false
 		}
-		all, _ := x.unnamed.fitting(x, read)
+		all, _ := x.unversioned.fitting(x, read)
 		return all != nil && x.history.Operations[all[0]].Value == w.Value
 	}
 	return w.Version == r.wanted()

@@ -33,7 +33,7 @@ func (g *graph) views(level Level) Verdict {
 		spans[session].first = never
 	}
 	for n := range g.nodes() {
-		if !g.isSure(n) {
+		if !g.isAcked(n) {
 			continue
 		}
 		span, links := &spans[g.lane[n]], g.into(n)
@@ -165,18 +165,18 @@ func (v *viewer) await(n int32) bool {
 	return true
 }
 
-// small is the most nodes for which a witness is made minimal, or a view is explained.
-const small = 150
+// smallGraph is the most nodes for which a witness is made minimal, or a view is explained.
+const smallGraph = 150
 
 // noView returns the verdict on a session that has no view. In a large graph, or if the budget does not
 // suffice, it only names the node at which the view got stuck; the witness is then found around that node.
 func (g *graph) noView(level Level, session, stuck int32) Verdict {
-	if g.nodes() <= small {
+	if g.nodes() <= smallGraph {
 		if v := g.explainView(level, session); v.Status == Violated {
 			return v
 		}
 	}
-	v, s, at := violation(CyclicHB, NoView), newSpeaker(g.history, nil), int(g.head[g.of[stuck]])
+	v, s, at := violation(CyclicHB, NoView), newDescriber(g.history, nil), int(g.head[g.of[stuck]])
 	v.Witness = []int{at}
 	v.Story = "no order of the writes explains all reads of session " + s.name(at) + " around its " +
 		g.history.Operations[at].Kind.String() + s.place(at)
@@ -197,7 +197,7 @@ func (g *graph) explainView(level Level, session int32) Verdict {
 				continue
 			}
 			for _, t := range g.writersOf(l.key) {
-				if t == l.from || t == n || f.visits > 4*effort {
+				if t == l.from || t == n || f.visits > 4*witnessEffort {
 					continue
 				}
 				path := f.find(query{start: n, target: t, follow: follow, conflicts: true})

@@ -2,8 +2,8 @@ package checker
 
 import "slices"
 
-// effort bounds how many nodes and links a search for a better witness may visit, once there is one.
-const effort = 1 << 22
+// witnessEffort bounds how many nodes and links a search for a better witness may visit, once there is one.
+const witnessEffort = 1 << 22
 
 func holds() Verdict { return Verdict{Status: Holds, Read: None, Stale: None, Newer: None} }
 
@@ -58,7 +58,7 @@ func (f *search) brokenGuarantee(level Level, s suspect) Verdict {
 	}
 	q := query{start: n, target: t, floor: t, leave: func(by *link) bool {
 		if level == LevelMonotonicReads {
-			return by.from == t && by.key == l.key && by.kind != handed && f.nodeOf(by.operation) != n
+			return by.from == t && by.key == l.key && by.kind != viaToken && f.nodeOf(by.operation) != n
 		}
 		return f.passes(level, by, f.sessionOf(t)) && (by.from != t || level != LevelMonotonicWrites || f.wrote[t] > 1)
 	}}

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/timetext"
 )
 
-// longest is how many characters of a value an explanation shows.
-const longest = 32
+// maxShown is how many characters of a value an explanation shows.
+const maxShown = 32
 
 func decimal(n int64) string { return strconv.FormatInt(n, 10) }
 
@@ -28,11 +28,11 @@ func seconds(ns int64) string { return timetext.For(0, ns).Text(ns) }
 
 // clip shortens a text to the longest characters that an explanation shows.
 func clip(text string) string {
-	if utf8.RuneCountInString(text) <= longest {
+	if utf8.RuneCountInString(text) <= maxShown {
 		return printable(text)
 	}
 	runes := []rune(text)
-	return printable(string(runes[:longest-1])) + "…"
+	return printable(string(runes[:maxShown-1])) + "…"
 }
 
 // printable escapes what a terminal would not show as text.
@@ -44,16 +44,16 @@ func printable(text string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
-// speaker finds the words for the operations of one witness.
-type speaker struct {
+// describer finds the words for the operations of one witness.
+type describer struct {
 	history History
 	keyed   bool // the witness writes several keys: labels name the key
 	exact   bool // values do not tell the writes of the witness apart: labels use versions
 }
 
-// newSpeaker chooses labels that tell the operations of a witness apart.
-func newSpeaker(h History, witness []int) speaker {
-	s := speaker{history: h}
+// newDescriber chooses labels that tell the operations of a witness apart.
+func newDescriber(h History, witness []int) describer {
+	s := describer{history: h}
 	for i, a := range witness {
 		for _, b := range witness[:i] {
 			x, y := h.Operations[a], h.Operations[b]
@@ -68,7 +68,7 @@ func newSpeaker(h History, witness []int) speaker {
 }
 
 // content is what a write left: its value, or that it deleted the key. Without a value it is the version.
-func (s speaker) content(i int) string {
+func (s describer) content(i int) string {
 	op := s.history.Operations[i]
 	switch {
 	case op.Kind == Delete && s.exact && op.Version != "":
@@ -82,7 +82,7 @@ func (s speaker) content(i int) string {
 }
 
 // label is the short name of a write in the arrows and in sentences.
-func (s speaker) label(i int) string {
+func (s describer) label(i int) string {
 	switch {
 	case i == None:
 		return "nothing"
@@ -93,7 +93,7 @@ func (s speaker) label(i int) string {
 }
 
 // noun is a write as the object of a sentence.
-func (s speaker) noun(i int) string {
+func (s describer) noun(i int) string {
 	if i != None && s.history.Operations[i].Kind == Delete {
 		op := s.history.Operations[i]
 		if s.exact && op.Version != "" {
@@ -105,7 +105,7 @@ func (s speaker) noun(i int) string {
 }
 
 // assignment is a write, or what a read returned, as key and content.
-func (s speaker) assignment(key string, write int) string {
+func (s describer) assignment(key string, write int) string {
 	switch {
 	case write == None:
 		return clip(key) + " = nothing"
@@ -118,12 +118,12 @@ func (s speaker) assignment(key string, write int) string {
 }
 
 // name is the session of an operation.
-func (s speaker) name(i int) string {
+func (s describer) name(i int) string {
 	return printable(s.history.SessionName(s.history.Operations[i].Session))
 }
 
 // wrote is the verb for what a write did.
-func (s speaker) wrote(i int) string {
+func (s describer) wrote(i int) string {
 	op := s.history.Operations[i]
 	switch {
 	case op.Kind == Delete && op.Outcome == Indeterminate:
@@ -137,7 +137,7 @@ func (s speaker) wrote(i int) string {
 }
 
 // instant is when an operation was answered, or sent when no answer came; empty when unknown.
-func (s speaker) instant(i int) string {
+func (s describer) instant(i int) string {
 	op := s.history.Operations[i]
 	at := op.Invoked
 	if op.Returned != 0 && op.Outcome != Indeterminate {
@@ -150,7 +150,7 @@ func (s speaker) instant(i int) string {
 }
 
 // line is where an operation stands in its file; empty when unknown.
-func (s speaker) line(i int) string {
+func (s describer) line(i int) string {
 	if line := s.history.Operations[i].Line; line > 0 {
 		return "line " + decimal(int64(line))
 	}
@@ -158,7 +158,7 @@ func (s speaker) line(i int) string {
 }
 
 // place is the line, node and instant of an operation in parentheses with a space before; empty when unknown.
-func (s speaker) place(i int) string {
+func (s describer) place(i int) string {
 	parts := []string{s.line(i), printable(s.history.Operations[i].Node), s.instant(i)}
 	if parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" }); len(parts) == 0 {
 		return ""
@@ -167,7 +167,7 @@ func (s speaker) place(i int) string {
 }
 
 // source is the node, instant and line of an operation as a phrase with a space before: " from n2 at 4.001 s".
-func (s speaker) source(i int, preposition string) string {
+func (s describer) source(i int, preposition string) string {
 	phrase := ""
 	if node := s.history.Operations[i].Node; node != "" {
 		phrase = " " + preposition + " " + printable(node)
@@ -182,7 +182,7 @@ func (s speaker) source(i int, preposition string) string {
 }
 
 // performed is what an operation did, in the past tense: "read x=1".
-func (s speaker) performed(i int) string {
+func (s describer) performed(i int) string {
 	op := s.history.Operations[i]
 	key, content := clip(op.Key), "nothing"
 	if op.Version != "" || op.Kind.Writes() {
@@ -212,7 +212,7 @@ func (s speaker) performed(i int) string {
 }
 
 // from is where a read was answered, with a space before; empty when unknown.
-func (s speaker) from(i int) string {
+func (s describer) from(i int) string {
 	if node := s.history.Operations[i].Node; node != "" {
 		return " from " + printable(node)
 	}

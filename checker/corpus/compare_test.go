@@ -36,8 +36,8 @@ type difference struct {
 	why    string
 }
 
-// refusal is an error that reading has to end in.
-type refusal struct {
+// rejection is an error that reading has to end in.
+type rejection struct {
 	paths pattern
 	says  string
 }
@@ -55,7 +55,7 @@ type expectations struct {
 	facts            []fact
 	totals, opinions []total
 	differences      []difference
-	refusals         []refusal
+	rejections       []rejection
 }
 
 // tally counts histories.
@@ -125,7 +125,7 @@ func (c *comparison) levelsOf(path string) []checker.Level {
 func (c *comparison) compare(name string, results []result) {
 	for _, r := range results {
 		c.found++
-		if !c.refused(r) {
+		if !c.rejected(r) {
 			c.read++
 			c.compareOne(r)
 		}
@@ -147,21 +147,21 @@ func (c *comparison) compare(name string, results []result) {
 	for _, d := range c.differences {
 		needed(d, d.paths)
 	}
-	for _, r := range c.refusals {
+	for _, r := range c.rejections {
 		needed(r, r.paths)
 	}
 }
 
-// refused reports whether a history was not read. That is a fault unless it is expected.
-func (c *comparison) refused(r result) bool {
-	i := slices.IndexFunc(c.refusals, func(e refusal) bool { return c.fits(e.paths, r.path) })
+// rejected reports whether a history was not read. That is a fault unless it is expected.
+func (c *comparison) rejected(r result) bool {
+	i := slices.IndexFunc(c.rejections, func(e rejection) bool { return c.fits(e.paths, r.path) })
 	switch {
-	case i >= 0 && r.err != nil && strings.Contains(r.err.Error(), c.refusals[i].says):
-		c.used[c.refusals[i]] = true
+	case i >= 0 && r.err != nil && strings.Contains(r.err.Error(), c.rejections[i].says):
+		c.used[c.rejections[i]] = true
 	case r.err != nil:
 		c.fault("%s: %v", r.path, r.err)
 	case i >= 0:
-		c.fault("%s was read, want the error %q", r.path, c.refusals[i].says)
+		c.fault("%s was read, want the error %q", r.path, c.rejections[i].says)
 	}
 	return r.err != nil
 }

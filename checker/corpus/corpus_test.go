@@ -27,7 +27,7 @@ func TestPublicHistories(t *testing.T) {
 			if err != nil {
 				t.Fatalf("in %s: %v", directory, err)
 			}
-			c := newComparison(expectations{published, publishedTotals, secondOpinions, differences, refusals})
+			c := newComparison(expectations{published, publishedTotals, secondOpinions, differences, rejections})
 			results := make([]result, len(paths))
 			var running sync.WaitGroup
 			places := make(chan struct{}, min(runtime.GOMAXPROCS(0), 4))
@@ -35,7 +35,7 @@ func TestPublicHistories(t *testing.T) {
 				levels := c.levelsOf(path)
 				places <- struct{}{}
 				running.Go(func() {
-					results[i] = judge(directory, path, levels)
+					results[i] = checkHistory(directory, path, levels)
 					<-places
 				})
 			}
@@ -49,8 +49,8 @@ func TestPublicHistories(t *testing.T) {
 	}
 }
 
-// judge reads a history, and judges and explains the levels that suit it and the given ones.
-func judge(directory, path string, levels []checker.Level) result {
+// checkHistory reads a history, and judges and explains the levels that suit it and the given ones.
+func checkHistory(directory, path string, levels []checker.Level) result {
 	r := result{path: path, verdicts: map[checker.Level]checker.Status{}}
 	history, err := read(filepath.Join(directory, path))
 	if err != nil {

@@ -14,8 +14,8 @@ var differences = []difference{
 	},
 }
 
-// refusals has the files that are not read.
-var refusals = []refusal{
+// rejections has the files that are not read.
+var rejections = []rejection{
 	{`C4/History/testcase/viper/tap-[a-d]$`, "it has no operations"},  // files of 0 bytes
 	{`porcupine/test_data/jepsen/etcd_095\.`, "it has no operations"}, // likewise
 

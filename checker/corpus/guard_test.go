@@ -34,7 +34,7 @@ func TestFaultsAreNoticed(t *testing.T) {
 	if err := os.CopyFS(directory, fstest.MapFS{"c/h.txt": {Data: []byte(fractured)}}); err != nil {
 		t.Fatal(err)
 	}
-	judged := judge(directory, "c/h.txt", []checker.Level{snapshot})
+	judged := checkHistory(directory, "c/h.txt", []checker.Level{snapshot})
 	unread := result{path: "c/h.txt", err: errors.New("no operations")}
 	open := result{path: "c/h.txt"}
 	wrong := []fact{{"c/h", ra, holds, ""}}
@@ -58,9 +58,9 @@ func TestFaultsAreNoticed(t *testing.T) {
 		"undecided in total":  {open, expectations{totals: []total{{"c/", ra, 0, ""}}}, "1 undecided"},
 		"total of nothing":    {judged, expectations{totals: []total{{"c/x", ra, 0, ""}}}, "0 hold"},
 		"unread":              {unread, expectations{}, "no operations"},
-		"refused":             {unread, expectations{refusals: []refusal{{"c/h", "no operations"}}}, ""},
-		"refused otherwise":   {unread, expectations{refusals: []refusal{{"c/h", "bank"}}}, "no operations"},
-		"not refused":         {judged, expectations{refusals: []refusal{{"c/h", "bank"}}}, "was read"},
+		"refused":             {unread, expectations{rejections: []rejection{{"c/h", "no operations"}}}, ""},
+		"refused otherwise":   {unread, expectations{rejections: []rejection{{"c/h", "bank"}}}, "no operations"},
+		"not refused":         {judged, expectations{rejections: []rejection{{"c/h", "bank"}}}, "was read"},
 	} {
 		c := newComparison(test.tables)
 		c.compare("c", []result{test.result})

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	mostSteps = 200 // of a witness
-	moreLines = 2   // beside those of the witness, for writes that were read
-	fewSteps  = 5   // a witness of up to so many has two neighbours on each side, a longer one has one
+	maxSteps   = 200 // of a witness
+	extraLines = 2   // beside those of the witness, for writes that were read
+	fewSteps   = 5   // a witness of up to so many has two neighbours on each side, a longer one has one
 )
 
 // selection is what a picture shows. Operations are indices into the history.
@@ -114,7 +114,7 @@ func (s *selection) addSources() {
 		}
 	}
 	sessions := s.sessions()
-	mostLines := len(sessions) + moreLines
+	mostLines := len(sessions) + extraLines
 	for _, read := range slices.Concat(s.steps, reads) {
 		if read == checker.None {
 			continue

@@ -38,7 +38,7 @@ func Verdict(w io.Writer, title string, h checker.History, v checker.Verdict) er
 
 // inRealTime returns an edge to each operation from the last one that was answered before it was sent.
 func inRealTime(h checker.History, operations []int) []checker.Edge {
-	operations = slices.DeleteFunc(slices.Clone(operations[:min(len(operations), mostSteps)]), func(i int) bool {
+	operations = slices.DeleteFunc(slices.Clone(operations[:min(len(operations), maxSteps)]), func(i int) bool {
 		return i < 0 || i >= len(h.Operations) // diagram refuses them
 	})
 	var edges []checker.Edge
@@ -128,7 +128,7 @@ func diagram(h checker.History, wit witness) (*picture.Diagram, error) {
 	if slices.ContainsFunc(steps, func(i int) bool { return i < checker.None || i >= len(h.Operations) }) {
 		return nil, checker.ErrForeign
 	}
-	s := choose(h, steps[:min(len(steps), mostSteps)])
+	s := choose(h, steps[:min(len(steps), maxSteps)])
 	d := &picture.Diagram{Verdict: wit.headline, Story: wit.story, Points: make([]picture.Point, len(s.shown))}
 	lines := make(map[int]int) // by session; those of the witness come first
 	for _, i := range slices.Concat(s.steps, s.shown) {
@@ -161,7 +161,7 @@ func diagram(h checker.History, wit witness) (*picture.Diagram, error) {
 		shown--
 	}
 	d.Summary = words.Grouped(uint64(shown)) + " of " + words.Counted(len(h.Operations), "operation") + " · " + order
-	if len(steps) > mostSteps {
+	if len(steps) > maxSteps {
 		d.Summary += " · only the beginning of a witness of " + words.Counted(len(steps), "operation")
 	}
 	return d, nil

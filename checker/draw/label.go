@@ -46,7 +46,7 @@ func label(h checker.History, i int) picture.Point {
 	}
 	fact := func(term, text string, known bool) {
 		if known {
-			p.Facts = append(p.Facts, [2]string{term, cut(text, 400)})
+			p.Facts = append(p.Facts, [2]string{term, truncate(text, 400)})
 		}
 	}
 	fact("Line", strconv.Itoa(op.Line), op.Line > 0)
@@ -103,10 +103,10 @@ func effect(op *checker.Operation) string {
 	return key + " = " + content(value)
 }
 
-func clip(text string) string { return cut(text, 40) }
+func clip(text string) string { return truncate(text, 40) }
 
-// cut shortens a text to so many characters.
-func cut(text string, most int) string {
+// truncate shortens a text to so many characters.
+func truncate(text string, most int) string {
 	for i := range text {
 		if most--; most < 0 {
 			return text[:i] + "…"

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// abilities says what a format has a place for.
-type abilities struct {
+// capabilities says what a format has a place for.
+type capabilities struct {
 	details  bool // tokens, values beside versions, stamps, nodes, notes and the times of each operation
 	kinds    bool // more than reads and writes that happened or failed; and times
 	failures bool
@@ -17,27 +17,27 @@ type abilities struct {
 	key, version func(name string) bool  // which names are possible; nil for all
 }
 
-func abilitiesOf(f Format) abilities {
+func capabilitiesOf(f Format) capabilities {
 	byPlace := func(number int) string { return strconv.Itoa(number + 1) }
 	switch f {
 	case Text:
-		return abilities{details: true, kinds: true, failures: true, version: isTextVersion}
+		return capabilities{details: true, kinds: true, failures: true, version: isTextVersion}
 	case EDN, JepsenJSON, JepsenLog:
-		return abilities{kinds: true, failures: true}
+		return capabilities{kinds: true, failures: true}
 	case Plume:
-		return abilities{failures: true, key: isNumber, version: isPositive}
+		return capabilities{failures: true, key: isNumber, version: isPositive}
 	case AWDIT:
-		return abilities{session: byPlace, key: isNumber, version: isPositive}
+		return capabilities{session: byPlace, key: isNumber, version: isPositive}
 	case DBCop, DBCopJSON:
-		return abilities{failures: true, session: byPlace, key: isNumber, version: isPositive}
+		return capabilities{failures: true, session: byPlace, key: isNumber, version: isPositive}
 	case DBCopText:
-		return abilities{failures: true, session: byPlace, key: isIdentifier, version: isPositive}
+		return capabilities{failures: true, session: byPlace, key: isIdentifier, version: isPositive}
 	case Cobra:
 		file := func(number int) string { return "T" + byPlace(number) }
-		return abilities{session: file, key: isNumber, version: isCobraVersion}
+		return capabilities{session: file, key: isNumber, version: isCobraVersion}
 	case JSONLines, Viper, Auto:
 	}
-	return abilities{details: true, kinds: true, failures: true}
+	return capabilities{details: true, kinds: true, failures: true}
 }
 
 // isNumber reports whether a name is the usual way to write a number from 0 that Java can read.
@@ -68,7 +68,7 @@ func Adapt(f Format, h checker.History) (adapted checker.History, remarks []stri
 // adapter makes a history fit a format, or only finds out whether it does.
 type adapter struct {
 	format Format
-	abilities
+	capabilities
 	h       checker.History
 	change  bool
 	lost    string // the first thing that does not fit
@@ -76,7 +76,7 @@ type adapter struct {
 }
 
 func newAdapter(f Format, h checker.History, change bool) *adapter {
-	return &adapter{format: f, abilities: abilitiesOf(f), h: h, change: change}
+	return &adapter{format: f, capabilities: capabilitiesOf(f), h: h, change: change}
 }
 
 // run reports whether something does not fit.

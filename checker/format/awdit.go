@@ -38,7 +38,7 @@ func (p *awditParser) step() error {
 		p.endTransaction()
 		p.nextSession()
 	default:
-		return p.in.wrong(p.add(line))
+		return p.in.lineError(p.add(line))
 	}
 	return nil
 }
@@ -50,8 +50,8 @@ func (p *awditParser) add(line []byte) error {
 	if verb != 'r' && verb != 'w' || key == nil || value == nil || len(rest) > 0 {
 		return fmt.Errorf("%.100q is not r KEY VALUE or w KEY VALUE in whole numbers, nor a line of - or of =", line)
 	}
-	if p.in.unended && !p.out.acceptCut {
-		p.out.doubtLine(p.in.line)
+	if p.in.unterminated && !p.out.acceptCut {
+		p.out.warnUnterminated(p.in.line)
 	}
 	p.ops = append(p.ops, p.operation(verb == 'w', key, value, p.in.line))
 	return nil

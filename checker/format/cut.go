@@ -10,26 +10,26 @@ import (
 
 // These are found only if cuts are accepted, since a whole file may end in the same way.
 var (
-	errUnended = fmt.Errorf("%w, or the last line lacks its line end", ErrCut)
-	errLast    = fmt.Errorf("%w, or the last transaction ends here", ErrCut)
+	errUnterminated = fmt.Errorf("%w, or the last line lacks its line end", ErrCut)
+	errLast         = fmt.Errorf("%w, or the last transaction ends here", ErrCut)
 )
 
-// forgive turns the error for a cut into a remark, if cuts are accepted.
-func (o *output) forgive(err error) bool {
+// tolerateTruncation turns the error for a cut into a remark, if cuts are accepted.
+func (o *output) tolerateTruncation(err error) bool {
 	if !o.acceptCut || !errors.Is(err, ErrCut) {
 		return false
 	}
 	o.cut = true
-	o.say(err.Error() + "; only what is surely whole is read")
+	o.warn(err.Error() + "; only what is surely whole is read")
 	if !o.whole {
-		o.say("a read of a write that the cut took looks like a read out of thin air")
+		o.warn("a read of a write that the cut took looks like a read out of thin air")
 	}
 	return true
 }
 
-// doubtLine remarks on a last line without a line end that would also make sense if it were cut.
-func (o *output) doubtLine(line int) {
-	o.say(fmt.Sprintf("line %d has no line end; if the file was cut off, that line may be half there", line))
+// warnUnterminated remarks on a last line without a line end that would also make sense if it were cut.
+func (o *output) warnUnterminated(line int) {
+	o.warn(fmt.Sprintf("line %d has no line end; if the file was cut off, that line may be half there", line))
 }
 
 // dropHeld forgets the transaction that has not ended.

@@ -31,7 +31,7 @@ func (p *dbcopTextParser) step() error {
 	for !isComment(line) && err == nil {
 		line, err = p.transaction(line)
 	}
-	return p.in.wrong(err)
+	return p.in.lineError(err)
 }
 
 // transaction reads the transaction that a text begins with, and returns the rest.
@@ -52,11 +52,11 @@ func (p *dbcopTextParser) transaction(text []byte) ([]byte, error) {
 		value, _ = cutNumber(value)
 		p.ops = append(p.ops, p.operation(write, key, value, p.in.line))
 	}
-	if len(rest) == 0 && p.in.unended { // a ! may be missing
+	if len(rest) == 0 && p.in.unterminated { // a ! may be missing
 		if p.out.acceptCut {
-			return nil, errUnended
+			return nil, errUnterminated
 		}
-		p.out.doubtLine(p.in.line)
+		p.out.warnUnterminated(p.in.line)
 	}
 	rest, aborted := bytes.CutPrefix(rest, []byte("!"))
 	addDBCop(p.out, p.ops, !aborted)

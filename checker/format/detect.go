@@ -19,7 +19,7 @@ const (
 // prepare unpacks and decodes a source, and finds its format if that is Auto.
 func prepare(source io.Reader, f Format) (*input, Format, error) {
 	raw := bufio.NewReader(source)
-	content, err := unpack(raw)
+	content, err := decompress(raw)
 	if err != nil {
 		return nil, f, err
 	}
@@ -29,7 +29,7 @@ func prepare(source io.Reader, f Format) (*input, Format, error) {
 	var decoded io.Reader = content
 	if f != DBCop && f != Cobra {
 		if decoded, err = lines.Decode(content); err != nil {
-			return nil, f, atLine(1, unnamed(err))
+			return nil, f, atLine(1, withoutPath(err))
 		}
 	}
 	in := newInput(decoded)
@@ -76,7 +76,7 @@ func detectText(in *input) Format {
 		case inLog:
 		case isTagged(text):
 			return EDN
-		case isTextRemark(text), text[0] == ';', strings.HasPrefix(text, "//"), strings.Trim(text, "-=") == "":
+		case isTextComment(text), text[0] == ';', strings.HasPrefix(text, "//"), strings.Trim(text, "-=") == "":
 		case hasVerb(row):
 			return Text
 		case strings.ContainsRune("[({", rune(text[0])):

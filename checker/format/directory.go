@@ -19,7 +19,7 @@ import (
 func openDirectory(path string, f Format) (*Reader, error) {
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		return nil, unnamed(err)
+		return nil, withoutPath(err)
 	}
 	var histories, logs []string
 	usual := []string{"history.bincode", "history.edn", "history.jsonl", "history.json", "history.txt"}
@@ -107,7 +107,7 @@ func inFile(name string, err error) error {
 		placed.File = name
 		return placed
 	}
-	return fmt.Errorf("%s: %w", word(name), unnamed(err))
+	return fmt.Errorf("%s: %w", word(name), withoutPath(err))
 }
 
 // logsParser reads the logs of Cobra or Viper, one for each session.
@@ -137,7 +137,7 @@ func (p *logsParser) step() error {
 	if err == nil {
 		return nil
 	}
-	if err = inFile(p.name, err); errors.Is(err, io.EOF) || p.out.forgive(err) {
+	if err = inFile(p.name, err); errors.Is(err, io.EOF) || p.out.tolerateTruncation(err) {
 		return p.Close()
 	}
 	return err

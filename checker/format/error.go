@@ -56,11 +56,11 @@ func atLine(line int, err error) error {
 	return &Error{Line: max(line, 1), Err: err}
 }
 
-// cutIn is the error for an input that ends inside of something.
-func cutIn(what string) error { return fmt.Errorf("%w in the middle of %s", ErrCut, what) }
+// truncatedIn is the error for an input that ends inside of something.
+func truncatedIn(what string) error { return fmt.Errorf("%w in the middle of %s", ErrCut, what) }
 
-// unnamed is an error without the path, which the caller knows.
-func unnamed(err error) error {
+// withoutPath is an error without the path, which the caller knows.
+func withoutPath(err error) error {
 	if cause := (*os.PathError)(nil); errors.As(err, &cause) {
 		return cause.Err
 	}

@@ -109,10 +109,10 @@ var zstdEncoder, _ = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
 
 func zstded(content string) string { return string(zstdEncoder.EncodeAll([]byte(content), nil)) }
 
-func inUTF16(text string, great bool) string {
+func inUTF16(text string, bigEndian bool) string {
 	var b []byte
 	for _, unit := range utf16.Encode([]rune(text)) {
-		if great {
+		if bigEndian {
 			unit = unit<<8 | unit>>8
 		}
 		b = append(b, byte(unit), byte(unit>>8))
@@ -134,7 +134,7 @@ var awkward = []string{
 // randomHistory returns a history with the kinds of operations that a format has. The names are
 // plain in half of the histories.
 func randomHistory(random *rand.Rand, f Format) checker.History {
-	can, odd, timed := abilitiesOf(f), random.IntN(2) == 0, random.IntN(3)
+	can, odd, timed := capabilitiesOf(f), random.IntN(2) == 0, random.IntN(3)
 	name := func(n int) string {
 		if odd && random.IntN(4) == 0 {
 			return awkward[random.IntN(len(awkward))]

@@ -23,9 +23,9 @@ type input struct {
 
 	verbatim bool // the source is neither unpacked nor decoded
 
-	line    int  // the number of lines that were taken
-	afterCR bool // a line feed that comes next belongs to the last line
-	unended bool // the last line that was taken has no line end
+	line         int  // the number of lines that were taken
+	afterCR      bool // a line feed that comes next belongs to the last line
+	unterminated bool // the last line that was taken has no line end
 }
 
 func newInput(source io.Reader) *input {
@@ -45,7 +45,7 @@ func (in *input) fill() bool {
 		in.rest = in.buffer[:copy(in.buffer, in.rest)]
 	}
 	n, err := io.ReadAtLeast(in.source, in.rest[len(in.rest):cap(in.rest)], 1)
-	in.rest, in.total, in.err = in.rest[:len(in.rest)+n], in.total+int64(n), unnamed(err)
+	in.rest, in.total, in.err = in.rest[:len(in.rest)+n], in.total+int64(n), withoutPath(err)
 	return n > 0
 }
 
@@ -68,7 +68,7 @@ func (in *input) ended() bool { return errors.Is(in.err, io.EOF) }
 // missing is the error for input that is not there, although something has begun.
 func (in *input) missing(what string) error {
 	if in.ended() {
-		return cutIn(what)
+		return truncatedIn(what)
 	}
 	return in.err
 }
@@ -108,14 +108,14 @@ func (in *input) lastLine() ([]byte, error) {
 	}
 	line := in.rest
 	in.line++
-	in.rest, in.unended = nil, true
+	in.rest, in.unterminated = nil, true
 	return bytes.TrimPrefix(line, []byte(byteOrderMark)), nil
 }
 
-// wrong places an error in the last line. If that has no line end, a cut is the likely cause.
-func (in *input) wrong(err error) error {
-	if err != nil && in.unended && !errors.Is(err, ErrCut) {
-		err = fmt.Errorf("%w, as it seems: %w", cutIn("a line"), err)
+// lineError places an error in the last line. If that has no line end, a cut is the likely cause.
+func (in *input) lineError(err error) error {
+	if err != nil && in.unterminated && !errors.Is(err, ErrCut) {
+		err = fmt.Errorf("%w, as it seems: %w", truncatedIn("a line"), err)
 	}
 	return atLine(in.line, err)
 }

@@ -62,7 +62,7 @@ func (j *jepsen) add(e *event) error {
 		return fmt.Errorf("the type of the event is %s; it has to be invoke, ok, fail or info", e.kind)
 	}
 	if e.process.isNil() {
-		j.out.say("events without a process are taken as those of one session")
+		j.out.warn("events without a process are taken as those of one session")
 	}
 	session := j.out.session(e.process.name())
 	now, timed, err := j.clock(e, session)
@@ -148,7 +148,7 @@ func onlyWrites(ops []checker.Operation) bool {
 
 func (j *jepsen) setTimes(ops []checker.Operation, invoked, returned int64) {
 	if j.byOrder {
-		j.out.say("the events have no times; their order stands for these, a nanosecond for each")
+		j.out.warn("the events have no times; their order stands for these, a nanosecond for each")
 	}
 	for i := range ops {
 		ops[i].Invoked, ops[i].Returned = invoked, returned

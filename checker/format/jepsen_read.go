@@ -26,7 +26,7 @@ func (p *eventParser) event() error {
 	c, err := p.peek()
 	switch {
 	case errors.Is(err, io.EOF) && p.closer != 0:
-		return atLine(p.line, cutIn(fmt.Sprintf("the events: %c has to follow", p.closer)))
+		return atLine(p.line, truncatedIn(fmt.Sprintf("the events: %c has to follow", p.closer)))
 	case err != nil:
 		return err
 	case p.closer != 0 && c == p.closer:
@@ -121,7 +121,7 @@ func looksLikeEvent(line []byte) bool {
 func (p *logParser) step() error {
 	line, err := p.in.nextLine()
 	if err == nil {
-		err = p.in.wrong(p.line(bytes.TrimSpace(line)))
+		err = p.in.lineError(p.line(bytes.TrimSpace(line)))
 	}
 	if err != nil {
 		return p.end(err)
@@ -134,15 +134,15 @@ func (p *logParser) line(line []byte) error {
 	switch {
 	case isComment(line):
 		return nil
-	case p.in.unended && p.out.acceptCut:
-		return errUnended
+	case p.in.unterminated && p.out.acceptCut:
+		return errUnterminated
 	case !ok && !p.table && !looksLikeEvent(line):
 		p.out.count("line", "of the log without an event left out")
 		return nil
 	case !ok, len(l.rest) == 0:
 		return fmt.Errorf("%.100q is not PROCESS :TYPE :FUNCTION VALUE, as in 0 :ok :read 3", line)
-	case p.in.unended:
-		p.out.doubtLine(p.in.line)
+	case p.in.unterminated:
+		p.out.warnUnterminated(p.in.line)
 	}
 	p.table = !l.logged
 	e := event{

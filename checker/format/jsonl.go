@@ -12,17 +12,17 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// maxStrange bounds the fields outside of the schema that get a remark.
-const maxStrange = 10
+// maxUnknownFields bounds the fields outside of the schema that get a remark.
+const maxUnknownFields = 10
 
 // jsonLinesParser reads the format JSONLines.
 type jsonLinesParser struct {
 	*scanner
-	out     *output
-	begun   bool
-	last    map[int]int // by session: the number of its latest transaction
-	strange []string    // fields outside of the schema
-	ops     []checker.Operation
+	out           *output
+	begun         bool
+	last          map[int]int // by session: the number of its latest transaction
+	unknownFields []string    // fields outside of the schema
+	ops           []checker.Operation
 }
 
 func newJSONLinesParser(in *input, out *output) parser {
@@ -149,13 +149,13 @@ func (p *jsonLinesParser) versions(op *checker.Operation, record *value) error {
 	if version == nil {
 		version, content = content, nil
 	}
-	answered := op.Outcome == checker.Acknowledged
+	acknowledged := op.Outcome == checker.Acknowledged
 	switch {
-	case op.Kind == checker.Read && version == nil && answered:
+	case op.Kind == checker.Read && version == nil && acknowledged:
 		return errors.New(`a read needs a "version" or a "value"; that is null if it found nothing`)
 	case (op.Kind == checker.Swap) != (expected != nil):
 		return errors.New(`a swap, and nothing else, has "expected"; that is null for nothing`)
-	case op.Kind != checker.ReadList && list != nil, op.Kind == checker.ReadList && !list.isSequence() && answered:
+	case op.Kind != checker.ReadList && list != nil, op.Kind == checker.ReadList && !list.isSequence() && acknowledged:
 		return errors.New(`the "op" list, and nothing else, has an array in "list"`)
 	}
 	op.Version, op.Expected = p.out.version(version), p.out.version(expected)
@@ -184,9 +184,9 @@ func (p *jsonLinesParser) details(op *checker.Operation, record *value, read ...
 		}
 		if at := slices.IndexFunc(detailNames, name.is); at >= 0 {
 			err = setDetail(op, detailNames[at]+"="+string(v.name()))
-		} else if field := name.String(); len(p.strange) < maxStrange && !slices.Contains(p.strange, field) {
-			p.strange = append(p.strange, field)
-			p.out.say("the field " + strconv.Quote(strings.Trim(field, `"`)) + " has no meaning there, and is left out")
+		} else if field := name.String(); len(p.unknownFields) < maxUnknownFields && !slices.Contains(p.unknownFields, field) {
+			p.unknownFields = append(p.unknownFields, field)
+			p.out.warn("the field " + strconv.Quote(strings.Trim(field, `"`)) + " has no meaning there, and is left out")
 		}
 	}
 	return err

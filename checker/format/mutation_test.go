@@ -93,8 +93,8 @@ func mutate(random *rand.Rand, content string) string {
 	return strings.Join(rows, "")
 }
 
-// judgeMutant returns how the judging of a file has ended, and an error if it must not end so.
-func judgeMutant(content string, acceptCut bool) (ending string, err error) {
+// checkMutant returns how the judging of a file has ended, and an error if it must not end so.
+func checkMutant(content string, acceptCut bool) (ending string, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
@@ -150,7 +150,7 @@ func TestMutants(t *testing.T) {
 			content = mutate(random, content)
 		}
 		hang := time.AfterFunc(time.Minute, func() { panic(fmt.Sprintf("seed %d hangs: %q", seed, content)) })
-		ending, err := judgeMutant(content, random.IntN(3) == 0)
+		ending, err := checkMutant(content, random.IntN(3) == 0)
 		hang.Stop()
 		if endings[ending]++; err != nil {
 			failures++

@@ -96,8 +96,8 @@ func (o *output) transaction(ops []checker.Operation, session int, outcome check
 	o.ops = append(o.ops, ops...)
 }
 
-// say makes a remark, once.
-func (o *output) say(sentence string) { o.count("", sentence) }
+// warn makes a remark, once.
+func (o *output) warn(sentence string) { o.count("", sentence) }
 
 // count adds one to a remark that begins with a number of things.
 func (o *output) count(thing, text string) {

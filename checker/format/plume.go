@@ -46,7 +46,7 @@ func (p *plumeParser) step() error {
 	kind, fields, ok := splitPlume(line)
 	if !ok {
 		const expected = "r(KEY,VALUE,SESSION,TRANSACTION) or w(…) with four whole numbers"
-		return p.end(p.in.wrong(fmt.Errorf("%.100q is not %s", line, expected)))
+		return p.end(p.in.lineError(fmt.Errorf("%.100q is not %s", line, expected)))
 	}
 	return atLine(p.in.line, p.add(kind, &fields))
 }
@@ -156,7 +156,7 @@ func (p *plumeParser) begin(s *plumeSession, id []byte) error {
 	s.id, s.first, s.transaction = p.out.text(id), len(p.out.ops), 0
 	ascends := cmp.Or(len(s.id)-len(last), strings.Compare(s.id, last)) > 0
 	if !p.out.whole && !ascends {
-		p.out.say("the transactions of a session do not ascend; one that goes on after another is taken for a new one")
+		p.out.warn("the transactions of a session do not ascend; one that goes on after another is taken for a new one")
 	}
 	if !p.out.whole || last == "" {
 		return nil

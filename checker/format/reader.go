@@ -46,7 +46,7 @@ func newParser(f Format, in *input, out *output) parser {
 	case DBCopText:
 		return &dbcopTextParser{in: in, numbers: newNumbers(out)}
 	default:
-		out.say("this is the log of one session; to read all sessions, name their directory")
+		out.warn("this is the log of one session; to read all sessions, name their directory")
 		return &logsParser{format: f, out: out, log: newSessionLog(f, in, out, "1")}
 	}
 }
@@ -78,7 +78,7 @@ func Open(path string, f Format) (*Reader, error) {
 	}
 	file, err := os.Open(path)
 	if err != nil {
-		return nil, unnamed(err)
+		return nil, withoutPath(err)
 	}
 	r, err := NewReader(file, f)
 	if err != nil {
@@ -173,7 +173,7 @@ func (r *Reader) step() {
 	}
 	err = inFile(r.file, err)
 	found := r.begun || r.Buffered() > 0
-	if found && r.out.forgive(err) {
+	if found && r.out.tolerateTruncation(err) {
 		err = io.EOF
 	}
 	if !found && errors.Is(err, io.EOF) {
@@ -187,7 +187,7 @@ func (r *Reader) step() {
 func (r *Reader) readToEnd() {
 	for r.err == nil {
 		if ops := r.out.ops; len(ops) >= sample && cap(ops)-len(ops) < spare {
-			r.out.ops = append(room(min(r.estimate(), r.bound)+spare), ops...)
+			r.out.ops = append(allocOperations(min(r.estimate(), r.bound)+spare), ops...)
 		}
 		r.step()
 	}

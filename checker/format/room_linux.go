@@ -8,9 +8,9 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// room returns an empty slice for n operations. A long one asks for huge pages: faulting in small
+// allocOperations returns an empty slice for n operations. A long one asks for huge pages: faulting in small
 // ones takes longer than parsing what goes into them.
-func room(n int) []checker.Operation {
+func allocOperations(n int) []checker.Operation {
 	ops := make([]checker.Operation, n)
 	if size := n * int(unsafe.Sizeof(checker.Operation{})); size >= 8<<20 {
 		memory := unsafe.Slice((*byte)(unsafe.Pointer(&ops[0])), size)

@@ -4,5 +4,5 @@ package format
 
 import "github.com/sequitur-kv/sequitur/checker"
 
-// room returns an empty slice for n operations.
-func room(n int) []checker.Operation { return make([]checker.Operation, 0, n) }
+// allocOperations returns an empty slice for n operations.
+func allocOperations(n int) []checker.Operation { return make([]checker.Operation, 0, n) }

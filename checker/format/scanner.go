@@ -60,7 +60,7 @@ func (s *scanner) peek() (byte, error) {
 func (s *scanner) peekWithin(what string) (byte, error) {
 	c, err := s.peek()
 	if err != nil && errors.Is(err, io.EOF) {
-		err = atLine(s.line, cutIn(what))
+		err = atLine(s.line, truncatedIn(what))
 	}
 	return c, err
 }

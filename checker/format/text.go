@@ -19,22 +19,22 @@ type textParser struct {
 	in    *input
 	out   *output
 	row   []string
-	open  map[int]*begun      // by session
-	spare []checker.Operation // memory for the next transaction
+	open  map[int]*openTransaction // by session
+	spare []checker.Operation      // memory for the next transaction
 
 	// The lines that append to a key, and that read a version in brackets from it.
 	appended, bracketed map[string]int
 }
 
-// begun is a transaction that has not ended.
-type begun struct {
+// openTransaction is a transaction that has not ended.
+type openTransaction struct {
 	line int
 	ops  []checker.Operation
 }
 
 func newTextParser(in *input, out *output) parser {
 	return &textParser{
-		in: in, out: out, open: make(map[int]*begun), appended: make(map[string]int), bracketed: make(map[string]int),
+		in: in, out: out, open: make(map[int]*openTransaction), appended: make(map[string]int), bracketed: make(map[string]int),
 	}
 }
 
@@ -44,23 +44,23 @@ func (p *textParser) step() error {
 		return p.end(err)
 	}
 	line := strings.TrimSpace(string(raw))
-	if isTextRemark(line) {
+	if isTextComment(line) {
 		return nil
 	}
-	if p.in.unended && p.out.acceptCut {
-		return atLine(p.in.line, errUnended)
+	if p.in.unterminated && p.out.acceptCut {
+		return atLine(p.in.line, errUnterminated)
 	}
 	if err := p.add(line); err != nil {
 		return atLine(p.in.line, err)
 	}
-	if last := p.row[len(p.row)-1]; p.in.unended && outcomeNamed(last) == 0 {
-		p.out.doubtLine(p.in.line)
+	if last := p.row[len(p.row)-1]; p.in.unterminated && outcomeNamed(last) == 0 {
+		p.out.warnUnterminated(p.in.line)
 	}
 	return nil
 }
 
-// isTextRemark reports whether a line without space around it says nothing.
-func isTextRemark(line string) bool { return strings.Trim(line, ",; \t") == "" || line[0] == '#' }
+// isTextComment reports whether a line without space around it says nothing.
+func isTextComment(line string) bool { return strings.Trim(line, ",; \t") == "" || line[0] == '#' }
 
 // end looks for transactions that the end of the input has left open.
 func (p *textParser) end(err error) error {
@@ -71,7 +71,7 @@ func (p *textParser) end(err error) error {
 	for _, t := range p.open {
 		first = min(first, t.line)
 	}
-	return atLine(first, cutIn("the transaction that begins here: commit or abort has to follow"))
+	return atLine(first, truncatedIn("the transaction that begins here: commit or abort has to follow"))
 }
 
 // add takes a line.
@@ -146,7 +146,7 @@ func (p *textParser) bracket(session int, line string) error {
 		return fmt.Errorf("%.100q has not ended its transaction of line %d; commit or abort has to come first",
 			p.row[0], t.line)
 	case verb == "begin":
-		p.open[session], p.spare = &begun{line: p.in.line, ops: p.spare}, nil
+		p.open[session], p.spare = &openTransaction{line: p.in.line, ops: p.spare}, nil
 	case t == nil:
 		return fmt.Errorf("%.100q has no transaction to %s; begin has to come first", p.row[0], verb)
 	default:

@@ -14,13 +14,13 @@ import (
 // maxWindow bounds the memory for zstd. It is what the program zstd accepts by default.
 const maxWindow = 128 << 20
 
-// unpack returns the content of a stream that gzip or zstd has packed, or else the stream itself.
-func unpack(in *bufio.Reader) (*bufio.Reader, error) {
+// decompress returns the content of a stream that gzip or zstd has packed, or else the stream itself.
+func decompress(in *bufio.Reader) (*bufio.Reader, error) {
 	start, err := in.Peek(4)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, unnamed(err)
+		return nil, withoutPath(err)
 	}
-	var u unpacker
+	var u decompressor
 	switch {
 	case bytes.HasPrefix(start, []byte("\x1f\x8b")):
 		u.name = "gzip"
@@ -38,14 +38,14 @@ func unpack(in *bufio.Reader) (*bufio.Reader, error) {
 	return bufio.NewReader(&u), nil
 }
 
-// unpacker puts the errors of a decompressor into words.
-type unpacker struct {
+// decompressor puts the errors of a decompressor into words.
+type decompressor struct {
 	name    string
 	content io.Reader
 	err     error // the first one, which stays
 }
 
-func (u *unpacker) Read(p []byte) (n int, err error) {
+func (u *decompressor) Read(p []byte) (n int, err error) {
 	if u.err == nil {
 		n, err = u.content.Read(p)
 		u.err = u.explain(err)
@@ -53,14 +53,14 @@ func (u *unpacker) Read(p []byte) (n int, err error) {
 	return n, u.err
 }
 
-func (u *unpacker) explain(err error) error {
+func (u *decompressor) explain(err error) error {
 	switch {
 	case err == nil, errors.Is(err, io.EOF):
 		return err
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return cutIn("its " + u.name + " stream")
+		return truncatedIn("its " + u.name + " stream")
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
 		return fmt.Errorf("its zstd stream needs a window of more than %d MiB; unpack it", maxWindow>>20)
 	}
-	return fmt.Errorf("its %s stream is damaged: %w", u.name, unnamed(err))
+	return fmt.Errorf("its %s stream is damaged: %w", u.name, withoutPath(err))
 }

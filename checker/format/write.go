@@ -60,10 +60,10 @@ func WriteDir(path string, f Format, h checker.History) error {
 		return fmt.Errorf("a history in the format %s is a file, not a directory", f)
 	}
 	if err := os.MkdirAll(path, 0o750); err != nil {
-		return unnamed(err)
+		return withoutPath(err)
 	}
 	if entries, err := os.ReadDir(path); err != nil {
-		return unnamed(err)
+		return withoutPath(err)
 	} else if len(entries) > 0 {
 		return errors.New("the directory is not empty; its logs would become part of the history")
 	}
@@ -116,7 +116,7 @@ func writable(f Format, h checker.History) (Format, [][]int, error) {
 			if err := checkWritten(h, op, &h.Operations[node[0]]); err != nil {
 				return f, nil, fmt.Errorf("%s: %w", place(h, i), err)
 			}
-			if what := unsayable(f, op, len(node) > 1); what != "" {
+			if what := unsupported(f, op, len(node) > 1); what != "" {
 				return f, nil, fmt.Errorf("the format %s %w %s, as in %s", f, ErrUnsayable, what, place(h, i))
 			}
 		}
@@ -167,9 +167,9 @@ func isSession(h checker.History, session int) bool {
 	return session >= 0 && session < len(h.Sessions)+len(h.Operations)+1<<16
 }
 
-// unsayable names what a format cannot say of an operation, and what Adapt does not change.
-func unsayable(f Format, op *checker.Operation, inTransaction bool) string {
-	can := abilitiesOf(f)
+// unsupported names what a format cannot say of an operation, and what Adapt does not change.
+func unsupported(f Format, op *checker.Operation, inTransaction bool) string {
+	can := capabilitiesOf(f)
 	switch {
 	case f == Text && op.Transaction != 0 && op.Outcome != checker.Acknowledged && op.Version == "" &&
 		(op.Kind == checker.Write || op.Kind == checker.Swap):

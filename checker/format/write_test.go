@@ -16,7 +16,7 @@ import (
 // essence returns the transactions of each session, without what Write does not promise to keep.
 func essence(f Format, h checker.History) []string {
 	h.Operations = slices.Clone(h.Operations)
-	can := abilitiesOf(f)
+	can := capabilitiesOf(f)
 	sessions := make(map[string]string)
 	for _, node := range h.Transactions() {
 		var ops []string

@@ -7,17 +7,17 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// mostGuesses is how many contents are tried in the place of the one that the culprit found.
-const mostGuesses = 12
+// maxGuesses is how many contents are tried in the place of the one that the culprit found.
+const maxGuesses = 12
 
-// instead returns contents that the culprit could have found, and whether there are no others. The
+// alternatives returns contents that the culprit could have found, and whether there are no others. The
 // initial content stands for all that a read returns as nothing.
-func (in *inquiry) instead(f finding) (contents []content, complete bool) {
+func (in *diagnoser) alternatives(f finding) (contents []content, complete bool) {
 	demand := f.effects[f.demand]
 	guesses, complete := in.guesses(f, demand.key)
-	q := question{last: f.last, kept: everything, effects: slices.Clone(f.effects)}
+	q := relaxation{last: f.last, kept: everything, effects: slices.Clone(f.effects)}
 	for i, c := range guesses {
-		if i == mostGuesses {
+		if i == maxGuesses {
 			return contents, false
 		}
 		if c.version() == unseen { // a write without a name
@@ -33,7 +33,7 @@ func (in *inquiry) instead(f finding) (contents []content, complete bool) {
 			demand.verb = findExactly
 		}
 		q.effects[f.demand] = demand
-		switch in.ask(q) {
+		switch in.run(q) {
 		case checker.Holds:
 			contents = append(contents, c)
 		case checker.Undecided:
@@ -46,8 +46,8 @@ func (in *inquiry) instead(f finding) (contents []content, complete bool) {
 
 // guesses returns contents that a key may have held for the culprit, the recent ones first, and
 // whether it surely held no other.
-func (in *inquiry) guesses(f finding, key int32) (guesses []content, complete bool) {
-	culprit, known := in.answer(f.last), in.known(f.last)
+func (in *diagnoser) guesses(f finding, key int32) (guesses []content, complete bool) {
+	culprit, known := in.responseAt(f.last), in.known(f.last)
 	replaced := never // what was answered before this moment had been replaced
 	list := initial(key)
 	var appends []*task
@@ -71,7 +71,7 @@ func (in *inquiry) guesses(f finding, key int32) (guesses []content, complete bo
 				}
 			case e.verb == add:
 				appends = append(appends, t)
-			case e.verb == findExactly && in.isInitial(list) && t != culprit && in.answered(t, f.last):
+			case e.verb == findExactly && in.isInitial(list) && t != culprit && in.hasReturned(t, f.last):
 				list = e.content
 			}
 		}
@@ -89,7 +89,7 @@ func (in *inquiry) guesses(f finding, key int32) (guesses []content, complete bo
 }
 
 // grown is a list with what it lacks of the appends that were answered before the culprit was sent.
-func (in *inquiry) grown(list content, key int32, appends []*task, culprit *task) content {
+func (in *diagnoser) grown(list content, key int32, appends []*task, culprit *task) content {
 	has := make(map[content]bool)
 	for c := list; !in.isInitial(c); c = in.front[c] {
 		has[in.last[c]] = true

@@ -14,15 +14,15 @@ const (
 	defaultBytes      = 1 << 30
 	defaultSteps      = 500_000_000
 	defaultStepsPerOp = 1000 // are added, so that length alone leaves no history undecided
-	mostOperations    = 1 << 30
+	maxOperations     = 1 << 30
 )
 
 // The memory outside of the search, in bytes.
 const (
-	bytesInTimeline = 128 // for each operation of the history
-	bytesInModel    = 288 // for each operation of the part at hand
-	bytesInInquiry  = 192 // for each node of a part that is explained
-	bytesOfContent  = 160
+	bytesInTimeline  = 128 // for each operation of the history
+	bytesInModel     = 288 // for each operation of the part at hand
+	bytesInDiagnoser = 192 // for each node of a part that is explained
+	bytesOfContent   = 160
 )
 
 // stride is how many new tasks porcupine gets at a time. Its sets then fit one word.
@@ -30,7 +30,9 @@ const stride = 32
 
 // Judge decides whether a history is linearizable. It suits checker.Options.Linearizer. A history
 // that is malformed, has no times or exceeds the limits is Undecided, and the Reason says what to do.
-func Judge(h checker.History, limits checker.Limits) checker.Verdict { return judge(h, limits, stride) }
+func Judge(h checker.History, limits checker.Limits) checker.Verdict {
+	return checkHistory(h, limits, stride)
+}
 
 // Check fails a test, with an explanation, unless a history is linearizable. A history that is
 // undecided, malformed or empty fails, too. Check reports whether the history passed.
@@ -50,56 +52,56 @@ func Check(t checker.T, h checker.History) bool {
 	return false
 }
 
-// trial is the judging of one history.
-type trial struct {
+// checkRun is the judging of one history.
+type checkRun struct {
 	limits checker.Limits // without zeros
 	stride int
 	steps  int64 // that are left
 	room   int64 // the bytes that a part may use
 }
 
-func judge(h checker.History, limits checker.Limits, stride int) checker.Verdict {
+func checkHistory(h checker.History, limits checker.Limits, stride int) checker.Verdict {
 	n := int64(len(h.Operations))
-	if limits.Operations <= 0 || limits.Operations > mostOperations {
-		limits.Operations = mostOperations
+	if limits.Operations <= 0 || limits.Operations > maxOperations {
+		limits.Operations = maxOperations
 	}
 	limits.Bytes = cmp.Or(max(limits.Bytes, 0), defaultBytes)
 	limits.Steps = cmp.Or(max(limits.Steps, 0), defaultSteps+defaultStepsPerOp*n)
-	j := trial{limits: limits, stride: stride, steps: limits.Steps, room: limits.Bytes - bytesInTimeline*n}
+	j := checkRun{limits: limits, stride: stride, steps: limits.Steps, room: limits.Bytes - bytesInTimeline*n}
 	switch {
 	case len(h.Operations) > limits.Operations:
 		return undecided(fmt.Sprintf("the history has %d operations, and the limit is %d; raise it, or "+
 			"record a shorter history", n, limits.Operations))
 	case j.room < 0:
-		return undecided(j.lacksMemory(fmt.Sprintf("a history of %d operations", n)))
+		return undecided(j.outOfMemory(fmt.Sprintf("a history of %d operations", n)))
 	}
 	t, err := newTimeline(h)
 	if err != nil {
 		return undecided(err.Error())
 	}
-	return t.qualify(j.whole(t))
+	return t.qualify(j.checkTimeline(t))
 }
 
-// whole judges all of a timeline.
-func (j *trial) whole(t *timeline) checker.Verdict {
+// checkTimeline judges all of a timeline.
+func (j *checkRun) checkTimeline(t *timeline) checker.Verdict {
 	s := t.byKeys()
 	parts := t.parts(s)
-	if v := j.all(t, parts); !v.OK() || !t.byTies(s) {
+	if v := j.checkParts(t, parts); !v.OK() || !t.byTies(s) {
 		return v
 	}
 	// Each key has an order, but ties may keep those from fitting together. They do fit if there are
 	// orders that need no node to take effect at the last moment. Only otherwise are keys joined.
-	if early := t.hastened(); early != nil && !slices.ContainsFunc(parts, func(p part) bool {
-		return j.one(early, p, j.steps/2).status != checker.Holds
+	if early := t.withEarlyReturns(); early != nil && !slices.ContainsFunc(parts, func(p part) bool {
+		return j.checkPart(early, p, j.steps/2).status != checker.Holds
 	}) {
 		return verdict(checker.Holds)
 	}
-	return j.all(t, t.parts(s))
+	return j.checkParts(t, t.parts(s))
 }
 
-// all judges parts. Each gets its share of the steps first, so that a hard one does not hide a
+// checkParts judges parts. Each gets its share of the steps first, so that a hard one does not hide a
 // violation in another. The hard ones then get what is left.
-func (j *trial) all(t *timeline, parts []part) checker.Verdict {
+func (j *checkRun) checkParts(t *timeline, parts []part) checker.Verdict {
 	type retry struct {
 		part
 		attempt
@@ -112,7 +114,7 @@ func (j *trial) all(t *timeline, parts []part) checker.Verdict {
 			share = j.steps / int64(nodes) * int64(len(p.nodes))
 		}
 		nodes -= len(p.nodes)
-		switch a := j.one(t, p, share); a.status {
+		switch a := j.checkPart(t, p, share); a.status {
 		case checker.Violated:
 			return j.explain(t, p, a.reached)
 		case checker.Undecided:
@@ -123,13 +125,13 @@ func (j *trial) all(t *timeline, parts []part) checker.Verdict {
 	v := verdict(checker.Holds)
 	for _, r := range hard {
 		if !r.full && j.steps > r.steps {
-			r.attempt = j.one(t, r.part, j.steps)
+			r.attempt = j.checkPart(t, r.part, j.steps)
 		}
 		if r.status == checker.Violated {
 			return j.explain(t, r.part, r.reached)
 		}
 		if r.status == checker.Undecided && v.OK() {
-			v = undecided(j.excuse(t, r.part, r.attempt))
+			v = undecided(j.undecidedReason(t, r.part, r.attempt))
 		}
 	}
 	return v
@@ -143,7 +145,7 @@ type attempt struct {
 	full    bool  // it ran out of memory
 }
 
-func (j *trial) one(t *timeline, p part, steps int64) attempt {
+func (j *checkRun) checkPart(t *timeline, p part, steps int64) attempt {
 	m, room := j.model(t, p)
 	if room < 0 {
 		return attempt{reached: never, full: true}
@@ -156,7 +158,7 @@ func (j *trial) one(t *timeline, p part, steps int64) attempt {
 
 // model returns the model of a part, and the memory that is left beside it. That is negative if the
 // model does not fit.
-func (j *trial) model(t *timeline, p part) (*model, int64) {
+func (j *checkRun) model(t *timeline, p part) (*model, int64) {
 	room := j.room
 	for _, i := range p.nodes {
 		for range t.operations(t.nodes[i]) {
@@ -170,21 +172,21 @@ func (j *trial) model(t *timeline, p part) (*model, int64) {
 	return m, room - bytesOfContent*int64(len(m.last))
 }
 
-// excuse says why a part is undecided.
-func (j *trial) excuse(t *timeline, p part, a attempt) string {
+// undecidedReason says why a part is undecided.
+func (j *checkRun) undecidedReason(t *timeline, p part, a attempt) string {
 	what := "the search for an order of " + t.subject(p)
 	if a.reached != never {
 		what += " beyond " + t.scale(a.reached).Text(a.reached)
 	}
 	if a.full {
-		return j.lacksMemory(what)
+		return j.outOfMemory(what)
 	}
 	return fmt.Sprintf("%s takes more than %d steps; raise the limit on steps, or %s", what, j.limits.Steps, easier)
 }
 
 const easier = "record a history with fewer clients on a key, fewer time-outs, or a value of its own for each write"
 
-func (j *trial) lacksMemory(what string) string {
+func (j *checkRun) outOfMemory(what string) string {
 	return fmt.Sprintf("%s needs more than %s; raise the limit on memory, or %s", what, size(j.limits.Bytes), easier)
 }
 

@@ -251,13 +251,13 @@ func TestThinning(t *testing.T) {
 		{1, false, true, "[[1 2]]"},
 		{1, true, false, "[[2]]"},
 	} {
-		s := search{budget: &bounded.Budget{Steps: 100}, width: c.width, generous: c.generous}
+		s := search{budget: &bounded.Budget{Steps: 100}, width: c.width, optimistic: c.generous}
 		var got [][]int32
-		for _, st := range s.thin([]*standing{{used: []int32{1, 2, 4}}, {used: []int32{1, 2}}, {used: []int32{2, 3}}}) {
+		for _, st := range s.thin([]*configuration{{used: []int32{1, 2, 4}}, {used: []int32{1, 2}}, {used: []int32{2, 3}}}) {
 			got = append(got, st.used)
 		}
-		if fmt.Sprint(got) != c.want || s.blurred != c.blurred {
-			t.Errorf("%+v: %v, blurred: %v", c, got, s.blurred)
+		if fmt.Sprint(got) != c.want || s.lossy != c.blurred {
+			t.Errorf("%+v: %v, blurred: %v", c, got, s.lossy)
 		}
 	}
 }
@@ -269,9 +269,9 @@ func TestTightLimits(t *testing.T) {
 		r := rand.New(rand.NewPCG(uint64(seed), 5))
 		h := smallHistory(r)
 		limits := pick(r, checker.Limits{Steps: 1 + r.Int64N(1500)}, checker.Limits{Bytes: 1 + r.Int64N(30_000)})
-		v := judge(h, limits, 2)
+		v := checkHistory(h, limits, 2)
 		seen[v.Status]++
-		if v.Status != checker.Undecided && v.OK() != hasOrder(h) || !reflect.DeepEqual(v, judge(h, limits, 2)) {
+		if v.Status != checker.Undecided && v.OK() != hasOrder(h) || !reflect.DeepEqual(v, checkHistory(h, limits, 2)) {
 			t.Fatalf("seed %d: %v with %+v\n%s", seed, v.Status, limits, show(h))
 		}
 	}

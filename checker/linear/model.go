@@ -99,9 +99,9 @@ type name struct {
 
 // naming is the writes that the versions in reads may stand for.
 type naming struct {
-	elements map[name]content
-	writers  []int32 // by element: how many writes have its name
-	unnamed  *unnamed
+	elements    map[name]content
+	writers     []int32 // by element: how many writes have its name
+	unversioned *unversionedWrites
 }
 
 // newModel returns nil if the part has more than the most contents.
@@ -213,7 +213,7 @@ func (m *model) written(key int32, op *checker.Operation) content {
 
 // nameWrites fills the naming.
 func (m *model) nameWrites(t *timeline, p part, keys map[string]int32) {
-	m.elements, m.unnamed = make(map[name]content), t.unnamed
+	m.elements, m.unversioned = make(map[name]content), t.unversioned
 	for _, i := range p.nodes {
 		for _, op := range t.operations(t.nodes[i]) {
 			if op.Kind.Writes() && op.Outcome != checker.Unmet {
@@ -243,10 +243,10 @@ func (m *model) demand(e effect, version, value string) (_ effect, vague bool) {
 
 // translate appends the effects of an operation. e has their key and operation.
 func (m *model) translate(effects []effect, op *checker.Operation, e effect) []effect {
-	match := m.unnamed.match(op)
+	match := m.unversioned.match(op)
 	switch op.Kind {
 	case checker.Read:
-		if match.untold {
+		if match.unattributed {
 			return effects
 		}
 		e, _ = m.demand(e, op.Version, match.value)
@@ -260,7 +260,7 @@ func (m *model) translate(effects []effect, op *checker.Operation, e effect) []e
 		if vague && op.Outcome == checker.Unmet {
 			found.verb = findNever
 		}
-		if !match.untold || op.Outcome == checker.Unmet {
+		if !match.unattributed || op.Outcome == checker.Unmet {
 			effects = append(effects, found)
 		}
 		e.verb, e.content = put, m.written(e.key, op)

@@ -32,14 +32,14 @@ func (w *window) choose(st *state, urgent int) bool {
 	clear(w.marks)
 	found := false
 	for _, i := range w.near {
-		if t := &w.tasks[i]; w.idle(t) && w.marks[w.keySlot[t.effects[0].key]] == 0 && !st.owing {
+		if t := &w.tasks[i]; w.idle(t) && w.marks[w.keySlot[t.effects[0].key]] == 0 && !st.needsDependent {
 			w.marks[w.keySlot[t.effects[0].key]], found = 1, true
 			st.moves.set(i)
 		}
 	}
 	for _, i := range w.near {
 		switch t := &w.tasks[i]; {
-		case !t.writes(), st.owing && blind(t), t.mode == unknown && !wanted:
+		case !t.writes(), st.needsDependent && blind(t), t.mode == unknown && !wanted:
 		case plain(t) && w.marks[w.keySlot[t.effects[0].key]] != 0:
 			// A write that nobody reads is best hidden just before another write.
 		default:
@@ -107,9 +107,9 @@ func (w *window) narrow(urgent int) {
 	w.near = w.near[:kept]
 }
 
-// ruins reports whether a write of the task i, which turns one content into the next, makes it
+// makesUnsatisfiable reports whether a write of the task i, which turns one content into the next, makes it
 // impossible that a task to come finds what it needs.
-func (w *window) ruins(st *state, i int, e effect, held, next content) bool {
+func (w *window) makesUnsatisfiable(st *state, i int, e effect, held, next content) bool {
 	if element := &w.facts[e.content.version()]; element.writers == 1 && element.home != unseen &&
 		element.home != next.version() {
 		return true
@@ -118,7 +118,7 @@ func (w *window) ruins(st *state, i int, e effect, held, next content) bool {
 		return false
 	}
 	f := &w.facts[held.version()]
-	if f.needed > st.now || f.heir != unseen && f.heir != next && w.facts[f.heir].lastNeed > st.now {
+	if f.needed > st.now || f.extension != unseen && f.extension != next && w.facts[f.extension].lastNeed > st.now {
 		return true
 	}
 	if f.needed == never {

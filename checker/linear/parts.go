@@ -11,10 +11,10 @@ type part struct {
 	ties  []tie   // between them
 }
 
-// sets is a partition of numbers: each points towards the one that stands for its set.
-type sets []int32
+// unionFind is a partition of numbers: each points towards the one that stands for its set.
+type unionFind []int32
 
-func (s sets) find(i int32) int32 {
+func (s unionFind) find(i int32) int32 {
 	for s[i] != i {
 		s[i] = s[s[i]]
 		i = s[i]
@@ -23,14 +23,14 @@ func (s sets) find(i int32) int32 {
 }
 
 // join makes one set of two. Its least number stands for it.
-func (s sets) join(a, b int32) {
+func (s unionFind) join(a, b int32) {
 	a, b = s.find(a), s.find(b)
 	s[max(a, b)] = min(a, b)
 }
 
 // byKeys puts nodes that share a key into one set.
-func (t *timeline) byKeys() sets {
-	s := make(sets, len(t.nodes))
+func (t *timeline) byKeys() unionFind {
+	s := make(unionFind, len(t.nodes))
 	user := make(map[string]int32) // by key
 	for i, n := range t.nodes {
 		s[i] = int32(i)
@@ -53,7 +53,7 @@ func (t *timeline) byKeys() sets {
 // An order of a set gives each of its nodes a moment between request and answer. Those moments never
 // fall along a tie and always rise along real time. So a cycle through the orders of several sets
 // lies within one moment, and needs two ties of that moment to leave a set and to come back.
-func (t *timeline) byTies(s sets) bool {
+func (t *timeline) byTies(s unionFind) bool {
 	across := slices.DeleteFunc(slices.Clone(t.ties), func(e tie) bool { return s.find(e.from) == s.find(e.to) })
 	moment := func(e tie) int64 { return t.nodes[e.to].call }
 	slices.SortFunc(across, func(a, b tie) int { return cmp.Compare(moment(a), moment(b)) })
@@ -69,7 +69,7 @@ func (t *timeline) byTies(s sets) bool {
 }
 
 // parts returns a part for each set, in the order of their first nodes.
-func (t *timeline) parts(s sets) []part {
+func (t *timeline) parts(s unionFind) []part {
 	var parts []part
 	home := make([]int32, len(s))
 	for i := range s {
@@ -89,10 +89,10 @@ func (t *timeline) parts(s sets) []part {
 	return parts
 }
 
-// hastened returns the timeline with each answer that begins a tie a nanosecond earlier. Times alone
+// withEarlyReturns returns the timeline with each answer that begins a tie a nanosecond earlier. Times alone
 // then demand all that the ties did, and more. It returns nil if such a node took no time.
-func (t *timeline) hastened() *timeline {
-	h := &timeline{history: t.history, nodes: slices.Clone(t.nodes), next: t.next, unnamed: t.unnamed}
+func (t *timeline) withEarlyReturns() *timeline {
+	h := &timeline{history: t.history, nodes: slices.Clone(t.nodes), next: t.next, unversioned: t.unversioned}
 	for _, e := range t.ties {
 		n := t.nodes[e.from]
 		if n.call == n.ret {

@@ -18,10 +18,10 @@ type plan struct {
 // fact is what the tasks say about a content. A task needs a content if it is certain and demands it.
 type fact struct {
 	// Of the content and the lists that begin with it:
-	asked     int64   // the last ret of a task that demands one
-	firstNeed int64   // the first ret of a task that needs one
-	lastNeed  int64   // the last call of a task that needs one
-	heir      content // the list that is one longer, with the latest lastNeed
+	lastDemand int64   // the last ret of a task that demands one
+	firstNeed  int64   // the first ret of a task that needs one
+	lastNeed   int64   // the last call of a task that needs one
+	extension  content // the list that is one longer, with the latest lastNeed
 
 	needed int64 // the last call of a task that needs just this content
 
@@ -44,7 +44,7 @@ func newPlan(m *model, tasks []task, budget *bounded.Budget) *plan {
 	budget.Steps -= int64(len(tasks) + len(p.facts))
 	for c := range p.facts {
 		p.facts[c] = fact{
-			asked: never, firstNeed: forever, lastNeed: never, needed: never, shown: never, written: never,
+			lastDemand: never, firstNeed: forever, lastNeed: never, needed: never, shown: never, written: never,
 		}
 	}
 	for key := range p.uses {
@@ -70,7 +70,7 @@ func (p *plan) once(c content) bool { return c != unseen && p.facts[p.last[c]].w
 // visible is a content, or unseen if no task asks for it after a moment.
 func (p *plan) visible(c content, moment int64) content {
 	switch {
-	case p.facts[c.version()].asked > moment || p.isInitial(c):
+	case p.facts[c.version()].lastDemand > moment || p.isInitial(c):
 		return c
 	case c < 0:
 		return ^unseen
@@ -84,14 +84,14 @@ func (p *plan) note(t *task) {
 		switch {
 		case t.mode == unmet:
 			u.lastUnmet = max(u.lastUnmet, t.ret)
-			p.ask(e.content.version(), t.ret)
+			p.recordDemand(e.content.version(), t.ret)
 		case e.writes():
 			u.puts, u.adds = u.puts || e.verb == put, u.adds || e.verb == add
 			if f.writers++; e.content < 0 {
 				p.facts[initial(e.key)].writers++
 			}
 		case t.mode == certain:
-			p.ask(e.content, t.ret)
+			p.recordDemand(e.content, t.ret)
 			f.needed, f.firstNeed = max(f.needed, t.call), min(f.firstNeed, t.ret)
 		}
 	}
@@ -106,14 +106,14 @@ func (p *plan) noteWrites(t *task) {
 	}
 }
 
-// ask notes that a content is demanded until a moment, and reports whether that is news.
-func (p *plan) ask(c content, moment int64) (news bool) {
-	for ; c != unseen && p.facts[c].asked < moment; c = p.front[c] {
-		p.facts[c].asked, news = moment, true
+// recordDemand notes that a content is demanded until a moment, and reports whether that is news.
+func (p *plan) recordDemand(c content, moment int64) (changed bool) {
+	for ; c != unseen && p.facts[c].lastDemand < moment; c = p.front[c] {
+		p.facts[c].lastDemand, changed = moment, true
 		element := &p.facts[p.last[c]]
 		element.shown = max(element.shown, moment)
 	}
-	return news
+	return changed
 }
 
 // inherit passes needs from lists to their beginnings, which have lower numbers.
@@ -130,7 +130,7 @@ func (p *plan) inherit() {
 		before := &p.facts[front]
 		before.firstNeed = min(before.firstNeed, f.firstNeed)
 		if f.lastNeed > before.lastNeed {
-			before.lastNeed, before.heir = f.lastNeed, c
+			before.lastNeed, before.extension = f.lastNeed, c
 		}
 	}
 }
@@ -149,21 +149,21 @@ func (p *plan) require() {
 			}
 		}
 		if t.mode == certain {
-			p.askFor(t, t.ret)
+			p.recordDemands(t, t.ret)
 		}
 	}
 }
 
-// askFor notes the demands of a task, and reports whether that is news.
-func (p *plan) askFor(t *task, moment int64) (news bool) {
+// recordDemands notes the demands of a task, and reports whether that is news.
+func (p *plan) recordDemands(t *task, moment int64) (changed bool) {
 	for _, e := range t.effects {
-		news = !e.writes() && p.ask(e.content, moment) || news
+		changed = !e.writes() && p.recordDemand(e.content, moment) || changed
 	}
-	return news
+	return changed
 }
 
-// noticed is the last moment at which it can make a difference that an optional task took effect.
-func (p *plan) noticed(t *task) int64 {
+// lastObservable is the last moment at which it can make a difference that an optional task took effect.
+func (p *plan) lastObservable(t *task) int64 {
 	moment := never
 	for _, e := range t.effects {
 		if !e.writes() {
@@ -171,7 +171,7 @@ func (p *plan) noticed(t *task) int64 {
 		}
 		moment = max(moment, p.uses[e.key].lastUnmet, p.facts[e.content.version()].shown)
 		if e.content < 0 {
-			moment = max(moment, p.facts[initial(e.key)].asked)
+			moment = max(moment, p.facts[initial(e.key)].lastDemand)
 		}
 	}
 	return min(moment, t.ret)
@@ -186,17 +186,17 @@ func (p *plan) limit(budget *bounded.Budget) {
 			optional = append(optional, &p.todo[i])
 		}
 	}
-	for news := true; news && !budget.Spent(); {
-		news = false
+	for changed := true; changed && !budget.Spent(); {
+		changed = false
 		budget.Steps -= int64(len(optional))
 		for _, t := range optional {
-			if moment := p.noticed(t); moment >= t.call {
-				news = p.askFor(t, moment) || news
+			if moment := p.lastObservable(t); moment >= t.call {
+				changed = p.recordDemands(t, moment) || changed
 			}
 		}
 	}
 	for _, t := range optional {
-		t.ret = p.noticed(t)
+		t.ret = p.lastObservable(t)
 	}
 	p.todo = slices.DeleteFunc(p.todo, func(t task) bool { return t.ret < t.call })
 }

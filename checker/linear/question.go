@@ -8,72 +8,74 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/bounded"
 )
 
-// inquiry asks whether weaker forms of a part have an order. If one has none, the part has none.
-type inquiry struct {
+// diagnoser asks whether weaker forms of a part have an order. If one has none, the part has none.
+type diagnoser struct {
 	*timeline
 	*model
 	stride      int
 	steps, room int64
-	answers     []int32 // the tasks with an answer, in the order of the answers
+	responses   []int32 // the tasks with an answer, in the order of the answers
 	rank        []int32 // by task: its place among the answers, or a place after all of them
 }
 
-// question is the part as it was known after one of its answers. What was open then has an unknown
+// relaxation is the part as it was known after one of its answers. What was open then has an unknown
 // outcome. Of a task that is not kept, all that is known is that it may have written, in its time.
-type question struct {
+type relaxation struct {
 	last    int // among the answers
 	kept    func(*task) bool
 	effects []effect // of the last task, if they are not its own
 	waived  []int32  // operations whose demands do not count
 }
 
-func (q question) waives(e effect) bool { return slices.Contains(q.waived, e.operation) }
+func (q relaxation) waives(e effect) bool { return slices.Contains(q.waived, e.operation) }
 
 func everything(*task) bool { return true }
 
-func newInquiry(t *timeline, m *model, stride int, steps, room int64) *inquiry {
-	in := &inquiry{timeline: t, model: m, stride: stride, steps: steps, room: room}
+func newDiagnoser(t *timeline, m *model, stride int, steps, room int64) *diagnoser {
+	in := &diagnoser{timeline: t, model: m, stride: stride, steps: steps, room: room}
 	for i := range m.tasks {
 		if m.tasks[i].mode != unknown {
-			in.answers = append(in.answers, int32(i))
+			in.responses = append(in.responses, int32(i))
 		}
 	}
-	slices.SortStableFunc(in.answers, func(a, b int32) int { return cmp.Compare(m.tasks[a].ret, m.tasks[b].ret) })
-	in.rank = slices.Repeat([]int32{int32(len(in.answers))}, len(m.tasks))
-	for rank, id := range in.answers {
+	slices.SortStableFunc(in.responses, func(a, b int32) int { return cmp.Compare(m.tasks[a].ret, m.tasks[b].ret) })
+	in.rank = slices.Repeat([]int32{int32(len(in.responses))}, len(m.tasks))
+	for rank, id := range in.responses {
 		in.rank[id] = int32(rank)
 	}
 	return in
 }
 
-// answer is the task with the answer of a rank.
-func (in *inquiry) answer(rank int) *task { return &in.tasks[in.answers[rank]] }
+// responseAt is the task with the answer of a rank.
+func (in *diagnoser) responseAt(rank int) *task { return &in.tasks[in.responses[rank]] }
 
 // known returns the tasks that had been called by the time of an answer.
-func (in *inquiry) known(last int) []task {
-	return in.tasks[:firstOf(0, len(in.tasks), func(i int) bool { return in.tasks[i].call > in.answer(last).ret })]
+func (in *diagnoser) known(last int) []task {
+	return in.tasks[:firstOf(0, len(in.tasks), func(i int) bool { return in.tasks[i].call > in.responseAt(last).ret })]
 }
 
-func (in *inquiry) answered(t *task, last int) bool { return int(in.rank[t.id]) <= last }
+func (in *diagnoser) hasReturned(t *task, last int) bool { return int(in.rank[t.id]) <= last }
 
-func (in *inquiry) operation(e effect) *checker.Operation { return &in.history.Operations[e.operation] }
+func (in *diagnoser) operation(e effect) *checker.Operation {
+	return &in.history.Operations[e.operation]
+}
 
-// ask spends at most half of the steps that are left, so that a hard question leaves room for others.
-func (in *inquiry) ask(q question) checker.Status {
+// run spends at most half of the steps that are left, so that a hard question leaves room for others.
+func (in *diagnoser) run(q relaxation) checker.Status {
 	steps := in.steps / 2
 	if steps < int64(len(in.tasks)) {
 		return checker.Undecided
 	}
 	budget := bounded.Budget{Steps: steps - int64(len(in.tasks)), Bytes: in.room}
-	status, _ := in.decide(in.pose(q), in.stride, &budget)
+	status, _ := in.decide(in.tasksFor(q), in.stride, &budget)
 	in.steps -= steps - max(budget.Steps, 0)
 	return status
 }
 
-func (in *inquiry) violated(q question) bool { return in.ask(q) == checker.Violated }
+func (in *diagnoser) violated(q relaxation) bool { return in.run(q) == checker.Violated }
 
-// pose returns the tasks of a question.
-func (in *inquiry) pose(q question) []task {
+// tasksFor returns the tasks of a question.
+func (in *diagnoser) tasksFor(q relaxation) []task {
 	known := in.known(q.last)
 	start := forever // the first call that is kept
 	if i := firstKept(known, q.kept); i >= 0 {
@@ -85,7 +87,7 @@ func (in *inquiry) pose(q question) []task {
 	offered := make([]bool, 2*len(in.last))
 	tasks := make([]task, 0, len(known))
 	for i := range known {
-		t, kept, answered := known[i], q.kept(&known[i]), in.answered(&known[i], q.last)
+		t, kept, answered := known[i], q.kept(&known[i]), in.hasReturned(&known[i], q.last)
 		if (!kept || !answered) && !t.writes() {
 			continue
 		}
@@ -95,7 +97,7 @@ func (in *inquiry) pose(q question) []task {
 			t.effects = without(t.effects, func(e effect) bool { return !in.operation(e).Kind.Writes() })
 		case !kept:
 			t.mode = possible
-		case t.id == in.answers[q.last] && q.effects != nil:
+		case t.id == in.responses[q.last] && q.effects != nil:
 			t.effects = q.effects
 		}
 		t.effects = without(t.effects, func(e effect) bool { return !e.writes() && (!kept || q.waives(e)) })
@@ -119,9 +121,9 @@ func (in *inquiry) pose(q question) []task {
 }
 
 // keptBefore returns the kept tasks that are tied before a task, also over others of its session.
-func (in *inquiry) keptBefore(t *task, q question) (before []int32) {
+func (in *diagnoser) keptBefore(t *task, q relaxation) (before []int32) {
 	session := func(t *task) int { return in.operation(t.effects[0]).Session }
-	lost := func(id int32) bool { return !in.answered(&in.tasks[id], q.last) || !q.kept(&in.tasks[id]) }
+	lost := func(id int32) bool { return !in.hasReturned(&in.tasks[id], q.last) || !q.kept(&in.tasks[id]) }
 	before = without(t.after, lost)
 	for {
 		at := slices.IndexFunc(t.after, func(id int32) bool {

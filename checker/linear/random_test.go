@@ -125,7 +125,7 @@ func TestAgainstAllOrders(t *testing.T) {
 				want = checker.Undecided
 			}
 			for _, stride := range []int{1, 3, stride} {
-				if v := judge(h, checker.Limits{}, stride); v.Status != want {
+				if v := checkHistory(h, checker.Limits{}, stride); v.Status != want {
 					t.Fatalf("%s, seed %d, stride %d: %v %s, want %v\n%s",
 						c.name, seed, stride, v.Status, v.Reason, want, show(h))
 				}

@@ -8,14 +8,14 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/bounded"
 )
 
-// standing is one way in which things can stand at a cut.
-type standing struct {
+// configuration is one way in which things can stand at a cut.
+type configuration struct {
 	held []content // by key
 	done []int32   // the open tasks that have to take effect and did, ascending
 	used []int32   // the open optional tasks that took effect, ascending
 }
 
-func (s *standing) bytes() int64 { return 160 + 9*int64(len(s.held)+len(s.done)+len(s.used)) }
+func (s *configuration) bytes() int64 { return 160 + 9*int64(len(s.held)+len(s.done)+len(s.used)) }
 
 // search goes through a plan from cut to cut.
 type search struct {
@@ -26,13 +26,13 @@ type search struct {
 	// Standings that differ only in the optional tasks that they used can become very many. Only
 	// width of them pass a cut. The others are dropped, so that orders may be missed. Or, if the
 	// search is generous, they get tasks back, so that orders may be found that do not exist.
-	width    int
-	generous bool
-	blurred  bool // one of the two has happened
+	width      int
+	optimistic bool
+	lossy      bool // one of the two has happened
 
-	open      []task // called before the cut, and not over
-	standings []*standing
-	reached   int64 // the last cut with a standing
+	open           []task // called before the cut, and not over
+	configurations []*configuration
+	reached        int64 // the last cut with a standing
 
 	taskSlot, keySlot []int32 // the places of tasks and keys in the window, or -1
 }
@@ -44,8 +44,8 @@ func (m *model) decide(tasks []task, stride int, budget *bounded.Budget) (_ chec
 	for width := 1; ; width *= 4 {
 		s := search{plan: p, budget: budget, stride: stride, width: width}
 		found := s.run()
-		if !found && s.blurred && !budget.Spent() {
-			g := search{plan: p, budget: budget, stride: stride, width: width, generous: true}
+		if !found && s.lossy && !budget.Spent() {
+			g := search{plan: p, budget: budget, stride: stride, width: width, optimistic: true}
 			if g.run() {
 				continue
 			}
@@ -64,13 +64,13 @@ func (m *model) decide(tasks []task, stride int, budget *bounded.Budget) (_ chec
 func (s *search) run() bool {
 	s.taskSlot = slices.Repeat([]int32{-1}, len(s.tasks))
 	s.keySlot = slices.Repeat([]int32{-1}, int(s.keys))
-	start := &standing{held: make([]content, s.keys)}
+	start := &configuration{held: make([]content, s.keys)}
 	for key := range s.keys {
 		start.held[key] = initial(key)
 	}
-	s.standings, s.reached = []*standing{start}, never
+	s.configurations, s.reached = []*configuration{start}, never
 	room := s.budget.Bytes
-	for rest := s.todo; len(rest) > 0 && len(s.standings) > 0; {
+	for rest := s.todo; len(rest) > 0 && len(s.configurations) > 0; {
 		n := s.stride
 		if slices.ContainsFunc(s.open, func(t task) bool { return t.optional() }) {
 			n = max(1, n/8) // standings are thinned out only at cuts
@@ -83,21 +83,21 @@ func (s *search) run() bool {
 			cut = rest[n].call - 1
 		}
 		s.open, rest = append(s.open, rest[:n]...), rest[n:]
-		s.standings = s.thin(s.cross(cut))
+		s.configurations = s.thin(s.cross(cut))
 		if s.budget.Spent() {
 			return false
 		}
 		s.budget.Bytes = room
-		for _, st := range s.standings {
+		for _, st := range s.configurations {
 			s.budget.Bytes -= st.bytes()
 		}
-		if len(s.standings) > 0 {
+		if len(s.configurations) > 0 {
 			s.reached = cut
 			s.retire(cut)
 		}
 	}
 	s.budget.Bytes = room
-	return len(s.standings) > 0
+	return len(s.configurations) > 0
 }
 
 // retire closes the tasks that are over at a cut.
@@ -106,13 +106,13 @@ func (s *search) retire(cut int64) {
 		if t.ret <= cut || !t.optional() {
 			return t.ret <= cut
 		}
-		if !s.hopeless(&t, cut) && slices.ContainsFunc(s.standings, func(st *standing) bool {
+		if !s.hopeless(&t, cut) && slices.ContainsFunc(s.configurations, func(st *configuration) bool {
 			_, used := slices.BinarySearch(st.used, t.id)
 			return !used
 		}) {
 			return false
 		}
-		for _, st := range s.standings {
+		for _, st := range s.configurations {
 			st.used = slices.DeleteFunc(st.used, func(id int32) bool { return id == t.id })
 		}
 		return true
@@ -123,17 +123,17 @@ func (s *search) retire(cut int64) {
 func (s *search) hopeless(t *task, cut int64) bool {
 	e := t.effects[0]
 	return e.verb == findVersion && s.facts[e.content].written <= cut &&
-		!slices.ContainsFunc(s.standings, func(st *standing) bool { return e.finds(st.held[e.key]) })
+		!slices.ContainsFunc(s.configurations, func(st *configuration) bool { return e.finds(st.held[e.key]) })
 }
 
 // thin leaves out each standing that is like another one but has used more, and applies the width.
-func (s *search) thin(all []*standing) []*standing {
+func (s *search) thin(all []*configuration) []*configuration {
 	if len(all) < 2 {
 		return all
 	}
-	slices.SortStableFunc(all, func(a, b *standing) int { return len(a.used) - len(b.used) })
-	var kept []*standing
-	alike := make(map[string][]*standing)
+	slices.SortStableFunc(all, func(a, b *configuration) int { return len(a.used) - len(b.used) })
+	var kept []*configuration
+	alike := make(map[string][]*configuration)
 	var key []byte
 	for _, st := range all {
 		key = appendNumbers(appendNumbers(key[:0], st.held), st.done)
@@ -142,14 +142,14 @@ func (s *search) thin(all []*standing) []*standing {
 			return nil
 		}
 		switch {
-		case slices.ContainsFunc(others, func(o *standing) bool { return subset(o.used, st.used) }):
+		case slices.ContainsFunc(others, func(o *configuration) bool { return subset(o.used, st.used) }):
 		case len(others) < s.width:
 			alike[string(key)], kept = append(others, st), append(kept, st)
-		case s.generous:
+		case s.optimistic:
 			o := others[len(others)-1]
 			o.used = slices.DeleteFunc(o.used, func(id int32) bool { return !slices.Contains(st.used, id) })
 		default:
-			s.blurred = true
+			s.lossy = true
 		}
 	}
 	return kept

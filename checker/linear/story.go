@@ -11,21 +11,21 @@ import (
 
 // How much a story shows.
 const (
-	mostLines    = 16 // tasks
-	mostDeeds    = 8  // operations of a transaction
-	mostElements = 8  // of a list
+	maxShownTasks      = 16 // tasks
+	maxShownOperations = 8  // operations of a transaction
+	maxShownElements   = 8  // of a list
 )
 
-// story tells a finding: the culprit, the tasks that show it, and what the key could have held.
-func (in *inquiry) story(f finding) string {
-	culprit := in.answer(f.last)
+// explanation tells a finding: the culprit, the tasks that show it, and what the key could have held.
+func (in *diagnoser) explanation(f finding) string {
+	culprit := in.responseAt(f.last)
 	blamed := culprit.effects[max(f.demand, 0)]
 	lines := []string{fmt.Sprintf("no order in real time explains that session %s %s (%s):",
-		in.session(blamed.operation), deed(in.operation(blamed)), in.place(blamed.operation))}
+		in.session(blamed.operation), describeOperation(in.operation(blamed)), in.place(blamed.operation))}
 	shown := f.shown
-	if len(shown) > mostLines {
-		lines = append(lines, fmt.Sprintf("… %d earlier requests", len(shown)-mostLines))
-		shown = shown[len(shown)-mostLines:]
+	if len(shown) > maxShownTasks {
+		lines = append(lines, fmt.Sprintf("… %d earlier requests", len(shown)-maxShownTasks))
+		shown = shown[len(shown)-maxShownTasks:]
 	}
 	var times []int64
 	for _, id := range shown {
@@ -48,19 +48,19 @@ func (in *inquiry) story(f finding) string {
 }
 
 // line tells what a task did, where and when.
-func (in *inquiry) line(t *task, scale timetext.Scale) string {
-	var deeds []string
+func (in *diagnoser) line(t *task, scale timetext.Scale) string {
+	var descriptions []string
 	for i, e := range t.effects {
 		if i == 0 || e.operation != t.effects[i-1].operation {
-			deeds = append(deeds, deed(in.operation(e)))
+			descriptions = append(descriptions, describeOperation(in.operation(e)))
 		}
 	}
-	first, what := t.effects[0].operation, deeds[0]
-	if len(deeds) > mostDeeds {
-		deeds = append(deeds[:mostDeeds], fmt.Sprintf("and %d more", len(deeds)-mostDeeds))
+	first, what := t.effects[0].operation, descriptions[0]
+	if len(descriptions) > maxShownOperations {
+		descriptions = append(descriptions[:maxShownOperations], fmt.Sprintf("and %d more", len(descriptions)-maxShownOperations))
 	}
-	if len(deeds) > 1 {
-		what = "in one transaction " + strings.Join(deeds, ", ")
+	if len(descriptions) > 1 {
+		what = "in one transaction " + strings.Join(descriptions, ", ")
 	}
 	where, when := in.place(first), "from "+scale.Text(t.call)+" to "+scale.Text(t.ret)
 	if node := in.history.Operations[first].Node; node != "" {
@@ -78,8 +78,8 @@ func (in *inquiry) line(t *task, scale timetext.Scale) string {
 	return fmt.Sprintf("%s %s (%s, %s)", in.session(first), what, where, when)
 }
 
-// deed is what an operation did, without a subject.
-func deed(op *checker.Operation) string {
+// describeOperation is what an operation did, without a subject.
+func describeOperation(op *checker.Operation) string {
 	key, value := bare(op.Key), label(op)
 	did, tried := "", ""
 	switch op.Kind {
@@ -125,8 +125,8 @@ func label(op *checker.Operation) string {
 // brackets shows the end of a list.
 func brackets(elements []string) string {
 	var shown []string
-	if len(elements) > mostElements {
-		shown, elements = []string{"…"}, elements[len(elements)-mostElements:]
+	if len(elements) > maxShownElements {
+		shown, elements = []string{"…"}, elements[len(elements)-maxShownElements:]
 	}
 	for _, element := range elements {
 		shown = append(shown, bare(element))
@@ -135,11 +135,11 @@ func brackets(elements []string) string {
 }
 
 // conclusion says what the key could have held for the culprit. It is empty if that was not found.
-func (in *inquiry) conclusion(f finding) string {
+func (in *diagnoser) conclusion(f finding) string {
 	if f.demand < 0 {
 		return "session order and tokens put it before itself"
 	}
-	culprit := in.answer(f.last)
+	culprit := in.responseAt(f.last)
 	demand := culprit.effects[f.demand]
 	op := in.operation(demand)
 	key := bare(op.Key)
@@ -150,7 +150,7 @@ func (in *inquiry) conclusion(f finding) string {
 		return "at that time " + key + " could only have held " + label(&checker.Operation{Version: op.Expected})
 	}
 	writers := make(map[content]*checker.Operation) // by element
-	contents, complete := in.instead(f)
+	contents, complete := in.alternatives(f)
 	for _, c := range append(contents, demand.content) {
 		for c = c.version(); !in.isInitial(c); c = in.front[c] {
 			writers[in.last[c]] = nil
@@ -179,7 +179,7 @@ func (in *inquiry) conclusion(f finding) string {
 }
 
 // name is a content in words.
-func (in *inquiry) name(c content, writers map[content]*checker.Operation, asList bool) string {
+func (in *diagnoser) name(c content, writers map[content]*checker.Operation, asList bool) string {
 	switch {
 	case c < 0:
 		return "nothing (deleted, version " + quote(writers[^c].Version) + ")"

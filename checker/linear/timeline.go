@@ -26,16 +26,16 @@ type tie struct{ from, to int32 }
 
 // timeline is the nodes of a history that can matter, and their order.
 type timeline struct {
-	history checker.History
-	nodes   []node
-	next    []int32 // by operation: the next one of its transaction, or 0
-	ties    []tie
-	unnamed *unnamed
+	history     checker.History
+	nodes       []node
+	next        []int32 // by operation: the next one of its transaction, or 0
+	ties        []tie
+	unversioned *unversionedWrites
 }
 
 // newTimeline fails if the history is malformed, or if its times are missing or cannot be right.
 func newTimeline(h checker.History) (*timeline, error) {
-	t := &timeline{history: h, next: make([]int32, len(h.Operations)), unnamed: newUnnamed(h)}
+	t := &timeline{history: h, next: make([]int32, len(h.Operations)), unversioned: newUnversionedWrites(h)}
 	if err := t.gather(); err != nil {
 		return nil, err
 	}

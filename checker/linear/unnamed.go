@@ -9,9 +9,9 @@ import (
 // keyed is a version or a value of a key.
 type keyed struct{ key, text string }
 
-// unnamed matches the versions that no write names with the writes that never learned their version.
+// unversionedWrites matches the versions that no write names with the writes that never learned their version.
 // checker.Operation.Version has the rule. Everything is empty if the history is exact.
-type unnamed struct {
+type unversionedWrites struct {
 	writes   map[keyed][]int32  // by key and value; "" has all
 	blank    map[string]int32   // by key: the first of them without a value
 	named    map[keyed]bool     // the versions of the other writes of those keys
@@ -31,8 +31,8 @@ func found(op *checker.Operation) (version, value string) {
 	}
 }
 
-func newUnnamed(h checker.History) *unnamed {
-	u := &unnamed{
+func newUnversionedWrites(h checker.History) *unversionedWrites {
+	u := &unversionedWrites{
 		writes: map[keyed][]int32{}, blank: map[string]int32{}, named: map[keyed]bool{},
 		values: map[keyed][]string{}, versions: map[keyed]int{},
 	}
@@ -51,13 +51,13 @@ func newUnnamed(h checker.History) *unnamed {
 		}
 	}
 	if len(u.writes) > 0 {
-		u.survey(h.Operations)
+		u.collectReads(h.Operations)
 	}
 	return u
 }
 
-// survey notes which versions have a write, and what the reads say of the others.
-func (u *unnamed) survey(all []checker.Operation) {
+// collectReads notes which versions have a write, and what the reads say of the others.
+func (u *unversionedWrites) collectReads(all []checker.Operation) {
 	for i := range all {
 		op := &all[i]
 		if op.Kind.Writes() && op.Outcome <= checker.Indeterminate && u.writes[keyed{key: op.Key}] != nil {
@@ -85,20 +85,20 @@ func (u *unnamed) survey(all []checker.Operation) {
 
 // concerns reports whether an operation found a version that no write names, of a key that has writes
 // without a version.
-func (u *unnamed) concerns(op *checker.Operation) bool {
+func (u *unversionedWrites) concerns(op *checker.Operation) bool {
 	version, _ := found(op)
 	return version != "" && u.writes[keyed{key: op.Key}] != nil && !u.named[keyed{op.Key, version}]
 }
 
 // match is what can be said of the version that an operation found.
 type match struct {
-	value   string // of the writes without a version that fit, if any do
-	untold  bool   // none fits, but nobody can tell
-	suspect int32  // then a write that may have created it
-	tooFew  bool   // none fits, since more versions were read than the writes can have created
+	value        string // of the writes without a version that fit, if any do
+	unattributed bool   // none fits, but nobody can tell
+	suspect      int32  // then a write that may have created it
+	tooFew       bool   // none fits, since more versions were read than the writes can have created
 }
 
-func (u *unnamed) match(op *checker.Operation) match {
+func (u *unversionedWrites) match(op *checker.Operation) match {
 	if !u.concerns(op) {
 		return match{}
 	}
@@ -114,9 +114,9 @@ func (u *unnamed) match(op *checker.Operation) match {
 	case len(u.writes[all]) < u.versions[all]:
 		return match{tooFew: true}
 	case someBlank:
-		return match{untold: true, suspect: blank}
+		return match{unattributed: true, suspect: blank}
 	case value == "":
-		return match{untold: true, suspect: u.writes[all][0]}
+		return match{unattributed: true, suspect: u.writes[all][0]}
 	}
 	return match{tooFew: u.writes[same] != nil}
 }
@@ -124,7 +124,7 @@ func (u *unnamed) match(op *checker.Operation) match {
 // qualify completes a verdict that was reached without the reads of which nobody can tell the write.
 func (t *timeline) qualify(v checker.Verdict) checker.Verdict {
 	for _, i := range v.Witness {
-		if op := &t.history.Operations[i]; op.Outcome == checker.Acknowledged && t.unnamed.match(op).tooFew {
+		if op := &t.history.Operations[i]; op.Outcome == checker.Acknowledged && t.unversioned.match(op).tooFew {
 			v.Story += "\n  The writes without an answer are too few for the versions of " + quote(op.Key) +
 				" that were read and that no write names."
 			break
@@ -132,7 +132,7 @@ func (t *timeline) qualify(v checker.Verdict) checker.Verdict {
 	}
 	for i := 0; v.OK() && i < len(t.history.Operations); i++ {
 		op := &t.history.Operations[i]
-		if m := t.unnamed.match(op); m.untold && counts(op) && op.Outcome != checker.Unmet {
+		if m := t.unversioned.match(op); m.unattributed && counts(op) && op.Outcome != checker.Unmet {
 			version, _ := found(op)
 			return undecided(fmt.Sprintf("nobody can tell whether version %s of %s (%s) is that of the write without "+
 				"an answer (%s); record the value of writes and reads",

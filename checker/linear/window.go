@@ -25,7 +25,7 @@ type window struct {
 
 	met    map[string][]bits // the states so far, by all but their optional tasks
 	states uint64
-	ends   []*standing
+	ends   []*configuration
 
 	key     []byte    // scratch space, like the following
 	scratch []content //
@@ -35,23 +35,23 @@ type window struct {
 
 // state is a state of the model that porcupine is given.
 type state struct {
-	from   *standing
-	kind   int32     // standings of one kind agree on the keys outside the window
-	held   []content // by the place of the key in the window
-	done   bits
-	moves  bits  // the tasks that are worth trying next
-	now    int64 // the first ret of a task that is not done
-	owing  bool  // an unknown task has just taken effect, and the next one has to depend on that
-	number uint64
+	from           *configuration
+	kind           int32     // standings of one kind agree on the keys outside the window
+	held           []content // by the place of the key in the window
+	done           bits
+	moves          bits  // the tasks that are worth trying next
+	now            int64 // the first ret of a task that is not done
+	needsDependent bool  // an unknown task has just taken effect, and the next one has to depend on that
+	number         uint64
 }
 
 // cross returns all standings at the cut that follow from the present ones. At the last cut, one is
 // enough.
-func (s *search) cross(cut int64) []*standing {
+func (s *search) cross(cut int64) []*configuration {
 	w := newWindow(s, cut)
 	defer w.close()
 	kinds := make(map[string]int32)
-	for _, from := range s.standings {
+	for _, from := range s.configurations {
 		if s.budget.Spent() || w.finished() {
 			break
 		}
@@ -103,7 +103,7 @@ func (w *window) close() {
 func (w *window) finished() bool { return w.cut == forever && len(w.ends) > 0 }
 
 // enter returns the state for a standing.
-func (w *window) enter(from *standing, kinds map[string]int32) *state {
+func (w *window) enter(from *configuration, kinds map[string]int32) *state {
 	st := &state{from: from, held: make([]content, len(w.touched)), done: make(bits, len(w.spare))}
 	outside := slices.Clone(from.held)
 	for slot, key := range w.touched {
@@ -121,8 +121,8 @@ func (w *window) enter(from *standing, kinds map[string]int32) *state {
 }
 
 // leave returns the standing for a state at the cut.
-func (w *window) leave(st *state) *standing {
-	end := &standing{held: slices.Clone(st.from.held)}
+func (w *window) leave(st *state) *configuration {
+	end := &configuration{held: slices.Clone(st.from.held)}
 	for slot, key := range w.touched {
 		end.held[key] = w.visible(st.held[slot], w.cut)
 	}
@@ -183,7 +183,7 @@ func (w *window) step(st *state, i int) *state {
 		held = slices.Clone(w.scratch)
 	}
 	next := &state{from: st.from, kind: st.kind, held: held, done: slices.Clone(st.done)}
-	next.owing = t.mode == unknown && w.keys == 1
+	next.needsDependent = t.mode == unknown && w.keys == 1
 	if next.done.set(i); t.mode == expiry {
 		next.done.set(int(w.taskSlot[t.id]))
 	}
@@ -208,7 +208,7 @@ func (w *window) apply(st *state, i int) bool {
 		if e.verb == add {
 			next = w.appended(*held, e.content)
 		}
-		if t.mode != unmet && w.ruins(st, i, e, *held, next) {
+		if t.mode != unmet && w.makesUnsatisfiable(st, i, e, *held, next) {
 			return false
 		}
 		*held = w.visible(next, never)
@@ -223,7 +223,7 @@ func (w *window) admit(st *state) bool {
 	for i, word := range st.done {
 		w.key = binary.LittleEndian.AppendUint64(w.key, word&^w.spare[i])
 	}
-	if st.owing {
+	if st.needsDependent {
 		w.key = append(w.key, 1)
 	}
 	alike := w.met[string(w.key)]
@@ -249,7 +249,7 @@ func (w *window) admit(st *state) bool {
 // crowded reports whether a state is dropped because as many as the width are like it, and have
 // used no more optional tasks.
 func (w *window) crowded(st *state, alike []bits) bool {
-	if w.generous || len(alike) < w.width {
+	if w.optimistic || len(alike) < w.width {
 		return false
 	}
 	done, thrifty := st.done.count(), 0
@@ -258,6 +258,6 @@ func (w *window) crowded(st *state, alike []bits) bool {
 			thrifty++
 		}
 	}
-	w.blurred = w.blurred || thrifty >= w.width
+	w.lossy = w.lossy || thrifty >= w.width
 	return thrifty >= w.width
 }

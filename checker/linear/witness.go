@@ -10,24 +10,24 @@ import (
 
 // finding is why a part has no order.
 type finding struct {
-	question         // that has none: its last answer is the culprit
-	demand   int     // of the culprit's effects the first that cannot be met, or -1
-	shown    []int32 // the tasks that it takes to see that, ascending
+	relaxation         // that has none: its last answer is the culprit
+	demand     int     // of the culprit's effects the first that cannot be met, or -1
+	shown      []int32 // the tasks that it takes to see that, ascending
 }
 
 // explain returns the verdict on a part that has no order. The answers up to the moment reached have
 // one. Where the limits do not suffice, the culprit is a later answer, or the witness is larger.
-func (j *trial) explain(t *timeline, p part, reached int64) checker.Verdict {
+func (j *checkRun) explain(t *timeline, p part, reached int64) checker.Verdict {
 	m, room := j.model(t, p)
-	in := newInquiry(t, m, j.stride, j.limits.Steps, room-bytesInInquiry*int64(len(p.nodes)))
-	f := finding{question: in.firstFailure(reached)}
+	in := newDiagnoser(t, m, j.stride, j.limits.Steps, room-bytesInDiagnoser*int64(len(p.nodes)))
+	f := finding{relaxation: in.firstFailure(reached)}
 	in.steps = j.limits.Steps // the witness is a search of its own
 	in.findDemand(&f)
 	in.shrink(&f)
 
 	v := verdict(checker.Violated)
 	v.Rule = checker.NotLinearizable
-	v.Read = int(in.answer(f.last).effects[max(f.demand, 0)].operation)
+	v.Read = int(in.responseAt(f.last).effects[max(f.demand, 0)].operation)
 	for _, id := range f.shown {
 		for _, e := range in.tasks[id].effects {
 			v.Witness = append(v.Witness, int(e.operation))
@@ -35,34 +35,34 @@ func (j *trial) explain(t *timeline, p part, reached int64) checker.Verdict {
 	}
 	slices.Sort(v.Witness)
 	v.Witness = slices.Compact(v.Witness)
-	v.Story = in.story(f)
+	v.Story = in.explanation(f)
 	return v
 }
 
 // firstFailure finds the first answer that no order explains.
-func (in *inquiry) firstFailure(reached int64) question {
+func (in *diagnoser) firstFailure(reached int64) relaxation {
 	const recent = 256
-	n := len(in.answers)
-	from := firstOf(0, n-1, func(rank int) bool { return in.answer(rank).ret > reached })
+	n := len(in.responses)
+	from := firstOf(0, n-1, func(rank int) bool { return in.responseAt(rank).ret > reached })
 	first := func(to int, kept func(*task) bool) int {
-		return firstOf(from, to, func(last int) bool { return in.violated(question{last: last, kept: kept}) })
+		return firstOf(from, to, func(last int) bool { return in.violated(relaxation{last: last, kept: kept}) })
 	}
 	if from <= recent {
-		return question{last: first(n-1, everything), kept: everything}
+		return relaxation{last: first(n-1, everything), kept: everything}
 	}
 	// Questions that keep only the recent past are much quicker, and nearly always enough.
-	since := in.answer(from - recent).ret
+	since := in.responseAt(from - recent).ret
 	lately := func(t *task) bool { return t.ret >= since && (t.mode != unknown || t.call >= since) }
 	last := first(n, lately)
-	if last < n && (last == from || !in.violated(question{last: last - 1, kept: everything})) {
-		return question{last: last, kept: lately}
+	if last < n && (last == from || !in.violated(relaxation{last: last - 1, kept: everything})) {
+		return relaxation{last: last, kept: lately}
 	}
-	return question{last: first(last-1, everything), kept: everything}
+	return relaxation{last: first(last-1, everything), kept: everything}
 }
 
 // findDemand finds the first demand of the culprit that cannot be met, and drops the later ones.
-func (in *inquiry) findDemand(f *finding) {
-	culprit := in.answer(f.last)
+func (in *diagnoser) findDemand(f *finding) {
+	culprit := in.responseAt(f.last)
 	var demands []int
 	for i, e := range culprit.effects {
 		if !e.writes() {
@@ -80,20 +80,20 @@ func (in *inquiry) findDemand(f *finding) {
 		f.demand = demands[0]
 	default:
 		f.demand = demands[firstOf(0, len(demands)-1, func(i int) bool {
-			return in.violated(question{last: f.last, kept: f.kept, effects: upTo(demands[i])})
+			return in.violated(relaxation{last: f.last, kept: f.kept, effects: upTo(demands[i])})
 		})]
 		f.effects = upTo(f.demand)
 	}
 }
 
 // shrink finds the tasks to show.
-func (in *inquiry) shrink(f *finding) {
-	f.shown = in.needed(f.question, in.suspects(*f))
+func (in *diagnoser) shrink(f *finding) {
+	f.shown = in.needed(f.relaxation, in.suspects(*f))
 	in.waive(f)
 	// The sources are shown anyway, and may make other tasks needless. They may have sources, too.
 	for round := 0; round < 4 && len(f.shown) > 1; round++ {
 		before := f.shown
-		f.shown = in.needed(f.question, append(in.sources(*f), f.shown...))
+		f.shown = in.needed(f.relaxation, append(in.sources(*f), f.shown...))
 		if in.waive(f); slices.Equal(f.shown, before) {
 			break
 		}
@@ -104,11 +104,11 @@ func (in *inquiry) shrink(f *finding) {
 }
 
 // waive finds the demands of the shown tasks that do not matter. Their sources need not be shown.
-func (in *inquiry) waive(f *finding) {
-	if len(f.shown) > mostLines {
+func (in *diagnoser) waive(f *finding) {
+	if len(f.shown) > maxShownTasks {
 		return
 	}
-	q := f.question
+	q := f.relaxation
 	q.kept = func(t *task) bool { return slices.Contains(f.shown, t.id) }
 	for _, id := range f.shown {
 		for _, e := range in.effectsOf(*f, id) {
@@ -123,8 +123,8 @@ func (in *inquiry) waive(f *finding) {
 }
 
 // suspects returns the tasks that are kept: first those with the culprit's key, the recent ones first.
-func (in *inquiry) suspects(f finding) []int32 {
-	key := in.answer(f.last).effects[max(f.demand, 0)].key
+func (in *diagnoser) suspects(f finding) []int32 {
+	key := in.responseAt(f.last).effects[max(f.demand, 0)].key
 	var near, far []int32
 	for _, t := range in.known(f.last) {
 		switch {
@@ -136,7 +136,7 @@ func (in *inquiry) suspects(f finding) []int32 {
 		}
 	}
 	moment := func(id int32) int64 {
-		if t := &in.tasks[id]; in.answered(t, f.last) {
+		if t := &in.tasks[id]; in.hasReturned(t, f.last) {
 			return t.ret
 		}
 		return in.tasks[id].call
@@ -149,8 +149,8 @@ func (in *inquiry) suspects(f finding) []int32 {
 
 // needed returns the culprit and some of the other tasks, if possible from the front. They have no
 // order if only they are kept, and have one if any of them is left out.
-func (in *inquiry) needed(q question, others []int32) []int32 {
-	needed := []int32{in.answers[q.last]}
+func (in *diagnoser) needed(q relaxation, others []int32) []int32 {
+	needed := []int32{in.responses[q.last]}
 	kept := make([]bool, len(in.tasks))
 	q.kept = func(t *task) bool { return kept[t.id] }
 	for in.steps/2 >= int64(len(in.tasks)) {
@@ -171,7 +171,7 @@ func (in *inquiry) needed(q question, others []int32) []int32 {
 
 // sources returns for each version that the shown tasks found the last task that can have written
 // it. Without that, a reader would take the version for one that nobody wrote.
-func (in *inquiry) sources(f finding) []int32 {
+func (in *diagnoser) sources(f finding) []int32 {
 	type find struct {
 		element content
 		ret     int64
@@ -181,7 +181,7 @@ func (in *inquiry) sources(f finding) []int32 {
 	for _, id := range f.shown {
 		t := &in.tasks[id]
 		for _, e := range in.effectsOf(f, id) {
-			if !e.writes() && t.mode == certain && in.answered(t, f.last) {
+			if !e.writes() && t.mode == certain && in.hasReturned(t, f.last) {
 				finds, writers[in.last[e.content]] = append(finds, find{in.last[e.content], t.ret}), nil
 			}
 		}
@@ -202,7 +202,7 @@ func (in *inquiry) sources(f finding) []int32 {
 }
 
 // writes returns the writes that can have taken effect, in the order of their calls.
-func (in *inquiry) writes() iter.Seq2[*task, effect] {
+func (in *diagnoser) writes() iter.Seq2[*task, effect] {
 	return func(yield func(*task, effect) bool) {
 		for i := range in.tasks {
 			for _, e := range in.tasks[i].effects {
@@ -215,9 +215,9 @@ func (in *inquiry) writes() iter.Seq2[*task, effect] {
 }
 
 // effectsOf returns the effects of a task that a finding rests on.
-func (in *inquiry) effectsOf(f finding, id int32) []effect {
+func (in *diagnoser) effectsOf(f finding, id int32) []effect {
 	effects := in.tasks[id].effects
-	if id == in.answers[f.last] && f.effects != nil {
+	if id == in.responses[f.last] && f.effects != nil {
 		effects = f.effects
 	}
 	return without(effects, func(e effect) bool { return !e.writes() && f.waives(e) })

@@ -74,7 +74,7 @@ func oneKey(h checker.History) bool {
 func TestWitnesses(t *testing.T) {
 	for seed := range histories(8000) {
 		h, ok := plainHistory(seed)
-		v := judge(h, checker.Limits{}, 1+seed%4)
+		v := checkHistory(h, checker.Limits{}, 1+seed%4)
 		if !ok || v.Status != checker.Violated {
 			continue
 		}

@@ -8,14 +8,14 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/timetext"
 )
 
-// longest is how many characters of a user's text are shown.
-const longest = 32
+// maxShownChars is how many characters of a user's text are shown.
+const maxShownChars = 32
 
 // quote returns a user's text in quotes, clipped, and with escapes for what cannot be printed.
 func quote(text string) string {
 	count := 0
 	for at := range text {
-		if count++; count > longest {
+		if count++; count > maxShownChars {
 			return strconv.Quote(text[:at] + "…")
 		}
 	}

@@ -41,7 +41,7 @@ type Recorder struct {
 	sessions     []*Session
 	named        map[string]*Session
 	complete     []checker.Operation
-	sunk         values
+	sinkValues   values
 }
 
 // Session returns the session of a name, which begins at the first call.
@@ -117,7 +117,7 @@ func (r *Recorder) nextTransaction() int {
 func (r *Recorder) keep(operations []checker.Operation) {
 	if r.Sink != nil {
 		if r.Versions {
-			r.sunk.compare(operations)
+			r.sinkValues.compare(operations)
 		}
 		r.Sink(operations)
 	} else {

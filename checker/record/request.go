@@ -5,29 +5,29 @@ import "github.com/sequitur-kv/sequitur/checker"
 // Request is an operation that waits for its answer. Done, Got, GotList or Swapped ends it, and
 // returns its own arguments. The other methods add to what is known, and have to come before.
 type Request struct {
-	unit     *unit
-	op       checker.Operation
-	answered bool
+	unit  *unit
+	op    checker.Operation
+	ended bool
 }
 
 // After notes the token that goes with the request.
-func (q *Request) After(token string) *Request { return q.note(func() { q.op.After = token }) }
+func (q *Request) After(token string) *Request { return q.update(func() { q.op.After = token }) }
 
 // Token notes the token that came with the answer.
-func (q *Request) Token(token string) *Request { return q.note(func() { q.op.Token = token }) }
+func (q *Request) Token(token string) *Request { return q.update(func() { q.op.Token = token }) }
 
 // Node notes who answered, for explanations.
-func (q *Request) Node(name string) *Request { return q.note(func() { q.op.Node = name }) }
+func (q *Request) Node(name string) *Request { return q.update(func() { q.op.Node = name }) }
 
 // Attempts notes how often the request, or its transaction, was sent. It replaces [Recorder.Attempts].
-func (q *Request) Attempts(n int) *Request { return q.note(func() { q.unit.sent = n }) }
+func (q *Request) Attempts(n int) *Request { return q.update(func() { q.unit.sent = n }) }
 
 // Version notes the store's name for what was written or read. It panics without [Recorder.Versions].
 func (q *Request) Version(version string) *Request {
 	if !q.unit.session.recorder.Versions {
 		panic("record: Request.Version needs Recorder.Versions")
 	}
-	return q.note(func() { q.op.Version = version })
+	return q.update(func() { q.op.Version = version })
 }
 
 // Done ends a write, a deletion or an append, or a swap that reports an unmet expectation as an
@@ -44,7 +44,7 @@ func (q *Request) Done(err error) error {
 // [Recorder.Versions] is set and a value comes without [Request.Version].
 func (q *Request) Got(value string, err error) (string, error) {
 	q.expect(checker.Read, "Got")
-	q.note(func() {
+	q.update(func() {
 		if q.unit.session.recorder.Versions && err == nil && value != "" && q.op.Version == "" {
 			panic("record: with Recorder.Versions, a read that returns a value needs Request.Version before Got")
 		}
@@ -78,12 +78,12 @@ func (q *Request) expect(kind checker.Kind, method string) {
 	}
 }
 
-// note makes a change, unless the request has ended.
-func (q *Request) note(change func()) *Request {
+// update makes a change, unless the request has ended.
+func (q *Request) update(change func()) *Request {
 	r := q.unit.session.recorder
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !q.answered {
+	if !q.ended {
 		change()
 	}
 	return q
@@ -97,8 +97,8 @@ func (q *Request) end(err error, result func()) {
 	if err != nil && !absent {
 		outcome, note = s.recorder.outcome(err), err.Error()
 	}
-	q.note(func() {
-		q.answered, q.op.Outcome, q.op.Note = true, outcome, note
+	q.update(func() {
+		q.ended, q.op.Outcome, q.op.Note = true, outcome, note
 		if err == nil {
 			result()
 		} else {

@@ -13,29 +13,31 @@ type Session struct {
 }
 
 // Read begins a read, which ends with [Request.Got].
-func (s *Session) Read(key string) *Request { return s.alone(checker.Read, key, "", "") }
+func (s *Session) Read(key string) *Request { return s.standalone(checker.Read, key, "", "") }
 
 // Write begins a write, which ends with [Request.Done]. Without [Recorder.Versions] a read cannot
 // tell the empty value from none, so writing that is recorded as a deletion.
-func (s *Session) Write(key, value string) *Request { return s.alone(checker.Write, key, "", value) }
+func (s *Session) Write(key, value string) *Request {
+	return s.standalone(checker.Write, key, "", value)
+}
 
 // Delete begins a deletion, which ends with [Request.Done].
-func (s *Session) Delete(key string) *Request { return s.alone(checker.Delete, key, "", "") }
+func (s *Session) Delete(key string) *Request { return s.standalone(checker.Delete, key, "", "") }
 
 // Swap begins a compare-and-set, which ends with [Request.Swapped]. It writes the value if it finds
 // the expected version; "" expects none.
 func (s *Session) Swap(key, expected, value string) *Request {
-	return s.alone(checker.Swap, key, expected, value)
+	return s.standalone(checker.Swap, key, expected, value)
 }
 
 // Append begins to add an element to a list, which ends with [Request.Done]. No other element of
 // that list may be the same.
 func (s *Session) Append(key, element string) *Request {
-	return s.alone(checker.Append, key, "", element)
+	return s.standalone(checker.Append, key, "", element)
 }
 
 // ReadList begins a read of a whole list, which ends with [Request.GotList].
-func (s *Session) ReadList(key string) *Request { return s.alone(checker.ReadList, key, "", "") }
+func (s *Session) ReadList(key string) *Request { return s.standalone(checker.ReadList, key, "", "") }
 
 // Begin begins a transaction, which ends with Commit or Abort.
 func (s *Session) Begin() *Transaction {
@@ -46,7 +48,7 @@ func (s *Session) Begin() *Transaction {
 	return &Transaction{u}
 }
 
-func (s *Session) alone(kind checker.Kind, key, expected, value string) *Request {
+func (s *Session) standalone(kind checker.Kind, key, expected, value string) *Request {
 	s.recorder.mu.Lock()
 	defer s.recorder.mu.Unlock()
 	return s.begin().add(kind, key, expected, value)
@@ -149,7 +151,7 @@ func (u *unit) attempts(outcome checker.Outcome) (all [][]checker.Operation) {
 		all = append(append(all, earlierAttempts(last, u.sent, r.nextTransaction)...), last)
 	}
 	var together []checker.Operation
-	returned, doubtful := r.now(), u.doubtfulKeys()
+	returned, doubtful := r.now(), u.indeterminateKeys()
 	for _, q := range u.requests {
 		op := q.operation()
 		counts := op.Outcome == checker.Acknowledged || op.Outcome == checker.Indeterminate && op.Kind.Writes()
@@ -158,7 +160,7 @@ func (u *unit) attempts(outcome checker.Outcome) (all [][]checker.Operation) {
 		case u.transaction == 0, counts && !doubtful[op.Key]:
 			together = append(together, op)
 		case counts && op.Kind.Writes():
-			add(apart(op))
+			add(detach(op))
 		}
 	}
 	if len(together) > 0 {
@@ -167,22 +169,22 @@ func (u *unit) attempts(outcome checker.Outcome) (all [][]checker.Operation) {
 	return all
 }
 
-// doubtfulKeys returns the keys of the writes in a transaction whose error leaves their outcome open.
-func (u *unit) doubtfulKeys() map[string]bool {
+// indeterminateKeys returns the keys of the writes in a transaction whose error leaves their outcome open.
+func (u *unit) indeterminateKeys() map[string]bool {
 	if u.transaction == 0 {
 		return nil
 	}
 	keys := make(map[string]bool)
 	for _, q := range u.requests {
-		if q.answered && q.op.Outcome == checker.Indeterminate && q.op.Kind.Writes() {
+		if q.ended && q.op.Outcome == checker.Indeterminate && q.op.Kind.Writes() {
 			keys[q.op.Key] = true
 		}
 	}
 	return keys
 }
 
-// apart takes a write out of its transaction.
-func apart(op checker.Operation) checker.Operation {
+// detach takes a write out of its transaction.
+func detach(op checker.Operation) checker.Operation {
 	if op.Transaction = 0; op.Outcome == checker.Acknowledged {
 		op.Outcome = checker.Indeterminate
 	}

@@ -52,7 +52,7 @@ Of several histories the worst counts, in the order 2, 1, 3, 0.`
 
 // NewJudge returns the command that judges histories.
 func NewJudge(exit Exit) *cobra.Command {
-	j := &judge{attempts: count{value: 1, most: mostAttempts}}
+	j := &judgeCommand{attempts: count{value: 1, most: maxAttempts}}
 	c := &cobra.Command{
 		Use:   "judge FILE...",
 		Short: "Judge what the clients of any store saw",
@@ -65,7 +65,7 @@ func NewJudge(exit Exit) *cobra.Command {
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			j.console = consoleOf(c)
-			return j.until(j.interrupt.divert(c.Context()), exit, func() (int, error) { return j.run(args) })
+			return j.runUntilDone(j.interrupt.divert(c.Context()), exit, func() (int, error) { return j.run(args) })
 		},
 	}
 	flags := c.Flags()
@@ -106,7 +106,7 @@ func NewConvert(exit Exit) *cobra.Command {
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			v.console = consoleOf(c)
-			return v.until(c.Context(), exit, func() (int, error) { return v.run(args[0], args[1]) })
+			return v.runUntilDone(c.Context(), exit, func() (int, error) { return v.run(args[0], args[1]) })
 		},
 	}
 	c.Flags().SortFlags = false
@@ -127,14 +127,14 @@ func consoleOf(c *cobra.Command) console {
 	return console{c.Root().Name(), c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr(), &outputs{}}
 }
 
-// remark tells the user something that is not the result.
-func (c console) remark(about, text string) {
+// warn tells the user something that is not the result.
+func (c console) warn(about, text string) {
 	_, _ = fmt.Fprintf(c.err, "%s: %s: %s\n", c.program, printable(about), printable(text))
 }
 
-// until does the work of a command, unless the context ends before: a check cannot be stopped,
+// runUntilDone does the work of a command, unless the context ends before: a check cannot be stopped,
 // but the program can end beside it.
-func (c console) until(ctx context.Context, exit Exit, work func() (int, error)) error {
+func (c console) runUntilDone(ctx context.Context, exit Exit, work func() (int, error)) error {
 	done := make(chan error, 1)
 	go func() {
 		code, err := work()

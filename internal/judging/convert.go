@@ -39,31 +39,31 @@ type converter struct {
 }
 
 func (c *converter) run(in, out string) (int, error) {
-	to, packing, err := c.target(out)
+	to, compression, err := c.target(out)
 	if err == nil && out != "-" {
 		err = checkOutput(out, in, c.in)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", printable(out), err)
 	}
-	defer c.source.memory.steer()()
+	defer c.source.memory.configureGC()()
 	l, err := c.source.load(in, c.in)
 	if errors.Is(err, errMemory) {
-		c.remark(in, err.Error())
+		c.warn(in, err.Error())
 		return ExitUndecided, nil
 	} else if err != nil {
 		return 0, fmt.Errorf("%s: %w", printable(in), err)
 	}
 	for _, remark := range l.remarks {
-		c.remark(in, remark)
+		c.warn(in, remark)
 	}
 	history, remarks := format.Adapt(to, l.history)
-	write := func(w io.Writer) error { return pack(w, packing, to, history) }
+	write := func(w io.Writer) error { return compress(w, compression, to, history) }
 	switch {
 	case to == format.Cobra:
 		err = c.files.directory(out, func(dir string) error { return format.WriteDir(dir, to, history) })
 	case out == "-":
-		err = unnamed(write(c.out))
+		err = withoutPath(write(c.out))
 	default:
 		err = c.files.file(out, write)
 	}
@@ -71,44 +71,44 @@ func (c *converter) run(in, out string) (int, error) {
 		return 0, fmt.Errorf("%s: %s", printable(out), translate(err.Error()))
 	}
 	for _, remark := range remarks {
-		c.remark(out, remark)
+		c.warn(out, remark)
 	}
 	return ExitHolds, nil
 }
 
 // target returns the format to write, and the extension that says how to pack it, if any.
-func (c *converter) target(out string) (to format.Format, packing string, err error) {
+func (c *converter) target(out string) (to format.Format, compression string, err error) {
 	name := strings.ToLower(out)
 	if extension := filepath.Ext(name); extension == ".gz" || extension == ".zst" {
-		name, packing = strings.TrimSuffix(name, extension), extension
+		name, compression = strings.TrimSuffix(name, extension), extension
 	}
-	if to = c.to.value; to == format.Cobra && (out == "-" || packing != "") {
+	if to = c.to.value; to == format.Cobra && (out == "-" || compression != "") {
 		return "", "", errors.New("the format cobra is a directory; name a new one")
 	} else if to != "" && to != format.Auto {
-		return to, packing, nil
+		return to, compression, nil
 	}
 	for _, e := range extensions {
 		if filepath.Ext(name) == e.name {
-			return e.format, packing, nil
+			return e.format, compression, nil
 		}
 	}
 	return "", "", fmt.Errorf("its name does not tell the format; add --to with one of %s", strings.Join(formatNames(), ", "))
 }
 
-func pack(w io.Writer, packing string, f format.Format, h checker.History) (err error) {
-	var packer io.WriteCloser
-	switch packing {
+func compress(w io.Writer, compression string, f format.Format, h checker.History) (err error) {
+	var compressor io.WriteCloser
+	switch compression {
 	case ".gz":
-		packer = gzip.NewWriter(w)
+		compressor = gzip.NewWriter(w)
 	case ".zst":
-		if packer, err = zstd.NewWriter(w, zstd.WithEncoderConcurrency(1)); err != nil {
+		if compressor, err = zstd.NewWriter(w, zstd.WithEncoderConcurrency(1)); err != nil {
 			return err
 		}
 	default:
 		return format.Write(w, f, h)
 	}
-	if err := format.Write(packer, f, h); err != nil {
+	if err := format.Write(compressor, f, h); err != nil {
 		return err
 	}
-	return packer.Close()
+	return compressor.Close()
 }

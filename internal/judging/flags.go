@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	mostAttempts = 100
-	leastMemory  = 16 << 20
+	maxAttempts = 100
+	minMemory   = 16 << 20
 )
 
 // levels is the value of --level, which may be repeated.
@@ -94,8 +94,8 @@ func (s *size) Set(text string) error {
 	switch {
 	case err != nil || !known || n*unit > 1<<60:
 		return errors.New("write a size such as 300MiB or 2GB")
-	case n*unit < leastMemory:
-		return fmt.Errorf("the program needs at least %dMiB; write a size such as 300MiB or 2GB", leastMemory>>20)
+	case n*unit < minMemory:
+		return fmt.Errorf("the program needs at least %dMiB; write a size such as 300MiB or 2GB", minMemory>>20)
 	}
 	s.bytes, s.text = int64(n*unit), text
 	return nil

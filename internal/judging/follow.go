@@ -22,7 +22,7 @@ const lookEvery = 500 * time.Millisecond
 const sessionBytes = 80
 
 // prepareStream refuses what needs the whole history, and gives --memory its default.
-func (j *judge) prepareStream() error {
+func (j *judgeCommand) prepareStream() error {
 	switch {
 	case !j.stream:
 	case j.source.cut:
@@ -62,21 +62,21 @@ func (i *interrupt) claim() context.Context {
 	return context.Background()
 }
 
-// follower hands a history to a stream. One goroutine reads, and may wait for input for ever. Another
+// streamReader hands a history to a stream. One goroutine reads, and may wait for input for ever. Another
 // looks for violations meanwhile.
-type follower struct {
+type streamReader struct {
 	mu           sync.Mutex
 	stream       *checker.Stream // nil before the first operation
 	result       result
 	line         int // of the last operation
 	acknowledged bool
-	told         bool // of a violation that still stands
-	over         bool // the result has been taken
+	reported     bool // of a violation that still stands
+	done         bool // the result has been taken
 }
 
-// follow is decide for --stream.
-func (j *judge) follow(path string) (*result, error) {
-	f := &follower{result: result{path: path}}
+// checkStream is decide for --stream.
+func (j *judgeCommand) checkStream(path string) (*result, error) {
+	f := &streamReader{result: result{path: path}}
 	in, err := j.source.open(path, j.in)
 	if err == nil {
 		f.result.format = in.Format()
@@ -84,7 +84,7 @@ func (j *judge) follow(path string) (*result, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.over = true
+	f.done = true
 	r := &f.result
 	switch {
 	case errors.Is(err, errMemory), errors.Is(err, format.ErrTooMany):
@@ -98,7 +98,7 @@ func (j *judge) follow(path string) (*result, error) {
 		r.report, r.history = f.stream.Violation()
 		r.partial, r.remarks = true, append(r.remarks, f.stopped())
 	case errors.Is(err, errInterrupted):
-		if err := f.breakOff(); err != nil {
+		if err := f.finishInterrupted(); err != nil {
 			return nil, errors.New(translate(err.Error()))
 		}
 	case errors.Is(err, io.EOF):
@@ -120,8 +120,8 @@ func (j *judge) follow(path string) (*result, error) {
 	return r, nil
 }
 
-// breakOff gives the verdict on the operations so far. A read whose write is missing is no violation yet.
-func (f *follower) breakOff() (err error) {
+// finishInterrupted gives the verdict on the operations so far. A read whose write is missing is no violation yet.
+func (f *streamReader) finishInterrupted() (err error) {
 	r := &f.result
 	if f.stream == nil {
 		r.unread = "interrupted before the first operation"
@@ -140,13 +140,13 @@ func (f *follower) breakOff() (err error) {
 
 // settled reports whether there is a violation that nothing can take back. Of any other it tells when
 // it is found, and when it is taken back.
-func (f *follower) settled(j *judge) bool {
+func (f *streamReader) settled(j *judgeCommand) bool {
 	violated := f.stream.Violated()
 	switch {
 	case f.stream.Exact:
 		return violated
-	case violated && !f.told:
-		j.remark(f.result.path, "violated so far, at "+f.place()+"; a later write may take it back, so reading goes on")
+	case violated && !f.reported:
+		j.warn(f.result.path, "violated so far, at "+f.place()+"; a later write may take it back, so reading goes on")
 		var text strings.Builder
 		report, history := f.stream.Violation()
 		if report.Explain(&text, history) == nil {
@@ -154,15 +154,15 @@ func (f *follower) settled(j *judge) bool {
 				_, _ = io.WriteString(j.err, "  | "+line)
 			}
 		}
-	case !violated && f.told:
-		j.remark(f.result.path, f.place()+" takes that violation back")
+	case !violated && f.reported:
+		j.warn(f.result.path, f.place()+" takes that violation back")
 	}
-	f.told = violated
+	f.reported = violated
 	return false
 }
 
 // place names the last operation.
-func (f *follower) place() string {
+func (f *streamReader) place() string {
 	if f.line > 0 {
 		return fmt.Sprintf("line %d", f.line)
 	}
@@ -170,7 +170,7 @@ func (f *follower) place() string {
 }
 
 // stopped is the remark on a history that was not read to its end.
-func (f *follower) stopped() string {
+func (f *streamReader) stopped() string {
 	text := "reading stopped after " + words.Counted(f.result.operations, "operation")
 	if f.line > 0 {
 		text += fmt.Sprintf(", at line %d", f.line)
@@ -180,7 +180,7 @@ func (f *follower) stopped() string {
 
 // watch returns what has ended the input, or nil at a settled violation. It does not look at a regular
 // file, so that the same file always gets the same words.
-func (f *follower) watch(j *judge, in *input) error {
+func (f *streamReader) watch(j *judgeCommand, in *input) error {
 	var looks <-chan time.Time
 	if in.stream != nil {
 		if info := stat(in.stream.Reader); info == nil || !info.Mode().IsRegular() {
@@ -207,9 +207,9 @@ func (f *follower) watch(j *judge, in *input) error {
 		begin := time.Now()
 		f.mu.Lock()
 		news := f.result.operations > looked
-		f.over = (news || again) && f.stream.Look() && f.settled(j) // some reads count only at their second look
+		f.done = (news || again) && f.stream.Look() && f.settled(j) // some reads count only at their second look
 		looked, again = f.result.operations, news
-		over := f.over
+		over := f.done
 		f.mu.Unlock()
 		if over {
 			return nil
@@ -219,16 +219,16 @@ func (f *follower) watch(j *judge, in *input) error {
 }
 
 // read adds operations until the input ends with an error, or a violation is settled.
-func (f *follower) read(j *judge, in *input) error {
+func (f *streamReader) read(j *judgeCommand, in *input) error {
 	in.Bound(int(min(j.source.memory.usable()/4/operationBytes, math.MaxInt32)))
 	for {
 		op, err := in.Next()
 		f.mu.Lock()
-		if !f.over && err == nil {
+		if !f.done && err == nil {
 			err = f.add(j, in, op)
 		}
-		over := f.over || err != nil || f.settled(j)
-		if over && !f.over {
+		over := f.done || err != nil || f.settled(j)
+		if over && !f.done {
 			f.result.remarks = in.Remarks()
 		}
 		f.mu.Unlock()
@@ -238,7 +238,7 @@ func (f *follower) read(j *judge, in *input) error {
 	}
 }
 
-func (f *follower) add(j *judge, in *input, op checker.Operation) error {
+func (f *streamReader) add(j *judgeCommand, in *input, op checker.Operation) error {
 	if f.stream == nil { // the first operation stands for all
 		first := checker.History{Operations: []checker.Operation{op}}
 		options := j.options(first, j.levelsFor(first))

@@ -16,8 +16,8 @@ import (
 
 const nothingAcknowledged = "no operation is acknowledged, so the history shows nothing about the store"
 
-// judge is a run of the command, with its flags.
-type judge struct {
+// judgeCommand is a run of the command, with its flags.
+type judgeCommand struct {
 	console
 	source          source
 	levels          levels
@@ -41,26 +41,26 @@ type result struct {
 	weaker     *checker.Report // on the levels below the default one, if they were judged
 }
 
-func (j *judge) run(paths []string) (int, error) {
+func (j *judgeCommand) run(paths []string) (int, error) {
 	if j.exact && j.attempts.value > 1 {
 		return 0, errors.New("--exact says that no version is written twice, and --attempts that any may be; leave one out")
 	}
 	if err := j.prepareStream(); err != nil {
 		return 0, err
 	}
-	defer j.source.memory.steer()()
+	defer j.source.memory.configureGC()()
 	if len(paths) == 1 && !j.isCollection(paths[0]) {
 		j.interrupt.offered = true
-		return j.one(paths[0])
+		return j.runOne(paths[0])
 	}
 	if j.picture != "" {
 		return 0, errors.New("--picture draws one history; name only that")
 	}
-	return j.many(paths)
+	return j.runMany(paths)
 }
 
-// one tells all about a history.
-func (j *judge) one(path string) (int, error) {
+// runOne tells all about a history.
+func (j *judgeCommand) runOne(path string) (int, error) {
 	if j.picture != "" {
 		if err := j.checkPicture(path); err != nil {
 			return 0, fmt.Errorf("--picture %s: %w", printable(j.picture), err)
@@ -76,7 +76,7 @@ func (j *judge) one(path string) (int, error) {
 		}
 	}
 	if err := j.print(r); err != nil {
-		return 0, fmt.Errorf("the result cannot be written: %w", unnamed(err))
+		return 0, fmt.Errorf("the result cannot be written: %w", withoutPath(err))
 	}
 	if j.picture != "" {
 		if err := j.draw(r); err != nil {
@@ -90,10 +90,10 @@ func (j *judge) one(path string) (int, error) {
 }
 
 // decide reads and judges a history. Its errors do not name the path.
-func (j *judge) decide(path string) (*result, error) {
-	decide := j.whole
+func (j *judgeCommand) decide(path string) (*result, error) {
+	decide := j.checkWhole
 	if j.stream {
-		decide = j.follow
+		decide = j.checkStream
 	}
 	r, err := decide(path)
 	if err != nil {
@@ -102,7 +102,7 @@ func (j *judge) decide(path string) (*result, error) {
 	if !j.levels.given() {
 		r.dropRealTime()
 	}
-	r.doubtSilence()
+	r.requireAcknowledged()
 	r.remarks = append(r.remarks, r.initialHint()...)
 	return r, nil
 }
@@ -121,8 +121,8 @@ func (r *result) dropRealTime() {
 	})
 }
 
-// doubtSilence lets no level hold if nothing is acknowledged. The remark on that becomes the reason.
-func (r *result) doubtSilence() {
+// requireAcknowledged lets no level hold if nothing is acknowledged. The remark on that becomes the reason.
+func (r *result) requireAcknowledged() {
 	at := slices.Index(r.remarks, nothingAcknowledged)
 	if at < 0 {
 		return
@@ -135,12 +135,12 @@ func (r *result) doubtSilence() {
 	}
 }
 
-// whole is decide without --stream.
-func (j *judge) whole(path string) (*result, error) {
+// checkWhole is decide without --stream.
+func (j *judgeCommand) checkWhole(path string) (*result, error) {
 	l, err := j.source.load(path, j.in)
 	r := &result{loaded: l, path: path, operations: len(l.history.Operations), sessions: len(l.history.Sessions)}
 	traits := traitsOf(r.history)
-	r.remarks = append(r.remarks, traits.doubts(r.history)...)
+	r.remarks = append(r.remarks, traits.warnings(r.history)...)
 	if err == nil && j.attempts.value > 1 {
 		r.history, err = j.repeated(r.history)
 		added := words.Counted(len(r.history.Operations)-r.operations, "earlier attempt")
@@ -167,23 +167,23 @@ func (j *judge) whole(path string) (*result, error) {
 }
 
 // repeated adds the earlier attempts of writes.
-func (j *judge) repeated(h checker.History) (checker.History, error) {
+func (j *judgeCommand) repeated(h checker.History) (checker.History, error) {
 	total := int64(len(h.Operations))
 	for i := range h.Operations {
 		if h.Operations[i].Kind.Writes() {
 			total += j.attempts.value - 1
 		}
 	}
-	if m := &j.source.memory; 2*total*operationBytes > m.room() { // they are gathered, and then put in order
+	if m := &j.source.memory; 2*total*operationBytes > m.available() { // they are gathered, and then put in order
 		return h, fmt.Errorf("%w %s with --attempts %d; raise it", errMemory, m.text, j.attempts.value)
 	}
 	return record.Repeated(h, int(j.attempts.value)), nil
 }
 
 // levelsFor returns the levels to judge; nil is all that suit the history.
-func (j *judge) levelsFor(h checker.History) []checker.Level { return j.levelsOf(traitsOf(h)) }
+func (j *judgeCommand) levelsFor(h checker.History) []checker.Level { return j.levelsOf(traitsOf(h)) }
 
-func (j *judge) levelsOf(t traits) []checker.Level {
+func (j *judgeCommand) levelsOf(t traits) []checker.Level {
 	if j.levels.given() {
 		return j.levels.named
 	}
@@ -212,7 +212,7 @@ func has(h checker.History, fits func(*checker.Operation) bool) bool {
 	return false
 }
 
-func (j *judge) options(h checker.History, levels []checker.Level) checker.Options {
+func (j *judgeCommand) options(h checker.History, levels []checker.Level) checker.Options {
 	limits := checker.Limits{Bytes: j.source.memory.forTables(), Steps: j.steps.value}
 	options := checker.Options{Levels: levels, Limits: limits, Linearizer: linear.Judge}
 	if levels == nil && !has(h, func(op *checker.Operation) bool { return op.Invoked != 0 || op.Returned != 0 }) {
@@ -221,7 +221,7 @@ func (j *judge) options(h checker.History, levels []checker.Level) checker.Optio
 	return options
 }
 
-func (j *judge) print(r *result) error {
+func (j *judgeCommand) print(r *result) error {
 	text, err := r.explanation()
 	if err != nil {
 		return err
@@ -230,7 +230,7 @@ func (j *judge) print(r *result) error {
 		return printJSON(j.out, r.asJSON(text))
 	}
 	for _, remark := range r.remarks {
-		j.remark(r.path, remark)
+		j.warn(r.path, remark)
 	}
 	if r.weaker != nil {
 		text += "\n" + stillHolds(*r.weaker) + "\n"
@@ -285,7 +285,7 @@ func (r *result) violation() (checker.Verdict, bool) {
 }
 
 // checkPicture refuses a place for the picture before the work is done.
-func (j *judge) checkPicture(path string) error {
+func (j *judgeCommand) checkPicture(path string) error {
 	if name := strings.ToLower(j.picture); !strings.HasSuffix(name, ".html") && !strings.HasSuffix(name, ".htm") {
 		return errors.New("the picture is a web page; end its name with .html")
 	}
@@ -293,7 +293,7 @@ func (j *judge) checkPicture(path string) error {
 }
 
 // draw writes the picture of the violation, or else of the first anomaly.
-func (j *judge) draw(r *result) error {
+func (j *judgeCommand) draw(r *result) error {
 	title := r.path
 	if title == "-" {
 		title = "standard input"
@@ -305,7 +305,7 @@ func (j *judge) draw(r *result) error {
 		err = j.files.file(j.picture, func(w io.Writer) error { return draw.Anomaly(w, title, r.history, anomalies[0]) })
 	}
 	if errors.Is(err, draw.ErrNoWitness) {
-		j.remark(j.picture, "it is not written: there is no witness to draw")
+		j.warn(j.picture, "it is not written: there is no witness to draw")
 		return nil
 	}
 	return err

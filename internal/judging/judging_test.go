@@ -59,7 +59,7 @@ func TestMemory(t *testing.T) {
 // TestSoftLimit wants the runtime to know of --memory.
 func TestSoftLimit(t *testing.T) {
 	m := memory{size{bytes: 300 << 20}}
-	lift := m.steer()
+	lift := m.configureGC()
 	limit := debug.SetMemoryLimit(-1)
 	if lift(); limit > 300<<20 || limit < 280<<20 {
 		t.Errorf("the limit is %d MiB", limit>>20)

@@ -21,8 +21,8 @@ type summary struct {
 	Histories []resultJSON `json:"histories"`
 }
 
-// many judges one history after the other, and goes on after those that it cannot read.
-func (j *judge) many(paths []string) (int, error) {
+// runMany judges one history after the other, and goes on after those that it cannot read.
+func (j *judgeCommand) runMany(paths []string) (int, error) {
 	var histories []string
 	for _, path := range paths {
 		found := j.histories(path)
@@ -44,7 +44,7 @@ func (j *judge) many(paths []string) (int, error) {
 	}
 	switch {
 	case err != nil:
-		return 0, fmt.Errorf("the result cannot be written: %w", unnamed(err))
+		return 0, fmt.Errorf("the result cannot be written: %w", withoutPath(err))
 	case s.Errors > 0:
 		return ExitUsage, nil
 	case s.Violated > 0:
@@ -56,7 +56,7 @@ func (j *judge) many(paths []string) (int, error) {
 }
 
 // add judges a history and counts it. The error is that of the output.
-func (j *judge) add(s *summary, path string) error {
+func (j *judgeCommand) add(s *summary, path string) error {
 	r, problem := j.decide(path)
 	if problem != nil {
 		s.Errors++
@@ -82,18 +82,18 @@ func (j *judge) add(s *summary, path string) error {
 		return err
 	}
 	for _, remark := range r.remarks {
-		j.remark(path, remark)
+		j.warn(path, remark)
 	}
-	return j.line(r.report.Status().String(), path, r.gist())
+	return j.line(r.report.Status().String(), path, r.summaryLine())
 }
 
-func (j *judge) line(verdict, path, gist string) error {
+func (j *judgeCommand) line(verdict, path, gist string) error {
 	_, err := fmt.Fprintf(j.out, "%-9s  %s: %s\n", verdict, printable(path), printable(gist))
 	return err
 }
 
-// gist is what follows the verdict in the line of a history.
-func (r *result) gist() string {
+// summaryLine is what follows the verdict in the line of a history.
+func (r *result) summaryLine() string {
 	if r.unread != "" {
 		return r.unread
 	}
@@ -137,7 +137,7 @@ func (r *result) where(witness []int) string {
 }
 
 // isCollection reports whether a path is a directory of histories, and not itself one.
-func (j *judge) isCollection(path string) bool {
+func (j *judgeCommand) isCollection(path string) bool {
 	if !isDirectory(path) {
 		return false
 	}
@@ -151,7 +151,7 @@ func (j *judge) isCollection(path string) bool {
 
 // histories returns the path, or the histories below it by their names. It leaves out what is
 // hidden, and follows no link to a directory.
-func (j *judge) histories(path string) []string {
+func (j *judgeCommand) histories(path string) []string {
 	if !j.isCollection(path) {
 		return []string{path}
 	}

@@ -14,8 +14,8 @@ import (
 const (
 	operationBytes = int64(unsafe.Sizeof(checker.Operation{}))
 
-	// besideHeap is the program's code, its stacks and the tables of the runtime, roughly.
-	besideHeap = 10 << 20
+	// nonHeapBytes is the program's code, its stacks and the tables of the runtime, roughly.
+	nonHeapBytes = 10 << 20
 
 	// firstCollection is how far the heap grows without --memory before garbage is collected. A
 	// history is full of pointers and stays until the end: looking through it gains nothing.
@@ -25,10 +25,10 @@ const (
 // memory is the limit of --memory on the whole program. Without one, there is room for everything.
 type memory struct{ size }
 
-// steer sets up the garbage collector, and returns what lifts the limit.
-func (m *memory) steer() (lift func()) {
+// configureGC sets up the garbage collector, and returns what lifts the limit.
+func (m *memory) configureGC() (lift func()) {
 	if m.bytes > 0 {
-		before := debug.SetMemoryLimit(m.bytes - besideHeap/2)
+		before := debug.SetMemoryLimit(m.bytes - nonHeapBytes/2)
 		return func() { debug.SetMemoryLimit(before) }
 	}
 	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
@@ -50,10 +50,10 @@ func heap() int64 {
 }
 
 // usable is what objects may take; the collector needs the rest to work in.
-func (m *memory) usable() int64 { return (m.bytes - besideHeap) / 10 * 9 }
+func (m *memory) usable() int64 { return (m.bytes - nonHeapBytes) / 10 * 9 }
 
-// room is how many more bytes objects may take.
-func (m *memory) room() int64 {
+// available is how many more bytes objects may take.
+func (m *memory) available() int64 {
 	if m.bytes == 0 {
 		return math.MaxInt64
 	}
@@ -62,12 +62,14 @@ func (m *memory) room() int64 {
 }
 
 // exceeded reports whether objects take more than they may. It is quick unless they nearly do.
-func (m *memory) exceeded() bool { return m.bytes > 0 && heap() > m.bytes-besideHeap && m.room() < 0 }
+func (m *memory) exceeded() bool {
+	return m.bytes > 0 && heap() > m.bytes-nonHeapBytes && m.available() < 0
+}
 
 // forTables is the Limits.Bytes of a check that begins now.
 func (m *memory) forTables() int64 {
 	if m.bytes == 0 {
 		return 0
 	}
-	return max(1, m.room())
+	return max(1, m.available())
 }

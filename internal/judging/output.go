@@ -12,9 +12,9 @@ import (
 
 // checkOutput refuses a path that cannot be written, or only at the cost of the history that is read.
 func checkOutput(out, in string, stdin io.Reader) error {
-	folder, err := os.Stat(filepath.Dir(resolved(out)))
+	dir, err := os.Stat(filepath.Dir(resolved(out)))
 	if err != nil {
-		return unnamed(err)
+		return withoutPath(err)
 	}
 	source := stat(stdin)
 	if in != "-" {
@@ -26,7 +26,7 @@ func checkOutput(out, in string, stdin io.Reader) error {
 	if target, err := os.Stat(out); err == nil && os.SameFile(source, target) {
 		return errors.New("it is the history that is read; name another file")
 	}
-	if os.SameFile(source, folder) {
+	if os.SameFile(source, dir) {
 		return errors.New("it is within the history that is read; name another place")
 	}
 	return nil
@@ -43,7 +43,7 @@ func resolved(path string) string {
 // outputs writes under a hidden name, and renames what is complete. Its errors name no path.
 type outputs struct {
 	mu        sync.Mutex
-	hidden    string // what is being written
+	tempPath  string // what is being written
 	abandoned bool
 }
 
@@ -53,14 +53,14 @@ func (o *outputs) file(path string, write func(io.Writer) error) error {
 	if err == nil && !before.Mode().IsRegular() {
 		file, err := os.OpenFile(path, os.O_WRONLY, 0)
 		if err != nil {
-			return unnamed(err)
+			return withoutPath(err)
 		}
 		defer file.Close()
-		return unnamed(write(file))
+		return withoutPath(write(file))
 	}
 	var file *os.File
-	create := func(hidden string) (err error) {
-		file, err = os.OpenFile(hidden, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	create := func(temp string) (err error) {
+		file, err = os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 		return err
 	}
 	return o.replace(path, create, func(string) error {
@@ -83,8 +83,8 @@ func (o *outputs) directory(path string, write func(dir string) error) error {
 	if entries, err := os.ReadDir(path); len(entries) > 0 || err != nil && !errors.Is(err, os.ErrNotExist) {
 		return errors.New("it exists; name a new or empty directory")
 	}
-	return o.replace(path, func(hidden string) error { return os.Mkdir(hidden, 0o777) }, func(hidden string) error {
-		if err := write(hidden); err != nil {
+	return o.replace(path, func(temp string) error { return os.Mkdir(temp, 0o777) }, func(temp string) error {
+		if err := write(temp); err != nil {
 			return err
 		}
 		_ = os.Remove(resolved(path)) // an empty one is in the way of renaming
@@ -92,21 +92,21 @@ func (o *outputs) directory(path string, write func(dir string) error) error {
 	})
 }
 
-func (o *outputs) replace(path string, create, fill func(hidden string) error) error {
+func (o *outputs) replace(path string, create, fill func(temp string) error) error {
 	path = resolved(path)
-	hidden := filepath.Join(filepath.Dir(path), fmt.Sprintf(".judge-%016x", rand.Uint64()))
+	temp := filepath.Join(filepath.Dir(path), fmt.Sprintf(".judge-%016x", rand.Uint64()))
 	err := o.unlessAbandoned(func() error {
-		o.hidden = hidden
-		return create(hidden)
+		o.tempPath = temp
+		return create(temp)
 	})
 	if err != nil {
-		return unnamed(err)
+		return withoutPath(err)
 	}
-	defer func() { _ = os.RemoveAll(hidden) }()
-	if err := fill(hidden); err != nil {
-		return unnamed(err)
+	defer func() { _ = os.RemoveAll(temp) }()
+	if err := fill(temp); err != nil {
+		return withoutPath(err)
 	}
-	return unnamed(o.unlessAbandoned(func() error { return os.Rename(hidden, path) }))
+	return withoutPath(o.unlessAbandoned(func() error { return os.Rename(temp, path) }))
 }
 
 func (o *outputs) unlessAbandoned(do func() error) error {
@@ -122,7 +122,7 @@ func (o *outputs) unlessAbandoned(do func() error) error {
 func (o *outputs) abandon() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.abandoned = true; o.hidden != "" {
-		_ = os.RemoveAll(o.hidden)
+	if o.abandoned = true; o.tempPath != "" {
+		_ = os.RemoveAll(o.tempPath)
 	}
 }

@@ -27,11 +27,11 @@ func Run(ctx context.Context, version string, args []string, stdin io.Reader, st
 	root.SetErr(stderr)
 
 	// A template for cobra's own flag would keep the linker from leaving out unused methods.
-	asked := root.Flags().Bool("version", false, "print the release of this program")
+	showVersion := root.Flags().Bool("version", false, "print the release of this program")
 	checkArgs, run := root.Args, root.RunE
 	root.Args = cobra.ArbitraryArgs
 	root.RunE = func(c *cobra.Command, args []string) error {
-		if *asked {
+		if *showVersion {
 			_, err := io.WriteString(stdout, version)
 			return err
 		}

@@ -68,7 +68,7 @@ func (s *source) open(path string, stdin io.Reader) (in *input, err error) {
 	} else {
 		if path != "-" {
 			if in.file, err = os.Open(path); err != nil {
-				return nil, unnamed(err)
+				return nil, withoutPath(err)
 			}
 			stdin = in.file
 		}
@@ -77,7 +77,7 @@ func (s *source) open(path string, stdin io.Reader) (in *input, err error) {
 	}
 	if err != nil {
 		in.close()
-		return nil, unnamed(err)
+		return nil, withoutPath(err)
 	}
 	if s.cut {
 		in.AcceptCut()
@@ -106,14 +106,14 @@ func (s *source) load(path string, stdin io.Reader) (l loaded, err error) {
 	in, err := s.open(path, stdin)
 	if err == nil {
 		defer in.close()
-		most := s.memory.room() / operationBytes
+		most := s.memory.available() / operationBytes
 		if in.stream == nil || !in.stream.sized {
 			most = most * 2 / 5 // room that grows by doubling is there twice for a moment, beside the texts
 		}
 		in.Bound(int(max(1, min(most, math.MaxInt32))))
 		l.history, err = in.ReadAll()
 		l.format, l.remarks = in.Format(), in.Remarks()
-		if err == nil && s.memory.room() < 0 {
+		if err == nil && s.memory.available() < 0 {
 			err = errMemory
 		}
 	}
@@ -148,8 +148,8 @@ func stat(stream any) os.FileInfo {
 	return nil
 }
 
-// unnamed is an error of the system without the paths, which are named already or mean nothing.
-func unnamed(err error) error {
+// withoutPath is an error of the system without the paths, which are named already or mean nothing.
+func withoutPath(err error) error {
 	switch cause := err.(type) { //nolint:errorlint // one that is wrapped has more to say
 	case *os.PathError:
 		return cause.Err

@@ -29,8 +29,8 @@ func traitsOf(h checker.History) (t traits) {
 	return t
 }
 
-// doubts remarks on what looks wrong in a history, although no level forbids it.
-func (t traits) doubts(h checker.History) (remarks []string) {
+// warnings remarks on what looks wrong in a history, although no level forbids it.
+func (t traits) warnings(h checker.History) (remarks []string) {
 	if !t.acknowledged {
 		remarks = append(remarks, nothingAcknowledged)
 	}

@@ -33,18 +33,18 @@ func Decode(in *bufio.Reader) (io.Reader, error) {
 		return nil, err
 	}
 	switch first, second := utf16Order(start); {
-	case packing(start) != "":
-		return nil, errors.New("it is packed by " + packing(start) + "; unpack it")
+	case compression(start) != "":
+		return nil, errors.New("it is packed by " + compression(start) + "; unpack it")
 	case bytes.HasPrefix(start, []byte("\xff\xfe\x00\x00")), bytes.HasPrefix(start, []byte("\x00\x00")):
 		return nil, errors.New("it is in UTF-32; save it as UTF-8")
 	case first || second:
-		return &utf16Reader{in: in, great: second}, nil
+		return &utf16Reader{in: in, bigEndian: second}, nil
 	}
 	return in, nil
 }
 
-// packing names the program that packed a file which begins so.
-func packing(start []byte) string {
+// compression names the program that packed a file which begins so.
+func compression(start []byte) string {
 	for magic, name := range map[string]string{"\x1f\x8b": "gzip", "\x28\xb5\x2f\xfd": "zstd", "BZh": "bzip2", "\xfd7zXZ": "xz", "PK\x03\x04": "zip"} {
 		if bytes.HasPrefix(start, []byte(magic)) {
 			return name
@@ -65,10 +65,10 @@ func utf16Order(start []byte) (first, second bool) {
 
 // utf16Reader turns UTF-16 into UTF-8. What is half a character becomes a byte that is no UTF-8, so that somebody notices.
 type utf16Reader struct {
-	in    *bufio.Reader
-	great bool   // the more significant byte comes first
-	out   []byte // to be returned next
-	err   error  // after it
+	in        *bufio.Reader
+	bigEndian bool   // the more significant byte comes first
+	out       []byte // to be returned next
+	err       error  // after it
 }
 
 func (u *utf16Reader) Read(p []byte) (n int, err error) {
@@ -106,7 +106,7 @@ func (u *utf16Reader) unit() (rune, error) {
 	if _, err := io.ReadFull(u.in, two[:]); err != nil {
 		return 0, err
 	}
-	if u.great {
+	if u.bigEndian {
 		two[0], two[1] = two[1], two[0]
 	}
 	return rune(two[0]) | rune(two[1])<<8, nil

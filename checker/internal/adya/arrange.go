@@ -37,7 +37,7 @@ func (t Tangles) Arrange(steps int64) (cases [][]Step, decided bool) {
 			continue
 		}
 		calm = 0
-		for failure := a.suppose(guess{first: first, second: second}); failure.cases != nil; {
+		for failure := a.assume(guess{first: first, second: second}); failure.cases != nil; {
 			if len(failure.blamed) == 0 {
 				return failure.cases, true
 			}
@@ -139,9 +139,9 @@ func (a *arranger) overlap(rivals []int) (first, second int, found bool) {
 	return none, none, false
 }
 
-// suppose adds a guess. It moves all that follows from the start of the second write behind the
+// assume adds a guess. It moves all that follows from the start of the second write behind the
 // commit of the first (Marchetti-Spaccamela, Nanni and Rohnert 1996), unless that commit is among it.
-func (a *arranger) suppose(g guess) refutation {
+func (a *arranger) assume(g guess) refutation {
 	commit, start := a.commit(g.first), a.start(g.second)
 	closing := link{start, int32(len(a.graph.arcs) + len(a.guesses))}
 	a.guesses, a.guessed[commit] = append(a.guesses, g), append(a.guessed[commit], closing)
@@ -211,7 +211,7 @@ func (a *arranger) revise(r refutation) refutation {
 	}
 	a.guesses = a.guesses[:latest]
 	if wrong.opposite.cases == nil {
-		return a.suppose(guess{first: wrong.second, second: wrong.first, opposite: r})
+		return a.assume(guess{first: wrong.second, second: wrong.first, opposite: r})
 	}
 	blamed := slices.Concat(wrong.opposite.blamed, r.blamed)
 	slices.Sort(blamed)

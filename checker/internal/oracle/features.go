@@ -115,7 +115,7 @@ func (s *FeatureSet) noteNodes(h *history) {
 				s.note(OwnReads, !op.Kind.Writes())
 			}
 			if op.Kind == checker.Read {
-				s.note(NamelessButRead, h.writers(op.Key, h.fitting(op))&h.writers(op.Key, nameless) != 0)
+				s.note(NamelessButRead, h.writers(op.Key, h.fitting(op))&h.writers(op.Key, isUnversioned) != 0)
 			}
 		}
 	}

@@ -32,7 +32,7 @@ type history struct {
 	reads        []read // by node, and within a node in program order
 	acknowledged set
 	faulty       set // the nodes that violate every level if they happened
-	untold       set // the nodes with a read that is left out, since nobody can tell its write
+	unattributed set // the nodes with a read that is left out, since nobody can tell its write
 	exact        bool
 }
 
@@ -167,13 +167,15 @@ func (h *history) fitting(op *checker.Operation) func(write *checker.Operation) 
 		return named
 	}
 	value, _ := h.match(op)
-	return func(write *checker.Operation) bool { return nameless(write) && value != "" && write.Value == value }
+	return func(write *checker.Operation) bool {
+		return isUnversioned(write) && value != "" && write.Value == value
+	}
 }
 
 // addRead notes a Read or a Swap of node n, which follows the given writes of its key in that node.
 func (h *history) addRead(n int, op *checker.Operation, own []*checker.Operation) {
 	if _, untold := h.match(op); untold && !h.contradictsOwn(op) {
-		h.untold |= only(n)
+		h.unattributed |= only(n)
 		return
 	}
 	fits := h.fitting(op)

@@ -99,7 +99,7 @@ func (d *draft) run() {
 				}
 			}
 		}
-		writes := d.answer(s, t)
+		writes := d.serve(s, t)
 		outcome := d.outcome(t)
 		if outcome == checker.Acknowledged || outcome == checker.Indeterminate && d.chance(75) {
 			s.commit(session, writes)
@@ -168,8 +168,8 @@ func (d *draft) fill(op *checker.Operation) {
 	}
 }
 
-// answer fills in what the store returns to the reads of a transaction, and returns its writes.
-func (d *draft) answer(s *store, t transaction) (writes []checker.Operation) {
+// serve fills in what the store returns to the reads of a transaction, and returns its writes.
+func (d *draft) serve(s *store, t transaction) (writes []checker.Operation) {
 	for i := range t {
 		op := &t[i]
 		if i > 0 && s.restless {

@@ -6,12 +6,12 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-func nameless(write *checker.Operation) bool {
+func isUnversioned(write *checker.Operation) bool {
 	return write.Kind.Writes() && write.Version == "" && write.Kind != checker.Delete
 }
 
-// unnamed reports whether an operation found a version that a write without one might have created.
-func (h *history) unnamed(op *checker.Operation) bool {
+// readsUnknownVersion reports whether an operation found a version that a write without one might have created.
+func (h *history) readsUnknownVersion(op *checker.Operation) bool {
 	version, _ := found(op)
 	return !h.exact && (op.Kind == checker.Read || op.Kind == checker.Swap) && version != "" &&
 		h.writers(op.Key, func(write *checker.Operation) bool { return write.Version == version }) == 0
@@ -20,7 +20,7 @@ func (h *history) unnamed(op *checker.Operation) bool {
 // match returns the value of the writes without a version that fit a Read or a Swap, or "" if none does.
 // untold says that nobody can tell then whether one of them created its version.
 func (h *history) match(op *checker.Operation) (value string, untold bool) {
-	if !h.unnamed(op) {
+	if !h.readsUnknownVersion(op) {
 		return "", false
 	}
 	version, value := found(op)
@@ -29,10 +29,10 @@ func (h *history) match(op *checker.Operation) (value string, untold bool) {
 	var values []string                  // that were read with the version
 	for _, n := range h.nodes {
 		for _, other := range n.operations {
-			if other.Key == op.Key && nameless(other) {
+			if other.Key == op.Key && isUnversioned(other) {
 				written = append(written, other.Value)
 			}
-			if other.Key == op.Key && other.Outcome == checker.Acknowledged && h.unnamed(other) {
+			if other.Key == op.Key && other.Outcome == checker.Acknowledged && h.readsUnknownVersion(other) {
 				itsVersion, itsValue := found(other)
 				if itsVersion == version && itsValue != "" && !slices.Contains(values, itsValue) {
 					values = append(values, itsValue)
@@ -58,12 +58,12 @@ func (h *history) match(op *checker.Operation) (value string, untold bool) {
 
 // Untold reports whether a history has a read of which nobody can tell the write. Decide leaves such
 // reads out, so a level that it finds is undecided.
-func Untold(h checker.History) bool { return newHistory(h).untold != 0 }
+func Untold(h checker.History) bool { return newHistory(h).unattributed != 0 }
 
 // DecideSurely is DecideAll for the case that no write explains the reads of Untold.
 func DecideSurely(h checker.History) Held {
 	strict := newHistory(h)
-	strict.faulty |= strict.untold
+	strict.faulty |= strict.unattributed
 	return decide(strict, Levels())
 }
 
@@ -76,7 +76,7 @@ func named(h checker.History) checker.History {
 		if h.Exact || ignored(op) {
 			continue
 		}
-		if nameless(op) {
+		if isUnversioned(op) {
 			op.Version = "=" + op.Value
 		}
 		switch value, untold := whole.match(original); {
@@ -101,7 +101,7 @@ func (h *history) contradictsOwn(op *checker.Operation) bool {
 	for n := range h.nodeOf(op).all() {
 		all := h.nodes[n].operations
 		if own := writesOf(all[:slices.Index(all, op)], op.Key); len(own) > 0 {
-			return !nameless(own[len(own)-1])
+			return !isUnversioned(own[len(own)-1])
 		}
 	}
 	return false

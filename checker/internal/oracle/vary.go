@@ -63,7 +63,7 @@ func (d *draft) varyShape() {
 		apply  func(n int)
 	}{
 		{d.deletions, d.makeDeletion}, {d.repeats || d.attempts, d.repeat}, {d.swaps, d.makeSwap},
-		{d.unknown, d.doubt}, {d.joined, d.join}, {d.tokens, d.handOver},
+		{d.unknown, d.makeIndeterminate}, {d.joined, d.join}, {d.tokens, d.handOver},
 	} {
 		for again := change.wanted; again; again = d.chance(40) {
 			change.apply(d.rng.IntN(len(d.transactions)))
@@ -83,7 +83,7 @@ func (d *draft) insert() {
 	t := d.plan(d.rng.IntN(d.sessions), d.chance(50))
 	s := &store{rng: d.rng}
 	s.commit(t[0].Session, writesAmong(d.transactions[:n]))
-	d.answer(s, t)
+	d.serve(s, t)
 	for i := range t {
 		t[i].Outcome = checker.Acknowledged
 	}
@@ -133,7 +133,7 @@ func (d *draft) makeSwap(n int) {
 	}
 }
 
-func (d *draft) doubt(n int) {
+func (d *draft) makeIndeterminate(n int) {
 	for i := range d.transactions[n] {
 		d.transactions[n][i].Outcome = checker.Indeterminate
 	}

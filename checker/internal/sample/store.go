@@ -39,8 +39,8 @@ type replica struct {
 	dropped int64    // the number of those before them
 }
 
-// nobody is the replica that is cut off when there is no partition.
-const nobody = -1
+// noReplica is the replica that is cut off when there is no partition.
+const noReplica = -1
 
 type store struct {
 	rng       *rand.Rand
@@ -64,7 +64,7 @@ func newStore(rng *rand.Rand, o Options) *store {
 }
 
 func (s *store) heal() {
-	s.cutOff = nobody
+	s.cutOff = noReplica
 	if s.partition > 0 {
 		s.change = s.now + s.rng.Int64N(18*s.partition)
 	}
@@ -75,7 +75,7 @@ func (s *store) advance(operations int) {
 	s.now += int64(operations)
 	switch {
 	case s.partition <= 0 || s.now < s.change:
-	case s.cutOff == nobody:
+	case s.cutOff == noReplica:
 		s.cutOff, s.change = s.rng.IntN(len(s.replicas)), s.now+s.partition
 	default:
 		s.heal()
