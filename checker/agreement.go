@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// Entry is what a replica holds for a key: a version and its value, or the mark that the version
-// deleted the key.
+// Entry is a replica's state for one key: a version and its value, or a tombstone.
 type Entry struct {
 	Key     string
 	Version string
@@ -21,15 +20,15 @@ type Entry struct {
 // Replica is the content of one replica after quiescence.
 type Replica struct {
 	Name    string  // of the node, for explanations
-	Shard   string  // replicas of one shard have to agree
+	Shard   string  // replicas of the same shard must agree
 	Entries []Entry // sorted by key, each key once
 
 	_ struct{}
 }
 
-// Holding is what some replicas of a shard hold for a key.
+// Holding is a group of replicas of one shard that have the same state for a key.
 type Holding struct {
-	Present  bool     // false: they hold nothing for the key, and Entry is zero
+	Present  bool     // if false, the key is absent and Entry is zero
 	Entry    Entry    //
 	Replicas []string // names, in the order given
 }
@@ -41,7 +40,7 @@ type Difference struct {
 	Holdings   []Holding
 }
 
-// Agreement is the answer of CheckAgreement. The zero value is undecided.
+// Agreement is the result of CheckAgreement. The zero value is undecided.
 type Agreement struct {
 	Status      Status
 	Reason      string       // why it is Undecided
@@ -50,11 +49,11 @@ type Agreement struct {
 	_ struct{}
 }
 
-// OK reports whether the replicas agree. It is false for an undecided answer.
+// OK reports whether the replicas agree. It is false for an undecided result.
 func (a Agreement) OK() bool { return a.Status == Holds }
 
-// CheckAgreement decides whether the replicas of each shard hold the same keys, versions, stamps and
-// values, as they have to when nothing is on its way any more. The error wraps ErrMalformed.
+// CheckAgreement checks that the replicas of each shard hold the same keys, versions, stamps and values, as they must
+// once no messages are in flight. The error wraps ErrMalformed.
 func CheckAgreement(replicas []Replica) (Agreement, error) {
 	if len(replicas) == 0 {
 		return Agreement{Reason: "there are no replicas to compare; list the contents of all replicas"}, nil
@@ -89,7 +88,7 @@ func CheckAgreement(replicas []Replica) (Agreement, error) {
 	return result, nil
 }
 
-// differences walks through the sorted entries of all replicas of a shard at once.
+// differences merges the sorted entries of a shard's replicas and returns the keys on which they differ.
 func differences(shard []Replica) []Difference {
 	var found []Difference
 	at := make([]int, len(shard))
@@ -118,7 +117,7 @@ func differences(shard []Replica) []Difference {
 	}
 }
 
-// lookup returns what a replica, of which the keys before the given one are passed, holds for it.
+// lookup returns r's entry for key, or nil. All entries before index at have smaller keys.
 func lookup(r Replica, at int, key string) *Entry {
 	if at < len(r.Entries) && r.Entries[at].Key == key {
 		return &r.Entries[at]
@@ -133,7 +132,7 @@ func equal(a, b *Entry) bool {
 	return *a == *b
 }
 
-// holdings groups the replicas by what they hold for a key.
+// holdings groups the replicas by their state for key.
 func holdings(shard []Replica, at []int, key string) []Holding {
 	var groups []Holding
 	for i, r := range shard {
@@ -155,7 +154,8 @@ func holdings(shard []Replica, at []int, key string) []Holding {
 	return groups
 }
 
-// Explain writes the answer in words: which key differs between whom. The error is that of the writer.
+// Explain writes a description of the result: which keys differ, and on which replicas. It returns the writer's
+// error, if any.
 func (a Agreement) Explain(w io.Writer) error {
 	var b strings.Builder
 	switch a.Status {

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/adya"
 )
 
-// The anomalies that are no cycles, as Elle names them (Kingsbury and Alvaro, VLDB 2020). It has no
-// name for a garbage read.
+// Names of the anomalies that are not cycles, as Elle uses them (Kingsbury and Alvaro, VLDB 2020). Elle has no name
+// for a garbage read.
 const (
 	anomalyGarbage      = "garbage-read"
 	anomalyAborted      = "G1a"
@@ -22,21 +22,21 @@ const (
 )
 
 const (
-	// The memory that the search takes if most transactions lie on cycles, as measured.
+	// Measured memory use of the search when most transactions lie on cycles.
 	anomalyBytesPerOperation   = 200
 	anomalyBytesPerTransaction = 700
-	anomalyBytesPerElement     = 300 // that was read, and that nobody appended
+	anomalyBytesPerElement     = 300 // per element that was read but never appended
 
-	anomalySteps = 1 << 28 // if the limits name none
+	anomalySteps = 1 << 28 // default if Limits.Steps is 0
 )
 
-// anomalies is what findAnomalies has found out about a history.
+// anomalies is the result of findAnomalies.
 type anomalies struct {
 	found   []Anomaly // the clearest first
 	weakest []Level   // for each of them: the weakest level that forbids it
 
-	// Why no level can be said to hold, why snapshot isolation cannot, and why strict
-	// serializability cannot. Each is empty if there is no such reason.
+	// Reasons why a level is undecided even if no anomaly violates it. The first applies to all three levels, the
+	// second to snapshot isolation, the third to strict serializability. Empty means no such reason.
 	undecidedReason, snapshotReason, realTimeReason string
 }
 
@@ -66,10 +66,10 @@ func (a *anomalies) add(anomaly Anomaly, weakest Level) {
 	a.found, a.weakest = append(a.found, anomaly), append(a.weakest, weakest)
 }
 
-// findAnomalies finds the anomalies of a history. It finds all that matter to the verdicts if the
-// history has only lists with unique elements, and otherwise those that are sure.
+// findAnomalies finds the anomalies of a history. If the history has only lists with unique elements, it finds every
+// anomaly that affects a verdict. Otherwise it finds only those that are certain.
 func findAnomalies(h History, limits Limits) anomalies {
-	// The arcs of the graph, at most a dozen for an operation, are numbered in 31 bits.
+	// The graph's arcs, at most a dozen per operation, must be numbered in 31 bits.
 	n, most := len(h.Operations), min(limits.operations(), 1<<26)
 	if n > most {
 		return anomalies{undecidedReason: "the history has " + plural(n, "operation") + ", and the limit is " +
@@ -107,22 +107,22 @@ type anomalyFinder struct {
 	ops          []Operation
 	transactions [][]int
 	owner        []int32 // by operation: its transaction
-	seenBy       []int   // by transaction: a read that shows one of its writes, or None
+	seenBy       []int   // by transaction: a read that saw one of its writes, or None
 
 	longest  map[string]int // by key: the read of its longest list
-	position []int32        // by operation: where that list has its element, counted from 1; or 0
+	position []int32        // by append: its 1-based position in that list, or 0
 
 	graph     *adya.Graph
 	tails     []anomalyTail
-	nonCycles map[string]Anomaly // by name
+	nonCycles map[string]Anomaly // anomalies other than cycles, by name
 	result    anomalies
 }
 
-// anomalyTail is writes of one key that come after a version, in an order that no read shows.
+// anomalyTail is a set of writes to one key that follow a known version, in an order that no read reveals.
 type anomalyTail struct {
 	last   int   // the append that they follow, or None
-	reads  []int // of that version
-	writes []int // those of a transaction stand together
+	reads  []int // the reads of that version
+	writes []int // grouped by transaction
 	rivals bool  // whether to search for their order
 }
 
@@ -142,8 +142,7 @@ func newAnomalyFinder(h History, transactions [][]int) *anomalyFinder {
 	return x
 }
 
-// byKey returns the operations of each key, transaction by transaction. It leaves out the reads
-// without an answer.
+// byKey returns the operations of each key, grouped by transaction. It omits unacknowledged reads.
 func (x *anomalyFinder) byKey() [][]int {
 	var keys [][]int
 	numbers := make(map[string]int)
@@ -164,7 +163,8 @@ func (x *anomalyFinder) byKey() [][]int {
 	return keys
 }
 
-// strayElements returns how many elements the search holds for a key beyond its appends, at most.
+// strayElements returns an upper bound on the number of elements that the search stores for a key in addition to the
+// appended ones.
 func (x *anomalyFinder) strayElements(ops []int) (stray int64) {
 	var longest List
 	for _, i := range ops {
@@ -198,7 +198,7 @@ func (x *anomalyFinder) strayElements(ops []int) (stray int64) {
 	return stray
 }
 
-// examine finds the faults and the steps that the operations of one key show.
+// examine derives the anomalies and dependency edges from the operations of one key.
 func (x *anomalyFinder) examine(ops []int) {
 	listed := func(i int) bool { return x.ops[i].Kind == Append || x.ops[i].Kind == ReadList }
 	list := slices.ContainsFunc(ops, func(i int) bool { return listed(i) && !x.failed(i) })
@@ -214,7 +214,7 @@ func (x *anomalyFinder) examine(ops []int) {
 	}
 }
 
-// markUndecidable notes that the key of an operation keeps the levels from being decided.
+// markUndecidable records that the key of operation i prevents any level from being proved.
 func (x *anomalyFinder) markUndecidable(i int, why string) {
 	if x.result.undecidedReason == "" {
 		x.result.undecidedReason = "nothing was found against it, but the key " + anomalyText(x.ops[i].Key) + " " + why +
@@ -222,7 +222,7 @@ func (x *anomalyFinder) markUndecidable(i int, why string) {
 	}
 }
 
-// countAnomaly counts an anomaly that is no cycle. Only the first of a name is told.
+// countAnomaly counts an anomaly that is not a cycle. Only the first one of each name is explained.
 func (x *anomalyFinder) countAnomaly(name string, explain func(*anomalyExplainer)) {
 	found, known := x.nonCycles[name]
 	if !known {
@@ -238,12 +238,12 @@ func (x *anomalyFinder) failed(i int) bool {
 	return x.ops[i].Outcome != Acknowledged && x.ops[i].Outcome != Indeterminate
 }
 
-// happened reports whether an operation surely happened. All keys have to be examined before.
+// happened reports whether operation i definitely took effect. Call it only after all keys are examined.
 func (x *anomalyFinder) happened(i int) bool {
 	return x.ops[i].Outcome == Acknowledged || x.seenBy[x.owner[i]] != None
 }
 
-// markSeen notes that a read has seen a write.
+// markSeen records that read observed write.
 func (x *anomalyFinder) markSeen(write, read int) {
 	if x.seenBy[x.owner[write]] == None {
 		x.seenBy[x.owner[write]] = read
@@ -252,7 +252,7 @@ func (x *anomalyFinder) markSeen(write, read int) {
 
 func (x *anomalyFinder) sameTransaction(i, j int) bool { return x.owner[i] == x.owner[j] }
 
-// eachTransaction splits the operations of a key by transaction.
+// eachTransaction splits the operations of a key by transaction and calls visit for each group.
 func (x *anomalyFinder) eachTransaction(ops []int, visit func(turn []int)) {
 	begin := 0
 	for i := range ops {
@@ -263,7 +263,8 @@ func (x *anomalyFinder) eachTransaction(ops []int, visit func(turn []int)) {
 	}
 }
 
-// addTailEdges adds the steps to the writes of the tails, now that it is known which of them happened.
+// addTailEdges adds the edges into the writes of each tail. It must run after all keys are examined, because only
+// then is it known which of these writes took effect.
 func (x *anomalyFinder) addTailEdges() {
 	for _, tail := range x.tails {
 		writes := slices.DeleteFunc(tail.writes, func(i int) bool { return !x.happened(i) })
@@ -280,7 +281,7 @@ func (x *anomalyFinder) addTailEdges() {
 	}
 }
 
-// addNonCycles adds the anomalies that are no cycles, the plainest first. Every level forbids them.
+// addNonCycles adds the anomalies that are not cycles to the result, simplest first. Every level forbids them.
 func (x *anomalyFinder) addNonCycles() {
 	for _, name := range []string{
 		anomalyGarbage, anomalyAborted, anomalyDirty, anomalyDuplicate, anomalyFuture,
@@ -292,8 +293,8 @@ func (x *anomalyFinder) addNonCycles() {
 	}
 }
 
-// addCycles adds the cycles. If none of them and no fault violates snapshot isolation, the writes
-// whose order no read shows may still do so.
+// addCycles adds the cycles to the result. If nothing found so far violates snapshot isolation, it also searches the
+// possible orders of the unordered writes, since each order may lead to a violation.
 func (x *anomalyFinder) addCycles(tangles adya.Tangles, limits Limits) {
 	for _, f := range tangles.Cycles() {
 		story := x.newExplainer()

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// anomalyBrute tries every way to run a small history on a store of snapshots in which the first
-// committer wins. For the serializable levels only one transaction runs at a time.
+// anomalyBrute tries every execution of a small history on a snapshot store with first-committer-wins. For the
+// serializable levels only one transaction runs at a time.
 type anomalyBrute struct {
 	h       History
 	all     [][]int
@@ -27,7 +27,7 @@ func anomalyExplains(h History, level Level) bool {
 	return b.from(anomalyMoment{}, make([]map[string][]string, len(b.all)))
 }
 
-// from goes on from a moment; pending has the writes of the transactions that run.
+// from continues the search from state m. pending holds the writes of the running transactions.
 func (b anomalyBrute) from(m anomalyMoment, pending []map[string][]string) bool {
 	name := fmt.Sprint(m, pending)
 	if b.refuted[name] {
@@ -69,7 +69,7 @@ func (b anomalyBrute) merge(values, writes map[string][]string) map[string][]str
 	return merged
 }
 
-// run returns what a transaction writes, or nil if it would not read what it has read.
+// run returns the writes of a transaction, or nil if its reads do not match the snapshot.
 func (b anomalyBrute) run(ops []int, snapshot map[string][]string) map[string][]string {
 	writes := make(map[string][]string)
 	for _, i := range ops {

@@ -9,24 +9,25 @@ import (
 // anomalyElement is an element that was appended to a list, or read in it.
 type anomalyElement struct {
 	text    string
-	appends int // how many there are that did not fail
+	appends int // number of its appends that did not fail
 	op      int // one of those, else one that failed, else None
 
-	// Within the transaction of its append: the element before it, and the append after it or None.
+	// Within the transaction that appended it: the previous element, and the next append or None.
 	previous *anomalyElement
 	followed int
 
-	lastRead, times int // the last read that was spelled out and has it, or None; and how often
+	lastRead, times int // the last resolved read that contains it, or None; and how often
 }
 
-// unique reports whether it is known which append a read of the element has seen.
+// unique reports whether the element has exactly one append, so that reads can be attributed to it.
 func (e *anomalyElement) unique() bool { return e.appends == 1 }
 
-// anomalySequence is a list that was read, spelled out. It serves for all its prefixes.
+// anomalySequence is a list that was read, with each element resolved to its append. It is reused for all prefixes of
+// the list.
 type anomalySequence struct {
 	elements []*anomalyElement
-	appends  []int // of each element; None if it is not sure, or was there before
-	twice    int   // where an element is there more often than it was appended; else the length
+	appends  []int // by element; None if ambiguous or a repetition
+	twice    int   // first index at which an element occurs too often, or the length
 }
 
 // anomalyList examines one key that holds a list.
@@ -35,10 +36,10 @@ type anomalyList struct {
 	elements   map[string]*anomalyElement
 	longest    int // the read of the longest list, or None
 	order      anomalySequence
-	following  []int // by length of a prefix: the first append of the order that it lacks, or None
+	following  []int // by prefix length: the first append after that prefix, or None
 	tail       anomalyTail
 	disordered bool
-	updates    map[List][]int // the first two transactions that read it and appended: read, append, …
+	updates    map[List][]int // by list: read, append, … of the first two transactions that extended it
 }
 
 func (x *anomalyFinder) examineList(ops []int) {
@@ -79,7 +80,7 @@ func (l *anomalyList) element(text string) *anomalyElement {
 	return e
 }
 
-// collect notes the appends of one transaction.
+// collect records the appends of one transaction.
 func (l *anomalyList) collect(turn []int) {
 	var previous *anomalyElement
 	for _, i := range turn {
@@ -103,7 +104,7 @@ func (l *anomalyList) collect(turn []int) {
 	}
 }
 
-// resolve finds the appends of all that a read returned.
+// resolve finds the append of each element that a read returned.
 func (l *anomalyList) resolve(read int) anomalySequence {
 	s := anomalySequence{twice: None}
 	for text := range l.ops[read].List.All() {
@@ -129,7 +130,7 @@ func (l *anomalyList) resolve(read int) anomalySequence {
 	return s
 }
 
-// disorder counts the key, once, as one whose appends have no order.
+// disorder counts an incompatible-order anomaly, at most once per key.
 func (l *anomalyList) disorder(tell func(*anomalyExplainer)) {
 	if !l.disordered {
 		l.disordered = true
@@ -137,7 +138,7 @@ func (l *anomalyList) disorder(tell func(*anomalyExplainer)) {
 	}
 }
 
-// addOrderEdges adds the steps from each append of the longest list to the next.
+// addOrderEdges adds an edge from each append of the longest list to the next.
 func (l *anomalyList) addOrderEdges() {
 	aborted := None
 	for at, op := range l.order.appends {
@@ -167,7 +168,7 @@ func (l *anomalyList) addOrderEdges() {
 // examineTransaction examines the reads of one transaction.
 func (l *anomalyList) examineTransaction(turn []int) {
 	var own []int                   // its appends so far
-	earlier, earlierSeen := None, 0 // its last read, and how many elements of others that had
+	earlier, earlierSeen := None, 0 // its last read, and the number of foreign elements in it
 	for _, i := range turn {
 		if l.ops[i].Kind == Append {
 			own = append(own, i)
@@ -193,8 +194,8 @@ func (l *anomalyList) examineTransaction(turn []int) {
 	}
 }
 
-// examineRead finds the faults and the steps of a read that follows some appends of its own. It
-// returns how many elements precede those, and whether the read agrees with its own transaction.
+// examineRead finds the anomalies and edges of a read. own lists the earlier appends of the same transaction. It
+// returns the number of elements before those appends, and whether the read is consistent with its own transaction.
 func (l *anomalyList) examineRead(read int, own []int) (seen int, sound bool) {
 	list, s := l.ops[read].List, l.order
 	fits := l.ops[l.longest].List.HasPrefix(list)
@@ -232,7 +233,7 @@ func (l *anomalyList) examineRead(read int, own []int) (seen int, sound bool) {
 		}
 	}
 	switch {
-	case !fits || len(own) > 0: // what it lacks comes after its own append, which says more
+	case !fits || len(own) > 0: // missing elements follow its own append, which is a stronger edge
 	case l.following[length] != None:
 		l.graph.Add(adya.RW, read, l.following[length])
 	default:
@@ -241,8 +242,8 @@ func (l *anomalyList) examineRead(read int, own []int) (seen int, sound bool) {
 	return seen, true
 }
 
-// examineElements counts a read once for each kind of element that it cannot have seen. It reports
-// whether its own transaction appends one of them later.
+// examineElements counts one anomaly for each kind of impossible element in a read. It reports whether the read
+// contains an element that its own transaction appends later.
 func (l *anomalyList) examineElements(read int, elements []*anomalyElement) (future bool) {
 	garbage, aborted := false, false
 	for _, e := range elements {

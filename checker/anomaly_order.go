@@ -6,7 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/adya"
 )
 
-// addSessionEdges puts each transaction after the acknowledged ones before it in its session.
+// addSessionEdges orders each transaction after the earlier acknowledged transactions of its session.
 func (x *anomalyFinder) addSessionEdges() {
 	var sessions [][]adya.Span
 	numbers := make(map[int]int)
@@ -27,7 +27,7 @@ func (x *anomalyFinder) addSessionEdges() {
 	}
 }
 
-// addTokenEdges puts each operation that was sent with a token after its origin.
+// addTokenEdges orders each operation that carried a token after the token's origin.
 func (x *anomalyFinder) addTokenEdges() {
 	got := x.history.origins()
 	for i := range x.ops {
@@ -37,7 +37,7 @@ func (x *anomalyFinder) addTokenEdges() {
 	}
 }
 
-// addRealTimeEdges puts each transaction after those that were acknowledged before it was sent.
+// addRealTimeEdges orders each transaction after those that were acknowledged before it was sent.
 func (x *anomalyFinder) addRealTimeEdges() {
 	spans := make([]adya.Span, 0, len(x.transactions))
 	untimed := 0
@@ -45,7 +45,7 @@ func (x *anomalyFinder) addRealTimeEdges() {
 		if !x.happened(ops[0]) {
 			continue
 		}
-		// A transaction without an answer needs no time for it, and may have been sent at 0.
+		// An unacknowledged transaction needs no return time, and may have been sent at time 0.
 		sent, returnedAt := x.times(ops)
 		if x.ops[ops[0]].Outcome == Acknowledged && (returnedAt < sent || sent == 0 && returnedAt == 0) {
 			untimed++
@@ -60,7 +60,7 @@ func (x *anomalyFinder) addRealTimeEdges() {
 	}
 }
 
-// times returns when a transaction was sent and when it was answered; 0 if that is unknown.
+// times returns when a transaction was invoked and when it returned, or zeros if unknown.
 func (x *anomalyFinder) times(ops []int) (sent, returnedAt int64) {
 	known := false
 	for _, i := range ops {
@@ -75,7 +75,7 @@ func (x *anomalyFinder) times(ops []int) (sent, returnedAt int64) {
 	return sent, returnedAt
 }
 
-// span places a transaction on a scale. One without an answer never ends.
+// span returns the interval of a transaction. The interval of an unacknowledged one never ends.
 func (x *anomalyFinder) span(ops []int, begin, end int64) adya.Span {
 	if x.ops[ops[0]].Outcome != Acknowledged {
 		end = math.MaxInt64

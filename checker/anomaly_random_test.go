@@ -53,7 +53,7 @@ func anomalyRandom(rng *rand.Rand) History {
 // anomalyFillReads fills in the reads of one key.
 func anomalyFillReads(rng *rand.Rand, h History, key string, moment []int, skew int) {
 	var ops []*Operation
-	at := make(map[int]int) // by transaction: when it gets at this key
+	at := make(map[int]int) // by transaction: when it accesses this key
 	for i := range h.Operations {
 		if op := &h.Operations[i]; op.Key == key {
 			ops, at[op.Transaction] = append(ops, op), moment[op.Transaction-1]+rng.IntN(1+2*skew)
@@ -78,7 +78,7 @@ func anomalyFillReads(rng *rand.Rand, h History, key string, moment []int, skew 
 	}
 }
 
-// anomalyRuns is how many random histories a test tries; ANOMALY_HISTORIES asks for more.
+// anomalyRuns returns how many random histories a test tries. ANOMALY_HISTORIES can raise it.
 func anomalyRuns(usual int) int {
 	asked, _ := strconv.Atoi(os.Getenv("ANOMALY_HISTORIES"))
 	return max(asked, usual)
@@ -122,7 +122,7 @@ func TestAnomaliesAgainstAllExecutions(t *testing.T) {
 	t.Log(hits)
 }
 
-// TestAnomaliesThatAreSure blurs the histories: it repeats elements, and turns lists into registers.
+// TestAnomaliesThatAreSure makes the histories ambiguous by repeating elements and turning lists into registers.
 func TestAnomaliesThatAreSure(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 49))
 	violated := 0
@@ -150,7 +150,7 @@ func anomalyBlur(rng *rand.Rand, h History) (registers bool) {
 		n, _ := strconv.Atoi(text)
 		return strconv.Itoa(n % names)
 	}
-	found := make(map[string]string) // by key: what was last read
+	found := make(map[string]string) // by key: the last version read
 	for i := range h.Operations {
 		op := &h.Operations[i]
 		var list []string
@@ -179,8 +179,8 @@ func anomalyBlur(rng *rand.Rand, h History) (registers bool) {
 	return registers
 }
 
-// TestStrictSerializabilityImpliesTheWeakLevels holds two deciders against each other. Judge relies on
-// their agreement when it skips a level.
+// TestStrictSerializabilityImpliesTheWeakLevels compares two independent algorithms. Judge relies on their agreement
+// when it skips a level.
 func TestStrictSerializabilityImpliesTheWeakLevels(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 49))
 	for range anomalyRuns(2_000) {

@@ -4,23 +4,23 @@ import "github.com/sequitur-kv/sequitur/checker/internal/adya"
 
 // anomalyVersion is a version of a register.
 type anomalyVersion struct {
-	writes   int   // how many there are that did not fail
+	writes   int   // number of its writes that did not fail
 	op       int   // one of those, else one that failed
 	followed int   // the next write of the key in the transaction of op, or None
-	reads    []int // that returned it
+	reads    []int // the reads that returned it
 	updates  []int // the writes of the transactions that had read it
 }
 
-// anomalyRegister examines one key that holds a register. Little is sure about the order of its
-// writes: all follow the initial state, and each follows what its transaction had read.
+// anomalyRegister examines one key that holds a register. Little is known about the order of its writes: all of them
+// follow the initial state, and each follows the version that its transaction read.
 type anomalyRegister struct {
 	*anomalyFinder
 	versions       map[string]*anomalyVersion
 	written        []*anomalyVersion
 	initial        anomalyVersion
 	all            []int // the writes that did not fail
-	emptied        bool  // a read of nothing need not have returned the initial state
-	hasUnversioned bool  // a read may have returned a write that names no version
+	emptied        bool  // an empty read may have seen a deletion, not the initial state
+	hasUnversioned bool  // a read may have returned a write without a version
 }
 
 func (x *anomalyFinder) examineRegister(ops []int) {
@@ -37,7 +37,7 @@ func (x *anomalyFinder) examineRegister(ops []int) {
 		anomalyTail{last: None, writes: r.initial.updates, rivals: true})
 }
 
-// collect notes the writes of one transaction.
+// collect records the writes of one transaction.
 func (r *anomalyRegister) collect(turn []int) {
 	var previous *anomalyVersion
 	for _, i := range turn {
@@ -63,9 +63,9 @@ func (r *anomalyRegister) collect(turn []int) {
 	}
 }
 
-// examineTransaction examines the reads of one transaction. A Swap is a read and then a write.
+// examineTransaction examines the reads of one transaction. A Swap is a read followed by a write.
 func (r *anomalyRegister) examineTransaction(turn []int) {
-	var source *anomalyVersion // what it has read of others
+	var source *anomalyVersion // the version that it read from another transaction
 	earlier, own := None, None // that read, and its last write
 	for _, i := range turn {
 		op := &r.ops[i]
@@ -92,7 +92,7 @@ func (r *anomalyRegister) examineTransaction(turn []int) {
 	}
 }
 
-// observedVersion returns the version that a Read or a Swap has found.
+// observedVersion returns the version that a Read returned or a Swap expected.
 func observedVersion(op *Operation) string {
 	if op.Kind == Swap {
 		return op.Expected
@@ -108,7 +108,8 @@ func (r *anomalyRegister) examineOwn(read, write int) {
 	}
 }
 
-// examineRead returns the version of another transaction that a read has returned, if that is sure.
+// examineRead returns the version that a read observed from another transaction, or nil if that is ambiguous or
+// anomalous.
 func (r *anomalyRegister) examineRead(read int) *anomalyVersion {
 	found := observedVersion(&r.ops[read])
 	v := r.versions[found]

@@ -65,7 +65,7 @@ func anomalyNotation(h History) string {
 
 func anomalyLevels() []Level { return []Level{SnapshotIsolation, Serializable, StrictSerializable} }
 
-// runAnomalies prints the verdicts and the stories. The verdicts are also put to the exhaustive search.
+// runAnomalies prints the verdicts and explanations. It also confirms the verdicts by exhaustive search.
 func runAnomalies(t *testing.T, d *datadriven.TestData) string {
 	h := anomalyParse(d.Input)
 	var limits Limits

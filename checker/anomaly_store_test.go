@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// anomalyStore is a store of lists with one of three levels. Serializable checks at the commit that
-// nothing it has touched has changed, SnapshotIsolation only what it has written. ReadCommitted reads
-// the latest commit, and locks what it writes.
+// anomalyStore is a store of lists with one of three levels. At commit, Serializable validates all keys that the
+// transaction accessed, and SnapshotIsolation only those it wrote. ReadCommitted reads the latest commit and locks
+// the keys it writes.
 type anomalyStore struct {
 	level   Level
 	rng     *rand.Rand
@@ -22,7 +22,7 @@ type anomalyStore struct {
 	active  []int // the keys in use; a full one is replaced
 }
 
-// anomalyClient is a transaction that runs.
+// anomalyClient is a running transaction.
 type anomalyClient struct {
 	ops   []Operation
 	keys  []int // of each operation

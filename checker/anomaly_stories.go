@@ -44,7 +44,7 @@ func (s *anomalyExplainer) intermediate(read, write, next int) {
 	s.addLine(s.read(read), ", as it was after ", s.label(write), " ", s.wrote(write), " and before it ", s.wrote(next))
 }
 
-// missedOwnWrites tells of a read that does not show the writes before it in its transaction.
+// missedOwnWrites explains a read that does not reflect the earlier writes of its own transaction.
 func (s *anomalyExplainer) missedOwnWrites(read int, own []int) {
 	s.begin("a transaction did not see its own writes as it made them", append(slices.Clone(own), read)...)
 	if s.ops[read].Kind != ReadList {
@@ -71,7 +71,8 @@ func (s *anomalyExplainer) forked(first, second int) {
 		" and ", anomalyText(b), " for ", s.label(second))
 }
 
-// markDifference returns the first place where two lists have different elements, and those.
+// markDifference finds the first index at which two lists differ. It marks the two elements for display and returns
+// them with the index.
 func (s *anomalyExplainer) markDifference(first, second int) (at int, a, b string) {
 	one, other := slices.Collect(s.ops[first].List.All()), slices.Collect(s.ops[second].List.All())
 	for at := range min(len(one), len(other)) {
@@ -95,7 +96,7 @@ func (s *anomalyExplainer) lost(read, write, otherRead, otherWrite int) {
 		", so the one that appended later had not seen the append of the other")
 }
 
-// cycle tells of transactions that each have to come before the next.
+// cycle explains a dependency cycle between transactions.
 func (s *anomalyExplainer) cycle(class adya.Class, cycle []adya.Step) {
 	sentence := [...]string{
 		adya.G0:           "transactions wrote in an order that contradicts itself",
@@ -120,7 +121,7 @@ func (s *anomalyExplainer) cycle(class adya.Class, cycle []adya.Step) {
 	s.arrows(cycle)
 }
 
-// shorten makes one step of those that follow a list from append to append.
+// shorten merges consecutive write-write edges along one list into a single edge.
 func (s *anomalyExplainer) shorten(cycle []adya.Step) []adya.Step {
 	joins := func(a, b adya.Step) bool {
 		return a.Kind == adya.WW && b.Kind == adya.WW && s.ops[a.To].Key == s.ops[b.From].Key &&
@@ -140,8 +141,8 @@ func (s *anomalyExplainer) shorten(cycle []adya.Step) []adya.Step {
 	return short
 }
 
-// alternatives tells of writes in an unknown order, where each order closes one of the cycles. The
-// anomaly has no edges, since no single cycle is sure.
+// alternatives explains writes whose order is unknown, where every order closes one of the given cycles. The anomaly
+// has no Edges, because no single cycle is certain.
 func (s *anomalyExplainer) alternatives(cases [][]adya.Step) {
 	const sentence = "in whichever order some transactions wrote a key, one missed a write that comes before it"
 	told := cases[:min(len(cases), anomalyShown)]

@@ -11,7 +11,8 @@ import (
 // anomalyShown is how many elements of a list, or operations of a transaction, are shown in full.
 const anomalyShown = 6
 
-// anomalyExplainer puts one anomaly into words: a sentence, the transactions, and what they show.
+// anomalyExplainer builds the explanation of one anomaly: a summary sentence, the transactions involved, and the
+// evidence.
 type anomalyExplainer struct {
 	*anomalyFinder
 	sentence string
@@ -19,7 +20,7 @@ type anomalyExplainer struct {
 	numbers  map[int32]int // by transaction
 	cited    map[int]bool  // by operation
 	witness  []int
-	marked   map[string]bool // the elements that long lists have to show
+	marked   map[string]bool // elements to show even in an abridged list
 	proof    strings.Builder
 	edges    []Edge
 	scale    *timetext.Scale // nil until timeScale is called
@@ -44,7 +45,8 @@ func (s *anomalyExplainer) begin(sentence string, ops ...int) {
 	}
 }
 
-// timeScale returns the way to write the times of the cast, which has to be complete.
+// timeScale returns the format for the times of the involved transactions. Call it only after all of them have been
+// introduced.
 func (s *anomalyExplainer) timeScale() timetext.Scale {
 	if s.scale == nil {
 		var times []int64
@@ -67,12 +69,12 @@ func (s *anomalyExplainer) cite(i int) {
 	}
 }
 
-// addLine adds a line below the transactions.
+// addLine adds a line of evidence below the list of transactions.
 func (s *anomalyExplainer) addLine(parts ...string) {
 	s.proof.WriteString(strings.Join(parts, "") + "\n")
 }
 
-// anomaly returns what was told. It has no count yet.
+// anomaly returns the finished Anomaly, without its Count.
 func (s *anomalyExplainer) anomaly(name string) Anomaly {
 	var b strings.Builder
 	b.WriteString(name + ": " + s.sentence + "\n")
@@ -88,7 +90,7 @@ func (s *anomalyExplainer) anomaly(name string) Anomaly {
 	return Anomaly{Name: name, Story: b.String() + s.proof.String(), Edges: s.edges, Witness: s.witness}
 }
 
-// anomalyText is a text of the user as one word: in quotes if it is empty or has a space.
+// anomalyText formats user data as a single word, quoting it if it is empty or contains a space.
 func anomalyText(text string) string {
 	if text = clip(text); text == "" || strings.Contains(text, " ") {
 		return `"` + text + `"`
@@ -96,7 +98,8 @@ func anomalyText(text string) string {
 	return text
 }
 
-// label names the transaction of an operation, by its session if it was not introduced.
+// label returns the name of operation i's transaction, such as T1, or its session if the transaction was not
+// introduced.
 func (s *anomalyExplainer) label(i int) string {
 	if number := s.numbers[s.owner[i]]; number != 0 {
 		return "T" + decimal(int64(number))
@@ -111,7 +114,7 @@ func (s *anomalyExplainer) session(i int) string {
 	return "session " + anomalyText(s.history.SessionName(s.ops[i].Session))
 }
 
-// details is what is known of the line, the node and the time of some operations.
+// details returns the source line, node and time of some operations, where known.
 func (s *anomalyExplainer) details(ops []int) []string {
 	var known []string
 	first := &s.ops[ops[0]]
@@ -136,7 +139,7 @@ func (s *anomalyExplainer) details(ops []int) []string {
 	return known
 }
 
-// heading says where to find a transaction, and how it ended unless it was acknowledged.
+// heading identifies a transaction, and gives its outcome unless it was acknowledged.
 func (s *anomalyExplainer) heading(ops []int) string {
 	parts := append([]string{s.session(ops[0])}, s.details(ops)...)
 	if s.failed(ops[0]) {
@@ -147,7 +150,8 @@ func (s *anomalyExplainer) heading(ops []int) string {
 	return strings.Join(parts, ", ")
 }
 
-// anomalyAbridge tells so many things. Of many, it tells only those that matter.
+// anomalyAbridge formats n items. If there are more than anomalyShown, it replaces each run of items that do not
+// matter with an ellipsis.
 func anomalyAbridge(n int, matters func(int) bool, tell func(int) string) []string {
 	var told []string
 	for i := range n {
@@ -160,7 +164,7 @@ func anomalyAbridge(n int, matters func(int) bool, tell func(int) string) []stri
 	return told
 }
 
-// describeOps tells the operations of a transaction.
+// describeOps describes the operations of a transaction.
 func (s *anomalyExplainer) describeOps(ops []int) string {
 	return strings.Join(anomalyAbridge(len(ops), func(i int) bool { return s.cited[ops[i]] }, func(at int) string {
 		i := ops[at]
@@ -184,7 +188,7 @@ func (s *anomalyExplainer) describeOps(ops []int) string {
 
 func (s *anomalyExplainer) key(i int) string { return anomalyText(s.ops[i].Key) }
 
-// written is the element or the version of a write.
+// written returns the element or version that operation i wrote.
 func (s *anomalyExplainer) written(i int) string {
 	switch op := &s.ops[i]; {
 	case op.Kind == Delete:
@@ -196,7 +200,7 @@ func (s *anomalyExplainer) written(i int) string {
 	}
 }
 
-// wrote is a write as what its transaction did.
+// wrote describes a write as a verb phrase: "appended 3 to x".
 func (s *anomalyExplainer) wrote(i int) string {
 	switch s.ops[i].Kind {
 	case Append:
@@ -208,7 +212,7 @@ func (s *anomalyExplainer) wrote(i int) string {
 	return "wrote " + s.key(i) + " = " + s.written(i)
 }
 
-// found is the key of a read with what it returned.
+// found returns the key and result of a read: "x = [1 2]".
 func (s *anomalyExplainer) found(i int) string {
 	op := &s.ops[i]
 	if op.Kind != ReadList {
@@ -223,10 +227,10 @@ func (s *anomalyExplainer) found(i int) string {
 	return s.key(i) + " = [" + strings.Join(told, " ") + "]"
 }
 
-// read is a read as a clause.
+// read describes a read as a clause: "T1 read x = [1 2]".
 func (s *anomalyExplainer) read(i int) string { return s.label(i) + " read " + s.found(i) }
 
-// arrows draws a cycle.
+// arrows writes the edges of a cycle, one per line.
 func (s *anomalyExplainer) arrows(cycle []adya.Step) {
 	arrows := make([]arrow, len(cycle))
 	for i, step := range cycle {
@@ -239,7 +243,7 @@ func (s *anomalyExplainer) arrows(cycle []adya.Step) {
 	}
 }
 
-// why tells what makes a step hold.
+// why returns the justification of an edge.
 func (s *anomalyExplainer) why(step adya.Step) string {
 	from, to := step.From, step.To
 	switch step.Kind {

@@ -4,11 +4,11 @@ package checker
 type listOrders struct {
 	longest  []int32   // by key: the read, or None
 	elements [][]int32 // by key: the append of each element of that read; None if there is none
-	before   []int32   // by append: the one before it, or None. Unread ones follow the last that was read
-	repeated []int32   // by key: the place of the first element that stands twice, or None
+	before   []int32   // by append: its predecessor, or None. Unread appends follow the last one read
+	repeated []int32   // by key: the index of the first repeated element, or None
 }
 
-// newListOrders reads the orders off an index, or sets its reason for being unsupported.
+// newListOrders derives the list orders from x. If the history is unsupported, it sets x.unsupported and returns nil.
 func newListOrders(x *index) *listOrders {
 	keys := len(x.keys)
 	o := &listOrders{
@@ -42,7 +42,7 @@ func newListOrders(x *index) *listOrders {
 	return o
 }
 
-// chain finds the appends of the elements, and sets before.
+// chain resolves each element to its append and fills in before.
 func (o *listOrders) chain(x *index) {
 	seen := make([]bool, len(x.key))
 	last := nones(len(o.longest))

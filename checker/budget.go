@@ -2,16 +2,16 @@ package checker
 
 import "fmt"
 
-// What a check takes for each thing that it holds, in bytes, with the room that slices grow into.
+// Estimated memory per item of a check, in bytes, including spare slice capacity.
 const (
 	operationBytes = 90
 	linkBytes      = 20
-	rowBytes       = 56 // beside its components
+	rowBytes       = 56 // excluding its components
 	conflictBytes  = 32
-	excerptBytes   = 600 // an operation that is copied, and judged again
+	excerptBytes   = 600 // per operation that is copied and checked again
 )
 
-// budget is what is left of the limits for one level.
+// budget tracks the memory and steps that remain for checking one level.
 type budget struct {
 	limits       Limits
 	bytes, steps int64
@@ -23,7 +23,7 @@ func newBudget(x *index, limits Limits) *budget {
 	return &budget{limits: limits, bytes: limits.bytes() - held, steps: limits.steps(), effort: witnessEffort}
 }
 
-// linksHeld is how many links take memory. Those of lists have their room from the start.
+// linksHeld returns the number of links that occupy memory. With lists, all are allocated up front.
 func (x *index) linksHeld() int {
 	if x.lists {
 		return cap(x.links)
@@ -33,17 +33,17 @@ func (x *index) linksHeld() int {
 
 func (b *budget) spend(bytes int64) { b.bytes -= bytes }
 
-// release returns bytes. A budget that was exhausted stays so.
+// release gives bytes back to the budget. An exhausted budget stays exhausted.
 func (b *budget) release(bytes int64) {
 	if !b.exhausted() {
 		b.bytes += bytes
 	}
 }
 
-// exhausted reports whether more memory was needed than there is.
+// exhausted reports whether the memory limit was exceeded.
 func (b *budget) exhausted() bool { return b.bytes < 0 }
 
-// work counts steps, and reports whether there were enough.
+// work charges steps to the budget and reports whether it is still within the step limit.
 func (b *budget) work(steps int) bool {
 	b.steps -= int64(steps)
 	return b.steps >= 0

@@ -2,8 +2,8 @@ package checker
 
 import "fmt"
 
-// CheckCausal decides whether a history is causally convergent, within the default limits. The error
-// wraps ErrMalformed and says what is wrong with the recording: nothing is decided then.
+// CheckCausal decides whether a history is causally convergent, within the default limits. If the history is
+// malformed, nothing is decided, and the error wraps ErrMalformed and describes the problem.
 func CheckCausal(history History) (Verdict, error) {
 	return CheckCausalWithin(history, Limits{})
 }
@@ -20,7 +20,7 @@ func CheckCausalWithin(history History, limits Limits) (Verdict, error) {
 // check decides the levels that need no real time and no serial order, for one history.
 type check struct {
 	limits  Limits
-	index   *index   // nil if the history is too large to look at
+	index   *index   // nil if the history exceeds the limits
 	refusal Verdict  // if its Reason is set, it is the verdict on all levels
 	graph   *graph   // nil if there are choices
 	chooser *chooser // nil if there are none
@@ -71,7 +71,7 @@ func (c *check) decide(level Level) Verdict {
 	return v
 }
 
-// decide returns the verdict on a level, for the choices that the graph was made with.
+// decide returns the verdict on a level, given the choices that the graph was built with.
 func (g *graph) decide(level Level) Verdict {
 	var v Verdict
 	switch {
@@ -93,10 +93,10 @@ func (g *graph) decide(level Level) Verdict {
 	return g.complete(v)
 }
 
-// causalMemory prefers the witness of a weaker level, which is easier to see.
+// causalMemory decides CausalMemory. It prefers the witness of a weaker level, which is easier to understand.
 func (g *graph) causalMemory() Verdict {
 	views := g.views(CausalMemory)
-	if views.OK() && !g.uncertain { // the swaps of unknown outcome are in no view
+	if views.OK() && !g.uncertain { // views do not cover swaps of unknown outcome
 		return views
 	}
 	for _, weaker := range []Level{Causal, LevelMonotonicReads} {

@@ -47,7 +47,7 @@ func TestMalformedHistories(t *testing.T) {
 	}
 }
 
-// TestLimits takes away memory step by step: the verdict is right or undecided, and both occur.
+// TestLimits lowers the memory limit step by step. The verdict must be correct or undecided, and both must occur.
 func TestLimits(t *testing.T) {
 	h := replicated(7, 2_000, 8, 5)
 	if v, err := CheckCausalWithin(h, Limits{Operations: 1_999}); err != nil || v.Status != Undecided || v.Reason == "" {
@@ -82,7 +82,7 @@ func TestLimits(t *testing.T) {
 func TestLongChains(t *testing.T) {
 	const length = 100_000
 	var h History
-	for i := range length { // A and B answer each other
+	for i := range length { // A and B read each other's writes
 		version := "v" + decimal(int64(i))
 		h.Operations = append(h.Operations,
 			Operation{Session: i % 2, Kind: Write, Key: "x", Version: version, Outcome: Acknowledged},

@@ -2,20 +2,22 @@ package checker
 
 import "slices"
 
-// chooser decides levels for a history in which several writes fit some reads. The question is
-// NP-complete. Guesses find most choices that keep a level, and a complete search does the rest. Only
-// the check of a graph counts: a level holds if one with all choices made keeps it, and it is violated
-// if one with some choices open breaks it, for each way to make the others.
+// chooser decides levels for a history in which some reads match several writes. Each such read is a choice, and the
+// problem is NP-complete. Heuristic guesses find most satisfying assignments, and an exhaustive search handles the
+// rest.
+//
+// Only a graph check is trusted. A level holds if a graph with all choices assigned satisfies it. It is violated if
+// every assignment extends a partial one whose graph already violates it.
 type chooser struct {
 	*index
 	limits Limits
 
-	// These serve all levels. A guess has a write for each choice.
+	// Shared by all levels. A guess assigns a write to each choice.
 	plan       *plan
-	certain    []int32           // the transactions that happened whatever is chosen, in causal order
-	guesses    map[style][]int32 // nil for one that the budget did not allow
+	certain    []int32           // transactions that happened under any assignment, in causal order
+	guesses    map[style][]int32 // nil if the guess exceeded the budget
 	unresolved []int             // some choices that a guesser gave up on
-	good       []int32           // the last guess that kept a level
+	good       []int32           // the last guess that satisfied a level
 
 	level  Level
 	budget *budget
@@ -34,7 +36,7 @@ func (c *chooser) decide(level Level) Verdict {
 	}
 	g, v := c.try(nil)
 	if !v.OK() {
-		return c.explain(nil) // whatever is chosen
+		return c.explain(nil) // violated under any assignment
 	}
 	if c.plan == nil {
 		c.plan, c.certain = newPlan(g, max(1, int(min(c.budget.bytes/8/int64(len(c.head)), 1024)))), g.of
@@ -58,20 +60,20 @@ func (c *chooser) decide(level Level) Verdict {
 	return c.newSearcher().searchAll()
 }
 
-// explain is try with the effort that a clear and minimal witness takes.
+// explain is like try, but spends the extra effort to find a clear, minimal witness.
 func (c *chooser) explain(guess []int32) Verdict {
 	c.budget = newBudget(c.index, c.limits)
 	g, v := c.try(guess)
 	return g.minimal(c.level, v)
 }
 
-// certainGraph returns the graph of what is so whatever is chosen.
+// certainGraph returns the graph of the dependencies that hold under any assignment.
 func (c *chooser) certainGraph() *graph {
 	c.set(nil)
 	return newGraph(c.index, newBudget(c.index, c.limits))
 }
 
-// styles returns the guesses to try for the level. The last one is the nearest to it.
+// styles returns the guessing styles to try for the level. The last one models the level most closely.
 func (c *chooser) styles() []style {
 	switch c.level {
 	case CausalConvergence:
@@ -93,7 +95,7 @@ func (c *chooser) latestWrites() []int32 {
 	return guess
 }
 
-// guessIn returns the guess of a style, or nil.
+// guessIn returns the cached guess for a style, computing it if needed. It returns nil if the budget is too small.
 func (c *chooser) guessIn(s style) []int32 {
 	guess, known := c.guesses[s]
 	if !known {
@@ -103,7 +105,7 @@ func (c *chooser) guessIn(s style) []int32 {
 	return guess
 }
 
-// replay runs a guesser with half of the steps that are left. It returns nil if they do not suffice.
+// replay runs a guesser with half of the remaining steps. It returns nil if they are not enough.
 func (c *chooser) replay(s style, a advice) []int32 {
 	share := *c.budget
 	share.steps /= 2
@@ -126,7 +128,7 @@ func (c *chooser) replay(s style, a advice) []int32 {
 	return overlay(c.latestWrites(), g.picked)
 }
 
-// overlay changes a guess to the writes of another one, as far as they are picked.
+// overlay overwrites guess with the assigned entries of picked, and returns it.
 func overlay(guess, picked []int32) []int32 {
 	for i, write := range picked {
 		if write != unpicked {
@@ -136,8 +138,8 @@ func overlay(guess, picked []int32) []int32 {
 	return guess
 }
 
-// repair is for the levels that a guesser knows nothing of. It forbids the picks that a violation rests on
-// and guesses again, until the level holds or half of the steps are spent.
+// repair handles the levels that the guesser does not model. It forbids the picks that a violation depends on and
+// guesses again, until the level holds or half of the steps are spent. It reports whether the level holds.
 func (c *chooser) repair(s style) bool {
 	a := advice{previous: c.guess}
 	for until := c.budget.steps / 2; a.previous != nil && c.budget.steps > until; a.previous = c.replay(s, a) {
@@ -164,10 +166,10 @@ func (c *chooser) repair(s style) bool {
 // unknownWitness reports whether a verdict only names the node at which a view got stuck.
 func (v Verdict) unknownWitness() bool { return v.Edges == nil && v.Rule == CyclicHB }
 
-// guessBytes is what a guess takes for each transaction, beside its clock.
+// guessBytes is the memory that a guess needs per transaction, excluding its clock.
 const guessBytes = 80
 
-// set makes the choices of a guess. It leaves those open that are unpicked, and all if the guess is nil.
+// set applies a guess to the links. Unpicked choices stay open; a nil guess opens all of them.
 func (x *index) set(guess []int32) {
 	for i, choice := range x.choices {
 		l := &x.links[choice.link]
@@ -177,7 +179,7 @@ func (x *index) set(guess []int32) {
 	}
 }
 
-// try judges the history with the choices of a guess.
+// try checks the history under the assignment of a guess.
 func (c *chooser) try(guess []int32) (*graph, Verdict) {
 	const stepsPerTry, stepsPerOperation = 500, 8
 	c.budget.work(stepsPerTry)

@@ -5,21 +5,21 @@ import (
 	"slices"
 )
 
-// searcher is the complete search. It fixes one choice after the other, each time one that the violation
-// of the guess rests on. It recurses once for each, and each costs a check of the history, so the depth
-// stays below the square root of the steps.
+// searcher is the exhaustive backtracking search. It fixes one choice at a time, always one that the current guess's
+// violation depends on. It recurses once per fixed choice, and each level costs a check of the whole history, so the
+// depth stays below the square root of the step limit.
 type searcher struct {
 	*chooser
 	fixed    []int32         // by choice: a write, or unpicked
 	possible map[int][]int32 // by choice: see possibleWrites
 
-	verdict Verdict // why the search ended, unless it ran out of choices
+	verdict Verdict // the result, unless the search exhausted all assignments
 	first   []int32 // the fixed choices of the violation to show
-	future  bool    // that one lets a read return a write of its own future
-	witness []int   // of the violations that ruled choices out
+	future  bool    // first makes a read return a write from its own future
+	witness []int   // union of the witnesses that ruled out assignments
 }
 
-// newSearcher is for a level that holds while all choices are open.
+// newSearcher returns a searcher. The level must hold while all choices are open.
 func (c *chooser) newSearcher() *searcher {
 	return &searcher{chooser: c, fixed: slices.Repeat([]int32{unpicked}, len(c.choices))}
 }
@@ -32,7 +32,7 @@ func (s *searcher) searchAll() Verdict {
 	return s.refutation()
 }
 
-// refutes reports whether each write of one choice breaks the level, whatever else is chosen.
+// refutes reports whether every write for choice i violates the level, regardless of the other choices.
 func (s *searcher) refutes(i int) bool {
 	for _, s.fixed[i] = range s.possibleWrites(i) {
 		if !s.budget.work(0) || s.tryFixed().Status != Violated {
@@ -42,7 +42,7 @@ func (s *searcher) refutes(i int) bool {
 	return true
 }
 
-// tryFixed judges the history with the fixed choices alone, and notes a violation.
+// tryFixed checks the history with only the fixed choices assigned, and records any violation.
 func (s *searcher) tryFixed() Verdict {
 	_, v := s.try(s.fixed)
 	if future := v.Rule == CyclicCO; v.Status == Violated && (s.first == nil || s.future && !future) {
@@ -54,7 +54,7 @@ func (s *searcher) tryFixed() Verdict {
 	return v
 }
 
-// refutation is the verdict when no choice is left.
+// refutation returns the verdict after all assignments have been ruled out.
 func (s *searcher) refutation() Verdict {
 	v := s.explain(s.first)
 	if v.Status == Violated {
@@ -63,8 +63,8 @@ func (s *searcher) refutation() Verdict {
 	return v
 }
 
-// search looks for a way to make the choices that are not fixed. If there is none, it returns the fixed
-// ones that are to blame. Otherwise, and at a limit, the search has ended.
+// search looks for an assignment of the free choices. If there is none, it returns the fixed choices that are
+// responsible. If it finds one or reaches a limit, it sets s.verdict and returns ended = true.
 func (s *searcher) search() (blamed []int, ended bool) {
 	if !s.budget.work(0) {
 		s.verdict = s.limits.outOfSteps("the writes that reads of repeated values returned")
@@ -83,7 +83,7 @@ func (s *searcher) search() (blamed []int, ended bool) {
 
 func (s *searcher) free(choice int) bool { return s.fixed[choice] == unpicked }
 
-// branch is search for fixed choices that keep the level by themselves.
+// branch is like search, for fixed choices that are known not to violate the level by themselves.
 func (s *searcher) branch() (blamed []int, ended bool) {
 	_, v := s.try(overlay(slices.Clone(s.guess), s.fixed))
 	if v.Status != Violated {
@@ -104,7 +104,7 @@ func (s *searcher) branch() (blamed []int, ended bool) {
 	return slices.DeleteFunc(blamed, func(other int) bool { return other == i }), false
 }
 
-// narrowest returns a free choice with few possible writes, among those that a violation rests on.
+// narrowest returns a free choice with few candidate writes, among those that violation v depends on.
 func (s *searcher) narrowest(v Verdict) int {
 	free := slices.DeleteFunc(s.involvedChoices(v), func(i int) bool { return !s.free(i) })
 	if len(free) == 0 {
@@ -126,7 +126,7 @@ func (s *searcher) narrowest(v Verdict) int {
 	})
 }
 
-// involvedChoices returns the choices without which a violation might not be one, the latest first.
+// involvedChoices returns the choices that violation v may depend on, latest first.
 func (c *chooser) involvedChoices(v Verdict) (choices []int) {
 	if v.unknownWitness() {
 		for i := range c.choices {
@@ -173,8 +173,8 @@ func (s *searcher) possibleWrites(i int) []int32 {
 	return writes
 }
 
-// ruledOut returns a test for the writes that a read cannot have returned at the level, whatever else is
-// chosen: those in its future, and those that a write has replaced which it has to see.
+// ruledOut returns a predicate for the writes that read cannot have returned at this level under any assignment:
+// writes in its causal future, and writes overwritten by one that it must see.
 func (c *chooser) ruledOut(read int32) func(write int32) bool {
 	n := c.transaction[read]
 	if !c.acknowledged(n) { // it need not have happened

@@ -10,9 +10,9 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/sample"
 )
 
-// logStore runs ten clients against one log of writes, and lists their operations as they are answered.
-// Each takes effect at a random moment while it is under way. With a lag, reads go to replicas that are
-// up to so many operations behind, but never behind what the client has seen.
+// logStore runs ten clients against one log of writes, and lists their operations in response order. Each takes
+// effect at a random moment while it is in flight. With a lag, reads go to replicas that are up to that many
+// operations behind, but never behind the client's own past.
 func logStore(o sample.Options) checker.History {
 	type entry struct {
 		at      int
@@ -65,7 +65,7 @@ func logStore(o sample.Options) checker.History {
 	return checker.History{Operations: operations}
 }
 
-// resent lets a library send each write up to three times. Only the last attempt gets an answer.
+// resent simulates a library that sends each write up to three times. Only the last attempt gets a response.
 func resent(h checker.History) checker.History {
 	rng := rand.New(rand.NewPCG(3, 3))
 	var operations []checker.Operation

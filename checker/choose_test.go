@@ -19,7 +19,7 @@ func mustJudge(t *testing.T, h checker.History, limits checker.Limits, levels ..
 	return report
 }
 
-// In none of these does the last fitting write before each read keep the level.
+// In each of these histories, matching every read to the latest preceding write violates the level.
 func TestLegalHistoriesWithChoicesHold(t *testing.T) {
 	const n, percent = 10_000, sample.Percent
 	deletions := sample.Options{Operations: n, Deletions: 30 * percent}
@@ -50,7 +50,7 @@ func TestLegalHistoriesWithChoicesHold(t *testing.T) {
 	}
 }
 
-// No guess keeps causal memory here until it is mended.
+// No guess satisfies causal memory here until it is repaired.
 func TestViewsOfHistoriesWithChoices(t *testing.T) {
 	h := sample.History(sample.Options{Operations: 10_000, Deletions: 30 * sample.Percent, Keys: 10, Seed: 1})
 	if v := mustJudge(t, h, checker.Limits{}, checker.CausalMemory).Verdict(checker.CausalMemory); !v.OK() {
@@ -105,7 +105,7 @@ func TestLostUpdatesThatNoChoiceAffects(t *testing.T) {
 	}
 }
 
-// TestRuledOutWritesBreakTheLevel holds the short cut for large histories against checks of small ones.
+// TestRuledOutWritesBreakTheLevel validates the pruning for large histories against full checks of small ones.
 func TestRuledOutWritesBreakTheLevel(t *testing.T) {
 	rng := rand.New(rand.NewPCG(49, 5))
 	count := make(map[checker.Level]int)

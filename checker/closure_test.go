@@ -1,7 +1,7 @@
 package checker
 
-// closure decides causal convergence by the letter of the definitions, with n³ steps and none of the
-// code under test: it is what CheckCausal is compared with.
+// closure is the reference for CheckCausal. It decides causal convergence directly from the definitions, in n³ steps
+// and without any of the code under test.
 type closure struct {
 	operations []Operation
 	takesPart  []bool // by operation
@@ -12,7 +12,7 @@ type closure struct {
 	conflict   matrix // cf
 }
 
-// noSource marks a read of a version that nobody wrote.
+// noSource marks a read of a version that was never written.
 const noSource = -2
 
 type matrix [][]bool
@@ -141,8 +141,8 @@ func (c *closure) rule() Rule {
 	return 0
 }
 
-// memory reports whether the history satisfies causal memory, which is not what CheckCausal demands: for
-// each operation o there is an order of its causal past that explains the reads of o's session up to o.
+// memory reports whether the history satisfies causal memory, which CheckCausal does not require: for each operation
+// o there is an order of its causal past that explains the reads of o's session up to o.
 func (c *closure) memory() bool {
 	if rule := c.rule(); rule != 0 && rule != CyclicCF {
 		return false

@@ -1,9 +1,9 @@
 package checker
 
-// convergence decides CausalConvergence. A read puts each write of its key that it knew before the
-// write that it returned. Nearly all of these conflicts agree with the order of the nodes, so a first
-// sweep looks only for those that do not. A second one collects the conflicts in the regions that they
-// span: no cycle can leave such a region.
+// convergence decides CausalConvergence. A read orders every write of its key in its causal past before the write
+// that it returned. Nearly all of these conflict edges agree with the node order, so a first pass looks only for
+// those that do not. A second pass collects all conflicts in the regions that these edges span, since no cycle can
+// leave such a region.
 func (g *graph) convergence() Verdict {
 	var spans regions
 	uninitialized := false
@@ -56,8 +56,8 @@ func (g *graph) firstOverwriter(n int32) int32 {
 	return earliest
 }
 
-// eachNewer finds for each read of the node being visited the writes of its key that a clock knows,
-// and that come after its source in the order of the nodes: the last one of each lane.
+// eachNewer calls found for each read of the current node n and each lane's last write of the same key that is in c's
+// past and follows the read's source in node order.
 func (s *clockPass) eachNewer(n int32, c clock, found func(l *link, t int32)) {
 	if !s.doubts[n] {
 		return

@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Ada reads what Bo has written, and answers it. Cy sees the answer, and then not what was answered.
+// Ada reads Bo's question and replies to it. Cy sees the reply, but not the question.
 func Example() {
 	history := checker.History{
 		Sessions: []string{"Ada", "Bo", "Cy"},

@@ -14,8 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/oracle"
 )
 
-// TestJudgeAgainstExhaustiveSearch shows the first failure of each kind, shrunk. oracle.Parse reads
-// what it prints.
+// TestJudgeAgainstExhaustiveSearch shows the first failure of each kind, shrunk, in the format of oracle.Parse.
 func TestJudgeAgainstExhaustiveSearch(t *testing.T) {
 	count := exhaustiveHistories(t)
 	rng := rand.New(rand.NewPCG(49, 2019))
@@ -62,7 +61,7 @@ func exhaustiveHistories(t *testing.T) int {
 // disagreement is something wrong with the verdicts on a history. Shrinking keeps its kind.
 type disagreement struct{ kind, detail string }
 
-// compareWithOracle judges a history in every way. It returns the report on all levels of the oracle.
+// compareWithOracle checks a history through every entry point. It returns the report on all levels of the oracle.
 func compareWithOracle(h checker.History) (all checker.Report, found *disagreement) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -127,7 +126,7 @@ func (c *comparison) check(how string, levels []checker.Level) (checker.Report, 
 	return report, nil
 }
 
-// stream judges the history as it arrives. It fits, so the verdicts and their indices are those of Judge.
+// stream checks the history with a Stream. It fits, so the verdicts and their indices must equal Judge's.
 func (c *comparison) stream() *disagreement {
 	s := checker.NewStream(checker.Options{Levels: oracle.Levels()})
 	s.Exact = c.history.Exact
@@ -147,7 +146,7 @@ func (c *comparison) stream() *disagreement {
 	return nil
 }
 
-// confirm holds the status and the witness of a verdict against the oracle.
+// confirm compares the status and the witness of a verdict with the oracle.
 func (c *comparison) confirm(how string, level checker.Level, v checker.Verdict) *disagreement {
 	want := checker.Violated
 	if c.held.Has(level) {
@@ -180,8 +179,8 @@ func (c *comparison) confirm(how string, level checker.Level, v checker.Verdict)
 	return &disagreement{fmt.Sprint("witness of ", v.Rule), fmt.Sprintf("%v %s: %v %s", level, how, v.Witness, problem)}
 }
 
-// impliedBy returns what a witness need not list. Lists contradict each other whoever appended to them,
-// but a cut would take the elements out with their appends.
+// impliedBy returns the appends that a witness need not list. Lists contradict each other regardless of their
+// appends, but cutting the history down to the witness would drop the elements along with the appends.
 func impliedBy(h checker.History, v checker.Verdict) (appends []int) {
 	if v.Rule != checker.IncompatibleLists && v.Rule != checker.InternalRead {
 		return nil
@@ -198,7 +197,7 @@ func impliedBy(h checker.History, v checker.Verdict) (appends []int) {
 	return appends
 }
 
-// census counts what the histories have shown.
+// census counts the features and results that the random histories covered.
 type census struct {
 	features         map[oracle.Feature]int
 	holds, violated  map[checker.Level]int

@@ -9,11 +9,11 @@ import (
 	"unicode/utf8"
 )
 
-// ErrForeign is returned when a verdict is explained with another history than the one it is about.
+// ErrForeign is returned by Explain if the history is not the one that the verdict was computed for.
 var ErrForeign = errors.New("checker: the verdict is about another history; pass the one that was checked")
 
-// Explain writes the verdict in words: the guarantee by name, the operations, and why each arrow holds.
-// The history has to be the one that was checked. The error is ErrForeign or that of the writer.
+// Explain writes a description of the verdict: the violated guarantee, the operations involved, and the reason for
+// each edge. h must be the history that was checked. The error is ErrForeign or the writer's error.
 func (v Verdict) Explain(w io.Writer, h History) error {
 	if v.foreign(h) {
 		return ErrForeign
@@ -37,7 +37,7 @@ func (v Verdict) Explain(w io.Writer, h History) error {
 	return err
 }
 
-// subject is a level as the subject of a sentence about a history.
+// subject returns the name of the level as the subject of a sentence about h.
 func (l Level) subject(h History) string {
 	switch {
 	case l == CausalConvergence && slices.ContainsFunc(h.Operations, func(op Operation) bool { return op.Transaction != 0 }):
@@ -65,7 +65,7 @@ func (v Verdict) explainViolation(b *strings.Builder, h History) {
 	}
 }
 
-// foreign reports whether the verdict cannot be about a history.
+// foreign reports whether the verdict cannot belong to h.
 func (v Verdict) foreign(h History) bool {
 	if v.Status != Violated {
 		return false
@@ -85,7 +85,7 @@ func (v Verdict) foreign(h History) bool {
 	return len(v.Edges) == 0 || slices.ContainsFunc(v.Edges, unfounded) || slices.ContainsFunc(v.mentioned(), outside)
 }
 
-// arrow is a line of an explanation: one thing comes before another, because.
+// arrow is one line of an explanation: from precedes to, for the reason why.
 type arrow struct {
 	from, to, why string
 	indent        int
@@ -106,7 +106,7 @@ func (v Verdict) explainPlain(b *strings.Builder, s describer) {
 	writeArrows(b, s.arrows(v.Edges, v.Read, 0))
 }
 
-// summary is the sentence that an overwritten read deserves.
+// summary returns a one-sentence description of a stale read.
 func (v Verdict) summary(s describer) string {
 	op := s.history.Operations[v.Read]
 	read := s.assignment(op.Key, v.Stale) + s.from(v.Read)
@@ -164,8 +164,8 @@ func explainThinAir(b *strings.Builder, s describer, r int) {
 	}
 }
 
-// arrows tells the edges one by one; a read and the write that follows it are one arrow. last is the
-// read at which the path ends, or None.
+// arrows converts edges to arrows. A read and the write that follows it become one arrow. last is the read at which
+// the path ends, or None.
 func (s describer) arrows(edges []Edge, last, indent int) []arrow {
 	var arrows []arrow
 	tell := func(from, to, why string) {
@@ -200,7 +200,7 @@ func (s describer) arrows(edges []Edge, last, indent int) []arrow {
 	return arrows
 }
 
-// response tells what came back in the end.
+// response describes the response to the final read r.
 func (s describer) response(r int) string {
 	op := s.history.Operations[r]
 	who := "it was answered"
@@ -226,7 +226,7 @@ func (s describer) response(r int) string {
 	return text
 }
 
-// did is what a session did to its own write, which the arrow names.
+// did returns the verb phrase for a session's own write, which the arrow already names.
 func (s describer) did(i int) string {
 	if op := s.history.Operations[i]; op.Kind == Delete {
 		return "deleted " + clip(op.Key)
@@ -234,7 +234,7 @@ func (s describer) did(i int) string {
 	return "wrote it"
 }
 
-// at is the node of a write, with a space before; empty when unknown.
+// at returns " at " and the node of a write, or "" if the node is unknown.
 func (s describer) at(i int) string {
 	if node := s.history.Operations[i].Node; node != "" {
 		return " at " + printable(node)
@@ -242,7 +242,7 @@ func (s describer) at(i int) string {
 	return ""
 }
 
-// writeArrows writes the arrows in columns.
+// writeArrows writes the arrows in aligned columns.
 func writeArrows(b *strings.Builder, arrows []arrow) {
 	left, right := 0, 0
 	for _, a := range arrows {

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Final is the version that a key had in the end, on all replicas of its shard. A key that holds
-// nothing is left out, or has the version of its tombstone.
+// Final is the final version of a key on all replicas of its shard. An absent key is omitted, or has the version of
+// its tombstone.
 type Final struct {
 	Key, Version string
 	Stamp        Stamp // zero = unknown
@@ -15,18 +15,18 @@ type Final struct {
 	_ struct{}
 }
 
-// Cause says why a final state cannot be right. The zero value is invalid.
+// Cause is the reason why a final state is wrong. The zero value is invalid.
 type Cause uint8
 
 // The causes of a loss.
 const (
-	HoldsNothing   Cause = iota + 1 // a write happened, and nothing is left of it or of a later one
+	HoldsNothing   Cause = iota + 1 // a write happened, but the key is absent
 	UnknownVersion                  // no write that may have happened created the final version
-	CausallyOlder                   // a later write, which knew the final version, is gone
-	LowerStamp                      // a write with a greater stamp is gone
+	CausallyOlder                   // a write that causally follows the final version was lost
+	LowerStamp                      // a write with a greater stamp was lost
 )
 
-// String returns the cause in words.
+// String returns a description of the cause.
 func (c Cause) String() string {
 	switch c {
 	case HoldsNothing:
@@ -41,21 +41,21 @@ func (c Cause) String() string {
 	return "unknown cause"
 }
 
-// Loss is a key that did not end as its writes demand.
+// Loss is a key whose final state contradicts its writes.
 type Loss struct {
 	Key   string
 	Cause Cause
-	Final Final // what is left; zero when nothing is
+	Final Final // the final version; zero if the key is absent
 
-	// Kept wrote what is left, Lost is a write that should have prevailed over it, and Observer, if
-	// Lost was indeterminate, a read that proves that it happened. Indices into History.Operations, or
+	// Kept is the write that created the final version, and Lost is a write that should have won over it. If Lost was
+	// indeterminate, Observer is a read that proves that it happened. Each is an index into History.Operations, or
 	// None.
 	Kept, Lost, Observer int
 
 	_ struct{}
 }
 
-// Losses is the answer of CheckNothingLost. The zero value is undecided.
+// Losses is the result of CheckNothingLost. The zero value is undecided.
 type Losses struct {
 	Status Status
 	Reason string // why it is Undecided
@@ -64,17 +64,17 @@ type Losses struct {
 	_ struct{}
 }
 
-// OK reports whether nothing was lost. It is false for an undecided answer.
+// OK reports whether nothing was lost. It is false for an undecided result.
 func (l Losses) OK() bool { return l.Status == Holds }
 
-// CheckNothingLost decides whether the final state, sorted by key, keeps every write that happened: those
-// acknowledged, and those indeterminate that an acknowledged read returned. For every key, what is left
-// has to be a write of the history that may have happened. It must not be causally before a write of the
-// key that happened, and none of these may have a greater stamp, as far as stamps are known. Nothing may be
-// left only if no write of the key happened, or if a delete satisfies these conditions.
+// CheckNothingLost checks that the final state, sorted by key, reflects every write that happened: the acknowledged
+// writes, and the indeterminate ones that an acknowledged read returned. The final version of each key must come from
+// a write of the history that may have happened. It must not causally precede a write of the key that happened, and
+// no such write may have a greater stamp, where stamps are known. A key may be absent only if no write of it
+// happened, or if a delete satisfies these conditions.
 //
-// The history is taken as Exact. One with a cycle in co, or with a read out of thin air, is undecided: CheckCausal explains it. The
-// error wraps ErrMalformed.
+// The history is treated as Exact. If it has a cycle in co or a thin-air read, the result is undecided, and
+// CheckCausal explains why. The error wraps ErrMalformed.
 func CheckNothingLost(history History, final []Final) (Losses, error) {
 	for i := 1; i < len(final); i++ {
 		if final[i-1].Key >= final[i].Key {
@@ -107,11 +107,11 @@ func CheckNothingLost(history History, final []Final) (Losses, error) {
 	return result, nil
 }
 
-// finalCheck holds what the check of a final state needs to know about each key.
+// finalCheck holds the per-key state of CheckNothingLost.
 type finalCheck struct {
 	*graph
-	stamp                []Stamp   // by operation, if it is a write: its stamp, also when only a read told it
-	replacedBy           []int32   // by operation, if it may be what is left: a write that knew it, or None
+	stamp                []Stamp   // by write: its stamp, even if only a read reported it
+	replacedBy           []int32   // by candidate final write: a causally later write, or None
 	decisive             [][]int32 // by key: the last write of each lane
 	greatest             []int32   // by key: the write that happened with the greatest stamp, or None
 	deletes              [][]int32 // by key: deletes that may have happened and whose version is known
@@ -138,7 +138,7 @@ func newFinalCheck(g *graph) *finalCheck {
 	return v
 }
 
-// classify sorts the writes of each key by what they are good for.
+// classify fills in the per-key tables from the writes.
 func (v *finalCheck) classify() {
 	for i := range int32(len(v.key)) {
 		op, key := &v.history.Operations[i], v.key[i]
@@ -173,8 +173,8 @@ func (v *finalCheck) classify() {
 	}
 }
 
-// compare finds out which of the writes that may be left were known to a later write of their key. It
-// reports false if the memory does not suffice.
+// compare finds the candidate final writes that causally precede another write of their key. It returns false if it
+// runs out of memory.
 func (v *finalCheck) compare(final []Final) bool {
 	candidates := slices.Clone(v.deletes)
 	for _, f := range final {
@@ -182,7 +182,7 @@ func (v *finalCheck) compare(final []Final) bool {
 			candidates[key] = []int32{v.versions.find(v.index, key, f.Version)}
 		}
 	}
-	unknown := make([][]int32, len(candidates)) // by key: their nodes, ascending, until a write knows them
+	unknown := make([][]int32, len(candidates)) // by key: the nodes of candidates with no known successor, ascending
 	for key, all := range candidates {
 		for _, kept := range all {
 			if kept != None && v.nodeOf(kept) != None && v.replacedBy[kept] == None {
@@ -194,7 +194,8 @@ func (v *finalCheck) compare(final []Final) bool {
 	return v.findKnowing(unknown)
 }
 
-// findKnowing sets replacedBy for the given writers of each key: the first decisive write that knew them.
+// findKnowing sets replacedBy for the given writers of each key to the first decisive write that has them in its
+// causal past.
 func (v *finalCheck) findKnowing(unknown [][]int32) bool {
 	needs := func(n, i int32) bool {
 		return v.isLastWrite(i) && v.replacedBy[i] == None && len(unknown[v.key[i]]) > 0 && unknown[v.key[i]][0] < n
@@ -225,7 +226,7 @@ func (v *finalCheck) findKnowing(unknown [][]int32) bool {
 
 func (v *finalCheck) losses(final []Final) []Loss {
 	var found []Loss
-	left := make([]int, len(v.keys)) // by key: its place in final, plus one
+	left := make([]int, len(v.keys)) // by key: its index in final, plus one
 	var foreign []Loss
 	for i, f := range final {
 		if f.Version == "" {
@@ -259,7 +260,7 @@ func (v *finalCheck) losses(final []Final) []Loss {
 	return append(found, foreign...)
 }
 
-// checkAbsent judges a key of which nothing is left.
+// checkAbsent checks a key that is absent from the final state.
 func (v *finalCheck) checkAbsent(key int) (Loss, bool) {
 	if len(v.decisive[key]) == 0 || v.hasUnversionedDelete[key] {
 		return Loss{}, false
@@ -276,7 +277,7 @@ func (v *finalCheck) checkAbsent(key int) (Loss, bool) {
 	return Loss{Cause: HoldsNothing, Kept: None, Lost: int(lost)}, true
 }
 
-// checkPresent judges a key of which a version is left.
+// checkPresent checks a key that has a final version.
 func (v *finalCheck) checkPresent(key int, final Final) (Loss, bool) {
 	kept := v.versions.find(v.index, int32(key), final.Version)
 	stamp := final.Stamp
@@ -292,8 +293,8 @@ func (v *finalCheck) checkPresent(key int, final Final) (Loss, bool) {
 	return loss, beaten
 }
 
-// beaten reports whether a write that happened should have prevailed over the given one, which may be
-// None when only its stamp is known.
+// beaten reports whether a write that happened should have won over kept. kept may be None if only its stamp is
+// known.
 func (v *finalCheck) beaten(key int, kept int32, stamp Stamp) (Loss, bool) {
 	if kept != None && v.replacedBy[kept] != None {
 		return Loss{Cause: CausallyOlder, Kept: int(kept), Lost: int(v.replacedBy[kept])}, true

@@ -23,7 +23,7 @@ func (c *closure) established(w int) bool {
 	return false
 }
 
-// stamp is what the write or a read of it told.
+// stamp returns the stamp reported by the write or by a read of it.
 func (c *closure) stamp(w int) Stamp {
 	stamp := c.operations[w].Stamp
 	for r, op := range c.operations {
@@ -109,7 +109,7 @@ func randomFinal(rng *rand.Rand, h History) []Final {
 	return final
 }
 
-// compare looks for a key on which the answer and the definition differ.
+// compare looks for a key on which the result differs from the definition.
 func (c *closure) compare(l Losses, final []Final) error {
 	causes, left := make(map[string]Cause), make(map[string]Final)
 	for _, loss := range l.Losses {

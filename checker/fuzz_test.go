@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// FuzzCheckCausal lets bytes choose the operations, valid or not: nothing may panic, and what is decided
-// has to be what the closure says.
+// FuzzCheckCausal derives operations, valid or not, from the input. The check must not panic, and a decided verdict
+// must agree with the closure.
 func FuzzCheckCausal(f *testing.F) {
 	f.Add([]byte("\x00\x01\x01\x01\x01\x00\x01\x01\x02\x01\x01\x00\x01\x01\x01"))
 	f.Add([]byte("\x00\x02\x00\x01\x01\x01\x01\x00\x01\x01\x01\x01\x00\x00\x01\x00\x01\x00\x01\x02"))

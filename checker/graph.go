@@ -2,9 +2,9 @@ package checker
 
 import "slices"
 
-// graph is the transactions that happened, as *nodes* in an order in which each comes after all
-// that it depends on. So a node's number tells what cannot be in its past. The graph uses the links
-// of its index as they are chosen now, and an index has one graph at a time.
+// graph holds the transactions that happened, called nodes, numbered in topological order. A node's causal past
+// therefore contains only smaller numbers. The graph uses the links of its index as they are currently assigned, so
+// an index can have only one graph at a time.
 type graph struct {
 	*index
 	budget *budget
@@ -19,19 +19,19 @@ type graph struct {
 	wrote  []uint8 // how many keys it writes: 0, 1, or 2 for several
 	doubts []bool  // one of its reads is doubtful
 
-	// A lane is a chain of nodes: the acknowledged ones of a session, which lends it its number, or a
-	// single one with an unknown outcome.
+	// A lane is a chain of nodes: either the acknowledged nodes of a session, with the session's number, or a single
+	// node of unknown outcome. laneSession maps each lane to its session.
 	laneSession []int32
 
-	writers     []int32 // key by key: the nodes that write it, ascending
-	written     []int32 // beside writers: the operations; nil if all stand alone
-	firstWriter []int32 // by key; one more ends the last
+	writers     []int32 // grouped by key: the nodes that write it, ascending
+	written     []int32 // parallel to writers: the operations; nil without transactions
+	firstWriter []int32 // by key: its start in writers; has a final sentinel
 
-	broken *link   // the first impossible answer, if there is one
+	broken *link   // the first invalid read, if any
 	cycles []int32 // nodes at which the order had to break a cycle
 
 	byLane  map[int32][]uint64 // see writersByLane
-	scratch []int32            // for sweeps
+	scratch []int32            // reused by clock passes
 }
 
 // onPath marks a transaction in graph.node while its predecessors are being placed.
@@ -57,8 +57,8 @@ func (x *index) isGrouped() bool {
 	return turns < x.sessions && len(x.session) > 4*x.sessions
 }
 
-// keepOrder takes the transactions for the nodes, if all are acknowledged and follow their sources.
-// It reports whether they do.
+// keepOrder uses the transaction order as the node order if all transactions are acknowledged and follow their
+// sources. It reports whether it did.
 func (g *graph) keepOrder() bool {
 	if slices.ContainsFunc(g.traits, func(t traits) bool { return t&acked == 0 }) {
 		return false
@@ -106,8 +106,8 @@ type placement struct {
 	link        int32 // the next one to follow, after the one for session order
 }
 
-// place numbers a transaction after all that it depends on. This also finds the transactions with an
-// unknown outcome that happened.
+// place numbers root after all of its dependencies, by depth-first search. This also discovers which transactions of
+// unknown outcome happened.
 func (g *graph) place(root int32, stack []placement) []placement {
 	g.node[root] = onPath
 	stack = append(stack, placement{root, g.firstLink[root] - 1})
@@ -140,8 +140,8 @@ func (g *graph) place(root int32, stack []placement) []placement {
 	return stack
 }
 
-// interleave sorts the nodes by the length of the longest path to them. It is for histories that list
-// one long session after the other: the nearer the order is to that in time, the less a sweep has to do.
+// interleave sorts the nodes by the length of the longest path to them. It is for histories that list one long
+// session after another: the closer the node order is to time order, the less work a clock pass has.
 func (g *graph) interleave() {
 	depth := make([]int32, len(g.node))
 	start := make([]int32, len(g.of)+1)
@@ -193,7 +193,8 @@ func (g *graph) connect() {
 	}
 }
 
-// listWriters also finds the reads that the order of the nodes does not explain.
+// listWriters builds the per-key lists of writers, and marks as doubtful the reads that the node order does not
+// explain.
 func (g *graph) listWriters() {
 	first := make([]int32, len(g.keys)+2)
 	g.wrote, g.doubts = make([]uint8, len(g.of)), make([]bool, len(g.of))
@@ -234,7 +235,7 @@ func (g *graph) listWriters() {
 	g.firstWriter = first[:len(first)-1]
 }
 
-// nodes is their number.
+// nodes returns the number of nodes.
 func (g *graph) nodes() int32 { return int32(len(g.of)) }
 
 // into returns the links of a node.

@@ -2,19 +2,19 @@ package checker
 
 import "slices"
 
-// style is what a guess aims at.
+// style selects the heuristics of a guess.
 type style struct {
-	ordered bool // one order of the writes suits all reads
-	fresh   bool // a read prefers the latest write to the one that teaches its session least
+	ordered bool // require one write order that satisfies all reads
+	fresh   bool // prefer the latest write to the one that adds least to the causal past
 }
 
-// advice is what the checks of earlier guesses have shown.
+// advice holds the lessons from checking earlier guesses.
 type advice struct {
-	previous []int32           // the last guess; another one keeps to it where it can
+	previous []int32           // the last guess, which the next one follows where it can
 	nogoods  map[pick][][]pick // each is listed under all of its picks
 }
 
-// forbid adds a nogood, and reports whether it is new.
+// forbid adds a nogood, a set of picks that must not occur together, and reports whether it is new.
 func (a *advice) forbid(picks []pick) bool {
 	same := func(old []pick) bool { return slices.Equal(old, picks) }
 	if len(picks) == 0 || slices.ContainsFunc(a.nogoods[picks[0]], same) {
@@ -26,11 +26,12 @@ func (a *advice) forbid(picks []pick) bool {
 	return true
 }
 
-// guesser looks for choices that keep Causal, or CausalConvergence if its style is ordered. It replays
-// the transactions with vector clocks, and gives each read the write that looks best. At a violation it
-// learns which picks do not go together, and goes back to the latest of them.
+// guesser looks for an assignment that satisfies Causal, or CausalConvergence if its style is ordered. It replays the
+// transactions with vector clocks and gives each read the most plausible write. On a violation it learns a nogood, a
+// set of incompatible picks, and backtracks to the latest of them. The trail is the sequence of replayed
+// transactions, and a place is an index into it.
 //
-// It cuts corners and gives up on reads, so its result proves nothing until a graph has checked it.
+// The guesser approximates and may give up on reads, so its result proves nothing until a graph has checked it.
 type guesser struct {
 	*plan
 	style
@@ -39,19 +40,19 @@ type guesser struct {
 
 	picked     []int32 // by choice: a write, None for the initial state, or unpicked
 	nogoods    map[pick][][]pick
-	learned    int64   // their bytes
+	learned    int64   // bytes used by nogoods
 	stuckRound []uint8 // by transaction: the highest round in which it was stuck
 	recovery
 
 	trail   []placed
 	place   []int32           // by transaction: its place in the trail, or None, or onPath
-	clocks  []int32           // by place: for each slot, the last place that it knows plus one
+	clocks  []int32           // by place and slot: the last place in its past, plus one
 	written [][]written       // by key, in the order of the trail
-	readers map[int32][]int32 // by the place of a transaction without an answer: those that learned of it
+	readers map[int32][]int32 // by place of an unacknowledged transaction: the places that read from it
 	arbiter
 
-	cursor int32    // in the plan
-	wanted []wanted // each waits for the next
+	cursor int32    // position in the plan
+	wanted []wanted // a stack: each entry waits for the next
 
 	cover   clock // the rest is scratch
 	visible []written
@@ -61,14 +62,14 @@ type guesser struct {
 // unpicked stands for the write of a read that has none yet.
 const unpicked = -2
 
-// pick is a write for a choice.
+// pick assigns a write to a choice.
 type pick struct{ choice, write int32 }
 
 // placed is an entry of the trail.
 type placed struct {
 	transaction int32
 	cursor      int32
-	slot        int32 // or None without an answer
+	slot        int32 // None if unacknowledged
 }
 
 // written is a write in the trail.
@@ -77,12 +78,12 @@ type written struct{ operation, place, slot, class int32 }
 // wanted is a transaction that is to be placed next.
 type wanted struct {
 	transaction int32
-	speculative bool // a read only hopes to return its write
-	depth       int  // how many are hoped for, up to this one
-	tried       int  // how many writes its own reads have hoped for in vain
+	speculative bool // wanted only because a read might return its write
+	depth       int  // number of speculative entries up to this one
+	tried       int  // number of failed speculations for its own reads
 }
 
-// maxBacktrack is how many places a guess goes back.
+// maxBacktrack is the maximum number of places that a guess backtracks.
 const maxBacktrack = 1 << 16
 
 func newGuesser(p *plan, s style, a advice, b *budget) *guesser {
@@ -95,7 +96,7 @@ func newGuesser(p *plan, s style, a advice, b *budget) *guesser {
 	}
 }
 
-// run places all acknowledged transactions. It reports false if the budget does not suffice.
+// run places all acknowledged transactions. It returns false if it exceeds the budget.
 func (g *guesser) run() bool {
 	for g.budget.work(0) && !g.budget.exhausted() {
 		switch {
@@ -122,7 +123,7 @@ func (g *guesser) want(t int32, hoped bool) {
 	g.place[t], g.wanted = onPath, append(g.wanted, w)
 }
 
-// speculationDepth returns how many of the wanted transactions are only hoped for.
+// speculationDepth returns how many of the wanted transactions are speculative.
 func (g *guesser) speculationDepth() int {
 	if len(g.wanted) == 0 {
 		return 0
@@ -130,7 +131,8 @@ func (g *guesser) speculationDepth() int {
 	return g.wanted[len(g.wanted)-1].depth
 }
 
-// advance places the transaction that is wanted last, or wants one that it needs, or goes back.
+// advance takes one step for the transaction on top of the wanted stack: it places it, pushes one of its
+// dependencies, or backtracks.
 func (g *guesser) advance() {
 	t := g.wanted[len(g.wanted)-1].transaction
 	g.budget.work(8 + g.width/8)
@@ -162,7 +164,7 @@ func (g *guesser) advance() {
 	}
 }
 
-// begin puts a transaction on the trail, with what it knows whatever it picks.
+// begin appends t to the trail, with the causal past that does not depend on its picks.
 func (g *guesser) begin(t int32) (n int32) {
 	n = int32(len(g.trail))
 	slot := int32(None)
@@ -194,7 +196,7 @@ func (g *guesser) source(l int32) int32 {
 	return g.place[g.transaction[origin]]
 }
 
-// learn lets the place n know what one of its links leads to.
+// learn merges the source of link l into the causal past of place n.
 func (g *guesser) learn(n, l int32) {
 	from := g.source(l)
 	if from < 0 || g.links[l].kind == appended {
@@ -208,8 +210,8 @@ func (g *guesser) learn(n, l int32) {
 
 func (g *guesser) clock(n int32) clock { return g.clocks[int(n)*g.width:][:g.width] }
 
-// knows reports whether a clock knows a place, whose slot is given. One without a slot is known through
-// its readers.
+// knows reports whether place, which has the given slot, is in the past of clock c. A place without a slot is found
+// through its readers.
 func (g *guesser) knows(c clock, place, slot int32) bool {
 	if slot != None {
 		return c[slot] > place
@@ -241,7 +243,7 @@ func (g *guesser) finish(t, n int32) {
 	g.wanted = g.wanted[:len(g.wanted)-1]
 }
 
-// abandon gives up the latest hope, and reports whether there was one.
+// abandon cancels the latest speculation and reports whether there was one.
 func (g *guesser) abandon() bool {
 	for i, w := range slices.Backward(g.wanted) {
 		if g.budget.work(1); w.speculative {
@@ -268,7 +270,7 @@ func (g *guesser) unpick(t int32) {
 	}
 }
 
-// retract takes the places from n on off the trail.
+// retract removes place n and all later places from the trail.
 func (g *guesser) retract(n int32) {
 	g.dropDemands(n)
 	for last := int32(len(g.trail)) - 1; last >= n; last-- {

@@ -5,19 +5,19 @@ import (
 	"slices"
 )
 
-// arbiter is the order of the writes that the reads on a guesser's trail demand.
+// arbiter maintains the write order that the reads on a guesser's trail require.
 type arbiter struct {
-	rank        []int32 // by place: at least that of all that have to come before it
+	rank        []int32 // by place: at least the rank of each of its predecessors
 	demands     []demand
 	latest      []int32 // by place: the latest demand into it, or None
-	firstDemand []int32 // by place: how many there were before its reads
+	firstDemand []int32 // by place: the number of demands before its reads
 
-	met      []int32 // by place: the last search that met it
+	met      []int32 // by place: the last search that visited it
 	searches int32
 	queue    []reached
 }
 
-// demand says that the place from comes before the source of a link.
+// demand requires the place from to precede to, the source of a link.
 type demand struct{ from, to, link, next int32 }
 
 // reached is a place that has to come before its parent in the queue: by a link, by the demand of a
@@ -33,7 +33,7 @@ func newArbiter(n int) arbiter {
 	}
 }
 
-// dropDemands forgets those of the places from n on.
+// dropDemands removes the demands made by place n and later places.
 func (a *arbiter) dropDemands(n int32) {
 	for _, d := range slices.Backward(a.demands[a.firstDemand[n]:]) {
 		a.latest[d.to] = d.next
@@ -41,10 +41,10 @@ func (a *arbiter) dropDemands(n int32) {
 	a.demands = a.demands[:a.firstDemand[n]]
 }
 
-// gaveUp reports whether the guess has given up on a transaction.
+// gaveUp reports whether the guess has given up on transaction t.
 func (g *guesser) gaveUp(t int32) bool { return g.stuckRound[t] == rounds }
 
-// verify checks the reads of a transaction. If one is stale, it returns the picks that are to blame.
+// verify checks the reads of a transaction. If one is stale, it returns the responsible picks.
 func (g *guesser) verify(t, n int32) (blamed []pick, ok bool) {
 	for l := g.firstLink[t]; l < g.firstLink[t+1] && !g.gaveUp(t); l++ {
 		link := &g.links[l]
@@ -54,7 +54,7 @@ func (g *guesser) verify(t, n int32) (blamed []pick, ok bool) {
 		if link.kind != returned && link.kind != open || g.is(link.operation, listing) {
 			continue
 		}
-		if g.choiceOf[l] == None || len(g.linksOf(t)) > 1 { // or else it has just looked
+		if g.choiceOf[l] == None || len(g.linksOf(t)) > 1 { // otherwise g.visible is already up to date
 			g.findVisible(n, link.key, None)
 		}
 		source := g.source(l)
@@ -86,7 +86,7 @@ func (g *guesser) blame(blamed []pick, l int32) []pick {
 	return blamed
 }
 
-// trace adds the picks on a path by which the place to knows the place from.
+// trace adds the picks on a causal path between the places from and to.
 func (g *guesser) trace(blamed []pick, from, to int32) []pick {
 	for floor := max(from, int32(len(g.trail))-maxBacktrack); to > floor; {
 		g.budget.work(2)
@@ -101,7 +101,7 @@ func (g *guesser) trace(blamed []pick, from, to int32) []pick {
 				by = l
 			}
 		}
-		if by == None { // sessions that share a slot seem to know each other
+		if by == None { // sessions that share a slot appear causally related
 			break
 		}
 		blamed, to = g.blame(blamed, by), g.source(by)
@@ -109,8 +109,8 @@ func (g *guesser) trace(blamed []pick, from, to int32) []pick {
 	return blamed
 }
 
-// demand puts the place from before the place to, which a link reads from. If that closes a cycle, it
-// returns the picks on it instead.
+// demand orders the place from before the place to, which link l reads from. If that would close a cycle, it returns
+// the picks on the cycle instead.
 func (g *guesser) demand(from, to, l int32) (blamed []pick, ok bool) {
 	g.searches++
 	g.queue = g.queue[:0]
@@ -162,23 +162,23 @@ func (g *guesser) blameCycle(at int32) (blamed []pick) {
 	return blamed
 }
 
-// recovery is the work to get past a transaction that was stuck. It goes in rounds. Each round forgets all
-// nogoods, has twice the steps of the one before, and hopes for writes that are twice as far away.
+// recovery is the state of an attempt to get past a stuck transaction. It proceeds in rounds. Each round discards all
+// nogoods, has twice the steps of the previous one, and speculates on writes twice as far away.
 type recovery struct {
 	stuck  int32 // the transaction, or None
-	beyond int32 // the trouble is over when the cursor has passed it
+	beyond int32 // recovery ends when the cursor passes this position
 	round  uint8
 	until  int64 // the steps that are left when the round ends
 }
 
 const (
 	rounds     = 9
-	roundSteps = 20_000 // of the first
+	roundSteps = 20_000 // steps of the first round
 )
 
-// recover goes on after the transaction t at the place n got stuck.
+// recover backtracks after transaction t got stuck at place n.
 func (g *guesser) recover(t, n int32, blamed []pick) {
-	blamed = slices.DeleteFunc(blamed, func(p pick) bool { // these stay as they are
+	blamed = slices.DeleteFunc(blamed, func(p pick) bool { // these picks can no longer change
 		return g.placeOf(p) < max(0, n-maxBacktrack) || g.gaveUp(g.trail[g.placeOf(p)].transaction)
 	})
 	if slices.ContainsFunc(blamed, func(p pick) bool { return g.placeOf(p) == n }) {
@@ -210,7 +210,7 @@ func (g *guesser) recover(t, n int32, blamed []pick) {
 	}
 }
 
-// reserve returns the steps that the rest of the plan takes if nothing goes back.
+// reserve returns the steps needed for the rest of the plan without backtracking.
 func (g *guesser) reserve() int64 { return int64(len(g.order)-int(g.cursor)) * int64(16+g.width/2) }
 
 // placeOf returns the place of a pick's read.
@@ -218,7 +218,7 @@ func (g *guesser) placeOf(p pick) int32 {
 	return g.place[g.transaction[g.links[g.choices[p.choice].link].operation]]
 }
 
-// forbid learns that some picks on the trail do not go together, and goes back to the latest of them.
+// forbid learns that some picks on the trail are incompatible, and backtracks to the latest of them.
 func (g *guesser) forbid(picks []pick) {
 	const longest, pickBytes = 32, 100
 	slices.SortFunc(picks, func(a, b pick) int {

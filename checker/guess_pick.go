@@ -11,19 +11,19 @@ type option struct {
 	cost  int64
 }
 
-// What makes an option worse than all that lack it.
+// Penalties for an option. Each outweighs all smaller ones together.
 const (
 	costChanged     = 1 << 43 // the last guess had another write
-	costBackward    = 1 << 44 // it has to move behind a visible write
+	costBackward    = 1 << 44 // it must be reordered after a visible write
 	costUnstamped   = 1 << 45 // its stamp is not the one that was read
 	costOverwritten = 1 << 46
 )
 
-// maxOptions is how many writes a read considers that it does not know yet.
+// maxOptions limits how many writes outside its causal past a read considers.
 const maxOptions = 12
 
-// findVisible finds the writes of a key that the place n knows, and that no other such write knows. If the
-// class is not None, it also finds the options among the writes of that class.
+// findVisible sets g.visible to the causally latest writes of key in the past of place n. Unless class is None, it
+// also sets g.options to the candidate writes of that class.
 func (g *guesser) findVisible(n, key, class int32) {
 	g.visible, g.options = g.visible[:0], g.options[:0]
 	clear(g.cover)
@@ -57,7 +57,7 @@ func (g *guesser) findVisible(n, key, class int32) {
 	g.budget.work((looked + len(g.visible)*g.width/4) / 4)
 }
 
-// horizon returns the first place from which on the place n knows nothing.
+// horizon returns a bound on the causal past of place n: all of it is at smaller places.
 func (g *guesser) horizon(n int32) int32 {
 	horizon, t := slices.Max(g.clock(n)), g.trail[n].transaction
 	for l := g.firstLink[t]; l < g.firstLink[t+1]; l++ {
@@ -66,8 +66,8 @@ func (g *guesser) horizon(n int32) int32 {
 	return horizon
 }
 
-// pickAll picks a write for each open read of a transaction. If one has none, it returns the picks that
-// are to blame, or wants a write that is not placed yet.
+// pickAll picks a write for each open read of t. If a read has no candidate, it either returns the responsible picks
+// or speculates on a write that is not placed yet.
 func (g *guesser) pickAll(t, n int32) (blamed []pick, ok bool) {
 	for l := g.firstLink[t]; l < g.firstLink[t+1]; l++ {
 		choice := g.choiceOf[l]
@@ -100,7 +100,7 @@ func (g *guesser) pickAll(t, n int32) (blamed []pick, ok bool) {
 	return nil, true
 }
 
-// rankOptions finds the options of a read, the best first.
+// rankOptions finds the options of a read and sorts them, best first.
 func (g *guesser) rankOptions(n, l, choice int32) {
 	g.findVisible(n, g.links[l].key, g.classOf[choice])
 	top, past := int32(-never), g.clock(n)
@@ -137,8 +137,8 @@ func (g *guesser) rankOptions(n, l, choice int32) {
 	slices.SortStableFunc(g.options, func(a, b option) int { return cmp.Compare(a.cost, b.cost) })
 }
 
-// speculate wants the next write for a choice that is not placed, but near in the plan. What is near grows
-// each time that the transaction is stuck.
+// speculate schedules the next unplaced write for a choice that is nearby in the plan, and reports whether there was
+// one. The range grows each time the transaction gets stuck.
 func (g *guesser) speculate(t, choice int32) bool {
 	w := &g.wanted[len(g.wanted)-1]
 	skip := w.tried

@@ -6,25 +6,24 @@ import (
 	"slices"
 )
 
-// plan is what all guesses about a history share: above all the order in which things likely happened.
+// plan holds the data shared by all guesses for a history, mainly the likely order of its transactions.
 type plan struct {
 	*index
 	order    []int32 // the transactions
-	position []int32 // by transaction: its place in order
-	timed    bool    // the order is that of the answers in time
+	position []int32 // by transaction: its index in order
+	timed    bool    // order is sorted by response time
 
 	slot  []int32 // by session: its component of a clock
 	width int
 
-	// A class is the writes that fit some read.
+	// A class is the set of writes that match some read.
 	choiceOf []int32   // by link, or None
 	classOf  []int32   // by choice
 	class    []int32   // by operation: one that it is in, or None
 	members  [][]int32 // by class, in the planned order
 }
 
-// newPlan plans for a graph without cycles in which all choices are open. A clock gets at most the
-// given width.
+// newPlan returns the plan for an acyclic graph in which all choices are open. Clocks have at most widest components.
 func newPlan(g *graph, widest int) *plan {
 	p := &plan{index: g.index, choiceOf: nones(len(g.links)), class: nones(len(g.key))}
 	p.arrange(g)
@@ -78,9 +77,9 @@ func (p *plan) arrange(g *graph) {
 	}
 }
 
-// moments estimates when the transactions happened from the lengths of paths alone. A session ends as
-// late as the first read from it allows, and begins as late as it then can. What is between lies in the
-// middle of its range.
+// moments estimates when each transaction happened, from path lengths alone. A session ends as late as the first read
+// from it allows, and begins as late as it then can. The transactions in between are put in the middle of their
+// possible range.
 func (g *graph) moments() []int64 {
 	early, late := make([]int64, len(g.head)), slices.Repeat([]int64{never}, len(g.head))
 	forward := func() {
@@ -136,8 +135,8 @@ func (x *index) predecessors(t int32) iter.Seq[int32] {
 	}
 }
 
-// assignSlots gives a new session the slot of one that has long ended. To know the new one then seems to
-// be to know the old one, which is nearly always true.
+// assignSlots assigns clock slots, reusing those of sessions that ended long ago. A clock that includes the new
+// session then appears to include the old one too, which is nearly always true.
 func (p *plan) assignSlots(widest int) {
 	spare := max(48, 5_000_000/len(p.order))
 	last := make([]int32, p.sessions)
@@ -164,8 +163,9 @@ func (p *plan) assignSlots(widest int) {
 	}
 }
 
-// nearby returns some writes of a choice around its transaction t: first those that the plan has before
-// it, and then those that it may have misplaced. Each doubt doubles how far that goes.
+// nearby yields the candidate writes of a choice that are close to its transaction t: first those planned before t,
+// then later ones that the plan may have misplaced. The range grows with doubts, the highest round in which t was
+// stuck.
 func (p *plan) nearby(t, choice int32, doubts int) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		members := p.members[p.classOf[choice]]

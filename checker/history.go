@@ -1,6 +1,6 @@
 package checker
 
-// Kind says what an operation does. The zero value is invalid.
+// Kind is the type of an operation. The zero value is invalid.
 type Kind uint8
 
 // The kinds of operations.
@@ -9,7 +9,7 @@ const (
 	Write                  // creates a version that holds a value
 	Delete                 // creates a version that holds no value
 
-	Swap     // compare-and-set: finds the version Expected and creates another one, in one step
+	Swap     // compare-and-set: atomically replaces the version Expected
 	Append   // adds the element Version to the end of a list
 	ReadList // returns a whole list, in List
 )
@@ -36,17 +36,17 @@ func (k Kind) String() string {
 // Writes reports whether operations of the kind change their key.
 func (k Kind) Writes() bool { return k == Write || k == Delete || k == Swap || k == Append }
 
-// Outcome says what is known about whether an operation happened. The zero value is invalid.
+// Outcome is the client's knowledge of whether an operation took effect. The zero value is invalid.
 type Outcome uint8
 
 // The outcomes of operations.
 const (
 	Acknowledged  Outcome = iota + 1 // happened
 	Indeterminate                    // may or may not have happened; reads with this outcome are ignored
-	Failed                           // surely did not happen; ignored
+	Failed                           // definitely did not happen; ignored
 
-	// Unmet is a Swap that found another version than it expected, and wrote nothing. Only
-	// linearizability draws conclusions from it.
+	// Unmet is the outcome of a Swap that found an unexpected version and wrote nothing. Only the linearizability
+	// check uses it.
 	Unmet
 )
 
@@ -69,7 +69,7 @@ func (o Outcome) String() string {
 // the greatest stamp wins. The zero value means unknown.
 type Stamp struct {
 	Clock uint64 // hybrid logical clock, in the store's own unit
-	Tie   uint64 // decides between equal clocks, usually the replica's number
+	Tie   uint64 // breaks ties between equal clocks; usually the replica's number
 }
 
 // IsZero reports whether the stamp is unknown.
@@ -86,8 +86,7 @@ func (s Stamp) Compare(t Stamp) int {
 	return 1
 }
 
-// Operation is one request of a session with what the client learned from the answer. The zero value
-// is invalid.
+// Operation is one request of a session, together with its result. The zero value is invalid.
 type Operation struct {
 	Session int     // numbered from 0; the slice order within a session is its program order
 	Kind    Kind    //
@@ -95,41 +94,43 @@ type Operation struct {
 	Key     string  // any text, also the empty one
 	Value   string  // the value written or read, if it is not the Version
 
-	// Version names what was written or read: the value itself, or the store's revision or ETag. If
-	// several writes of a key have the same one, the check has to search for the one that a read
-	// returned. A read with "" found nothing: the initial state, or any deletion.
+	// Version identifies the data written or read: the value itself, or the store's revision or ETag. If several
+	// writes of a key have the same version, the check must search for the one that each read returned. A read with
+	// "" found nothing: the initial state, or any deletion.
 	//
-	// A deletion needs no version, nor does a write without an answer. A version that no write names
-	// fits those writes without one that have the Value that was read with it, by any Read, unless
-	// more versions with that value were read than there are such writes. If none fits, but the
-	// value of the version or of such a write is unknown, nobody can tell: the read is left out,
-	// and a level that holds without it is undecided. Otherwise nobody wrote the version. That is
-	// also so if more such versions of the key were read than it has such writes.
+	// A deletion needs no version, nor does a write that got no response. When a read returns a version that no write
+	// has, it is matched against these unversioned writes:
+	//   - It matches those whose Value equals the value that any Read returned with that version, unless more
+	//     versions with that value were read than there are such writes.
+	//   - If none matches, but the value of the version or of an unversioned write is unknown, the read cannot be
+	//     attributed. It is ignored, and a level that holds without it is undecided.
+	//   - Otherwise the version was never written. The same applies if more unknown versions of the key were read
+	//     than the key has unversioned writes.
 	Version string
 
-	Expected string // of a Swap: the version that it has to find; "" is nothing
-	List     List   // of a ReadList: what it returned
+	Expected string // for a Swap: the version that it must find; "" means absent
+	List     List   // for a ReadList: the result
 
-	// Transaction joins operations: those of a session that follow each other with the same number
-	// are one transaction, and have one Outcome. With 0 an operation stands alone.
+	// Transaction groups operations. Consecutive operations of a session with the same nonzero number form one
+	// transaction and must have the same Outcome. 0 means a standalone operation.
 	Transaction int
 
-	// Token came with the answer, and stands for all that the session knew then. After is a token
-	// that went with the request: the operation comes after the first one in the history that got
-	// this token, and was not sent with it. So a store may echo tokens, to operations and transactions.
+	// Token is the causal token of the response, which covers the session's causal past at that point. After is the
+	// token sent with the request. The operation is ordered after the first operation in the history that received
+	// this token without having sent it. A store may therefore echo tokens, to operations and to transactions.
 	Token, After string
 
 	Stamp    Stamp  // of the version written or read; zero = unknown
 	Invoked  int64  // nanoseconds since the start of the run; for real-time order and explanations
 	Returned int64  // likewise; both are 0 if unknown
 	Line     int    // in the file that the history came from; only for explanations
-	Node     string // who answered; only for explanations
-	Note     string // what else is known about the answer; only for explanations
+	Node     string // the node that responded; only for explanations
+	Note     string // further details of the response; only for explanations
 
 	_ struct{}
 }
 
-// History is what a set of sessions observed. The zero value is an empty history, which is causally
+// History holds the operations that a set of sessions observed. The zero value is an empty history, which is causally
 // convergent.
 type History struct {
 	// Operations of all sessions. Operations of different sessions may be interleaved in any way.
@@ -138,18 +139,18 @@ type History struct {
 	// Sessions names the sessions by their number, for explanations. Unnamed ones are called A, B, …
 	Sessions []string
 
-	// Exact promises that each write of a key has a version of its own, and that a read of a deleted
-	// key names the deletion. A read with "" then returned the initial state, values are not
-	// compared, and a version that is written twice makes the history malformed.
+	// Exact promises that each write of a key has a unique version, and that a read of a deleted key returns the
+	// version of the deletion. A read with "" then returned the initial state, values are not compared, and a version
+	// that is written twice makes the history malformed.
 	Exact bool
 
-	// Omitted counts the operations that a Stream has judged beside these; only for explanations.
+	// Omitted is the number of further operations that a Stream checked; only for explanations.
 	Omitted int64
 
 	_ struct{}
 }
 
-// size is the number of operations in words.
+// size formats the number of operations.
 func (h History) size() string {
 	if h.Omitted > 0 {
 		return decimal(int64(len(h.Operations))+h.Omitted) + " operations"
@@ -157,7 +158,7 @@ func (h History) size() string {
 	return plural(len(h.Operations), "operation")
 }
 
-// SessionName returns the name of a session for people: the given one, or a letter, or S and the number.
+// SessionName returns the display name of a session: its entry in Sessions, a letter, or S and the number.
 func (h History) SessionName(session int) string {
 	if session >= 0 && session < len(h.Sessions) && h.Sessions[session] != "" {
 		return h.Sessions[session]

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// impossible is the verdict on an answer that no level allows.
+// impossible returns the verdict on a read that no level allows.
 func (g *graph) impossible(l *link) Verdict {
 	read, origin := int(l.operation), int(l.origin)
 	s := newDescriber(g.history, nil)
@@ -45,7 +45,8 @@ func (g *graph) impossible(l *link) Verdict {
 	return v
 }
 
-// unwritten completes the verdict on a read that no write fits. Explain tells that of a plain read.
+// unwritten completes the verdict on a read that matches no write. For a plain read it leaves Story empty, and
+// Explain generates the text.
 func (g *graph) unwritten(v *Verdict, read int, did string) {
 	op := g.history.Operations[read]
 	version := op.wanted()
@@ -72,7 +73,7 @@ func (g *graph) unwritten(v *Verdict, read int, did string) {
 	}
 }
 
-// revertedRead is the verdict on three reads by which a session goes to another version and back.
+// revertedRead returns the verdict on three reads in which a session sees one version, another, and the first again.
 func (g *graph) revertedRead(reads []*link) Verdict {
 	v := violation(RevertedRead, MonotonicReads)
 	v.Read, v.Stale, v.Newer = int(reads[2].operation), int(reads[2].origin), int(reads[1].origin)

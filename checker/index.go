@@ -6,15 +6,15 @@ import (
 	"iter"
 )
 
-// ErrMalformed is wrapped by every error about a history or a final state that cannot be judged
-// because the recording of it is wrong.
+// ErrMalformed is wrapped by every error about a history or final state that cannot be checked because it was
+// recorded incorrectly.
 var ErrMalformed = errors.New("checker: malformed input")
 
-// traits are what the check needs to know of an operation without looking at it again.
+// traits are flags that cache the properties of an operation, so the check need not load it again.
 type traits uint8
 
 const (
-	reading  traits = 1 << iota // it returned or expected a version, and that counts if it happened
+	reading  traits = 1 << iota // it returned or expected a version, which counts if it happened
 	writing                     // it wrote, if it happened
 	listing                     // its key is a list
 	acked                       // it was acknowledged
@@ -22,8 +22,8 @@ const (
 	follows                     // it was sent with a token
 )
 
-// index holds a history by numbers. Transactions are numbered in the order of their first
-// operations, and an operation that stands alone is one.
+// index is a history in compact, numbered form. Transactions are numbered in the order of their first operations, and
+// a standalone operation counts as a transaction.
 type index struct {
 	history History
 
@@ -38,11 +38,11 @@ type index struct {
 	head      []int32 // its first operation
 	session   []int32
 	previous  []int32 // the latest acknowledged one before it in its session, or None
-	firstLink []int32 // one more ends the last
+	firstLink []int32 // its start in links; has a final sentinel
 
 	links        []link
 	choices      []choice
-	unattributed []int32 // the reads that are left out, since nobody can tell their writes
+	unattributed []int32 // reads that are ignored because their write cannot be determined
 	longest      []int32 // by key, if there are lists: the longest read, or None
 
 	keys        map[string]int32
@@ -57,7 +57,7 @@ type index struct {
 	unsupported string // why the weak levels cannot be decided, if so
 }
 
-// newIndex validates a history of at most 2³⁰ operations, and numbers what is in it.
+// newIndex validates and indexes a history of at most 2³⁰ operations.
 func newIndex(history History) (*index, error) {
 	n := len(history.Operations)
 	numbers := make([]int32, 6*n)
@@ -91,7 +91,7 @@ func newIndex(history History) (*index, error) {
 	return x, nil
 }
 
-// validate reports whether an operation is malformed by itself.
+// validate returns an error if operation i is malformed in itself.
 func (x *index) validate(i int) error {
 	op := &x.history.Operations[i]
 	switch {
@@ -122,7 +122,7 @@ func (x *index) locate(operation int) string {
 	return "operation " + decimal(int64(operation))
 }
 
-// sessionEnd is how far a session has come.
+// sessionEnd tracks the end of a session while the index is built.
 type sessionEnd struct {
 	operation    int32 // its latest, or None
 	acknowledged int32 // its latest acknowledged transaction, or None
@@ -155,7 +155,7 @@ func (x *index) join(i int32, end *sessionEnd) error {
 // batch is how many operations numberKeys takes at a time.
 const batch = 64
 
-// numberKeys numbers the keys of some operations, and has the table of versions fetch their places.
+// numberKeys numbers the keys of a range of operations and prefetches their entries in the version table.
 func (x *index) numberKeys(from, to int) {
 	hashes := make([]uint64, 0, batch)
 	for i := from; i < to; i++ {
@@ -173,8 +173,8 @@ func (x *index) numberKeys(from, to int) {
 	x.versions.prefetch(hashes)
 }
 
-// enter notes the traits and the version of an operation. It looks for the source of a read at once,
-// while its place is in the processor's cache.
+// enter records the traits and version of an operation. It looks up the source of a read immediately, while the table
+// entry is in the CPU cache.
 func (x *index) enter(i int32) error {
 	op := &x.history.Operations[i]
 	if op.Outcome == Failed || op.Outcome == Unmet {
@@ -232,7 +232,7 @@ func (x *index) operationsOf(transaction int32) iter.Seq[int32] {
 // is reports whether an operation has one of the traits.
 func (x *index) is(operation int32, t traits) bool { return x.traits[operation]&t != 0 }
 
-// isLastWrite reports whether an operation is what its transaction leaves in its key.
+// isLastWrite reports whether an operation is its transaction's last write of the key.
 func (x *index) isLastWrite(operation int32) bool {
 	return x.traits[operation]&(writing|replaced) == writing
 }
@@ -247,10 +247,10 @@ func (x *index) lastWriteIn(transaction, key int32) int32 {
 	return None
 }
 
-// acknowledged reports whether a transaction surely happened.
+// acknowledged reports whether a transaction was acknowledged.
 func (x *index) acknowledged(transaction int32) bool { return x.is(x.head[transaction], acked) }
 
-// nones returns n times None.
+// nones returns a slice of n elements, all None.
 func nones(n int) []int32 {
 	numbers := make([]int32, n)
 	for i := range numbers {

@@ -2,8 +2,8 @@ package checker
 
 import "slices"
 
-// isolation decides ReadCommitted or ReadAtomic. What a read can see is at most one step away, so
-// no clocks are needed.
+// isolation decides ReadCommitted or ReadAtomic. At these levels every visible write is one edge away from the read,
+// so no clocks are needed.
 func (g *graph) isolation(level Level) Verdict {
 	i := isolator{order: newOrder(g), level: level, met: nones(len(g.of)), firstRead: nones(len(g.keys))}
 	defer i.release()
@@ -33,11 +33,11 @@ type isolator struct {
 
 	met []int32 // by node: the last node that had a link to it
 
-	// The reads of the node being visited, as places among its links.
+	// The reads of the current node, as indices into its links.
 	firstRead []int32 // by key, or None
-	nextRead  []int32 // by place: another read of the same key, or None
+	nextRead  []int32 // by link index: another read of the same key, or None
 
-	missed       *link // a read of nothing that could see missedWriter
+	missed       *link // a read that had to see missedWriter and did not
 	missedWriter int32
 }
 
@@ -68,7 +68,7 @@ func (i *isolator) visit(n int32) {
 	}
 }
 
-// seeOwn lets a read of the node n see the last write of its key in its session.
+// seeOwn makes the session's last write of the key visible to read l of node n.
 func (i *isolator) seeOwn(n int32, l *link) {
 	if i.before[n] == None {
 		return
@@ -79,8 +79,8 @@ func (i *isolator) seeOwn(n int32, l *link) {
 	}
 }
 
-// seeSource lets the reads of a node see the writes of the node that one of its links leads to. It goes
-// through the shorter of the two.
+// seeSource makes the writes of source's origin visible to the reads in links. It iterates over the writes or over
+// the reads, depending on which is cheaper.
 func (i *isolator) seeSource(links []link, source *link) {
 	t := source.from
 	see := func(l *link) {
@@ -104,7 +104,7 @@ func (i *isolator) seeSource(links []link, source *link) {
 	}
 }
 
-// see notes that a read could see the node t, which writes its key.
+// see records that node t, which writes the key of read l, is visible to that read.
 func (i *isolator) see(t int32, l *link) {
 	switch {
 	case t == l.from:
@@ -130,7 +130,7 @@ func (g *graph) directPast(level Level, write, read int32) []Edge {
 	return []Edge{{From: int(write), To: int(read), Kind: SessionOrder, Read: None}}
 }
 
-// missedWrite is the verdict on a read that returned nothing, or a list, without the write of t.
+// missedWrite returns the verdict on an empty read, or a list read, that missed the write of t.
 func (i *isolator) missedWrite(level Level, l *link, t int32) Verdict {
 	newer := i.writeOf(t, l.key)
 	return i.overwritten(l, newer, nil, i.directPast(level, newer, l.operation))

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Judge decides which levels a history has. The error wraps ErrMalformed and says what is wrong
-// with the recording: nothing is decided then.
+// Judge checks which consistency levels a history satisfies. If the history is malformed, nothing is decided, and the
+// error wraps ErrMalformed and describes the problem.
 func Judge(history History, options Options) (Report, error) {
 	for _, level := range options.Levels {
 		if !slices.Contains(Levels(), level) {
@@ -37,7 +37,7 @@ func Judge(history History, options Options) (Report, error) {
 	return Report{Verdicts: j.verdicts, Anomalies: j.anomalies()}, nil
 }
 
-// levelChecker puts the levels together, so that none is decided that follows from another.
+// levelChecker checks several levels, skipping those that a stronger level already implies.
 type levelChecker struct {
 	*check
 	history  History
@@ -45,10 +45,10 @@ type levelChecker struct {
 	verdicts []Verdict
 
 	linearized *Verdict   // nil unless infer has needed it
-	searched   *anomalies // nil until hunt is called
+	searched   *anomalies // nil until searchAnomalies is called
 }
 
-// suitable returns the levels that mean something for the history.
+// suitable returns the levels that apply to this kind of history.
 func (j *levelChecker) suitable() []Level {
 	levels := []Level{
 		LevelReadYourWrites, LevelMonotonicReads, LevelMonotonicWrites, LevelWritesFollowReads, CausalConvergence,
@@ -65,8 +65,8 @@ func (j *levelChecker) suitable() []Level {
 	return append(levels, PRAM, Causal, CausalMemory)
 }
 
-// refuted returns the levels of isolation that transactions of reads and writes break. Only lists can
-// show that these hold.
+// refuted returns the isolation levels that a history of read/write transactions violates. The others are not
+// reported, because only lists can prove that they hold.
 func (j *levelChecker) refuted() []Level {
 	if j.index == nil || j.index.next == nil || j.index.lists {
 		return nil
@@ -95,8 +95,8 @@ func (j *levelChecker) decide(level Level) Verdict {
 	return v
 }
 
-// infer decides a level that is undecided by a weaker one that is violated, or else by real time.
-// A linearization is often easy to find where the writes that reads returned are not.
+// infer tries to settle an undecided level: it is violated if a weaker level is, and it holds if the history is
+// linearizable. A linearization is often easy to find even when matching reads to writes is hard.
 func (j *levelChecker) infer(v Verdict) Verdict {
 	for _, other := range j.verdicts {
 		if other.Status == Violated && v.Level.Implies(other.Level) {
@@ -122,7 +122,7 @@ func (j *levelChecker) infer(v Verdict) Verdict {
 func (j *levelChecker) searchAnomalies() *anomalies {
 	if j.searched == nil {
 		limits := j.limits
-		if j.index != nil && j.index.lists { // the links of the elements stay meanwhile
+		if j.index != nil && j.index.lists { // the links of the list elements stay in memory
 			limits.Bytes = max(1, limits.bytes()-linkBytes*int64(j.index.linksHeld()))
 		}
 		j.searched = new(findAnomalies(j.history, limits))
@@ -130,8 +130,8 @@ func (j *levelChecker) searchAnomalies() *anomalies {
 	return j.searched
 }
 
-// anomalies returns one of each name. Those of registers, but for lost updates, are sought only for a
-// level that needs them.
+// anomalies returns one anomaly of each name. Register anomalies other than lost updates are included only if a level
+// required the search.
 func (j *levelChecker) anomalies() []Anomaly {
 	var found []Anomaly
 	if j.searched != nil || j.index != nil && j.index.lists {
@@ -154,15 +154,15 @@ func (j *levelChecker) anomalies() []Anomaly {
 	return found
 }
 
-// T is what Check needs of a *testing.T.
+// T is the subset of *testing.T that Check uses.
 type T interface {
 	Helper()
 	Errorf(format string, arguments ...any)
 }
 
-// Check fails a test unless a history has all the given levels, or CausalConvergence if none is given.
-// The message explains the violation. A history that is undecided, malformed or empty fails, too.
-// Check reports whether the history passed.
+// Check fails the test unless the history satisfies all the given levels, or CausalConvergence if none is given. The
+// failure message explains the violation. An undecided, malformed or empty history also fails. Check reports whether
+// the history passed.
 func Check(t T, history History, levels ...Level) bool {
 	t.Helper()
 	if !slices.ContainsFunc(history.Operations, func(op Operation) bool { return op.Outcome == Acknowledged }) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Level is a promise of a store that a history can keep or break. The package comment has the
+// Level is a consistency or isolation level that a history satisfies or violates. The package comment has the
 // definitions. The zero value is CausalConvergence.
 type Level uint8
 
@@ -78,14 +78,14 @@ func (l Level) String() string {
 	return name
 }
 
-// Implies reports whether every history that has the level l has the other one, too.
+// Implies reports whether every history that satisfies l also satisfies other.
 func (l Level) Implies(other Level) bool {
 	_, implied := l.describe()
 	return l == other || slices.ContainsFunc(implied, func(next Level) bool { return next.Implies(other) })
 }
 
-// ParseLevel returns the level of a name, in any letter case, and with spaces, hyphens or
-// underscores between its words. It also knows the abbreviations of the literature, such as CCv.
+// ParseLevel returns the level with the given name. It ignores case and accepts spaces, hyphens or underscores
+// between words. It also accepts the abbreviations of the literature, such as CCv.
 func ParseLevel(name string) (Level, error) {
 	wanted := strings.ToLower(strings.NewReplacer("-", " ", "_", " ").Replace(strings.TrimSpace(name)))
 	var names []string

@@ -24,7 +24,7 @@ func readText(t *testing.T, text string) checker.History {
 	return h
 }
 
-// TestLevels judges the histories in testdata/levels, by the levels that follow the command.
+// TestLevels checks the histories in testdata/levels against the levels listed after the command.
 func TestLevels(t *testing.T) {
 	datadriven.Walk(t, "testdata/levels", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
@@ -50,7 +50,7 @@ func TestLevels(t *testing.T) {
 	})
 }
 
-// failures is a test that only notes why it fails.
+// failures is a fake test that records its failure messages.
 type failures struct{ text string }
 
 func (*failures) Helper() {}

@@ -2,24 +2,24 @@ package checker
 
 import "slices"
 
-// linkKind says how a transaction depends on an operation of another one.
+// linkKind is the way in which a transaction depends on an operation of another one.
 type linkKind uint8
 
 const (
 	returned  linkKind = iota // a read returned the write, or the initial state
-	contained                 // a list that was read has the element, and more after it
-	viaToken                  // the request had the token of the operation
-	appended                  // the append follows the other one in their list, whether it knew that or not
-	open                      // several writes fit the read and none is chosen, or nobody can tell
+	contained                 // a list read contains the element, but not as its last
+	viaToken                  // the request carried the operation's token
+	appended                  // the append follows the other in the list, causally related or not
+	open                      // the read's write is not chosen yet, or cannot be determined
 
-	// No store could have given these answers.
+	// Invalid reads, which no level allows.
 	unwritten    // no write fits the read
 	intermediate // the write was replaced within its transaction
 	notOwn       // the read misses the write, which its own transaction had made
 	incompatible // the list contradicts the operation, another list or an append
 )
 
-// causal reports whether the link passes knowledge on.
+// causal reports whether the link is part of the causal order.
 func (k linkKind) causal() bool { return k <= viaToken }
 
 // orders reports whether the link puts one transaction before another.
@@ -32,10 +32,10 @@ type link struct {
 	from      int32 // the node of origin in the latest graph, or None
 	key       int32
 	kind      linkKind
-	doubtful  bool // a read with a write of its key between from and itself, in the latest graph
+	doubtful  bool // a read whose key is written between from and itself, in the latest graph
 }
 
-// choice is a read that several writes fit.
+// choice is a read that matches several writes.
 type choice struct {
 	link   int32
 	writes []int32 // ascending; None is the initial state
@@ -49,7 +49,7 @@ type linker struct {
 	orders *listOrders
 }
 
-// link finds what each transaction depends on. A read that several writes fit gets an open link.
+// link finds the dependencies of each transaction. A read that matches several writes gets an open link.
 func (x *index) link(limits Limits) {
 	l := linker{index: x}
 	if x.next != nil {
@@ -76,7 +76,7 @@ func (x *index) link(limits Limits) {
 	}
 }
 
-// maxLinks returns how many links a history with lists can have. Each element that was read is one.
+// maxLinks returns an upper bound on the links of a history with lists. Each element read needs one.
 func (x *index) maxLinks() (most int64) {
 	for i := range int32(len(x.key)) {
 		if x.is(i, follows) {
@@ -174,7 +174,7 @@ func (l *linker) linkRead(t, i int32) {
 	}
 }
 
-// isUnattributed reports whether nobody can tell if a write created the version of a read.
+// isUnattributed reports whether it is impossible to determine if any write created the version of a read.
 func (l *linker) isUnattributed(read int32) bool {
 	if !l.readsUnknownVersion(read) {
 		return false
@@ -183,7 +183,7 @@ func (l *linker) isUnattributed(read int32) bool {
 	return suspect != None
 }
 
-// lastWrites leaves out the writes that their own transactions replaced.
+// lastWrites returns writes without those that were overwritten within their own transactions.
 func (l *linker) lastWrites(writes []int32) []int32 {
 	if writes == nil || l.next == nil {
 		return writes

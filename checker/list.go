@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// List is the elements that a read of a list returned, from the first to the last. Lists can be
-// compared with ==. The zero value is the empty list.
+// List is the sequence of elements that a list read returned. Lists can be compared with ==. The zero value is the
+// empty list.
 type List struct {
-	encoded string // of each element its length as a varint, then its bytes
+	encoded string // for each element, its length as a varint and then its bytes
 }
 
 // NewList returns the list of the given elements.

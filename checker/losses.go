@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Explain writes the answer in words: which key, what is left, and which write should have prevailed. The
-// history has to be the one that was checked. The error is that of the writer.
+// Explain writes a description of the result: for each key, its final version and the write that should have won. h
+// must be the history that was checked. It returns the writer's error, if any.
 func (l Losses) Explain(w io.Writer, h History) error {
 	var b strings.Builder
 	switch l.Status {
@@ -73,7 +73,7 @@ func (l Loss) explain(b *strings.Builder, h History) {
 	b.WriteString("\n")
 }
 
-// String returns the clock and the tie, joined by a point.
+// String returns the stamp as Clock.Tie.
 func (s Stamp) String() string {
 	return strconv.FormatUint(s.Clock, 10) + "." + strconv.FormatUint(s.Tie, 10)
 }

@@ -49,8 +49,8 @@ func (s nodeSet) all() iter.Seq[int] {
 	}
 }
 
-// reference decides the weak levels by their definitions, in polynomial time. It is for histories
-// without deletions, in which one write fits each read and no answer is impossible by itself.
+// reference decides the weak levels by their definitions, in polynomial time. It supports histories without
+// deletions, in which each read matches one write and no read is invalid in itself.
 type reference struct {
 	nodes                  []referenceNode
 	happened, acknowledged nodeSet
@@ -70,7 +70,7 @@ type referenceRead struct {
 	key           string
 	source        int // or None
 	list          bool
-	from, writers nodeSet // what it reads from; the nodes that write its key, but for its own and the source
+	from, writers nodeSet // its sources; the other nodes that write its key, except its own
 }
 
 func counts(op checker.Operation) bool {
@@ -289,7 +289,7 @@ func (r *reference) nothingNewer(level checker.Level, readers nodeSet) bool {
 	return true
 }
 
-// readBefore returns from whom the session of n has read a key, and whether the read goes back.
+// readBefore returns the nodes from which n's session has read the key, and whether this read reverts to one.
 func (r *reference) readBefore(n int, read referenceRead) (sources nodeSet, reverts bool) {
 	other := checker.None // the latest node with another source
 	for m := range r.nodes[n].earlier.all() {

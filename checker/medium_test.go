@@ -12,8 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/sample"
 )
 
-// TestJudgeAgainstReference has histories of 50 to 600 nodes. They take the paths that those of the
-// exhaustive search are too short for. It judges one for each 250 of CHECKER_HISTORIES.
+// TestJudgeAgainstReference uses histories of 50 to 600 nodes, which reach code paths that the exhaustive search's
+// are too short for. It checks one history per 250 of CHECKER_HISTORIES.
 func TestJudgeAgainstReference(t *testing.T) {
 	count := exhaustiveHistories(t) / 250
 	held, undecided := make(map[checker.Level]int), 0
@@ -48,7 +48,7 @@ func TestJudgeAgainstReference(t *testing.T) {
 	}
 }
 
-// checkMedium returns the verdict on a level, and what is wrong with its status or its witness.
+// checkMedium returns the verdict on a level, and an error if its status or witness is wrong.
 func checkMedium(h checker.History, level checker.Level, limits checker.Limits, want checker.Status) (
 	v checker.Verdict, err error,
 ) {
@@ -66,7 +66,7 @@ func checkMedium(h checker.History, level checker.Level, limits checker.Limits, 
 	return v, report.Explain(io.Discard, h)
 }
 
-// cutMedium returns the transactions of a witness, without what they have read from others.
+// cutMedium returns the transactions of a witness, without their reads from other transactions.
 func cutMedium(h checker.History, witness []int) (cut checker.History) {
 	written := make(map[string]bool)
 	for _, operations := range h.Transactions() {
@@ -117,7 +117,7 @@ func mediumHistory(rng *rand.Rand) checker.History {
 	return h
 }
 
-// keepSessions lets each client go on in its session after a time-out.
+// keepSessions makes each client continue its session after a timeout.
 func keepSessions(h checker.History, clients int) {
 	var first []int // by session: the first one of its client
 	for session := range clients {
@@ -149,7 +149,7 @@ func someRegisters(h checker.History) {
 	}
 }
 
-// changeRead lets an external read return nothing, or what a nearby node has read or left in its key.
+// changeRead makes an external read return nothing, or a version that a nearby node read or wrote.
 func changeRead(rng *rand.Rand, h checker.History) {
 	var reads, answers []int
 	for _, operations := range h.Transactions() {

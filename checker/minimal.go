@@ -2,9 +2,9 @@ package checker
 
 import "slices"
 
-// excerpt returns some transactions of an index, given in ascending order, as a history of their own,
-// and the original of each operation. Each version is named after its write, so the choices stand.
-// Reads and list elements whose writes are not among the transactions are left out.
+// excerpt returns the given transactions, which must be ascending, as a separate history, along with the original
+// index of each operation. Each version is renamed after its write, which preserves the current choices. Reads and
+// list elements whose writes are not among the transactions are dropped.
 func (x *index) excerpt(transactions []int32) (h History, originals []int) {
 	kept := func(operation int32) bool {
 		_, found := slices.BinarySearch(transactions, x.transaction[operation])
@@ -52,7 +52,7 @@ func (x *index) excerpt(transactions []int32) (h History, originals []int) {
 				copied.Version = name(i)
 			case linked:
 				copied.Version = source
-			default: // a read that says nothing here; its token may
+			default: // the read is irrelevant here, but its token may matter
 				copied.Kind, copied.Key = Read, op.Key+"\x00"+name(i)
 			}
 			h.Operations, originals = append(h.Operations, copied), append(originals, int(i))
@@ -62,20 +62,19 @@ func (x *index) excerpt(transactions []int32) (h History, originals []int) {
 	return h, originals
 }
 
-// shrinker makes the witness of a violation minimal: without any one of its transactions, the others
-// keep the level.
+// shrinker minimizes the witness of a violation, so that removing any one transaction from it makes the level hold.
 type shrinker struct {
 	*graph
 	level Level
 	best  Verdict
-	left  int // operations that it may still judge
+	left  int // remaining number of operations that it may check
 }
 
-// minimal returns a verdict with a minimal witness, if the effort suffices. A path to a stale read is
-// a shortest one already.
+// minimal returns v with a minimal witness, as far as the effort limit allows. A path to a stale read is already a
+// shortest one.
 func (g *graph) minimal(level Level, v Verdict) Verdict { return g.shrunk(level, v, witnessEffort/2) }
 
-// shrunk is minimal with a limit on the operations that it judges.
+// shrunk is like minimal, with a limit on the number of operations checked.
 func (g *graph) shrunk(level Level, v Verdict, operations int) Verdict {
 	if v.Rule != CyclicCO && v.Rule != CyclicCF && v.Rule != CyclicHB && v.Rule != WriteHBInitRead {
 		return v
@@ -98,7 +97,8 @@ func (g *graph) shrunk(level Level, v Verdict, operations int) Verdict {
 	return s.best
 }
 
-// around returns the transactions of the least stretch around a node that breaks the level, or nil.
+// around returns the transactions of a small range around node n that violates the level, or nil. It doubles the
+// range until it finds one.
 func (s *shrinker) around(n int32) []int32 {
 	nodeBytes := excerptBytes * int64(len(s.key)) / int64(s.nodes())
 	for reach := int32(smallGraph / 2); s.left > 0 && 2*int64(reach)*nodeBytes < s.budget.bytes; reach *= 2 {
@@ -113,7 +113,7 @@ func (s *shrinker) around(n int32) []int32 {
 	return nil
 }
 
-// violates reports whether some transactions break the level by themselves, and keeps the verdict if so.
+// violates reports whether the transactions violate the level by themselves, and if so saves the verdict.
 func (s *shrinker) violates(transactions []int32) bool {
 	h, originals := s.excerpt(transactions)
 	s.left -= len(originals) + 1

@@ -1,15 +1,15 @@
 package checker
 
-// conflict says that the node from comes before the source of a read, since both write its key, and
-// the read could see both.
+// conflict is an edge that orders the node from before to, the source of a read. Both write the read's key, and both
+// were visible to it.
 type conflict struct {
 	from, to int32
 	read     int32 // an operation
 	next     int32 // the next conflict into the same node, or None
 }
 
-// order is a graph with conflicts: all that is known about the order of the writes. They are kept by
-// their target, as links are, since a reversed graph has the same cycles.
+// order is a graph plus conflict edges, which together are the known constraints on the write order. Like links,
+// conflicts are stored by target, since the reversed graph has the same cycles.
 type order struct {
 	*graph
 	conflicts []conflict
@@ -34,8 +34,8 @@ func (o *order) add(t int32, l *link) {
 
 func (o *order) release() { o.budget.release(conflictBytes * int64(len(o.conflicts))) }
 
-// regions are the stretches of nodes that conflicts span against the order of the nodes. After merge
-// it has for each node the start of its region, or None. It is nil while there are none.
+// regions are the ranges of nodes spanned by conflicts that point against the node order. After merge, each element
+// is the start of that node's region, or None. It is nil while there are no regions.
 type regions []int32
 
 // add notes a conflict from the node last to the earlier node first.
@@ -46,7 +46,7 @@ func (r *regions) add(g *graph, first, last int32) {
 	(*r)[first] = max((*r)[first], last)
 }
 
-// merge joins the stretches that overlap.
+// merge joins overlapping ranges.
 func (r regions) merge() {
 	start, end := int32(None), int32(None)
 	for n := range int32(len(r)) {
@@ -59,8 +59,8 @@ func (r regions) merge() {
 	}
 }
 
-// cycles returns the strongly connected component of each node in the regions, and the conflicts that
-// lie on a cycle against the order of the nodes. Every cycle has one.
+// cycles returns the strongly connected component of each node in the regions, and the conflicts that lie on a cycle
+// and point against the node order. Every cycle contains such a conflict.
 func (o *order) cycles(spans regions) (component []int32, cyclic []conflict) {
 	n := len(o.of)
 	t := tarjan{order: o, spans: spans, component: make([]int32, n), low: make([]int32, n)}
@@ -78,7 +78,7 @@ func (o *order) cycles(spans regions) (component []int32, cyclic []conflict) {
 	return t.component, cyclic
 }
 
-// tarjan is Tarjan's algorithm on the reversed graph, with a stack of its own in place of recursion.
+// tarjan runs Tarjan's algorithm on the reversed graph, with an explicit stack instead of recursion.
 type tarjan struct {
 	*order
 	spans     regions
@@ -140,7 +140,8 @@ func (t *tarjan) search(root int32) {
 	}
 }
 
-// leave closes the component of the top node if it is its root, or else hands its low on.
+// leave pops the top node. If it is the root of its component, the component is complete; otherwise its low value
+// propagates to its parent.
 func (t *tarjan) leave() {
 	f := t.frames[len(t.frames)-1]
 	t.frames = t.frames[:len(t.frames)-1]

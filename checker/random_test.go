@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// randomHistory returns a history of at most 12 operations. Some are produced by a careful hand, with
-// reads of what is there already, so that each pattern and none at all are all frequent.
+// randomHistory returns a history of at most 12 operations. In some, reads return only earlier writes, so that each
+// pattern, and the absence of any, is frequent.
 func randomHistory(rng *rand.Rand) History {
 	return randomHistoryOf(rng, 12-rng.IntN(12)*rng.IntN(12)/11)
 }
@@ -18,7 +18,7 @@ func randomHistory(rng *rand.Rand) History {
 func randomHistoryOf(rng *rand.Rand, n int) History {
 	sessions, keys := 1+rng.IntN(5), 1+rng.IntN(4)
 	future := rng.IntN(8) == 0    // reads may return versions written later
-	air := rng.IntN(16) == 0      // reads may return versions nobody wrote
+	air := rng.IntN(16) == 0      // reads may return versions that were never written
 	doubt := rng.IntN(3) * 15     // percentage of writes that are indeterminate
 	nothing := 2 + rng.IntN(3)*10 // percentage of reads that return nothing
 	fresh := rng.IntN(2) == 0     // reads prefer the newest write
@@ -37,7 +37,7 @@ func randomHistoryOf(rng *rand.Rand, n int) History {
 				op.Outcome = Failed
 			}
 			if op.Outcome == Indeterminate && rng.IntN(4) == 0 {
-				op.Version = "" // nobody learned it
+				op.Version = "" // the client never learned it
 			} else {
 				written[key] = append(written[key], op.Version)
 			}
@@ -164,8 +164,8 @@ func TestLargerRandomHistories(t *testing.T) {
 	}
 }
 
-// TestStoreHistories runs a last-writer-wins store with causal delivery: all it does is legal, and
-// an earlier write in place of the last one of a key is noticed.
+// TestStoreHistories runs a last-writer-wins store with causal delivery. All its histories must pass, and replacing
+// the final write of a key with an earlier one must be detected.
 func TestStoreHistories(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 1995))
 	for range histories(t, 20_000) {

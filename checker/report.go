@@ -2,19 +2,19 @@ package checker
 
 import "slices"
 
-// Options say what Judge decides. The zero value asks for all levels that suit the history.
+// Options configures Judge. The zero value checks all levels that apply to the history.
 type Options struct {
 	Levels []Level
 	Limits Limits
 
-	// Linearizer decides Linearizable. It is Judge of package checker/linear, which this package does
-	// not import because it needs porcupine.
+	// Linearizer decides Linearizable. Set it to linear.Judge. This package does not import checker/linear, because
+	// that depends on porcupine.
 	Linearizer func(History, Limits) Verdict
 
 	_ struct{}
 }
 
-// Report is the answer of Judge.
+// Report is the result of Judge.
 type Report struct {
 	Verdicts  []Verdict // one for each level, in the order of Levels
 	Anomalies []Anomaly // the clearest of each kind, also those that the levels allow
@@ -26,14 +26,14 @@ type Report struct {
 type Anomaly struct {
 	Name    string // as Adya and Elle call it: G1a, G-single, G2-item-realtime, lost-update, …
 	Count   int    // how many of the kind were found
-	Story   string // the anomaly in words, beginning with its name
+	Story   string // the explanation, beginning with the name
 	Edges   []Edge // its cycle, if it is one
 	Witness []int  // the operations that show it, in ascending order
 
 	_ struct{}
 }
 
-// Verdict returns the verdict on a level. It is undecided if the level was not judged.
+// Verdict returns the verdict on a level. It is undecided if the level was not checked.
 func (r Report) Verdict(level Level) Verdict {
 	if i := slices.IndexFunc(r.Verdicts, func(v Verdict) bool { return v.Level == level }); i >= 0 {
 		return r.Verdicts[i]

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// transactionExplainer explains a witness with transactions, swaps, lists or tokens. It lists the transactions as
-// T1, T2, …, and then tells the arrows between them.
+// transactionExplainer explains a witness that involves transactions, swaps, lists or tokens. It lists the
+// transactions as T1, T2, … and then the edges between them.
 type transactionExplainer struct {
 	describer
 	level  Level
-	groups [][]int        // the operations of the witness, transaction by transaction
-	names  map[int]string // by operation: that of its transaction
+	groups [][]int        // the operations of the witness, grouped by transaction
+	names  map[int]string // by operation: the name of its transaction
 }
 
-// isPlain reports whether a witness has only reads, writes and deletions that stand alone.
+// isPlain reports whether the witness has only standalone reads, writes and deletions.
 func (v Verdict) isPlain(h History) bool {
 	var plain func(e Edge) bool
 	plain = func(e Edge) bool {
@@ -45,7 +45,7 @@ func (v Verdict) explainTransactions(b *strings.Builder, h History) {
 	t := transactionExplainer{describer: newDescriber(h, nil), level: v.Level, names: make(map[int]string)}
 	told := v
 	if v.Guessed {
-		told.Witness = nil // that has the other choices too
+		told.Witness = nil // it also covers the other assignments
 	}
 	mentioned := told.mentioned()
 	for _, i := range mentioned {
@@ -83,7 +83,7 @@ func (t transactionExplainer) summary(v Verdict) string {
 		t.performed(v.Newer)
 }
 
-// describe tells a transaction: all of a short one, else the operations that are mentioned.
+// describe describes a transaction: in full if it is short, otherwise only the mentioned operations.
 func (t transactionExplainer) describe(group, mentioned []int) string {
 	var parts []string
 	for _, i := range group {

@@ -2,9 +2,9 @@ package checker
 
 import "slices"
 
-// search finds shortest paths against the direction of session order, links and conflicts. It counts
-// steps as a reader of the witness does: any number of session order edges in a row is one. A node is
-// reached in up to four states: over session order or not, and before or after the path has *turned*.
+// search finds shortest paths backwards along session order, links and conflicts. It measures length as a reader of
+// the witness would: consecutive session order edges count as one. A node is reached in up to four states: by session
+// order or not, and before or after the path has turned (see query).
 type search struct {
 	*order
 	hops        []hop
@@ -25,22 +25,22 @@ type hop struct {
 
 func (h hop) inSession() bool { return h.link == nil && h.conflict == None && h.parent != None }
 
-// query says what a search looks for.
+// query specifies the path to find.
 type query struct {
 	start, target int32
 	floor         int32 // the path has no node before this one
 
-	// stale, unless nil, is a read of start. The path turns at a write that overwrites its source, and
-	// has to. With the target None it ends at that write.
+	// stale, if not nil, is a read of start. The path must then pass through a write that overwrites the read's
+	// source, and it turns there. If target is None, the path ends at that write.
 	stale *link
 
-	// leave, unless nil, says by which links the path may leave the session of start. It turns there,
-	// and has to.
+	// leave, if not nil, selects the links by which the path may leave the session of start. The path must then take
+	// such a link, and it turns there.
 	leave func(l *link) bool
 
 	follow    func(n int32, l *link) bool // the links to follow; nil for the causal ones
-	conflicts bool                        // follow them too
-	component []int32                     // unless nil: stay in that of start
+	conflicts bool                        // also follow conflicts
+	component []int32                     // if not nil, stay in the component of start
 }
 
 // path is the steps from the target of a query to its start. Steps in session order are joined, but
@@ -96,7 +96,7 @@ func (f *search) overwrites(q *query, n int32) bool {
 	return q.stale != nil && n > q.stale.from && n != q.start && f.wrote[n] > 0 && f.writes(n, q.stale.key)
 }
 
-// mark notes the state of a hop and reports whether it was noted before.
+// mark marks the state of a hop as visited and reports whether it already was.
 func (f *search) mark(h hop) bool {
 	seen := &f.seen[h.state()]
 	before := *seen == f.generation
@@ -182,7 +182,7 @@ func (p path) split() (before, after path) {
 	return p[:turn], p[turn:]
 }
 
-// edges returns a path in terms of operations. First and last are the operations that matter at its ends.
+// edges converts a path to edges between operations. first and last are the operations at its ends.
 func (g *graph) edges(p path, first, last int32) []Edge {
 	edges := make([]Edge, len(p))
 	for i, s := range p {

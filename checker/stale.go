@@ -5,22 +5,22 @@ import (
 	"slices"
 )
 
-// maxSuspects is how many stale reads a check looks at, to choose the clearest from.
+// maxSuspects is the number of stale reads from which a check chooses the clearest.
 const maxSuspects = 32
 
-// suspect is a read, and a write of its key that it could see. The read is *stale* if that write is
-// newer than its source.
+// suspect is a read and a write of its key that was visible to it. The read is stale if that write is newer than its
+// source.
 type suspect struct {
 	read   *link
 	writer int32
 }
 
-// suspects collects them. Once there are many, it keeps only one read of a single value for each two
-// writes. The read of a list is stale whatever these knew of each other.
+// suspects collects suspects. Once there are many, it drops repeated register reads for the same pair of writes. List
+// reads are always kept, since they are stale regardless of how the writes are related.
 type suspects struct {
 	*graph
 	all    []suspect
-	source []int32 // by node: that of the last suspect with this writer; see add
+	source []int32 // by writer: the source of its last suspect; see add
 }
 
 func (s *suspects) add(l *link, t int32) {
@@ -40,7 +40,7 @@ func (s *suspects) add(l *link, t int32) {
 	s.budget.spend(conflictBytes)
 }
 
-// stale returns the first suspects that are stale: reads of nothing if there are any, else the others.
+// stale returns the first suspects that are stale. If some are empty reads, it returns only those.
 func (s *suspects) stale() (found []suspect) {
 	var questions []pastQuery
 	for _, c := range s.all {
@@ -62,7 +62,7 @@ func (s *suspects) stale() (found []suspect) {
 	return found
 }
 
-// staleRead decides Causal or a session guarantee. They differ only in what a read can see.
+// staleRead decides Causal or a session guarantee. These levels differ only in which writes are visible to a read.
 func (g *graph) staleRead(level Level) Verdict {
 	s := &suspects{graph: g}
 	defer func() { g.budget.release(conflictBytes * int64(len(s.all))) }()
@@ -88,12 +88,12 @@ func (g *graph) staleRead(level Level) Verdict {
 	return holds()
 }
 
-// guaranteed brings the second clock of the node being visited up to date: it stands for the writes
-// that a session guarantee lets the node see.
+// guaranteed updates and returns the second clock of the current node, which covers the writes that the session
+// guarantee makes visible to it.
 func (s *clockPass) guaranteed(level Level, n int32, past clock) clock {
 	visible := s.second(n)
 	if own := s.sessionOf(n); level == LevelReadYourWrites && s.slot[own] != None && s.owner[s.slot[own]] == own {
-		visible[s.slot[own]] = min(past[s.slot[own]], s.before[n]+1) // without an answer, n may know later ones
+		visible[s.slot[own]] = min(past[s.slot[own]], s.before[n]+1) // an unacknowledged n may know later ones
 	}
 	links := s.into(n)
 	for i := range links {
@@ -103,7 +103,7 @@ func (s *clockPass) guaranteed(level Level, n int32, past clock) clock {
 		}
 		end := int32(never)
 		if level == LevelMonotonicWrites && s.wrote[l.from] < 2 {
-			end = l.from // to miss the write itself is a matter of monotonic reads
+			end = l.from // missing the write itself violates monotonic reads instead
 		}
 		for slot, component := range s.clock(l.from) {
 			if lane := s.owner[slot]; lane != None && s.passes(level, l, s.laneSession[lane]) {
@@ -114,7 +114,7 @@ func (s *clockPass) guaranteed(level Level, n int32, past clock) clock {
 	return visible
 }
 
-// passes reports whether a guarantee lets a link pass on what its origin knew of a session's writes.
+// passes reports whether, under a session guarantee, link l makes visible the writes of session that its origin knew.
 func (g *graph) passes(level Level, l *link, session int32) bool {
 	if g.sessionOf(l.from) != session {
 		return level == LevelWritesFollowReads
@@ -125,8 +125,8 @@ func (g *graph) passes(level Level, l *link, session int32) bool {
 	return level == LevelMonotonicWrites
 }
 
-// readBefore adds the suspects of MonotonicReads. It returns the first three reads by which a session
-// goes from one version to another and back, or nil.
+// readBefore adds the suspects for MonotonicReads. It returns the first three reads in which a session sees one
+// version, another, and the first again, or nil.
 func (s *suspects) readBefore() (reverted []*link) {
 	var reads []*link
 	for n := range s.nodes() {
@@ -164,14 +164,14 @@ func (s *suspects) readBefore() (reverted []*link) {
 	return reverted
 }
 
-// readings are what one session has read of one key.
+// readings tracks one session's reads of one key.
 type readings struct {
 	*graph
 	first       []*link // by source plus one: the first read of it, or nil
-	sources     []int32 // those that have one
-	newestOf    []int32 // by lane: its last node among them, or None. It stands for the others
+	sources     []int32 // the sources that have been read
+	newestOf    []int32 // by lane: its latest source, which covers the earlier ones, or None
 	newest      []int32 // these nodes, ascending
-	last, other *link   // the latest read, and the latest with another source than that
+	last, other *link   // the latest read, and the latest with a different source
 }
 
 func (r *readings) forget() {

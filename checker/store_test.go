@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// update is a write on its way between the replicas of the store.
+// update is a write in flight between the replicas of the store.
 type update struct {
 	operation Operation
 	after     []int // by replica: how many of its updates have to be applied before
@@ -53,7 +53,7 @@ func (s *store) deliver(replica, origin int) bool {
 	return true
 }
 
-// runStore returns what sessions saw in a run of the store, and what was left when all had arrived.
+// runStore returns the history of a run of the store, and its final state after all updates have arrived.
 func runStore(rng *rand.Rand, operations int) (History, []Final) {
 	replicas, keys := 2+rng.IntN(2), 1+rng.IntN(3)
 	s := newStore(replicas, keys)

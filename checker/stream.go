@@ -12,20 +12,20 @@ import (
 // ErrClosed is returned by a Stream that is used after Close.
 var ErrClosed = errors.New("checker: the stream is closed")
 
-// Stream judges a history of any length as it arrives, within Limits.Bytes (0 = 256 MiB) and with at
-// most Limits.Operations operations at hand. It is not safe for concurrent use.
+// Stream checks a history of any length incrementally. It uses at most Limits.Bytes (0 = 256 MiB) and retains at most
+// Limits.Operations operations. It is not safe for concurrent use.
 //
-// While the history fits, the report is that of Judge. Then the stream forgets what is old and
-// overwritten, and decides CausalConvergence and the levels that it implies:
+// As long as the whole history fits, the report is the same as Judge's. After that the stream evicts old, overwritten
+// operations, and decides only CausalConvergence and the levels that it implies:
 //
-//   - A level holds if it holds for the whole history. The proof needs a store that lags by less than
-//     the stream's *reach*, which is one operation for each 8 KiB of the limit, or fewer
-//     if the values are large or the sessions very many.
-//   - A level is violated if some operations that are at hand break it, whatever was forgotten.
-//   - All else is undecided, and the reason names the operation and the limit.
+//   - A level holds only if it holds for the whole history. The proof requires that the store lags by less than the
+//     stream's reach: one operation for each 8 KiB of the limit, or fewer if values are large or sessions are very
+//     numerous.
+//   - A level is violated if the retained operations violate it, regardless of the evicted ones.
+//   - Otherwise the level is undecided, and the reason names the operation and the limit.
 //
-// Lists are decided only while the history fits. The promise of History.Exact is checked only among
-// the operations at hand.
+// Lists are decided only while the history fits. The promise of History.Exact is checked only among the retained
+// operations.
 type Stream struct {
 	// Exact is History.Exact. Set it before the first Add. It lets the stream prove more violations.
 	Exact bool
@@ -43,9 +43,9 @@ type Stream struct {
 	settled       []settledNode
 	arcs          []arc
 	places        int64             // the next one
-	assumedAbsent map[uint64]bool   // what the proof counts on never to arrive
+	assumedAbsent map[uint64]bool   // names that the proof assumes will never arrive
 	claims        map[uint64]uint64 // see proof.claim
-	proofFailure  string            // why the proof has ended, if so
+	proofFailure  string            // why the proof was abandoned, if it was
 
 	looked  int64    // the total at the last Look
 	seen    *finding // the violation that Look has found; Close does not depend on it
@@ -54,8 +54,8 @@ type Stream struct {
 	stopped bool     // operations are no longer kept
 }
 
-// NewStream returns a stream without operations. Options.Levels may be empty: it then means all that
-// suit the history, and once something is forgotten all of those that a stream decides.
+// NewStream returns an empty stream. If Options.Levels is empty, the stream checks all levels that apply to the
+// history, and after the first eviction those of them that a stream can decide.
 func NewStream(options Options) *Stream {
 	s := &Stream{options: options}
 	s.options.Levels = slices.Clone(options.Levels)
@@ -74,8 +74,8 @@ func (s *Stream) bytes() int64 {
 	return s.options.Limits.Bytes
 }
 
-// Add takes the next operations of some sessions, and copies their strings. A read may come before
-// the write that it returned. An error wraps ErrMalformed, and the stream keeps returning it.
+// Add appends operations to the history, copying their strings. A read may be added before the write that it
+// returned. An error wraps ErrMalformed, and all later calls return it too.
 func (s *Stream) Add(operations ...Operation) error {
 	for i := 0; i < len(operations) && s.err == nil; i++ {
 		s.err = s.add(&operations[i])
@@ -104,7 +104,7 @@ func (s *Stream) add(op *Operation) error {
 	return nil
 }
 
-// validate reports whether an operation is malformed by itself, or in its transaction.
+// validate returns an error if op is malformed in itself or inconsistent with its transaction.
 func (s *Stream) validate(op *Operation) error {
 	alone := [1]Operation{*op}
 	alone[0].Session, alone[0].Line = 0, 0
@@ -130,25 +130,25 @@ func (s *Stream) Name(session int, name string) {
 	}
 }
 
-// End says that the transaction of a session is complete, and that its name may be forgotten with its
-// operations. Call it when a session ends: else both take memory for ever.
+// End marks the current transaction of a session as complete, and allows the session's name to be evicted with its
+// operations. Call it when a session ends; otherwise both stay in memory forever.
 func (s *Stream) End(session int) {
 	if c := s.clients[session]; c != nil {
 		c.transaction, c.ended = 0, true
 	}
 }
 
-// Violated reports whether a violation has been found. It costs nothing, since the stream
-// looks for violations only when it has to make room, and in Look.
+// Violated reports whether a violation has been found. It does no work: the stream searches for violations only when
+// it must evict operations, and in Look.
 //
-// The violation is one of the operations so far. A later write that fits one of its reads takes it
-// back. That takes a repeated version or a deletion, and cannot happen if Exact is set.
+// The violation concerns the operations added so far. A later write that matches one of its reads retracts it. That
+// requires a repeated version or a deletion, and cannot happen if Exact is set.
 func (s *Stream) Violated() bool { return s.found != nil || s.seen != nil }
 
-// Look looks for a violation now, and returns Violated. It takes as long as Judge does for the
-// operations at hand, so call it every few seconds of a live store. It passes over the reads whose
-// write may be on its way. Unless Exact is set, a read of nothing counts at its second Look, and in a
-// history with deletions only after half the reach. The report of Close is the same with and without it.
+// Look searches for a violation now and returns Violated. It takes as long as Judge does for the retained operations,
+// so for a live store call it every few seconds. It skips reads whose write may still arrive. Unless Exact is set, an
+// empty read counts only from its second Look, and in a history with deletions only after half the reach. Look does
+// not affect the report of Close.
 func (s *Stream) Look() bool {
 	if s.err == nil && !s.Violated() && !s.stopped {
 		s.seen, s.err = s.findViolation(findOnLook)
@@ -157,9 +157,9 @@ func (s *Stream) Look() bool {
 	return s.Violated()
 }
 
-// Violation returns the report on the violation that was found, and the operations that it refers to.
-// Both are empty unless Violated. Use it to stop early: Close would take each read whose write is on
-// its way for a violation, too.
+// Violation returns the report of the violation found and the operations that it refers to. Both are empty unless
+// Violated is true. Use it to stop early, since Close would also report each read whose write has not been added yet
+// as a violation.
 func (s *Stream) Violation() (Report, History) {
 	found := cmp.Or(s.found, s.seen)
 	if found == nil {
@@ -212,9 +212,9 @@ func (s *Stream) conclude() (err error) {
 	return err
 }
 
-// makeRoom forgets operations: if possible those that the proof no longer needs.
+// makeRoom evicts operations so that op fits, preferably those that the proof no longer needs.
 func (s *Stream) makeRoom(op *Operation) (err error) {
-	if !s.forgot && s.mostlyText() { // so few operations fit that the usual reach would let none go
+	if !s.forgot && s.mostlyText() { // so few operations fit that the default reach would evict none
 		s.reach = min(s.reach, int64(len(s.operations)/8))
 	}
 	s.forgot = true
@@ -253,7 +253,7 @@ func (s *Stream) makeRoom(op *Operation) (err error) {
 	return err
 }
 
-// stop gives up the window. Operations are still counted, and may take a violation back.
+// stop discards the window. Later operations are still counted, and may still retract a violation.
 func (s *Stream) stop(reason string) {
 	if s.proofFailure == "" {
 		s.proofFailure = reason
@@ -263,7 +263,7 @@ func (s *Stream) stop(reason string) {
 	s.settled, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
 }
 
-// invalidate takes back what counted on an operation never to arrive.
+// invalidate retracts the findings and the proof that assumed that an operation like op would never arrive.
 func (s *Stream) invalidate(op *Operation) {
 	if !s.Violated() && s.orphan == nil && len(s.assumedAbsent) == 0 {
 		return
@@ -303,7 +303,7 @@ func (s *Stream) tooMuch(op *Operation) string {
 	return "at " + locate(op, s.total) + " " + what + " no longer fit into the stream; " + s.advice()
 }
 
-// report puts the verdicts together once something was forgotten.
+// report assembles the verdicts of a stream that has evicted operations.
 func (s *Stream) report(found *finding) Report {
 	var report Report
 	for _, level := range s.wanted() {
@@ -322,7 +322,7 @@ func (s *Stream) report(found *finding) Report {
 	return report
 }
 
-// wanted returns the levels of a report once something was forgotten.
+// wanted returns the levels to report for a stream that has evicted operations.
 func (s *Stream) wanted() []Level {
 	return slices.DeleteFunc(Levels(), func(level Level) bool {
 		switch {

@@ -2,8 +2,8 @@ package checker
 
 import "slices"
 
-// nearest returns for each node the first one within reach before it. It lets the links from earlier
-// ones pass no knowledge on; such a read has the kind appended then.
+// nearest returns, for each node, the earliest node within reach before it. It also makes links from nodes out of
+// reach non-causal: such a read gets the kind appended, which only orders.
 func (p *proof) nearest(end int32) []int32 {
 	near := make([]int32, end)
 	for n, first := int32(0), int32(0); n < end; n++ {
@@ -13,7 +13,7 @@ func (p *proof) nearest(end int32) []int32 {
 		near[n] = first
 		links := p.into(n)
 		for i := range links {
-			switch l := &links[i]; { // the sweep need not keep a clock that is out of reach
+			switch l := &links[i]; { // the pass need not keep a clock that is out of reach
 			case l.from == None || l.from >= first:
 			case l.kind == returned:
 				l.kind = appended
@@ -25,7 +25,7 @@ func (p *proof) nearest(end int32) []int32 {
 	return near
 }
 
-// conflicts adds for each new read the arcs from the writes that it sees to the one that it returned.
+// conflicts adds, for each new read, arcs from the writes visible to it to the write that it returned.
 func (p *proof) conflicts() {
 	end := int32(len(p.nodes))
 	near := p.nearest(end)
@@ -40,7 +40,7 @@ func (p *proof) conflicts() {
 			target[t], p.arcs = l.from, append(p.arcs, arc{t, l.from})
 		}
 	}
-	type progress struct{ source, writers int32 } // that have their arcs to the source
+	type progress struct{ source, writers int32 } // how many writers already have an arc to source
 	done := make([]progress, len(p.keys))
 	s := newClockPass(p.graph, 1, func(n int32) int32 {
 		if n < p.first || n >= end {
@@ -95,16 +95,16 @@ func (p *proof) conflicts() {
 	}
 }
 
-// sorted is the arcs of a proof by their targets, and an order of the nodes that follows them.
+// sorted holds the arcs of a proof indexed by target, and a topological order of the nodes.
 type sorted struct {
 	start, sources []int32 // the arcs into node n come from sources[start[n]:start[n+1]]
 	order          []int32
-	ranked         []int32 // by node: how much of the order has it and all nodes before it
+	ranked         []int32 // by node: the length of the prefix of order that covers it and all earlier nodes
 }
 
 func (s *sorted) arcsInto(n int32) []int32 { return s.sources[s.start[n]:s.start[n+1]] }
 
-// sort finds an order of the nodes, or fails.
+// sort computes a topological order of the nodes, or fails the proof.
 func (p *proof) sort() {
 	count := len(p.nodes)
 	p.start, p.sources = make([]int32, count+2), make([]int32, len(p.arcs))
@@ -119,7 +119,7 @@ func (p *proof) sort() {
 		p.start[a.to+1]++
 	}
 	p.order, p.ranked = make([]int32, 0, count), make([]int32, count)
-	followed := nones(count) // by node: how many of its arcs; None = not visited, never = in the order
+	followed := nones(count) // by node: arcs followed; None = not visited, never = done
 	var stack []int32
 	for root := range int32(count) {
 		if followed[root] == None {

@@ -1,6 +1,6 @@
 package checker
 
-// Shrink sets the reach of a new stream and the number of its graves.
+// Shrink sets the reach of a new stream and the size of its eviction log.
 func (s *Stream) Shrink(reach, evictions int) {
 	s.reach, s.evictions.size, s.evictions.words = int64(reach), evictions, 64
 }

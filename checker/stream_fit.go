@@ -2,8 +2,9 @@ package checker
 
 import "slices"
 
-// checkWhole is Close for a history that is all at hand. Its check may still be too large, since clocks
-// grow with the sessions. A stream that keeps fewer operations has narrower ones, and gets a try then.
+// checkWhole implements Close when nothing was evicted. The check may still run out of memory, because clocks grow
+// with the number of sessions. It then retries with streams that retain fewer operations and therefore have narrower
+// clocks.
 func (s *Stream) checkWhole() (Report, History, error) {
 	history, options := s.history(s.operations), s.options
 	options.Limits.Bytes = s.freeBytes()
@@ -31,7 +32,7 @@ func (s *Stream) checkWhole() (Report, History, error) {
 // fewestOperations is the smallest window that is worth a replay.
 const fewestOperations = 1000
 
-// replay judges the window with a stream that keeps at most so many operations.
+// replay checks the window with a new stream that retains at most the given number of operations.
 func (s *Stream) replay(most int) (Report, History, error) {
 	options := s.options
 	options.Limits.Bytes, options.Limits.Operations = s.freeBytes(), most
@@ -50,12 +51,12 @@ func (s *Stream) replay(most int) (Report, History, error) {
 	return smaller.Close()
 }
 
-// freeBytes is what the window leaves of the limit for a check.
+// freeBytes returns the part of the memory limit that the window leaves for a check.
 func (s *Stream) freeBytes() int64 {
 	return max(s.bytes()-s.used+tableBytes*int64(len(s.operations)), 1<<20)
 }
 
-// mostlyText reports whether the texts of the operations fill more than half of the window.
+// mostlyText reports whether the strings of the operations fill more than half of the window.
 func (w *window) mostlyText() bool {
 	texts := int64(0)
 	for i := range w.operations {

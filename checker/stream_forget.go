@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// forget makes a proof the stream's, and forgets what later ones do not need. Nodes within twice the
-// reach of the next place stay whole. Of the older ones the writes stay that a read may still return.
+// forget commits the proof to the stream and evicts the operations that later proofs do not need. Nodes within twice
+// the reach of the next place are kept whole. Of older nodes, only the writes that a read may still return are kept.
 func (p *proof) forget() {
 	s := p.stream
 	s.places = p.places
@@ -57,8 +57,8 @@ func (p *proof) below(place int64) int32 {
 	return int32(n)
 }
 
-// survivors returns which operations of settled nodes stay, and how many nodes are old. An old write
-// goes if it comes before another one of its key that all later reads see.
+// survivors returns which operations of settled nodes to keep, and the number of old nodes. An old write is evicted
+// if it precedes another write of its key that all later reads must see.
 func (p *proof) survivors() (keep []bool, old int32) {
 	s := p.stream
 	keep, old = make([]bool, len(s.operations)), p.below(s.places-2*s.reach)
@@ -93,8 +93,8 @@ func (p *proof) survivors() (keep []bool, old int32) {
 	return keep, old
 }
 
-// keepUnsettled decides on the other transactions. One of unknown outcome that nobody has read stays
-// while there is room, and beyond that while one of its keys has not been written since.
+// keepUnsettled decides which unsettled transactions to keep. An unread transaction of unknown outcome is kept while
+// there is room, and beyond that as long as one of its keys has not been overwritten.
 func (p *proof) keepUnsettled(keep []bool) {
 	s := p.stream
 	for i := len(p.key); i < len(keep); i++ {
@@ -123,15 +123,15 @@ func (p *proof) keepUnsettled(keep []bool) {
 	}
 }
 
-// superseded reports whether the key of a write has another one that arrived out of reach after it.
+// superseded reports whether another write of the same key arrived more than the reach after write.
 func (p *proof) superseded(write int32) bool {
 	writers, marks := p.writersOf(p.key[write]), p.stream.marks
 	n, _ := slices.BinarySearch(writers, p.below(p.stream.places-p.stream.reach))
 	return n > 0 && marks[p.nodes[writers[n-1]].head].ordinal > marks[write].ordinal+p.stream.reach
 }
 
-// cycleCandidates returns the nodes that later arcs may tie into a cycle: those that are not old, and the
-// old ones with a surviving write that has another one of its key within reach.
+// cycleCandidates returns the nodes that later arcs may join into a cycle: those that are not old, and old ones with
+// a surviving write that has another write of its key within reach.
 func (p *proof) cycleCandidates(keep []bool, old int32) []bool {
 	linked := make([]bool, len(p.nodes))
 	last := nones(len(p.keys))
@@ -150,7 +150,7 @@ func (p *proof) cycleCandidates(keep []bool, old int32) []bool {
 	return linked
 }
 
-// shortcuts finds arcs between the linked nodes that stand for all paths between them within reach.
+// shortcuts calls found with arcs between linked nodes that summarize all paths between them within reach.
 func (p *proof) shortcuts(linked []bool, found func(from, to int32)) {
 	leaves := make([]bool, len(p.nodes)) // it has an arc to a node that is not linked
 	for _, a := range p.arcs {

@@ -2,7 +2,7 @@ package checker
 
 import "iter"
 
-// Names are hashes of what one operation offers and another one may ask for.
+// Kinds of names. A name is a hash of something that one operation provides and another may depend on.
 const (
 	versionName = iota + 1 // a version of a key; "" for a deletion
 	valueName              // the value of a write without a version; "" for any
@@ -11,7 +11,7 @@ const (
 	ordinalName // an operation itself
 )
 
-// nameOf is FNV-1a with a last round that mixes all bits.
+// nameOf hashes a name with FNV-1a and a final round that mixes all bits.
 func nameOf(kind uint64, key, text string) uint64 {
 	const prime = 0x100000001b3
 	h := 0xcbf29ce484222325 + kind
@@ -26,7 +26,7 @@ func nameOf(kind uint64, key, text string) uint64 {
 	return h ^ h>>29
 }
 
-// provides returns the names by which other operations may depend on one.
+// provides returns the names by which other operations may depend on op.
 func (s *Stream) provides(op *Operation) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		writes := op.Kind.Writes() && op.Outcome <= Indeterminate
@@ -51,7 +51,7 @@ func (s *Stream) provides(op *Operation) iter.Seq[uint64] {
 	}
 }
 
-// eviction is what is left of a forgotten operation, for one of its names.
+// eviction records an evicted operation under one of its names.
 type eviction struct {
 	name    uint64
 	ordinal int64
@@ -63,14 +63,14 @@ type eviction struct {
 
 const evictionBytes = 32
 
-// evictionLog remember the latest names that were forgotten. Of the earlier ones a Bloom filter tells which
-// surely never were.
+// evictionLog remembers the most recently evicted names in a ring. Names that drop out of the ring go into a Bloom
+// filter, which can still show that a name was never evicted.
 type evictionLog struct {
 	ring   []eviction
-	size   int // of the ring when it is full
-	next   int // the oldest, once it is full
+	size   int // capacity of the ring
+	next   int // index of the oldest entry, once the ring is full
 	filter []uint64
-	words  int // of the filter, once it is needed
+	words  int // size of the filter, which is allocated on first use
 }
 
 func newEvictionLog(bytes int64) evictionLog {
@@ -78,7 +78,7 @@ func newEvictionLog(bytes int64) evictionLog {
 	return evictionLog{size: int(max(1, bytes*3/4/evictionBytes)), words: int(max(1, bytes/4/8))}
 }
 
-// bits returns where the filter has a name. They are in one word, which is one access to memory.
+// bits returns the filter bits of a name. They are in one word, so a lookup is one memory access.
 func (g *evictionLog) bits(name uint64) (word *uint64, mask uint64) {
 	return &g.filter[(name>>32)*uint64(g.words)>>32], 1<<(name&63) | 1<<(name>>6&63)
 }
@@ -108,7 +108,7 @@ func (g *evictionLog) add(dead eviction) {
 	g.ring[g.next], g.next = dead, (g.next+1)%g.size
 }
 
-// mayHaveDropped reports whether a name may have been forgotten so long ago that it has no grave.
+// mayHaveDropped reports whether name may have been evicted so long ago that it has dropped out of the ring.
 func (g *evictionLog) mayHaveDropped(name uint64) bool {
 	if g.filter == nil {
 		return false
@@ -117,10 +117,10 @@ func (g *evictionLog) mayHaveDropped(name uint64) bool {
 	return *word&mask == mask
 }
 
-// evictionMatch are the graves of a name: how many there are, and one of them.
+// evictionMatch is the number of ring entries for a name, and the index of one of them.
 type evictionMatch struct{ count, at int32 }
 
-// search fills in the remains of some names.
+// search fills in the matches for the given names.
 func (g *evictionLog) search(names map[uint64]evictionMatch) {
 	if len(names) == 0 {
 		return

@@ -6,10 +6,10 @@ import "slices"
 type finding struct {
 	report  Report
 	history History
-	reads   map[uint64]bool // the names of the writes that would take it back
+	reads   map[uint64]bool // the names of the writes that would retract it
 }
 
-// verdict returns what the finding says about a level.
+// verdict returns the verdict on a level that follows from the finding.
 func (f *finding) verdict(level Level) Verdict {
 	for _, v := range slices.Backward(f.report.Verdicts) {
 		if v.Status == Violated && level.Implies(v.Level) {
@@ -19,32 +19,32 @@ func (f *finding) verdict(level Level) Verdict {
 	return undecided("the stream stopped at the violation of another level")
 }
 
-// findMode says what a hunt counts as a violation.
+// findMode determines which reads findViolation may count as violations.
 type findMode uint8
 
 const (
 	findOnEvict findMode = iota // more operations may come
 	findOnLook                  // likewise, and the last Look was a while ago
-	findOrphan                  // only the first read that no write fits
+	findOrphan                  // only the first read that matches no write
 	findOnClose                 // the history is complete
 )
 
-// violationFinder makes of a window a history that demands no more than the whole one. It leaves out each read
-// and each token that a forgotten operation might explain. If that is just one write whose grave is
-// left, the write comes back in its place in its session.
+// violationFinder derives from the window a history whose constraints are a subset of the whole history's, so that
+// any violation in it is real. It drops each read and token that an evicted operation might explain. If that is a
+// single write that is still in the eviction log, it restores the write to its position in its session instead.
 type violationFinder struct {
 	*Stream
 	mode             findMode
-	provided         map[uint64]int32         // by name: how many operations of the window offer it
-	evicted          map[uint64]evictionMatch // by each name that the window asks for
+	provided         map[uint64]int32         // by name: how many operations in the window provide it
+	evicted          map[uint64]evictionMatch // by each name that the window depends on
 	repeats          bool                     // some version is written twice
-	restored         map[int64]Operation      // by ordinal
-	restoredOrdinals []int64                  // those ordinals
-	extraNumbers     map[int]int              // numbers for the sessions of those writes that the window lacks
+	restored         map[int64]Operation      // restored writes, by ordinal
+	restoredOrdinals []int64                  // the keys of restored
+	extraNumbers     map[int]int              // numbers for their sessions that are not in the window
 	extraSessions    []int                    // those sessions, in the order of their numbers
 }
 
-// findViolation looks for a violation that holds whatever was forgotten. It returns nil if it finds none.
+// findViolation looks for a violation that is independent of the evicted operations. It returns nil if it finds none.
 func (s *Stream) findViolation(q findMode) (*finding, error) {
 	var levels []Level
 	wanted := s.wanted()
@@ -74,7 +74,7 @@ func (s *Stream) findViolation(q findMode) (*finding, error) {
 	return &finding{report: report, history: history, reads: readsOf(report, history)}, nil
 }
 
-// requires returns the names of the writes that may fit a read or a swap.
+// requires returns the names of the writes that may match a read or swap.
 func (op *Operation) requires() (version, value uint64, reads bool) {
 	if reads = op.Kind == Swap && op.Outcome <= Indeterminate || op.Kind == Read && op.Outcome == Acknowledged; reads {
 		version = nameOf(versionName, op.Key, op.wanted())
@@ -112,7 +112,7 @@ func (h *violationFinder) forgotten(name uint64) bool {
 	return h.evicted[name].count > 0 || h.evictions.mayHaveDropped(name)
 }
 
-// counts reports whether all writes that fit a read or a swap are at hand.
+// counts reports whether all writes that may match operation i are in the window or can be restored.
 func (h *violationFinder) counts(i int) bool {
 	op := &h.operations[i]
 	version, value, reads := op.requires()
@@ -125,9 +125,9 @@ func (h *violationFinder) counts(i int) bool {
 	case h.Exact && (op.wanted() == "" || h.provided[version] > 0):
 		return true
 	case !h.Exact && young && op.wanted() == "" && (h.deletions || h.mode == findOnEvict || h.marks[i].ordinal >= h.looked):
-		return false // a deletion may be on its way
+		return false // a deletion may still arrive
 	case !h.Exact && young && op.wanted() != "" && (h.repeats || h.provided[version] == 0):
-		return false // so may a write
+		return false // a matching write may still arrive
 	case r.count > 1 || h.evictions.mayHaveDropped(version) && (!h.Exact || r.count == 0):
 		return false
 	case op.wanted() == "":
@@ -139,14 +139,14 @@ func (h *violationFinder) counts(i int) bool {
 	return h.provided[version] > 0 || h.plain(op, value) && (h.mode > findOnLook || h.provided[value] > 0)
 }
 
-// plain reports whether the read of a version that no write names can be judged by the window: no write
-// that may have created it is forgotten, and no value that would tell is unknown.
+// plain reports whether the window suffices to check a read of a version that no write has: no write that may have
+// created it was evicted, and all values needed to match it are known.
 func (h *violationFinder) plain(read *Operation, value uint64) bool {
 	return !h.forgotten(value) && !h.forgotten(read.blank()) && h.provided[read.blank()] == 0 &&
 		(read.wantedValue() != "" || h.provided[value] == 0)
 }
 
-// hasElements reports whether the appends of all elements of a list are at hand, or never will be.
+// hasElements reports whether the appends of all elements of a list are in the window, or can never arrive.
 func (h *violationFinder) hasElements(read *Operation) bool {
 	for element := range read.List.All() {
 		if h.provided[nameOf(versionName, read.Key, element)] == 0 {
@@ -156,7 +156,7 @@ func (h *violationFinder) hasElements(read *Operation) bool {
 	return true
 }
 
-// restore brings back the write that a read returned.
+// restore reconstructs the evicted write that a read returned.
 func (h *violationFinder) restore(read *Operation, g eviction) {
 	write := Operation{
 		Session: h.numberOf(int(g.session)), Kind: g.kind, Key: read.Key, Version: read.wanted(),
@@ -166,7 +166,7 @@ func (h *violationFinder) restore(read *Operation, g eviction) {
 	h.restored, h.restoredOrdinals = put(h.restored, g.ordinal, write), append(h.restoredOrdinals, g.ordinal)
 }
 
-// numberOf returns the number of a session in the hunt. A hunt leaves the window as it is.
+// numberOf returns the number of a session in the derived history. It does not modify the window.
 func (h *violationFinder) numberOf(session int) int {
 	if c := h.clients[session]; c != nil && c.number != None {
 		return c.number
@@ -178,10 +178,10 @@ func (h *violationFinder) numberOf(session int) int {
 	return h.extraNumbers[session]
 }
 
-// weaken returns the window without what cannot be judged, and with the writes that came back.
+// weaken returns the window without the reads that cannot be checked, plus the restored writes.
 func (h *violationFinder) weaken() History {
 	counted := make([]bool, len(h.operations))
-	lost := make(map[string]bool) // tokens of reads that are left out, and those that may yet turn out as echoes
+	lost := make(map[string]bool) // tokens of dropped reads, and tokens that may turn out to be echoes
 	for i := range counted {
 		if counted[i] = h.counts(i); !counted[i] && h.operations[i].Kind != Swap {
 			lost[h.operations[i].Token] = true
@@ -222,7 +222,7 @@ func (h *violationFinder) weaken() History {
 	return history
 }
 
-// firstOrphan returns a history of the first read that no write so far fits, if there is one.
+// firstOrphan returns a history that consists of the first read that matches no write so far, if any.
 func (h *violationFinder) firstOrphan() History {
 	for _, op := range h.operations {
 		version, value, reads := op.requires()
@@ -234,11 +234,11 @@ func (h *violationFinder) firstOrphan() History {
 	return History{}
 }
 
-// readsOf returns the names that the transactions of a report's witnesses ask for.
+// readsOf returns the names that the transactions in a report's witnesses depend on.
 func readsOf(report Report, history History) map[uint64]bool {
 	witnessed, everything := make(map[int]bool), false
 	for _, v := range report.Verdicts {
-		everything = everything || v.Guessed // such a witness may lack reads
+		everything = everything || v.Guessed // such a witness may omit reads
 		for _, i := range v.Witness {
 			witnessed[i] = true
 		}

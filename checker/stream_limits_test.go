@@ -31,8 +31,8 @@ func acknowledged(session int, kind checker.Kind, key, version any) checker.Oper
 	}
 }
 
-// oneShot is a history in which each operation is a session, and reads return what was written a
-// while ago. Its clocks are wide, and many of them live at a time.
+// oneShot returns a history in which each operation is its own session, and reads return writes from a while ago. Its
+// clocks are wide, and many of them are live at a time.
 func oneShot(writes, lag int) (ops []checker.Operation) {
 	ops = append(ops, acknowledged(0, checker.Write, "old", 1), acknowledged(1, checker.Write, "old", 2))
 	for i := range writes {

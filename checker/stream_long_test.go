@@ -19,8 +19,8 @@ func liveHeap() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-// TestStreamOfLongHistories judges a history of each kind with a small stream. STREAM_OPERATIONS sets
-// their length, and the default limits with it.
+// TestStreamOfLongHistories checks a history of each kind with a small stream. STREAM_OPERATIONS sets their length,
+// and switches to the default limits.
 func TestStreamOfLongHistories(t *testing.T) {
 	length, bytes, scale := 100_000, int64(16<<20), 16
 	if text := os.Getenv("STREAM_OPERATIONS"); text != "" {
@@ -77,7 +77,7 @@ func TestStreamOfLongHistories(t *testing.T) {
 	}
 }
 
-// TestStreamFindsOldValues lets one read return what its key held some operations earlier.
+// TestStreamFindsOldValues makes one read return the value that its key had some operations earlier.
 func TestStreamFindsOldValues(t *testing.T) {
 	const length, at = 120_000, 90_000
 	for _, test := range []struct {
@@ -85,8 +85,8 @@ func TestStreamFindsOldValues(t *testing.T) {
 		exact bool
 		want  checker.Status
 	}{
-		{1500, false, checker.Violated},   // at hand
-		{15_000, false, checker.Violated}, // its grave is left
+		{1500, false, checker.Violated},   // still in the window
+		{15_000, false, checker.Violated}, // still in the eviction log
 		{15_000, true, checker.Violated},
 		{80_000, true, checker.Undecided},
 		{at, false, checker.Violated}, // the initial state

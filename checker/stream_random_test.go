@@ -12,10 +12,10 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/sample"
 )
 
-// narrow is a stream that has to forget.
+// narrow configures a stream that is small enough to evict operations.
 type narrow struct{ operations, reach, evictions, lookEvery int }
 
-// check returns the report of a stream on a history, and whether it forgot.
+// check returns a stream's report on a history, and whether the stream evicted operations.
 func (n narrow) check(t *testing.T, h checker.History, levels []checker.Level) (checker.Report, bool) {
 	t.Helper()
 	s := checker.NewStream(checker.Options{Levels: levels, Limits: checker.Limits{Operations: n.operations, Steps: 2e6}})
@@ -37,7 +37,7 @@ func (n narrow) check(t *testing.T, h checker.History, levels []checker.Level) (
 	return report, forgot
 }
 
-// tally counts the pairs of the right status and that of a stream that forgot.
+// tally counts pairs of the correct status and the status from a stream that evicted operations.
 type tally map[[2]checker.Status]int
 
 func (c tally) require(t *testing.T, status checker.Status, percent int) {
@@ -150,8 +150,8 @@ func TestStreamNeverContradictsJudge(t *testing.T) {
 	spoiled.require(t, checker.Violated, 65)
 }
 
-// Concurrent writes are first read long after their neighbours are forgotten. Each choice of a winner
-// is fine by itself, and only the paths through forgotten nodes tell whether all are together.
+// Concurrent writes are first read long after their neighbours were evicted. Each choice of a winner is valid in
+// isolation, and only the paths through evicted nodes show whether all are valid together.
 func TestStreamKeepsThePathsBetweenOldWrites(t *testing.T) {
 	rng := rand.New(rand.NewPCG(49, 8))
 	counts := tally{}

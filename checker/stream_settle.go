@@ -2,38 +2,38 @@ package checker
 
 import "slices"
 
-// A stream proves that a history holds by demanding more of it. Each node gets a *place*: the number of
-// operations before it in an order that contains co. With R the reach:
+// A stream proves that a history is consistent by checking stronger conditions. Each node gets a place: the number of
+// operations before it in an order that contains co. With R the reach, the conditions are:
 //
-//	order       a node comes before all that are more than R places after it
+//	order       a node precedes all nodes that are more than R places after it
 //	visibility  a read sees all writes that are more than R places before it, unless they are dormant
 //
-// A store whose replicas and clocks lag by less than R keeps both. They make the proof local: a read
-// needs the clocks of the last R places only, and the order needs arcs only between nodes within R of
-// each other. An order exists if the arcs have no cycle, and no path leads back by more than R.
+// A store whose replicas and clocks lag by less than R satisfies both. They make the proof local: a read needs only
+// the clocks of the last R places, and the order needs arcs only between nodes within R of each other. An order
+// exists if the arcs have no cycle and no path leads back by more than R.
 //
-// A node is *settled* when it has its place, its reads have their writes, and their conflicts are arcs.
+// A node is settled when it has a place, its reads are matched to writes, and their conflicts are arcs.
 //
-// A write of unknown outcome gets its place when it is first read, since it may take effect at any time.
-// A transaction would then bring back its other writes, which may long be overwritten. So it gets its
-// place when it arrives, and is *dormant* until it is read.
+// A write of unknown outcome gets its place when it is first read, since it may take effect at any time. For a
+// transaction, that would also revive its other writes, which may have been overwritten long ago. So a transaction
+// gets its place when it arrives, and is dormant until it is read.
 
-// settledNode is a settled node that is still at hand.
+// settledNode is a settled node that is still in the window.
 type settledNode struct {
 	head    int32 // its first operation
 	place   int64
 	dormant bool
 
-	// The greatest place from which a path leads to it, and the least to which one leads from it. Both
-	// count the node itself, and those that are forgotten.
+	// The greatest place with a path to this node, and the least place with a path from it. Both include the node
+	// itself and evicted nodes.
 	latest, earliest int64
 }
 
-// arc says that one node comes before another.
+// arc orders one node before another.
 type arc struct{ from, to int32 }
 
-// proof settles more nodes. Its graph begins with those that are settled, and ends before the first
-// that has to wait.
+// proof is one round of settling nodes. Its graph begins with the nodes that are already settled, and its nodes end
+// before the first one that cannot be settled yet.
 type proof struct {
 	*graph
 	stream *Stream
@@ -42,22 +42,23 @@ type proof struct {
 	first  int32 // the first node that was not settled before
 	places int64 // the next one
 
-	reason      string // why a node is left out although it is not in the tail, or why the proof failed
+	reason      string // why the proof failed, or stopped before the tail
 	failed      bool
-	outOfMemory bool // it failed for lack of memory
+	outOfMemory bool // it failed at the memory limit
 
 	sorted
 }
 
-// tail is how many of the last operations a round leaves unsettled, since a write that fits one of
-// their reads, or the rest of their transaction, may be on its way.
+// tail returns how many of the last operations a round leaves unsettled, because a write that matches one of their
+// reads, or the rest of their transaction, may still arrive.
 func (s *Stream) tail() int64 { return s.reach/2 + 1 }
 
 // workBytes is the limit for a check of the window.
 func (s *Stream) workBytes() int64 { return min(max(s.bytes()/2, 1<<20), s.freeBytes()) }
 
-// settle forgets what it can. If the whole window has no proof, a write that explains one of the later
-// reads may still come, so it tries the earlier part. It returns what was in the way, if anything.
+// settle extends the proof and evicts the operations that it no longer needs. If the proof fails for the whole
+// window, it retries with shorter prefixes, since a write that explains a later read may still arrive. It returns the
+// first reason for failing or stopping early, if any.
 func (s *Stream) settle() (reason string, err error) {
 	for _, eighths := range []int{8, 6, 4} {
 		n := len(s.operations) - len(s.operations)/8*(8-eighths)
@@ -79,7 +80,7 @@ func (s *Stream) settle() (reason string, err error) {
 	return reason, nil
 }
 
-// prove tries to settle the first n operations of the window, except for the last of them.
+// prove tries to settle the first n operations of the window, except for the last tail of them.
 func (s *Stream) prove(n, tail int) (*proof, error) {
 	p := &proof{stream: s, first: int32(len(s.settled)), places: s.places}
 	if s.lists {
@@ -116,7 +117,7 @@ func (s *Stream) prove(n, tail int) (*proof, error) {
 	if p.conflicts(); !p.failed {
 		p.sort()
 	}
-	if p.outOfMemory && s.places == 0 && s.reach >= 4 { // no earlier proof rests on the reach
+	if p.outOfMemory && s.places == 0 && s.reach >= 4 { // no earlier proof depends on the reach
 		s.reach /= 4
 		return s.prove(n, tail)
 	}
@@ -131,15 +132,15 @@ func (p *proof) fail(reason string) *proof {
 	return p
 }
 
-// blame fails for an operation that does not keep what the proof demands.
+// blame fails the proof because operation violates its conditions.
 func (p *proof) blame(operation int32) *proof {
 	s := p.stream
 	return p.fail(s.locate(operation) + " is wrong in a way that the stream cannot prove, or out of order by " +
 		"more than " + plural(int(s.reach), "operation") + "; " + s.advice())
 }
 
-// pin gives the settled reads and tokens their origins again, and leaves to the others the writes that
-// are within reach. It opens the links that have no possible origin, and returns their operations.
+// pin restores the origins of settled reads and tokens, and restricts the other reads to the writes within reach. It
+// opens the links that have no possible origin, and returns their operations.
 func (s *Stream) pin(x *index) (stuck map[int32]bool) {
 	stuck = make(map[int32]bool)
 	for i := range x.links {
@@ -165,8 +166,8 @@ func (s *Stream) pin(x *index) (stuck map[int32]bool) {
 	return stuck
 }
 
-// narrow takes from each choice the writes that are surely overwritten by the rules of the proof.
-// Choices that share a list go on sharing it, as a plan needs, so the first of them decides.
+// narrow removes from each choice the writes that the proof's conditions show to be overwritten. A plan requires
+// choices that share a list to keep sharing it, so the first of them determines the cut.
 func (s *Stream) narrow(x *index) {
 	writes := make([][]int32, len(x.keys))
 	for i := range int32(len(x.key)) {
@@ -196,8 +197,8 @@ func (s *Stream) narrow(x *index) {
 	}
 }
 
-// arrange is newGraph with the settled nodes first, in the order of their places. Those of unknown
-// outcome count as having happened, since their readers may be forgotten.
+// arrange is like newGraph, but puts the settled nodes first, in the order of their places. Those of unknown outcome
+// count as having happened, since their readers may have been evicted.
 func (s *Stream) arrange(x *index, limits Limits) *graph {
 	g := &graph{index: x, budget: newBudget(x, limits), node: nones(len(x.head))}
 	g.of, g.before, g.lane = make([]int32, 0, len(x.head)), make([]int32, 0, len(x.head)), make([]int32, 0, len(x.head))
@@ -217,8 +218,8 @@ func (s *Stream) arrange(x *index, limits Limits) *graph {
 	return g
 }
 
-// placedOnArrival returns which transactions with several writes get a place although their outcome is unknown.
-// One with a swap has to have been read, since its expectation would count.
+// placedOnArrival returns which transactions get a place even if their outcome is unknown: those with several writes.
+// One that contains a swap must have been read, because its expected version would count as a read.
 func (x *index) placedOnArrival() []bool {
 	prompt := make([]bool, len(x.head))
 	if !x.uncertain || x.next == nil {
@@ -241,7 +242,7 @@ func (x *index) placedOnArrival() []bool {
 	return prompt
 }
 
-// place gives places to the nodes up to the first that has to wait.
+// place assigns places to the nodes, up to the first one that cannot be settled yet.
 func (p *proof) place(stuck map[int32]bool, tail int) {
 	s := p.stream
 	unfinished := make(map[int]bool) // transactions
@@ -272,7 +273,7 @@ func (p *proof) place(stuck map[int32]bool, tail int) {
 	}
 }
 
-// record notes the origins of the new nodes in their marks, and makes arcs of them.
+// record saves the origins of the new nodes' links in their marks, and adds arcs for them.
 func (p *proof) record() {
 	marks := p.stream.marks
 	p.arcs = append(make([]arc, 0, len(p.stream.arcs)+2*len(p.nodes)), p.stream.arcs...)
@@ -296,8 +297,8 @@ func (p *proof) record() {
 	}
 }
 
-// recordAssumptions makes sure of the two things that rest on an operation's absence: a read may return a write
-// without a version only if no write has its version, and a token says nothing only if nobody gets it.
+// recordAssumptions checks and records the two assumptions that depend on an operation's absence: a read may return
+// an unversioned write only if no write has its version, and a token can be ignored only if no operation receives it.
 func (p *proof) recordAssumptions() {
 	s := p.stream
 	type loan struct {
@@ -340,8 +341,8 @@ func (p *proof) recordAssumptions() {
 	}
 }
 
-// claim reports whether a read of a version that no write names agrees with all earlier ones: the
-// version has one value, and the write one version. So the versions never outnumber the writes.
+// claim reports whether a read of a version that no write has is consistent with all earlier such reads: each version
+// has one value, and each write one version. The versions then never outnumber the writes.
 func (p *proof) claim(read int32, version uint64) bool {
 	s := p.stream
 	agrees := func(name, other uint64) bool {
@@ -351,7 +352,7 @@ func (p *proof) claim(read int32, version uint64) bool {
 		s.claims = put(s.claims, name, other)
 		return true
 	}
-	write := s.marks[read].source // gone if it is of the read's own transaction
+	write := s.marks[read].source // gone if the write is in the read's own transaction
 	return agrees(version, nameOf(valueName, "", p.unversioned.value(p.index, read).text)) &&
 		(write < 0 || agrees(nameOf(ordinalName, "", decimal(s.marks[write].ordinal)), version))
 }

@@ -29,7 +29,7 @@ func ExampleStream() {
 	// Output: causal consistency holds: 2 operations
 }
 
-// padded puts so many operations of another session in place of each "…".
+// padded replaces each "…" with n operations of another session.
 func padded(text string, n int) checker.History {
 	for i := 0; strings.Contains(text, "…"); i++ {
 		var filler []string
@@ -80,7 +80,7 @@ func TestStreamAcrossWhatItForgot(t *testing.T) {
 	}
 }
 
-// When a caller looks is a matter of timing. The stream may have to make room before the deletion.
+// The verdict must not depend on when the caller calls Look. The stream may have to evict before the deletion.
 func TestStreamLooksChangeNoVerdict(t *testing.T) {
 	for n := 60; n < 90; n++ {
 		h := padded(strings.Repeat("Y read y -;", n)+"A write x 1; A read x -; Y read y -; B delete x -; …", 200)

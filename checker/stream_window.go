@@ -5,34 +5,34 @@ import (
 	"strings"
 )
 
-// What a stream takes for each thing that it holds, in bytes.
+// Estimated memory per item of a stream, in bytes.
 const (
-	heldBytes       = 560 // an operation and its mark, its copy in a hunt, and the tables of a check
-	tableBytes      = 280 // the part of that which is taken only during a check
+	heldBytes       = 560 // an operation, its mark, its copy in findViolation, and a check's tables
+	tableBytes      = 280 // the part of heldBytes that is used only during a check
 	clientBytes     = 120
 	arcBytes        = 16
 	assumptionBytes = 40
 )
 
-// window is the operations that a stream has at hand, in the order of their arrival. Its sessions are
-// numbered without gaps, and each of its transactions has a number of its own, so that two do not
-// become one when what stood between them is forgotten.
+// window holds the operations that a stream retains, in order of arrival. Its sessions are numbered without gaps.
+// Each transaction has a unique number, so that two transactions do not merge when the operations between them are
+// evicted.
 type window struct {
 	operations []Operation
 	marks      []mark
 	clients    map[int]*client // by the caller's number
-	known      []*client       // the same
+	known      []*client       // the same clients, as a slice
 	numbered   []*client       // by the number in operations
 
-	transactions int  // so far
-	lists        bool // there has been one
-	deletions    bool // likewise
+	transactions int  // number of transactions so far
+	lists        bool // a list operation has been added
+	deletions    bool // a deletion has been added
 
 	used, room    int64 // bytes
-	maxOperations int   // operations
+	maxOperations int   // limit on len(operations)
 }
 
-// mark is what a window knows beside an operation.
+// mark is the window's metadata for an operation.
 type mark struct {
 	ordinal int64 // how many operations came before it
 
@@ -42,7 +42,7 @@ type mark struct {
 	settled             bool
 }
 
-// gone stands for an operation that is forgotten, or that there never was.
+// gone stands for an operation that was evicted or never existed.
 const gone = -2
 
 // client is a session.
@@ -55,10 +55,10 @@ type client struct {
 	// Its latest transaction, by the caller's number (or 0) and by that of the window.
 	transaction, renumbered int
 	outcome                 Outcome
-	sealed                  bool // the stream has taken it for complete
+	sealed                  bool // the stream has treated it as complete
 }
 
-// continues reports whether an operation belongs to the latest transaction of a client, or of nil.
+// continues reports whether op belongs to the client's latest transaction. c may be nil.
 func (c *client) continues(op *Operation) bool {
 	return c != nil && op.Transaction != 0 && op.Transaction == c.transaction
 }
@@ -84,7 +84,8 @@ func (w *window) fits(op *Operation) bool {
 	return len(w.operations) < w.maxOperations && w.used+op.cost() <= w.room
 }
 
-// hasHeadroom reports whether enough is free to be worth the work of the next round.
+// hasHeadroom reports whether at least an eighth of the window is free, which makes the cost of the next round
+// worthwhile.
 func (w *window) hasHeadroom() bool {
 	return len(w.operations) <= w.maxOperations-w.maxOperations/8 && w.used <= w.room-w.room/8
 }
@@ -139,7 +140,7 @@ func (w *window) append(op *Operation, ordinal int64) {
 	b.Grow(op.textBytes())
 	for _, text := range kept.texts() {
 		if start := b.Len(); *text == "" {
-			*text = "" // an empty part of a string pins it, too
+			*text = "" // even an empty substring keeps its parent alive
 		} else {
 			b.WriteString(*text)
 			*text = b.String()[start:]
@@ -153,8 +154,8 @@ func (w *window) unfinished(op *Operation) bool {
 	return c.transaction != 0 && op.Transaction == c.renumbered
 }
 
-// dropEchoes takes the tokens from the transactions that were sent with them. Else one that loses an
-// operation could pass for the origin.
+// dropEchoes clears the tokens that merely echo one sent by the same transaction. Otherwise, evicting part of the
+// transaction could make it look like the token's origin.
 func (w *window) dropEchoes() {
 	for i, echo := range (History{Operations: w.operations}).echoes() {
 		if echo {
@@ -183,7 +184,7 @@ func (w *window) sessionName(session int) string {
 	return History{}.SessionName(session)
 }
 
-// compact forgets the operations that are not to be kept. It returns the new index of each, or gone.
+// compact evicts the operations that keep does not select. It returns the new index of each operation, or gone.
 func (s *Stream) compact(keep []bool) (moved []int32) {
 	moved = make([]int32, len(keep))
 	numbered, n := slices.Clone(s.numbered), int32(0)
@@ -220,15 +221,15 @@ func (s *Stream) compact(keep []bool) (moved []int32) {
 	return moved
 }
 
-// swapToWrite makes a write of an operation whose transaction loses its reads.
+// swapToWrite turns a Swap into a plain Write, for a transaction whose reads are being dropped.
 func (op *Operation) swapToWrite() {
 	if op.Kind == Swap {
 		op.Kind, op.Expected = Write, ""
 	}
 }
 
-// dropOldest makes room without a proof. It keeps the newer half, and if they are few the last write of
-// each key before it, which is what a stale read would contradict.
+// dropOldest makes room without a proof. It keeps the newer half of the window and, space permitting, the last
+// earlier write of each key, which is the write that a stale read would contradict.
 func (s *Stream) dropOldest() {
 	s.settled, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
 	half, spare := len(s.operations), s.room/2

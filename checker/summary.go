@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// Explain writes the report in words: with several levels a line for each and the strongest that
-// holds; then the violations of the weakest levels, and the anomalies. The history has to be the one
-// that was judged. The error is ErrForeign or that of the writer.
+// Explain writes a description of the report. With several levels, it begins with a line for each and the strongest
+// levels that hold. Then it explains the violations of the weakest levels, and the anomalies. h must be the history
+// that was checked. The error is ErrForeign or the writer's error.
 func (r Report) Explain(w io.Writer, h History) error {
 	var b strings.Builder
 	if len(r.Verdicts) != 1 {
@@ -82,7 +82,7 @@ func (r Report) explainAnomaly(b *strings.Builder, a Anomaly) {
 	}
 }
 
-// indented returns lines with two spaces before each that is not empty.
+// indented indents each non-empty line by two spaces.
 func indented(text string) string {
 	var b strings.Builder
 	for line := range strings.Lines(strings.TrimRight(text, "\n") + "\n") {

@@ -8,25 +8,25 @@ import (
 // never is later than every node.
 const never = math.MaxInt32
 
-// clock is a vector clock with one component for each *slot*. The node t is in the past that a clock
-// stands for if the component of its lane's slot is greater than t.
+// clock is a vector clock with one component per slot. Node t is in the clock's past if the component for the slot of
+// t's lane is greater than t.
 type clock []int32
 
-// clockPass visits the nodes in order, and keeps their clocks. Its memory follows what is alive:
+// clockPass visits the nodes in order and computes their vector clocks. It keeps only live state:
 //
-//   - A node keeps its clock only until the last node that depends on it has been visited.
-//   - A lane has a slot only from its first write until nobody will ask about its writes any more. The
-//     next lane takes the slot as it is, since old components are less than all of the new lane's nodes.
+//   - A node's clock is kept only until the last node that depends on it has been visited.
+//   - A lane has a slot only from its first write until no later query can concern its writes. The next lane reuses
+//     the slot without clearing it, since old components are less than all of its nodes.
 type clockPass struct {
 	*graph
-	horizon []int32 // by node: the earliest node that it or a later one asks about, or never
+	horizon []int32 // by node: the earliest node that it or a later one queries, or never
 
 	slot  []int32 // by lane, or None
 	owner []int32 // by slot: the lane that has it at the node being visited
 	width int     // number of slots
 
-	// A row is the clock of a node, and with layers = 2 a second clock that is the visitor's. The
-	// second is inherited in session order alone.
+	// A row is the clock of a node. With layers = 2 it also holds a second clock for the visitor's own use, which is
+	// inherited only along session order.
 	layers int
 	rows   [][]int32
 	free   []int32
@@ -39,8 +39,7 @@ type clockPass struct {
 	calls  int32
 }
 
-// newClockPass prepares a sweep. Asks returns the earliest node that the visitor will ask about at a node,
-// or never.
+// newClockPass prepares a pass. needs returns the earliest node that the visitor will query at node n, or never.
 func newClockPass(g *graph, layers int, needs func(n int32) int32) *clockPass {
 	n := len(g.of)
 	if g.scratch == nil {
@@ -55,8 +54,8 @@ func newClockPass(g *graph, layers int, needs func(n int32) int32) *clockPass {
 	return s
 }
 
-// run calls visit for each node, as long as somebody asks. The clock is the node's past without the
-// node itself. Run reports false if the budget does not suffice.
+// run calls visit for each node up to the last one that has queries. past is the node's causal past, without the node
+// itself. run returns false if it exceeds the budget.
 func (s *clockPass) run(visit func(n int32, past clock)) bool {
 	end, _ := slices.BinarySearch(s.horizon, never)
 	if end == 0 {
@@ -97,7 +96,7 @@ func (s *clockPass) assignSlots(end int32) {
 	lastWrite := make([]int32, len(s.laneSession))
 	for n := range end {
 		last := &lastWrite[s.lane[n]]
-		*last = max(*last, n*int32(min(s.wrote[n], 1))) // without a branch that nobody can predict
+		*last = max(*last, n*int32(min(s.wrote[n], 1))) // avoids an unpredictable branch
 	}
 	var free []int32
 	forgotten := int32(0)
@@ -133,7 +132,7 @@ func (s *clockPass) countUsers(end int32) {
 	}
 }
 
-// inherit gives a node the row of the one before it in its session, or a copy if others need that.
+// inherit gives node n the row of its predecessor in the session, or a copy if that row is still needed.
 func (s *clockPass) inherit(n int32) clock {
 	before := s.before[n]
 	switch {
@@ -186,18 +185,17 @@ func (c clock) join(other clock) {
 	}
 }
 
-// knows reports whether a node that writes, and is not before the horizon, is in the past of a clock.
+// knows reports whether node t is in the past of c. t must write, and must not be before the horizon.
 func (s *clockPass) knows(c clock, t int32) bool { return c[s.slot[s.lane[t]]] > t }
 
-// surelyKnows is knows for any node; it may miss those that are before the horizon.
+// surelyKnows is like knows for any node. It may return a false negative for a node before the horizon.
 func (s *clockPass) surelyKnows(c clock, t int32) bool {
 	slot := s.slot[s.lane[t]]
 	return slot != None && s.owner[slot] == s.lane[t] && c[slot] > t
 }
 
-// lastWriters finds for each lane its last writer of a key that the clock knows. It leaves out those
-// before the node from, and those that the clock except knows, unless that is nil. N is the node being
-// visited.
+// lastWriters calls found with each lane's last writer of key in the past of c. It skips writers before the node from
+// and, if except is not nil, those in the past of except. n is the current node.
 func (s *clockPass) lastWriters(n, key, from int32, c, except clock, found func(t int32)) {
 	writers := s.writersOf(key)
 	passed := int(s.passed[key])
@@ -224,8 +222,8 @@ func (s *clockPass) lastWriters(n, key, from int32, c, except clock, found func(
 	}
 }
 
-// beyond returns in how many slots a clock knows more than another one, and the earliest node that
-// only it may know, but at least from.
+// beyond returns the number of slots in which c is ahead of other, and the earliest node that may be in c's past but
+// not in other's, or from if that is later.
 func (c clock) beyond(other clock, from int32) (slots int, earliest int32) {
 	earliest = never
 	for i, component := range other {
@@ -236,7 +234,7 @@ func (c clock) beyond(other clock, from int32) (slots int, earliest int32) {
 	return slots, max(from, earliest)
 }
 
-// searchWriters is lastWriters for a key with too many writers to look at each.
+// searchWriters implements lastWriters by binary search, for a key with too many writers to scan.
 func (s *clockPass) searchWriters(key, from int32, c, except clock, found func(t int32)) {
 	sorted := s.writersByLane(key)
 	for slot, lane := range s.owner {
@@ -254,10 +252,10 @@ func (s *clockPass) searchWriters(key, from int32, c, except clock, found func(t
 	}
 }
 
-// pastQuery asks whether the node earlier, which writes, is in the past of the node later.
+// pastQuery is a query whether the node earlier, which writes, is in the causal past of the node later.
 type pastQuery struct{ earlier, later int32 }
 
-// inPast answers questions in one sweep. It reports false if the budget does not suffice.
+// inPast evaluates all queries in one clock pass. ok is false if it exceeds the budget.
 func (g *graph) inPast(questions []pastQuery) (yes []bool, ok bool) {
 	yes = make([]bool, len(questions))
 	first, next := nones(len(g.of)), make([]int32, len(questions))

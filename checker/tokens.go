@@ -2,8 +2,8 @@ package checker
 
 import "slices"
 
-// origins returns for each token the operation that it stands for: the first acknowledged one that
-// got it, and not as an echo. It is nil if no operation was sent with a token.
+// origins maps each token to its origin: the first acknowledged operation that received it other than as an echo. It
+// returns nil if no operation was sent with a token.
 func (h History) origins() map[string]int32 {
 	var origins map[string]int32
 	for i, echo := range h.echoes() {

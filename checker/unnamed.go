@@ -5,17 +5,17 @@ import (
 	"strings"
 )
 
-// unversionedWrites matches the versions that no write names with the writes that never learned their version.
-// Operation.Version has the rule. Everything is empty if the history is exact.
+// unversionedWrites matches the versions that no write has with the writes whose version the client never learned.
+// See Operation.Version for the rule. It is empty if the history is Exact.
 type unversionedWrites struct {
 	writes map[keyedText][]int32 // by key and value; "" has all
-	blank  map[int32]int32       // by key: the first of them without a value
+	blank  map[int32]int32       // by key: the first such write without a value
 
 	values map[keyedText][]string // by version: the values that acknowledged reads had with it, at most two
 	reads  map[keyedText][]int32  // by key and value: an acknowledged read or swap for each version; "" has all
 }
 
-// add enters a write without a version.
+// add records a write without a version.
 func (u *unversionedWrites) add(write, key int32, value string) {
 	for _, text := range slices.Compact([]string{"", value}) {
 		id := keyedText{key, text}
@@ -26,7 +26,7 @@ func (u *unversionedWrites) add(write, key int32, value string) {
 	}
 }
 
-// collectReads notes what the reads say of the versions, once all writes are entered.
+// collectReads records the values that reads returned for the unknown versions. Call it after all writes are added.
 func (u *unversionedWrites) collectReads(x *index) {
 	if u.writes == nil {
 		return
@@ -55,8 +55,8 @@ func (u *unversionedWrites) collectReads(x *index) {
 	}
 }
 
-// readsUnknownVersion reports whether an operation found a version that no write names, of a key that has
-// writes without a version.
+// readsUnknownVersion reports whether operation i read a version that no write has, of a key that has unversioned
+// writes.
 func (x *index) readsUnknownVersion(i int32) bool {
 	if !x.is(i, reading) || x.source[i] != None || x.unversioned.writes[keyedText{key: x.key[i]}] == nil {
 		return false
@@ -76,8 +76,8 @@ func (u *unversionedWrites) value(x *index, read int32) keyedText {
 	return found
 }
 
-// fitting returns the writes that fit the read of a version that no write names. If there are none but
-// nobody can tell, suspect is a write that may have created the version; else it is None.
+// fitting returns the writes that match a read of a version that no write has. If none matches but the read cannot be
+// refuted either, suspect is a write that may have created the version; otherwise it is None.
 func (u *unversionedWrites) fitting(x *index, read int32) (writes []int32, suspect int32) {
 	found := u.value(x, read)
 	all := keyedText{key: found.key}
@@ -99,7 +99,7 @@ func (u *unversionedWrites) outnumbered(id keyedText) bool {
 	return len(u.reads[id]) > len(u.writes[id])
 }
 
-// unattributedReason says why a level that holds without the untold reads is undecided.
+// unattributedReason returns why a level is undecided although it holds without the unattributed reads.
 func (x *index) unattributedReason() string {
 	read := x.unattributed[0]
 	_, write := x.unversioned.fitting(x, read)
@@ -108,7 +108,8 @@ func (x *index) unattributedReason() string {
 		") is that of the write without an answer (" + x.locate(int(write)) + "); record the value of writes and reads"
 }
 
-// tooFewWrites completes the verdict on a read, if counting is what refutes it.
+// tooFewWrites completes the verdict on a read that is refuted because more versions were read than written, and
+// reports whether that is the case.
 func (x *index) tooFewWrites(v *Verdict, read int32, did string) bool {
 	if !x.readsUnknownVersion(read) {
 		return false

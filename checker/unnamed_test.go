@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/oracle"
 )
 
-// unversionedHistory is dense in what oracle.Random has rarely: writes without a version or a value,
-// versions that no write names, and tokens that are echoed.
+// unversionedHistory is dense in features that oracle.Random rarely produces: writes without a version or value,
+// versions that no write has, and echoed tokens.
 func unversionedHistory(rng *rand.Rand) checker.History {
 	var h checker.History
 	pick := func(texts ...string) string { return texts[rng.IntN(len(texts))] }

@@ -5,7 +5,7 @@ type Status uint8
 
 // The results of a check.
 const (
-	Undecided Status = iota // the check could not be completed; the verdict's Reason says why
+	Undecided Status = iota // the check could not be completed; see the verdict's Reason
 	Holds                   // the property holds
 	Violated                // the property is violated; the verdict carries a witness
 )
@@ -28,7 +28,7 @@ type Rule uint8
 // The five patterns that causal convergence excludes, in the order in which they are reported when a
 // history contains several.
 const (
-	ThinAirRead     Rule = iota + 1 // a read of a version that nobody wrote
+	ThinAirRead     Rule = iota + 1 // a read of a version that was never written
 	CyclicCO                        // session order and reads-from form a cycle
 	WriteCOInitRead                 // a read of nothing, with a write of the key in its causal past
 	WriteCORead                     // a read of a version that its causal past had overwritten
@@ -44,7 +44,7 @@ const (
 	WriteHBInitRead                              // a read of nothing, after a write in the order that its session saw
 	CyclicHB                                     // no order of the writes suits the reads of one session
 	Anomalous                                    // an Anomaly that the level forbids
-	NotLinearizable                              // no order in real time explains the answers
+	NotLinearizable                              // no order that respects real time explains the results
 )
 
 // String returns the name of the pattern in the literature.
@@ -80,16 +80,16 @@ func (r Rule) String() string {
 	return "none"
 }
 
-// Guarantee is the promise to a session that was broken, a violation's name for people. The zero value
-// means none.
+// Guarantee is the user-facing name of a violation: the promise to a session that was broken. The zero value means
+// none.
 type Guarantee uint8
 
-// The guarantees. The first four are told apart by the path from the overwriting write to the read.
+// The guarantees. The first four are distinguished by the path from the overwriting write to the read.
 const (
 	ReadYourWrites    Guarantee = iota + 1 // the session itself had written the newer version
 	MonotonicReads                         // the session itself had read the newer version
 	MonotonicWrites                        // it knew a later write of the session that wrote the newer version
-	WritesFollowReads                      // it knew a write by someone who had learned of the newer version
+	WritesFollowReads                      // it knew a write of another session that had seen the newer version
 	Cycle                                  // no single operation is to blame: an order contradicts itself
 	ThinAir                                // the version read has no origin
 	FracturedRead                          // a transaction saw one write of another one, and missed a second
@@ -128,7 +128,7 @@ func (g Guarantee) String() string {
 	return "none"
 }
 
-// EdgeKind says why one operation comes before another. The zero value is invalid.
+// EdgeKind is the reason why one operation precedes another. The zero value is invalid.
 type EdgeKind uint8
 
 // The kinds of edges.
@@ -139,8 +139,8 @@ const (
 	Initial                          // From is the initial state, which comes before everything
 	Handed                           // To was sent with the token that From got
 	ListOrder                        // From and To append to one list, which a read shows in this order
-	Missed                           // From read a list that lacks what To appended
-	RealTime                         // From was answered before To was sent
+	Missed                           // From read a list without the element that To appended
+	RealTime                         // From returned before To was sent
 )
 
 // String returns the name of the relation in lower case.
@@ -186,13 +186,13 @@ type Edge struct {
 	_ struct{}
 }
 
-// Verdict says whether a history has a level of consistency. The zero value is undecided.
+// Verdict is the result of checking a history against one level. The zero value is undecided.
 type Verdict struct {
 	Level     Level
 	Status    Status
-	Reason    string    // why it is Undecided, with what to do about it; otherwise empty
+	Reason    string    // why it is Undecided, and the remedy; otherwise empty
 	Rule      Rule      // the pattern found, when Violated
-	Guarantee Guarantee // its name for people, when Violated
+	Guarantee Guarantee // its user-facing name, when Violated
 
 	// Edges is the witness when Violated: for WriteCOInitRead and WriteCORead the path from Stale over
 	// Newer to Read; for CyclicCO and CyclicCF a cycle that ends where it starts; for ThinAirRead empty.
@@ -206,11 +206,11 @@ type Verdict struct {
 	// Witness lists the operations that show the violation, in ascending order, for every rule.
 	Witness []int
 
-	// Story is the violation in words where Edges cannot tell it: lines without indentation.
+	// Story explains a violation that Edges cannot express, as unindented lines of text.
 	Story string
 
-	// Guessed says that several writes fit a read of the witness. The verdict shows the violation for
-	// the likeliest, and each of the others leads to one as well.
+	// Guessed reports that a read in the witness matches several writes. The verdict shows the violation for the
+	// likeliest one, and each of the others also leads to a violation.
 	Guessed bool
 
 	_ struct{}
@@ -219,12 +219,11 @@ type Verdict struct {
 // OK reports whether the property holds. It is false for an undecided verdict.
 func (v Verdict) OK() bool { return v.Status == Holds }
 
-// Limits bound what a check may use, so that it answers Undecided instead of exhausting the machine.
-// They count work, not time: the same history gets the same verdict everywhere. The zero value means
-// the defaults.
+// Limits bounds the resources of a check, which returns Undecided instead of exhausting the machine. The limits count
+// work, not time, so a history gets the same verdict on every machine. The zero value means the defaults.
 type Limits struct {
-	Operations int   // most operations of a history; 0 = 2³⁰, which is also the maximum
-	Bytes      int64 // most memory for the tables of the check, in bytes, roughly; 0 = 1 GiB
+	Operations int   // maximum length of a history; 0 = 2³⁰, which is also the upper bound
+	Bytes      int64 // approximate maximum memory for the check's tables; 0 = 1 GiB
 
 	// Steps bounds each search that may take very long: for the writes that reads returned, for the
 	// orders of PRAM and causal memory, for a linearization. 0 allows some seconds of work.

@@ -1,10 +1,10 @@
 package checker
 
-// versions finds the writes that a read may have returned. Its table is its own because a Go map with
-// a million strings takes longer than all the rest of a check, and four times the memory.
+// versions finds the writes that a read may have returned. It has its own hash table, because a Go map with a million
+// strings takes longer than the rest of the check, and four times the memory.
 type versions struct {
 	table   []uint64 // open addressing: a hash in the upper half, the first such write plus one in the lower
-	fetched uint64   // only keeps the compiler from dropping fetch
+	fetched uint64   // only keeps the compiler from eliminating prefetch
 
 	duplicates map[int32][]int32 // by the first write of a version that has several: all of them
 	deletions  map[int32][]int32 // by key: None for the initial state, and then all deletions
@@ -20,7 +20,7 @@ func newVersions(operations int) versions {
 	return versions{table: make([]uint64, operations+operations/4+1)}
 }
 
-// hash returns 32 bits. It takes four bytes at a time, and the last four again.
+// hash returns a 32-bit hash. It consumes four bytes at a time; the last word may overlap the one before.
 func hash(key int32, version string) uint64 {
 	const odd = 0x9e3779b97f4a7c15
 	word := func(s string) uint64 { return uint64(s[0]) | uint64(s[1])<<8 | uint64(s[2])<<16 | uint64(s[3])<<24 }
@@ -41,7 +41,7 @@ func hash(key int32, version string) uint64 {
 
 func (v *versions) home(hash uint64) int { return int(hash * uint64(len(v.table)) >> 32) }
 
-// prefetch brings the places of some hashes into the processor's cache, which waits for all at once.
+// prefetch loads the table entries for some hashes into the CPU cache, so that their cache misses overlap.
 func (v *versions) prefetch(hashes []uint64) {
 	for _, h := range hashes {
 		v.fetched |= v.table[v.home(h)]

@@ -2,17 +2,17 @@ package checker
 
 import "slices"
 
-// viewer decides PRAM and CausalMemory: each session needs a *view*, an order of the nodes in which
-// each of its reads returns the last write before it.
+// viewer decides PRAM and CausalMemory. Each session needs a view: an order of the nodes in which each of the
+// session's reads returns the last write before it.
 //
-// It builds the view from its end. Once a read is taken, no other write of its key may be taken until
-// its source is. Taking a node of another session only ever lifts such a block, so all that can be
-// taken are, before the session's next node. If that gets stuck, there is no view.
+// It builds the view backwards. Once a read is taken, no other write of its key may be taken until the read's source
+// is. Taking a node of another session can only lift such a block, so the viewer greedily takes all that it can
+// before the session's next node. If that gets stuck, no view exists.
 type viewer struct {
 	*graph
 	level  Level
 	viewed int32 // the session
-	first  int32 // nodes before it stay as they are
+	first  int32 // nodes before this one keep their order
 
 	successors []int32   // by node: how many are not taken yet
 	awaited    []*link   // by key: the read that waits for its source, or nil
@@ -20,7 +20,7 @@ type viewer struct {
 	ready      []int32
 }
 
-// viewSpan is where the order of the nodes is no view of a session.
+// viewSpan is the range of nodes in which the node order is not a valid view for a session.
 type viewSpan struct {
 	first int32 // the earliest source of a read that this order does not explain, or never
 	last  int32 // the session's last node
@@ -168,8 +168,9 @@ func (v *viewer) await(n int32) bool {
 // smallGraph is the most nodes for which a witness is made minimal, or a view is explained.
 const smallGraph = 150
 
-// noView returns the verdict on a session that has no view. In a large graph, or if the budget does not
-// suffice, it only names the node at which the view got stuck; the witness is then found around that node.
+// noView returns the verdict on a session that has no view. For a large graph, or if the budget is too small, the
+// verdict names only the node at which the view got stuck, and the shrinker later looks for a witness around that
+// node.
 func (g *graph) noView(level Level, session, stuck int32) Verdict {
 	if g.nodes() <= smallGraph {
 		if v := g.explainView(level, session); v.Status == Violated {
@@ -183,7 +184,8 @@ func (g *graph) noView(level Level, session, stuck int32) Verdict {
 	return v
 }
 
-// explainView returns the edges that leave a session no view, or a verdict that is undecided.
+// explainView returns a verdict with the edges that rule out a view for session, or an undecided verdict if it finds
+// none.
 func (g *graph) explainView(level Level, session int32) Verdict {
 	o := newOrder(g)
 	f := newSearch(o)
@@ -228,7 +230,7 @@ func (g *graph) explainView(level Level, session int32) Verdict {
 	return Verdict{}
 }
 
-// withPasts gives the conflicts among some edges their pasts, which are known by write and read.
+// withPasts fills in Past for the conflict edges. pasts is indexed by write and read.
 func withPasts(edges []Edge, pasts map[[2]int][]Edge) []Edge {
 	for i, e := range edges {
 		if e.Kind == Conflict {

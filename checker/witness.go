@@ -2,7 +2,7 @@ package checker
 
 import "slices"
 
-// witnessEffort bounds how many nodes and links a search for a better witness may visit, once there is one.
+// witnessEffort limits how many nodes and links the search for a better witness visits after finding the first.
 const witnessEffort = 1 << 22
 
 func holds() Verdict { return Verdict{Status: Holds, Read: None, Stale: None, Newer: None} }
@@ -71,8 +71,8 @@ func (f *search) brokenGuarantee(level Level, s suspect) Verdict {
 	return v
 }
 
-// overwritten is the verdict on a stale read. Older leads from its source to the write newer; it is
-// empty for the initial state and for lists. Seen leads from there to the read.
+// overwritten returns the verdict on a stale read. older is the path from its source to the write newer, and is empty
+// for the initial state and for lists. seen is the path from newer to the read.
 func (g *graph) overwritten(l *link, newer int32, older, seen []Edge) Verdict {
 	v := violation(WriteCORead, g.guarantee(seen, l.key))
 	v.Read, v.Stale, v.Newer = int(l.operation), int(l.origin), int(newer)
@@ -86,7 +86,7 @@ func (g *graph) overwritten(l *link, newer int32, older, seen []Edge) Verdict {
 	return v
 }
 
-// guarantee names the promise broken by the shape of the path from a write to a read of its key.
+// guarantee determines the violated guarantee from the shape of the path from a write to a read of its key.
 func (g *graph) guarantee(seen []Edge, key int32) Guarantee {
 	rest := seen
 	inSession := func(e Edge) bool { return e.Kind == SessionOrder }
@@ -174,7 +174,8 @@ func (f *search) past(level Level, write, read int32) []Edge {
 	return f.edges(f.find(query{start: f.nodeOf(read), target: t, floor: t}), write, read)
 }
 
-// nameCycle has a better name than Cycle if all its conflicts come from the reads of one transaction.
+// nameCycle returns a more specific guarantee than Cycle if all conflicts in edges come from the reads of one
+// transaction.
 func (g *graph) nameCycle(edges []Edge) Guarantee {
 	name, reader := Cycle, int32(None)
 	for _, e := range edges {
@@ -192,7 +193,7 @@ func (g *graph) nameCycle(edges []Edge) Guarantee {
 	return name
 }
 
-// mentioned lists the operations that a verdict speaks of, ascending.
+// mentioned returns the operations that a verdict refers to, ascending.
 func (v Verdict) mentioned() []int {
 	operations := append([]int{v.Read, v.Stale, v.Newer}, v.Witness...)
 	for edges := slices.Clone(v.Edges); len(edges) > 0; edges = edges[1:] {
@@ -208,8 +209,8 @@ func ascending(operations []int) []int {
 	return slices.DeleteFunc(slices.Compact(operations), func(i int) bool { return i == None })
 }
 
-// complete sets the witness of a violation: the operations that it speaks of, the reads that show the
-// order of lists, and those that show that a write without an answer happened.
+// complete sets the Witness of a violation: the operations that it refers to, the reads that show the order of lists,
+// and the reads that prove that an unacknowledged write happened.
 func (g *graph) complete(v Verdict) Verdict {
 	if v.Status != Violated {
 		return v

@@ -10,12 +10,12 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/timetext"
 )
 
-// maxShown is how many characters of a value an explanation shows.
+// maxShown is the maximum number of characters of a value, and of listed keys, in an explanation.
 const maxShown = 32
 
 func decimal(n int64) string { return strconv.FormatInt(n, 10) }
 
-// plural is a number of things.
+// plural formats a count with its noun.
 func plural(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing
@@ -26,7 +26,7 @@ func plural(n int, thing string) string {
 // seconds formats nanoseconds with three decimals: as seconds, or as the time of day if they are a date.
 func seconds(ns int64) string { return timetext.For(0, ns).Text(ns) }
 
-// clip shortens a text to the longest characters that an explanation shows.
+// clip truncates text to maxShown characters and makes it printable.
 func clip(text string) string {
 	if utf8.RuneCountInString(text) <= maxShown {
 		return printable(text)
@@ -35,7 +35,7 @@ func clip(text string) string {
 	return printable(string(runes[:maxShown-1])) + "…"
 }
 
-// printable escapes what a terminal would not show as text.
+// printable escapes the characters that a terminal would not display.
 func printable(text string) string {
 	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsGraphic(r) }) {
 		return text
@@ -44,14 +44,14 @@ func printable(text string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
-// describer finds the words for the operations of one witness.
+// describer formats the operations of one witness.
 type describer struct {
 	history History
 	keyed   bool // the witness writes several keys: labels name the key
-	exact   bool // values do not tell the writes of the witness apart: labels use versions
+	exact   bool // values do not distinguish the writes of the witness: labels use versions
 }
 
-// newDescriber chooses labels that tell the operations of a witness apart.
+// newDescriber returns a describer whose labels distinguish the operations of witness.
 func newDescriber(h History, witness []int) describer {
 	s := describer{history: h}
 	for i, a := range witness {
@@ -67,7 +67,7 @@ func newDescriber(h History, witness []int) describer {
 	return s
 }
 
-// content is what a write left: its value, or that it deleted the key. Without a value it is the version.
+// content returns the value of a write, its version if it has no value, or "delete".
 func (s describer) content(i int) string {
 	op := s.history.Operations[i]
 	switch {
@@ -81,7 +81,7 @@ func (s describer) content(i int) string {
 	return clip(op.Value)
 }
 
-// label is the short name of a write in the arrows and in sentences.
+// label returns the short name of a write, for arrows and sentences.
 func (s describer) label(i int) string {
 	switch {
 	case i == None:
@@ -92,7 +92,7 @@ func (s describer) label(i int) string {
 	return s.content(i)
 }
 
-// noun is a write as the object of a sentence.
+// noun describes a write as the object of a sentence.
 func (s describer) noun(i int) string {
 	if i != None && s.history.Operations[i].Kind == Delete {
 		op := s.history.Operations[i]
@@ -104,7 +104,7 @@ func (s describer) noun(i int) string {
 	return s.label(i)
 }
 
-// assignment is a write, or what a read returned, as key and content.
+// assignment formats a write, or the result of a read, as key = content.
 func (s describer) assignment(key string, write int) string {
 	switch {
 	case write == None:
@@ -117,12 +117,12 @@ func (s describer) assignment(key string, write int) string {
 	return clip(key) + " = " + strconv.Quote(s.content(write))
 }
 
-// name is the session of an operation.
+// name returns the name of an operation's session.
 func (s describer) name(i int) string {
 	return printable(s.history.SessionName(s.history.Operations[i].Session))
 }
 
-// wrote is the verb for what a write did.
+// wrote describes a write as a verb phrase.
 func (s describer) wrote(i int) string {
 	op := s.history.Operations[i]
 	switch {
@@ -136,20 +136,21 @@ func (s describer) wrote(i int) string {
 	return "wrote " + s.label(i)
 }
 
-// instant is when an operation was answered, or sent when no answer came; empty when unknown.
+// instant returns the time of an operation's response, or of its request if there was no response. It returns "" if
+// the time is unknown.
 func (s describer) instant(i int) string {
 	op := s.history.Operations[i]
 	at := op.Invoked
 	if op.Returned != 0 && op.Outcome != Indeterminate {
 		at = op.Returned
 	}
-	if 0 <= at && at < 1_000_000 { // it would read 0.000 s, and may be only the number of an event
+	if 0 <= at && at < 1_000_000 { // would print as 0.000 s, and may be just an event number
 		return ""
 	}
 	return seconds(at)
 }
 
-// line is where an operation stands in its file; empty when unknown.
+// line returns the source line of an operation, or "" if unknown.
 func (s describer) line(i int) string {
 	if line := s.history.Operations[i].Line; line > 0 {
 		return "line " + decimal(int64(line))
@@ -157,7 +158,8 @@ func (s describer) line(i int) string {
 	return ""
 }
 
-// place is the line, node and instant of an operation in parentheses with a space before; empty when unknown.
+// place returns the line, node and time of an operation in parentheses, after a space. It returns "" if all are
+// unknown.
 func (s describer) place(i int) string {
 	parts := []string{s.line(i), printable(s.history.Operations[i].Node), s.instant(i)}
 	if parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" }); len(parts) == 0 {
@@ -166,7 +168,7 @@ func (s describer) place(i int) string {
 	return " (" + strings.Join(parts, ", ") + ")"
 }
 
-// source is the node, instant and line of an operation as a phrase with a space before: " from n2 at 4.001 s".
+// source returns the node, time and line of an operation as a phrase: " from n2 at 4.001 s".
 func (s describer) source(i int, preposition string) string {
 	phrase := ""
 	if node := s.history.Operations[i].Node; node != "" {
@@ -181,7 +183,7 @@ func (s describer) source(i int, preposition string) string {
 	return phrase
 }
 
-// performed is what an operation did, in the past tense: "read x=1".
+// performed describes an operation in the past tense: "read x=1".
 func (s describer) performed(i int) string {
 	op := s.history.Operations[i]
 	key, content := clip(op.Key), "nothing"
@@ -211,7 +213,7 @@ func (s describer) performed(i int) string {
 	return "read " + key + "=" + content
 }
 
-// from is where a read was answered, with a space before; empty when unknown.
+// from returns " from " and the node that served a read, or "" if the node is unknown.
 func (s describer) from(i int) string {
 	if node := s.history.Operations[i].Node; node != "" {
 		return " from " + printable(node)

@@ -12,7 +12,7 @@ import (
 // pattern is a regular expression for the beginning of a path. It begins with the name of a collection.
 type pattern string
 
-// fact is a verdict of others on each history that fits.
+// fact is a published verdict on each matching history.
 type fact struct {
 	paths  pattern
 	level  checker.Level
@@ -20,7 +20,7 @@ type fact struct {
 	source string
 }
 
-// total says how many of the histories that fit violate a level. The others have it.
+// total is the number of matching histories that violate a level. The others satisfy it.
 type total struct {
 	paths    pattern
 	level    checker.Level
@@ -28,7 +28,7 @@ type total struct {
 	source   string
 }
 
-// difference is a verdict of the checker against a fact.
+// difference is a known disagreement between the checker and a fact.
 type difference struct {
 	paths  pattern
 	level  checker.Level
@@ -36,13 +36,13 @@ type difference struct {
 	why    string
 }
 
-// rejection is an error that reading has to end in.
+// rejection is an expected error from reading a history.
 type rejection struct {
 	paths pattern
 	says  string
 }
 
-// result is what became of a history.
+// result is the outcome of reading and checking a history.
 type result struct {
 	path     string
 	err      error // of reading
@@ -62,14 +62,14 @@ type expectations struct {
 type tally struct {
 	found, read int
 
-	// What was published of those that were read: a verdict on a level that the checker decides, one on a
-	// stronger level, only a total, or nothing.
+	// The histories that were read, by the kind of published result: a verdict on a level that the checker decides, a
+	// verdict on a stronger level, only a total, or nothing.
 	decided, stronger, inTotal, nothing int
 
 	agree, differ int // of the first two kinds
 }
 
-// comparison holds the results of one collection against the expectations.
+// comparison compares the results of one collection with the expectations.
 type comparison struct {
 	expectations
 	tally
@@ -107,7 +107,7 @@ func (c *comparison) factsOf(path string) []fact {
 	return facts
 }
 
-// levelsOf returns the levels that the tables ask of a history.
+// levelsOf returns the levels that the tables have expectations on for a history.
 func (c *comparison) levelsOf(path string) []checker.Level {
 	var levels []checker.Level
 	for _, f := range c.factsOf(path) {
@@ -224,14 +224,14 @@ func (c *comparison) compareTotal(sum total, results []result) {
 	}
 }
 
-// decides reports whether the checker can say that the level holds. Of registers it can only refute
-// the isolation levels.
+// decides reports whether the checker can prove that the level holds. For registers it can only refute the isolation
+// levels.
 func (r result) decides(level checker.Level) bool {
 	return r.lists || level != snapshot && level != serializable && level != strict
 }
 
-// status returns the verdict on a level. The programs that judge registers put the order of sessions
-// into snapshot isolation and serializability, so that both imply causal consistency.
+// status returns the verdict on a level. The tools that check registers include session order in snapshot isolation
+// and serializability, so that both imply causal consistency.
 func (r result) status(level checker.Level) checker.Status {
 	if !r.decides(level) && r.verdicts[level] == checker.Undecided && r.verdicts[causal] == violated {
 		return violated

@@ -49,7 +49,7 @@ func TestPublicHistories(t *testing.T) {
 	}
 }
 
-// checkHistory reads a history, and judges and explains the levels that suit it and the given ones.
+// checkHistory reads a history, and checks and explains the applicable levels and the given ones.
 func checkHistory(directory, path string, levels []checker.Level) result {
 	r := result{path: path, verdicts: map[checker.Level]checker.Status{}}
 	history, err := read(filepath.Join(directory, path))

@@ -71,7 +71,7 @@ var published = []fact{
 	{`porcupine/test_data/kv/c\d+-bad\.`, linearizable, violated, porcupine},
 }
 
-// publishedTotals has what was published of a set of histories, but not of each one.
+// publishedTotals lists results that were published for a set of histories, but not for each one.
 var publishedTotals = []total{
 	{`C4/History/reproduce/(Cockreach|Galera|dbcop|dgraph|viper)/`, causal, 3097, c4Bugs},
 }

@@ -8,19 +8,19 @@ import (
 )
 
 const (
-	maxSteps   = 200 // of a witness
-	extraLines = 2   // beside those of the witness, for writes that were read
-	fewSteps   = 5   // a witness of up to so many has two neighbours on each side, a longer one has one
+	maxSteps   = 200 // maximum operations of a witness that are shown
+	extraLines = 2   // sessions beyond the witness's, for writes that were read
+	fewSteps   = 5   // a witness up to this long shows two neighbours per side, a longer one one
 )
 
-// selection is what a picture shows. Operations are indices into the history.
+// selection is the set of operations that a picture shows, as indices into the history.
 type selection struct {
 	history checker.History
 	steps   []int        // the witness; checker.None is the initial state
 	chosen  map[int]bool //
 	shown   []int        // the chosen ones, in ascending order
 	source  map[int]int  // by read: the write that it returned, where only one fits
-	group   map[int]int  // by operation of a transaction: a number for that
+	group   map[int]int  // by operation in a transaction: an id for that transaction
 	skipped map[int]int  // by operation: how many of its session are left out just before it
 }
 
@@ -49,7 +49,7 @@ func (s *selection) operations() []int {
 	return slices.DeleteFunc(s.sorted(), func(i int) bool { return i == checker.None })
 }
 
-// sessions returns those of the chosen operations.
+// sessions returns the sessions of the chosen operations.
 func (s *selection) sessions() map[int]bool {
 	sessions := make(map[int]bool)
 	for _, i := range s.operations() {
@@ -80,7 +80,7 @@ func (s *selection) addNeighbours() {
 
 type version struct{ key, name string }
 
-// found returns the version that an operation has found, if it has found one.
+// found returns the version that an operation read, if any.
 func found(op *checker.Operation) (version, bool) {
 	v := version{key: op.Key}
 	switch {
@@ -97,7 +97,7 @@ func found(op *checker.Operation) (version, bool) {
 	return v, v.name != ""
 }
 
-// addSources adds the writes that were read, while there are lines for them: those of the witness first.
+// addSources adds the writes that were read, starting with those for the witness, up to the limit on lines.
 func (s *selection) addSources() {
 	writes, reads := make(map[version][]int), s.operations()
 	for _, i := range reads {
@@ -130,7 +130,7 @@ func (s *selection) addSources() {
 	}
 }
 
-// count finds the transactions of the chosen operations, and what is left out between them.
+// count finds the transactions of the chosen operations, and the number of omitted operations between them.
 func (s *selection) count() {
 	type line struct{ skipped, transaction, group int }
 	sessions, lines := s.sessions(), make(map[int]line)

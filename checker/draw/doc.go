@@ -1,14 +1,14 @@
-// Package draw shows the witness of a violation among its neighbours, on a page that needs no
-// network. Sessions are lines, arrows lead from writes to their reads, and the witness has the one
-// strong colour. The page is small, however long the history is.
+// Package draw renders the witness of a violation and its neighbouring operations as a self-contained HTML page.
+// Sessions are lines, arrows lead from writes to their reads, and only the witness is highlighted. The page is small
+// regardless of the length of the history.
 //
-// Operations are in the order of their times, if all that are shown have some. Distances mean
-// nothing. Without times they are in an order in which reads follow their writes.
+// Operations are in time order if all that are shown have times, but distances are not to scale. Without times, they
+// are ordered so that reads follow their writes.
 //
 // # Reading order
 //
-//	draw.go    the witness of a verdict or an anomaly, and its arrows
-//	choose.go  which operations are shown beside it
-//	place.go   where they stand
-//	label.go   what is written about them
+//	draw.go       the witness of a verdict or an anomaly, and its arrows
+//	selection.go  the other operations to show
+//	layout.go     their positions
+//	label.go      their labels
 package draw

@@ -14,8 +14,8 @@ import (
 // ErrNoWitness is returned for a verdict or an anomaly that names no operations.
 var ErrNoWitness = errors.New("draw: there is no witness")
 
-// Verdict writes the HTML page of a violated verdict. The history has to be the one that was
-// judged. The error is ErrNoWitness, checker.ErrForeign or that of the writer.
+// Verdict writes an HTML page that shows a violated verdict. h must be the history that was checked. The error is
+// ErrNoWitness, checker.ErrForeign or the writer's error.
 func Verdict(w io.Writer, title string, h checker.History, v checker.Verdict) error {
 	if v.Status != checker.Violated {
 		return ErrNoWitness
@@ -36,10 +36,10 @@ func Verdict(w io.Writer, title string, h checker.History, v checker.Verdict) er
 	return page(w, title, h, witness{headline, story, edges, v.Witness})
 }
 
-// inRealTime returns an edge to each operation from the last one that was answered before it was sent.
+// inRealTime returns an edge to each operation from the last one that returned before it was sent.
 func inRealTime(h checker.History, operations []int) []checker.Edge {
 	operations = slices.DeleteFunc(slices.Clone(operations[:min(len(operations), maxSteps)]), func(i int) bool {
-		return i < 0 || i >= len(h.Operations) // diagram refuses them
+		return i < 0 || i >= len(h.Operations) // diagram rejects them
 	})
 	var edges []checker.Edge
 	for _, to := range operations {
@@ -58,7 +58,7 @@ func inRealTime(h checker.History, operations []int) []checker.Edge {
 	return edges
 }
 
-// Anomaly is Verdict for an anomaly.
+// Anomaly is like Verdict, for an anomaly.
 func Anomaly(w io.Writer, title string, h checker.History, a checker.Anomaly) error {
 	return page(w, title, h, witness{"anomaly " + a.Name, a.Story, a.Edges, a.Witness})
 }
@@ -69,7 +69,7 @@ type witness struct {
 	operations      []int
 }
 
-// arrows returns the edges with their pasts, each once. Its ends are indices into the history.
+// arrows returns the edges and their Past edges, each once. The ends of the arrows are indices into the history.
 func (w witness) arrows() []picture.Arrow {
 	var arrows []picture.Arrow
 	known := make(map[[2]int]bool)

@@ -18,7 +18,7 @@ func op(session int, kind checker.Kind, key, version string) checker.Operation {
 	return checker.Operation{Session: session, Kind: kind, Key: key, Version: version, Outcome: checker.Acknowledged}
 }
 
-// told lists the points from the left, and then the arrows.
+// told lists the points from left to right, and then the arrows.
 func told(d *picture.Diagram) string {
 	var b strings.Builder
 	points := slices.Clone(d.Points)
@@ -84,7 +84,7 @@ func stale(random *rand.Rand, n int, timed bool) checker.History {
 	return h
 }
 
-// TestPlaces wants arrows that lead to the right, room for labels, and requests in the order of times.
+// TestPlaces checks that arrows point right, labels have room, and requests are in time order.
 func TestPlaces(t *testing.T) {
 	for seed := range uint64(200) {
 		timed := seed%2 == 0
@@ -150,7 +150,7 @@ func TestNothingToDraw(t *testing.T) {
 	}
 }
 
-// TestRealTime wants an arrow from the last answer before a request, and none from a request without one.
+// TestRealTime expects an arrow from the last response before a request, and none from an unacknowledged request.
 func TestRealTime(t *testing.T) {
 	var h checker.History
 	for i, times := range [][2]int64{{1, 2}, {1, 4}, {3, 5}, {6, 7}} {

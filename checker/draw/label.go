@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// reason is what stands at an arrow, and whether the arrow is a conclusion from what was seen.
+// reason returns the label of an arrow, and whether the edge is inferred rather than observed.
 func reason(kind checker.EdgeKind) (text string, concluded bool) {
 	switch kind {
 	case checker.SessionOrder:
@@ -64,7 +64,7 @@ func label(h checker.History, i int) picture.Point {
 	return p
 }
 
-// sessionName is the name of a line. A bare number would look like that of a step.
+// sessionName returns the name of a line. It prefixes a bare number, which would look like a step number.
 func sessionName(h checker.History, session int) string {
 	name := clip(h.SessionName(session))
 	if _, err := strconv.Atoi(name); err == nil {
@@ -73,7 +73,7 @@ func sessionName(h checker.History, session int) string {
 	return name
 }
 
-// effect is the key of an operation, with what was written or read.
+// effect returns the key of an operation and the value written or read.
 func effect(op *checker.Operation) string {
 	content := func(text string) string {
 		if text == "" {
@@ -93,7 +93,7 @@ func effect(op *checker.Operation) string {
 	case op.Kind == checker.Append:
 		return content(value) + " to " + key
 	case op.Kind == checker.ReadList:
-		const most = 3 // the end of a list tells most
+		const most = 3 // the end of a list is the most informative part
 		elements := slices.Collect(op.List.All())
 		if len(elements) > most+1 {
 			elements = append([]string{"…"}, elements[len(elements)-most:]...)
@@ -105,7 +105,7 @@ func effect(op *checker.Operation) string {
 
 func clip(text string) string { return truncate(text, 40) }
 
-// truncate shortens a text to so many characters.
+// truncate shortens text to the given number of characters, plus an ellipsis.
 func truncate(text string, most int) string {
 	for i := range text {
 		if most--; most < 0 {
@@ -115,7 +115,7 @@ func truncate(text string, most int) string {
 	return text
 }
 
-// instant is a time to the microsecond, or exactly if it is less than a millisecond.
+// instant formats a time to the microsecond, or exactly if it is less than a millisecond.
 func instant(ns int64) string {
 	if d := time.Duration(ns); d.Abs() < time.Millisecond {
 		return words.Seconds(d)

@@ -9,15 +9,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// Distances, where 1 is room for a label.
+// Horizontal distances, in units of one label's width.
 const (
 	margin = 0.6  // before the first point
-	slant  = 0.7  // at least, from the beginning of an arrow to its end
-	moment = 0.12 // at least, from one time to the next
+	slant  = 0.7  // minimum from the start of an arrow to its end
+	moment = 0.12 // minimum between two distinct times
 )
 
-// place sets where the points are, which stand for the shown operations. It reports whether it
-// could go by their times.
+// place positions the points, one for each shown operation. It reports whether it could order them by time.
 func place(d *picture.Diagram, h checker.History, shown []int) bool {
 	untimed := func(i int) bool {
 		return i != checker.None && h.Operations[i].Invoked == 0 && h.Operations[i].Returned == 0
@@ -30,7 +29,7 @@ func place(d *picture.Diagram, h checker.History, shown []int) bool {
 	return true
 }
 
-// after is the first place for a point that follows another one on its line.
+// after returns the earliest position for a point that follows another one on its line.
 func after(previous float64, p *picture.Point) float64 {
 	if p.Skipped > 0 {
 		return previous + 1.3
@@ -38,8 +37,8 @@ func after(previous float64, p *picture.Point) float64 {
 	return previous + 1
 }
 
-// shownAt is the time of an operation's point. A write is where it was sent and a read where it was
-// answered, so that arrows lead forward.
+// shownAt returns the time of an operation's point. A write is shown at its request and a read at its response, so
+// that arrows point forward.
 func shownAt(op *checker.Operation) int64 {
 	if op.Kind.Writes() {
 		return op.Invoked
@@ -47,7 +46,7 @@ func shownAt(op *checker.Operation) int64 {
 	return max(op.Invoked, op.Returned)
 }
 
-// placeByTimes keeps the order of all requests and answers.
+// placeByTimes positions the points so that all requests and responses are in time order.
 func placeByTimes(d *picture.Diagram, h checker.History, shown []int) {
 	const request, point, answer = 0, 1, 2
 	type mark struct {
@@ -105,7 +104,7 @@ func placeByArrows(d *picture.Diagram) {
 		point    int
 		distance float64
 	}
-	bounds := make([][]bound, len(d.Points)) // by point: what has to come before it
+	bounds := make([][]bound, len(d.Points)) // by point: the points that must precede it
 	last := make(map[int]int)                // by line
 	for p := range d.Points {
 		if previous, has := last[d.Points[p].Line]; has {

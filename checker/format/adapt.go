@@ -7,13 +7,13 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// capabilities says what a format has a place for.
+// capabilities describes the features that a format can represent.
 type capabilities struct {
-	details  bool // tokens, values beside versions, stamps, nodes, notes and the times of each operation
-	kinds    bool // more than reads and writes that happened or failed; and times
+	details  bool // tokens, separate values, stamps, nodes, notes and per-operation times
+	kinds    bool // all kinds and outcomes of operations, and times
 	failures bool
 
-	session      func(number int) string // the name that a session has by its place; nil if it can have others
+	session      func(number int) string // a session's fixed name; nil if names are free
 	key, version func(name string) bool  // which names are possible; nil for all
 }
 
@@ -53,12 +53,12 @@ func isCobraVersion(name string) bool {
 	return isPositive(name) && !slices.Contains(special, numberOf(name))
 }
 
-// Adapt returns a copy of a history without the details that a format has no place for, such as
-// times and notes, and with numbers for names where it needs them. The remarks say what was
-// changed. Write may still refuse the result: Adapt changes no kind of operation and no token.
-// A conversion calls Adapt, shows its remarks, and calls Write.
+// Adapt returns a copy of a history without the details that the format cannot represent, such as times and notes,
+// and with names replaced by numbers where the format requires that. The remarks describe the changes. Write may
+// still reject the result, because Adapt changes no operation kind and no token. To convert a history, call Adapt,
+// show its remarks, and call Write.
 func Adapt(f Format, h checker.History) (adapted checker.History, remarks []string) {
-	f, _ = Parse(string(f)) // Write refuses an unknown one
+	f, _ = Parse(string(f)) // Write rejects an unknown format
 	h.Operations, h.Sessions = slices.Clone(h.Operations), slices.Clone(h.Sessions)
 	a := newAdapter(f, h, true)
 	a.run()
@@ -90,7 +90,7 @@ func (a *adapter) run() bool {
 	return a.lost != ""
 }
 
-// lose notes that something does not fit, and reports whether the history is to be changed.
+// lose records that the format cannot represent something, and reports whether to change the history.
 func (a *adapter) lose(what, remedy string) bool {
 	if a.lost == "" {
 		a.lost = what
@@ -113,8 +113,8 @@ func (a *adapter) each(change func(*checker.Operation)) {
 	a.has(func(op *checker.Operation) bool { change(op); return false })
 }
 
-// renumber gives each transaction a number of its own, so that none join when something between
-// them goes.
+// renumber gives each transaction a unique number, so that two do not merge when the operations between them are
+// removed.
 func (a *adapter) renumber() {
 	for n, node := range a.h.Transactions() {
 		for _, i := range node {

@@ -11,8 +11,8 @@ import (
 // written with an exponent.
 const maxZeros = 30
 
-// canonicalNumber returns the one spelling of a number of JSON: 1 for 1.0 and for 10e-1. It works
-// on the digits, so it rounds nothing. What is no number stays as it is.
+// canonicalNumber returns the canonical spelling of a JSON number: 1 for 1.0 and for 10e-1. It works on the digits,
+// so it never rounds. Text that is not a number is returned unchanged.
 func canonicalNumber(text []byte) []byte {
 	if len(text) <= maxZeros && isDigits(text) {
 		return text

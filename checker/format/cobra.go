@@ -9,12 +9,12 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Ids of writes that mean something else.
+// Write ids with a special meaning.
 const (
 	cobraInitial = 0xbebeebee // the key has its initial value
 	cobraNull    = 0xdeadbeef // the key does not exist
 	cobraUnknown = 0xabddefee // writes have no ids, and are known by their values
-	cobraFence   = 0x23332333 // these two are on all writes of the key for collecting garbage
+	cobraFence   = 0x23332333 // these two mark all writes of Cobra's garbage collection key
 	cobraNoFence = 0x66666666
 )
 
@@ -120,7 +120,7 @@ func cobraWriters(h checker.History, nodes [][]int) map[[2]string]uint64 {
 	return writers
 }
 
-// cobraID returns an id for a transaction that is none of those with a meaning.
+// cobraID returns an id for a transaction that differs from all special ids.
 func cobraID(node []int) uint64 { return 1<<32 + uint64(node[0]) }
 
 // writeCobra writes the log of a session. If versions are repeated, it uses no ids.

@@ -8,13 +8,13 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// These are found only if cuts are accepted, since a whole file may end in the same way.
+// These errors are returned only with AcceptCut, since a complete file may end in the same way.
 var (
 	errUnterminated = fmt.Errorf("%w, or the last line lacks its line end", ErrCut)
 	errLast         = fmt.Errorf("%w, or the last transaction ends here", ErrCut)
 )
 
-// tolerateTruncation turns the error for a cut into a remark, if cuts are accepted.
+// tolerateTruncation turns a truncation error into a remark if AcceptCut was called, and reports whether it did.
 func (o *output) tolerateTruncation(err error) bool {
 	if !o.acceptCut || !errors.Is(err, ErrCut) {
 		return false
@@ -27,16 +27,16 @@ func (o *output) tolerateTruncation(err error) bool {
 	return true
 }
 
-// warnUnterminated remarks on a last line without a line end that would also make sense if it were cut.
+// warnUnterminated warns about a last line that has no newline and would also parse if it were truncated.
 func (o *output) warnUnterminated(line int) {
 	o.warn(fmt.Sprintf("line %d has no line end; if the file was cut off, that line may be half there", line))
 }
 
-// dropHeld forgets the transaction that has not ended.
+// dropHeld discards the unfinished transaction.
 func (o *output) dropHeld() { o.ops, o.held = o.ops[:len(o.ops)-o.held], 0 }
 
-// dropOrphans leaves out the reads whose writes the cut may have taken: they would look like reads
-// out of thin air.
+// dropOrphans removes the reads whose writes may have been lost to truncation, since they would look like thin-air
+// reads.
 func (o *output) dropOrphans() {
 	written := make(map[[2]string]bool) // by key and version, or by key and value
 	for i := range o.ops {

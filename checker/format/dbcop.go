@@ -20,7 +20,7 @@ type bincodeParser struct {
 	in *input
 	numbers
 	begun                  bool
-	sessions, transactions uint64 // that are still to come; the second of the current session
+	sessions, transactions uint64 // remaining in the file, and in the current session
 	ops                    []checker.Operation
 }
 
@@ -139,7 +139,7 @@ func addDBCop(out *output, ops []checker.Operation, committed bool) {
 	out.node(kept, session, checker.Acknowledged)
 }
 
-// dbcopEpoch stands for the times that dbcop's header has to have.
+// dbcopEpoch is the placeholder for the times that dbcop's header requires.
 const dbcopEpoch = "1970-01-01T00:00:00+00:00"
 
 // dbcopParameters returns the numbers of dbcop's header: an id, and the numbers of sessions, of keys,
@@ -193,7 +193,7 @@ func writeBincode(w printer, h checker.History, nodes [][]int) {
 	}
 }
 
-// numberOf returns the number that a name is, or 0.
+// numberOf parses name as a number, or returns 0.
 func numberOf(name string) uint64 {
 	n, _ := strconv.ParseUint(name, 10, 64)
 	return n

@@ -61,7 +61,7 @@ func (p *dbcopJSONParser) begin() error {
 	return p.expect('[', "the sessions")
 }
 
-// end reads what follows the last session.
+// end reads the input after the last session.
 func (p *dbcopJSONParser) end() error {
 	if p.wrapped {
 		if found, err := p.findField("data"); err != nil || found {

@@ -16,7 +16,7 @@ const (
 	maxFirst = 32 << 10 // bounds how much of a line, or of the first record, it looks at
 )
 
-// prepare unpacks and decodes a source, and finds its format if that is Auto.
+// prepare decompresses and decodes a source, and detects its format if f is Auto.
 func prepare(source io.Reader, f Format) (*input, Format, error) {
 	raw := bufio.NewReader(source)
 	content, err := decompress(raw)
@@ -42,7 +42,7 @@ func prepare(source io.Reader, f Format) (*input, Format, error) {
 
 // detectBinary returns the binary format that the content has, or Auto.
 func detectBinary(content *bufio.Reader) Format {
-	// Errors show again when the content is read.
+	// A read error recurs when the content is read.
 	start, _ := content.Peek(8)
 	switch {
 	case len(start) < 8:
@@ -58,8 +58,8 @@ func detectBinary(content *bufio.Reader) Format {
 	return Auto
 }
 
-// detectText returns the format of a text by its first line that says something. What nothing else
-// fits is Text, whose errors say what it should look like.
+// detectText detects the format of a text from its first significant line. The fallback is Text, whose errors
+// describe the expected syntax.
 func detectText(in *input) Format {
 	inLog := false
 	for start := 0; start < maxHead; {
@@ -108,7 +108,7 @@ func peekLine(in *input, start int) (line []byte, end int) {
 	}
 }
 
-// isTagged tells #jepsen.history.Op{:index 0 from a comment.
+// isTagged reports whether line begins a tagged record such as #jepsen.history.Op{:index 0, not a comment.
 func isTagged(line string) bool {
 	tag, rest, found := strings.Cut(line, "{")
 	return found && strings.HasPrefix(tag, "#") && !strings.Contains(strings.TrimSpace(tag), " ") &&
@@ -144,7 +144,7 @@ func detectBrackets(in *input, start int) Format {
 	return detectJSON(first)
 }
 
-// detectJSON returns the format whose fields the beginning of some JSON has.
+// detectJSON detects a JSON format from the field names in its first record.
 func detectJSON(first []byte) Format {
 	first = bytes.ToLower(bytes.Join(bytes.Fields(first), nil))
 	has := func(names ...string) bool {

@@ -44,7 +44,7 @@ func openDirectory(path string, f Format) (*Reader, error) {
 	})
 	if f == Auto {
 		if f = detectLogs(path, logs); f == Auto && allEmpty(path, logs) {
-			f = Cobra // as good as any for saying that there are no operations
+			f = Cobra // any format will do for reporting ErrEmpty
 		}
 	}
 	if len(logs) == 0 || f != Cobra && f != Viper {
@@ -56,7 +56,7 @@ func openDirectory(path string, f Format) (*Reader, error) {
 	return r, nil
 }
 
-// plainName returns the name of a file in lower case, and as it is called when it is unpacked.
+// plainName returns the name of a file in lower case, without a compression extension.
 func plainName(name string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(name), ".gz"), ".zst")
 }

@@ -1,5 +1,4 @@
-// Package format reads histories as people have them, and writes them. docs/formats.md describes
-// the formats.
+// Package format reads and writes history files. docs/formats.md describes the formats.
 //
 //	r, err := format.Open("history.edn", format.Auto)
 //	…
@@ -8,33 +7,33 @@
 //
 // # Reading order
 //
-//	format.go      the names of the formats
-//	reader.go      Reader; it lets a parser take records from an input and add to an output
-//	error.go       where an input is wrong
-//	unpack.go      gzip and zstd
-//	input.go       the buffer that parsers look into; lines
-//	detect.go      which format an input has
-//	directory.go   histories that are directories
-//	output.go      operations, names and remarks
-//	room_linux.go  memory for a long history; room_other.go
-//	cut.go         what remains of a history that was cut off
-//	write.go       Write, and what it refuses
-//	adapt.go       what a format can say, and how a history is made to fit
+//	format.go         the names of the formats
+//	reader.go         Reader, which drives a parser from an input to an output
+//	error.go          errors and their positions
+//	decompress.go     gzip and zstd
+//	input.go          the input buffer of the parsers; lines
+//	detect.go         format detection
+//	directory.go      histories that are directories
+//	output.go         the parsers' output: operations, names and remarks
+//	alloc_linux.go    allocating a long history; alloc_other.go
+//	truncated.go      reading a truncated history
+//	write.go          Write, and its validation
+//	adapt.go          the capabilities of each format, and adapting a history to them
 //
 // The formats of this project:
 //
-//	text.go        lines of words: text_words.go splits them, text_write.go writes them
-//	jsonl.go       JSON lines: jsonl_write.go
+//	text.go           the text format; text_split.go splits its lines, text_write.go writes it
+//	jsonl.go          JSON lines; jsonl_write.go
 //
-// The formats of others:
+// The formats of other tools:
 //
-//	value.go       values of EDN and JSON: scanner.go reads them, scanner_string.go their strings
-//	canonical.go   one name for all spellings of a value
-//	jepsen.go      Jepsen's events become operations: jepsen_value.go, jepsen_joined.go
-//	jepsen_read.go its events in EDN, in JSON and in logs; jepsen_write.go writes them
-//	numbers.go     what the formats have in common that know only numbers
-//	plume.go       Plume and PolySI
-//	awdit.go       AWDIT's tests
-//	dbcop.go       dbcop's bincode: dbcop_json.go, dbcop_text.go
-//	cobra.go       Cobra; viper.go
+//	value.go          EDN and JSON values; scanner.go parses them, scanner_string.go their strings
+//	canonical.go      the canonical spelling of a value
+//	jepsen.go         converting Jepsen's events to operations; jepsen_value.go, jepsen_concat.go
+//	jepsen_read.go    reading its events from EDN, JSON and logs; jepsen_write.go writes them
+//	numbers.go        shared code of the formats whose keys and values are numbers
+//	plume.go          Plume and PolySI
+//	awdit.go          AWDIT's tests
+//	dbcop.go          dbcop's bincode; dbcop_json.go, dbcop_text.go
+//	cobra.go          Cobra; viper.go
 package format

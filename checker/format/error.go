@@ -19,13 +19,12 @@ var (
 	ErrTooMany = errors.New("it has too many operations")
 )
 
-// Error says where an input is wrong, and what was expected there. It does not name the path
-// that was opened.
+// Error describes a problem in the input and its position. It does not include the path that was opened.
 type Error struct {
 	File   string // within a directory; otherwise ""
 	Line   int    // from 1; 0 in a binary format
-	Offset int64  // in a binary format: of the byte, from 0, after unpacking
-	Err    error  // what is wrong
+	Offset int64  // in a binary format: the byte offset, after decompression
+	Err    error  // the underlying error
 }
 
 func (e *Error) Error() string {
@@ -42,10 +41,10 @@ func (e *Error) Error() string {
 	return place + ": " + e.Err.Error()
 }
 
-// Unwrap returns what is wrong.
+// Unwrap returns the underlying error.
 func (e *Error) Unwrap() error { return e.Err }
 
-// atLine places an error, unless it is nil or has a place.
+// atLine adds a line number to err, unless it is nil or already has a position.
 func atLine(line int, err error) error {
 	if err == nil {
 		return nil
@@ -56,10 +55,10 @@ func atLine(line int, err error) error {
 	return &Error{Line: max(line, 1), Err: err}
 }
 
-// truncatedIn is the error for an input that ends inside of something.
+// truncatedIn returns the error for an input that ends in the middle of the named element.
 func truncatedIn(what string) error { return fmt.Errorf("%w in the middle of %s", ErrCut, what) }
 
-// withoutPath is an error without the path, which the caller knows.
+// withoutPath strips the path, which the caller knows, from an error.
 func withoutPath(err error) error {
 	if cause := (*os.PathError)(nil); errors.As(err, &cause) {
 		return cause.Err

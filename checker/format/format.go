@@ -7,12 +7,12 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// Format is the name of a way to write a history down. The zero value means Auto.
+// Format is the name of a history file format. The zero value means Auto.
 type Format string
 
 // The formats.
 const (
-	Auto       Format = "auto"        // whichever the content shows; only for reading
+	Auto       Format = "auto"        // detected from the content; only for reading
 	Text       Format = "text"        // alice write photo p1
 	JSONLines  Format = "jsonl"       // {"session":"alice","op":"write","key":"photo","version":"p1"}
 	EDN        Format = "edn"         // {:type :ok, :f :txn, :value [[:w 1 2]], :process 0}
@@ -34,8 +34,8 @@ func All() []Format {
 	}
 }
 
-// Parse returns the format with a name, in any letter case. It also knows some formats by the
-// names of other programs that use them.
+// Parse returns the format with the given name, ignoring case. It also accepts aliases, such as the names of tools
+// that use a format.
 func Parse(name string) (Format, error) {
 	lower := strings.ToLower(name)
 	switch lower {

@@ -7,7 +7,7 @@ import (
 	"testing/iotest"
 )
 
-// golden are histories with what they mean. A remark has to be there if one is named.
+// golden lists inputs with their expected operations. If a remark is named, it must be present.
 var golden = []struct {
 	name          string
 	format        Format

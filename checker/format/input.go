@@ -13,15 +13,15 @@ var errTooLong = fmt.Errorf("is longer than %d MiB", lines.MaxLength>>20)
 
 const byteOrderMark = "\ufeff"
 
-// input is a buffer that parsers look into. It asks its source only when they need more.
+// input is the parsers' read buffer. It reads from its source only when they need more.
 type input struct {
 	source io.Reader
 	buffer []byte
-	rest   []byte // of buffer: what has not been taken
-	total  int64  // bytes that the source gave
+	rest   []byte // the unconsumed part of buffer
+	total  int64  // bytes read from the source
 	err    error  // of the source; it applies after rest
 
-	verbatim bool // the source is neither unpacked nor decoded
+	verbatim bool // the source is neither decompressed nor decoded
 
 	line         int  // the number of lines that were taken
 	afterCR      bool // a line feed that comes next belongs to the last line
@@ -65,7 +65,7 @@ func (in *input) offset() int64 { return in.total - int64(len(in.rest)) }
 // ended reports whether the source has ended as it should.
 func (in *input) ended() bool { return errors.Is(in.err, io.EOF) }
 
-// missing is the error for input that is not there, although something has begun.
+// missing returns the error for input that ended in the middle of the named element.
 func (in *input) missing(what string) error {
 	if in.ended() {
 		return truncatedIn(what)
@@ -73,8 +73,8 @@ func (in *input) missing(what string) error {
 	return in.err
 }
 
-// nextLine takes a line, and returns it without its end and its byte order mark: files that were
-// joined have several of these. The line is valid until the next call.
+// nextLine consumes a line and returns it without its terminator and byte order mark. Concatenated files have several
+// such marks. The line is valid until the next call.
 func (in *input) nextLine() ([]byte, error) {
 	if in.afterCR && in.need(1) && in.rest[0] == '\n' {
 		in.rest = in.rest[1:]
@@ -98,7 +98,7 @@ func (in *input) nextLine() ([]byte, error) {
 	return bytes.TrimPrefix(line, []byte(byteOrderMark)), nil
 }
 
-// lastLine takes what follows the last line end.
+// lastLine consumes the text after the last line terminator.
 func (in *input) lastLine() ([]byte, error) {
 	switch {
 	case !in.ended():
@@ -112,7 +112,7 @@ func (in *input) lastLine() ([]byte, error) {
 	return bytes.TrimPrefix(line, []byte(byteOrderMark)), nil
 }
 
-// lineError places an error in the last line. If that has no line end, a cut is the likely cause.
+// lineError attributes err to the last line. If that line is unterminated, it reports truncation as the likely cause.
 func (in *input) lineError(err error) error {
 	if err != nil && in.unterminated && !errors.Is(err, ErrCut) {
 		err = fmt.Errorf("%w, as it seems: %w", truncatedIn("a line"), err)
@@ -120,7 +120,7 @@ func (in *input) lineError(err error) error {
 	return atLine(in.line, err)
 }
 
-// take takes the next n bytes of a binary format, which belong to something.
+// take consumes the next n bytes of a binary format. what names the enclosing element, for errors.
 func (in *input) take(n int, what string) ([]byte, error) {
 	if !in.need(n) {
 		return nil, &Error{Offset: in.total, Err: in.missing(what)}

@@ -10,12 +10,12 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// event is an invocation or a completion in Jepsen's history. What it lacks is nil.
+// event is an invocation or a completion in a Jepsen history. Missing fields are nil.
 type event struct {
 	line                         int
 	kind, f, value, key, process *value
 	time                         *value
-	unmet                        bool // if this is the failure of a cas, that found another value
+	unmet                        bool // a failed cas that found another value
 }
 
 // request is an invocation without a completion so far.
@@ -27,8 +27,7 @@ type request struct {
 	ops   []checker.Operation
 }
 
-// jepsen joins invocations and completions to operations. These come in the order of their
-// completions.
+// jepsen pairs invocations with completions to form operations, which it emits in completion order.
 type jepsen struct {
 	out     *output
 	pending map[int]*request // by session
@@ -37,7 +36,7 @@ type jepsen struct {
 	byOrder bool  // the events have no times, so their numbers are their times
 	latest  int64 // of the times
 
-	// Whether a read of nil is one of a list depends on the other operations.
+	// Whether a read of nil is a list read depends on the other operations.
 	appends, writes bool
 	written         map[string]bool // keys that are registers
 	joined          joined
@@ -117,7 +116,7 @@ func (j *jepsen) complete(e *event, session int, outcome checker.Outcome, now in
 		return err
 	}
 	if r != nil && len(ops) == 1 && len(r.ops) == 1 && e.value.isNil() {
-		ops[0].Key = r.ops[0].Key // nil in place of [key nil]
+		ops[0].Key = r.ops[0].Key // the value was nil instead of [key nil]
 	}
 	if r != nil && r.timed && timed {
 		if now < r.time {
@@ -166,7 +165,7 @@ func (j *jepsen) abandon(session int) {
 	j.emit(r.ops, session, checker.Indeterminate)
 }
 
-// maxHeld bounds the reads of nil at the beginning that wait for the first write or append.
+// maxHeld limits how many initial reads of nil are held back until the first write or append.
 const maxHeld = 10_000
 
 // emit adds a transaction to the output.
@@ -181,7 +180,7 @@ func (j *jepsen) emit(ops []checker.Operation, session int, outcome checker.Outc
 	}
 }
 
-// release decides by what is known so far which of the held reads are those of lists.
+// release decides, from the operations so far, which of the held reads are list reads.
 func (j *jepsen) release() {
 	for i := len(j.out.ops) - j.out.held; i < len(j.out.ops); i++ {
 		j.settle(&j.out.ops[i])
@@ -189,7 +188,7 @@ func (j *jepsen) release() {
 	j.out.held = 0
 }
 
-// settle makes a read one of a list, if its key is a list.
+// settle turns a read into a list read if its key is a list.
 func (j *jepsen) settle(op *checker.Operation) {
 	if op.Kind != checker.Read {
 		return
@@ -205,7 +204,7 @@ func (j *jepsen) settle(op *checker.Operation) {
 	}
 }
 
-// end takes the error with which the events end.
+// end handles the error that ended the events, and returns it.
 func (j *jepsen) end(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, ErrCut) && j.out.acceptCut {
 		for session := range j.out.sessions {

@@ -6,7 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// joined has the keys of a store whose get returns the last put and the later appends as one string.
+// joined tracks the keys of a store whose get returns the last put and all later appends, concatenated.
 type joined map[string]*parts
 
 // parts are the strings that were put or appended to a key.
@@ -16,7 +16,7 @@ type parts struct {
 	lengths  []int // of the known ones, ascending
 }
 
-// note takes an operation into account.
+// note records the string that an operation put or appended.
 func (j joined) note(op *checker.Operation) {
 	if op.Kind == checker.Read || op.Version == "" {
 		return
@@ -32,10 +32,10 @@ func (j joined) note(op *checker.Operation) {
 	}
 }
 
-// split returns the parts that a string consists of, and whether no others fit. What nobody wrote
-// becomes the last element, which the checker then finds to come out of thin air.
+// split splits text into known parts, and reports whether that split is unique. A remainder that was never written
+// becomes the last element, which the checker then reports as a thin-air read.
 func (p *parts) split(text string) (list checker.List, unique bool) {
-	// For each beginning of the text: the length of its last part, and whether other parts fit, too.
+	// For each prefix of the text: the length of its last part, and whether other splits exist.
 	type prefix struct {
 		last    int
 		several bool

@@ -98,7 +98,7 @@ func cutLogLine(line []byte) (l logLine, ok bool) {
 	return l, false
 }
 
-// cutField returns what comes before the first space or tab, and what follows those.
+// cutField splits text at the first run of spaces and tabs.
 func cutField(text []byte) (field, rest []byte) {
 	end := bytes.IndexAny(text, " \t")
 	if end < 0 {

@@ -11,7 +11,7 @@ import (
 // onlyRegister is the key of operations that name none.
 const onlyRegister = "register"
 
-// operations returns what an event did, without session, outcome and times.
+// operations returns the operations of an event, without session, outcome and times.
 func (j *jepsen) operations(e *event, completion bool) (ops []checker.Operation, err error) {
 	switch {
 	case e.f.isNil(), e.f.is("txn"), e.value.item(0).isSequence() && isMicroVerb(e.value.item(0).item(0)):
@@ -68,7 +68,7 @@ func (j *jepsen) transaction(v *value) ([]checker.Operation, error) {
 	return ops, nil
 }
 
-// setWrite makes an operation a write. That of nothing is a deletion.
+// setWrite makes op a write of version, or a deletion if version is empty.
 func setWrite(op *checker.Operation, version string) {
 	if op.Kind, op.Version = checker.Write, version; version == "" {
 		op.Kind = checker.Delete

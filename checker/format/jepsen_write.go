@@ -14,21 +14,21 @@ type moment struct {
 	node       []int
 	completion bool
 
-	// Its place: the time, but not before the earlier moments of its session.
+	// Its sort key: the time, but no earlier than the previous moments of its session.
 	time int64
 	turn int
 }
 
-// The turns of the moments that have one time. Operations that touch overlap, so invocations come
-// before completions, except within a session.
+// The order of moments with equal times. Operations that touch count as overlapping, so invocations come before
+// completions, except within a session.
 const (
 	early   = iota // invocations
-	between        // a session goes on: its completions, and the invocations that follow them
+	between        // a session's completions, and its invocations that follow them
 	late           // the other completions
 )
 
-// moments returns the events of a history in their order. A transaction without times has an
-// invocation only if all are to have one.
+// moments returns the events of a history in order. A transaction without times gets an invocation only if all is
+// true.
 func moments(h checker.History, nodes [][]int, all bool) []moment {
 	var events []moment
 	last := make(map[int]moment) // by session
@@ -66,11 +66,11 @@ func compareMoments(a, b moment) int {
 	return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.turn, b.turn))
 }
 
-// separates reports whether events put an answer before a request that another session sent at the
-// same time. No order avoids that if two sessions go on at one time.
+// separates reports whether events order a response before a request that another session sent at the same time. This
+// is unavoidable if two sessions each get a response and send a request at one time.
 func separates(h checker.History, events []moment) bool {
-	var first *checker.Operation // that was answered at the latest time
-	several := false             // other sessions were answered then, too
+	var first *checker.Operation // the first to return at the latest time so far
+	several := false             // other sessions returned then, too
 	for _, m := range events {
 		switch op := &h.Operations[m.node[0]]; {
 		case !hasTimes(op):
@@ -171,7 +171,7 @@ func (n notation) content(h checker.History, m moment) (function, content string
 	return "txn", n.vector(steps...)
 }
 
-// result returns what an operation wrote, or what it has read at a moment.
+// result returns the value that an operation wrote, or the value read as of moment m.
 func (n notation) result(op *checker.Operation, m moment) string {
 	switch {
 	case !op.Kind.Writes() && !m.completion:

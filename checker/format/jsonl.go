@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// maxUnknownFields bounds the fields outside of the schema that get a remark.
+// maxUnknownFields limits the number of unknown fields that get a remark.
 const maxUnknownFields = 10
 
 // jsonLinesParser reads the format JSONLines.
@@ -108,7 +108,8 @@ func (p *jsonLinesParser) add(record *value) error {
 	return nil
 }
 
-// number numbers a transaction: as the line says, or else unlike the one before it.
+// number assigns a transaction its number: the one in the line, or else one that differs from the session's previous
+// one.
 func (p *jsonLinesParser) number(op *checker.Operation, txn *value) error {
 	if txn == nil {
 		if p.out.transactions++; p.out.transactions == p.last[op.Session] {
@@ -142,7 +143,7 @@ func (p *jsonLinesParser) operation(op *checker.Operation, record *value, read .
 	return cmp.Or(p.details(op, record, read...), checkOperation(op))
 }
 
-// versions fills in what an operation wrote and found.
+// versions fills in the versions that an operation wrote and read.
 func (p *jsonLinesParser) versions(op *checker.Operation, record *value) error {
 	version, content := record.field("version"), record.field("value")
 	expected, list := record.field("expected"), record.field("list")
@@ -166,8 +167,7 @@ func (p *jsonLinesParser) versions(op *checker.Operation, record *value) error {
 	return nil
 }
 
-// details fills in the fields that only some operations have, and remarks on those that are
-// neither these nor read.
+// details fills in the optional fields, and warns about fields that are neither optional nor listed in read.
 func (p *jsonLinesParser) details(op *checker.Operation, record *value, read ...string) (err error) {
 	for i := 0; i < len(record.items) && err == nil; i += 2 {
 		name, v := &record.items[i], &record.items[i+1]
@@ -192,7 +192,7 @@ func (p *jsonLinesParser) details(op *checker.Operation, record *value, read ...
 	return err
 }
 
-// version returns a value as a version. Only nil is nothing: an empty string is called "".
+// version converts a value to a version. Only nil means absent: an empty string becomes two quote characters.
 func (o *output) version(v *value) string {
 	if v.isNil() {
 		return ""

@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// specimen returns a right history in some format.
+// specimen returns a valid history in a random format.
 func specimen(random *rand.Rand) string {
 	if random.IntN(4) == 0 {
 		return golden[random.IntN(len(golden))].content
@@ -39,7 +39,7 @@ func specimen(random *rand.Rand) string {
 	return b.String()
 }
 
-// makeSerial lets each read return the last write, so that a mutation is what breaks the history.
+// makeSerial makes each read return the last write, so that only a mutation can break the history.
 func makeSerial(h *checker.History) {
 	registers, lists := make(map[string]string), make(map[string][]string)
 	for i := range h.Operations {
@@ -93,7 +93,7 @@ func mutate(random *rand.Rand, content string) string {
 	return strings.Join(rows, "")
 }
 
-// checkMutant returns how the judging of a file has ended, and an error if it must not end so.
+// checkMutant reads and checks a file. It returns the kind of result, and an error if that result is not allowed.
 func checkMutant(content string, acceptCut bool) (ending string, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -127,8 +127,8 @@ func checkMutant(content string, acceptCut bool) (ending string, err error) {
 	return ending, nil
 }
 
-// TestMutants ends each damaged file in a verdict or in an error with a place.
-// SEQUITUR_FORMAT_MUTANTS sets their number.
+// TestMutants checks that each damaged file yields a verdict or an error with a position. SEQUITUR_FORMAT_MUTANTS
+// sets the number of files.
 func TestMutants(t *testing.T) {
 	count, err := strconv.Atoi(os.Getenv("SEQUITUR_FORMAT_MUTANTS"))
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// numbers makes operations for the formats in which every key holds 0 at first. A read of 0 found
-// nothing, unless somebody writes 0 to its key.
+// numbers builds operations for the formats in which every key is initially 0. A read of 0 found nothing, unless the
+// history writes 0 to its key.
 type numbers struct {
 	out   *output
 	small []string // keys, by their numbers
@@ -51,7 +51,7 @@ func (n *numbers) operation(write bool, key, value []byte, line int) checker.Ope
 	return op
 }
 
-// settle decides at once what an operation with the version 0 means.
+// settle interprets an operation with version 0 immediately, for incremental reading.
 func (n *numbers) settle(op *checker.Operation) error {
 	switch {
 	case op.Outcome == checker.Failed:
@@ -69,7 +69,7 @@ func (n *numbers) settle(op *checker.Operation) error {
 	return nil
 }
 
-// finish decides what the reads of 0 mean.
+// finish interprets the reads of 0 once the whole history is known.
 func (n *numbers) finish(ops []checker.Operation) {
 	var reads []int
 	for i := range ops {

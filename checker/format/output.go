@@ -11,7 +11,7 @@ import (
 // maxKeys bounds the table of keys, since a stream may never repeat one.
 const maxKeys = 1 << 17
 
-// output takes what a parser finds.
+// output collects the operations and remarks that a parser produces.
 type output struct {
 	ops   []checker.Operation
 	held  int  // the last ones of ops wait for the end of their transaction
@@ -29,7 +29,7 @@ type output struct {
 	remarks   []remark
 }
 
-// A remark is a sentence, or if it has a thing, the end of one that begins with their number.
+// A remark is a warning for the user. If thing is set, the text is prefixed with count and thing.
 type remark struct {
 	thing, text string
 	count       int
@@ -49,7 +49,7 @@ func (o *output) session(name []byte) int {
 	return number
 }
 
-// key returns a name as a string that its operations share.
+// key returns the interned string for a key name.
 func (o *output) key(name []byte) string {
 	key, known := o.keys[string(name)]
 	if !known {
@@ -96,10 +96,10 @@ func (o *output) transaction(ops []checker.Operation, session int, outcome check
 	o.ops = append(o.ops, ops...)
 }
 
-// warn makes a remark, once.
+// warn adds a remark, unless it is already present.
 func (o *output) warn(sentence string) { o.count("", sentence) }
 
-// count adds one to a remark that begins with a number of things.
+// count increments the counter of a remark, adding the remark if needed.
 func (o *output) count(thing, text string) {
 	i := slices.IndexFunc(o.remarks, func(r remark) bool { return r.thing == thing && r.text == text })
 	if i < 0 {

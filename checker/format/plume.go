@@ -28,7 +28,7 @@ type plumeSession struct {
 	first       int    // the index of its first operation, if the history is read whole
 	transaction int    // its number, from its second operation on
 
-	aborted []checker.Operation // wait for its end, since they would split it
+	aborted []checker.Operation // held until it ends, since they would split it
 
 	// The transactions before it, if the history is read whole: a slice while their ids ascend.
 	ascending []string

@@ -62,7 +62,7 @@ type Reader struct {
 	closer io.Closer
 	file   string // within the directory that was opened, if it is one file
 
-	bound int // of the operations in out
+	bound int // maximum number of operations in out
 	in    *input
 	size  int64 // of all of in, or 0 if that is unknown
 }
@@ -89,8 +89,8 @@ func Open(path string, f Format) (*Reader, error) {
 	return r, nil
 }
 
-// NewReader reads a history from a stream. It waits for the first bytes, and with Auto for as many
-// as tell the format. ReadAll is quicker if the stream is a file or has the method Size() int64.
+// NewReader reads a history from a stream. It blocks for the first bytes, and with Auto until it can detect the
+// format. ReadAll is faster if the stream is a file or has the method Size() int64.
 func NewReader(source io.Reader, f Format) (*Reader, error) {
 	f, err := Parse(string(f))
 	if err != nil {
@@ -120,25 +120,24 @@ func sizeOf(source io.Reader) int64 {
 	return 0
 }
 
-// Bound makes reading end with ErrTooMany when it has to keep more than a number of operations in
-// memory. It makes room for only a few hundred more than that.
+// Bound makes reading fail with ErrTooMany if it must keep more than the given number of operations in memory. The
+// reader allocates only a few hundred more than that.
 func (r *Reader) Bound(operations int) { r.bound = operations }
 
-// AcceptCut makes the reader return the whole records of an input that was cut off, with a remark
-// in place of the error that wraps ErrCut. It also leaves out what may be half there, such as a
-// last line of text without a line end. ReadAll then leaves out the reads of versions that nobody
-// wrote, too, since the cut may have taken their writes. Call it before the first Next or ReadAll.
+// AcceptCut makes the reader accept truncated input. It returns the complete records, with a remark instead of the
+// error that wraps ErrCut. It also drops records that may be incomplete, such as a last line without a newline.
+// ReadAll then also drops the reads of versions that were never written, since their writes may have been lost. Call
+// it before the first Next or ReadAll.
 func (r *Reader) AcceptCut() { r.out.acceptCut = true }
 
 // Format returns the format that is read. It is never Auto.
 func (r *Reader) Format() Format { return r.format }
 
-// Next returns the next operation, or io.EOF after the last one. The operations of a transaction
-// come one after the other. An input without operations ends with ErrEmpty, a wrong one with an
-// *Error.
+// Next returns the next operation, or io.EOF after the last one. The operations of a transaction are consecutive. An
+// input without operations ends with ErrEmpty, an invalid one with an *Error.
 //
-// Formats that have one session after the other are read to their end at once. The others are read
-// only as far as the operation needs, in memory that follows the numbers of sessions and keys.
+// Formats that list one session after another are read completely on the first call. The others are read
+// incrementally, in memory proportional to the number of sessions and keys.
 func (r *Reader) Next() (checker.Operation, error) {
 	for r.Buffered() == 0 {
 		if r.err != nil {
@@ -198,7 +197,7 @@ func (r *Reader) readToEnd() {
 		if f, ok := r.parser.(finisher); ok {
 			f.finish(r.out.ops)
 		}
-		// A cut between two records shows only in formats that have an end.
+		// Truncation between two records is detectable only in formats with an explicit end.
 		if r.out.cut || r.out.acceptCut && r.format != DBCop && r.format != DBCopJSON {
 			r.out.dropOrphans()
 		}
@@ -210,7 +209,7 @@ const (
 	spare  = 256  // room for the operations of the next record
 )
 
-// estimate returns room for all operations, so that a long slice is not copied again and again.
+// estimate estimates the total number of operations, so that a long slice is not copied repeatedly.
 func (r *Reader) estimate() int {
 	have := float64(len(r.out.ops))
 	if r.size <= 0 || r.in.offset() > r.size {
@@ -220,8 +219,8 @@ func (r *Reader) estimate() int {
 	return int(min(max(all+(all-have)/16, 1.125*have), 1024*have)) + sample
 }
 
-// ReadAll returns the operations that Next has not returned, as a history. Without an earlier Next
-// it also reads what only later lines explain, such as a read of 0 before the write of 0.
+// ReadAll returns the operations that Next has not returned, as a history. If Next was never called, it also handles
+// records whose meaning depends on later lines, such as a read of 0 before the write of 0.
 func (r *Reader) ReadAll() (checker.History, error) {
 	if r.err == nil {
 		r.out.whole = !r.begun
@@ -238,15 +237,15 @@ func (r *Reader) ReadAll() (checker.History, error) {
 // Sessions returns the names of the sessions so far, by their numbers. The caller must not change them.
 func (r *Reader) Sessions() []string { return r.out.sessions }
 
-// Exact reports whether the input promises what checker.History.Exact does. That is known after
-// the first Next.
+// Exact reports whether the input makes the promise of checker.History.Exact. The result is valid after the first
+// Next.
 func (r *Reader) Exact() bool { return r.out.exact }
 
-// Remarks returns what the user has to be told about the input so far, a sentence each: what was
-// left out, and what was assumed.
+// Remarks returns warnings about the input so far, one sentence each. They describe data that was dropped and
+// assumptions that were made, and should be shown to the user.
 func (r *Reader) Remarks() []string { return r.out.sentences() }
 
-// Close closes what Open has opened.
+// Close closes the files that Open opened.
 func (r *Reader) Close() error {
 	closer := r.closer
 	if r.closer = nil; closer == nil {

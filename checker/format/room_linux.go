@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// allocOperations returns an empty slice for n operations. A long one asks for huge pages: faulting in small
-// ones takes longer than parsing what goes into them.
+// allocOperations returns an empty slice with capacity n. A large one requests huge pages, because faulting in small
+// pages takes longer than parsing the operations.
 func allocOperations(n int) []checker.Operation {
 	ops := make([]checker.Operation, n)
 	if size := n * int(unsafe.Sizeof(checker.Operation{})); size >= 8<<20 {

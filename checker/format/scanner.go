@@ -56,7 +56,7 @@ func (s *scanner) peek() (byte, error) {
 	return 0, atLine(s.line, in.err)
 }
 
-// peekWithin is peek inside of something that has to go on.
+// peekWithin is like peek, but treats the end of input as truncation within the named element.
 func (s *scanner) peekWithin(what string) (byte, error) {
 	c, err := s.peek()
 	if err != nil && errors.Is(err, io.EOF) {
@@ -81,7 +81,7 @@ func (s *scanner) expect(c byte, within string) error {
 	return nil
 }
 
-// unexpected is the error for what peek has found.
+// unexpected returns a syntax error at the current position.
 func (s *scanner) unexpected(expected string) error {
 	found := s.source.rest
 	if end := lineEnd(found); end >= 0 {
@@ -90,7 +90,7 @@ func (s *scanner) unexpected(expected string) error {
 	return atLine(s.line, fmt.Errorf("expected %s, found %.30q", expected, found))
 }
 
-// record reads a value in place of all earlier ones.
+// record reads the next top-level value, which invalidates all earlier ones.
 func (s *scanner) record() (*value, error) {
 	s.texts, s.items, s.stack = s.texts[:0], s.items[:0], s.stack[:0]
 	line := s.line
@@ -128,7 +128,7 @@ func (s *scanner) value(depth int) error {
 	return s.atom()
 }
 
-// dispatch reads what begins with # in EDN. A tag is left out.
+// dispatch reads an EDN form that begins with #. Tags are ignored.
 func (s *scanner) dispatch(depth int) error {
 	if !s.source.need(2) {
 		return atLine(s.line, s.source.missing("a record"))
@@ -205,7 +205,7 @@ func (s *scanner) collection(shape shape, closer byte, depth int) error {
 	return nil
 }
 
-// endsAtom says which bytes cannot be in an atom.
+// endsAtom reports whether c terminates an atom.
 func (s *scanner) endsAtom(c byte) bool {
 	switch c {
 	case ',', '[', ']', '{', '}', '(', ')', '"', ';':

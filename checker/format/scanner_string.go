@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/lines"
 )
 
-// rawByte plus a byte is the escape for a byte that is no UTF-8, as in Python: \udc80 to \udcff.
+// rawByte plus a byte is the escape for an invalid UTF-8 byte, as in Python: \udc80 to \udcff.
 const rawByte = 0xdc00
 
 // quoted reads a string onto the stack.
@@ -46,7 +46,7 @@ func (s *scanner) quoted() error {
 	}
 }
 
-// escape reads what begins with a backslash.
+// escape reads a backslash escape.
 func (s *scanner) escape() error {
 	in := s.source
 	if !in.need(2) || in.rest[1] == 'u' && !in.need(6) {

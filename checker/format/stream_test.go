@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// waiting stands for a pipe whose writer has nothing more to say yet.
+// waiting simulates a pipe whose writer has not written more yet.
 type waiting struct{ asked bool }
 
 func (w *waiting) Read([]byte) (int, error) {
@@ -22,7 +22,7 @@ func (w *waiting) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// TestNoWaiting returns an operation without asking for what follows its record.
+// TestNoWaiting checks that Next returns an operation without reading past its record.
 func TestNoWaiting(t *testing.T) {
 	for _, content := range []string{
 		"a write x 1\n",

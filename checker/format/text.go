@@ -59,7 +59,7 @@ func (p *textParser) step() error {
 	return nil
 }
 
-// isTextComment reports whether a line without space around it says nothing.
+// isTextComment reports whether a trimmed line is empty or a comment.
 func isTextComment(line string) bool { return strings.Trim(line, ",; \t") == "" || line[0] == '#' }
 
 // end looks for transactions that the end of the input has left open.
@@ -223,7 +223,7 @@ func setVersions(op *checker.Operation, versions []string) error {
 	return nil
 }
 
-// checkOperation refuses an operation whose parts do not fit together.
+// checkOperation rejects an operation whose fields are inconsistent.
 func checkOperation(op *checker.Operation) error {
 	switch {
 	case op.Version == "" && op.Kind == checker.Append:
@@ -239,7 +239,7 @@ func checkOperation(op *checker.Operation) error {
 	return nil
 }
 
-// detailNames are what may stand before = behind the version.
+// detailNames lists the NAME=TEXT attributes that may follow the version.
 var detailNames = []string{"value", "token", "after", "start", "end", "stamp", "node", "note"}
 
 // isDetail reports whether a word is an outcome or NAME=TEXT.

@@ -61,7 +61,7 @@ func outcomeName(outcome checker.Outcome) string {
 	return outcome.String()
 }
 
-// hasVerb reports whether the second word of a row says what a session did.
+// hasVerb reports whether the second word of a row is an operation kind, begin, commit or abort.
 func hasVerb(row []string) bool {
 	return len(row) >= 2 &&
 		(kindNamed(row[1]) != 0 || slices.Contains([]string{"begin", "commit", "abort"}, strings.ToLower(row[1])))
@@ -170,7 +170,7 @@ func word(text string) string {
 	if text != "" && !strings.ContainsFunc(text, odd) {
 		return text
 	}
-	// A verb behind a comma would make cells of the line.
+	// A verb after a comma would make the line parse as CSV.
 	quoted := strconv.Quote(text)
 	for i, r := range quoted {
 		if r != ',' && r != ';' {

@@ -14,7 +14,7 @@ import (
 // maxWindow bounds the memory for zstd. It is what the program zstd accepts by default.
 const maxWindow = 128 << 20
 
-// decompress returns the content of a stream that gzip or zstd has packed, or else the stream itself.
+// decompress returns the content of a gzip or zstd stream, or the stream itself if it is not compressed.
 func decompress(in *bufio.Reader) (*bufio.Reader, error) {
 	start, err := in.Peek(4)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -38,11 +38,11 @@ func decompress(in *bufio.Reader) (*bufio.Reader, error) {
 	return bufio.NewReader(&u), nil
 }
 
-// decompressor puts the errors of a decompressor into words.
+// decompressor wraps a gzip or zstd reader and rewrites its errors for users.
 type decompressor struct {
 	name    string
 	content io.Reader
-	err     error // the first one, which stays
+	err     error // sticky
 }
 
 func (u *decompressor) Read(p []byte) (n int, err error) {

@@ -12,10 +12,10 @@ type shape uint8
 const (
 	null     shape = iota // nil or null
 	atom                  // a number, a symbol, true or false
-	keyword               // its text lacks the colon
+	keyword               // its text omits the colon
 	quoted                // a string
 	sequence              // a vector, a list or an array
-	mapping               // its items are names and values in turn
+	mapping               // its items alternate between names and values
 	set
 )
 
@@ -77,7 +77,7 @@ func (v *value) name() []byte {
 	return v.appendTo(nil, true)
 }
 
-// appendTo appends the value in words; if sorted, with mappings and sets in an order of their own.
+// appendTo appends the value as text. If sorted is true, mappings and sets are in canonical order.
 func (v *value) appendTo(b []byte, sorted bool) []byte {
 	switch {
 	case v.isNil():

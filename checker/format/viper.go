@@ -6,9 +6,9 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// viperParser reads the log of a session: a line {"value": [["w", key, value, true], …]} for each
-// committed transaction. The flag of a write says that it had success. That of a read is used in
-// opposite ways by the programs that write these logs, and is not looked at.
+// viperParser reads the log of a session: a line {"value": [["w", key, value, true], …]} for each committed
+// transaction. The flag of a write indicates success. The flag of a read is ignored, because the programs that write
+// these logs use it in opposite ways.
 type viperParser struct {
 	*scanner
 	out     *output
@@ -47,8 +47,8 @@ func (p *viperParser) step() error {
 	return nil
 }
 
-// finishViper finds the initial values, which the logs do not name: that of a key is the first one
-// that is read although nobody writes it.
+// finishViper infers the initial values, which the logs omit. A key's initial value is the first one that is read but
+// never written.
 func finishViper(out *output, ops []checker.Operation) {
 	written := make(map[[2]string]bool)
 	for i := range ops {

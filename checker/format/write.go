@@ -13,14 +13,14 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// ErrUnsayable is wrapped by the error for a history that has something which a format cannot say.
+// ErrUnsayable is wrapped by the error for a history that a format cannot represent.
 var ErrUnsayable = errors.New("cannot say")
 
-// Write writes a history. If the format cannot say all of it, Write writes nothing and returns an
-// error that names the first such thing; see Adapt.
+// Write writes a history. If the format cannot represent all of it, Write writes nothing and returns an error that
+// names the first unsupported feature; see Adapt.
 //
-// Three things are not kept, since they say nothing about the store: Operation.Line, how sessions
-// are interleaved, and outside of JSONLines the numbers of sessions and transactions.
+// Three things that do not affect a verdict are not preserved: Operation.Line, the interleaving of sessions, and,
+// except in JSONLines, the numbers of sessions and transactions.
 func Write(w io.Writer, f Format, h checker.History) error {
 	f, nodes, err := writable(f, h)
 	if err != nil {
@@ -139,7 +139,7 @@ func place(h checker.History, i int) string {
 	return "operation " + strconv.Itoa(i)
 }
 
-// checkWritten refuses an operation that no reader would take. First begins its transaction.
+// checkWritten rejects an operation that no reader would accept. first is the first operation of its transaction.
 func checkWritten(h checker.History, op, first *checker.Operation) error {
 	switch {
 	case op.Kind < checker.Read || op.Kind > checker.ReadList:
@@ -167,7 +167,7 @@ func isSession(h checker.History, session int) bool {
 	return session >= 0 && session < len(h.Sessions)+len(h.Operations)+1<<16
 }
 
-// unsupported names what a format cannot say of an operation, and what Adapt does not change.
+// unsupported returns the feature of op that the format cannot represent and Adapt does not remove, or "".
 func unsupported(f Format, op *checker.Operation, inTransaction bool) string {
 	can := capabilitiesOf(f)
 	switch {

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// essence returns the transactions of each session, without what Write does not promise to keep.
+// essence returns the transactions of each session, without the details that Write need not preserve.
 func essence(f Format, h checker.History) []string {
 	h.Operations = slices.Clone(h.Operations)
 	can := capabilitiesOf(f)
@@ -76,8 +76,8 @@ func roundTrip(t *testing.T, f Format, h checker.History) (back checker.History,
 	return back, content, nil
 }
 
-// TestRoundTrip gets back all that Write accepts. It accepts all that Adapt has made, and without
-// Adapt exactly the histories that this has no remark on.
+// TestRoundTrip checks that every history that Write accepts reads back unchanged. Write must accept every adapted
+// history, and an unadapted one exactly if Adapt has no remark on it.
 func TestRoundTrip(t *testing.T) {
 	for _, f := range append(slices.Clone(written), Cobra) {
 		rounds := 600
@@ -125,7 +125,7 @@ func TestLossless(t *testing.T) {
 	}
 }
 
-// TestSameVerdict judges histories before and after they are adapted and converted.
+// TestSameVerdict checks histories before and after they are adapted and converted.
 func TestSameVerdict(t *testing.T) {
 	options := checker.Options{Levels: []checker.Level{checker.ReadCommitted, checker.ReadAtomic,
 		checker.CausalConvergence}}
@@ -154,7 +154,7 @@ func TestSameVerdict(t *testing.T) {
 	}
 }
 
-// TestUnsayable names what a format has no place for.
+// TestUnsayable checks the errors for features that a format cannot represent.
 func TestUnsayable(t *testing.T) {
 	for _, test := range []struct {
 		format        Format

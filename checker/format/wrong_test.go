@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/lines"
 )
 
-// TestWrong shows what is said about inputs that are no histories.
+// TestWrong checks the errors for invalid inputs.
 func TestWrong(t *testing.T) {
 	const (
 		text   = "alice write photo p1\n"
@@ -110,7 +110,7 @@ func TestWrong(t *testing.T) {
 	}
 }
 
-// TestHugeCounts believes no length field.
+// TestHugeCounts checks that no length field is trusted.
 func TestHugeCounts(t *testing.T) {
 	const huge = 1<<31 - 1
 	var before, after runtime.MemStats

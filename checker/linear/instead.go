@@ -7,11 +7,11 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// maxGuesses is how many contents are tried in the place of the one that the culprit found.
+// maxGuesses is the number of contents to try in place of the one that the culprit read.
 const maxGuesses = 12
 
-// alternatives returns contents that the culprit could have found, and whether there are no others. The
-// initial content stands for all that a read returns as nothing.
+// alternatives returns contents that the culprit could have read, and whether there are no others. The initial
+// content represents every content that a read returns as nothing.
 func (in *diagnoser) alternatives(f finding) (contents []content, complete bool) {
 	demand := f.effects[f.demand]
 	guesses, complete := in.guesses(f, demand.key)
@@ -20,7 +20,7 @@ func (in *diagnoser) alternatives(f finding) (contents []content, complete bool)
 		if i == maxGuesses {
 			return contents, false
 		}
-		if c.version() == unseen { // a write without a name
+		if c.version() == unseen { // a write without a version
 			complete = false
 			continue
 		}
@@ -44,11 +44,11 @@ func (in *diagnoser) alternatives(f finding) (contents []content, complete bool)
 	return contents, complete
 }
 
-// guesses returns contents that a key may have held for the culprit, the recent ones first, and
-// whether it surely held no other.
+// guesses returns contents that key may have held for the culprit, most recent first, and whether the list is
+// complete.
 func (in *diagnoser) guesses(f finding, key int32) (guesses []content, complete bool) {
 	culprit, known := in.responseAt(f.last), in.known(f.last)
-	replaced := never // what was answered before this moment had been replaced
+	replaced := never // writes that returned before this time were overwritten
 	list := initial(key)
 	var appends []*task
 	guessed := make(map[content]bool)
@@ -88,7 +88,7 @@ func (in *diagnoser) guesses(f finding, key int32) (guesses []content, complete 
 	return []content{in.grown(list, key, appends, culprit)}, false
 }
 
-// grown is a list with what it lacks of the appends that were answered before the culprit was sent.
+// grown returns list extended by the missing appends that returned before the culprit was sent.
 func (in *diagnoser) grown(list content, key int32, appends []*task, culprit *task) content {
 	has := make(map[content]bool)
 	for c := list; !in.isInitial(c); c = in.front[c] {

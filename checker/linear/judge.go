@@ -9,27 +9,27 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/bounded"
 )
 
-// The limits that 0 stands for.
+// Defaults for limits that are 0.
 const (
 	defaultBytes      = 1 << 30
 	defaultSteps      = 500_000_000
-	defaultStepsPerOp = 1000 // are added, so that length alone leaves no history undecided
+	defaultStepsPerOp = 1000 // added, so that length alone never makes a history undecided
 	maxOperations     = 1 << 30
 )
 
-// The memory outside of the search, in bytes.
+// Estimated memory use outside the search, in bytes.
 const (
 	bytesInTimeline  = 128 // for each operation of the history
-	bytesInModel     = 288 // for each operation of the part at hand
+	bytesInModel     = 288 // for each operation of the current part
 	bytesInDiagnoser = 192 // for each node of a part that is explained
 	bytesOfContent   = 160
 )
 
-// stride is how many new tasks porcupine gets at a time. Its sets then fit one word.
+// stride is the number of new tasks that porcupine gets at a time, so that its sets fit in one word.
 const stride = 32
 
-// Judge decides whether a history is linearizable. It suits checker.Options.Linearizer. A history
-// that is malformed, has no times or exceeds the limits is Undecided, and the Reason says what to do.
+// Judge decides whether a history is linearizable. It can be used as checker.Options.Linearizer. A history that is
+// malformed, has no times or exceeds the limits is Undecided, and Reason gives the remedy.
 func Judge(h checker.History, limits checker.Limits) checker.Verdict {
 	return checkHistory(h, limits, stride)
 }
@@ -52,11 +52,11 @@ func Check(t checker.T, h checker.History) bool {
 	return false
 }
 
-// checkRun is the judging of one history.
+// checkRun holds the limits and the remaining budget for checking one history.
 type checkRun struct {
-	limits checker.Limits // without zeros
+	limits checker.Limits // with defaults filled in
 	stride int
-	steps  int64 // that are left
+	steps  int64 // remaining steps
 	room   int64 // the bytes that a part may use
 }
 
@@ -82,15 +82,15 @@ func checkHistory(h checker.History, limits checker.Limits, stride int) checker.
 	return t.qualify(j.checkTimeline(t))
 }
 
-// checkTimeline judges all of a timeline.
+// checkTimeline checks the whole timeline.
 func (j *checkRun) checkTimeline(t *timeline) checker.Verdict {
 	s := t.byKeys()
 	parts := t.parts(s)
 	if v := j.checkParts(t, parts); !v.OK() || !t.byTies(s) {
 		return v
 	}
-	// Each key has an order, but ties may keep those from fitting together. They do fit if there are
-	// orders that need no node to take effect at the last moment. Only otherwise are keys joined.
+	// Each key has an order, but ties may make the orders incompatible. They are compatible if no node needs to take
+	// effect at its very last moment. Keys are searched together only if that fails.
 	if early := t.withEarlyReturns(); early != nil && !slices.ContainsFunc(parts, func(p part) bool {
 		return j.checkPart(early, p, j.steps/2).status != checker.Holds
 	}) {
@@ -99,8 +99,8 @@ func (j *checkRun) checkTimeline(t *timeline) checker.Verdict {
 	return j.checkParts(t, t.parts(s))
 }
 
-// checkParts judges parts. Each gets its share of the steps first, so that a hard one does not hide a
-// violation in another. The hard ones then get what is left.
+// checkParts checks the parts. Each first gets its share of the steps, so that a hard part does not hide a violation
+// in another. The hard parts then get the remaining steps.
 func (j *checkRun) checkParts(t *timeline, parts []part) checker.Verdict {
 	type retry struct {
 		part
@@ -137,11 +137,11 @@ func (j *checkRun) checkParts(t *timeline, parts []part) checker.Verdict {
 	return v
 }
 
-// attempt is what came of the search of a part.
+// attempt is the result of searching one part.
 type attempt struct {
 	status  checker.Status
-	reached int64 // the answers up to this moment have an order
-	steps   int64 // that it was given
+	reached int64 // the responses up to this time have an order
+	steps   int64 // the budget that it was given
 	full    bool  // it ran out of memory
 }
 
@@ -156,8 +156,7 @@ func (j *checkRun) checkPart(t *timeline, p part, steps int64) attempt {
 	return attempt{status: status, reached: reached, steps: steps, full: budget.Bytes < 0}
 }
 
-// model returns the model of a part, and the memory that is left beside it. That is negative if the
-// model does not fit.
+// model returns the model of a part and the memory that remains, which is negative if the model does not fit.
 func (j *checkRun) model(t *timeline, p part) (*model, int64) {
 	room := j.room
 	for _, i := range p.nodes {
@@ -172,7 +171,7 @@ func (j *checkRun) model(t *timeline, p part) (*model, int64) {
 	return m, room - bytesOfContent*int64(len(m.last))
 }
 
-// undecidedReason says why a part is undecided.
+// undecidedReason returns why a part is undecided.
 func (j *checkRun) undecidedReason(t *timeline, p part, a attempt) string {
 	what := "the search for an order of " + t.subject(p)
 	if a.reached != never {

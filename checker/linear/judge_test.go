@@ -15,9 +15,9 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/bounded"
 )
 
-// parse reads lines such as "A 1 2 write x 1": session, milliseconds, kind, key, and what was written
-// or read. A swap has first what it expects. "-" is nothing. The kind may end in "?" for an unknown
-// outcome, or in "!" for an unmet one. Words such as token=t may follow.
+// parse reads lines such as "A 1 2 write x 1": session, start and end in milliseconds, kind, key, and the value
+// written or read. A swap has its expected value first. "-" is nothing. The kind may end in "?" for an unknown
+// outcome, or in "!" for an unmet one. Attributes such as token=t may follow.
 func parse(text string) checker.History {
 	var h checker.History
 	for i, line := range strings.Split(strings.TrimSpace(text), "\n") {

@@ -7,14 +7,14 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// content is what a key holds. Every content is a list: a version is the list of that one element,
-// and a key begins as an empty list of its own. A deletion is the complement (^) of its version.
+// content is the state of a key. Every content is a list: a version is the list of that one element, and each key
+// starts with its own empty list. A deletion is the complement (^) of its version.
 type content int32
 
-// unseen stands for every content that no read and no swap asks for.
+// unseen represents every content that no read or swap observes.
 const unseen content = 0
 
-// initial is what a key holds at first.
+// initial returns the initial content of a key.
 func initial(key int32) content { return content(key + 1) }
 
 // version is the content itself, or the version of a deletion.
@@ -28,10 +28,10 @@ const (
 	findVersion             // the key has to be the content, or a deletion with that version
 	findExactly             // the key has to be the content
 	findNothing             // the key has to be initial or deleted
-	findNever               // it cannot be told that the key was as expected
+	findNever               // never matches: the key cannot be shown to be as expected
 )
 
-// effect is what an operation does or demands. A swap has two.
+// effect is a write by an operation, or a demand on the state that it reads. A swap has both.
 type effect struct {
 	verb      verb
 	key       int32
@@ -55,14 +55,14 @@ func (e effect) finds(c content) bool {
 	return false
 }
 
-// mode says whether a task has to take effect.
+// mode specifies whether and when a task must take effect.
 type mode uint8
 
 const (
 	certain  mode = iota // it takes effect between call and ret
 	unmet                // between call and ret one of its demands fails; it changes nothing
 	possible             // it takes effect between call and ret, or not at all
-	unknown              // it takes effect after call, or not at all; after ret nobody could tell
+	unknown              // it takes effect after call, or not at all; it is unobservable after ret
 	expiry               // the moment after which the possible task with its id cannot take effect
 )
 
@@ -70,8 +70,8 @@ const (
 type task struct {
 	call, ret int64
 	effects   []effect
-	after     []int32 // the tasks that come before it, whatever the times say
-	id        int32   // its place among the tasks of the model
+	after     []int32 // tasks that must precede it, regardless of times
+	id        int32   // its index in model.tasks
 	mode      mode
 }
 
@@ -90,21 +90,21 @@ type model struct {
 	naming                        // only while the tasks are made
 }
 
-// name is what a history calls an element.
+// name identifies an element as it appears in the history.
 type name struct {
 	key     int32
 	byValue bool // the write had no version, and the text is its value
 	text    string
 }
 
-// naming is the writes that the versions in reads may stand for.
+// naming maps the versions in reads to the writes that they may refer to.
 type naming struct {
 	elements    map[name]content
 	writers     []int32 // by element: how many writes have its name
 	unversioned *unversionedWrites
 }
 
-// newModel returns nil if the part has more than the most contents.
+// newModel returns the model of a part, or nil if it would have more than most contents.
 func newModel(t *timeline, p part, most int64) *model {
 	if most < 0 {
 		return nil
@@ -179,10 +179,10 @@ func (m *model) element(n name) content {
 	return c
 }
 
-// isInitial reports whether a content is that of a key at first.
+// isInitial reports whether c is the initial content of a key.
 func (m *model) isInitial(c content) bool { return c > unseen && c <= content(m.keys) }
 
-// appended is a list with one more element. It is unseen if no read returned a list that begins so.
+// appended returns list with element appended, or unseen if no read returned a list with that prefix.
 func (m *model) appended(list, element content) content {
 	if list < 0 || m.isInitial(list) {
 		return element
@@ -190,7 +190,7 @@ func (m *model) appended(list, element content) content {
 	return m.longer[[2]content{list, element}]
 }
 
-// extend is appended for a list that a read returned.
+// extend is like appended for a list that a read returned, and creates the content if needed.
 func (m *model) extend(list, element content) content {
 	c := m.appended(list, element)
 	if c == unseen {
@@ -224,8 +224,8 @@ func (m *model) nameWrites(t *timeline, p part, keys map[string]int32) {
 	}
 }
 
-// demand completes the effect of finding a version. If no write names the version, it stands for the
-// writes without a version that have the value. vague says that there are several of those.
+// demand completes e as the effect of reading a version. If no write has the version, it refers to the unversioned
+// writes with the given value. vague reports that there are several of those.
 func (m *model) demand(e effect, version, value string) (_ effect, vague bool) {
 	if version == "" {
 		if e.verb, e.content = findNothing, initial(e.key); m.exact {

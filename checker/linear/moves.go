@@ -2,9 +2,9 @@ package linear
 
 import "slices"
 
-// choose finds the moves of a state, and reports whether it has any. It leaves a task out only if,
-// given an order that goes on with that task, there is also one that goes on with a move. urgent is
-// the task that is not done and was answered first.
+// choose computes the moves of a state and reports whether there are any. It omits a task only if, for every order
+// that continues with that task, there is also one that continues with a move. urgent is the pending task with the
+// earliest response.
 func (w *window) choose(st *state, urgent int) bool {
 	st.moves = make(bits, len(st.done))
 	w.near = w.near[:0]
@@ -13,7 +13,7 @@ func (w *window) choose(st *state, urgent int) bool {
 		if t.call > st.now || st.done.has(i) {
 			continue
 		}
-		// A read that fits now loses nothing by coming now.
+		// A read that matches now can always be taken now.
 		if !t.writes() && w.ready(st, t) && w.apply(st, i) {
 			st.moves.set(i)
 			return true
@@ -41,7 +41,7 @@ func (w *window) choose(st *state, urgent int) bool {
 		switch t := &w.tasks[i]; {
 		case !t.writes(), st.needsDependent && blind(t), t.mode == unknown && !wanted:
 		case plain(t) && w.marks[w.keySlot[t.effects[0].key]] != 0:
-			// A write that nobody reads is best hidden just before another write.
+			// A write that is never read is best placed just before another write.
 		default:
 			st.moves.set(i)
 			found = true
@@ -50,7 +50,7 @@ func (w *window) choose(st *state, urgent int) bool {
 	return found
 }
 
-// ready reports whether all that is tied before a task is done.
+// ready reports whether all tasks tied before t are done.
 func (w *window) ready(st *state, t *task) bool {
 	for _, id := range t.after {
 		if slot := w.taskSlot[id]; slot >= 0 && !st.done.has(int(slot)) {
@@ -60,21 +60,21 @@ func (w *window) ready(st *state, t *task) bool {
 	return true
 }
 
-// blind reports of a task of one key whether it does the same whatever the key holds.
+// blind reports whether a single-key task has the same effect regardless of the key's content.
 func blind(t *task) bool { return t.mode == expiry || t.effects[0].verb == put }
 
 // plain reports whether a task is one write or deletion.
 func plain(t *task) bool { return t.mode != expiry && len(t.effects) == 1 && t.effects[0].verb == put }
 
-// idle reports whether a task is a write that has to take effect, and that no task can profit from.
+// idle reports whether t is a write that must take effect and that no task can observe.
 func (w *window) idle(t *task) bool {
 	e := t.effects[0]
 	return t.mode == certain && plain(t) && w.visible(e.content, never) == unseen &&
 		w.uses[e.key].lastUnmet == never
 }
 
-// narrow keeps of the near tasks the urgent one and all that conflict with, or are tied before, one
-// that is kept. The others can as well come after the urgent one.
+// narrow reduces w.near to the urgent task and, transitively, the tasks that conflict with or are tied before a kept
+// one. The others can just as well follow the urgent task.
 func (w *window) narrow(urgent int) {
 	const read, written = 1, 2
 	clear(w.marks)
@@ -107,8 +107,8 @@ func (w *window) narrow(urgent int) {
 	w.near = w.near[:kept]
 }
 
-// makesUnsatisfiable reports whether a write of the task i, which turns one content into the next, makes it
-// impossible that a task to come finds what it needs.
+// makesUnsatisfiable reports whether a write of task i, which changes held to next, makes the demand of a later task
+// impossible to meet.
 func (w *window) makesUnsatisfiable(st *state, i int, e effect, held, next content) bool {
 	if element := &w.facts[e.content.version()]; element.writers == 1 && element.home != unseen &&
 		element.home != next.version() {

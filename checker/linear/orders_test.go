@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// cell is what a key holds in the search over all orders.
+// cell is the state of a key in the search over all orders.
 type cell struct {
 	writes  []checker.Operation // that make up the list; or the deletion
 	deleted bool
@@ -147,7 +147,7 @@ func (r *referee) count(key, version, value string) (n int) {
 	return n
 }
 
-// match returns the value of the writes without a version that fit, or whether nobody can tell.
+// match returns the value of the matching unversioned writes, or whether the read cannot be attributed.
 func (r *referee) match(key, version, value string) (_ string, untold bool) {
 	if r.Exact || version == "" || r.count(key, version, "") > 0 {
 		return "", false

@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// part is nodes that are searched together.
+// part is a set of nodes that are searched together.
 type part struct {
 	nodes []int32 // ascending
 	ties  []tie   // between them
 }
 
-// unionFind is a partition of numbers: each points towards the one that stands for its set.
+// unionFind is a disjoint-set forest: each element points towards the representative of its set.
 type unionFind []int32
 
 func (s unionFind) find(i int32) int32 {
@@ -22,7 +22,7 @@ func (s unionFind) find(i int32) int32 {
 	return i
 }
 
-// join makes one set of two. Its least number stands for it.
+// join merges two sets. The least element becomes the representative.
 func (s unionFind) join(a, b int32) {
 	a, b = s.find(a), s.find(b)
 	s[max(a, b)] = min(a, b)
@@ -48,11 +48,11 @@ func (t *timeline) byKeys() unionFind {
 	return s
 }
 
-// byTies joins the sets whose orders might not fit together, and reports whether there are any.
+// byTies joins the sets whose orders might be incompatible, and reports whether there are any.
 //
-// An order of a set gives each of its nodes a moment between request and answer. Those moments never
-// fall along a tie and always rise along real time. So a cycle through the orders of several sets
-// lies within one moment, and needs two ties of that moment to leave a set and to come back.
+// An order of a set assigns each node a moment between its request and response. These moments never decrease along a
+// tie and always increase along real time. So a cycle through the orders of several sets lies within one moment, and
+// needs two ties at that moment, to leave a set and to come back.
 func (t *timeline) byTies(s unionFind) bool {
 	across := slices.DeleteFunc(slices.Clone(t.ties), func(e tie) bool { return s.find(e.from) == s.find(e.to) })
 	moment := func(e tie) int64 { return t.nodes[e.to].call }
@@ -89,8 +89,8 @@ func (t *timeline) parts(s unionFind) []part {
 	return parts
 }
 
-// withEarlyReturns returns the timeline with each answer that begins a tie a nanosecond earlier. Times alone
-// then demand all that the ties did, and more. It returns nil if such a node took no time.
+// withEarlyReturns returns a copy of the timeline in which each response that begins a tie is a nanosecond earlier.
+// Real time alone then implies all ties, and more. It returns nil if such a node took no time.
 func (t *timeline) withEarlyReturns() *timeline {
 	h := &timeline{history: t.history, nodes: slices.Clone(t.nodes), next: t.next, unversioned: t.unversioned}
 	for _, e := range t.ties {

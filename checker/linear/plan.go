@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/bounded"
 )
 
-// plan is tasks of a model, and all that can be known about them without a search.
+// plan holds tasks of a model and the facts that can be derived about them without a search.
 type plan struct {
 	*model
 	todo  []task // in the order of their calls
@@ -15,7 +15,7 @@ type plan struct {
 	uses  []use  // by key
 }
 
-// fact is what the tasks say about a content. A task needs a content if it is certain and demands it.
+// fact summarizes how the tasks use a content. A task needs a content if it is certain and demands it.
 type fact struct {
 	// Of the content and the lists that begin with it:
 	lastDemand int64   // the last ret of a task that demands one
@@ -32,13 +32,13 @@ type fact struct {
 	home    content // a needed list, or the beginning of one, that ends with it
 }
 
-// use is what the tasks do with a key.
+// use summarizes how the tasks use a key.
 type use struct {
 	lastUnmet  int64 // the last ret of an unmet task
 	puts, adds bool
 }
 
-// newPlan takes over tasks in the order of their calls, and changes them.
+// newPlan takes ownership of tasks, which must be in call order, and modifies them.
 func newPlan(m *model, tasks []task, budget *bounded.Budget) *plan {
 	p := &plan{model: m, todo: tasks, facts: make([]fact, len(m.last)), uses: make([]use, m.keys)}
 	budget.Steps -= int64(len(tasks) + len(p.facts))
@@ -67,7 +67,7 @@ func newPlan(m *model, tasks []task, budget *bounded.Budget) *plan {
 // once reports whether a key can come to hold a content only one time.
 func (p *plan) once(c content) bool { return c != unseen && p.facts[p.last[c]].writers <= 1 }
 
-// visible is a content, or unseen if no task asks for it after a moment.
+// visible returns c, or unseen if no task demands it after moment.
 func (p *plan) visible(c content, moment int64) content {
 	switch {
 	case p.facts[c.version()].lastDemand > moment || p.isInitial(c):
@@ -97,7 +97,7 @@ func (p *plan) note(t *task) {
 	}
 }
 
-// noteWrites notes until when the contents of a task can appear.
+// noteWrites records the latest time at which the contents that t writes can appear.
 func (p *plan) noteWrites(t *task) {
 	for _, e := range t.effects {
 		if f := &p.facts[e.content.version()]; e.writes() && t.mode != unmet {
@@ -106,7 +106,7 @@ func (p *plan) noteWrites(t *task) {
 	}
 }
 
-// recordDemand notes that a content is demanded until a moment, and reports whether that is news.
+// recordDemand records that c is demanded until moment, and reports whether that changed any fact.
 func (p *plan) recordDemand(c content, moment int64) (changed bool) {
 	for ; c != unseen && p.facts[c].lastDemand < moment; c = p.front[c] {
 		p.facts[c].lastDemand, changed = moment, true
@@ -116,7 +116,7 @@ func (p *plan) recordDemand(c content, moment int64) (changed bool) {
 	return changed
 }
 
-// inherit passes needs from lists to their beginnings, which have lower numbers.
+// inherit propagates needs from lists to their prefixes, which have lower numbers.
 func (p *plan) inherit() {
 	for c := content(len(p.facts) - 1); c > content(p.keys); c-- {
 		f, front := &p.facts[c], p.front[c]
@@ -135,8 +135,8 @@ func (p *plan) inherit() {
 	}
 }
 
-// require makes certain the only writer of an element that is needed. It took effect before the
-// first task that needs the element was answered.
+// require marks the only writer of a needed element as certain. It took effect before the first task that needs the
+// element returned.
 func (p *plan) require() {
 	for i := range p.todo {
 		t := &p.todo[i]
@@ -154,7 +154,7 @@ func (p *plan) require() {
 	}
 }
 
-// recordDemands notes the demands of a task, and reports whether that is news.
+// recordDemands records the demands of a task, and reports whether that changed any fact.
 func (p *plan) recordDemands(t *task, moment int64) (changed bool) {
 	for _, e := range t.effects {
 		changed = !e.writes() && p.recordDemand(e.content, moment) || changed
@@ -162,7 +162,7 @@ func (p *plan) recordDemands(t *task, moment int64) (changed bool) {
 	return changed
 }
 
-// lastObservable is the last moment at which it can make a difference that an optional task took effect.
+// lastObservable returns the last moment at which it can matter that an optional task took effect.
 func (p *plan) lastObservable(t *task) int64 {
 	moment := never
 	for _, e := range t.effects {
@@ -177,8 +177,8 @@ func (p *plan) lastObservable(t *task) int64 {
 	return min(moment, t.ret)
 }
 
-// limit ends each optional task when nobody can notice it any more, and drops it if that is before
-// its call. An optional swap can notice another task as long as it can be noticed itself.
+// limit ends each optional task when it becomes unobservable, and drops it if that is before its call. An optional
+// swap can observe another task as long as it is observable itself.
 func (p *plan) limit(budget *bounded.Budget) {
 	var optional []*task
 	for i := range slices.Backward(p.todo) {
@@ -201,8 +201,8 @@ func (p *plan) limit(budget *bounded.Budget) {
 	p.todo = slices.DeleteFunc(p.todo, func(t task) bool { return t.ret < t.call })
 }
 
-// queueTwins lets unknown tasks that do the same take effect only in the order of their calls.
-// Wherever a later one can stand, an earlier one can.
+// queueTwins makes unknown tasks with identical effects take effect only in call order. This loses no order, since an
+// earlier task can take any position that a later one can.
 func (p *plan) queueTwins() {
 	latest := make(map[string]*task)
 	var key []byte

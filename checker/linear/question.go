@@ -8,20 +8,22 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/bounded"
 )
 
-// diagnoser asks whether weaker forms of a part have an order. If one has none, the part has none.
+// diagnoser explains a violation by checking relaxations of a part. If a relaxation has no order, the part has none
+// either.
 type diagnoser struct {
 	*timeline
 	*model
 	stride      int
 	steps, room int64
-	responses   []int32 // the tasks with an answer, in the order of the answers
-	rank        []int32 // by task: its place among the answers, or a place after all of them
+	responses   []int32 // the tasks that returned, in response order
+	rank        []int32 // by task: its index in responses, or len(responses)
 }
 
-// relaxation is the part as it was known after one of its answers. What was open then has an unknown
-// outcome. Of a task that is not kept, all that is known is that it may have written, in its time.
+// relaxation is a weaker form of a part: the part as it was known after one of its responses. Tasks that were still
+// open then have an unknown outcome. A task that is not kept is reduced to a write that may have taken effect within
+// its interval.
 type relaxation struct {
-	last    int // among the answers
+	last    int // an index into responses
 	kept    func(*task) bool
 	effects []effect // of the last task, if they are not its own
 	waived  []int32  // operations whose demands do not count
@@ -46,10 +48,10 @@ func newDiagnoser(t *timeline, m *model, stride int, steps, room int64) *diagnos
 	return in
 }
 
-// responseAt is the task with the answer of a rank.
+// responseAt returns the task with the given rank among the responses.
 func (in *diagnoser) responseAt(rank int) *task { return &in.tasks[in.responses[rank]] }
 
-// known returns the tasks that had been called by the time of an answer.
+// known returns the tasks that had been called by the time of the response with rank last.
 func (in *diagnoser) known(last int) []task {
 	return in.tasks[:firstOf(0, len(in.tasks), func(i int) bool { return in.tasks[i].call > in.responseAt(last).ret })]
 }
@@ -60,7 +62,7 @@ func (in *diagnoser) operation(e effect) *checker.Operation {
 	return &in.history.Operations[e.operation]
 }
 
-// run spends at most half of the steps that are left, so that a hard question leaves room for others.
+// run checks a relaxation. It spends at most half of the remaining steps, so that a hard one leaves some for others.
 func (in *diagnoser) run(q relaxation) checker.Status {
 	steps := in.steps / 2
 	if steps < int64(len(in.tasks)) {
@@ -74,7 +76,7 @@ func (in *diagnoser) run(q relaxation) checker.Status {
 
 func (in *diagnoser) violated(q relaxation) bool { return in.run(q) == checker.Violated }
 
-// tasksFor returns the tasks of a question.
+// tasksFor returns the tasks of a relaxation.
 func (in *diagnoser) tasksFor(q relaxation) []task {
 	known := in.known(q.last)
 	start := forever // the first call that is kept
@@ -108,7 +110,7 @@ func (in *diagnoser) tasksFor(q relaxation) []task {
 			t.after = in.keptBefore(&known[i], q)
 		}
 		if register && t.mode == possible && t.ret < start {
-			// Only the last write before all that is kept counts, so one of each content is enough.
+			// Only the last write before the kept tasks matters, so one per content is enough.
 			at := len(in.last) + int(t.effects[len(t.effects)-1].content)
 			if offered[at] {
 				continue
@@ -150,7 +152,7 @@ func firstKept(tasks []task, kept func(*task) bool) int {
 	return -1
 }
 
-// without is slices.DeleteFunc, but leaves its argument as it is.
+// without is like slices.DeleteFunc, but does not modify its argument.
 func without[E any](all []E, unwanted func(E) bool) []E {
 	if !slices.ContainsFunc(all, unwanted) {
 		return all
@@ -158,8 +160,8 @@ func without[E any](all []E, unwanted func(E) bool) []E {
 	return slices.DeleteFunc(slices.Clone(all), unwanted)
 }
 
-// firstOf returns the first number in [from, to) from which on a condition holds, or to. It tries
-// numbers near from first.
+// firstOf returns the first number in [from, to) for which the monotone predicate holds, or to. It uses exponential
+// search, trying numbers near from first.
 func firstOf(from, to int, holds func(int) bool) int {
 	for leap := 1; from < to; leap = min(2*leap, to) {
 		try := from + min(leap-1, (to-from)/2)

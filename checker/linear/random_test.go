@@ -15,7 +15,7 @@ import (
 
 func pick[V any](r *rand.Rand, values ...V) V { return values[r.IntN(len(values))] }
 
-// smallHistory is the history of a sound store with a few answers changed.
+// smallHistory returns a history of a correct store with a few results changed.
 func smallHistory(r *rand.Rand) checker.History {
 	w := workload{
 		nodes: 2 + r.IntN(9), clients: 1 + r.IntN(5), keys: pick(r, 1, 1, 2, 3),
@@ -56,7 +56,7 @@ func show(h checker.History) string {
 	return fmt.Sprintf("%sexact: %v", &b, h.Exact)
 }
 
-// histories is how many random histories a test takes. LINEAR_HISTORIES asks for another number.
+// histories returns how many random histories a test uses. LINEAR_HISTORIES overrides it.
 func histories(usual int) int {
 	if n, err := strconv.Atoi(os.Getenv("LINEAR_HISTORIES")); err == nil {
 		return n
@@ -64,8 +64,8 @@ func histories(usual int) int {
 	return usual
 }
 
-// scarceHistory has several unknown writes and swaps of few values, and then one client whose
-// answers may or may not be explained by using each of them at the right time.
+// scarceHistory has several indeterminate writes and swaps of few values, and then one client whose results may or
+// may not be explained by applying each of them at the right time.
 func scarceHistory(r *rand.Rand) checker.History {
 	var h checker.History
 	value := func() string { return strconv.Itoa(r.IntN(3)) }
@@ -138,7 +138,7 @@ func TestAgainstAllOrders(t *testing.T) {
 	}
 }
 
-// TestImpliesAllLevels holds the verdicts against those of the checker.
+// TestImpliesAllLevels compares the verdicts with those of package checker.
 func TestImpliesAllLevels(t *testing.T) {
 	judged := 0
 	for seed := range histories(5000) {
@@ -148,7 +148,7 @@ func TestImpliesAllLevels(t *testing.T) {
 		}
 		report, err := checker.Judge(h, checker.Options{})
 		if err != nil {
-			continue // the checker refuses some mixtures of lists and versions
+			continue // the checker rejects some mixtures of lists and versions
 		}
 		judged++
 		for _, v := range report.Verdicts {

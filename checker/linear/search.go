@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/bounded"
 )
 
-// configuration is one way in which things can stand at a cut.
+// configuration is one possible state at a cut, the boundary between two windows.
 type configuration struct {
 	held []content // by key
 	done []int32   // the open tasks that have to take effect and did, ascending
@@ -23,22 +23,22 @@ type search struct {
 	budget *bounded.Budget
 	stride int // how many new tasks a window has
 
-	// Standings that differ only in the optional tasks that they used can become very many. Only
-	// width of them pass a cut. The others are dropped, so that orders may be missed. Or, if the
-	// search is generous, they get tasks back, so that orders may be found that do not exist.
+	// There can be very many configurations that differ only in the optional tasks that they used. Only width of them
+	// pass a cut. The others are dropped, which may miss orders. An optimistic search instead merges them by marking
+	// tasks as unused again, which may find orders that do not exist.
 	width      int
 	optimistic bool
-	lossy      bool // one of the two has happened
+	lossy      bool // configurations have been dropped
 
 	open           []task // called before the cut, and not over
 	configurations []*configuration
-	reached        int64 // the last cut with a standing
+	reached        int64 // the last cut with a configuration
 
-	taskSlot, keySlot []int32 // the places of tasks and keys in the window, or -1
+	taskSlot, keySlot []int32 // the indices of tasks and keys in the window, or -1
 }
 
-// decide says whether tasks, which it changes, have an order. If not, the answers up to the moment
-// reached have one.
+// decide determines whether tasks, which it modifies, have an order. If not, the responses up to the time reached
+// have one.
 func (m *model) decide(tasks []task, stride int, budget *bounded.Budget) (_ checker.Status, reached int64) {
 	p := newPlan(m, tasks, budget)
 	for width := 1; ; width *= 4 {
@@ -73,7 +73,7 @@ func (s *search) run() bool {
 	for rest := s.todo; len(rest) > 0 && len(s.configurations) > 0; {
 		n := s.stride
 		if slices.ContainsFunc(s.open, func(t task) bool { return t.optional() }) {
-			n = max(1, n/8) // standings are thinned out only at cuts
+			n = max(1, n/8) // configurations are pruned only at cuts
 		}
 		for n = min(n, len(rest)); n < len(rest) && rest[n].call == rest[n-1].call; {
 			n++
@@ -119,14 +119,15 @@ func (s *search) retire(cut int64) {
 	})
 }
 
-// hopeless reports whether a task begins by demanding a version that is gone for good.
+// hopeless reports whether t begins by demanding a version that can never appear again.
 func (s *search) hopeless(t *task, cut int64) bool {
 	e := t.effects[0]
 	return e.verb == findVersion && s.facts[e.content].written <= cut &&
 		!slices.ContainsFunc(s.configurations, func(st *configuration) bool { return e.finds(st.held[e.key]) })
 }
 
-// thin leaves out each standing that is like another one but has used more, and applies the width.
+// thin drops each configuration that equals another except for having used more optional tasks, and enforces the
+// width.
 func (s *search) thin(all []*configuration) []*configuration {
 	if len(all) < 2 {
 		return all

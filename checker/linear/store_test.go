@@ -15,8 +15,8 @@ type workload struct {
 	kinds                []checker.Kind
 	values               int     // how many different ones are written; 0: each write has its own
 	longest              int     // of the transactions
-	latency, pause       int64   // the most time for a way to or from the store, and between requests
-	least                int64   // the least time for such a way
+	latency, pause       int64   // maximum one-way latency, and maximum time between requests
+	least                int64   // minimum one-way latency
 	timeouts             float64 // their share
 	nameless             bool    // writes that time out do not learn their version
 	tokens, exact        bool
@@ -28,7 +28,7 @@ var (
 	lists     = []checker.Kind{checker.ReadList, checker.Append}
 )
 
-// request is a node on its way.
+// request is a node in flight.
 type request struct {
 	from, to int // its operations
 	moment   int64

@@ -9,14 +9,15 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/timetext"
 )
 
-// How much a story shows.
+// Limits on the length of an explanation.
 const (
 	maxShownTasks      = 16 // tasks
 	maxShownOperations = 8  // operations of a transaction
 	maxShownElements   = 8  // of a list
 )
 
-// explanation tells a finding: the culprit, the tasks that show it, and what the key could have held.
+// explanation describes a finding: the culprit, the tasks that show the violation, and the values that the key could
+// have held.
 func (in *diagnoser) explanation(f finding) string {
 	culprit := in.responseAt(f.last)
 	blamed := culprit.effects[max(f.demand, 0)]
@@ -47,7 +48,7 @@ func (in *diagnoser) explanation(f finding) string {
 	return strings.Join(lines, "\n")
 }
 
-// line tells what a task did, where and when.
+// line describes a task, with its source location and times.
 func (in *diagnoser) line(t *task, scale timetext.Scale) string {
 	var descriptions []string
 	for i, e := range t.effects {
@@ -78,7 +79,7 @@ func (in *diagnoser) line(t *task, scale timetext.Scale) string {
 	return fmt.Sprintf("%s %s (%s, %s)", in.session(first), what, where, when)
 }
 
-// describeOperation is what an operation did, without a subject.
+// describeOperation describes an operation as a verb phrase.
 func describeOperation(op *checker.Operation) string {
 	key, value := bare(op.Key), label(op)
 	did, tried := "", ""
@@ -109,7 +110,7 @@ func describeOperation(op *checker.Operation) string {
 	return did
 }
 
-// label is what an operation wrote or read.
+// label formats the value that an operation wrote or read.
 func label(op *checker.Operation) string {
 	switch {
 	case op.Version == "" && (op.Value == "" || op.Kind == checker.Read):
@@ -134,7 +135,7 @@ func brackets(elements []string) string {
 	return "[" + strings.Join(shown, " ") + "]"
 }
 
-// conclusion says what the key could have held for the culprit. It is empty if that was not found.
+// conclusion describes the values that the key could have held for the culprit, or returns "" if none was found.
 func (in *diagnoser) conclusion(f finding) string {
 	if f.demand < 0 {
 		return "session order and tokens put it before itself"
@@ -178,7 +179,7 @@ func (in *diagnoser) conclusion(f finding) string {
 	return strings.Join(sentences, "; ")
 }
 
-// name is a content in words.
+// name formats a content.
 func (in *diagnoser) name(c content, writers map[content]*checker.Operation, asList bool) string {
 	switch {
 	case c < 0:

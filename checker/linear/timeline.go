@@ -14,14 +14,13 @@ const (
 	forever int64 = math.MaxInt64
 )
 
-// node is a transaction, or an operation that stands alone.
+// node is a transaction or a standalone operation.
 type node struct {
-	call, ret int64 // ret is forever if no answer came
+	call, ret int64 // ret is forever if there was no response
 	first     int32 // its first operation
 }
 
-// tie says that a node comes before another one although their times leave that open: the first was
-// answered at the very moment at which the second was sent.
+// tie orders two nodes whose times alone do not: the first returned at exactly the time at which the second was sent.
 type tie struct{ from, to int32 }
 
 // timeline is the nodes of a history that can matter, and their order.
@@ -59,7 +58,7 @@ func (t *timeline) operations(n node) iter.Seq2[int32, *checker.Operation] {
 
 func (t *timeline) head(n node) *checker.Operation { return &t.history.Operations[n.first] }
 
-// counts reports whether an operation says or does anything.
+// counts reports whether an operation observes or may change anything.
 func counts(op *checker.Operation) bool {
 	return op.Outcome == checker.Acknowledged || op.Outcome != checker.Failed && op.Kind.Writes()
 }
@@ -97,7 +96,7 @@ func (t *timeline) gather() error {
 	return nil
 }
 
-// time gives the nodes their times, and leaves out those that say and do nothing.
+// time sets the times of the nodes, and drops those that neither observe nor change anything.
 func (t *timeline) time() error {
 	kept := t.nodes[:0]
 	for _, n := range t.nodes {
@@ -146,7 +145,7 @@ func (t *timeline) order(from, to int32) bool {
 }
 
 func (t *timeline) orderSessions() error {
-	answered := make(map[int]int32) // by session: its latest node with an answer
+	answered := make(map[int]int32) // by session: its latest node with a response
 	for i, n := range t.nodes {
 		session := t.head(n).Session
 		if before, known := answered[session]; known && !t.order(before, int32(i)) {

@@ -9,17 +9,17 @@ import (
 // keyed is a version or a value of a key.
 type keyed struct{ key, text string }
 
-// unversionedWrites matches the versions that no write names with the writes that never learned their version.
-// checker.Operation.Version has the rule. Everything is empty if the history is exact.
+// unversionedWrites matches the versions that no write has with the writes whose version the client never learned.
+// See checker.Operation.Version for the rule. It is empty if the history is Exact.
 type unversionedWrites struct {
 	writes   map[keyed][]int32  // by key and value; "" has all
 	blank    map[string]int32   // by key: the first of them without a value
 	named    map[keyed]bool     // the versions of the other writes of those keys
 	values   map[keyed][]string // by version: the values that acknowledged reads had with it, at most two
-	versions map[keyed]int      // by key and value: how many were surely found; "" has all
+	versions map[keyed]int      // by key and value: how many were definitely read; "" has all
 }
 
-// found returns the version that a read or a swap found, and its value if the operation tells it.
+// found returns the version that a read or swap found, and its value if known.
 func found(op *checker.Operation) (version, value string) {
 	switch op.Kind {
 	case checker.Read:
@@ -56,7 +56,7 @@ func newUnversionedWrites(h checker.History) *unversionedWrites {
 	return u
 }
 
-// collectReads notes which versions have a write, and what the reads say of the others.
+// collectReads records which versions have a write, and the values that reads returned for the others.
 func (u *unversionedWrites) collectReads(all []checker.Operation) {
 	for i := range all {
 		op := &all[i]
@@ -90,10 +90,10 @@ func (u *unversionedWrites) concerns(op *checker.Operation) bool {
 	return version != "" && u.writes[keyed{key: op.Key}] != nil && !u.named[keyed{op.Key, version}]
 }
 
-// match is what can be said of the version that an operation found.
+// match is the result of matching a version that was read against the unversioned writes.
 type match struct {
 	value        string // of the writes without a version that fit, if any do
-	unattributed bool   // none fits, but nobody can tell
+	unattributed bool   // none matches, but the read cannot be refuted
 	suspect      int32  // then a write that may have created it
 	tooFew       bool   // none fits, since more versions were read than the writes can have created
 }
@@ -121,7 +121,7 @@ func (u *unversionedWrites) match(op *checker.Operation) match {
 	return match{tooFew: u.writes[same] != nil}
 }
 
-// qualify completes a verdict that was reached without the reads of which nobody can tell the write.
+// qualify adjusts a verdict that was reached without the unattributed reads.
 func (t *timeline) qualify(v checker.Verdict) checker.Verdict {
 	for _, i := range v.Witness {
 		if op := &t.history.Operations[i]; op.Outcome == checker.Acknowledged && t.unversioned.match(op).tooFew {

@@ -21,9 +21,9 @@ type window struct {
 	tasks   []task  // the open ones, then expiries
 	touched []int32 // their keys
 	due     []int   // those that have to be done at the cut, by ret
-	spare   bits    // the optional ones
+	spare   bits    // the optional tasks
 
-	met    map[string][]bits // the states so far, by all but their optional tasks
+	met    map[string][]bits // visited states, keyed by everything except their optional tasks
 	states uint64
 	ends   []*configuration
 
@@ -36,8 +36,8 @@ type window struct {
 // state is a state of the model that porcupine is given.
 type state struct {
 	from           *configuration
-	kind           int32     // standings of one kind agree on the keys outside the window
-	held           []content // by the place of the key in the window
+	kind           int32     // configurations of one kind agree on the keys outside the window
+	held           []content // by the key's index in the window
 	done           bits
 	moves          bits  // the tasks that are worth trying next
 	now            int64 // the first ret of a task that is not done
@@ -45,7 +45,7 @@ type state struct {
 	number         uint64
 }
 
-// cross returns all standings at the cut that follow from the present ones. At the last cut, one is
+// cross returns all configurations at the cut that are reachable from the current ones. At the last cut, one is
 // enough.
 func (s *search) cross(cut int64) []*configuration {
 	w := newWindow(s, cut)
@@ -102,7 +102,7 @@ func (w *window) close() {
 // finished reports whether an order of the whole plan has been found.
 func (w *window) finished() bool { return w.cut == forever && len(w.ends) > 0 }
 
-// enter returns the state for a standing.
+// enter returns the state for a configuration.
 func (w *window) enter(from *configuration, kinds map[string]int32) *state {
 	st := &state{from: from, held: make([]content, len(w.touched)), done: make(bits, len(w.spare))}
 	outside := slices.Clone(from.held)
@@ -120,7 +120,7 @@ func (w *window) enter(from *configuration, kinds map[string]int32) *state {
 	return st
 }
 
-// leave returns the standing for a state at the cut.
+// leave returns the configuration for a state at the cut.
 func (w *window) leave(st *state) *configuration {
 	end := &configuration{held: slices.Clone(st.from.held)}
 	for slot, key := range w.touched {
@@ -140,8 +140,8 @@ func (w *window) leave(st *state) *configuration {
 	return end
 }
 
-// explore has porcupine try the orders that begin with a state. The model refuses the step that
-// reaches the cut, so that porcupine goes on to the other orders.
+// explore has porcupine try the orders that begin with a state. The model rejects the step that reaches the cut, so
+// that porcupine continues with the other orders.
 func (w *window) explore(first *state) {
 	history := make([]porcupine.Operation, 0, len(w.tasks))
 	for i := range w.tasks {
@@ -159,7 +159,7 @@ func (w *window) explore(first *state) {
 		Hash: func(st any) uint64 { return st.(*state).number },
 		Step: func(st, i, _ any) (bool, any) {
 			if w.finished() {
-				return true, st // what is left is optional
+				return true, st // the remaining tasks are optional
 			}
 			next := w.step(st.(*state), i.(int))
 			if next == nil {
@@ -190,8 +190,8 @@ func (w *window) step(st *state, i int) *state {
 	return next
 }
 
-// apply reports whether a task can have the outcome that it had. It leaves what the keys hold
-// afterwards in the scratch space.
+// apply reports whether task i can have its recorded outcome in state st. It leaves the resulting contents of the
+// keys in w.scratch.
 func (w *window) apply(st *state, i int) bool {
 	t := &w.tasks[i]
 	w.budget.Steps -= int64(len(t.effects) + len(st.held)/16)
@@ -216,8 +216,8 @@ func (w *window) apply(st *state, i int) bool {
 	return t.mode != unmet
 }
 
-// admit reports whether the search has to go on from a state. It need not if the state is at the
-// cut, or if it has been in the same one with no other optional tasks used.
+// admit reports whether the search must continue from a state. It need not if the state is at the cut, or if the same
+// state was already visited with a subset of its optional tasks used.
 func (w *window) admit(st *state) bool {
 	w.key = appendNumbers(binary.AppendVarint(w.key[:0], int64(st.kind)), st.held)
 	for i, word := range st.done {
@@ -246,8 +246,7 @@ func (w *window) admit(st *state) bool {
 	return w.choose(st, w.due[first])
 }
 
-// crowded reports whether a state is dropped because as many as the width are like it, and have
-// used no more optional tasks.
+// crowded reports whether to drop a state because width similar states have used no more optional tasks.
 func (w *window) crowded(st *state, alike []bits) bool {
 	if w.optimistic || len(alike) < w.width {
 		return false

@@ -8,15 +8,15 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// finding is why a part has no order.
+// finding describes why a part has no order.
 type finding struct {
-	relaxation         // that has none: its last answer is the culprit
-	demand     int     // of the culprit's effects the first that cannot be met, or -1
-	shown      []int32 // the tasks that it takes to see that, ascending
+	relaxation         // has no order; its last response is the culprit
+	demand     int     // the first effect of the culprit that cannot be met, or -1
+	shown      []int32 // the tasks needed to show it, ascending
 }
 
-// explain returns the verdict on a part that has no order. The answers up to the moment reached have
-// one. Where the limits do not suffice, the culprit is a later answer, or the witness is larger.
+// explain returns the verdict on a part that has no order. The responses up to the time reached have one. If the
+// limits are too low, the culprit may be a later response and the witness may be larger.
 func (j *checkRun) explain(t *timeline, p part, reached int64) checker.Verdict {
 	m, room := j.model(t, p)
 	in := newDiagnoser(t, m, j.stride, j.limits.Steps, room-bytesInDiagnoser*int64(len(p.nodes)))
@@ -39,7 +39,7 @@ func (j *checkRun) explain(t *timeline, p part, reached int64) checker.Verdict {
 	return v
 }
 
-// firstFailure finds the first answer that no order explains.
+// firstFailure finds the first response that no order explains.
 func (in *diagnoser) firstFailure(reached int64) relaxation {
 	const recent = 256
 	n := len(in.responses)
@@ -50,7 +50,7 @@ func (in *diagnoser) firstFailure(reached int64) relaxation {
 	if from <= recent {
 		return relaxation{last: first(n-1, everything), kept: everything}
 	}
-	// Questions that keep only the recent past are much quicker, and nearly always enough.
+	// Relaxations that keep only the recent past are much faster, and nearly always sufficient.
 	since := in.responseAt(from - recent).ret
 	lately := func(t *task) bool { return t.ret >= since && (t.mode != unknown || t.call >= since) }
 	last := first(n, lately)
@@ -169,8 +169,8 @@ func (in *diagnoser) needed(q relaxation, others []int32) []int32 {
 	return append(needed, others...)
 }
 
-// sources returns for each version that the shown tasks found the last task that can have written
-// it. Without that, a reader would take the version for one that nobody wrote.
+// sources returns, for each version that the shown tasks read, the last task that can have written it. Without that
+// write, the version would look to the user as if it was never written.
 func (in *diagnoser) sources(f finding) []int32 {
 	type find struct {
 		element content

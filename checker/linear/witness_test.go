@@ -60,7 +60,7 @@ func suffices(h checker.History, witness []int) bool {
 	return true
 }
 
-// plainHistory is a small history in which what a version stands for does not depend on the rest.
+// plainHistory returns a small history in which the meaning of a version does not depend on the other operations.
 func plainHistory(seed int) (checker.History, bool) {
 	h := smallHistory(rand.New(rand.NewPCG(uint64(seed), 2)))
 	return h, len(h.Transactions()) <= 8 &&

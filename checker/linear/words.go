@@ -30,7 +30,7 @@ func bare(text string) string {
 	return text
 }
 
-// scale returns the way to write some times of the history.
+// scale returns the format for some times of the history.
 func (t *timeline) scale(times ...int64) timetext.Scale {
 	return timetext.For(len(t.history.Operations), times...)
 }
@@ -42,7 +42,7 @@ func size(bytes int64) string {
 	return fmt.Sprintf("%d bytes", bytes)
 }
 
-// place says where an operation is found.
+// place returns the source line or index of an operation, for messages.
 func (t *timeline) place(operation int32) string {
 	if line := t.history.Operations[operation].Line; line > 0 {
 		return fmt.Sprintf("line %d", line)

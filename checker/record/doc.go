@@ -1,4 +1,4 @@
-// Package record writes down what the clients of any store ask and get, as a [checker.History].
+// Package record records the requests and responses of any store's clients as a [checker.History].
 //
 //	var rec record.Recorder
 //	alice := rec.Session("alice")
@@ -6,19 +6,18 @@
 //	value, err := alice.Read("x").Got(client.Get(ctx, "x"))
 //	checker.Check(t, rec.History())
 //
-// Go evaluates such a line from left to right: Write notes the request and its time, the client
-// sends it, and Done notes the answer and hands it on. Where the results of a client have other
-// types, keep the [Request] in a variable.
+// Go evaluates such a line from left to right: Write records the request and its time, the client sends it, and Done
+// records the result and returns it. If a client's results have other types, keep the [Request] in a variable.
 //
-// The recorder claims no more than it knows. A request may or may not have happened if it ends with
-// an error, or has no answer yet. [Recorder.Failed] names the errors that leave no doubt, and
-// [Recorder.Absent] those that only say that a key has no value.
+// The recorder is conservative: a request that ends with an error, or has no response yet, may or may not have
+// happened. [Recorder.Failed] identifies the errors that mean a definite failure, and [Recorder.Absent] those that
+// only mean that a key has no value.
 //
 // # Reading order
 //
 //	recorder.go     the recorder, its clock and its history
-//	session.go      sessions and transactions: where requests begin
-//	request.go      answers
-//	values.go       reads that have the version of a write, but not its value
-//	repeat.go       writes that a client library may have sent more than once
+//	session.go      sessions and transactions, which begin requests
+//	request.go      recording responses
+//	values.go       detecting reads that have the version of a write but another value
+//	repeat.go       writes that a client library may have retried
 package record

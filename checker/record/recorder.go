@@ -8,35 +8,35 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Recorder collects a history. The zero value is ready. Any number of goroutines may use it, but
-// its fields have to be set before that.
+// Recorder collects a history. The zero value is ready to use. It is safe for concurrent use, but its fields must be
+// set first.
 type Recorder struct {
-	// Failed reports whether a request with this error has surely not happened.
+	// Failed reports whether a request that returned this error definitely did not happen.
 	Failed func(error) bool
 
-	// Absent reports whether this error of a read says that the key has no value. Without it, the
-	// reads that end with a client's "not found" are not judged.
+	// Absent reports whether this error from a read means that the key has no value. Without it, reads that end with
+	// a client's "not found" error are not checked.
 	Absent func(error) bool
 
-	// Versions says that the store names its versions, by revisions or ETags. Give them to
+	// Versions indicates that the store identifies its versions, for example by revisions or ETags. Pass them to
 	// [Request.Version]. Otherwise a value is its own version.
 	//
-	// A read that has the version of a write but another value is recorded with a version that nobody
-	// wrote. With a Sink, it is compared only with the last 10,000 versions that Sink got.
+	// A read that has the version of a write but another value is recorded with a version that was never written.
+	// With a Sink, it is compared only with the last 10,000 versions passed to Sink.
 	Versions bool
 
-	// Attempts is how often the client library may send a write before it returns; 0 means once.
-	// Appends are exempt: a list that has an element twice is a violation all the same.
+	// Attempts is the number of times that the client library may send a write before it returns; 0 means once.
+	// Appends are exempt: a list that contains an element twice is always a violation.
 	Attempts int
 
-	// Sink gets the operations instead of the history: each when it is complete, and those of a
-	// transaction together. It may keep the slice. Calls come one at a time, and hold up all
-	// sessions. It must not use the recorder.
+	// Sink, if set, receives the operations instead of the history: each when it completes, and those of a
+	// transaction together. It may keep the slice. Calls are serialized and block all sessions. Sink must not use the
+	// recorder.
 	Sink func([]checker.Operation)
 
 	mu           sync.Mutex
 	start        time.Time
-	latest       int64 // what now has last returned
+	latest       int64 // the last result of now
 	transactions int   // the number of the latest one
 	sessions     []*Session
 	named        map[string]*Session
@@ -44,7 +44,7 @@ type Recorder struct {
 	sinkValues   values
 }
 
-// Session returns the session of a name, which begins at the first call.
+// Session returns the session with the given name, creating it on first use.
 func (r *Recorder) Session(name string) *Session {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -59,8 +59,8 @@ func (r *Recorder) Session(name string) *Session {
 	return s
 }
 
-// History returns a copy of what has been recorded, without what Sink got. Requests and
-// transactions that are still open are indeterminate in it. The recording goes on.
+// History returns a copy of the recorded operations, except those passed to Sink. Requests and transactions that are
+// still open appear as indeterminate. Recording continues.
 func (r *Recorder) History() checker.History {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,8 +77,8 @@ func (r *Recorder) History() checker.History {
 	return h
 }
 
-// Flush gives up the requests and transactions that are still open, so that Sink gets them. They
-// are indeterminate, whatever answer comes later.
+// Flush abandons the open requests and transactions, so that Sink receives them. They are recorded as indeterminate,
+// and later responses are ignored.
 func (r *Recorder) Flush() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -98,7 +98,7 @@ func (r *Recorder) now() int64 {
 	return r.latest
 }
 
-// outcome is what an error says about its request. It calls the user's code, so mu is not held.
+// outcome classifies the error of a request. It calls user code, so mu must not be held.
 func (r *Recorder) outcome(err error) checker.Outcome {
 	switch {
 	case err == nil:

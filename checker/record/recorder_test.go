@@ -19,7 +19,7 @@ var (
 
 func is(target error) func(error) bool { return func(err error) bool { return errors.Is(err, target) } }
 
-// brief writes operations with what is not zero in them, apart from times and notes.
+// brief formats the nonzero fields of operations, except times and notes.
 func brief(operations []checker.Operation) string {
 	var all []string
 	for _, op := range operations {
@@ -39,7 +39,7 @@ func brief(operations []checker.Operation) string {
 	return strings.Join(all, "; ")
 }
 
-// TestOperations compares what is recorded with what was done, in the history and in a sink.
+// TestOperations compares the recorded operations with the calls made, in the history and in a sink.
 func TestOperations(t *testing.T) {
 	for _, test := range []struct {
 		name     string
@@ -186,7 +186,7 @@ func TestHistoryMeanwhile(t *testing.T) {
 	}
 }
 
-// TestOtherValue reads a version with the value of another write, before its own write is answered.
+// TestOtherValue reads a version with the value of another write, before its own write is acknowledged.
 func TestOtherValue(t *testing.T) {
 	for value, want := range map[string]checker.Status{"new": checker.Holds, "old": checker.Violated} {
 		rec := record.Recorder{Versions: true}
@@ -200,7 +200,7 @@ func TestOtherValue(t *testing.T) {
 	}
 }
 
-// TestMisuse wants a panic where a recording would be wrong.
+// TestMisuse expects a panic wherever a recording would be wrong.
 func TestMisuse(t *testing.T) {
 	s := new(record.Recorder).Session("a")
 	versioned := (&record.Recorder{Versions: true}).Session("a")

@@ -6,12 +6,12 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Repeated returns the history of clients whose library may have sent each write, or transaction,
-// up to so many times. Each earlier attempt is an indeterminate write before the recorded one. It
-// has the same version, or none if the write has a Value beside its version.
+// Repeated returns h as it would be if the client library may have sent each write or transaction up to attempts
+// times. Each earlier attempt is an indeterminate write before the recorded one. It has the same version, or none if
+// the write has both a Value and a version.
 //
-// Appends, and transactions that have one, are not repeated: a list that has an element twice is a
-// violation all the same.
+// Appends, and transactions that contain one, are not repeated: a list that contains an element twice is always a
+// violation.
 func Repeated(h checker.History, attempts int) checker.History {
 	if attempts <= 1 {
 		return h
@@ -67,7 +67,7 @@ func earlierAttempts(last []checker.Operation, attempts int, next func() int) []
 		}
 		op.Outcome, op.Token, op.Stamp, op.Note = checker.Indeterminate, "", checker.Stamp{}, "an earlier attempt"
 		if op.Value != "" {
-			op.Version = "" // the store has named it, and gives each attempt another name
+			op.Version = "" // the store assigns each attempt a different version
 		}
 		writes = append(writes, op)
 	}

@@ -2,27 +2,27 @@ package record
 
 import "github.com/sequitur-kv/sequitur/checker"
 
-// Request is an operation that waits for its answer. Done, Got, GotList or Swapped ends it, and
-// returns its own arguments. The other methods add to what is known, and have to come before.
+// Request is an operation that awaits its response. Done, Got, GotList or Swapped ends it and returns its own
+// arguments. The other methods add details, and must be called before it ends.
 type Request struct {
 	unit  *unit
 	op    checker.Operation
 	ended bool
 }
 
-// After notes the token that goes with the request.
+// After records the token sent with the request.
 func (q *Request) After(token string) *Request { return q.update(func() { q.op.After = token }) }
 
-// Token notes the token that came with the answer.
+// Token records the token received with the response.
 func (q *Request) Token(token string) *Request { return q.update(func() { q.op.Token = token }) }
 
-// Node notes who answered, for explanations.
+// Node records the node that responded, for explanations.
 func (q *Request) Node(name string) *Request { return q.update(func() { q.op.Node = name }) }
 
-// Attempts notes how often the request, or its transaction, was sent. It replaces [Recorder.Attempts].
+// Attempts records how many times the request, or its transaction, was sent. It overrides [Recorder.Attempts].
 func (q *Request) Attempts(n int) *Request { return q.update(func() { q.unit.sent = n }) }
 
-// Version notes the store's name for what was written or read. It panics without [Recorder.Versions].
+// Version records the store's version of the data written or read. It panics unless [Recorder.Versions] is set.
 func (q *Request) Version(version string) *Request {
 	if !q.unit.session.recorder.Versions {
 		panic("record: Request.Version needs Recorder.Versions")
@@ -78,7 +78,7 @@ func (q *Request) expect(kind checker.Kind, method string) {
 	}
 }
 
-// update makes a change, unless the request has ended.
+// update calls change under the lock, unless the request has ended.
 func (q *Request) update(change func()) *Request {
 	r := q.unit.session.recorder
 	r.mu.Lock()
@@ -89,7 +89,7 @@ func (q *Request) update(change func()) *Request {
 	return q
 }
 
-// end takes the answer. Only without an error, result notes what else it said.
+// end records the response. If err is nil, it calls result to record the rest of it.
 func (q *Request) end(err error, result func()) {
 	s := q.unit.session
 	outcome, note := checker.Acknowledged, ""
@@ -102,7 +102,7 @@ func (q *Request) end(err error, result func()) {
 		if err == nil {
 			result()
 		} else {
-			q.op.Version = "" // whatever a client returns beside an error means nothing
+			q.op.Version = "" // results that accompany an error are meaningless
 		}
 		if q.unit.transaction == 0 {
 			s.end(q.unit, q.op.Outcome)
@@ -110,7 +110,7 @@ func (q *Request) end(err error, result func()) {
 	})
 }
 
-// operation is the request as the checker wants it: with a version wherever one is known.
+// operation returns the request as a checker.Operation, with a version wherever one is known.
 func (q *Request) operation() checker.Operation {
 	op := q.op
 	if q.unit.session.recorder.Versions && op.Kind != checker.Append {

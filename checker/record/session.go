@@ -2,9 +2,8 @@ package record
 
 import "github.com/sequitur-kv/sequitur/checker"
 
-// Session is a client that does one thing after the other, so each goroutine needs its own. When a
-// session begins something while a request or transaction is open, it gives that one up: it is
-// indeterminate, whatever answer comes later.
+// Session is a sequential client, so each goroutine needs its own. Beginning a request or transaction while another
+// is open abandons the open one: it is recorded as indeterminate, and a later response is ignored.
 type Session struct {
 	recorder *Recorder
 	name     string
@@ -15,8 +14,8 @@ type Session struct {
 // Read begins a read, which ends with [Request.Got].
 func (s *Session) Read(key string) *Request { return s.standalone(checker.Read, key, "", "") }
 
-// Write begins a write, which ends with [Request.Done]. Without [Recorder.Versions] a read cannot
-// tell the empty value from none, so writing that is recorded as a deletion.
+// Write begins a write, which ends with [Request.Done]. Without [Recorder.Versions] a read cannot distinguish an
+// empty value from none, so writing "" is recorded as a deletion.
 func (s *Session) Write(key, value string) *Request {
 	return s.standalone(checker.Write, key, "", value)
 }
@@ -60,7 +59,7 @@ func (s *Session) begin() *unit {
 	return s.open
 }
 
-// end completes a unit, unless it has been completed or given up.
+// end completes a unit, unless it was already completed or abandoned.
 func (s *Session) end(u *unit, outcome checker.Outcome) {
 	if u == nil || u != s.open {
 		return
@@ -71,13 +70,13 @@ func (s *Session) end(u *unit, outcome checker.Outcome) {
 	}
 }
 
-// Transaction is requests that happen together or not at all. Their answers have to be recorded
-// before Commit, but they may be open at the same time. All of them get the outcome and the times of
-// the transaction. Left out are reads without an answer, and writes that surely wrote nothing.
+// Transaction is a group of requests that take effect together or not at all. They may be open concurrently, but
+// their responses must be recorded before Commit. All of them get the outcome and times of the transaction. Reads
+// without a response, and writes that definitely wrote nothing, are omitted.
 //
-// A write that gets no answer of its own, as in a batch, counts on the commit. One that ends with
-// an error may be missing even from a transaction that commits. All writes of its key are then
-// recorded apart from the transaction, as indeterminate, and the reads of that key are left out.
+// A write without a response of its own, as in a batch, takes the outcome of the commit. A write that ends with an
+// error may be missing even from a transaction that commits. All writes of its key are then recorded outside the
+// transaction, as indeterminate, and the reads of that key are omitted.
 type Transaction struct{ unit *unit }
 
 // Read is [Session.Read] within the transaction.
@@ -102,14 +101,13 @@ func (t *Transaction) Append(key, element string) *Request {
 // ReadList is [Session.ReadList] within the transaction.
 func (t *Transaction) ReadList(key string) *Request { return t.add(checker.ReadList, key, "", "") }
 
-// Commit ends the transaction with the error of its commit, and returns that.
+// Commit ends the transaction with the error of its commit, and returns that error.
 func (t *Transaction) Commit(err error) error {
 	t.end(t.unit.session.recorder.outcome(err))
 	return err
 }
 
-// Abort ends a transaction that has surely not happened. After Commit it does nothing, so it can
-// be deferred.
+// Abort ends a transaction that definitely did not happen. After Commit it does nothing, so it can be deferred.
 func (t *Transaction) Abort() { t.end(checker.Failed) }
 
 func (t *Transaction) add(kind checker.Kind, key, expected, value string) *Request {
@@ -126,12 +124,12 @@ func (t *Transaction) end(outcome checker.Outcome) {
 	s.end(t.unit, outcome)
 }
 
-// unit is a transaction, or a request that stands alone. The recorder's mu guards it.
+// unit is a transaction or a standalone request. The recorder's mu guards it.
 type unit struct {
 	session     *Session
 	transaction int // 0 if it stands alone
 	invoked     int64
-	sent        int // how often at most
+	sent        int // maximum number of attempts
 	requests    []*Request
 }
 
@@ -188,7 +186,7 @@ func detach(op checker.Operation) checker.Operation {
 	if op.Transaction = 0; op.Outcome == checker.Acknowledged {
 		op.Outcome = checker.Indeterminate
 	}
-	if op.Kind == checker.Swap { // it may have found what only its transaction could see
+	if op.Kind == checker.Swap { // it may have matched a write that only its transaction could see
 		op.Kind, op.Expected = checker.Write, ""
 	}
 	return op

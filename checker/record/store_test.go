@@ -17,7 +17,7 @@ import (
 
 type entry struct{ value, revision string }
 
-// store does one request at a time. Some it refuses, and some time out, before or after they happen.
+// store serves one request at a time. It rejects some, and some time out before or after taking effect.
 type store struct {
 	defect string
 
@@ -122,7 +122,7 @@ func TestStores(t *testing.T) {
 			for n := range uint64(12) {
 				turn := func() { client(s, rec.Session(fmt.Sprint("c", n)), n, rec.Versions, use == "transactions") }
 				if clients.Go(turn); n%4 == 3 {
-					rec.History() // beside the clients, for the race detector
+					rec.History() // concurrently with the clients, for the race detector
 					clients.Wait()
 				}
 			}

@@ -12,12 +12,12 @@ const recentVersions = 10_000
 
 type keyedVersion struct{ key, version string }
 
-// values is what was written under each version. The checker compares only versions, so the
-// recorder compares the values.
+// values holds the values written under each version. The checker compares only versions, so the recorder compares
+// the values.
 type values struct{ newer, older map[keyedVersion][]string }
 
-// compare learns the writes among some operations. A read among them that has a known version with
-// another value then gets a name that nobody wrote, which violates every level.
+// compare records the writes among operations. It gives each read that has a known version but another value a
+// version that was never written, which violates every level.
 func (v *values) compare(operations []checker.Operation) {
 	if v.newer == nil {
 		v.newer = make(map[keyedVersion][]string)
@@ -39,7 +39,7 @@ func (v *values) compare(operations []checker.Operation) {
 		if written := slices.Concat(v.newer[id], v.older[id]); len(written) > 0 && !slices.Contains(written, op.Value) {
 			op.Note = fmt.Sprintf("version %s was written with the value %q", op.Version, written[0])
 			op.Version = op.Version + " with the value " + op.Value
-			op.Value = op.Version // so that no write without an answer fits it
+			op.Value = op.Version // so that it matches no unversioned write either
 		}
 	}
 	if len(v.newer) >= recentVersions {

@@ -1,5 +1,5 @@
-// Command judge says whether what the clients of any store saw is consistent. It is the commands
-// "simulate judge" and "simulate convert" without the simulator.
+// Command judge checks a recorded history of any store for consistency. It provides the commands "simulate judge" and
+// "simulate convert" without the simulator.
 //
 //	judge history.edn
 //	judge --level all --picture witness.html history.jsonl

@@ -4,27 +4,26 @@ package bounded
 
 import "github.com/anishathalye/porcupine"
 
-// What porcupine allocates, in bytes.
+// Estimated allocations of porcupine, in bytes.
 const (
 	perOperation = 640 // two entries in a slice that grows, two nodes of a list, a map, a stack
 	perState     = 160 // an entry of its cache, without the set of operations
 )
 
-// Budget is what searches may still use. A model may take from it what its own work costs.
+// Budget is the remaining steps and memory for searches. A model may charge its own work to it.
 type Budget struct {
 	Steps, Bytes int64
 }
 
-// Spent reports whether more was used than there was.
+// Spent reports whether the budget has been exceeded.
 func (b *Budget) Spent() bool { return b.Steps < 0 || b.Bytes < 0 }
 
-// Search reports whether a model explains some order of a history. The answer means nothing if the
-// budget is spent afterwards. The model must have no Partition, since porcupine would search all
-// parts at the same time.
+// Search reports whether the model accepts some order of the history. The result is meaningless if the budget is
+// spent afterwards. The model must have no Partition, since porcupine would search all parts concurrently.
 //
-// Each call of Model.Step costs a step. For each one that succeeds, porcupine may keep a set with a
-// bit for every operation of the history. That memory returns to the budget when the search ends,
-// unless it was too much.
+// Each call of Model.Step costs a step. For each one that succeeds, porcupine may keep a set with a bit for every
+// operation of the history. That memory is returned to the budget when the search ends, unless the memory limit was
+// exceeded.
 func (b *Budget) Search(model porcupine.Model, history []porcupine.Operation) bool {
 	held := int64(len(history)) * perOperation
 	if b.Bytes -= held; b.Spent() {

@@ -21,8 +21,8 @@ const (
 	ExitUndecided = 3
 )
 
-// Exit makes the error with which a program ends with a code, and prints nothing more. Any other
-// error of a command is for the program to print, and means ExitUsage.
+// Exit returns an error that makes the program exit with the given code and print nothing more. The program must
+// print any other error of a command, and exit with ExitUsage.
 type Exit func(code int) error
 
 const judgeHelp = `judge says whether what the clients of a store saw is consistent, and shows the operations that
@@ -50,7 +50,7 @@ Exit codes: 0 every level that was judged holds; 1 one is violated; 2 bad usage 
 3 none is violated, but one is undecided. So --level all ends with 0 only if its whole table holds.
 Of several histories the worst counts, in the order 2, 1, 3, 0.`
 
-// NewJudge returns the command that judges histories.
+// NewJudge returns the command that checks histories.
 func NewJudge(exit Exit) *cobra.Command {
 	j := &judgeCommand{attempts: count{value: 1, most: maxAttempts}}
 	c := &cobra.Command{
@@ -115,7 +115,7 @@ func NewConvert(exit Exit) *cobra.Command {
 	return c
 }
 
-// console is what a command has of the world.
+// console holds a command's standard streams and output files.
 type console struct {
 	program  string
 	in       io.Reader
@@ -127,13 +127,13 @@ func consoleOf(c *cobra.Command) console {
 	return console{c.Root().Name(), c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr(), &outputs{}}
 }
 
-// warn tells the user something that is not the result.
+// warn prints a warning or note about a file to standard error.
 func (c console) warn(about, text string) {
 	_, _ = fmt.Fprintf(c.err, "%s: %s: %s\n", c.program, printable(about), printable(text))
 }
 
-// runUntilDone does the work of a command, unless the context ends before: a check cannot be stopped,
-// but the program can end beside it.
+// runUntilDone runs work and returns when it finishes or ctx ends. A check cannot be canceled, so in the second case
+// the program exits while it is still running.
 func (c console) runUntilDone(ctx context.Context, exit Exit, work func() (int, error)) error {
 	done := make(chan error, 1)
 	go func() {
@@ -164,7 +164,7 @@ func exitCode(status checker.Status) int {
 	return ExitUndecided
 }
 
-// flagName is the name of a level as flags and JSON have it.
+// flagName returns the name of a level as it is spelled in flags and JSON.
 func flagName(level checker.Level) string {
 	return strings.ToLower(strings.ReplaceAll(level.String(), " ", "-"))
 }
@@ -183,7 +183,7 @@ func formatNames() (names []string) {
 	return names
 }
 
-// listed is names behind a headline, in lines that fit a terminal.
+// listed formats names after a headline, wrapped to fit a terminal.
 func listed(headline string, names []string) string {
 	lines := []string{headline}
 	for word := range strings.FieldsSeq(strings.Join(names, ", ")) {

@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/format"
 )
 
-// extensions are those that tell a format. Several formats share .json and .log.
+// extensions lists the file extensions that identify a format. Several formats share .json and .log.
 var extensions = []struct {
 	name   string
 	format format.Format
@@ -31,7 +31,7 @@ func extensionNames() string {
 	return strings.Join(names, ", ")
 }
 
-// converter is a run of the command, with its flags.
+// converter holds the flags and state of the convert command.
 type converter struct {
 	console
 	source source
@@ -76,7 +76,7 @@ func (c *converter) run(in, out string) (int, error) {
 	return ExitHolds, nil
 }
 
-// target returns the format to write, and the extension that says how to pack it, if any.
+// target returns the format to write, and the extension that selects the compression, if any.
 func (c *converter) target(out string) (to format.Format, compression string, err error) {
 	name := strings.ToLower(out)
 	if extension := filepath.Ext(name); extension == ".gz" || extension == ".zst" {

@@ -1,18 +1,18 @@
-// Package judging is the commands judge and convert, for the programs simulate and judge.
+// Package judging implements the commands judge and convert, for the programs simulate and judge.
 //
 // # Reading order
 //
-//	command.go  the two commands, their help and their exit codes
-//	program.go  the program that has only these two
-//	flags.go    the values of flags
-//	read.go     reading a history
-//	memory.go   the limit on memory, and the garbage collector
-//	judge.go    the verdict on one history, and its picture
-//	remarks.go  what looks like a mistake in a history
-//	follow.go   --stream: the verdict on a history as it arrives
-//	words.go    the checker's messages in terms of flags
-//	json.go     the verdict for programs
-//	many.go     several histories, with a line for each
-//	convert.go  from one format to another
-//	output.go   files that are written whole or not at all
+//	command.go   the two commands, their help and their exit codes
+//	program.go   the standalone program judge
+//	flags.go     flag value types
+//	read.go      reading a history
+//	memory.go    the memory limit and the garbage collector
+//	judge.go     checking one history, and its picture
+//	warnings.go  warnings about likely mistakes in a history
+//	stream.go    --stream: checking a history as it arrives
+//	messages.go  rewriting the checker's messages in terms of flags
+//	json.go      --json
+//	many.go      checking several histories, with a line for each
+//	convert.go   converting between formats
+//	output.go    writing files atomically
 package judging

@@ -55,7 +55,7 @@ func (f *formatName) Set(text string) (err error) {
 	return err
 }
 
-// count is a whole number from 1. It is 0 if it is not given.
+// count is a flag value that holds a positive integer, or 0 if it is not set.
 type count struct{ value, most int64 }
 
 func (*count) Type() string     { return "count" }
@@ -73,7 +73,7 @@ func (c *count) Set(text string) error {
 	return nil
 }
 
-// size is a number of bytes. It is 0 if it is not given.
+// size is a flag value that holds a number of bytes, or 0 if it is not set.
 type size struct {
 	bytes int64
 	text  string // as it was given

@@ -15,13 +15,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// lookEvery is the least time between two looks at a history that comes through a pipe.
+// lookEvery is the minimum time between calls of Stream.Look for a history that arrives through a pipe.
 const lookEvery = 500 * time.Millisecond
 
-// sessionBytes is what a reader keeps for each session, roughly.
+// sessionBytes is the approximate memory that a reader keeps per session.
 const sessionBytes = 80
 
-// prepareStream refuses what needs the whole history, and gives --memory its default.
+// prepareStream rejects the flags that need the whole history, and sets the default of --memory.
 func (j *judgeCommand) prepareStream() error {
 	switch {
 	case !j.stream:
@@ -35,17 +35,17 @@ func (j *judgeCommand) prepareStream() error {
 	return nil
 }
 
-// errInterrupted ends the reading of a stream that is to give its verdict now.
+// errInterrupted stops reading a stream, which must then give its verdict on the operations so far.
 var errInterrupted = errors.New("interrupted")
 
-// interrupt ends the command at once, unless a stream has claimed it.
+// interrupt routes the interrupt signal. It ends the command immediately, unless a stream has claimed it.
 type interrupt struct {
-	offered bool // there is only one history
+	offered bool // it may be claimed: there is only one history
 	signal  context.Context
 	detach  func() bool
 }
 
-// divert returns a context that ends with the given one until the interrupt is claimed.
+// divert returns a context that is canceled with signal, unless the interrupt has been claimed by then.
 func (i *interrupt) divert(signal context.Context) context.Context {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(signal))
 	if i.signal, i.detach = signal, context.AfterFunc(signal, cancel); signal.Err() != nil {
@@ -54,7 +54,8 @@ func (i *interrupt) divert(signal context.Context) context.Context {
 	return ctx
 }
 
-// claim returns the context that the caller has to answer from now on. It may be one that never ends.
+// claim takes over the interrupt, and returns the context that the caller must now watch. If the interrupt cannot be
+// claimed, that context never ends.
 func (i *interrupt) claim() context.Context {
 	if i.offered && i.detach() {
 		return i.signal
@@ -62,7 +63,7 @@ func (i *interrupt) claim() context.Context {
 	return context.Background()
 }
 
-// streamReader hands a history to a stream. One goroutine reads, and may wait for input for ever. Another
+// streamReader feeds a history to a checker.Stream. One goroutine reads, and may block on input forever. Another
 // looks for violations meanwhile.
 type streamReader struct {
 	mu           sync.Mutex
@@ -70,11 +71,11 @@ type streamReader struct {
 	result       result
 	line         int // of the last operation
 	acknowledged bool
-	reported     bool // of a violation that still stands
+	reported     bool // a violation was reported and has not been retracted
 	done         bool // the result has been taken
 }
 
-// checkStream is decide for --stream.
+// checkStream implements decide for --stream.
 func (j *judgeCommand) checkStream(path string) (*result, error) {
 	f := &streamReader{result: result{path: path}}
 	in, err := j.source.open(path, j.in)
@@ -120,7 +121,8 @@ func (j *judgeCommand) checkStream(path string) (*result, error) {
 	return r, nil
 }
 
-// finishInterrupted gives the verdict on the operations so far. A read whose write is missing is no violation yet.
+// finishInterrupted computes the verdict on the operations so far. A read whose write is missing is not yet a
+// violation.
 func (f *streamReader) finishInterrupted() (err error) {
 	r := &f.result
 	if f.stream == nil {
@@ -138,8 +140,8 @@ func (f *streamReader) finishInterrupted() (err error) {
 	return err
 }
 
-// settled reports whether there is a violation that nothing can take back. Of any other it tells when
-// it is found, and when it is taken back.
+// settled reports whether there is a violation that cannot be retracted. For any other violation, it prints a warning
+// when it is found and when it is retracted.
 func (f *streamReader) settled(j *judgeCommand) bool {
 	violated := f.stream.Violated()
 	switch {
@@ -169,7 +171,7 @@ func (f *streamReader) place() string {
 	return fmt.Sprintf("operation %d", f.result.operations-1)
 }
 
-// stopped is the remark on a history that was not read to its end.
+// stopped returns the warning for a history that was not read to its end.
 func (f *streamReader) stopped() string {
 	text := "reading stopped after " + words.Counted(f.result.operations, "operation")
 	if f.line > 0 {
@@ -178,8 +180,8 @@ func (f *streamReader) stopped() string {
 	return text + "; the verdict is about these"
 }
 
-// watch returns what has ended the input, or nil at a settled violation. It does not look at a regular
-// file, so that the same file always gets the same words.
+// watch reads the input and returns the error that ended it, or nil at a settled violation. It does not call Look for
+// a regular file, so that the output for a file does not depend on timing.
 func (f *streamReader) watch(j *judgeCommand, in *input) error {
 	var looks <-chan time.Time
 	if in.stream != nil {
@@ -196,7 +198,7 @@ func (f *streamReader) watch(j *judgeCommand, in *input) error {
 	for looked, again := 0, false; ; {
 		select {
 		case err := <-ended:
-			if err != nil && signal.Err() != nil { // the writer of the pipe has got it, too
+			if err != nil && signal.Err() != nil { // the pipe's writer was interrupted too
 				return errInterrupted
 			}
 			return err
@@ -239,7 +241,7 @@ func (f *streamReader) read(j *judgeCommand, in *input) error {
 }
 
 func (f *streamReader) add(j *judgeCommand, in *input, op checker.Operation) error {
-	if f.stream == nil { // the first operation stands for all
+	if f.stream == nil { // the first operation determines the options
 		first := checker.History{Operations: []checker.Operation{op}}
 		options := j.options(first, j.levelsFor(first))
 		options.Limits.Bytes = j.source.memory.usable() / 4 * 3 // the reader needs some, too
@@ -248,7 +250,7 @@ func (f *streamReader) add(j *judgeCommand, in *input, op checker.Operation) err
 	}
 	names := in.Sessions()
 	f.result.operations, f.result.sessions, f.line = f.result.operations+1, len(names), op.Line
-	if int64(len(names))*sessionBytes > j.source.memory.usable()/3 { // the stream counts on the rest
+	if int64(len(names))*sessionBytes > j.source.memory.usable()/3 { // the rest is reserved for the stream
 		return errMemory
 	}
 	f.acknowledged = f.acknowledged || op.Outcome == checker.Acknowledged
@@ -256,7 +258,7 @@ func (f *streamReader) add(j *judgeCommand, in *input, op checker.Operation) err
 	if op.Session < len(names) {
 		f.stream.Name(op.Session, names[op.Session])
 	}
-	if in.Buffered() == 0 { // a history does not say which operation is a session's last
+	if in.Buffered() == 0 { // a history does not mark the last operation of a session
 		f.stream.End(op.Session)
 	}
 	return err

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// counting is a history in which each session reads what the one before it wrote.
+// counting returns a history in which each session reads the write of the previous one.
 func counting(from, to int) string {
 	var b strings.Builder
 	for i := from; i < to; i++ {
@@ -106,7 +106,7 @@ func (p *piped) ends(want int, text string) {
 	}
 }
 
-// The pipe stays open, and the write of the last read is on its way.
+// The pipe stays open, and the write of the last read has not arrived.
 func TestExactStreamStopsAtAViolationInAPipe(t *testing.T) {
 	p := pipe(t, "a write x 1\na read x -\nb read y 2\n", "--exact")
 	p.ends(ExitViolated, "read your writes")

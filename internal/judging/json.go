@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// resultJSON is what --json prints about a history.
+// resultJSON is the output of --json for one history.
 type resultJSON struct {
 	Verdict     string `json:"verdict"`             // holds, violated or undecided; among several also error
 	Guarantee   string `json:"guarantee,omitempty"` // of the weakest level that is violated

@@ -16,7 +16,7 @@ import (
 
 const nothingAcknowledged = "no operation is acknowledged, so the history shows nothing about the store"
 
-// judgeCommand is a run of the command, with its flags.
+// judgeCommand holds the flags and state of the judge command.
 type judgeCommand struct {
 	console
 	source          source
@@ -28,17 +28,17 @@ type judgeCommand struct {
 	interrupt       interrupt
 }
 
-// result is what is known about one history.
+// result is the outcome of checking one history.
 type result struct {
 	loaded
 	path       string
 	operations int // in the file: without earlier attempts
 	sessions   int
-	partial    bool // the history is only what a stream had at hand
+	partial    bool // history holds only the operations that a stream retained
 	unfinished bool // an interrupt has ended the reading
 	report     checker.Report
 	unread     string          // why it is undecided, if it was too large to be read
-	weaker     *checker.Report // on the levels below the default one, if they were judged
+	weaker     *checker.Report // on the levels below the default one, if they were checked
 }
 
 func (j *judgeCommand) run(paths []string) (int, error) {
@@ -59,7 +59,7 @@ func (j *judgeCommand) run(paths []string) (int, error) {
 	return j.runMany(paths)
 }
 
-// runOne tells all about a history.
+// runOne checks a single history and prints the full report.
 func (j *judgeCommand) runOne(path string) (int, error) {
 	if j.picture != "" {
 		if err := j.checkPicture(path); err != nil {
@@ -89,7 +89,7 @@ func (j *judgeCommand) runOne(path string) (int, error) {
 	return exitCode(r.report.Status()), nil
 }
 
-// decide reads and judges a history. Its errors do not name the path.
+// decide reads and checks a history. Its errors do not include the path.
 func (j *judgeCommand) decide(path string) (*result, error) {
 	decide := j.checkWhole
 	if j.stream {
@@ -107,7 +107,7 @@ func (j *judgeCommand) decide(path string) (*result, error) {
 	return r, nil
 }
 
-// dropRealTime leaves out the levels that are undecided if the history lacks times, which they need.
+// dropRealTime removes the real-time levels that are undecided because the history has no times.
 func (r *result) dropRealTime() {
 	untimed := func(op *checker.Operation) bool { return op.Outcome == checker.Acknowledged && op.Returned == 0 }
 	r.report.Verdicts = slices.DeleteFunc(r.report.Verdicts, func(v checker.Verdict) bool {
@@ -121,7 +121,8 @@ func (r *result) dropRealTime() {
 	})
 }
 
-// requireAcknowledged lets no level hold if nothing is acknowledged. The remark on that becomes the reason.
+// requireAcknowledged makes the levels that hold undecided if no operation was acknowledged. The warning about that
+// becomes the reason.
 func (r *result) requireAcknowledged() {
 	at := slices.Index(r.remarks, nothingAcknowledged)
 	if at < 0 {
@@ -135,7 +136,7 @@ func (r *result) requireAcknowledged() {
 	}
 }
 
-// checkWhole is decide without --stream.
+// checkWhole implements decide without --stream.
 func (j *judgeCommand) checkWhole(path string) (*result, error) {
 	l, err := j.source.load(path, j.in)
 	r := &result{loaded: l, path: path, operations: len(l.history.Operations), sessions: len(l.history.Sessions)}
@@ -180,7 +181,7 @@ func (j *judgeCommand) repeated(h checker.History) (checker.History, error) {
 	return record.Repeated(h, int(j.attempts.value)), nil
 }
 
-// levelsFor returns the levels to judge; nil is all that suit the history.
+// levelsFor returns the levels to check; nil means all that apply to the history.
 func (j *judgeCommand) levelsFor(h checker.History) []checker.Level { return j.levelsOf(traitsOf(h)) }
 
 func (j *judgeCommand) levelsOf(t traits) []checker.Level {
@@ -216,7 +217,7 @@ func (j *judgeCommand) options(h checker.History, levels []checker.Level) checke
 	limits := checker.Limits{Bytes: j.source.memory.forTables(), Steps: j.steps.value}
 	options := checker.Options{Levels: levels, Limits: limits, Linearizer: linear.Judge}
 	if levels == nil && !has(h, func(op *checker.Operation) bool { return op.Invoked != 0 || op.Returned != 0 }) {
-		options.Linearizer = nil // without times, linearizability does not suit the history
+		options.Linearizer = nil // linearizability does not apply without times
 	}
 	return options
 }
@@ -248,7 +249,7 @@ func (r *result) explanation() (string, error) {
 	return text.String(), err
 }
 
-// stillHolds is the line about the levels below one that is violated.
+// stillHolds returns the summary line for the levels below a violated one.
 func stillHolds(weaker checker.Report) string {
 	text := "no weaker level holds"
 	undecided := levelsWith(weaker, checker.Undecided, checker.Level.String)
@@ -284,7 +285,7 @@ func (r *result) violation() (checker.Verdict, bool) {
 	return checker.Verdict{}, false
 }
 
-// checkPicture refuses a place for the picture before the work is done.
+// checkPicture validates the path of --picture before the check runs.
 func (j *judgeCommand) checkPicture(path string) error {
 	if name := strings.ToLower(j.picture); !strings.HasSuffix(name, ".html") && !strings.HasSuffix(name, ".htm") {
 		return errors.New("the picture is a web page; end its name with .html")

@@ -22,7 +22,7 @@ func long(operations, sessions int) string {
 	return b.String()
 }
 
-// TestMemory gives the same history enough memory, too little to judge it, and too little to read it.
+// TestMemory runs one history with enough memory, too little to check it, and too little to read it.
 func TestMemory(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "long.txt", long(100_000, 4))
@@ -56,7 +56,7 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestSoftLimit wants the runtime to know of --memory.
+// TestSoftLimit checks that --memory sets the runtime's memory limit.
 func TestSoftLimit(t *testing.T) {
 	m := memory{size{bytes: 300 << 20}}
 	lift := m.configureGC()
@@ -66,7 +66,7 @@ func TestSoftLimit(t *testing.T) {
 	}
 }
 
-// TestCapacity wants a long file to be read into room that fits it.
+// TestCapacity checks that a long file is read into a slice of about the right capacity.
 func TestCapacity(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "long.txt", long(300_000, 4))
@@ -88,7 +88,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// TestPacked looks at the first bytes of what convert has packed.
+// TestPacked checks the magic numbers of compressed output.
 func TestPacked(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "album.txt", album)
@@ -103,7 +103,7 @@ func TestPacked(t *testing.T) {
 	}
 }
 
-// TestLinks refuses to write the input under another name, and keeps a link to the output.
+// TestLinks checks that convert does not overwrite its input through a link, and keeps a link to the output.
 func TestLinks(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "album.txt", album)
@@ -162,7 +162,7 @@ type fullDisk struct{}
 
 func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("the disk is full") }
 
-// TestUnwritten wants no exit code of a verdict that nobody has got.
+// TestUnwritten checks that a verdict that could not be printed does not determine the exit code.
 func TestUnwritten(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "a.txt", "a write x 1\n")

@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// summary is what is known about several histories, and what --json prints about them.
+// summary is the result for several histories, and the output of --json for them.
 type summary struct {
 	Holds     int          `json:"holds"`
 	Violated  int          `json:"violated"`
@@ -21,7 +21,7 @@ type summary struct {
 	Histories []resultJSON `json:"histories"`
 }
 
-// runMany judges one history after the other, and goes on after those that it cannot read.
+// runMany checks the histories one after another, and continues past those that it cannot read.
 func (j *judgeCommand) runMany(paths []string) (int, error) {
 	var histories []string
 	for _, path := range paths {
@@ -55,7 +55,7 @@ func (j *judgeCommand) runMany(paths []string) (int, error) {
 	return ExitHolds, nil
 }
 
-// add judges a history and counts it. The error is that of the output.
+// add checks a history and counts it in s. It returns only output errors.
 func (j *judgeCommand) add(s *summary, path string) error {
 	r, problem := j.decide(path)
 	if problem != nil {
@@ -92,7 +92,7 @@ func (j *judgeCommand) line(verdict, path, gist string) error {
 	return err
 }
 
-// summaryLine is what follows the verdict in the line of a history.
+// summaryLine returns the text that follows the verdict in a history's line.
 func (r *result) summaryLine() string {
 	if r.unread != "" {
 		return r.unread
@@ -149,15 +149,15 @@ func (j *judgeCommand) isCollection(path string) bool {
 	return err != nil && !errors.As(err, &malformed)
 }
 
-// histories returns the path, or the histories below it by their names. It leaves out what is
-// hidden, and follows no link to a directory.
+// histories returns path itself, or the histories below it, sorted by name. It skips hidden entries and does not
+// follow symbolic links to directories.
 func (j *judgeCommand) histories(path string) []string {
 	if !j.isCollection(path) {
 		return []string{path}
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		return []string{path} // reading it will say why not
+		return []string{path} // reading it will report the error
 	}
 	var found []string
 	for _, entry := range entries {

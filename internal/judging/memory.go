@@ -14,18 +14,18 @@ import (
 const (
 	operationBytes = int64(unsafe.Sizeof(checker.Operation{}))
 
-	// nonHeapBytes is the program's code, its stacks and the tables of the runtime, roughly.
+	// nonHeapBytes estimates the size of the program's code, stacks and runtime tables.
 	nonHeapBytes = 10 << 20
 
-	// firstCollection is how far the heap grows without --memory before garbage is collected. A
-	// history is full of pointers and stays until the end: looking through it gains nothing.
+	// firstCollection is the heap size at which the first garbage collection runs without --memory. A history is full
+	// of pointers and stays live until the end, so scanning it earlier gains nothing.
 	firstCollection = 1 << 30
 )
 
-// memory is the limit of --memory on the whole program. Without one, there is room for everything.
+// memory is the --memory limit for the whole program. The zero value means no limit.
 type memory struct{ size }
 
-// configureGC sets up the garbage collector, and returns what lifts the limit.
+// configureGC configures the garbage collector, and returns a function that lifts the limit.
 func (m *memory) configureGC() (lift func()) {
 	if m.bytes > 0 {
 		before := debug.SetMemoryLimit(m.bytes - nonHeapBytes/2)
@@ -42,17 +42,17 @@ func (m *memory) configureGC() (lift func()) {
 	return func() {}
 }
 
-// heap is the memory of all objects, also of those that are garbage.
+// heap returns the size of all heap objects, including garbage.
 func heap() int64 {
 	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(sample)
 	return int64(sample[0].Value.Uint64())
 }
 
-// usable is what objects may take; the collector needs the rest to work in.
+// usable returns the limit for heap objects. The collector needs the rest as headroom.
 func (m *memory) usable() int64 { return (m.bytes - nonHeapBytes) / 10 * 9 }
 
-// available is how many more bytes objects may take.
+// available returns how many more bytes may be allocated.
 func (m *memory) available() int64 {
 	if m.bytes == 0 {
 		return math.MaxInt64
@@ -61,7 +61,7 @@ func (m *memory) available() int64 {
 	return m.usable() - heap()
 }
 
-// exceeded reports whether objects take more than they may. It is quick unless they nearly do.
+// exceeded reports whether the heap is over the limit. It is fast unless the heap is close to the limit.
 func (m *memory) exceeded() bool {
 	return m.bytes > 0 && heap() > m.bytes-nonHeapBytes && m.available() < 0
 }

@@ -10,7 +10,7 @@ import (
 	"sync"
 )
 
-// checkOutput refuses a path that cannot be written, or only at the cost of the history that is read.
+// checkOutput rejects an output path whose directory is missing, or that would overwrite the input.
 func checkOutput(out, in string, stdin io.Reader) error {
 	dir, err := os.Stat(filepath.Dir(resolved(out)))
 	if err != nil {
@@ -18,7 +18,7 @@ func checkOutput(out, in string, stdin io.Reader) error {
 	}
 	source := stat(stdin)
 	if in != "-" {
-		source, _ = os.Stat(in) // reading it will say why not
+		source, _ = os.Stat(in) // reading it will report the error
 	}
 	if source == nil {
 		return nil
@@ -40,14 +40,14 @@ func resolved(path string) string {
 	return filepath.Clean(path)
 }
 
-// outputs writes under a hidden name, and renames what is complete. Its errors name no path.
+// outputs writes files under a temporary name and renames them when complete. Its errors include no path.
 type outputs struct {
 	mu        sync.Mutex
-	tempPath  string // what is being written
+	tempPath  string // the file being written
 	abandoned bool
 }
 
-// file writes or replaces a file. A device or a pipe is written as it is.
+// file writes or replaces a file. A device or a pipe is written directly.
 func (o *outputs) file(path string, write func(io.Writer) error) error {
 	before, err := os.Stat(path)
 	if err == nil && !before.Mode().IsRegular() {
@@ -118,7 +118,7 @@ func (o *outputs) unlessAbandoned(do func() error) error {
 	return do()
 }
 
-// abandon removes what is being written, and lets nothing more begin: the program is about to end.
+// abandon removes the temporary file and prevents further writes, because the program is about to exit.
 func (o *outputs) abandon() {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -14,8 +14,7 @@ type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
-// Run is the program judge without its process, and returns its exit code. The version is the line
-// that --version prints.
+// Run runs the program judge and returns its exit code. version is the line that --version prints.
 func Run(ctx context.Context, version string, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	exit := func(code int) error { return exitError(code) }
 	root := NewJudge(exit)
@@ -26,7 +25,7 @@ func Run(ctx context.Context, version string, args []string, stdin io.Reader, st
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 
-	// A template for cobra's own flag would keep the linker from leaving out unused methods.
+	// Cobra's own version flag uses a template, which would keep the linker from dropping unused methods.
 	showVersion := root.Flags().Bool("version", false, "print the release of this program")
 	checkArgs, run := root.Args, root.RunE
 	root.Args = cobra.ArbitraryArgs

@@ -16,7 +16,7 @@ import (
 // errMemory ends the reading of a history that does not fit --memory.
 var errMemory = errors.New("the history alone needs more than --memory")
 
-// source is the flags that say how histories are read.
+// source holds the flags that control how histories are read.
 type source struct {
 	format formatName
 	cut    bool
@@ -37,7 +37,7 @@ type input struct {
 	file   *os.File
 }
 
-// stream is a file that ends when memory does.
+// stream is a reader that fails with errMemory when the memory limit is exceeded.
 type stream struct {
 	io.Reader
 	memory *memory
@@ -51,7 +51,7 @@ func (s *stream) Read(p []byte) (int, error) {
 	return s.Reader.Read(p)
 }
 
-// Size lets the reader make room for all operations at once. It does not ask if the file is packed.
+// Size lets the reader allocate all operations at once. The reader does not call it for a compressed file.
 func (s *stream) Size() int64 {
 	info := stat(s.Reader)
 	if s.sized = info != nil && info.Mode().IsRegular(); !s.sized {
@@ -94,7 +94,7 @@ func (in *input) close() {
 	}
 }
 
-// loaded is a history, and what was learned in reading it.
+// loaded is a history with its format and the warnings from reading it.
 type loaded struct {
 	history checker.History
 	format  format.Format
@@ -108,7 +108,7 @@ func (s *source) load(path string, stdin io.Reader) (l loaded, err error) {
 		defer in.close()
 		most := s.memory.available() / operationBytes
 		if in.stream == nil || !in.stream.sized {
-			most = most * 2 / 5 // room that grows by doubling is there twice for a moment, beside the texts
+			most = most * 2 / 5 // a slice that doubles briefly exists twice, in addition to the strings
 		}
 		in.Bound(int(max(1, min(most, math.MaxInt32))))
 		l.history, err = in.ReadAll()
@@ -148,7 +148,7 @@ func stat(stream any) os.FileInfo {
 	return nil
 }
 
-// withoutPath is an error of the system without the paths, which are named already or mean nothing.
+// withoutPath strips the paths from an OS error. They are already in the message, or are temporary names.
 func withoutPath(err error) error {
 	switch cause := err.(type) { //nolint:errorlint // one that is wrapped has more to say
 	case *os.PathError:

@@ -11,10 +11,11 @@ import (
 
 const appendsOnce = "--attempts does not repeat appends: a list that has an element twice is a violation all the same"
 
-// traits is what a history has. One pass finds all, so that no remark costs another one in vain.
+// traits lists the features of a history. One pass finds them all, so that a warning that cannot apply costs no
+// further pass.
 type traits struct {
 	acknowledged, appends, lists bool
-	values, tokens               bool // a read has a value beside its version; a request has a token
+	values, tokens               bool // a read has both a value and a version; a request has a token
 }
 
 func traitsOf(h checker.History) (t traits) {
@@ -29,7 +30,7 @@ func traitsOf(h checker.History) (t traits) {
 	return t
 }
 
-// warnings remarks on what looks wrong in a history, although no level forbids it.
+// warnings returns warnings about likely recording mistakes that no level forbids.
 func (t traits) warnings(h checker.History) (remarks []string) {
 	if !t.acknowledged {
 		remarks = append(remarks, nothingAcknowledged)
@@ -43,7 +44,7 @@ func (t traits) warnings(h checker.History) (remarks []string) {
 	return remarks
 }
 
-// otherValues remarks on the reads that have the version of a write, but another value.
+// otherValues warns about reads that have the version of a write, but another value.
 func otherValues(ops []checker.Operation) []string {
 	writes := make(map[[2]string]*checker.Operation) // nil if the writes of a version differ in their values
 	for i := range ops {
@@ -71,7 +72,7 @@ func otherValues(ops []checker.Operation) []string {
 	})
 }
 
-// unknownTokens remarks on the requests with a token that no answer has.
+// unknownTokens warns about requests with a token that no response contains.
 func unknownTokens(ops []checker.Operation) []string {
 	got := make(map[string]bool)
 	for i := range ops {
@@ -86,7 +87,7 @@ func unknownTokens(ops []checker.Operation) []string {
 		})
 }
 
-// onFirst returns a remark on the first operation that fits, with the number of the others; or none.
+// onFirst returns a warning about the first matching operation, with a count of the others, or nil.
 func onFirst(
 	ops []checker.Operation, fits func(*checker.Operation) bool, tell func(*checker.Operation) string,
 ) []string {
@@ -107,7 +108,7 @@ func onFirst(
 	return remarks
 }
 
-// initialHint tells how to write the initial state, if a read out of thin air seems to mean that.
+// initialHint explains how to write the initial state, if a thin-air read appears to mean that state.
 func (r *result) initialHint() []string {
 	nothing, known := map[format.Format]string{
 		format.Text: "-", format.JSONLines: "null without quotes", format.JepsenJSON: "null without quotes",

@@ -12,8 +12,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// TestScripts runs the scripts in testdata, each in a directory of its own. With -rewrite it notes
-// what they print. Their commands:
+// TestScripts runs the scripts in testdata, each in its own directory. With -rewrite it updates their expected
+// output. The commands are:
 //
 //	file NAME   writes the text below it into a file; with "unended" without its last line end
 //	run         runs the lines below it: "judge ARGUMENTS", also with "< FILE", "cat FILE", and "ls"
@@ -95,7 +95,7 @@ func read(t *testing.T, path string) string {
 	return string(content)
 }
 
-// files lists what is below the working directory, also what is hidden.
+// files lists everything below the working directory, including hidden files.
 func files(t *testing.T) (all []string) {
 	t.Helper()
 	if err := filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {

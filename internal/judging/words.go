@@ -7,10 +7,11 @@ import (
 	"unicode"
 )
 
-// terms finds what a message of the checker says to programmers, and what it quotes of a history.
+// terms matches the Go API names in a checker message, and quoted history data, which must stay unchanged.
 var terms = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|^checker: |Limits\.\w+|History\.Exact`)
 
-// translate makes a message of the checker speak of flags. It names operations by their lines already.
+// translate rewrites a checker message to name flags instead of Go fields. The message already identifies operations
+// by line.
 func translate(message string) string {
 	flags := map[string]string{
 		"checker: ": "", "Limits.Bytes": "--memory", "Limits.Steps": "--steps", "History.Exact": "--exact",
@@ -23,7 +24,7 @@ func translate(message string) string {
 	})
 }
 
-// printable is a text that cannot steer a terminal or begin a line: in quotes if it could.
+// printable quotes text if it contains characters that could control a terminal or begin a new line.
 func printable(text string) string {
 	if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsGraphic(r) || r == unicode.ReplacementChar }) {
 		return strconv.Quote(text)

@@ -1,4 +1,4 @@
-// Package lines reads text files as people and programs save them.
+// Package lines reads text files with any common line ending, in UTF-8 or UTF-16.
 package lines
 
 import (
@@ -10,11 +10,11 @@ import (
 	"unicode/utf8"
 )
 
-// MaxLength is the length of a line that holds the largest value, escaped and with white space.
+// MaxLength is the maximum length of a line. It fits the largest value, escaped and with white space.
 const MaxLength = 80 << 20
 
-// New reads the lines of a file, as whoever wrote it ends them: with a line feed, a carriage return, or both. Text in
-// UTF-16 is read as UTF-8. What is no text is an error that says what it is.
+// New returns a scanner for the lines of a file, which may end in LF, CR or CRLF. UTF-16 is converted to UTF-8.
+// Compressed and UTF-32 input is rejected with an error that names its type.
 func New(file io.Reader) (*bufio.Scanner, error) {
 	text, err := Decode(bufio.NewReaderSize(file, 64<<10))
 	if err != nil {
@@ -26,7 +26,8 @@ func New(file io.Reader) (*bufio.Scanner, error) {
 	return lines, nil
 }
 
-// Decode returns a text as UTF-8: in itself, unless that is in UTF-16. What is no text is an error that says what it is.
+// Decode returns a UTF-8 reader for the text: in itself, unless the text is UTF-16. Compressed and UTF-32 input is
+// rejected with an error that names its type.
 func Decode(in *bufio.Reader) (io.Reader, error) {
 	start, err := in.Peek(8)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -43,7 +44,7 @@ func Decode(in *bufio.Reader) (io.Reader, error) {
 	return in, nil
 }
 
-// compression names the program that packed a file which begins so.
+// compression returns the name of the compression format whose magic number start begins with, or "".
 func compression(start []byte) string {
 	for magic, name := range map[string]string{"\x1f\x8b": "gzip", "\x28\xb5\x2f\xfd": "zstd", "BZh": "bzip2", "\xfd7zXZ": "xz", "PK\x03\x04": "zip"} {
 		if bytes.HasPrefix(start, []byte(magic)) {
@@ -53,8 +54,8 @@ func compression(start []byte) string {
 	return ""
 }
 
-// utf16Order tells whether a text that begins so is in UTF-16, with or without its mark, and whether the less significant byte
-// comes first or second.
+// utf16Order reports whether a text that begins with start is UTF-16, with or without a byte order mark: first for
+// little-endian, second for big-endian.
 func utf16Order(start []byte) (first, second bool) {
 	if len(start) < 2 {
 		return false, false
@@ -63,16 +64,17 @@ func utf16Order(start []byte) (first, second bool) {
 	return a == 0xFF && b == 0xFE || a != 0 && b == 0, a == 0xFE && b == 0xFF || a == 0 && b != 0
 }
 
-// utf16Reader turns UTF-16 into UTF-8. What is half a character becomes a byte that is no UTF-8, so that somebody notices.
+// utf16Reader converts UTF-16 to UTF-8. An incomplete character becomes an invalid UTF-8 byte, so that callers detect
+// it.
 type utf16Reader struct {
 	in        *bufio.Reader
-	bigEndian bool   // the more significant byte comes first
+	bigEndian bool   // the byte order
 	out       []byte // to be returned next
-	err       error  // after it
+	err       error  // to be returned after out
 }
 
 func (u *utf16Reader) Read(p []byte) (n int, err error) {
-	// It waits for input only while it has nothing to return.
+	// Block on input only while there is no output to return.
 	for u.err == nil && (len(u.out) == 0 || len(u.out) < 4096 && u.in.Buffered() >= 4) {
 		u.decode()
 	}
@@ -115,7 +117,7 @@ func (u *utf16Reader) unit() (rune, error) {
 // tooLong stands for a line that is longer than MaxLength.
 var tooLong = []byte("too long")
 
-// IsTooLong tells a line that was longer than MaxLength, and of which nothing is left.
+// IsTooLong reports whether line is the placeholder for a discarded line longer than MaxLength.
 func IsTooLong(line []byte) bool { return len(line) > 0 && &line[0] == &tooLong[0] }
 
 // splitter splits a text into lines, and drops those that are too long piece by piece.
@@ -126,7 +128,7 @@ func (s *splitter) split(data []byte, atEOF bool) (advance int, line []byte, err
 	switch {
 	case advance == 0 && len(data) >= MaxLength:
 		s.dropping = true
-		return len(bytes.TrimSuffix(data, []byte{'\r'})), nil, nil // that may be the end of the line
+		return len(bytes.TrimSuffix(data, []byte{'\r'})), nil, nil // a trailing CR may end the line
 	case s.dropping && (advance > 0 || atEOF):
 		s.dropping = false
 		return advance, tooLong, nil

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestLongLine drops a line that no value is as long as, and reads on behind it.
+// TestLongLine checks that an overlong line is dropped and that reading continues after it.
 func TestLongLine(t *testing.T) {
-	for length, end := range map[int64]string{MaxLength + 100: "\r\n", MaxLength - 1: "\r"} { // the second one ends where the memory for lines does
+	for length, end := range map[int64]string{MaxLength + 100: "\r\n", MaxLength - 1: "\r"} { // the second ends exactly at the buffer's limit
 		long := io.LimitReader(letters{}, length)
 		lines, err := New(io.MultiReader(strings.NewReader("first\n"), long, strings.NewReader(end+end+"last")))
 		if err != nil {

@@ -5,14 +5,15 @@ import (
 	"slices"
 )
 
-// Arrange decides whether the rivals can write in an order that leaves no cycle but G2. Only G2 may
-// have been found within the reach Data. If there is no such order, it returns cycles with Supposed
-// steps, of which each order closes at least one. It gives up after about so many steps.
+// Arrange decides whether the rivals (see Graph.Rivals) can be ordered so that only G2 cycles remain. It requires
+// that Cycles found no cycle other than G2 within the reach Data. If there is no such order, it returns cycles with
+// Supposed steps, such that every order closes at least one of them. It gives up after about the given number of
+// steps.
 //
-// Under snapshot isolation a transaction has a start and a commit. WW and WR lead from a commit to a
-// start, RW from a start to a commit, and of two rivals one commits before the other starts. The
-// search keeps all starts and commits in one line. While two rivals overlap in it, it supposes one of
-// them to be the first. At a cycle it returns to the latest supposition that has a part in it.
+// Under snapshot isolation a transaction has a start and a commit. WW and WR lead from a commit to a start, RW from a
+// start to a commit, and of two rivals one commits before the other starts. The search keeps all starts and commits
+// in one topological order, the line. While two rivals overlap in it, the search assumes that one of them comes
+// first. On a cycle it backtracks to the latest assumption involved.
 func (t Tangles) Arrange(steps int64) (cases [][]Step, decided bool) {
 	if len(t.network.links) == 0 || len(t.graph.rivals) == 0 {
 		return nil, true
@@ -51,10 +52,10 @@ type arranger struct {
 	graph   *Graph
 	groups  [][]int // of rivals within one component
 	network network // node n starts at the vertex 2n and commits at 2n+1; a relay is 2n+1
-	steps   int64   // what is left
+	steps   int64   // remaining budget
 
 	line  []int32 // all vertices, so that every link and every guess leads forward
-	place []int32 // by vertex: where it is in the line
+	place []int32 // by vertex: its index in line
 
 	guesses []guess
 	guessed map[int32][]link // by commit; their arcs are the numbers of guesses, after those of the graph
@@ -62,13 +63,13 @@ type arranger struct {
 	queue   []int32
 }
 
-// guess supposes the order of two writes.
+// guess is an assumed order of two writes.
 type guess struct {
 	first, second int
 	opposite      refutation // of the other order, if that was tried
 }
 
-// refutation shows that some guesses cannot all be right. Without cases it shows nothing.
+// refutation shows that some guesses cannot all be right. A refutation without cases means success.
 type refutation struct {
 	blamed []int // the guesses, in ascending order
 	cases  [][]Step
@@ -93,7 +94,7 @@ func (a *arranger) group(writes []int, component []int32) {
 	}
 }
 
-// lineUp builds the network and the first line, in which each component stands together.
+// lineUp builds the network and the initial line, in which each component is contiguous.
 func (a *arranger) lineUp(t Tangles, component []int32) {
 	a.network = t.double(func(links []link, vertex int32) []link {
 		starts := vertex%2 == 0
@@ -139,8 +140,8 @@ func (a *arranger) overlap(rivals []int) (first, second int, found bool) {
 	return none, none, false
 }
 
-// assume adds a guess. It moves all that follows from the start of the second write behind the
-// commit of the first (Marchetti-Spaccamela, Nanni and Rohnert 1996), unless that commit is among it.
+// assume adds a guess. It moves everything reachable from the start of the second write behind the commit of the
+// first (Marchetti-Spaccamela, Nanni and Rohnert 1996). If that commit is itself reachable, it returns a refutation.
 func (a *arranger) assume(g guess) refutation {
 	commit, start := a.commit(g.first), a.start(g.second)
 	closing := link{start, int32(len(a.graph.arcs) + len(a.guesses))}
@@ -184,7 +185,7 @@ func (a *arranger) assume(g guess) refutation {
 
 // refute blames the guesses on a cycle.
 func (a *arranger) refute(arcs []int32) refutation {
-	const costOfKeeping = 64 // steps for an arc, so that they bound the memory, too
+	const costOfKeeping = 64 // steps per arc, so that the step limit also bounds memory
 	a.steps -= costOfKeeping * int64(len(arcs))
 	var cycle []Step
 	var blamed []int
@@ -199,8 +200,8 @@ func (a *arranger) refute(arcs []int32) refutation {
 	return refutation{blamed, [][]Step{cycle}}
 }
 
-// revise takes back the latest guess that is blamed, and all after it. It supposes the opposite, or
-// passes the blame on if that has failed before.
+// revise undoes the latest blamed guess and all later ones. It then assumes the opposite order, or propagates the
+// blame if that order has already failed.
 func (a *arranger) revise(r refutation) refutation {
 	latest := r.blamed[len(r.blamed)-1]
 	r.blamed = r.blamed[:len(r.blamed)-1]

@@ -12,7 +12,7 @@ const (
 	G2                        // two RW in a row
 )
 
-// Reach says what else a cycle needs.
+// Reach specifies which kinds of edges a cycle needs in addition to reads and writes.
 type Reach uint8
 
 // The reaches. Each includes those before it.
@@ -69,9 +69,8 @@ func (k Kind) reach() Reach {
 // misses reports whether the cycles of the class have an anti-dependency.
 func (c Class) misses() bool { return c.Shape >= GSingle }
 
-// covers reports whether a cycle of this class makes one of the other class no news: it is at least
-// as bad and needs no more. Cycles with and without anti-dependencies have different causes, and do
-// not cover each other.
+// covers reports whether a cycle of class c makes one of class other redundant: c is at least as severe and has no
+// greater reach. Cycles with and without anti-dependencies have different causes, and do not cover each other.
 func (c Class) covers(other Class) bool {
 	return c.misses() == other.misses() && c.Shape <= other.Shape && c.Reach <= other.Reach
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// The effort that goes into shorter cycles and into telling GSingle from GNonadjacent, in links
-// followed. Whether a level is violated does not depend on it.
+// The effort spent on finding shorter cycles and on distinguishing GSingle from GNonadjacent, in links followed.
+// Whether a level is violated does not depend on it.
 const (
 	effortPerClass       = 1 << 21
 	effortPerTransaction = 64
@@ -20,13 +20,13 @@ type Finding struct {
 	Cycle []Step // the shortest that was found; it begins with an RW if it has one
 }
 
-// Cycles returns the findings by reach, and then by shape. A class is not sought in a component that
-// has a cycle which covers it. Hence each search is one for a shortest path, and a cycle is the
-// shortest of its class in the other components unless the effort runs out. (A GNonadjacent cycle can
-// also hide behind a G0 or G1c that touches it.)
+// Cycles returns the findings, ordered by reach and then by shape. It does not search for a class in a component that
+// has a cycle which covers that class. Each search is therefore a shortest-path search, and a cycle is the shortest
+// of its class in the other components unless the effort runs out. (A GNonadjacent cycle can also be hidden by a G0
+// or G1c that touches it.)
 //
-// Whatever the effort, for each reach: if there is a cycle within it, there is a finding within it,
-// and if there is one that is not G2, there is such a finding.
+// Regardless of the effort, for each reach: if there is a cycle within it, there is a finding within it, and if there
+// is one that is not G2, there is such a finding.
 func (t Tangles) Cycles() []Finding {
 	return t.cycles(effortPerClass, effortPerTransaction)
 }
@@ -69,8 +69,8 @@ type search struct {
 	class     Class
 	network   network
 	component []int32 // by vertex of the network
-	rank      []int32 // by even vertex: no way without RW leads to a higher one
-	effort    int64   // what is left
+	rank      []int32 // by even vertex: no path without RW leads to a higher rank
+	effort    int64   // remaining budget
 
 	trail       trail
 	level, next []int32
@@ -116,8 +116,8 @@ func (s *search) allows(l link, first bool) bool {
 	return s.class.Shape != GSingle || s.graph.arcs[l.arc].kind != RW
 }
 
-// explore counts a cycle of one component. The first source is searched whatever it costs, and
-// yields one unless the class is GSingle.
+// explore finds and counts a cycle in one component. The first source is searched regardless of cost, and always
+// yields a cycle unless the class is GSingle.
 func (s *search) explore(sources []int32) {
 	var best []Step
 	limit := math.MaxInt
@@ -135,7 +135,7 @@ func (s *search) explore(sources []int32) {
 	if best == nil {
 		return
 	}
-	class := Classify(best) // a worse one than was sought, if that search ran out of effort
+	class := Classify(best) // may be more severe than s.class, if an earlier search ran out of effort
 	s.marks = append(s.marks, mark{class, 2 * s.graph.owner[best[0].From]})
 	f := &s.found[class.Reach][class.Shape]
 	if f.Count++; f.Count == 1 || len(best) < len(f.Cycle) {
@@ -143,7 +143,7 @@ func (s *search) explore(sources []int32) {
 	}
 }
 
-// walk returns a shortest way from a vertex round to itself, if it has fewer steps than the limit.
+// walk returns a shortest closed walk through source, if it has fewer than limit steps.
 func (s *search) walk(source int32, limit int) []Step {
 	s.trail.round++
 	s.level = append(s.level[:0], source)
@@ -173,7 +173,7 @@ func (s *search) expand(vertex, source int32) bool {
 		case !s.allows(l, vertex == source) || !s.trail.reach(vertex, l):
 		case l.head == source:
 			return true
-		case l.head/2 >= s.graph.transactions: // a relay is no step
+		case l.head/2 >= s.graph.transactions: // a relay does not count as a step
 			s.level = append(s.level, l.head)
 		default:
 			s.next = append(s.next, l.head)
@@ -182,9 +182,9 @@ func (s *search) expand(vertex, source int32) bool {
 	return false
 }
 
-// simplify returns a cycle that passes no transaction twice, or nil. A shortest walk does so only to
-// keep two RW apart: it enters the transaction by one, goes round a loop, and leaves by the other.
-// That loop is then the cycle. If it has no RW, it is no news.
+// simplify returns a cycle that passes no transaction twice, or nil. A shortest walk repeats a transaction only to
+// keep two RW steps apart: it enters by one, goes round a loop, and leaves by the other. That loop is then the cycle.
+// If it has no RW, it belongs to a class that was already searched.
 func (s *search) simplify(walk []Step) []Step {
 	if s.class.Shape != GNonadjacent {
 		return walk

@@ -1,19 +1,18 @@
-// Package adya finds the cycles among transactions that Adya's isolation levels forbid (Weak
-// Consistency, MIT 1999). Transactions and operations are plain numbers here.
+// Package adya finds the cycles among transactions that Adya's isolation levels forbid (Weak Consistency, MIT 1999).
+// Transactions and operations are plain numbers here.
 //
-// The caller tells a Graph which transaction has to come before which. Tangles keeps the arcs that
-// lie on a cycle. Its Cycles names them, and its Arrange decides what is left of snapshot isolation
-// where the order of some writes is unknown.
+// The caller adds the dependencies between transactions to a Graph. Graph.Tangles keeps the arcs that lie on a cycle.
+// Tangles.Cycles classifies the cycles, and Tangles.Arrange decides snapshot isolation when the order of some writes
+// is unknown.
 //
-// Memory is linear in what the caller tells. A relation with a quadratic number of pairs, such as
-// real time, passes through relays: nodes that are no transactions and add nothing to the length of
-// a cycle.
+// Memory is linear in the size of the input. A relation with a quadratic number of pairs, such as real time, passes
+// through relays: auxiliary nodes that are not transactions and do not count towards the length of a cycle.
 //
 // # Reading order
 //
-//	graph.go     what the caller tells; relays
+//	graph.go     the dependency graph; relays
 //	network.go   adjacency lists and their strongly connected components
-//	class.go     the classes of cycles, and the network in which each is sought
+//	class.go     the classes of cycles, and the network to search for each
 //	cycles.go    the shortest cycle of each class
-//	arrange.go   the search for an order of the writes that no read shows
+//	arrange.go   the search for an order of the writes that no read reveals
 package adya

@@ -5,18 +5,18 @@ import (
 	"slices"
 )
 
-// Kind says why one transaction comes before another.
+// Kind is the reason why one transaction precedes another.
 type Kind uint8
 
 // The kinds of steps.
 const (
 	onward   Kind = iota // leaves a relay, and continues the step that entered it
 	WW                   // the second wrote a later version
-	WR                   // the second read what the first wrote
+	WR                   // the second read a write of the first
 	RW                   // an anti-dependency: the first read a version that the second replaced
 	Session              // one session ran both
 	Token                // the second was sent with a token of the first
-	RealTime             // the first was answered before the second was sent
+	RealTime             // the first returned before the second was sent
 	Supposed             // a WW that Arrange has tried
 )
 
@@ -36,7 +36,7 @@ type arc struct {
 	kind       Kind
 }
 
-// Graph collects what is known about the order of transactions.
+// Graph holds the known dependencies between transactions.
 type Graph struct {
 	owner        []int32 // by operation: its transaction
 	transactions int32   // the nodes below this number; the others are relays
@@ -90,7 +90,7 @@ func (g *Graph) Miss(reads, writes []int) {
 	}
 }
 
-// Span is a transaction on some scale. End is not less than Begin.
+// Span is the interval of a transaction, in time or in session order. End is not less than Begin.
 type Span struct {
 	First, Last int // the operations at which steps arrive and leave
 	Begin, End  int64
@@ -117,7 +117,7 @@ func (g *Graph) Order(kind Kind, spans []Span) {
 	}
 }
 
-// Rivals says that these operations of different transactions write one key in an unknown order.
+// Rivals declares that these operations of different transactions write one key in an unknown order.
 func (g *Graph) Rivals(writes []int) {
 	if len(writes) > 1 {
 		g.rivals = append(g.rivals, writes)
@@ -149,7 +149,7 @@ type Tangles struct {
 	network network // its vertices are the nodes of the graph
 }
 
-// Tangles returns what lies on cycles. Nothing may be added to the graph afterwards.
+// Tangles returns the part of the graph that lies on cycles. The graph must not be modified afterwards.
 func (g *Graph) Tangles() Tangles {
 	all := g.gather(func(arc) bool { return true })
 	component := all.components(g.transactions)

@@ -89,7 +89,7 @@ func (t *trail) reach(tail int32, l link) bool {
 	return true
 }
 
-// arcs returns the way from one vertex to another, or round to itself.
+// arcs returns the path from source to target, which may be the same vertex.
 func (t *trail) arcs(source, target int32) []int32 {
 	way := []int32{t.back[target].arc}
 	for vertex := t.back[target].head; vertex != source; vertex = t.back[vertex].head {

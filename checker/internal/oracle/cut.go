@@ -6,10 +6,10 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Cut returns the transactions that have one of the given operations, without what refers to the
-// others. It leaves out a read if writes fit it and all of them are gone; a Swap becomes a Write then.
-// A read of nothing stays, since the initial state fits it. Lists lose the elements that are gone, and
-// requests lose the tokens whose origin is gone. Writes without a version get one, which their reads share.
+// Cut returns the transactions that contain one of the given operations, without references to the others. It drops a
+// read if it matches writes and all of them are gone; a Swap then becomes a Write. An empty read stays, since it
+// matches the initial state. Lists lose the elements that are gone, and requests lose the tokens whose origin is
+// gone. Writes without a version get one, which their reads share.
 func Cut(h checker.History, operations []int) checker.History { return cut(h, operations, false) }
 
 // CutStrictly is like Cut, but leaves out a read as soon as one write that fits it is gone. The result
@@ -72,7 +72,7 @@ func (h *history) nodeOf(op *checker.Operation) set {
 	return only(slices.IndexFunc(h.nodes, func(n node) bool { return slices.Contains(n.operations, op) }))
 }
 
-// orphaned reports whether a Read or a Swap has lost what it found.
+// orphaned reports whether the write that a Read or a Swap found has been cut.
 func (c *cutter) orphaned(op *checker.Operation) bool {
 	if ignored(op) {
 		return false
@@ -108,7 +108,7 @@ func Shrink(h checker.History, bad func(checker.History) bool) checker.History {
 	}
 }
 
-// simpler returns well-formed histories that lack a transaction, an operation or a detail.
+// simpler returns well-formed variants of h with one transaction, operation or detail removed.
 func simpler(h checker.History) []checker.History {
 	var all []checker.History
 	add := func(operations []checker.Operation) {

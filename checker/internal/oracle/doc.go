@@ -1,29 +1,29 @@
-// Package oracle is the reference that tests hold package checker against. It decides the levels of
-// small histories by their definitions: it tries each choice of the writes that the reads returned,
-// and each total order. It knows no patterns, and shares only the types with the checker.
+// Package oracle is the reference implementation for the tests of package checker. It decides the levels of small
+// histories directly from their definitions, by trying every assignment of writes to reads and every total order. It
+// uses no patterns, and shares only the types with the checker.
 //
-// The definitions are in the comment of package checker. For lists, the oracle reads them so:
+// The definitions are in the comment of package checker. For lists, the oracle interprets them as follows:
 //
-//   - A read that follows appends of its own transaction has to end with them. The elements before
-//     them are an external read.
-//   - An external read has all appends of a transaction to the key, together and in their order, or
-//     none of them. Any other list violates every level.
+//   - A read that follows appends of its own transaction must end with them. The elements before them are an external
+//     read.
+//   - An external read contains all of a transaction's appends to the key, contiguous and in order, or none of them.
+//     Any other list violates every level.
 //
-// An operation that is ignored neither gets nor uses a token. A read of which nobody can tell the write
-// is left out; Untold reports whether there is one.
+// An ignored operation neither receives nor uses a token. A read whose write cannot be determined is ignored; Untold
+// reports whether there is one.
 //
 // # Reading order
 //
-//	decide.go    Decide and DecideAll: the search for the writes that reads returned
-//	nodes.go     a history as nodes, and the writes that fit each read
-//	unnamed.go   the writes without a version that fit a read
-//	lists.go     what the reads of lists say
-//	levels.go    the definitions
-//	order.go     sets of nodes, and the search for a total order
-//	random.go    Random: small histories with all features
-//	store.go     the stores that answer most of them
-//	vary.go      the known shapes that the others start from, and changes to both
-//	features.go  Features: what a history has, for counting
-//	cut.go       Cut and Shrink: parts of a history
-//	text.go      Format and Parse
+//	decide.go       Decide and DecideAll: the search for the writes that reads returned
+//	nodes.go        a history as nodes, and the writes that match each read
+//	unversioned.go  matching reads to writes without a version
+//	lists.go        the constraints from list reads
+//	levels.go       the definitions
+//	order.go        sets of nodes, and the search for a total order
+//	random.go       Random: small histories with all features
+//	store.go        the simulated stores that produce most of them
+//	vary.go         the known shapes that the others start from, and mutations of both
+//	features.go     Features: the features of a history, for coverage counts
+//	cut.go          Cut and Shrink: parts of a history
+//	text.go         Format and Parse
 package oracle

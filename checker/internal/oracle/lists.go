@@ -29,7 +29,7 @@ func (h *history) addListRead(n int, op *checker.Operation, own []*checker.Opera
 	r.fits = []int{last}
 	h.reads = append(h.reads, r)
 
-	// What the list lacks comes after all that it has.
+	// Appends that are missing from the list come after all of its elements.
 	shown := r.elements
 	if len(own) > 0 {
 		h.nodes[n].listed |= shown

@@ -26,13 +26,13 @@ type read struct {
 	elements set // of a list: the nodes of all its elements
 }
 
-// history is all that does not depend on a choice.
+// history holds the data that does not depend on a choice of writes.
 type history struct {
 	nodes        []node
 	reads        []read // by node, and within a node in program order
 	acknowledged set
 	faulty       set // the nodes that violate every level if they happened
-	unattributed set // the nodes with a read that is left out, since nobody can tell its write
+	unattributed set // the nodes with an ignored read whose write cannot be determined
 	exact        bool
 }
 
@@ -148,7 +148,7 @@ func (h *history) writers(key string, test func(write *checker.Operation) bool) 
 
 func anyWrite(*checker.Operation) bool { return true }
 
-// found returns what a Read or a Swap found.
+// found returns the version and value that a Read or a Swap found.
 func found(op *checker.Operation) (version, value string) {
 	if op.Kind == checker.Swap {
 		return op.Expected, ""
@@ -156,7 +156,7 @@ func found(op *checker.Operation) (version, value string) {
 	return op.Version, op.Value
 }
 
-// fitting returns the test of whether a write of its key is what a Read or a Swap found.
+// fitting returns a predicate for the writes of op's key that match a Read or a Swap.
 func (h *history) fitting(op *checker.Operation) func(write *checker.Operation) bool {
 	version, _ := found(op)
 	named := func(write *checker.Operation) bool { return write.Version == version }

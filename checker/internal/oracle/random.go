@@ -16,21 +16,21 @@ const (
 // transaction is the operations of a node, or of one that is ignored.
 type transaction = []checker.Operation
 
-// draft is a history in the making.
+// draft is a history under construction.
 type draft struct {
 	rng          *rand.Rand
 	transactions []transaction // in the order in which they ran
 	sessions     int
 	keys         int
-	lists        int // so many of the keys hold lists
+	lists        int // the number of keys that hold lists
 	names        int // counts the versions and tokens
 
-	// The features that are in play.
+	// The enabled features.
 	exact, deletions, repeats, attempts, swaps, unknown, failures, values, joined, tokens bool
 }
 
-// Random returns a well-formed history of at most 14 operations. Four of five come from a store of a
-// random strength, some with a wrong answer. The others vary a shape that chance would rarely find.
+// Random returns a well-formed history of at most 14 operations. Four in five come from a store with random
+// guarantees, some with one wrong result. The others vary a shape that chance would rarely produce.
 func Random(rng *rand.Rand) checker.History {
 	share := []int{0, 10, 10, 25, 25, 25, 50, 80}[rng.IntN(8)] // of the features
 	d := &draft{rng: rng, sessions: 2 + rng.IntN(2) + rng.IntN(3)/2*rng.IntN(3), keys: 1 + rng.IntN(3)}
@@ -76,7 +76,7 @@ func (d *draft) size() int {
 	return size
 }
 
-// handed is a token with what it stands for.
+// handed is a token with the causal past that it covers.
 type handed struct {
 	token string
 	knew  set
@@ -168,7 +168,7 @@ func (d *draft) fill(op *checker.Operation) {
 	}
 }
 
-// serve fills in what the store returns to the reads of a transaction, and returns its writes.
+// serve fills in the store's results for the reads of a transaction, and returns its writes.
 func (d *draft) serve(s *store, t transaction) (writes []checker.Operation) {
 	for i := range t {
 		op := &t[i]
@@ -217,7 +217,7 @@ func (d *draft) outcome(t transaction) checker.Outcome {
 	return checker.Acknowledged
 }
 
-// finish adds a transaction to the history. Without an answer its versions may stay unknown.
+// finish adds a transaction to the history. If it is indeterminate, its versions may stay unknown.
 func (d *draft) finish(t transaction, outcome checker.Outcome) {
 	nameless := outcome == checker.Indeterminate && d.values && (!d.attempts || len(t) > 1) && d.chance(80)
 	for i := range t {

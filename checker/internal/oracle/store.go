@@ -7,18 +7,18 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// delivery says which commits have to arrive before another one.
+// delivery specifies which commits must arrive before a given one.
 type delivery int
 
 const (
 	atOnce    delivery = iota // all arrive as they are made
-	causally                  // all that its session knew
+	causally                  // the causal past of its session
 	perSender                 // the earlier ones of its session
 	anyhow                    // none
 	deliveries
 )
 
-// winner says which of the writes that have arrived a read returns.
+// winner specifies which of the delivered writes a read returns.
 type winner int
 
 const (

@@ -52,8 +52,8 @@ func Format(h checker.History) string {
 
 func kindName(kind checker.Kind) string { return strings.TrimPrefix(kind.String(), "read ") }
 
-// Parse reads what Format writes; a semicolon ends a line, too. The text is a constant of a test, so
-// Parse panics if it is wrong.
+// Parse reads the output of Format; a semicolon also ends a line. The text is a test constant, so Parse panics if it
+// is invalid.
 func Parse(text string) checker.History {
 	var h checker.History
 	for line := range strings.Lines(strings.ReplaceAll(text, ";", "\n")) {

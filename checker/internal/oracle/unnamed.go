@@ -17,8 +17,8 @@ func (h *history) readsUnknownVersion(op *checker.Operation) bool {
 		h.writers(op.Key, func(write *checker.Operation) bool { return write.Version == version }) == 0
 }
 
-// match returns the value of the writes without a version that fit a Read or a Swap, or "" if none does.
-// untold says that nobody can tell then whether one of them created its version.
+// match returns the value of the unversioned writes that match a Read or a Swap, or "" if none does. In that case,
+// untold reports that it cannot be determined whether one of them created the version.
 func (h *history) match(op *checker.Operation) (value string, untold bool) {
 	if !h.readsUnknownVersion(op) {
 		return "", false
@@ -56,8 +56,8 @@ func (h *history) match(op *checker.Operation) (value string, untold bool) {
 	return "", len(written) >= max(1, len(read[""])) && (value == "" || slices.Contains(written, ""))
 }
 
-// Untold reports whether a history has a read of which nobody can tell the write. Decide leaves such
-// reads out, so a level that it finds is undecided.
+// Untold reports whether a history has a read whose write cannot be determined. Decide ignores such reads, so a level
+// that it accepts is really undecided.
 func Untold(h checker.History) bool { return newHistory(h).unattributed != 0 }
 
 // DecideSurely is DecideAll for the case that no write explains the reads of Untold.
@@ -67,8 +67,8 @@ func DecideSurely(h checker.History) Held {
 	return decide(strict, Levels())
 }
 
-// named returns a history with the same verdicts in which all writes but deletions have a version. What
-// fits a read then does not depend on the other reads.
+// named returns a history with the same verdicts in which all writes except deletions have a version. The writes that
+// match a read then do not depend on the other reads.
 func named(h checker.History) checker.History {
 	whole, operations := newHistory(h), slices.Clone(h.Operations)
 	for i := range operations {

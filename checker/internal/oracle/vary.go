@@ -35,7 +35,7 @@ func shapes() []string {
 		// Each choice fails in another way.
 		"A write y a; A write x p; B write z b; B write x p; C read x p; C read y -; C read z -",
 		"A write y a; A delete x -; B write x b; B read x -; B read y -",
-		// A swap without an answer has happened, and found a stale version.
+		// An indeterminate swap has happened, and found a stale version.
 		"A write x a; B write x b; C read x a; C read x b; C swap x a c indeterminate; D read x c",
 		"A write x a; A write y b; B read y b; B swap x - c indeterminate; C read x c",
 	}
@@ -74,7 +74,7 @@ func (d *draft) varyShape() {
 	}
 }
 
-// insert adds a transaction anywhere, whose reads find what was last written before it.
+// insert adds a transaction at a random position. Its reads return the latest writes before it.
 func (d *draft) insert() {
 	if d.size() >= maxOperations {
 		return
@@ -150,7 +150,7 @@ func (d *draft) join(n int) {
 	}
 }
 
-// handOver lets another session go on after transaction n, with a token of it.
+// handOver makes another session continue after transaction n, with a token from it.
 func (d *draft) handOver(n int) {
 	giver := &d.transactions[n][0]
 	giver.Token = "t" + d.name()
@@ -168,7 +168,7 @@ func (d *draft) handOver(n int) {
 	}
 }
 
-// falsify changes one answer, or the token of one request.
+// falsify changes one result, or the token of one request.
 func (d *draft) falsify() {
 	var answers []*checker.Operation
 	for _, t := range d.transactions {

@@ -14,16 +14,16 @@ const tick = 10_000
 // client keeps to one replica.
 type client struct {
 	session  int
-	returned int64 // the time of its last answer
+	returned int64 // the time of its last response
 }
 
-// tail says which update last appended to a list.
+// tail identifies the update that last appended to a list.
 type tail struct {
 	origin int
 	count  int64
 }
 
-// token stands for what a replica had applied.
+// token is a snapshot of a replica's applied vector.
 type token struct {
 	name    string
 	replica int
@@ -107,7 +107,7 @@ func (c *clients) transact(length int) []checker.Operation {
 	return c.operations
 }
 
-// plan chooses the kinds, the keys and what is written.
+// plan chooses the kinds, keys and written values of a transaction.
 func (c *clients) plan(length int) {
 	c.operations, c.keys = c.operations[:0], c.keys[:0]
 	for range length {
@@ -154,7 +154,7 @@ func (c *clients) reachTails(at int) bool {
 	return true
 }
 
-// run answers the reads from a replica and from the transaction's own writes, and returns those.
+// run serves the reads from a replica and from the transaction's own writes, and returns those writes.
 func (c *clients) run(at int) (writes []write) {
 	for i, key := range c.keys {
 		op := &c.operations[i]
@@ -189,8 +189,8 @@ func (c *clients) run(at int) (writes []write) {
 	return writes
 }
 
-// record completes the operations as their client saw them. Its request may have been on its way since
-// its last answer, so the transactions of different clients overlap.
+// record completes the operations as their client saw them. Its request may have been in flight since its last
+// response, so the transactions of different clients overlap.
 func (c *clients) record(by *client, outcome checker.Outcome) {
 	now := c.store.now * tick
 	invoked := by.returned + 1 + c.rng.Int64N(now-by.returned)

@@ -1,13 +1,13 @@
-// Package sample makes large histories that are causally convergent, for benchmarks and soaks. They
-// come from a simulated store: replicas with skewed clocks deliver transactions in causal order and
-// late, the last writer wins, and now and then one replica is cut off for long.
+// Package sample generates large, causally convergent histories for benchmarks and soak tests. They come from a
+// simulated store: replicas with skewed clocks deliver transactions in causal order and with a delay, the last writer
+// wins, and now and then one replica is partitioned for a long time.
 //
-// The same Options give the same history everywhere. Operations needs memory for the keys, the clients
-// and what is on its way between replicas, however long the history is.
+// The same Options give the same history everywhere. Operations needs memory only for the keys, the clients and the
+// updates in flight, regardless of the length of the history.
 //
 // # Reading order
 //
 //	sample.go   Options, Operations and History
-//	clients.go  what the clients ask and record
+//	clients.go  the clients' requests, and recording them
 //	store.go    the replicas
 package sample

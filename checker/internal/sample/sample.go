@@ -29,10 +29,10 @@ type Options struct {
 	Writes    Share // the share of operations that write; 0 = ½
 	Deletions Share // the share of writes that delete, without a version
 	Swaps     Share // the share of the other writes that are swaps; some that stand alone are unmet
-	Values    int   // writes draw their version from so many; 0 = each has its own
+	Values    int   // the number of distinct versions to choose from; 0 = all unique
 
 	Transaction int   // the operations of a transaction; 0 = each stands alone
-	Timeouts    Share // the share of transactions without an answer; a new session replaces the client
+	Timeouts    Share // the share of indeterminate transactions; a new session replaces the client
 	Tokens      Share // the share of transactions that get a token, and of those that use the latest
 
 	// Lists makes all keys lists. An append needs the one before it, so it fails across a partition.

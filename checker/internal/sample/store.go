@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// cell is what a replica holds of a key.
+// cell is a replica's state for one key.
 type cell struct {
 	stamp      checker.Stamp
 	version    string
@@ -20,7 +20,7 @@ type write struct {
 	cell
 }
 
-// update is a transaction on its way to the other replicas.
+// update is a transaction in flight to the other replicas.
 type update struct {
 	writes []write
 	needs  vector
@@ -35,11 +35,11 @@ type replica struct {
 	applied vector
 	clock   uint64 // the greatest that it has seen
 	skew    uint64
-	outbox  []update // its own updates that some replica lacks
+	outbox  []update // its own updates that some replica has not applied
 	dropped int64    // the number of those before them
 }
 
-// noReplica is the replica that is cut off when there is no partition.
+// noReplica is the value of store.cutOff when there is no partition.
 const noReplica = -1
 
 type store struct {

@@ -1,4 +1,4 @@
-// Package timetext puts the times of an explanation into words, for the checker and for package linear.
+// Package timetext formats the times in the explanations of packages checker and linear.
 //
 // # Reading order
 //

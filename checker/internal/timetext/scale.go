@@ -10,13 +10,13 @@ const (
 	second = 1_000_000_000
 	day    = 24 * 60 * 60 * second
 
-	// leastDate is three years. No run is that long, so a greater time counts from 1970.
+	// leastDate is about three years. No run is that long, so a greater time is taken to be Unix time.
 	leastDate = 100_000_000 * second
 )
 
-// Scale writes the times that are shown together.
+// Scale formats a group of times that are shown together.
 type Scale struct {
-	// Counts says that the times are too small for a clock: they only number the events.
+	// Counts reports that the times are too small to come from a clock, and only number the events.
 	Counts bool
 
 	decimals int
@@ -24,8 +24,8 @@ type Scale struct {
 	firstDay int64 // of the dates
 }
 
-// For returns the scale that tells some times apart, with at least three decimals. They are
-// nanoseconds, and from a history of so many operations.
+// For returns a scale with enough decimals to distinguish the given times, and at least three. The times are in
+// nanoseconds, and come from a history with the given number of operations.
 func For(operations int, times ...int64) Scale {
 	times = slices.Compact(slices.Sorted(slices.Values(times)))
 	s := Scale{Counts: true, decimals: 3, unit: second / 1000}
