@@ -38,7 +38,7 @@ type Stream struct {
 	evictions evictionLog
 	forgot    bool // the window is no longer the whole history
 
-	// The proof that the history holds: see stream_settle.go.
+	// The proof that the history holds: see stream_proof.go.
 	reach         int64
 	settled       []settledNode
 	arcs          []arc
