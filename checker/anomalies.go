@@ -98,7 +98,7 @@ func findAnomalies(h History, limits Limits) anomalies {
 
 func anomaliesOutOfMemory(need int64) anomalies {
 	return anomalies{undecidedReason: "the search for anomalies may need " + decimal(need>>20+1) +
-		" MiB, which is more than the limit; raise it or check a shorter history"}
+		" MiB, which exceeds the memory limit; raise the limit or check a shorter history"}
 }
 
 // anomalyFinder is the state of findAnomalies. Transactions are numbered as in History.Transactions.
@@ -217,8 +217,8 @@ func (x *anomalyFinder) examine(ops []int) {
 // markUndecidable records that the key of operation i prevents any level from being proved.
 func (x *anomalyFinder) markUndecidable(i int, why string) {
 	if x.result.undecidedReason == "" {
-		x.result.undecidedReason = "nothing was found against it, but the key " + anomalyText(x.ops[i].Key) + " " + why +
-			"; only lists with unique elements can show that it holds"
+		x.result.undecidedReason = "no violation was found, but the key " + anomalyText(x.ops[i].Key) + " " + why +
+			"; only lists with unique elements can prove that the level holds"
 	}
 }
 
@@ -319,7 +319,7 @@ func (x *anomalyFinder) addCycles(tangles adya.Tangles, limits Limits) {
 	}
 	cases, decided := tangles.Arrange(steps)
 	if !decided {
-		x.result.snapshotReason = "the search for an order of the writes that no read shows ran out of steps; " +
+		x.result.snapshotReason = "the search for an order of the unobserved writes ran out of steps; " +
 			"raise the limit of " + decimal(steps) + ", or read every key at the end"
 	}
 	if cases == nil {

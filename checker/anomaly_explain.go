@@ -7,24 +7,24 @@ import (
 )
 
 func (s *anomalyExplainer) garbage(read int, text string) {
-	s.begin("a transaction read something that nobody wrote", read)
+	s.begin("a transaction read a value that was never written", read)
 	s.marked[text] = true
 	s.addLine(s.read(read), ", but no transaction wrote ", anomalyText(text), " to ", s.key(read))
 }
 
 func (s *anomalyExplainer) aborted(read, write int) {
-	s.begin("a transaction read what a failed one wrote", write, read)
-	s.addLine(s.read(read), ", but only ", s.label(write), " ", s.wrote(write), ", and it was told that it failed")
+	s.begin("a transaction read a write of a failed transaction", write, read)
+	s.addLine(s.read(read), ", but only ", s.label(write), " ", s.wrote(write), ", and that transaction failed")
 }
 
 func (s *anomalyExplainer) dirty(read, aborted, write int) {
-	s.begin("a transaction built on what a failed one wrote", aborted, write, read)
+	s.begin("a transaction appended to a write of a failed transaction", aborted, write, read)
 	s.addLine(s.read(read), ": ", s.label(write), " appended ", s.written(write), " to a list with the ",
 		s.written(aborted), " of ", s.label(aborted), ", which failed")
 }
 
 func (s *anomalyExplainer) duplicate(read int, e *anomalyElement) {
-	const sentence = "a list has an element more often than it was appended"
+	const sentence = "a list contains an element more often than it was appended"
 	if e.op != None {
 		s.begin(sentence, e.op)
 	}
@@ -35,18 +35,18 @@ func (s *anomalyExplainer) duplicate(read int, e *anomalyElement) {
 }
 
 func (s *anomalyExplainer) future(read, write int) {
-	s.begin("a transaction read what it wrote only later", read, write)
+	s.begin("a transaction read one of its own later writes", read, write)
 	s.addLine(s.read(read), " before it ", s.wrote(write))
 }
 
 func (s *anomalyExplainer) intermediate(read, write, next int) {
-	s.begin("a transaction read a state from the middle of another one", write, next, read)
+	s.begin("a transaction read an intermediate state of another transaction", write, next, read)
 	s.addLine(s.read(read), ", as it was after ", s.label(write), " ", s.wrote(write), " and before it ", s.wrote(next))
 }
 
 // missedOwnWrites explains a read that does not reflect the earlier writes of its own transaction.
 func (s *anomalyExplainer) missedOwnWrites(read int, own []int) {
-	s.begin("a transaction did not see its own writes as it made them", append(slices.Clone(own), read)...)
+	s.begin("a transaction's read does not reflect its own earlier writes", append(slices.Clone(own), read)...)
 	if s.ops[read].Kind != ReadList {
 		s.addLine(s.read(read), " after it ", s.wrote(own[0]))
 		return
@@ -55,7 +55,7 @@ func (s *anomalyExplainer) missedOwnWrites(read int, own []int) {
 	for _, i := range own {
 		appended += " " + s.written(i)
 	}
-	s.addLine(s.read(read), ", which does not end with what it had appended:", appended)
+	s.addLine(s.read(read), ", which does not end with its own appends:", appended)
 }
 
 func (s *anomalyExplainer) unrepeatable(first, second int) {
@@ -65,7 +65,7 @@ func (s *anomalyExplainer) unrepeatable(first, second int) {
 }
 
 func (s *anomalyExplainer) forked(first, second int) {
-	s.begin("two reads of a list fit no one order of its appends", first, second)
+	s.begin("two reads of a list disagree about the order of its appends", first, second)
 	at, a, b := s.markDifference(first, second)
 	s.addLine("element ", decimal(int64(at+1)), " of ", s.key(first), " is ", anomalyText(a), " for ", s.label(first),
 		" and ", anomalyText(b), " for ", s.label(second))
@@ -85,7 +85,7 @@ func (s *anomalyExplainer) markDifference(first, second int) (at int, a, b strin
 }
 
 func (s *anomalyExplainer) reordered(read, first, second int) {
-	s.begin("a list does not have the appends of a transaction in their order", first, second, read)
+	s.begin("a list has the appends of a transaction out of order", first, second, read)
 	s.addLine(s.read(read), ", with no ", s.written(first), " before ", s.written(second), ", but ",
 		s.label(first), " appended ", s.written(first), " first")
 }
@@ -99,14 +99,14 @@ func (s *anomalyExplainer) lost(read, write, otherRead, otherWrite int) {
 // cycle explains a dependency cycle between transactions.
 func (s *anomalyExplainer) cycle(class adya.Class, cycle []adya.Step) {
 	sentence := [...]string{
-		adya.G0:           "transactions wrote in an order that contradicts itself",
+		adya.G0:           "the order of the transactions' writes has a cycle",
 		adya.G1c:          "a transaction read from one that comes after it",
 		adya.GSingle:      "a transaction missed a write of one that comes before it",
-		adya.GNonadjacent: "transactions saw the writes of others in orders that contradict each other",
-		adya.G2:           "transactions missed each other's writes, so that none of them can be the first",
+		adya.GNonadjacent: "transactions saw other transactions' writes in contradictory orders",
+		adya.G2:           "transactions missed each other's writes, so none of them can be first",
 	}[class.Shape] + [...]string{
-		adya.Process: ", if sessions and tokens count",
-		adya.Time:    ", if real time counts",
+		adya.Process: ", given session order and tokens",
+		adya.Time:    ", given real-time order",
 	}[class.Reach]
 	cycle = s.shorten(cycle)
 	for _, step := range cycle {
@@ -117,7 +117,7 @@ func (s *anomalyExplainer) cycle(class adya.Class, cycle []adya.Step) {
 		}[step.Kind]
 		s.edges = append(s.edges, Edge{From: step.From, To: step.To, Kind: kind, Read: None})
 	}
-	s.addLine("each has to come before the next, and the last is the first:")
+	s.addLine("each must precede the next, which forms a cycle:")
 	s.arrows(cycle)
 }
 
@@ -144,14 +144,14 @@ func (s *anomalyExplainer) shorten(cycle []adya.Step) []adya.Step {
 // alternatives explains writes whose order is unknown, where every order closes one of the given cycles. The anomaly
 // has no Edges, because no single cycle is certain.
 func (s *anomalyExplainer) alternatives(cases [][]adya.Step) {
-	const sentence = "in whichever order some transactions wrote a key, one missed a write that comes before it"
+	const sentence = "in every order of some writes to a key, a transaction missed a write that precedes it"
 	told := cases[:min(len(cases), anomalyShown)]
 	for _, step := range slices.Concat(told...) {
 		s.begin(sentence, step.From, step.To)
 	}
 	for i, cycle := range told {
 		if i == 0 {
-			s.addLine("no read shows that order, and each one closes a cycle; either")
+			s.addLine("no read reveals that order, and every order closes a cycle; either")
 		} else {
 			s.addLine("or")
 		}

@@ -279,9 +279,9 @@ func (s *anomalyExplainer) why(step adya.Step) string {
 		sent, _ := s.times(s.transactions[s.owner[to]])
 		scale := s.timeScale()
 		if scale.Counts {
-			return s.label(from) + " was answered before " + s.label(to) + " was sent"
+			return s.label(from) + " returned before " + s.label(to) + " was sent"
 		}
-		return s.label(from) + " was answered at " + scale.Text(returnedAt) + ", before " + s.label(to) +
+		return s.label(from) + " returned at " + scale.Text(returnedAt) + ", before " + s.label(to) +
 			" was sent at " + scale.Text(sent)
 	case adya.Supposed:
 	}

@@ -55,8 +55,8 @@ func (x *anomalyFinder) addRealTimeEdges() {
 	}
 	x.graph.Order(adya.RealTime, spans)
 	if untimed > 0 {
-		x.result.realTimeReason = "no anomaly was found, but the history lacks the times of " +
-			plural(untimed, "transaction") + "; record when each was sent and answered"
+		x.result.realTimeReason = "no anomaly was found, but times are missing for " +
+			plural(untimed, "transaction") + "; record the start and end time of each"
 	}
 }
 

@@ -29,7 +29,7 @@ func TestMalformedHistories(t *testing.T) {
 		"outcome 5":             func(op *Operation) { op.Outcome = 5 },
 		"has no condition":      func(op *Operation) { op.Outcome = Unmet },
 		"without a version":     func(op *Operation) { op.Version = "" },
-		"a version of its own":  func(op *Operation) { op.Session = 2 },
+		"a unique version":      func(op *Operation) { op.Session = 2 },
 		"as operation 0 does":   func(op *Operation) { op.Kind = Delete },
 		"creates version \"1\"": func(op *Operation) { op.Outcome = Indeterminate },
 	} {

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrForeign is returned by Explain if the history is not the one that the verdict was computed for.
-var ErrForeign = errors.New("checker: the verdict is about another history; pass the one that was checked")
+var ErrForeign = errors.New("checker: the verdict belongs to a different history; pass the one that was checked")
 
 // Explain writes a description of the verdict: the violated guarantee, the operations involved, and the reason for
 // each edge. h must be the history that was checked. The error is ErrForeign or the writer's error.
@@ -61,7 +61,7 @@ func (v Verdict) explainViolation(b *strings.Builder, h History) {
 		v.explainTransactions(b, h)
 	}
 	if v.Guessed {
-		b.WriteString("  Other writes fit what was read here, too. Each of them leads to a violation as well.\n")
+		b.WriteString("  Other writes also match these reads, and each of them leads to a violation too.\n")
 	}
 }
 
@@ -97,9 +97,9 @@ func (v Verdict) explainPlain(b *strings.Builder, s describer) {
 		explainThinAir(b, s, v.Read)
 		return
 	case CyclicCO:
-		b.WriteString("  an operation comes before itself; each arrow follows from what the sessions did and read:\n")
+		b.WriteString("  an operation precedes itself; each arrow follows from session order or from a read:\n")
 	case CyclicCF:
-		b.WriteString("  no order of the writes suits every session: each has to come before the next, and the last is the first:\n")
+		b.WriteString("  no order of the writes satisfies every session: each must precede the next, which forms a cycle:\n")
 	default:
 		b.WriteString("  " + v.summary(s) + ":\n")
 	}
@@ -153,7 +153,7 @@ func explainThinAir(b *strings.Builder, s describer, r int) {
 		}
 		switch {
 		case other.Outcome == Failed && other.Version == op.Version:
-			b.WriteString("    session " + s.name(i) + " sent it" + s.source(i, "to") + ", and was told that it surely failed\n")
+			b.WriteString("    session " + s.name(i) + " sent it" + s.source(i, "to") + ", but that write failed\n")
 		case other.Outcome == Indeterminate && other.Version == "":
 			b.WriteString("    session " + s.name(i) + " sent a " + other.Kind.String() + " of " + clip(op.Key) + s.source(i, "to") +
 				" whose outcome and version it never learned; if that is the one, record the version\n")

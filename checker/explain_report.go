@@ -75,8 +75,8 @@ func (r Report) explainAnomaly(b *strings.Builder, a Anomaly) {
 	switch {
 	case r.Status() != Holds:
 	case a.Name == "lost-update":
-		b.WriteString("  This is legal: neither session had seen the other's write, and what was judged makes no write\n" +
-			"  wait for another. A compare-and-set prevents it, if the store decides that in one place.\n")
+		b.WriteString("  This is legal: neither session had seen the other's write, and no checked level makes one write\n" +
+			"  wait for another. A compare-and-set prevents it, if the store evaluates it in one place.\n")
 	default:
 		b.WriteString("  This is legal: only a stronger level forbids it.\n")
 	}

@@ -67,17 +67,17 @@ func (v Verdict) explainTransactions(b *strings.Builder, h History) {
 func (t transactionExplainer) summary(v Verdict) string {
 	switch {
 	case v.Rule == CyclicCO && len(v.Edges) == 1:
-		return t.names[v.Edges[0].To] + " read what it wrote only later"
+		return t.names[v.Edges[0].To] + " read one of its own later writes"
 	case v.Rule == CyclicCO:
-		return "each of these has to come before the next, and the last before the first"
+		return "each of these must precede the next, and the last must precede the first"
 	case v.Guarantee == FracturedRead && v.Rule == CyclicCF:
-		return t.names[v.Edges[len(v.Edges)-1].Read] + " saw only a part of another transaction, in any order of the writes"
+		return t.names[v.Edges[len(v.Edges)-1].Read] + " saw only part of another transaction, in any order of the writes"
 	case v.Guarantee == NonRepeatableRead && v.Rule == CyclicCF:
 		return t.names[v.Edges[len(v.Edges)-1].Read] + " read one key twice, and got two versions"
 	case v.Rule == CyclicCF:
-		return "no order of the writes suits all reads"
+		return "no order of the writes satisfies all reads"
 	case v.Rule == CyclicHB:
-		return "no order of the writes suits the reads of session " + t.name(v.Edges[len(v.Edges)-1].Read)
+		return "no order of the writes satisfies the reads of session " + t.name(v.Edges[len(v.Edges)-1].Read)
 	}
 	return t.names[v.Read] + " " + t.performed(v.Read) + ", although it had to see that " + t.names[v.Newer] + " " +
 		t.performed(v.Newer)
@@ -120,7 +120,7 @@ func (t transactionExplainer) why(e Edge) string {
 	case Initial:
 		return "every key holds nothing at first; " + to + " " + t.performed(e.To)
 	case SessionOrder:
-		return "session " + t.name(e.To) + " did them in this order"
+		return "session " + t.name(e.To) + " ran them in this order"
 	case Handed:
 		return to + " was sent with the token that " + from + " got"
 	case ListOrder:

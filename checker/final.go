@@ -30,13 +30,13 @@ const (
 func (c Cause) String() string {
 	switch c {
 	case HoldsNothing:
-		return "nothing is left"
+		return "the key is absent"
 	case UnknownVersion:
-		return "nobody wrote what is left"
+		return "the final version was never written"
 	case CausallyOlder:
-		return "what is left is causally older"
+		return "the final version is causally older"
 	case LowerStamp:
-		return "what is left has a lower stamp"
+		return "the final version has a lower stamp"
 	}
 	return "unknown cause"
 }
@@ -91,7 +91,7 @@ func CheckNothingLost(history History, final []Final) (Losses, error) {
 	case c.graph == nil:
 		return Losses{Reason: c.refusal.Reason}, nil
 	case c.graph.broken != nil:
-		return Losses{Reason: "a read returned a version that nobody wrote; see the verdict on causal consistency"}, nil
+		return Losses{Reason: "a read returned a version that was never written; see the verdict on causal consistency"}, nil
 	case len(c.graph.cycles) > 0:
 		return Losses{Reason: "the causal order has a cycle; see the verdict on causal consistency"}, nil
 	}

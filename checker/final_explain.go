@@ -20,7 +20,7 @@ func (l Losses) Explain(w io.Writer, h History) error {
 		}
 		b.WriteString("whether a write was lost is undecided: " + reason + "\n")
 	case Violated:
-		b.WriteString("the final state is not what the writes demand: " + plural(len(l.Losses), "key") + "\n\n")
+		b.WriteString("the final state contradicts the writes: " + plural(len(l.Losses), "key") + "\n\n")
 		for i, loss := range l.Losses {
 			if i == maxShown {
 				b.WriteString("  … and " + decimal(int64(len(l.Losses)-i)) + " more\n")
@@ -64,7 +64,7 @@ func (l Loss) explain(b *strings.Builder, h History) {
 	if stamp := h.Operations[l.Lost].Stamp; l.Cause == LowerStamp && !stamp.IsZero() {
 		b.WriteString(", stamp " + stamp.String())
 		if !l.Final.Stamp.IsZero() {
-			b.WriteString("; what is left has " + l.Final.Stamp.String())
+			b.WriteString("; the final version has " + l.Final.Stamp.String())
 		}
 	}
 	if l.Observer != None {

@@ -96,11 +96,11 @@ func (x *index) validate(i int) error {
 	op := &x.history.Operations[i]
 	switch {
 	case op.Session < 0 || op.Session > len(x.history.Operations)+1<<16:
-		return x.malformed(i, "session number %d; number the sessions from 0 without large gaps", op.Session)
+		return x.malformed(i, "invalid session number %d; number the sessions from 0 without large gaps", op.Session)
 	case op.Kind < Read || op.Kind > ReadList:
-		return x.malformed(i, "kind %d; use Read, Write, Delete, Swap, Append or ReadList", op.Kind)
+		return x.malformed(i, "invalid kind %d; use Read, Write, Delete, Swap, Append or ReadList", op.Kind)
 	case op.Outcome < Acknowledged || op.Outcome > Unmet:
-		return x.malformed(i, "outcome %d; use Acknowledged, Indeterminate or Failed", op.Outcome)
+		return x.malformed(i, "invalid outcome %d; use Acknowledged, Indeterminate or Failed", op.Outcome)
 	case op.Outcome == Unmet && op.Kind != Swap:
 		return x.malformed(i, "a %s has no condition that could be unmet", op.Kind)
 	case op.Version == "" && op.Outcome == Acknowledged && op.Kind.Writes() && (op.Kind != Delete || x.history.Exact):

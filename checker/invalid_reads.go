@@ -32,11 +32,11 @@ func (g *graph) impossible(l *link) Verdict {
 		case origin == read:
 			v.Story = did + ", which has an element twice"
 		case g.is(l.origin, writing):
-			v.Story = did + ", which has the appends of one transaction in another order, or only the later ones:\n  session " +
+			v.Story = did + ", which has the appends of one transaction out of order, or only the later ones:\n  session " +
 				s.name(origin) + " " + s.performed(origin) + s.place(origin) + " before its next append"
 		default:
 			v.Story = did + ", and session " + s.name(origin) + " " + s.performed(origin) + s.place(origin) +
-				": neither list begins with the other"
+				": neither list is a prefix of the other"
 		}
 	default:
 		g.unwritten(&v, read, did)
@@ -69,7 +69,7 @@ func (g *graph) unwritten(v *Verdict, read int, did string) {
 	default:
 		v.Guarantee = DirtyRead
 		v.Story = did + ", which its writer never committed:\n  session " + s.name(failed) + " " + s.performed(failed) +
-			s.place(failed) + ", and was told that it surely failed"
+			s.place(failed) + ", but that write failed"
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 func Judge(history History, options Options) (Report, error) {
 	for _, level := range options.Levels {
 		if !slices.Contains(Levels(), level) {
-			return Report{}, fmt.Errorf("%w: there is no level %d", ErrMalformed, level)
+			return Report{}, fmt.Errorf("%w: unknown level %d", ErrMalformed, level)
 		}
 	}
 	c, err := newCheck(history, options.Limits)
@@ -83,7 +83,7 @@ func (j *levelChecker) decide(level Level) Verdict {
 	case j.index == nil:
 		v = j.refusal
 	case level == Linearizable && j.options.Linearizer == nil:
-		v = undecided("it takes porcupine; set Options.Linearizer to Judge of package checker/linear")
+		v = undecided("Options.Linearizer is nil; set it to Judge of package checker/linear")
 	case level == Linearizable:
 		v = j.options.Linearizer(j.history, j.limits)
 	case level >= SnapshotIsolation:
@@ -166,7 +166,7 @@ type T interface {
 func Check(t T, history History, levels ...Level) bool {
 	t.Helper()
 	if !slices.ContainsFunc(history.Operations, func(op Operation) bool { return op.Outcome == Acknowledged }) {
-		t.Errorf("the history has no acknowledged operation, so it shows nothing")
+		t.Errorf("the history has no acknowledged operation, so there is nothing to check")
 		return false
 	}
 	if len(levels) == 0 {

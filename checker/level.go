@@ -103,5 +103,5 @@ func ParseLevel(name string) (Level, error) {
 	}[wanted]; known {
 		return l, nil
 	}
-	return 0, fmt.Errorf("%.40q is no level; the levels are %s", name, strings.Join(names, ", "))
+	return 0, fmt.Errorf("unknown level %.40q; the levels are %s", name, strings.Join(names, ", "))
 }

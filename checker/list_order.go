@@ -30,7 +30,7 @@ func newListOrders(x *index) *listOrders {
 			return nil
 		case op.Kind == Append && x.versions.duplicates[i] != nil:
 			x.unsupported = x.locate(int(i)) + " and " + x.locate(int(x.versions.duplicates[i][1])) + " append " +
-				clip(op.Version) + " to " + clip(op.Key) + "; give every append an element of its own"
+				clip(op.Version) + " to " + clip(op.Key) + "; give every append a unique element"
 			return nil
 		case op.Kind == ReadList:
 			if r := o.longest[key]; r == None || len(op.List.encoded) > len(x.history.Operations[r].List.encoded) {

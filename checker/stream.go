@@ -114,7 +114,7 @@ func (s *Stream) validate(op *Operation) error {
 	case err != nil:
 		_, problem, _ = strings.Cut(err.Error(), "operation 0: ")
 	case op.Session < 0 || op.Session > math.MaxInt32:
-		problem = fmt.Sprintf("session number %d; number the sessions from 0", op.Session)
+		problem = fmt.Sprintf("invalid session number %d; number the sessions from 0", op.Session)
 	case c.continues(op) && c.outcome != op.Outcome:
 		problem = fmt.Sprintf("it is %s, but its transaction is %s; a transaction has one outcome", op.Outcome, c.outcome)
 	default:
@@ -236,14 +236,14 @@ func (s *Stream) makeRoom(op *Operation) (err error) {
 	}
 	switch here := locate(op, s.total); {
 	case s.found != nil && s.Exact:
-		s.stop("the check stopped at a violation before " + here + ", which a later write took back; " + s.advice())
+		s.stop("the check stopped at a violation before " + here + ", which a later write retracted; " + s.advice())
 		return nil
 	case s.lists:
-		s.stop("lists are decided only while the history fits, which it does not at " + here + "; " + s.advice())
+		s.stop("lists are decided only while the whole history fits in memory, which it does not at " + here + "; " + s.advice())
 		return nil
 	case s.proofFailure == "":
 		if s.proofFailure = reason; s.found != nil {
-			s.proofFailure = "a write took back a violation before " + here + ", but came too late for a proof; " + s.advice()
+			s.proofFailure = "a write retracted a violation before " + here + ", but came too late for a proof; " + s.advice()
 		}
 		s.orphan, err = s.findViolation(findOrphan)
 	}
@@ -298,9 +298,9 @@ func (s *Stream) tooFar(what string) string {
 func (s *Stream) tooMuch(op *Operation) string {
 	what := "the keys and the sessions"
 	if s.mostlyText() || int64(op.textBytes()) > s.room/8 {
-		what = "the values, which are large,"
+		what = "the large values"
 	}
-	return "at " + locate(op, s.total) + " " + what + " no longer fit into the stream; " + s.advice()
+	return "at " + locate(op, s.total) + " " + what + " exceed the stream's memory; " + s.advice()
 }
 
 // report assembles the verdicts of a stream that has evicted operations.
@@ -312,7 +312,7 @@ func (s *Stream) report(found *finding) Report {
 		case found != nil:
 			v = found.verdict(level)
 		case !CausalConvergence.Implies(level):
-			v = undecided("a stream decides it only while the history fits; " + s.advice())
+			v = undecided("a stream decides it only while the whole history fits in memory; " + s.advice())
 		case s.proofFailure != "":
 			v = undecided(s.proofFailure)
 		}

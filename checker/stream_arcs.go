@@ -91,7 +91,7 @@ func (p *proof) conflicts() {
 	})
 	if !ok {
 		p.outOfMemory = true
-		p.fail("too many sessions are alive at a time for the stream; raise Limits.Bytes")
+		p.fail("too many sessions are active at a time for the stream; raise Limits.Bytes")
 	}
 }
 

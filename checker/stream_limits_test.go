@@ -63,7 +63,7 @@ func TestStreamTakesSmallerStepsIfTheCheckIsTooLarge(t *testing.T) {
 }
 
 func TestStreamOfLargeValues(t *testing.T) {
-	for keys, want := range map[int]string{10: "", 2000: "the values"} {
+	for keys, want := range map[int]string{10: "", 2000: "the large values"} {
 		var ops []checker.Operation
 		for i := range 3000 {
 			value := fmt.Sprint(i, strings.Repeat("v", 4000))

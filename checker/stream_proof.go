@@ -84,7 +84,7 @@ func (s *Stream) settle() (reason string, err error) {
 func (s *Stream) prove(n, tail int) (*proof, error) {
 	p := &proof{stream: s, first: int32(len(s.settled)), places: s.places}
 	if s.lists {
-		return p.fail("lists are decided only while the history fits; " + s.advice()), nil
+		return p.fail("lists are decided only while the whole history fits in memory; " + s.advice()), nil
 	}
 	for i := n; i < len(s.marks); i++ {
 		if s.marks[i].settled {
@@ -255,7 +255,7 @@ func (p *proof) place(stuck map[int32]bool, tail int) {
 		for i := range p.operationsOf(p.of[n]) {
 			if length++; len(stuck) > 0 && stuck[i] {
 				p.reason = s.locate(i) +
-					" depends on a write that the stream has forgotten, or that has not arrived in time; " + s.advice()
+					" depends on a write that the stream has evicted, or that has not arrived in time; " + s.advice()
 				return
 			}
 			if int(i) >= len(p.key)-tail || len(unfinished) > 0 && unfinished[s.operations[i].Transaction] {
@@ -326,7 +326,7 @@ func (p *proof) recordAssumptions() {
 	s.evictions.search(names)
 	for _, l := range loans {
 		if l.read != None && !s.assumedAbsent[l.name] && (names[l.name].count > 0 || s.evictions.mayHaveDropped(l.name)) {
-			p.fail(s.tooFar("a write that fits " + s.locate(l.read) + " may have arrived"))
+			p.fail(s.tooFar("a write that matches " + s.locate(l.read) + " may have arrived"))
 			return
 		}
 		if l.read != None && !p.claim(l.read, l.name) {

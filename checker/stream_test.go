@@ -142,7 +142,7 @@ func TestStreamRefusesWhatIsMalformed(t *testing.T) {
 	for text, want := range map[string]string{
 		"…; A write x -": "operation 200: acknowledged write",
 		"…; A write x 1 tx=1; A write y 1 tx=1 failed": "operation 201: it is failed",
-		"exact; …; A write x 1; A write x 1":           "a version of its own",
+		"exact; …; A write x 1; A write x 1":           "a unique version",
 	} {
 		h := padded(text, 200)
 		s := checker.NewStream(checker.Options{Limits: checker.Limits{Operations: 80}})

@@ -104,8 +104,8 @@ func (x *index) unattributedReason() string {
 	read := x.unattributed[0]
 	_, write := x.unversioned.fitting(x, read)
 	op := &x.history.Operations[read]
-	return "nobody can tell whether version " + clip(op.wanted()) + " of " + clip(op.Key) + " (" + x.locate(int(read)) +
-		") is that of the write without an answer (" + x.locate(int(write)) + "); record the value of writes and reads"
+	return "cannot determine whether version " + clip(op.wanted()) + " of " + clip(op.Key) + " (" + x.locate(int(read)) +
+		") was created by the write of unknown outcome (" + x.locate(int(write)) + "); record the value of writes and reads"
 }
 
 // tooFewWrites completes the verdict on a read that is refuted because more versions were read than written, and
@@ -138,9 +138,9 @@ func (x *index) tooFewWrites(v *Verdict, read int32, did string) bool {
 	if id.text != "" {
 		with = " with the value \"" + clip(id.text) + "\""
 	}
-	v.Story = did + ", but the writes are too few to have created version " +
+	v.Story = did + ", but there are too few writes to have created version " +
 		clip(x.history.Operations[read].wanted()) + ":\n  " +
-		plural(len(u.reads[id]), "version") + with + " were read that no write names" + list(u.reads[id]) +
-		",\n  and only " + plural(len(writes), "write") + " without an answer can have created one" + list(writes)
+		plural(len(u.reads[id]), "version") + with + " were read that no write has" + list(u.reads[id]) +
+		",\n  and only " + plural(len(writes), "write") + " of unknown outcome can have created one" + list(writes)
 	return true
 }

@@ -32,7 +32,7 @@ const (
 	CyclicCO                        // session order and reads-from form a cycle
 	WriteCOInitRead                 // a read of nothing, with a write of the key in its causal past
 	WriteCORead                     // a read of a version that its causal past had overwritten
-	CyclicCF                        // no order of the writes suits all reads
+	CyclicCF                        // no order of the writes satisfies all reads
 )
 
 // The patterns of other levels, of transactions and of lists.

@@ -95,7 +95,7 @@ func (v *versions) add(x *index, write int32) error {
 	case first == None:
 		*entry = h<<32 | uint64(write+1)
 	case exact:
-		return x.malformed(int(write), "it creates version %q of %q, as %s does; give every write a version of its own",
+		return x.malformed(int(write), "it creates version %q of %q, as %s does; give every write a unique version",
 			clip(op.Version), clip(op.Key), x.locate(int(first)))
 	case v.duplicates[first] == nil:
 		v.duplicates = put(v.duplicates, first, []int32{first, write})

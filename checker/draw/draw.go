@@ -132,7 +132,7 @@ func diagram(h checker.History, wit witness) (*picture.Diagram, error) {
 	d := &picture.Diagram{Verdict: wit.headline, Story: wit.story, Points: make([]picture.Point, len(s.shown))}
 	lines := make(map[int]int) // by session; those of the witness come first
 	for _, i := range slices.Concat(s.steps, s.shown) {
-		session, name := checker.None, "at first"
+		session, name := checker.None, "initially"
 		if i != checker.None {
 			session = h.Operations[i].Session
 			name = sessionName(h, session)
@@ -152,9 +152,9 @@ func diagram(h checker.History, wit witness) (*picture.Diagram, error) {
 			d.Arrows = append(d.Arrows, a)
 		}
 	}
-	order := "in an order in which reads follow their writes"
+	order := "ordered so that reads follow their writes"
 	if place(d, h, s.shown) {
-		order = "in the order of their times, not to scale"
+		order = "ordered by their times, not to scale"
 	}
 	shown := len(s.shown)
 	if s.shown[0] == checker.None {

@@ -52,8 +52,8 @@ A read z = 1: step 0, group 0, skipped 2
 B delete y: step 1, group 6, skipped 0
 A read twice = 1: step 0, group 0, skipped 0
 A read x = 1: step 3, group 0, skipped 0
-y has to be older than x = 1: strong true
-y hands its token to x = 1: strong true
+y must be older than x = 1: strong true
+y passes its token to x = 1: strong true
 x = 1 is read by x = 1: strong true
 z = 1 is read by z = 1: strong false
 `

@@ -19,13 +19,13 @@ func reason(kind checker.EdgeKind) (text string, concluded bool) {
 	case checker.ReadsFrom:
 		return "is read by", false
 	case checker.Conflict:
-		return "has to be older than", true
+		return "must be older than", true
 	case checker.Initial:
 		return "comes before", false
 	case checker.Handed:
-		return "hands its token to", false
+		return "passes its token to", false
 	case checker.ListOrder:
-		return "is in the list before", true
+		return "is appended before", true
 	case checker.Missed:
 		return "misses", true
 	case checker.RealTime:
@@ -56,7 +56,7 @@ func label(h checker.History, i int) picture.Point {
 	fact("List", op.List.String(), op.Kind == checker.ReadList)
 	fact("Outcome", op.Outcome.String(), true)
 	fact("Sent", instant(op.Invoked), op.Invoked != 0 || op.Returned != 0)
-	fact("Answered", instant(op.Returned), op.Returned != 0 && !p.Unsure)
+	fact("Returned", instant(op.Returned), op.Returned != 0 && !p.Unsure)
 	fact("Node", op.Node, op.Node != "")
 	fact("After token", op.After, op.After != "")
 	fact("Token", op.Token, op.Token != "")

@@ -95,7 +95,7 @@ func (a *adapter) lose(what, remedy string) bool {
 	if a.lost == "" {
 		a.lost = what
 	}
-	a.remarks = append(a.remarks, "the format "+string(a.format)+" cannot say "+what+"; "+remedy)
+	a.remarks = append(a.remarks, "the format "+string(a.format)+" cannot represent "+what+"; "+remedy)
 	return a.change
 }
 
@@ -127,12 +127,12 @@ func (a *adapter) renumber() {
 
 func (a *adapter) fitFailures() {
 	failed := func(op *checker.Operation) bool { return op.Outcome == checker.Failed }
-	if !a.failures && a.has(failed) && a.lose("failed operations", "they are left out") {
+	if !a.failures && a.has(failed) && a.lose("failed operations", "they are dropped") {
 		a.renumber()
 		a.h.Operations = slices.DeleteFunc(a.h.Operations, func(op checker.Operation) bool { return failed(&op) })
 	}
 	joined := func(op *checker.Operation) bool { return failed(op) && op.Transaction != 0 }
-	if a.format == Plume && a.has(joined) && a.lose("which failed operations were a transaction", "each stands alone") {
+	if a.format == Plume && a.has(joined) && a.lose("failed transactions", "their operations are written separately") {
 		a.each(func(op *checker.Operation) {
 			if failed(op) {
 				op.Transaction = 0
@@ -144,7 +144,7 @@ func (a *adapter) fitFailures() {
 func (a *adapter) fitDetails() {
 	deletes := func(op *checker.Operation) bool { return op.Kind == checker.Delete }
 	if a.format != JSONLines && a.h.Exact && a.has(deletes) &&
-		a.lose("that a read of nothing is one of the initial state", "it may then be one of any deletion") {
+		a.lose("that an empty read saw the initial state", "it may now match any deletion") {
 		a.h.Exact = false
 	}
 	if a.details {
@@ -154,16 +154,16 @@ func (a *adapter) fitDetails() {
 		name  string
 		field func(*checker.Operation) *string
 	}{
-		{"values beside versions", func(op *checker.Operation) *string { return &op.Value }},
-		{"the nodes that answered", func(op *checker.Operation) *string { return &op.Node }},
+		{"values in addition to versions", func(op *checker.Operation) *string { return &op.Value }},
+		{"node names", func(op *checker.Operation) *string { return &op.Node }},
 		{"notes", func(op *checker.Operation) *string { return &op.Note }},
 	} {
 		if a.has(func(op *checker.Operation) bool { return *detail.field(op) != "" }) &&
-			a.lose(detail.name, "they are left out") {
+			a.lose(detail.name, "they are dropped") {
 			a.each(func(op *checker.Operation) { *detail.field(op) = "" })
 		}
 	}
-	if a.has(func(op *checker.Operation) bool { return !op.Stamp.IsZero() }) && a.lose("stamps", "they are left out") {
+	if a.has(func(op *checker.Operation) bool { return !op.Stamp.IsZero() }) && a.lose("stamps", "they are dropped") {
 		a.each(func(op *checker.Operation) { op.Stamp = checker.Stamp{} })
 	}
 }
@@ -173,7 +173,7 @@ func (a *adapter) fitTimes() {
 		return
 	}
 	if !a.kinds {
-		if a.lose("times", "they are left out") {
+		if a.lose("times", "they are dropped") {
 			a.each(func(op *checker.Operation) { op.Invoked, op.Returned = 0, 0 })
 		}
 		return
@@ -184,14 +184,14 @@ func (a *adapter) fitTimes() {
 		spans[node[0]] = a.span(node)
 	}
 	a.setTimes(nodes, spans, "times within a transaction, or a start without an end",
-		"it gets its first and its last one")
+		"the earliest and the latest time are used")
 	if a.format != JepsenLog {
 		return
 	}
 	events := moments(a.h, nodes, false)
 	if separates(a.h, events) {
-		a.lose("that several sessions were answered and went on at one time",
-			"they get an order, so a level of real time that held may now be violated")
+		a.lose("several sessions that each get a response and send a request at the same time",
+			"they are put in an order, so a real-time level that held may now be violated")
 	}
 	var n int64
 	for _, m := range events {
@@ -203,7 +203,7 @@ func (a *adapter) fitTimes() {
 			span[1] = n
 		}
 	}
-	a.setTimes(nodes, spans, "times", "the order of the events stands for them")
+	a.setTimes(nodes, spans, "times", "the order of the events replaces them")
 }
 
 // span returns the first and the last time of a transaction.

@@ -76,7 +76,7 @@ func (p *cobraParser) step() error {
 		}
 		p.open, p.id = true, n[0]
 	case n[0] != p.id:
-		err := fmt.Errorf("expected the end of transaction %d, found that of %d", p.id, n[0])
+		err := fmt.Errorf("expected the end of transaction %d, found the end of %d", p.id, n[0])
 		return &Error{Offset: start, Err: err}
 	case letter == 'C':
 		p.end(checker.Acknowledged)

@@ -54,7 +54,7 @@ func (p *dbcopJSONParser) begin() error {
 	if p.wrapped = c == '{'; p.wrapped {
 		p.skip()
 		if found, err := p.findField("data"); err != nil || !found {
-			return cmp.Or(err, atLine(p.line, errors.New(`the object lacks the field "data" with the sessions`)))
+			return cmp.Or(err, atLine(p.line, errors.New(`the object has no field "data" with the sessions`)))
 		}
 	}
 	p.depth = 1

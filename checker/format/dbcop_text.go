@@ -38,7 +38,7 @@ func (p *dbcopTextParser) step() error {
 func (p *dbcopTextParser) transaction(text []byte) ([]byte, error) {
 	events, rest, closed := bytes.Cut(text[1:], []byte("]"))
 	if text[0] != '[' || !closed {
-		return nil, fmt.Errorf("%.100q is no transaction in brackets, as in [x:=1 y==2], nor a line of -", text)
+		return nil, fmt.Errorf("%.100q is neither a transaction in brackets, such as [x:=1 y==2], nor a line of -", text)
 	}
 	p.ops = p.ops[:0]
 	for event := range bytes.FieldsSeq(events) {

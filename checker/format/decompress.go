@@ -60,7 +60,7 @@ func (u *decompressor) explain(err error) error {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return truncatedIn("its " + u.name + " stream")
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
-		return fmt.Errorf("its zstd stream needs a window of more than %d MiB; unpack it", maxWindow>>20)
+		return fmt.Errorf("its zstd stream needs a window of more than %d MiB; decompress it first", maxWindow>>20)
 	}
 	return fmt.Errorf("its %s stream is damaged: %w", u.name, withoutPath(err))
 }

@@ -10,7 +10,7 @@ import (
 var (
 	// ErrCut is wrapped by the Error for an input that ends in the middle of a record or of a
 	// compressed stream. See Reader.AcceptCut.
-	ErrCut = errors.New("it is cut off")
+	ErrCut = errors.New("the input is truncated")
 
 	// ErrEmpty is the error for an input without operations.
 	ErrEmpty = errors.New("it has no operations")

@@ -63,7 +63,7 @@ func Parse(name string) (Format, error) {
 		}
 		names = append(names, string(known))
 	}
-	return "", fmt.Errorf("%.100q is no format; there are %s", name, words.List(names))
+	return "", fmt.Errorf("unknown format %.100q; the formats are %s", name, words.List(names))
 }
 
 // String returns the name.

@@ -43,7 +43,7 @@ var golden = []struct {
 			"a begin\na write x 2\na commit unknown\n",
 		want: "c: read x -; b: {read x 1} failed; a: {write x 1, write y 1}; a: {write x 2} indeterminate"},
 	{name: "a session in brackets", format: Text, content: "[1] write x 1\n", want: "[1]: write x 1"},
-	{name: "no line end", format: Text, content: "a write x 1", want: "a: write x 1", remark: "line 1 has no line end"},
+	{name: "no line end", format: Text, content: "a write x 1", want: "a: write x 1", remark: "line 1 has no newline"},
 
 	{name: "JSON lines", format: JSONLines,
 		content: `{"session":1,"op":"write","key":"x","value":5,"start":10,"end":"1us","type":"mine"}
@@ -56,7 +56,7 @@ var golden = []struct {
 `,
 		want: `1: write x 5 @10-1000; b: read x r1 ={a [1]} +t; b: read 😀 -; b: write x ""; ` +
 			"1: {append l 1 ^t, read list l [1] ^t} indeterminate; 1: {swap x >6, delete y -}",
-		remark: `the field "type" has no meaning there`},
+		remark: `the field "type" is unknown here`},
 
 	{name: "Elle's lists", format: EDN,
 		content: `; a comment with a verb: read
@@ -74,7 +74,7 @@ c"]}
 		want: "0: read list 1 [] @1-2; 1: read list 1 [7|8] @5-6; 0: {append 1 7 @4-7, " +
 			"read list 2 [] @4-7} indeterminate; " +
 			"2: append 1 8 @8-8 indeterminate",
-		remark: "1 event of the nemesis left out"},
+		remark: "1 event of the nemesis ignored"},
 	{name: "tagged", format: EDN,
 		content: `#jepsen.history.Op{:index 0, :time 5, :type :invoke, :process 3, :f :txn,
   :value [[:w :x 2] [:r :y nil]]}
@@ -121,7 +121,7 @@ c"]}
 			"INFO  jepsen.util - 0\t:invoke\t:cas\t[1 3]\nINFO  jepsen.util - 0\t:fail\t:cas\t[1 3]\t:refused\n",
 		want: "0: swap register 1>2 @1-3 unmet; 1: write register 4 @2-4 indeterminate; " +
 			"0: swap register 1>3 @5-6 failed",
-		remark: "1 line of the log without an event left out"},
+		remark: "1 line of the log without an event ignored"},
 	{name: "a table", format: JepsenLog,
 		content: "0\t:invoke\t:txn\t[[:append 1 2] [:r 1 nil]]\n0\t:ok\t:txn\t[[:append 1 2] [:r 1 [2]]]\n",
 		want:    "0: {append 1 2 @1-2, read list 1 [2] @1-2}"},
@@ -157,7 +157,7 @@ c"]}
 	{name: "Viper", format: Viper,
 		content: `{"value": [["r", 1, -77, false], ["w", 1, 2, true]]}` + "\n" +
 			`{"value": [["r", 1, 2, true], ["r", 1, 3, true]]}`,
-		want: "1: {read 1 -, write 1 2}; 1: {read 1 2, read 1 3}", remark: "1 value that nobody wrote"},
+		want: "1: {read 1 -, write 1 2}; 1: {read 1 2, read 1 3}", remark: "1 value never written"},
 }
 
 // packed returns numbers as 8 bytes each, and strings as they are.
@@ -204,7 +204,7 @@ func TestGolden(t *testing.T) {
 			t.Errorf("%s: the remarks lack %q:\n%s", test.name, test.remark, remarks)
 		}
 		h, err = readEach(iotest.OneByteReader(strings.NewReader(test.content)))
-		if test.whole && (err == nil || !strings.Contains(err.Error(), "has to be read whole")) ||
+		if test.whole && (err == nil || !strings.Contains(err.Error(), "must be read whole")) ||
 			!test.whole && (err != nil || brief(h) != test.want) {
 			t.Errorf("%s, as it arrives: %v\n got %s\nwant %s", test.name, err, brief(h), test.want)
 		}

@@ -51,17 +51,17 @@ func (j *jepsen) add(e *event) error {
 	outcome := checker.Acknowledged
 	switch {
 	case e.process.is("nemesis"):
-		j.out.count("event", "of the nemesis left out")
+		j.out.count("event", "of the nemesis ignored")
 		return nil
 	case e.kind.is("info"):
 		outcome = checker.Indeterminate
 	case e.kind.is("fail"):
 		outcome = checker.Failed
 	case !e.kind.is("ok") && !e.kind.is("invoke"):
-		return fmt.Errorf("the type of the event is %s; it has to be invoke, ok, fail or info", e.kind)
+		return fmt.Errorf("the type of the event is %s; it must be invoke, ok, fail or info", e.kind)
 	}
 	if e.process.isNil() {
-		j.out.warn("events without a process are taken as those of one session")
+		j.out.warn("events without a process are treated as one session")
 	}
 	session := j.out.session(e.process.name())
 	now, timed, err := j.clock(e, session)
@@ -95,7 +95,7 @@ func (j *jepsen) clock(e *event, session int) (now int64, timed bool, err error)
 		now, timed = j.events, true
 	case !e.time.isNil():
 		if now, timed = e.time.integer(); !timed {
-			return 0, false, fmt.Errorf("the time is %s; it has to be a whole number of nanoseconds", e.time)
+			return 0, false, fmt.Errorf("the time is %s; it must be a whole number of nanoseconds", e.time)
 		}
 	}
 	j.latest = max(j.latest, now)
@@ -128,7 +128,7 @@ func (j *jepsen) complete(e *event, session int, outcome checker.Outcome, now in
 	case outcome == checker.Failed && e.unmet && len(ops) == 1 && ops[0].Kind == checker.Swap:
 		outcome = checker.Unmet
 	case outcome == checker.Indeterminate:
-		j.out.count("request", "with an unknown outcome, which may have happened or not")
+		j.out.count("request", "with an unknown outcome, which may or may not have happened")
 	}
 	if r == nil {
 		j.out.count("completion", "without an invocation, and so without times")
@@ -147,7 +147,7 @@ func onlyWrites(ops []checker.Operation) bool {
 
 func (j *jepsen) setTimes(ops []checker.Operation, invoked, returned int64) {
 	if j.byOrder {
-		j.out.warn("the events have no times; their order stands for these, a nanosecond for each")
+		j.out.warn("the events have no times; their order is used instead, one nanosecond per event")
 	}
 	for i := range ops {
 		ops[i].Invoked, ops[i].Returned = invoked, returned
@@ -161,7 +161,7 @@ func (j *jepsen) abandon(session int) {
 	if r.timed {
 		j.setTimes(r.ops, r.time, max(r.time, j.latest))
 	}
-	j.out.count("request", "without an answer, which may have happened or not")
+	j.out.count("request", "without a completion, which may or may not have happened")
 	j.emit(r.ops, session, checker.Indeterminate)
 }
 
@@ -196,7 +196,7 @@ func (j *jepsen) settle(op *checker.Operation) {
 	if parts := j.joined[op.Key]; parts != nil && parts.appended {
 		list, unique := parts.split(op.Version)
 		if !unique {
-			j.out.count("get", "whose string fits the written values in several ways; one of these is taken")
+			j.out.count("get", "whose string can be split into the written values in several ways; one is chosen")
 		}
 		op.Kind, op.Version, op.List = checker.ReadList, "", list
 	} else if op.Version == "" && j.appends && !j.written[op.Key] {

@@ -26,7 +26,7 @@ func (p *eventParser) event() error {
 	c, err := p.peek()
 	switch {
 	case errors.Is(err, io.EOF) && p.closer != 0:
-		return atLine(p.line, truncatedIn(fmt.Sprintf("the events: %c has to follow", p.closer)))
+		return atLine(p.line, truncatedIn(fmt.Sprintf("the events: %c must follow", p.closer)))
 	case err != nil:
 		return err
 	case p.closer != 0 && c == p.closer:
@@ -50,7 +50,7 @@ func (p *eventParser) record() error {
 	case err != nil, v.isNil(): // #_ has discarded it
 		return err
 	case v.shape != mapping:
-		return atLine(v.line, fmt.Errorf("%s is no event such as {:type :ok, :f :read, :value 1, :process 0}", v))
+		return atLine(v.line, fmt.Errorf("%s is not an event such as {:type :ok, :f :read, :value 1, :process 0}", v))
 	}
 	e := event{
 		line: v.line, kind: v.field("type"), f: v.field("f"), value: v.field("value"), key: v.field("key"),
@@ -137,7 +137,7 @@ func (p *logParser) line(line []byte) error {
 	case p.in.unterminated && p.out.acceptCut:
 		return errUnterminated
 	case !ok && !p.table && !looksLikeEvent(line):
-		p.out.count("line", "of the log without an event left out")
+		p.out.count("line", "of the log without an event ignored")
 		return nil
 	case !ok, len(l.rest) == 0:
 		return fmt.Errorf("%.100q is not PROCESS :TYPE :FUNCTION VALUE, as in 0 :ok :read 3", line)
@@ -157,7 +157,7 @@ func (p *logParser) line(line []byte) error {
 	p.rest.rest, p.scanner.source, p.scanner.line = p.rest.buffer, &p.rest, p.in.line
 	var err error
 	if e.value, err = p.scanner.record(); err != nil {
-		return fmt.Errorf("%.100q is no value of EDN", l.rest)
+		return fmt.Errorf("%.100q is not a valid EDN value", l.rest)
 	}
 	// A cas that fails for another reason has an error, behind its value or in place of it.
 	e.unmet = e.kind.is("fail") && e.f.is("cas") && e.value.isSequence() && len(skipSpace(p.rest.rest)) == 0

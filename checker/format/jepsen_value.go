@@ -37,7 +37,7 @@ func isMicroVerb(v *value) bool { return v.is("r") || v.is("w") || v.is("append"
 // transaction reads [[:r key value] [:w key value] [:append key element] …].
 func (j *jepsen) transaction(v *value) ([]checker.Operation, error) {
 	if !v.isSequence() {
-		return nil, fmt.Errorf("the value of a transaction is %s; it has to be like [[:r 1 nil] [:w 2 3]]", v)
+		return nil, fmt.Errorf("the value of a transaction is %s; it must be like [[:r 1 nil] [:w 2 3]]", v)
 	}
 	ops := make([]checker.Operation, len(v.items))
 	for i := range ops {
@@ -56,7 +56,7 @@ func (j *jepsen) transaction(v *value) ([]checker.Operation, error) {
 			op.Kind, op.Version = checker.Read, j.out.version(content)
 		case verb.is("w") || verb.is("write"):
 			if content.isSequence() {
-				return nil, fmt.Errorf("%s writes a vector, whose reads would be taken for those of a list", step)
+				return nil, fmt.Errorf("%s writes a vector, whose reads would be mistaken for list reads", step)
 			}
 			setWrite(op, j.out.version(content))
 		case verb.is("append") && !content.isNil():
@@ -97,7 +97,7 @@ func (j *jepsen) single(op *checker.Operation, e *event, completion bool) error 
 		return nil
 	case op.Kind == checker.Swap:
 		if !content.isPair() || !content.item(1).isScalar() || !content.item(0).isScalar() && !content.item(0).isNil() {
-			return fmt.Errorf("the value of a cas is %s; it has to be [EXPECTED NEW] or [KEY [EXPECTED NEW]]", e.value)
+			return fmt.Errorf("the value of a cas is %s; it must be [EXPECTED NEW] or [KEY [EXPECTED NEW]]", e.value)
 		}
 		op.Expected, op.Version = j.out.version(content.item(0)), j.out.version(content.item(1))
 		return nil
@@ -169,6 +169,6 @@ func otherWorkload(finding, workload string) error {
 	if workload != "" {
 		finding += ", as in Jepsen's " + workload + " workload"
 	}
-	return errors.New(finding + "; only histories of registers and lists can be judged: " +
+	return errors.New(finding + "; only histories of registers and lists can be checked: " +
 		"txn, read, write, cas, get, put, append and delete")
 }

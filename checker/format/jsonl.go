@@ -52,10 +52,10 @@ func (p *jsonLinesParser) step() error {
 func (p *jsonLinesParser) header(record *value) error {
 	sessions, exact := record.field("sessions"), record.field("exact")
 	if sessions != nil && !sessions.isSequence() || exact != nil && !exact.isBool() || record.field("session") != nil {
-		return fmt.Errorf(`%s is no header such as {"sessions":["a","b"],"exact":false}`, record)
+		return fmt.Errorf(`%s is not a header such as {"sessions":["a","b"],"exact":false}`, record)
 	}
 	if p.begun && exact.is("true") != p.out.exact {
-		return errors.New(`"exact" has to come before the first operation`)
+		return errors.New(`"exact" must come before the first operation`)
 	}
 	p.out.exact = exact.is("true")
 	for i := 0; sessions.item(i) != nil; i++ {
@@ -78,7 +78,7 @@ func (p *jsonLinesParser) add(record *value) error {
 	}
 	if ops == nil {
 		if record.field("txn") != nil {
-			return errors.New(`"txn" goes with "ops": a transaction is one line, {"session":…,"ops":[…]}`)
+			return errors.New(`"txn" requires "ops": a transaction is one line, {"session":…,"ops":[…]}`)
 		}
 		if err := p.operation(&shared, record, "session", "outcome"); err != nil {
 			return err
@@ -97,7 +97,7 @@ func (p *jsonLinesParser) add(record *value) error {
 	for i := range ops.items {
 		item := &ops.items[i]
 		if item.field("outcome") != nil || item.field("session") != nil {
-			return errors.New(`a transaction has one "session" and one "outcome", which stand beside "ops"`)
+			return errors.New(`a transaction has one "session" and one "outcome", which belong next to "ops"`)
 		}
 		p.ops = append(p.ops, shared)
 		if err := p.operation(&p.ops[i], item); err != nil {
@@ -117,9 +117,9 @@ func (p *jsonLinesParser) number(op *checker.Operation, txn *value) error {
 		}
 		op.Transaction = p.out.transactions
 	} else if n, ok := txn.integer(); !ok || n == 0 || n < math.MinInt || n > math.MaxInt {
-		return fmt.Errorf(`"txn" is %s; it has to be a whole number other than 0`, txn)
+		return fmt.Errorf(`"txn" is %s; it must be a whole number other than 0`, txn)
 	} else if op.Transaction = int(n); op.Transaction == p.last[op.Session] {
-		return fmt.Errorf(`the session has just had "txn" %d; a transaction is one line`, n)
+		return fmt.Errorf(`the session's previous transaction also has "txn" %d; a transaction is one line`, n)
 	}
 	p.last[op.Session] = op.Transaction
 	return nil
@@ -129,7 +129,7 @@ func (p *jsonLinesParser) number(op *checker.Operation, txn *value) error {
 func (p *jsonLinesParser) operation(op *checker.Operation, record *value, read ...string) error {
 	verb, key := record.field("op"), record.field("key")
 	if !verb.isScalar() || kindNamed(string(verb.text)) == 0 {
-		return fmt.Errorf(`"op" is %s; it has to be read, write, delete, swap, append or list`, verb)
+		return fmt.Errorf(`"op" is %s; it must be read, write, delete, swap, append or list`, verb)
 	}
 	if !key.isScalar() {
 		return errors.New(`the field "key" is missing; it is a string or a number`)
@@ -153,11 +153,11 @@ func (p *jsonLinesParser) versions(op *checker.Operation, record *value) error {
 	acknowledged := op.Outcome == checker.Acknowledged
 	switch {
 	case op.Kind == checker.Read && version == nil && acknowledged:
-		return errors.New(`a read needs a "version" or a "value"; that is null if it found nothing`)
+		return errors.New(`a read needs a "version" or a "value"; use null if it found nothing`)
 	case (op.Kind == checker.Swap) != (expected != nil):
-		return errors.New(`a swap, and nothing else, has "expected"; that is null for nothing`)
+		return errors.New(`"expected" is required for a swap and not allowed otherwise; use null for an absent key`)
 	case op.Kind != checker.ReadList && list != nil, op.Kind == checker.ReadList && !list.isSequence() && acknowledged:
-		return errors.New(`the "op" list, and nothing else, has an array in "list"`)
+		return errors.New(`an array in "list" is required for the "op" list and not allowed otherwise`)
 	}
 	op.Version, op.Expected = p.out.version(version), p.out.version(expected)
 	if !content.isNil() {
@@ -173,20 +173,20 @@ func (p *jsonLinesParser) details(op *checker.Operation, record *value, read ...
 		name, v := &record.items[i], &record.items[i+1]
 		for j := 0; j < i && j < 64; j += 2 {
 			if name.isScalar() && record.items[j].is(string(name.text)) {
-				return fmt.Errorf("the field %s is there twice", name)
+				return fmt.Errorf("the field %s appears twice", name)
 			}
 		}
 		if slices.ContainsFunc(read, name.is) || v.isNil() {
 			continue
 		}
 		if name.is("stamp") && v.shape == atom { // as a number, 7.10 would be 7.1
-			return errors.New(`"stamp" is a string, such as "7.1"`)
+			return errors.New(`"stamp" must be a string, such as "7.1"`)
 		}
 		if at := slices.IndexFunc(detailNames, name.is); at >= 0 {
 			err = setDetail(op, detailNames[at]+"="+string(v.name()))
 		} else if field := name.String(); len(p.unknownFields) < maxUnknownFields && !slices.Contains(p.unknownFields, field) {
 			p.unknownFields = append(p.unknownFields, field)
-			p.out.warn("the field " + strconv.Quote(strings.Trim(field, `"`)) + " has no meaning there, and is left out")
+			p.out.warn("the field " + strconv.Quote(strings.Trim(field, `"`)) + " is unknown here, and is ignored")
 		}
 	}
 	return err

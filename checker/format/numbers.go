@@ -56,8 +56,8 @@ func (n *numbers) settle(op *checker.Operation) error {
 	switch {
 	case op.Outcome == checker.Failed:
 	case op.Kind == checker.Write && n.readZero[op.Key]:
-		return errors.New("0 is written after a read of 0 was taken for the initial state; " +
-			"this history has to be read whole, not as it arrives")
+		return errors.New("0 is written after a read of 0 was treated as the initial state; " +
+			"this history must be read whole, not streamed")
 	case op.Kind == checker.Write:
 		n.wroteZero[op.Key] = true
 	default:

@@ -86,8 +86,8 @@ func (p *plumeParser) add(kind checker.Kind, fields *[4][]byte) error {
 			return err
 		}
 	case s != p.current && !out.whole:
-		return fmt.Errorf("transaction %.100s goes on after lines of another one; "+
-			"this history has to be read whole, not as it arrives", id)
+		return fmt.Errorf("transaction %.100s continues after lines of another one; "+
+			"this history must be read whole, not streamed", id)
 	default:
 		transaction = p.join(s)
 	}
@@ -156,7 +156,7 @@ func (p *plumeParser) begin(s *plumeSession, id []byte) error {
 	s.id, s.first, s.transaction = p.out.text(id), len(p.out.ops), 0
 	ascends := cmp.Or(len(s.id)-len(last), strings.Compare(s.id, last)) > 0
 	if !p.out.whole && !ascends {
-		p.out.warn("the transactions of a session do not ascend; one that goes on after another is taken for a new one")
+		p.out.warn("the transaction ids of a session do not ascend; an id that recurs is treated as a new transaction")
 	}
 	if !p.out.whole || last == "" {
 		return nil
@@ -171,8 +171,8 @@ func (p *plumeParser) begin(s *plumeSession, id []byte) error {
 		}
 	}
 	if s.earlier[last] = true; s.earlier[s.id] {
-		return fmt.Errorf("transaction %.100s goes on after another one of its session; "+
-			"its lines have to come first", id)
+		return fmt.Errorf("transaction %.100s continues after another one of its session; "+
+			"the lines of a transaction must precede the session's next one", id)
 	}
 	return nil
 }

@@ -235,7 +235,7 @@ func (s *scanner) atom() error {
 	case s.json && string(text) == "null", !s.json && string(text) == "nil":
 		v.shape, text = null, nil
 	case s.json && string(text) != "true" && string(text) != "false" && !isJSONNumber(text):
-		return s.unexpected("a value of JSON")
+		return s.unexpected("a JSON value")
 	case s.json:
 		text = canonicalNumber(text)
 	case text[0] == ':':

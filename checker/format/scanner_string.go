@@ -56,7 +56,7 @@ func (s *scanner) escape() error {
 		if i := strings.IndexByte(`"\/bfnrt`, c); i >= 0 {
 			c = "\"\\/\b\f\n\r\t"[i]
 		} else if s.json { // EDN has patterns such as #"\d"
-			return s.unexpected("an escape of JSON")
+			return s.unexpected("a JSON escape")
 		}
 		s.texts, in.rest = append(s.texts, c), in.rest[2:]
 		return nil

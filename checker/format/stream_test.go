@@ -110,7 +110,7 @@ func TestCut(t *testing.T) {
 			// Without AcceptCut, a cut within a line never goes unmentioned.
 			_, r, err := readAll(content[:n], false)
 			closed := strings.ContainsRune("\n)}]-=", rune(content[n-1])) && f != DBCop
-			if err == nil && !closed && !strings.Contains(fmt.Sprint(r.Remarks()), "cut off") {
+			if err == nil && !closed && !strings.Contains(fmt.Sprint(r.Remarks()), "truncated") {
 				t.Errorf("%s: nothing is said about\n%s", f, content[:n])
 			}
 		}

@@ -71,7 +71,7 @@ func (p *textParser) end(err error) error {
 	for _, t := range p.open {
 		first = min(first, t.line)
 	}
-	return atLine(first, truncatedIn("the transaction that begins here: commit or abort has to follow"))
+	return atLine(first, truncatedIn("the transaction that begins here: commit or abort must follow"))
 }
 
 // add takes a line.
@@ -106,7 +106,7 @@ func (p *textParser) add(line string) (err error) {
 	case t == nil:
 		p.out.ops = append(p.out.ops, op)
 	case op.Outcome != checker.Acknowledged:
-		return fmt.Errorf("a transaction has one outcome; end that of line %d with abort or commit unknown", t.line)
+		return fmt.Errorf("a transaction has one outcome; end the transaction of line %d with abort or commit unknown", t.line)
 	default:
 		t.ops = append(t.ops, op)
 	}
@@ -126,7 +126,7 @@ func (p *textParser) checkBrackets(op *checker.Operation) error {
 	if p.appended[op.Key] == 0 || p.bracketed[op.Key] == 0 {
 		return nil
 	}
-	const advice = "line %d appends to %.100q, so it is a list; write list in place of read"
+	const advice = "line %d appends to %.100q, so it is a list; write list instead of read"
 	return atLine(p.bracketed[op.Key], fmt.Errorf(advice, p.appended[op.Key], op.Key))
 }
 
@@ -143,12 +143,12 @@ func (p *textParser) bracket(session int, line string) error {
 	}
 	switch {
 	case verb == "begin" && t != nil:
-		return fmt.Errorf("%.100q has not ended its transaction of line %d; commit or abort has to come first",
+		return fmt.Errorf("%.100q has not ended its transaction of line %d; commit or abort must come first",
 			p.row[0], t.line)
 	case verb == "begin":
 		p.open[session], p.spare = &openTransaction{line: p.in.line, ops: p.spare}, nil
 	case t == nil:
-		return fmt.Errorf("%.100q has no transaction to %s; begin has to come first", p.row[0], verb)
+		return fmt.Errorf("%.100q has no transaction to %s; begin must come first", p.row[0], verb)
 	default:
 		p.out.transaction(t.ops, session, outcome)
 		delete(p.open, session)
@@ -170,7 +170,7 @@ func parseTextOperation(op *checker.Operation, row []string, line string) error 
 	case len(row) < needed && op.Kind == checker.Swap:
 		return fmt.Errorf("%.100q is not SESSION swap KEY EXPECTED VERSION; EXPECTED is - for nothing", line)
 	case len(row) < needed && op.Kind == checker.ReadList:
-		return fmt.Errorf("%.100q lacks the key or the list; the empty one is []", line)
+		return fmt.Errorf("%.100q has no key or no list; write [] for an empty list", line)
 	case len(row) < needed:
 		return fmt.Errorf("%.100q lacks the key or the version; the version is - if a read found nothing", line)
 	}
@@ -181,7 +181,7 @@ func parseTextOperation(op *checker.Operation, row []string, line string) error 
 				return err
 			}
 		case op.Kind == checker.Read && strings.HasPrefix(row[3], "["):
-			return fmt.Errorf("%.100q seems to read a list; write list in place of read", line)
+			return fmt.Errorf("%.100q seems to read a list; write list instead of read", line)
 		case strings.Contains(detail, "="):
 			return fmt.Errorf("%.100q is none of %s=", detail, strings.Join(detailNames, "=, "))
 		case len(row) > needed+1:
@@ -293,7 +293,7 @@ func parseTime(text string) (int64, error) {
 	if t, err := time.Parse(time.RFC3339Nano, text); err == nil && t.Equal(time.Unix(0, t.UnixNano())) {
 		return t.UnixNano(), nil
 	}
-	return 0, fmt.Errorf("%.100q is no time; write whole nanoseconds, or as in 1.5ms or 2026-01-31T12:00:00.5Z", text)
+	return 0, fmt.Errorf("%.100q is not a valid time; write whole nanoseconds, or a time such as 1.5ms or 2026-01-31T12:00:00.5Z", text)
 }
 
 // parseStamp reads CLOCK or CLOCK.TIE.
@@ -305,7 +305,7 @@ func parseStamp(text string) (checker.Stamp, error) {
 	clock, err := strconv.ParseUint(first, 10, 64)
 	tie, tieErr := strconv.ParseUint(second, 10, 64)
 	if err != nil || tieErr != nil {
-		return checker.Stamp{}, fmt.Errorf("%.100q is no stamp; write CLOCK or CLOCK.TIE in whole numbers", text)
+		return checker.Stamp{}, fmt.Errorf("%.100q is not a valid stamp; write CLOCK or CLOCK.TIE in whole numbers", text)
 	}
 	return checker.Stamp{Clock: clock, Tie: tie}, nil
 }

@@ -159,7 +159,7 @@ func cutList(text string) (elements []string, rest string, err error) {
 		}
 		elements = append(elements, element)
 	}
-	return nil, "", fmt.Errorf("%.100q is no list; write its elements in brackets, as in [1 2]", text)
+	return nil, "", fmt.Errorf("%.100q is not a list; write its elements in brackets, as in [1 2]", text)
 }
 
 // word returns a text as one word: in quotes if it needs them.

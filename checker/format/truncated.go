@@ -10,7 +10,7 @@ import (
 
 // These errors are returned only with AcceptCut, since a complete file may end in the same way.
 var (
-	errUnterminated = fmt.Errorf("%w, or the last line lacks its line end", ErrCut)
+	errUnterminated = fmt.Errorf("%w, or its last line has no newline", ErrCut)
 	errLast         = fmt.Errorf("%w, or the last transaction ends here", ErrCut)
 )
 
@@ -20,16 +20,16 @@ func (o *output) tolerateTruncation(err error) bool {
 		return false
 	}
 	o.cut = true
-	o.warn(err.Error() + "; only what is surely whole is read")
+	o.warn(err.Error() + "; only complete records are read")
 	if !o.whole {
-		o.warn("a read of a write that the cut took looks like a read out of thin air")
+		o.warn("a read whose write was truncated will look like a read out of thin air")
 	}
 	return true
 }
 
 // warnUnterminated warns about a last line that has no newline and would also parse if it were truncated.
 func (o *output) warnUnterminated(line int) {
-	o.warn(fmt.Sprintf("line %d has no line end; if the file was cut off, that line may be half there", line))
+	o.warn(fmt.Sprintf("line %d has no newline; if the file was truncated, that line may be incomplete", line))
 }
 
 // dropHeld discards the unfinished transaction.
@@ -48,7 +48,7 @@ func (o *output) dropOrphans() {
 		}
 	}
 	lost := func(key, version string) bool { return version != "" && !written[[2]string{key, version}] }
-	const remark = "left out, for the cut may have taken the write"
+	const remark = "ignored, since the matching write may have been truncated"
 	for i := range o.ops {
 		if op := &o.ops[i]; op.Kind == checker.Swap && op.Outcome != checker.Unmet && lost(op.Key, op.Expected) {
 			op.Kind, op.Expected = checker.Write, ""

@@ -64,7 +64,7 @@ func finishViper(out *output, ops []checker.Operation) {
 		}
 		if initial[op.Key] == "" {
 			initial[op.Key] = op.Version
-			out.count("value", "that nobody wrote, taken as initial: one for a key")
+			out.count("value", "never written, treated as initial: one per key")
 		}
 		if op.Version == initial[op.Key] {
 			op.Version = ""

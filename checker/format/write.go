@@ -14,7 +14,7 @@ import (
 )
 
 // ErrUnsayable is wrapped by the error for a history that a format cannot represent.
-var ErrUnsayable = errors.New("cannot say")
+var ErrUnsayable = errors.New("cannot represent")
 
 // Write writes a history. If the format cannot represent all of it, Write writes nothing and returns an error that
 // names the first unsupported feature; see Adapt.
@@ -147,12 +147,12 @@ func checkWritten(h checker.History, op, first *checker.Operation) error {
 	case op.Outcome < checker.Acknowledged || op.Outcome > checker.Unmet:
 		return errors.New("it has no outcome")
 	case op.Outcome != first.Outcome:
-		return errors.New("it has another outcome than its transaction")
+		return errors.New("it has a different outcome than its transaction")
 	case !isSession(h, op.Session):
-		return fmt.Errorf("session number %d; number the sessions from 0 without large gaps", op.Session)
+		return fmt.Errorf("invalid session number %d; number the sessions from 0 without large gaps", op.Session)
 	case op.Kind != checker.Swap && op.Expected != "", op.Kind != checker.ReadList && op.List != checker.List{},
 		op.Kind == checker.ReadList && op.Version != "":
-		return fmt.Errorf("it has a field that does not go with the kind %v", op.Kind)
+		return fmt.Errorf("it has a field that is not valid for the kind %v", op.Kind)
 	}
 	for element := range op.List.All() {
 		if element == "" {

@@ -21,7 +21,7 @@ const (
 func (in *diagnoser) explanation(f finding) string {
 	culprit := in.responseAt(f.last)
 	blamed := culprit.effects[max(f.demand, 0)]
-	lines := []string{fmt.Sprintf("no order in real time explains that session %s %s (%s):",
+	lines := []string{fmt.Sprintf("no real-time order explains that session %s %s (%s):",
 		in.session(blamed.operation), describeOperation(in.operation(blamed)), in.place(blamed.operation))}
 	shown := f.shown
 	if len(shown) > maxShownTasks {
@@ -38,7 +38,7 @@ func (in *diagnoser) explanation(f finding) string {
 	for _, id := range shown {
 		line := in.line(&in.tasks[id], scale)
 		if id == culprit.id {
-			line += "  <- this answer"
+			line += "  <- this response"
 		}
 		lines = append(lines, line)
 	}
@@ -100,7 +100,7 @@ func describeOperation(op *checker.Operation) string {
 	case checker.Swap:
 		change := key + " from " + label(&checker.Operation{Version: op.Expected}) + " to " + value
 		if op.Outcome == checker.Unmet {
-			return "was refused a swap of " + change
+			return "failed to swap " + change
 		}
 		did, tried = "swapped "+change, "swap "+change
 	}
@@ -146,7 +146,7 @@ func (in *diagnoser) conclusion(f finding) string {
 	key := bare(op.Key)
 	if culprit.mode == unmet {
 		if len(culprit.effects) > 2 {
-			return "at that time each of its swaps would have found what it expected"
+			return "at that time each of its swaps would have found the expected version"
 		}
 		return "at that time " + key + " could only have held " + label(&checker.Operation{Version: op.Expected})
 	}
@@ -164,7 +164,7 @@ func (in *diagnoser) conclusion(f finding) string {
 	}
 	var sentences, names []string
 	if !in.isInitial(demand.content) && writers[in.last[demand.content]] == nil {
-		sentences = append(sentences, "no write that can have taken effect made that version")
+		sentences = append(sentences, "no write that can have taken effect created that version")
 	}
 	for _, c := range contents {
 		names = append(names, in.name(c, writers, op.Kind == checker.ReadList))

@@ -45,7 +45,7 @@ func Check(t checker.T, h checker.History) bool {
 	case v.Status == checker.Undecided:
 		t.Errorf("linearizability is undecided: %s", v.Reason)
 	case !slices.ContainsFunc(h.Operations, acknowledged):
-		t.Errorf("the history has no acknowledged operation, so it shows nothing")
+		t.Errorf("the history has no acknowledged operation, so there is nothing to check")
 	default:
 		return true
 	}
@@ -183,7 +183,7 @@ func (j *checkRun) undecidedReason(t *timeline, p part, a attempt) string {
 	return fmt.Sprintf("%s takes more than %d steps; raise the limit on steps, or %s", what, j.limits.Steps, easier)
 }
 
-const easier = "record a history with fewer clients on a key, fewer time-outs, or a value of its own for each write"
+const easier = "record a history with fewer clients on a key, fewer timeouts, or a unique value for each write"
 
 func (j *checkRun) outOfMemory(what string) string {
 	return fmt.Sprintf("%s needs more than %s; raise the limit on memory, or %s", what, size(j.limits.Bytes), easier)

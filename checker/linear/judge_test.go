@@ -101,9 +101,9 @@ func TestVerdicts(t *testing.T) {
 			"a write without a version",
 			"A 1 2 write? x value=v\nB 3 4 read x 7 value=v\nB 5 6 swap x 7 8", checker.Holds, "",
 		},
-		{"of another value", "A 1 2 write? x value=w\nB 3 4 read x 7 value=v", checker.Violated, "made that version"},
-		{"of an unknown value", "A 1 2 write? x\nB 3 4 read x 7 value=v", checker.Undecided, "(line 2) is that of the"},
-		{"a read without a value", "A 1 2 write? x value=v\nB 3 4 read x 7", checker.Undecided, "answer (line 1)"},
+		{"of another value", "A 1 2 write? x value=w\nB 3 4 read x 7 value=v", checker.Violated, "created that version"},
+		{"of an unknown value", "A 1 2 write? x\nB 3 4 read x 7 value=v", checker.Undecided, "(line 2) was created by the"},
+		{"a read without a value", "A 1 2 write? x value=v\nB 3 4 read x 7", checker.Undecided, "unknown outcome (line 1)"},
 		{
 			"a violation beside it", "A 1 2 write? x\nB 3 4 read x 7\nB 5 6 write x 8\nB 7 8 read x -",
 			checker.Violated, "read x = nothing",
@@ -114,7 +114,7 @@ func TestVerdicts(t *testing.T) {
 				"B 5 6 read x 8 value=v", checker.Violated, "too few",
 		},
 		{"an echo", "B 2 3 read x - after=t token=t\nA 1 2 write x 1 token=t", checker.Violated, `with token "t"`},
-		{"a swap is refused", "A 1 2 write x 1\nA 3 4 swap! x 1 2", checker.Violated, "was refused a swap"},
+		{"a swap is refused", "A 1 2 write x 1\nA 3 4 swap! x 1 2", checker.Violated, "failed to swap"},
 		{"for a write that nobody read", "A 1 2 write x 1\nB 1 2 write? x 3\nA 3 4 swap! x 1 2", checker.Holds, ""},
 		{"two swaps win", "A 1 4 swap x - 1\nB 2 5 swap x - 2", checker.Violated, `only have held "1"`},
 		{"a list misses an append", "A 1 2 append x a\nA 3 4 append x b\nB 5 6 list x a", checker.Violated, "[a b]"},
@@ -124,7 +124,7 @@ func TestVerdicts(t *testing.T) {
 			checker.Violated, "session B read y = nothing (line 4)",
 		},
 		{"no times", "A 0 0 write x 1", checker.Undecided, "line 1 has no times"},
-		{"time runs backwards", "A 2 1 write x 1", checker.Undecided, "line 1 was answered before it was sent"},
+		{"time runs backwards", "A 2 1 write x 1", checker.Undecided, "line 1 returned before it was sent"},
 		{"a session overlaps", "A 1 3 write x 1\nA 2 4 read y -", checker.Undecided, "line 2 was sent before line 1"},
 		{
 			"a token comes too early", "A 3 4 write x 1 token=t\nB 1 2 read x - after=t",
@@ -153,10 +153,10 @@ func TestStory(t *testing.T) {
 		C 8 20 write x 3
 		B 9 10 read x 1
 		B 11 12 read x 4`), checker.Limits{})
-	want := `no order in real time explains that session B read x = "1" (line 6):
+	want := `no real-time order explains that session B read x = "1" (line 6):
 A wrote x = "1" (line 1, from 0.001 s to 0.002 s)
 A wrote x = "2" (line 4, from 0.006 s to 0.007 s)
-B read x = "1" (line 6, from 0.009 s to 0.010 s)  <- this answer
+B read x = "1" (line 6, from 0.009 s to 0.010 s)  <- this response
 at that time x could only have held "3" or "2"`
 	if v.Story != want || v.Read != 5 || !slices.Equal(v.Witness, []int{0, 3, 5}) {
 		t.Errorf("read %d, witness %v:\n%s", v.Read, v.Witness, v.Story)

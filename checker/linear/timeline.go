@@ -80,7 +80,7 @@ func (t *timeline) gather() error {
 		case op.Outcome < checker.Acknowledged || op.Outcome > checker.Unmet:
 			fault = "has no valid outcome"
 		case joins && op.Outcome != all[before].Outcome:
-			fault = "has another outcome than its transaction"
+			fault = "has a different outcome than its transaction"
 		case op.Outcome == checker.Acknowledged && op.Kind.Writes() && op.Kind != checker.Delete &&
 			op.Version == "":
 			fault = "is an acknowledged write without a version"
@@ -117,13 +117,13 @@ func (t *timeline) time() error {
 				n.call = 0
 			}
 		case untimed:
-			return fmt.Errorf("%s has no times; record when each operation was sent and answered",
+			return fmt.Errorf("%s has no times; record the start and end time of each operation",
 				t.place(n.first))
 		case n.ret < n.call && n.ret == 0:
-			return fmt.Errorf("%s has a start but no end; record when it was answered, or that its outcome "+
+			return fmt.Errorf("%s has a start but no end; record its end time, or that its outcome "+
 				"is unknown", t.place(n.first))
 		case n.ret < n.call:
-			return fmt.Errorf("%s was answered before it was sent; %s", t.place(n.first), oneClock)
+			return fmt.Errorf("%s returned before it was sent; %s", t.place(n.first), oneClock)
 		default:
 			n.ret = min(max(n.ret, never+2), forever-1)
 		}
@@ -149,8 +149,8 @@ func (t *timeline) orderSessions() error {
 	for i, n := range t.nodes {
 		session := t.head(n).Session
 		if before, known := answered[session]; known && !t.order(before, int32(i)) {
-			return fmt.Errorf("the times contradict the order of session %s: %s was sent before %s was "+
-				"answered; give requests that overlap sessions of their own, and %s",
+			return fmt.Errorf("the times contradict the order of session %s: %s was sent before %s "+
+				"returned; put overlapping requests in separate sessions, and %s",
 				t.session(n.first), t.place(n.first), t.place(t.nodes[before].first), oneClock)
 		}
 		if n.ret != forever {

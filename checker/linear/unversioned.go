@@ -125,8 +125,8 @@ func (u *unversionedWrites) match(op *checker.Operation) match {
 func (t *timeline) qualify(v checker.Verdict) checker.Verdict {
 	for _, i := range v.Witness {
 		if op := &t.history.Operations[i]; op.Outcome == checker.Acknowledged && t.unversioned.match(op).tooFew {
-			v.Story += "\n  The writes without an answer are too few for the versions of " + quote(op.Key) +
-				" that were read and that no write names."
+			v.Story += "\n  There are too few writes of unknown outcome for the versions of " + quote(op.Key) +
+				" that were read and that no write has."
 			break
 		}
 	}
@@ -134,8 +134,8 @@ func (t *timeline) qualify(v checker.Verdict) checker.Verdict {
 		op := &t.history.Operations[i]
 		if m := t.unversioned.match(op); m.unattributed && counts(op) && op.Outcome != checker.Unmet {
 			version, _ := found(op)
-			return undecided(fmt.Sprintf("nobody can tell whether version %s of %s (%s) is that of the write without "+
-				"an answer (%s); record the value of writes and reads",
+			return undecided(fmt.Sprintf("cannot determine whether version %s of %s (%s) was created by the write of "+
+				"unknown outcome (%s); record the value of writes and reads",
 				quote(version), quote(op.Key), t.place(int32(i)), t.place(m.suspect)))
 		}
 	}

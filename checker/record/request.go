@@ -34,7 +34,7 @@ func (q *Request) Version(version string) *Request {
 // error. It panics if it ends a read without an error.
 func (q *Request) Done(err error) error {
 	if err == nil && !q.op.Kind.Writes() {
-		panic("record: a read ends with Got or GotList, which take what it returned")
+		panic("record: Done cannot end a successful read; use Got or GotList")
 	}
 	q.end(err, func() {})
 	return err

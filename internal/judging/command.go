@@ -25,37 +25,37 @@ const (
 // print any other error of a command, and exit with ExitUsage.
 type Exit func(code int) error
 
-const judgeHelp = `judge says whether what the clients of a store saw is consistent, and shows the operations that
-prove that it is not. FILE is a history, also packed by gzip or zstd; - is the standard input.
-Several files, or a directory of them, get a line each.
+const judgeHelp = `judge checks whether a recorded history of client operations is consistent. If it is not, judge
+shows the operations that prove the violation. FILE is a history, optionally compressed with gzip
+or zstd; - is standard input. For several files, or a directory of them, it prints one line each.
 
-In the format text, a line is an operation: a session, what it did, the key, and the version.
+In the text format, each line is one operation: the session, the kind, the key, and the version.
 
   alice write photo p1
   alice write album a1
   bob   read  album a1
-  bob   read  photo -           "-" is nothing: the key was never written, or deleted
-  bob   write note  n1 unknown  no answer came: it may have happened or not
+  bob   read  photo -           "-" means absent: the key was never written, or was deleted
+  bob   write note  n1 unknown  no response: the write may or may not have happened
 
-Words with spaces are in quotes. Empty lines, and those that begin with #, are left out.
-Commas, semicolons or tabs may separate the words instead, as spreadsheets save them.
+Quote words that contain spaces. Empty lines and lines that begin with # are ignored.
+Words may also be separated by commas, semicolons or tabs, as in CSV files.
 
 %s
 %s
 
-Without --level the level is causal-convergence. A history of lists is searched for all anomalies;
-those of real time need times. A history without an acknowledged operation is undecided.
+The default level is causal-convergence. A history of lists is checked for all anomalies; the
+real-time anomalies need times. A history without an acknowledged operation is undecided.
 
-Exit codes: 0 every level that was judged holds; 1 one is violated; 2 bad usage or input;
-3 none is violated, but one is undecided. So --level all ends with 0 only if its whole table holds.
-Of several histories the worst counts, in the order 2, 1, 3, 0.`
+Exit codes: 0 every checked level holds; 1 a level is violated; 2 invalid usage or input;
+3 no level is violated, but one is undecided. --level all exits with 0 only if all its rows hold.
+With several histories the worst result counts, in the order 2, 1, 3, 0.`
 
 // NewJudge returns the command that checks histories.
 func NewJudge(exit Exit) *cobra.Command {
 	j := &judgeCommand{attempts: count{value: 1, most: maxAttempts}}
 	c := &cobra.Command{
 		Use:   "judge FILE...",
-		Short: "Judge what the clients of any store saw",
+		Short: "Check a recorded history for consistency anomalies",
 		Long:  fmt.Sprintf(judgeHelp, listed("Formats:", formatNames()), listed("Levels: ", levelNames())),
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -70,37 +70,37 @@ func NewJudge(exit Exit) *cobra.Command {
 	}
 	flags := c.Flags()
 	flags.SortFlags = false
-	flags.Var(&j.levels, "level", "judge these levels, with commas between their `NAMES`, or all that suit the history: all")
+	flags.Var(&j.levels, "level", "comma-separated `NAMES` of the levels to check, or all for every applicable level")
 	j.source.addFlags(c, "format")
-	flags.BoolVar(&j.exact, "exact", false, "each write has a version of its own, and a read of a deleted key names the deletion")
-	flags.Var(&j.attempts, "attempts", "the client library may have sent each write up to `N` times, but no append")
-	flags.Var(&j.steps, "steps", "end each search as undecided after `N` steps, such as 5e9 (default: some seconds of work)")
-	flags.BoolVar(&j.stream, "stream", false, "judge a history of any length as it arrives; with --exact, stop at a violation")
+	flags.BoolVar(&j.exact, "exact", false, "assume that versions are unique, and that a read of a deleted key returns the deletion's version")
+	flags.Var(&j.attempts, "attempts", "assume that the client library sent each write, except appends, up to `N` times")
+	flags.Var(&j.steps, "steps", "give up a search as undecided after `N` steps, such as 5e9 (default: a few seconds of work)")
+	flags.BoolVar(&j.stream, "stream", false, "check a history of any length as it arrives; with --exact, stop at the first violation")
 	flags.BoolVar(&j.json, "json", false, "print the result as JSON")
-	flags.StringVar(&j.picture, "picture", "", "draw the witness among its neighbours into `FILE.html`")
+	flags.StringVar(&j.picture, "picture", "", "write a diagram of the violation to `FILE.html`")
 	return c
 }
 
-const convertHelp = `convert writes the history IN in another format to OUT; - is the standard input or output.
-It says what that format has no place for. OUT is written whole or not at all, and is never IN.
+const convertHelp = `convert reads the history IN and writes it to OUT in another format; - is standard input or output.
+It warns about data that the format cannot represent. OUT is written atomically, and must not be IN.
 
-Without --to, the name of OUT tells the format: %s.
-A further .gz or .zst packs the file.
+Without --to, the extension of OUT selects the format: %s.
+An additional .gz or .zst compresses the file.
 
 %s
 
-Exit codes: 0 it is written; 2 bad usage or input; 3 interrupted, or beyond --memory.`
+Exit codes: 0 success; 2 invalid usage or input; 3 interrupted, or --memory exceeded.`
 
 // NewConvert returns the command that writes a history in another format.
 func NewConvert(exit Exit) *cobra.Command {
 	v := &converter{}
 	c := &cobra.Command{
 		Use:   "convert IN OUT",
-		Short: "Write a history in another format",
+		Short: "Convert a history to another format",
 		Long:  fmt.Sprintf(convertHelp, extensionNames(), listed("Formats:", formatNames())),
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return fmt.Errorf("name the history and the file to write, like: %s history.edn history.jsonl", c.CommandPath())
+				return fmt.Errorf("expected an input and an output file, as in: %s history.edn history.jsonl", c.CommandPath())
 			}
 			return nil
 		},
@@ -110,7 +110,7 @@ func NewConvert(exit Exit) *cobra.Command {
 		},
 	}
 	c.Flags().SortFlags = false
-	c.Flags().Var(&v.to, "to", "write the format with this `NAME`")
+	c.Flags().Var(&v.to, "to", "`NAME` of the output format")
 	v.source.addFlags(c, "from")
 	return c
 }

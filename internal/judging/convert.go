@@ -83,7 +83,7 @@ func (c *converter) target(out string) (to format.Format, compression string, er
 		name, compression = strings.TrimSuffix(name, extension), extension
 	}
 	if to = c.to.value; to == format.Cobra && (out == "-" || compression != "") {
-		return "", "", errors.New("the format cobra is a directory; name a new one")
+		return "", "", errors.New("the format cobra is a directory; OUT must be a new directory, without .gz or .zst")
 	} else if to != "" && to != format.Auto {
 		return to, compression, nil
 	}
@@ -92,7 +92,7 @@ func (c *converter) target(out string) (to format.Format, compression string, er
 			return e.format, compression, nil
 		}
 	}
-	return "", "", fmt.Errorf("its name does not tell the format; add --to with one of %s", strings.Join(formatNames(), ", "))
+	return "", "", fmt.Errorf("cannot infer the format from the file name; add --to with one of %s", strings.Join(formatNames(), ", "))
 }
 
 func compress(w io.Writer, compression string, f format.Format, h checker.History) (err error) {

@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-const nothingAcknowledged = "no operation is acknowledged, so the history shows nothing about the store"
+const nothingAcknowledged = "no operation is acknowledged, so there is nothing to check"
 
 // judgeCommand holds the flags and state of the judge command.
 type judgeCommand struct {
@@ -43,7 +43,7 @@ type result struct {
 
 func (j *judgeCommand) run(paths []string) (int, error) {
 	if j.exact && j.attempts.value > 1 {
-		return 0, errors.New("--exact says that no version is written twice, and --attempts that any may be; leave one out")
+		return 0, errors.New("--exact requires unique versions, but --attempts allows repeated ones; remove one of the flags")
 	}
 	if err := j.prepareStream(); err != nil {
 		return 0, err
@@ -54,7 +54,7 @@ func (j *judgeCommand) run(paths []string) (int, error) {
 		return j.runOne(paths[0])
 	}
 	if j.picture != "" {
-		return 0, errors.New("--picture draws one history; name only that")
+		return 0, errors.New("--picture requires a single history; pass only one file")
 	}
 	return j.runMany(paths)
 }
@@ -76,7 +76,7 @@ func (j *judgeCommand) runOne(path string) (int, error) {
 		}
 	}
 	if err := j.print(r); err != nil {
-		return 0, fmt.Errorf("the result cannot be written: %w", withoutPath(err))
+		return 0, fmt.Errorf("cannot write the result: %w", withoutPath(err))
 	}
 	if j.picture != "" {
 		if err := j.draw(r); err != nil {
@@ -116,7 +116,7 @@ func (r *result) dropRealTime() {
 			return false
 		}
 		r.remarks = append(r.remarks,
-			"the level "+flagName(v.Level)+" is left out: it needs the times of all operations")
+			"the level "+flagName(v.Level)+" is skipped: it needs the times of all operations")
 		return true
 	})
 }
@@ -145,7 +145,7 @@ func (j *judgeCommand) checkWhole(path string) (*result, error) {
 	if err == nil && j.attempts.value > 1 {
 		r.history, err = j.repeated(r.history)
 		added := words.Counted(len(r.history.Operations)-r.operations, "earlier attempt")
-		r.remarks = append(r.remarks, "the operations that are judged include "+added)
+		r.remarks = append(r.remarks, "the checked operations include "+added)
 		if traits.appends {
 			r.remarks = append(r.remarks, appendsOnce)
 		}
@@ -288,7 +288,7 @@ func (r *result) violation() (checker.Verdict, bool) {
 // checkPicture validates the path of --picture before the check runs.
 func (j *judgeCommand) checkPicture(path string) error {
 	if name := strings.ToLower(j.picture); !strings.HasSuffix(name, ".html") && !strings.HasSuffix(name, ".htm") {
-		return errors.New("the picture is a web page; end its name with .html")
+		return errors.New("the picture is a web page, so its name must end in .html")
 	}
 	return checkOutput(j.picture, path, j.in)
 }
@@ -306,7 +306,7 @@ func (j *judgeCommand) draw(r *result) error {
 		err = j.files.file(j.picture, func(w io.Writer) error { return draw.Anomaly(w, title, r.history, anomalies[0]) })
 	}
 	if errors.Is(err, draw.ErrNoWitness) {
-		j.warn(j.picture, "it is not written: there is no witness to draw")
+		j.warn(j.picture, "not written: there is no violation or anomaly to show")
 		return nil
 	}
 	return err

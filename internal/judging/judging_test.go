@@ -114,7 +114,7 @@ func TestLinks(t *testing.T) {
 	}
 	for _, args := range []string{"convert album.txt hard.txt", "convert --to edn album.txt soft.html", "album.txt --picture soft.html"} {
 		_, stderr, code := run(t.Context(), t, "", strings.Fields(args)...)
-		if code != ExitUsage || !strings.Contains(stderr, "it is the history that is read") || read(t, "album.txt") != album {
+		if code != ExitUsage || !strings.Contains(stderr, "the output is the input file") || read(t, "album.txt") != album {
 			t.Errorf("%s: exit code %d, %s", args, code, stderr)
 		}
 	}

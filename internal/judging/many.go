@@ -27,7 +27,7 @@ func (j *judgeCommand) runMany(paths []string) (int, error) {
 	for _, path := range paths {
 		found := j.histories(path)
 		if len(found) == 0 {
-			return 0, fmt.Errorf("%s: there is no file in it", printable(path))
+			return 0, fmt.Errorf("%s: the directory contains no files", printable(path))
 		}
 		histories = append(histories, found...)
 	}
@@ -39,12 +39,12 @@ func (j *judgeCommand) runMany(paths []string) (int, error) {
 	if err == nil && j.json {
 		err = printJSON(j.out, s)
 	} else if err == nil {
-		_, err = fmt.Fprintf(j.out, "\n%d judged: %d holding, %d violated, %d undecided; %d not read\n",
+		_, err = fmt.Fprintf(j.out, "\n%d checked: %d holding, %d violated, %d undecided; %d not read\n",
 			s.Holds+s.Violated+s.Undecided, s.Holds, s.Violated, s.Undecided, s.Errors)
 	}
 	switch {
 	case err != nil:
-		return 0, fmt.Errorf("the result cannot be written: %w", withoutPath(err))
+		return 0, fmt.Errorf("cannot write the result: %w", withoutPath(err))
 	case s.Errors > 0:
 		return ExitUsage, nil
 	case s.Violated > 0:
@@ -113,7 +113,7 @@ func (r *result) summaryLine() string {
 	if len(parts) == 0 {
 		parts = append(parts, words.List(strongest))
 	} else if len(strongest) > 0 {
-		parts = append(parts, "what holds: "+words.List(strongest))
+		parts = append(parts, "holds: "+words.List(strongest))
 	}
 	for _, a := range r.report.Anomalies {
 		anomalies = append(anomalies, a.Name)

@@ -24,10 +24,10 @@ func checkOutput(out, in string, stdin io.Reader) error {
 		return nil
 	}
 	if target, err := os.Stat(out); err == nil && os.SameFile(source, target) {
-		return errors.New("it is the history that is read; name another file")
+		return errors.New("the output is the input file; choose another name")
 	}
 	if os.SameFile(source, dir) {
-		return errors.New("it is within the history that is read; name another place")
+		return errors.New("the output is inside the input directory; choose another location")
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (o *outputs) file(path string, write func(io.Writer) error) error {
 // directory writes a directory that is new or empty.
 func (o *outputs) directory(path string, write func(dir string) error) error {
 	if entries, err := os.ReadDir(path); len(entries) > 0 || err != nil && !errors.Is(err, os.ErrNotExist) {
-		return errors.New("it exists; name a new or empty directory")
+		return errors.New("the output already exists; choose a new or empty directory")
 	}
 	return o.replace(path, func(temp string) error { return os.Mkdir(temp, 0o777) }, func(temp string) error {
 		if err := write(temp); err != nil {

@@ -26,7 +26,7 @@ func Run(ctx context.Context, version string, args []string, stdin io.Reader, st
 	root.SetErr(stderr)
 
 	// Cobra's own version flag uses a template, which would keep the linker from dropping unused methods.
-	showVersion := root.Flags().Bool("version", false, "print the release of this program")
+	showVersion := root.Flags().Bool("version", false, "print the version and exit")
 	checkArgs, run := root.Args, root.RunE
 	root.Args = cobra.ArbitraryArgs
 	root.RunE = func(c *cobra.Command, args []string) error {

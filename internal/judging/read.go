@@ -25,9 +25,9 @@ type source struct {
 
 func (s *source) addFlags(c *cobra.Command, formatFlag string) {
 	s.format.value = format.Auto
-	c.Flags().Var(&s.format, formatFlag, "read the format with this `NAME`")
-	c.Flags().BoolVar(&s.cut, "cut", false, "the log may have been cut off: leave out its half last record")
-	c.Flags().Var(&s.memory, "memory", "use at most this `SIZE` of memory, such as 300MiB, or else end as undecided")
+	c.Flags().Var(&s.format, formatFlag, "`NAME` of the input format")
+	c.Flags().BoolVar(&s.cut, "cut", false, "accept a truncated log: ignore an incomplete last record")
+	c.Flags().Var(&s.memory, "memory", "memory limit `SIZE`, such as 300MiB; beyond it the result is undecided")
 }
 
 // input is a history that has been opened.
@@ -121,13 +121,13 @@ func (s *source) load(path string, stdin io.Reader) (l loaded, err error) {
 	case errors.Is(err, errMemory), errors.Is(err, format.ErrTooMany):
 		return loaded{format: l.format}, fmt.Errorf("%w %s; raise it", errMemory, s.memory.text)
 	case errors.Is(err, format.ErrCut) && !s.cut:
-		return loaded{}, fmt.Errorf("%w; --cut takes what comes before", err)
+		return loaded{}, fmt.Errorf("%w; use --cut to read the complete records", err)
 	case err != nil:
 		return loaded{}, err
 	}
 	if in.stream == nil && l.format != format.Cobra && l.format != format.Viper {
 		if entries, _ := os.ReadDir(path); len(entries) > 1 {
-			l.remarks = append(l.remarks, "of this directory only the file history.* is read; name other histories in it one by one")
+			l.remarks = append(l.remarks, "only the file history.* in this directory is read; pass its other histories by name")
 		}
 	}
 	return l, nil

@@ -26,9 +26,9 @@ func (j *judgeCommand) prepareStream() error {
 	switch {
 	case !j.stream:
 	case j.source.cut:
-		return errors.New("--cut needs the whole history, to tell which reads have lost their writes; leave out --stream")
+		return errors.New("--cut needs the whole history to find the reads whose writes were truncated; remove --stream")
 	case j.attempts.value > 1:
-		return errors.New("--attempts needs the whole history; leave out --stream")
+		return errors.New("--attempts needs the whole history; remove --stream")
 	case j.source.memory.bytes == 0:
 		return j.source.memory.Set("400MiB")
 	}
@@ -92,7 +92,7 @@ func (j *judgeCommand) checkStream(path string) (*result, error) {
 		r.unread = fmt.Sprintf("reading the history needs more than --memory %s; raise it", j.source.memory.text)
 		if errors.Is(err, errMemory) && int64(r.sessions)*sessionBytes > j.source.memory.usable()/8 {
 			r.unread += fmt.Sprintf(", or use fewer sessions: the names of %d sessions stay in memory, "+
-				"since a history does not say that one has ended", r.sessions)
+				"since a history does not mark the end of a session", r.sessions)
 		}
 		return r, nil
 	case err == nil:
@@ -135,7 +135,7 @@ func (f *streamReader) finishInterrupted() (err error) {
 		return nil
 	}
 	if r.report, r.history, err = f.stream.Close(); r.report.Status() == checker.Violated {
-		r.report, r.unread = checker.Report{}, "a write that explains the reads so far may be on its way"
+		r.report, r.unread = checker.Report{}, "a write that explains the reads so far may still arrive"
 	}
 	return err
 }
@@ -148,7 +148,7 @@ func (f *streamReader) settled(j *judgeCommand) bool {
 	case f.stream.Exact:
 		return violated
 	case violated && !f.reported:
-		j.warn(f.result.path, "violated so far, at "+f.place()+"; a later write may take it back, so reading goes on")
+		j.warn(f.result.path, "violated so far, at "+f.place()+"; a later write may retract it, so reading continues")
 		var text strings.Builder
 		report, history := f.stream.Violation()
 		if report.Explain(&text, history) == nil {
@@ -157,7 +157,7 @@ func (f *streamReader) settled(j *judgeCommand) bool {
 			}
 		}
 	case !violated && f.reported:
-		j.warn(f.result.path, f.place()+" takes that violation back")
+		j.warn(f.result.path, f.place()+" retracts that violation")
 	}
 	f.reported = violated
 	return false
@@ -177,7 +177,7 @@ func (f *streamReader) stopped() string {
 	if f.line > 0 {
 		text += fmt.Sprintf(", at line %d", f.line)
 	}
-	return text + "; the verdict is about these"
+	return text + "; the verdict covers only these"
 }
 
 // watch reads the input and returns the error that ended it, or nil at a settled violation. It does not call Look for

@@ -34,13 +34,13 @@ func TestStreamOfFiles(t *testing.T) {
 		"good --level pram":      {"undecided", "raise --memory", "exit code 3"},
 		"stale --exact":          {"is violated", "line 20001", "line 5601", "stopped", "exit code 1"},
 		"stays --picture p.html": {"so far", "session s1", "line 20001", "line 5601", "exit code 1"},
-		"repeated":               {"so far", "line 60002 takes", "undecided", "exit code 3"},
+		"repeated":               {"so far", "line 60002 retracts", "undecided", "exit code 3"},
 		"invented":               {"thin air", "line 201", "exit code 1"},
 		"broken":                 {"line 20001", "exit code 2"},
 		"short":                  {"read your writes", "what still holds", "exit code 1"},
 		"good short":             {"1 holding, 1 violated", "exit code 1"},
-		"short --cut":            {"leave out --stream", "exit code 2"},
-		"short --attempts 2":     {"leave out --stream", "exit code 2"},
+		"short --cut":            {"remove --stream", "exit code 2"},
+		"short --attempts 2":     {"remove --stream", "exit code 2"},
 	} {
 		got := perform(t, "judge --stream --memory 32MiB "+line)
 		for _, text := range wanted {
@@ -118,8 +118,8 @@ func TestStreamOfASlowPipeEndsAsTheFileDoes(t *testing.T) {
 		first, last, told string
 		code              int
 	}{
-		"deletion":   {"a write x 1\na read x -\n", "c delete x\n", "line 3 takes", ExitHolds},
-		"repetition": {"a write x 1\na write x 2\na read x 1\n", "b write x 1\n", "line 4 takes", ExitHolds},
+		"deletion":   {"a write x 1\na read x -\n", "c delete x\n", "line 3 retracts", ExitHolds},
+		"repetition": {"a write x 1\na write x 2\na read x 1\n", "b write x 1\n", "line 4 retracts", ExitHolds},
 		"neither":    {"a write x 1\na read x -\n", "c delete y\n", "what still holds", ExitViolated},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -140,7 +140,7 @@ func TestInterruptedStreamGivesItsVerdict(t *testing.T) {
 	}{
 		"violated": {"a write x 1\na read x -\n", "is violated: read your writes", ExitViolated},
 		"holding":  {"a write x 1\na read x 1\n", "holds: 2 operations", ExitUndecided},
-		"waiting":  {"a write x 1\na read x 2\n", "may be on its way", ExitUndecided},
+		"waiting":  {"a write x 1\na read x 2\n", "may still arrive", ExitUndecided},
 		"silent":   {"", "interrupted", ExitUndecided},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/format"
 )
 
-const appendsOnce = "--attempts does not repeat appends: a list that has an element twice is a violation all the same"
+const appendsOnce = "--attempts does not repeat appends: a list that contains an element twice is still a violation"
 
 // traits lists the features of a history. One pass finds them all, so that a warning that cannot apply costs no
 // further pass.
@@ -83,7 +83,7 @@ func unknownTokens(ops []checker.Operation) []string {
 	return onFirst(ops, func(op *checker.Operation) bool { return op.After != "" && !got[op.After] },
 		func(op *checker.Operation) string {
 			return fmt.Sprintf("line %d comes after the token %.40q, which no acknowledged operation got, "+
-				"so it demands nothing", op.Line, op.After)
+				"so the token is ignored", op.Line, op.After)
 		})
 }
 
@@ -125,8 +125,8 @@ func (r *result) initialHint() []string {
 		}
 		writes := func(w *checker.Operation) bool { return w.Kind.Writes() && w.Key == op.Key && w.Version == found }
 		if slices.Contains([]string{"null", "nil", "none", "0"}, strings.ToLower(found)) && !has(r.history, writes) {
-			return []string{fmt.Sprintf("line %d finds %q, which is a version like any other; "+
-				"if it stands for the initial state, write %s in its place", op.Line, found, nothing)}
+			return []string{fmt.Sprintf("line %d reads %q, which is an ordinary version; "+
+				"if it means the initial state, write %s instead", op.Line, found, nothing)}
 		}
 	}
 	return nil
