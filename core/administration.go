@@ -14,14 +14,14 @@ import (
 type administration struct {
 	*env
 	*journal
-	*place
-	raft    *configLog
-	copier  *copier
-	numbers *numbers
+	*placement
+	raft      *configLog
+	transfers *transferManager
+	counters  *counterAllocator
 
-	requests  []*adminRequest
-	watched   stalled
-	dismissed view.LifeID // the last leaver that was to go, as others have all that it held
+	requests     []*adminRequest
+	lastProgress reshardProgress
+	lastExpelled view.LifeID // the last leaver that was to go, as others have all that it held
 }
 
 // adminRequest is an administrative request on its way: proposed until the log has decided it, then
@@ -31,7 +31,7 @@ type adminRequest struct {
 	op        Op
 	operation view.Operation
 	number    uint64 // in the log; zero: not proposed yet
-	offered   bool   // a log may have it
+	proposed  bool   // a log may have it
 	deadline  time.Duration
 	due       time.Duration // of the next proposal; once decided, of the next one to do without a silent leaver
 	decided   bool
@@ -60,7 +60,7 @@ func (ad *administration) request(r *Request) {
 	switch up, missing := ad.raft.majority(); {
 	case ad.readOnly:
 		ad.probe(ProbeFullRefused)
-		ad.answer(p, Response{Status: wire.StatusFull, Reason: ad.fullAt(ad.self) + "; nothing was changed. Ask another node, or make room"})
+		ad.answer(p, Response{Status: wire.StatusFull, Reason: ad.describeFull(ad.self) + "; nothing was changed. Ask another node, or make room"})
 		return
 	case len(ad.requests) >= ad.config.Limits.AdminRequests:
 		ad.probe(ProbeOverloaded)
@@ -82,7 +82,7 @@ func (ad *administration) advance() {
 		if !p.decided && !undecided {
 			undecided = !ad.decide(p)
 		}
-		if p.decided && ad.answerIfOver(p) || ad.mono >= p.deadline && ad.tooLate(p) {
+		if p.decided && ad.respondIfFinished(p) || ad.mono >= p.deadline && ad.timeOut(p) {
 			continue
 		}
 		kept = append(kept, p)
@@ -95,7 +95,7 @@ func (ad *administration) advance() {
 // tells whether it was.
 func (ad *administration) decide(p *adminRequest) bool {
 	own := &ad.configuration.Members[ad.self]
-	if p.offered && own.LastRequest == p.number {
+	if p.proposed && own.LastRequest == p.number {
 		p.decided, p.outcome = true, own.LastOutcome
 		p.deadline = ad.mono + ad.config.ReshardPatience
 		return true
@@ -107,12 +107,12 @@ func (ad *administration) decide(p *adminRequest) bool {
 		p.due = ad.mono + ad.config.HeartbeatInterval/4
 		return false
 	}
-	if !p.offered && p.number <= own.LastRequest { // it has no number, or one that a disk that lied has given twice
-		p.number = ad.numbers.above(own.LastRequest)
+	if !p.proposed && p.number <= own.LastRequest { // it has no number, or one that a disk that lied has given twice
+		p.number = ad.counters.above(own.LastRequest)
 	}
 	p.due = ad.mono + ad.config.RetryInterval/2
-	if ad.raft.propose(view.Request{By: ad.founder.Life, Number: p.number, Operation: p.operation}) {
-		p.offered = true
+	if ad.raft.propose(view.Request{By: ad.identity.Life, Number: p.number, Operation: p.operation}) {
+		p.proposed = true
 	} else {
 		p.due = ad.mono + ad.config.HeartbeatInterval/4 // there is no leader: look again soon
 	}
@@ -127,11 +127,11 @@ func (ad *administration) awaitsMember(p *adminRequest) bool {
 		return false
 	}
 	i := ad.configuration.MemberAt(operation.Address)
-	return i >= 0 && ad.lifeOf(i) == 0
+	return i >= 0 && ad.incarnationOf(i) == 0
 }
 
-// answerIfOver answers a decided request once it has come to its end, and tells whether it has.
-func (ad *administration) answerIfOver(p *adminRequest) bool {
+// respondIfFinished answers a decided request once it has come to its end, and tells whether it has.
+func (ad *administration) respondIfFinished(p *adminRequest) bool {
 	response := Response{Status: wire.StatusAnswered, Outcome: p.outcome}
 	switch p.outcome.Result {
 	case view.Done:
@@ -141,7 +141,7 @@ func (ad *administration) answerIfOver(p *adminRequest) bool {
 			response.Status = status
 		}
 		if response.Status == wire.StatusRolledBack {
-			response.Reason = ad.whoIsFull()
+			response.Reason = ad.describeFullMembers()
 		}
 		if response.Status == wire.StatusUnknown {
 			ad.probe(ProbeAdministrationUnknown)
@@ -168,7 +168,7 @@ func (ad *administration) finished(p *adminRequest) (over bool, status Status) {
 		a := ad.configuration.Assignment(p.outcome.Replica)
 		switch closed := a == nil || a.Stage == view.Closed; {
 		case !closed:
-			return a.Stage == view.Serving && ad.everybodyKnows(), 0
+			return a.Stage == view.Serving && ad.allHaveEpoch(), 0
 		case p.served || a != nil && (!a.Fixed || len(a.Finals) > 0): // only a replica that has served may have written something
 			return true, 0 // what ended it came later
 		case p.skipped && (a == nil || a.Claimed != 0): // a replica that has not copied has not served
@@ -182,7 +182,7 @@ func (ad *administration) finished(p *adminRequest) (over bool, status Status) {
 		case p.phase != view.Switched && ad.configuration.Reshard.Started != p.outcome.Index:
 			return true, wire.StatusUnknown // it has ended in a configuration that this node was never told
 		}
-		return p.phase == view.Switched && ad.everybodyKnows(), 0
+		return p.phase == view.Switched && ad.allHaveEpoch(), 0
 	default:
 		return true, 0
 	}
@@ -192,13 +192,13 @@ func (ad *administration) finished(p *adminRequest) (over bool, status Status) {
 // the next one may speak of another reshard, and not at all of an assignment. handed tells whether others may have come
 // before it that this node was not told. However long the copies of a reshard took, there is time at the switch for
 // everybody to learn of the new layout.
-func (ad *administration) noteProgress(c *view.Configuration, handed bool) {
+func (ad *administration) noteProgress(c *view.Configuration, maybeSkipped bool) {
 	reshard := &c.Reshard
 	for _, p := range ad.requests {
-		if !p.offered {
+		if !p.proposed {
 			continue // whatever has its number is another request
 		}
-		if reshard.By == ad.founder.Life && reshard.Number == p.number {
+		if reshard.By == ad.identity.Life && reshard.Number == p.number {
 			if p.phase == view.Copying && reshard.Phase == view.Switched {
 				p.deadline = ad.mono + ad.config.ReshardPatience
 			}
@@ -207,7 +207,7 @@ func (ad *administration) noteProgress(c *view.Configuration, handed bool) {
 		if p.op == wire.OpAddMember {
 			a := c.Assignment(ad.assignedBy(p, c))
 			p.served = p.served || a != nil && a.Stage == view.Serving
-			p.skipped = (p.skipped || handed) && (a == nil || a.Stage != view.Learning) // a stage never comes back
+			p.skipped = (p.skipped || maybeSkipped) && (a == nil || a.Stage != view.Learning) // a stage never comes back
 		}
 	}
 }
@@ -215,19 +215,19 @@ func (ad *administration) noteProgress(c *view.Configuration, handed bool) {
 // assignedBy is the replica id that a request led to, zero for none that is known.
 func (ad *administration) assignedBy(p *adminRequest, c *view.Configuration) causal.ReplicaID {
 	outcome := p.outcome
-	if i := c.MemberOf(ad.founder.Life); !p.decided && i >= 0 && c.Members[i].LastRequest == p.number {
+	if i := c.MemberOf(ad.identity.Life); !p.decided && i >= 0 && c.Members[i].LastRequest == p.number {
 		outcome = c.Members[i].LastOutcome
 	}
 	return outcome.Replica
 }
 
-// everybodyKnows tells whether all members that are up have this configuration or a newer one.
-func (ad *administration) everybodyKnows() bool {
+// allHaveEpoch tells whether all members that are up have this configuration or a newer one.
+func (ad *administration) allHaveEpoch() bool {
 	return !slices.ContainsFunc(ad.others, func(i int) bool { return ad.detector.Up(i) && ad.peers[i].epoch < ad.configuration.Epoch })
 }
 
-// tooLate answers a request that waited long enough; it tells whether it did.
-func (ad *administration) tooLate(p *adminRequest) bool {
+// timeOut answers a request that waited long enough; it tells whether it did.
+func (ad *administration) timeOut(p *adminRequest) bool {
 	up, missing := ad.raft.majority()
 	if up {
 		missing = "" // it does without
@@ -236,8 +236,8 @@ func (ad *administration) tooLate(p *adminRequest) bool {
 	case p.decided && p.phase == view.Copying:
 		return false // the leader rolls it back when it makes no progress
 	case p.decided:
-		ad.answer(p, Response{Status: wire.StatusUnfinished, Outcome: p.outcome, Reason: ad.delayed(p)})
-	case p.offered:
+		ad.answer(p, Response{Status: wire.StatusUnfinished, Outcome: p.outcome, Reason: ad.delayReason(p)})
+	case p.proposed:
 		reason := ""
 		if missing != "" {
 			reason = "missing " + missing
@@ -277,7 +277,7 @@ func (ad *administration) abandon() {
 	for _, p := range ad.requests {
 		response := Response{Status: wire.StatusUnknown, Reason: ad.refusal}
 		removal, _ := p.operation.(view.Remove)
-		if p.decided && p.outcome.Result == view.Done && removal.Address == ad.founder.Address {
+		if p.decided && p.outcome.Result == view.Done && removal.Address == ad.identity.Address {
 			response = Response{Status: wire.StatusAnswered, Outcome: p.outcome}
 		}
 		ad.answer(p, response)
@@ -290,21 +290,21 @@ func (ad *administration) abandon() {
 func (ad *administration) abortStalledReshard() {
 	reshard := &ad.configuration.Reshard
 	if reshard.Phase != view.Copying {
-		ad.watched = stalled{}
+		ad.lastProgress = reshardProgress{}
 		return
 	}
-	now := stalled{
-		started: reshard.Started, epoch: ad.configuration.Epoch, prepared: ad.configuration.Prepared(), copied: ad.copier.progress().Moved,
-		since: ad.watched.since,
+	now := reshardProgress{
+		started: reshard.Started, epoch: ad.configuration.Epoch, prepared: ad.configuration.Prepared(), copied: ad.transfers.progress().Moved,
+		since: ad.lastProgress.since,
 	}
-	if now != ad.watched {
-		ad.watched, ad.watched.since = now, ad.mono
+	if now != ad.lastProgress {
+		ad.lastProgress, ad.lastProgress.since = now, ad.mono
 		return
 	}
-	if ad.mono-ad.watched.since < ad.config.ReshardPatience || !ad.raft.Leading() {
+	if ad.mono-ad.lastProgress.since < ad.config.ReshardPatience || !ad.raft.Leading() {
 		return
 	}
-	ad.watched.since = ad.mono
+	ad.lastProgress.since = ad.mono
 	ad.probe(ProbeReshardGivenUp)
 	ad.log("the reshard makes no progress: it is rolled back")
 	ad.requests = append(ad.requests, &adminRequest{
@@ -312,8 +312,8 @@ func (ad *administration) abortStalledReshard() {
 	})
 }
 
-// stalled is how far a reshard had come when it was last seen to move.
-type stalled struct {
+// reshardProgress is how far a reshard had come when it was last seen to move.
+type reshardProgress struct {
 	started, epoch uint64
 	prepared       int    // members
 	copied         uint64 // keys
@@ -323,10 +323,10 @@ type stalled struct {
 // stop answers the requests for changes of members and shards when the process may end. The changes go on without it.
 func (ad *administration) stop() {
 	for _, p := range ad.requests {
-		response := Response{Status: wire.StatusForming, Reason: stopsNow}
+		response := Response{Status: wire.StatusForming, Reason: reasonStopping}
 		if p.decided {
 			response = Response{Status: wire.StatusUnfinished, Outcome: p.outcome, Reason: "this node stops"}
-		} else if p.offered {
+		} else if p.proposed {
 			response = Response{Status: wire.StatusUnknown, Reason: "this node stops"}
 		}
 		ad.answer(p, response)

@@ -220,8 +220,8 @@ func (o *Output) reset() {
 	o.Logs, o.Alarms, o.Forget, o.text = nil, nil, false, o.text[:0]
 }
 
-// know adds addresses to those that are asked for a store. It sorts View, and changes nobody else's copy of it.
-func (c *Config) know(addresses []string) {
+// addToView adds addresses to those that are asked for a store. It sorts View, and changes nobody else's copy of it.
+func (c *Config) addToView(addresses []string) {
 	c.View = append(slices.Clone(c.View), addresses...)
 	slices.Sort(c.View)
 	c.View = slices.Compact(c.View)

@@ -33,7 +33,7 @@ type call struct {
 	counter uint64
 	origin  uint64      // the client's request at that member,
 	client  view.LifeID // or at this one, if that member has handed it on
-	here    bool        // answer from what is here, without waiting
+	noWait  bool        // answer from what is here, without waiting
 	sent    wire.Stamp  // when a write was forwarded, by the clock here; zero: not known
 	copies  Copies      // that its client wants; of an own client only
 	when    Condition   // that must hold for a write; Asked also marks a step that the leaseholder decides
@@ -44,8 +44,8 @@ type call struct {
 	due       time.Duration // of its next step: deadline, or another try
 	timer     int           // place among all that wait, -1: none
 	missing   causal.Dot    // what it is parked for; zero: a newer configuration
-	inLine    int           // place among those that wait for missing.Replica, -1: none
-	listed    int           // place among those that wait for something else
+	waitIndex int           // place among those that wait for missing.Replica, -1: none
+	listIndex int           // place among those that wait for something else
 	epoch     uint64        // of the configuration that it needs at least
 	attempts  []attempt     // forwards under way: any of them may bring the answer
 	forward   *wire.Forward // the last of them,
@@ -73,13 +73,13 @@ type call struct {
 func (c *call) fromMember() bool { return c.request == 0 }
 
 // fromRestore tells whether this node asks for itself, to bring a key from a backup.
-func (c *call) fromRestore() bool { return c.request&errandMark == importMark }
+func (c *call) fromRestore() bool { return c.request&internalMark == importMark }
 
-// fromErrand tells whether this node asks for itself, on behalf of an errand.
-func (c *call) fromErrand() bool { return c.request&errandMark == errandMark }
+// isInternal tells whether this node asks for itself, on behalf of an errand.
+func (c *call) isInternal() bool { return c.request&internalMark == internalMark }
 
-// repeats tells whether a write repeats one of long ago, under its time: what a restore asks for, here or at another member.
-func (c *call) repeats() bool { return c.time != 0 }
+// isImport tells whether a write repeats one of long ago, under its time: what a restore asks for, here or at another member.
+func (c *call) isImport() bool { return c.time != 0 }
 
 // callState says where a call is.
 type callState uint8
@@ -99,8 +99,8 @@ type attempt struct {
 	target  view.LifeID // that it went to
 }
 
-// latest is the life that the call was forwarded to last, zero for none.
-func (c *call) latest() view.LifeID {
+// lastTarget is the life that the call was forwarded to last, zero for none.
+func (c *call) lastTarget() view.LifeID {
 	if len(c.attempts) == 0 {
 		return 0
 	}
@@ -165,7 +165,7 @@ func (m *Machine) found(status Status, v *store.Version, after Position) result 
 // nil when too many wait already, or when the call would hold up a stop.
 func (m *Machine) suspend(c *call, state callState, wait, next time.Duration) *call {
 	if state == callParked && m.stopping && !c.fromRestore() {
-		m.turnAway(c)
+		m.rejectStopping(c)
 		return nil
 	}
 	if !m.hasRoom(c, state) {
@@ -181,7 +181,7 @@ func (m *Machine) suspend(c *call, state callState, wait, next time.Duration) *c
 	kept := new(call)
 	*kept = *c
 	kept.context = c.context.Clone()
-	kept.inLine, kept.state = -1, state
+	kept.waitIndex, kept.state = -1, state
 	kept.limit = cmp.Or(c.limit, m.mono+m.config.DependencyWait+2*m.config.ForwardTimeout)
 	kept.deadline = min(m.mono+wait, kept.limit)
 	kept.due = min(m.mono+next, kept.deadline)
@@ -240,8 +240,8 @@ func (m *Machine) answer(c *call, r result) {
 	case c.fromRestore():
 		m.imports.finish(c, r)
 		return
-	case c.fromErrand():
-		m.errands.finish(c, r)
+	case c.isInternal():
+		m.tasks.finish(c, r)
 		return
 	}
 	response := Response{
@@ -260,7 +260,7 @@ func (m *Machine) token(c *call, r result) []byte {
 	if r.isUnion(c) {
 		m.out.text, m.scratch = m.configuration.Tokens.AppendPacked(m.out.text, m.scratch, r.context)
 	} else {
-		m.meet(c, r)
+		m.mergeContexts(c, r)
 		m.out.text, m.scratch = m.configuration.Tokens.Append(m.out.text, m.scratch, m.reply)
 	}
 	return m.out.text[start:len(m.out.text):len(m.out.text)]
@@ -270,9 +270,9 @@ func (m *Machine) token(c *call, r result) []byte {
 // call was passed on to did that, who may know a newer epoch than this node, or there was nothing to add to a write.
 func (r *result) isUnion(c *call) bool { return r.merged || c.context.IsZero() && !r.joined }
 
-// meet makes m.reply the union of what a request depended on and what it met, without what had retired
+// mergeContexts makes m.reply the union of what a request depended on and what it met, without what had retired
 // at its epoch. The owner does this, who knows that epoch; the node that asked it may not yet.
-func (m *Machine) meet(c *call, r result) {
+func (m *Machine) mergeContexts(c *call, r result) {
 	m.reply.Epoch, m.reply.Clock, m.reply.Vector = 0, 0, m.reply.Vector[:0]
 	m.reply.Merge(c.context)
 	r.context.MergeInto(&m.reply)
@@ -283,21 +283,21 @@ func (m *Machine) meet(c *call, r result) {
 func (m *Machine) expireCalls() {
 	for c := m.waiting.next(); c != nil && c.due <= m.mono; c = m.waiting.next() {
 		if m.mono >= c.deadline {
-			m.giveUp(c)
+			m.timeOut(c)
 		} else {
 			m.tryAgain(c)
 		}
 	}
 }
 
-// giveUp answers a call that waited long enough. What is parked here leaves in this step, so that
+// timeOut answers a call that waited long enough. What is parked here leaves in this step, so that
 // it can never run.
-func (m *Machine) giveUp(c *call) {
+func (m *Machine) timeOut(c *call) {
 	switch {
 	case c.state == callConfirming:
-		m.confirmer.giveUp(c)
+		m.confirmer.timeOut(c)
 	case c.state == callWatching:
-		m.lister.lookFor(c)
+		m.lister.pollWatch(c)
 	case c.state == callDeciding:
 		m.lease.giveUp(c)
 	case c.state == callParked:
@@ -318,7 +318,7 @@ func (m *Machine) tryAgain(c *call) {
 	switch {
 	case c.state == callConfirming:
 		m.waiting.reschedule(c, m.mono+m.config.HeartbeatInterval/4)
-		m.confirmer.ask(c)
+		m.confirmer.pollReplicas(c)
 	case c.contest != nil:
 		m.contests.look(c)
 	case c.state == callDeciding:
@@ -331,11 +331,11 @@ func (m *Machine) tryAgain(c *call) {
 		m.route(c)
 	case c.state == callParked && c.missing == causal.Dot{}: // heartbeats show others that this node needs their configuration
 	case c.state == callParked:
-		m.copier.pull(c.missing, c.slot, -1)
+		m.transfers.pull(c.missing, c.slot, -1)
 		m.proxy(c)
 	case !c.op.Writes():
 		m.forwardElsewhere(c)
 	default:
-		m.repeat(c)
+		m.resendWrite(c)
 	}
 }

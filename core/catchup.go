@@ -19,16 +19,16 @@ func (m *Machine) beginCatchUp(by time.Duration) {
 	m.lagging, m.catchUpBy = len(m.sources) > 0, by
 	if m.serving != nil {
 		slot, _ := m.serving.Slots.First()
-		m.copier.pull(causal.Dot{}, slot, -1)
+		m.transfers.pull(causal.Dot{}, slot, -1)
 	}
-	m.askSiblings()
+	m.pollSiblings()
 }
 
-// askSiblings asks the siblings that have not said what they hold.
-func (m *Machine) askSiblings() {
+// pollSiblings asks the siblings that have not said what they hold.
+func (m *Machine) pollSiblings() {
 	for i := range m.sources {
-		if p := &m.peers[m.sources[i].member]; m.lagging && !p.hasFreshHoldings() && p.release != release.V010 {
-			m.collector.sendHoldings(m.sources[i].member, true)
+		if p := &m.peers[m.sources[i].member]; m.lagging && !p.hasFreshReport() && p.release != release.V010 {
+			m.collector.sendReport(m.sources[i].member, true)
 		}
 	}
 }
@@ -45,8 +45,8 @@ func (m *Machine) endCatchUp() {
 		switch {
 		case !m.detector.Up(m.sources[i].member):
 			continue
-		case p.hasFreshHoldings():
-			peerHas = p.holdings.Have
+		case p.hasFreshReport():
+			peerHas = p.report.Have
 		case p.release != release.V010:
 			return
 		}
@@ -67,8 +67,8 @@ func (m *Machine) acceptsWritesAt() time.Duration {
 	if m.lagging {
 		by = max(by, m.catchUpBy)
 	}
-	if m.configuration != nil && !m.clocks.sure {
-		by = max(by, m.clocks.by)
+	if m.configuration != nil && !m.clocks.confirmed {
+		by = max(by, m.clocks.waitUntil)
 	}
 	return by
 }
@@ -80,7 +80,7 @@ func (m *Machine) postpone(c *call, next time.Duration) {
 	}
 	m.postponed = m.postponed || !m.acceptsWrites()
 	m.waiting.park(c, causal.Dot{})
-	m.sayWaiting(c)
+	m.replyWaiting(c)
 }
 
 // resume runs the calls that waited, once this node accepts writes.
@@ -102,8 +102,8 @@ func (m *Machine) Unready() string {
 	case m.isLearning():
 		return "This node copies its shard from others"
 	case m.hangs:
-		return m.fullAt(m.self)
-	case !m.clocks.sure:
+		return m.describeFull(m.self)
+	case !m.clocks.confirmed:
 		return "This node compares its clock with those of others"
 	case m.lagging:
 		return "This node gets what was written while it was away"
@@ -115,14 +115,14 @@ func (m *Machine) Unready() string {
 	return ""
 }
 
-// noteInQuorum finds out whether the shard of this node can decide on conditional writes without one of its other owners: this node may
+// updateInQuorum finds out whether the shard of this node can decide on conditional writes without one of its other owners: this node may
 // vote, and the members know that it is back. It does not wait for members that are down, or run an earlier release.
-func (m *Machine) noteInQuorum() {
-	if m.inQuorum || m.configuration == nil || m.lagging || !m.clocks.sure || m.isLearning() {
+func (m *Machine) updateInQuorum() {
+	if m.inQuorum || m.configuration == nil || m.lagging || !m.clocks.confirmed || m.isLearning() {
 		return
 	}
 	for _, i := range m.others {
-		if m.available(i) && !m.peers[i].knowsUs && m.mono-m.clocks.doubts < m.config.SuspectAfter {
+		if m.available(i) && !m.peers[i].knowsUs && m.mono-m.clocks.unconfirmedAt < m.config.SuspectAfter {
 			return
 		}
 	}

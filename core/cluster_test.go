@@ -18,28 +18,28 @@ import (
 // cluster runs machines over a network and disks that a test controls by hand. Nothing moves by
 // itself: messages wait in their links until they are delivered, and time passes only in advance.
 type cluster struct {
-	t        testing.TB
-	names    []string
-	nodes    map[string]*node
-	now      time.Duration
-	inflight []envelope
-	held     map[string]bool // links "n1->n2", or "n1->n2 batch", whose messages stay until released
-	cut      map[string]bool // likewise, whose messages are lost when sent
-	replies  map[core.RequestID]core.Response
-	tokens   map[core.RequestID]string
-	probes   map[core.Probe]int
-	lives    map[view.LifeID]string // n1#2: born in the second boot of n1
-	accepted []core.Accepted
-	gone     past // deletions whose tombstones were dropped
-	request  core.RequestID
-	steps    int
-	output   core.Output
-	observe  func(format string, args ...any)
-	watch    watch
+	t            testing.TB
+	names        []string
+	nodes        map[string]*node
+	now          time.Duration
+	inflight     []envelope
+	held         map[string]bool // links "n1->n2", or "n1->n2 batch", whose messages stay until released
+	cut          map[string]bool // likewise, whose messages are lost when sent
+	replies      map[core.RequestID]core.Response
+	tokens       map[core.RequestID]string
+	probes       map[core.Probe]int
+	incarnations map[view.LifeID]string // n1#2: born in the second boot of n1
+	accepted     []core.Accepted
+	gone         past // deletions whose tombstones were dropped
+	request      core.RequestID
+	steps        int
+	output       core.Output
+	observe      func(format string, args ...any)
+	hooks        hooks
 }
 
-// watch is told what happens; absent functions are not called.
-type watch struct {
+// hooks is told what happens; absent functions are not called.
+type hooks struct {
 	delivered func(e envelope, m *wire.Message, lost bool)
 	probed    func(name string, p core.Probe)
 	replied   func(name string, r core.Response, token string)
@@ -47,22 +47,22 @@ type watch struct {
 }
 
 type node struct {
-	name    string
-	config  core.Config
-	machine *core.Machine // nil while down
-	boots   byte
-	skew    time.Duration
-	wake    time.Duration
-	manual  bool // syncs only when told to
-	paused  bool // neither wakes nor receives
-	full    bool // its disk has no room for anything new
-	earlier bool // it says and answers what an earlier release does, which takes holdings for a question about a key count
-	memory  core.Memory
-	log     [][]core.Record
-	before  [][]core.Record // the last wipe
-	durable core.Position
-	sends   held.Queue[core.Position, core.Send]
-	answers held.Queue[core.Position, answer]
+	name       string
+	config     core.Config
+	machine    *core.Machine // nil while down
+	boots      byte
+	skew       time.Duration
+	wake       time.Duration
+	manual     bool // syncs only when told to
+	paused     bool // neither wakes nor receives
+	full       bool // its disk has no room for anything new
+	oldRelease bool // it says and answers what an earlier release does, which takes holdings for a question about a key count
+	memory     core.Memory
+	log        [][]core.Record
+	before     [][]core.Record // the last wipe
+	durable    core.Position
+	sends      held.Queue[core.Position, core.Send]
+	answers    held.Queue[core.Position, answer]
 }
 
 // answer has a copy of the token, which the machine uses again.
@@ -103,7 +103,7 @@ func newCluster(t testing.TB, count, shards int, adapt func(*core.Config)) *clus
 	c := &cluster{
 		t: t, nodes: map[string]*node{}, held: map[string]bool{}, cut: map[string]bool{}, replies: map[core.RequestID]core.Response{},
 		tokens: map[core.RequestID]string{}, probes: map[core.Probe]int{},
-		gone: past{}, lives: map[view.LifeID]string{}, observe: func(string, ...any) {},
+		gone: past{}, incarnations: map[view.LifeID]string{}, observe: func(string, ...any) {},
 	}
 	for i := range count {
 		c.names = append(c.names, fmt.Sprintf("n%d", i+1))
@@ -129,8 +129,8 @@ func (c *cluster) boot(name string, log [][]core.Record, durable core.Position) 
 		records = append(records, unit...)
 	}
 	machine, err := core.New(n.config, records, durable)
-	if err != nil && c.watch.refused != nil {
-		c.watch.refused(name, err)
+	if err != nil && c.hooks.refused != nil {
+		c.hooks.refused(name, err)
 		return
 	}
 	if err != nil {
@@ -138,8 +138,8 @@ func (c *cluster) boot(name string, log [][]core.Record, durable core.Position) 
 	}
 	n.machine, n.log, n.durable = machine, log, durable
 	n.sends, n.answers = nil, nil
-	if c.lives[machine.Life()] == "" {
-		c.lives[machine.Life()] = fmt.Sprintf("%s#%d", name, n.boots)
+	if c.incarnations[machine.Life()] == "" {
+		c.incarnations[machine.Life()] = fmt.Sprintf("%s#%d", name, n.boots)
 	}
 	c.step(name, core.Input{Kind: core.InputWake})
 }
@@ -186,8 +186,8 @@ func (c *cluster) step(name string, input core.Input) {
 	}
 	for _, p := range out.Probes {
 		c.probes[p]++
-		if c.watch.probed != nil {
-			c.watch.probed(name, p)
+		if c.hooks.probed != nil {
+			c.hooks.probed(name, p)
 		}
 	}
 	c.accepted = append(c.accepted, out.Accepted...)
@@ -204,7 +204,7 @@ func (c *cluster) step(name string, input core.Input) {
 		for i := range n.log {
 			n.log[i] = nil
 		}
-		c.lives[n.machine.Life()] = name + "'"
+		c.incarnations[n.machine.Life()] = name + "'"
 	}
 	if len(out.Records) > 0 || n.config.Volatile && core.Position(len(n.log)) < out.Position {
 		n.log = append(n.log, slices.Clone(out.Records))
@@ -235,7 +235,7 @@ func (c *cluster) sync(name string) {
 func (c *cluster) flush(n *node) {
 	n.sends.Release(n.durable, func(s *core.Send) bool {
 		e := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body), data: c.encode(s)}
-		unknown := n.earlier && (e.kind == "holdings" || e.kind == "notice" || e.kind == "release")
+		unknown := n.oldRelease && (e.kind == "holdings" || e.kind == "notice" || e.kind == "release")
 		if !e.in(c.cut) && !unknown {
 			c.inflight = append(c.inflight, e)
 		}
@@ -246,8 +246,8 @@ func (c *cluster) flush(n *node) {
 			c.t.Fatalf("%s answers request %d for the second time: %v", n.name, a.ID, a.Status)
 		}
 		c.replies[a.ID], c.tokens[a.ID] = a.Response, a.token
-		if c.watch.replied != nil {
-			c.watch.replied(n.name, a.Response, a.token)
+		if c.hooks.replied != nil {
+			c.hooks.replied(n.name, a.Response, a.token)
 		}
 		return true
 	})
@@ -269,7 +269,7 @@ func (c *cluster) encode(s *core.Send) []byte {
 	if other, err := wire.Decode(disguised); err != nil || !bytes.Equal(wire.AppendFor(nil, other, release.Current), wire.AppendFor(nil, m, release.Current)) {
 		c.t.Fatalf("in disguise %+v says something else: %v", m.Body, err)
 	}
-	if to := c.nodes[s.To]; to != nil && to.earlier {
+	if to := c.nodes[s.To]; to != nil && to.oldRelease {
 		return disguised
 	}
 	return plain
@@ -281,13 +281,13 @@ func (c *cluster) deliver(e envelope) {
 	if err != nil {
 		c.t.Fatalf("%s: %v", e.link(), err)
 	}
-	if _, ok := m.Body.(*wire.Holdings); ok && c.nodes[e.to] != nil && c.nodes[e.to].earlier {
+	if _, ok := m.Body.(*wire.Holdings); ok && c.nodes[e.to] != nil && c.nodes[e.to].oldRelease {
 		answer := wire.Append(nil, &wire.Message{Cluster: m.Cluster, Epoch: m.Epoch, From: m.To, To: m.From, Body: &wire.NotUnderstood{}})
 		c.inflight = append(c.inflight, envelope{from: e.to, to: e.from, kind: "reply", data: answer})
 		return
 	}
-	if c.watch.delivered != nil {
-		c.watch.delivered(e, m, c.nodes[e.to] == nil || c.nodes[e.to].machine == nil)
+	if c.hooks.delivered != nil {
+		c.hooks.delivered(e, m, c.nodes[e.to] == nil || c.nodes[e.to].machine == nil)
 	}
 	c.step(e.to, core.Input{Kind: core.InputMessage, Message: m})
 }

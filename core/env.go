@@ -11,17 +11,17 @@ import (
 
 // env is what every part knows: of the process, of the life that it runs, and of the current input.
 type env struct {
-	config   Config
-	random   *rand.ChaCha8
-	ends     bool // the process is to end,
-	stopping bool // and has told the others
-	nextBeat time.Duration
-	lastStep time.Duration
+	config        Config
+	random        *rand.ChaCha8
+	stopRequested bool // the process is to end,
+	stopping      bool // and has told the others
+	nextHeartbeat time.Duration
+	lastStepAt    time.Duration
 
-	founder view.Founder // own address, life and share of the secrets
-	boot    uint64       // random number of this boot
-	stage   stage
-	refusal string // a sentence for clients, while the stage refuses them
+	identity view.Founder // own address, life and share of the secrets
+	boot     uint64       // random number of this boot
+	stage    stage
+	refusal  string // a sentence for clients, while the stage refuses them
 
 	wall     int64 // by which writes are dated, see clocks
 	mono     time.Duration
@@ -45,7 +45,7 @@ func (e *env) alarm(format string, args ...any) {
 
 // sendTo hands a message for a founder to the shell; life is zero where it is not known.
 func (e *env) sendTo(address string, life view.LifeID, after Position, body wire.Body) {
-	e.out.Sends = append(e.out.Sends, Send{To: address, After: after, Message: &wire.Message{From: e.founder.Life, To: life, Body: body}})
+	e.out.Sends = append(e.out.Sends, Send{To: address, After: after, Message: &wire.Message{From: e.identity.Life, To: life, Body: body}})
 }
 
 // sendAs is sendTo in the name of a store, for a sender or a receiver that is no member of it.
@@ -55,8 +55,8 @@ func (e *env) sendAs(c *view.Configuration, address string, life view.LifeID, af
 	message.Cluster, message.Epoch = c.Cluster, c.Epoch
 }
 
-// isShort tells whether there is no room here for what others write.
-func (e *env) isShort() bool { return e.readOnly || e.memory == MemoryFull }
+// outOfSpace tells whether there is no room here for what others write.
+func (e *env) outOfSpace() bool { return e.readOnly || e.memory == MemoryFull }
 
 // stage is where the life of a node stands. It decides who is answered, and what is done with a message.
 //

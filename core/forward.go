@@ -15,7 +15,7 @@ import (
 // stays up, another one with each try. One whose disk is full gets no writes, and reads only when there is
 // nobody else, as it may lag. It returns -1 when all are down, and for a write when none has room; full is
 // then one that has not, or -1.
-func (pl *place) owner(c *call, tries int) (owner, full int) {
+func (pl *placement) owner(c *call, tries int) (owner, full int) {
 	members := pl.configuration.Shard(c.shard).Serving
 	start := int(c.slot) + tries
 	if c.when.Asked || c.step != nil && c.step.Kind == hidden.Settle && c.step.Attempt.Arbiter == 0 {
@@ -80,8 +80,8 @@ func (m *Machine) forwardTo(c *call, target int, final bool) {
 
 // dispatch sends a call to a member. final asks for an answer from what is there.
 func (m *Machine) dispatch(c *call, target int, final bool) {
-	counter, after := m.numbers.nextFor(c.op)
-	m.waiting.forward(c, attempt{counter: counter, target: m.lifeOf(target)})
+	counter, after := m.counters.nextFor(c.op)
+	m.waiting.forward(c, attempt{counter: counter, target: m.incarnationOf(target)})
 	origin, client := uint64(c.request), view.LifeID(0)
 	if c.fromMember() {
 		origin, client = c.origin, c.life
@@ -89,7 +89,7 @@ func (m *Machine) dispatch(c *call, target int, final bool) {
 	if c.fromMember() && c.op.Writes() { // or another copy of its forward could be handed on, or refused, after a crash
 		after = m.dedup.persist(c.life, c.counter)
 	}
-	if c.fromErrand() { // its context may name writes of this node
+	if c.isInternal() { // its context may name writes of this node
 		after = max(after, c.after)
 	}
 	c.after, c.forward = after, &wire.Forward{
@@ -102,14 +102,14 @@ func (m *Machine) dispatch(c *call, target int, final bool) {
 	m.send(target, after, c.forward)
 }
 
-// repeat sends the forward of a write once more, to the same life and under the same counter, so that it runs once at most. The first
+// resendWrite sends the forward of a write once more, to the same life and under the same counter, so that it runs once at most. The first
 // one may have gone to a process that was not listening yet.
-func (m *Machine) repeat(c *call) {
+func (m *Machine) resendWrite(c *call) {
 	m.waiting.reschedule(c, c.deadline)
 	if c.fromRestore() || c.when.Asked && !c.forward.Final {
 		return // a restore tries again by itself; an earlier release hands a conditional write on without a mark on record
 	}
-	if target := m.configuration.MemberOf(c.latest()); target >= 0 && m.detector.Up(target) && m.isAwake() {
+	if target := m.configuration.MemberOf(c.lastTarget()); target >= 0 && m.detector.Up(target) && m.isAwake() {
 		m.send(target, c.after, c.forward)
 	}
 }
@@ -143,7 +143,7 @@ func (m *Machine) proxy(c *call) {
 			target = s.member
 			break
 		}
-		if m.writes(s.member, c.missing.Replica) {
+		if m.ownsReplica(s.member, c.missing.Replica) {
 			target = s.member
 		}
 	}
@@ -153,12 +153,12 @@ func (m *Machine) proxy(c *call) {
 	}
 }
 
-// settleForwardsTo settles the calls that went to a life that fell silent or ended: a write may have run there, a
+// failForwardsTo settles the calls that went to a life that fell silent or ended: a write may have run there, a
 // read goes elsewhere.
-func (m *Machine) settleForwardsTo(life view.LifeID) {
+func (m *Machine) failForwardsTo(life view.LifeID) {
 	var affected []*call
 	for _, c := range m.waiting.timers.Items() {
-		if c.state == callForwarded && c.latest() == life {
+		if c.state == callForwarded && c.lastTarget() == life {
 			affected = append(affected, c)
 		}
 	}
@@ -175,7 +175,7 @@ func (m *Machine) settleForwardsTo(life view.LifeID) {
 // receiveForward runs the call of another member's client. A write runs at most once: its triple is
 // remembered, durably together with its effect.
 func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
-	life := m.lifeOf(from)
+	life := m.incarnationOf(from)
 	if f.Op.Writes() {
 		taken := m.dedup.of(life)
 		switch {
@@ -186,11 +186,11 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 			m.probe(ProbeForwardDuplicate)
 			return
 		}
-		taken.take(f.Counter) // on record with the write, or with the answer that there will be none
+		taken.mark(f.Counter) // on record with the write, or with the answer that there will be none
 	}
 	m.current = call{
 		op: f.Op, key: f.Key, value: f.Value, ttl: f.TTL, context: f.Context, time: f.Time, shard: f.Shard, epoch: epoch,
-		life: life, counter: f.Counter, origin: f.Request, here: f.Final, sent: f.Sent, when: f.If, client: f.Client, timer: -1, inLine: -1,
+		life: life, counter: f.Counter, origin: f.Request, noWait: f.Final, sent: f.Sent, when: f.If, client: f.Client, timer: -1, waitIndex: -1,
 	}
 	c := &m.current
 	var err error
@@ -238,21 +238,21 @@ func (m *Machine) answerForward(c *call, r result) {
 	case r.isUnion(c):
 		reply.Context = r.context
 	default:
-		m.meet(c, r)
+		m.mergeContexts(c, r)
 		reply.Context = causal.Pack(m.reply)
 	}
 	m.replyTo(c, reply, r.after)
 }
 
 // replyTo answers the member that forwarded a call, if it is one still.
-func (pl *place) replyTo(c *call, reply *wire.Reply, after Position) {
+func (pl *placement) replyTo(c *call, reply *wire.Reply, after Position) {
 	if member := pl.configuration.MemberOf(c.life); member >= 0 {
 		pl.send(member, after, reply)
 	}
 }
 
-// sayWaiting tells the member that forwarded a call, if one did, that the answer takes a while.
-func (pl *place) sayWaiting(c *call) {
+// replyWaiting tells the member that forwarded a call, if one did, that the answer takes a while.
+func (pl *placement) replyWaiting(c *call) {
 	if c.fromMember() {
 		pl.replyTo(c, &wire.Reply{Counter: c.counter, Status: wire.StatusWaiting}, 0)
 	}
@@ -261,7 +261,7 @@ func (pl *place) sayWaiting(c *call) {
 // receiveReply takes the answer to a forward. The header repeats the lives, the body the counter.
 func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	c := m.waiting.forwarded[reply.Counter]
-	if c == nil || !slices.Contains(c.attempts, attempt{counter: reply.Counter, target: m.lifeOf(from)}) {
+	if c == nil || !slices.Contains(c.attempts, attempt{counter: reply.Counter, target: m.incarnationOf(from)}) {
 		m.probe(ProbeReplyUnexpected)
 		return
 	}
@@ -271,15 +271,15 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		c.deadline = min(m.mono+m.config.DependencyWait+m.config.ForwardTimeout, c.limit)
 		m.waiting.reschedule(c, c.deadline)
 		c.delayed = true
-		if m.stopping && c.holdsUpStop() {
-			m.turnAway(c)
+		if m.stopping && c.blocksShutdown() {
+			m.rejectStopping(c)
 		}
 	case c.state == callParked && !reply.Status.Succeeded(), c.op == wire.OpGet && reply.Status == wire.StatusUncovered:
 		m.probe(ProbeProxyUncovered)
 		m.waiting.drop(c, reply.Counter)
 	case c.op == wire.OpList && m.cannotList(c, epoch, reply):
 		m.waiting.drop(c, reply.Counter)
-		m.askLaterRelease(c, from)
+		m.retryListing(c, from)
 	case reply.Status == wire.StatusMoved:
 		m.waiting.drop(c, reply.Counter)
 		m.followMove(c, epoch)
@@ -301,7 +301,7 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 			r.count = reply.Count
 		}
 		if r.isWrite() && !c.when.Asked { // a conditional one may have gone on to the leaseholder
-			c.writer = m.lifeOf(from) // its replica id may have retired by now
+			c.writer = m.incarnationOf(from) // its replica id may have retired by now
 		}
 		m.conclude(c, r)
 	}

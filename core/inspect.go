@@ -42,13 +42,13 @@ func (m *Machine) LogEntry(index uint64) (view.Entry, bool) {
 }
 
 // Copied sums up the keys that members have copied because they are to own them after a reshard, as far as this node knows.
-func (m *Machine) Copied() uint64 { return m.copier.progress().Moved }
+func (m *Machine) Copied() uint64 { return m.transfers.progress().Moved }
 
 // Wall is the time that the machine went by in the last Step, in milliseconds: its own clock, unless others do not confirm that.
 func (m *Machine) Wall() int64 { return m.wall }
 
 // Life is the life of this node.
-func (m *Machine) Life() view.LifeID { return m.founder.Life }
+func (m *Machine) Life() view.LifeID { return m.identity.Life }
 
 // Replica is the replica id that the node writes under, zero while it serves no shard.
 func (m *Machine) Replica() causal.ReplicaID { return m.replica }
@@ -93,7 +93,7 @@ func (m *Machine) Waiting() int { return m.waiting.len() }
 
 // Obstacle says why requests are refused with a 503 (forming, or for good), "" when the node serves.
 func (m *Machine) Obstacle() string {
-	_, reason := m.obstacle()
+	_, reason := m.notServing()
 	return reason
 }
 
@@ -125,15 +125,15 @@ type Figures struct {
 func (m *Machine) Figures() Figures {
 	f := Figures{
 		Keys: m.store.Live(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size,
-		Outstanding: len(m.waiting.forwarded), Copying: m.copier.repair != nil || m.copier.full != nil,
+		Outstanding: len(m.waiting.forwarded), Copying: m.transfers.repair != nil || m.transfers.full != nil,
 		Expiring:  m.schema >= expiringSchema,
 		ClockLead: m.clocks.lead(),
 	}
-	if m.imports.whole {
+	if m.imports.inProgress {
 		f.Restored, f.ToRestore = m.imports.total-m.imports.left(), m.imports.total
 	}
 	if m.configuration != nil {
-		m.figuresOfLog(&f)
+		m.addLogStats(&f)
 		f.KeptFor, f.KeptWhy = m.collector.delay()
 	}
 	for _, list := range m.waiting.missing {
@@ -145,8 +145,8 @@ func (m *Machine) Figures() Figures {
 	return f
 }
 
-func (m *Machine) figuresOfLog(f *Figures) {
-	f.Progress = m.copier.progressOfReshard()
+func (m *Machine) addLogStats(f *Figures) {
+	f.Progress = m.transfers.progressOfReshard()
 	status := m.raft.Status()
 	if leader := m.configuration.MemberOf(view.LifeID(status.Leader)); status.Leader != 0 && leader >= 0 {
 		f.Leader = m.addressOf(leader)
@@ -206,11 +206,11 @@ func (m *Machine) WaitsFor(id RequestID) Wait {
 }
 
 func (m *Machine) waitsFor(c *call) string {
-	asked := m.askedFor(c)
+	asked := m.describeTargets(c)
 	switch {
 	case c.state == callConfirming:
-		have, want := m.confirmer.copiesOf(c, &c.result)
-		return fmt.Sprintf("the write is made, and %d of the %s wanted are known to have it", have, counted(want, "replica"))
+		have, want := m.confirmer.countReplicas(c, &c.result)
+		return fmt.Sprintf("the write is made, and %d of the %s wanted are known to have it", have, pluralize(want, "replica"))
 	case c.contest != nil:
 		return "many clients write the key, and are answered in turns"
 	case c.made():
@@ -220,7 +220,7 @@ func (m *Machine) waitsFor(c *call) string {
 	case c.state == callForwarded:
 		return "the answer is to come from " + asked
 	case c.missing != causal.Dot{}:
-		text := m.nameOf(c.missing) + " is not here"
+		text := m.describeWrite(c.missing) + " is not here"
 		if asked != "" {
 			text += "; the answer may come from " + asked
 		}
@@ -232,8 +232,8 @@ func (m *Machine) waitsFor(c *call) string {
 	}
 }
 
-// askedFor lists the members that may answer a call.
-func (m *Machine) askedFor(c *call) string {
+// describeTargets lists the members that may answer a call.
+func (m *Machine) describeTargets(c *call) string {
 	var addresses []string
 	for _, a := range c.attempts {
 		if i := m.configuration.MemberOf(a.target); i >= 0 {
@@ -243,8 +243,8 @@ func (m *Machine) askedFor(c *call) string {
 	return strings.Join(addresses, " or ")
 }
 
-// nameOf names a write, and the member that made it if that is one still.
-func (m *Machine) nameOf(dot causal.Dot) string {
+// describeWrite names a write, and the member that made it if that is one still.
+func (m *Machine) describeWrite(dot causal.Dot) string {
 	text := "write " + dot.String()
 	if a := m.configuration.Assignment(dot.Replica); a != nil {
 		if i := m.configuration.MemberOf(a.Life); i >= 0 {

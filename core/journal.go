@@ -14,9 +14,9 @@ type journal struct {
 	scratch  []byte   // working memory, for whatever is encoded
 }
 
-// change announces that this Step changes durable state and returns the position at which it will
+// markDirty announces that this Step changes durable state and returns the position at which it will
 // be durable. Every change goes through here or through record.
-func (j *journal) change() Position {
+func (j *journal) markDirty() Position {
 	j.dirty = true
 	return j.position + 1
 }
@@ -31,7 +31,7 @@ func (j *journal) latest() Position {
 
 // record changes durable state: the record joins those of this Step, with a copy of id and value.
 func (j *journal) record(kind byte, id []byte, value []byte) Position {
-	position := j.change()
+	position := j.markDirty()
 	if !j.config.Volatile {
 		n := 1 + len(id)
 		both := append(append(append(make([]byte, 0, n+len(value)), kind), id...), value...)
@@ -50,11 +50,11 @@ func (j *journal) needSchema(version uint64) {
 
 func (j *journal) recordVersion(v *store.Version) {
 	if j.config.Volatile {
-		j.change()
+		j.markDirty()
 		return
 	}
 	if v.IsNoted() {
-		j.needSchema(notedSchema)
+		j.needSchema(metadataSchema)
 	} else if v.TTL != 0 {
 		j.needSchema(expiringSchema)
 	}

@@ -17,7 +17,7 @@ import (
 
 // lister makes the parts of listings, and of the changes that subscribers ask for.
 type lister struct {
-	*contents
+	*replicaState
 	host interface {
 		suspend(c *call, state callState, wait, next time.Duration) *call
 		answer(*call, result)
@@ -26,15 +26,15 @@ type lister struct {
 	collector *collector
 	clocks    *clocks
 
-	listed  time.Duration  // when keys were last listed here; zero: their order is not kept
-	changed uint64         // how much had arrived in the store when the subscribers were looked at
-	short   bool           // writes of others found no room here, and not everything is known to be here since
-	missed  causal.Context // writes that others were known to have meanwhile
-	spare   causal.Vector  // working memory
+	listed      time.Duration  // when keys were last listed here; zero: their order is not kept
+	changed     uint64         // how much had arrived in the store when the subscribers were looked at
+	mayLackKeys bool           // writes of others found no room here, and not everything is known to be here since
+	missed      causal.Context // writes that others were known to have meanwhile
+	spare       causal.Vector  // working memory
 }
 
-// forgetOrder frees the memory of the order when nobody lists keys any more.
-func (l *lister) forgetOrder() {
+// releaseIdleIndex frees the memory of the order when nobody lists keys any more.
+func (l *lister) releaseIdleIndex() {
 	if l.listed != 0 && l.mono-l.listed > l.config.Limits.OrderKept {
 		l.listed = 0
 		l.store.Unlist()
@@ -147,7 +147,7 @@ func (l *lister) keys(c *call, q *wire.Listing) {
 // answer sends a part. The session depends on all that the part has met, and on the time by which keys have expired.
 func (l *lister) answer(c *call, r result, met causal.Context, expired hlc.Time) {
 	if expired != 0 {
-		met.Clock, r.after = max(met.Clock, expired), l.advance(expired)
+		met.Clock, r.after = max(met.Clock, expired), l.advanceClock(expired)
 	}
 	met.Merge(c.context)
 	met.Vector = l.configuration.Trim(met.Vector, met.Epoch)
@@ -176,10 +176,10 @@ func (l *lister) listIn(q *wire.Listing, yield func(*store.Version, uint64) bool
 
 // rerouteListings notes that there is no room, if that is so. Listings that wait for what does not come then go elsewhere.
 func (m *Machine) rerouteListings() {
-	if !m.isShort() {
+	if !m.outOfSpace() {
 		return
 	}
-	m.lister.short = true
+	m.lister.mayLackKeys = true
 	for _, c := range m.waiting.all() {
 		if c.op == wire.OpList && c.state == callParked && c.waits() {
 			m.route(c)
@@ -189,9 +189,9 @@ func (m *Machine) rerouteListings() {
 
 // noteMissed notes of which writes a message tells that is dropped for want of room.
 func (l *lister) noteMissed(message *wire.Message) {
-	l.short = true
+	l.mayLackKeys = true
 	b, ok := message.Body.(*wire.Batch)
-	if ok && l.configuration != nil && message.Cluster == l.configuration.Cluster && message.To == l.founder.Life {
+	if ok && l.configuration != nil && message.Cluster == l.configuration.Cluster && message.To == l.identity.Life {
 		l.missed.Epoch = max(l.missed.Epoch, message.Epoch)
 		l.missed.Vector = l.missed.Vector.Raise(causal.Dot{Replica: b.Replica, Seq: b.To})
 	}
@@ -200,7 +200,7 @@ func (l *lister) noteMissed(message *wire.Message) {
 // lacksKeys tells whether a part would not be whole, since there was no room here for something that it is to show. What the
 // client or another owner is known to have counts; an owner that has said nothing since this node started may have anything.
 func (l *lister) lacksKeys(c *call) bool {
-	if !l.short { // nearly always
+	if !l.mayLackKeys { // nearly always
 		return false
 	}
 	l.missed.Merge(c.context)
@@ -218,7 +218,7 @@ func (l *lister) lacksKeys(c *call) bool {
 	if _, _, lacks := l.missingAnywhere(&l.home.Slots, l.missed.Vector); lacks || l.missed.Epoch > l.configuration.Epoch {
 		return true
 	}
-	l.short, l.missed = false, causal.Context{}
+	l.mayLackKeys, l.missed = false, causal.Context{}
 	return false
 }
 
@@ -230,8 +230,8 @@ func (m *Machine) listElsewhere(c *call) {
 		return
 	}
 	reason := m.addressOf(m.self) + " may lack keys that it had no room for"
-	if m.isShort() {
-		reason = m.fullAt(m.self)
+	if m.outOfSpace() {
+		reason = m.describeFull(m.self)
 	}
 	m.answer(c, result{status: wire.StatusRefused, reason: fmt.Sprintf(
 		"%s, and no other node can list all keys of shard %v", reason, c.shard)})
@@ -247,8 +247,8 @@ func (m *Machine) cannotList(c *call, epoch uint64, reply *wire.Reply) bool {
 	return err == nil && q.Epoch == epoch && epoch == m.configuration.Epoch
 }
 
-// askLaterRelease goes on with a listing that an owner cannot answer: another owner may run a later release.
-func (m *Machine) askLaterRelease(c *call, from int) {
+// retryListing goes on with a listing that an owner cannot answer: another owner may run a later release.
+func (m *Machine) retryListing(c *call, from int) {
 	if c.tries < len(m.configuration.Shard(c.shard).Serving) {
 		m.forwardElsewhere(c)
 		return

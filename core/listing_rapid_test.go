@@ -15,11 +15,11 @@ import (
 type listings struct {
 	*model
 	ops      map[core.RequestID]core.Op // of the writes
-	asked    map[core.RequestID]listingAsked
+	asked    map[core.RequestID]listingRequest
 	answered int
 }
 
-type listingAsked struct {
+type listingRequest struct {
 	shard shard.ID
 	knew  past
 }
@@ -42,7 +42,7 @@ func (l *listings) list(t *rapid.T) {
 	configuration := l.nodes[name].machine.Configuration()
 	id := rapid.SampledFrom(configuration.Shards).Draw(t, "shard").ID
 	question := wire.Listing{Epoch: configuration.Epoch, Limit: 10}
-	l.asked[l.request+1] = listingAsked{id, maps.Clone(l.knows[session])}
+	l.asked[l.request+1] = listingRequest{id, maps.Clone(l.knows[session])}
 	l.do(name, core.Request{Op: wire.OpList, Shard: id, Tokens: l.tokens[session], Value: wire.AppendListing(nil, &question)})
 }
 
@@ -88,8 +88,8 @@ func (l *listings) reply(name string, r core.Response, token string) {
 func TestListingAtRandom(t *testing.T) {
 	answered := 0
 	rapid.Check(t, func(rt *rapid.T) {
-		l := &listings{model: newModel(t, rt, false), ops: map[core.RequestID]core.Op{}, asked: map[core.RequestID]listingAsked{}}
-		l.watch.replied = l.reply
+		l := &listings{model: newModel(t, rt, false), ops: map[core.RequestID]core.Op{}, asked: map[core.RequestID]listingRequest{}}
+		l.hooks.replied = l.reply
 		actions := l.actions()
 		actions["put"], actions["put again"], actions["delete"] = l.write(wire.OpPut), l.write(wire.OpPut), l.write(wire.OpDelete)
 		actions["list"], actions["list again"] = l.list, l.list

@@ -20,9 +20,9 @@ func (c *cluster) part(name string, l wire.Listing) core.RequestID {
 	return c.do(name, core.Request{Op: wire.OpList, Shard: 2, Value: wire.AppendListing(nil, &l)})
 }
 
-// answerAsEarlier changes the answers to listings into those of a release that does not know them: the number of keys
+// replyAsOldRelease changes the answers to listings into those of a release that does not know them: the number of keys
 // alone, as 0.1.0 answers, or "moved", as 0.2.0 answers a question for changes.
-func (c *cluster) answerAsEarlier(t *testing.T, status wire.Status, names ...string) {
+func (c *cluster) replyAsOldRelease(t *testing.T, status wire.Status, names ...string) {
 	for i, e := range c.inflight {
 		m, err := wire.Decode(e.data)
 		if err != nil {
@@ -38,11 +38,11 @@ func (c *cluster) answerAsEarlier(t *testing.T, status wire.Status, names ...str
 // While a store is being updated, an owner of the new release lists the keys; where there is none that has them, the answer
 // says so.
 func TestListingAmongEarlierReleases(t *testing.T) {
-	t.Run("count", func(t *testing.T) { listAmongEarlier(t, wire.StatusAnswered) })
-	t.Run("moved", func(t *testing.T) { listAmongEarlier(t, wire.StatusMoved) })
+	t.Run("count", func(t *testing.T) { listWithOldReleases(t, wire.StatusAnswered) })
+	t.Run("moved", func(t *testing.T) { listWithOldReleases(t, wire.StatusMoved) })
 }
 
-func listAmongEarlier(t *testing.T, status wire.Status) {
+func listWithOldReleases(t *testing.T, status wire.Status) {
 	for _, test := range []struct{ asked, earlier, full, want string }{
 		{"n1", "n3", "", "answered"},
 		{"n1", "n3 n4", "", "refused: Shard 2 cannot list its keys: "},
@@ -62,7 +62,7 @@ func listAmongEarlier(t *testing.T, status wire.Status) {
 		id := c.part(test.asked, wire.Listing{Limit: 10})
 		for range 4 {
 			c.settle()
-			c.answerAsEarlier(t, status, strings.Fields(test.earlier)...)
+			c.replyAsOldRelease(t, status, strings.Fields(test.earlier)...)
 			held := c.inflight
 			c.inflight = nil
 			for _, e := range held {

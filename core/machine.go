@@ -27,37 +27,37 @@ type Machine struct {
 	// The shared parts, which the others build on. None of them calls a part that acts.
 	env
 	journal
-	place
-	contents
+	placement
+	replicaState
 
 	// The parts that act. Each sees the shared parts, and what reset hands to it.
 	raft           configLog
 	administration administration
-	contacts       contacts
+	discovery      discovery
 	clocks         clocks
 	lease          lease
 	contests       contests
 	confirmer      confirmer
 	lister         lister
-	copier         copier
+	transfers      transferManager
 	collector      collector
 	expirer        expirer
 	imports        imports
-	errands        errands
+	tasks          taskRunner
 	changer        changer
 	recoverer      recoverer
-	numbers        numbers
+	counters       counterAllocator
 	dedup          dedup
 
 	// How this life finds its store: forming.go, join.go.
-	former         *forming.Former
-	newborn        bool                // the life is not on record yet
-	bornAt         Position            // of the life's record
-	pledgeOnRecord view.Founding       // of a boot before this one
-	restored       *view.Configuration // of an earlier boot, until the first Step
-	deletion       *view.Configuration // the newest one that is known to say that this node was deleted
-	logged         string              // the last obstacle that was logged
-	nextAsk        time.Duration       // for a newer configuration
+	bootstrapper      *forming.Former
+	newborn           bool                // the life is not on record yet
+	bornAt            Position            // of the life's record
+	restoredVote      view.Founding       // of a boot before this one
+	restored          *view.Configuration // of an earlier boot, until the first Step
+	deletion          *view.Configuration // the newest one that is known to say that this node was deleted
+	logged            string              // the last obstacle that was logged
+	nextConfigRequest time.Duration       // for a newer configuration
 
 	waiting waiting
 	streams []stream // of other replicas, by replica
@@ -92,9 +92,9 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 	if config.Address == "" {
 		return nil, ErrAddress
 	}
-	config.know([]string{config.Address})
+	config.addToView([]string{config.Address})
 	if n := config.ShardCount; n < 0 || n > shard.MaxShards || n > 0 && 2*n > len(config.View) && (n > 1 || len(config.View) > 1) {
-		return nil, fmt.Errorf("%w: %s over %s", ErrShardCount, counted(n, "shard"), counted(len(config.View), "node"))
+		return nil, fmt.Errorf("%w: %s over %s", ErrShardCount, pluralize(n, "shard"), pluralize(len(config.View), "node"))
 	}
 	config.setDefaults()
 	m := new(Machine)
@@ -104,7 +104,7 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 		return nil, err
 	}
 	if m.newborn {
-		m.newLife()
+		m.newIncarnation()
 	}
 	return m, nil
 }
@@ -112,44 +112,44 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 // reset makes a machine without a life, in place: the parts point to each other. Of the environment it keeps
 // what belongs to the process.
 func (m *Machine) reset(e env) {
-	e.founder, e.stage, e.refusal = view.Founder{Address: e.config.Address}, starting, ""
+	e.identity, e.stage, e.refusal = view.Founder{Address: e.config.Address}, starting, ""
 	e.boot = e.random.Uint64() | 1
-	env, journal, place, contents := &m.env, &m.journal, &m.place, &m.contents
+	env, journal, placement, state := &m.env, &m.journal, &m.placement, &m.replicaState
 	*m = Machine{
 		env:            e,
-		raft:           configLog{contents: contents, imports: &m.imports},
-		administration: administration{env: env, journal: journal, place: place, raft: &m.raft, copier: &m.copier, numbers: &m.numbers},
-		contacts:       contacts{env: env, journal: journal, place: place},
-		clocks:         clocks{contents: contents},
+		raft:           configLog{replicaState: state, imports: &m.imports},
+		administration: administration{env: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters},
+		discovery:      discovery{env: env, journal: journal, placement: placement},
+		clocks:         clocks{replicaState: state},
 		lease: lease{
-			contents: contents, host: m, deciding: &m.waiting.deciding,
-			numbers: &m.numbers, copier: &m.copier, collector: &m.collector, confirmer: &m.confirmer,
+			replicaState: state, host: m, deciding: &m.waiting.deciding,
+			numbers: &m.counters, copier: &m.transfers, collector: &m.collector, confirmer: &m.confirmer,
 		},
 		contests:  contests{env: env, host: m, lease: &m.lease, waiting: &m.waiting, byKey: make(map[string]*contest)},
-		confirmer: confirmer{contents: contents, host: m, waiting: &m.waiting, collector: &m.collector},
-		lister:    lister{contents: contents, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},
-		copier:    copier{contents: contents, host: m, collector: &m.collector},
-		collector: collector{contents: contents, imports: &m.imports},
-		expirer:   expirer{contents: contents, collector: &m.collector, clocks: &m.clocks},
+		confirmer: confirmer{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector},
+		lister:    lister{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},
+		transfers: transferManager{replicaState: state, host: m, collector: &m.collector},
+		collector: collector{replicaState: state, imports: &m.imports},
+		expirer:   expirer{replicaState: state, collector: &m.collector, clocks: &m.clocks},
 		imports:   imports{journal: journal, submit: m.importKey},
-		errands:   newErrands(env, m.submit),
-		changer:   changer{contents: contents, host: m, errands: &m.errands, running: make(map[RequestID]*writing)},
-		recoverer: recoverer{contents: contents, errands: &m.errands, running: make(map[string]bool)},
-		numbers:   numbers{journal: journal},
+		tasks:     newTaskRunner(env, m.submit),
+		changer:   changer{replicaState: state, host: m, errands: &m.tasks, running: make(map[RequestID]*writing)},
+		recoverer: recoverer{replicaState: state, errands: &m.tasks, running: make(map[string]bool)},
+		counters:  counterAllocator{journal: journal},
 		dedup:     dedup{journal: journal},
 		waiting:   newWaiting(),
 	}
-	journal.env, place.env = env, env
-	contents.env, contents.journal, contents.place, contents.store = env, journal, place, store.New()
+	journal.env, placement.env = env, env
+	state.env, state.journal, state.placement, state.store = env, journal, placement, store.New()
 	m.store.SetLimits(m.config.Limits.ofStore())
-	m.copier.begun = m.boot >> 1 // an answer to a pull of an earlier boot must find no copy: what that boot had may be lost
+	m.transfers.lastID = m.boot >> 1 // an answer to a pull of an earlier boot must find no copy: what that boot had may be lost
 }
 
-// newLife draws the identity of a new life.
-func (m *Machine) newLife() {
-	m.founder.Life = view.LifeID(m.random.Uint64()>>1 | 1) // the greatest two are reserved by the configuration log
-	for i := range m.founder.Key {
-		m.founder.Key[i] = byte(m.random.Uint64())
+// newIncarnation draws the identity of a new life.
+func (m *Machine) newIncarnation() {
+	m.identity.Life = view.LifeID(m.random.Uint64()>>1 | 1) // the greatest two are reserved by the configuration log
+	for i := range m.identity.Key {
+		m.identity.Key[i] = byte(m.random.Uint64())
 	}
 }
 
@@ -163,9 +163,9 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.clocks.read(input.Wall)
 	m.checkDisk(input.Full)
 	if m.newborn && !m.readOnly {
-		m.recordLife()
+		m.recordIncarnation()
 	}
-	m.confirmer.news = m.claim.follow(m.store.Have(), m.position, m.durable) || m.confirmer.news
+	m.confirmer.recheck = m.advertised.update(m.store.Have(), m.position, m.durable) || m.confirmer.recheck
 	m.tick()
 	m.expirer.expireSome()
 	switch input.Kind {
@@ -178,7 +178,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	case InputMessage:
 		m.receive(input.Message)
 	case InputStop:
-		m.ends = true
+		m.stopRequested = true
 		m.lease.supersede()
 	}
 	m.contests.advance()
@@ -194,16 +194,16 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.collector.dropSome()
 	m.rescueReceipts()
 	m.runLog()
-	m.runErrands()
+	m.runTasks()
 	m.lease.finish()
 	m.lease.campaignOnceInSync()
 	m.lease.askWanted()
 	m.lease.yield()
-	m.noteInQuorum()
+	m.updateInQuorum()
 	if len(m.administration.requests) > 0 && m.MayEnd() {
 		m.administration.stop()
 	}
-	m.lastStep = m.mono
+	m.lastStepAt = m.mono
 	if m.dirty {
 		m.position++
 		m.dirty = false

@@ -49,8 +49,8 @@ func (p past) learn(other past) {
 	}
 }
 
-// asked is a request of a session and what the session knew when it asked.
-type asked struct {
+// sessionRequest is a request of a session and what the session knew when it asked.
+type sessionRequest struct {
 	session int
 	key     string
 	knew    past
@@ -65,7 +65,7 @@ type model struct {
 	tokens  []string // by session
 	knows   []past   // by session
 	busy    []core.RequestID
-	asked   map[core.RequestID]asked
+	asked   map[core.RequestID]sessionRequest
 	newest  past // of all acknowledged writes
 	replied int
 }
@@ -76,7 +76,7 @@ func newModel(outer *testing.T, t *rapid.T, keeps bool) *model {
 		count, shards = 4, 2
 	}
 	chunk := rapid.SampledFrom([]int{1, 1 << 10}).Draw(t, "chunk")
-	m := &model{t: t, keys: []string{"a", "b", "c"}, asked: map[core.RequestID]asked{}, newest: past{}}
+	m := &model{t: t, keys: []string{"a", "b", "c"}, asked: map[core.RequestID]sessionRequest{}, newest: past{}}
 	m.cluster = newCluster(rapidTB{outer, t}, count, shards, func(c *core.Config) {
 		c.ChunkBytes, c.MaxBuffered, c.KeepTombstones = chunk, 3, keeps
 	})
@@ -85,7 +85,7 @@ func newModel(outer *testing.T, t *rapid.T, keeps bool) *model {
 		t.Fatalf("the store does not form: %s", m.nodes["n1"].machine.Obstacle())
 	}
 	m.held["*->*"] = true
-	m.watch.replied = m.reply
+	m.hooks.replied = m.reply
 	for range 3 {
 		m.tokens, m.knows, m.busy = append(m.tokens, ""), append(m.knows, past{}), append(m.busy, 0)
 	}
@@ -161,7 +161,7 @@ func (m *model) ask(op core.Op) func(*rapid.T) {
 			t.SkipNow()
 		}
 		id := m.request + 1
-		m.asked[id] = asked{session, key, maps.Clone(m.knows[session])}
+		m.asked[id] = sessionRequest{session, key, maps.Clone(m.knows[session])}
 		m.busy[session] = id
 		request := core.Request{Op: op, Key: key, Tokens: m.tokens[session]}
 		if op == wire.OpPut {
@@ -233,8 +233,8 @@ func (m *model) actions() map[string]func(*rapid.T) {
 	}
 }
 
-// calm undoes everything.
-func (m *model) calm() {
+// clearFaults undoes everything.
+func (m *model) clearFaults() {
 	clear(m.held)
 	for _, name := range m.names {
 		m.nodes[name].manual, m.nodes[name].full, m.nodes[name].memory = false, false, core.MemoryFree
@@ -248,7 +248,7 @@ func (m *model) calm() {
 
 // heal undoes everything and demands what is owed.
 func (m *model) heal() {
-	m.calm()
+	m.clearFaults()
 	m.advance(90 * time.Second)
 	for _, name := range m.names {
 		machine := m.nodes[name].machine
@@ -265,7 +265,7 @@ func (m *model) heal() {
 	for session, token := range m.tokens {
 		for _, key := range m.keys {
 			name := m.names[(session+int(m.request))%len(m.names)]
-			m.asked[m.request+1] = asked{session, key, maps.Clone(m.knows[session])}
+			m.asked[m.request+1] = sessionRequest{session, key, maps.Clone(m.knows[session])}
 			m.asked[m.request+1].knew.learn(past{key: m.newest[key]})
 			id := m.get(name, key, token)
 			m.advance(time.Second)

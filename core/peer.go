@@ -13,9 +13,9 @@ import (
 
 // peer is what is known of another member.
 type peer struct {
-	epoch  uint64        // of the newest configuration that it is known to have
-	handed time.Duration // when it may be handed a configuration again
-	gave   shard.Set     // slots that it gave all it has of, in this epoch
+	epoch        uint64        // of the newest configuration that it is known to have
+	nextConfigAt time.Duration // when it may be handed a configuration again
+	transferred  shard.Set     // slots that it gave all it has of, in this epoch
 
 	// The least release that its messages have shown: holdings take 0.2.0, and notices 0.3.0. A peer
 	// that does not understand holdings is at 0.1.0, also if it was further before. Zero: not known.
@@ -31,30 +31,30 @@ type peer struct {
 	restores       bool            // it has keys from a backup that are not in the store yet
 
 	// From its notices.
-	latest     wire.Stamp    // of the last one
-	latestWall uint64        // and the wall clock that it showed
-	final      wire.Stamp    // of the last one of a process that has stopped, once another one has followed
-	followedAt wire.Stamp    // when that other one was heard, by the clock of this node
-	stopping   bool          // its process is about to end: it takes nothing more
-	stopsAt    time.Duration // when it was heard to stop
-	unverified bool          // it was heard again after it had stopped, and has sent no notice since
-	releasedUs bool          // it knows that this node stops, and waits for no answer
-	knowsUs    bool          // it has had a notice of this process
-	clockKnown bool          // it has told what follows
-	clock      int64         // its wall clock, as what is to be added to the monotonic clock here, in milliseconds
-	stamp      wire.Stamp    // the same of its stamps
-	asks       int           // answers to it that asked for the time, in the interval that ends then
-	asksUntil  time.Duration
-	timed      wire.Stamp    // of the notice that told its clocks
-	comparesAt time.Duration // when a notice that looks old may be answered again
+	latest            wire.Stamp    // of the last one
+	latestWall        uint64        // and the wall clock that it showed
+	final             wire.Stamp    // of the last one of a process that has stopped, once another one has followed
+	followedAt        wire.Stamp    // when that other one was heard, by the clock of this node
+	stopping          bool          // its process is about to end: it takes nothing more
+	stopsAt           time.Duration // when it was heard to stop
+	unverified        bool          // it was heard again after it had stopped, and has sent no notice since
+	ackedStop         bool          // it knows that this node stops, and waits for no answer
+	knowsUs           bool          // it has had a notice of this process
+	clockKnown        bool          // it has told what follows
+	clock             int64         // its wall clock, as what is to be added to the monotonic clock here, in milliseconds
+	stamp             wire.Stamp    // the same of its stamps
+	timeRequests      int           // answers to it that asked for the time, in the interval that ends then
+	timeRequestsUntil time.Duration
+	timed             wire.Stamp    // of the notice that told its clocks
+	nextResync        time.Duration // when a notice that looks old may be answered again
 
 	// From its holdings.
-	holdings   *wire.Holdings // the last ones of this epoch; nil: none
-	stale      bool           // they are from before a pause of this node
-	holdingsAt time.Duration  // when it last told them, and so which release it runs; 0: never
-	ready      bool           // it makes no writes under old times any more
-	asked      time.Duration  // when it was last asked for them
-	unanswered bool           // and has not answered since
+	report            *wire.Holdings // the last ones of this epoch; nil: none
+	stale             bool           // they are from before a pause of this node
+	reportAt          time.Duration  // when it last told them, and so which release it runs; 0: never
+	ready             bool           // it makes no writes under old times any more
+	reportRequestedAt time.Duration  // when it was last asked for them
+	reportPending     bool           // and has not answered since
 
 	// Of its pulls that were withheld.
 	withheldFor   hlc.Time      // the watermark that it was told last
@@ -63,29 +63,31 @@ type peer struct {
 
 // holds tells whether the peer has said that a write is durable there.
 func (p *peer) holds(slot shard.Slot, dot causal.Dot) bool {
-	return p.have.At(slot).Covers(dot) || p.holdings != nil && p.holdings.Have.At(slot).Covers(dot)
+	return p.have.At(slot).Covers(dot) || p.report != nil && p.report.Have.At(slot).Covers(dot)
 }
 
 // coverage is all that the peer has said that it holds. A slot may be in two of its parts.
 func (p *peer) coverage() causal.Coverage {
-	if p.holdings == nil {
+	if p.report == nil {
 		return p.have
 	}
-	return slices.Concat(p.have, p.holdings.Have)
+	return slices.Concat(p.have, p.report.Have)
 }
 
-// hasFreshHoldings tells whether the holdings are of this epoch, and from after the last pause of this node.
-func (p *peer) hasFreshHoldings() bool { return p.holdings != nil && !p.stale }
+// hasFreshReport tells whether the holdings are of this epoch, and from after the last pause of this node.
+func (p *peer) hasFreshReport() bool { return p.report != nil && !p.stale }
 
 func (p *peer) hasWatermark(t hlc.Time) bool {
-	return p.holdings != nil && p.holdings.Watermark.Clock >= t
+	return p.report != nil && p.report.Watermark.Clock >= t
 }
 
-func (p *peer) sentHoldingsWithin(now, d time.Duration) bool {
-	return p.holdingsAt != 0 && now-p.holdingsAt < d
+func (p *peer) reportedWithin(now, d time.Duration) bool {
+	return p.reportAt != 0 && now-p.reportAt < d
 }
 
-func (p *peer) askedWithin(now, d time.Duration) bool { return p.asked != 0 && now-p.asked < d }
+func (p *peer) requestedWithin(now, d time.Duration) bool {
+	return p.reportRequestedAt != 0 && now-p.reportRequestedAt < d
+}
 
 // mayRestore tells whether the peer has keys from a backup that are not in the store yet, or is up and has not said.
 func (p *peer) mayRestore(up bool) bool { return p.restores || !p.heard && up }
@@ -101,59 +103,59 @@ func (p *peer) stampAt(now time.Duration) wire.Stamp {
 // isOfStoppedProcess tells whether a notice is a late one of the process before the one that runs. A very
 // old notice looks like that of a new process, too. So a stop counts again if it was announced after that.
 func (p *peer) isOfStoppedProcess(n *wire.Notice, now wire.Stamp) bool {
-	sentSince := n.Sent != 0 && n.Sent.Since(p.followedAt) > 0 && now.Since(n.Sent) >= -patience.Milliseconds()
-	return n.Stopping && p.final != 0 && !apart(p.final.Since(n.Stamp), 0) && !sentSince
+	sentSince := n.Sent != 0 && n.Sent.Since(p.followedAt) > 0 && now.Since(n.Sent) >= -pauseThreshold.Milliseconds()
+	return n.Stopping && p.final != 0 && !skewed(p.final.Since(n.Stamp), 0) && !sentSince
 }
 
 // isOfAnotherProcess tells whether a notice is not of the process that has sent the last one.
 func (p *peer) isOfAnotherProcess(n *wire.Notice) bool {
-	return p.latest != 0 && apart(p.latest.Since(n.Stamp), 0)
+	return p.latest != 0 && skewed(p.latest.Since(n.Stamp), 0)
 }
 
-// asksBack tells whether an answer may ask for the time, too. Where messages take long no answer says what time it is, and without a
+// mayRequestTime tells whether an answer may ask for the time, too. Where messages take long no answer says what time it is, and without a
 // bound two nodes would ask each other as fast as they can, once more for each message that was held back.
-func (p *peer) asksBack(now, interval time.Duration) bool {
+func (p *peer) mayRequestTime(now, interval time.Duration) bool {
 	const most = 8 // in an interval
-	if now >= p.asksUntil {
-		p.asksUntil, p.asks = now+interval, 0
+	if now >= p.timeRequestsUntil {
+		p.timeRequestsUntil, p.timeRequests = now+interval, 0
 	}
-	p.asks++
-	return p.asks <= most
+	p.timeRequests++
+	return p.timeRequests <= most
 }
 
-// comparesAnew tells whether a notice that looks old is answered with a question, once in an interval.
+// mayResyncClock tells whether a notice that looks old is answered with a question, once in an interval.
 // The notice may only rest on a wrong estimate of this node's clock. If each side has one, neither takes
 // a notice of the other again. An answer gives the time back exactly, and so corrects the estimate.
-func (p *peer) comparesAnew(now, interval time.Duration) bool {
-	if !p.clockKnown || now < p.comparesAt {
+func (p *peer) mayResyncClock(now, interval time.Duration) bool {
+	if !p.clockKnown || now < p.nextResync {
 		return false
 	}
-	p.comparesAt = now + interval
+	p.nextResync = now + interval
 	return true
 }
 
-func (p *peer) takeHeartbeat(b *wire.Heartbeat) {
+func (p *peer) applyHeartbeat(b *wire.Heartbeat) {
 	p.lastHave, p.have, p.copied, p.toCopy = p.have, b.Have, b.Copied, b.ToCopy
 	if !b.Full {
 		p.heard, p.restores = true, b.Restoring
 	}
 }
 
-// takeHoldings leaves them stale until this node is awake: the message may have waited here during the pause.
-func (p *peer) takeHoldings(said *wire.Holdings, now time.Duration, awake bool) {
-	p.holdings, p.ready, p.stale = said, p.ready || said.Ready, p.stale && !awake
-	p.holdingsAt, p.release, p.unanswered = now, max(p.release, release.V020), false
+// applyReport leaves them stale until this node is awake: the message may have waited here during the pause.
+func (p *peer) applyReport(report *wire.Holdings, now time.Duration, awake bool) {
+	p.report, p.ready, p.stale = report, p.ready || report.Ready, p.stale && !awake
+	p.reportAt, p.release, p.reportPending = now, max(p.release, release.V020), false
 }
 
-// takeNotice notes whether the peer stops; false: a later notice has overtaken this one.
-func (p *peer) takeNotice(n *wire.Notice, now wire.Stamp) bool {
+// applyNotice notes whether the peer stops; false: a later notice has overtaken this one.
+func (p *peer) applyNotice(n *wire.Notice, now wire.Stamp) bool {
 	older := p.latest.Since(n.Stamp)
-	if p.latest != 0 && older > 0 && !apart(older, 0) {
+	if p.latest != 0 && older > 0 && !skewed(older, 0) {
 		return false
 	}
-	if p.stopping && !n.Stopping && apart(older, 0) {
+	if p.stopping && !n.Stopping && skewed(older, 0) {
 		p.final, p.followedAt = p.latest, now
-	} else if n.Stopping && !apart(p.final.Since(n.Stamp), 0) {
+	} else if n.Stopping && !skewed(p.final.Since(n.Stamp), 0) {
 		p.final = 0 // no other process has followed
 	}
 	p.stopping = n.Stopping || older == 0 && p.stopping
@@ -161,8 +163,8 @@ func (p *peer) takeNotice(n *wire.Notice, now wire.Stamp) bool {
 	return true
 }
 
-// takeTime notes the clocks of the peer, from a notice that was not long under way.
-func (p *peer) takeTime(n *wire.Notice, now time.Duration) {
+// applyClock notes the clocks of the peer, from a notice that was not long under way.
+func (p *peer) applyClock(n *wire.Notice, now time.Duration) {
 	if p.clockKnown && n.Stamp == p.timed {
 		return // a copy of that notice, which was longer under way
 	}

@@ -10,7 +10,7 @@ import (
 // dropped: the sender is told what it must know by the answer to its next Hello.
 func (m *Machine) receive(message *wire.Message) {
 	if m.readOnly && m.needsDisk(message.Body) || m.memory == MemoryFull && needsMemory(message.Body) {
-		m.overhear(message)
+		m.noteDropped(message)
 		m.lister.noteMissed(message)
 		return
 	}
@@ -26,17 +26,17 @@ func (m *Machine) receive(message *wire.Message) {
 		return
 	}
 	if _, ok := message.Body.(*wire.Forward); ok && m.stage == seeking {
-		m.formByProof(message)
+		m.bootstrapFromForward(message)
 	}
 	if m.configuration == nil {
 		m.receiveAdmission(message) // others are from one that formed a moment earlier
 		return
 	}
-	if handed, ok := message.Body.(*wire.Configuration); ok && message.Cluster == m.configuration.Cluster && message.To == m.founder.Life {
+	if handed, ok := message.Body.(*wire.Configuration); ok && message.Cluster == m.configuration.Cluster && message.To == m.identity.Life {
 		m.adoptEncoded(handed.Encoded)
 		return
 	}
-	if message.Cluster != m.configuration.Cluster || message.To != m.founder.Life {
+	if message.Cluster != m.configuration.Cluster || message.To != m.identity.Life {
 		m.probe(ProbeForeignMessage)
 		if _, ok := message.Body.(*wire.Reply); ok {
 			m.probe(ProbeReplyEarlierLife)
@@ -59,19 +59,19 @@ func (m *Machine) receive(message *wire.Message) {
 	caughtUp := m.compareEpochs(from, message.Epoch)
 	m.dispatchMessage(from, message)
 	if caughtUp {
-		m.copier.askAgain(from)
+		m.transfers.resendPulls(from)
 	}
 }
 
 // heard notes that a member gave a sign of life. That of a member that has stopped may be a late message: it gets no request before a
 // notice, or the answer to a Hello, shows a new process.
 func (m *Machine) heard(from int) {
-	if !m.contacts.reached || len(m.contacts.strangers) > 0 {
-		m.contacts.noteReached(m.addressOf(from))
+	if !m.discovery.reached || len(m.discovery.foreignPeers) > 0 {
+		m.discovery.noteReached(m.addressOf(from))
 	}
 	p := &m.peers[from]
 	if m.detector.Heard(from, m.mono) {
-		p.unverified, p.releasedUs = p.stopping, false
+		p.unverified, p.ackedStop = p.stopping, false
 		m.probe(ProbePeerReturned)
 		m.log("%s is up again", m.addressOf(from))
 		if !p.clockKnown || p.stopping {
@@ -87,13 +87,13 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	case *wire.Batch:
 		m.receiveBatch(from, body)
 	case *wire.Pull:
-		m.copier.answerPull(from, message.Epoch, body)
+		m.transfers.answerPull(from, message.Epoch, body)
 	case *wire.State:
-		m.copier.receiveState(from, message.Epoch, body)
+		m.transfers.receiveState(from, message.Epoch, body)
 	case *wire.Forward:
 		m.receiveForward(from, message.Epoch, body)
 	case *wire.Holdings:
-		m.receiveHoldings(from, message.Epoch, body)
+		m.receiveReport(from, message.Epoch, body)
 	case *wire.NotUnderstood:
 		m.receiveNotUnderstood(from)
 	case *wire.Reply:
@@ -115,15 +115,15 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 // mean that its stream will not bring it.
 func (m *Machine) receiveHeartbeat(from int, b *wire.Heartbeat) {
 	p := &m.peers[from]
-	p.takeHeartbeat(b)
-	m.confirmer.news = true
+	p.applyHeartbeat(b)
+	m.confirmer.recheck = true
 	m.noteFull(from, b.Full)
-	m.raft.Exhume(consensus.ID(m.lifeOf(from)))
-	if m.rolledBack(b.Have) {
+	m.raft.Exhume(consensus.ID(m.incarnationOf(from)))
+	if m.detectDataLoss(b.Have) {
 		return
 	}
 	if missing, slot, ok := m.missingOf(p.lastHave); ok && p.have.At(slot).Covers(missing) {
-		m.copier.pull(missing, slot, from)
+		m.transfers.pull(missing, slot, from)
 	}
 }
 
@@ -136,8 +136,8 @@ func (m *Machine) compareEpochs(from int, epoch uint64) (caughtUp bool) {
 	switch {
 	case epoch > m.configuration.Epoch:
 		m.requestConfiguration()
-	case epoch < m.configuration.Epoch && m.mono >= p.handed:
-		p.handed = m.mono + m.config.HeartbeatInterval/8
+	case epoch < m.configuration.Epoch && m.mono >= p.nextConfigAt:
+		p.nextConfigAt = m.mono + m.config.HeartbeatInterval/8
 		m.sendConfiguration(from)
 	}
 	return caughtUp
@@ -145,10 +145,10 @@ func (m *Machine) compareEpochs(from int, epoch uint64) (caughtUp bool) {
 
 // requestConfiguration asks the members for a newer configuration: a heartbeat shows them which one this node has.
 func (m *Machine) requestConfiguration() {
-	if m.mono < m.nextAsk || m.readOnly {
+	if m.mono < m.nextConfigRequest || m.readOnly {
 		return
 	}
-	m.nextAsk = m.mono + m.config.HeartbeatInterval/8
+	m.nextConfigRequest = m.mono + m.config.HeartbeatInterval/8
 	b := m.heartbeat()
 	for _, i := range m.others {
 		if m.detector.Up(i) {
@@ -208,30 +208,30 @@ func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	p := &m.peers[from]
 	if m.isOfEarlierStop(p, n) || m.isFromBeforeStop(p, n) {
 		// The sender may only misjudge the clock of this node. Its answer gives the time back exactly.
-		if p.asksBack(m.mono, m.config.HeartbeatInterval) {
+		if p.mayRequestTime(m.mono, m.config.HeartbeatInterval) {
 			m.sendNotice(from, n.Stamp, true)
 		}
 		return
 	}
 	wasStopping := p.stopping
-	overtaken := !p.takeNotice(n, m.stamp())
+	overtaken := !p.applyNotice(n, m.stamp())
 	if !overtaken {
-		p.releasedUs = n.Parted && (p.releasedUs || m.isSinceStop(n.Sent))
+		p.ackedStop = n.Parted && (p.ackedStop || m.isSinceStop(n.Sent))
 	}
 	if p.stopping && !wasStopping {
 		p.stopsAt = m.mono
-		m.raft.Succeed(consensus.ID(m.lifeOf(from)))
+		m.raft.Succeed(consensus.ID(m.incarnationOf(from)))
 	}
 	p.knowsUs = p.knowsUs || m.isOfThisBoot(n.Sent)
 	if n.Asked {
-		m.sendNotice(from, n.Stamp, !p.clockKnown && p.asksBack(m.mono, m.config.HeartbeatInterval))
+		m.sendNotice(from, n.Stamp, !p.clockKnown && p.mayRequestTime(m.mono, m.config.HeartbeatInterval))
 	}
-	if !overtaken && !n.Asked && n.Sent != 0 && m.isOld(n.Sent) && p.comparesAnew(m.mono, m.config.HeartbeatInterval) {
+	if !overtaken && !n.Asked && n.Sent != 0 && m.isOld(n.Sent) && p.mayResyncClock(m.mono, m.config.HeartbeatInterval) {
 		m.sendNotice(from, n.Stamp, true)
 	}
 	if overtaken || n.Sent == 0 || m.isOld(n.Sent) {
 		return
 	}
-	p.takeTime(n, m.mono)
+	p.applyClock(n, m.mono)
 	m.clocks.compare()
 }

@@ -19,9 +19,9 @@ import (
 // The first byte of a record's key says what it is about.
 const (
 	recordFormat        = 'a' // version of this schema
-	recordLife          = 'l' // life and key of this node
+	recordIncarnation   = 'l' // life and key of this node
 	recordAddresses     = 'm' // of the members of the store that the life before belonged to, if this one began in place
-	recordPledge        = 'p' // the pledged founding
+	recordBootstrapVote = 'p' // the pledged founding
 	recordConfiguration = 'g' // the configuration of the store
 	recordLog           = 'r' // + key: a record of the configuration log
 	recordState         = 's' // have, the slots it is complete for, and the highest hybrid time ever seen
@@ -40,14 +40,14 @@ const (
 	expiringSchema  = 3 // keys expire
 	// There are conditional writes: an earlier release would forget what its node has granted.
 	conditionalSchema = 4
-	notedSchema       = 5 // there are hidden keys, or versions with notes
-	recordSchema      = notedSchema
+	metadataSchema    = 5 // there are hidden keys, or versions with notes
+	recordSchema      = metadataSchema
 )
 
-func (m *Machine) recordLife() {
+func (m *Machine) recordIncarnation() {
 	m.newborn = false
 	m.needSchema(firstSchema)
-	m.bornAt = m.record(recordLife, nil, append(codec.AppendFixed64(nil, uint64(m.founder.Life)), m.founder.Key[:]...))
+	m.bornAt = m.record(recordIncarnation, nil, append(codec.AppendFixed64(nil, uint64(m.identity.Life)), m.identity.Key[:]...))
 }
 
 func (m *Machine) recordAddresses() {
@@ -91,10 +91,10 @@ func (m *Machine) restore(records []Record) error {
 		}
 		m.newborn = m.newborn && (record.Key[0] == recordFormat || record.Key[0] == recordImport)
 	}
-	m.newborn = m.newborn && m.imports.whole
+	m.newborn = m.newborn && m.imports.inProgress
 	m.store.Restored(have)
-	m.claim.have, m.claim.at = have.Clone(), m.position
-	m.numbers.last = m.numbers.reserved
+	m.advertised.have, m.advertised.at = have.Clone(), m.position
+	m.counters.last = m.counters.reserved
 	if err := m.checkRestored(); err != nil || m.restored == nil {
 		return err
 	}
@@ -119,27 +119,27 @@ func lastOfKeys(records []Record) map[string]int {
 
 // checkRestored compares what is on record with how this node was started.
 func (m *Machine) checkRestored() error {
-	own := view.Founder{Address: m.config.Address, Life: m.founder.Life, Key: m.founder.Key}
+	own := view.Founder{Address: m.config.Address, Life: m.identity.Life, Key: m.identity.Key}
 	switch {
-	case len(m.imports.pending) > 0 && !m.imports.whole:
+	case len(m.imports.pending) > 0 && !m.imports.inProgress:
 		return fmt.Errorf("%w: a restore that made them was cut short; restore into an empty directory again", ErrRecords)
 	case m.newborn:
-	case m.founder.Life == 0:
+	case m.identity.Life == 0:
 		return fmt.Errorf("%w: no life among them", ErrDamaged)
 	case m.restored != nil && !m.ownAddress(m.restored):
 		return fmt.Errorf("%w: they are those of %s in store %016x, and this node is %s: give it a directory of its own, or start it at that address",
 			ErrRecords, m.recordedAddress(), uint64(m.restored.Cluster), m.config.Address)
-	case m.restored == nil && len(m.pledgeOnRecord.Founders) > 0:
+	case m.restored == nil && len(m.restoredVote.Founders) > 0:
 		// Otherwise the old list could form among the others while this node pledges a new one.
-		addresses := make([]string, len(m.pledgeOnRecord.Founders))
-		for i, f := range m.pledgeOnRecord.Founders {
+		addresses := make([]string, len(m.restoredVote.Founders))
+		for i, f := range m.restoredVote.Founders {
 			addresses[i] = f.Address
 		}
-		count := m.pledgeOnRecord.ShardCount
-		if !forming.SameView(addresses, m.config.View) || !slices.Contains(m.pledgeOnRecord.Founders, own) ||
+		count := m.restoredVote.ShardCount
+		if !forming.SameView(addresses, m.config.View) || !slices.Contains(m.restoredVote.Founders, own) ||
 			m.config.ShardCount != 0 && m.config.ShardCount != count {
 			return fmt.Errorf("%w: this node, %s, has agreed to form a store of %s with VIEW=%s; start it so, or without its records",
-				ErrRecords, m.config.Address, counted(count, "shard"), strings.Join(addresses, ","))
+				ErrRecords, m.config.Address, pluralize(count, "shard"), strings.Join(addresses, ","))
 		}
 	}
 	return nil
@@ -147,13 +147,13 @@ func (m *Machine) checkRestored() error {
 
 // ownAddress tells whether a configuration knows this life at its address, or not any more at all.
 func (m *Machine) ownAddress(c *view.Configuration) bool {
-	i := c.MemberOf(m.founder.Life)
-	return i < 0 && c.HasEnded(m.founder.Life) || i >= 0 && c.Members[i].Address == m.config.Address
+	i := c.MemberOf(m.identity.Life)
+	return i < 0 && c.HasEnded(m.identity.Life) || i >= 0 && c.Members[i].Address == m.config.Address
 }
 
 // recordedAddress is where the store on record knows this life.
 func (m *Machine) recordedAddress() string {
-	if i := m.restored.MemberOf(m.founder.Life); i >= 0 {
+	if i := m.restored.MemberOf(m.identity.Life); i >= 0 {
 		return m.restored.Members[i].Address
 	}
 	return "a node that is no member"
@@ -170,17 +170,17 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		if m.schema = r.Uint(); m.schema < firstSchema || m.schema > recordSchema {
 			return fmt.Errorf("%w: written in format %d, this release reads format %d", ErrRecords, m.schema, recordSchema)
 		}
-	case recordLife:
-		m.founder.Life = view.LifeID(r.Fixed64())
-		copy(m.founder.Key[:], r.Raw(len(m.founder.Key)))
+	case recordIncarnation:
+		m.identity.Life = view.LifeID(r.Fixed64())
+		copy(m.identity.Key[:], r.Raw(len(m.identity.Key)))
 	case recordAddresses:
 		addresses := make([]string, r.Count(1))
 		for i := range addresses {
 			addresses[i] = r.String()
 		}
-		m.config.know(addresses)
-	case recordPledge:
-		m.pledgeOnRecord = view.ReadFounding(&r)
+		m.config.addToView(addresses)
+	case recordBootstrapVote:
+		m.restoredVote = view.ReadFounding(&r)
 	case recordConfiguration:
 		m.restored, m.adoptedAt = view.ReadConfiguration(&r), m.position
 	case recordLog:
@@ -192,18 +192,18 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		*have = causal.ReadCoverage(&r)
 	case recordWatermark:
 		m.collector.setWatermark(causal.ReadContext(&r, nil))
-		m.collector.lapsed = m.collector.watermark.Clock
+		m.collector.expiredUpTo = m.collector.watermark.Clock
 	case recordLease:
 		m.lease.restore(&r)
 	case recordCounters:
-		m.numbers.reserved = r.Uint()
+		m.counters.reserved = r.Uint()
 	case recordExecuted:
 		life := view.LifeID(id.Fixed64())
 		id.Uint() // the place in the window
-		m.dedup.of(life).take(r.Uint())
+		m.dedup.of(life).mark(r.Uint())
 	case recordImport:
 		if len(record.Key) == 1 {
-			m.imports.whole, m.imports.total = true, r.Uint()
+			m.imports.inProgress, m.imports.total = true, r.Uint()
 		} else {
 			m.imports.pending = append(m.imports.pending, pendingImport{number: id.Fixed64(), Saved: ReadSaved(&r)})
 		}
@@ -222,7 +222,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 // AppendState appends a canonical rendering of the state that matters to others: for digests, and
 // for comparing machines.
 func (m *Machine) AppendState(buf []byte) []byte {
-	buf = codec.AppendFixed64(buf, uint64(m.founder.Life))
+	buf = codec.AppendFixed64(buf, uint64(m.identity.Life))
 	if m.configuration != nil {
 		buf = view.AppendConfiguration(buf, m.configuration)
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// worked is a store of four nodes in two shards, after some work that left records of every kind.
-func worked(t testing.TB) *cluster {
+// populatedCluster is a store of four nodes in two shards, after some work that left records of every kind.
+func populatedCluster(t testing.TB) *cluster {
 	c := newCluster(t, 4, 2, nil)
 	c.advance(time.Second)
 	for i, key := range []string{"a", "b", "c", "d", "e", "f", "a", "b"} {
@@ -49,7 +49,7 @@ func compacted(records []core.Record) (kept []core.Record) {
 // wrote them. It makes no difference for those who catch up from it, either.
 func TestRestore(t *testing.T) {
 	for _, compact := range []bool{false, true} {
-		c := worked(t)
+		c := populatedCluster(t)
 		for _, name := range c.names {
 			n := c.nodes[name]
 			want := n.machine.AppendState(nil)
@@ -128,7 +128,7 @@ func TestNew(t *testing.T) {
 
 // Records of something else are refused with a reason, and never make New or the first Step panic.
 func TestForeignRecords(t *testing.T) {
-	c := worked(t)
+	c := populatedCluster(t)
 	n := c.nodes["n1"]
 	good := compacted(c.records("n1"))
 	change := func(kind byte, edit func(r *core.Record)) []core.Record {
@@ -173,7 +173,7 @@ func TestForeignRecords(t *testing.T) {
 
 // A flipped bit or a cut in any record is refused, or makes a node that starts; nothing panics.
 func TestDamagedRecords(t *testing.T) {
-	c := worked(t)
+	c := populatedCluster(t)
 	n := c.nodes["n1"]
 	good := c.records("n1")
 	rapid.Check(t, func(t *rapid.T) {

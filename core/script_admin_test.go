@@ -65,7 +65,7 @@ func (s *script) cmdConfiguration(d directive) {
 			m := &c.Members[i]
 			life := "not seen yet"
 			if m.Life != 0 {
-				life = s.life(m.Life)
+				life = s.incarnationName(m.Life)
 			}
 			s.print("  %s: %s", m.Address, life)
 			for _, a := range c.AssignmentsOf(m.Life) {

@@ -118,7 +118,7 @@ func (s *script) cmdWipe(d directive) {
 func (s *script) cmdDisk(d directive) { s.nodes[d.word(0)].manual = d.has("manual") }
 
 // earlier NODE [not]: it runs an earlier release, or does not any more.
-func (s *script) cmdEarlier(d directive) { s.nodes[d.word(0)].earlier = !d.has("not") }
+func (s *script) cmdEarlier(d directive) { s.nodes[d.word(0)].oldRelease = !d.has("not") }
 
 // full NODE…: the disk has no room for anything new.
 func (s *script) cmdFull(d directive) { s.setFull(d, true) }

@@ -78,7 +78,7 @@ func (d directive) shard(i int) shard.ID {
 func (s *script) tokensOf(d directive) string {
 	var tokens []string
 	for _, label := range strings.Split(d.option("after"), ",") {
-		if text, ok := s.spoiled[label]; ok {
+		if text, ok := s.tokenOverrides[label]; ok {
 			tokens = append(tokens, text)
 		} else if id, ok := s.ids[label]; ok {
 			tokens = append(tokens, s.tokens[id])
@@ -131,5 +131,5 @@ func (s *script) cmdSpoil(d directive) {
 	default:
 		d.fail("unknown way %q", how)
 	}
-	s.spoiled[d.option("as")] = text
+	s.tokenOverrides[d.option("as")] = text
 }

@@ -83,16 +83,16 @@ func declaredProbes(t *testing.T) (probes []core.Probe) {
 // script is the state of one file: a cluster, and the names that the script gave to requests.
 type script struct {
 	*cluster
-	out     strings.Builder
-	ids     map[string]core.RequestID // by label
-	labels  map[core.RequestID]string
-	writes  map[core.RequestID]bool // requests whose answers have outcomes
-	spoiled map[string]string       // token texts that no node gave
-	saved   map[string][]core.Saved // backups, by label
-	ejected map[string]*node        // nodes that do not run, by the label of their disk
-	traced  map[string]bool         // kinds of messages whose delivery is printed although they are hidden by default
-	muted   map[string]bool         // kinds of messages, and probes, that are not printed
-	reached map[core.Probe]int
+	out            strings.Builder
+	ids            map[string]core.RequestID // by label
+	labels         map[core.RequestID]string
+	writes         map[core.RequestID]bool // requests whose answers have outcomes
+	tokenOverrides map[string]string       // token texts that no node gave
+	saved          map[string][]core.Saved // backups, by label
+	ejected        map[string]*node        // nodes that do not run, by the label of their disk
+	traced         map[string]bool         // kinds of messages whose delivery is printed although they are hidden by default
+	muted          map[string]bool         // kinds of messages, and probes, that are not printed
+	reached        map[core.Probe]int
 
 	transfers map[view.LifeID][]uint64 // ids of the copies that a life asked for
 }
@@ -139,7 +139,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 
 // reset begins anew with count nodes, all of which boot at once.
 func (s *script) reset(t testing.TB, count, shards int, adapt func(*core.Config)) {
-	s.ids, s.labels, s.spoiled = map[string]core.RequestID{}, map[core.RequestID]string{}, map[string]string{}
+	s.ids, s.labels, s.tokenOverrides = map[string]core.RequestID{}, map[core.RequestID]string{}, map[string]string{}
 	s.writes = map[core.RequestID]bool{}
 	s.transfers, s.ejected = map[view.LifeID][]uint64{}, map[string]*node{}
 	if s.saved == nil {
@@ -154,7 +154,7 @@ func (s *script) reset(t testing.TB, count, shards int, adapt func(*core.Config)
 			s.print("%s", hideNumbers(fmt.Sprintf(format, args...)))
 		}
 	}
-	s.watch = watch{delivered: s.delivered, probed: s.probed, replied: s.replied, refused: s.refused}
+	s.hooks = hooks{delivered: s.delivered, probed: s.probed, replied: s.replied, refused: s.refused}
 }
 
 func (s *script) print(format string, args ...any) { fmt.Fprintf(&s.out, format, args...) }

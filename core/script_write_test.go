@@ -73,8 +73,8 @@ func (s *script) changeOf(d directive, words []string) wire.Change {
 // page NODE [keys=KEY,…] [as=LABEL] [after=LABEL,…]: a whole page with values, of all shards. A shard that has to wait tears it.
 func (s *script) cmdPage(d directive) {
 	p := page.New(s.nodes[d.word(0)].machine.Configuration(), page.Query{Limit: 100, Values: true, Keys: s.keysOf(d)}, s.tokensOf(d))
-	replied := s.watch.replied
-	s.watch.replied = nil
+	replied := s.hooks.replied
+	s.hooks.replied = nil
 	for waits := true; waits; waits = p.Proceed(false) {
 		for i := range p.Sources {
 			if source := &p.Sources[i]; source.Lacks() {
@@ -82,7 +82,7 @@ func (s *script) cmdPage(d directive) {
 			}
 		}
 	}
-	s.watch.replied = replied
+	s.hooks.replied = replied
 	var words []string
 	for _, e := range p.Entries() {
 		words = append(words, keyName(string(e.Key))+"="+string(e.Value))
@@ -91,7 +91,7 @@ func (s *script) cmdPage(d directive) {
 		words = append(words, "torn")
 	}
 	if _, _, token := p.End(); d.option("as") != "" {
-		s.spoiled[d.option("as")] = string(token)
+		s.tokenOverrides[d.option("as")] = string(token)
 	}
 	s.print("page: %s\n", strings.Join(words, " "))
 }

@@ -13,9 +13,9 @@ import (
 
 // request takes a request of an own client.
 func (m *Machine) request(r *Request) {
-	m.current = call{op: r.Op, key: r.Key, value: r.Value, ttl: r.TTL, request: r.ID, copies: r.Copies, when: r.If, timer: -1, inLine: -1}
+	m.current = call{op: r.Op, key: r.Key, value: r.Value, ttl: r.TTL, request: r.ID, copies: r.Copies, when: r.If, timer: -1, waitIndex: -1}
 	c := &m.current
-	if status, reason := m.obstacle(); status != 0 {
+	if status, reason := m.notServing(); status != 0 {
 		m.answer(c, result{status: status, reason: reason})
 		return
 	}
@@ -33,7 +33,7 @@ func (m *Machine) request(r *Request) {
 		return
 	}
 	if r.Op.Writes() && m.configuration.Members[m.self].Leaving {
-		m.answer(c, result{status: wire.StatusForming, reason: leavesNow})
+		m.answer(c, result{status: wire.StatusForming, reason: reasonLeaving})
 		return
 	}
 	c.shard = r.Shard               // OpList; the others follow from their key
@@ -57,7 +57,7 @@ func (m *Machine) request(r *Request) {
 
 // importKey takes a write that this node asks for itself, to bring a key from a backup.
 func (m *Machine) importKey(id RequestID, s Saved) {
-	m.current = call{op: wire.OpPut, key: s.Key, value: s.Value, time: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), timer: -1, inLine: -1}
+	m.current = call{op: wire.OpPut, key: s.Key, value: s.Value, time: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), timer: -1, waitIndex: -1}
 	if s.Deleted {
 		m.current.op = wire.OpDelete
 	}
@@ -73,19 +73,19 @@ func (m *Machine) route(c *call) {
 		m.routeListing(c)
 		return
 	}
-	if c.ttl != 0 && !c.fromMember() && !m.expiryIsKnown(c) {
+	if c.ttl != 0 && !c.fromMember() && !m.checkTTLSupport(c) {
 		return
 	}
 	c.shard = m.configuration.Layout.Owner(c.slot)
-	if m.isLate(c) {
+	if m.rejectIfLate(c) {
 		return
 	}
 	switch {
-	case m.stopping && c.when.Asked && c.fromErrand():
-		m.handOn(c)
+	case m.stopping && c.when.Asked && c.isInternal():
+		m.delegateStep(c)
 	case m.stopping && c.when.Asked:
-		m.turnAway(c)
-	case !c.fromMember() && c.op.Writes() && !c.repeats() && !m.isAwake():
+		m.rejectStopping(c)
+	case !c.fromMember() && c.op.Writes() && !c.isImport() && !m.isAwake():
 		m.postpone(c, m.config.RetryInterval)
 	case m.readOnly && c.op.Writes():
 		m.forwardFull(c)
@@ -95,7 +95,7 @@ func (m *Machine) route(c *call) {
 		}
 		m.park(c, causal.Dot{})
 	case m.serves(c.slot):
-		if c.op.Writes() && !c.repeats() && !m.acceptsWrites() {
+		if c.op.Writes() && !c.isImport() && !m.acceptsWrites() {
 			m.postpone(c, m.config.RetryInterval)
 			return
 		}
@@ -128,7 +128,7 @@ func (m *Machine) serve(c *call) {
 }
 
 func (m *Machine) execute(c *call) {
-	if m.isLate(c) {
+	if m.rejectIfLate(c) {
 		return
 	}
 	if c.when.Asked {
@@ -141,14 +141,14 @@ func (m *Machine) execute(c *call) {
 	}
 	current, after := m.expirer.lookup(c)
 	switch {
-	case c.repeats() && current != nil && current.Clock() >= c.time:
+	case c.isImport() && current != nil && current.Clock() >= c.time:
 		m.probe(ProbeImportSuperseded)
 		m.conclude(c, resultOf(wire.StatusAnswered, current, after))
 	case c.op == wire.OpPut && m.memory != MemoryFree:
 		m.refuseValue(c)
 	case c.op == wire.OpPut:
 		m.write(c, current)
-	case !c.repeats() && (current == nil || current.Deleted): // an import deletes what may be about to come, too
+	case !c.isImport() && (current == nil || current.Deleted): // an import deletes what may be about to come, too
 		m.conclude(c, m.found(wire.StatusNotFound, current, after))
 	case c.op == wire.OpDelete:
 		m.write(c, current)
@@ -173,7 +173,7 @@ func (m *Machine) write(c *call, current *store.Version) {
 	v, position := m.mint(c, store.Version{
 		Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: store.Notes{Receipts: receipts}.Encode(),
 	})
-	accepted := Accepted{Dot: v.Dot, Life: m.founder.Life, Request: c.request}
+	accepted := Accepted{Dot: v.Dot, Life: m.identity.Life, Request: c.request}
 	if c.fromMember() {
 		accepted.Life, accepted.Request = c.life, RequestID(c.origin)
 		if c.client != 0 {
@@ -191,18 +191,18 @@ func (m *Machine) mint(c *call, v store.Version) (store.Version, Position) {
 	floor := max(m.clock.Highest(), c.context.Clock)
 	context := &m.minted
 	context.Epoch, context.Vector = m.configuration.Epoch, append(context.Vector[:0], c.context.Vector...)
-	if c.repeats() {
+	if c.isImport() {
 		context.Clock = c.time
 		m.clock.Observe(c.time)
 	} else {
 		context.Clock = m.clock.Next(m.wall, c.context.Clock)
 	}
 	context.Vector = m.configuration.Trim(context.Vector.Raise(dot), context.Epoch)
-	if !c.repeats() && context.Clock.Millis() > m.wall && context.Clock == floor+1 {
+	if !c.isImport() && context.Clock.Millis() > m.wall && context.Clock == floor+1 {
 		m.probe(ProbeClockFloor)
 	}
 	v.Dot, v.Context = dot, causal.Pack(*context)
-	position := m.change()
+	position := m.markDirty()
 	m.store.Cover(&m.serving.Slots, dot.Seq-1, dot)
 	m.offer(&v, position)
 	if m.group != nil {
@@ -214,9 +214,9 @@ func (m *Machine) mint(c *call, v store.Version) (store.Version, Position) {
 	return v, position
 }
 
-// together replicates the writes of one slot that write makes in one batch, so that no replica has only some of them. The
+// inOneBatch replicates the writes of one slot that write makes in one batch, so that no replica has only some of them. The
 // first must follow all that the others do.
-func (m *Machine) together(write func()) {
+func (m *Machine) inOneBatch(write func()) {
 	m.group = make([]store.Version, 0, 2)
 	write()
 	m.recordState()
@@ -233,7 +233,7 @@ func (m *Machine) park(c *call, missing causal.Dot) {
 		}
 		return
 	}
-	if c.here && !c.op.Writes() {
+	if c.noWait && !c.op.Writes() {
 		m.answer(c, result{status: wire.StatusUncovered})
 		return
 	}
@@ -249,7 +249,7 @@ func (m *Machine) park(c *call, missing causal.Dot) {
 		m.probe(ProbeTokenNewer)
 		m.requestConfiguration()
 	} else {
-		m.copier.pull(missing, c.slot, -1)
+		m.transfers.pull(missing, c.slot, -1)
 	}
 	if again {
 		return
@@ -257,7 +257,7 @@ func (m *Machine) park(c *call, missing causal.Dot) {
 	m.probe(ProbeParked)
 	if c.fromMember() {
 		m.probe(ProbeForwardWaiting)
-		m.sayWaiting(c)
+		m.replyWaiting(c)
 	}
 	if missing != (causal.Dot{}) {
 		m.proxy(c)
@@ -276,7 +276,7 @@ func (m *Machine) wake(replica causal.ReplicaID) {
 		return
 	}
 	for _, c := range slices.Clone(list.calls.Items()) {
-		if c.inLine >= 0 && c.missing.Replica == replica && m.store.Have().At(c.slot).Covers(c.missing) {
+		if c.waitIndex >= 0 && c.missing.Replica == replica && m.store.Have().At(c.slot).Covers(c.missing) {
 			m.proceed(c)
 		}
 	}
@@ -304,7 +304,7 @@ func (m *Machine) answerQuery(c *call, id shard.ID) {
 			response.Members = append(response.Members, m.configuration.Shards[i].ID.String())
 		}
 	case wire.OpProgress:
-		response.Progress = m.copier.progressOfReshard()
+		response.Progress = m.transfers.progressOfReshard()
 	case wire.OpNodeShard:
 		if response.Shard = members[m.self].Shard; response.Shard == 0 {
 			response.Status = wire.StatusNoShard

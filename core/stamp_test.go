@@ -34,7 +34,7 @@ func TestAsksBack(t *testing.T) {
 	for _, now := range []time.Duration{time.Second, 2 * time.Second} {
 		asked := 0
 		for range 20 {
-			if p.asksBack(now, time.Second) {
+			if p.mayRequestTime(now, time.Second) {
 				asked++
 			}
 		}

@@ -11,13 +11,13 @@ import (
 // tick does what has come due by now.
 func (m *Machine) tick() {
 	if m.stage == starting {
-		m.nextBeat = m.mono
+		m.nextHeartbeat = m.mono
 		if m.restored != nil {
-			m.contacts.wasAway = true
+			m.discovery.wasAway = true
 			m.adopt(m.restored)
 			m.beginCatchUp(m.mono + m.config.HeartbeatInterval)
 		} else {
-			m.seekStore(m.pledgeOnRecord)
+			m.seekCluster(m.restoredVote)
 		}
 	}
 	if m.configuration != nil {
@@ -26,13 +26,13 @@ func (m *Machine) tick() {
 		}
 		m.detectFailures()
 	}
-	if m.mono >= m.nextBeat {
-		m.beat()
+	if m.mono >= m.nextHeartbeat {
+		m.sendHeartbeats()
 	}
 	if m.configuration == nil {
 		return
 	}
-	m.copier.retry()
+	m.transfers.retry()
 	m.expireCalls()
 	if m.raft.awaited && m.mono >= m.raft.nextReport && !m.readOnly {
 		m.raft.report(m.finishesWrites())
@@ -45,7 +45,7 @@ func (m *Machine) tick() {
 // detectFailures looks for members that fell silent. A node that was paused itself has heard nobody: it
 // takes the others for up until it had time to listen.
 func (m *Machine) detectFailures() {
-	if m.mono-m.lastStep > m.config.SuspectAfter/2 {
+	if m.mono-m.lastStepAt > m.config.SuspectAfter/2 {
 		m.detector.Excuse(m.mono)
 	}
 	m.expired = m.detector.Expire(m.self, m.mono, m.expired[:0])
@@ -54,27 +54,27 @@ func (m *Machine) detectFailures() {
 		m.log("%s is down: silent for more than %v", m.addressOf(member), m.config.SuspectAfter)
 	}
 	for _, member := range m.expired {
-		m.settleForwardsTo(m.lifeOf(member))
+		m.failForwardsTo(m.incarnationOf(member))
 	}
 }
 
-// beat sends what is due every interval: questions while forming, heartbeats afterwards.
-func (m *Machine) beat() {
+// sendHeartbeats sends what is due every interval: questions while forming, heartbeats afterwards.
+func (m *Machine) sendHeartbeats() {
 	jitter := time.Duration(m.random.Uint64() % uint64(m.config.HeartbeatInterval/8+1))
-	m.nextBeat = m.mono + m.config.HeartbeatInterval - jitter
+	m.nextHeartbeat = m.mono + m.config.HeartbeatInterval - jitter
 	if m.stopping {
-		m.nextBeat = m.mono + m.config.HeartbeatInterval/8
+		m.nextHeartbeat = m.mono + m.config.HeartbeatInterval/8
 	}
 	if m.configuration == nil {
 		if !m.readOnly {
-			m.askFounders()
+			m.sendHellos()
 		}
 		return
 	}
 	m.broadcast(m.heartbeat())
 	m.sendNotices()
 	m.clocks.reportLead()
-	m.lister.forgetOrder()
+	m.lister.releaseIdleIndex()
 	m.contests.forget()
 	m.rerouteListings()
 	if m.readOnly {
@@ -82,17 +82,17 @@ func (m *Machine) beat() {
 	}
 	m.collector.announce()
 	m.recoverer.look()
-	usual := m.contacts.isUsualBeat()
+	usual := m.discovery.isRegularHeartbeat()
 	if usual {
-		m.askSiblings()
+		m.pollSiblings()
 	}
 	if m.stopping {
-		m.handOver()
+		m.pollLaggingSiblings()
 	}
 	if usual {
-		m.contacts.greetSilent()
+		m.discovery.greetSilent()
 	}
-	m.copier.learn() // copies of what is new here
+	m.transfers.fetchMissing() // copies of what is new here
 	if usual || m.mono >= m.raft.nextReport {
 		m.raft.report(m.finishesWrites()) // to the configuration, what it waits for
 	}
@@ -104,12 +104,12 @@ func (m *Machine) beat() {
 
 // heartbeat is what the node says of itself. The coverage is durable already, so that it need not wait for the disk.
 func (m *Machine) heartbeat() *wire.Heartbeat {
-	return &wire.Heartbeat{Have: m.claim.have.Clone(), Copied: m.copier.copied, ToCopy: m.copier.toCopy, Full: m.readOnly, Restoring: m.imports.whole}
+	return &wire.Heartbeat{Have: m.advertised.have.Clone(), Copied: m.transfers.copied, ToCopy: m.transfers.toCopy, Full: m.readOnly, Restoring: m.imports.inProgress}
 }
 
-// rolledBack tells whether a coverage proves that this node has forgotten writes of its own; if so,
+// detectDataLoss tells whether a coverage proves that this node has forgotten writes of its own; if so,
 // it stops serving.
-func (m *Machine) rolledBack(peerHas causal.Coverage) bool {
+func (m *Machine) detectDataLoss(peerHas causal.Coverage) bool {
 	for i := range peerHas {
 		if m.lostOwnWrite(causal.Dot{Replica: m.replica, Seq: peerHas[i].Vector.Get(m.replica)}) {
 			return true
@@ -124,13 +124,13 @@ func (m *Machine) lostOwnWrite(known causal.Dot) bool {
 	if known.Replica != m.replica || known.Seq <= m.written {
 		return false
 	}
-	m.rollback(known)
+	m.endAfterDataLoss(known)
 	return true
 }
 
-// rollback gives up the life of a node whose disk lost writes that it had called durable: its next
+// endAfterDataLoss gives up the life of a node whose disk lost writes that it had called durable: its next
 // write would reuse the name of one that others have. The step ends first, without serving anything.
-func (m *Machine) rollback(known causal.Dot) {
+func (m *Machine) endAfterDataLoss(known causal.Dot) {
 	if m.stage.refuses() {
 		return
 	}
@@ -138,9 +138,9 @@ func (m *Machine) rollback(known causal.Dot) {
 	m.probe(ProbeRollback)
 	own := causal.Dot{Replica: m.replica, Seq: m.written}
 	m.refusal = fmt.Sprintf("The disk of %s lost writes that it had called durable: its last one is %v, others have %v; "+
-		"it returns with an empty memory: try again", m.founder.Address, own, known)
+		"it returns with an empty memory: try again", m.identity.Address, own, known)
 	if known == (causal.Dot{}) {
-		m.refusal = m.lostLog()
+		m.refusal = m.lostLogReason()
 	}
 	m.alarm("%s", m.refusal)
 	for _, c := range m.waiting.all() {
@@ -150,14 +150,14 @@ func (m *Machine) rollback(known causal.Dot) {
 	}
 }
 
-func (m *Machine) lostLog() string {
+func (m *Machine) lostLogReason() string {
 	return fmt.Sprintf("The disk of %s lost entries of the configuration log that it had called durable; "+
-		"it returns with an empty memory: try again", m.founder.Address)
+		"it returns with an empty memory: try again", m.identity.Address)
 }
 
 // nextWake is when the machine must be stepped again.
 func (m *Machine) nextWake() time.Duration {
-	next := m.nextBeat
+	next := m.nextHeartbeat
 	if m.raft.Log != nil && !m.readOnly && !m.stopping {
 		next = min(next, m.raft.Due())
 		if m.raft.awaited {
@@ -176,19 +176,19 @@ func (m *Machine) nextWake() time.Duration {
 	if c := m.waiting.next(); c != nil {
 		next = min(next, c.due)
 	}
-	if m.copier.repair != nil {
-		next = min(next, m.copier.repair.due)
+	if m.transfers.repair != nil {
+		next = min(next, m.transfers.repair.due)
 	}
-	if m.copier.full != nil {
-		next = min(next, m.copier.full.due)
+	if m.transfers.full != nil {
+		next = min(next, m.transfers.full.due)
 	}
 	if by := m.acceptsWritesAt(); by > m.mono && m.postponed {
 		next = min(next, by)
 	}
-	if m.confirmer.news && len(m.waiting.confirming) > 0 {
+	if m.confirmer.recheck && len(m.waiting.confirming) > 0 {
 		next = min(next, m.confirmer.due)
 	}
-	next = m.errands.due(min(next, m.expirer.due()))
+	next = m.tasks.due(min(next, m.expirer.due()))
 	if m.collector.mayDrop() {
 		next = min(next, m.collector.due)
 	}

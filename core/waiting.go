@@ -76,7 +76,7 @@ func (w *waiting) remove(c *call) {
 		w.count(c, -1)
 	}
 	w.unpark(c)
-	w.recall(c)
+	w.dropForwards(c)
 	if !c.fromMember() {
 		delete(w.own, c.request)
 	}
@@ -117,8 +117,8 @@ func (w *waiting) park(c *call, missing causal.Dot) {
 // unpark takes a call out of what it is parked in.
 func (w *waiting) unpark(c *call) {
 	switch {
-	case c.inLine >= 0:
-		w.listOf(c.missing.Replica).calls.Remove(c.inLine)
+	case c.waitIndex >= 0:
+		w.listOf(c.missing.Replica).calls.Remove(c.waitIndex)
 	case c.state == callParked:
 		w.ahead.remove(c)
 	case c.state == callDeciding:
@@ -142,8 +142,8 @@ func (w *waiting) drop(c *call, counter uint64) {
 	c.attempts = slices.DeleteFunc(c.attempts, func(a attempt) bool { return a.counter == counter })
 }
 
-// recall forgets all forwards of a call: a late reply finds nothing.
-func (w *waiting) recall(c *call) {
+// dropForwards forgets all forwards of a call: a late reply finds nothing.
+func (w *waiting) dropForwards(c *call) {
 	for _, a := range c.attempts {
 		delete(w.forwarded, a.counter)
 	}
@@ -157,7 +157,7 @@ type callList struct {
 }
 
 func (l *callList) add(c *call) {
-	c.listed = len(l.calls)
+	c.listIndex = len(l.calls)
 	l.calls = append(l.calls, c)
 }
 
@@ -166,12 +166,12 @@ func (l *callList) remove(c *call) {
 	if !l.has(c) {
 		return
 	}
-	l.calls[c.listed] = nil
+	l.calls[c.listIndex] = nil
 	if l.gone++; 2*l.gone > len(l.calls) {
 		kept := l.calls[:0]
 		for _, c := range l.calls {
 			if c != nil {
-				c.listed = len(kept)
+				c.listIndex = len(kept)
 				kept = append(kept, c)
 			}
 		}
@@ -182,7 +182,7 @@ func (l *callList) remove(c *call) {
 
 func (l *callList) len() int { return len(l.calls) - l.gone }
 
-func (l *callList) has(c *call) bool { return c.listed < len(l.calls) && l.calls[c.listed] == c }
+func (l *callList) has(c *call) bool { return c.listIndex < len(l.calls) && l.calls[c.listIndex] == c }
 
 func (l *callList) isCounted() bool { return l.len() == len(l.all()) }
 
@@ -203,13 +203,13 @@ func (w *waiting) listOf(replica causal.ReplicaID) *waitList {
 			return list
 		}
 	}
-	calls := heap.New(func(a, b *call) bool { return a.missing.Seq < b.missing.Seq }, func(c *call) *int { return &c.inLine })
+	calls := heap.New(func(a, b *call) bool { return a.missing.Seq < b.missing.Seq }, func(c *call) *int { return &c.waitIndex })
 	w.missing = append(w.missing, &waitList{replica: replica, calls: calls})
 	return w.missing[len(w.missing)-1]
 }
 
-// tidy forgets the lists in which nobody waits.
-func (w *waiting) tidy() {
+// pruneLists forgets the lists in which nobody waits.
+func (w *waiting) pruneLists() {
 	w.missing = slices.DeleteFunc(w.missing, func(list *waitList) bool { return len(list.calls.Items()) == 0 })
 }
 
@@ -231,7 +231,7 @@ func (w *waiting) check() error {
 			return fmt.Errorf("a call for %q waits for the answer of another node, which would not find it", c.key)
 		case c.state == callConfirming && !slices.Contains(w.confirming, c):
 			return fmt.Errorf("a write of %q waits for other replicas, and nobody looks whether they have it", c.key)
-		case c.state == callParked && c.inLine >= 0:
+		case c.state == callParked && c.waitIndex >= 0:
 			parked++
 		case c.state == callParked:
 			ahead++
@@ -242,7 +242,7 @@ func (w *waiting) check() error {
 			return fmt.Errorf("a conditional write of %q waits for votes, and nobody counts them", c.key)
 		case c.state == callWatching && !w.watching.has(c):
 			return fmt.Errorf("a question waits for changes, and nobody tells it of any")
-		case c.inLine >= 0:
+		case c.waitIndex >= 0:
 			return fmt.Errorf("a call for %q waits elsewhere, and for the write %s as well", c.key, c.missing)
 		}
 	}
@@ -282,9 +282,9 @@ func (m *Machine) checkParked() error {
 		case c.state != callParked:
 		case m.stopping && !c.fromRestore():
 			return fmt.Errorf("a call for %q waits here for what it depends on, and this node stops", c.key)
-		case c.inLine >= 0 && m.store.Have().At(c.slot).Covers(c.missing):
+		case c.waitIndex >= 0 && m.store.Have().At(c.slot).Covers(c.missing):
 			return fmt.Errorf("a call for %q waits for the write %s, which is here", c.key, c.missing)
-		case c.inLine < 0 && (!m.postponed || m.acceptsWrites()) && c.ttl == 0 && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
+		case c.waitIndex < 0 && (!m.postponed || m.acceptsWrites()) && c.ttl == 0 && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
 			return fmt.Errorf("a call for %q waits for this node to be back, or for the configuration of epoch %d: it is, and that of epoch %d is in force",
 				c.key, max(c.epoch, c.context.Epoch), m.configuration.Epoch)
 		}

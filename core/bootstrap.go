@@ -1,0 +1,163 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/forming"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// seekCluster begins to look for a store, or to form one.
+func (m *Machine) seekCluster(pledged view.Founding) {
+	m.stage, m.bootstrapper = seeking, forming.New(m.identity, m.config.View, m.config.ShardCount, pledged)
+}
+
+// notServing says why this node answers no requests, zero for "it does".
+func (m *Machine) notServing() (Status, string) {
+	switch {
+	case m.stage.refuses():
+		return wire.StatusRefused, m.refusal
+	case m.stopRequested:
+		return wire.StatusForming, reasonStopping
+	case m.configuration != nil:
+		if elsewhere := m.discovery.wrongCluster(); elsewhere != "" {
+			return wire.StatusRefused, elsewhere
+		}
+		return 0, ""
+	case m.readOnly:
+		return wire.StatusForming, m.describeFull(m.self) + ": it takes part when there is room"
+	case m.stage == starting:
+		return wire.StatusForming, "Cluster is forming: this node is starting"
+	}
+	if obstacle := m.bootstrapper.Obstacle(); obstacle != "" {
+		return wire.StatusForming, obstacle
+	}
+	return wire.StatusForming, m.bootstrapper.Waiting()
+}
+
+// sendHellos sends a Hello to every other founder and repeats the pledge, if there is one. What stands in
+// the way is logged when it has changed since the last time.
+func (m *Machine) sendHellos() {
+	for i, address := range m.bootstrapper.Peers() {
+		if address != m.identity.Address {
+			// After the life's own record: a life that was seen and then forgotten would be pledged in vain.
+			m.sendTo(address, 0, m.bornAt, m.bootstrapper.Ask(i, m.random.Uint64()|1))
+		}
+	}
+	outside := append(slices.Clone(m.discovery.joinTargets), m.discovery.callers...)
+	slices.Sort(outside)
+	for _, address := range slices.Compact(outside) {
+		if !slices.Contains(m.bootstrapper.Peers(), address) {
+			m.sendTo(address, 0, m.bornAt, m.discovery.greeting())
+		}
+	}
+	m.voteBootstrap()
+	if status, reason := m.notServing(); reason != m.logged {
+		m.logged = reason
+		if status != 0 {
+			m.log("%s", reason)
+		}
+	}
+}
+
+// voteBootstrap decides on the list that this node pledges and sends it, and forms the store when all agree.
+func (m *Machine) voteBootstrap() {
+	if m.stage == deleted {
+		return
+	}
+	founding, fresh, replaced, ok := m.bootstrapper.Pledge()
+	if !ok {
+		return
+	}
+	if replaced {
+		m.probe(ProbeFormLifeChanged)
+	}
+	if fresh {
+		m.record(recordBootstrapVote, nil, view.AppendFounding(nil, founding))
+	}
+	pledge := &wire.Pledge{Founding: founding}
+	for _, f := range founding.Founders {
+		if f.Address != m.identity.Address {
+			m.sendTo(f.Address, f.Life, m.latest(), pledge)
+		}
+	}
+	if formed, ok := m.bootstrapper.Formed(); ok {
+		m.bootstrap(formed)
+	}
+}
+
+func (m *Machine) answerHello(from view.LifeID, h *wire.Hello) {
+	w := forming.Answer(h, m.identity, m.config.View, m.config.ShardCount)
+	message := &wire.Message{From: m.identity.Life, To: from, Body: w}
+	if m.configuration != nil {
+		message.Cluster, message.Epoch = m.configuration.Cluster, m.configuration.Epoch
+		w.Formed, w.Store = true, m.encoded
+		if len(m.raft.Status().Voters) > 0 {
+			w.Decides, w.Missing = m.raft.majority()
+		}
+	}
+	m.out.Sends = append(m.out.Sends, Send{To: h.Address, After: max(m.bornAt, m.latest()), Message: message})
+	m.discovery.noteCaller(h.Address)
+}
+
+func (m *Machine) receiveWelcome(message *wire.Message, w *wire.Welcome) {
+	switch {
+	case message.To != m.identity.Life:
+	case !m.stage.searches():
+		m.receiveGreeting(message, w)
+	case w.Challenge == m.discovery.challenge && slices.Contains(m.discovery.callers, w.Address):
+		m.receiveCallerWelcome(message, w)
+	case w.Challenge == m.discovery.challenge && slices.Contains(m.discovery.joinTargets, w.Address):
+		if w.Formed {
+			m.learnOfCluster(message, w)
+		}
+	case !m.bootstrapper.Welcomed(message.From, w):
+	case w.Formed:
+		m.learnOfCluster(message, w)
+	default:
+		m.voteBootstrap()
+	}
+}
+
+func (m *Machine) receivePledge(message *wire.Message, p *wire.Pledge) {
+	if !m.stage.searches() || message.To != m.identity.Life {
+		return // formed: a founder that still pledges will be told so when it asks
+	}
+	m.bootstrapper.Pledged(message.From, p.Founding)
+	if formed, ok := m.bootstrapper.Formed(); ok {
+		m.bootstrap(formed)
+	}
+}
+
+// bootstrapFromForward forms the store that a message names, if this node has pledged its founding. The sender
+// has the pledges of all founders, or it would not know that store. A process that found its pledge
+// on record waits for a configuration instead: its disk may have lost a membership, see enter.
+func (m *Machine) bootstrapFromForward(message *wire.Message) {
+	founding := m.bootstrapper.Founding()
+	if m.readOnly || message.To != m.identity.Life || len(founding.Founders) == 0 || len(m.restoredVote.Founders) > 0 {
+		return
+	}
+	if view.Found(founding).Cluster == message.Cluster {
+		m.bootstrap(founding)
+	}
+}
+
+// bootstrap makes this node a founding member of the store.
+func (m *Machine) bootstrap(founding view.Founding) {
+	m.adopt(view.Found(founding))
+	m.raft.begin(founding.Founders)
+	m.log("store %016x is formed by %s, in %s; this node serves shard %v",
+		uint64(m.configuration.Cluster), pluralize(len(m.configuration.Members), "node"), pluralize(len(m.configuration.Shards), "shard"), m.home.ID)
+	m.nextHeartbeat = m.mono
+	m.sendHeartbeats()
+}
+
+// pluralize is a number of things in words: 1 node, 2 nodes.
+func pluralize(n int, thing string) string {
+	if n != 1 {
+		thing += "s"
+	}
+	return fmt.Sprintf("%d %s", n, thing)
+}

@@ -1,0 +1,367 @@
+package core
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// configLog is this node's part of the configuration log.
+type configLog struct {
+	*replicaState
+	imports *imports
+	logState
+}
+
+// logState ends with the membership of this node.
+type logState struct {
+	*consensus.Log // nil until this node belongs to a store
+	output         consensus.Output
+	committed      *view.Configuration // as of the entries that the log has handed out; the one in force may be newer. Nil: the log has no beginning yet
+	compactDue     bool                // the log asked for compaction
+
+	awaited    bool          // the log waits for something from this life
+	nextReport time.Duration // when it may be reported again
+	proposer   int           // member that was asked last to propose something
+	nextUnseat time.Duration // when the log may be told again who lost its vote
+}
+
+// open makes this node's part of the configuration log: from the records of an earlier boot, as one
+// of the founders, or as one who waits to be told the state.
+func (l *configLog) open(founders []view.Founder, records []consensus.Record) error {
+	config := consensus.Config{
+		Self: consensus.ID(l.identity.Life), Random: rand.New(rand.NewPCG(l.random.Uint64(), l.random.Uint64())),
+		HeartbeatInterval: l.config.HeartbeatInterval,
+		ElectionTimeout:   max(l.config.SuspectAfter, 2*l.config.HeartbeatInterval),
+		CompactAfter:      l.config.Limits.Entries,
+		Limits:            l.config.Limits.ofLog(),
+	}
+	for _, f := range founders {
+		config.Founders = append(config.Founders, consensus.ID(f.Life))
+	}
+	slices.Sort(config.Founders)
+	if founders != nil {
+		config.Genesis = l.encoded
+	}
+	log, err := consensus.New(config, records)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	l.Log, l.committed = log, nil
+	return nil
+}
+
+// begin is open without records, which cannot fail.
+func (l *configLog) begin(founders []view.Founder) {
+	if err := l.open(founders, nil); err != nil {
+		panic(err)
+	}
+	l.Tick(l.mono)
+}
+
+// receiveRaft takes a message of the configuration log.
+func (m *Machine) receiveRaft(from view.LifeID, r *wire.Raft) {
+	switch m.raft.Step(consensus.ID(from), r.Payload) {
+	case consensus.Rollback:
+		m.endAfterDataLoss(causal.Dot{})
+	case consensus.Malformed, consensus.Misdirected:
+		m.probe(ProbeForeignMessage)
+	case consensus.Stepped, consensus.Ignored:
+	}
+}
+
+// runLog carries out what the configuration log wants done, and what the entries it has committed lead
+// to. Its messages wait for all records of the step: see package consensus.
+func (m *Machine) runLog() {
+	if m.raft.Log == nil || m.readOnly {
+		return
+	}
+	m.raft.compact()
+	for m.raft.HasReady() {
+		out := &m.raft.output
+		out.Reset()
+		m.raft.Ready(out)
+		if len(out.Records)+len(out.Messages)+len(out.Committed) == 0 && out.Installed.Index == 0 && !out.Compact {
+			return
+		}
+		m.raft.persist(out.Records)
+		for _, message := range out.Messages {
+			if to := m.configuration.MemberOf(view.LifeID(message.To)); to >= 0 && to != m.self {
+				m.send(to, m.latest(), &wire.Raft{Payload: message.Payload})
+			}
+		}
+		if out.Installed.Index > 0 {
+			m.raft.committed = m.configuration
+			if !m.inForce(out.Installed.Data) {
+				m.raft.committed = m.readConfiguration(out.Installed.Data)
+			}
+			if m.raft.committed != nil && m.raft.committed.Index > m.configuration.Index {
+				m.adoptReceived(m.raft.committed)
+			}
+		}
+		m.applyEntries(out.Committed)
+		if m.raft.Log == nil {
+			return // this life is over
+		}
+		m.raft.compactDue = out.Compact
+		if m.raft.Leading() && len(out.Committed) > 0 {
+			m.raft.reconcile()
+		}
+	}
+}
+
+// compact replaces the older part of the log by the configuration as of the rest if the log asked for that, in a
+// step before this one: so no message leaves before a record of its step, whatever that tells. It never waits for the
+// log to catch up with the configuration in force: that may wait for a follower that needs the shorter log.
+func (l *configLog) compact() {
+	if !l.compactDue || l.committed == nil {
+		return
+	}
+	l.compactDue = false
+	l.output.Reset()
+	state := l.encoded
+	if l.committed != l.configuration {
+		state = view.AppendConfiguration(nil, l.committed)
+	}
+	l.Compact(state, &l.output)
+	l.persist(l.output.Records)
+}
+
+// applyEntries applies committed entries. Only what they lead to together is put in force, if nothing newer was handed
+// by a peer: nothing is served, or written, by a configuration that has gone by.
+func (m *Machine) applyEntries(entries []consensus.Entry) {
+	if m.raft.committed == nil {
+		return
+	}
+	for i := range entries {
+		r := codec.NewReader(entries[i].Data)
+		if entry := view.ReadEntry(&r); r.Close() == nil {
+			m.raft.committed, _ = m.raft.committed.Apply(entries[i].Index, entry)
+			if m.raft.committed.Index > m.configuration.Index {
+				m.administration.noteProgress(m.raft.committed, false)
+			}
+		}
+	}
+	if m.raft.committed.Index > m.configuration.Index {
+		m.adopt(m.raft.committed)
+	}
+}
+
+// adoptEncoded adopts a configuration that was told, if it is newer.
+func (m *Machine) adoptEncoded(encoded []byte) {
+	if m.knows(encoded) {
+		return
+	}
+	if next := m.readConfiguration(encoded); next != nil {
+		m.adoptReceived(next)
+	}
+}
+
+// adoptReceived adopts a newer configuration that did not come as entries.
+func (m *Machine) adoptReceived(next *view.Configuration) {
+	m.administration.noteProgress(next, true)
+	m.adopt(next)
+}
+
+// readConfiguration is nil if there is none of this store.
+func (m *Machine) readConfiguration(encoded []byte) *view.Configuration {
+	r := codec.NewReader(encoded)
+	c := view.ReadConfiguration(&r)
+	if r.Close() != nil || c.Cluster != m.configuration.Cluster {
+		m.probe(ProbeForeignMessage)
+		return nil
+	}
+	return c
+}
+
+// inForce tells whether a configuration of this store is the one in force.
+func (m *Machine) inForce(encoded []byte) bool {
+	r := codec.NewReader(encoded)
+	cluster, index := view.ReadHeading(&r)
+	return cluster == m.configuration.Cluster && index == m.configuration.Index
+}
+
+// knows tells whether a configuration of this store is no newer than the one in force, or than the one that says that
+// this node was deleted: most that are handed are not, and need not be read.
+func (m *Machine) knows(encoded []byte) bool {
+	r := codec.NewReader(encoded)
+	cluster, index := view.ReadHeading(&r)
+	if m.configuration == nil {
+		return m.stage == deleted && cluster == m.deletion.Cluster && index <= m.deletion.Index
+	}
+	return cluster == m.configuration.Cluster && index <= m.configuration.Index
+}
+
+// propose hands an entry to the leader of the log; false: surely not.
+func (l *configLog) propose(entry view.Entry) bool {
+	l.scratch = view.AppendEntry(l.scratch[:0], entry)
+	return l.Propose(bytes.Clone(l.scratch))
+}
+
+// reconcile lets the members of the log follow those of the store, if this node leads it. A member that is to
+// leave the store leaves the log first: see view.Unseat.
+func (l *configLog) reconcile() {
+	if !l.Leading() {
+		return
+	}
+	members, bySeniority := l.configuration.Members, func(a, b view.Member) int { return cmp.Compare(a.Joined, b.Joined) }
+	if !slices.IsSortedFunc(members, bySeniority) {
+		members = slices.SortedStableFunc(slices.Values(members), bySeniority)
+	}
+	desired := make([]consensus.ID, 0, len(members))
+	for i := range members {
+		if members[i].Life != 0 && !members[i].Leaving {
+			desired = append(desired, consensus.ID(members[i].Life))
+		}
+	}
+	l.Reconcile(desired)
+	if l.mono < l.nextUnseat {
+		return
+	}
+	status := l.Status()
+	for i := range members {
+		life := members[i].Life
+		if members[i].Leaving && !members[i].Unseated && !slices.Contains(status.Voters, consensus.ID(life)) && !l.restores(life) {
+			l.propose(view.Unseat{Life: life})
+			l.nextUnseat = l.mono + l.config.HeartbeatInterval/2
+		}
+	}
+}
+
+// restores tells whether a member has keys from a backup that are not in the store yet, or may have, as it has said nothing of
+// that so far: it does not leave before they are.
+func (l *configLog) restores(life view.LifeID) bool {
+	i := l.configuration.MemberOf(life)
+	if i == l.self {
+		return l.imports.inProgress
+	}
+	return l.peers[i].mayRestore(l.detector.Up(i))
+}
+
+// majority tells whether a majority of the voters seems to be up, or as many as can do without one, and
+// says who is missing.
+func (l *configLog) majority() (up bool, missing string) {
+	var dead, away []string // who lost their memory, if those are too many; and all others
+	seen := func(id consensus.ID) bool {
+		i := l.configuration.MemberOf(view.LifeID(id))
+		return i >= 0 && l.detector.Up(i) && !l.peers[i].full
+	}
+	status := l.Status()
+	for _, id := range status.Voters {
+		i, name := l.configuration.MemberOf(view.LifeID(id)), "a former member"
+		if i >= 0 {
+			name = l.addressOf(i)
+		}
+		switch {
+		case status.Lost && l.Buried(id):
+			dead = append(dead, name)
+		case i >= 0 && l.peers[i].full:
+			away = append(away, name+" (its disk is full)")
+		case l.Buried(id) || !seen(id):
+			away = append(away, name)
+		}
+	}
+	slices.Sort(dead)
+	slices.Sort(away)
+	missing = strings.Join(away, ", ")
+	switch {
+	case !status.Lost:
+	case len(away) == 0:
+		missing = strings.Join(dead, ", ") + ", for good: too many lost their memory"
+	default:
+		missing += " for now, and " + strings.Join(dead, ", ") + " for good: too many lost their memory"
+	}
+	return len(status.Voters) == 0 || l.Decides(seen), missing
+}
+
+// report tells the log what it waits for from this life. What it tells is durable before another node
+// learns of it: the proposal waits like everything else.
+func (l *configLog) report(finishesWrites bool) {
+	l.nextReport = l.mono + l.config.HeartbeatInterval/8
+	have := l.store.Have()
+	wanted := l.configuration.Awaits(l.identity.Life, have)
+	r := view.Report{Life: l.identity.Life, Epoch: l.configuration.Epoch}
+	for _, replica := range wanted.Seal {
+		slot, _ := l.configuration.Assignment(replica).Slots.First()
+		r.Sealed = append(r.Sealed, causal.Dot{Replica: replica, Seq: have.At(slot).Get(replica)})
+	}
+	for _, replica := range wanted.Copy {
+		if l.complete.Contains(&l.configuration.Assignment(replica).Slots) {
+			r.Ready = append(r.Ready, replica)
+		}
+	}
+	l.awaited = wanted.Report || len(wanted.Seal) > 0 || len(wanted.Copy) > 0
+	if len(r.Sealed) == 0 && len(r.Ready) == 0 && !wanted.Report || len(r.Sealed) > 0 && finishesWrites {
+		return
+	}
+	r.Have = have.Clone()
+	l.nextReport = l.mono + l.config.HeartbeatInterval/2
+	if !l.propose(r) && !l.Leading() { // a leader is only waiting for the members to change
+		l.proposeViaPeer(r)
+	}
+}
+
+// proposeViaPeer hands an entry to one of the members that are up, another one each time.
+func (l *configLog) proposeViaPeer(entry view.Entry) {
+	members := l.configuration.Members
+	for range members {
+		l.proposer = (l.proposer + 1) % len(members)
+		if i := l.proposer; i != l.self && members[i].Life != 0 && l.detector.Up(i) {
+			l.probe(ProbeProposedByPeer)
+			l.send(i, l.latest(), &wire.Propose{Entry: view.AppendEntry(nil, entry)})
+			return
+		}
+	}
+}
+
+// receivePropose proposes an entry for a member.
+func (l *configLog) receivePropose(p *wire.Propose) {
+	r := codec.NewReader(p.Entry)
+	view.ReadEntry(&r)
+	if r.Close() != nil {
+		l.probe(ProbeForeignMessage)
+		return
+	}
+	l.Propose(p.Entry)
+}
+
+// hasVote tells whether the majority that decides can do without another voter as soon as this node is there: it votes, and no life that is
+// gone does. Where enough others vote, it need not. One of two has to know that they are two for good, or it could not decide alone.
+func (l *configLog) hasVote() bool {
+	status := l.Status()
+	voters := status.Voters
+	if len(voters) == 2 && !status.Settled {
+		return false
+	}
+	gone := slices.ContainsFunc(voters, func(id consensus.ID) bool { return l.configuration.MemberOf(view.LifeID(id)) < 0 })
+	leaving := l.configuration.Members[l.self].Leaving
+	return !gone && (leaving || len(voters) >= consensus.MaxVoters || slices.Contains(voters, consensus.ID(l.identity.Life)))
+}
+
+// markEndedDead tells the log who is over: it need not wait for their votes. That is safe even if one of
+// them still runs and does not know: see package consensus.
+func (l *configLog) markEndedDead() {
+	if l.Log == nil {
+		return
+	}
+	for _, life := range l.configuration.Ended {
+		l.Bury(consensus.ID(life))
+	}
+}
+
+// persist puts the records of the configuration log on record.
+func (l *configLog) persist(records []consensus.Record) {
+	for _, r := range records {
+		l.record(recordLog, r.Key, r.Value)
+	}
+}

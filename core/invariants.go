@@ -1,0 +1,129 @@
+package core
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
+)
+
+// Much of what a machine knows follows from the rest of it: counts, heaps, lists of who waits for what. Beside each type that has
+// such fields there is a check, which works them out anew.
+
+// Check tells which figure of the machine is not what follows from the rest of it. It changes nothing. It takes as long as many
+// steps, and is for tests.
+func (m *Machine) Check() error {
+	var gone func(causal.ReplicaID) bool
+	if m.configuration != nil {
+		gone = m.isRetired
+	}
+	err := cmp.Or(m.store.Check(gone), m.waiting.check(), m.transfers.check(), m.imports.check(m.waiting.timers.Items()))
+	for i := range m.streams {
+		err = cmp.Or(err, m.streams[i].check())
+	}
+	if err != nil || m.configuration == nil {
+		return err
+	}
+	return cmp.Or(
+		m.checkPlacement(), m.checkStreams(), m.checkParked(), m.confirmer.check(), m.lease.check(), m.contests.check(),
+		m.lister.checkWatching(), m.lister.checkOrder(),
+		m.checkWritten(), m.collector.check(), m.checkUnreplicated(), m.counters.check(),
+		m.advertised.check(m.store.Have(), m.position, m.durable, m.isRetired),
+	)
+}
+
+// checkWritten compares the number of the last own write with what is here.
+func (m *Machine) checkWritten() error {
+	if last := m.lastWrite(); m.written != last {
+		return fmt.Errorf("the last own write is said to be number %d, and is %d", m.written, last)
+	}
+	return nil
+}
+
+// What a machine knows for good is on record. So one that is made from all its records knows the same.
+
+// CheckAgain tells what a machine that was made from all records of this one, and has made no step, does not know, or knows
+// otherwise. It takes long, and is for tests.
+func (m *Machine) CheckAgain(next *Machine) error {
+	here, there := &m.collector.watermark, &next.collector.watermark
+	switch {
+	case m.identity != next.identity:
+		return fmt.Errorf("a restart takes life %s of %s for %s of %s", m.identity.Life, m.identity.Address, next.identity.Life, next.identity.Address)
+	case m.schema != next.schema:
+		return fmt.Errorf("records need schema %d, and say %d", m.schema, next.schema)
+	case m.clock.Highest() != next.clock.Highest():
+		return fmt.Errorf("the highest time that was seen is %s, after a restart %s", m.clock.Highest(), next.clock.Highest())
+	case m.complete != next.complete:
+		return fmt.Errorf("%d slots are complete, after a restart %d, or others", m.complete.Len(), next.complete.Len())
+	case !m.store.Have().Equal(next.store.Have()):
+		return fmt.Errorf("this node has %v, after a restart %v", m.store.Have(), next.store.Have())
+	case here.Epoch != there.Epoch || here.Clock != there.Clock || !bytes.Equal(causal.AppendContext(nil, *here), causal.AppendContext(nil, *there)):
+		return fmt.Errorf("the watermark is %s, after a restart %s", here.Clock, there.Clock)
+	case m.collector.expiredUpTo > next.collector.expiredUpTo:
+		return fmt.Errorf("keys that expired up to %s may be gone without a trace, after a restart up to %s", m.collector.expiredUpTo, next.collector.expiredUpTo)
+	case m.lease.Voter != next.lease.Voter || m.lease.voted != next.lease.voted:
+		return fmt.Errorf("this node has lent %+v, after a restart %+v", m.lease.Voter, next.lease.Voter)
+	case m.counters.reserved != next.counters.last:
+		return fmt.Errorf("forwards up to number %d may have been made, after a restart up to %d", m.counters.reserved, next.counters.last)
+	}
+	return cmp.Or(m.checkRestoredVersions(next), m.checkRestoredPlacement(next), m.checkRestoredDedup(next), m.checkRestoredImports(next))
+}
+
+func (m *Machine) checkRestoredVersions(next *Machine) (err error) {
+	if m.store.Len() != next.store.Len() {
+		return fmt.Errorf("%d keys are here, after a restart %d", m.store.Len(), next.store.Len())
+	}
+	var here, there []byte
+	m.store.Versions(func(v *store.Version) bool {
+		again, _ := next.store.Lookup(v.Key)
+		if again == nil {
+			err = fmt.Errorf("%q is gone after a restart", v.Key)
+			return false
+		}
+		if here, there = store.AppendVersion(here[:0], v), store.AppendVersion(there[:0], again); !bytes.Equal(here, there) {
+			err = fmt.Errorf("%q is %s, after a restart %s", v.Key, v.Dot, again.Dot)
+		}
+		return err == nil
+	})
+	return err
+}
+
+// checkRestoredPlacement compares the configurations, and what is known of their log.
+func (m *Machine) checkRestoredPlacement(next *Machine) error {
+	if m.configuration == nil {
+		return nil
+	}
+	if next.restored == nil || !bytes.Equal(m.encoded, view.AppendConfiguration(nil, next.restored)) {
+		return errors.New("after a restart another configuration is in force")
+	}
+	return m.raft.CheckAgain(next.raft.Log)
+}
+
+// checkRestoredDedup compares which writes of others may not run again. That one was taken need not be on record: it may wait, or have
+// been refused for want of room.
+func (m *Machine) checkRestoredDedup(next *Machine) error {
+	if m.configuration == nil {
+		return nil
+	}
+	for i := range m.configuration.Members {
+		life := m.incarnationOf(i)
+		here, there := m.dedup.of(life), next.dedup.of(life)
+		for counter := max(there.highest, there.window) - there.window + 1; counter <= there.highest; counter++ {
+			if there.has(counter) && !here.tooOld(counter) && !here.has(counter) {
+				return fmt.Errorf("forward %d of %s has run by the records, and this node does not know that", counter, life)
+			}
+		}
+	}
+	return nil
+}
+
+func (m *Machine) checkRestoredImports(next *Machine) error {
+	if here, there := m.imports.left(), next.imports.left(); m.imports.inProgress != next.imports.inProgress || here != there {
+		return fmt.Errorf("%d keys are to be imported, after a restart %d", here, there)
+	}
+	return nil
+}
