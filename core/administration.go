@@ -10,7 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// administration is what operators have asked this node for.
+// administration handles the administrative requests (§23) that this node has received: membership changes and
+// reshards.
 type administration struct {
 	*env
 	*journal
@@ -21,29 +22,29 @@ type administration struct {
 
 	requests     []*adminRequest
 	lastProgress reshardProgress
-	lastExpelled view.LifeID // the last leaver that was to go, as others have all that it held
+	lastExpelled view.LifeID // the last leaving member whose removal as redundant was logged
 }
 
-// adminRequest is an administrative request on its way: proposed until the log has decided it, then
-// waiting until all members that are up know of it.
+// adminRequest is an administrative request in progress. It is proposed until the configuration log decides it, and
+// then waits until it has taken effect.
 type adminRequest struct {
-	request   RequestID // zero: of the node's own
+	request   RequestID // zero if the node made the request itself
 	op        Op
 	operation view.Operation
-	number    uint64 // in the log; zero: not proposed yet
-	proposed  bool   // a log may have it
+	number    uint64 // request number in the log; zero if not assigned yet
+	proposed  bool   // some node's log may contain the entry
 	deadline  time.Duration
-	due       time.Duration // of the next proposal; once decided, of the next one to do without a silent leaver
+	due       time.Duration // time of the next proposal; once decided, of the next proposal to expel a silent member
 	decided   bool
-	expels    bool // it has proposed to do without its leaver, and has logged that
+	expels    bool // expelling the leaving member has been proposed and logged
 	outcome   view.Outcome
-	phase     view.Phase // of its reshard, when a configuration spoke of it last
-	served    bool       // the assignment that it made has served
-	skipped   bool       // or may have, in a configuration that this node was not told
+	phase     view.Phase // phase of its reshard in the last configuration that mentioned it
+	served    bool       // the assignment that it created has served
+	skipped   bool       // that assignment may have served in a configuration that this node skipped
 }
 
-// request takes an administrative request. A node has one of them decided at a time. It says who is up
-// as it sees them; what that means for the request is decided where the log has it.
+// request accepts an administrative request. A node proposes one request at a time. The entry carries this node's
+// view of which members are up; the effect is decided when the entry is applied.
 func (ad *administration) request(r *Request) {
 	p := &adminRequest{request: r.ID, op: r.Op, deadline: ad.mono + ad.config.AdministrationWait}
 	switch r.Op {
@@ -74,7 +75,7 @@ func (ad *administration) request(r *Request) {
 	ad.advance()
 }
 
-// advance brings the requests forward.
+// advance proposes the first undecided request, and responds to the requests that have finished or timed out.
 func (ad *administration) advance() {
 	kept := ad.requests[:0]
 	undecided := false
@@ -91,8 +92,7 @@ func (ad *administration) advance() {
 	ad.requests = kept
 }
 
-// decide proposes a request, again and again until the configuration shows that it was applied, and
-// tells whether it was.
+// decide proposes p repeatedly until the configuration shows that it was applied, and reports whether it was.
 func (ad *administration) decide(p *adminRequest) bool {
 	own := &ad.configuration.Members[ad.self]
 	if p.proposed && own.LastRequest == p.number {
@@ -107,20 +107,20 @@ func (ad *administration) decide(p *adminRequest) bool {
 		p.due = ad.mono + ad.config.HeartbeatInterval/4
 		return false
 	}
-	if !p.proposed && p.number <= own.LastRequest { // it has no number, or one that a disk that lied has given twice
+	if !p.proposed && p.number <= own.LastRequest { // no number yet, or one that was reused after the disk lost durable data
 		p.number = ad.counters.above(own.LastRequest)
 	}
 	p.due = ad.mono + ad.config.RetryInterval/2
 	if ad.raft.propose(view.Request{By: ad.identity.Life, Number: p.number, Operation: p.operation}) {
 		p.proposed = true
 	} else {
-		p.due = ad.mono + ad.config.HeartbeatInterval/4 // there is no leader: look again soon
+		p.due = ad.mono + ad.config.HeartbeatInterval/4 // no leader: retry soon
 	}
 	return false
 }
 
-// awaitsMember tells whether a shard is asked for a node that was added to the view and has not come yet. Many ask for both at
-// once, so it is waited for, though not for long.
+// awaitsMember reports whether p assigns a shard to an invited node that has not joined yet. Clients often send both
+// requests back to back, so p waits up to SuspectAfter for the node.
 func (ad *administration) awaitsMember(p *adminRequest) bool {
 	operation, ok := p.operation.(view.AddMember)
 	if !ok || ad.mono >= p.deadline-ad.config.AdministrationWait+ad.config.SuspectAfter {
@@ -130,7 +130,7 @@ func (ad *administration) awaitsMember(p *adminRequest) bool {
 	return i >= 0 && ad.incarnationOf(i) == 0
 }
 
-// respondIfFinished answers a decided request once it has come to its end, and tells whether it has.
+// respondIfFinished responds to a decided request if it has finished, and reports whether it did.
 func (ad *administration) respondIfFinished(p *adminRequest) bool {
 	response := Response{Status: wire.StatusAnswered, Outcome: p.outcome}
 	switch p.outcome.Result {
@@ -158,7 +158,7 @@ func (ad *administration) respondIfFinished(p *adminRequest) bool {
 	return true
 }
 
-// finished tells whether what a request set off is over, and how if not as it should be.
+// finished reports whether the operation that p started is over. status is nonzero if it did not end in success.
 func (ad *administration) finished(p *adminRequest) (over bool, status Status) {
 	switch operation := p.operation.(type) {
 	case view.Remove:
@@ -169,9 +169,9 @@ func (ad *administration) finished(p *adminRequest) (over bool, status Status) {
 		switch closed := a == nil || a.Stage == view.Closed; {
 		case !closed:
 			return a.Stage == view.Serving && ad.allHaveEpoch(), 0
-		case p.served || a != nil && (!a.Fixed || len(a.Finals) > 0): // only a replica that has served may have written something
-			return true, 0 // what ended it came later
-		case p.skipped && (a == nil || a.Claimed != 0): // a replica that has not copied has not served
+		case p.served || a != nil && (!a.Fixed || len(a.Finals) > 0): // only a replica that has served can have writes
+			return true, 0 // it served, and was closed later
+		case p.skipped && (a == nil || a.Claimed != 0): // a replica that never reported a full transfer cannot have served
 			return true, wire.StatusUnknown
 		}
 		return true, wire.StatusRolledBack
@@ -180,7 +180,7 @@ func (ad *administration) finished(p *adminRequest) (over bool, status Status) {
 		case p.phase == view.Aborted:
 			return true, wire.StatusRolledBack
 		case p.phase != view.Switched && ad.configuration.Reshard.Started != p.outcome.Index:
-			return true, wire.StatusUnknown // it has ended in a configuration that this node was never told
+			return true, wire.StatusUnknown // it ended in a configuration that this node skipped
 		}
 		return p.phase == view.Switched && ad.allHaveEpoch(), 0
 	default:
@@ -188,15 +188,17 @@ func (ad *administration) finished(p *adminRequest) (over bool, status Status) {
 	}
 }
 
-// noteProgress notes how far what was asked for here has come, by a configuration that is or leads to the one in force:
-// the next one may speak of another reshard, and not at all of an assignment. handed tells whether others may have come
-// before it that this node was not told. However long the copies of a reshard took, there is time at the switch for
-// everybody to learn of the new layout.
+// noteProgress records the progress of the pending requests as of c, which is the configuration about to be adopted
+// or one that leads to it. A later configuration may describe another reshard, or omit the assignment. maybeSkipped
+// is true if this node may have missed configurations before c.
+//
+// When a reshard switches, its deadline is reset. However long the state transfers took, all members then have time
+// to learn the new layout.
 func (ad *administration) noteProgress(c *view.Configuration, maybeSkipped bool) {
 	reshard := &c.Reshard
 	for _, p := range ad.requests {
 		if !p.proposed {
-			continue // whatever has its number is another request
+			continue // an entry with this number belongs to another request
 		}
 		if reshard.By == ad.identity.Life && reshard.Number == p.number {
 			if p.phase == view.Copying && reshard.Phase == view.Switched {
@@ -207,12 +209,12 @@ func (ad *administration) noteProgress(c *view.Configuration, maybeSkipped bool)
 		if p.op == wire.OpAddMember {
 			a := c.Assignment(ad.assignedBy(p, c))
 			p.served = p.served || a != nil && a.Stage == view.Serving
-			p.skipped = (p.skipped || maybeSkipped) && (a == nil || a.Stage != view.Learning) // a stage never comes back
+			p.skipped = (p.skipped || maybeSkipped) && (a == nil || a.Stage != view.Learning) // stages only move forward
 		}
 	}
 }
 
-// assignedBy is the replica id that a request led to, zero for none that is known.
+// assignedBy returns the replica id that p created, or zero if none is known.
 func (ad *administration) assignedBy(p *adminRequest, c *view.Configuration) causal.ReplicaID {
 	outcome := p.outcome
 	if i := c.MemberOf(ad.identity.Life); !p.decided && i >= 0 && c.Members[i].LastRequest == p.number {
@@ -221,20 +223,20 @@ func (ad *administration) assignedBy(p *adminRequest, c *view.Configuration) cau
 	return outcome.Replica
 }
 
-// allHaveEpoch tells whether all members that are up have this configuration or a newer one.
+// allHaveEpoch reports whether every member that is up has the current configuration or a newer one.
 func (ad *administration) allHaveEpoch() bool {
 	return !slices.ContainsFunc(ad.others, func(i int) bool { return ad.detector.Up(i) && ad.peers[i].epoch < ad.configuration.Epoch })
 }
 
-// timeOut answers a request that waited long enough; it tells whether it did.
+// timeOut responds to a request whose deadline has passed, and reports whether it did.
 func (ad *administration) timeOut(p *adminRequest) bool {
 	up, missing := ad.raft.majority()
 	if up {
-		missing = "" // it does without
+		missing = "" // the quorum does not need them
 	}
 	switch {
 	case p.decided && p.phase == view.Copying:
-		return false // the leader rolls it back when it makes no progress
+		return false // the leader rolls the reshard back if it stalls
 	case p.decided:
 		ad.answer(p, Response{Status: wire.StatusUnfinished, Outcome: p.outcome, Reason: ad.delayReason(p)})
 	case p.proposed:
@@ -264,15 +266,15 @@ func (ad *administration) noMajority(p *adminRequest, missing string) {
 
 func (ad *administration) answer(p *adminRequest, response Response) {
 	if p.request == 0 {
-		return // of the node's own
+		return // the node made the request itself
 	}
 	response.ID = p.request
 	response.After = ad.latest()
 	ad.out.Replies = append(ad.out.Replies, response)
 }
 
-// abandon answers the administrative requests of a node that does not belong to the store any more. If
-// that is what one of them was for, it is done.
+// abandon responds to all pending requests when this node has left the cluster. A request that removed this node
+// succeeds; the outcome of the others is unknown.
 func (ad *administration) abandon() {
 	for _, p := range ad.requests {
 		response := Response{Status: wire.StatusUnknown, Reason: ad.refusal}
@@ -285,8 +287,9 @@ func (ad *administration) abandon() {
 	ad.requests = nil
 }
 
-// abortStalledReshard rolls a reshard back that makes no progress, if this node leads the log. Entries that change neither who
-// owns what nor how far the reshard is are none: requests that are declined since it copies, above all.
+// abortStalledReshard proposes to roll back a reshard that makes no progress, if this node is the Raft leader. Log
+// entries count as progress only if they change the epoch or the number of prepared members. In particular, requests
+// that are declined because of the reshard do not count.
 func (ad *administration) abortStalledReshard() {
 	reshard := &ad.configuration.Reshard
 	if reshard.Phase != view.Copying {
@@ -312,15 +315,15 @@ func (ad *administration) abortStalledReshard() {
 	})
 }
 
-// reshardProgress is how far a reshard had come when it was last seen to move.
+// reshardProgress is the state of a reshard when it last made progress.
 type reshardProgress struct {
 	started, epoch uint64
-	prepared       int    // members
-	copied         uint64 // keys
+	prepared       int    // number of prepared members
+	copied         uint64 // number of keys transferred
 	since          time.Duration
 }
 
-// stop answers the requests for changes of members and shards when the process may end. The changes go on without it.
+// stop responds to all pending requests before the process exits. The operations continue without this node.
 func (ad *administration) stop() {
 	for _, p := range ad.requests {
 		response := Response{Status: wire.StatusForming, Reason: reasonStopping}

@@ -8,14 +8,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// warm is a node of a formed store that holds the key x, and what a Step needs to be measured.
+// warm is a node of a running cluster that holds the key x, with a reusable input and output for measuring Step.
 type warm struct {
 	machine *core.Machine
 	input   core.Input
 	output  core.Output
 }
 
-// newWarm gives the first node of a store with one shard; prepare adapts the request that is measured.
+// newWarm returns the first node of a cluster with one shard, and the token of a write that it has made.
 func newWarm(t testing.TB, volatile bool) (w *warm, token string) {
 	c := newCluster(t, 3, 1, func(config *core.Config) { config.Volatile = volatile })
 	c.advance(time.Second)
@@ -40,7 +40,7 @@ func (w *warm) step(t testing.TB, r core.Request, want core.Status) {
 	}
 }
 
-// A Step that serves a read of the node's own shard allocates nothing; a write, no more than it keeps.
+// A Step that reads from the node's own shard does not allocate. A write allocates only what it retains.
 func TestAllocations(t *testing.T) {
 	w, token := newWarm(t, true)
 	for _, test := range []struct {

@@ -12,199 +12,200 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Config is what a machine is started with. Zero durations and limits stand for the defaults that
-// the fields name.
+// Config is the configuration of a Machine. A zero duration or limit selects the default given in the field's
+// comment.
 type Config struct {
-	Address    string   // own host:port as peers reach it; an opaque name to the machine
-	View       []string // addresses of the first members; own address is added when absent
-	ShardCount int      // shards to begin with; 0: not given
+	Address    string   // host:port at which peers reach this node; opaque to the machine
+	View       []string // addresses of the initial members; Address is added if absent
+	ShardCount int      // initial number of shards; 0 means unspecified
 
-	// Entropy is fresh randomness for this boot, at least 128 bits of it unpredictable: it becomes the
-	// life of a node without records, and seeds all jitter.
+	// Entropy is fresh randomness for this boot, of which at least 128 bits must be unpredictable. It seeds all
+	// jitter and, for a node without records, the incarnation id.
 	Entropy [32]byte
-	// Volatile machines produce no record contents: nothing can be restored. Positions count all the same.
+	// Volatile suppresses records, so nothing can be restored after a restart. Positions still advance.
 	Volatile bool
 
 	HeartbeatInterval  time.Duration // 500 ms
-	SuspectAfter       time.Duration // silence after which a peer counts as down; 2 s
+	SuspectAfter       time.Duration // a peer that is silent for this long counts as down; 2 s
 	DependencyWait     time.Duration // how long a request waits for its dependencies; 20 s
-	ForwardTimeout     time.Duration // how long to wait for an owner that gives no sign; 5 s
-	RetryInterval      time.Duration // pulls, proxied and forwarded reads, hellos are tried again after this; 1 s
+	ForwardTimeout     time.Duration // how long to wait for a silent owner; 5 s
+	RetryInterval      time.Duration // interval between retries of pulls, proxied and forwarded reads, and hellos; 1 s
 	AdministrationWait time.Duration // how long an administrative request waits to be decided; 10 s
-	ReshardPatience    time.Duration // a reshard is rolled back after this long without progress, and what is decided is waited for as long; 30 s
-	RepeatWindow       time.Duration // how long the id of a write is remembered; 5 min. That of a write made alone for 1 min at most
+	ReshardPatience    time.Duration // timeout for a reshard without progress, and for a decided request to finish; 30 s
+	RepeatWindow       time.Duration // how long idempotency records are kept; 5 min (at most 1 min for writes without a quorum)
 
-	MaxSetBytes     int           // of the JSON text of a set, beyond which nothing is put into it; 128 KiB
-	MaxWaiting      int           // requests waiting here for dependencies, and as many for other nodes; 10,000
-	MaxWaitingBytes int           // keys and values of these requests, likewise; 64 MiB
-	MaxBuffered     int           // replicated writes held per replica until what they follow arrives; 1,024
-	MaxBufferedSize int           // bytes of keys and values of these writes, more only by one batch; 16 MiB
-	ChunkBytes      int           // size aimed at for one part of a transfer; 16 KiB
-	CopyBytes       int           // memory that a copy takes beyond which the slots that are left get one of their own; 2 MiB
-	CopyPause       time.Duration // at most, between two parts of a full copy, for the sake of requests; 15 ms
+	MaxSetBytes     int           // size of a set's JSON text above which inserts are rejected; 128 KiB
+	MaxWaiting      int           // limit on requests waiting for dependencies, and separately for other nodes; 10,000
+	MaxWaitingBytes int           // the same limit for the keys and values of these requests; 64 MiB
+	MaxBuffered     int           // out-of-order writes buffered per replication stream; 1,024
+	MaxBufferedSize int           // bytes of these writes, which one batch may exceed; 16 MiB
+	ChunkBytes      int           // target size of one part of a state transfer; 16 KiB
+	CopyBytes       int           // size at which a full transfer leaves its remaining slots to the next one; 2 MiB
+	CopyPause       time.Duration // longest pause between parts of a full transfer, to leave time for requests; 15 ms
 
-	// KeepTombstones has the store keep what says that a key was deleted, for ever, as soon as one node wants that.
+	// KeepTombstones disables the garbage collection of tombstones. Setting it on one node affects the whole cluster.
 	KeepTombstones bool
 
 	Limits Limits
 }
 
-// Position counts the changes of a machine's durable state. Zero is "nothing".
+// Position is a log position: it counts the changes to a machine's durable state. Zero means no change yet.
 type Position uint64
 
-// InputKind says what an Input is.
+// InputKind is the kind of an Input.
 type InputKind uint8
 
 // The kinds of input. The zero value is invalid.
 const (
-	InputWake    InputKind = iota + 1 // time passed, or more became durable; also the first input of a boot
+	InputWake    InputKind = iota + 1 // time has passed or Durable has advanced; also the first input of a boot
 	InputRequest                      // a client's request
-	InputCancel                       // the client of Request.ID is gone: forget the request; a write that waits here is answered: it never runs
-	InputMessage                      // a message of a peer
-	InputStop                         // the process is to end as soon as Machine.MayEnd says so, or after a while
+	InputCancel                       // the client of Request.ID is gone: drop the request; a write waiting here is answered and never runs
+	InputMessage                      // a message from a peer
+	InputStop                         // begin a graceful shutdown; the shell exits when Machine.MayEnd is true, or after a timeout
 )
 
-// Input is one thing that happens to a machine. The times and the durable position are read for
-// every kind.
+// Input is one event for a Machine. The clocks and the durable position must be set for every kind.
 type Input struct {
 	Kind    InputKind
 	Wall    int64         // wall clock, milliseconds since the Unix epoch; may jump
-	Mono    time.Duration // monotonic clock, any origin; never goes back while the machine lives
-	Durable Position      // everything up to here survives a crash
-	// Full says that nothing new is to be made durable for now: the disk is full, or nearly. The step makes no
-	// records then; the machine goes on with reading, and says so to the others.
+	Mono    time.Duration // monotonic clock with any origin; must never go back for one Machine
+	Durable Position      // all records up to this position survive a crash
+	// Full reports that the disk is full or nearly full. The step then produces no records. The machine keeps serving
+	// reads and informs its peers.
 	Full   bool
 	Memory Memory
 
 	Request Request       // for InputRequest; InputCancel reads its ID
-	Message *wire.Message // for InputMessage; the machine keeps parts of its body, which the caller must not reuse
+	Message *wire.Message // for InputMessage; the machine retains parts of the body, so the caller must not reuse it
 }
 
-// Memory says whether there is any for more keys and values.
+// Memory is the level of memory pressure.
 type Memory uint8
 
-// The states of memory, from good to bad.
+// The levels of memory pressure, in increasing order.
 const (
 	MemoryFree  Memory = iota
-	MemoryShort        // no client's write of a value is made here; all else goes on, deletions among it, which free memory
-	MemoryFull         // nor are values taken that others wrote: they are lost on their way, and asked for when there is memory
+	MemoryShort        // client writes of values are rejected; everything else continues, including deletions
+	MemoryFull         // replicated values are dropped too, and pulled when there is memory again
 )
 
-// RequestID is chosen by the shell, unique among its unanswered requests, not zero and less than 1<<63: from there on
-// are the numbers that imports have.
+// RequestID identifies a request. The shell chooses it. It must be unique among the shell's pending requests, nonzero
+// and less than 1<<63; higher values are reserved for imports and internal requests.
 type RequestID uint64
 
-// Op is what a request asks for.
+// Op is the operation of a request.
 type Op = wire.Op
 
-// Request is what a client asks of a node.
+// Request is a client request.
 type Request struct {
 	ID     RequestID
 	Op     Op
 	Key    string    // OpGet, OpPut, OpDelete
-	Value  []byte    // OpPut: JSON text, kept by the machine; OpList: a wire.Listing; OpChange: a wire.Write
-	Tokens string    // causal-metadata texts, separated by commas; "" depends on nothing
+	Value  []byte    // OpPut: JSON text, retained by the machine; OpList: a wire.Listing; OpChange: a wire.Write
+	Tokens string    // comma-separated causal-metadata tokens; "" means no dependencies
 	Shard  shard.ID  // OpShardMembers, OpKeyCount, OpAddMember, OpList
-	Member string    // OpInvite, OpRemove, OpAddMember: its address
-	Count  int       // OpReshard: how many shards; at least 1
-	Copies Copies    // OpPut, OpDelete, OpChange: that are to be durable before the answer
-	TTL    uint32    // OpPut: seconds after which the key is deleted, unless it is written again; 0: never
-	If     Condition // OpPut, OpDelete: that must hold
+	Member string    // OpInvite, OpRemove, OpAddMember: the member's address
+	Count  int       // OpReshard: number of shards, at least 1
+	Copies Copies    // OpPut, OpDelete, OpChange: the write concern
+	TTL    uint32    // OpPut: seconds until the key expires, unless it is written again; 0 means never
+	If     Condition // OpPut, OpDelete: the precondition
 }
 
-// Status is how a request ended.
+// Status is the outcome of a request.
 type Status = wire.Status
 
-// Response answers one request.
+// Response is the response to one request.
 type Response struct {
 	ID     RequestID
-	After  Position // must not be shown before the log is durable up to here
+	After  Position // the shell must hold the response until the log is durable up to this position
 	Status Status
 
 	Value   []byte     // StatusFound: JSON text, not to be modified; OpList: a wire.Part; OpChange: a wire.Outcome
 	Token   []byte     // causal-metadata text; valid until the next Step
-	Shard   shard.ID   // owner of the key; for OpNodeShard the node's own
-	Dot     causal.Dot // the version read or written; of a tombstone too; zero for none
-	Clock   hlc.Time   // of that version; OpList: when the keys were looked at, as far as some expire
-	Expires hlc.Time   // when the value read or written is deleted; zero: never
+	Shard   shard.ID   // shard of the key; for OpNodeShard, the node's shard
+	Dot     causal.Dot // the version or tombstone read or written; zero if none
+	Clock   hlc.Time   // timestamp of that version; OpList: the time at which expiry was evaluated
+	Expires hlc.Time   // expiry time of the value read or written; zero means never
 	Count   uint64     // OpKeyCount
-	Have    []byte     // OpList: the vector that the keys are at least of, as causal.AppendVector has it; none: an earlier release answers
+	Have    []byte     // OpList: the vector that the part covers (causal.AppendVector); nil from an older release
 	Members []string   // OpView, OpShardMembers: addresses, sorted; OpShardIDs: ids in numeric order
-	Reason  string     // StatusForming, StatusRefused, StatusBadToken, StatusNoMajority, StatusFull, StatusUnconfirmed: a sentence for the client
+	Reason  string     // message for StatusForming, StatusRefused, StatusBadToken, StatusNoMajority, StatusFull, StatusUnconfirmed
 
-	Outcome  view.Outcome // of an administrative request: StatusAnswered, StatusDeclined
+	Outcome  view.Outcome // for an administrative request with StatusAnswered or StatusDeclined
 	Progress Progress     // OpProgress
 }
 
-// Progress says how far a reshard has come.
+// Progress is the progress of a reshard.
 type Progress struct {
 	Phase  Phase
-	Moved  uint64 // keys that members have copied because they are to own them after it
-	ToMove uint64 // keys that they are to copy, as far as this node knows; not less than Moved
+	Moved  uint64 // keys transferred to their new owners
+	ToMove uint64 // total keys to transfer, as far as this node knows; at least Moved
 }
 
 // Phase is a phase of a reshard.
 type Phase uint8
 
-// The phases. The zero value is that of a store whose slots do not move.
+// The phases of a reshard. The zero value means that no slots are moving.
 const (
 	PhaseIdle     Phase = iota
-	PhaseCopying        // new owners copy, the old ones serve
-	PhaseSwitched       // the new owners serve; what the old ones wrote last is still under way
+	PhaseCopying        // the new owners fetch the data while the old ones serve
+	PhaseSwitched       // the new owners serve; the last writes of the old ones are still in flight
 )
 
-// String is the name of the phase in the HTTP API.
+// String returns the name of the phase in the HTTP API.
 func (p Phase) String() string {
 	names := [...]string{"idle", "copying", "switched"}
 	return names[min(int(p), len(names)-1)]
 }
 
-// Send asks the shell to deliver a message to a peer. It may be lost, repeated or overtaken.
+// Send is a message for the shell to deliver to a peer. The network may lose, duplicate or reorder it.
 type Send struct {
 	To      string   // address
-	After   Position // must not leave before the log is durable up to here
+	After   Position // the shell must hold the message until the log is durable up to this position
 	Message *wire.Message
 }
 
-// Record is a change of durable state: Key now has Value, or is gone if Value is empty. The records of
-// one Step are one atomic unit.
+// Record is a change to durable state: it sets Key to Value, or deletes Key if Value is empty. The records of one
+// Step must be written atomically.
 type Record struct{ Key, Value []byte }
 
-// Accepted tells which request minted a dot: for logs, and for histories that must name the
-// writes whose outcome their client never learned.
+// Accepted maps a new dot to the request that caused it. It serves logs, and histories that must identify writes
+// whose outcome the client never learned.
 type Accepted struct {
 	Dot     causal.Dot
-	Life    view.LifeID // of the node that received the request from its client
-	Request RequestID   // there
-	// Anew is what was written again, as no client asked for it: see SPEC §34. Nil: a client did.
+	Life    view.LifeID // incarnation of the node that received the request from the client
+	Request RequestID   // id of the request at that node
+	// Anew is the version that the leaseholder rewrote on its own initiative (§34). It is nil for a client's write.
 	Anew *store.Version
-	// Made is what was written for an OpChange, or to keep an id: a hidden key, or a key of a client. Request is zero then.
+	// Made is the version written for an OpChange or an idempotency record, under a system key or a client's key.
+	// Request is then zero.
 	Made *store.Version
 }
 
-// Collected is a deletion whose tombstone was dropped: from now on, a read that finds nothing stands for it. For histories.
+// Collected is a deletion whose tombstone was garbage collected. A history checker should attribute later reads that
+// find nothing to this deletion.
 type Collected struct {
 	Key   string
 	Dot   causal.Dot
 	Clock hlc.Time
 }
 
-// Output receives what a Step wants done. It belongs to the caller, is reset by each Step and valid
-// until the next one.
+// Output holds the effects of a Step. The caller owns it. Each Step resets it, so its contents are valid only until
+// the next Step.
 type Output struct {
 	Sends     []Send
 	Replies   []Response
 	Accepted  []Accepted
 	Collected []Collected // tombstones that were dropped
 	Probes    []Probe
-	Logs      []string      // what an operator should know, a sentence each: rare
-	Alarms    []string      // what an operator must act upon, likewise
-	Forget    bool          // all records of earlier Steps are void: a new life began
-	Records   []Record      // to be made durable as one unit, which is number Position; empty if Volatile
-	Position  Position      // of the state after this Step; unchanged if nothing durable changed
+	Logs      []string      // occasional informational messages for the operator, one sentence each
+	Alarms    []string      // messages that require action by the operator
+	Forget    bool          // discard the records of all earlier Steps: a new incarnation has begun
+	Records   []Record      // to be persisted atomically, at Position; empty if Volatile
+	Position  Position      // position after this Step; unchanged if no durable state changed
 	WakeAt    time.Duration // monotonic time of the next InputWake; never zero, and a time in the past means now
 
-	text []byte // memory of the tokens in Replies
+	text []byte // backing array for the tokens in Replies
 }
 
 // Immediately is the earliest Output.WakeAt. It is not zero, because timers commonly treat zero as "not set".
@@ -220,7 +221,7 @@ func (o *Output) reset() {
 	o.Logs, o.Alarms, o.Forget, o.text = nil, nil, false, o.text[:0]
 }
 
-// addToView adds addresses to those that are asked for a store. It sorts View, and changes nobody else's copy of it.
+// addToView adds addresses to View and sorts it. It does not modify the original slice.
 func (c *Config) addToView(addresses []string) {
 	c.View = append(slices.Clone(c.View), addresses...)
 	slices.Sort(c.View)

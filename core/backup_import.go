@@ -14,40 +14,40 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// importMark tells the request of an import from those of clients; the rest is the number of the import.
+// importMark distinguishes the request ids of imports from those of clients. The other bits hold the import's number.
 const importMark RequestID = 1 << 63
 
-// imports is what this node brings from a backup into the store that it belongs to. Each is a write of
-// its own: an owner of the key makes it under the time of the original, unless it has a version that is as new.
-// So the order makes no difference, nor how often one is made, and nothing new is overwritten.
+// imports writes the keys of a restored backup into the cluster (§27). Each import is a separate write. An owner
+// applies it with its original timestamp, unless it has a version that is at least as new. So imports may run in any
+// order and more than once, and never overwrite newer data.
 type imports struct {
 	*journal
-	submit func(RequestID, Saved) // makes a write, which comes back to finish
+	submit func(RequestID, Saved) // starts a write; the result arrives at finish
 
-	inProgress bool   // the restore that put them on record was not cut short, and not all are done
-	total      uint64 // that were on record then
+	inProgress bool   // all import records were written, and some imports are not done
+	total      uint64 // number of imports in the restore
 	pending    []pendingImport
-	failed     []pendingImport // to be tried again
-	active     int             // with other nodes
-	overloaded bool            // the last one found no room to wait: the next one begins when another one has ended
-	waitFor    Position        // no more before this one is durable
-	resume     time.Duration   // when those that failed are tried again
+	failed     []pendingImport // to be retried
+	active     int             // number in flight
+	overloaded bool            // the last import was rejected as overloaded; start no more until one finishes
+	waitFor    Position        // start no more until this position is durable
+	resume     time.Duration   // when the failed imports are retried
 }
 
-// pendingImport is an import under its number.
+// pendingImport is an import and its number.
 type pendingImport struct {
 	number uint64
 	Saved
 }
 
-// left counts what is not known to be durable at an owner.
+// left returns the number of imports not known to be durable at an owner.
 func (i *imports) left() uint64 { return uint64(len(i.pending) + len(i.failed) + i.active) }
 
 func (i *imports) mayRun() bool {
 	return i.inProgress && i.stage == member && i.durable >= i.waitFor && !i.readOnly && !i.stopping
 }
 
-// window is how many imports may wait for other nodes. Clients keep about half of the room for waiting requests.
+// window returns how many imports may be in flight. It leaves about half of the limit on waiting requests to clients.
 func (i *imports) window() int {
 	if i.overloaded {
 		return 0
@@ -55,7 +55,7 @@ func (i *imports) window() int {
 	return min(i.config.Limits.ImportWindow, (i.config.MaxWaiting+1)/2)
 }
 
-// importSome begins imports, as many as clients do not notice, once this node belongs to a store.
+// importSome starts a batch of imports, small enough not to disturb clients, once this node is a member.
 func (i *imports) importSome() {
 	if !i.mayRun() {
 		return
@@ -81,7 +81,7 @@ func (i *imports) importSome() {
 	}
 }
 
-// due is when importSome may have something to do that no other input tells of.
+// due returns when importSome next needs a wake-up. ok is false if another input will trigger it.
 func (i *imports) due() (due time.Duration, ok bool) {
 	switch {
 	case !i.mayRun() || i.active >= i.window():
@@ -95,13 +95,12 @@ func (i *imports) due() (due time.Duration, ok bool) {
 	}
 }
 
-// finish takes how an import ended. When it did not, it is made again: nothing is lost by that if it was made all
-// the same.
+// finish handles the result of an import. A failed import is retried, which is harmless if it did take effect.
 func (i *imports) finish(c *call, r result) {
 	number := uint64(c.request &^ importMark)
 	i.active--
 	i.overloaded = r.status == wire.StatusOverloaded && i.active > 0
-	if r.status.Succeeded() && !i.readOnly { // else it cannot be put on record that it is done
+	if r.status.Succeeded() && !i.readOnly { // a read-only node cannot persist the completion
 		i.record(recordImport, codec.AppendFixed64(nil, number), nil)
 		return
 	}
@@ -110,7 +109,7 @@ func (i *imports) finish(c *call, r result) {
 	i.failed = append(i.failed, pendingImport{number, Saved{Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, Time: c.time, TTL: c.ttl}})
 }
 
-// persist puts those that are not done on record once more, for a new life.
+// persist writes the records of the unfinished imports again, for a new incarnation.
 func (i *imports) persist() {
 	if !i.inProgress {
 		return
@@ -125,7 +124,7 @@ func (i *imports) persist() {
 	i.record(recordImport, nil, codec.AppendUint(nil, i.total))
 }
 
-// check compares the number of imports that are under way with the calls that wait.
+// check compares the number of active imports with the waiting calls.
 func (i *imports) check(calls []*call) error {
 	active := 0
 	for _, c := range calls {
@@ -139,17 +138,18 @@ func (i *imports) check(calls []*call) error {
 	return nil
 }
 
-// Saved is what a backup keeps of a key: its value, or that it was deleted, and since when. It says nothing of
-// the store that it was in, so that any store can import it.
+// Saved is a key in a backup: its value or deletion, and the timestamp. It does not refer to the original cluster, so
+// any cluster can import it.
 type Saved struct {
 	Key     string
 	Value   []byte // JSON text; nil if Deleted
 	Deleted bool
-	Time    hlc.Time // of the write; never zero, and before maxImportTime
-	TTL     uint32   // seconds after Time at which the key expires; 0: never
+	Time    hlc.Time // timestamp of the write; nonzero and less than 1<<63
+	TTL     uint32   // seconds after Time at which the key expires; 0 means never
 }
 
-// maxImportTime is in the year 6429. A write of a later time would leave the clocks of a store little room: it is damage.
+// maxImportTime is in the year 6429. A later timestamp would leave the hybrid clocks little room, and is treated as
+// corruption.
 const maxImportTime hlc.Time = 1 << 63
 
 // AppendSaved appends the canonical encoding of s.
@@ -176,8 +176,8 @@ func ReadSaved(r *codec.Reader) Saved {
 	return s
 }
 
-// SavedOf is what a backup keeps of a record of a node; ok is false if that is nothing. A node that imports has some
-// keys twice. Errors: ErrRecords.
+// SavedOf extracts the backup entry from a node's record. ok is false if the record has none. A node that is
+// importing may yield a key twice. Errors wrap ErrRecords.
 func SavedOf(record Record) (s Saved, ok bool, err error) {
 	if len(record.Key) == 0 {
 		return Saved{}, false, fmt.Errorf("%w: empty key", ErrRecords)
@@ -204,16 +204,17 @@ func SavedOf(record Record) (s Saved, ok bool, err error) {
 	return s, true, nil
 }
 
-// ImportRecord is a record that has a node import s, which is number n of all that it is to import, from 1 on.
+// ImportRecord returns the record that makes a node import s as its nth import, counting from 1.
 func ImportRecord(n uint64, s *Saved) Record {
 	return Record{Key: codec.AppendFixed64([]byte{recordImport}, n), Value: AppendSaved(nil, s)}
 }
 
-// ImportsEnd are the records that come last, when n imports are on record: without them a node takes
-// the rest for cut short, and does not start.
+// ImportsEnd returns the records that must follow n import records. Without them a node treats the restore as
+// incomplete, and does not start.
 func ImportsEnd(n uint64) []Record { return importsEnd(n, firstSchema) }
 
-// ExpiringImportsEnd is ImportsEnd when some of the imports may expire. Earlier releases refuse them by it.
+// ExpiringImportsEnd is like ImportsEnd, for imports of which some may have a TTL. Releases without expiry reject
+// these records.
 func ExpiringImportsEnd(n uint64) []Record { return importsEnd(n, expiringSchema) }
 
 func importsEnd(n, schema uint64) []Record {
@@ -223,7 +224,7 @@ func importsEnd(n, schema uint64) []Record {
 	}
 }
 
-// Hide returns the record with what hide makes of the values in it.
+// Hide returns a copy of r in which each client value is replaced by hide(value).
 func (r Record) Hide(hide func(value []byte) []byte) Record {
 	if len(r.Key) == 0 || len(r.Value) == 0 {
 		return r

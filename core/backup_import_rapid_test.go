@@ -12,19 +12,19 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// restorer is a model whose nodes lose their disks, and come back with backups that were made at any time.
+// restorer is a model whose nodes lose their disks, and return with backups of any age.
 type restorer struct {
 	*model
 	backups  [][]core.Saved
-	imported past // what was in the backups of nodes that came back
+	imported past // the contents of the backups restored so far
 	restores int
-	newer    map[view.LifeID]past // what each life has held since its process began
+	newer    map[view.LifeID]past // the newest versions that each incarnation has held since its boot
 	lifeOf   map[string]view.LifeID
-	made     map[causal.Dot]bool // by imports
-	looked   int                 // at so many of the writes that were accepted
+	made     map[causal.Dot]bool // dots created by imports
+	looked   int                 // number of accepted writes examined so far
 }
 
-// save keeps what a node has on its disk.
+// save takes a backup of a node's disk.
 func (m *restorer) save(*rapid.T) {
 	n := m.nodes[m.node()]
 	var saved []core.Saved
@@ -47,8 +47,8 @@ func (m *restorer) save(*rapid.T) {
 	m.backups = append(m.backups, saved)
 }
 
-// restoreOne takes the disk of a node when the others have all that it holds, so that nothing is lost, and starts it as a
-// new life with one or two backups.
+// restoreOne waits until the other nodes have all of a node's writes, so that none is lost. It then discards the
+// node's disk, and starts a new incarnation with one or two backups.
 func (m *restorer) restoreOne(t *rapid.T) {
 	if len(m.backups) == 0 {
 		t.SkipNow()
@@ -61,7 +61,7 @@ func (m *restorer) restoreOne(t *rapid.T) {
 	m.held["*->*"] = true
 }
 
-// bootFrom starts a new life that imports some of the backups.
+// bootFrom starts a new incarnation that imports count backups.
 func (m *restorer) bootFrom(t *rapid.T, name string, count int) {
 	var log [][]core.Record
 	for range count {
@@ -77,7 +77,8 @@ func (m *restorer) bootFrom(t *rapid.T, name string, count int) {
 	m.boot(name, log, core.Position(len(log)))
 }
 
-// restoreAll takes all disks, and starts a new store, some nodes of it with backups. Clients begin anew.
+// restoreAll discards all disks and starts a new cluster, in which some nodes import backups. The sessions start
+// over.
 func (m *restorer) restoreAll(t *rapid.T) {
 	if len(m.backups) == 0 {
 		t.SkipNow()
@@ -94,26 +95,26 @@ func (m *restorer) restoreAll(t *rapid.T) {
 	}
 }
 
-// runFreely lets time pass in which everything under way arrives.
+// runFreely advances time while all messages are delivered.
 func (m *restorer) runFreely(t *rapid.T) {
 	delete(m.held, "*->*")
 	m.advance(time.Duration(rapid.IntRange(1, 4000).Draw(t, "ms")) * time.Millisecond)
 	m.held["*->*"] = true
 }
 
-// importsBegin is the lowest number of an import's request.
+// importsBegin is the lowest request id of an import.
 const importsBegin core.RequestID = 1 << 63
 
-// check wants no version to make place for an older one, and imports under the times of the originals.
+// check verifies that no version is replaced by an older one, and that imports keep their original timestamps.
 func (m *restorer) check(t *rapid.T) {
 	for _, a := range m.accepted[m.looked:] {
-		m.made[a.Dot] = a.Request >= importsBegin // the last: a crash may have undone an earlier one
+		m.made[a.Dot] = a.Request >= importsBegin // the last use of the dot counts: a crash may have undone an earlier one
 	}
 	m.looked = len(m.accepted)
 	for _, name := range m.names {
 		machine := m.nodes[name].machine
 		if machine == nil {
-			// What was not durable may be forgotten; nobody has seen it.
+			// A crash may lose versions that were not durable; no client has seen them.
 			clear(m.newer[m.lifeOf[name]])
 			continue
 		}
@@ -140,7 +141,7 @@ func (m *restorer) check(t *rapid.T) {
 	}
 }
 
-// wasSaved tells whether a version is as one in a backup was.
+// wasSaved reports whether v matches an entry of some backup.
 func (m *restorer) wasSaved(v *store.Version) bool {
 	for _, saved := range m.backups {
 		for i := range saved {
@@ -152,8 +153,8 @@ func (m *restorer) wasSaved(v *store.Version) bool {
 	return false
 }
 
-// TestRestoresAtRandom lets rapid choose when nodes of a store that works, and fails, lose their disks and return with
-// backups of any age: what a session has seen is never taken back, and nothing that was in a backup is missing in the end.
+// TestRestoresAtRandom makes nodes lose their disks at random, amid other faults, and return with backups of any age.
+// No session may see a version go back, and in the end every key of the restored backups must be present.
 func TestRestoresAtRandom(t *testing.T) {
 	restores := 0
 	rapid.Check(t, func(rt *rapid.T) {

@@ -13,9 +13,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// TestImports gives some of the nodes of a new store backups that overlap in any way, and lets nodes crash and links
-// fail meanwhile: in the end every owner has of each key what is newest in any of them, and of a deletion nothing, unless
-// tombstones are kept.
+// TestImports gives overlapping backups to some nodes of a new cluster, and crashes nodes and cuts links during the
+// import. In the end every owner must have the newest version of each key in any backup. A deleted key must be
+// absent, unless tombstones are kept.
 func TestImports(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		c := newCluster(rapidTB{t, r}, 0, 0, nil)
@@ -59,7 +59,7 @@ func TestImports(t *testing.T) {
 	})
 }
 
-// randomBackup draws a backup. The value of a key says of when it is.
+// randomBackup returns a random backup. Each value is its own timestamp.
 func randomBackup(r *rapid.T) (saved []core.Saved) {
 	for range rapid.IntRange(0, 12).Draw(r, "keys") {
 		s := core.Saved{
@@ -73,7 +73,7 @@ func randomBackup(r *rapid.T) (saved []core.Saved) {
 	return saved
 }
 
-// wantImported wants at the owners of each key exactly what is given.
+// wantImported checks that the owners hold exactly the keys in want.
 func (c *cluster) wantImported(r *rapid.T, want map[string]core.Saved) {
 	held := map[string]int{}
 	for _, name := range c.names {

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// A backup carries no proof of where it comes from: a time that would use up the clocks of a store is refused.
+// A backup is not authenticated, so a timestamp that would exhaust the hybrid clocks is rejected.
 func TestSavedTimes(t *testing.T) {
 	for time, good := range map[hlc.Time]bool{
 		0: false, 1: true, hlc.At(1 << 40): true, 1<<63 - 1: true, 1 << 63: false, ^hlc.Time(0): false,
@@ -23,7 +23,7 @@ func TestSavedTimes(t *testing.T) {
 	}
 }
 
-// A backup keeps versions and imports. It leaves other records out, and refuses a damaged version.
+// SavedOf keeps versions and imports, skips other records, and rejects a corrupt version.
 func TestSavedOf(t *testing.T) {
 	saved := core.Saved{Key: "k", Value: []byte("1"), Time: 5}
 	for _, test := range []struct {

@@ -9,12 +9,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// seekCluster begins to look for a store, or to form one.
+// seekCluster starts looking for a cluster to join or to bootstrap.
 func (m *Machine) seekCluster(pledged view.Founding) {
 	m.stage, m.bootstrapper = seeking, forming.New(m.identity, m.config.View, m.config.ShardCount, pledged)
 }
 
-// notServing says why this node answers no requests, zero for "it does".
+// notServing returns the status and reason with which this node rejects all requests, or zero if it is serving.
 func (m *Machine) notServing() (Status, string) {
 	switch {
 	case m.stage.refuses():
@@ -37,12 +37,13 @@ func (m *Machine) notServing() (Status, string) {
 	return wire.StatusForming, m.bootstrapper.Waiting()
 }
 
-// sendHellos sends a Hello to every other founder and repeats the pledge, if there is one. What stands in
-// the way is logged when it has changed since the last time.
+// sendHellos sends Hello to the other initial members, and repeats the bootstrap vote if there is one. It logs the
+// reason for not serving whenever that changes.
 func (m *Machine) sendHellos() {
 	for i, address := range m.bootstrapper.Peers() {
 		if address != m.identity.Address {
-			// After the life's own record: a life that was seen and then forgotten would be pledged in vain.
+			// Wait for the incarnation's record. Otherwise peers could vote for an incarnation that a crash then
+			// erases.
 			m.sendTo(address, 0, m.bornAt, m.bootstrapper.Ask(i, m.random.Uint64()|1))
 		}
 	}
@@ -62,7 +63,7 @@ func (m *Machine) sendHellos() {
 	}
 }
 
-// voteBootstrap decides on the list that this node pledges and sends it, and forms the store when all agree.
+// voteBootstrap chooses, persists and sends this node's bootstrap vote. It bootstraps the cluster if all votes agree.
 func (m *Machine) voteBootstrap() {
 	if m.stage == deleted {
 		return
@@ -123,7 +124,7 @@ func (m *Machine) receiveWelcome(message *wire.Message, w *wire.Welcome) {
 
 func (m *Machine) receivePledge(message *wire.Message, p *wire.Pledge) {
 	if !m.stage.searches() || message.To != m.identity.Life {
-		return // formed: a founder that still pledges will be told so when it asks
+		return // already bootstrapped; the sender learns that from the response to its next Hello
 	}
 	m.bootstrapper.Pledged(message.From, p.Founding)
 	if formed, ok := m.bootstrapper.Formed(); ok {
@@ -131,9 +132,9 @@ func (m *Machine) receivePledge(message *wire.Message, p *wire.Pledge) {
 	}
 }
 
-// bootstrapFromForward forms the store that a message names, if this node has pledged its founding. The sender
-// has the pledges of all founders, or it would not know that store. A process that found its pledge
-// on record waits for a configuration instead: its disk may have lost a membership, see enter.
+// bootstrapFromForward bootstraps the cluster that message names, if this node has voted for it. The sender can know
+// that cluster id only if it has the votes of all initial members. A process that restored its vote from disk waits
+// for a configuration instead, because the disk may have lost its membership; see enter.
 func (m *Machine) bootstrapFromForward(message *wire.Message) {
 	founding := m.bootstrapper.Founding()
 	if m.readOnly || message.To != m.identity.Life || len(founding.Founders) == 0 || len(m.restoredVote.Founders) > 0 {
@@ -144,7 +145,7 @@ func (m *Machine) bootstrapFromForward(message *wire.Message) {
 	}
 }
 
-// bootstrap makes this node a founding member of the store.
+// bootstrap makes this node an initial member of the cluster.
 func (m *Machine) bootstrap(founding view.Founding) {
 	m.adopt(view.Found(founding))
 	m.raft.begin(founding.Founders)
@@ -154,7 +155,7 @@ func (m *Machine) bootstrap(founding view.Founding) {
 	m.sendHeartbeats()
 }
 
-// pluralize is a number of things in words: 1 node, 2 nodes.
+// pluralize formats a count with a noun, such as "1 node" or "2 nodes".
 func pluralize(n int, thing string) string {
 	if n != 1 {
 		thing += "s"

@@ -13,93 +13,94 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// call is one request on its way through this node. A call that is answered at once never leaves
-// the machine's working memory; one that waits moves to the heap.
+// call is a request in progress at this node. A call that finishes at once lives in Machine.current. A call that has
+// to wait is copied to the heap.
 type call struct {
 	op      Op
 	key     string
 	value   []byte
-	context causal.Context // what the request depends on
-	ttl     uint32         // of a value that is written, see store.Version
-	time    hlc.Time       // of an import: that of the write that it repeats; else zero
-	slot    shard.Slot     // of the key
-	shard   shard.ID       // owner of the key, or the shard asked about
+	context causal.Context // the request's dependencies
+	ttl     uint32         // time to live of the written value; see store.Version
+	time    hlc.Time       // original timestamp of an import; otherwise zero
+	slot    shard.Slot     // the key's slot
+	shard   shard.ID       // the key's shard, or the shard that the request names
 	step    *hidden.Step   // OpStep
 	state   callState
 
-	// Who is answered.
-	request RequestID   // of an own client; zero for a forwarded call
-	life    view.LifeID // of the member that forwarded it
+	// The origin of the call.
+	request RequestID   // id of a local request; zero for a forwarded call
+	life    view.LifeID // the member that forwarded the call
 	counter uint64
-	origin  uint64      // the client's request at that member,
-	client  view.LifeID // or at this one, if that member has handed it on
-	noWait  bool        // answer from what is here, without waiting
-	sent    wire.Stamp  // when a write was forwarded, by the clock here; zero: not known
-	copies  Copies      // that its client wants; of an own client only
-	when    Condition   // that must hold for a write; Asked also marks a step that the leaseholder decides
+	origin  uint64      // id of the request at the node that the client contacted
+	client  view.LifeID // that node, if it is not the forwarding member
+	noWait  bool        // respond from local data, without waiting
+	sent    wire.Stamp  // when a write was forwarded, by this node's clock; zero if unknown
+	copies  Copies      // write concern; local requests only
+	when    Condition   // precondition of a write; Asked also marks a step that the leaseholder decides
 
-	// While it waits.
+	// State while the call waits.
 	deadline  time.Duration
-	limit     time.Duration // of the deadline, however often others say that the call waits there
-	due       time.Duration // of its next step: deadline, or another try
-	timer     int           // place among all that wait, -1: none
-	missing   causal.Dot    // what it is parked for; zero: a newer configuration
-	waitIndex int           // place among those that wait for missing.Replica, -1: none
-	listIndex int           // place among those that wait for something else
-	epoch     uint64        // of the configuration that it needs at least
-	attempts  []attempt     // forwards under way: any of them may bring the answer
-	forward   *wire.Forward // the last of them,
-	after     Position      // and what has to be durable before it leaves
-	tries     int           // forwards made
-	delayed   bool          // an owner has said that it waits there
-	result    result        // of a write that waits for copies,
-	since     time.Duration // from when on,
-	writer    view.LifeID   // and who made it
-	decided   bool          // a conditional write: result says whether it was made
-	round     uint64        // of the first question to other owners that can confirm this
-	marked    Position      // of the record that its forward was taken; zero: that comes with the answer
-	hold      *hold         // nil: it has met no intent
-	locked    bool          // it waits for the end of an intent, as the leaseholder last saw
-	wasLocked bool          // it has done so at some time
-	confirms  []byte        // receipts that last once a quorum has the result
+	limit     time.Duration // upper bound on deadline, however often an owner extends it
+	due       time.Duration // time of the next retry, or the deadline
+	timer     int           // index in waiting.timers, or -1
+	missing   causal.Dot    // the write that it is parked for; zero if it waits for something else, such as a configuration
+	waitIndex int           // index in the waitList of missing.Replica, or -1
+	listIndex int           // index in its callList
+	epoch     uint64        // lowest epoch in which it may run
+	attempts  []attempt     // forwards in flight; any of them may bring the reply
+	forward   *wire.Forward // the latest forward
+	after     Position      // position that must be durable before the forward is sent
+	tries     int           // number of forwards so far
+	delayed   bool          // an owner has replied that the call is waiting there
+	result    result        // result of a write that waits for its write concern
+	since     time.Duration // when that wait began
+	writer    view.LifeID   // the incarnation that made the write
+	decided   bool          // a conditional write has been decided; see result
+	round     uint64        // first round of vote requests that can confirm the decision
+	marked    Position      // position of the forward's deduplication record; zero if it is persisted with the reply
+	hold      *hold         // nil unless the call has met an intent
+	locked    bool          // blocked by an intent at the leaseholder's last check
+	wasLocked bool          // has been blocked by an intent at some time
+	confirms  []byte        // idempotency records that become permanent once a quorum has the result
 
-	// A conditional write of a contended key.
-	contest     *contest      // in which it is queued; nil: none
-	queuedUntil time.Duration // at the latest
-	wasQueued   bool          // it is queued once at most
+	// State of a conditional write to a contended key.
+	contest     *contest      // the contention queue that it is in, or nil
+	queuedUntil time.Duration // when it leaves the queue at the latest
+	wasQueued   bool          // a call is queued at most once
 }
 
-// fromMember tells whether another member has forwarded the call, and gets its answer.
+// fromMember reports whether another member forwarded the call.
 func (c *call) fromMember() bool { return c.request == 0 }
 
-// fromRestore tells whether this node asks for itself, to bring a key from a backup.
+// fromRestore reports whether this node made the call to import a key from a backup.
 func (c *call) fromRestore() bool { return c.request&internalMark == importMark }
 
-// isInternal tells whether this node asks for itself, on behalf of an errand.
+// isInternal reports whether an internal task of this node made the call.
 func (c *call) isInternal() bool { return c.request&internalMark == internalMark }
 
-// isImport tells whether a write repeats one of long ago, under its time: what a restore asks for, here or at another member.
+// isImport reports whether the call imports a write from a backup under its original timestamp. The restore may run
+// on this node or on another member.
 func (c *call) isImport() bool { return c.time != 0 }
 
-// callState says where a call is.
+// callState is what a call is waiting for.
 type callState uint8
 
 const (
-	callRunning    callState = iota // in the machine's working memory
-	callParked                      // here, waiting for what it depends on
-	callForwarded                   // with other nodes
-	callConfirming                  // made, and waiting for other replicas to have it
-	callWatching                    // waiting for a change of any key
-	callDeciding                    // waiting for other owners to vote
+	callRunning    callState = iota // not waiting; the call is in Machine.current
+	callParked                      // waiting for its dependencies
+	callForwarded                   // waiting for a reply from another node
+	callConfirming                  // written, and waiting for its write concern
+	callWatching                    // waiting for a watch event
+	callDeciding                    // waiting for the votes of other owners
 )
 
 // attempt is one forward of a call.
 type attempt struct {
 	counter uint64
-	target  view.LifeID // that it went to
+	target  view.LifeID // the receiver
 }
 
-// lastTarget is the life that the call was forwarded to last, zero for none.
+// lastTarget returns the target of the call's latest forward, or zero if there is none.
 func (c *call) lastTarget() view.LifeID {
 	if len(c.attempts) == 0 {
 		return 0
@@ -109,22 +110,22 @@ func (c *call) lastTarget() view.LifeID {
 
 func (c *call) size() int { return len(c.key) + len(c.value) }
 
-// waits tells whether the call waits still.
+// waits reports whether the call is still waiting.
 func (c *call) waits() bool { return c.timer >= 0 }
 
-// result is what a call comes to.
+// result is the outcome of a call.
 type result struct {
 	status  Status
 	value   []byte
-	context causal.Packed // of the version read, written or deleted
-	joined  bool          // context is the union of several, and may name what had retired at its epoch
-	merged  bool          // context is that of the request and the version already
-	clock   hlc.Time      // of the version
-	expires hlc.Time      // of a value: when it is deleted; zero: never
-	dot     causal.Dot    // likewise
+	context causal.Packed // context of the version read, written or deleted
+	joined  bool          // context is a union, and may name replica ids that had retired at its epoch
+	merged  bool          // context already includes the request's context
+	clock   hlc.Time      // timestamp of the version
+	expires hlc.Time      // expiry time of a value; zero means never
+	dot     causal.Dot    // dot of the version
 	count   uint64
-	have    []byte   // of keys that are listed: the vector that they are at least of
-	after   Position // of all state that the result reveals
+	have    []byte   // for a listing: the encoded vector that the part covers
+	after   Position // position of all state that the result reveals
 	reason  string
 }
 
@@ -132,12 +133,12 @@ func (r *result) isWrite() bool {
 	return r.status >= wire.StatusCreated && r.status <= wire.StatusDeleted
 }
 
-// resultOf describes a version with a status.
+// resultOf returns a result with the given status that describes v.
 func resultOf(status Status, v *store.Version, after Position) result {
 	r := result{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after, joined: v.Merges()}
 	switch {
 	case v.TTL == 0:
-	case v.Deleted: // a session that hears that must know that it is that late
+	case v.Deleted: // a session that sees an expiry must also learn the expiry time
 		context := v.Context.Unpack()
 		context.Clock = v.Known()
 		r.context = causal.Pack(context)
@@ -150,9 +151,9 @@ func resultOf(status Status, v *store.Version, after Position) result {
 	return r
 }
 
-// found is the result of a call that has met a version, or nothing, not even a tombstone. One may have been
-// there: a node that was deleted from the view before may still have an older version, and not know that it
-// serves no more. So the session has to know the epoch.
+// found returns the result of a call that looked up v. v is nil if the key has neither a value nor a tombstone. The
+// tombstone may then have been collected, while a deleted node that is unaware of its deletion still serves an older
+// version. So the result carries the watermark's epoch, which that node lacks (§29).
 func (m *Machine) found(status Status, v *store.Version, after Position) result {
 	if v == nil {
 		return result{status: status, context: m.collector.absence, after: after}
@@ -160,9 +161,9 @@ func (m *Machine) found(status Status, v *store.Version, after Position) result 
 	return resultOf(status, v, after)
 }
 
-// suspend moves a call that is about to wait in a state, for at most wait and acting first after next, out
-// of the working memory; one that waited elsewhere before keeps its deadline. It answers and returns
-// nil when too many wait already, or when the call would hold up a stop.
+// suspend makes c wait in the given state for at most wait, with its first retry after next, and returns the call's
+// copy on the heap. A call that was already waiting keeps its deadline. If too many calls are waiting, or c would
+// delay a shutdown, suspend responds to c and returns nil.
 func (m *Machine) suspend(c *call, state callState, wait, next time.Duration) *call {
 	if state == callParked && m.stopping && !c.fromRestore() {
 		m.rejectStopping(c)
@@ -189,21 +190,21 @@ func (m *Machine) suspend(c *call, state callState, wait, next time.Duration) *c
 	return kept
 }
 
-// hasRoom tells whether a call may wait in a state: it may also have waited for something else so far.
+// hasRoom reports whether c may wait in the given state. c may already be waiting in another state.
 func (m *Machine) hasRoom(c *call, state callState) bool {
 	load := m.waiting.loadOf(state)
 	return c != &m.current && load == m.waiting.loadOf(c.state) || load.has(c, &m.config)
 }
 
-// release ends the wait of a call, if it waits.
+// release removes c from the waiting calls, if it is among them.
 func (m *Machine) release(c *call) {
 	if c != &m.current {
 		m.waiting.remove(c)
 	}
 }
 
-// cancel forgets a request whose client is gone. A write that is parked here has run nowhere, and never will: it
-// is answered, so that nobody takes its outcome for unknown.
+// cancel drops a request whose client is gone. A write that is still waiting at this node has not run and never will.
+// It gets a response, so that the shell need not treat its outcome as unknown.
 func (m *Machine) cancel(id RequestID) {
 	c := m.waiting.own[id]
 	switch {
@@ -215,8 +216,8 @@ func (m *Machine) cancel(id RequestID) {
 	}
 }
 
-// conclude takes the result of a call that has run. The answer may have to wait: that of a conditional
-// write for a quorum and for the turns of others, that of any write for the replicas that its client asked for.
+// conclude handles the result of a call that has run. The response may have to wait: a conditional write waits for a
+// quorum and for the contention queue, and any write waits for its write concern.
 func (m *Machine) conclude(c *call, r result) {
 	if m.awaitsQuorum(c, &r) {
 		return
@@ -229,7 +230,7 @@ func (m *Machine) conclude(c *call, r result) {
 	}
 }
 
-// answer ends a call, always.
+// answer finishes c unconditionally, and delivers r to its origin.
 func (m *Machine) answer(c *call, r result) {
 	m.release(c)
 	r.after = max(r.after, m.adoptedAt)
@@ -254,7 +255,7 @@ func (m *Machine) answer(c *call, r result) {
 	m.out.Replies = append(m.out.Replies, response)
 }
 
-// token is the text of the union of what a request depended on and what it met.
+// token returns the token for the union of the request's context and the result's context.
 func (m *Machine) token(c *call, r result) []byte {
 	start := len(m.out.text)
 	if r.isUnion(c) {
@@ -266,12 +267,13 @@ func (m *Machine) token(c *call, r result) []byte {
 	return m.out.text[start:len(m.out.text):len(m.out.text)]
 }
 
-// isUnion tells whether the context of a result has what the call depended on, and is trimmed: the owner that the
-// call was passed on to did that, who may know a newer epoch than this node, or there was nothing to add to a write.
+// isUnion reports whether r.context already includes the context of c, and is trimmed. That is so if the call was
+// forwarded to an owner, which may know a newer epoch than this node, or if c has no context to add to that of a
+// single write.
 func (r *result) isUnion(c *call) bool { return r.merged || c.context.IsZero() && !r.joined }
 
-// mergeContexts makes m.reply the union of what a request depended on and what it met, without what had retired
-// at its epoch. The owner does this, who knows that epoch; the node that asked it may not yet.
+// mergeContexts sets m.reply to the union of the contexts of c and r, without the replica ids that had retired at its
+// epoch. The owner does this because it knows that epoch; the forwarding node may not.
 func (m *Machine) mergeContexts(c *call, r result) {
 	m.reply.Epoch, m.reply.Clock, m.reply.Vector = 0, 0, m.reply.Vector[:0]
 	m.reply.Merge(c.context)
@@ -279,7 +281,7 @@ func (m *Machine) mergeContexts(c *call, r result) {
 	m.reply.Vector = m.configuration.Trim(m.reply.Vector, m.reply.Epoch)
 }
 
-// expireCalls acts on the calls whose time has come.
+// expireCalls retries or times out the calls that are due.
 func (m *Machine) expireCalls() {
 	for c := m.waiting.next(); c != nil && c.due <= m.mono; c = m.waiting.next() {
 		if m.mono >= c.deadline {
@@ -290,8 +292,8 @@ func (m *Machine) expireCalls() {
 	}
 }
 
-// timeOut answers a call that waited long enough. What is parked here leaves in this step, so that
-// it can never run.
+// timeOut responds to a call whose deadline has passed. A parked call is removed in the same step, so it can never
+// run.
 func (m *Machine) timeOut(c *call) {
 	switch {
 	case c.state == callConfirming:
@@ -311,8 +313,8 @@ func (m *Machine) timeOut(c *call) {
 	}
 }
 
-// tryAgain repeats what may help a waiting call: a pull and a proxied read for one that is parked,
-// another owner for a forwarded read. A forwarded write is never tried elsewhere.
+// tryAgain retries a waiting call. For a parked call it repeats the pull and the proxied read, and it sends a
+// forwarded read to another owner. A forwarded write is never sent to another owner.
 func (m *Machine) tryAgain(c *call) {
 	m.waiting.reschedule(c, m.mono+m.config.RetryInterval)
 	switch {
@@ -324,12 +326,12 @@ func (m *Machine) tryAgain(c *call) {
 	case c.state == callDeciding:
 		m.waiting.reschedule(c, m.mono+m.config.HeartbeatInterval/4)
 		if !c.decided {
-			m.route(c) // another owner may have the lease by now
+			m.route(c) // another owner may hold the leader lease by now
 		}
 		m.lease.countVotes()
 	case c.state == callParked && c.missing == causal.Dot{} && (c.ttl != 0 || c.hold != nil):
 		m.route(c)
-	case c.state == callParked && c.missing == causal.Dot{}: // heartbeats show others that this node needs their configuration
+	case c.state == callParked && c.missing == causal.Dot{}: // heartbeats already show peers that this node needs a newer configuration
 	case c.state == callParked:
 		m.transfers.pull(c.missing, c.slot, -1)
 		m.proxy(c)

@@ -9,12 +9,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// A node that has restarted may lack writes that others made meanwhile, and what it writes could be dated before them: if a
-// clock was ahead, by any time. And its disk may have lied: the last of its own writes may be with one other node alone, and its next
-// one would have the same name. So it asks all what they hold, and its first writes wait until it has that; not for long, as it may be
-// alone. Nor do others count on it before.
+// A restarted node may lack writes that others made in the meantime, and could give its own writes earlier
+// timestamps, by any amount if some clock was ahead. Its disk may also have lost durable data: its last write may
+// survive on only one other node, and its next write would reuse that dot. So the node requests a durability report
+// from every sibling, and delays its first writes until it has caught up. The delay is bounded, because no sibling
+// may be up. The node is not ready until it has caught up (§8, §32).
 
-// beginCatchUp begins to get what was written while this node did not run. Writes wait for that until a time.
+// beginCatchUp starts fetching the writes that this node missed while it was not running. Writes wait for the
+// catch-up, but not past the time by.
 func (m *Machine) beginCatchUp(by time.Duration) {
 	m.lagging, m.catchUpBy = len(m.sources) > 0, by
 	if m.serving != nil {
@@ -24,7 +26,7 @@ func (m *Machine) beginCatchUp(by time.Duration) {
 	m.pollSiblings()
 }
 
-// pollSiblings asks the siblings that have not said what they hold.
+// pollSiblings requests a durability report from each sibling that has not sent a fresh one.
 func (m *Machine) pollSiblings() {
 	for i := range m.sources {
 		if p := &m.peers[m.sources[i].member]; m.lagging && !p.hasFreshReport() && p.release != release.V010 {
@@ -33,8 +35,8 @@ func (m *Machine) pollSiblings() {
 	}
 }
 
-// endCatchUp finds out whether this node lacks nothing any more that others have, as far as they are up. An earlier release
-// tells it by heartbeats only.
+// endCatchUp ends the catch-up if this node has all the writes of the siblings that are up. For a sibling on release
+// 0.1.0 it relies on heartbeats.
 func (m *Machine) endCatchUp() {
 	if !m.lagging || m.configuration == nil {
 		return
@@ -57,11 +59,11 @@ func (m *Machine) endCatchUp() {
 	m.lagging = false
 }
 
-// acceptsWrites tells whether writes, and listings, need not wait: for what was missed, for others to confirm the time, or for clients that are
-// gone.
+// acceptsWrites reports whether writes and listings may run now. They wait during catch-up, until peers confirm the
+// clock, and briefly after a pause, to detect clients that have left.
 func (m *Machine) acceptsWrites() bool { return m.mono >= m.acceptsWritesAt() }
 
-// acceptsWritesAt is when they do not wait any more; zero: they need not.
+// acceptsWritesAt returns the time until which writes and listings wait, or zero if they need not.
 func (m *Machine) acceptsWritesAt() time.Duration {
 	by := m.awakeAt
 	if m.lagging {
@@ -73,7 +75,7 @@ func (m *Machine) acceptsWritesAt() time.Duration {
 	return by
 }
 
-// postpone lets a call wait until this node accepts writes, and looks at it again after next.
+// postpone parks c until this node accepts writes, with a retry after next.
 func (m *Machine) postpone(c *call, next time.Duration) {
 	if c = m.suspend(c, callParked, m.config.DependencyWait, next); c == nil {
 		return
@@ -83,7 +85,7 @@ func (m *Machine) postpone(c *call, next time.Duration) {
 	m.replyWaiting(c)
 }
 
-// resume runs the calls that waited, once this node accepts writes.
+// resume routes the postponed calls once this node accepts writes.
 func (m *Machine) resume() {
 	if m.postponed && m.acceptsWrites() && m.configuration != nil {
 		m.postponed = false
@@ -91,9 +93,10 @@ func (m *Machine) resume() {
 	}
 }
 
-// A node is ready when the next one may be stopped: it holds its share of the copies, and it has its votes.
+// A node is ready when a rolling restart may stop the next node: it has its data, and it takes part in all quorums
+// (§32).
 
-// Unready says why others may not count on this node yet, "" if they may.
+// Unready returns the reason why this node is not ready, or "" if it is ready.
 func (m *Machine) Unready() string {
 	if obstacle := m.Obstacle(); obstacle != "" {
 		return obstacle
@@ -115,8 +118,9 @@ func (m *Machine) Unready() string {
 	return ""
 }
 
-// updateInQuorum finds out whether the shard of this node can decide on conditional writes without one of its other owners: this node may
-// vote, and the members know that it is back. It does not wait for members that are down, or run an earlier release.
+// updateInQuorum checks whether the shard can now decide conditional writes without one of its other owners. That
+// requires that this node may vote, and that the members know it is back. It does not wait for members that are down
+// or run an older release.
 func (m *Machine) updateInQuorum() {
 	if m.inQuorum || m.configuration == nil || m.lagging || !m.clocks.confirmed || m.isLearning() {
 		return
@@ -129,7 +133,7 @@ func (m *Machine) updateInQuorum() {
 	m.inQuorum = !m.lease.isSyncing()
 }
 
-// isLearning tells whether this node copies the shard that it is to serve in the layout of now.
+// isLearning reports whether this node is still fetching its shard of the current layout.
 func (m *Machine) isLearning() bool {
 	return slices.ContainsFunc(m.own, func(a *view.Assignment) bool { return a.Stage == view.Learning && !a.Target })
 }

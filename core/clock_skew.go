@@ -11,38 +11,39 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// The time of a write, and the end of a key that expires, cannot be taken back. So no node goes by its own clock alone: if that is
-// far from those of most members it goes by theirs, and it does not follow a jump before they confirm it.
+// The timestamp of a write and the expiry of a key cannot be undone, so a node does not trust its own wall clock
+// alone. If its clock is far from that of most members, it uses their time. It follows a jump of its clock only after
+// they confirm it (§31).
 
 const (
-	// maxClockSkew is by how much clocks may differ before one of them is wrong.
+	// maxClockSkew is the difference between two clocks at which one of them counts as wrong.
 	maxClockSkew = 10 * time.Second
-	// noticeEvery is how many heartbeat intervals lie between two notices to the others, when all is well.
+	// noticeEvery is the number of heartbeat intervals between notices in normal operation.
 	noticeEvery = 16
 )
 
-// clocks is what a node knows of the wall clocks of the members. They are told by what is to be added to its monotonic
-// clock, in milliseconds: that one does not jump.
+// clocks tracks the wall clocks of the members. Each wall clock is stored as an offset in milliseconds from the local
+// monotonic clock, which never jumps.
 type clocks struct {
 	*replicaState
-	local         int64 // the wall clock of this node
-	agreed        int64 // what it goes by: where half of the clocks say one thing and half another, the earlier one
+	local         int64 // offset of this node's wall clock
+	agreed        int64 // offset in use; the earlier one if the clocks split into equal halves
 	begun         bool
-	confirmed     bool          // nobody who could has anything against this time
-	unconfirmedAt time.Duration // since when it is not sure, or the own clock jumped last
-	waitUntil     time.Duration // until when writes wait for it to be sure
-	reported      bool          // the operator knows that the own clock is wrong
-	next          time.Duration // when the others get the next notice
+	confirmed     bool          // no reachable member contradicts agreed
+	unconfirmedAt time.Duration // when confirmed became false, or the local clock last jumped
+	waitUntil     time.Duration // writes wait for confirmation until then
+	reported      bool          // the wrong local clock has been logged
+	next          time.Duration // when the next notices are due
 	spare         []int64
 
-	leadBy       view.LifeID // whose write brought the hybrid clock far ahead
+	leadBy       view.LifeID // author of the write that pushed the hybrid clock far ahead
 	leadReported bool
 }
 
 func skewed(a, b int64) bool { return max(a-b, b-a) >= maxClockSkew.Milliseconds() }
 
-// read sets the time that this Step goes by. The own clock is followed as long as it runs evenly; others have to confirm a
-// jump, if there are any who can.
+// read sets the wall time for this Step. It follows the local clock while that runs evenly. A jump needs confirmation
+// from other members, if any clock of theirs is known.
 func (c *clocks) read(wall int64) {
 	before := c.local
 	c.local = wall - c.mono.Milliseconds()
@@ -51,11 +52,11 @@ func (c *clocks) read(wall int64) {
 	}
 	c.follow()
 	if c.isWrong() && skewed(c.local, before) {
-		c.unconfirmedAt, c.next, c.nextHeartbeat = c.mono, c.mono, c.mono // it has just jumped: others know how that is to be taken
+		c.unconfirmedAt, c.next, c.nextHeartbeat = c.mono, c.mono, c.mono // the clock has just jumped: ask the others now
 	}
 }
 
-// follow has the time be that of the own clock, where it is near it, from now on.
+// follow switches to the local clock if it is close to the agreed time, and updates wall.
 func (c *clocks) follow() {
 	if !skewed(c.local, c.agreed) {
 		c.agreed = c.local
@@ -63,21 +64,22 @@ func (c *clocks) follow() {
 	c.wall = c.agreed + c.mono.Milliseconds()
 }
 
-// isWrong tells whether the own clock is not gone by.
+// isWrong reports whether the local clock is being overridden.
 func (c *clocks) isWrong() bool { return c.agreed != c.local }
 
-// othersAreKnown tells whether another member has told its time.
+// othersAreKnown reports whether the clock of any other member is known.
 func (c *clocks) othersAreKnown() bool {
 	return c.configuration != nil && slices.ContainsFunc(c.peers, func(p peer) bool { return p.clockKnown })
 }
 
-// requireConfirmation has this node ask the others for the time, and not be sure of its own until they have answered.
+// requireConfirmation schedules a request for the other members' time, and treats the local time as unconfirmed until
+// they respond.
 func (c *clocks) requireConfirmation() {
 	c.confirmed, c.unconfirmedAt, c.next = len(c.configuration.Members) == 1, c.mono, c.mono
 	c.waitUntil = c.mono + c.config.HeartbeatInterval
 }
 
-// compare finds the time of most members that are up.
+// compare sets the agreed time to the median of the members that are up.
 func (c *clocks) compare() {
 	known, absent := append(c.spare[:0], c.local), 0
 	for _, i := range c.others {
@@ -90,7 +92,7 @@ func (c *clocks) compare() {
 		}
 	}
 	c.spare = known
-	if others := known[1:]; !c.confirmed && len(others) > 0 { // too early a time can be mended, too late a one cannot
+	if others := known[1:]; !c.confirmed && len(others) > 0 { // a time that is too early can be corrected; one that is too late cannot
 		slices.Sort(others)
 		c.agreed = min(c.agreed, others[(len(others)-1)/2])
 		c.follow()
@@ -98,13 +100,13 @@ func (c *clocks) compare() {
 	slices.Sort(known)
 	earlier, later := known[(len(known)-1)/2], known[len(known)/2]
 	if open := absent >= len(known) || absent > 0 && skewed(earlier, later); open && c.mono-c.unconfirmedAt < c.config.SuspectAfter {
-		return // later it is decided without them: they may run an earlier release, which tells no time
+		return // wait at most SuspectAfter: the others may run an older release that sends no notices
 	}
 	c.confirmed, c.agreed = true, earlier
 	c.follow()
 }
 
-// noticesDue tells whether the others get a notice now, and whether the time here is in doubt.
+// noticesDue reports whether notices should be sent now, and whether the local time is in doubt.
 func (c *clocks) noticesDue() (due, doubtful bool) {
 	if !c.confirmed {
 		c.compare()
@@ -120,7 +122,7 @@ func (c *clocks) noticesDue() (due, doubtful bool) {
 	return true, doubtful
 }
 
-// reportOwn tells the operator, once, that the clock of this node is wrong.
+// reportOwn raises an alarm, once, when the local clock is wrong.
 func (c *clocks) reportOwn() {
 	wasReported := c.reported
 	if c.reported = c.isWrong(); !c.reported || wasReported {
@@ -135,7 +137,8 @@ func (c *clocks) reportOwn() {
 		c.identity.Address, formatDuration(off), which)
 }
 
-// now is the time that keys expire by. Writes that are dated far ahead say nothing of it, nor does a clock that others have not confirmed.
+// now returns the time used for expiry. It ignores timestamps that are far ahead, and a clock that other members have
+// not confirmed.
 func (c *clocks) now() hlc.Time {
 	if !c.confirmed {
 		return min(hlc.At(c.wall), c.clock.Highest())
@@ -143,15 +146,16 @@ func (c *clocks) now() hlc.Time {
 	return max(hlc.At(c.wall), min(hlc.At(c.wall+maxClockLead.Milliseconds()), c.clock.Highest()))
 }
 
-// maxClockLead is by how much a write may be ahead of the clock of a node before the operator is told.
+// maxClockLead is how far a write's timestamp may be ahead of the wall clock before the node raises an alarm.
 const maxClockLead = time.Minute
 
 func (c *clocks) lead() time.Duration {
-	const most = int64(math.MaxInt64 / time.Millisecond) // some 292 years
+	const most = int64(math.MaxInt64 / time.Millisecond) // about 292 years
 	return time.Duration(min(max(0, c.clock.Highest().Millis()-c.wall), most)) * time.Millisecond
 }
 
-// observe takes notice of the time of a write of a sibling, and of who made it if that is far ahead.
+// observe advances the hybrid clock past a sibling's write. If that puts the clock far ahead, it remembers the
+// author.
 func (c *clocks) observe(v *store.Version) {
 	before := c.lead()
 	c.clock.Observe(v.Known())
@@ -160,7 +164,7 @@ func (c *clocks) observe(v *store.Version) {
 	}
 }
 
-// reportLead tells the operator, once, that writes have come that are far ahead of the clock here.
+// reportLead raises an alarm, once, when the hybrid clock is far ahead of the wall clock.
 func (c *clocks) reportLead() {
 	lead := c.lead()
 	if wasReported := c.leadReported; lead < maxClockLead || wasReported {
@@ -177,7 +181,7 @@ func (c *clocks) reportLead() {
 		whose, formatDuration(lead), c.identity.Address)
 }
 
-// formatDuration is a duration for people: 1m30s, 10950 days.
+// formatDuration formats d for messages, such as "1m30s" or "10950 days".
 func formatDuration(d time.Duration) string {
 	const day = 24 * time.Hour
 	if d >= 2*day {

@@ -15,20 +15,20 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/held"
 )
 
-// cluster runs machines over a network and disks that a test controls by hand. Nothing moves by
-// itself: messages wait in their links until they are delivered, and time passes only in advance.
+// cluster runs machines over a network and disks that the test controls. Nothing happens on its own: messages stay in
+// flight until they are delivered, and time passes only in advance.
 type cluster struct {
 	t            testing.TB
 	names        []string
 	nodes        map[string]*node
 	now          time.Duration
 	inflight     []envelope
-	held         map[string]bool // links "n1->n2", or "n1->n2 batch", whose messages stay until released
-	cut          map[string]bool // likewise, whose messages are lost when sent
+	held         map[string]bool // links ("n1->n2" or "n1->n2 batch") whose messages stay in flight until released
+	cut          map[string]bool // links whose messages are dropped when sent
 	replies      map[core.RequestID]core.Response
 	tokens       map[core.RequestID]string
 	probes       map[core.Probe]int
-	incarnations map[view.LifeID]string // n1#2: born in the second boot of n1
+	incarnations map[view.LifeID]string // names such as n1#2: created in the second boot of n1
 	accepted     []core.Accepted
 	gone         past // deletions whose tombstones were dropped
 	request      core.RequestID
@@ -38,12 +38,12 @@ type cluster struct {
 	hooks        hooks
 }
 
-// hooks is told what happens; absent functions are not called.
+// hooks are optional callbacks for events in the cluster.
 type hooks struct {
 	delivered func(e envelope, m *wire.Message, lost bool)
 	probed    func(name string, p core.Probe)
 	replied   func(name string, r core.Response, token string)
-	refused   func(name string, err error) // by New
+	refused   func(name string, err error) // core.New returned an error
 }
 
 type node struct {
@@ -53,19 +53,19 @@ type node struct {
 	boots      byte
 	skew       time.Duration
 	wake       time.Duration
-	manual     bool // syncs only when told to
+	manual     bool // syncs only on request
 	paused     bool // neither wakes nor receives
-	full       bool // its disk has no room for anything new
-	oldRelease bool // it says and answers what an earlier release does, which takes holdings for a question about a key count
+	full       bool // its disk is full
+	oldRelease bool // imitates release 0.1.0, which mistakes a durability report for a key count request
 	memory     core.Memory
 	log        [][]core.Record
-	before     [][]core.Record // the last wipe
+	before     [][]core.Record // the log before the last wipe
 	durable    core.Position
 	sends      held.Queue[core.Position, core.Send]
 	answers    held.Queue[core.Position, answer]
 }
 
-// answer has a copy of the token, which the machine uses again.
+// answer is a response with a copy of its token, whose buffer the machine reuses.
 type answer struct {
 	core.Response
 	token string
@@ -79,8 +79,7 @@ type envelope struct {
 
 func (e envelope) link() string { return e.from + "->" + e.to }
 
-// in tells whether a set of links, or of links and kinds, contains the envelope. Links may have "*"
-// for a name.
+// in reports whether e matches a set of links, each optionally followed by a kind. A link may use "*" for a node.
 func (e envelope) in(links map[string]bool) bool {
 	if len(links) == 0 {
 		return false
@@ -119,7 +118,7 @@ func newCluster(t testing.TB, count, shards int, adapt func(*core.Config)) *clus
 	return c
 }
 
-// boot starts a node with what is given as durable.
+// boot starts a node from the given durable log.
 func (c *cluster) boot(name string, log [][]core.Record, durable core.Position) {
 	n := c.nodes[name]
 	n.boots++
@@ -168,13 +167,13 @@ func (c *cluster) step(name string, input core.Input) {
 	input.Wall = epochMillis + (c.now + n.skew).Milliseconds()
 	input.Durable, input.Full, input.Memory = n.durable, n.full, n.memory
 	n.machine.Step(input, &c.output)
-	if c.steps++; c.steps%64 == 0 { // it takes long
+	if c.steps++; c.steps%64 == 0 { // Check is slow
 		if err := n.machine.Check(); err != nil {
 			c.t.Fatalf("%s contradicts itself: %v", name, err)
 		}
 	}
 	out := &c.output
-	reserves := len(out.Records) == 1 && string(out.Records[0].Key) == "c" // numbers of forwards, once in a million
+	reserves := len(out.Records) == 1 && string(out.Records[0].Key) == "c" // a reservation of forward counters, the only record allowed
 	if n.full && !reserves && (len(out.Records) > 0 || out.Forget || out.Position != core.Position(len(n.log))) {
 		c.t.Fatalf("%s has no room and makes %d records, from position %d to %d", name, len(out.Records), len(n.log), out.Position)
 	}
@@ -224,7 +223,7 @@ func (c *cluster) step(name string, input core.Input) {
 	c.flush(n)
 }
 
-// sync makes everything written so far durable and releases what waited for it.
+// sync makes all of a node's records durable, and releases the outputs that waited for them.
 func (c *cluster) sync(name string) {
 	n := c.nodes[name]
 	n.durable = core.Position(len(n.log))
@@ -253,7 +252,8 @@ func (c *cluster) flush(n *node) {
 	})
 }
 
-// encode writes a message in the form that its receiver reads. The other form has to say the same.
+// encode encodes a message in the form that its receiver reads. It also checks that the other form has the same
+// meaning.
 func (c *cluster) encode(s *core.Send) []byte {
 	plain, disguised := wire.AppendFor(nil, s.Message, release.Current), wire.Append(nil, s.Message)
 	m, err := wire.Decode(plain)
@@ -261,10 +261,10 @@ func (c *cluster) encode(s *core.Send) []byte {
 		c.t.Fatalf("%+v: %v", s.Message.Body, err)
 	}
 	if f, ok := m.Body.(*wire.Forward); ok && f.Sent != 0 {
-		f.Shard = 0 // the receiver works it out from the key
+		f.Shard = 0 // the receiver derives it from the key
 	}
 	if r, ok := m.Body.(*wire.Reply); ok && r.Expires != 0 {
-		r.Count = uint64(r.Expires) // where 0.3.0 has it
+		r.Count = uint64(r.Expires) // 0.3.0 stores it in this field
 	}
 	if other, err := wire.Decode(disguised); err != nil || !bytes.Equal(wire.AppendFor(nil, other, release.Current), wire.AppendFor(nil, m, release.Current)) {
 		c.t.Fatalf("in disguise %+v says something else: %v", m.Body, err)
@@ -292,7 +292,7 @@ func (c *cluster) deliver(e envelope) {
 	c.step(e.to, core.Input{Kind: core.InputMessage, Message: m})
 }
 
-// settle delivers messages, in the order of sending, until none is under way but those on held links.
+// settle delivers messages in the order sent, until only those on held links or to paused nodes remain.
 func (c *cluster) settle() {
 	delivered := 0
 	for i := 0; i < len(c.inflight); {
@@ -309,7 +309,7 @@ func (c *cluster) settle() {
 	}
 }
 
-// advance lets time pass, with every node waking when it wants to and messages taking no time.
+// advance moves time forward, waking each node when it requests. Messages are delivered instantly.
 func (c *cluster) advance(d time.Duration) {
 	end := c.now + d
 	c.settle()
@@ -355,7 +355,7 @@ func (c *cluster) get(name, key, token string) core.RequestID {
 	return c.do(name, core.Request{Op: wire.OpGet, Key: key, Tokens: token})
 }
 
-// answer describes the reply to a request, "waiting" when there is none yet.
+// answer describes the response to a request, or returns "waiting" if there is none yet.
 func (c *cluster) answer(id core.RequestID) string {
 	r, ok := c.replies[id]
 	if !ok {

@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A conditional write is made if its key has a value that the client names, or has none. The leaseholder (lease.go) decides
+// A conditional write is made if its key has a value that the client names, or has none. The leaseholder (leader_lease.go) decides
 // for a whole shard. It makes the write like any other, and answers when a quorum of the owners has the write and still votes
 // for the lease. "Nothing was written" waits for a quorum, too: another owner may have decided since.
 

@@ -10,20 +10,20 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// adopt puts a configuration in force: everything that follows from it is made anew, at once, so that
-// no part of this node ever acts on an older one.
+// adopt makes next the current configuration. It recomputes all derived state in the same step, so that no component
+// ever acts on an older configuration.
 func (m *Machine) adopt(next *view.Configuration) {
 	old := m.configuration
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
 	if next != m.restored {
 		m.adoptedAt = m.record(recordConfiguration, nil, m.scratch)
 		if old == nil {
-			m.counters.reserve() // when the disk hangs it is too late
+			m.counters.reserve() // reserve now, in case the disk hangs later
 		}
 	}
 	m.restored = nil
 	if next.MemberOf(m.identity.Life) < 0 {
-		if next.MemberAt(m.identity.Address) >= 0 { // the store has a place for the next life
+		if next.MemberAt(m.identity.Address) >= 0 { // the address is still a member, so a new incarnation can join
 			m.startOver(next)
 		} else {
 			m.exclude(next)
@@ -37,7 +37,7 @@ func (m *Machine) adopt(next *view.Configuration) {
 	}
 	m.configuration, m.encoded, m.bootstrapper = next, bytes.Clone(m.scratch), nil
 	if m.stage.refuses() {
-		m.stage = ending // a life that was deleted never comes back
+		m.stage = ending // a deleted incarnation never serves again
 	} else {
 		m.stage = member
 	}
@@ -61,7 +61,7 @@ func (m *Machine) adopt(next *view.Configuration) {
 		if m.transfers.repair.started() || m.transfers.full.started() {
 			m.probe(ProbeCopyVoided)
 		}
-		m.transfers.abortAll() // a copy is between nodes of one epoch
+		m.transfers.abortAll() // a state transfer is valid only within one epoch
 		m.collector.next, m.collector.ready = causal.Context{}, false
 	}
 	if old == nil || old.Reshard.Started != next.Reshard.Started {
@@ -71,30 +71,31 @@ func (m *Machine) adopt(next *view.Configuration) {
 	m.raft.markEndedDead()
 	m.dedup.seen = slices.DeleteFunc(m.dedup.seen, func(e *dedupWindow) bool { return next.HasEnded(e.life) })
 	if m.lagging {
-		m.beginCatchUp(m.catchUpBy) // anew: a copy is between nodes of one epoch, and so is what they have said
+		m.beginCatchUp(m.catchUpBy) // start again: transfers and durability reports are valid only within one epoch
 	}
 	m.reroute()
 	m.transfers.fetchMissing()
 }
 
-// lostReport tells whether a configuration shows a report of this life that its disk knows nothing of. A report states durable
-// facts, so the disk has lied. No heartbeat proves that once the replica ids of the lost writes have retired.
+// lostReport reports whether next shows a report from this incarnation that the local disk has no trace of. Reports
+// state only durable facts, so the disk has lost durable data. Heartbeats cannot prove such a loss once the replica
+// ids of the lost writes have retired.
 func (m *Machine) lostReport(old, next *view.Configuration) bool {
 	return next.ReportedIn(m.identity.Life) > old.Epoch || slices.ContainsFunc(next.Assignments, func(a view.Assignment) bool {
 		return a.Life == m.identity.Life && a.Claimed == old.Epoch && !m.complete.Contains(&a.Slots)
 	})
 }
 
-// adoptSlots holds the slots that this node is in charge of, and no others. Of a retired replica
-// nothing needs to be said any more by replicas that are ready: they hold all that it wrote. A learner
-// begins a full copy anew when the configuration says that the one before does not count any more.
+// adoptSlots makes the local store hold exactly the slots assigned to this node. It also removes retired replica ids
+// from the applied vector, since serving and prepared replicas have all their writes. A learner restarts its full
+// transfer if the configuration has invalidated the previous one.
 func (m *Machine) adoptSlots(old *view.Configuration) {
 	var held, kept, ready, stale shard.Set
 	m.active = shard.Set{}
 	for _, a := range m.own {
 		held = held.Union(&a.Slots)
 		if old == nil || a.Born <= old.Epoch {
-			kept = kept.Union(&a.Slots) // in charge of them all the time: a slot may have gone and come back
+			kept = kept.Union(&a.Slots) // held without interruption; a newer assignment may have regained a lost slot
 		}
 		switch a.Stage {
 		case view.Serving, view.Prepared:
@@ -112,12 +113,13 @@ func (m *Machine) adoptSlots(old *view.Configuration) {
 	if surplus := had.Minus(&kept); !surplus.IsEmpty() {
 		m.probe(ProbeSlotsDropped)
 		m.store.Drop(&surplus, m.dropper())
-		// Beats and pulls of this epoch wait for this step, and what was durable before it is gone with it.
+		// Heartbeats and pulls of this epoch wait until this step is durable, and by then the data of these slots is
+		// gone.
 		m.advertised.drop(&surplus)
 	}
 	m.store.Hold(&held)
 	if old == nil || len(old.Retirements) != len(m.configuration.Retirements) {
-		m.store.Forget(m.isRetired) // after a restart, too: their writes are on record
+		m.store.Forget(m.isRetired) // also after a restart, since their writes are still on disk
 	}
 	if old != nil && len(old.Retirements) != len(m.configuration.Retirements) {
 		m.markDirty()
@@ -131,13 +133,15 @@ func (m *Machine) adoptSlots(old *view.Configuration) {
 	}
 }
 
-// sameTransferRequirement tells whether a configuration knew a learner, and asked no later copy of it than now.
+// sameTransferRequirement reports whether old already had the learner a, with the same earliest valid epoch for its
+// full transfer.
 func sameTransferRequirement(old *view.Configuration, a *view.Assignment) bool {
 	was := old.Assignment(a.Replica)
 	return was != nil && was.Since == a.Since
 }
 
-// adoptStreams keeps what waits of the streams that go on. Of an ended life nothing is taken any more.
+// adoptStreams rebuilds the list of replication streams, and keeps the buffered writes of those that continue.
+// Streams of ended incarnations are dropped.
 func (m *Machine) adoptStreams() {
 	before := m.streams
 	m.streams = make([]stream, 0, len(m.configuration.Assignments))
@@ -164,16 +168,16 @@ func (m *Machine) adoptStreams() {
 	m.drain()
 }
 
-// reroute looks at every waiting call again. What waits here may have to go elsewhere, or may run now
-// that a write it waited for counts no more; what went to an ended life will not be answered.
+// reroute reconsiders every waiting call. A parked call may have to go to another node, or may run now because the
+// write it waited for no longer counts. A call forwarded to an ended incarnation will get no reply.
 func (m *Machine) reroute() {
 	m.readdress()
 	for _, c := range m.waiting.all() {
 		if !c.waits() {
-			continue // ended by one before it
+			continue // finished by an earlier iteration
 		}
 		if c.fromMember() && m.configuration.MemberOf(c.life) < 0 {
-			m.release(c) // nobody is left to tell, and it has not run
+			m.release(c) // the sender is gone, and the call has not run
 			continue
 		}
 		switch c.state {
@@ -185,27 +189,27 @@ func (m *Machine) reroute() {
 				m.failForwardsTo(life)
 			}
 		case callWatching:
-			if c.epoch != m.configuration.Epoch { // else the owners are the same
+			if c.epoch != m.configuration.Epoch { // otherwise the owners are unchanged
 				m.answer(c, result{status: wire.StatusMoved})
 			}
 		case callDeciding:
-			if !c.decided && c.contest == nil { // a queued one goes on when the lease ends
+			if !c.decided && c.contest == nil { // a queued call continues when the leader lease ends
 				m.route(c)
 			}
 		case callRunning, callConfirming:
 		}
 	}
-	m.confirmer.recheck = true // other owners may be asked now
+	m.confirmer.recheck = true // the set of replicas may have changed
 	m.waiting.pruneLists()
 }
 
-// readdress finds out whose the forwarded calls are by now: all of them, before any of them goes elsewhere.
+// readdress updates the shard of every forwarded call. It must finish before any call is forwarded again.
 func (m *Machine) readdress() {
 	for _, c := range m.waiting.all() {
 		switch {
 		case c.state != callForwarded:
 		case c.op == wire.OpGet && m.serves(c.slot):
-			m.route(c) // it is this node's own; the answer that is under way may come first
+			m.route(c) // this node is an owner now; the reply in flight may still win
 		case c.op.OnKey():
 			c.shard = m.configuration.Layout.Owner(c.slot)
 		case m.configuration.Shard(c.shard) == nil:

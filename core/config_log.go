@@ -16,28 +16,28 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// configLog is this node's part of the configuration log.
+// configLog is this node's replica of the configuration log (§18).
 type configLog struct {
 	*replicaState
 	imports *imports
 	logState
 }
 
-// logState ends with the membership of this node.
+// logState is the part of configLog that is discarded when the node leaves the cluster.
 type logState struct {
-	*consensus.Log // nil until this node belongs to a store
+	*consensus.Log // nil until this node belongs to a cluster
 	output         consensus.Output
-	committed      *view.Configuration // as of the entries that the log has handed out; the one in force may be newer. Nil: the log has no beginning yet
-	compactDue     bool                // the log asked for compaction
+	committed      *view.Configuration // as of the applied entries; the current configuration may be newer; nil before the first snapshot
+	compactDue     bool                // the log has requested compaction
 
-	awaited    bool          // the log waits for something from this life
-	nextReport time.Duration // when it may be reported again
-	proposer   int           // member that was asked last to propose something
-	nextUnseat time.Duration // when the log may be told again who lost its vote
+	awaited    bool          // the configuration is waiting for a report from this node
+	nextReport time.Duration // earliest time of the next report
+	proposer   int           // the member last asked to propose an entry
+	nextUnseat time.Duration // earliest time of the next Unseat proposal
 }
 
-// open makes this node's part of the configuration log: from the records of an earlier boot, as one
-// of the founders, or as one who waits to be told the state.
+// open creates the log: from the records of an earlier boot, as one of the initial members, or empty, to wait for a
+// snapshot.
 func (l *configLog) open(founders []view.Founder, records []consensus.Record) error {
 	config := consensus.Config{
 		Self: consensus.ID(l.identity.Life), Random: rand.New(rand.NewPCG(l.random.Uint64(), l.random.Uint64())),
@@ -61,7 +61,7 @@ func (l *configLog) open(founders []view.Founder, records []consensus.Record) er
 	return nil
 }
 
-// begin is open without records, which cannot fail.
+// begin calls open without records, which cannot fail.
 func (l *configLog) begin(founders []view.Founder) {
 	if err := l.open(founders, nil); err != nil {
 		panic(err)
@@ -69,7 +69,7 @@ func (l *configLog) begin(founders []view.Founder) {
 	l.Tick(l.mono)
 }
 
-// receiveRaft takes a message of the configuration log.
+// receiveRaft handles a Raft message.
 func (m *Machine) receiveRaft(from view.LifeID, r *wire.Raft) {
 	switch m.raft.Step(consensus.ID(from), r.Payload) {
 	case consensus.Rollback:
@@ -80,8 +80,8 @@ func (m *Machine) receiveRaft(from view.LifeID, r *wire.Raft) {
 	}
 }
 
-// runLog carries out what the configuration log wants done, and what the entries it has committed lead
-// to. Its messages wait for all records of the step: see package consensus.
+// runLog processes the output of the configuration log and applies committed entries. Raft messages wait for all
+// records of the step; see package consensus.
 func (m *Machine) runLog() {
 	if m.raft.Log == nil || m.readOnly {
 		return
@@ -111,7 +111,7 @@ func (m *Machine) runLog() {
 		}
 		m.applyEntries(out.Committed)
 		if m.raft.Log == nil {
-			return // this life is over
+			return // the incarnation has ended
 		}
 		m.raft.compactDue = out.Compact
 		if m.raft.Leading() && len(out.Committed) > 0 {
@@ -120,9 +120,9 @@ func (m *Machine) runLog() {
 	}
 }
 
-// compact replaces the older part of the log by the configuration as of the rest if the log asked for that, in a
-// step before this one: so no message leaves before a record of its step, whatever that tells. It never waits for the
-// log to catch up with the configuration in force: that may wait for a follower that needs the shorter log.
+// compact replaces the older part of the log with a snapshot, if the log requested that in an earlier step. Deferring
+// it ensures that no message is sent before any record of its own step is durable. compact never waits for the log to
+// catch up with the current configuration, since that may depend on a follower that needs the snapshot.
 func (l *configLog) compact() {
 	if !l.compactDue || l.committed == nil {
 		return
@@ -137,8 +137,8 @@ func (l *configLog) compact() {
 	l.persist(l.output.Records)
 }
 
-// applyEntries applies committed entries. Only what they lead to together is put in force, if nothing newer was handed
-// by a peer: nothing is served, or written, by a configuration that has gone by.
+// applyEntries applies committed entries. It adopts only the final result, and only if no peer has sent a newer
+// configuration, so that the node never serves or writes under an outdated one.
 func (m *Machine) applyEntries(entries []consensus.Entry) {
 	if m.raft.committed == nil {
 		return
@@ -157,7 +157,7 @@ func (m *Machine) applyEntries(entries []consensus.Entry) {
 	}
 }
 
-// adoptEncoded adopts a configuration that was told, if it is newer.
+// adoptEncoded adopts a configuration received from a peer, if it is newer.
 func (m *Machine) adoptEncoded(encoded []byte) {
 	if m.knows(encoded) {
 		return
@@ -167,13 +167,13 @@ func (m *Machine) adoptEncoded(encoded []byte) {
 	}
 }
 
-// adoptReceived adopts a newer configuration that did not come as entries.
+// adoptReceived adopts a newer configuration that arrived whole, not as log entries.
 func (m *Machine) adoptReceived(next *view.Configuration) {
 	m.administration.noteProgress(next, true)
 	m.adopt(next)
 }
 
-// readConfiguration is nil if there is none of this store.
+// readConfiguration decodes a configuration. It returns nil if the data is malformed or belongs to another cluster.
 func (m *Machine) readConfiguration(encoded []byte) *view.Configuration {
 	r := codec.NewReader(encoded)
 	c := view.ReadConfiguration(&r)
@@ -184,15 +184,15 @@ func (m *Machine) readConfiguration(encoded []byte) *view.Configuration {
 	return c
 }
 
-// inForce tells whether a configuration of this store is the one in force.
+// inForce reports whether encoded is the current configuration.
 func (m *Machine) inForce(encoded []byte) bool {
 	r := codec.NewReader(encoded)
 	cluster, index := view.ReadHeading(&r)
 	return cluster == m.configuration.Cluster && index == m.configuration.Index
 }
 
-// knows tells whether a configuration of this store is no newer than the one in force, or than the one that says that
-// this node was deleted: most that are handed are not, and need not be read.
+// knows reports whether encoded belongs to this cluster and is no newer than the current configuration, or than the
+// one that deleted this node. That is true of most received configurations, which then need no decoding.
 func (m *Machine) knows(encoded []byte) bool {
 	r := codec.NewReader(encoded)
 	cluster, index := view.ReadHeading(&r)
@@ -202,14 +202,14 @@ func (m *Machine) knows(encoded []byte) bool {
 	return cluster == m.configuration.Cluster && index <= m.configuration.Index
 }
 
-// propose hands an entry to the leader of the log; false: surely not.
+// propose sends an entry to the Raft leader. If it returns false, the entry was certainly not proposed.
 func (l *configLog) propose(entry view.Entry) bool {
 	l.scratch = view.AppendEntry(l.scratch[:0], entry)
 	return l.Propose(bytes.Clone(l.scratch))
 }
 
-// reconcile lets the members of the log follow those of the store, if this node leads it. A member that is to
-// leave the store leaves the log first: see view.Unseat.
+// reconcile aligns the Raft membership with the cluster's members, if this node is the leader. A leaving member
+// leaves the Raft group first; see view.Unseat.
 func (l *configLog) reconcile() {
 	if !l.Leading() {
 		return
@@ -238,8 +238,8 @@ func (l *configLog) reconcile() {
 	}
 }
 
-// restores tells whether a member has keys from a backup that are not in the store yet, or may have, as it has said nothing of
-// that so far: it does not leave before they are.
+// restores reports whether a member is still importing a backup, or has not said yet whether it is. A member does not
+// leave before its imports are done.
 func (l *configLog) restores(life view.LifeID) bool {
 	i := l.configuration.MemberOf(life)
 	if i == l.self {
@@ -248,10 +248,9 @@ func (l *configLog) restores(life view.LifeID) bool {
 	return l.peers[i].mayRestore(l.detector.Up(i))
 }
 
-// majority tells whether a majority of the voters seems to be up, or as many as can do without one, and
-// says who is missing.
+// majority reports whether enough voters appear to be up to commit an entry, and describes the missing voters.
 func (l *configLog) majority() (up bool, missing string) {
-	var dead, away []string // who lost their memory, if those are too many; and all others
+	var dead, away []string // dead: voters with data loss, if there are too many; away: all other missing voters
 	seen := func(id consensus.ID) bool {
 		i := l.configuration.MemberOf(view.LifeID(id))
 		return i >= 0 && l.detector.Up(i) && !l.peers[i].full
@@ -284,8 +283,8 @@ func (l *configLog) majority() (up bool, missing string) {
 	return len(status.Voters) == 0 || l.Decides(seen), missing
 }
 
-// report tells the log what it waits for from this life. What it tells is durable before another node
-// learns of it: the proposal waits like everything else.
+// report proposes the report that the configuration is waiting for, if any. Like every message, the proposal is held
+// until the facts in it are durable.
 func (l *configLog) report(finishesWrites bool) {
 	l.nextReport = l.mono + l.config.HeartbeatInterval/8
 	have := l.store.Have()
@@ -306,12 +305,12 @@ func (l *configLog) report(finishesWrites bool) {
 	}
 	r.Have = have.Clone()
 	l.nextReport = l.mono + l.config.HeartbeatInterval/2
-	if !l.propose(r) && !l.Leading() { // a leader is only waiting for the members to change
+	if !l.propose(r) && !l.Leading() { // a leader is only waiting for a membership change
 		l.proposeViaPeer(r)
 	}
 }
 
-// proposeViaPeer hands an entry to one of the members that are up, another one each time.
+// proposeViaPeer asks a member that is up to propose the entry, choosing a different member each time.
 func (l *configLog) proposeViaPeer(entry view.Entry) {
 	members := l.configuration.Members
 	for range members {
@@ -324,7 +323,7 @@ func (l *configLog) proposeViaPeer(entry view.Entry) {
 	}
 }
 
-// receivePropose proposes an entry for a member.
+// receivePropose proposes an entry on behalf of a member.
 func (l *configLog) receivePropose(p *wire.Propose) {
 	r := codec.NewReader(p.Entry)
 	view.ReadEntry(&r)
@@ -335,8 +334,9 @@ func (l *configLog) receivePropose(p *wire.Propose) {
 	l.Propose(p.Entry)
 }
 
-// hasVote tells whether the majority that decides can do without another voter as soon as this node is there: it votes, and no life that is
-// gone does. Where enough others vote, it need not. One of two has to know that they are two for good, or it could not decide alone.
+// hasVote reports whether this node's presence lets the log tolerate the loss of another voter: this node votes, and
+// no ended incarnation does. It need not vote if enough others do. With two voters, it must know that the last change
+// of voters is complete, or it could not decide alone.
 func (l *configLog) hasVote() bool {
 	status := l.Status()
 	voters := status.Voters
@@ -348,8 +348,8 @@ func (l *configLog) hasVote() bool {
 	return !gone && (leaving || len(voters) >= consensus.MaxVoters || slices.Contains(voters, consensus.ID(l.identity.Life)))
 }
 
-// markEndedDead tells the log who is over: it need not wait for their votes. That is safe even if one of
-// them still runs and does not know: see package consensus.
+// markEndedDead reports ended incarnations to the log, so that it does not wait for their votes. That is safe even if
+// one of them is still running; see package consensus.
 func (l *configLog) markEndedDead() {
 	if l.Log == nil {
 		return
@@ -359,7 +359,7 @@ func (l *configLog) markEndedDead() {
 	}
 }
 
-// persist puts the records of the configuration log on record.
+// persist adds the records of the configuration log to this Step's records.
 func (l *configLog) persist(records []consensus.Record) {
 	for _, r := range records {
 		l.record(recordLog, r.Key, r.Value)

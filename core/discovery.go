@@ -11,53 +11,55 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// discovery are whom this node asks for its store, or for news of it, beside the members that it knows.
+// discovery tracks the addresses, besides the known members, that this node contacts to find its cluster or to spread
+// news of it.
 type discovery struct {
 	*env
 	*journal
 	*placement
 
-	challenge uint64 // of the last question to the members
-	reached   bool   // a member of the store has been heard of since this boot
+	challenge uint64 // challenge of the Hello messages that greeting returns
+	reached   bool   // a member of the cluster has been heard from since this boot
 	wasAway   bool   // this node has restarted or was paused, and has not greeted the members since
 
-	nextRegular time.Duration // heartbeat, while this node stops
+	nextRegular time.Duration // next regular heartbeat during a shutdown
 
-	joinTargets []string // members of the store that this node is to join
-	callers     []string // who called while this node belongs to no store, the latest one last
+	joinTargets []string // members of the cluster that this node is joining
+	callers     []string // senders of a Hello while this node has no cluster, most recent last
 
 	foreignPeers  []foreignPeer
-	formerMembers []formerMember // members of before, which may not know
-	nextSearch    time.Duration  // when one of them may be asked
+	formerMembers []formerMember // removed members that may not know of their removal
+	nextSearch    time.Duration  // earliest time of the next Hello to them
 }
 
-// A node that was away may return when none of the members that it knew is left. It takes nothing from the new
-// ones, and cannot ask them. So they look for it, at the addresses of silent members and of former members, and
-// hand it the configuration.
+// A node may return after all the members it knew have been replaced. It drops messages from the new members and does
+// not know their addresses. So the members look for it, at the addresses of silent and former members, and send it
+// the configuration (§18).
 
 const (
-	// searchEvery is how many heartbeat intervals lie between two questions to former members: most are gone for good, and a
-	// shell is to forget their connections in between.
+	// searchEvery is the number of heartbeat intervals between Hello messages to former members. Most are gone
+	// permanently, and the shell should be able to close their connections in between.
 	searchEvery = 16
-	// eagerSearches is how many questions an address gets at that pace. After them each pause is twice the one before,
+	// eagerSearches is the number of Hello messages that an address gets at that interval. After that the interval
+	// doubles each time.
 	eagerSearches = 8
-	// up to so many times the first one.
+	// maxSearchBackoff caps the interval, as a multiple of the initial one.
 	maxSearchBackoff = 128
 )
 
-// formerMember is the address of a member of before.
+// formerMember is the address of a removed member.
 type formerMember struct {
 	address string
-	rounds  int // of the search since it was noted
+	rounds  int // search rounds since it was added
 }
 
-// isDue tells whether it is asked in this round. The search has no end: a node may return after any time.
+// isDue reports whether f gets a Hello in this round. The search never ends, because a node may return at any time.
 func (f *formerMember) isDue() bool {
 	late := f.rounds - eagerSearches
 	return late <= 0 || late&(late-1) == 0 || late%maxSearchBackoff == 0
 }
 
-// noteFormer notes addresses that may have a node which takes itself for a member of the store and is none any more.
+// noteFormer adds addresses at which a removed node may still believe that it is a member.
 func (d *discovery) noteFormer(addresses ...string) {
 	for _, address := range addresses {
 		if address != d.identity.Address && d.configuration.MemberAt(address) < 0 {
@@ -68,7 +70,8 @@ func (d *discovery) noteFormer(addresses ...string) {
 	d.formerMembers = slices.Delete(d.formerMembers, 0, max(0, len(d.formerMembers)-d.config.Limits.Formers))
 }
 
-// search asks the former members ever more seldom who they are, each until it has said that it knows.
+// search sends Hello to the former members, with exponential backoff, until each confirms that it is no longer a
+// member.
 func (d *discovery) search() {
 	if d.mono < d.nextSearch {
 		return
@@ -87,13 +90,13 @@ func (d *discovery) deferSearch() {
 	d.nextSearch = d.mono + searchEvery*d.config.HeartbeatInterval
 }
 
-// endSearch ends the search at an address.
+// endSearch stops searching at an address.
 func (d *discovery) endSearch(address string) {
 	d.formerMembers = slices.DeleteFunc(d.formerMembers, func(f formerMember) bool { return f.address == address })
 }
 
-// updatePeer hands the configuration to a peer that has answered with an older one of this store, or with none (epoch 0) though
-// it founded the store.
+// updatePeer sends the configuration to a peer that responded with an older one of this cluster, or with none (epoch
+// 0) although it is a member.
 func (m *Machine) updatePeer(address string, life view.LifeID, epoch uint64) {
 	member := m.configuration.MemberOf(life)
 	switch {
@@ -106,16 +109,16 @@ func (m *Machine) updatePeer(address string, life view.LifeID, epoch uint64) {
 	}
 }
 
-// sendRemoval hands the configuration to a life that is no member any more.
+// sendRemoval sends the configuration to an incarnation that is no longer a member.
 func (d *discovery) sendRemoval(address string, life view.LifeID) {
 	d.sendAs(d.configuration, address, life, d.latest(), &wire.Configuration{Encoded: d.encoded})
 }
 
-// A founder that lost its memory may belong to a store of which its VIEW names no member that remembers. A later
-// member greets it, as it misses the founder. So a node that belongs to no store asks every caller back, or it
-// would help to found a second store.
+// An initial member that has lost its data may belong to a cluster in which no node of its VIEW has survived. A
+// member that joined later still sends it Hello, because it sees it as down. So a node without a cluster sends Hello
+// back to every caller. Otherwise it could help to bootstrap a second cluster.
 
-// noteCaller notes who called, to ask it with the next round unless VIEW names it.
+// noteCaller remembers the sender of a Hello, so that the next round greets it even if VIEW omits it.
 func (d *discovery) noteCaller(address string) {
 	if !d.stage.searches() {
 		return
@@ -124,8 +127,8 @@ func (d *discovery) noteCaller(address string) {
 	d.callers = slices.Delete(d.callers, 0, max(0, len(d.callers)-d.config.Limits.Callers))
 }
 
-// isRegularHeartbeat tells whether this heartbeat is one at the usual pace. A node that stops beats faster,
-// for its handover alone: it greets, and asks for what it has missed, no more often than before.
+// isRegularHeartbeat reports whether this heartbeat falls on the normal schedule. A node that is shutting down sends
+// heartbeats more often, but only for its handover: greetings and catch-up requests keep their normal rate.
 func (d *discovery) isRegularHeartbeat() bool {
 	if d.stopping && !d.wasAway && d.mono < d.nextRegular {
 		return false
@@ -134,9 +137,10 @@ func (d *discovery) isRegularHeartbeat() bool {
 	return true
 }
 
-// greetSilent asks the members that are not heard who they are: this life may be one that they do not listen
-// to any more, and nobody else would tell it. One that has heard of nobody in its store asks all of VIEW: see wrongCluster.
-// A node that was away asks all members at once: if it was deleted meanwhile, it must learn that while its first writes still wait.
+// greetSilent sends Hello to the members that are down. They may be ignoring this incarnation because it was removed,
+// and it has no other way to find out. A node that has heard from no member greets all of VIEW; see wrongCluster.
+// After a restart or pause the node greets all members at once: if it was deleted meanwhile, it must learn that while
+// its first writes are still waiting.
 func (d *discovery) greetSilent() {
 	hello := d.greeting()
 	alone := !d.reached
@@ -145,7 +149,7 @@ func (d *discovery) greetSilent() {
 			continue
 		}
 		if d.detector.Up(i) {
-			alone = false // or nobody knows yet
+			alone = false // up, or not yet suspected
 		}
 		if !d.detector.Up(i) || d.peers[i].unverified || d.wasAway {
 			d.sendTo(d.addressOf(i), 0, d.adoptedAt, hello)
@@ -163,8 +167,8 @@ func (d *discovery) greetSilent() {
 	}
 }
 
-// greeting asks a member of a store who it is. Its challenge is the same all the time: nobody is counted as a founder by
-// the answer.
+// greeting returns the Hello used outside bootstrap. The challenge can stay constant, because responses to it never
+// make a node an initial member.
 func (d *discovery) greeting() *wire.Hello {
 	if d.challenge == 0 {
 		d.challenge = d.random.Uint64() | 1
@@ -172,8 +176,8 @@ func (d *discovery) greeting() *wire.Hello {
 	return &wire.Hello{Address: d.identity.Address, Challenge: d.challenge, View: d.config.View, ShardCount: d.config.ShardCount}
 }
 
-// notifyRemoved tells the lives that are members no more: nobody else will speak to them. Those that do not hear it now are
-// looked for.
+// notifyRemoved sends the configuration to the incarnations that it removes, since they get no other messages from
+// now on. It also adds them to the search, in case this message is lost.
 func (d *discovery) notifyRemoved(old *view.Configuration) {
 	if old == nil {
 		d.deferSearch()
@@ -193,9 +197,10 @@ func (d *discovery) notifyRemoved(old *view.Configuration) {
 	}
 }
 
-// addJoinTargets has all members of the store that this life is to join asked, whoever its VIEW names, so that each hears that
-// the life before it is over: where half of the voters forgot, the log goes on once all others know. The life that runs at an
-// address can vouch for that at any time, since one life follows the other there.
+// addJoinTargets makes this node contact all members of the cluster that it is joining, whatever VIEW says, so that
+// each learns that the previous incarnation has ended. If half of the voters have lost their data, the log continues
+// only once all others know that. The current incarnation at an address can always attest to this, since incarnations
+// at one address never overlap.
 func (d *discovery) addJoinTargets(c *view.Configuration) {
 	for _, address := range addressesOf(c) {
 		if !slices.Contains(d.joinTargets, address) {
@@ -204,25 +209,25 @@ func (d *discovery) addJoinTargets(c *view.Configuration) {
 	}
 }
 
-// A node may be started with the records of another store than that of its peers. Nothing of them mixes, since every
-// message names its store; but nobody would tell the operator. So a node that cannot reach its own store asks its
-// peers who they are.
+// A node may be started with the records of a different cluster than its peers. No data gets mixed, since every
+// message names its cluster, but the operator would not be told. So a node that cannot reach its own cluster asks its
+// peers which cluster they belong to.
 
-// foreignPeer is a peer that has answered as a member of another store.
+// foreignPeer is a peer that responded as a member of another cluster.
 type foreignPeer struct {
 	address string
 	cluster token.ClusterID
-	claims  bool // that store has a member at the address of this node
+	claims  bool // that cluster has a member at this node's address
 }
 
-// receiveGreeting takes the answer of a peer that was asked who it is.
+// receiveGreeting handles the response to a greeting.
 func (m *Machine) receiveGreeting(message *wire.Message, w *wire.Welcome) {
 	switch {
 	case w.Challenge != m.discovery.challenge || message.From == m.identity.Life:
 	case !w.Formed:
 		m.discovery.forgetForeignPeer(w.Address)
 		if m.configuration.HasEnded(message.From) && !slices.ContainsFunc(w.View, m.isUpAt) {
-			m.discovery.sendRemoval(w.Address, message.From) // it asks nobody who could tell it that it was deleted
+			m.discovery.sendRemoval(w.Address, message.From) // no node in its VIEW could inform it of its deletion
 			return
 		}
 		m.updatePeer(w.Address, message.From, 0)
@@ -236,15 +241,15 @@ func (m *Machine) receiveGreeting(message *wire.Message, w *wire.Welcome) {
 			m.updatePeer(w.Address, message.From, message.Epoch)
 		}
 	case m.discovery.reached && m.configuration.MemberAt(w.Address) < 0:
-		m.discovery.endSearch(w.Address) // a former member, which belongs elsewhere by now
-	case !m.discovery.reached && m.isUpAt(w.Address): // the members of the own store have had no time to answer yet
+		m.discovery.endSearch(w.Address) // a former member that has joined another cluster
+	case !m.discovery.reached && m.isUpAt(w.Address): // the members of this cluster have not had time to respond yet
 	default:
 		m.learnOfCluster(message, w)
 	}
 }
 
-// noteForeignPeer notes a peer of another store, if it is one of those that this node asks. The operator is told,
-// whichever side is wrong.
+// noteForeignPeer records a peer of another cluster, if its address is a member or in VIEW. It raises an alarm,
+// whichever side is misconfigured.
 func (d *discovery) noteForeignPeer(address string, c *view.Configuration) {
 	met := foreignPeer{address, c.Cluster, c.MemberAt(d.identity.Address) >= 0}
 	asked := d.configuration.MemberAt(address) >= 0 || slices.Contains(d.config.View, address)
@@ -266,7 +271,7 @@ func (d *discovery) noteForeignPeer(address string, c *view.Configuration) {
 	}
 }
 
-// noteReached notes that a member of this node's store is there.
+// noteReached records that a member of this node's cluster has been heard from.
 func (d *discovery) noteReached(address string) {
 	if d.wrongCluster() != "" {
 		d.log("%s belongs to store %016x as this node does, which serves again", address, uint64(d.configuration.Cluster))
@@ -275,15 +280,15 @@ func (d *discovery) noteReached(address string) {
 	d.forgetForeignPeer(address)
 }
 
-// forgetForeignPeer forgets that a peer belonged to another store.
+// forgetForeignPeer removes an address from the foreign peers.
 func (d *discovery) forgetForeignPeer(address string) {
 	d.foreignPeers = slices.DeleteFunc(d.foreignPeers, func(s foreignPeer) bool { return s.address == address })
 }
 
-// wrongCluster says in a sentence that the records of this node are those of another store than its peers', "" if they do
-// not seem to be. A node that has heard of its own store since this boot knows better, whoever else answers, and so does
-// one that is all of its store. Else the word of one peer will do whose store has a member at this very address; or it
-// takes most of VIEW, so that a stray address in it cannot stop a node that is cut off.
+// wrongCluster returns a message if this node's records appear to belong to a different cluster than its peers, and
+// "" otherwise. It returns "" if the node has heard from its own cluster since this boot, or is its only member.
+// Otherwise one foreign peer suffices if its cluster has a member at this node's address. Without that, most of VIEW
+// must be foreign, so that one stray address cannot stop a partitioned node.
 func (d *discovery) wrongCluster() string {
 	if len(d.foreignPeers) == 0 || d.reached || len(d.configuration.Members) == 1 {
 		return ""
@@ -305,7 +310,7 @@ func (d *discovery) wrongCluster() string {
 		d.identity.Address, uint64(d.configuration.Cluster), d.describeForeignPeers(other), uint64(other))
 }
 
-// describeForeignPeers names the peers of another store.
+// describeForeignPeers lists the peers of a cluster, followed by "is" or "are".
 func (d *discovery) describeForeignPeers(cluster token.ClusterID) string {
 	var addresses []string
 	for _, s := range d.foreignPeers {

@@ -10,11 +10,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A node whose disk is full, or hangs, is read-only. It answers reads, sends heartbeats, and forwards writes, for
-// which it reserves numbers once in a million. What it misses meanwhile reaches it afterwards, as after any gap.
-// It takes no part in the configuration log: the others elect another leader.
+// A node whose disk is full or hangs is read-only (§3). It serves reads, sends heartbeats and forwards writes, for
+// which it reserves counters a million at a time. It catches up afterwards, as after any gap. It takes no part in the
+// configuration log, so the others elect another leader.
 
-// checkDisk makes this node read-only while its disk is full, or hangs. The others are told at once.
+// checkDisk makes this node read-only while its disk is full or hangs. A change triggers a heartbeat at once.
 func (m *Machine) checkDisk(full bool) {
 	m.hangs = m.disk.hangs(m.position, m.durable, m.mono, m.config.SuspectAfter)
 	if full = full || m.hangs; full == m.readOnly {
@@ -27,24 +27,24 @@ func (m *Machine) checkDisk(full bool) {
 	}
 	if full {
 		m.probe(ProbeFull)
-		m.transfers.abortAll() // there is nowhere to put what they bring
+		m.transfers.abortAll() // their data could not be persisted
 	}
 }
 
-// needsDisk tells whether there is no use for a message at a read-only node: all that it could lead to is a
-// change of durable state. It is lost then, like any message may be.
+// needsDisk reports whether a message is useless to a read-only node, because it could only change durable state.
+// Such a message is dropped, as the network may drop any message.
 func (m *Machine) needsDisk(body wire.Body) bool {
 	switch body.(type) {
 	case *wire.Heartbeat, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice, *wire.Release, *wire.NotUnderstood:
 		return false
 	case *wire.Hello:
-		return m.newborn // the answer would name a life that is not on record
+		return m.newborn // the response would name an incarnation that is not persisted
 	default:
 		return true
 	}
 }
 
-// needsMemory tells whether a message brings values. A deletion takes the place of a value.
+// needsMemory reports whether a message carries values. Deletions do not count, since they replace values.
 func needsMemory(body wire.Body) bool {
 	var versions []store.Version
 	switch body := body.(type) {
@@ -56,7 +56,8 @@ func needsMemory(body wire.Body) bool {
 	return slices.ContainsFunc(versions, func(v store.Version) bool { return !v.Deleted })
 }
 
-// noteDropped takes a message as a sign of life only. What the sender asks of this node's holdings, it is told: that leaves no record.
+// noteDropped treats a dropped message as evidence that its sender is up. It still responds to a request for a
+// durability report, which needs no record.
 func (m *Machine) noteDropped(message *wire.Message) {
 	if m.configuration == nil || message.Cluster != m.configuration.Cluster || message.To != m.identity.Life {
 		return
@@ -69,7 +70,7 @@ func (m *Machine) noteDropped(message *wire.Message) {
 	}
 }
 
-// noteFull notes what a member says of its disk.
+// noteFull records whether a member's disk is full.
 func (m *Machine) noteFull(from int, full bool) {
 	p := &m.peers[from]
 	if full == p.full {
@@ -83,8 +84,8 @@ func (m *Machine) noteFull(from int, full bool) {
 	}
 }
 
-// forwardFull is route for a write at a read-only node: to another owner. If that one says that the key has moved, only a newer configuration
-// tells where, and there is nowhere to put it.
+// forwardFull routes a write at a read-only node to another owner. If that owner replies that the key has moved, the
+// write is rejected: finding the new owner takes a newer configuration, which this node cannot persist.
 func (m *Machine) forwardFull(c *call) {
 	switch {
 	case c.fromMember():
@@ -96,13 +97,14 @@ func (m *Machine) forwardFull(c *call) {
 	}
 }
 
-// refuseFull answers a write of an own client that nobody can write down. member is one who could otherwise.
+// refuseFull rejects a local client's write that no owner can persist. member is the full node to name in the
+// message.
 func (m *Machine) refuseFull(c *call, member int) {
 	m.probe(ProbeFullRefused)
 	m.answer(c, result{status: wire.StatusFull, reason: m.describeFull(member) + "; nothing was written. Writes go on by themselves once there is room"})
 }
 
-// refuseValue answers a PUT for which there is no memory.
+// refuseValue rejects a PUT for lack of memory.
 func (m *Machine) refuseValue(c *call) {
 	reason := m.describeFull(m.self) + "; nothing was written. Reading and deleting go on: delete keys, or give the nodes of the shard more memory"
 	if address, why := m.collector.delay(); address != "" {
@@ -111,8 +113,8 @@ func (m *Machine) refuseValue(c *call) {
 	m.answer(c, result{status: wire.StatusFull, reason: reason})
 }
 
-// describeFull says whose disk is full, or memory, which only the own node is known by. A node without a store has no other
-// member to speak of.
+// describeFull returns a message that a member's disk is full or hangs. Only for this node can the cause be memory. A
+// node without a cluster always describes itself.
 func (pl *placement) describeFull(member int) string {
 	address, what, state := pl.config.Address, "disk", "is full"
 	if pl.configuration != nil {
@@ -129,7 +131,7 @@ func (pl *placement) describeFull(member int) string {
 	return fmt.Sprintf("The %s of %s %s", what, address, state)
 }
 
-// describeFullMembers names the members that have no room, "" if all have.
+// describeFullMembers describes all members with a full disk. It returns "" if there are none.
 func (pl *placement) describeFullMembers() string {
 	var full []string
 	for i := range pl.configuration.Members {
@@ -140,14 +142,14 @@ func (pl *placement) describeFullMembers() string {
 	return strings.Join(full, ". ")
 }
 
-// diskWatch is how the disk gets on with what it was given.
+// diskWatch detects a disk that has stopped making progress.
 type diskWatch struct {
-	durable Position      // the last time
-	since   time.Duration // when it last made something durable, or got something to do; zero: nothing is to be done
+	durable Position      // the last durable position seen
+	since   time.Duration // time of the last progress, or when the work began; zero if idle
 }
 
-// hangs tells whether nothing has become durable for a while, although something is to. Answers that wait for the disk wait on; all
-// others are better served elsewhere.
+// hangs reports whether records are pending and none has become durable within timeout. Responses that already wait
+// for the disk keep waiting; new writes are better served by other nodes.
 func (d *diskWatch) hangs(position, durable Position, now, timeout time.Duration) bool {
 	if durable > d.durable || d.since == 0 {
 		d.durable, d.since = durable, now

@@ -11,9 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestNoRecordsWhileFull lets everything happen to nodes that have no room from time to time: requests of all kinds,
-// messages that are lost or come late, members that come, go, and lose their memory. That a node without room makes
-// no record is checked in every step of a cluster; here, that it serves again afterwards.
+// TestNoRecordsWhileFull fills disks at random, amid requests of all kinds, lost and late messages, membership
+// changes and data loss. cluster.step checks that a full node writes no records. This test also checks that the node
+// serves again afterwards.
 func TestNoRecordsWhileFull(t *testing.T) {
 	full, refused := 0, 0
 	rapid.Check(t, func(rt *rapid.T) {
@@ -82,7 +82,7 @@ func TestNoRecordsWhileFull(t *testing.T) {
 		for _, name := range c.names {
 			c.nodes[name].full = true
 		}
-		c.advance(3 * time.Second) // they tell each other
+		c.advance(3 * time.Second) // let the heartbeats report the full disks
 		var puts []core.RequestID
 		for _, name := range c.names {
 			puts = append(puts, c.put(name, "a", "1", ""))
@@ -99,7 +99,7 @@ func TestNoRecordsWhileFull(t *testing.T) {
 	}
 }
 
-// A node has one administrative request decided at a time. The next one must not keep it awake meanwhile.
+// A node proposes one administrative request at a time. A second, queued request must not cause busy wake-ups.
 func TestSecondAdministratorLetsTheNodeSleep(t *testing.T) {
 	c := newCluster(t, 3, 1, nil)
 	c.advance(5 * time.Second)

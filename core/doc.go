@@ -1,65 +1,95 @@
-// Package core is a whole node as a pure state machine: forming, serving, replication, catch-up and failure detection, without IO,
-// clock, goroutine or ambient randomness. A shell feeds it inputs and carries out its outputs. Package httpnode does so with real
-// clocks and connections, the simulator with simulated ones.
+// Package core implements a node as a pure state machine: bootstrap, serving, replication, catch-up and failure detection,
+// without IO, clocks, goroutines or ambient randomness. A shell feeds the machine inputs and carries out its outputs.
+// Package httpnode is the shell for real clocks and connections; the simulator is the shell for simulated ones.
 //
 // # Driving a machine
 //
-// A shell calls Step with one input after the other, and does after each call what the output says:
+// A shell calls Step with one input at a time, and acts on the output after each call:
 //
-//	machine, err := core.New(config, records, position) // what the disk had
+//	machine, err := core.New(config, records, position) // read from the disk
 //	for input := range inputs {
 //		input.Wall, input.Mono, input.Durable = now, monotonic, durable
 //		machine.Step(input, &output)
 //		if output.Forget {
-//			// all earlier records are void
+//			// Discard all earlier records.
 //		}
-//		// Write output.Records as one unit; when it is durable, Durable is output.Position.
-//		// Hold back each of output.Sends and output.Replies until Durable reaches its After.
-//		// Feed an InputWake at output.WakeAt, and whenever Durable has grown.
+//		// Write output.Records atomically. Once they are durable, Durable is output.Position.
+//		// Hold each of output.Sends and output.Replies until Durable reaches its After.
+//		// Feed an InputWake at output.WakeAt, and whenever Durable advances.
 //	}
 //
-// Time passes only by inputs. Everything else that a shell must know is said beside the fields of Input and Output. The example drives a
-// machine in this way.
+// Time passes only through inputs. The fields of Input and Output document the rest of the contract, and the example
+// shows a minimal shell.
 //
 // # Reading order
 //
-// Four shared parts hold what all others need: env, journal, place and contents. The parts that act, like lease or
-// copier, each keep their own state, and see only what Machine.reset hands to them. Machine routes calls and messages.
+// Four types hold the shared state: env, journal, placement and replicaState. Components such as lease and
+// transferManager keep their own state, and see only what Machine.reset gives them. Machine routes calls and messages.
+// Section numbers such as §8 refer to SPEC.md.
 //
-//	api.go, inspect.go            Config, Input and Output, Request and Response; getters, Figures, WaitsFor
-//	limits.go                     every bound of what a node remembers, or does in one step
-//	machine.go, tick.go           the parts and Step; timers, heartbeats sent, silent members, a disk that was rolled back
-//	env.go, journal.go            the process and the current input; the records of a step, and their schema
-//	place.go, peer.go             the configuration in force and the own slots; what is known of another member
-//	contents.go                   what a node holds, and the durable part that it may claim to hold
-//	serve.go                      a request: tokens, route, dependencies, the new version, no value at the memory limit.
-//	                              wake runs a waiting GET once its write has come
-//	call.go, waiting.go           the answer and its token, time-outs, too many waiting calls; where calls are stored
-//	forward.go, dedup.go          forwards to an owner, retries, proxied reads, "outcome unknown"; at most one execution
-//	pause.go                      a forwarded write that is late, or that its client gave up, is not made; a paused node
-//	confirm.go                    answers that wait for replicas (w=majority, w=all)
-//	conditional.go, lease.go      what follows from a condition (wire/condition.go compares); who is leaseholder, and how an owner votes
-//	leaseholder.go, handover.go   winning and renewing the lease, counting votes; passing it to the next owner
-//	contest.go                    turns for the clients of a key on which many conditions fail
-//	errand.go, change.go          requests that a node makes itself; a wire.Write of one key, its repetition, earlier releases
-//	step.go, receipt.go           an owner changes a key, a counter or a set, or takes a lease; the first answer to an id
-//	joint.go, decision.go         a write of several keys at the node that was asked; its decision, locks and end at the owners
-//	pending.go, recover.go        readers that meet an intent; intents and decisions that stay open
-//	listing.go, changes.go        one shard's keys for a page, "moved" after a reshard; its changes for subscribers
-//	receive.go, stream.go         messages by kind, heartbeats received, notices; replication in batches, gaps, their order
-//	transfer.go, install.go       asking for a copy and answering a pull; installing it, full copies and their pace
-//	expire.go                     when a key with a ttl becomes a tombstone
-//	collect.go, holdings.go       the watermark that drops tombstones (--keep-deletions); what members report for it
-//	clocks.go                     a wrong or skewed wall clock: by which time a node goes, and the warning
-//	forming.go, join.go           founding a store, why a node does not serve; joining, being deleted, starting a new life
-//	contacts.go                   how a node that was away, deleted, or given the disk of another store hears of that
-//	configlog.go, adopt.go        running Raft, proposals, compaction; a new configuration takes effect, and reroutes calls
-//	administration.go, leaver.go  requests on members and shards, rollback of a stalled reshard; expelling a leaver
-//	catchup.go, stopping.go       when a restarted node takes writes and is ready; when a stopping one may end (MayEnd)
-//	readonly.go                   a full or hanging disk, or full memory: writes are forwarded or refused
-//	record.go, imports.go         the kinds of records, and the checks at a restart; the keys of a backup, and their import
-//	probe.go, check.go            the names of rare situations; Check works derived state out anew and compares
+// The machine:
 //
-// Packages view, consensus, store and forming stand alone: who owns what, Raft, what a node holds, how a store begins.
-// testdata has the protocol by example: scripts that script_test.go plays. Its first comment lists what a script can say.
+//	api.go, inspect.go     Config, Input, Output, Request and Response; accessors and statistics
+//	limits.go              bounds on memory and on work per step
+//	machine.go, tick.go    the components and Step; timers, heartbeats, failure detection, detection of data loss
+//	env.go                 the process and the current input
+//	journal.go, record.go  the records of a step; kinds of records, and restoring from them
+//	placement.go, peer.go  the current configuration and this node's slots; the state of other members
+//	replica_state.go       the local data, and the durable part that is advertised to peers
+//	receive.go             dispatch of peer messages; heartbeats and notices
+//	probe.go               coverage probes
+//	invariants.go          Check, which recomputes derived state
+//
+// Requests:
+//
+//	serve.go              tokens, routing, dependencies, new versions, waking parked calls
+//	call.go, waiting.go   responses, timeouts and overload; the indexes of waiting calls
+//	forward.go            forwarding to an owner, retries, proxied reads, "outcome unknown"
+//	forward_dedup.go      at-most-once execution of forwarded writes
+//	pause.go              rejection of late writes; detection of a paused process
+//	write_concern.go      responses that wait for replicas (w=majority, w=all)
+//	listing.go, watch.go  one shard's keys for a page; its changes for watchers
+//	ttl.go                expiry of keys
+//
+// Conditional writes and transactions:
+//
+//	conditional_write.go      deciding a conditional write (wire/condition.go evaluates the condition)
+//	leader_lease.go           the choice of the leaseholder, and voting
+//	leader_lease_holder.go    acquiring and renewing the leader lease, counting votes
+//	leader_lease_handover.go  passing the leader lease to another owner
+//	contention_queue.go       fairness for the clients of a contended key
+//	internal_request.go       requests that a node makes itself
+//	write_coordinator.go      running a wire.Write, retries, checks for older releases
+//	write_execution.go        changing a key, counter or set at its owner; leases and fencing tokens
+//	idempotency.go            idempotency records
+//	transaction.go            the coordinator of the two-phase commit
+//	transaction_commit.go     decisions, locks and settling at the owners
+//	transaction_read.go       reads that meet an intent
+//	transaction_recovery.go   intents and decisions that stay open
+//
+// Replication and storage:
+//
+//	replication.go             streams of batches, gaps and ordering
+//	state_transfer.go          sending pulls and responding to them
+//	state_transfer_install.go  installing a transfer; full transfers and their pacing
+//	tombstone_gc.go            the watermark, and dropping tombstones (--keep-deletions)
+//	durability_report.go       the reports that advance the watermark and confirm writes
+//	backup_import.go           the keys of a backup, and their import
+//	disk_full.go               a full or hanging disk, and full memory
+//	clock_skew.go              wrong wall clocks: the time that a node uses, and the alarms
+//
+// Membership:
+//
+//	bootstrap.go             bootstrapping a cluster; the reason why a node is not serving
+//	join.go                  joining, being deleted, starting a new incarnation
+//	discovery.go             finding nodes that were away or deleted, or have the disk of another cluster
+//	config_log.go            running Raft, proposals, compaction
+//	config_apply.go          adopting a new configuration, and rerouting calls
+//	administration.go        membership and reshard requests; rollback of a stalled reshard
+//	member_removal.go        expelling a leaving member
+//	catchup.go, shutdown.go  readiness after a restart; graceful shutdown (MayEnd)
+//
+// Four packages work without the machine: view (membership and slot ownership), consensus (Raft), store (the local store)
+// and forming (bootstrap). The scripts in testdata show the protocol by example. script_test.go runs them, and
+// testdata/README.md lists their commands.
 package core

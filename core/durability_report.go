@@ -8,12 +8,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// noteReady finds out whether all members have said that they make no writes under old times any more.
+// noteReady checks whether all members have reported that they no longer import writes with old timestamps.
 func (c *collector) noteReady() {
 	c.ready = c.isReady() && !slices.ContainsFunc(c.others, func(i int) bool { return !c.peers[i].ready })
 }
 
-// announce tells the others what they need to know to move the watermark, while any member has tombstones.
+// announce sends this node's durability report to all members, while any member has tombstones. The reports advance
+// the watermark.
 func (c *collector) announce() {
 	if c.hasTombstones() {
 		c.announceUntil = c.mono + 4*c.config.HeartbeatInterval
@@ -31,7 +32,7 @@ func (c *collector) announce() {
 	c.moveWatermark()
 }
 
-// report is what this node says of itself. It is true once the state of now is durable.
+// report returns this node's durability report. It must not be sent until the current state is durable.
 func (c *collector) report(asks bool) *wire.Holdings {
 	report := &wire.Holdings{
 		Have: c.store.Have().Clone(), Ready: c.isReady(), Wanted: c.hasTombstones(), Asked: asks,
@@ -43,18 +44,19 @@ func (c *collector) report(asks bool) *wire.Holdings {
 	return report
 }
 
-// sendReport tells a member what this node holds, and may ask for the same in return.
+// sendReport sends this node's durability report to a member. If asks is set, it requests the member's report in
+// return.
 func (c *collector) sendReport(member int, asks bool) {
 	c.send(member, c.latest(), c.report(asks))
 }
 
-// requestReport is sendReport with a question that counts as open until the member has answered.
+// requestReport is like sendReport with asks set, and marks the request as pending until the member responds.
 func (c *collector) requestReport(member int) {
 	c.peers[member].reportRequestedAt, c.peers[member].reportPending = c.mono, true
 	c.sendReport(member, true)
 }
 
-// applyReport takes from the holdings of a member what concerns the watermark, and tells whether that has risen.
+// applyReport applies the watermark fields of a member's report, and reports whether the watermark rose.
 func (c *collector) applyReport(report *wire.Holdings) (raised bool) {
 	if report.Wanted {
 		c.announceUntil = c.mono + 4*c.config.HeartbeatInterval
@@ -63,10 +65,10 @@ func (c *collector) applyReport(report *wire.Holdings) (raised bool) {
 	return c.raiseWatermark(report.Watermark)
 }
 
-// receiveReport takes what another member says of itself.
+// receiveReport handles a member's durability report.
 func (m *Machine) receiveReport(from int, epoch uint64, report *wire.Holdings) {
 	if epoch != m.configuration.Epoch {
-		return // what is covered where is a matter of one epoch
+		return // a report is meaningful only within its epoch
 	}
 	m.peers[from].applyReport(report, m.mono, m.isAwake())
 	if m.detectDataLoss(report.Have) {
@@ -79,18 +81,19 @@ func (m *Machine) receiveReport(from int, epoch uint64, report *wire.Holdings) {
 		m.endAfterDataLoss(missing)
 		return
 	}
-	m.advanceClock(report.Promise) // a clock that is slow would hold the watermark back
+	m.advanceClock(report.Promise) // a slow clock would hold the watermark back
 	if report.Asked {
 		m.collector.sendReport(from, false)
 	}
 	if t := m.transfers.full; raised && t != nil && m.detector.Up(t.source) {
-		m.transfers.resendPulls(t.source) // it may have withheld the copy until now
+		m.transfers.resendPulls(t.source) // the source may have been withholding the transfer
 	}
 	m.collector.moveWatermark()
 }
 
-// lacks finds a write that this node must have told others it holds, and does not hold. That proves that its disk lied. Where all
-// owners forgot it may have begun with less than they held: nothing is proven until it is known what counts of the dead.
+// lacks returns a write in vector that this node must have reported as durable, but does not have. Such a write
+// proves that the disk lost durable data. If all owners of a slot lost their data, this node may have started with
+// less than they held, so a write of a dead replica id proves nothing until its final is known.
 func (m *Machine) lacks(vector causal.Vector) (missing causal.Dot, ok bool) {
 	complete := m.complete.Intersect(&m.active)
 	for i := range m.store.Have() {
@@ -103,26 +106,26 @@ func (m *Machine) lacks(vector causal.Vector) (missing causal.Dot, ok bool) {
 	return causal.Dot{}, false
 }
 
-// receiveNotUnderstood notes that a member runs a release that tells no holdings.
+// receiveNotUnderstood records that a member runs release 0.1.0, which has no durability reports.
 func (m *Machine) receiveNotUnderstood(from int) {
 	p := &m.peers[from]
 	p.release, p.reportAt, p.reportPending = release.V010, 0, false
 	m.resumeTTLWrites()
 }
 
-// withholds tells whether a pull is not answered. A new replica must know up to where tombstones are missing in
-// its copy. And a replica that has lost writes under the watermark must learn of that: the copy would not name
-// them. A copy that goes on has been through this.
+// withholds reports whether a pull must go unanswered, and sends the watermark instead. A new replica must first know
+// up to which time the transfer lacks tombstones. A replica that has lost writes below the watermark must learn of
+// that loss, because the transfer would not reveal it. Only the first pull of a transfer is checked.
 func (c *collector) withholds(from int, pull *wire.Pull) bool {
 	p := &c.peers[from]
 	switch {
 	case c.watermark.Clock == 0 || p.release == release.V010 || pull.Cursor != 0:
 		return false
-	case pull.Watermark != 0: // what it said before counts for nothing: its disk may have lost that since
+	case pull.Watermark != 0: // ignore earlier reports: the requester's disk may have lost data since
 		if pull.Watermark >= c.watermark.Clock {
 			return false
 		}
-	case pull.Full: // before 0.3.0 a pull has no watermark
+	case pull.Full: // pulls have no watermark before 0.3.0
 		if p.hasWatermark(c.watermark.Clock) {
 			return false
 		}
@@ -134,7 +137,7 @@ func (c *collector) withholds(from int, pull *wire.Pull) bool {
 		}
 	}
 	c.probe(ProbeCopyWithheld)
-	if c.mono >= p.withheldUntil || p.withheldFor != c.watermark.Clock { // pulls that were held back come all at once
+	if c.mono >= p.withheldUntil || p.withheldFor != c.watermark.Clock { // delayed pulls arrive in a burst; respond once
 		p.withheldUntil, p.withheldFor = c.mono+min(c.config.HeartbeatInterval/8, c.config.RetryInterval/2), c.watermark.Clock
 		c.sendReport(from, true)
 	}

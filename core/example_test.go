@@ -8,7 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A store of one node, driven by hand. The disk of this shell takes 5 ms for each unit of records, and time passes as the machine asks.
+// This example drives a single-node cluster. The shell's disk takes 5 ms for each unit of records, and time advances
+// to the wake-ups that the machine requests.
 func Example() {
 	machine, err := core.New(core.Config{Address: "a:1", Entropy: [32]byte{1}}, nil, 0)
 	if err != nil {
@@ -19,7 +20,7 @@ func Example() {
 		output  core.Output
 		now     time.Duration
 		durable core.Position
-		held    []core.Response // until the disk has what they tell
+		held    []core.Response // responses waiting for the disk
 	)
 	step := func(input core.Input) {
 		input.Mono, input.Wall, input.Durable = now, int64(1_700_000_000_000)+now.Milliseconds(), durable
@@ -29,7 +30,7 @@ func Example() {
 			held = append(held, reply)
 		}
 		if output.Position > durable {
-			now += 5 * time.Millisecond // the records of this step, and all before them, are being written
+			now += 5 * time.Millisecond // write the records of this step and all earlier ones
 			durable = output.Position
 		}
 		for len(held) > 0 && held[0].After <= durable {
@@ -38,7 +39,7 @@ func Example() {
 		}
 	}
 	step(core.Input{Kind: core.InputWake})
-	for machine.Obstacle() != "" { // a store forms first
+	for machine.Obstacle() != "" { // wait for the cluster to bootstrap
 		now = output.WakeAt
 		step(core.Input{Kind: core.InputWake})
 	}

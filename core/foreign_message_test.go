@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A message of a life that is no member, or that names the receiver as its sender, changes nothing.
+// A message from a non-member, or one that names the receiver as its sender, has no effect.
 func TestStrangersAreIgnored(t *testing.T) {
 	c := newCluster(t, 2, 1, nil)
 	c.advance(time.Second)
@@ -35,7 +35,7 @@ func TestStrangersAreIgnored(t *testing.T) {
 			}
 		}
 	}
-	// The stream of a replica comes from its own node only.
+	// Only the replica itself may send its stream.
 	message := wire.Message{Cluster: n1.Configuration().Cluster, Epoch: 1, From: n2.Life(), To: n1.Life(), Body: &wire.Batch{
 		Replica: 1, From: 0, To: 1, Slots: n1.Configuration().Shards[0].Slots,
 	}}
@@ -48,7 +48,7 @@ func TestStrangersAreIgnored(t *testing.T) {
 	}
 }
 
-// A member cannot continue the stream of another one.
+// A member cannot send batches of another member's stream.
 func TestStreamOfAnotherMember(t *testing.T) {
 	c := newCluster(t, 3, 1, nil)
 	c.advance(time.Second)
@@ -62,7 +62,7 @@ func TestStreamOfAnotherMember(t *testing.T) {
 	}
 }
 
-// A new life vouches only for the end of the life at its own address.
+// A new incarnation can attest only to the end of the incarnation at its own address.
 func TestEnterBuriesNoOtherMember(t *testing.T) {
 	c := newCluster(t, 2, 1, nil)
 	c.advance(time.Second)

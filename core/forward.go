@@ -11,15 +11,17 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// owner picks another member that serves a shard and is up: the same one for the same key as long as it
-// stays up, another one with each try. One whose disk is full gets no writes, and reads only when there is
-// nobody else, as it may lag. It returns -1 when all are down, and for a write when none has room; full is
-// then one that has not, or -1.
+// owner picks another member that serves the call's shard and is up. The choice is stable for a key while that member
+// stays up, and rotates with tries. A member with a full disk gets no writes. Since it may lag, it gets reads only if
+// no other owner is up.
+//
+// The result owner is -1 if all owners are down or, for a write, if none has disk space. full is an owner that was
+// skipped for its full disk, or -1.
 func (pl *placement) owner(c *call, tries int) (owner, full int) {
 	members := pl.configuration.Shard(c.shard).Serving
 	start := int(c.slot) + tries
 	if c.when.Asked || c.step != nil && c.step.Kind == hidden.Settle && c.step.Attempt.Arbiter == 0 {
-		start = 0 // one of them decides on all keys
+		start = 0 // one owner decides for all keys
 	}
 	full = -1
 	for i := range members {
@@ -38,11 +40,11 @@ func (pl *placement) owner(c *call, tries int) (owner, full int) {
 	return full, full
 }
 
-// forward hands a call to an owner of its key.
+// forward sends a call to an owner of its key.
 func (m *Machine) forward(c *call) {
 	target, full := m.owner(c, 0)
 	if m.serves(c.slot) {
-		full = m.self // or it would make a write itself
+		full = m.self // an owner forwards a write only if its disk is full
 	}
 	if full >= 0 && c.op.Writes() {
 		if target < 0 {
@@ -63,8 +65,8 @@ func (m *Machine) forward(c *call) {
 	m.forwardTo(c, target, false)
 }
 
-// forwardTo has a call wait for the answer of a member. A write gets the same time for that wherever it has waited before, and is not sent
-// if less is left: it would end in doubt.
+// forwardTo forwards c to target and makes it wait for the reply. A write always gets a full ForwardTimeout, however
+// long it has already waited. If less time is left it is not sent, since its outcome could end up unknown.
 func (m *Machine) forwardTo(c *call, target int, final bool) {
 	if c.op.Writes() && c != &m.current {
 		if m.mono+m.config.ForwardTimeout > c.limit {
@@ -78,7 +80,8 @@ func (m *Machine) forwardTo(c *call, target int, final bool) {
 	}
 }
 
-// dispatch sends a call to a member. final asks for an answer from what is there.
+// dispatch sends a forward for c to target. If final is set, the target must not forward it again, and answers a read
+// from local data only.
 func (m *Machine) dispatch(c *call, target int, final bool) {
 	counter, after := m.counters.nextFor(c.op)
 	m.waiting.forward(c, attempt{counter: counter, target: m.incarnationOf(target)})
@@ -86,10 +89,10 @@ func (m *Machine) dispatch(c *call, target int, final bool) {
 	if c.fromMember() {
 		origin, client = c.origin, c.life
 	}
-	if c.fromMember() && c.op.Writes() { // or another copy of its forward could be handed on, or refused, after a crash
+	if c.fromMember() && c.op.Writes() { // otherwise a duplicate could be passed on or rejected after a crash
 		after = m.dedup.persist(c.life, c.counter)
 	}
-	if c.isInternal() { // its context may name writes of this node
+	if c.isInternal() { // its context may name local writes that are not durable yet
 		after = max(after, c.after)
 	}
 	c.after, c.forward = after, &wire.Forward{
@@ -102,20 +105,20 @@ func (m *Machine) dispatch(c *call, target int, final bool) {
 	m.send(target, after, c.forward)
 }
 
-// resendWrite sends the forward of a write once more, to the same life and under the same counter, so that it runs once at most. The first
-// one may have gone to a process that was not listening yet.
+// resendWrite sends a forwarded write a second time, to the same incarnation and with the same counter, so it still
+// runs at most once. The first attempt may have gone to a process that was not listening yet.
 func (m *Machine) resendWrite(c *call) {
 	m.waiting.reschedule(c, c.deadline)
 	if c.fromRestore() || c.when.Asked && !c.forward.Final {
-		return // a restore tries again by itself; an earlier release hands a conditional write on without a mark on record
+		return // imports have their own retries; an older release passes a conditional write on without a deduplication record
 	}
 	if target := m.configuration.MemberOf(c.lastTarget()); target >= 0 && m.detector.Up(target) && m.isAwake() {
 		m.send(target, c.after, c.forward)
 	}
 }
 
-// forwardElsewhere tries a read at another owner. Those asked before may answer still: on slow links
-// only the first answer comes in time.
+// forwardElsewhere retries a read at another owner. Earlier targets may still reply: on slow links only the first
+// attempt is answered in time.
 func (m *Machine) forwardElsewhere(c *call) {
 	target, _ := m.owner(c, c.tries)
 	if target < 0 {
@@ -127,8 +130,8 @@ func (m *Machine) forwardElsewhere(c *call) {
 	m.dispatch(c, target, false)
 }
 
-// proxy asks a sibling for the answer to a read that has to wait here: one that told that it covers
-// everything, else the origin of what is missing.
+// proxy sends a parked read to a sibling as well. It prefers a sibling known to cover the read's context, and falls
+// back to the author of the missing write.
 func (m *Machine) proxy(c *call) {
 	if c.op != wire.OpGet {
 		return
@@ -153,8 +156,8 @@ func (m *Machine) proxy(c *call) {
 	}
 }
 
-// failForwardsTo settles the calls that went to a life that fell silent or ended: a write may have run there, a
-// read goes elsewhere.
+// failForwardsTo handles the calls forwarded to an incarnation that is down or has ended. The outcome of a write is
+// unknown, and a read goes to another owner.
 func (m *Machine) failForwardsTo(life view.LifeID) {
 	var affected []*call
 	for _, c := range m.waiting.timers.Items() {
@@ -172,8 +175,8 @@ func (m *Machine) failForwardsTo(life view.LifeID) {
 	}
 }
 
-// receiveForward runs the call of another member's client. A write runs at most once: its triple is
-// remembered, durably together with its effect.
+// receiveForward runs a call that another member forwarded. A write runs at most once: its counter is persisted
+// atomically with its effect.
 func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	life := m.incarnationOf(from)
 	if f.Op.Writes() {
@@ -186,7 +189,7 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 			m.probe(ProbeForwardDuplicate)
 			return
 		}
-		taken.mark(f.Counter) // on record with the write, or with the answer that there will be none
+		taken.mark(f.Counter) // persisted with the write, or with its rejection
 	}
 	m.current = call{
 		op: f.Op, key: f.Key, value: f.Value, ttl: f.TTL, context: f.Context, time: f.Time, shard: f.Shard, epoch: epoch,
@@ -204,8 +207,8 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 		m.sendBack(c)
 	case m.stage == ending:
 		m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
-	case f.Time != 0 && m.peers[from].ready: // late: it has been made elsewhere since, and nobody expects it any more
-		m.answer(c, result{status: wire.StatusAnswered}) // unless the sender's disk has lost that it is done
+	case f.Time != 0 && m.peers[from].ready: // a late import: the sender has finished its restore, so it was written elsewhere
+		m.answer(c, result{status: wire.StatusAnswered}) // unless the sender's disk has lost that fact
 	case f.Op.OnKey():
 		c.slot = shard.SlotOf(c.key)
 		m.route(c)
@@ -221,7 +224,7 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 // answerForward sends the result of a call to the member that forwarded it.
 func (m *Machine) answerForward(c *call, r result) {
 	switch {
-	case c.op.Writes() && m.readOnly: // that it will not run cannot be put on record, so it is no promise
+	case c.op.Writes() && m.readOnly: // a rejection cannot be persisted, so it cannot be definitive
 		m.probe(ProbeFullForwarded)
 		r = result{status: wire.StatusFull}
 	case c.marked != 0:
@@ -244,21 +247,22 @@ func (m *Machine) answerForward(c *call, r result) {
 	m.replyTo(c, reply, r.after)
 }
 
-// replyTo answers the member that forwarded a call, if it is one still.
+// replyTo sends reply to the member that forwarded c, if it is still a member.
 func (pl *placement) replyTo(c *call, reply *wire.Reply, after Position) {
 	if member := pl.configuration.MemberOf(c.life); member >= 0 {
 		pl.send(member, after, reply)
 	}
 }
 
-// replyWaiting tells the member that forwarded a call, if one did, that the answer takes a while.
+// replyWaiting notifies the sender of a forwarded call that the call is waiting.
 func (pl *placement) replyWaiting(c *call) {
 	if c.fromMember() {
 		pl.replyTo(c, &wire.Reply{Counter: c.counter, Status: wire.StatusWaiting}, 0)
 	}
 }
 
-// receiveReply takes the answer to a forward. The header repeats the lives, the body the counter.
+// receiveReply handles the reply to a forward. The incarnations in the header and the counter in the body identify
+// the forward.
 func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	c := m.waiting.forwarded[reply.Counter]
 	if c == nil || !slices.Contains(c.attempts, attempt{counter: reply.Counter, target: m.incarnationOf(from)}) {
@@ -266,7 +270,7 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		return
 	}
 	switch {
-	case reply.Status == wire.StatusWaiting && c.state == callParked: // it waits here as well, by its own deadline
+	case reply.Status == wire.StatusWaiting && c.state == callParked: // the call is also parked here, with its own deadline
 	case reply.Status == wire.StatusWaiting:
 		c.deadline = min(m.mono+m.config.DependencyWait+m.config.ForwardTimeout, c.limit)
 		m.waiting.reschedule(c, c.deadline)
@@ -284,11 +288,11 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		m.waiting.drop(c, reply.Counter)
 		m.followMove(c, epoch)
 	case reply.Status == wire.StatusRefused && c.op.Writes():
-		// The disk that lost writes may have lost the mark that it ran this one, under another copy of the forward.
+		// The target's disk lost data, perhaps including the record that a duplicate of this forward has run.
 		m.answer(c, result{status: wire.StatusUnknown})
-	case reply.Status == wire.StatusFull && c.op.Writes() && reply.Reason == "": // the disk is, not the memory
+	case reply.Status == wire.StatusFull && c.op.Writes() && reply.Reason == "": // a full disk, not full memory
 		m.noteFull(from, true)
-		m.answer(c, result{status: wire.StatusUnknown}) // another copy of the forward may run when there is room
+		m.answer(c, result{status: wire.StatusUnknown}) // a duplicate of the forward may run once there is space
 	case reply.Status == wire.StatusRefused && (m.peers[from].stopping || c.tries < len(m.configuration.Shard(c.shard).Serving)):
 		m.waiting.drop(c, reply.Counter)
 		m.forwardElsewhere(c)
@@ -300,17 +304,16 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		if r.status == wire.StatusAnswered {
 			r.count = reply.Count
 		}
-		if r.isWrite() && !c.when.Asked { // a conditional one may have gone on to the leaseholder
+		if r.isWrite() && !c.when.Asked { // a conditional write may have been passed to the leaseholder
 			c.writer = m.incarnationOf(from) // its replica id may have retired by now
 		}
 		m.conclude(c, r)
 	}
 }
 
-// followMove goes on with a call that a node with the configuration of an epoch did not run, as it is no
-// owner there.
+// followMove continues a call that the target did not run because it is not an owner in the given epoch.
 func (m *Machine) followMove(c *call, epoch uint64) {
-	if c.epoch = max(c.epoch, epoch); c.epoch > m.configuration.Epoch { // it waits for that one
+	if c.epoch = max(c.epoch, epoch); c.epoch > m.configuration.Epoch { // the call has to wait for that configuration
 		c.deadline = min(m.mono+m.config.DependencyWait, c.limit)
 	}
 	switch {

@@ -7,16 +7,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// dedupWindow remembers which forwards of writes of one life have been taken. A forward that was overtaken by as many as
-// the window is long is refused without a word, as its sender will have given up.
+// dedupWindow remembers which forwarded writes from one incarnation have been accepted. A forward that is a whole
+// window behind the highest counter is silently dropped, since its sender will have given up.
 type dedupWindow struct {
 	life    view.LifeID
 	highest uint64
-	window  uint64   // how many counters below the highest one are told apart
-	taken   []uint64 // a ring of bits, by counter modulo the window; it grows as it is used
+	window  uint64   // number of counters tracked, up to highest
+	taken   []uint64 // bit ring indexed by counter modulo window; grows on demand
 }
 
-// dedup has that for each life that forwards writes to this node.
+// dedup holds a dedupWindow for each incarnation that forwards writes to this node.
 type dedup struct {
 	*journal
 	seen []*dedupWindow
@@ -26,7 +26,7 @@ func newDedupWindow(life view.LifeID, window int) *dedupWindow {
 	return &dedupWindow{life: life, window: uint64(window)}
 }
 
-// of is the memory for a life, made when first asked for.
+// of returns the window of an incarnation, creating it if necessary.
 func (d *dedup) of(life view.LifeID) *dedupWindow {
 	for _, e := range d.seen {
 		if e.life == life {
@@ -38,7 +38,7 @@ func (d *dedup) of(life view.LifeID) *dedupWindow {
 	return e
 }
 
-// bit is where a counter has its place in the ring.
+// bit returns the word and mask of a counter in the ring.
 func (e *dedupWindow) bit(counter uint64) (word *uint64, bit uint64) {
 	place := counter % e.window
 	if lacks := int(place/64) + 1 - len(e.taken); lacks > 0 {
@@ -49,18 +49,18 @@ func (e *dedupWindow) bit(counter uint64) (word *uint64, bit uint64) {
 
 func (e *dedupWindow) tooOld(counter uint64) bool { return counter+e.window <= e.highest }
 
-// has tells whether a counter was taken; the counter is not too old.
+// has reports whether counter was accepted. The counter must not be too old.
 func (e *dedupWindow) has(counter uint64) bool {
 	word, bit := e.bit(counter)
 	return counter <= e.highest && *word&bit != 0
 }
 
-// mark notes that a counter was taken; one that is too old changes nothing.
+// mark records that counter was accepted. It ignores a counter that is too old.
 func (e *dedupWindow) mark(counter uint64) {
 	if e.tooOld(counter) {
 		return
 	}
-	// What the window leaves behind makes room.
+	// Clear the bits of the counters that leave the window.
 	for next := e.highest + 1; next <= min(counter, e.highest+e.window); next++ {
 		word, bit := e.bit(next)
 		*word &^= bit
@@ -70,9 +70,9 @@ func (e *dedupWindow) mark(counter uint64) {
 	*word |= bit
 }
 
-// persist puts on record that a forward was taken. It replaces the record of the counter that
-// shares its place in the window and is too old by it. One that has become too old itself while it waited would replace
-// a later one: what tells that it may not run any more is the highest.
+// persist records on disk that a forward was accepted. The record replaces that of the older counter with the same
+// index in the window. If the forward has itself become too old while it waited, its record would replace a newer
+// one. In that case persist records the highest counter instead, which also prevents the forward from running again.
 func (d *dedup) persist(life view.LifeID, counter uint64) Position {
 	if d.config.Volatile {
 		return d.markDirty()
@@ -84,19 +84,20 @@ func (d *dedup) persist(life view.LifeID, counter uint64) Position {
 	return d.record(recordExecuted, id, codec.AppendUint(nil, counter))
 }
 
-// counterAllocator are those of the forwards that this life makes, and of what it asks other owners for. None is ever used twice, crashes included.
+// counterAllocator allocates the numbers of this incarnation's forwards, vote requests and administrative requests.
+// It never returns a number twice, even across crashes.
 type counterAllocator struct {
 	*journal
 	last           uint64
-	reserved       uint64   // up to here they may be used without a record,
-	reservedAt     Position // of the log position that reserved them
-	prevReserved   uint64   // up to here an earlier one did,
-	prevReservedAt Position // so that nobody waits for the later one
-	unreserved     uint64   // of the last read that was forwarded without room for a reservation
+	reserved       uint64   // numbers up to this one need no further record
+	reservedAt     Position // position of that reservation
+	prevReserved   uint64   // end of the previous reservation
+	prevReservedAt Position // its position; these numbers need not wait for the newer reservation
+	unreserved     uint64   // count of reads forwarded without a reservation, while read-only
 }
 
-// next returns a number that this life never used, and the position that makes it certain. It reserves more while half of
-// them are left: when the disk hangs it is too late.
+// next returns an unused number, and the position that must be durable before the number is revealed. It reserves the
+// next block when half of the current one is left, in case the disk hangs later.
 func (n *counterAllocator) next() (counter uint64, after Position) {
 	n.last++
 	if left := n.reserved - min(n.last, n.reserved); n.last > n.reserved || !n.readOnly && left < uint64(n.config.Limits.Counters)/2 {
@@ -108,14 +109,15 @@ func (n *counterAllocator) next() (counter uint64, after Position) {
 	return n.last, n.reservedAt
 }
 
-// above is next, beyond a number that others know this life to have used. A disk that lied may have lost its reservation.
+// above is like next, but returns a number greater than used, which peers have seen from this incarnation. A disk
+// that lost durable data may have lost the reservation.
 func (n *counterAllocator) above(used uint64) uint64 {
 	n.last = max(n.last, used)
 	number, _ := n.next()
 	return number
 }
 
-// reserve puts on record that the next numbers may be used.
+// reserve persists a reservation for the next block of numbers.
 func (n *counterAllocator) reserve() {
 	more := uint64(n.config.Limits.Counters)
 	if n.readOnly {
@@ -126,9 +128,9 @@ func (n *counterAllocator) reserve() {
 	n.reservedAt = n.record(recordCounters, nil, codec.AppendUint(nil, n.reserved))
 }
 
-// nextFor is next for a forward. At a read-only node a read gets a number of this boot that no reservation
-// covers: the owner keeps no account of reads, and that an answer to an earlier boot has just that number is as
-// likely as that two lives are the same.
+// nextFor is like next, for a forward of op. On a read-only node, a read gets an unreserved number derived from the
+// boot id. That is safe because owners do not deduplicate reads, and a collision with a reply to an earlier boot is
+// as unlikely as two equal incarnation ids.
 func (n *counterAllocator) nextFor(op Op) (counter uint64, after Position) {
 	if !n.readOnly || op.Writes() {
 		return n.next()
@@ -137,7 +139,7 @@ func (n *counterAllocator) nextFor(op Op) (counter uint64, after Position) {
 	return 1<<63 | (n.boot + n.unreserved), 0
 }
 
-// check tells whether a number was used that a restart would use again.
+// check returns an error if a restart could reuse a number.
 func (n *counterAllocator) check() error {
 	if n.last > n.reserved || n.prevReserved > n.reserved || n.prevReservedAt > n.reservedAt {
 		return fmt.Errorf("numbers up to %d are used, and up to %d reserved; before, up to %d", n.last, n.reserved, n.prevReserved)

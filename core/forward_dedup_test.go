@@ -8,8 +8,7 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// The window remembers exactly the counters that were taken and are not too old, in whatever order
-// they come.
+// The window holds exactly the counters that were marked and are not too old, in any order of arrival.
 func TestExecutedIsASet(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		window := rapid.SampledFrom([]int{1, 3, 64, 100, 1 << 16}).Draw(t, "window")

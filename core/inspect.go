@@ -14,13 +14,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// What a shell may look at between two steps.
+// This file has the accessors that a shell may call between steps.
 
-// Configuration is the current one, nil until the store has formed. It never changes.
+// Configuration returns the current configuration, or nil if the node belongs to no cluster. The result is immutable.
 func (m *Machine) Configuration() *view.Configuration { return m.configuration }
 
-// LogStatus is what this node knows of the configuration log; the zero value while it belongs to no store. Its slices
-// are not to be modified.
+// LogStatus returns the status of the configuration log, or the zero value if the node belongs to no cluster. The
+// caller must not modify its slices.
 func (m *Machine) LogStatus() consensus.Status {
 	if m.raft.Log == nil {
 		return consensus.Status{}
@@ -28,8 +28,8 @@ func (m *Machine) LogStatus() consensus.Status {
 	return m.raft.Status()
 }
 
-// LogEntry is the entry of the configuration log at an index; nil if it is no entry of that kind, and false if this node does not have
-// it, or not any more.
+// LogEntry returns the entry of the configuration log at index, or nil for an entry internal to Raft. It returns
+// false if this node does not have the entry, or has compacted it.
 func (m *Machine) LogEntry(index uint64) (view.Entry, bool) {
 	if m.raft.Log == nil {
 		return nil, false
@@ -41,24 +41,26 @@ func (m *Machine) LogEntry(index uint64) (view.Entry, bool) {
 	return nil, ok
 }
 
-// Copied sums up the keys that members have copied because they are to own them after a reshard, as far as this node knows.
+// Copied returns the number of keys that members have transferred for the last reshard, as far as this node knows.
 func (m *Machine) Copied() uint64 { return m.transfers.progress().Moved }
 
-// Wall is the time that the machine went by in the last Step, in milliseconds: its own clock, unless others do not confirm that.
+// Wall returns the wall time that the last Step used, in milliseconds. That is the local clock, unless other members
+// contradict it.
 func (m *Machine) Wall() int64 { return m.wall }
 
-// Life is the life of this node.
+// Life returns this node's incarnation.
 func (m *Machine) Life() view.LifeID { return m.identity.Life }
 
-// Replica is the replica id that the node writes under, zero while it serves no shard.
+// Replica returns the replica id that the node writes under, or zero if it serves no shard.
 func (m *Machine) Replica() causal.ReplicaID { return m.replica }
 
-// Mandate names the lease that this node decides on conditional writes under, and the owners it is of; the zero value: it has none.
+// Mandate identifies this node's leader lease by the hash of the owners and the ballot. The ballot is zero if the
+// node has no leader lease.
 func (m *Machine) Mandate() (owners uint64, b mandate.Ballot) {
 	return m.lease.owners, m.lease.holder.ballot
 }
 
-// Shard is the shard that the node serves, zero for none.
+// Shard returns the shard that the node serves, or zero.
 func (m *Machine) Shard() shard.ID {
 	if m.home == nil {
 		return 0
@@ -66,62 +68,64 @@ func (m *Machine) Shard() shard.ID {
 	return m.home.ID
 }
 
-// Have is what is applied; not to be modified or kept.
+// Have returns the applied vector. The caller must not modify or retain it.
 func (m *Machine) Have() causal.Coverage { return m.store.Have() }
 
-// Complete are the slots of which this node has once copied everything, or that it has served.
+// Complete returns the slots that this node has fully transferred or has served.
 func (m *Machine) Complete() shard.Set { return m.complete }
 
-// Watermark is the time up to which tombstones may be gone, with all that everybody holds then; the zero value for none.
+// Watermark returns the time up to which tombstones may have been dropped, with the vector that all members held at
+// that time. It is zero if there is no watermark yet.
 func (m *Machine) Watermark() causal.Context { return m.collector.watermark }
 
-// Lookup returns the current version of a key held here, a tombstone too; nil if there is none.
+// Lookup returns the local version or tombstone of key, or nil if there is none.
 func (m *Machine) Lookup(key string) *store.Version {
-	v, _ := m.store.LookupInto(key, new(store.Version)) // small enough to be inlined, and then on the stack
+	v, _ := m.store.LookupInto(key, new(store.Version)) // Lookup is inlined, so the Version can stay on the stack
 	return v
 }
 
-// Versions calls yield for every version held here, tombstones included, oldest arrival first, until
-// it returns false.
+// Versions calls yield for each local version, tombstones included, in order of arrival, until yield returns false.
 func (m *Machine) Versions(yield func(*store.Version) bool) { m.store.Versions(yield) }
 
-// LiveKeys counts the keys held here that are not deleted.
+// LiveKeys returns the number of local keys that are not deleted.
 func (m *Machine) LiveKeys() uint64 { return m.store.Live() }
 
-// Waiting counts the requests that wait here for dependencies or for other nodes.
+// Waiting returns the number of requests waiting for dependencies or for other nodes.
 func (m *Machine) Waiting() int { return m.waiting.len() }
 
-// Obstacle says why requests are refused with a 503 (forming, or for good), "" when the node serves.
+// Obstacle returns the reason why the node rejects requests with 503, temporarily or permanently. It returns "" if
+// the node is serving.
 func (m *Machine) Obstacle() string {
 	_, reason := m.notServing()
 	return reason
 }
 
-// Figures are numbers about a machine for its metrics, as of the last Step. The zero value
-// is that of a node whose store has not formed.
+// Figures holds a machine's statistics as of the last Step, for metrics. The zero value describes a node without a
+// cluster.
 type Figures struct {
-	Keys         uint64        // held here and not deleted
-	Tombstones   uint64        // held here
-	KeptFor      string        // address of the member for whose sake they have been kept for a while; "" for nobody
-	KeptWhy      string        // why: what that member is or does
-	Waiting      int           // requests that wait for dependencies or for other nodes
-	WaitingBytes int           // their keys and values
-	Parked       int           // of them, those that wait for dependencies
-	Outstanding  int           // of them, those that another node was asked to answer
-	Held         int           // writes of siblings that wait for what they follow
-	Copying      bool          // a copy of a sibling's state is under way
-	Restored     uint64        // of ToRestore, those that owners of the keys have durably
-	ToRestore    uint64        // keys that this node is to bring from a backup into the store; zero when all are done
-	Expiring     bool          // this node has, or had, keys that expire
-	ClockLead    time.Duration // by which the newest write that is known here is ahead of the clock of this node
+	Keys         uint64        // local keys that are not deleted
+	Tombstones   uint64        // local tombstones
+	KeptFor      string        // address of the member that has been delaying tombstone collection, or ""
+	KeptWhy      string        // why that member delays it
+	Waiting      int           // requests waiting for dependencies or for other nodes
+	WaitingBytes int           // size of their keys and values
+	Parked       int           // requests waiting for dependencies
+	Outstanding  int           // forwards waiting for a reply
+	Held         int           // replicated writes buffered until their dependencies arrive
+	Copying      bool          // a state transfer from a sibling is in progress
+	Restored     uint64        // keys of ToRestore that are durable at an owner
+	ToRestore    uint64        // keys to import from a backup; zero when all are done
+	Expiring     bool          // this node has or had keys with a TTL
+	ClockLead    time.Duration // how far the newest known write is ahead of this node's clock
 
-	Progress Progress // of the last reshard
-	Leader   string   // address of the leader of the configuration log, as far as this node knows; "" for none
-	Voters   int      // members whose majority decides
-	VotersUp int      // of them, those that are presumed up
+	Progress Progress // progress of the last reshard
+	Leader   string   // address of the Raft leader as far as this node knows, or ""
+	Voters   int      // number of Raft voters
+	VotersUp int      // number of Raft voters presumed up
 }
 
-// Figures counts in time proportional to the members of the shard, and allocates nothing.
+// Figures returns the machine's statistics. It takes time proportional to the number of members of the shard, and
+// does not allocate.
 func (m *Machine) Figures() Figures {
 	f := Figures{
 		Keys: m.store.Live(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size,
@@ -159,15 +163,16 @@ func (m *Machine) addLogStats(f *Figures) {
 	}
 }
 
-// Up tells whether a member, by its index in the configuration, is presumed up. The store must have formed.
+// Up reports whether the member with the given index in the configuration is presumed up. The node must belong to a
+// cluster.
 func (m *Machine) Up(member int) bool { return m.detector.Up(member) && !m.peers[member].stopping }
 
-// Silent is for how long nothing was heard of a member, as of the last Step; zero for the node
-// itself. The store must have formed.
+// Silent returns how long a member has been silent as of the last Step, or zero for this node. The node must belong
+// to a cluster.
 func (m *Machine) Silent(member int) time.Duration { return m.silence(member) }
 
-// Unconfirmed counts the own writes that a member has not told it holds durably. It is zero for the
-// node itself, for those who hold none of its slots, and until the store has formed.
+// Unconfirmed returns the number of this node's writes that a member has not reported as durable. It returns zero for
+// this node, for members that share no slots with it, and before bootstrap.
 func (m *Machine) Unconfirmed(member int) uint64 {
 	for i := range m.recipients {
 		if a := &m.recipients[i]; a.member == member {
@@ -178,13 +183,13 @@ func (m *Machine) Unconfirmed(member int) uint64 {
 	return 0
 }
 
-// Wait is what a request waits for, as of the last Step. The zero value is that of one that does not wait.
+// Wait describes what a request is waiting for, as of the last Step. The zero value means that it is not waiting.
 type Wait struct {
-	Why   string     // a clause for people
-	Write causal.Dot // that is not here; zero: it waits for something else
+	Why   string     // a human-readable clause
+	Write causal.Dot // the missing write; zero if the request waits for something else
 }
 
-// WaitsFor says what a request of an own client waits for.
+// WaitsFor returns what a local client's request is waiting for.
 func (m *Machine) WaitsFor(id RequestID) Wait {
 	if c := m.waiting.own[id]; c != nil {
 		w := Wait{Why: m.waitsFor(c)}
@@ -232,7 +237,7 @@ func (m *Machine) waitsFor(c *call) string {
 	}
 }
 
-// describeTargets lists the members that may answer a call.
+// describeTargets lists the members that c has been forwarded to.
 func (m *Machine) describeTargets(c *call) string {
 	var addresses []string
 	for _, a := range c.attempts {
@@ -243,7 +248,7 @@ func (m *Machine) describeTargets(c *call) string {
 	return strings.Join(addresses, " or ")
 }
 
-// describeWrite names a write, and the member that made it if that is one still.
+// describeWrite describes a write, and its author if that is still a member.
 func (m *Machine) describeWrite(dot causal.Dot) string {
 	text := "write " + dot.String()
 	if a := m.configuration.Assignment(dot.Replica); a != nil {
@@ -254,13 +259,14 @@ func (m *Machine) describeWrite(dot causal.Dot) string {
 	return text
 }
 
-// Delay says for whom tombstones have been kept for a while, and why; nobody: "".
+// Delay returns the member that has been delaying tombstone collection, and the reason. Both are "" if there is none.
 func (m *Machine) Delay() (address, reason string) { return m.collector.delay() }
 
-// Full tells whether a member, by its index in the configuration, says that its disk is full. The store must have
-// formed.
+// Full reports whether the member with the given index in the configuration has reported a full disk. The node must
+// belong to a cluster.
 func (m *Machine) Full(member int) bool { return m.isFull(member) }
 
-// ClockLead is by how much the newest write that this node has seen is ahead of its wall clock, as of the last Step. Every later
-// write takes a time above that, so one clock that was ahead once stays in the store for as long.
+// ClockLead returns how far the newest write that this node has seen is ahead of its wall clock, as of the last Step.
+// Every later write gets a higher timestamp, so a clock that was once ahead affects the cluster until real time
+// catches up.
 func (m *Machine) ClockLead() time.Duration { return m.clocks.lead() }

@@ -10,23 +10,23 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Some work takes several requests: a write that is repeated, a write of several keys, the end of what a failed node has begun.
-// The node makes these requests itself, as its own client. Nothing of an errand is on record: if the node fails, the owners
-// find what it has left open (recover.go).
+// Some operations take several requests: a retried write, a transaction, or the recovery of a transaction whose
+// coordinator failed. The node runs these as internal tasks, which issue requests as if they were a local client.
+// Tasks are not persisted. If the node fails, the owners clean up what it left open (transaction_recovery.go).
 
-// internalMark tells the request of an errand from those of clients and imports.
+// internalMark distinguishes the ids of internal requests from those of clients and imports.
 const internalMark RequestID = 3 << 62
 
-// taskRunner runs the work that is due, one piece after the other, at the end of a Step.
+// taskRunner runs the callbacks of internal tasks, one at a time, at the end of a Step.
 type taskRunner struct {
 	*env
-	submit func(call) // routes a call, which comes back to finish
+	submit func(call) // routes a call; the result arrives at finish
 
 	last      RequestID
-	callbacks map[RequestID]func(result) // what follows on each request
+	callbacks map[RequestID]func(result) // by pending request
 	ready     []func()
 	delayed   heap.Heap[*delayedFunc]
-	abandoned bool // this life serves no more: every request fails, and no pause is kept
+	abandoned bool // the incarnation has ended: requests fail, and delayed functions run at once
 }
 
 type delayedFunc struct {
@@ -40,17 +40,17 @@ func newTaskRunner(e *env, submit func(call)) taskRunner {
 	return taskRunner{env: e, submit: submit, callbacks: make(map[RequestID]func(result)), delayed: pauses}
 }
 
-// enqueue has some work done later in this Step.
+// enqueue runs then later in this Step.
 func (tr *taskRunner) enqueue(then func()) { tr.ready = append(tr.ready, then) }
 
-// schedule has some work done after a while.
+// schedule runs then after the delay d.
 func (tr *taskRunner) schedule(d time.Duration, then func()) *delayedFunc {
 	p := &delayedFunc{due: tr.mono + d, then: then}
 	tr.delayed.Push(p)
 	return p
 }
 
-// unschedule drops paused work, if it still waits.
+// unschedule cancels p if it is still pending.
 func (tr *taskRunner) unschedule(p *delayedFunc) {
 	if p != nil && p.then != nil {
 		tr.delayed.Remove(p.index)
@@ -58,13 +58,13 @@ func (tr *taskRunner) unschedule(p *delayedFunc) {
 	}
 }
 
-// run does all that is due, and tells whether there was anything.
+// run runs all functions that are due, and reports whether there were any.
 func (tr *taskRunner) run() (some bool) {
 	for items := tr.delayed.Items(); len(items) > 0 && (items[0].due <= tr.mono || tr.abandoned); items = tr.delayed.Items() {
 		tr.enqueue(items[0].then)
 		tr.unschedule(items[0])
 	}
-	for i := 0; i < len(tr.ready); i++ { // it grows meanwhile
+	for i := 0; i < len(tr.ready); i++ { // the functions may append to ready
 		tr.ready[i]()
 	}
 	some = len(tr.ready) > 0
@@ -73,13 +73,13 @@ func (tr *taskRunner) run() (some bool) {
 	return some
 }
 
-// abandon brings all errands to their end, once their requests have been answered.
+// abandon runs all tasks to completion. Their pending requests must have been answered already.
 func (tr *taskRunner) abandon() {
 	for tr.abandoned = true; tr.run(); {
 	}
 }
 
-// due is when run has something to do, not later than latest.
+// due returns when run next has work, or latest if that is earlier.
 func (tr *taskRunner) due(latest time.Duration) time.Duration {
 	if len(tr.ready) > 0 {
 		return tr.mono
@@ -90,7 +90,7 @@ func (tr *taskRunner) due(latest time.Duration) time.Duration {
 	return latest
 }
 
-// finish takes the result of a request.
+// finish enqueues the callback of c with the result r.
 func (tr *taskRunner) finish(c *call, r result) {
 	if then := tr.callbacks[c.request]; then != nil {
 		delete(tr.callbacks, c.request)
@@ -98,25 +98,26 @@ func (tr *taskRunner) finish(c *call, r result) {
 	}
 }
 
-// internalTask is one line of work.
+// internalTask is a sequence of internal requests that share a causal context.
 type internalTask struct {
 	*taskRunner
-	seen  causal.Context // what it follows, and all that it has met
-	after Position       // of all state that its results have revealed
-	until time.Duration  // when it tries nothing again
-	limit time.Duration  // when its requests end at the latest; zero: each by itself
+	seen  causal.Context // its dependencies, and everything that it has observed
+	after Position       // position of all state that its results have revealed
+	until time.Duration  // no retries after this time
+	limit time.Duration  // deadline for its requests; zero leaves each its own
 }
 
-// internalRequest is a request of an errand.
+// internalRequest is a request of an internal task.
 type internalRequest struct {
 	key     string
-	step    *hidden.Step // nil: a read
+	step    *hidden.Step // nil for a read
 	context causal.Context
-	decided bool // by the leaseholder, with a quorum
+	decided bool // decided by the leaseholder, with a quorum
 	copies  Copies
 }
 
-// issue makes a request, and has then take its result. It must be called from work that errands runs.
+// issue makes a request, and later calls then with the result. It must be called from a function that the taskRunner
+// runs.
 func (e *internalTask) issue(q internalRequest, then func(result)) RequestID {
 	e.last++
 	c := call{
@@ -124,10 +125,10 @@ func (e *internalTask) issue(q internalRequest, then func(result)) RequestID {
 		request: internalMark | e.last, after: e.after, limit: e.limit, timer: -1, waitIndex: -1,
 	}
 	if q.step != nil {
-		c.op, c.value = wire.OpStep, q.step.Change.Value // counted while it waits; a forward has the whole step
+		c.op, c.value = wire.OpStep, q.step.Change.Value // counts toward the waiting limit; a forward carries the whole step
 	}
 	if c.when.Asked = q.decided; q.decided && q.step.Kind == hidden.Apply && q.step.Change.If.Asked {
-		c.when = q.step.Change.If // losers get turns
+		c.when = q.step.Change.If // so that it takes part in the contention queue
 	}
 	e.callbacks[c.request] = func(r result) {
 		if e.after = max(e.after, r.after); r.status.Tells() {
@@ -143,7 +144,7 @@ func (e *internalTask) issue(q internalRequest, then func(result)) RequestID {
 	return c.request
 }
 
-// retry does some work again after a moment; false: it is too late for that.
+// retry schedules again after a short delay. It returns false if it is too late to retry.
 func (e *internalTask) retry(again func()) bool {
 	if e.mono >= e.until || e.abandoned {
 		return false
@@ -152,7 +153,7 @@ func (e *internalTask) retry(again func()) bool {
 	return true
 }
 
-// submit routes the request of an errand.
+// submit routes an internal request.
 func (m *Machine) submit(c call) {
 	m.current = c
 	if status, reason := m.notServing(); status != 0 {
@@ -162,7 +163,8 @@ func (m *Machine) submit(c call) {
 	m.route(&m.current)
 }
 
-// runTasks ends a Step. What errands do may end the waits of other calls, and their answers may be those of errands.
+// runTasks runs the internal tasks at the end of a Step. It loops because tasks can unblock other calls, whose
+// results can in turn resume tasks.
 func (m *Machine) runTasks() {
 	for m.releaseHeld() || m.tasks.run() {
 		m.contests.advance()

@@ -11,11 +11,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// Much of what a machine knows follows from the rest of it: counts, heaps, lists of who waits for what. Beside each type that has
-// such fields there is a check, which works them out anew.
+// Much of a machine's state is derived from the rest: counters, heaps, and indexes of waiting calls. Each type with
+// such fields has a check method that recomputes them.
 
-// Check tells which figure of the machine is not what follows from the rest of it. It changes nothing. It takes as long as many
-// steps, and is for tests.
+// Check returns an error if any derived state of the machine is inconsistent. It does not modify the machine. It
+// costs as much as many steps, and is meant for tests.
 func (m *Machine) Check() error {
 	var gone func(causal.ReplicaID) bool
 	if m.configuration != nil {
@@ -36,7 +36,7 @@ func (m *Machine) Check() error {
 	)
 }
 
-// checkWritten compares the number of the last own write with what is here.
+// checkWritten compares the sequence number of this node's last write with the applied vector.
 func (m *Machine) checkWritten() error {
 	if last := m.lastWrite(); m.written != last {
 		return fmt.Errorf("the last own write is said to be number %d, and is %d", m.written, last)
@@ -44,10 +44,10 @@ func (m *Machine) checkWritten() error {
 	return nil
 }
 
-// What a machine knows for good is on record. So one that is made from all its records knows the same.
+// All lasting state of a machine is in its records, so a machine restored from them must have the same state.
 
-// CheckAgain tells what a machine that was made from all records of this one, and has made no step, does not know, or knows
-// otherwise. It takes long, and is for tests.
+// CheckAgain compares m with next, which must have been created from all records of m and not stepped yet. It returns
+// an error if next lacks some lasting state or differs in it. It is slow, and meant for tests.
 func (m *Machine) CheckAgain(next *Machine) error {
 	here, there := &m.collector.watermark, &next.collector.watermark
 	switch {
@@ -92,7 +92,7 @@ func (m *Machine) checkRestoredVersions(next *Machine) (err error) {
 	return err
 }
 
-// checkRestoredPlacement compares the configurations, and what is known of their log.
+// checkRestoredPlacement compares the configurations and the configuration logs.
 func (m *Machine) checkRestoredPlacement(next *Machine) error {
 	if m.configuration == nil {
 		return nil
@@ -103,8 +103,8 @@ func (m *Machine) checkRestoredPlacement(next *Machine) error {
 	return m.raft.CheckAgain(next.raft.Log)
 }
 
-// checkRestoredDedup compares which writes of others may not run again. That one was taken need not be on record: it may wait, or have
-// been refused for want of room.
+// checkRestoredDedup compares the deduplication windows. A forward may be marked in memory but not on disk, if it is
+// still waiting or was rejected because the disk was full.
 func (m *Machine) checkRestoredDedup(next *Machine) error {
 	if m.configuration == nil {
 		return nil

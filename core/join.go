@@ -11,13 +11,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// learnOfCluster takes the configuration of a store that a peer belongs to. If this life is a member, it takes
-// up its place; else it asks to be entered, in the place of the life that the store knows at its
-// address.
+// learnOfCluster handles the configuration in a peer's Welcome. If this incarnation is a member, the node adopts the
+// configuration. Otherwise it asks to join, replacing the incarnation that the cluster knows at its address.
 func (m *Machine) learnOfCluster(message *wire.Message, w *wire.Welcome) {
 	if m.knows(w.Store) {
 		if c := m.deletion; m.stage == deleted && message.Epoch < c.Epoch && !w.Decides && w.Missing != "" {
-			// The member waits for the vote of this life, and all others that knew of the deletion may have lost their disks.
+			// The member is waiting for this incarnation's vote, and all others that knew of the deletion may have
+			// lost their disks.
 			m.sendAs(c, w.Address, message.From, m.latest(), &wire.Configuration{Encoded: view.AppendConfiguration(nil, c)})
 		}
 		return
@@ -42,13 +42,14 @@ func (m *Machine) learnOfCluster(message *wire.Message, w *wire.Welcome) {
 	}
 }
 
-// isKnownIn tells whether a store knows this life. If so, it takes up its place there, or ends as that store says.
+// isKnownIn reports whether c knows this incarnation. If so, the node either becomes a member or learns that it has
+// ended.
 func (m *Machine) isKnownIn(c *view.Configuration) bool {
 	switch {
 	case c.MemberOf(m.identity.Life) >= 0:
 		m.enter(c)
 	case c.HasEnded(m.identity.Life):
-		m.adoptReceived(c) // on record, or a restart would bring back the membership, or the pledge
+		m.adoptReceived(c) // persist it, or a restart would bring back the membership or the bootstrap vote
 	default:
 		return false
 	}
@@ -63,8 +64,8 @@ func addressesOf(c *view.Configuration) []string {
 	return addresses
 }
 
-// enter makes this node a member of a store that exists. If that has heard from this life, it had this place before, and its disk
-// lost all that it had there.
+// enter makes this node a member of an existing cluster. If the node has no configuration although the cluster has
+// had a report from this incarnation, the disk has lost durable data, and the node starts over.
 func (m *Machine) enter(c *view.Configuration) {
 	joined := m.configuration == nil
 	if joined && c.HasReported(m.identity.Life) {
@@ -89,11 +90,12 @@ func (m *Machine) enter(c *view.Configuration) {
 	m.sendHeartbeats()
 }
 
-// initialMembers are the founders of a store whose configuration is still that of its founding: a founder
-// that is told of it begins with the same log as the others, or they might lack a majority that knows
-// that it has votes. It is nil later, when the log has what it needs: a majority has decided something.
+// initialMembers returns the initial members if c is still the bootstrap configuration. An initial member that
+// receives c from a peer must start with the same log as the others, or too few of them might know that they are
+// voters to form a quorum. For a later configuration it returns nil: a quorum has committed an entry, so the log is
+// running.
 func initialMembers(c *view.Configuration) (founders []view.Founder) {
-	if c.Index != 1 { // the founding is the first entry of the log
+	if c.Index != 1 { // the bootstrap configuration is the first entry of the log
 		return nil
 	}
 	for i := range c.Members {
@@ -102,8 +104,8 @@ func initialMembers(c *view.Configuration) (founders []view.Founder) {
 	return founders
 }
 
-// receiveEnter proposes a life that asks for it. The life in whose place it runs is over, however old the
-// message is: the log need not wait for its vote.
+// receiveEnter proposes to admit an incarnation. The incarnation that it replaces has ended, however old the message
+// is, so the log need not wait for its vote.
 func (m *Machine) receiveEnter(life view.LifeID, e *wire.Enter) {
 	if m.configuration.MemberOf(life) < 0 {
 		if at := m.configuration.MemberAt(e.Address); at >= 0 && m.incarnationOf(at) == e.Instead {
@@ -116,8 +118,8 @@ func (m *Machine) receiveEnter(life view.LifeID, e *wire.Enter) {
 	}
 }
 
-// exclude ends the part of this life in the store: it was deleted from the view. It keeps asking, so
-// that it learns when it is wanted again.
+// exclude handles the deletion of this incarnation from the cluster. The node keeps sending Hello, so that it learns
+// of a new invitation.
 func (m *Machine) exclude(c *view.Configuration) {
 	again := m.stage == deleted
 	m.stage, m.deletion = deleted, c
@@ -132,24 +134,24 @@ func (m *Machine) exclude(c *view.Configuration) {
 	if left := m.imports.left(); left > 0 {
 		m.log("the restore is not done: %d keys of it stay on record here, and come into the store once this node is put back", left)
 	}
-	m.config.addToView(addressesOf(c)) // it must find this store and found no other, whatever is left of its VIEW
+	m.config.addToView(addressesOf(c)) // it must rejoin this cluster and never bootstrap another, whatever its VIEW says
 	m.bootstrapper = forming.New(m.identity, m.config.View, m.config.ShardCount, view.Founding{})
 	m.configuration, m.discovery.foreignPeers = nil, nil
 	m.raft.logState, m.transfers.transferState = logState{}, transferState{lastID: m.transfers.lastID}
 	m.nextHeartbeat = m.mono
 }
 
-// abandonAll answers all that waits at a node that does not belong to the store any more.
+// abandonAll finishes all waiting requests when this node has left the cluster.
 func (m *Machine) abandonAll() {
 	for _, c := range m.waiting.all() {
 		switch {
 		case c.fromMember():
-			m.release(c) // nobody listens
+			m.release(c) // the sender would drop a reply
 		case c.state == callConfirming:
 			r := c.result
 			m.confirmer.unconfirmed(c, &r)
 			if have, _ := m.confirmer.countReplicas(c, &r); have <= 1 && c.writer == m.identity.Life {
-				r.reason = reasonMayBeLost // nobody else has it, and this life gives it to nobody any more
+				r.reason = reasonMayBeLost // no other node has the write, and this incarnation no longer replicates
 			}
 			m.answer(c, r)
 		case c.made(), c.op.Writes() && len(c.attempts) > 0:
@@ -162,8 +164,8 @@ func (m *Machine) abandonAll() {
 	m.administration.abandon()
 }
 
-// startOver begins a new life: the store, whose configuration is c, counts this one as over, and has a place for the
-// node all the same. Of the old life nothing is kept but who the members were.
+// startOver begins a new incarnation. In the configuration c the old one has ended or must end, but the node's
+// address is still a member. Only the members' addresses and the unfinished imports carry over.
 func (m *Machine) startOver(c *view.Configuration) {
 	if !m.stage.refuses() {
 		m.refusal = fmt.Sprintf("%s starts over with an empty memory: try again", m.identity.Address)
@@ -185,8 +187,8 @@ func (m *Machine) startOver(c *view.Configuration) {
 	m.log("%s starts over as a new life, with an empty memory", m.identity.Address)
 }
 
-// receiveAdmission takes the configuration of a store that this life belongs to, or did, and has not heard of: it pledged the
-// founding, or asked to be let in, and all whom it asked may be gone.
+// receiveAdmission handles a configuration sent to a node that has none. The incarnation may be or have been a member
+// without knowing it: it cast a bootstrap vote or asked to join, and all nodes that it contacted may be gone.
 func (m *Machine) receiveAdmission(message *wire.Message) {
 	handed, ok := message.Body.(*wire.Configuration)
 	if !ok || message.To != m.identity.Life || m.knows(handed.Encoded) {
@@ -198,8 +200,8 @@ func (m *Machine) receiveAdmission(message *wire.Message) {
 	}
 }
 
-// receiveCallerWelcome takes the answer of a caller. Only a store that has a member at the address of this node is its own; all
-// others are none of its business.
+// receiveCallerWelcome handles the Welcome of a node that greeted this one. It ignores clusters that have no member
+// at this node's address.
 func (m *Machine) receiveCallerWelcome(message *wire.Message, w *wire.Welcome) {
 	r := codec.NewReader(w.Store)
 	c := view.ReadConfiguration(&r)

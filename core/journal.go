@@ -5,23 +5,23 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// journal makes the records of a Step, and counts the positions of the durable state.
+// journal collects the records of a Step and tracks the log position.
 type journal struct {
 	*env
-	position Position // of the state
+	position Position // position before the current Step
 	dirty    bool     // this Step changed durable state
-	schema   uint64   // of the records; 0: none is there
-	scratch  []byte   // working memory, for whatever is encoded
+	schema   uint64   // format number of the records; 0 if none is persisted
+	scratch  []byte   // reusable buffer for encoding
 }
 
-// markDirty announces that this Step changes durable state and returns the position at which it will
-// be durable. Every change goes through here or through record.
+// markDirty notes that this Step changes durable state, and returns the position at which the change will be durable.
+// Every change must call markDirty or record.
 func (j *journal) markDirty() Position {
 	j.dirty = true
 	return j.position + 1
 }
 
-// latest is the position of all state up to now, that of this Step included.
+// latest returns the position of all state so far, including that of this Step.
 func (j *journal) latest() Position {
 	if j.dirty {
 		return j.position + 1
@@ -29,7 +29,7 @@ func (j *journal) latest() Position {
 	return j.position
 }
 
-// record changes durable state: the record joins those of this Step, with a copy of id and value.
+// record adds a record to this Step, and returns its position. It copies id and value.
 func (j *journal) record(kind byte, id []byte, value []byte) Position {
 	position := j.markDirty()
 	if !j.config.Volatile {
@@ -40,7 +40,7 @@ func (j *journal) record(kind byte, id []byte, value []byte) Position {
 	return position
 }
 
-// needSchema puts on record that what follows takes a release that knows a schema.
+// needSchema raises the persisted format number to version, so that older releases reject the records that follow.
 func (j *journal) needSchema(version uint64) {
 	if j.schema < version {
 		j.schema = version
@@ -62,7 +62,8 @@ func (j *journal) recordVersion(v *store.Version) {
 	j.record(recordVersion, []byte(v.Key), j.scratch)
 }
 
-// recorder puts versions on record, nil where nothing is: many keys then change in no time.
+// recorder returns a function that persists a version. For a volatile machine it returns nil, which lets bulk
+// operations skip the work per key.
 func (j *journal) recorder() func(*store.Version) {
 	if j.config.Volatile {
 		return nil
@@ -70,12 +71,13 @@ func (j *journal) recorder() func(*store.Version) {
 	return j.recordVersion
 }
 
-// dropper removes the records of many keys that this node gives up, nil where nothing is on record.
+// dropper returns a function that deletes the record of a key, for dropping many keys. For a volatile machine it
+// returns nil.
 func (j *journal) dropper() func(key string) {
 	if j.config.Volatile {
 		return nil
 	}
-	var slab []byte // an allocation for each key would take longer than all else
+	var slab []byte // an allocation per key would dominate the cost
 	return func(key string) {
 		if cap(slab)-len(slab) <= len(key) {
 			slab = make([]byte, 0, max(j.config.Limits.SlabBytes, len(key)+1))

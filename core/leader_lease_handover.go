@@ -9,26 +9,27 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A leaseholder that is outvoted cannot tell whether its last writes hold. So an owner announces that it wants the
-// lease, by a question without a ballot. The leaseholder decides nothing more, and yields when its writes have
-// their votes. Safety does not rest on this, so a silent owner is not waited for long.
+// A leaseholder that is outvoted cannot know whether its last writes will last. So an owner first announces that it
+// wants the leader lease, with a vote request that has no ballot. The leaseholder stops deciding, and yields once its
+// writes have their votes. Safety does not depend on the handover, so the wait for a silent owner is short (§34).
 
-// handover is what a node knows of a change of the leaseholder.
+// handover is the state of a handover of the leader lease.
 type handover struct {
-	round    uint64        // of its own announcement; zero: none is under way
-	since    time.Duration // when that was first sent,
-	asked    time.Duration // and last
+	round    uint64        // round of this node's announcement; zero if none is in progress
+	since    time.Duration // when the announcement was first sent
+	asked    time.Duration // when it was last sent
 	answered []view.LifeID // owners that have yielded
 
-	successor      view.LifeID   // another owner that has announced itself,
-	successorUntil time.Duration // until when it is taken for the leaseholder without a vote,
-	owed           uint64        // and the round of its announcement, until that is answered
+	successor      view.LifeID   // another owner that has announced itself
+	successorUntil time.Duration // it is treated as the leaseholder until then, without a vote
+	owed           uint64        // round of its announcement, until this node has replied
 }
 
-// othersYielded tells whether the other owners that are up have yielded to this node, and asks them to.
+// othersYielded reports whether the other owners that are up have yielded to this node, and sends the announcement to
+// those that have not.
 func (l *lease) othersYielded() bool {
 	s := &l.handover
-	if s.round == 0 || l.mono-s.asked > l.config.RetryInterval { // nobody has wanted it since
+	if s.round == 0 || l.mono-s.asked > l.config.RetryInterval { // no call has needed the lease since the last announcement
 		*s = handover{since: l.mono}
 		s.round, _ = l.numbers.next()
 	}
@@ -45,7 +46,8 @@ func (l *lease) othersYielded() bool {
 	return all || l.mono-s.since >= l.config.RetryInterval
 }
 
-// receiveAnnouncement has this node yield. Of two owners that announce themselves at once, the first in the order of addresses goes on.
+// receiveAnnouncement makes this node yield. If two owners announce themselves at once, the first in address order
+// continues.
 func (l *lease) receiveAnnouncement(from int, round uint64) {
 	if l.handover.round != 0 && l.self < from && l.deciding.len() > 0 {
 		return
@@ -54,7 +56,7 @@ func (l *lease) receiveAnnouncement(from int, round uint64) {
 	l.supersede()
 }
 
-// yield answers an announcement as soon as this node holds no lease, and may vote.
+// yield replies to an announcement once this node holds no leader lease and may vote.
 func (l *lease) yield() {
 	s := &l.handover
 	if s.owed == 0 || l.configuration == nil || l.readOnly || l.holder.isActive() || !l.isInSync() {
@@ -70,7 +72,7 @@ func (l *lease) yield() {
 	s.owed, s.successorUntil = 0, l.mono+l.config.RetryInterval/2
 }
 
-// receiveYield takes the answer to an announcement.
+// receiveYield handles the reply to an announcement.
 func (l *lease) receiveYield(from int, said *wire.Mandate) {
 	l.holder.floor = max(l.holder.floor, said.Ballot.Time)
 	l.handover.answered = append(l.handover.answered, l.incarnationOf(from))
@@ -79,7 +81,7 @@ func (l *lease) receiveYield(from int, said *wire.Mandate) {
 	}
 }
 
-// successor is the member that is about to get the lease, -1 for none.
+// successor returns the member that is about to get the leader lease, or -1.
 func (l *lease) successor() int {
 	if s := &l.handover; s.owed != 0 || l.mono < s.successorUntil {
 		if member := l.configuration.MemberOf(s.successor); member >= 0 && l.takesWrites(member) {
@@ -89,7 +91,7 @@ func (l *lease) successor() int {
 	return -1
 }
 
-// supersede has this node decide nothing more under its lease.
+// supersede stops this node from making further decisions under its leader lease.
 func (l *lease) supersede() {
 	h := &l.holder
 	h.superseded = h.isActive()
@@ -97,7 +99,8 @@ func (l *lease) supersede() {
 	l.stepDown()
 }
 
-// forgetFindings has the calls judged anew whose conditions did not hold under a lease that ends.
+// forgetFindings discards the failed conditions of a leader lease that is ending, so that these calls are decided
+// again.
 func (l *lease) forgetFindings() {
 	for _, c := range l.deciding.all() {
 		if !c.made() {
@@ -106,7 +109,8 @@ func (l *lease) forgetFindings() {
 	}
 }
 
-// finish looks after the last writes of a lease that is superseded. Where the owners are others, these have to get them.
+// finish completes the last writes of a superseded leader lease. If the owners have changed, the new owners must
+// receive these writes.
 func (l *lease) finish() {
 	if !l.holder.superseded || l.configuration == nil {
 		return
@@ -120,19 +124,19 @@ func (l *lease) finish() {
 	l.stepDown()
 }
 
-// stepDown gives up a lease that is superseded, once nobody waits for what was made under it.
+// stepDown gives up a superseded leader lease once none of its writes is waiting for votes.
 func (l *lease) stepDown() {
 	if l.holder.superseded && !l.hasUnconfirmed() {
 		l.resign()
 	}
 }
 
-// hasUnconfirmed tells whether a conditional write that was made here waits for votes.
+// hasUnconfirmed reports whether a conditional write made by this node is waiting for votes.
 func (l *lease) hasUnconfirmed() bool {
 	return slices.ContainsFunc(l.deciding.calls, func(c *call) bool { return c != nil && c.made() && c.contest == nil })
 }
 
-// resign gives the lease up. What was made under it may hold or not.
+// resign gives up the leader lease. The outcome of its unconfirmed writes is unknown.
 func (l *lease) resign() {
 	h := &l.holder
 	if !h.isActive() {
@@ -140,7 +144,7 @@ func (l *lease) resign() {
 	}
 	l.probe(ProbeMandateLost)
 	rest := l.mono
-	if l.open && h.owners == l.owners { // else the owners have changed, and there is no rival to make way for
+	if l.open && h.owners == l.owners { // otherwise the owners have changed, and there is no rival to back off for
 		rest += time.Duration(l.random.Uint64() % uint64(l.config.HeartbeatInterval/4))
 	}
 	*h = holder{round: h.round, wants: h.wants, floor: h.floor, rest: rest}

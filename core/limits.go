@@ -7,49 +7,50 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// Limits bound what a machine remembers and what it does at once. They are no settings: all nodes
-// have the defaults, which zero stands for. A simulation lowers them, or no run would be long enough
-// to reach them.
+// Limits bounds a machine's memory and its work per step. These are not user settings: production nodes use the
+// defaults, which zero selects and which end each comment. Simulations lower the limits so that short runs reach
+// them.
 type Limits struct {
-	Growth        int // steps in which the store grew that it remembers one by one, for copies; 1,024
-	Entries       int // of the configuration log, before they are compacted; 1,024
-	Counters      int // of forwards, that one record reserves; 4,096
-	Executed      int // forwards of writes that are told apart, below the highest counter of a life; the same in all boots; 65,536
-	AdminRequests int // administrative requests that wait; 64
-	Changes       int // versions that one step looks at for a subscriber; 1,024
-	Recoveries    int // intents and decisions that an owner tries to end at a time; 64
+	Growth        int // growth steps of the local store that are tracked individually, for transfers; 1,024
+	Entries       int // configuration log entries that trigger compaction; 1,024
+	Counters      int // forward counters that one record reserves; 4,096
+	Executed      int // size of the deduplication window per incarnation; must be the same in all boots; 65,536
+	AdminRequests int // waiting administrative requests; 64
+	Changes       int // versions examined for a watcher in one step; 1,024
+	Recoveries    int // intents and decisions that an owner recovers concurrently; 64
 
-	// ReadOnlyCounters is Counters for a read-only node. Writes of its clients go on at other nodes,
-	// and the reservation is the only record that it makes for them; 1,048,576.
+	// ReadOnlyCounters replaces Counters on a read-only node. Such a node forwards its clients' writes, and the
+	// reservation is the only record that it writes for them; 1,048,576.
 	ReadOnlyCounters int
-	// Confirming is how many writes may wait for replicas before a look at all of them is put off.
-	// The pause is some ten times as long as the look; 100.
+	// Confirming is the number of writes waiting for their write concern above which scans of them are rate limited.
+	// The pause is about ten times as long as the scan; 100.
 	Confirming int
-	// Contended is on how many versions of a key conditions have to fail before its clients get turns; 8.
+	// Contended is the number of versions of a key on which conditions must fail before the key gets a contention
+	// queue; 8.
 	Contended int
 
-	Sorted    int           // keys that one part of a listing puts in order; 2,048
-	Listed    int           // versions that one part of a listing looks at; 256
-	OrderKept time.Duration // how long the keys stay in order after a listing; 1 min
-	Lapses    int           // expired keys that are remembered for subscribers; 4,096
+	Sorted    int           // keys sorted for one part of a listing; 2,048
+	Listed    int           // versions examined for one part of a listing; 256
+	OrderKept time.Duration // how long the sorted index is kept after a listing; 1 min
+	Lapses    int           // expired keys remembered for watchers; 4,096
 
-	Expired    int // keys that one step gives up as their time is over; 256
-	Tombstones int // that one step looks at to drop them, beyond those of one slot; 1,024
-	SlabBytes  int // of one allocation for the records that remove the keys of a slot; 64 KiB
+	Expired    int // keys expired in one step; 256
+	Tombstones int // tombstones examined in one step, which always finishes its slot; 1,024
+	SlabBytes  int // size of one allocation for the deletion records of dropped slots; 64 KiB
 
-	ImportBatch  int // imports that one step begins; no more begin until these are durable; 64
-	ImportWindow int // imports that are with other nodes; 64
+	ImportBatch  int // imports started in one step; no more start until these are durable; 64
+	ImportWindow int // imports in flight; 64
 
-	Formers int // addresses of former members that are looked for, the latest ones; 64
-	Callers int // addresses that a node without a store asks back, the latest ones; 64
+	Formers int // most recent addresses of former members that are searched; 64
+	Callers int // most recent callers that a node without a cluster greets back; 64
 
-	LogBytes            int // of entries of the configuration log, before they are compacted; 1 MiB
-	LogMessageBytes     int // of the entries in one message, more only by one entry; 256 KiB
-	LogUncommittedBytes int // of the entries that a leader takes without a majority; 4 MiB
+	LogBytes            int // size of configuration log entries that triggers compaction; 1 MiB
+	LogMessageBytes     int // size of the entries in one Raft message, which one entry may exceed; 256 KiB
+	LogUncommittedBytes int // size of the uncommitted entries that a leader accepts; 4 MiB
 	LogInflight         int // unacknowledged messages with entries to one follower; 64
 }
 
-// WithDefaults returns the limits that are in force: each zero is replaced by its default.
+// WithDefaults returns l with each zero field replaced by its default.
 func (l Limits) WithDefaults() Limits {
 	ofStore, ofLog := store.Limits{}.WithDefaults(), consensus.Limits{}.WithDefaults()
 	setDefault(&l.Growth, ofStore.Growth)

@@ -12,10 +12,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The keys of a store are listed part by part, each by an owner of a shard in one short step. The owner remembers no
-// client: a part says where the next one begins. The shell joins the parts of all shards of one configuration.
+// Keys are listed in parts. An owner of a shard produces each part in one short step. It keeps no state about the
+// client, since each part says where the next one starts. The shell merges the parts of all shards of one epoch
+// (§28).
 
-// lister makes the parts of listings, and of the changes that subscribers ask for.
+// lister produces the parts of listings, and of the changes that watchers request.
 type lister struct {
 	*replicaState
 	host interface {
@@ -26,14 +27,14 @@ type lister struct {
 	collector *collector
 	clocks    *clocks
 
-	listed      time.Duration  // when keys were last listed here; zero: their order is not kept
-	changed     uint64         // how much had arrived in the store when the subscribers were looked at
-	mayLackKeys bool           // writes of others found no room here, and not everything is known to be here since
-	missed      causal.Context // writes that others were known to have meanwhile
-	spare       causal.Vector  // working memory
+	listed      time.Duration  // time of the last listing; zero if no sorted index is kept
+	changed     uint64         // value of store.Arrived when the watchers were last polled
+	mayLackKeys bool           // replicated writes were dropped for lack of space, and may still be missing
+	missed      causal.Context // writes that other nodes were known to have in that time
+	spare       causal.Vector  // reusable buffer
 }
 
-// releaseIdleIndex frees the memory of the order when nobody lists keys any more.
+// releaseIdleIndex frees the indexes for listings and watches when they have been unused for Limits.OrderKept.
 func (l *lister) releaseIdleIndex() {
 	if l.listed != 0 && l.mono-l.listed > l.config.Limits.OrderKept {
 		l.listed = 0
@@ -42,7 +43,7 @@ func (l *lister) releaseIdleIndex() {
 	}
 }
 
-// checkOrder tells whether the order is kept although nobody lists keys.
+// checkOrder returns an error if the indexes are kept although they are unused.
 func (l *lister) checkOrder() error {
 	switch {
 	case l.listed == 0 && l.store.IsFollowed():
@@ -53,7 +54,7 @@ func (l *lister) checkOrder() error {
 	return nil
 }
 
-// routeListing sends a call for a part to where it can be answered.
+// routeListing routes a request for a part to a node that can serve it.
 func (m *Machine) routeListing(c *call) {
 	switch {
 	case max(c.epoch, c.context.Epoch) > m.configuration.Epoch:
@@ -69,20 +70,20 @@ func (m *Machine) routeListing(c *call) {
 	}
 }
 
-// list answers with a part as soon as everything that the call depends on is here, in whatever slot. A part of another
-// configuration than the one that was asked about would not fit the others.
+// list responds with a part once the call's dependencies are covered in every slot of the shard. It requires the
+// query's epoch, because parts of different configurations do not fit together.
 func (m *Machine) list(c *call) {
 	q, err := wire.ReadListing(c.value)
 	if err != nil || m.home == nil || m.home.ID != c.shard || q.Epoch != m.configuration.Epoch {
 		m.answer(c, result{status: wire.StatusMoved})
 		return
 	}
-	if q.Since != nil && q.Since.Epoch > q.Epoch { // writes that had retired by then would be taken for changes
+	if q.Since != nil && q.Since.Epoch > q.Epoch { // writes of replica ids retired by then would look like changes
 		c.epoch = q.Since.Epoch
 		m.park(c, causal.Dot{})
 		return
 	}
-	if !m.acceptsWrites() { // it may lack keys that have existed for long
+	if !m.acceptsWrites() { // this node may still lack keys that were written long ago
 		m.postpone(c, m.config.RetryInterval)
 		return
 	}
@@ -107,11 +108,11 @@ func (m *Machine) list(c *call) {
 	}
 }
 
-// keys answers with a part of the keys in the shard of this node.
+// keys responds with one part of the keys in this node's shard.
 func (l *lister) keys(c *call, q *wire.Listing) {
 	l.listed = max(l.mono, 1)
 	met := causal.Context{Epoch: l.collector.absence.Epoch(), Vector: l.spare[:0]}
-	// It is kept until it is sent, and as large as a part gets where keys are short.
+	// The buffer is retained until it is sent. Its capacity fits a full part of short keys.
 	part := make([]byte, 0, min(l.config.ChunkBytes, 32*q.Limit)+64)
 	count, after := 0, Position(0)
 	now, expired := max(l.clocks.now(), c.context.Clock), hlc.Time(0)
@@ -132,7 +133,7 @@ func (l *lister) keys(c *call, q *wire.Listing) {
 			part = wire.AppendEntry(part, v.Key, value, v.Expires())
 			count++
 		}
-		// That a key is gone is seen, too.
+		// The session observes deletions too.
 		v.Context.MergeInto(&met)
 		after = max(after, Position(position))
 		return true
@@ -144,7 +145,7 @@ func (l *lister) keys(c *call, q *wire.Listing) {
 	l.answer(c, result{value: wire.AppendEnd(part, up, last), after: after, clock: now}, met, expired)
 }
 
-// answer sends a part. The session depends on all that the part has met, and on the time by which keys have expired.
+// answer sends a part. Its token covers every version examined, and the latest expiry observed.
 func (l *lister) answer(c *call, r result, met causal.Context, expired hlc.Time) {
 	if expired != 0 {
 		met.Clock, r.after = max(met.Clock, expired), l.advanceClock(expired)
@@ -156,7 +157,7 @@ func (l *lister) answer(c *call, r result, met causal.Context, expired hlc.Time)
 	l.spare = met.Vector
 }
 
-// listIn goes through the keys that a question is about.
+// listIn iterates over the keys that q selects.
 func (l *lister) listIn(q *wire.Listing, yield func(*store.Version, uint64) bool) (up string, last bool) {
 	if len(q.Keys) == 0 {
 		return l.store.List(&l.home.Slots, q.Prefix, q.After, yield)
@@ -174,7 +175,8 @@ func (l *lister) listIn(q *wire.Listing, yield func(*store.Version, uint64) bool
 	return up, true
 }
 
-// rerouteListings notes that there is no room, if that is so. Listings that wait for what does not come then go elsewhere.
+// rerouteListings does nothing unless this node is out of space. It then reroutes parked listings, since the writes
+// that they wait for will be dropped.
 func (m *Machine) rerouteListings() {
 	if !m.outOfSpace() {
 		return
@@ -187,7 +189,7 @@ func (m *Machine) rerouteListings() {
 	}
 }
 
-// noteMissed notes of which writes a message tells that is dropped for want of room.
+// noteMissed records the writes in a message that was dropped for lack of space.
 func (l *lister) noteMissed(message *wire.Message) {
 	l.mayLackKeys = true
 	b, ok := message.Body.(*wire.Batch)
@@ -197,10 +199,11 @@ func (l *lister) noteMissed(message *wire.Message) {
 	}
 }
 
-// lacksKeys tells whether a part would not be whole, since there was no room here for something that it is to show. What the
-// client or another owner is known to have counts; an owner that has said nothing since this node started may have anything.
+// lacksKeys reports whether a part could be incomplete because this node dropped writes for lack of space. It checks
+// for every write that the client or another owner is known to have. An owner that has sent no heartbeat since this
+// node started could have any write.
 func (l *lister) lacksKeys(c *call) bool {
-	if !l.mayLackKeys { // nearly always
+	if !l.mayLackKeys { // the common case
 		return false
 	}
 	l.missed.Merge(c.context)
@@ -222,8 +225,8 @@ func (l *lister) lacksKeys(c *call) bool {
 	return false
 }
 
-// listElsewhere has another owner answer a call for a part that would not be whole here. One that comes from another member
-// goes back there: that asks the next owner.
+// listElsewhere forwards a listing that would be incomplete here to another owner. It rejects a listing that was
+// itself forwarded, so that the sender tries the next owner.
 func (m *Machine) listElsewhere(c *call) {
 	if target, _ := m.owner(c, 0); target >= 0 && !c.fromMember() {
 		m.forward(c)
@@ -237,8 +240,8 @@ func (m *Machine) listElsewhere(c *call) {
 		"%s, and no other node can list all keys of shard %v", reason, c.shard)})
 }
 
-// cannotList tells whether the reply to a listing shows that its owner does not know such a question:
-// the answer has no part, or is "moved" although the owner has the configuration that was asked about.
+// cannotList reports whether reply shows that the owner's release does not support the query. Such an owner replies
+// without a part, or with "moved" although it has the query's epoch.
 func (m *Machine) cannotList(c *call, epoch uint64, reply *wire.Reply) bool {
 	if reply.Status != wire.StatusMoved {
 		return reply.Status == wire.StatusAnswered && len(reply.Value) == 0
@@ -247,7 +250,7 @@ func (m *Machine) cannotList(c *call, epoch uint64, reply *wire.Reply) bool {
 	return err == nil && q.Epoch == epoch && epoch == m.configuration.Epoch
 }
 
-// retryListing goes on with a listing that an owner cannot answer: another owner may run a later release.
+// retryListing sends a listing that one owner does not support to the next owner, which may run a newer release.
 func (m *Machine) retryListing(c *call, from int) {
 	if c.tries < len(m.configuration.Shard(c.shard).Serving) {
 		m.forwardElsewhere(c)

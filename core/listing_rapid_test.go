@@ -11,10 +11,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// listings asks for keys in a model, and holds the answers to what their sessions know.
+// listings adds listings to a model, and checks each response against the causal past of its session.
 type listings struct {
 	*model
-	ops      map[core.RequestID]core.Op // of the writes
+	ops      map[core.RequestID]core.Op // operation of each write
 	asked    map[core.RequestID]listingRequest
 	answered int
 }
@@ -24,7 +24,7 @@ type listingRequest struct {
 	knew  past
 }
 
-// write is an action of the model that is remembered.
+// write returns a model action that also records the operation.
 func (l *listings) write(op core.Op) func(*rapid.T) {
 	ask := l.ask(op)
 	return func(t *rapid.T) {
@@ -46,8 +46,8 @@ func (l *listings) list(t *rapid.T) {
 	l.do(name, core.Request{Op: wire.OpList, Shard: id, Tokens: l.tokens[session], Value: wire.AppendListing(nil, &question)})
 }
 
-// reply looks at a part: a key that a session knows, and that nobody has ever deleted, is there; one that nobody has written
-// is not.
+// reply checks a part. It must contain every key that the session has seen and that was never deleted, and no key
+// that was never written.
 func (l *listings) reply(name string, r core.Response, token string) {
 	a, known := l.asked[r.ID]
 	if !known {
@@ -61,7 +61,7 @@ func (l *listings) reply(name string, r core.Response, token string) {
 	if err != nil {
 		l.t.Fatalf("%s answers with what is no part: %v", name, err)
 	}
-	if !part.Last { // parts are small in some runs
+	if !part.Last { // some runs use tiny parts
 		return
 	}
 	there := map[string]bool{}
@@ -84,7 +84,7 @@ func (l *listings) reply(name string, r core.Response, token string) {
 	}
 }
 
-// TestListingAtRandom lists keys while rapid chooses what happens to a few machines.
+// TestListingAtRandom lists keys amid random operations and faults.
 func TestListingAtRandom(t *testing.T) {
 	answered := 0
 	rapid.Check(t, func(rt *rapid.T) {

@@ -14,14 +14,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// part asks a node for the keys of a shard.
+// part requests a part of shard 2 from a node.
 func (c *cluster) part(name string, l wire.Listing) core.RequestID {
 	l.Epoch = c.nodes[name].machine.Configuration().Epoch
 	return c.do(name, core.Request{Op: wire.OpList, Shard: 2, Value: wire.AppendListing(nil, &l)})
 }
 
-// replyAsOldRelease changes the answers to listings into those of a release that does not know them: the number of keys
-// alone, as 0.1.0 answers, or "moved", as 0.2.0 answers a question for changes.
+// replyAsOldRelease rewrites the replies to listings as an older release would send them: 0.1.0 replies with a key
+// count, and 0.2.0 replies "moved" to a query for changes.
 func (c *cluster) replyAsOldRelease(t *testing.T, status wire.Status, names ...string) {
 	for i, e := range c.inflight {
 		m, err := wire.Decode(e.data)
@@ -35,8 +35,8 @@ func (c *cluster) replyAsOldRelease(t *testing.T, status wire.Status, names ...s
 	}
 }
 
-// While a store is being updated, an owner of the new release lists the keys; where there is none that has them, the answer
-// says so.
+// During an upgrade, an owner on the new release serves a listing. If no such owner has the keys, the error explains
+// why.
 func TestListingAmongEarlierReleases(t *testing.T) {
 	t.Run("count", func(t *testing.T) { listWithOldReleases(t, wire.StatusAnswered) })
 	t.Run("moved", func(t *testing.T) { listWithOldReleases(t, wire.StatusMoved) })
@@ -53,7 +53,7 @@ func listWithOldReleases(t *testing.T, status wire.Status) {
 		if test.full != "" {
 			c.nodes[test.full].full = true
 			c.advance(time.Second)
-			for _, key := range []string{"a", "b", "c", "d"} { // some of them of shard 2
+			for _, key := range []string{"a", "b", "c", "d"} { // some belong to shard 2
 				c.put("n4", key, "1", "")
 			}
 			c.settle()
@@ -76,11 +76,11 @@ func listWithOldReleases(t *testing.T, status wire.Status) {
 	}
 }
 
-// Whoever has got a part of what has changed is not kept waiting for the next one, though there is nothing in it.
+// After the first part of changes, later parts are returned at once, even if they are empty.
 func TestLastPartOfChangesIsEmpty(t *testing.T) {
 	c := newCluster(t, 2, 1, func(config *core.Config) { config.Volatile = true })
 	c.advance(time.Second)
-	first := "a" // its slot is looked at before nearly all others
+	first := "a" // a key whose slot is among the first to be scanned
 	for shard.SlotOf(first) > 8 {
 		first += "."
 	}
@@ -112,7 +112,7 @@ func TestLastPartOfChangesIsEmpty(t *testing.T) {
 	}
 }
 
-// A step of a listing is short and brings no more than a message should, whatever the node holds.
+// A part of a listing stays within the size of a message, however much data the node holds.
 func TestPartsOfAListingAreSmall(t *testing.T) {
 	c := newCluster(t, 2, 1, func(config *core.Config) { config.Volatile = true })
 	c.advance(time.Second)

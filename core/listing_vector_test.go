@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The vector of a listing is that of its shard. The slots that a reshard brings do not lower it.
+// The vector of a listing covers only its shard. Slots gained through a reshard do not lower it.
 func TestVectorDuringAReshard(t *testing.T) {
 	c := newCluster(t, 4, 2, nil)
 	c.advance(time.Second)

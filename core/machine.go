@@ -13,24 +13,25 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// Errors of New.
+// Errors returned by New.
 var (
 	ErrAddress    = errors.New("core: a node needs an address")
 	ErrShardCount = errors.New("core: every shard needs at least two nodes, except that a single node may form one shard")
 	ErrRecords    = errors.New("core: the records cannot be used")
-	// ErrDamaged is the ErrRecords of records that no machine has made: they would be refused by any node, in any store.
+	// ErrDamaged wraps ErrRecords. It means that the records are corrupt: no machine wrote them, and every node of
+	// any cluster would reject them.
 	ErrDamaged = fmt.Errorf("%w, as they are damaged", ErrRecords)
 )
 
-// Machine is one node. Make one with New. It is not safe for concurrent use.
+// Machine is the state machine of one node. Create one with New. It is not safe for concurrent use.
 type Machine struct {
-	// The shared parts, which the others build on. None of them calls a part that acts.
+	// Shared state, which the components build on. It never calls a component.
 	env
 	journal
 	placement
 	replicaState
 
-	// The parts that act. Each sees the shared parts, and what reset hands to it.
+	// Components. Each has access to the shared state, and to the components that reset gives it.
 	raft           configLog
 	administration administration
 	discovery      discovery
@@ -49,45 +50,47 @@ type Machine struct {
 	counters       counterAllocator
 	dedup          dedup
 
-	// How this life finds its store: forming.go, join.go.
+	// Finding the cluster; see bootstrap.go and join.go.
 	bootstrapper      *forming.Former
-	newborn           bool                // the life is not on record yet
-	bornAt            Position            // of the life's record
-	restoredVote      view.Founding       // of a boot before this one
-	restored          *view.Configuration // of an earlier boot, until the first Step
-	deletion          *view.Configuration // the newest one that is known to say that this node was deleted
-	logged            string              // the last obstacle that was logged
-	nextConfigRequest time.Duration       // for a newer configuration
+	newborn           bool                // the incarnation is not persisted yet
+	bornAt            Position            // position of the incarnation's record
+	restoredVote      view.Founding       // bootstrap vote of an earlier boot
+	restored          *view.Configuration // configuration of an earlier boot, until the first Step
+	deletion          *view.Configuration // newest known configuration in which this node is deleted
+	logged            string              // the last logged reason for not serving
+	nextConfigRequest time.Duration       // earliest time to request a newer configuration again
 
 	waiting waiting
-	streams []stream // of other replicas, by replica
-	turns   uint64   // of the store, when held calls were last looked at
-	unheld  bool     // one of them has learned something since
+	streams []stream // incoming replication streams, by replica id
+	turns   uint64   // store.Turns when the calls blocked by intents were last checked
+	unheld  bool     // one of those calls has made progress since
 
-	// Whether this node was away, or is about to go: pause.go, catchup.go, stopping.go.
+	// Pauses, restarts and shutdown; see pause.go, catchup.go and shutdown.go.
 	disk      diskWatch
 	dueAt     time.Duration // the last Output.WakeAt; zero before the first step
-	awakeAt   time.Duration // until when writes of clients wait after a pause
-	lagging   bool          // this node was away, and may lack what was written meanwhile
-	catchUpBy time.Duration // when writes wait for that no longer
-	postponed bool          // some calls wait until this node accepts writes
-	inQuorum  bool          // its shard has been able to decide with it, in this process
-	releaseBy time.Duration // until when a stop waits for members that send no notices
-	stoppedAt time.Duration // when this node announced its stop
+	awakeAt   time.Duration // client writes wait until then after a pause
+	lagging   bool          // this node was away, and may lack recent writes
+	catchUpBy time.Duration // writes wait for the catch-up until then
+	postponed bool          // some calls are waiting until this node accepts writes
+	inQuorum  bool          // this node has been able to vote on conditional writes during this boot
+	releaseBy time.Duration // a shutdown waits until then for members that send no notices
+	stoppedAt time.Duration // when this node announced its shutdown
 
-	// Working memory, used again and again.
-	current       call // that does not wait, or not yet
+	// Buffers that are reused between steps.
+	current       call // the call being handled, unless it has been suspended
 	reply, minted causal.Context
 	spare, vector causal.Vector
 	expired       []int
 	receipts      [][]byte
-	group         []store.Version // writes that are replicated as one; nil: each by itself
+	group         []store.Version // writes collected by inOneBatch; nil outside it
 }
 
-// New makes a machine from the records that were durable when the last boot ended (all of them in
-// the order in which Step gave them, or just the last one of each key) and their position; without
-// records it begins a new life. The records are cleared one by one, so that their memory can be free before all are
-// read. Errors: ErrAddress, ErrShardCount, ErrRecords or its special case ErrDamaged.
+// New creates a machine from the records that were durable at the end of the last boot, and their position. The
+// records may be all of them, in the order in which Step produced them, or only the last one of each key. Without
+// records, New starts a new incarnation. It clears each record after reading it, so that its memory can be freed
+// early.
+//
+// Errors wrap ErrAddress, ErrShardCount, ErrRecords or its special case ErrDamaged.
 func New(config Config, records []Record, position Position) (*Machine, error) {
 	if config.Address == "" {
 		return nil, ErrAddress
@@ -109,8 +112,8 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 	return m, nil
 }
 
-// reset makes a machine without a life, in place: the parts point to each other. Of the environment it keeps
-// what belongs to the process.
+// reset reinitializes m without an incarnation. It works in place because the components point to each other. It
+// keeps the fields of e that belong to the process.
 func (m *Machine) reset(e env) {
 	e.identity, e.stage, e.refusal = view.Founder{Address: e.config.Address}, starting, ""
 	e.boot = e.random.Uint64() | 1
@@ -142,19 +145,19 @@ func (m *Machine) reset(e env) {
 	journal.env, placement.env = env, env
 	state.env, state.journal, state.placement, state.store = env, journal, placement, store.New()
 	m.store.SetLimits(m.config.Limits.ofStore())
-	m.transfers.lastID = m.boot >> 1 // an answer to a pull of an earlier boot must find no copy: what that boot had may be lost
+	m.transfers.lastID = m.boot >> 1 // responses to an earlier boot's pulls must match no transfer: that boot's data may be lost
 }
 
-// newIncarnation draws the identity of a new life.
+// newIncarnation picks a random incarnation id and share of the cluster secret.
 func (m *Machine) newIncarnation() {
-	m.identity.Life = view.LifeID(m.random.Uint64()>>1 | 1) // the greatest two are reserved by the configuration log
+	m.identity.Life = view.LifeID(m.random.Uint64()>>1 | 1) // the configuration log reserves the two highest ids
 	for i := range m.identity.Key {
 		m.identity.Key[i] = byte(m.random.Uint64())
 	}
 }
 
-// Step feeds one input. The output is reset first. Nothing of the input but the parts of its message
-// and the request's strings and value is kept.
+// Step processes one input, and stores the effects in output, which it resets first. From the input it retains only
+// parts of the message, and the request's strings and value.
 func (m *Machine) Step(input Input, output *Output) {
 	output.reset()
 	m.out = output

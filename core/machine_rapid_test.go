@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// rapidTB lets rapid see, and shrink, what a cluster finds fatal.
+// rapidTB redirects a cluster's fatal errors to rapid, so that it can shrink the failure.
 type rapidTB struct {
 	testing.TB
 	t *rapid.T
@@ -22,7 +22,7 @@ type rapidTB struct {
 
 func (r rapidTB) Fatalf(format string, args ...any) { r.t.Fatalf(format, args...) }
 
-// rank is the place of a version among those of its key.
+// rank orders the versions of a key.
 type rank struct {
 	clock hlc.Time
 	dot   causal.Dot
@@ -38,7 +38,7 @@ func (r rank) below(o rank) bool {
 	return r.dot.Seq < o.dot.Seq
 }
 
-// past is the newest version of each key that somebody may have known.
+// past is a causal past: the newest known version of each key.
 type past map[string]rank
 
 func (p past) learn(other past) {
@@ -49,15 +49,15 @@ func (p past) learn(other past) {
 	}
 }
 
-// sessionRequest is a request of a session and what the session knew when it asked.
+// sessionRequest is a request, with its session's causal past at the time that it was sent.
 type sessionRequest struct {
 	session int
 	key     string
 	knew    past
 }
 
-// model drives machines at rapid's choice and holds them to what their sessions may see: causal
-// consistency, by knowledge that the sessions carry themselves instead of tokens.
+// model drives machines with random actions and checks causal consistency. It tracks each session's causal past
+// itself, independently of tokens.
 type model struct {
 	*cluster
 	t       *rapid.T
@@ -66,7 +66,7 @@ type model struct {
 	knows   []past   // by session
 	busy    []core.RequestID
 	asked   map[core.RequestID]sessionRequest
-	newest  past // of all acknowledged writes
+	newest  past // the newest acknowledged write of each key
 	replied int
 }
 
@@ -92,10 +92,10 @@ func newModel(outer *testing.T, t *rapid.T, keeps bool) *model {
 	return m
 }
 
-// pastOf is what a version brings along: its writer's knowledge when it asked, and itself.
+// pastOf returns the causal past of a version: the version itself, and its writer's past at the time of the request.
 func (m *model) pastOf(key string, r rank) past {
 	p := past{}
-	for _, a := range slices.Backward(m.accepted) { // the last: a crash may have undone an earlier one
+	for _, a := range slices.Backward(m.accepted) { // the last use of the dot counts: a crash may have undone an earlier one
 		if a.Dot == r.dot {
 			p.learn(m.asked[a.Request].knew)
 			p.learn(past{key: r})
@@ -106,7 +106,7 @@ func (m *model) pastOf(key string, r rank) past {
 	return nil
 }
 
-// reply takes the answer to a session's request.
+// reply checks the response to a session's request.
 func (m *model) reply(name string, r core.Response, token string) {
 	a, known := m.asked[r.ID]
 	if !known {
@@ -152,7 +152,7 @@ func (m *model) running() string {
 	return name
 }
 
-// ask sends a request of a session that waits for nothing.
+// ask returns an action that sends a request from an idle session.
 func (m *model) ask(op core.Op) func(*rapid.T) {
 	return func(t *rapid.T) {
 		session := rapid.IntRange(0, len(m.tokens)-1).Draw(t, "session")
@@ -171,7 +171,7 @@ func (m *model) ask(op core.Op) func(*rapid.T) {
 	}
 }
 
-// take removes a message from the network.
+// take picks a message in flight, and optionally removes it from the network.
 func (m *model) take(t *rapid.T, remove bool) envelope {
 	if len(m.inflight) == 0 {
 		t.SkipNow()
@@ -204,7 +204,7 @@ func (m *model) actions() map[string]func(*rapid.T) {
 		},
 		"wait": func(t *rapid.T) {
 			m.advance(time.Duration(rapid.IntRange(1, 3000).Draw(t, "ms")) * time.Millisecond)
-			if extra := len(m.inflight) - 100; extra > 0 { // the oldest are lost
+			if extra := len(m.inflight) - 100; extra > 0 { // drop the oldest
 				m.inflight = slices.Delete(m.inflight, 0, extra)
 			}
 		},
@@ -233,7 +233,7 @@ func (m *model) actions() map[string]func(*rapid.T) {
 	}
 }
 
-// clearFaults undoes everything.
+// clearFaults ends all faults.
 func (m *model) clearFaults() {
 	clear(m.held)
 	for _, name := range m.names {
@@ -246,7 +246,7 @@ func (m *model) clearFaults() {
 	}
 }
 
-// heal undoes everything and demands what is owed.
+// heal ends all faults, and checks that the replicas converge and serve every acknowledged write.
 func (m *model) heal() {
 	m.clearFaults()
 	m.advance(90 * time.Second)
@@ -276,7 +276,7 @@ func (m *model) heal() {
 	}
 }
 
-// TestMachinesAtRandom lets rapid choose what happens to a few machines.
+// TestMachinesAtRandom runs a few machines under random operations and faults.
 func TestMachinesAtRandom(t *testing.T) {
 	runs, replies := 0, 0
 	rapid.Check(t, func(rt *rapid.T) {

@@ -8,21 +8,23 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// A member that is to leave goes when all owners of its slots hold what it held. One of them that is down does not keep
-// it, if the others do: it gets the rest from them when it is back.
+// A leaving member is removed once all owners of its slots have its writes. An owner that is down does not delay the
+// removal if the other owners have them, since it can catch up from those when it returns (§19).
 
-// reasonLeaving refuses a write: the answer of its owner might come when this node is no member any more.
+// reasonLeaving is the message with which a leaving member rejects writes. The owner's reply might arrive after this
+// node has been removed.
 const reasonLeaving = "This node is being deleted from the view; ask another one. Nothing was done"
 
-// finishesWrites tells whether writes would end in doubt if the closed replica ids of this life retired now: conditional ones that wait
-// for the votes of former owners, and all that a leaving member has handed on.
+// finishesWrites reports whether some writes would end with an unknown outcome if this incarnation's closed replica
+// ids retired now. These are conditional writes waiting for the votes of former owners, and all writes that a leaving
+// member has forwarded.
 func (m *Machine) finishesWrites() bool {
 	return m.lease.holder.superseded || m.configuration.Members[m.self].Leaving &&
 		slices.ContainsFunc(m.waiting.timers.Items(), func(c *call) bool { return c.op.Writes() && !c.isImport() })
 }
 
-// downBlockers lists those whom a leaving member waits for, if all of them are down and have been for a while. Otherwise
-// there is nobody, or one who will report soon.
+// downBlockers returns the members that a leaving member is waiting for, if all of them have been down for
+// ForwardTimeout. Otherwise it returns nothing: either no member is blocking, or one will report soon.
 func (ad *administration) downBlockers(leaver view.LifeID) (lives []view.LifeID, addresses []string) {
 	lives = ad.configuration.WaitsFor(leaver)
 	for _, life := range lives {
@@ -35,7 +37,8 @@ func (ad *administration) downBlockers(leaver view.LifeID) (lives []view.LifeID,
 	return lives, addresses
 }
 
-// expelRedundantLeavers has members go that are to leave and wait for nobody but the absent, if this node leads the log.
+// expelRedundantLeavers proposes to remove leaving members that are waiting only for members that are down, if this
+// node is the Raft leader.
 func (ad *administration) expelRedundantLeavers() {
 	if !ad.raft.Leading() {
 		return
@@ -51,14 +54,14 @@ func (ad *administration) expelRedundantLeavers() {
 		}
 		ad.probe(ProbeLeaverRedundant)
 		if ad.lastExpelled == leaver.Life {
-			continue // that was said, and is not decided yet
+			continue // already logged, but not committed yet
 		}
 		ad.lastExpelled = leaver.Life
 		ad.log("%s is deleted: others hold all that it held, and %s, which is down, gets it from them", leaver.Address, strings.Join(addresses, ", "))
 	}
 }
 
-// delayReason says what a change waits for that is decided, "" if that is not known.
+// delayReason describes what a decided request is waiting for. It returns "" if that is unknown.
 func (ad *administration) delayReason(p *adminRequest) string {
 	removal, _ := p.operation.(view.Remove)
 	at := ad.configuration.MemberAt(removal.Address)
@@ -81,9 +84,9 @@ func (ad *administration) delayReason(p *adminRequest) string {
 	return text
 }
 
-// expelSilentLeavers has leavers that fell silent deleted, if that was asked for here: the request may have come
-// just after they went, and they will hand over nothing. A short silence is waited out, for the sake of what only
-// they hold.
+// expelSilentLeavers proposes to remove leaving members that have gone silent, if this node received the request to
+// delete them. They may have failed just before the request, and will never hand over their data. It first waits for
+// ForwardTimeout, to protect writes that only they hold.
 func (ad *administration) expelSilentLeavers() {
 	for _, p := range ad.requests {
 		removal, ok := p.operation.(view.Remove)

@@ -6,24 +6,26 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A client that gives up on a write goes on, and may write the key elsewhere. If the first write were made after
-// that, it would win. So a write that was long under way, or has waited through a pause of this node, is not made:
-// the member that forwarded it is asked to do so again, if its client still waits.
+// A client that gives up on a write may go on to write the same key at another node. If the first write ran after
+// that, it would win. So a node does not run a write that was in flight for long, or that waited through a pause of
+// the node. It returns the write to the forwarding member, which sends it again if the client is still waiting (§9).
 
-// pauseThreshold is how late a wake-up may come before this node counts as paused.
+// pauseThreshold is how late a wake-up may be before the node considers itself paused.
 const pauseThreshold = 250 * time.Millisecond
 
-// maxStampedForwards is how often a forward is refused for its age: on a link that is so slow, it would be refused for ever.
+// maxStampedForwards is how often a forward can be rejected as late. Without a limit, a very slow link would reject
+// it forever.
 const maxStampedForwards = 3
 
-// stamp is the time of now as others give it back with what they forward. It begins anywhere in each boot: a forward to an
-// earlier one looks old.
+// stamp returns the current time in the form that peers echo in their messages. Its origin is random in each boot, so
+// a forward addressed to an earlier boot looks old.
 func (e *env) stamp() wire.Stamp { return wire.StampAt(e.boot + uint64(e.mono.Milliseconds())) }
 
-// stampFor is the time of now by the clock of the member that a write is forwarded to; zero: none is told.
+// stampFor returns the current time by the clock of the member that c is forwarded to. It returns zero if the forward
+// should carry no time.
 func (m *Machine) stampFor(c *call, member int) wire.Stamp {
 	if c.fromMember() && c.sent == 0 {
-		return 0 // the member that counts the tries has given the time up
+		return 0 // the original sender, which counts the attempts, has omitted the time
 	}
 	if !c.op.Writes() || c.isImport() || c.tries > maxStampedForwards {
 		return 0
@@ -31,28 +33,29 @@ func (m *Machine) stampFor(c *call, member int) wire.Stamp {
 	return m.peers[member].stampAt(m.mono)
 }
 
-// isOld tells whether what was sent at a time of this node was long under way. What was sent later than now was sent while this node and
-// its clock stood still, or to an earlier boot.
+// isOld reports whether a message sent at the given local stamp was in flight for too long. A stamp in the future
+// means that the message was sent while this node and its clock were suspended, or to an earlier boot.
 func (e *env) isOld(sent wire.Stamp) bool {
 	age := time.Duration(e.stamp().Since(sent)) * time.Millisecond
 	return age < -pauseThreshold || age > e.config.RetryInterval
 }
 
-// isOfThisBoot tells whether a time that another member gives back is one of this process.
+// isOfThisBoot reports whether a stamp echoed by a peer comes from this process.
 func (e *env) isOfThisBoot(sent wire.Stamp) bool {
 	age := time.Duration(e.stamp().Since(sent)) * time.Millisecond
 	return sent != 0 && age >= -pauseThreshold && age <= maxClockSkew
 }
 
-// isSince tells whether a time that another member gives back is one of this process, and not before a moment.
+// isSince reports whether a stamp echoed by a peer comes from this process and is not before moment.
 func (e *env) isSince(sent wire.Stamp, moment time.Duration) bool {
 	age := e.stamp().Since(sent)
 	return sent != 0 && age >= -pauseThreshold.Milliseconds() && age <= e.mono.Milliseconds()-moment.Milliseconds()
 }
 
-// rejectIfLate sends a forwarded write back that was long under way, or has waited here for long.
+// rejectIfLate returns a forwarded write to its sender if it was in flight or waiting for too long, and reports
+// whether it did.
 func (m *Machine) rejectIfLate(c *call) bool {
-	if c.sent == 0 || c.state == callDeciding || !m.isOld(c.sent) { // a call that waits for votes has been heard in time
+	if c.sent == 0 || c.state == callDeciding || !m.isOld(c.sent) { // a call that waits for votes arrived in time
 		return false
 	}
 	m.probe(ProbeForwardLate)
@@ -60,28 +63,31 @@ func (m *Machine) rejectIfLate(c *call) bool {
 	return true
 }
 
-// sendBack has the member that forwarded a call ask again, here or elsewhere, if its client still waits.
+// sendBack returns a call to the member that forwarded it. That member routes it again if the client is still
+// waiting.
 func (m *Machine) sendBack(c *call) {
 	if from := m.configuration.MemberOf(c.life); from >= 0 {
-		// The member corrects its estimate by this notice, but only if the notice bears its own time: else ask for that.
+		// The member corrects its estimate of this node's clock from the notice, but only if the notice echoes the
+		// member's own time. If that is unknown, request it.
 		p := &m.peers[from]
 		m.sendNotice(from, p.stampAt(m.mono), !p.clockKnown && p.mayRequestTime(m.mono, m.config.HeartbeatInterval))
 	}
 	m.answer(c, result{status: wire.StatusMoved})
 }
 
-// detectPause finds out whether this node was paused: it is woken late, or its wall clock has gone on without the
-// monotonic one, as after a suspend. Then writes wait a moment, in which the node hears which clients are gone.
+// detectPause checks whether this node was paused: the wake-up is late, or the wall clock has advanced without the
+// monotonic clock, as after a suspend. After a pause, writes wait briefly so that the node can learn which clients
+// have left.
 func (m *Machine) detectPause(wall int64) {
 	gap := time.Duration(wall-m.mono.Milliseconds()-m.clocks.local) * time.Millisecond
-	late := m.mono - max(m.dueAt, m.lastStepAt) // a wake-up may be asked for a time that is long over
+	late := m.mono - max(m.dueAt, m.lastStepAt) // the requested wake-up time may have been in the past
 	if m.dueAt == 0 || late <= pauseThreshold && gap <= time.Second {
 		return
 	}
 	m.awakeAt = m.mono + m.config.HeartbeatInterval/4
-	m.disk.since = 0 // it may have done its work meanwhile
+	m.disk.since = 0 // the disk may have caught up during the pause
 	if max(late, gap) > m.config.SuspectAfter && m.configuration != nil {
-		// The others did without it meanwhile.
+		// The other members have treated this node as down.
 		m.discovery.wasAway, m.nextHeartbeat = true, m.mono
 		for i := range m.peers {
 			m.peers[i].stale = true
@@ -90,5 +96,5 @@ func (m *Machine) detectPause(wall int64) {
 	}
 }
 
-// isAwake tells whether writes need not wait for that.
+// isAwake reports whether the wait after a pause is over.
 func (m *Machine) isAwake() bool { return m.mono >= m.awakeAt }

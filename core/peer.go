@@ -11,62 +11,62 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// peer is what is known of another member.
+// peer is this node's knowledge of another member.
 type peer struct {
-	epoch        uint64        // of the newest configuration that it is known to have
-	nextConfigAt time.Duration // when it may be handed a configuration again
-	transferred  shard.Set     // slots that it gave all it has of, in this epoch
+	epoch        uint64        // highest epoch that it is known to have
+	nextConfigAt time.Duration // earliest time to send it the configuration again
+	transferred  shard.Set     // slots for which it has sent all its data in this epoch
 
-	// The least release that its messages have shown: holdings take 0.2.0, and notices 0.3.0. A peer
-	// that does not understand holdings is at 0.1.0, also if it was further before. Zero: not known.
+	// release is the oldest release consistent with the peer's messages: durability reports imply 0.2.0, and notices
+	// 0.3.0. A peer that does not understand a durability report is reset to 0.1.0. Zero means unknown.
 	release        release.Number
-	releaseAsked   time.Duration // when it was last asked for that; 0: never
-	releaseDoubted time.Duration // and since when
+	releaseAsked   time.Duration // when its release was last requested; 0 if never
+	releaseDoubted time.Duration // when the first of these requests was sent
 
 	// From its heartbeats.
-	have, lastHave causal.Coverage // durable; as of the last one, and of the one before
-	copied, toCopy uint64          // keys, by full copies since the last reshard began
-	full           bool            // its disk is full: it would not take a write
-	heard          bool            // it has told what follows
-	restores       bool            // it has keys from a backup that are not in the store yet
+	have, lastHave causal.Coverage // durable applied vectors in the last two heartbeats
+	copied, toCopy uint64          // keys of its full transfers since the last reshard began
+	full           bool            // its disk is full, so it accepts no writes
+	heard          bool            // restores is known
+	restores       bool            // it is still importing a backup
 
 	// From its notices.
-	latest            wire.Stamp    // of the last one
-	latestWall        uint64        // and the wall clock that it showed
-	final             wire.Stamp    // of the last one of a process that has stopped, once another one has followed
-	followedAt        wire.Stamp    // when that other one was heard, by the clock of this node
-	stopping          bool          // its process is about to end: it takes nothing more
-	stopsAt           time.Duration // when it was heard to stop
-	unverified        bool          // it was heard again after it had stopped, and has sent no notice since
-	ackedStop         bool          // it knows that this node stops, and waits for no answer
-	knowsUs           bool          // it has had a notice of this process
-	clockKnown        bool          // it has told what follows
-	clock             int64         // its wall clock, as what is to be added to the monotonic clock here, in milliseconds
-	stamp             wire.Stamp    // the same of its stamps
-	timeRequests      int           // answers to it that asked for the time, in the interval that ends then
+	latest            wire.Stamp    // stamp of the last notice
+	latestWall        uint64        // wall clock in the last notice
+	final             wire.Stamp    // last stamp of a stopped process, once a new process has been seen
+	followedAt        wire.Stamp    // local stamp at which the new process was seen
+	stopping          bool          // it is shutting down, and accepts no new requests
+	stopsAt           time.Duration // when its shutdown notice arrived
+	unverified        bool          // heard from again after a shutdown, but has sent no notice since
+	ackedStop         bool          // it knows that this node is shutting down, and awaits no reply
+	knowsUs           bool          // it has received a notice from this process
+	clockKnown        bool          // clock and stamp are known
+	clock             int64         // offset of its wall clock from the local monotonic clock, in milliseconds
+	stamp             wire.Stamp    // offset of its stamps, likewise
+	timeRequests      int           // responses that requested its time, in the interval ending at timeRequestsUntil
 	timeRequestsUntil time.Duration
-	timed             wire.Stamp    // of the notice that told its clocks
-	nextResync        time.Duration // when a notice that looks old may be answered again
+	timed             wire.Stamp    // stamp of the notice that set clock and stamp
+	nextResync        time.Duration // earliest time to respond to an old-looking notice again
 
-	// From its holdings.
-	report            *wire.Holdings // the last ones of this epoch; nil: none
-	stale             bool           // they are from before a pause of this node
-	reportAt          time.Duration  // when it last told them, and so which release it runs; 0: never
-	ready             bool           // it makes no writes under old times any more
-	reportRequestedAt time.Duration  // when it was last asked for them
-	reportPending     bool           // and has not answered since
+	// From its durability reports.
+	report            *wire.Holdings // its last report in this epoch, or nil
+	stale             bool           // report predates a pause of this node
+	reportAt          time.Duration  // when the last report arrived, which shows its release; 0 if never
+	ready             bool           // it no longer imports writes with old timestamps
+	reportRequestedAt time.Duration  // when a report was last requested
+	reportPending     bool           // that request is unanswered
 
-	// Of its pulls that were withheld.
-	withheldFor   hlc.Time      // the watermark that it was told last
-	withheldUntil time.Duration // when it may be told that one again
+	// For its withheld pulls.
+	withheldFor   hlc.Time      // the watermark last sent to it
+	withheldUntil time.Duration // earliest time to send that watermark again
 }
 
-// holds tells whether the peer has said that a write is durable there.
+// holds reports whether the peer has reported the write as durable.
 func (p *peer) holds(slot shard.Slot, dot causal.Dot) bool {
 	return p.have.At(slot).Covers(dot) || p.report != nil && p.report.Have.At(slot).Covers(dot)
 }
 
-// coverage is all that the peer has said that it holds. A slot may be in two of its parts.
+// coverage returns everything that the peer has reported as durable. A slot may appear in two parts.
 func (p *peer) coverage() causal.Coverage {
 	if p.report == nil {
 		return p.have
@@ -74,7 +74,8 @@ func (p *peer) coverage() causal.Coverage {
 	return slices.Concat(p.have, p.report.Have)
 }
 
-// hasFreshReport tells whether the holdings are of this epoch, and from after the last pause of this node.
+// hasFreshReport reports whether the peer's durability report is from this epoch, and from after this node's last
+// pause.
 func (p *peer) hasFreshReport() bool { return p.report != nil && !p.stale }
 
 func (p *peer) hasWatermark(t hlc.Time) bool {
@@ -89,10 +90,10 @@ func (p *peer) requestedWithin(now, d time.Duration) bool {
 	return p.reportRequestedAt != 0 && now-p.reportRequestedAt < d
 }
 
-// mayRestore tells whether the peer has keys from a backup that are not in the store yet, or is up and has not said.
+// mayRestore reports whether the peer is importing a backup, or is up and has not said yet.
 func (p *peer) mayRestore(up bool) bool { return p.restores || !p.heard && up }
 
-// stampAt is a time of this node by the clock of the peer; zero if that clock is not known.
+// stampAt converts a local monotonic time to the peer's stamp. It returns zero if the peer's clock is unknown.
 func (p *peer) stampAt(now time.Duration) wire.Stamp {
 	if !p.clockKnown {
 		return 0
@@ -100,22 +101,24 @@ func (p *peer) stampAt(now time.Duration) wire.Stamp {
 	return wire.StampAt(uint64(p.stamp + wire.Stamp(now.Milliseconds())))
 }
 
-// isOfStoppedProcess tells whether a notice is a late one of the process before the one that runs. A very
-// old notice looks like that of a new process, too. So a stop counts again if it was announced after that.
+// isOfStoppedProcess reports whether n is a delayed shutdown notice from the peer's previous process. A very old
+// notice can itself be mistaken for that of a new process, so a shutdown counts again if it was announced after the
+// supposed new process was seen.
 func (p *peer) isOfStoppedProcess(n *wire.Notice, now wire.Stamp) bool {
 	sentSince := n.Sent != 0 && n.Sent.Since(p.followedAt) > 0 && now.Since(n.Sent) >= -pauseThreshold.Milliseconds()
 	return n.Stopping && p.final != 0 && !skewed(p.final.Since(n.Stamp), 0) && !sentSince
 }
 
-// isOfAnotherProcess tells whether a notice is not of the process that has sent the last one.
+// isOfAnotherProcess reports whether n comes from a different process than the last notice.
 func (p *peer) isOfAnotherProcess(n *wire.Notice) bool {
 	return p.latest != 0 && skewed(p.latest.Since(n.Stamp), 0)
 }
 
-// mayRequestTime tells whether an answer may ask for the time, too. Where messages take long no answer says what time it is, and without a
-// bound two nodes would ask each other as fast as they can, once more for each message that was held back.
+// mayRequestTime reports whether a response to a notice may itself request the time, and counts that request. On a
+// slow link no response arrives in time to be used. Without this rate limit two nodes would query each other as fast
+// as they can, with one more exchange for each delayed message.
 func (p *peer) mayRequestTime(now, interval time.Duration) bool {
-	const most = 8 // in an interval
+	const most = 8 // per interval
 	if now >= p.timeRequestsUntil {
 		p.timeRequestsUntil, p.timeRequests = now+interval, 0
 	}
@@ -123,9 +126,10 @@ func (p *peer) mayRequestTime(now, interval time.Duration) bool {
 	return p.timeRequests <= most
 }
 
-// mayResyncClock tells whether a notice that looks old is answered with a question, once in an interval.
-// The notice may only rest on a wrong estimate of this node's clock. If each side has one, neither takes
-// a notice of the other again. An answer gives the time back exactly, and so corrects the estimate.
+// mayResyncClock reports whether to request the time in response to a notice that looks old, which happens at most
+// once per interval. The notice may look old only because the peer misjudges this node's clock. If both sides
+// misjudge, neither would ever accept another notice. A response echoes the stamp exactly, and so corrects the
+// estimate.
 func (p *peer) mayResyncClock(now, interval time.Duration) bool {
 	if !p.clockKnown || now < p.nextResync {
 		return false
@@ -141,13 +145,14 @@ func (p *peer) applyHeartbeat(b *wire.Heartbeat) {
 	}
 }
 
-// applyReport leaves them stale until this node is awake: the message may have waited here during the pause.
+// applyReport stores a durability report. After a pause it stays stale until this node is awake, since the message
+// may have been queued during the pause.
 func (p *peer) applyReport(report *wire.Holdings, now time.Duration, awake bool) {
 	p.report, p.ready, p.stale = report, p.ready || report.Ready, p.stale && !awake
 	p.reportAt, p.release, p.reportPending = now, max(p.release, release.V020), false
 }
 
-// applyNotice notes whether the peer stops; false: a later notice has overtaken this one.
+// applyNotice records whether the peer is shutting down. It returns false if a newer notice has already arrived.
 func (p *peer) applyNotice(n *wire.Notice, now wire.Stamp) bool {
 	older := p.latest.Since(n.Stamp)
 	if p.latest != 0 && older > 0 && !skewed(older, 0) {
@@ -156,17 +161,17 @@ func (p *peer) applyNotice(n *wire.Notice, now wire.Stamp) bool {
 	if p.stopping && !n.Stopping && skewed(older, 0) {
 		p.final, p.followedAt = p.latest, now
 	} else if n.Stopping && !skewed(p.final.Since(n.Stamp), 0) {
-		p.final = 0 // no other process has followed
+		p.final = 0 // there was no new process after all
 	}
 	p.stopping = n.Stopping || older == 0 && p.stopping
 	p.release, p.latest, p.latestWall, p.unverified = release.V030, n.Stamp, n.Wall, false
 	return true
 }
 
-// applyClock notes the clocks of the peer, from a notice that was not long under way.
+// applyClock records the peer's clocks from a notice that arrived promptly.
 func (p *peer) applyClock(n *wire.Notice, now time.Duration) {
 	if p.clockKnown && n.Stamp == p.timed {
-		return // a copy of that notice, which was longer under way
+		return // a duplicate, which was in flight for longer
 	}
 	p.clockKnown, p.timed = true, n.Stamp
 	p.clock = int64(min(n.Wall, 1<<48)) - now.Milliseconds()
@@ -176,6 +181,6 @@ func (p *peer) applyClock(n *wire.Notice, now time.Duration) {
 // sibling is a member that holds some of the same slots.
 type sibling struct {
 	member int
-	slots  shard.Set // in common
-	serves shard.Set // of them, those that it serves
+	slots  shard.Set // slots in common
+	serves shard.Set // the subset of slots that it serves
 }

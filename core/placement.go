@@ -13,22 +13,22 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// placement is the configuration in force, and what follows from it for this node. Only adopt and exclude change it.
+// placement is the current configuration, and this node's role in it. Only adopt and exclude change it.
 type placement struct {
 	*env
-	configuration *view.Configuration // nil until this node belongs to a store
+	configuration *view.Configuration // nil until this node belongs to a cluster
 	encoded       []byte
 	adoptedAt     Position           // log position of the configuration
 	self          int                // index in configuration.Members
-	own           []*view.Assignment // of this life
-	serving       *view.Assignment   // the one it answers and writes under; nil: none
-	home          *view.Shard        // that it serves; nil: none
-	replica       causal.ReplicaID   // of serving; zero: none
-	active        shard.Set          // slots that this node keeps: held by an assignment that has not closed
-	recipients    []sibling          // members that get this node's writes
-	sources       []sibling          // other members that hold some of the slots held here
-	others        []int              // members that have a life, without this node
-	peers         []peer             // by member
+	own           []*view.Assignment // this incarnation's assignments
+	serving       *view.Assignment   // the assignment that it serves and writes under, or nil
+	home          *view.Shard        // the shard that it serves, or nil
+	replica       causal.ReplicaID   // replica id of serving, or zero
+	active        shard.Set          // slots of the assignments that are not closed
+	recipients    []sibling          // members that receive this node's writes
+	sources       []sibling          // other members that hold some of this node's slots
+	others        []int              // other members that have an incarnation
+	peers         []peer             // by member index
 	detector      *view.Detector
 }
 
@@ -38,12 +38,12 @@ func (pl *placement) incarnationOf(member int) view.LifeID {
 	return pl.configuration.Members[member].Life
 }
 
-// serves tells whether this node is an owner of a slot.
+// serves reports whether this node is an owner of slot.
 func (pl *placement) serves(slot shard.Slot) bool {
 	return pl.serving != nil && pl.serving.Slots.Has(slot)
 }
 
-// available tells whether another member is up, and does not stop.
+// available reports whether member is another node that is up and not shutting down.
 func (pl *placement) available(member int) bool {
 	return member != pl.self && pl.detector.Up(member) && !pl.peers[member].stopping
 }
@@ -52,7 +52,7 @@ func (pl *placement) takesWrites(member int) bool {
 	return pl.available(member) && !pl.peers[member].full
 }
 
-// adoptAssignments finds out what this node is in charge of.
+// adoptAssignments derives this node's assignments from the configuration.
 func (pl *placement) adoptAssignments() {
 	pl.own = pl.configuration.AssignmentsOf(pl.identity.Life)
 	pl.serving, pl.home, pl.replica = nil, nil, 0
@@ -63,7 +63,7 @@ func (pl *placement) adoptAssignments() {
 	}
 }
 
-// adoptSiblings finds out who holds some of the same slots.
+// adoptSiblings derives the members that share slots with this node.
 func (pl *placement) adoptSiblings(held shard.Set) {
 	pl.others, pl.recipients, pl.sources = pl.others[:0], pl.recipients[:0], pl.sources[:0]
 	for i := range pl.configuration.Members {
@@ -97,7 +97,7 @@ func (pl *placement) adoptSiblings(held shard.Set) {
 	}
 }
 
-// adoptPeers keeps what is known of the lives that were members already.
+// adoptPeers rebuilds peers, keeping the state of the incarnations that were already members.
 func (pl *placement) adoptPeers(old *view.Configuration) {
 	members := pl.configuration.Members
 	peers := make([]peer, len(members))
@@ -109,7 +109,7 @@ func (pl *placement) adoptPeers(old *view.Configuration) {
 		}
 		if before[i] = old.MemberOf(members[i].Life); before[i] >= 0 {
 			peers[i] = pl.peers[before[i]]
-			if old.Epoch != pl.configuration.Epoch { // what it said and gave before says nothing of now
+			if old.Epoch != pl.configuration.Epoch { // reports and transfers are valid only within one epoch
 				peers[i].report, peers[i].transferred = nil, shard.Set{}
 			}
 		}
@@ -118,12 +118,12 @@ func (pl *placement) adoptPeers(old *view.Configuration) {
 	pl.detector = view.NewDetector(len(members), pl.config.SuspectAfter, pl.mono).Following(pl.detector, before)
 }
 
-// send hands a message for a member to the shell, which holds it until the log is durable up to after.
+// send queues a message for a member. The shell holds it until the log is durable up to after.
 func (pl *placement) send(member int, after Position, body wire.Body) {
 	pl.sendIn(new(wire.Message), member, after, body)
 }
 
-// broadcast sends a body to all other members at once. The messages are one allocation.
+// broadcast sends body to all other members, with one allocation for all messages.
 func (pl *placement) broadcast(body wire.Body) {
 	messages := make([]wire.Message, len(pl.others))
 	for i, member := range pl.others {
@@ -137,7 +137,7 @@ func (pl *placement) sendIn(m *wire.Message, member int, after Position, body wi
 	pl.out.Sends = append(pl.out.Sends, Send{To: to.Address, After: max(after, pl.adoptedAt), Message: m})
 }
 
-// up lists the members that are up, sorted by address.
+// up returns the sorted addresses of the members that are up.
 func (pl *placement) up() (addresses []string) {
 	for i := range pl.configuration.Members {
 		if pl.detector.Up(i) {
@@ -147,7 +147,8 @@ func (pl *placement) up() (addresses []string) {
 	return addresses
 }
 
-// down lists the lives of the members that are not up, ascending. One that came since then is none of them.
+// down returns the sorted incarnations of the members that are down. Naming incarnations keeps a later one at the
+// same address from counting as down.
 func (pl *placement) down() (lives []view.LifeID) {
 	for i := range pl.configuration.Members {
 		if life := pl.incarnationOf(i); life != 0 && !pl.detector.Up(i) {
@@ -158,7 +159,7 @@ func (pl *placement) down() (lives []view.LifeID) {
 	return lives
 }
 
-// isUpAt tells whether a member has an address that is up.
+// isUpAt reports whether address belongs to a member that is up.
 func (pl *placement) isUpAt(address string) bool {
 	i := pl.configuration.MemberAt(address)
 	return i >= 0 && pl.detector.Up(i)
@@ -178,18 +179,19 @@ func (pl *placement) isFull(member int) bool {
 	return pl.peers[member].full
 }
 
-// isRetired tells whether a replica id has retired: every replica of one of its slots has all that it wrote there.
+// isRetired reports whether a replica id has retired, which means that every replica of its slots has all its writes
+// there.
 func (pl *placement) isRetired(replica causal.ReplicaID) bool {
 	return pl.configuration.Assignment(replica) == nil
 }
 
-// ownsReplica tells whether a replica id is one of a member.
+// ownsReplica reports whether the replica id belongs to member.
 func (pl *placement) ownsReplica(member int, replica causal.ReplicaID) bool {
 	a := pl.configuration.Assignment(replica)
 	return a != nil && a.Life == pl.incarnationOf(member)
 }
 
-// siblingAt is the source that a member is for a slot, nil if it is none now.
+// siblingAt returns the entry of member in sources if it is up and holds slot, and nil otherwise.
 func (pl *placement) siblingAt(member int, slot shard.Slot) *sibling {
 	for i := range pl.sources {
 		if s := &pl.sources[i]; s.member == member && pl.detector.Up(member) && s.slots.Has(slot) {
@@ -199,13 +201,13 @@ func (pl *placement) siblingAt(member int, slot shard.Slot) *sibling {
 	return nil
 }
 
-// replicasOf are the members that are to hold the key of a call, by their indices: its owners and learners.
+// replicasOf returns the indexes of the owners and learners of the call's key.
 func (pl *placement) replicasOf(c *call) []int {
 	return pl.configuration.Shard(pl.configuration.Layout.Owner(c.slot)).Members
 }
 
-// missingIn is view.Configuration.Missing for all of some slots of which the same is held. open says whether a write of a dead
-// replica id is missing of which it is not known yet whether it counts.
+// missingIn is like view.Configuration.Missing, for a set of slots with the same applied vector. If open is set, a
+// write of a dead replica id counts as missing while its final is unknown.
 func (pl *placement) missingIn(slots *shard.Set, have, need causal.Vector, open bool) (missing causal.Dot, ok bool) {
 	for _, dot := range need {
 		a := pl.configuration.Assignment(dot.Replica)
@@ -225,7 +227,7 @@ func (pl *placement) missingIn(slots *shard.Set, have, need causal.Vector, open 
 	return causal.Dot{}, false
 }
 
-// checkPlacement compares what this node knows of its place with what the configuration says.
+// checkPlacement recomputes the placement from the configuration and compares the two.
 func (m *Machine) checkPlacement() error {
 	has := m.store.Have().Slots()
 	again := placement{env: &m.env, configuration: m.configuration, self: m.configuration.MemberOf(m.identity.Life)}

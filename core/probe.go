@@ -1,116 +1,116 @@
 package core
 
-// Probe names a rare situation that the machine met: evidence of what a run has covered.
-// The comment beside each constant says what the node does, with the section of SPEC.md.
+// Probe is a coverage probe: it names a rare event in the machine, and so shows what a run has exercised. The comment
+// on each constant says what the node does. A section of SPEC.md applies until the next one is named.
 type Probe string
 
 // The probes of the data plane.
 const (
-	ProbeBadMAC             Probe = "token.bad_mac"                  // refuses a token that its store did not make (§6)
-	ProbeFormLifeChanged    Probe = "form.life_changed_after_pledge" // pledges another founding, as a listed life has ended (§4)
-	ProbeForwardDuplicate   Probe = "forward.duplicate_rejected"     // ignores a forward that has run already (§9)
+	ProbeBadMAC             Probe = "token.bad_mac"                  // rejects a token that its cluster did not issue (§6)
+	ProbeFormLifeChanged    Probe = "form.life_changed_after_pledge" // casts a new bootstrap vote because a listed incarnation ended (§4)
+	ProbeForwardDuplicate   Probe = "forward.duplicate_rejected"     // ignores a forward that has already run (§9)
 	ProbeForwardTooOld      Probe = "forward.counter_too_old"        // ignores a forward that may have run
-	ProbeReplyEarlierLife   Probe = "forward.reply_to_earlier_life"  // drops a reply to an earlier life of its own
+	ProbeReplyEarlierLife   Probe = "forward.reply_to_earlier_life"  // drops a reply addressed to an earlier incarnation
 	ProbeReplyUnexpected    Probe = "forward.reply_unexpected"       // drops a reply for which no forward is pending
-	ProbeForwardRetried     Probe = "forward.read_tried_elsewhere"   // forwards a read to another owner
-	ProbeForwardUnknown     Probe = "forward.outcome_unknown"        // gives up a forwarded write that may have run
-	ProbeForwardWaiting     Probe = "forward.waiting_notice"         // tells the sender that a forward waits
-	ProbeShardDown          Probe = "forward.shard_down"             // knows no owner that is up
-	ProbeParked             Probe = "wait.parked"                    // lets a request wait for a dependency (§7)
-	ProbeParkedTwice        Probe = "wait.parked_for_another_dot"    // lets a request wait again, for its next dependency
-	ProbeUnsatisfied        Probe = "wait.unsatisfied"               // answers a waiting request at its time-out
-	ProbeOverloaded         Probe = "wait.overloaded"                // refuses a request because too many wait
-	ProbeProxied            Probe = "read.proxied"                   // asks a sibling to answer a waiting read
-	ProbeProxyUncovered     Probe = "read.proxy_uncovered"           // hears that this sibling lacks the dependency too
-	ProbeStreamGap          Probe = "stream.gap"                     // gets a batch too early (§8)
-	ProbeStreamRepeated     Probe = "stream.repeated"                // gets a batch again
-	ProbeStreamHeld         Probe = "stream.held_for_context"        // gets a write before its dependencies
-	ProbeStreamOverflow     Probe = "stream.buffer_full"             // gets a batch that does not fit the stream's buffer
-	ProbeSlotSet            Probe = "repl.slotset_mismatch"          // gets a batch, pull or copy of unusable slots or epoch
-	ProbePullOverwritten    Probe = "pull.overwritten_dependency"    // gets newer state for a write that is overwritten everywhere
-	ProbePullRestarted      Probe = "pull.source_restarted"          // starts a copy again, as its source has restarted
-	ProbePullOtherSource    Probe = "import.source_changed"          // starts a copy again from another source
-	ProbeInstallCovered     Probe = "install.skipped_covered"        // installs a copy with versions that it has already
-	ProbeInstallOvertaken   Probe = "install.version_beyond_vector"  // continues a copy, as the source got newer versions meanwhile
-	ProbeClockFloor         Probe = "hlc.floor_above_wall"           // dates a write later than its own clock
-	ProbeConcurrentResolved Probe = "lww.concurrent_loser_dropped"   // applies a write that loses against a concurrent one
-	ProbeForeignMessage     Probe = "message.foreign_or_stale"       // drops a message for another store or life (§11)
+	ProbeForwardRetried     Probe = "forward.read_tried_elsewhere"   // retries a read at another owner
+	ProbeForwardUnknown     Probe = "forward.outcome_unknown"        // gives up on a forwarded write that may have run
+	ProbeForwardWaiting     Probe = "forward.waiting_notice"         // notifies the sender that a forward is waiting
+	ProbeShardDown          Probe = "forward.shard_down"             // finds no owner that is up
+	ProbeParked             Probe = "wait.parked"                    // parks a request until a dependency arrives (§7)
+	ProbeParkedTwice        Probe = "wait.parked_for_another_dot"    // parks a request again, for its next dependency
+	ProbeUnsatisfied        Probe = "wait.unsatisfied"               // times out a parked request
+	ProbeOverloaded         Probe = "wait.overloaded"                // rejects a request because too many are waiting
+	ProbeProxied            Probe = "read.proxied"                   // proxies a parked read to a sibling
+	ProbeProxyUncovered     Probe = "read.proxy_uncovered"           // learns that the sibling lacks the dependency too
+	ProbeStreamGap          Probe = "stream.gap"                     // receives a batch out of order (§8)
+	ProbeStreamRepeated     Probe = "stream.repeated"                // receives a duplicate batch
+	ProbeStreamHeld         Probe = "stream.held_for_context"        // receives a write before its dependencies
+	ProbeStreamOverflow     Probe = "stream.buffer_full"             // receives a batch that does not fit the stream's buffer
+	ProbeSlotSet            Probe = "repl.slotset_mismatch"          // receives a batch, pull or part with the wrong slots or epoch
+	ProbePullOverwritten    Probe = "pull.overwritten_dependency"    // receives a newer version instead of the write that it pulled
+	ProbePullRestarted      Probe = "pull.source_restarted"          // restarts a transfer because the source restarted
+	ProbePullOtherSource    Probe = "import.source_changed"          // restarts a transfer from another source
+	ProbeInstallCovered     Probe = "install.skipped_covered"        // installs a transfer with versions that it already has
+	ProbeInstallOvertaken   Probe = "install.version_beyond_vector"  // extends a transfer because the source received newer versions
+	ProbeClockFloor         Probe = "hlc.floor_above_wall"           // gives a write a timestamp ahead of its wall clock
+	ProbeConcurrentResolved Probe = "lww.concurrent_loser_dropped"   // applies a write that loses to a concurrent one
+	ProbeForeignMessage     Probe = "message.foreign_or_stale"       // drops a message for another cluster or incarnation (§11)
 	ProbePeerDown           Probe = "view.peer_down"                 // suspects that a member is down (§4)
 	ProbePeerReturned       Probe = "view.peer_returned"             // hears from that member again
 	ProbeRollback           Probe = "rid.rollback_detected"          // learns that its disk lost durable data (§8)
-	ProbeImportSuperseded   Probe = "restore.newer_version_kept"     // skips an import, as it has a newer version (§27)
-	ProbeImportFailed       Probe = "restore.tried_again"            // repeats an import with unknown outcome, or without an owner
-	ProbeConfirming         Probe = "write.waits_for_copies"         // holds a write's answer until more replicas have it (§7)
-	ProbeUnconfirmed        Probe = "write.unconfirmed"              // gives that up
+	ProbeImportSuperseded   Probe = "restore.newer_version_kept"     // skips an import because it has a newer version (§27)
+	ProbeImportFailed       Probe = "restore.tried_again"            // retries an import with an unknown outcome or without an owner
+	ProbeConfirming         Probe = "write.waits_for_copies"         // holds a response until the write concern is met (§7)
+	ProbeUnconfirmed        Probe = "write.unconfirmed"              // gives up on a write concern
 	ProbeCollected          Probe = "tombstone.dropped"              // drops tombstones (§29)
-	ProbeCopyWithheld       Probe = "copy.withheld"                  // withholds a copy until the requester has the watermark
-	ProbeCopySplit          Probe = "copy.split"                     // leaves some slots of a large copy to the next one (§8)
+	ProbeCopyWithheld       Probe = "copy.withheld"                  // withholds a transfer until the requester has the watermark
+	ProbeCopySplit          Probe = "copy.split"                     // leaves some slots of a large transfer to the next one (§8)
 	ProbeExpired            Probe = "key.expired"                    // removes expired values (§30)
-	ProbeForwardLate        Probe = "forward.late"                   // does not make a forwarded write that is late (§9)
+	ProbeForwardLate        Probe = "forward.late"                   // returns a late forwarded write to its sender (§9)
 	ProbeClockOff           Probe = "clock.wrong"                    // uses the time of the other members instead of its own (§31)
-	ProbeConditionUnmet     Probe = "condition.unmet"                // does not make a write, as its condition fails (§34)
-	ProbeConditionAnew      Probe = "condition.written_anew"         // writes a key's version again, so that it lasts
+	ProbeConditionUnmet     Probe = "condition.unmet"                // rejects a write because its condition fails (§34)
+	ProbeConditionAnew      Probe = "condition.written_anew"         // rewrites a key's version so that it lasts
 	ProbeConditionUnknown   Probe = "condition.outcome_unknown"      // has made a conditional write that no quorum confirmed
 	ProbeConditionHandedOn  Probe = "condition.handed_on"            // passes a conditional write to the leaseholder
-	ProbeConditionQueued    Probe = "condition.queued"               // holds an answer back, as the clients of a contended key get turns
-	ProbeTurnMissed         Probe = "condition.turn_missed"          // answers all that are queued, as a client has not used its turn
-	ProbeMandateSought      Probe = "mandate.sought"                 // asks for the lease on conditional writes
-	ProbeMandateLost        Probe = "mandate.lost"                   // loses that lease
+	ProbeConditionQueued    Probe = "condition.queued"               // puts a request in a key's contention queue
+	ProbeTurnMissed         Probe = "condition.turn_missed"          // drains a contention queue because a client missed its turn
+	ProbeMandateSought      Probe = "mandate.sought"                 // requests the leader lease
+	ProbeMandateLost        Probe = "mandate.lost"                   // loses the leader lease
 	ProbeMandateLevel       Probe = "mandate.owners_level"           // is in sync after a change of owners, and votes
-	ProbeMandateForeign     Probe = "mandate.of_other_owners"        // drops a lease message that names other owners
+	ProbeMandateForeign     Probe = "mandate.of_other_owners"        // drops a leader lease message for another set of owners
 )
 
-// The probes of the configuration: who belongs to the store, and who owns what.
+// The probes of the configuration: membership and slot ownership.
 const (
 	ProbeTokenNewer            Probe = "token.newer_epoch"                   // holds a request until it has a newer configuration (§22)
 	ProbeForwardMoved          Probe = "forward.moved"                       // does not run a forward for a slot that it does not own (§22)
-	ProbeSlotsDropped          Probe = "slot.dropped"                        // gives up slots (§21)
-	ProbeStreamEnded           Probe = "stream.ended"                        // receives fewer streams than before (§20)
-	ProbeStartedEmpty          Probe = "slot.started_from_what_is_left"      // starts slots of which no node has a full copy (§20)
+	ProbeSlotsDropped          Probe = "slot.dropped"                        // drops slots (§21)
+	ProbeStreamEnded           Probe = "stream.ended"                        // stops following a replication stream (§20)
+	ProbeStartedEmpty          Probe = "slot.started_from_what_is_left"      // starts slots that no node holds completely (§20)
 	ProbeConfigurationHanded   Probe = "configuration.handed"                // sends its configuration to a member with an older one (§18)
-	ProbeJoined                Probe = "view.joined"                         // joins an existing store (§19)
+	ProbeJoined                Probe = "view.joined"                         // joins an existing cluster (§19)
 	ProbeExcluded              Probe = "view.deleted_node_knows"             // learns that it was deleted
-	ProbeStartedOver           Probe = "view.started_over"                   // starts over as a new life
-	ProbeElsewhere             Probe = "view.belongs_to_another_store"       // has the records of another store than its peers
-	ProbeNoMajority            Probe = "administration.no_majority"          // answers "no majority" (§23)
-	ProbeAdministrationUnknown Probe = "administration.outcome_unknown"      // answers "outcome unknown" (§23)
-	ProbeProposedByPeer        Probe = "log.proposed_by_peer"                // is outside the log, and has a member propose its report (§18)
-	ProbeReshardGivenUp        Probe = "reshard.given_up"                    // as leader, asks to roll a reshard back (§21)
-	ProbeLeaverSilent          Probe = "view.leaver_silent"                  // asks to delete a silent leaving member without handover (§19)
-	ProbeLeaverRedundant       Probe = "view.leaver_redundant"               // asks to delete a leaving member though a down owner lags
-	ProbeTokenNewerAtOwner     Probe = "token.newer_epoch_at_old_owner"      // does so although it owns the slot in its own configuration
-	ProbeUnawareOwner          Probe = "write.after_switch_by_unaware_owner" // gets a write from an owner that missed the switch (§21)
-	ProbeEndedLife             Probe = "message.of_ended_life"               // drops a message from an ended life (§20)
+	ProbeStartedOver           Probe = "view.started_over"                   // starts over as a new incarnation
+	ProbeElsewhere             Probe = "view.belongs_to_another_store"       // has the records of a different cluster than its peers
+	ProbeNoMajority            Probe = "administration.no_majority"          // responds "no majority" (§23)
+	ProbeAdministrationUnknown Probe = "administration.outcome_unknown"      // responds "outcome unknown" (§23)
+	ProbeProposedByPeer        Probe = "log.proposed_by_peer"                // knows no leader, and has a member propose its report (§18)
+	ProbeReshardGivenUp        Probe = "reshard.given_up"                    // as leader, proposes to roll back a reshard (§21)
+	ProbeLeaverSilent          Probe = "view.leaver_silent"                  // proposes to remove a silent leaving member without handover (§19)
+	ProbeLeaverRedundant       Probe = "view.leaver_redundant"               // proposes to remove a leaving member although a down owner lags
+	ProbeTokenNewerAtOwner     Probe = "token.newer_epoch_at_old_owner"      // holds a request for a newer epoch although it owns the slot (§22)
+	ProbeUnawareOwner          Probe = "write.after_switch_by_unaware_owner" // receives a write from an owner that missed the switch (§21)
+	ProbeEndedLife             Probe = "message.of_ended_life"               // drops a message from an ended incarnation (§20)
 	ProbeHeldDropped           Probe = "stream.held_writes_dropped"          // drops the buffered writes of a stream (§20)
-	ProbeCopyVoided            Probe = "copy.voided_by_epoch"                // starts a copy again, as the configuration has changed
+	ProbeCopyVoided            Probe = "copy.voided_by_epoch"                // restarts a transfer because the epoch changed
 	ProbeFinalRaised           Probe = "rid.final_raised_by_late_sibling"    // lacks a reported write of a dead replica id (§20)
-	ProbeAmnesiacVoter         Probe = "raft.amnesiac_voter"                 // is asked to enter a life that replaces a voter (§18)
+	ProbeAmnesiacVoter         Probe = "raft.amnesiac_voter"                 // is asked to admit an incarnation that replaces a voter (§18)
 )
 
-// The probes of writes with ids, and of several keys.
+// The probes of idempotent writes and transactions.
 const (
-	ProbeWriteRepeated  Probe = "write.repeated"       // asks again for a write with an id, or a decision, whose outcome is unknown (§36)
-	ProbeWriteReplayed  Probe = "write.replayed"       // gives the first answer to a write with an id (§36)
-	ProbeKeyLocked      Probe = "joint.key_locked"     // has a decided write wait for an intent on its key (§37)
-	ProbeJointAgain     Probe = "joint.attempt_again"  // begins a second attempt at a write of several keys
-	ProbeJointAlone     Probe = "joint.without_quorum" // goes on with such a write without quorums
-	ProbeJointFenced    Probe = "joint.fenced"         // learns that the owners have given its attempt up
-	ProbeJointRecovered Probe = "joint.recovered"      // tries to end an intent or a decision that has stayed open
-	ProbeIntentMet      Probe = "joint.intent_met"     // has a request wait for the decision on an intent that it follows
-	ProbeIntentHelped   Probe = "joint.intent_helped"  // writes the key of a commit for a reader
+	ProbeWriteRepeated  Probe = "write.repeated"       // retries an idempotent write or a decision whose outcome is unknown (§36)
+	ProbeWriteReplayed  Probe = "write.replayed"       // replays the first response to an idempotent write (§36)
+	ProbeKeyLocked      Probe = "joint.key_locked"     // blocks a decided write on an intent on its key (§37)
+	ProbeJointAgain     Probe = "joint.attempt_again"  // begins a second attempt at a transaction
+	ProbeJointAlone     Probe = "joint.without_quorum" // continues a transaction without quorums
+	ProbeJointFenced    Probe = "joint.fenced"         // learns that the owners have aborted its attempt
+	ProbeJointRecovered Probe = "joint.recovered"      // tries to resolve an intent or a decision that has stayed open
+	ProbeIntentMet      Probe = "joint.intent_met"     // blocks a request on the decision of an intent that it depends on
+	ProbeIntentHelped   Probe = "joint.intent_helped"  // writes a committed key on behalf of a reader
 )
 
-// The probes of a disk without room.
+// The probes of a full or hanging disk.
 const (
-	ProbeFull          Probe = "disk.full"           // has run out of room for records (§3)
-	ProbeFullRefused   Probe = "disk.full_refused"   // refuses a write or change, as it or every owner has no room
-	ProbeFullAvoided   Probe = "disk.full_avoided"   // forwards a write to another owner, as one has no room (§9)
-	ProbeFullForwarded Probe = "disk.full_forwarded" // gets a forwarded write without room: outcome unknown
-	ProbeDiskHangs     Probe = "disk.hangs"          // continues without its disk, which makes no progress (§3)
+	ProbeFull          Probe = "disk.full"           // has run out of disk space (§3)
+	ProbeFullRefused   Probe = "disk.full_refused"   // rejects a write or admin request because its disk or every owner's is full
+	ProbeFullAvoided   Probe = "disk.full_avoided"   // forwards a write to another owner because one is full (§9)
+	ProbeFullForwarded Probe = "disk.full_forwarded" // receives a forwarded write while full: outcome unknown
+	ProbeDiskHangs     Probe = "disk.hangs"          // becomes read-only because its disk hangs (§3)
 )
 
-// Probes are all of the above, in that order, in a slice of the caller's own: so that figures can
-// show a situation that was never met as well.
+// Probes returns all probes, in order of declaration, in a new slice. Metrics use it to show probes that were never
+// reached.
 func Probes() []Probe {
 	return []Probe{
 		ProbeBadMAC, ProbeFormLifeChanged, ProbeForwardDuplicate,

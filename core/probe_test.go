@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// TestProbes compares the list with the constants in the source, which nothing else keeps in step.
+// TestProbes checks that Probes lists exactly the constants in the source, which nothing else enforces.
 func TestProbes(t *testing.T) {
 	declared, listed := declaredProbes(t), core.Probes()
 	if !slices.Equal(listed, declared) {
@@ -26,7 +26,7 @@ func TestProbes(t *testing.T) {
 	}
 }
 
-// TestProbesAreExplained keeps probe.go fit to be the reference that SPEC §25 names.
+// TestProbesAreExplained checks that every probe has a comment, since SPEC §25 uses probe.go as its reference.
 func TestProbesAreExplained(t *testing.T) {
 	text, err := os.ReadFile("probe.go")
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// receive takes a message of a peer. Messages of other stores, of ended lives and of strangers are
-// dropped: the sender is told what it must know by the answer to its next Hello.
+// receive handles a message from a peer. It drops messages from other clusters, ended incarnations and non-members.
+// Such a sender learns its status from the response to its next Hello.
 func (m *Machine) receive(message *wire.Message) {
 	if m.readOnly && m.needsDisk(message.Body) || m.memory == MemoryFull && needsMemory(message.Body) {
 		m.noteDropped(message)
@@ -29,7 +29,7 @@ func (m *Machine) receive(message *wire.Message) {
 		m.bootstrapFromForward(message)
 	}
 	if m.configuration == nil {
-		m.receiveAdmission(message) // others are from one that formed a moment earlier
+		m.receiveAdmission(message) // other messages come from a peer that bootstrapped a moment earlier
 		return
 	}
 	if handed, ok := message.Body.(*wire.Configuration); ok && message.Cluster == m.configuration.Cluster && message.To == m.identity.Life {
@@ -63,8 +63,8 @@ func (m *Machine) receive(message *wire.Message) {
 	}
 }
 
-// heard notes that a member gave a sign of life. That of a member that has stopped may be a late message: it gets no request before a
-// notice, or the answer to a Hello, shows a new process.
+// heard records that a message arrived from a member. After the member's shutdown the message may be a delayed one,
+// so the member gets no requests until a notice or a Welcome shows a new process.
 func (m *Machine) heard(from int) {
 	if !m.discovery.reached || len(m.discovery.foreignPeers) > 0 {
 		m.discovery.noteReached(m.addressOf(from))
@@ -75,7 +75,7 @@ func (m *Machine) heard(from int) {
 		m.probe(ProbePeerReturned)
 		m.log("%s is up again", m.addressOf(from))
 		if !p.clockKnown || p.stopping {
-			m.sendNotice(from, 0, true) // it may not have heard the question
+			m.sendNotice(from, 0, true) // it may have missed the earlier request
 		}
 	}
 }
@@ -111,8 +111,8 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	}
 }
 
-// receiveHeartbeat takes what a peer says it holds. Two beats in a row that name the same missing write
-// mean that its stream will not bring it.
+// receiveHeartbeat handles a peer's heartbeat. If two consecutive heartbeats cover a write that this node lacks, the
+// stream has lost it, and a repair starts.
 func (m *Machine) receiveHeartbeat(from int, b *wire.Heartbeat) {
 	p := &m.peers[from]
 	p.applyHeartbeat(b)
@@ -127,8 +127,8 @@ func (m *Machine) receiveHeartbeat(from int, b *wire.Heartbeat) {
 	}
 }
 
-// compareEpochs hands the configuration to a member that has an older one, and asks one that has a newer one.
-// It tells whether a member has just come to have the one of this node.
+// compareEpochs sends the configuration to a member with an older epoch, and requests it if the member has a newer
+// one. It reports whether the member has just caught up with this node's epoch.
 func (m *Machine) compareEpochs(from int, epoch uint64) (caughtUp bool) {
 	p := &m.peers[from]
 	caughtUp = p.epoch != 0 && p.epoch < epoch && epoch == m.configuration.Epoch
@@ -143,7 +143,8 @@ func (m *Machine) compareEpochs(from int, epoch uint64) (caughtUp bool) {
 	return caughtUp
 }
 
-// requestConfiguration asks the members for a newer configuration: a heartbeat shows them which one this node has.
+// requestConfiguration requests a newer configuration by sending a heartbeat, which shows the members this node's
+// epoch.
 func (m *Machine) requestConfiguration() {
 	if m.mono < m.nextConfigRequest || m.readOnly {
 		return
@@ -157,26 +158,26 @@ func (m *Machine) requestConfiguration() {
 	}
 }
 
-// sendConfiguration gives the configuration to a member that has an older one.
+// sendConfiguration sends the configuration to a member that has an older one.
 func (m *Machine) sendConfiguration(member int) {
 	m.probe(ProbeConfigurationHanded)
 	m.send(member, m.latest(), &wire.Configuration{Encoded: m.encoded})
 }
 
-// sendNotices tells the others what they are to know of this node now and then, and asks them for the time if that here is in doubt.
+// sendNotices sends the periodic notices. They request the members' time if the local time is in doubt.
 func (m *Machine) sendNotices() {
 	due, doubtful := m.clocks.noticesDue()
 	for _, i := range m.others {
 		p := &m.peers[i]
-		// Conditional writes wait for a member's first notice, and the first question for it may be lost.
+		// Conditional writes wait for a member's first notice, and the first request for it may have been lost.
 		if due || p.heard && m.detector.Up(i) && p.release != release.V010 && p.release < release.V030 {
 			m.sendNotice(i, p.stampAt(m.mono), doubtful || m.stopping || !p.clockKnown)
 		}
 	}
 }
 
-// sendNotice tells a member, for whom it is some time now, what it is to know of this node. Its own clock is told as it is: the others
-// count it like theirs.
+// sendNotice sends a notice to a member. now is the current time by that member's clock. The notice carries the local
+// wall clock uncorrected, since it is one vote among the members' clocks.
 func (m *Machine) sendNotice(member int, now wire.Stamp, asks bool) {
 	m.send(member, 0, &wire.Notice{
 		Wall: uint64(max(0, m.clocks.local+m.mono.Milliseconds())), Stamp: m.stamp(), Sent: now, Asked: asks, Stopping: m.stopping,
@@ -184,14 +185,14 @@ func (m *Machine) sendNotice(member int, now wire.Stamp, asks bool) {
 	})
 }
 
-// isOfEarlierStop tells whether a notice seems to announce the stop of a process that is gone: another
-// one has followed it, or it speaks to an earlier process of this node.
+// isOfEarlierStop reports whether n appears to announce the shutdown of a process that is gone: a new process has
+// been seen since, or n is addressed to an earlier process of this node.
 func (m *Machine) isOfEarlierStop(p *peer, n *wire.Notice) bool {
 	return p.isOfStoppedProcess(n, m.stamp()) || n.Stopping && p.isOfAnotherProcess(n) && n.Sent != 0 && !m.isOfThisBoot(n.Sent)
 }
 
-// isFromBeforeStop tells whether a notice seems to be older than the stop of its sender, though it looks
-// like that of a new process. It names a time of this node before the stop, or else shows an earlier clock.
+// isFromBeforeStop reports whether n appears to predate its sender's shutdown, although its stamp suggests a new
+// process. Either it echoes a local time before the shutdown or, if it echoes none, its wall clock is earlier.
 func (m *Machine) isFromBeforeStop(p *peer, n *wire.Notice) bool {
 	switch {
 	case !p.stopping || n.Stopping || !p.isOfAnotherProcess(n):
@@ -203,11 +204,11 @@ func (m *Machine) isFromBeforeStop(p *peer, n *wire.Notice) bool {
 	}
 }
 
-// receiveNotice takes what a member says of itself. What time it is there is known only if the notice was not long under way.
+// receiveNotice handles a member's notice. The member's clock is recorded only if the notice arrived promptly.
 func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	p := &m.peers[from]
 	if m.isOfEarlierStop(p, n) || m.isFromBeforeStop(p, n) {
-		// The sender may only misjudge the clock of this node. Its answer gives the time back exactly.
+		// The sender may just misjudge this node's clock. Its response will echo the stamp exactly.
 		if p.mayRequestTime(m.mono, m.config.HeartbeatInterval) {
 			m.sendNotice(from, n.Stamp, true)
 		}

@@ -16,31 +16,32 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// The first byte of a record's key says what it is about.
+// The first byte of a record's key is its kind (§10).
 const (
-	recordFormat        = 'a' // version of this schema
-	recordIncarnation   = 'l' // life and key of this node
-	recordAddresses     = 'm' // of the members of the store that the life before belonged to, if this one began in place
-	recordBootstrapVote = 'p' // the pledged founding
-	recordConfiguration = 'g' // the configuration of the store
+	recordFormat        = 'a' // the format number
+	recordIncarnation   = 'l' // this node's incarnation id and share of the cluster secret
+	recordAddresses     = 'm' // the members that the previous incarnation knew, after starting over
+	recordBootstrapVote = 'p' // the bootstrap vote
+	recordConfiguration = 'g' // the current configuration
 	recordLog           = 'r' // + key: a record of the configuration log
-	recordState         = 's' // have, the slots it is complete for, and the highest hybrid time ever seen
+	recordState         = 's' // the applied vector, the complete slots, and the highest hybrid time seen
 	recordCounters      = 'c' // forward counters below this value may have been used
-	recordExecuted      = 'x' // + life + place in the window: the counter of a forward that may not run again
+	recordExecuted      = 'x' // + incarnation + index in the window: the counter of a forward that must not run again
 	recordVersion       = 'v' // + key: the current version of a key
-	recordWatermark     = 'w' // up to where tombstones have been dropped, or may be
-	recordLease         = 'q' // what this node has granted for conditional writes
-	recordImport        = 'i' // + number: what is to be imported from a backup; without one: how many these were
+	recordWatermark     = 'w' // the tombstone watermark
+	recordLease         = 'q' // this node's vote for a leader lease
+	recordImport        = 'i' // + number: a key to import from a backup; without a number: the count of imports
 )
 
-// Versions of the schema. Earlier releases refuse what they cannot read by it, so records name the lowest that will do.
+// Format numbers. A release rejects records with a number that it does not know, so a node persists the lowest number
+// that suffices.
 const (
 	firstSchema     = 1
 	watermarkSchema = 2 // tombstones are dropped
 	expiringSchema  = 3 // keys expire
-	// There are conditional writes: an earlier release would forget what its node has granted.
+	// Conditional writes: an older release would forget its node's vote for a leader lease.
 	conditionalSchema = 4
-	metadataSchema    = 5 // there are hidden keys, or versions with notes
+	metadataSchema    = 5 // system keys or version metadata
 	recordSchema      = metadataSchema
 )
 
@@ -76,7 +77,7 @@ func (m *Machine) restore(records []Record) error {
 	}
 	var have causal.Coverage
 	var log []consensus.Record
-	m.newborn = true // unless there is more than imports
+	m.newborn = true // stays true if there are only imports
 	for i, record := range records {
 		if last != nil && last[string(record.Key)] != i || len(record.Value) == 0 && len(record.Key) > 0 {
 			continue // replaced or removed later
@@ -84,8 +85,8 @@ func (m *Machine) restore(records []Record) error {
 		if err := m.restoreRecord(&record, &have, &log); err != nil {
 			return err
 		}
-		records[i] = Record{}             // or all that is stored would be in memory twice
-		if record.Key[0] == recordState { // on a disk before all versions
+		records[i] = Record{}             // otherwise all data would be in memory twice
+		if record.Key[0] == recordState { // in key order, this precedes all versions
 			held := have.Slots()
 			m.store.Expect(versions / max(held.Len(), 1))
 		}
@@ -101,7 +102,8 @@ func (m *Machine) restore(records []Record) error {
 	return m.raft.open(nil, log)
 }
 
-// lastOfKeys finds the last record of each key; nil if no key is there twice, as in what is read from a disk, by key.
+// lastOfKeys returns the index of the last record of each key. It returns nil if the keys are sorted and distinct, as
+// they are when read from a disk.
 func lastOfKeys(records []Record) map[string]int {
 	distinct := 1
 	for distinct < len(records) && bytes.Compare(records[distinct-1].Key, records[distinct].Key) < 0 {
@@ -117,7 +119,7 @@ func lastOfKeys(records []Record) map[string]int {
 	return last
 }
 
-// checkRestored compares what is on record with how this node was started.
+// checkRestored checks the restored state against the node's Config.
 func (m *Machine) checkRestored() error {
 	own := view.Founder{Address: m.config.Address, Life: m.identity.Life, Key: m.identity.Key}
 	switch {
@@ -130,7 +132,7 @@ func (m *Machine) checkRestored() error {
 		return fmt.Errorf("%w: they are those of %s in store %016x, and this node is %s: give it a directory of its own, or start it at that address",
 			ErrRecords, m.recordedAddress(), uint64(m.restored.Cluster), m.config.Address)
 	case m.restored == nil && len(m.restoredVote.Founders) > 0:
-		// Otherwise the old list could form among the others while this node pledges a new one.
+		// Otherwise the others could bootstrap with the old vote while this node casts a new one.
 		addresses := make([]string, len(m.restoredVote.Founders))
 		for i, f := range m.restoredVote.Founders {
 			addresses[i] = f.Address
@@ -145,13 +147,13 @@ func (m *Machine) checkRestored() error {
 	return nil
 }
 
-// ownAddress tells whether a configuration knows this life at its address, or not any more at all.
+// ownAddress reports whether c has this incarnation at its configured address, or lists it as ended.
 func (m *Machine) ownAddress(c *view.Configuration) bool {
 	i := c.MemberOf(m.identity.Life)
 	return i < 0 && c.HasEnded(m.identity.Life) || i >= 0 && c.Members[i].Address == m.config.Address
 }
 
-// recordedAddress is where the store on record knows this life.
+// recordedAddress returns this incarnation's address in the restored configuration.
 func (m *Machine) recordedAddress() string {
 	if i := m.restored.MemberOf(m.identity.Life); i >= 0 {
 		return m.restored.Members[i].Address
@@ -199,7 +201,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		m.counters.reserved = r.Uint()
 	case recordExecuted:
 		life := view.LifeID(id.Fixed64())
-		id.Uint() // the place in the window
+		id.Uint() // the index in the window
 		m.dedup.of(life).mark(r.Uint())
 	case recordImport:
 		if len(record.Key) == 1 {
@@ -219,8 +221,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 	return nil
 }
 
-// AppendState appends a canonical rendering of the state that matters to others: for digests, and
-// for comparing machines.
+// AppendState appends a canonical encoding of the externally visible state, for digests and for comparing machines.
 func (m *Machine) AppendState(buf []byte) []byte {
 	buf = codec.AppendFixed64(buf, uint64(m.identity.Life))
 	if m.configuration != nil {

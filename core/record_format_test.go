@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestFormats: the records of a node name the format that they take, and no later one: an earlier release refuses what it would forget, and
-// reads everything else.
+// TestFormats checks that a node persists the lowest format number that its records need. An older release then
+// rejects records that it would misread, and reads all others.
 func TestFormats(t *testing.T) {
 	put := core.Request{Op: wire.OpPut, Key: "x", Value: []byte("1")}
 	expires, created := put, put

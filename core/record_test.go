@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// A disk with a format number alone has lost its life. It is neither empty nor a restore.
+// A disk with only a format number has lost its incarnation record. It counts neither as empty nor as a restore.
 func TestRecordsWithoutALife(t *testing.T) {
 	records := []core.Record{{Key: []byte("a"), Value: []byte{1}}}
 	if _, err := core.New(core.Config{Address: "n1", View: []string{"n1"}}, records, 1); !errors.Is(err, core.ErrDamaged) {
@@ -18,7 +18,7 @@ func TestRecordsWithoutALife(t *testing.T) {
 	}
 }
 
-// Two nodes that differ only in the highest time that they have seen date their next writes differently.
+// AppendState must include the highest hybrid time seen, because it affects the timestamps of later writes.
 func TestStateHasTheClock(t *testing.T) {
 	c := newCluster(t, 1, 1, nil)
 	c.advance(time.Second)

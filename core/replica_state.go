@@ -10,20 +10,20 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// replicaState are what a node holds, and what it says that it holds.
+// replicaState is a node's data, and the durable part of it that the node advertises to peers.
 type replicaState struct {
 	*env
 	*journal
 	*placement
 	clock      hlc.Clock
 	store      *store.Store
-	written    uint64    // sequence number of the last write as replica
-	complete   shard.Set // slots of which this node has once copied everything, or served
+	written    uint64    // sequence number of the last write under this node's replica id
+	complete   shard.Set // slots that this node has fully transferred or has served
 	advertised advertisedVector
 }
 
-// recordState persists have and the clock's floor; without the floor a restart with a slow clock
-// would write below a version that is kept elsewhere.
+// recordState persists the applied vector, the complete slots and the highest hybrid time seen. Without the last, a
+// node that restarts with a slow clock could write below a version that another node holds.
 func (rs *replicaState) recordState() {
 	if rs.config.Volatile {
 		rs.markDirty()
@@ -35,7 +35,8 @@ func (rs *replicaState) recordState() {
 	rs.record(recordState, nil, rs.scratch)
 }
 
-// advanceClock has the clock be at a time or after it, after a restart as well, once the state at the position that it returns is durable.
+// advanceClock advances the hybrid clock to at least t, unless the node is read-only. The advance survives a restart
+// once the returned position is durable.
 func (rs *replicaState) advanceClock(t hlc.Time) Position {
 	if t > rs.clock.Highest() && !rs.readOnly {
 		rs.clock.Observe(t)
@@ -44,12 +45,12 @@ func (rs *replicaState) advanceClock(t hlc.Time) Position {
 	return rs.latest()
 }
 
-// minTimestamp is a time that a write for a call would not be dated before.
+// minTimestamp returns a lower bound on the timestamp of a write for c.
 func (rs *replicaState) minTimestamp(c *call) hlc.Time {
 	return max(hlc.At(rs.wall), rs.clock.Highest()+1, c.context.Clock+1)
 }
 
-// lastWrite is the number of the last own write that the store has.
+// lastWrite returns the sequence number of this node's last write, according to the applied vector.
 func (rs *replicaState) lastWrite() uint64 {
 	if rs.serving == nil {
 		return 0
@@ -58,18 +59,18 @@ func (rs *replicaState) lastWrite() uint64 {
 	return rs.store.Have().At(slot).Get(rs.replica)
 }
 
-// missingOf finds a write that others hold, in slots that this node keeps, and that is not here.
+// missingOf returns a write that othersHave covers and this node lacks, in a slot that is active and complete here.
 func (rs *replicaState) missingOf(othersHave causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
 	for i := range othersHave {
 		theirs := &othersHave[i]
 		for j := range rs.store.Have() {
 			ours := &rs.store.Have()[j]
-			if ours.Vector.CoversAll(theirs.Vector) || !ours.Slots.Intersects(&theirs.Slots) { // nearly always
+			if ours.Vector.CoversAll(theirs.Vector) || !ours.Slots.Intersects(&theirs.Slots) { // the common case
 				continue
 			}
 			common := ours.Slots.Intersect(&theirs.Slots)
 			common = common.Intersect(&rs.active)
-			common = common.Intersect(&rs.complete) // slots that are new here get a copy of everything
+			common = common.Intersect(&rs.complete) // new slots get a full transfer instead
 			if slot, ok = common.First(); !ok {
 				continue
 			}
@@ -81,7 +82,7 @@ func (rs *replicaState) missingOf(othersHave causal.Coverage) (missing causal.Do
 	return causal.Dot{}, 0, false
 }
 
-// missingAnywhere returns a slot and a write that a context needs there and that is not here.
+// missingAnywhere returns a write that needs requires and this node lacks in one of the slots, and that slot.
 func (rs *replicaState) missingAnywhere(slots *shard.Set, needs causal.Vector) (slot shard.Slot, missing causal.Dot, waits bool) {
 	if len(needs) == 0 {
 		return 0, causal.Dot{}, false
@@ -96,17 +97,17 @@ func (rs *replicaState) missingAnywhere(slots *shard.Set, needs causal.Vector) (
 	return 0, causal.Dot{}, false
 }
 
-// advertisedVector is what this node may tell others that it holds: a state that is durable. It follows the state of now at some distance, as
-// copying that for each position would cost more than it says.
+// advertisedVector is the applied vector that this node may report to peers, which must be durable. It lags behind
+// the current one, because taking a snapshot at every position would cost too much.
 type advertisedVector struct {
 	have   causal.Coverage
-	at     Position        // of the state that it shows
-	next   causal.Coverage // the next one
-	nextAt Position        // when it will be durable; zero: there is none
+	at     Position        // position of have
+	next   causal.Coverage // the next snapshot, not yet durable
+	nextAt Position        // position of next; zero if there is none
 }
 
-// update takes the state of now if all of it is durable, else the last one that was set aside for this. It tells whether there is
-// something new.
+// update advertises the current vector if it is durable, or else the pending snapshot once that is durable. It
+// reports whether the advertised vector was updated.
 func (c *advertisedVector) update(have causal.Coverage, position, durable Position) (news bool) {
 	if c.nextAt != 0 && c.nextAt <= durable {
 		c.have, c.next = c.next, c.have
@@ -126,12 +127,12 @@ func (c *advertisedVector) update(have causal.Coverage, position, durable Positi
 	return news
 }
 
-// drop takes slots out that are given up.
+// drop removes slots that this node no longer holds.
 func (c *advertisedVector) drop(slots *shard.Set) {
 	c.have, c.next = c.have.Drop(slots), c.next.Drop(slots)
 }
 
-// check compares the claim with the state of now, of which it may lag behind.
+// check verifies that the advertised vector is durable and not ahead of the current one.
 func (c *advertisedVector) check(have causal.Coverage, position, durable Position, gone func(causal.ReplicaID) bool) error {
 	switch {
 	case c.at > durable:

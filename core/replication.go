@@ -12,13 +12,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// stream is what arrived of the stream of another replica and waits: for what comes before it, or for
-// writes of other replicas that it follows.
+// stream buffers the batches from another replica that cannot be applied yet, because an earlier batch or a
+// dependency from a third replica is missing.
 type stream struct {
 	replica causal.ReplicaID
 	life    view.LifeID
-	held    []*wire.Batch // by their beginnings
-	count   int           // writes held
+	held    []*wire.Batch // sorted by From
+	count   int           // number of buffered writes
 	size    int           // bytes of their keys and values
 }
 
@@ -38,8 +38,9 @@ func (m *Machine) streamOf(replica causal.ReplicaID) *stream {
 	return nil
 }
 
-// replicate sends own writes of one slot, which it does not keep, to the replicas of its slots that are up; the others catch up when they
-// return. One that holds some of the slots only is told of every write, or its stream would have gaps.
+// replicate sends this node's new writes to the siblings that are up; the others catch up when they return. The
+// writes must be in one slot, and the slice is not retained. A sibling that lacks that slot gets an empty batch, so
+// that its stream has no gaps.
 func (m *Machine) replicate(writes []store.Version, position Position) {
 	slot, first, last := shard.SlotOf(writes[0].Key), writes[0].Dot, writes[len(writes)-1].Dot
 	var whole *wire.Batch
@@ -60,8 +61,7 @@ func (m *Machine) replicate(writes []store.Version, position Position) {
 	}
 }
 
-// receiveBatch takes a piece of a stream. When something before it is missing, the state that it
-// belongs to is pulled: the stream does not repeat itself.
+// receiveBatch handles a batch of a replication stream. Batches are never resent, so a gap triggers a repair.
 func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	s := m.streamOf(b.Replica)
 	if s == nil || m.incarnationOf(from) != s.life {
@@ -71,7 +71,7 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	b = m.trimBatch(b)
 	switch m.progress(b) {
 	case otherSlots:
-		m.probe(ProbeSlotSet) // it says nothing about the slots here, so have may not grow by it
+		m.probe(ProbeSlotSet) // the batch names none of this node's slots, so it must not advance the applied vector
 		return
 	case applied:
 		m.probe(ProbeStreamRepeated)
@@ -79,7 +79,7 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	case gap, inOrder:
 	}
 	if m.configuration.Assignment(b.Replica).Stage == view.Closed {
-		m.probe(ProbeUnawareOwner) // its own seal counts this write, whatever others know
+		m.probe(ProbeUnawareOwner) // the writer's final will include this write
 	}
 	if s.count+len(b.Writes) > m.config.MaxBuffered || s.size > m.config.MaxBufferedSize {
 		m.probe(ProbeStreamOverflow)
@@ -98,7 +98,7 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	s.size += sizeOf(b)
 	m.drain()
 	switch {
-	case len(s.held) == 0 && m.progress(b) == gap: // it was next in some slots only
+	case len(s.held) == 0 && m.progress(b) == gap: // it was in order in only some slots
 		m.probe(ProbeStreamGap)
 		m.pullBatch(b, from)
 	case len(s.held) == 0:
@@ -110,8 +110,9 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	}
 }
 
-// trimBatch is a batch without slots that are given up here, and, if it begins below the watermark, without those that wait for
-// their first whole copy: it was under way since this node had them before, and what has deleted its keys may be forgotten by now.
+// trimBatch returns b without the slots that are not active here. If b begins below the watermark, it also removes
+// the slots that await a full transfer. Such a batch has been in flight since this node last held these slots, and
+// the tombstones for its keys may have been dropped.
 func (m *Machine) trimBatch(b *wire.Batch) *wire.Batch {
 	slots := &m.active
 	if b.From < m.collector.watermark.Vector.Get(b.Replica) {
@@ -126,7 +127,7 @@ func (m *Machine) trimBatch(b *wire.Batch) *wire.Batch {
 	return &cut
 }
 
-// pullBatch goes to get what comes before a batch at the slots that lack it, and the batch itself.
+// pullBatch starts a repair for b and the writes before it, in the slots that lack them.
 func (m *Machine) pullBatch(b *wire.Batch, from int) {
 	for i := range m.store.Have() {
 		p := &m.store.Have()[i]
@@ -139,18 +140,18 @@ func (m *Machine) pullBatch(b *wire.Batch, from int) {
 	}
 }
 
-// progress says where a batch belongs, seen from what is here.
+// progress is the position of a batch relative to the applied vector.
 type progress uint8
 
 const (
-	otherSlots progress = iota // it is about other slots
-	applied                    // everything in it is here
-	gap                        // something is missing before it
-	inOrder                    // somewhere it is what comes next
+	otherSlots progress = iota // it names none of this node's slots
+	applied                    // all its writes are applied
+	gap                        // an earlier batch is missing
+	inOrder                    // it is next in at least one slot
 )
 
-// progress compares a batch with what is here. Slots that wait for their first whole copy miss
-// nothing in particular: whatever a stream would have brought, the copy brings.
+// progress compares b with the applied vector. Slots that await a full transfer never have a gap, since the transfer
+// will bring the missing writes.
 func (m *Machine) progress(b *wire.Batch) progress {
 	place := otherSlots
 	for i := range m.store.Have() {
@@ -170,8 +171,8 @@ func (m *Machine) progress(b *wire.Batch) progress {
 	return place
 }
 
-// drain applies what the streams hold as far as what comes before it is here. A write of one stream
-// may be what another one waits for.
+// drain applies all buffered writes whose dependencies are satisfied. It loops because a write of one stream can
+// unblock another stream.
 func (m *Machine) drain() {
 	for progress := true; progress; {
 		progress = false
@@ -207,7 +208,7 @@ func (m *Machine) drainStream(s *stream) (moved bool) {
 	return moved
 }
 
-// applyBatch applies the writes of a batch until one has to wait; done tells that none has to.
+// applyBatch applies the writes of b until one has to wait. done is true if none had to.
 func (m *Machine) applyBatch(b *wire.Batch) (done, changed bool) {
 	from := b.From
 	for i := range b.Writes {
@@ -215,10 +216,10 @@ func (m *Machine) applyBatch(b *wire.Batch) (done, changed bool) {
 		slot := shard.SlotOf(v.Key)
 		have, to := m.store.Have().At(slot), causal.Dot{Replica: b.Replica, Seq: v.Dot.Seq}
 		if have.Covers(to) || have.Get(b.Replica) < b.From || !b.Slots.Has(slot) {
-			continue // here already, or part of what is copied
+			continue // already applied, or left to a transfer
 		}
 		if v.Context.Epoch() > m.configuration.Epoch {
-			return false, changed // a replica that answers with it must know what had retired by then
+			return false, changed // a replica that serves it must know which replica ids had retired at its epoch
 		}
 		for dot := range v.Context.Dots {
 			if dot.Replica != b.Replica && m.configuration.Need(slot, dot) > have.Get(dot.Replica) {
@@ -237,13 +238,13 @@ func (m *Machine) applyBatch(b *wire.Batch) (done, changed bool) {
 	return true, changed
 }
 
-// apply takes a write of a sibling into the store.
+// apply applies a sibling's write to the local store.
 func (m *Machine) apply(v *store.Version) {
 	m.clocks.observe(v)
 	m.offer(v, m.markDirty())
 }
 
-// offer lets a version compete for its key, and puts on record what the key has then.
+// offer merges v into the local store, and persists the key's version if it changed.
 func (m *Machine) offer(v *store.Version, position Position) {
 	switch m.store.Offer(v, uint64(position)) {
 	case store.Stored:
@@ -257,7 +258,7 @@ func (m *Machine) offer(v *store.Version, position Position) {
 	}
 }
 
-// checkStreams compares the streams that this node follows with the owners of its slots.
+// checkStreams compares the streams with the assignments that share slots with this node.
 func (m *Machine) checkStreams() error {
 	held, followed := m.store.Have().Slots(), 0
 	for i := range m.configuration.Assignments {
@@ -276,7 +277,7 @@ func (m *Machine) checkStreams() error {
 	return nil
 }
 
-// check compares the counts with what is held.
+// check verifies the order of the buffer and its counters.
 func (s *stream) check() error {
 	count, size := 0, 0
 	for i, b := range s.held {

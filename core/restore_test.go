@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// populatedCluster is a store of four nodes in two shards, after some work that left records of every kind.
+// populatedCluster returns four nodes in two shards, after writes that left records of every kind.
 func populatedCluster(t testing.TB) *cluster {
 	c := newCluster(t, 4, 2, nil)
 	c.advance(time.Second)
@@ -24,7 +24,7 @@ func populatedCluster(t testing.TB) *cluster {
 	return c
 }
 
-// records are those of a node, in the order of its steps.
+// records returns a node's records in the order of its steps.
 func (c *cluster) records(name string) (records []core.Record) {
 	for _, unit := range c.nodes[name].log {
 		records = append(records, unit...)
@@ -32,7 +32,7 @@ func (c *cluster) records(name string) (records []core.Record) {
 	return records
 }
 
-// compacted keeps the last record of each key, by key, as a disk does.
+// compacted returns the last record of each key, sorted by key, as a disk does.
 func compacted(records []core.Record) (kept []core.Record) {
 	last := map[string]core.Record{}
 	for _, r := range records {
@@ -45,8 +45,8 @@ func compacted(records []core.Record) (kept []core.Record) {
 	return kept
 }
 
-// The log of all records and the last record of each key restore the same node, which is the one that
-// wrote them. It makes no difference for those who catch up from it, either.
+// The full log and the compacted records both restore the node that wrote them. Peers that catch up from it see no
+// difference either.
 func TestRestore(t *testing.T) {
 	for _, compact := range []bool{false, true} {
 		c := populatedCluster(t)
@@ -126,7 +126,7 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// Records of something else are refused with a reason, and never make New or the first Step panic.
+// New rejects unusable records with a reason. Neither New nor the first Step panics.
 func TestForeignRecords(t *testing.T) {
 	c := populatedCluster(t)
 	n := c.nodes["n1"]
@@ -171,7 +171,8 @@ func TestForeignRecords(t *testing.T) {
 	}
 }
 
-// A flipped bit or a cut in any record is refused, or makes a node that starts; nothing panics.
+// With a flipped bit or a truncation in any record, New either fails or returns a machine that starts. Nothing
+// panics.
 func TestDamagedRecords(t *testing.T) {
 	c := populatedCluster(t)
 	n := c.nodes["n1"]

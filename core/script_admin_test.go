@@ -24,15 +24,15 @@ func (s *script) cmdAddMember(d directive) {
 	s.ask(d, core.Request{Op: wire.OpAddMember, Member: d.word(1), Shard: d.shard(2)})
 }
 
-// reshard NODE SHARDS: another number of shards.
+// reshard NODE SHARDS: changes the number of shards.
 func (s *script) cmdReshard(d directive) {
 	s.ask(d, core.Request{Op: wire.OpReshard, Count: int(d.shard(1))})
 }
 
-// progress NODE: how far a reshard has come.
+// progress NODE: prints the progress of a reshard.
 func (s *script) cmdProgress(d directive) { s.ask(d, core.Request{Op: wire.OpProgress}) }
 
-// leader: who leads the configuration log, and how many vote.
+// leader: prints the leader of the configuration log and the number of voters.
 func (s *script) cmdLeader(directive) {
 	leader := s.leader()
 	if leader == "" {
@@ -42,7 +42,7 @@ func (s *script) cmdLeader(directive) {
 	s.print("%s leads %d voters\n", leader, s.nodes[leader].machine.Figures().Voters)
 }
 
-// leader is the first running node that takes itself for the leader of the configuration log.
+// leader returns the first running node that considers itself the leader of the configuration log.
 func (s *script) leader() string {
 	for _, name := range s.names {
 		if m := s.nodes[name].machine; m != nil && m.Figures().Leader == name {
@@ -52,7 +52,7 @@ func (s *script) leader() string {
 	return ""
 }
 
-// configuration [NODE…]: the members and assignments that a node knows of.
+// configuration [NODE…]: prints the members and assignments in a node's configuration.
 func (s *script) cmdConfiguration(d directive) {
 	for _, name := range s.chosen(d) {
 		c := s.nodes[name].machine.Configuration()

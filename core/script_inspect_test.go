@@ -7,14 +7,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// have [NODE…]: what the replicas have applied; all that run, by default.
+// have [NODE…]: prints the applied vectors, by default of all running nodes.
 func (s *script) cmdHave(d directive) {
 	for _, name := range s.chosen(d) {
 		s.print("%s: %s\n", name, s.nodes[name].machine.Have())
 	}
 }
 
-// store [NODE…] [clocks]: the current versions.
+// store [NODE…] [clocks]: prints the current versions.
 func (s *script) cmdStore(d directive) {
 	for _, name := range s.chosen(d) {
 		s.print("%s:", name)
@@ -25,7 +25,7 @@ func (s *script) cmdStore(d directive) {
 	}
 }
 
-// versions lists what a node holds, by key.
+// versions describes a node's versions, sorted by key.
 func (s *script) versions(name string, clocks bool) (lines []string) {
 	s.nodes[name].machine.Versions(func(v *store.Version) bool {
 		line := describeVersion(v)
@@ -39,7 +39,7 @@ func (s *script) versions(name string, clocks bool) (lines []string) {
 	return lines
 }
 
-// equal: tells for each shard whether its running members hold the same versions and vectors.
+// equal: prints for each shard whether its running members hold the same versions and vectors.
 func (s *script) cmdEqual(directive) {
 	configuration := s.configuration()
 	for _, sh := range configuration.Shards {
@@ -62,7 +62,7 @@ func (s *script) cmdEqual(directive) {
 	}
 }
 
-// token LABEL…: everything in the token of an answer.
+// token LABEL…: prints the contents of a response's token.
 func (s *script) cmdToken(d directive) {
 	for _, label := range d.words() {
 		text := s.tokens[s.ids[label]]
@@ -82,7 +82,7 @@ func (s *script) cmdToken(d directive) {
 	}
 }
 
-// obstacle [NODE…]: why requests are refused.
+// obstacle [NODE…]: prints why a node is not serving.
 func (s *script) cmdObstacle(d directive) {
 	for _, name := range s.chosen(d) {
 		text := s.nodes[name].machine.Obstacle()
@@ -93,7 +93,7 @@ func (s *script) cmdObstacle(d directive) {
 	}
 }
 
-// chosen are the nodes that a directive names, or all that run.
+// chosen returns the nodes that d names, or all running nodes.
 func (s *script) chosen(d directive) (names []string) {
 	for _, word := range d.words() {
 		if s.nodes[word] != nil {
@@ -111,7 +111,7 @@ func (s *script) chosen(d directive) (names []string) {
 	return names
 }
 
-// delay NODE…: for whom tombstones are kept.
+// delay NODE…: prints the member that delays the collection of tombstones.
 func (s *script) cmdDelay(d directive) {
 	for _, name := range d.words() {
 		if address, reason := s.nodes[name].machine.Delay(); address != "" {

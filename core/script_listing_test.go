@@ -9,7 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// list NODE SHARD [prefix=…] [keys=KEY,…] [behind=KEY] [limit=…] [epoch=…] [values] [as=LABEL] [after=LABEL,…]: a part of the keys of a shard.
+// list NODE SHARD [prefix=…] [keys=KEY,…] [behind=KEY] [limit=…] [epoch=…] [values] [as=LABEL] [after=LABEL,…]:
+// requests one part of the keys of a shard.
 func (s *script) cmdList(d directive) {
 	l := wire.Listing{Epoch: uint64(d.number("epoch")), Prefix: d.option("prefix"), Keys: s.keysOf(d), Limit: d.number("limit"), Values: d.has("values")}
 	if key := d.option("behind"); key != "" {
@@ -24,7 +25,7 @@ func (s *script) cmdList(d directive) {
 	s.ask(d, core.Request{Op: wire.OpList, Shard: d.shard(1), Value: wire.AppendListing(nil, &l)})
 }
 
-// keysOf reads keys=KEY,…: the keys that a question is about, in order.
+// keysOf parses keys=KEY,… and returns the keys in order.
 func (s *script) keysOf(d directive) (keys []string) {
 	for _, key := range strings.FieldsFunc(d.option("keys"), func(r rune) bool { return r == ',' }) {
 		keys = append(keys, s.key(key))
@@ -33,7 +34,7 @@ func (s *script) keysOf(d directive) (keys []string) {
 	return keys
 }
 
-// describePart tells a part of a listing in words: a b=1, to be continued.
+// describePart formats a part of a listing, such as "a b=1 …".
 func describePart(data []byte) string {
 	part, err := wire.ReadPart(data)
 	if err != nil {
@@ -62,7 +63,8 @@ func describePart(data []byte) string {
 	return strings.Join(words, " ")
 }
 
-// changes NODE SHARD [since=LABEL,…] [prefix=…] [keys=KEY,…] [behind=LABEL] [wait] [as=LABEL] [after=LABEL,…]: what has changed in a shard since an answer; behind continues a part.
+// changes NODE SHARD [since=LABEL,…] [prefix=…] [keys=KEY,…] [behind=LABEL] [wait] [as=LABEL] [after=LABEL,…]:
+// requests the changes in a shard since a response; behind continues after an earlier part.
 func (s *script) cmdChanges(d directive) {
 	c := s.nodes[d.word(0)].machine.Configuration()
 	l := wire.Listing{Epoch: c.Epoch, Prefix: d.option("prefix"), Keys: s.keysOf(d), Values: true, Since: &wire.Since{Wait: d.has("wait")}}

@@ -13,7 +13,8 @@ import (
 
 const scriptManual = "testdata/README.md"
 
-// TestScriptManual wants the page about scripts to list the commands as their comments explain them. -rewrite writes it anew.
+// TestScriptManual checks that testdata/README.md lists the commands as their comments describe them. -rewrite
+// regenerates the list.
 func TestScriptManual(t *testing.T) {
 	files, err := filepath.Glob("script_*_test.go")
 	if err != nil {

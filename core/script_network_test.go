@@ -10,8 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// links reads LINK [KIND…], where a LINK is n1->n2, *->n2, n1->*, *->* or n1<->n2, into the form
-// that envelope.in understands.
+// links parses LINK [KIND…] into a set for envelope.in. A LINK is n1->n2, *->n2, n1->*, *->* or n1<->n2.
 func (s *script) links(d directive) map[string]bool {
 	from, to, ok := strings.Cut(d.word(0), "->")
 	if !ok {
@@ -34,20 +33,20 @@ func (s *script) links(d directive) map[string]bool {
 	return set
 }
 
-// hold LINK [KIND…]: messages stay under way.
+// hold LINK [KIND…]: keeps messages in flight.
 func (s *script) cmdHold(d directive) { maps.Copy(s.held, s.links(d)) }
 
-// release: all messages go through again, first those that were held.
+// release: ends all holds, and delivers the held messages first.
 func (s *script) cmdRelease(directive) { clear(s.held) }
 
-// cut LINK [KIND…]: messages are lost when they are sent.
+// cut LINK [KIND…]: drops messages when they are sent.
 func (s *script) cmdCut(d directive) { maps.Copy(s.cut, s.links(d)) }
 
-// heal: messages are lost no more.
+// heal: ends all cuts.
 func (s *script) cmdHeal(directive) { clear(s.cut) }
 
-// pick takes the messages under way on a link out of the network: all of the given kinds, or with
-// nth=N only the N-th of them.
+// pick removes and returns the messages in flight on a link: all of the given kinds, or with nth=N only the Nth of
+// them.
 func (s *script) pick(d directive) (picked []envelope) {
 	links, nth, matched := s.links(d), d.number("nth"), 0
 	s.inflight = slices.DeleteFunc(s.inflight, func(e envelope) bool {
@@ -74,14 +73,14 @@ func (s *script) cmdDeliver(d directive) {
 	}
 }
 
-// drop LINK [KIND…] [nth=N]: loses messages of held links.
+// drop LINK [KIND…] [nth=N]: drops messages of held links.
 func (s *script) cmdDrop(d directive) {
 	for _, e := range s.pick(d) {
 		s.print("lost: %s\n", s.describeEnvelope(e))
 	}
 }
 
-// duplicate LINK [KIND…] [nth=N]: delivers messages of held links, and leaves them under way.
+// duplicate LINK [KIND…] [nth=N]: delivers messages of held links, and also keeps them in flight.
 func (s *script) cmdDuplicate(d directive) {
 	for _, e := range s.pick(d) {
 		s.deliver(e)
@@ -89,14 +88,14 @@ func (s *script) cmdDuplicate(d directive) {
 	}
 }
 
-// reverse LINK [KIND…]: turns the order of messages under way around.
+// reverse LINK [KIND…]: reverses the order of the messages in flight.
 func (s *script) cmdReverse(d directive) {
 	picked := s.pick(d)
 	slices.Reverse(picked)
 	s.inflight = append(s.inflight, picked...)
 }
 
-// change LINK [KIND…] [nth=N] counter=N|slots=none|to=NODE: alters messages under way, as only a faulty peer would.
+// change LINK [KIND…] [nth=N] counter=N|slots=none|to=NODE: corrupts messages in flight, as only a faulty peer would.
 func (s *script) cmdChange(d directive) {
 	for _, e := range s.pick(d) {
 		m, err := wire.Decode(e.data)
@@ -126,7 +125,7 @@ func (s *script) cmdChange(d directive) {
 	}
 }
 
-// inflight: the messages under way.
+// inflight: prints the messages in flight.
 func (s *script) cmdInflight(directive) {
 	for _, e := range s.inflight {
 		if s.shows(e.kind) {
@@ -146,14 +145,14 @@ func (s *script) cmdTrace(d directive) {
 	}
 }
 
-// hide WORD…: leaves deliveries of these kinds, these probes, or logs, out of the output. They happen all the same.
+// hide WORD…: omits deliveries of these kinds, these probes, or logs from the output. They still happen.
 func (s *script) cmdHide(d directive) {
 	for _, word := range d.words() {
 		s.muted[word] = true
 	}
 }
 
-// show WORD…: takes a hide back.
+// show WORD…: undoes hide.
 func (s *script) cmdShow(d directive) {
 	for _, word := range d.words() {
 		delete(s.muted, word)
@@ -168,7 +167,7 @@ func (s *script) describeEnvelope(e envelope) string {
 	return e.from + " -> " + e.to + " " + s.describe(m)
 }
 
-// unsynced NODE: what waits for the disk.
+// unsynced NODE: prints the messages and responses that are waiting for the disk.
 func (s *script) cmdUnsynced(d directive) {
 	n := s.nodes[d.word(0)]
 	s.print("durable up to %d of %d\n", n.durable, len(n.log))
@@ -184,12 +183,12 @@ func (s *script) cmdUnsynced(d directive) {
 	}
 }
 
-// waiting NODE: how many requests wait there.
+// waiting NODE: prints the number of waiting requests.
 func (s *script) cmdWaiting(d directive) {
 	s.print("%s\n", strconv.Itoa(s.nodes[d.word(0)].machine.Waiting()))
 }
 
-// probes: everything that was met so far in this file.
+// probes: prints the probes reached so far in this file.
 func (s *script) cmdProbes(directive) {
 	for _, p := range slices.Sorted(maps.Keys(s.reached)) {
 		s.print("%s %d\n", p, s.reached[p])

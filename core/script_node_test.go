@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// cluster nodes=N shards=S [LIMIT=VALUE …]: starts all nodes at once and lets them form; none with nodes=0.
+// cluster nodes=N shards=S [LIMIT=VALUE …]: starts N nodes at once and lets them bootstrap; N may be 0.
 func (s *script) cmdCluster(d directive) {
 	s.reset(d.t, d.number("nodes"), d.number("shards"), d.limits())
 	if len(s.names) == 0 {
@@ -31,7 +31,7 @@ func (s *script) cmdCluster(d directive) {
 	}
 }
 
-// limits reads the options that change the configuration of the nodes. They keep tombstones, unless collects is said.
+// limits parses the options that set fields of core.Config. Nodes keep tombstones unless the word collects is given.
 func (d directive) limits() func(*core.Config) {
 	return func(c *core.Config) {
 		c.MaxWaiting = d.number("max-waiting")
@@ -54,7 +54,8 @@ func (d directive) limits() func(*core.Config) {
 	}
 }
 
-// boot NODE view=a,b,c [shards=S] [manual]: starts one node with an empty disk, which syncs only when told if manual.
+// boot NODE view=a,b,c [shards=S] [manual]: starts one node with an empty disk; with manual, the disk syncs only on
+// request.
 func (s *script) cmdBoot(d directive) {
 	name := d.word(0)
 	config := core.Config{Address: name, View: strings.Split(d.option("view"), ","), ShardCount: d.number("shards")}
@@ -67,7 +68,7 @@ func (s *script) cmdBoot(d directive) {
 	s.cluster.boot(name, nil, 0)
 }
 
-// crash NODE…: what was not synced is lost.
+// crash NODE…: kills nodes; records that were not synced are lost.
 func (s *script) cmdCrash(d directive) {
 	for _, name := range d.words() {
 		n := s.nodes[name]
@@ -78,8 +79,8 @@ func (s *script) cmdCrash(d directive) {
 	}
 }
 
-// restart NODE… [former] [lose=N] [view=a,b,c] [shards=S] [address=a]: boots with the records on disk; after a disk that lied, without
-// the last N positions of them. With "former" it has the disk that was wiped.
+// restart NODE… [former] [lose=N] [view=a,b,c] [shards=S] [address=a]: boots from the records on disk. With lose, the
+// disk has lost its last N durable positions. With former, the node gets back the disk that was wiped.
 func (s *script) cmdRestart(d directive) {
 	for _, name := range d.words() {
 		if name == "former" {
@@ -104,7 +105,7 @@ func (s *script) cmdRestart(d directive) {
 	}
 }
 
-// wipe NODE… [view=a,b,c]: boots with an empty disk, a new life.
+// wipe NODE… [view=a,b,c]: boots with an empty disk, as a new incarnation.
 func (s *script) cmdWipe(d directive) {
 	for _, name := range d.words() {
 		if d.option("view") != "" {
@@ -114,16 +115,16 @@ func (s *script) cmdWipe(d directive) {
 	}
 }
 
-// disk NODE manual|auto: whether records become durable only by sync.
+// disk NODE manual|auto: sets whether records become durable only through sync.
 func (s *script) cmdDisk(d directive) { s.nodes[d.word(0)].manual = d.has("manual") }
 
-// earlier NODE [not]: it runs an earlier release, or does not any more.
+// earlier NODE [not]: makes the node imitate release 0.1.0, or stop doing so.
 func (s *script) cmdEarlier(d directive) { s.nodes[d.word(0)].oldRelease = !d.has("not") }
 
-// full NODE…: the disk has no room for anything new.
+// full NODE…: fills the disk.
 func (s *script) cmdFull(d directive) { s.setFull(d, true) }
 
-// memory short|full|free NODE…: how much there is.
+// memory short|full|free NODE…: sets the memory pressure.
 func (s *script) cmdMemory(d directive) {
 	words := d.words()
 	state := map[string]core.Memory{"free": core.MemoryFree, "short": core.MemoryShort, "full": core.MemoryFull}[words[0]]
@@ -132,7 +133,7 @@ func (s *script) cmdMemory(d directive) {
 	}
 }
 
-// room NODE…: there is room again.
+// room NODE…: frees space on the disk.
 func (s *script) cmdRoom(d directive) { s.setFull(d, false) }
 
 func (s *script) setFull(d directive, full bool) {
@@ -142,21 +143,21 @@ func (s *script) setFull(d directive, full bool) {
 	}
 }
 
-// sync NODE…: everything written so far becomes durable.
+// sync NODE…: makes everything written so far durable.
 func (s *script) cmdSync(d directive) {
 	for _, name := range d.words() {
 		s.cluster.sync(name)
 	}
 }
 
-// clock NODE -10s: sets how far the wall clock of a node is off.
+// clock NODE -10s: sets the offset of a node's wall clock.
 func (s *script) cmdClock(d directive) { s.nodes[d.word(0)].skew = d.duration(d.word(1)) }
 
-// advance 3s: lets time pass.
+// advance 3s: advances time.
 func (s *script) cmdAdvance(d directive) { s.cluster.advance(d.duration(d.word(0))) }
 
-// await LABEL: lets time pass until a request is answered, a minute at most. await NODE epoch=N: until the node has
-// the configuration of an epoch. await leader: until a node leads the log.
+// await LABEL: advances time until a request has its response, for at most a minute. await NODE epoch=N waits until
+// the node has that epoch, and await leader until the log has a leader.
 func (s *script) cmdAwait(d directive) {
 	word := d.word(0)
 	for range 600 {
@@ -177,23 +178,23 @@ func (s *script) cmdAwait(d directive) {
 	s.print("nothing happens within a minute\n")
 }
 
-// pause NODE: it neither wakes nor receives; what is sent to it stays under way.
+// pause NODE: stops a node from waking or receiving; messages to it stay in flight.
 func (s *script) cmdPause(d directive) { s.nodes[d.word(0)].paused = true }
 
-// resume NODE: it wakes, and then receives.
+// resume NODE: wakes a paused node, which then receives its messages.
 func (s *script) cmdResume(d directive) {
 	s.nodes[d.word(0)].paused = false
 	s.step(d.word(0), core.Input{Kind: core.InputWake})
 }
 
-// eject NODE as=LABEL: it crashes, and its disk is taken out.
+// eject NODE as=LABEL: crashes a node and removes its disk.
 func (s *script) cmdEject(d directive) {
 	s.cluster.crash(d.word(0))
 	kept := *s.nodes[d.word(0)]
 	s.ejected[d.option("as")] = &kept
 }
 
-// insert NODE LABEL [view=a,b,c]: it boots with a disk that was taken out, of whatever node.
+// insert NODE LABEL [view=a,b,c]: boots a node with a disk ejected from any node.
 func (s *script) cmdInsert(d directive) {
 	name, disk := d.word(0), s.ejected[d.word(1)]
 	if d.option("view") != "" {

@@ -18,7 +18,7 @@ import (
 // hidden are the kinds of messages that are printed only when traced.
 var hidden = map[string]bool{"heartbeat": true, "hello": true, "welcome": true, "pledge": true, "raft": true, "holdings": true, "notice": true, "release": true}
 
-// describe tells a message in words.
+// describe formats a message.
 func (s *script) describe(m *wire.Message) string {
 	switch b := m.Body.(type) {
 	case *wire.Hello:
@@ -93,7 +93,7 @@ func (s *script) describe(m *wire.Message) string {
 	}
 }
 
-// transfer numbers the copies that a life asks for from 1; their ids proper are random.
+// transfer numbers an incarnation's transfers from 1, since their real ids are random.
 func (s *script) transfer(requester view.LifeID, id uint64) int {
 	i := slices.Index(s.transfers[requester], id)
 	if i < 0 {
@@ -166,7 +166,7 @@ func describeForward(b *wire.Forward) string {
 	return text
 }
 
-// counterText is the number of a forward, without those that were never reserved: they are random.
+// counterText formats a forward counter. It hides unreserved counters, which are random.
 func counterText(counter uint64) string {
 	if counter>>63 != 0 {
 		return "…"
@@ -178,7 +178,7 @@ func describeReply(b *wire.Reply) string {
 	text := fmt.Sprintf("reply #%s: %s", counterText(b.Counter), b.Status)
 	if b.Status == wire.StatusAnswered && len(b.Value) > 0 {
 		text += " " + describePart(b.Value)
-	} else if len(b.Value) > 0 && b.Value[0] >= ' ' { // else it is the answer to a step
+	} else if len(b.Value) > 0 && b.Value[0] >= ' ' { // otherwise it is the encoded result of a step
 		text += " " + string(b.Value)
 	}
 	if b.Dot.Seq > 0 {
@@ -204,7 +204,7 @@ func describeVersions(versions []store.Version) string {
 	return strings.Join(parts, ", ")
 }
 
-// describeVersion prints a version, its dot and the other writes it follows: x=1 (2.1 after 1.3).
+// describeVersion formats a version with its dot and dependencies, such as "x=1 (2.1 after 1.3)".
 func describeVersion(v *store.Version) string {
 	text := keyName(v.Key) + "=" + string(v.Value)
 	switch {
@@ -230,7 +230,7 @@ func describeVersion(v *store.Version) string {
 	return text + ")"
 }
 
-// describeAnswer tells an answer in words, its token as the dots in it.
+// describeAnswer formats a response, showing its token as a vector.
 func (s *script) describeAnswer(r core.Response, token string) string {
 	text := r.Status.String()
 	isPart := r.Status == wire.StatusAnswered && len(r.Value) > 0
@@ -270,7 +270,7 @@ func (s *script) describeAnswer(r core.Response, token string) string {
 	return text
 }
 
-// context decodes a token of any store that a node of the script belongs to.
+// context decodes a token of any cluster in the script.
 func (s *script) context(text string) causal.Context {
 	var c causal.Context
 	err := fmt.Errorf("no node is formed")
@@ -288,7 +288,7 @@ func (s *script) context(text string) causal.Context {
 	return c
 }
 
-// configuration is that of the first node that has one.
+// configuration returns the configuration of the first node that has one.
 func (s *script) configuration() *view.Configuration {
 	for _, name := range s.names {
 		if m := s.nodes[name].machine; m != nil && m.Configuration() != nil {
@@ -299,7 +299,7 @@ func (s *script) configuration() *view.Configuration {
 	return nil
 }
 
-// incarnationName names a life by the node and the number of the boot in which it was born: n3#1.
+// incarnationName names an incarnation by its node and the boot that created it, such as "n3#1".
 func (s *script) incarnationName(id view.LifeID) string {
 	if name, ok := s.incarnations[id]; ok {
 		return name
@@ -315,7 +315,7 @@ func (s *script) founding(f view.Founding) string {
 	return fmt.Sprintf("[%s; %d shards]", strings.Join(parts, " "), f.ShardCount)
 }
 
-// members tells who belongs to a store, with their replica ids and stages, at an epoch.
+// members formats the epoch, members and number of shards of c.
 func (s *script) members(c *view.Configuration) string {
 	if c == nil {
 		return "unreadable"
@@ -330,8 +330,8 @@ func (s *script) members(c *view.Configuration) string {
 	return fmt.Sprintf("[epoch %d: %s; %d shards]", c.Epoch, strings.Join(parts, " "), len(c.Shards))
 }
 
-// clockText prints a hybrid time relative to the start of the script: +1.5s, or +1.5s.2 for the
-// second tick in a millisecond.
+// clockText formats a hybrid time relative to the start of the script: +1.5s, or +1.5s.2 for the second tick in a
+// millisecond.
 func clockText(t hlc.Time) string {
 	millis := t.Millis() - epochMillis
 	text := fmt.Sprintf("%+g", float64(millis)/1000) + "s"
@@ -341,7 +341,7 @@ func clockText(t hlc.Time) string {
 	return text
 }
 
-// hideNumbers replaces random 16-digit numbers (stores, lives) by an ellipsis.
+// hideNumbers replaces random 16-digit ids of clusters and incarnations with an ellipsis.
 func hideNumbers(text string) string {
 	words := strings.SplitAfter(text, " ")
 	for i, word := range words {

@@ -10,11 +10,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// put NODE KEY=VALUE as=LABEL [after=LABEL,…] [w=majority|all] [ttl=SECONDS] [if=VALUE|any|none|not:VALUE]
+// put NODE KEY=VALUE as=LABEL [after=LABEL,…] [w=majority|all] [ttl=SECONDS] [if=VALUE|any|none|not:VALUE]: writes a
+// key.
 func (s *script) cmdPut(d directive) {
 	for _, arg := range d.data.CmdArgs {
 		if len(arg.Vals) > 0 && !slices.Contains([]string{"as", "after", "w", "ttl", "if"}, arg.Key) {
-			ttl, _ := strconv.ParseUint(d.option("ttl"), 10, 32) // 0 without one
+			ttl, _ := strconv.ParseUint(d.option("ttl"), 10, 32) // 0 if absent
 			s.ask(d, core.Request{Op: wire.OpPut, Key: s.key(arg.Key), Value: []byte(arg.Vals[0]), Copies: d.copies(), TTL: uint32(ttl), If: d.condition()})
 			return
 		}
@@ -22,15 +23,15 @@ func (s *script) cmdPut(d directive) {
 	d.fail("no KEY=VALUE")
 }
 
-// get NODE KEY as=LABEL [after=LABEL,…]
+// get NODE KEY as=LABEL [after=LABEL,…]: reads a key.
 func (s *script) cmdGet(d directive) { s.ask(d, core.Request{Op: wire.OpGet, Key: s.key(d.word(1))}) }
 
-// delete NODE KEY as=LABEL [after=LABEL,…] [if=VALUE|any|none|not:VALUE]
+// delete NODE KEY as=LABEL [after=LABEL,…] [if=VALUE|any|none|not:VALUE]: deletes a key.
 func (s *script) cmdDelete(d directive) {
 	s.ask(d, core.Request{Op: wire.OpDelete, Key: s.key(d.word(1)), Copies: d.copies(), If: d.condition()})
 }
 
-// condition reads if=…: the value that the key must have, or must not; whether it must have any.
+// condition parses if=…, which requires or excludes one value or any value.
 func (d directive) condition() core.Condition { return conditionOf(d.option("if")) }
 
 func conditionOf(text string) (c core.Condition) {
@@ -42,26 +43,26 @@ func conditionOf(text string) (c core.Condition) {
 	return c
 }
 
-// copies reads w=majority or w=all.
+// copies parses w=majority or w=all.
 func (d directive) copies() core.Copies {
 	return map[string]core.Copies{"majority": core.CopiesMajority, "all": core.CopiesAll}[d.option("w")]
 }
 
-// count NODE SHARD: how many keys the shard holds.
+// count NODE SHARD: requests the number of keys in a shard.
 func (s *script) cmdCount(d directive) {
 	s.ask(d, core.Request{Op: wire.OpKeyCount, Shard: d.shard(1)})
 }
 
-// view NODE: who is up.
+// view NODE: requests the members that are up.
 func (s *script) cmdView(d directive) { s.ask(d, core.Request{Op: wire.OpView}) }
 
-// shards NODE: all shards.
+// shards NODE: requests the ids of all shards.
 func (s *script) cmdShards(d directive) { s.ask(d, core.Request{Op: wire.OpShardIDs}) }
 
-// node-shard NODE: the shard of the node.
+// node-shard NODE: requests the node's shard.
 func (s *script) cmdNodeShard(d directive) { s.ask(d, core.Request{Op: wire.OpNodeShard}) }
 
-// members NODE SHARD: who is assigned to the shard.
+// members NODE SHARD: requests the members of a shard.
 func (s *script) cmdMembers(d directive) {
 	s.ask(d, core.Request{Op: wire.OpShardMembers, Shard: d.shard(1)})
 }
@@ -74,7 +75,7 @@ func (d directive) shard(i int) shard.ID {
 	return id
 }
 
-// tokensOf reads after=LABEL,…: the tokens of earlier answers.
+// tokensOf parses after=LABEL,… and returns the tokens of these responses.
 func (s *script) tokensOf(d directive) string {
 	var tokens []string
 	for _, label := range strings.Split(d.option("after"), ",") {
@@ -89,7 +90,7 @@ func (s *script) tokensOf(d directive) string {
 	return strings.Join(tokens, ",")
 }
 
-// ask sends a request to the node that the first word names.
+// ask sends a request to the node named by the first word.
 func (s *script) ask(d directive, r core.Request) {
 	r.Tokens = s.tokensOf(d)
 	label := d.option("as")
@@ -105,12 +106,12 @@ func (s *script) ask(d directive, r core.Request) {
 	}
 }
 
-// cancel NODE LABEL: the client of a request is gone.
+// cancel NODE LABEL: disconnects the client of a request.
 func (s *script) cmdCancel(d directive) {
 	s.step(d.word(0), core.Input{Kind: core.InputCancel, Request: core.Request{ID: s.ids[d.word(1)]}})
 }
 
-// spoil LABEL as=LABEL how=flip|cut|mix|text [with=LABEL]: makes a token that no node gave out of one that was given.
+// spoil LABEL as=LABEL how=flip|cut|mix|text [with=LABEL]: derives an invalid token from a valid one.
 func (s *script) cmdSpoil(d directive) {
 	text := s.tokens[s.ids[d.word(0)]]
 	switch how := d.option("how"); how {

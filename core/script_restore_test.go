@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// backup NODE as=LABEL: what is durable at the node, as a backup keeps it.
+// backup NODE as=LABEL: takes a backup of the node's durable state.
 func (s *script) cmdBackup(d directive) {
 	n := s.nodes[d.word(0)]
 	var records []core.Record
@@ -39,8 +39,8 @@ func describeSaved(saved *core.Saved) string {
 	return text + " at " + clockText(saved.Time)
 }
 
-// restore NODE from=LABEL,… view=a,b,c [shards=S] [max-waiting=N] [max-waiting-bytes=N] [manual] [cut]: boots a node with backups to import; cut: with half of what
-// a restore puts on record.
+// restore NODE from=LABEL,… view=a,b,c [shards=S] [max-waiting=N] [max-waiting-bytes=N] [manual] [cut]: boots a node
+// with backups to import; with cut, only half of the restore's records were written.
 func (s *script) cmdRestore(d directive) {
 	name := d.word(0)
 	var units [][]core.Record
@@ -63,7 +63,7 @@ func (s *script) cmdRestore(d directive) {
 	s.cluster.boot(name, units, core.Position(len(units)))
 }
 
-// boots counts how often a node has started.
+// boots returns how often a node has started.
 func (s *script) boots(name string) byte {
 	if n := s.nodes[name]; n != nil {
 		return n.boots
@@ -71,7 +71,7 @@ func (s *script) boots(name string) byte {
 	return 0
 }
 
-// restoring [NODE…]: how far restores have come.
+// restoring [NODE…]: prints the progress of imports.
 func (s *script) cmdRestoring(d directive) {
 	for _, name := range s.chosen(d) {
 		f := s.nodes[name].machine.Figures()

@@ -2,10 +2,10 @@ package core_test
 
 import "github.com/sequitur-kv/sequitur/core"
 
-// stop NODE: its process is to end.
+// stop NODE: begins a graceful shutdown.
 func (s *script) cmdStop(d directive) { s.step(d.word(0), core.Input{Kind: core.InputStop}) }
 
-// ends NODE: whether a node that was told to stop may end, and what only it has.
+// ends NODE: prints whether a stopping node may exit, and its warnings about unreplicated writes and missing voters.
 func (s *script) cmdEnds(d directive) {
 	m := s.nodes[d.word(0)].machine
 	if !m.MayEnd() {
@@ -18,7 +18,7 @@ func (s *script) cmdEnds(d directive) {
 	}
 }
 
-// unready NODE: why others may not count on it.
+// unready NODE: prints why the node is not ready.
 func (s *script) cmdUnready(d directive) {
 	if why := s.nodes[d.word(0)].machine.Unready(); why != "" {
 		s.print("%s\n", why)

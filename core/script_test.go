@@ -20,13 +20,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestScripts plays the situations in testdata, each on a cluster whose messages, clocks and disks
-// the script controls. Run with -rewrite to accept new output, then read the difference.
+// TestScripts runs the scripts in testdata, each on a cluster whose messages, clocks and disks the script controls.
+// Run with -rewrite to accept new output, then review the diff.
 //
-// What is printed: deliveries (n1 -> n2 batch …; heartbeats and the traffic of forming are hidden
-// unless traced), answers (a: created 1.1, token 1.1), probes (n2 ! stream.gap) and logs. Nothing
-// moves by itself: after each command the messages that no hold keeps back are delivered, and time
-// passes only in advance.
+// The output shows deliveries (n1 -> n2 batch …), responses (a: created 1.1, token 1.1), probes (n2 ! stream.gap) and
+// logs. Heartbeats and bootstrap messages are hidden unless traced. Nothing happens on its own: after each command
+// all messages that are not held are delivered, and time passes only in advance.
 func TestScripts(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(paths) == 0 {
@@ -47,7 +46,7 @@ func TestScripts(t *testing.T) {
 		})
 	}
 	if ran < len(paths) || t.Failed() {
-		return // only some of them were asked for, or were played to their ends
+		return // some scripts were skipped or failed
 	}
 	for _, p := range declaredProbes(t) {
 		if reached[p] == 0 {
@@ -56,7 +55,7 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// declaredProbes are the probes that probe.go names.
+// declaredProbes returns the probes declared in probe.go.
 func declaredProbes(t *testing.T) (probes []core.Probe) {
 	file, err := parser.ParseFile(token.NewFileSet(), "probe.go", nil, 0)
 	if err != nil {
@@ -80,24 +79,24 @@ func declaredProbes(t *testing.T) (probes []core.Probe) {
 	return probes
 }
 
-// script is the state of one file: a cluster, and the names that the script gave to requests.
+// script is the state of one script file: a cluster, and the labels of its requests.
 type script struct {
 	*cluster
 	out            strings.Builder
 	ids            map[string]core.RequestID // by label
 	labels         map[core.RequestID]string
-	writes         map[core.RequestID]bool // requests whose answers have outcomes
-	tokenOverrides map[string]string       // token texts that no node gave
+	writes         map[core.RequestID]bool // requests whose responses hold a wire.Outcome
+	tokenOverrides map[string]string       // tokens that are not those of a response, by label
 	saved          map[string][]core.Saved // backups, by label
-	ejected        map[string]*node        // nodes that do not run, by the label of their disk
-	traced         map[string]bool         // kinds of messages whose delivery is printed although they are hidden by default
+	ejected        map[string]*node        // stopped nodes, by the label of their disk
+	traced         map[string]bool         // hidden kinds of messages that are printed anyway
 	muted          map[string]bool         // kinds of messages, and probes, that are not printed
 	reached        map[core.Probe]int
 
-	transfers map[view.LifeID][]uint64 // ids of the copies that a life asked for
+	transfers map[view.LifeID][]uint64 // ids of the transfers that each incarnation has requested
 }
 
-// handlers lists the commands by group. Each group has a file of its own.
+// handlers returns the commands, by group. Each group has its own file.
 func (s *script) handlers() map[string]func(directive) {
 	return map[string]func(directive){
 		"cluster": s.cmdCluster, "boot": s.cmdBoot, "crash": s.cmdCrash, "restart": s.cmdRestart, "wipe": s.cmdWipe,
@@ -118,7 +117,7 @@ func (s *script) handlers() map[string]func(directive) {
 	}
 }
 
-// run executes one directive and returns what happened.
+// run executes one directive and returns its output.
 func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 	s.out.Reset()
 	command := s.handlers()[d.Cmd]
@@ -137,7 +136,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 	return s.out.String()
 }
 
-// reset begins anew with count nodes, all of which boot at once.
+// reset starts a new cluster of count nodes, which all boot at once.
 func (s *script) reset(t testing.TB, count, shards int, adapt func(*core.Config)) {
 	s.ids, s.labels, s.tokenOverrides = map[string]core.RequestID{}, map[core.RequestID]string{}, map[string]string{}
 	s.writes = map[core.RequestID]bool{}
@@ -170,7 +169,7 @@ func (s *script) delivered(e envelope, m *wire.Message, lost bool) {
 	s.print("\n")
 }
 
-// shows tells whether messages of a kind are printed.
+// shows reports whether messages of a kind are printed.
 func (s *script) shows(kind string) bool {
 	return s.traced[kind] || !hidden[kind] && !s.muted[kind]
 }
@@ -192,8 +191,8 @@ func (s *script) replied(_ string, r core.Response, token string) {
 
 func (s *script) refused(name string, err error) { s.print("%s does not start: %v\n", name, err) }
 
-// key finds the key that a script calls name: "x@2" belongs to shard 2, "x@n5" is forwarded to n5
-// as long as n5 is up. The key proper has dots appended until that is so.
+// key returns the key for a name in a script. "x@2" belongs to shard 2, and "x@n5" is forwarded to n5 while n5 is up.
+// Dots are appended to the name until that holds.
 func (s *script) key(name string) string {
 	_, place, ok := strings.Cut(name, "@")
 	if !ok {
@@ -215,7 +214,7 @@ func (s *script) key(name string) string {
 	}
 }
 
-// keyName is what a script calls a key.
+// keyName returns the name of a key in a script.
 func keyName(key string) string { return strings.TrimRight(key, ".") }
 
 // directive gives access to the arguments of a command.
@@ -224,7 +223,7 @@ type directive struct {
 	data *datadriven.TestData
 }
 
-// words are the arguments without a value.
+// words returns the arguments without a value.
 func (d directive) words() (words []string) {
 	for _, arg := range d.data.CmdArgs {
 		if len(arg.Vals) == 0 {
@@ -234,7 +233,7 @@ func (d directive) words() (words []string) {
 	return words
 }
 
-// word is the i-th argument without a value.
+// word returns the ith argument without a value.
 func (d directive) word(i int) string {
 	words := d.words()
 	if i >= len(words) {
@@ -245,7 +244,7 @@ func (d directive) word(i int) string {
 
 func (d directive) has(word string) bool { return slices.Contains(d.words(), word) }
 
-// option is the value of key=value, "" if absent.
+// option returns the value of key=value, or "" if absent.
 func (d directive) option(key string) string {
 	for _, arg := range d.data.CmdArgs {
 		if arg.Key == key && len(arg.Vals) > 0 {
@@ -255,7 +254,7 @@ func (d directive) option(key string) string {
 	return ""
 }
 
-// number is the value of key=number, 0 if absent.
+// number returns the value of key=number, or 0 if absent.
 func (d directive) number(key string) int {
 	text := d.option(key)
 	if text == "" {

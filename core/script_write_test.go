@@ -14,9 +14,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// write NODE [id=ID] [alone] [w=majority|all] [as=LABEL] [after=LABEL,…]: one write with the changes in the lines below. Each is
-// KEY and one of "put VALUE", "delete", "add N", "insert VALUE…", "remove VALUE…", "lease HOLDER" and "check", perhaps with if=…,
-// ttl=SECONDS, min=N, and number=LABEL for the lease that this answer gave.
+// write NODE [id=ID] [alone] [w=majority|all] [as=LABEL] [after=LABEL,…]: sends one write with the changes in the
+// following lines. Each line is a KEY and one of "put VALUE", "delete", "add N", "insert VALUE…", "remove VALUE…",
+// "lease HOLDER" and "check". Its options are if=…, ttl=SECONDS, min=N, and number=LABEL for the fencing token in
+// that response.
 func (s *script) cmdWrite(d directive) {
 	w := wire.Write{ID: d.option("id"), Alone: d.has("alone")}
 	for line := range strings.Lines(d.data.Input) {
@@ -70,7 +71,8 @@ func (s *script) changeOf(d directive, words []string) wire.Change {
 	return c
 }
 
-// page NODE [keys=KEY,…] [as=LABEL] [after=LABEL,…]: a whole page with values, of all shards. A shard that has to wait tears it.
+// page NODE [keys=KEY,…] [as=LABEL] [after=LABEL,…]: reads a whole page with values from all shards. The page is torn
+// if a shard has to wait.
 func (s *script) cmdPage(d directive) {
 	p := page.New(s.nodes[d.word(0)].machine.Configuration(), page.Query{Limit: 100, Values: true, Keys: s.keysOf(d)}, s.tokensOf(d))
 	replied := s.hooks.replied
@@ -112,7 +114,7 @@ func (s *script) fetch(d directive, p *page.Page, source *page.Source) {
 	}
 }
 
-// describeOutcome tells the answer to a write in words.
+// describeOutcome formats the response to a write.
 func describeOutcome(r *core.Response) string {
 	if !r.Status.Tells() {
 		return strings.TrimSuffix(r.Status.String()+": "+r.Reason, ": ")
@@ -138,7 +140,7 @@ func describeOutcome(r *core.Response) string {
 	return strings.Join(words, ", ")
 }
 
-// describeHidden tells a version of a hidden key in words; "" for any other.
+// describeHidden formats a version of a system key. It returns "" for other keys.
 func describeHidden(v *store.Version) string {
 	switch kind := store.KindOf(v.Key); {
 	case kind == 0:
@@ -165,7 +167,7 @@ func describeHidden(v *store.Version) string {
 	return strings.Join(words, " ")
 }
 
-// describeStep tells the value of an OpStep in words.
+// describeStep formats the value of an OpStep.
 func describeStep(f *wire.Forward) string {
 	step, err := inner.ReadStep(f.Value)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// request takes a request of an own client.
+// request handles a request from a local client.
 func (m *Machine) request(r *Request) {
 	m.current = call{op: r.Op, key: r.Key, value: r.Value, ttl: r.TTL, request: r.ID, copies: r.Copies, when: r.If, timer: -1, waitIndex: -1}
 	c := &m.current
@@ -36,8 +36,8 @@ func (m *Machine) request(r *Request) {
 		m.answer(c, result{status: wire.StatusForming, reason: reasonLeaving})
 		return
 	}
-	c.shard = r.Shard               // OpList; the others follow from their key
-	c.context.Vector = m.vector[:0] // reused: whatever outlives this Step is copied
+	c.shard = r.Shard               // for OpList; other operations derive the shard from the key
+	c.context.Vector = m.vector[:0] // reused; anything that outlives this Step makes a copy
 	var err error
 	m.scratch, m.spare, err = m.configuration.Tokens.Merge(&c.context, r.Tokens, m.scratch, m.spare)
 	m.vector = c.context.Vector
@@ -55,7 +55,7 @@ func (m *Machine) request(r *Request) {
 	m.route(c)
 }
 
-// importKey takes a write that this node asks for itself, to bring a key from a backup.
+// importKey starts the write of one key from a backup.
 func (m *Machine) importKey(id RequestID, s Saved) {
 	m.current = call{op: wire.OpPut, key: s.Key, value: s.Value, time: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), timer: -1, waitIndex: -1}
 	if s.Deleted {
@@ -64,7 +64,7 @@ func (m *Machine) importKey(id RequestID, s Saved) {
 	m.route(&m.current)
 }
 
-// route sends a call on a key to where it can be answered in the configuration of now.
+// route sends a call to a node that can serve it in the current configuration.
 func (m *Machine) route(c *call) {
 	if c.hold != nil {
 		c.hold.waits = false
@@ -111,8 +111,8 @@ func (m *Machine) route(c *call) {
 	}
 }
 
-// serve runs a call on a key of this shard as soon as everything it depends on is here. Causality
-// across shards needs no more than this check, made by every owner at the time of the read.
+// serve runs a call on a key of this shard once its dependencies are covered. This check, made by each owner at the
+// time of the request, is all that causal consistency across shards requires.
 func (m *Machine) serve(c *call) {
 	if c.op == wire.OpList {
 		m.list(c)
@@ -148,7 +148,7 @@ func (m *Machine) execute(c *call) {
 		m.refuseValue(c)
 	case c.op == wire.OpPut:
 		m.write(c, current)
-	case !c.isImport() && (current == nil || current.Deleted): // an import deletes what may be about to come, too
+	case !c.isImport() && (current == nil || current.Deleted): // an import writes its tombstone regardless, since an older value may still arrive
 		m.conclude(c, m.found(wire.StatusNotFound, current, after))
 	case c.op == wire.OpDelete:
 		m.write(c, current)
@@ -157,8 +157,8 @@ func (m *Machine) execute(c *call) {
 	}
 }
 
-// write mints the next dot of this replica for a call. The version is above everything that this
-// node has seen and that the call depends on; that of an import depends on nothing and has the time of long ago.
+// write creates a version for c under this replica's next dot. Its timestamp exceeds everything that this node has
+// seen and that c depends on. An import instead has no dependencies and keeps its original timestamp.
 func (m *Machine) write(c *call, current *store.Version) {
 	status := wire.StatusReplaced
 	if c.op == wire.OpDelete {
@@ -184,7 +184,7 @@ func (m *Machine) write(c *call, current *store.Version) {
 	m.conclude(c, resultOf(status, &v, position))
 }
 
-// mint gives a version the next dot and the context of a call, and sends it to all replicas.
+// mint gives v the next dot and the context of c, stores it and replicates it.
 func (m *Machine) mint(c *call, v store.Version) (store.Version, Position) {
 	m.written++
 	dot := causal.Dot{Replica: m.replica, Seq: m.written}
@@ -214,8 +214,8 @@ func (m *Machine) mint(c *call, v store.Version) (store.Version, Position) {
 	return v, position
 }
 
-// inOneBatch replicates the writes of one slot that write makes in one batch, so that no replica has only some of them. The
-// first must follow all that the others do.
+// inOneBatch calls write, and replicates the resulting writes in one batch, so that no replica has only some of them.
+// They must be in one slot, and the first must have all dependencies of the others.
 func (m *Machine) inOneBatch(write func()) {
 	m.group = make([]store.Version, 0, 2)
 	write()
@@ -224,11 +224,11 @@ func (m *Machine) inOneBatch(write func()) {
 	m.group = nil
 }
 
-// park makes a call wait for a write that is not here, or for a newer configuration if missing is
-// zero, and goes to get it. A read may be answered by a sibling in the meantime.
+// park makes c wait for the missing write, or for a newer configuration if missing is zero, and starts fetching it. A
+// sibling may answer a read in the meantime.
 func (m *Machine) park(c *call, missing causal.Dot) {
-	if m.lostOwnWrite(missing) { // the token proves it: tokens cannot be forged
-		if c == &m.current { // else it is answered already
+	if m.lostOwnWrite(missing) { // the token proves the loss, since tokens cannot be forged
+		if c == &m.current { // a parked call has been answered already
 			m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
 		}
 		return
@@ -264,10 +264,10 @@ func (m *Machine) park(c *call, missing causal.Dot) {
 	}
 }
 
-// wake runs the calls that waited for writes of a replica that are here now.
+// wake runs the calls that were waiting for writes of replica that have now arrived.
 func (m *Machine) wake(replica causal.ReplicaID) {
 	list := m.waiting.listOf(replica)
-	if len(m.store.Have()) == 1 { // almost always: the lowest number comes first
+	if len(m.store.Have()) == 1 { // the common case: one vector for all slots, so heap order suffices
 		for len(list.calls.Items()) > 0 && m.store.Have().At(list.calls.Items()[0].slot).Covers(list.calls.Items()[0].missing) {
 			c := list.calls.Items()[0]
 			list.calls.Remove(0)
@@ -282,8 +282,8 @@ func (m *Machine) wake(replica causal.ReplicaID) {
 	}
 }
 
-// proceed serves a call that waited, unless its key has moved: what comes with a new configuration may be all that the call waited for. Nor
-// is it served before this node is awake, as its client may be gone.
+// proceed serves a call that was parked. It routes the call again instead if the key has moved, since a new
+// configuration may be what ended the wait. It also does so just after a pause, when the client may be gone.
 func (m *Machine) proceed(c *call) {
 	if m.isAwake() && m.serves(c.slot) {
 		m.serve(c)
@@ -292,7 +292,7 @@ func (m *Machine) proceed(c *call) {
 	}
 }
 
-// answerQuery answers what does not concern a key.
+// answerQuery responds to a request that is not about a key.
 func (m *Machine) answerQuery(c *call, id shard.ID) {
 	response := Response{ID: c.request, Status: wire.StatusAnswered, After: m.adoptedAt}
 	members := m.configuration.Members
@@ -321,12 +321,12 @@ func (m *Machine) answerQuery(c *call, id shard.ID) {
 		case asked == m.home:
 			response.Count, response.After = m.store.LiveIn(&asked.Slots), m.latest()
 		default:
-			c.shard, c.key, c.value = id, "", nil // earlier releases read a count with these as another message
+			c.shard, c.key, c.value = id, "", nil // older releases would misread a count request that has a key or value
 			m.forward(c)
 			return
 		}
 		response.Shard = id
-	default: // about a key
+	default: // operations on keys
 	}
 	m.out.Replies = append(m.out.Replies, response)
 }

@@ -13,11 +13,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A rolling restart stops a node when the one before is ready. That is safe for what is stored, whatever becomes of the
-// disks, if a node is ready only when it holds its share of the copies, and ends only when others hold what it has.
+// A rolling restart stops each node once the previous one is ready. It loses no data, whatever happens to the disks,
+// because a node is ready only when it has its data, and exits only when other nodes have its writes (§32).
 
-// stop begins to end the process: the others hand this node nothing more, and what waits here, and has not been made, is asked of them.
-// They would take the lease at once, so its conditional writes get their votes first.
+// stop begins a requested graceful shutdown. Peers stop forwarding to this node, and waiting calls that have not run
+// are sent back. A peer would take over the leader lease at once, so stop first waits until this node's conditional
+// writes have their votes.
 func (m *Machine) stop() {
 	if !m.stopRequested || m.stopping || m.lease.hasUnconfirmed() {
 		return
@@ -25,7 +26,7 @@ func (m *Machine) stop() {
 	m.stopping, m.nextHeartbeat, m.releaseBy = true, m.mono, m.mono+m.config.HeartbeatInterval/2
 	m.stoppedAt = m.mono
 	if m.configuration != nil {
-		m.sendNotices() // at once: it may end in this very step
+		m.sendNotices() // at once: the process may exit after this step
 	}
 	m.lister.pollWatches()
 	for _, c := range m.waiting.all() {
@@ -35,31 +36,32 @@ func (m *Machine) stop() {
 	}
 }
 
-// isSinceStop tells whether a time that a member gives back is of this stop. Its word on an earlier
-// stop says nothing of what it has handed to this process since.
+// isSinceStop reports whether a stamp echoed by a peer is from after the announcement of this shutdown. An
+// acknowledgment of an earlier shutdown says nothing about the requests that the peer has forwarded since.
 func (m *Machine) isSinceStop(sent wire.Stamp) bool {
 	return m.stopping && m.isSince(sent, m.stoppedAt)
 }
 
-// blocksShutdown tells whether a call may wait for long, here or at an owner, and has changed nothing. A
-// write that waits at an owner may still run there, so its answer is awaited.
+// blocksShutdown reports whether c may wait for a long time, here or at an owner, and has had no effect. A write that
+// is waiting at an owner may still run there, so the shutdown waits for its reply.
 func (c *call) blocksShutdown() bool {
 	return !c.fromRestore() && (c.state == callParked || c.state == callDeciding || c.watches() || c.delayed && !c.op.Writes())
 }
 
-// rejectStopping has a call that has not run asked of another node.
+// rejectStopping rejects a call that has not run, so that it is retried at another node.
 func (m *Machine) rejectStopping(c *call) {
 	switch {
 	case !c.fromMember():
 		m.answer(c, result{status: wire.StatusForming, reason: reasonStopping})
-	case c.op == wire.OpList: // "moved" would be taken for another layout, or an earlier release
+	case c.op == wire.OpList: // "moved" would be mistaken for a new layout or an older release
 		m.answer(c, result{status: wire.StatusRefused, reason: reasonStopping})
 	default:
 		m.sendBack(c)
 	}
 }
 
-// delegateStep has another owner decide on the step of an errand, which this node finishes before it ends.
+// delegateStep forwards the decided step of an internal task to another owner. This node finishes the task before it
+// exits.
 func (m *Machine) delegateStep(c *call) {
 	if target, _ := m.owner(c, 0); target >= 0 {
 		m.forwardTo(c, target, false)
@@ -70,29 +72,29 @@ func (m *Machine) delegateStep(c *call) {
 
 const reasonStopping = "This node stops; ask another one. Nothing was done"
 
-// declines tells whether a forwarded call is to be asked of another owner, as this node stops. A member of an earlier release would ask
-// again here.
+// declines reports whether a forwarded call should be sent back because this node is shutting down. Calls from older
+// releases are served, since those would retry at this node.
 func (m *Machine) declines(c *call) bool {
 	from := m.configuration.MemberOf(c.life)
 	return m.stopping && c.op.OnKey() && from >= 0 && m.peers[from].release >= release.V030
 }
 
-// MayEnd tells whether a machine that was asked to stop (InputStop) has nothing left to do for others.
+// MayEnd reports whether a graceful shutdown (InputStop) is complete, so that the process may exit.
 func (m *Machine) MayEnd() bool {
 	if !m.stopping || m.configuration == nil {
 		return m.stopping
 	}
 	for i := range m.peers {
 		if p := &m.peers[i]; m.available(i) && !p.ackedStop && (p.release >= release.V030 || m.mono < m.releaseBy) {
-			return false // what it has handed to this node may be on its way
+			return false // a forward from that member may still be in flight
 		}
 	}
 	slots, taken := m.unreplicatedSlots()
 	return m.waiting.len() == 0 && len(m.changer.running) == 0 && m.position <= m.durable && (slots.IsEmpty() || !taken)
 }
 
-// stillNeeds tells whether a member that stops is to stay for this node: to answer a call, to vote on what was decided before it said so, or
-// to tell what it has after a change of owners.
+// stillNeeds reports whether this node needs a member that is shutting down to stay: to reply to a call, to vote on a
+// decision made before its announcement, or to report its applied vector after a change of owners.
 func (m *Machine) stillNeeds(member int) bool {
 	life, since := m.incarnationOf(member), m.peers[member].stopsAt
 	waits := func(c *call) bool {
@@ -101,7 +103,7 @@ func (m *Machine) stillNeeds(member int) bool {
 	return slices.ContainsFunc(m.waiting.timers.Items(), waits) || m.mono-since < m.config.ForwardTimeout && m.lease.isSyncing()
 }
 
-// Alone says what nobody else holds of what this node has, and why, "" if others hold everything.
+// Alone returns a warning if this node has writes that no other node serves, and "" otherwise.
 func (m *Machine) Alone() string {
 	if m.configuration == nil {
 		return ""
@@ -131,7 +133,7 @@ func (m *Machine) Alone() string {
 	return text
 }
 
-// Needed says why this node could not return to its store without its disk, "" if it could.
+// Needed returns the reason why this node could not rejoin the cluster after losing its disk, or "" if it could.
 func (m *Machine) Needed() string {
 	self := consensus.ID(m.identity.Life)
 	if m.configuration == nil || m.self < 0 || len(m.configuration.Members) == 1 {
@@ -155,7 +157,8 @@ func (m *Machine) Needed() string {
 	return "Too few other voting members are up to let it in again; not up: " + strings.Join(away, ", ")
 }
 
-// unreplicatedSlots finds the slots of which nobody else serves all that this node has, and tells whether a sibling is up that could.
+// unreplicatedSlots returns the slots in which no other node serves all of this node's writes, and whether a sibling
+// that could take them is up.
 func (m *Machine) unreplicatedSlots() (alone shard.Set, taken bool) {
 	for i := range m.store.Have() {
 		p := &m.store.Have()[i]
@@ -169,7 +172,7 @@ func (m *Machine) unreplicatedSlots() (alone shard.Set, taken bool) {
 	return alone, taken
 }
 
-// checkUnreplicated tells whether this node says that nobody else has what was written here, where nothing was.
+// checkUnreplicated returns an error if unreplicatedSlots finds slots although nothing was written.
 func (m *Machine) checkUnreplicated() error {
 	written := m.store.Live() > 0
 	for _, p := range m.store.Have() {
@@ -181,7 +184,7 @@ func (m *Machine) checkUnreplicated() error {
 	return nil
 }
 
-// uncoveredSlots are those of some slots of which nobody else serves all that a vector covers, as far as they have told.
+// uncoveredSlots returns the subset of slots in which no other available owner has reported that it covers have.
 func (m *Machine) uncoveredSlots(slots *shard.Set, have causal.Vector) shard.Set {
 	left := *slots
 	for i := range m.sources {
@@ -203,7 +206,8 @@ func (m *Machine) uncoveredSlots(slots *shard.Set, have causal.Vector) shard.Set
 	return left
 }
 
-// pollLaggingSiblings asks the siblings that may lack something that only this node has what they hold. The heartbeats that go with it have them get the rest.
+// pollLaggingSiblings requests durability reports from the siblings that may lack some of this node's writes. The
+// accompanying heartbeats make them pull those writes.
 func (m *Machine) pollLaggingSiblings() {
 	alone, _ := m.unreplicatedSlots()
 	for i := range m.sources {

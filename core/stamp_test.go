@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A time that a member gives back counts for this process, or this stop, only if it lies within that.
+// An echoed stamp counts for this process, or this shutdown, only if it falls within it.
 func TestStampsThatComeBack(t *testing.T) {
 	m := &Machine{}
 	m.mono, m.stopping, m.stoppedAt = time.Minute, true, time.Minute-time.Second
@@ -28,7 +28,7 @@ func TestStampsThatComeBack(t *testing.T) {
 	}
 }
 
-// A node asks a member back for the time eight times in each interval.
+// A node requests a member's time at most eight times per interval.
 func TestAsksBack(t *testing.T) {
 	var p peer
 	for _, now := range []time.Duration{time.Second, 2 * time.Second} {

@@ -11,7 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// transferManager gets from other replicas what this node lacks, and answers their pulls.
+// transferManager runs state transfers (§8): it fetches missing data from other replicas, and responds to their
+// pulls.
 type transferManager struct {
 	*replicaState
 	host interface {
@@ -19,54 +20,56 @@ type transferManager struct {
 		installed()
 	}
 	collector *collector
-	logged    string // the last alarm about slots that nobody serves
+	logged    string // the last alarm about ownerless slots
 	transferState
 }
 
-// transferState are those that this node makes. They end with its membership.
+// transferState is the state of this node's incoming transfers. It is discarded when the node leaves the cluster.
 type transferState struct {
-	lastID uint64    // number of the last copy, not used by an earlier boot
-	repair *transfer // of what is missing here and there, nil for none
-	full   *transfer // of everything in slots that are new here, nil for none
+	lastID uint64    // id of the last transfer; distinct from the ids of earlier boots
+	repair *transfer // the incremental transfer in progress, or nil
+	full   *transfer // the full transfer of new slots in progress, or nil
 
-	installed Position // of the last one that came; zero for none
+	installed Position // position of the last installed transfer, or zero
 
-	// Copies in a row that brought nothing: the replica that has the write may be away. Each source is asked at once, then all rest.
+	// Consecutive repairs that brought nothing; the replica with the write may be down. Each source is tried once
+	// without delay, and then the node backs off.
 	emptyRepairs int
 	backoffUntil time.Duration
 
-	// Keys that the last reshard made necessary to copy.
+	// Progress of the last reshard, in keys.
 	copied, toCopy uint64
-	abandoned      uint64 // of toCopy, those of copies that were given up and have not been begun anew
+	abandoned      uint64 // keys in toCopy whose transfers were abandoned and not yet restarted
 }
 
-// transfer is a copy under way: state and coverage of one source in one of its boots, staged until
-// it is whole. A copy of two sources, or half of one, would claim writes that it has not got.
+// transfer is a state transfer in progress. It stages the versions and applied vector of one boot of one source until
+// they are complete. Mixing two sources, or installing half a transfer, would make the applied vector claim writes
+// that the node lacks.
 type transfer struct {
 	id         uint64
-	full       bool // of everything, also of what retired replicas wrote; else of what is missing here
-	forReshard bool // a full one, of slots that a reshard brings here
-	catchingUp bool // what the source got while the copy was made is all that is missing
+	full       bool // a full transfer, including writes of retired replica ids; otherwise a repair
+	forReshard bool // a full transfer of slots gained through a reshard
+	catchingUp bool // only the writes that the source received during the transfer are missing
 	source     int
 	slots      shard.Set
-	complete   shard.Set     // of them, those of which the source has everything
-	want       causal.Dot    // why it was begun; zero for a full one
-	wantSlot   shard.Slot    // where
-	due        time.Duration // when the next part is asked for, perhaps again
-	attempts   int           // times that the next part was asked for
-	have       causal.Vector // what the source need not send
-	after      Position      // when that is durable
+	complete   shard.Set     // the subset of slots that the source holds completely
+	want       causal.Dot    // the write that triggered a repair; zero for a full transfer
+	wantSlot   shard.Slot    // the slot of want
+	due        time.Duration // when to send the next pull, or repeat the last one
+	attempts   int           // number of pulls for the next part
+	have       causal.Vector // writes that the source can omit
+	after      Position      // position at which have is durable
 	boot       uint64
 	cursor     uint64
-	staged     *store.Copy // nil: nothing came yet
-	gotWant    bool        // the write that it was begun for came
+	staged     *store.Copy // nil before the first part
+	gotWant    bool        // want itself has arrived
 
-	keys, copied uint64 // if it moves slots: what is to be copied, and what of it has come
-	split        bool   // keys are also those of slots that were put off
+	keys, copied uint64 // if forReshard: keys to transfer, and keys received
+	split        bool   // keys includes slots that were left to a later transfer
 }
 
-// check compares what is to be copied with what has been: the difference is what the copy under way has yet to bring, and what
-// others did not come to. And a copy brings what it was begun for.
+// check verifies the progress counters: the keys left must equal those of the current transfer plus those of
+// abandoned ones. It also verifies that a repair includes the slot that triggered it.
 func (c *transferState) check() error {
 	left := c.abandoned
 	if t := c.full; t != nil {
@@ -84,7 +87,7 @@ func (c *transferState) check() error {
 	return nil
 }
 
-// find is the copy under way that has a number, nil for none.
+// find returns the transfer in progress with the given id, or nil.
 func (c *transferManager) find(id uint64) *transfer {
 	for _, t := range []*transfer{c.repair, c.full} {
 		if t != nil && t.id == id {
@@ -94,19 +97,19 @@ func (c *transferManager) find(id uint64) *transfer {
 	return nil
 }
 
-// started tells whether versions have come.
+// started reports whether any versions have arrived.
 func (t *transfer) started() bool { return t != nil && t.staged != nil && t.staged.Len() > 0 }
 
-// maxPullAttempts is how often one source is asked for one part. The answer to the first time is as good as
-// any, so that a copy makes progress over a link that is slower than the retry interval.
+// maxPullAttempts is how often one source is asked for one part. A response to any attempt is accepted, so a transfer
+// makes progress even on a link that is slower than the retry interval.
 const maxPullAttempts = 4
 
-// pull begins a copy to get a write that is missing in a slot: from preferred, if that is not -1;
-// else from one that told that it has it, or its origin, or any. One such copy goes on at a time:
-// what still misses something when it ends asks again.
+// pull starts a repair to fetch a write that is missing in slot. The source is preferred, unless that is -1.
+// Otherwise it is a sibling that has reported the write, the write's author, or any sibling, in that order. Only one
+// repair runs at a time; callers that still lack a write afterwards call pull again.
 func (c *transferManager) pull(missing causal.Dot, slot shard.Slot, preferred int) {
 	if c.readOnly || c.repair != nil || !c.complete.Has(slot) || !c.active.Has(slot) {
-		return // a slot that is new here gets a full copy, one that is given up nothing more
+		return // a new slot gets a full transfer, and a slot being given up gets nothing
 	}
 	if preferred < 0 && c.emptyRepairs >= len(c.sources) && c.mono < c.backoffUntil {
 		return
@@ -122,11 +125,11 @@ func (c *transferManager) pull(missing causal.Dot, slot shard.Slot, preferred in
 	for i := range c.store.Have() {
 		if p := &c.store.Have()[i]; p.Slots.Has(slot) {
 			t.slots = p.Slots.Intersect(&source.slots)
-			t.slots = t.slots.Intersect(&c.complete) // it brings nothing of what retired, which slots that are new lack
+			t.slots = t.slots.Intersect(&c.complete) // a repair omits writes of retired replica ids, which new slots need
 		}
 	}
-	// What is durable is not sent again, and the pull leaves at once. Only for what a copy has just brought it waits: that takes less
-	// than to get it once more.
+	// The pull states the durable vector, so it can be sent at once. The exception is a transfer that was just
+	// installed: waiting for the sync is cheaper than fetching its data again.
 	t.have = c.advertised.have.Least(&t.slots)
 	if c.installed > c.advertised.at {
 		t.have, t.after = c.store.Have().Least(&t.slots), c.latest()
@@ -135,15 +138,15 @@ func (c *transferManager) pull(missing causal.Dot, slot shard.Slot, preferred in
 	c.begin(t)
 }
 
-// begin asks for the first part of a copy.
+// begin requests the first part of a transfer.
 func (c *transferManager) begin(t *transfer) {
 	c.lastID++
 	t.id = c.lastID
 	c.pullPart(t)
 }
 
-// sourceFor picks a source that is up; nil when there is none. Each copy begins its search at
-// another one, so that a bad choice is not made again and again.
+// sourceFor picks a source that is up, or returns nil. The search starts at a different sibling for each transfer, so
+// that a bad choice is not repeated.
 func (c *transferManager) sourceFor(missing causal.Dot, slot shard.Slot) *sibling {
 	var found *sibling
 	for i := range c.sources {
@@ -159,7 +162,7 @@ func (c *transferManager) sourceFor(missing causal.Dot, slot shard.Slot) *siblin
 	return found
 }
 
-// pullPart asks for the next part of a copy under way.
+// pullPart requests the next part of a transfer.
 func (c *transferManager) pullPart(t *transfer) {
 	t.attempts++
 	t.due = c.mono + c.config.RetryInterval
@@ -170,7 +173,7 @@ func (c *transferManager) pullPart(t *transfer) {
 	c.send(t.source, t.after, pull)
 }
 
-// resendPulls repeats a question that a source may not have answered because its configuration was older.
+// resendPulls repeats first pulls that source may have ignored because its configuration was older.
 func (c *transferManager) resendPulls(source int) {
 	for _, t := range []*transfer{c.repair, c.full} {
 		if t != nil && t.source == source && t.boot == 0 && t.attempts < maxPullAttempts {
@@ -179,8 +182,8 @@ func (c *transferManager) resendPulls(source int) {
 	}
 }
 
-// isOutdated tells whether the watermark has passed the vector of a repair, and this node has the writes
-// below it by now. No source answers that vector: it looks like that of a disk that has lied.
+// isOutdated reports whether the watermark has passed the vector of a repair, while this node now has the writes
+// below the watermark. No source responds to such a vector, because it looks like data loss.
 func (c *transferManager) isOutdated(t *transfer) bool {
 	lacks := func(have causal.Vector) bool {
 		_, lacks := c.missingIn(&t.slots, have, c.collector.watermark.Vector, true)
@@ -189,8 +192,9 @@ func (c *transferManager) isOutdated(t *transfer) bool {
 	return t.boot == 0 && lacks(t.have) && !lacks(c.advertised.have.Least(&t.slots))
 }
 
-// alternativeSource is a member that has what the repair under way is for, if its source has announced its stop
-// and answers no more; else -1. Requests would wait until that source counts as down.
+// alternativeSource returns another member that has the write wanted by the current repair, if the repair's source
+// has announced its shutdown and stopped responding. Otherwise it returns -1. Without the switch, requests would wait
+// until that source counts as down.
 func (c *transferManager) alternativeSource() int {
 	t := c.repair
 	if t == nil || !c.peers[t.source].stopping || c.mono < t.due-c.config.RetryInterval*3/4 {
@@ -204,7 +208,7 @@ func (c *transferManager) alternativeSource() int {
 	return -1
 }
 
-// retry asks again for parts that do not come, and after a while looks for other sources.
+// retry repeats unanswered pulls, and eventually switches to another source.
 func (c *transferManager) retry() {
 	if other := c.alternativeSource(); other >= 0 {
 		t := c.repair
@@ -240,9 +244,9 @@ func (c *transferManager) retry() {
 	}
 }
 
-// answerPull sends one part of a copy. It keeps no memory of the requester: the cursor says where
-// to go on, and a cursor of an earlier boot starts the copy anew. Between nodes of different epochs
-// the one may have retired a replica that the other one asks about, so they agree on the epoch first.
+// answerPull sends one part of a transfer. The source keeps no state about the requester: the cursor says where to
+// continue, and a cursor from an earlier boot restarts the transfer. Both sides must be in the same epoch, since
+// otherwise one may have retired a replica id that the other asks about.
 func (c *transferManager) answerPull(from int, epoch uint64, p *wire.Pull) {
 	held := c.store.Have().Slots()
 	if epoch != c.configuration.Epoch || p.Slots.IsEmpty() || !held.Contains(&p.Slots) {
@@ -274,7 +278,7 @@ func (c *transferManager) answerPull(from int, epoch uint64, p *wire.Pull) {
 	c.send(from, c.latest(), state)
 }
 
-// progress sums up what all members say of their full copies.
+// progress sums the transfer progress that all members have reported.
 func (c *transferManager) progress() Progress {
 	p := Progress{Moved: c.copied, ToMove: c.toCopy}
 	for i := range c.peers {
@@ -284,7 +288,7 @@ func (c *transferManager) progress() Progress {
 	return p
 }
 
-// progress says how far the last reshard has come.
+// progressOfReshard returns the phase and progress of the last reshard.
 func (c *transferManager) progressOfReshard() Progress {
 	p := c.progress()
 	switch c.configuration.Reshard.Phase {

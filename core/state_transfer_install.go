@@ -12,20 +12,20 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A copy comes part by part, and becomes a part of the store once it is whole.
+// A state transfer arrives in parts. It is staged, and installed in the local store once it is complete (§8).
 
-// receiveState takes one part of a copy under way, and installs the copy when it is whole.
+// receiveState stages one part of a transfer, and installs the transfer after the last part.
 func (c *transferManager) receiveState(from int, epoch uint64, s *wire.State) {
 	t := c.find(s.Transfer)
 	switch {
 	case t == nil || t.source != from || t.cursor != s.Asked || epoch != c.configuration.Epoch:
-		return // late, or repeated
+		return // late or duplicate
 	case s.First && t.catchingUp && s.Boot != t.boot:
-		t.attempts, t.due = maxPullAttempts, c.mono // what it told before it restarted is no part of this copy: another one begins
+		t.attempts, t.due = maxPullAttempts, c.mono // the source has restarted, so its parts do not fit together: start a new transfer
 		return
 	case s.First:
 		if sourceSlots := s.To.Slots(); !sourceSlots.Contains(&t.slots) {
-			c.probe(ProbeSlotSet) // it says nothing about some of the slots, which may not count as copied
+			c.probe(ProbeSlotSet) // the part omits some slots, which must not count as transferred
 			return
 		}
 		if t.catchingUp {
@@ -54,9 +54,9 @@ func (c *transferManager) receiveState(from int, epoch uint64, s *wire.State) {
 		c.continueOvertaken(t)
 	case s.Last && t.full:
 		if t.split {
-			c.abandoned += t.keys - t.copied // the next copy says anew how many are left
+			c.abandoned += t.keys - t.copied // the next transfer counts the remaining keys again
 		} else {
-			c.updateProgress(t, t.copied, t.copied) // some keys may have been deleted meanwhile, and some come
+			c.updateProgress(t, t.copied, t.copied) // keys may have been deleted or added meanwhile
 		}
 		c.full = nil
 		c.install(t)
@@ -71,8 +71,9 @@ func (c *transferManager) receiveState(from int, epoch uint64, s *wire.State) {
 	}
 }
 
-// split leaves the slots that a large copy has not come to for another one: each is put on record as a whole, which takes memory
-// and time. A source goes from slot to slot, so that all up to the one of the last version have come, or begun to.
+// split leaves the slots that a large transfer has not reached to a later transfer. Each transfer is persisted as one
+// unit, which costs memory and time. The source sends slots in order, so all slots up to that of the last version
+// have at least been started.
 func (c *transferManager) split(t *transfer, last []store.Version) {
 	if len(last) == 0 {
 		return
@@ -88,7 +89,7 @@ func (c *transferManager) split(t *transfer, last []store.Version) {
 	t.staged.Restrict(&slots)
 }
 
-// updateBackoff notes whether a copy brings anything.
+// updateBackoff counts consecutive repairs that brought nothing.
 func (c *transferManager) updateBackoff(t *transfer) {
 	if t.staged.Len() > 0 || !c.store.Have().CoversAll(t.staged.To()) {
 		c.emptyRepairs, c.backoffUntil = 0, 0
@@ -97,8 +98,8 @@ func (c *transferManager) updateBackoff(t *transfer) {
 	}
 }
 
-// abortFull ends the full copy that is under way, if there is one. What it was to bring is still to be copied: the next
-// one says anew how much that is.
+// abortFull abandons the full transfer in progress, if any. Its keys still have to be transferred, and the next
+// transfer counts them again.
 func (c *transferManager) abortFull() {
 	if t := c.full; t != nil {
 		c.copied -= t.copied
@@ -112,8 +113,8 @@ func (c *transferManager) abortAll() {
 	c.abortFull()
 }
 
-// updateProgress notes how far a copy has come that moves slots, in the place of what was noted of it before: a copy that is
-// made anew counts once.
+// updateProgress sets the progress of a transfer for a reshard. It replaces the transfer's earlier counts, so that a
+// restarted transfer is counted once.
 func (c *transferManager) updateProgress(t *transfer, keys, copied uint64) {
 	if !t.forReshard {
 		return
@@ -123,25 +124,25 @@ func (c *transferManager) updateProgress(t *transfer, keys, copied uint64) {
 	t.keys, t.copied, c.abandoned = keys, copied, 0
 }
 
-// continueOvertaken goes on with a copy to which the source added, while it made it, what the vector of the copy does
-// not cover, until nothing is missing that the source has when it makes the last part. To install it
-// as it is would show versions of which this node does not say that it has them: if their writers forget,
-// nobody would count them, and nobody else get them.
+// continueOvertaken extends a transfer that contains versions newer than its vector, because the source received them
+// during the transfer. It continues until the vector covers everything that the source has at the last part.
+// Installing the transfer earlier would expose versions that the applied vector does not cover. If their authors then
+// lost their data, these writes would be neither counted in a final nor sent to other replicas.
 func (c *transferManager) continueOvertaken(t *transfer) {
 	c.probe(ProbeInstallOvertaken)
 	t.catchingUp, t.have, t.cursor = true, t.staged.To().Least(&t.slots), 0
 	c.begin(t)
 }
 
-// pause lets a full copy pause before its next part: nobody waits for it, and requests want to be served
-// meanwhile. Where nodes are busy, parts take long and pauses are long.
+// pause delays the next part of a full transfer, to leave time for requests; no request is waiting for the transfer.
+// The pause is proportional to the duration of the last part, so it grows when the nodes are busy.
 func (c *transferManager) pause(t *transfer) {
-	const times = 8 // as long as the last part took
+	const times = 8 // multiple of the last part's duration
 	took := c.mono - (t.due - c.config.RetryInterval)
 	t.due = c.mono + min(times*took, c.config.CopyPause)
 }
 
-// install makes a whole copy part of the store, as one unit of the log.
+// install applies a complete transfer to the local store, as one atomic unit of records.
 func (c *transferManager) install(t *transfer) {
 	to := t.staged.To()
 	if c.host.detectDataLoss(to) {
@@ -156,8 +157,8 @@ func (c *transferManager) install(t *transfer) {
 	c.clock.Observe(t.staged.Clock())
 	if t.full {
 		c.complete = c.complete.Union(&t.complete)
-		c.collector.expiredUpTo = max(c.collector.expiredUpTo, c.collector.watermark.Clock) // the source may have dropped them
-		c.collector.rescan = c.collector.rescan || c.collector.below != 0                   // or may not, though they can go
+		c.collector.expiredUpTo = max(c.collector.expiredUpTo, c.collector.watermark.Clock) // the source may have dropped their tombstones
+		c.collector.rescan = c.collector.rescan || c.collector.below != 0                   // or it may have sent tombstones that can be dropped
 		gave := &c.peers[t.source].transferred
 		*gave = gave.Union(&t.slots)
 	}
@@ -173,7 +174,8 @@ func (c *transferManager) install(t *transfer) {
 	c.fetchMissing()
 }
 
-// installed goes on with what may have waited for a copy: the configuration log, streams and calls.
+// installed resumes everything that may have been waiting for a transfer: the report to the configuration log,
+// streams and calls.
 func (m *Machine) installed() {
 	m.raft.nextReport = m.mono
 	m.drain()
@@ -182,8 +184,8 @@ func (m *Machine) installed() {
 	}
 }
 
-// fetchMissing goes on with what this node has to get before it may serve: a full copy of the slots that
-// are new here, then what closed replicas wrote last.
+// fetchMissing fetches the data that this node needs before it may serve: first a full transfer of its new slots,
+// then the last writes of closed replica ids.
 func (c *transferManager) fetchMissing() {
 	if c.readOnly {
 		return
@@ -202,13 +204,13 @@ func (c *transferManager) fetchMissing() {
 	}
 }
 
-// startFullTransfer begins a full copy of slots that are new here: from an owner, or if nobody serves a slot from all
-// who hold it, one after the other, until one of them has everything. If none has, what they have together
-// is what is left. One that is down may be the only one to have a write of a replica that retired, and is
-// waited for.
+// startFullTransfer starts a full transfer of slots that are new to this node. The source is an owner. If a slot has
+// no owner, the node fetches it from each of its holders in turn, until one has the complete slot. If none has, the
+// node starts with the union of their data. It waits for a holder that is down, which may have the only copy of a
+// write of a retired replica id (§20).
 func (c *transferManager) startFullTransfer() {
 	fresh := c.active.Minus(&c.complete)
-	if fresh.IsEmpty() { // nearly always
+	if fresh.IsEmpty() { // the common case
 		return
 	}
 	orphans, awaited, down := fresh, shard.Set{}, []string(nil)
@@ -247,7 +249,7 @@ func (c *transferManager) startFullTransfer() {
 	}
 }
 
-// reportDownHolders logs for whom slots wait that nobody serves.
+// reportDownHolders raises an alarm that names the down members for which ownerless slots are waiting.
 func (c *transferManager) reportDownHolders(down []string, slots int) {
 	if len(down) == 0 {
 		return
@@ -261,8 +263,8 @@ func (c *transferManager) reportDownHolders(down []string, slots int) {
 	}
 }
 
-// classify makes a full copy one of slots that a reshard brings here or one of those that this node has to hold anyway,
-// as after a loss of its memory; those first.
+// classify restricts a full transfer to one kind of slot. Slots that this node needs in the current layout, for
+// example after data loss, come first. Slots that it gains only through a reshard come afterwards.
 func (c *transferManager) classify(t *transfer) {
 	var brought shard.Set
 	for _, a := range c.configuration.AssignmentsOf(c.identity.Life) {
@@ -282,11 +284,11 @@ func (c *transferManager) classify(t *transfer) {
 	t.forReshard = true
 }
 
-// missingFinalWrite finds a write of a closed replica that counts and that is missing here.
+// missingFinalWrite returns a write of a closed replica id that is within its final, and that this node lacks.
 func (c *transferManager) missingFinalWrite() (missing causal.Dot, slot shard.Slot, ok bool) {
 	for i := range c.configuration.Assignments {
 		a := &c.configuration.Assignments[i]
-		for j := range a.Finals { // of one that has closed, once it is known what counts
+		for j := range a.Finals { // empty until the replica id is closed and its final is known
 			f := &a.Finals[j]
 			for k := range c.store.Have() {
 				p := &c.store.Have()[k]

@@ -10,8 +10,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestCopyEndsWhileClientsWrite has a node that lost its memory copy its slots from an owner while clients write. Where an owner of
-// the layout before is away, the replica ids of that have not retired. Where anything was ever deleted, there is a watermark.
+// TestCopyEndsWhileClientsWrite checks that a node that lost its data finishes a full transfer while clients write.
+// If an owner of the previous layout is down, that layout's replica ids have not retired. If a key was ever deleted,
+// there is a watermark.
 func TestCopyEndsWhileClientsWrite(t *testing.T) {
 	for i := range 4 {
 		deletes, away := i&1 != 0, i&2 != 0

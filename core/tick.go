@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// tick does what has come due by now.
+// tick runs the timers that are due.
 func (m *Machine) tick() {
 	if m.stage == starting {
 		m.nextHeartbeat = m.mono
@@ -21,7 +21,7 @@ func (m *Machine) tick() {
 		}
 	}
 	if m.configuration != nil {
-		if !m.readOnly && !m.stopping { // others are to lead
+		if !m.readOnly && !m.stopping { // otherwise another member should lead
 			m.raft.Tick(m.mono)
 		}
 		m.detectFailures()
@@ -42,8 +42,7 @@ func (m *Machine) tick() {
 	}
 }
 
-// detectFailures looks for members that fell silent. A node that was paused itself has heard nobody: it
-// takes the others for up until it had time to listen.
+// detectFailures marks silent members as down. After a pause of this node, it gives them time to be heard first.
 func (m *Machine) detectFailures() {
 	if m.mono-m.lastStepAt > m.config.SuspectAfter/2 {
 		m.detector.Excuse(m.mono)
@@ -58,7 +57,8 @@ func (m *Machine) detectFailures() {
 	}
 }
 
-// sendHeartbeats sends what is due every interval: questions while forming, heartbeats afterwards.
+// sendHeartbeats does the work of each heartbeat interval. Without a cluster it sends Hello messages. Otherwise it
+// sends heartbeats and runs the periodic maintenance.
 func (m *Machine) sendHeartbeats() {
 	jitter := time.Duration(m.random.Uint64() % uint64(m.config.HeartbeatInterval/8+1))
 	m.nextHeartbeat = m.mono + m.config.HeartbeatInterval - jitter
@@ -92,23 +92,23 @@ func (m *Machine) sendHeartbeats() {
 	if usual {
 		m.discovery.greetSilent()
 	}
-	m.transfers.fetchMissing() // copies of what is new here
+	m.transfers.fetchMissing() // data of new slots
 	if usual || m.mono >= m.raft.nextReport {
-		m.raft.report(m.finishesWrites()) // to the configuration, what it waits for
+		m.raft.report(m.finishesWrites()) // the report that the configuration is waiting for
 	}
-	m.raft.reconcile() // the members of the log with those of the store
+	m.raft.reconcile() // the Raft membership with the cluster's members
 	m.administration.expelRedundantLeavers()
 	m.administration.abortStalledReshard()
 	m.administration.expelSilentLeavers()
 }
 
-// heartbeat is what the node says of itself. The coverage is durable already, so that it need not wait for the disk.
+// heartbeat returns this node's heartbeat. Its vector is already durable, so the message need not wait for the disk.
 func (m *Machine) heartbeat() *wire.Heartbeat {
 	return &wire.Heartbeat{Have: m.advertised.have.Clone(), Copied: m.transfers.copied, ToCopy: m.transfers.toCopy, Full: m.readOnly, Restoring: m.imports.inProgress}
 }
 
-// detectDataLoss tells whether a coverage proves that this node has forgotten writes of its own; if so,
-// it stops serving.
+// detectDataLoss reports whether peerHas proves that this node has lost some of its own writes. If so, the node stops
+// serving.
 func (m *Machine) detectDataLoss(peerHas causal.Coverage) bool {
 	for i := range peerHas {
 		if m.lostOwnWrite(causal.Dot{Replica: m.replica, Seq: peerHas[i].Vector.Get(m.replica)}) {
@@ -118,8 +118,8 @@ func (m *Machine) detectDataLoss(peerHas causal.Coverage) bool {
 	return false
 }
 
-// lostOwnWrite tells whether a dot that others know is one that this node should have made and knows
-// nothing of; if so, it stops serving.
+// lostOwnWrite reports whether known, a dot that another node has seen, is a write of this node that it no longer
+// has. If so, the node stops serving.
 func (m *Machine) lostOwnWrite(known causal.Dot) bool {
 	if known.Replica != m.replica || known.Seq <= m.written {
 		return false
@@ -128,8 +128,8 @@ func (m *Machine) lostOwnWrite(known causal.Dot) bool {
 	return true
 }
 
-// endAfterDataLoss gives up the life of a node whose disk lost writes that it had called durable: its next
-// write would reuse the name of one that others have. The step ends first, without serving anything.
+// endAfterDataLoss ends the incarnation of a node whose disk lost durable data. Its next write would otherwise reuse
+// a dot that other nodes have. The node serves nothing for the rest of the step, and then starts over.
 func (m *Machine) endAfterDataLoss(known causal.Dot) {
 	if m.stage.refuses() {
 		return
@@ -155,7 +155,7 @@ func (m *Machine) lostLogReason() string {
 		"it returns with an empty memory: try again", m.identity.Address)
 }
 
-// nextWake is when the machine must be stepped again.
+// nextWake returns the time at which the machine next needs a Step.
 func (m *Machine) nextWake() time.Duration {
 	next := m.nextHeartbeat
 	if m.raft.Log != nil && !m.readOnly && !m.stopping {
@@ -166,7 +166,7 @@ func (m *Machine) nextWake() time.Duration {
 		for _, p := range m.administration.requests {
 			if !p.decided {
 				next = min(next, p.due)
-				break // one at a time: the others wait for this one
+				break // only the first undecided request is proposed
 			}
 		}
 	}

@@ -14,48 +14,52 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A tombstone beats older versions of its key that are still under way. Once every one of them has arrived wherever the key is
-// held, and none can be made any more, it beats nothing, and is dropped. The watermark is the time up to which that is so.
+// A tombstone must stay while older versions of its key may still be in flight. Once all such versions have reached
+// every replica and no more can be created, the tombstone can be dropped. The watermark is the time up to which that
+// holds (§29).
 
-// collector is what a node knows of the watermark.
+// collector advances the watermark and garbage collects tombstones.
 type collector struct {
 	*replicaState
 	imports *imports
 
-	watermark     causal.Context // on record; its vector is covered durably by all replicas; zero: none yet
-	raised        Position       // where it is on record
-	absence       causal.Packed  // what a read depends on that finds nothing
-	next          causal.Context // the watermark to be, once everybody covers its vector; zero: none
-	ready         bool           // nobody makes writes under old times any more
-	announceUntil time.Duration  // when this node stops to tell of itself, unless tombstones are wanted away still
+	watermark     causal.Context // persisted; all replicas durably cover its vector; zero if none yet
+	raised        Position       // position of the watermark's record
+	absence       causal.Packed  // context for a read that finds nothing
+	next          causal.Context // candidate watermark, adopted once all members cover its vector; zero if none
+	ready         bool           // no member imports writes with old timestamps any more
+	announceUntil time.Duration  // durability reports stop then, unless some member still has tombstones
 
-	// Tombstones may go that all members know to be under the watermark, once all is here that they had written until then:
-	// a part of a write of several keys has an earlier time, and an addition may be on a value from before the deletion.
-	agreed      causal.Context // that watermark, with the vector of those writes; zero: none is waited for
+	// A tombstone may be dropped when all members know that it is below the watermark, and this node has everything
+	// that they had written by then. The second condition is needed because a key of a transaction has an earlier
+	// timestamp, and a counter increment may build on a value from before the deletion.
+	agreed      causal.Context // that watermark, with the vector of those writes; zero if none is pending
 	epoch       uint64
 	below       hlc.Time
 	dropping    bool
-	rescan      bool          // once more from the beginning: there are new tombstones under that time
-	from        shard.Slot    // where dropping goes on
-	due         time.Duration // when
-	progressAt  time.Duration // when there was progress, or nothing to do
-	expiredUpTo hlc.Time      // of the keys that expired up to then, some may be gone without a trace here
+	rescan      bool          // scan again from the start: there are new tombstones under below
+	from        shard.Slot    // slot at which the scan continues
+	due         time.Duration // when the scan continues
+	progressAt  time.Duration // last time there was progress, or nothing to do
+	expiredUpTo hlc.Time      // keys that expired up to this time may have left no tombstone
 
-	carriers []*store.Version // dropped in this Step, with notes
+	carriers []*store.Version // tombstones with version metadata that this Step dropped
 }
 
-// hasTombstones tells whether there are tombstones here that should go.
+// hasTombstones reports whether this node has tombstones that it should collect.
 func (c *collector) hasTombstones() bool {
 	return !c.config.KeepTombstones && c.store.Tombstones() > 0
 }
 
-// isReady tells whether this node lets tombstones go: it makes no writes under old times any more.
+// isReady reports whether this node permits collection: KeepTombstones is off, and no import is in progress.
 func (c *collector) isReady() bool { return !c.config.KeepTombstones && !c.imports.inProgress }
 
-// promises tells whether what this node says that it has comes with a promise: all its later writes are dated after it.
+// promises reports whether this node's durability report includes a promise: a time that all its later writes will
+// exceed.
 func (c *collector) promises() bool { return c.ready && c.configuration.Settled() }
 
-// promise is that time. The key of an intent is yet to be written, under a time just after that of the intent.
+// promise returns the promised time. It stays below every intent, because an intent's key will be written with a
+// timestamp just after the intent's.
 func (c *collector) promise() hlc.Time {
 	if first := c.firstIntent(); first != 0 {
 		return first - 1
@@ -63,7 +67,7 @@ func (c *collector) promise() hlc.Time {
 	return c.clock.Highest()
 }
 
-// moveWatermark looks whether the watermark can rise, and what can go by now.
+// moveWatermark raises the watermark if possible, and starts dropping the tombstones below it.
 func (c *collector) moveWatermark() {
 	if c.readOnly {
 		return
@@ -72,7 +76,7 @@ func (c *collector) moveWatermark() {
 		return
 	}
 	if len(c.others) == 0 {
-		c.agreeOnWatermark() // before it rises again
+		c.agreeOnWatermark() // use the durable watermark before it rises again
 	}
 	if c.next.Clock == 0 {
 		c.next = c.nextWatermark()
@@ -84,13 +88,14 @@ func (c *collector) moveWatermark() {
 	c.agreeOnWatermark()
 }
 
-// awaitsOwnDisk tells whether the only member of a store has a watermark that is not durable yet. The
-// tombstones below it may not be durable either, and a read that finds nothing waits for no sync.
-// Other members learn only of durable state, so their watermarks prove as much.
+// awaitsOwnDisk reports whether this node is the only member and its watermark is not durable yet. The tombstones
+// below the watermark may not be durable either, and a read that finds nothing does not wait for a sync. With other
+// members the problem does not arise: they learn only of durable state, so their watermarks prove durability.
 func (c *collector) awaitsOwnDisk() bool { return len(c.others) == 0 && c.raised > c.durable }
 
-// nextWatermark is the time up to which all members promise to write nothing more, with all that they had written when they
-// did; the zero value if one of them does not, or if that is no progress.
+// nextWatermark returns the lowest promise of all members, with the vector of the writes that they had made when they
+// promised. It returns the zero value if a member has made no promise, or if the result would not exceed the current
+// watermark.
 func (c *collector) nextWatermark() causal.Context {
 	if !c.promises() {
 		return causal.Context{}
@@ -119,18 +124,18 @@ func (c *collector) nextWatermark() causal.Context {
 	return next
 }
 
-// allCover tells whether all members hold durably what a vector names of their slots.
+// allCover reports whether every member durably holds the writes of vector in its slots.
 func (c *collector) allCover(vector causal.Vector) bool {
 	return c.memberCovers(c.self, vector) && !slices.ContainsFunc(c.others, func(i int) bool { return !c.memberCovers(i, vector) })
 }
 
 func (c *collector) memberCovers(member int, vector causal.Vector) bool {
-	have := c.store.Have() // the watermark is on record after it
+	have := c.store.Have() // the watermark is persisted after these writes
 	if member != c.self {
 		have = c.peers[member].report.Have
 	}
 	for i := range have {
-		slot, _ := have[i].Slots.First() // slots do not move now, so that those of one part are of one shard
+		slot, _ := have[i].Slots.First() // no slots are moving, so all slots of a part belong to one shard
 		if _, lacks := c.configuration.Missing(slot, have[i].Vector, vector); lacks {
 			return false
 		}
@@ -138,7 +143,7 @@ func (c *collector) memberCovers(member int, vector causal.Vector) bool {
 	return true
 }
 
-// raiseWatermark takes a watermark if it is higher than the own one.
+// raiseWatermark adopts and persists to if it is higher than the current watermark, and reports whether it did.
 func (c *collector) raiseWatermark(to causal.Context) bool {
 	if to.Clock <= c.watermark.Clock || c.readOnly {
 		return false
@@ -153,14 +158,14 @@ func (c *collector) raiseWatermark(to causal.Context) bool {
 
 func (c *collector) setWatermark(to causal.Context) {
 	c.watermark = to
-	if to.Epoch > 1 { // nobody was deleted from the view before
+	if to.Epoch > 1 { // no member can have been deleted in epoch 1
 		c.absence = causal.Pack(causal.Context{Epoch: to.Epoch})
 	}
 	c.store.SetWatermark(to.Epoch, to.Clock)
 }
 
-// agreeOnWatermark finds the lowest watermark that a member has on record. Tombstones under it may go: a replica that still has one
-// knows that it does not count.
+// agreeOnWatermark finds the lowest watermark that any member has persisted. Tombstones below it may be dropped,
+// because a replica that still has one knows that it no longer counts.
 func (c *collector) agreeOnWatermark() {
 	if c.awaitsOwnDisk() {
 		return
@@ -187,7 +192,7 @@ func (c *collector) agreeOnWatermark() {
 	}
 }
 
-// dropAgreed begins to drop tombstones, if nothing is missing for that.
+// dropAgreed starts dropping tombstones if this node covers the agreed vector.
 func (c *collector) dropAgreed() {
 	if c.agreed.Clock != 0 && c.memberCovers(c.self, c.agreed.Vector) {
 		c.epoch, c.below, c.agreed = c.agreed.Epoch, c.agreed.Clock, causal.Context{}
@@ -195,10 +200,10 @@ func (c *collector) dropAgreed() {
 	}
 }
 
-// mayDrop tells whether dropSome has work once its time has come.
+// mayDrop reports whether dropSome will have work when it is due.
 func (c *collector) mayDrop() bool { return c.dropping && !c.readOnly && c.configuration != nil }
 
-// dropSome drops some of those that may go.
+// dropSome drops a bounded number of collectable tombstones.
 func (c *collector) dropSome() {
 	if !c.dropping && c.rescan {
 		c.dropping, c.rescan, c.from = true, false, 0
@@ -226,7 +231,7 @@ func (c *collector) dropTombstone(v *store.Version) {
 	}
 }
 
-// check compares what follows from the watermark with it.
+// check verifies the state derived from the watermark.
 func (c *collector) check() error {
 	absence := causal.Context{}
 	if c.watermark.Epoch > 1 {
@@ -289,8 +294,9 @@ func (c *collector) delay() (address, reason string) {
 	return "", ""
 }
 
-// mayMissDeletions tells whether tombstones may be gone of deletions that a subscriber does not know. Of those that a replica id wrote which has
-// retired since, the watermark of a later epoch says nothing.
+// mayMissDeletions reports whether tombstones that a watcher has not seen may have been dropped. The watermark of a
+// later epoch omits replica ids that have retired since the watcher's epoch, so their deletions count as possibly
+// missed.
 func (c *collector) mayMissDeletions(since *wire.Since) bool {
 	w := &c.watermark
 	if w.Clock == 0 {

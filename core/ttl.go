@@ -10,21 +10,22 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A key may be written for a time only. Then it expires wherever it is held as soon as the hybrid time of that write, and that long
-// after it, has come there: nobody has to say so. A session that learns that a key has expired learns the time as well, so that
-// the key does not come back for any session that hears of that.
+// A key with a time to live expires at each replica when the time there reaches the write's timestamp plus the TTL.
+// Expiry needs no messages. A session that observes an expiry also gets the expiry time in its token, so the key
+// never reappears for it or for any session that depends on it (§30).
 
-// expirer turns keys whose time is over into tombstones.
+// expirer turns expired keys into tombstones.
 type expirer struct {
 	*replicaState
 	collector *collector
 	clocks    *clocks
-	resume    time.Duration // when the next keys may be given up
+	resume    time.Duration // earliest time of the next batch
 }
 
-// lookup is the version of its key that a call meets, and when that is durable.
+// lookup returns the version of the call's key, as a tombstone if it has expired, and the position at which that is
+// durable.
 func (e *expirer) lookup(c *call) (*store.Version, Position) {
-	return e.lookupInto(c, new(store.Version)) // inlined, so on the stack of the caller
+	return e.lookupInto(c, new(store.Version)) // inlined, so the Version is on the caller's stack
 }
 
 func (e *expirer) lookupInto(c *call, into *store.Version) (*store.Version, Position) {
@@ -35,7 +36,7 @@ func (e *expirer) lookupInto(c *call, into *store.Version) (*store.Version, Posi
 	return v.Expired(), e.advanceClock(v.Expires())
 }
 
-// expireSome gives up some of the keys that have expired.
+// expireSome removes a bounded number of expired values.
 func (e *expirer) expireSome() {
 	if due := e.store.Due(); due == 0 || due > e.clocks.now() || e.mono < e.resume || e.readOnly {
 		return
@@ -47,7 +48,7 @@ func (e *expirer) expireSome() {
 		e.collector.rescan = e.collector.rescan || v.Known() <= e.collector.below
 		if kept, _ := e.store.Lookup(v.Key); kept != nil {
 			e.recordVersion(v)
-		} else { // a receipt
+		} else { // an idempotency record, which leaves no tombstone
 			e.record(recordVersion, []byte(v.Key), nil)
 		}
 	})
@@ -58,7 +59,7 @@ func (e *expirer) expireSome() {
 	}
 }
 
-// due is when expireSome has something to do, but not later than the next heartbeat, which looks again.
+// due returns when expireSome next has work. If that is not known, it returns the time of the next heartbeat.
 func (e *expirer) due() time.Duration {
 	due := e.store.Due()
 	if due == 0 || e.readOnly {
@@ -68,14 +69,15 @@ func (e *expirer) due() time.Duration {
 		return e.resume
 	}
 	left := due.Millis() + 1 - e.wall
-	if left <= 0 { // this node is not sure what time it is
+	if left <= 0 { // the local time is unconfirmed
 		return e.nextHeartbeat
 	}
 	return max(e.resume, e.mono+time.Duration(min(left, 1000))*time.Millisecond)
 }
 
-// checkTTLSupport tells whether a key may be written that expires: a member of an earlier release would keep it. Members that have not
-// told of themselves lately are asked, for they may have gone back to one, and the call waits; not for long, as they may not answer.
+// checkTTLSupport reports whether a write with a TTL may proceed. A member on release 0.1.0 would never expire the
+// key, so the write is rejected if there is one. Members without a recent durability report may have been downgraded.
+// They are asked for one, and the call waits for at most RetryInterval, since they may not respond.
 func (m *Machine) checkTTLSupport(c *call) bool {
 	if c == &m.current {
 		c.since = m.mono
@@ -83,7 +85,7 @@ func (m *Machine) checkTTLSupport(c *call) bool {
 	waits := false
 	for _, i := range m.others {
 		p := &m.peers[i]
-		if p.reportedWithin(c.since, m.config.SuspectAfter) { // by the time of now, each round trip could call for another
+		if p.reportedWithin(c.since, m.config.SuspectAfter) { // measured from the call's arrival; otherwise each round trip could require another
 			continue
 		}
 		if m.detector.Up(i) && !p.requestedWithin(m.mono, m.config.RetryInterval) {
@@ -104,7 +106,7 @@ func (m *Machine) checkTTLSupport(c *call) bool {
 	return !waits
 }
 
-// resumeTTLWrites goes on with the calls that wait for what checkTTLSupport has asked.
+// resumeTTLWrites routes the calls that checkTTLSupport has postponed.
 func (m *Machine) resumeTTLWrites() {
 	for _, c := range m.waiting.ahead.all() {
 		if c.ttl != 0 && c.timer >= 0 {

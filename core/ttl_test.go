@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestExpiredKeysAreForgotten shows that keys that have expired leave nothing behind, also when nobody writes any more. One of two
-// nodes was away while they expired, and gives them up when it is back, 256 in a step.
+// TestExpiredKeysAreForgotten checks that expired keys leave nothing behind, even without further writes. One of the
+// two nodes is down while they expire, and removes them after its restart, 256 per step.
 func TestExpiredKeysAreForgotten(t *testing.T) {
 	for _, keys := range []int{1000, 20_000} {
 		t.Run(fmt.Sprint(keys), func(t *testing.T) {
@@ -18,7 +18,7 @@ func TestExpiredKeysAreForgotten(t *testing.T) {
 			c.advance(3 * time.Second)
 			for i := range keys {
 				c.do("n1", core.Request{Op: wire.OpPut, Key: fmt.Sprintf("key-%d", i), Value: []byte("1"), TTL: 20})
-				if i%100 == 99 { // 20,000 writes in a second
+				if i%100 == 99 { // 20,000 writes per second
 					c.advance(5 * time.Millisecond)
 				}
 			}

@@ -10,19 +10,19 @@ import (
 	"github.com/sequitur-kv/sequitur/core/heap"
 )
 
-// waiting is every call that waits, found by whatever may end its wait. A call gets in by add and out by remove, and is nowhere
-// in between.
+// waiting holds all waiting calls, indexed by each event that can end a wait. Calls enter only through add and leave
+// only through remove.
 type waiting struct {
-	own        map[RequestID]*call // of this node's own clients
-	forwarded  map[uint64]*call    // by counter of their forward
-	timers     heap.Heap[*call]    // all, by the time of their next step
-	missing    []*waitList         // those that wait for a write, by its replica
-	ahead      callList            // those that wait for a newer configuration, or are postponed
-	confirming []*call             // writes that wait for other replicas, and some that do no more
-	deciding   callList            // conditional writes that wait for the votes of other owners
-	watching   callList            // questions that wait for a change
-	parked     load                // of those that wait for dependencies,
-	elsewhere  load                // and of those that wait for other nodes
+	own        map[RequestID]*call // local requests
+	forwarded  map[uint64]*call    // by forward counter
+	timers     heap.Heap[*call]    // all calls, by due time
+	missing    []*waitList         // calls waiting for a write, by its replica id
+	ahead      callList            // calls waiting for a newer configuration, or postponed
+	confirming []*call             // writes waiting for their write concern; may include finished calls
+	deciding   callList            // conditional writes waiting for the votes of other owners
+	watching   callList            // watch queries waiting for a change
+	parked     load                // load of the calls waiting for dependencies
+	elsewhere  load                // load of the calls waiting for other nodes
 }
 
 func newWaiting() waiting {
@@ -33,13 +33,13 @@ func newWaiting() waiting {
 // load counts waiting calls and the bytes of their keys and values.
 type load struct{ calls, size int }
 
-// has tells whether there is room for one more call.
+// has reports whether there is room for c.
 func (l *load) has(c *call, config *Config) bool {
 	return l.calls < config.MaxWaiting && l.size+c.size() <= config.MaxWaitingBytes
 }
 
-// loadOf is the count that a state belongs to: what waits for dependencies and what waits for other
-// nodes do not take each other's room.
+// loadOf returns the load that a state counts toward. Calls waiting for dependencies and calls waiting for other
+// nodes have separate limits.
 func (w *waiting) loadOf(state callState) *load {
 	if state == callParked {
 		return &w.parked
@@ -47,20 +47,20 @@ func (w *waiting) loadOf(state callState) *load {
 	return &w.elsewhere
 }
 
-// count adds a call to those that wait in its state, or takes it away (-1).
+// count adds c to the load of its state, or subtracts it if change is -1.
 func (w *waiting) count(c *call, change int) {
 	load := w.loadOf(c.state)
 	load.calls += change
 	load.size += change * c.size()
 }
 
-// all is in a slice of the caller's own, as calls may end while it is gone through: c.waits() tells.
+// all returns the calls in a new slice. Calls may finish while the caller iterates; check c.waits().
 func (w *waiting) all() []*call { return slices.Clone(w.timers.Items()) }
 
-// len counts them.
+// len returns the number of waiting calls.
 func (w *waiting) len() int { return len(w.timers.Items()) }
 
-// add has a call wait.
+// add registers a waiting call.
 func (w *waiting) add(c *call) {
 	w.timers.Push(c)
 	w.count(c, 1)
@@ -69,7 +69,7 @@ func (w *waiting) add(c *call) {
 	}
 }
 
-// remove takes a call out of everything that it waits in.
+// remove removes c from all indexes.
 func (w *waiting) remove(c *call) {
 	if c.waits() {
 		w.timers.Remove(c.timer)
@@ -82,7 +82,7 @@ func (w *waiting) remove(c *call) {
 	}
 }
 
-// change has a call wait in another state.
+// change moves c to another state.
 func (w *waiting) change(c *call, state callState) {
 	w.unpark(c)
 	w.count(c, -1)
@@ -90,13 +90,13 @@ func (w *waiting) change(c *call, state callState) {
 	w.count(c, 1)
 }
 
-// reschedule sets when a call acts next.
+// reschedule sets when c is next due, capped at its deadline.
 func (w *waiting) reschedule(c *call, due time.Duration) {
 	c.due = min(due, c.deadline)
 	w.timers.Fix(c.timer)
 }
 
-// next is the call that acts first, nil for none.
+// next returns the call that is due first, or nil.
 func (w *waiting) next() *call {
 	if items := w.timers.Items(); len(items) > 0 {
 		return items[0]
@@ -104,7 +104,7 @@ func (w *waiting) next() *call {
 	return nil
 }
 
-// park has a call wait for a write; for something else if that is zero.
+// park indexes c by the missing write, or adds it to ahead if missing is zero.
 func (w *waiting) park(c *call, missing causal.Dot) {
 	c.missing = missing
 	if missing == (causal.Dot{}) {
@@ -114,7 +114,7 @@ func (w *waiting) park(c *call, missing causal.Dot) {
 	}
 }
 
-// unpark takes a call out of what it is parked in.
+// unpark removes c from the list of its state.
 func (w *waiting) unpark(c *call) {
 	switch {
 	case c.waitIndex >= 0:
@@ -129,20 +129,20 @@ func (w *waiting) unpark(c *call) {
 	}
 }
 
-// forward notes that a call is on its way to another node, under a counter.
+// forward registers a forward of c.
 func (w *waiting) forward(c *call, a attempt) {
 	c.attempts = append(c.attempts, a)
 	c.tries++
 	w.forwarded[a.counter] = c
 }
 
-// drop forgets one forward of a call.
+// drop unregisters one forward of c.
 func (w *waiting) drop(c *call, counter uint64) {
 	delete(w.forwarded, counter)
 	c.attempts = slices.DeleteFunc(c.attempts, func(a attempt) bool { return a.counter == counter })
 }
 
-// dropForwards forgets all forwards of a call: a late reply finds nothing.
+// dropForwards unregisters all forwards of c, so that late replies are ignored.
 func (w *waiting) dropForwards(c *call) {
 	for _, a := range c.attempts {
 		delete(w.forwarded, a.counter)
@@ -150,9 +150,10 @@ func (w *waiting) dropForwards(c *call) {
 	c.attempts = nil
 }
 
-// callList holds calls in the order in which they came. It has no calls when nobody waits. The zero value is empty.
+// callList holds calls in order of arrival. Its slice is empty when no call is waiting. The zero value is an empty
+// list.
 type callList struct {
-	calls []*call // nil where one has left
+	calls []*call // nil where a call was removed
 	gone  int
 }
 
@@ -161,7 +162,7 @@ func (l *callList) add(c *call) {
 	l.calls = append(l.calls, c)
 }
 
-// remove takes a call out, if it is in the list.
+// remove removes c if it is in the list.
 func (l *callList) remove(c *call) {
 	if !l.has(c) {
 		return
@@ -186,12 +187,12 @@ func (l *callList) has(c *call) bool { return c.listIndex < len(l.calls) && l.ca
 
 func (l *callList) isCounted() bool { return l.len() == len(l.all()) }
 
-// all is in a slice of the caller's own, as calls may leave while it is gone through.
+// all returns the calls in a new slice, since calls may be removed while the caller iterates.
 func (l *callList) all() []*call {
 	return slices.DeleteFunc(slices.Clone(l.calls), func(c *call) bool { return c == nil })
 }
 
-// waitList holds the calls that wait for writes of one replica, the lowest number first.
+// waitList holds the calls waiting for writes of one replica, lowest sequence number first.
 type waitList struct {
 	replica causal.ReplicaID
 	calls   heap.Heap[*call]
@@ -208,12 +209,12 @@ func (w *waiting) listOf(replica causal.ReplicaID) *waitList {
 	return w.missing[len(w.missing)-1]
 }
 
-// pruneLists forgets the lists in which nobody waits.
+// pruneLists removes the empty wait lists.
 func (w *waiting) pruneLists() {
 	w.missing = slices.DeleteFunc(w.missing, func(list *waitList) bool { return len(list.calls.Items()) == 0 })
 }
 
-// check compares what is kept of the calls with the calls.
+// check verifies the indexes and counters against the calls.
 func (w *waiting) check() error {
 	own, forwarded, parked, ahead := 0, 0, 0, 0
 	loads := map[*load]load{}
@@ -275,7 +276,7 @@ func (w *waiting) check() error {
 	return w.timers.Check()
 }
 
-// checkParked tells whether a call waits for what is here.
+// checkParked returns an error if a call is parked although it could proceed.
 func (m *Machine) checkParked() error {
 	for _, c := range m.waiting.timers.Items() {
 		switch {

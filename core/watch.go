@@ -13,18 +13,19 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A subscriber asks an owner of each shard what has changed since a vector, again and again. The node remembers no
-// subscriber, only a question that waits for the next change.
+// A watcher repeatedly asks an owner of each shard for the changes since a version vector (§35). The owner keeps no
+// state about the watcher, except for a query that is waiting for the next change.
 
-// changes answers with a part of what has changed in the shard of this node.
+// changes responds with one part of the changes in this node's shard.
 func (l *lister) changes(c *call, q *wire.Listing) {
 	since := q.Since
 	cursor, goesOn := l.cursorOf(q.After)
-	if since.Epoch != 0 && l.collector.mayMissDeletions(since) || since.Epoch == 0 && !goesOn { // or what came before has keys whose tombstones are gone
+	if since.Epoch != 0 && l.collector.mayMissDeletions(since) || since.Epoch == 0 && !goesOn { // an earlier part may hold keys whose tombstones are gone by now
 		l.host.answer(c, result{status: wire.StatusUncovered})
 		return
 	}
-	// The time of a subscriber may come from a clock that was set back since. Writes are not dated after it, so it must not expire them.
+	// The watcher's time may come from a clock that has since been set back. New writes are not ordered after that
+	// time, so it must not expire them.
 	now := max(l.clocks.now(), c.context.Clock, min(since.Expired, l.clock.Highest()))
 	a := changesPart{limit: l.config.ChunkBytes, q: q, now: now, context: causal.Context{Vector: l.spare[:0]}}
 	from := uint64(1)
@@ -40,7 +41,7 @@ func (l *lister) changes(c *call, q *wire.Listing) {
 	if a.unlimited = len(q.Keys) > 0; !a.unlimited {
 		next, last = l.store.Changes(cursor, &l.home.Slots, from, l.config.Limits.Changes, look)
 	} else {
-		a.context.Clock = l.clock.Highest() // of the other keys, which are not looked at
+		a.context.Clock = l.clock.Highest() // covers the other keys, which are not examined
 	}
 	for _, key := range q.Keys {
 		if v, _ := l.store.Lookup(key); v != nil && l.home.Slots.Has(shard.SlotOf(key)) {
@@ -51,7 +52,7 @@ func (l *lister) changes(c *call, q *wire.Listing) {
 		a.unlimited = true
 		l.store.Lapsed(&l.home.Slots, since.Expired, now, func(v *store.Version) {
 			if since.Vector.Covers(v.Dot) || retired(v.Dot.Replica) {
-				a.add(v) // however many they are: no other part will have them
+				a.add(v) // no size limit: no other part will include them
 			}
 		})
 	}
@@ -67,8 +68,8 @@ func (l *lister) changes(c *call, q *wire.Listing) {
 	l.answer(c, result{value: wire.AppendEnd(a.part, string(up), last), after: l.latest(), clock: now}, a.context, a.expired)
 }
 
-// cursorOf reads where the next part of changes begins. goesOn is false if this node has restarted or another one was asked: then that
-// is at the beginning.
+// cursorOf decodes the position at which the next part of changes starts. If the cursor is from another node or an
+// earlier boot, it returns the beginning and goesOn is false.
 func (l *lister) cursorOf(after string) (cursor uint64, goesOn bool) {
 	if len(after) != 16 || binary.BigEndian.Uint64([]byte(after)) != l.boot {
 		return 0, after == ""
@@ -76,30 +77,30 @@ func (l *lister) cursorOf(after string) (cursor uint64, goesOn bool) {
 	return binary.BigEndian.Uint64([]byte(after[8:])), true
 }
 
-// changesPart is a part in the making.
+// changesPart is a part of changes under construction.
 type changesPart struct {
-	limit     int // of the bytes of the part
+	limit     int // maximum size of part, in bytes
 	q         *wire.Listing
 	now       hlc.Time
 	part      []byte
 	count     int
 	context   causal.Context
 	expired   hlc.Time
-	unlimited bool // it takes all that comes
+	unlimited bool // ignore limit
 }
 
-// add puts a key in the part, unless it is not asked for; false: the part is full.
+// add appends v to the part if the query selects its key. It returns false if the part is full.
 func (a *changesPart) add(v *store.Version) bool {
 	gone := v.Deleted || v.ExpiredBy(a.now)
 	if !a.q.Asks(v.Key) {
-		a.context.Clock = max(a.context.Clock, v.Clock()) // the token of a subscriber covers this write, too
+		a.context.Clock = max(a.context.Clock, v.Clock()) // the watcher's token covers this write too
 		return true
 	}
 	if gone && v.TTL != 0 {
 		a.expired = max(a.expired, v.Expires())
 	}
-	if gone && a.q.Since.Epoch == 0 && a.q.After == "" { // a part before this one may have had it
-		v.Context.MergeInto(&a.context) // that a key is gone is seen, too
+	if gone && a.q.Since.Epoch == 0 && a.q.After == "" { // only the first part omits deletions; a later one may have to undo an earlier part
+		v.Context.MergeInto(&a.context) // the session observes the deletion too
 		return true
 	}
 	e := wire.Entry{Key: []byte(v.Key), Deleted: gone, Clock: v.Clock(), Dot: v.Dot}
@@ -118,7 +119,7 @@ func (a *changesPart) add(v *store.Version) bool {
 	return true
 }
 
-// coverage is what this node covers at all slots of its shard where it matters.
+// coverage returns the encoded vector that this node covers in all relevant slots of its shard.
 func (l *lister) coverage() []byte {
 	var least causal.Vector
 	have := l.store.Have()
@@ -142,7 +143,8 @@ func (l *lister) coverage() []byte {
 	return causal.AppendVector(nil, least)
 }
 
-// awaitChange has a question wait until something changes; false: it has waited long enough, or this node stops.
+// awaitChange makes the query c wait for the next change. It returns false if c has waited long enough or the node is
+// shutting down.
 func (l *lister) awaitChange(c *call) bool {
 	if l.stopping {
 		return false
@@ -152,19 +154,19 @@ func (l *lister) awaitChange(c *call) bool {
 	}
 	wait := l.config.DependencyWait / 2
 	if c = l.host.suspend(c, callWatching, wait, wait); c == nil {
-		return true // refused
+		return true // rejected by suspend
 	}
 	c.deadline, c.epoch = l.mono+wait, l.configuration.Epoch
 	l.waiting.reschedule(c, c.deadline)
 	if l.waiting.watching.len() == 0 {
-		l.changed = l.store.Arrived() // the others have not looked at what has arrived in this step
+		l.changed = l.store.Arrived() // only for the first query: others have not yet seen the writes of this step
 	}
 	l.waiting.watching.add(c)
 	l.replyWaiting(c)
 	return true
 }
 
-// watches tells whether a call asks for the next change, however long that takes.
+// watches reports whether c is a query that waits for the next change.
 func (c *call) watches() bool {
 	if c.op != wire.OpList {
 		return false
@@ -173,7 +175,7 @@ func (c *call) watches() bool {
 	return err == nil && q.Since != nil && q.Since.Wait
 }
 
-// notify answers the questions that wait for a change, if there is one.
+// notify polls the waiting queries if the local store has changed.
 func (l *lister) notify() {
 	if l.waiting.watching.len() == 0 || l.store.Arrived() == l.changed {
 		return
@@ -182,7 +184,7 @@ func (l *lister) notify() {
 	l.pollWatches()
 }
 
-// checkWatching tells whether a question waits although something has changed.
+// checkWatching returns an error if a query is waiting although it has a change to report.
 func (l *lister) checkWatching() (err error) {
 	if l.stopping && slices.ContainsFunc(l.waiting.timers.Items(), (*call).watches) {
 		return errors.New("a question waits for changes, and this node stops")
@@ -201,16 +203,16 @@ func (l *lister) checkWatching() (err error) {
 	return err
 }
 
-// pollWatches has each question that waits look for changes again.
+// pollWatches calls pollWatch for each waiting query.
 func (l *lister) pollWatches() {
 	for _, c := range l.waiting.watching.all() {
 		l.pollWatch(c)
 	}
 }
 
-// pollWatch answers a question that has waited, if there is a change, or if it has waited long enough. What it depends on is here, and
-// its shard is that of this node, or it would have been answered.
+// pollWatch responds to a waiting query if there is a change or its deadline has passed. Its dependencies are covered
+// and this node still owns its shard, or it would have been answered already.
 func (l *lister) pollWatch(c *call) {
-	q, _ := wire.ReadListing(c.value) // it has been read before
+	q, _ := wire.ReadListing(c.value) // decoded successfully before
 	l.changes(c, &q)
 }

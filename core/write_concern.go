@@ -9,20 +9,21 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A write is answered once it is durable at the owner that made it. A client may want more replicas to have it first. Then the
-// node that the client asked holds the answer back until they have told so, and says after a while how far the write has come.
+// By default a write is acknowledged once it is durable at the owner that made it. A client may require more
+// replicas. The node that the client contacted then holds the response until enough replicas report the write. After
+// a timeout it responds with the number of replicas that are known to have it (§7).
 
-// Copies says how many replicas of a write are to be durable before it is answered.
+// Copies is a write concern: the number of replicas at which a write must be durable before it is acknowledged.
 type Copies uint8
 
-// The choices. The zero value is that of a client that says nothing.
+// The write concerns. The zero value is the default.
 const (
 	CopiesOne      Copies = iota
 	CopiesMajority        // more than half of the replicas: the write survives the loss of all others
-	CopiesAll             // every replica, and those that are down, too
+	CopiesAll             // every replica, including those that are down
 )
 
-// confirmer holds answers back until enough replicas have their writes.
+// confirmer holds responses until their write concern is met.
 type confirmer struct {
 	*replicaState
 	host interface {
@@ -33,12 +34,13 @@ type confirmer struct {
 	waiting   *waiting
 	collector *collector
 
-	recheck bool          // more may be durable elsewhere, or here, than at the last look
-	due     time.Duration // of the next look, at the earliest
+	recheck bool          // more writes may have become durable since the last scan
+	due     time.Duration // earliest time of the next scan
 }
 
-// awaits takes the result of a write that has been made, and tells whether its answer has to wait for other replicas. A client that
-// repeats a deletion finds nothing, and wants to know that this will stay so.
+// awaits takes the result of a completed write and reports whether the response must wait for other replicas. That
+// includes a deletion that found nothing: a client that retries a deletion needs to know that the key will stay
+// deleted.
 func (cf *confirmer) awaits(c *call, r *result) (waits bool) {
 	if c.copies == CopiesOne || c.state == callConfirming || r.status > wire.StatusDeleted {
 		return false
@@ -53,22 +55,23 @@ func (cf *confirmer) awaits(c *call, r *result) (waits bool) {
 	c.result, c.since = *r, cf.mono
 	cf.waiting.dropForwards(c)
 	c = cf.host.suspend(c, callConfirming, cf.config.ForwardTimeout, cf.config.HeartbeatInterval/4)
-	c.deadline = cf.mono + cf.config.ForwardTimeout // also if it has waited for its owner
+	c.deadline = cf.mono + cf.config.ForwardTimeout // the full timeout, even if the call has already waited for its owner
 	cf.waiting.confirming = append(cf.waiting.confirming, c)
 	cf.probe(ProbeConfirming)
 	cf.pollReplicas(c)
 	return true
 }
 
-// countReplicas counts the replicas of a key that are known to hold a write durably, and says how many a call wants. A write of a replica
-// id that has retired is everywhere, unless its life ended before the answer: then it may have been lost.
+// countReplicas returns the number of replicas known to hold the write durably, and the number that c requires. A
+// write of a retired replica id is on all replicas, unless the writer's incarnation ended before the response, in
+// which case it may be lost.
 func (cf *confirmer) countReplicas(c *call, r *result) (have, want int) {
 	replicas := cf.replicasOf(c)
 	writer := cf.configuration.Assignment(r.dot.Replica)
 	if writer != nil {
 		c.writer = writer.Life
 	}
-	found := c.writer == 0 && r.status == wire.StatusNotFound // a deletion from before that replica id retired
+	found := c.writer == 0 && r.status == wire.StatusNotFound // a deletion made before its replica id retired
 	retired := writer == nil && r.dot.Replica < cf.configuration.NextReplica
 	everywhere := retired && (found || c.writer != 0 && !cf.configuration.HasEnded(c.writer))
 	for _, i := range replicas {
@@ -76,14 +79,15 @@ func (cf *confirmer) countReplicas(c *call, r *result) (have, want int) {
 			have++
 		}
 	}
-	want = max(1, len(replicas)) // nobody may be left
+	want = max(1, len(replicas)) // there may be no replicas left
 	if c.copies == CopiesMajority {
 		want = len(replicas)/2 + 1
 	}
 	return have, want
 }
 
-// holdsDurably tells whether a member has told that it holds a write. What this node has not made itself may not be durable yet.
+// holdsDurably reports whether a member is known to hold the write durably. This node may have applied another node's
+// write without having synced it.
 func (cf *confirmer) holdsDurably(member int, c *call, dot causal.Dot) bool {
 	if member == cf.self {
 		return cf.advertised.have.At(c.slot).Covers(dot)
@@ -91,9 +95,10 @@ func (cf *confirmer) holdsDurably(member int, c *call, dot causal.Dot) bool {
 	return cf.peers[member].holds(c.slot, dot)
 }
 
-// pollReplicas asks the replicas that have not told of a write: one question at a time for all that waits, and then at once
-// for what has come since. A replica that lacks the write when it answers, or runs an earlier release, tells of it
-// with its next heartbeat.
+// pollReplicas requests durability reports from the replicas that have not confirmed the write. Each replica gets one
+// request at a time, which serves all waiting writes; writes that arrive meanwhile trigger the next request as soon
+// as it responds. A replica that lacks the write when it responds, or runs an older release, confirms it in a later
+// heartbeat.
 func (cf *confirmer) pollReplicas(c *call) {
 	for _, i := range cf.replicasOf(c) {
 		p := &cf.peers[i]
@@ -107,7 +112,7 @@ func (cf *confirmer) pollReplicas(c *call) {
 	}
 }
 
-// answerConfirmed answers the writes that enough replicas have by now, and asks on for the others.
+// answerConfirmed responds to the writes whose write concern is met, and keeps polling for the others.
 func (cf *confirmer) answerConfirmed() {
 	if !cf.recheck || len(cf.waiting.confirming) == 0 || cf.mono < cf.due {
 		return
@@ -117,7 +122,7 @@ func (cf *confirmer) answerConfirmed() {
 	cf.waiting.confirming = nil
 	for _, c := range waiting {
 		if c.state != callConfirming || !c.waits() {
-			continue // it has been answered, or nobody waits for it any more
+			continue // already answered or canceled
 		}
 		if have, want := cf.countReplicas(c, &c.result); have >= want {
 			cf.host.answer(c, c.result)
@@ -131,7 +136,7 @@ func (cf *confirmer) answerConfirmed() {
 	}
 }
 
-// check tells whether a write waits though enough replicas are known to have it.
+// check returns an error if a write is waiting although its write concern is met.
 func (cf *confirmer) check() error {
 	for _, c := range cf.waiting.confirming {
 		if c.state != callConfirming || !c.waits() || cf.recheck {
@@ -144,7 +149,7 @@ func (cf *confirmer) check() error {
 	return nil
 }
 
-// unconfirmed makes the result of a write one that says how far it has come.
+// unconfirmed changes r to StatusUnconfirmed, with the number of replicas known to have the write.
 func (cf *confirmer) unconfirmed(c *call, r *result) {
 	have, want := cf.countReplicas(c, r)
 	cf.probe(ProbeUnconfirmed)
@@ -158,7 +163,7 @@ func (cf *confirmer) unconfirmed(c *call, r *result) {
 
 const reasonMayBeLost = "The write took effect, and the replica that took it is gone; it may be lost"
 
-// timeOut answers a write whose time is over. The last replica may have confirmed it in this very Step.
+// timeOut responds to a write whose deadline has passed. The last replica may have confirmed it in this same Step.
 func (cf *confirmer) timeOut(c *call) {
 	r := c.result
 	if have, want := cf.countReplicas(c, &r); have < want {

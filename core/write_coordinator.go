@@ -11,8 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The node that gets a wire.Write runs it as an errand. One key takes one step. With an id that step is repeated until its
-// outcome is known. Several keys take the steps of joint.go.
+// The node that gets a wire.Write runs it as an internal task. One key takes one step. With an id that step is repeated until its
+// outcome is known. Several keys take the steps of transaction.go.
 
 // changer is the part that runs the writes of this node's clients.
 type changer struct {
@@ -44,7 +44,7 @@ type writing struct {
 	pending RequestID // the one step of a write of one key, while it is under way
 }
 
-// begin takes the call of a client. The call ends here; the answer is that of the errand.
+// begin takes the call of a client. The call ends here; the answer is that of the task.
 func (ch *changer) begin(c *call) {
 	write, err := wire.ReadWrite(c.value)
 	if problem := problemOf(&write, err); problem != "" {

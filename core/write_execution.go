@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// An owner runs the steps of errands. Apply and Prepare work out what a change makes of its key; the first writes that, the
+// An owner runs the steps of tasks. Apply and Prepare work out what a change makes of its key; the first writes that, the
 // second keeps it in an intent. A step with c.when.Asked runs at the leaseholder, and is answered when a quorum has it.
 
 // runStep runs a step whose dependencies are here, and which has the lease if it needs that.
