@@ -34,14 +34,14 @@ func actions() []action {
 		{"drop", 2, (*world).dropOne},
 		{"sync", 6, (*world).syncOne},
 		{"propose", 6, (*world).proposeOne},
-		{"wish", 4, (*world).proposeWish},
+		{"wish", 4, (*world).proposePending},
 		{"crash", 2, (*world).crash},
 		{"restart", 3, (*world).restart},
 		{"cut", 2, (*world).cutOne},
 		{"isolate", 1, (*world).isolate},
-		{"mend", 2, (*world).mend},
+		{"mend", 2, (*world).healLink},
 		{"wipe", 6, (*world).wipe},
-		{"tell", 6, (*world).tell},
+		{"tell", 6, (*world).notifyDeath},
 		{"join", 1, (*world).join},
 		{"leave", 4, (*world).leave},
 		{"compact", 2, (*world).compactOne},
@@ -63,7 +63,7 @@ func (w *world) running() *slot {
 }
 
 func (w *world) runFreely() bool {
-	w.flow(time.Duration(1+w.dice.roll(20, "tenths")) * 100 * time.Millisecond)
+	w.runFor(time.Duration(1+w.dice.roll(20, "tenths")) * 100 * time.Millisecond)
 	return true
 }
 
@@ -78,24 +78,24 @@ func (w *world) advance() bool {
 }
 
 func (w *world) deliverOne() bool {
-	if len(w.flying) == 0 {
+	if len(w.inFlight) == 0 {
 		return false
 	}
-	i := w.dice.roll(len(w.flying), "packet")
-	p := w.flying[i]
+	i := w.dice.roll(len(w.inFlight), "packet")
+	p := w.inFlight[i]
 	if w.dice.roll(4, "keep") > 0 { // else it will arrive again
-		w.flying = slices.Delete(w.flying, i, i+1)
+		w.inFlight = slices.Delete(w.inFlight, i, i+1)
 	}
 	w.deliver(p)
 	return true
 }
 
 func (w *world) dropOne() bool {
-	if len(w.flying) == 0 {
+	if len(w.inFlight) == 0 {
 		return false
 	}
-	i := w.dice.roll(len(w.flying), "packet")
-	w.flying = slices.Delete(w.flying, i, i+1)
+	i := w.dice.roll(len(w.inFlight), "packet")
+	w.inFlight = slices.Delete(w.inFlight, i, i+1)
 	return true
 }
 
@@ -114,17 +114,17 @@ func (w *world) proposeOne() bool {
 		return false
 	}
 	w.told++
-	w.wishes = append(w.wishes, fmt.Sprintf("op %d", w.told))
-	w.propose(s, w.wishes[len(w.wishes)-1])
+	w.proposals = append(w.proposals, fmt.Sprintf("op %d", w.told))
+	w.propose(s, w.proposals[len(w.proposals)-1])
 	return true
 }
 
-func (w *world) proposeWish() bool {
+func (w *world) proposePending() bool {
 	s := w.running()
-	if s == nil || len(w.wishes) == 0 {
+	if s == nil || len(w.proposals) == 0 {
 		return false
 	}
-	w.propose(s, w.wishes[w.dice.roll(len(w.wishes), "wish")])
+	w.propose(s, w.proposals[w.dice.roll(len(w.proposals), "wish")])
 	return true
 }
 
@@ -164,7 +164,7 @@ func (w *world) isolate() bool {
 	return true
 }
 
-func (w *world) mend() bool {
+func (w *world) healLink() bool {
 	clear(w.cut)
 	return true
 }
@@ -197,7 +197,7 @@ func (w *world) wipe() bool {
 		w.counts["half"]++
 	}
 	for _, s := range victims {
-		w.amnesia(s)
+		w.loseData(s)
 	}
 	return true
 }
@@ -213,18 +213,18 @@ func (w *world) recoverable(voters, but []consensus.ID) bool {
 	return true
 }
 
-// amnesia begins another life in the place of a member.
-func (w *world) amnesia(s *slot) {
+// loseData begins another life in the place of a member.
+func (w *world) loseData(s *slot) {
 	w.lives++
-	w.wishes = append(w.wishes, fmt.Sprintf("replace %d by %d", s.life, w.lives))
+	w.proposals = append(w.proposals, fmt.Sprintf("replace %d by %d", s.life, w.lives))
 	w.dead = append(w.dead, s.life)
 	s.life, s.founders, s.disk, s.log, s.boots = w.lives, nil, map[string][]byte{}, nil, 0
 	s.durable = consensus.Status{}
 	w.boot(s)
 }
 
-// tell lets a node know of a death.
-func (w *world) tell() bool {
+// notifyDeath lets a node know of a death.
+func (w *world) notifyDeath() bool {
 	s := w.running()
 	if s == nil || len(w.dead) == 0 {
 		return false
@@ -239,7 +239,7 @@ func (w *world) join() bool {
 	}
 	w.counts["join"]++
 	w.lives++
-	w.wishes = append(w.wishes, fmt.Sprintf("join %d", w.lives))
+	w.proposals = append(w.proposals, fmt.Sprintf("join %d", w.lives))
 	w.add(w.lives, nil)
 	return true
 }
@@ -252,7 +252,7 @@ func (w *world) leave() bool {
 			id = leader.life
 		}
 		w.counts["leave"]++
-		w.wishes = append(w.wishes, fmt.Sprintf("leave %d", id))
+		w.proposals = append(w.proposals, fmt.Sprintf("leave %d", id))
 		return true
 	}
 	return false
@@ -265,20 +265,20 @@ func (w *world) compactOne() bool {
 	}
 	w.act(s, func() {
 		s.log.Ready(&s.out)
-		w.obey(s)
+		w.applyOutput(s)
 		s.log.Compact(s.state.encode(), &s.out)
 	})
 	return true
 }
 
-type drawn struct{ t *rapid.T }
+type rapidDice struct{ t *rapid.T }
 
-func (d drawn) roll(n int, label string) int { return rapid.IntRange(0, n-1).Draw(d.t, label) }
+func (d rapidDice) roll(n int, label string) int { return rapid.IntRange(0, n-1).Draw(d.t, label) }
 
 // TestConsensus lets rapid choose what happens.
 func TestConsensus(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t, drawn{t})
+		w := newWorld(t, rapidDice{t})
 		repeated := map[string]func(*rapid.T){}
 		for _, a := range actions() {
 			for i := range (a.weight + 1) / 2 {
@@ -328,7 +328,7 @@ func runHalves(t failer, d dice) *world {
 	for range 1 + d.roll(3, "rounds") {
 		disturb()
 		w.heal()
-		for before := w.counts["half"]; w.counts["half"] == before; w.flow(heartbeat) {
+		for before := w.counts["half"]; w.counts["half"] == before; w.runFor(heartbeat) {
 			if w.wipe(); w.counts["half"] == before {
 				w.heal()
 			}
@@ -344,7 +344,7 @@ func TestHalves(t *testing.T) {
 	for seed := *from; seed < *from+4**seeds; seed++ {
 		runHalves(seedT{t, seed}, seeded{rand.New(rand.NewPCG(seed, 1))})
 	}
-	rapid.Check(t, func(t *rapid.T) { runHalves(t, drawn{t}) })
+	rapid.Check(t, func(t *rapid.T) { runHalves(t, rapidDice{t}) })
 }
 
 var (

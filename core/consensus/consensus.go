@@ -163,12 +163,12 @@ type Status struct {
 
 // Log is one member's part of the replicated log. Make one with New.
 type Log struct {
-	config  Config
-	node    *raft.RawNode
-	storage storage
-	dirty   bool     // something happened since the last Ready
-	booted  Output   // what New found to do
-	news    []Record // of deaths
+	config      Config
+	node        *raft.RawNode
+	storage     storage
+	dirty       bool     // something happened since the last Ready
+	booted      Output   // what New found to do
+	buryRecords []Record // of deaths
 
 	status  Status
 	vote    ID
@@ -204,11 +204,11 @@ func New(config Config, records []Record) (*Log, error) {
 			return nil, err
 		}
 	case founder:
-		l.storage.found(config.Founders, config.Genesis)
+		l.storage.bootstrap(config.Founders, config.Genesis)
 		l.booted.Records = l.storage.appendAll(nil)
 	}
 	node, err := raft.NewRawNode(&raft.Config{
-		ID: uint64(config.Self), Storage: &l.storage, Applied: l.storage.snapshot.Index, Logger: silent{},
+		ID: uint64(config.Self), Storage: &l.storage, Applied: l.storage.snapshot.Index, Logger: nopLogger{},
 		ElectionTick: neverTicks, HeartbeatTick: 1, PreVote: true, StepDownOnRemoval: true,
 		MaxSizePerMsg: uint64(config.Limits.MessageBytes), MaxCommittedSizePerReady: math.MaxUint64,
 		MaxUncommittedEntriesSize: uint64(config.Limits.UncommittedBytes), MaxInflightMsgs: config.Limits.Inflight,
@@ -232,7 +232,7 @@ func (l *Log) Propose(data []byte) bool {
 	if l.holdsUncommitted(data) {
 		return true
 	}
-	if len(data) == 0 || l.unsteady() || l.node.Propose(data) != nil {
+	if len(data) == 0 || l.hasPendingChange() || l.node.Propose(data) != nil {
 		return false
 	}
 	l.dirty = true
@@ -250,9 +250,9 @@ func (l *Log) holdsUncommitted(data []byte) bool {
 	return false
 }
 
-// unsteady tells whether this leader's log may hold a change of voters that is not committed. Nothing is
+// hasPendingChange tells whether this leader's log may hold a change of voters that is not committed. Nothing is
 // appended until it is: what follows would be decided by the voters before the change.
-func (l *Log) unsteady() bool {
+func (l *Log) hasPendingChange() bool {
 	return l.leading && (l.confFloor == unknownFloor || !slices.Equal(l.nextVoters(), l.status.Voters))
 }
 
@@ -274,15 +274,15 @@ func (l *Log) ready(out *Output) {
 		out.Installed, out.Committed = b.Installed, append(out.Committed, b.Committed...)
 		l.booted = Output{}
 	}
-	out.Records = append(out.Records, l.news...)
-	l.news = nil
+	out.Records = append(out.Records, l.buryRecords...)
+	l.buryRecords = nil
 	l.drain(out)
 }
 
 // drain takes all work from the library and tells it at once that it is done: see the package
 // comment for why that is safe.
 func (l *Log) drain(out *Output) {
-	l.standIn()
+	l.agreeForBuried()
 	l.settle()
 	for l.node.HasReady() {
 		work := l.node.Ready()
@@ -292,7 +292,7 @@ func (l *Log) drain(out *Output) {
 			out.Installed, out.Committed = l.storage.snapshot.Snapshot, out.Committed[:0]
 			l.backlog = 0
 			l.adoptSnapshot()
-			out.Records = l.storage.exhume(l.member, out.Records)
+			out.Records = l.storage.pruneBuried(l.member, out.Records)
 		}
 		if len(work.Entries) > 0 {
 			out.Records = l.storage.append(work.Entries, out.Records)
@@ -300,7 +300,7 @@ func (l *Log) drain(out *Output) {
 		if !raft.IsEmptyHardState(work.HardState) {
 			out.Records = l.storage.setHard(work.HardState, out.Records)
 		}
-		l.canvass(work.Messages, out)
+		l.requestPendingVotes(work.Messages, out)
 		for _, m := range work.Messages {
 			if l.Buried(ID(m.GetTo())) {
 				continue
@@ -313,12 +313,12 @@ func (l *Log) drain(out *Output) {
 		}
 		l.node.Advance(work)
 		l.observe()
-		l.standIn()
+		l.agreeForBuried()
 		l.settle()
 	}
-	l.judgeLoss()
+	l.updateLost()
 	l.status.Last, l.status.LastTerm = l.storage.last(), l.storage.lastTerm()
-	out.Compact = out.Compact || l.storage.wanted || l.overgrown()
+	out.Compact = out.Compact || l.storage.snapshotWanted || l.needsCompaction()
 }
 
 // apply hands out a committed entry, or obeys it.
@@ -340,7 +340,7 @@ func (l *Log) apply(e *pb.Entry, out *Output) {
 			l.status.Settled, l.settling = false, false
 		}
 		if change.GetType() == pb.ConfChangeRemoveNode {
-			out.Records = l.storage.exhume(func(id ID) bool { return id != ID(change.GetNodeId()) }, out.Records)
+			out.Records = l.storage.pruneBuried(func(id ID) bool { return id != ID(change.GetNodeId()) }, out.Records)
 		}
 	}
 }
@@ -367,7 +367,7 @@ func (l *Log) Status() Status {
 // Leading tells whether this node is the leader, as far as it knows.
 func (l *Log) Leading() bool { return l.leading }
 
-func (l *Log) overgrown() bool {
+func (l *Log) needsCompaction() bool {
 	return l.status.Applied-l.storage.snapshot.Index >= uint64(l.config.CompactAfter) || l.backlog >= uint64(l.config.Limits.CompactBytes)
 }
 
@@ -378,7 +378,7 @@ func (l *Log) Compact(state []byte, out *Output) {
 	if len(l.status.Voters) == 0 || l.status.Applied == l.storage.snapshot.Index {
 		return
 	}
-	out.Records = l.storage.compact(stored{
+	out.Records = l.storage.compact(storedSnapshot{
 		Snapshot: Snapshot{Index: l.status.Applied, Data: state},
 		members:  members{voters: l.status.Voters, learners: l.status.Learners}, settled: l.status.Settled,
 	}, uint64(l.config.CompactAfter/4), out.Records)

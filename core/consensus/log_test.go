@@ -18,7 +18,7 @@ import (
 func (w *world) leader() *slot {
 	w.t.Helper()
 	for range 200 {
-		w.flow(100 * time.Millisecond)
+		w.runFor(100 * time.Millisecond)
 		for _, s := range w.slots {
 			if s.log != nil && s.log.Leading() && !slices.ContainsFunc(w.slots, func(o *slot) bool {
 				return o.log != nil && slices.Contains(w.known.members, o.life) && o.log.Status().Leader != s.life
@@ -42,24 +42,24 @@ func (w *world) stop(s *slot) {
 
 func (w *world) sever(from, to *slot) { w.cut[[2]int{from.index, to.index}] = true }
 
-// must has wishes proposed until they come true.
-func (w *world) must(wishes ...string) {
+// mustCommit has wishes proposed until they come true.
+func (w *world) mustCommit(wishes ...string) {
 	w.t.Helper()
-	w.wishes = append(w.wishes, wishes...)
+	w.proposals = append(w.proposals, wishes...)
 	for range 100 {
-		for _, wish := range slices.Clone(w.wishes) {
+		for _, wish := range slices.Clone(w.proposals) {
 			for _, s := range w.slots {
 				if s.log != nil && s.log.Leading() {
 					w.propose(s, wish)
 				}
 			}
 		}
-		w.flow(100 * time.Millisecond)
-		if len(w.wishes) == 0 {
+		w.runFor(100 * time.Millisecond)
+		if len(w.proposals) == 0 {
 			return
 		}
 	}
-	w.t.Fatalf("%q do not come true:\n%s", w.wishes, w.describe())
+	w.t.Fatalf("%q do not come true:\n%s", w.proposals, w.describe())
 }
 
 func ids(from, to consensus.ID) []consensus.ID {
@@ -102,8 +102,8 @@ func TestJoinerWaits(t *testing.T) {
 		t.Errorf("it does something by itself: due %v, %+v", s.log.Due(), s.log.Status())
 	}
 	w.lives = 2
-	w.must("join 2")
-	w.flow(5 * time.Second)
+	w.mustCommit("join 2")
+	w.runFor(5 * time.Second)
 	if status := s.log.Status(); !slices.Equal(status.Voters, ids(1, 2)) || s.log.Due() == math.MaxInt64 {
 		t.Errorf("after it joined: due %v, %+v", s.log.Due(), status)
 	}
@@ -128,7 +128,7 @@ func TestAloneAtOnce(t *testing.T) {
 func TestFirstFounderLeadsAtOnce(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	first := w.slots[0]
-	w.flow(heartbeat)
+	w.runFor(heartbeat)
 	if !first.log.Leading() {
 		t.Errorf("after one interval: %+v", first.log.Status())
 	}
@@ -138,11 +138,11 @@ func TestFirstFounderLeadsAtOnce(t *testing.T) {
 	for _, s := range late {
 		w.stop(s)
 	}
-	w.flow(election / 2)
+	w.runFor(election / 2)
 	for _, s := range late {
 		w.boot(s)
 	}
-	w.flow(2 * heartbeat)
+	w.runFor(2 * heartbeat)
 	if term := first.log.Status().Term; !first.log.Leading() || term != 2 {
 		t.Errorf("two intervals after the others began it is in term %d, leading: %v", term, first.log.Leading())
 	}
@@ -161,8 +161,8 @@ func TestFirstFounderWaitsForVotes(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	first := w.slots[0]
 	for range 20 {
-		late := w.flying
-		w.flying = nil
+		late := w.inFlight
+		w.inFlight = nil
 		w.now += heartbeat * 3 / 4
 		for _, s := range w.slots {
 			w.act(s, func() {})
@@ -196,11 +196,11 @@ func TestDeafLeader(t *testing.T) {
 	for _, s := range w.others(deaf) {
 		w.sever(s, deaf)
 	}
-	w.flow(3 * election)
+	w.runFor(3 * election)
 	if deaf.log.Leading() {
 		t.Error("the deaf leader still leads")
 	}
-	w.flow(3 * election)
+	w.runFor(3 * election)
 	for _, s := range w.others(deaf) {
 		if leader := s.log.Status().Leader; leader == 0 || leader == deaf.life {
 			t.Errorf("node %d obeys %d", s.life, leader)
@@ -217,13 +217,13 @@ func TestLonelyVoterDisturbsNobody(t *testing.T) {
 	w.sever(leader, lonely)
 	w.sever(lonely, leader)
 	term := leader.log.Status().Term
-	w.flow(20 * election)
+	w.runFor(20 * election)
 	if s := leader.log.Status(); !leader.log.Leading() || s.Term != term {
 		t.Errorf("it led in term %d, now: %+v", term, s)
 	}
-	w.mend()
-	w.must("op 1")
-	w.flow(election)
+	w.healLink()
+	w.mustCommit("op 1")
+	w.runFor(election)
 	if len(lonely.state.applied) != 1 {
 		t.Errorf("the voter does not catch up: %+v", lonely.log.Status())
 	}
@@ -235,18 +235,18 @@ func TestPromotion(t *testing.T) {
 	for name, hinder := range map[string]func(w *world, learner *slot){
 		"silent": func(w *world, learner *slot) {
 			w.stop(learner)
-			w.flow(2 * election)
+			w.runFor(2 * election)
 		},
 		"behind": func(w *world, learner *slot) {
 			w.lost = func(p packet) bool { return p.to == learner.life && p.payload[1] == appendMessage }
-			w.must("op 1")
+			w.mustCommit("op 1")
 		},
 	} {
 		w := newCluster(t, 8, 100)
 		leader := w.leader()
 		hinder(w, w.slots[7])
-		w.must(fmt.Sprintf("leave %d", w.others(leader)[0].life))
-		w.flow(5 * election)
+		w.mustCommit(fmt.Sprintf("leave %d", w.others(leader)[0].life))
+		w.runFor(5 * election)
 		if voters := leader.log.Status().Voters; len(voters) != 6 || slices.Contains(voters, 8) {
 			t.Errorf("%s: voters are %d", name, voters)
 		}
@@ -269,7 +269,7 @@ func TestLearnerForgetsSilentLeader(t *testing.T) {
 	if learner.log.Status().Leader != leader.life || !learner.log.Propose([]byte("op 1")) {
 		t.Fatalf("the learner knows no leader: %+v", learner.log.Status())
 	}
-	w.flow(3 * election)
+	w.runFor(3 * election)
 	if learner.log.Status().Leader != 0 || learner.log.Propose([]byte("op 2")) {
 		t.Errorf("the learner holds on to %+v", learner.log.Status())
 	}
@@ -287,17 +287,17 @@ func TestOverwritten(t *testing.T) {
 	for i := range 5 {
 		w.propose(old, fmt.Sprintf("op %d", i))
 	}
-	w.flow(5 * election)
+	w.runFor(5 * election)
 	had := old.log.Status().Last
-	w.mend()
+	w.healLink()
 	w.leader()
-	w.flow(election)
+	w.runFor(election)
 	if last := old.log.Status().Last; last >= had || len(old.disk) != int(last)-1+2 {
 		t.Errorf("the log ended at %d, ends at %d and has %d records", had, last, len(old.disk))
 	}
 	w.stop(old)
 	w.boot(old)
-	w.must("op 9")
+	w.mustCommit("op 9")
 }
 
 // TestMajorityIsKept: to remove a voter that is alive while others are silent would leave the rest
@@ -309,20 +309,20 @@ func TestMajorityIsKept(t *testing.T) {
 	for _, s := range down {
 		w.stop(s)
 	}
-	w.flow(2 * election)
+	w.runFor(2 * election)
 	leader := w.leader()
 	leaving := w.others(append(down, leader)...)[0]
-	w.must(fmt.Sprintf("leave %d", leaving.life))
-	w.flow(5 * election)
+	w.mustCommit(fmt.Sprintf("leave %d", leaving.life))
+	w.runFor(5 * election)
 	// A new leader does not know yet who is silent.
 	w.stop(leader)
 	w.boot(leader)
 	next := w.leader()
-	w.flow(5 * election)
+	w.runFor(5 * election)
 	if voters := next.log.Status().Voters; !slices.Equal(voters, ids(1, 5)) {
 		t.Errorf("voters are %d", voters)
 	}
-	w.must("op 1") // with a majority
+	w.mustCommit("op 1") // with a majority
 	w.heal()
 	if voters := w.leader().log.Status().Voters; len(voters) != 4 || slices.Contains(voters, leaving.life) {
 		t.Errorf("voters are %d", voters)
@@ -336,9 +336,9 @@ func TestSilentGoFirst(t *testing.T) {
 	others := w.others(leader)
 	alive, silent := others[0], others[1] // the alive one comes first in the order of IDs
 	w.stop(silent)
-	w.flow(2 * election)
-	w.must(fmt.Sprintf("leave %d", alive.life), fmt.Sprintf("leave %d", silent.life), "op 1")
-	w.flow(5 * election)
+	w.runFor(2 * election)
+	w.mustCommit(fmt.Sprintf("leave %d", alive.life), fmt.Sprintf("leave %d", silent.life), "op 1")
+	w.runFor(5 * election)
 	if voters := leader.log.Status().Voters; !slices.Equal(voters, []consensus.ID{leader.life}) {
 		t.Errorf("voters are %d", voters)
 	}
@@ -352,9 +352,9 @@ func TestLeaderLeavesLast(t *testing.T) {
 		w.lives++
 		w.add(w.lives, nil)
 	}
-	w.must("join 4", "join 5", "join 6", "leave 1", "leave 2", "leave 3")
+	w.mustCommit("join 4", "join 5", "join 6", "leave 1", "leave 2", "leave 3")
 	for range 1000 {
-		w.flow(25 * time.Millisecond)
+		w.runFor(25 * time.Millisecond)
 		if !leader.log.Leading() {
 			break
 		}
@@ -362,8 +362,8 @@ func TestLeaderLeavesLast(t *testing.T) {
 	if status := leader.log.Status(); !slices.Equal(status.Voters, ids(4, 6)) {
 		t.Errorf("when the leader goes, it leaves %+v", status)
 	}
-	w.must("op 1")
-	w.flow(5 * election)
+	w.mustCommit("op 1")
+	w.runFor(5 * election)
 	if leader := leader.log.Status().Leader; leader != 0 {
 		t.Errorf("who left still believes in leader %d", leader)
 	}
@@ -374,15 +374,15 @@ func TestRollback(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	w.forgetful = true
 	leader := w.leader()
-	w.must("op 1", "op 2")
+	w.mustCommit("op 1", "op 2")
 	follower := w.others(leader)[0]
 	old, had := maps.Clone(follower.disk), follower.durable
-	w.must("op 3")
-	w.flow(election)
+	w.mustCommit("op 3")
+	w.runFor(election)
 	w.stop(follower)
 	follower.disk, follower.durable = old, had
 	w.boot(follower)
-	w.flow(election / 2)
+	w.runFor(election / 2)
 	if w.counts["rollback"] == 0 {
 		t.Errorf("nobody noticed: %+v", follower.log.Status())
 	}
@@ -401,22 +401,22 @@ func TestRollbackToOtherEntries(t *testing.T) {
 	for _, op := range []string{"lost 1", "lost 2", "lost 3", "lost 4"} {
 		w.propose(liar, op)
 	}
-	w.flow(election / 2)
+	w.runFor(election / 2)
 	old, had := maps.Clone(liar.disk), liar.durable
 	w.stop(liar)
 	for _, n := range others {
 		w.boot(n)
 	}
 	w.leader()
-	w.must("op 1")
+	w.mustCommit("op 1")
 	w.boot(liar)
-	w.flow(5 * election)
+	w.runFor(5 * election)
 	w.stop(liar)
 	liar.disk, liar.durable = old, had
 	w.boot(liar)
-	w.flow(5 * election)
-	w.must("op 2")
-	w.flow(election)
+	w.runFor(5 * election)
+	w.mustCommit("op 2")
+	w.runFor(election)
 	if w.counts["rollback"] == 0 {
 		t.Errorf("nobody noticed: %+v", liar.log.Status())
 	}
@@ -429,7 +429,7 @@ func TestOneHop(t *testing.T) {
 	follower := w.others(leader)[0]
 	w.propose(follower, "op 1")
 	forwarded := slices.Clone(follower.unsynced[len(follower.unsynced)-1].messages)
-	w.flow(election)
+	w.runFor(election)
 	if len(forwarded) != 1 || forwarded[0].To != leader.life || len(leader.state.applied) != 1 {
 		t.Fatalf("%d messages forward a proposal; applied: %v", len(forwarded), leader.state.applied)
 	}
@@ -458,9 +458,9 @@ func TestOneHop(t *testing.T) {
 func TestBounds(t *testing.T) {
 	w := newCluster(t, 2, 8)
 	for i := range 300 {
-		w.must(fmt.Sprintf("op %d", i))
+		w.mustCommit(fmt.Sprintf("op %d", i))
 	}
-	w.flow(election)
+	w.runFor(election)
 	for _, s := range w.slots {
 		if len(s.disk) > 8+2+2 {
 			t.Errorf("node %d has %d records", s.life, len(s.disk))
@@ -482,7 +482,7 @@ func TestBounds(t *testing.T) {
 // TestRepeatedProposals: a leader appends a proposal once while it waits for its commit, and anew afterwards.
 func TestRepeatedProposals(t *testing.T) {
 	w := newCluster(t, 2, 100)
-	w.must("op 0")
+	w.mustCommit("op 0")
 	leader := w.leader()
 	follower := w.others(leader)[0]
 	before := leader.log.Status().Last
@@ -491,7 +491,7 @@ func TestRepeatedProposals(t *testing.T) {
 		w.propose(leader, "op 1")
 		w.propose(follower, "op 1")
 		w.propose(follower, "op 2")
-		w.flow(10 * time.Millisecond)
+		w.runFor(10 * time.Millisecond)
 	}
 	w.propose(leader, "op 0")
 	if grown := leader.log.Status().Last - before; grown != 3 {
@@ -504,7 +504,7 @@ func TestBytesAskForCompaction(t *testing.T) {
 	w := newCluster(t, 1, 1000)
 	leader := w.leader()
 	for i := range 5 {
-		w.must(fmt.Sprintf("op %d %s", i, bytes.Repeat([]byte("x"), 300<<10)))
+		w.mustCommit(fmt.Sprintf("op %d %s", i, bytes.Repeat([]byte("x"), 300<<10)))
 	}
 	if w.counts["compaction"] != 1 {
 		t.Errorf("%d compactions, at %+v", w.counts["compaction"], leader.log.Status())
@@ -543,7 +543,7 @@ func TestConfigErrors(t *testing.T) {
 func TestRecordErrors(t *testing.T) {
 	w := newCluster(t, 1, 100)
 	w.leader()
-	w.must("op 1", "op 2", "op 3")
+	w.mustCommit("op 1", "op 2", "op 3")
 	config := consensus.Config{
 		Self: 1, HeartbeatInterval: heartbeat, ElectionTimeout: election, Random: rand.New(rand.NewPCG(1, 1)),
 	}
@@ -577,7 +577,7 @@ func TestRecordErrors(t *testing.T) {
 func idle(t testing.TB) (*world, *consensus.Log) {
 	w := newCluster(t, 3, 100)
 	leader := w.leader()
-	w.flow(heartbeat / 2)
+	w.runFor(heartbeat / 2)
 	return w, leader.log
 }
 

@@ -56,7 +56,7 @@ func (l *Log) settle() {
 	if l.leading && l.confFloor == unknownFloor && !l.node.HasReady() {
 		l.confFloor = l.storage.last()
 	}
-	if l.leading && !l.unsteady() && !l.status.Settled && !l.settling {
+	if l.leading && !l.hasPendingChange() && !l.status.Settled && !l.settling {
 		l.settling = l.node.Propose(nil) == nil
 	}
 }
@@ -102,7 +102,7 @@ func (l *Log) nextChange(desired []ID) (pb.ConfChangeType, ID) {
 	if id := l.readyLearner(desired); id != 0 {
 		return pb.ConfChangeAddNode, id
 	}
-	if self := l.config.Self; !more && !slices.Contains(desired, self) && l.dispensable(self) {
+	if self := l.config.Self; !more && !slices.Contains(desired, self) && l.canRemove(self) {
 		return pb.ConfChangeRemoveNode, self
 	}
 	return 0, 0
@@ -124,7 +124,7 @@ func (l *Log) unwantedVoter(desired []ID) (id ID, more bool) {
 		if id == l.config.Self || slices.Contains(desired, id) {
 			continue
 		}
-		if l.Buried(id) || l.now-l.ledSince >= l.config.ElectionTimeout && l.dispensable(id) {
+		if l.Buried(id) || l.now-l.ledSince >= l.config.ElectionTimeout && l.canRemove(id) {
 			return id, true
 		}
 		more = true
@@ -142,8 +142,8 @@ func (l *Log) alive(id ID) bool {
 	return id == l.config.Self || !l.Buried(id) && l.now-spoke < l.config.ElectionTimeout
 }
 
-// dispensable tells whether the voters without one of them have a majority that is alive.
-func (l *Log) dispensable(id ID) bool {
+// canRemove tells whether the voters without one of them have a majority that is alive.
+func (l *Log) canRemove(id ID) bool {
 	rest, alive := 0, 0
 	for _, voter := range l.status.Voters {
 		if voter != id {

@@ -160,7 +160,7 @@ func readChange(data []byte) (*pb.ConfChange, bool) {
 	}
 }
 
-func appendStored(buf []byte, s stored) []byte {
+func appendStored(buf []byte, s storedSnapshot) []byte {
 	buf = codec.AppendUint(buf, s.Index)
 	buf = codec.AppendUint(buf, s.term)
 	buf = appendIDs(buf, s.members.voters)
@@ -169,8 +169,8 @@ func appendStored(buf []byte, s stored) []byte {
 	return codec.AppendBytes(buf, s.Data)
 }
 
-func readStored(r *codec.Reader) stored {
-	s := stored{Snapshot: Snapshot{Index: r.Uint()}, term: r.Uint()}
+func readStored(r *codec.Reader) storedSnapshot {
+	s := storedSnapshot{Snapshot: Snapshot{Index: r.Uint()}, term: r.Uint()}
 	s.members.voters = readIDs(r)
 	s.members.learners = readIDs(r)
 	s.settled = r.Bool()

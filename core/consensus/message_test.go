@@ -32,7 +32,7 @@ func messages(t testing.TB) []*pb.Message {
 		entry(301, 8, pb.EntryNormal, []byte("data")), entry(302, 9, pb.EntryNormal, nil), entry(303, 9, pb.EntryConfChange, change),
 	}
 	snapshot := plain(pb.MsgSnap)
-	snapshot.Snapshot = pack(stored{
+	snapshot.Snapshot = pack(storedSnapshot{
 		Snapshot: Snapshot{Index: 299, Data: []byte("state")}, term: 8,
 		members: members{voters: []ID{1, 2}, learners: []ID{3}}, settled: true,
 	})

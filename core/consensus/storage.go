@@ -14,20 +14,20 @@ import (
 // storage is what is on record, in memory: raft.Storage. Every change of it appends the records that
 // make the same change durable.
 type storage struct {
-	hard     *pb.HardState // nil: empty
-	snapshot stored
-	base     position    // of the entry before the first; zero position: the log begins with the first entry
-	entries  []*pb.Entry // consecutive, never modified
-	changed  uint64      // index of the last applied change of members; never on record
-	wanted   bool        // a follower needs a snapshot that tells of the members since
-	buried   []ID        // lives that are over for certain; ascending
+	hard           *pb.HardState // nil: empty
+	snapshot       storedSnapshot
+	base           position    // of the entry before the first; zero position: the log begins with the first entry
+	entries        []*pb.Entry // consecutive, never modified
+	changed        uint64      // index of the last applied change of members; never on record
+	snapshotWanted bool        // a follower needs a snapshot that tells of the members since
+	buried         []ID        // lives that are over for certain; ascending
 }
 
 // position of an entry.
 type position struct{ index, term uint64 }
 
-// stored is a snapshot of the application and of who takes part.
-type stored struct {
+// storedSnapshot is a snapshot of the application and of who takes part.
+type storedSnapshot struct {
 	Snapshot
 	term    uint64
 	members members
@@ -39,12 +39,12 @@ var _ raft.Storage = (*storage)(nil)
 // genesisIndex is where every log begins, in the term of the same number.
 const genesisIndex = 1
 
-// found begins the log: one snapshot that all founders have, so that no entry is needed to tell them
+// bootstrap begins the log: one snapshot that all founders have, so that no entry is needed to tell them
 // of each other.
-func (s *storage) found(founders []ID, genesis []byte) {
+func (s *storage) bootstrap(founders []ID, genesis []byte) {
 	voters := slices.Clone(founders[:min(len(founders), MaxVoters)])
 	learners := slices.Clone(founders[len(voters):])
-	s.snapshot = stored{Snapshot: Snapshot{Index: genesisIndex, Data: genesis}, term: genesisIndex, members: members{voters, learners}, settled: true}
+	s.snapshot = storedSnapshot{Snapshot: Snapshot{Index: genesisIndex, Data: genesis}, term: genesisIndex, members: members{voters, learners}, settled: true}
 	s.base = position{index: genesisIndex, term: genesisIndex}
 	s.hard = &pb.HardState{Term: new(uint64(genesisIndex)), Vote: new(uint64(0)), Commit: new(uint64(genesisIndex))}
 }
@@ -103,14 +103,14 @@ func (s *storage) lastTerm() uint64 {
 // member, so one from before the last change of members is useless: a newer one is on its way.
 func (s *storage) Snapshot() (*pb.Snapshot, error) {
 	if s.changed > s.snapshot.Index || s.snapshot.Index == 0 {
-		s.wanted = true
+		s.snapshotWanted = true
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	return pack(s.snapshot), nil
 }
 
 // pack makes the library's form of a snapshot, whose data begin with what it has no place for.
-func pack(s stored) *pb.Snapshot {
+func pack(s storedSnapshot) *pb.Snapshot {
 	data := append(codec.AppendBool(make([]byte, 0, 1+len(s.Data)), s.settled), s.Data...)
 	return &pb.Snapshot{Data: data, Metadata: &pb.SnapshotMetadata{
 		ConfState: s.members.state(), Index: new(s.Index), Term: new(s.term),
@@ -118,9 +118,9 @@ func pack(s stored) *pb.Snapshot {
 }
 
 // unpack reads what pack made.
-func unpack(snapshot *pb.Snapshot) stored {
+func unpack(snapshot *pb.Snapshot) storedSnapshot {
 	metadata, r := snapshot.GetMetadata(), codec.NewReader(snapshot.GetData())
-	return stored{
+	return storedSnapshot{
 		settled: r.Bool(), Snapshot: Snapshot{Index: metadata.GetIndex(), Data: snapshot.GetData()[1:]},
 		term: metadata.GetTerm(), members: membersOf(metadata.GetConfState()),
 	}
@@ -149,16 +149,16 @@ func (s *storage) install(snapshot *pb.Snapshot, records []Record) []Record {
 	first, last := s.base.index+1, s.last()
 	s.snapshot = unpack(snapshot)
 	s.base = position{index: s.snapshot.Index, term: s.snapshot.term}
-	s.entries, s.changed, s.wanted = nil, 0, false
+	s.entries, s.changed, s.snapshotWanted = nil, 0, false
 	return appendDeletions(append(records, s.snapshotRecord()), first, last)
 }
 
 // compact makes a state the snapshot, whose term is found here, and drops all but the last keep of the entries that it covers.
-func (s *storage) compact(snapshot stored, keep uint64, records []Record) []Record {
+func (s *storage) compact(snapshot storedSnapshot, keep uint64, records []Record) []Record {
 	applied := snapshot.Index
 	snapshot.term, _ = s.Term(applied)
 	s.snapshot = snapshot
-	s.wanted = false
+	s.snapshotWanted = false
 	first := s.base.index + 1
 	if applied > s.base.index+keep {
 		base := position{index: applied - keep}
@@ -192,8 +192,8 @@ func deathKey(id ID) []byte { return codec.AppendFixed64([]byte{recordDeath}, ui
 
 func deathRecord(id ID) Record { return Record{Key: deathKey(id), Value: []byte{recordVersion}} }
 
-// exhume forgets deaths that are of no interest any more: those who are no members will never be again.
-func (s *storage) exhume(interesting func(ID) bool, records []Record) []Record {
+// pruneBuried forgets deaths that are of no interest any more: those who are no members will never be again.
+func (s *storage) pruneBuried(interesting func(ID) bool, records []Record) []Record {
 	kept := make([]ID, 0, len(s.buried))
 	for _, id := range s.buried {
 		if interesting(id) {

@@ -56,7 +56,7 @@ func (l *Log) expire() {
 	case !l.started:
 		l.started = true
 		l.waitForLeader()
-		if voters := l.status.Voters; len(voters) == 1 && voters[0] == l.config.Self || l.first() {
+		if voters := l.status.Voters; len(voters) == 1 && voters[0] == l.config.Self || l.isFirstCandidate() {
 			l.electionDue = l.now // who else could lead, or who else is to?
 		}
 	case l.leading:
@@ -80,9 +80,9 @@ func (l *Log) votes() bool {
 	return found
 }
 
-// first tells whether this node is to lead a log that nobody has led yet, as far as it knows: one founder
+// isFirstCandidate tells whether this node is to lead a log that nobody has led yet, as far as it knows: one founder
 // stands at once, so that a new cluster need not wait for an election timeout.
-func (l *Log) first() bool {
+func (l *Log) isFirstCandidate() bool {
 	return len(l.status.Voters) > 0 && l.status.Voters[0] == l.config.Self && l.storage.last() == genesisIndex &&
 		l.status.Leader == 0 && (l.vote == 0 || l.vote == l.config.Self)
 }
@@ -91,7 +91,7 @@ func (l *Log) first() bool {
 func (l *Log) waitForLeader() {
 	timeout := l.config.ElectionTimeout
 	l.electionDue = l.now + timeout + time.Duration(l.config.Random.Uint64()%uint64(timeout))
-	if l.first() {
+	if l.isFirstCandidate() {
 		l.electionDue = l.now + l.config.HeartbeatInterval // the others may not have started yet
 	}
 }
@@ -116,7 +116,7 @@ func (l *Log) lead() {
 		l.quorumDue = l.now + l.config.ElectionTimeout
 		l.dirty = true
 		l.resendSnapshots()
-		l.vouch()
+		l.heartbeatForBuried()
 		// The library's check, made deterministic: a leader steps down that has not heard from a majority
 		// since the last one. Without it, one that can send but not receive would be obeyed for ever. The
 		// message is local; its sender is the only name under which RawNode takes it.
@@ -149,7 +149,7 @@ func (l *Log) observe() {
 	s := l.node.BasicStatus()
 	if s.RaftState != l.role || s.GetTerm() != l.status.Term {
 		l.role, l.granted = s.RaftState, nil
-		if l.role == raft.StateCandidate && l.first() { // the first founder stands again sooner than slow disks vote
+		if l.role == raft.StateCandidate && l.isFirstCandidate() { // the first founder stands again sooner than slow disks vote
 			l.electionDue = max(l.electionDue, l.now+l.config.ElectionTimeout)
 		}
 	}

@@ -124,23 +124,23 @@ type packet struct {
 
 // world runs slots by the choices of dice and holds them to what consensus promises.
 type world struct {
-	t       failer
-	dice    dice
-	genesis []byte
-	compact int
-	now     time.Duration
-	slots   []*slot
-	flying  []packet
-	cut     map[[2]int]bool // from, to
-	lives   consensus.ID    // so many there were
-	dead    []consensus.ID  // of them; their memory is gone
-	wishes  []string        // proposals that are not known to be committed
-	told    int             // proposals so far
-	history []consensus.Entry
-	known   state                   // by history
-	leaders map[uint64]consensus.ID // by term
-	digest  hash.Hash
-	counts  map[string]int
+	t         failer
+	dice      dice
+	genesis   []byte
+	compact   int
+	now       time.Duration
+	slots     []*slot
+	inFlight  []packet
+	cut       map[[2]int]bool // from, to
+	lives     consensus.ID    // so many there were
+	dead      []consensus.ID  // of them; their memory is gone
+	proposals []string        // proposals that are not known to be committed
+	told      int             // proposals so far
+	history   []consensus.Entry
+	known     state                   // by history
+	leaders   map[uint64]consensus.ID // by term
+	digest    hash.Hash
+	counts    map[string]int
 
 	forgetful bool              // disks may lose what is durable
 	lost      func(packet) bool // further packets that do not arrive; nil: none
@@ -212,11 +212,11 @@ func (w *world) act(s *slot, call func()) {
 	s.log.Tick(w.now)
 	call()
 	s.log.Ready(&s.out)
-	w.obey(s)
+	w.applyOutput(s)
 	if s.log.Reconcile(s.state.members) {
 		w.counts["change"]++
 		s.log.Ready(&s.out)
-		w.obey(s)
+		w.applyOutput(s)
 	}
 	if s.out.Compact {
 		w.counts["compaction"]++
@@ -225,8 +225,8 @@ func (w *world) act(s *slot, call func()) {
 	w.finish(s)
 }
 
-// obey applies what a node was told, once.
-func (w *world) obey(s *slot) {
+// applyOutput applies what a node was told, once.
+func (w *world) applyOutput(s *slot) {
 	w.t.Helper()
 	if i := s.out.Installed; i.Index != 0 {
 		if s.boots > 0 && len(s.state.members) > 0 {
@@ -328,7 +328,7 @@ func (w *world) sync(s *slot, count int) {
 func (w *world) release(s *slot, done step) {
 	w.t.Helper()
 	for _, m := range done.messages {
-		w.flying = append(w.flying, packet{from: s.life, to: m.To, source: s.index, payload: m.Payload})
+		w.inFlight = append(w.inFlight, packet{from: s.life, to: m.To, source: s.index, payload: m.Payload})
 	}
 	for _, e := range done.applied {
 		w.compare(s, e)
@@ -349,7 +349,7 @@ func (w *world) release(s *slot, done step) {
 func (w *world) remember(e consensus.Entry) {
 	w.history = append(w.history, e)
 	w.known.apply(e)
-	w.wishes = slices.DeleteFunc(w.wishes, func(wish string) bool { return wish == string(e.Data) })
+	w.proposals = slices.DeleteFunc(w.proposals, func(wish string) bool { return wish == string(e.Data) })
 }
 
 // deliver hands a packet over, unless its link is cut or its receiver is no more.
@@ -374,8 +374,8 @@ func (w *world) deliver(p packet) {
 	}
 }
 
-// flow lets the world run undisturbed for some time, except for what is cut or down.
-func (w *world) flow(d time.Duration) {
+// runFor lets the world run undisturbed for some time, except for what is cut or down.
+func (w *world) runFor(d time.Duration) {
 	w.t.Helper()
 	const turn = 25 * time.Millisecond
 	for end := w.now + d; w.now < end; {
@@ -386,8 +386,8 @@ func (w *world) flow(d time.Duration) {
 			}
 			w.sync(s, len(s.unsynced))
 		}
-		arriving := w.flying
-		w.flying = nil
+		arriving := w.inFlight
+		w.inFlight = nil
 		for _, p := range arriving {
 			w.deliver(p)
 		}
@@ -428,7 +428,7 @@ func (w *world) settled() (*slot, bool) {
 		slices.Sort(all)
 		slices.Sort(wanted)
 		if slices.Equal(all, wanted) && len(status.Voters) == min(len(wanted), consensus.MaxVoters) &&
-			slices.Equal(s.state.members, w.known.members) && !slices.ContainsFunc(w.wishes, aboutMembers) {
+			slices.Equal(s.state.members, w.known.members) && !slices.ContainsFunc(w.proposals, aboutMembers) {
 			return s, true
 		}
 	}
@@ -454,19 +454,19 @@ func (w *world) heal() {
 		for _, s := range w.slots {
 			w.bury(s, w.dead...)
 		}
-		for _, wish := range slices.Clone(w.wishes) {
+		for _, wish := range slices.Clone(w.proposals) {
 			for _, s := range w.slots {
 				w.propose(s, wish)
 			}
 		}
-		w.flow(500 * time.Millisecond)
+		w.runFor(500 * time.Millisecond)
 	}
 }
 
 // complete tells whether all wishes are known to all members.
 func (w *world) complete() bool {
 	w.t.Helper()
-	if _, ok := w.settled(); !ok || len(w.wishes) > 0 {
+	if _, ok := w.settled(); !ok || len(w.proposals) > 0 {
 		return false
 	}
 	for _, s := range w.slots {
@@ -485,7 +485,7 @@ func (w *world) complete() bool {
 
 func (w *world) describe() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "wishes %v, members %d\n", w.wishes, w.known.members)
+	fmt.Fprintf(&b, "wishes %v, members %d\n", w.proposals, w.known.members)
 	for _, s := range w.slots {
 		fmt.Fprintf(&b, "slot %d, node %d, boots %d", s.index, s.life, s.boots)
 		if s.log != nil {

@@ -21,11 +21,11 @@ import (
 
 // Former is the part of one founder. Make one with New.
 type Former struct {
-	self       int
-	view       []string // sorted
-	shardCount int      // as given to this node; 0: not given
-	peers      []peer   // by index in view; self included
-	hosts      []peer   // members of the store of this node that VIEW does not name
+	self        int
+	view        []string // sorted
+	shardCount  int      // as given to this node; 0: not given
+	peers       []peer   // by index in view; self included
+	outsideView []peer   // members of the store of this node that VIEW does not name
 }
 
 type peer struct {
@@ -38,7 +38,7 @@ type peer struct {
 	formed     bool          // the peer belongs to a store
 	decides    bool          // a majority of that store seems to be up, as the peer sees it
 	missing    string        // who is not up there
-	pledged    view.Founding // that the peer has told last. It names all lives: one of before has pledged nothing for the next
+	vote       view.Founding // that the peer has told last. It names all lives: one of before has pledged nothing for the next
 }
 
 // New makes the founder at self.Address, which addresses (sorted, without duplicates) contain.
@@ -53,7 +53,7 @@ func New(self view.Founder, addresses []string, shardCount int, pledged view.Fou
 			f.peers[i] = peer{founder: p, known: true, view: addresses, shardCount: pledged.ShardCount}
 		}
 	}
-	f.peers[f.self] = peer{founder: self, known: true, view: addresses, shardCount: shardCount, pledged: pledged}
+	f.peers[f.self] = peer{founder: self, known: true, view: addresses, shardCount: shardCount, vote: pledged}
 	return f
 }
 
@@ -95,11 +95,11 @@ func (f *Former) Welcomed(life view.LifeID, w *wire.Welcome) bool {
 // Met takes the word of a member of the store that this node belonged to, whom VIEW does not name: nothing is founded then.
 func (f *Former) Met(w *wire.Welcome) {
 	host := peer{founder: view.Founder{Address: w.Address}, formed: true, decides: w.Decides, missing: w.Missing}
-	if i := slices.IndexFunc(f.hosts, func(p peer) bool { return p.founder.Address == w.Address }); i >= 0 {
-		f.hosts[i] = host
+	if i := slices.IndexFunc(f.outsideView, func(p peer) bool { return p.founder.Address == w.Address }); i >= 0 {
+		f.outsideView[i] = host
 		return
 	}
-	f.hosts = append(f.hosts, host)
+	f.outsideView = append(f.outsideView, host)
 }
 
 // AddressOf is the address that a life has given as its own, "" for one that has not answered.
@@ -116,7 +116,7 @@ func (f *Former) AddressOf(life view.LifeID) string {
 func (f *Former) Pledged(life view.LifeID, founding view.Founding) {
 	for i := range f.peers {
 		if p := &f.peers[i]; p.known && p.founder.Life == life {
-			p.pledged = founding
+			p.vote = founding
 		}
 	}
 }
@@ -134,23 +134,23 @@ func (f *Former) Pledge() (founding view.Founding, fresh, replaced, ok bool) {
 	}
 	slices.SortFunc(founding.Founders, func(a, b view.Founder) int { return strings.Compare(a.Address, b.Address) })
 	own := &f.peers[f.self]
-	replaced = len(own.pledged.Founders) > 0
-	fresh = !own.pledged.Equal(founding)
-	own.pledged = founding
+	replaced = len(own.vote.Founders) > 0
+	fresh = !own.vote.Equal(founding)
+	own.vote = founding
 	return founding, fresh, fresh && replaced, true
 }
 
 // Founding returns what this node has pledged last, the zero value if nothing.
-func (f *Former) Founding() view.Founding { return f.peers[f.self].pledged }
+func (f *Former) Founding() view.Founding { return f.peers[f.self].vote }
 
 // Formed returns the founding when every founder has pledged what this one pledges.
 func (f *Former) Formed() (founding view.Founding, ok bool) {
-	founding = f.peers[f.self].pledged
+	founding = f.peers[f.self].vote
 	if len(founding.Founders) == 0 {
 		return view.Founding{}, false
 	}
 	for i := range f.peers {
-		if !f.peers[i].pledged.Equal(founding) {
+		if !f.peers[i].vote.Equal(founding) {
 			return view.Founding{}, false
 		}
 	}
@@ -170,12 +170,12 @@ func (f *Former) count() int {
 // "" if no peer does. A peer that sees a majority is believed rather than others, then one that knows who is missing.
 func (f *Former) Joining() string {
 	text, named := "", false
-	for i := range len(f.peers) + len(f.hosts) {
+	for i := range len(f.peers) + len(f.outsideView) {
 		p, address := (*peer)(nil), ""
 		if i < len(f.peers) {
 			p, address = &f.peers[i], f.view[i]
 		} else {
-			p = &f.hosts[i-len(f.peers)]
+			p = &f.outsideView[i-len(f.peers)]
 			address = p.founder.Address
 		}
 		if !p.formed {
@@ -230,7 +230,7 @@ func (f *Former) Waiting() string {
 // waitsFor lists the peers that have not pledged what this node does.
 func (f *Former) waitsFor() (missing []string) {
 	for i := range f.peers {
-		if !f.peers[i].pledged.Equal(f.peers[f.self].pledged) {
+		if !f.peers[i].vote.Equal(f.peers[f.self].vote) {
 			missing = append(missing, f.view[i])
 		}
 	}

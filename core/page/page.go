@@ -54,7 +54,7 @@ type Page struct {
 	tokens        string         // that parts are asked for with
 	seen          causal.Context // by who reads the page
 	entries       []wire.Entry
-	places        map[string]int // in entries, by key; of changes
+	indexes       map[string]int // in entries, by key; of changes
 	size          int            // of the keys and values that were put on the page
 	up            []byte         // all keys up to this one are on this page, or before it
 	more          bool           // there may be keys behind it
@@ -76,7 +76,7 @@ func New(c *view.Configuration, q Query, tokens string) *Page {
 	}
 	for i := range c.Shards {
 		s := Source{Shard: c.Shards[i].ID, slots: &c.Shards[i].Slots, part: wire.Part{Up: q.After}}
-		if s.idle = !s.isAsked(&q); s.idle {
+		if s.idle = !s.hasQueriedKeys(&q); s.idle {
 			s.part.Last, s.hasVector = true, true
 		}
 		p.Sources = append(p.Sources, s)
@@ -88,8 +88,8 @@ func New(c *view.Configuration, q Query, tokens string) *Page {
 	return p
 }
 
-// isAsked tells whether some of the keys are in the shard.
-func (s *Source) isAsked(q *Query) bool {
+// hasQueriedKeys tells whether some of the keys are in the shard.
+func (s *Source) hasQueriedKeys(q *Query) bool {
 	for _, key := range q.Keys {
 		if s.slots.Has(shard.SlotOf(key)) {
 			return true
@@ -117,7 +117,7 @@ func (p *Page) Question(s *Source) wire.Listing {
 		s.lookups = slices.Compact(s.lookups)
 		return wire.Listing{Epoch: question.Epoch, Keys: s.lookups, Since: &wire.Since{}, Decisions: true}
 	}
-	if s.asks {
+	if s.pollsChanges {
 		question.After, question.Since = s.after, p.since(s)
 		return question
 	}
@@ -156,7 +156,7 @@ func (p *Page) Proceed(late bool) (waits bool) {
 			s.part.Last = true
 		}
 	}
-	return p.close(late)
+	return p.resolve(late)
 }
 
 // full tells whether the page has as many keys as it may.

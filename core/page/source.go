@@ -20,9 +20,9 @@ type Source struct {
 	has   bool      // there is a next entry; else a part has to come before anything is known
 	entry wire.Entry
 
-	asks    bool // for what has changed
-	after   string
-	changed []wire.Entry
+	pollsChanges bool // for what has changed
+	after        string
+	changed      []wire.Entry
 
 	begun     bool          // something has come
 	hasVector bool          // it tells what its parts are of; earlier releases do not
@@ -39,7 +39,7 @@ type Source struct {
 }
 
 // Lacks tells whether another part of the shard has to come before the page goes on.
-func (s *Source) Lacks() bool { return s.asks || !s.has && !s.part.Last }
+func (s *Source) Lacks() bool { return s.pollsChanges || !s.has && !s.part.Last }
 
 // Take adds the next part of the shard, which it aliases, with what the answer says that the part is of: see core.Response. The error is
 // codec.ErrMalformed.
@@ -59,7 +59,7 @@ func (s *Source) Take(part, have []byte, now hlc.Time) error {
 		s.takeDecisions(&p)
 		return nil
 	}
-	if s.asks {
+	if s.pollsChanges {
 		before := len(s.changed)
 		s.takeChanges(&p, of, now)
 		return s.takePending(&p, s.changed[before:])
@@ -83,5 +83,5 @@ func (s *Source) takeChanges(p *wire.Part, of causal.Vector, now hlc.Time) {
 	for e, ok := p.Next(); ok; e, ok = p.Next() {
 		s.changed = append(s.changed, e)
 	}
-	s.after, s.asks, s.skipped = p.Up, !p.Last, false
+	s.after, s.pollsChanges, s.skipped = p.Up, !p.Last, false
 }

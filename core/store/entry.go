@@ -12,13 +12,13 @@ import (
 type entry struct {
 	// data is the current version in one allocation: key, dot, time to live, notes, context and value. Another version gets
 	// new memory, as contexts and values that were handed out point into the old one.
-	data     []byte
-	expiry   *expiry // nil: the key does not expire
-	position uint64  // log position that made it durable; 0: the floor
-	index    int32   // in order; -1: its tombstone was dropped
-	deleted  bool    // the version is a tombstone
-	listed   bool    // in the shelf's deleted
-	noted    bool    // the version has notes
+	data        []byte
+	expiry      *expiry // nil: the key does not expire
+	position    uint64  // log position that made it durable; 0: the floor
+	index       int32   // in order; -1: its tombstone was dropped
+	deleted     bool    // the version is a tombstone
+	listed      bool    // in the shelf's deleted
+	hasMetadata bool    // the version has notes
 }
 
 // set has the entry hold a copy of a version.
@@ -29,7 +29,7 @@ func (e *entry) set(v *Version, position uint64) {
 	behind = codec.AppendUint(behind, v.Dot.Seq)
 	behind = codec.AppendUint(behind, uint64(v.TTL))
 	behind = codec.AppendUint(behind, uint64(len(v.Context)))
-	if e.noted = len(v.Notes) > 0; e.noted {
+	if e.hasMetadata = len(v.Notes) > 0; e.hasMetadata {
 		behind = codec.AppendUint(behind, uint64(len(v.Notes)))
 	}
 
@@ -70,7 +70,7 @@ func (e *entry) read(v *Version) {
 	ttl, at := e.number(at)
 	length, at = e.number(at)
 	v.Dot, v.Deleted, v.TTL = causal.Dot{Replica: causal.ReplicaID(replica), Seq: seq}, e.deleted, uint32(ttl)
-	if v.Notes = nil; e.noted {
+	if v.Notes = nil; e.hasMetadata {
 		notes, from := e.number(at)
 		at = from + int(notes)
 		v.Notes = e.data[from:at:at]

@@ -11,9 +11,9 @@ func TestGrowthIsBounded(t *testing.T) {
 	s := New()
 	s.SetLimits(Limits{Growth: 8})
 	for seq := range uint64(100) {
-		s.note(causal.Dot{Replica: 1, Seq: seq + 1})
+		s.markGrowth(causal.Dot{Replica: 1, Seq: seq + 1})
 	}
-	if len(s.covers) > 8 {
-		t.Errorf("it remembers %d steps", len(s.covers))
+	if len(s.growth) > 8 {
+		t.Errorf("it remembers %d steps", len(s.growth))
 	}
 }

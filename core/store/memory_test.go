@@ -67,7 +67,7 @@ func TestBytesPerKey(t *testing.T) {
 	part, _, _ := s.Part(0, &store.Request{Slots: all}, math.MaxInt)
 	c.Add(part)
 	s = full()
-	s.Install(c, nobody, true, 1, nil)
+	s.Install(c, noneRetired, true, 1, nil)
 	check("copied")
 	for after, last := "", false; !last; {
 		after, last = s.List(&all, "", after, func(*store.Version, uint64) bool { return true })
@@ -151,7 +151,7 @@ func TestNumbersOfACopyIgnoreCapacity(t *testing.T) {
 	for seq := range uint64(again) {
 		c.Add([]store.Version{*write(1, seq+1, "x", 1, false)})
 	}
-	s.Install(c, nobody, true, 1, nil)
+	s.Install(c, noneRetired, true, 1, nil)
 	if got := s.Arrived() - before; got != again {
 		t.Errorf("%d numbers are used, want %d", got, again)
 	}

@@ -65,7 +65,7 @@ func BenchmarkManyKeys(b *testing.B) {
 				}
 				c.Add(part)
 			}
-			full().Install(c, nobody, true, 1, func(*store.Version) {})
+			full().Install(c, noneRetired, true, 1, func(*store.Version) {})
 		}
 	})
 	b.Run("look one up", func(b *testing.B) {

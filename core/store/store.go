@@ -14,28 +14,28 @@ import (
 // covers at its key's slot, the store holds that write or a later one of the same key. Make one with
 // New.
 type Store struct {
-	shelves shelves // slots come and go whole, whatever is in them
-	keys    int     // in all shelves
-	live    int     // of them, those that exist
-	have    causal.Coverage
-	next    uint64     // number of the next arrival; numbers start at 1
-	covers  []coverage // what arrives since when, oldest first; bounded by Limits.Growth
-	limits  Limits
+	tables slotTables // slots come and go whole, whatever is in them
+	keys   int        // in all shelves
+	live   int        // of them, those that exist
+	have   causal.Coverage
+	next   uint64       // number of the next arrival; numbers start at 1
+	growth []growthMark // what arrives since when, oldest first; bounded by Limits.Growth
+	limits Limits
 
 	watermark watermark
 	due       hlc.Time // before which no key expires; zero: none ever does
 
-	expected int // keys in a slot, while the store is restored; 0: unknown
-	listing  listing
-	lapses   lapses
-	traces   Traces
-	turns    uint64
+	expected      int // keys in a slot, while the store is restored; 0: unknown
+	listing       listing
+	expiryLog     expiryLog
+	traces        Traces
+	intentChanges uint64
 }
 
-// coverage says that the writes of a dot's replica up to its number, beyond the coverage before, are
+// growthMark says that the writes of a dot's replica up to its number, beyond the coverage before, are
 // found at arrivals from number on. Each current version of a replica that Have may name is named by
 // one that is no younger, whether Have covers it or not.
-type coverage struct {
+type growthMark struct {
 	dot    causal.Dot
 	number uint64
 }
@@ -77,7 +77,7 @@ func (s *Store) Hold(slots *shard.Set) { s.have = s.have.Hold(slots) }
 // Forget stops to name replicas in Have: whoever holds a slot covers all that they ever wrote there.
 func (s *Store) Forget(gone func(causal.ReplicaID) bool) {
 	s.have = s.have.Forget(gone)
-	s.covers = slices.DeleteFunc(s.covers, func(c coverage) bool { return gone(c.dot.Replica) })
+	s.growth = slices.DeleteFunc(s.growth, func(c growthMark) bool { return gone(c.dot.Replica) })
 }
 
 // Drop gives slots up. It calls dropped, if that is not nil, for each key that goes with them; otherwise it
@@ -85,12 +85,12 @@ func (s *Store) Forget(gone func(causal.ReplicaID) bool) {
 func (s *Store) Drop(slots *shard.Set, dropped func(key string)) {
 	s.have = s.have.Drop(slots)
 	var u unpacker
-	for slot, shelf := range s.shelves.all {
+	for slot, st := range s.tables.all {
 		if !slots.Has(slot) {
 			continue
 		}
 		if dropped != nil {
-			for e := range shelf.all {
+			for e := range st.all {
 				dropped(u.key(e))
 			}
 		}
@@ -99,8 +99,8 @@ func (s *Store) Drop(slots *shard.Set, dropped func(key string)) {
 }
 
 // put replaces a shelf; nil: by none.
-func (s *Store) put(slot shard.Slot, with *shelf) {
-	if old := s.shelves.at(slot); old != nil {
+func (s *Store) put(slot shard.Slot, with *slotTable) {
+	if old := s.tables.at(slot); old != nil {
 		s.keys -= old.entries.count
 		s.live -= old.live
 	}
@@ -109,15 +109,15 @@ func (s *Store) put(slot shard.Slot, with *shelf) {
 		s.live += with.live
 		s.awaitExpiry(with.expiring.due())
 	}
-	s.shelves.put(slot, with)
+	s.tables.put(slot, with)
 }
 
 // Live is the number of keys that exist: tombstones and hidden keys do not count.
 func (s *Store) Live() uint64 {
 	live := s.live
 	if s.traces != 0 {
-		for _, shelf := range s.shelves.all {
-			live -= shelf.hidden.live
+		for _, st := range s.tables.all {
+			live -= st.system.live
 		}
 	}
 	return uint64(live)
@@ -125,9 +125,9 @@ func (s *Store) Live() uint64 {
 
 // LiveIn is the number of keys that exist in some slots.
 func (s *Store) LiveIn(slots *shard.Set) (n uint64) {
-	for slot, shelf := range s.shelves.all {
+	for slot, st := range s.tables.all {
 		if slots.Has(slot) {
-			n += uint64(shelf.live - shelf.hidden.live)
+			n += uint64(st.live - st.system.live)
 		}
 	}
 	return n
@@ -151,9 +151,9 @@ func (s *Store) Restore(r *codec.Reader, position uint64) {
 func (s *Store) Restored(have causal.Coverage) {
 	s.have, s.expected = have, 0
 	var newest causal.Vector
-	for _, shelf := range s.shelves.all {
-		for e := range shelf.all {
-			if v := e.version(); e.noted {
+	for _, st := range s.tables.all {
+		for e := range st.all {
+			if v := e.version(); e.hasMetadata {
 				newest = newest.RaiseAll(v.Writes(nil))
 			} else {
 				newest = newest.Raise(v.Dot)
@@ -161,7 +161,7 @@ func (s *Store) Restored(have causal.Coverage) {
 		}
 	}
 	for _, dot := range newest {
-		s.covers = append(s.covers, coverage{dot: dot, number: 1})
+		s.growth = append(s.growth, growthMark{dot: dot, number: 1})
 	}
 }
 
@@ -171,22 +171,22 @@ func (s *Store) Lookup(key string) (*Version, uint64) { return s.LookupInto(key,
 
 // LookupInto is Lookup with memory of the caller: the version that it returns is v, or nil.
 func (s *Store) LookupInto(key string, v *Version) (*Version, uint64) {
-	e, shelf := s.find(key)
+	e, st := s.find(key)
 	if e == nil {
 		return nil, 0
 	}
 	v.Key = key
 	e.read(v)
-	return v, shelf.durableAt(e)
+	return v, st.durableAt(e)
 }
 
 // find returns the entry of a key and its shelf; no entry if there is none.
-func (s *Store) find(key string) (*entry, *shelf) {
-	shelf := s.shelves.at(shard.SlotOf(key))
-	if shelf == nil {
+func (s *Store) find(key string) (*entry, *slotTable) {
+	st := s.tables.at(shard.SlotOf(key))
+	if st == nil {
 		return nil, nil
 	}
-	return shelf.entries.get(key), shelf
+	return st.entries.get(key), st
 }
 
 // Result says what became of an offered version.
@@ -205,22 +205,22 @@ const (
 // have covers now. It tells whether have changed.
 func (s *Store) Cover(slots *shard.Set, from uint64, dot causal.Dot) (changed bool) {
 	if s.have, changed = s.have.Raise(slots, from, dot); changed {
-		s.note(dot)
+		s.markGrowth(dot)
 	}
 	return changed
 }
 
-// note remembers that versions up to dot, of its replica, arrive from now on.
-func (s *Store) note(dot causal.Dot) {
-	if len(s.covers) >= s.limits.Growth {
+// markGrowth remembers that versions up to dot, of its replica, arrive from now on.
+func (s *Store) markGrowth(dot causal.Dot) {
+	if len(s.growth) >= s.limits.Growth {
 		s.thin()
 	}
-	s.covers = append(s.covers, coverage{dot: dot, number: s.next})
+	s.growth = append(s.growth, growthMark{dot: dot, number: s.next})
 }
 
 // thin joins what the older half remembers, two of a replica to one.
 func (s *Store) thin() {
-	old := s.covers[:len(s.covers)/2]
+	old := s.growth[:len(s.growth)/2]
 	kept := old[:0]
 	single := make(map[causal.ReplicaID]int) // places in kept
 	for _, c := range old {
@@ -232,29 +232,29 @@ func (s *Store) thin() {
 		single[c.dot.Replica] = len(kept)
 		kept = append(kept, c)
 	}
-	s.covers = slices.Delete(s.covers, len(kept), len(old))
+	s.growth = slices.Delete(s.growth, len(kept), len(old))
 }
 
 // Offer lets a version compete for its key. Whoever wins arrives anew, even a version that was
 // there before: have may have come to cover it, or one that it beats, just now, and a copy for
 // somebody who lacks that begins no earlier. The store keeps a copy of the version.
 func (s *Store) Offer(v *Version, position uint64) Result {
-	shelf := s.shelves.need(shard.SlotOf(v.Key))
-	if shelf.order == nil && s.expected > 0 {
-		shelf.expect(s.expected)
+	st := s.tables.getOrCreate(shard.SlotOf(v.Key))
+	if st.order == nil && s.expected > 0 {
+		st.reserve(s.expected)
 	}
-	keys, live := shelf.entries.count, shelf.live
-	result := shelf.offer(v, position, s.next, s.watermark)
+	keys, live := st.entries.count, st.live
+	result := st.offer(v, position, s.next, s.watermark)
 	s.next++
-	s.keys += shelf.entries.count - keys
-	s.live += shelf.live - live
+	s.keys += st.entries.count - keys
+	s.live += st.live - live
 	if v.IsNoted() {
-		s.meet(tracesOf(v))
+		s.addTraces(tracesOf(v))
 	}
 	if v.TTL != 0 {
 		s.awaitExpiry(v.Expires())
 		if v.Deleted && result == Stored { // it has expired elsewhere
-			s.lapses.add(v, s.limits.Lapses)
+			s.expiryLog.add(v, s.limits.Lapses)
 		}
 	}
 	return result
@@ -264,8 +264,8 @@ func (s *Store) Offer(v *Version, position uint64) Result {
 // arrival.
 func (s *Store) Versions(yield func(*Version) bool) {
 	var u unpacker
-	for _, shelf := range s.shelves.all {
-		for e := range shelf.all {
+	for _, st := range s.tables.all {
+		for e := range st.all {
 			if !yield(u.version(e)) {
 				return
 			}

@@ -38,7 +38,7 @@ func full() *store.Store {
 	return s
 }
 
-func nobody(causal.ReplicaID) bool { return false }
+func noneRetired(causal.ReplicaID) bool { return false }
 
 func copyOf(to causal.Coverage, versions ...store.Version) *store.Copy {
 	c := store.NewCopy(to)
@@ -122,7 +122,7 @@ func TestLongHistory(t *testing.T) {
 		apply(s, write(1, seq+1, key, hlc.Time(seq+1), false), seq+1)
 	}
 	for _, behind := range []uint64{0, 1, 7, keys, 1000, 3000, writes} {
-		request := store.Request{Slots: shard.All(), Have: causal.Vector{}.Raise(causal.Dot{Replica: 1, Seq: writes - behind}), Gone: nobody}
+		request := store.Request{Slots: shard.All(), Have: causal.Vector{}.Raise(causal.Dot{Replica: 1, Seq: writes - behind}), Gone: noneRetired}
 		versions, _, last := s.Part(0, &request, 1<<30)
 		want := min(behind, keys)
 		if behind == writes {
@@ -134,7 +134,7 @@ func TestLongHistory(t *testing.T) {
 	}
 	// Whoever is close is answered without a look at everything: looking costs something, too.
 	for behind := range uint64(300) {
-		request := store.Request{Slots: shard.All(), Have: causal.Vector{{Replica: 1, Seq: writes - behind}}, Gone: nobody}
+		request := store.Request{Slots: shard.All(), Have: causal.Vector{{Replica: 1, Seq: writes - behind}}, Gone: noneRetired}
 		if _, _, last := s.Part(0, &request, 1+int(behind)*100); !last {
 			t.Errorf("%d writes behind: more was looked at", behind)
 		}
@@ -206,7 +206,7 @@ func TestInstallAfterDrop(t *testing.T) {
 	slots := setOf(shard.SlotOf("y"))
 	s.Drop(&slots, func(key string) { t.Errorf("dropped %s", key) })
 	to := causal.Coverage{{Slots: shard.All(), Vector: causal.Vector{{Replica: 1, Seq: 2}}}}
-	n := s.Install(copyOf(to, *kept, *lost), nobody, false, 1, func(v *store.Version) {
+	n := s.Install(copyOf(to, *kept, *lost), noneRetired, false, 1, func(v *store.Version) {
 		if v.Key != "x" {
 			t.Errorf("stored %s", v.Key)
 		}
@@ -226,7 +226,7 @@ func TestPositionsOfACopy(t *testing.T) {
 	to := causal.Coverage{{Slots: shard.All(), Vector: causal.Vector{{Replica: 2, Seq: 4}}}}
 	var recorded []string
 	n := s.Install(copyOf(to, *write(2, 1, keys[0], 8, false), *write(2, 2, "y", 7, false), *write(2, 3, keys[1], 8, false), *write(2, 4, keys[2], 9, true)),
-		nobody, true, 7, func(v *store.Version) { recorded = append(recorded, v.Key) })
+		noneRetired, true, 7, func(v *store.Version) { recorded = append(recorded, v.Key) })
 	if want := sorted([]string{"y", keys[1], keys[2]}); !n.Skipped || !slices.Equal(sorted(recorded), want) {
 		t.Errorf("%+v, %v on record, want %v", n, recorded, want)
 	}
@@ -258,7 +258,7 @@ func TestPartsThatBringLittle(t *testing.T) {
 		s.Offer(write(1, seq+1, fmt.Sprint(seq), hlc.Time(seq+1), false), 1)
 	}
 	s.Restored(causal.Coverage{{Slots: shard.All(), Vector: causal.Vector{{Replica: 1, Seq: keys}}}}) // nothing is known of the order of growth
-	request := store.Request{Slots: shard.All(), Have: causal.Vector{{Replica: 1, Seq: keys - 1}}, Gone: nobody}
+	request := store.Request{Slots: shard.All(), Have: causal.Vector{{Replica: 1, Seq: keys - 1}}, Gone: noneRetired}
 	parts, brought, cursor := 0, 0, uint64(0)
 	for last := false; !last; parts++ {
 		var versions []store.Version

@@ -45,7 +45,7 @@ const (
 	flagExpires // a time to live follows; earlier releases refuse this
 	flagsEnd
 
-	flagNoted = flagsEnd // of a version only: notes follow, perhaps none; releases before 0.4.0 refuse this
+	flagMetadata = flagsEnd // of a version only: notes follow, perhaps none; releases before 0.4.0 refuse this
 )
 
 // IsNoted tells whether the version is beyond releases before 0.4.0: it has notes, or a hidden key.
@@ -77,7 +77,7 @@ func AppendVersion(buf []byte, v *Version) []byte {
 	buf = causal.AppendPacked(buf, v.Context)
 	flags := len(buf)
 	if buf = AppendLifetime(buf, v.Deleted, v.TTL); v.IsNoted() {
-		buf[flags] |= flagNoted
+		buf[flags] |= flagMetadata
 		buf = codec.AppendBytes(buf, v.Notes)
 	}
 	if !v.Deleted {
@@ -127,8 +127,8 @@ func borrowVersion(r *codec.Reader) Version {
 		Context: causal.BorrowPacked(r),
 	}
 	flags := r.Byte()
-	v.Deleted, v.TTL = readLifetime(r, flags&^flagNoted)
-	if flags&flagNoted != 0 {
+	v.Deleted, v.TTL = readLifetime(r, flags&^flagMetadata)
+	if flags&flagMetadata != 0 {
 		if notes := r.Bytes(); len(notes) > 0 {
 			v.Notes = notes
 			checkNotes(&v, r)

@@ -7,9 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// change is a configuration in the making: a copy of the last one, which an entry of the log, and
+// pendingConfig is a configuration in the making: a copy of the last one, which an entry of the log, and
 // then everything that follows from it, is applied to.
-type change struct {
+type pendingConfig struct {
 	Configuration // nothing that derive makes is up to date
 
 	index      uint64 // of the entry
@@ -31,7 +31,7 @@ func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
 	if index <= c.Index {
 		return c, Outcome{}
 	}
-	draft := &change{Configuration: *c, index: index, next: c.Epoch + 1}
+	draft := &pendingConfig{Configuration: *c, index: index, next: c.Epoch + 1}
 	draft.Members = slices.Clone(c.Members)
 	draft.Assignments = slices.Clone(c.Assignments)
 	draft.Reports = slices.Clone(c.Reports)
@@ -57,11 +57,11 @@ func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
 	return &draft.Configuration, outcome
 }
 
-// restructure marks the change as one that starts an epoch.
-func (c *change) restructure() { c.changed, c.structural = true, true }
+// startEpoch marks the change as one that starts an epoch.
+func (c *pendingConfig) startEpoch() { c.changed, c.structural = true, true }
 
 // apply does an operation once, however often it is proposed.
-func (e Request) apply(c *change) Outcome {
+func (e Request) apply(c *pendingConfig) Outcome {
 	i := c.MemberOf(e.By)
 	if i < 0 || e.Number < c.Members[i].LastRequest || e.Number == 0 {
 		return Outcome{}
@@ -75,7 +75,7 @@ func (e Request) apply(c *change) Outcome {
 	return e.Operation.request(c)
 }
 
-func (o Invite) request(c *change) Outcome {
+func (o Invite) request(c *pendingConfig) Outcome {
 	if c.MemberAt(o.Address) >= 0 {
 		return Outcome{Result: Exists}
 	}
@@ -83,13 +83,13 @@ func (o Invite) request(c *change) Outcome {
 	return Outcome{Result: Done}
 }
 
-func (c *change) join(m Member) {
-	at, _ := c.placeOf(m.Address)
+func (c *pendingConfig) join(m Member) {
+	at, _ := c.searchMember(m.Address)
 	c.Members = slices.Insert(c.Members, at, m)
-	c.restructure()
+	c.startEpoch()
 }
 
-func (o Remove) request(c *change) Outcome {
+func (o Remove) request(c *pendingConfig) Outcome {
 	i := c.MemberAt(o.Address)
 	if i < 0 {
 		return Outcome{Result: NotFound}
@@ -114,7 +114,7 @@ func (o Remove) request(c *change) Outcome {
 				c.close(a)
 			}
 		}
-		c.restructure()
+		c.startEpoch()
 	}
 	return Outcome{Result: Done}
 }
@@ -122,7 +122,7 @@ func (o Remove) request(c *change) Outcome {
 // holdsAlone tells whether a shard would be left without a member, or without one that serves and is
 // none of those that are down, if a life ended: that is refused even if that one is down itself. Data that
 // cannot be reached is not lost yet; it is when the node returns without its memory.
-func (c *change) holdsAlone(life LifeID, down []LifeID) bool {
+func (c *pendingConfig) holdsAlone(life LifeID, down []LifeID) bool {
 	own := c.current(life)
 	if own == nil {
 		return false
@@ -140,11 +140,11 @@ func (c *change) holdsAlone(life LifeID, down []LifeID) bool {
 }
 
 // assigned tells whether a life has assignments that have not retired.
-func (c *change) assigned(life LifeID) bool {
+func (c *pendingConfig) assigned(life LifeID) bool {
 	return slices.ContainsFunc(c.Assignments, func(a Assignment) bool { return a.Life == life })
 }
 
-func (o AddMember) request(c *change) Outcome {
+func (o AddMember) request(c *pendingConfig) Outcome {
 	i := c.MemberAt(o.Address)
 	switch {
 	case o.Shard == 0 || int(o.Shard) > c.Layout.Count():
@@ -171,24 +171,24 @@ func (o AddMember) request(c *change) Outcome {
 }
 
 // assign gives a life a shard of a layout, under a fresh replica id.
-func (c *change) assign(life LifeID, id shard.ID, layout *shard.Layout) causal.ReplicaID {
+func (c *pendingConfig) assign(life LifeID, id shard.ID, layout *shard.Layout) causal.ReplicaID {
 	a := Assignment{
 		Replica: c.NextReplica, Life: life, Shard: id, Slots: layout.SlotsOf(id),
 		Born: c.next, Since: c.next, Target: layout != c.Layout,
 	}
 	c.NextReplica++
 	c.Assignments = append(c.Assignments, a)
-	c.restructure()
+	c.startEpoch()
 	return a.Replica
 }
 
 // close ends an assignment: nothing more is written under its replica id. One that never served wrote
 // nothing. The last write of any other is known when its life tells, or when it is dead.
-func (c *change) close(a *Assignment) {
+func (c *pendingConfig) close(a *Assignment) {
 	if a.Stage == Closed {
 		return
 	}
 	a.Fixed = a.Stage != Serving
 	a.Stage, a.Target, a.Round = Closed, false, c.next
-	c.restructure()
+	c.startEpoch()
 }

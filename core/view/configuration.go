@@ -146,15 +146,15 @@ func (c *Configuration) Settled() bool { return c.settled }
 
 // MemberAt is the index of the member with an address, -1 if there is none.
 func (c *Configuration) MemberAt(address string) int {
-	i, ok := c.placeOf(address)
+	i, ok := c.searchMember(address)
 	if !ok {
 		return -1
 	}
 	return i
 }
 
-// placeOf is where the member with an address stands, or would stand.
-func (c *Configuration) placeOf(address string) (at int, ok bool) {
+// searchMember is where the member with an address stands, or would stand.
+func (c *Configuration) searchMember(address string) (at int, ok bool) {
 	return sort.Find(len(c.Members), func(i int) int { return strings.Compare(address, c.Members[i].Address) })
 }
 

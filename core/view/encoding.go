@@ -71,7 +71,7 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	copy(c.Secret[:], r.Raw(len(c.Secret)))
 	c.Epoch = r.Uint()
 	n := r.Count(1)
-	for c.Members = room[Member](n); n > 0 && r.Err() == nil; n-- {
+	for c.Members = makeBounded[Member](n); n > 0 && r.Err() == nil; n-- {
 		c.Members = append(c.Members, readMember(r))
 	}
 	for n := r.Count(8); n > 0; n-- {
@@ -86,7 +86,7 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	}
 	c.Reshard = readReshard(r)
 	n = r.Count(1)
-	for c.Assignments = room[Assignment](n); n > 0 && r.Err() == nil; n-- {
+	for c.Assignments = makeBounded[Assignment](n); n > 0 && r.Err() == nil; n-- {
 		c.Assignments = append(c.Assignments, readAssignment(r))
 	}
 	for n := r.Count(2); n > 0; n-- {
@@ -94,7 +94,7 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	}
 	c.NextReplica = readReplica(r)
 	n = r.Count(8)
-	for c.Reports = room[Reported](n); n > 0 && r.Err() == nil; n-- {
+	for c.Reports = makeBounded[Reported](n); n > 0 && r.Err() == nil; n-- {
 		c.Reports = append(c.Reports, Reported{Life: LifeID(r.Fixed64()), Epoch: r.Uint(), Have: causal.ReadCoverage(r)})
 	}
 	c.Rounds = r.Uint()
@@ -109,8 +109,8 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	return c
 }
 
-// room makes some for n elements that are about to be read: a hostile number must not make much of a few bytes.
-func room[T any](n int) []T { return make([]T, 0, min(n, 32)) }
+// makeBounded makes some for n elements that are about to be read: a hostile number must not make much of a few bytes.
+func makeBounded[T any](n int) []T { return make([]T, 0, min(n, 32)) }
 
 // consistent tells whether everything is in its order and refers to what exists, which Apply relies
 // on.

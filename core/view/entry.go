@@ -11,14 +11,14 @@ import (
 type Entry interface {
 	kind() byte
 	append(buf []byte) []byte
-	apply(c *change) Outcome
+	apply(c *pendingConfig) Outcome
 }
 
 // Operation is what a Request asks for: Invite, Remove, AddMember, Reshard or Abort.
 type Operation interface {
 	kind() byte
 	append(buf []byte) []byte
-	request(c *change) Outcome
+	request(c *pendingConfig) Outcome
 }
 
 // Request is an operation that a member wants for a client. It may be proposed again and again: it is

@@ -22,7 +22,7 @@ func (c *Configuration) WaitsFor(leaver LifeID) (lives []LifeID) {
 		}
 		switch {
 		case a.ready() && !c.inherits(a, c.have(a.Life)),
-			a.Stage == Closed && (!a.Fixed || c.leaverSilent(a)),
+			a.Stage == Closed && (!a.Fixed || c.unreportedSinceClose(a)),
 			c.owesRound(a):
 			lives = append(lives, a.Life)
 		}
@@ -34,7 +34,7 @@ func (c *Configuration) WaitsFor(leaver LifeID) (lives []LifeID) {
 func (c *Configuration) owesRound(a *Assignment) bool {
 	r := c.reported(a.Life)
 	return slices.ContainsFunc(c.Assignments, func(dead Assignment) bool {
-		return dead.Dead && !dead.Fixed && a.holds(&dead) && (r == nil || r.Epoch < dead.Round)
+		return dead.Dead && !dead.Fixed && a.isPolledFor(&dead) && (r == nil || r.Epoch < dead.Round)
 	})
 }
 
@@ -46,7 +46,7 @@ func (c *Configuration) Redundant(leaver LifeID, absent []LifeID) bool {
 	}
 	leaverReport := c.reported(leaver)
 	for _, left := range c.AssignmentsOf(leaver) {
-		if left.Stage != Closed || !left.Fixed || c.leaverSilent(left) {
+		if left.Stage != Closed || !left.Fixed || c.unreportedSinceClose(left) {
 			return false
 		}
 		for i := range c.Assignments {

@@ -17,7 +17,7 @@ func (w *world) check(before *view.Configuration) {
 		w.checkStep(before, c)
 	}
 	w.checkFinals(c)
-	w.checkDebts(c)
+	w.checkRetiredWrites(c)
 }
 
 // checkAssignments: no replica id ever belongs to two lives, and only the living own anything.
@@ -96,7 +96,7 @@ func (w *world) checkStep(before, c *view.Configuration) {
 			if !c.Retired(old.Replica, c.Epoch) || c.Retired(old.Replica, before.Epoch) {
 				w.t.Fatalf("replica %d is gone", old.Replica)
 			}
-			w.owe(c, old)
+			w.recordRetired(c, old)
 			w.checkHandedOver(before, c, old)
 			continue
 		}
@@ -119,10 +119,10 @@ func (w *world) checkStep(before, c *view.Configuration) {
 	}
 }
 
-// owe notes what those who serve must hold of a replica id that retires. Its finals are as they were
+// recordRetired notes what those who serve must hold of a replica id that retires. Its finals are as they were
 // last, or became known in the entry that retired it; the model knows those of the living.
-func (w *world) owe(c *view.Configuration, a *view.Assignment) {
-	d := debt{replica: a.Replica, slots: a.Slots, finals: a.Finals}
+func (w *world) recordRetired(c *view.Configuration, a *view.Assignment) {
+	d := retiredWrites{replica: a.Replica, slots: a.Slots, finals: a.Finals}
 	if !a.Fixed {
 		d.finals = nil
 		if p := w.process(a.Life); p != nil && !c.HasEnded(a.Life) && p.wrote[a.Replica] > 0 {
@@ -179,9 +179,9 @@ func (w *world) checkFinalAt(c *view.Configuration, a *view.Assignment, p *proce
 	}
 }
 
-// checkDebts: whoever serves a slot holds all that retired replica ids wrote there, unless nobody
+// checkRetiredWrites: whoever serves a slot holds all that retired replica ids wrote there, unless nobody
 // served it at some time.
-func (w *world) checkDebts(c *view.Configuration) {
+func (w *world) checkRetiredWrites(c *view.Configuration) {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
 		p := w.process(a.Life)

@@ -27,7 +27,7 @@ func (c *Configuration) ReportedIn(life LifeID) uint64 {
 // apply takes what a life says of itself. Vectors never shrink while the life holds the slots, so
 // reports that were made in one epoch and came in the wrong order add up; one from before that life
 // learned of changes that it has reported on already says nothing new.
-func (e Report) apply(c *change) Outcome {
+func (e Report) apply(c *pendingConfig) Outcome {
 	if e.Life == 0 || c.MemberOf(e.Life) < 0 || e.Epoch > c.Epoch {
 		return Outcome{}
 	}
@@ -56,7 +56,7 @@ func (e Report) apply(c *change) Outcome {
 }
 
 // seal fixes the finals of replica ids whose life has told its last write: nobody else may.
-func (e Report) seal(c *change) {
+func (e Report) seal(c *pendingConfig) {
 	for _, dot := range e.Sealed {
 		a := c.find(dot.Replica)
 		if a == nil || a.Life != e.Life || a.Stage != Closed || a.Fixed || e.Epoch < a.Round {
@@ -70,7 +70,7 @@ func (e Report) seal(c *change) {
 }
 
 // claim notes which learners have made their full copies.
-func (e Report) claim(c *change) {
+func (e Report) claim(c *pendingConfig) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == e.Life && a.Stage == Learning && a.Claimed < e.Epoch && slices.Contains(e.Ready, a.Replica) {
 			a.Claimed, c.changed = e.Epoch, true
@@ -89,7 +89,7 @@ func (c *Configuration) held(life LifeID, epoch uint64) (slots shard.Set) {
 }
 
 // fixDead fixes the finals of dead replica ids whose rounds are complete.
-func (c *change) fixDead() (again bool) {
+func (c *pendingConfig) fixDead() (again bool) {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
 		if !a.Dead || a.Fixed {
@@ -111,7 +111,7 @@ func (c *Configuration) round(dead *Assignment) (finals []Extent, complete bool)
 	var most [shard.Slots]uint64
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		if !a.holds(dead) {
+		if !a.isPolledFor(dead) {
 			continue
 		}
 		r := c.reported(a.Life)
@@ -131,8 +131,8 @@ func (c *Configuration) round(dead *Assignment) (finals []Extent, complete bool)
 	return extents(&most), true
 }
 
-// holds tells whether an assignment is one of those that are asked what they hold of a dead one.
-func (a *Assignment) holds(dead *Assignment) bool {
+// isPolledFor tells whether an assignment is one of those that are asked what they hold of a dead one.
+func (a *Assignment) isPolledFor(dead *Assignment) bool {
 	return !a.Dead && a.Born < dead.Round && a.Slots.Intersects(&dead.Slots)
 }
 

@@ -30,7 +30,7 @@ type Reshard struct {
 	Require []causal.ReplicaID // that must be Prepared before the new layout comes into force; ascending
 }
 
-func (o StartReshard) request(c *change) Outcome {
+func (o StartReshard) request(c *pendingConfig) Outcome {
 	up, down := c.eligible(o.Up)
 	alone := o.Count == 1 && len(up) == 1 && len(c.Members) == 1
 	switch {
@@ -44,7 +44,7 @@ func (o StartReshard) request(c *change) Outcome {
 		Phase: Copying, Count: o.Count, Started: c.index, By: c.by, Number: c.number,
 		Moves: shard.Moves(c.Layout, c.Target),
 	}
-	homes := place(up, down, o.Count)
+	homes := chooseShards(up, down, o.Count)
 	for i, s := range append(up, down...) {
 		replica := c.assign(s.life, homes[i], c.Target)
 		if i < len(up) {
@@ -55,7 +55,7 @@ func (o StartReshard) request(c *change) Outcome {
 }
 
 // A seat is a member that a reshard gives a shard, and what it has now.
-type seat struct {
+type candidate struct {
 	life  LifeID
 	home  shard.ID
 	stage Stage
@@ -63,13 +63,13 @@ type seat struct {
 
 // eligible are the members that a reshard can count on, and those that are there but not reachable.
 // Who serves comes first, then by address.
-func (c *change) eligible(reachable []string) (up, down []seat) {
+func (c *pendingConfig) eligible(reachable []string) (up, down []candidate) {
 	for i := range c.Members {
 		m := &c.Members[i]
 		if m.Life == 0 || m.Leaving {
 			continue
 		}
-		s := seat{life: m.Life}
+		s := candidate{life: m.Life}
 		if a := c.current(m.Life); a != nil {
 			s.home, s.stage = a.Shard, a.Stage
 		}
@@ -79,18 +79,18 @@ func (c *change) eligible(reachable []string) (up, down []seat) {
 			down = append(down, s)
 		}
 	}
-	servingFirst := func(a, b seat) int { return -cmp.Compare(a.stage, b.stage) }
+	servingFirst := func(a, b candidate) int { return -cmp.Compare(a.stage, b.stage) }
 	slices.SortStableFunc(up, servingFirst)
 	slices.SortStableFunc(down, servingFirst)
 	return up, down
 }
 
-// place chooses the shards, 1 to count, of up and then down: so that the numbers of those that are up
+// chooseShards chooses the shards, 1 to count, of up and then down: so that the numbers of those that are up
 // differ by at most one, then those of all as far as possible, and as many as possible stay where they
 // are.
-func place(up, down []seat, count int) []shard.ID {
+func chooseShards(up, down []candidate, count int) []shard.ID {
 	sizes := make([]int, count+1)
-	homes := fill(nil, up, sizes, evenly(up, count))
+	homes := fill(nil, up, sizes, evenSizes(up, count))
 	all := slices.Concat(up, down)
 	limit := (len(all) + count - 1) / count
 	limits := make([]int, count+1)
@@ -100,9 +100,9 @@ func place(up, down []seat, count int) []shard.ID {
 	return fill(homes, down, sizes, limits)
 }
 
-// evenly is how many of the seats each of the shards is to have, by id. Those that do not divide evenly
+// evenSizes is how many of the seats each of the shards is to have, by id. Those that do not divide evenly
 // go where most are now.
-func evenly(seats []seat, count int) []int {
+func evenSizes(seats []candidate, count int) []int {
 	now := make([]int, count+1)
 	for _, s := range seats {
 		if int(s.home) <= count {
@@ -114,7 +114,7 @@ func evenly(seats []seat, count int) []int {
 
 // fill leaves seats in their shards up to the limits, gives the others the shard with fewest, and
 // appends the shards to homes. sizes are the numbers so far.
-func fill(homes []shard.ID, seats []seat, sizes, limits []int) []shard.ID {
+func fill(homes []shard.ID, seats []candidate, sizes, limits []int) []shard.ID {
 	chosen := make([]shard.ID, len(seats))
 	for i, s := range seats {
 		if id := int(s.home); id > 0 && id < len(sizes) && sizes[id] < limits[id] {
@@ -148,7 +148,7 @@ func (c *Configuration) Prepared() (count int) {
 	return count
 }
 
-func (o Abort) request(c *change) Outcome {
+func (o Abort) request(c *pendingConfig) Outcome {
 	if c.Reshard.Phase != Copying || c.Reshard.Started != o.Started {
 		return Outcome{Result: Over}
 	}
@@ -158,7 +158,7 @@ func (o Abort) request(c *change) Outcome {
 
 // abort gives up the reshard that copies. Nothing was written under the replica ids of its layout, but
 // their lives may hold what others lost by now: they hand over before those retire.
-func (c *change) abort() {
+func (c *pendingConfig) abort() {
 	c.Target, c.Reshard.Phase = nil, Aborted
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Target {
@@ -169,7 +169,7 @@ func (c *change) abort() {
 
 // switchOver brings the new layout into force when all that it waits for are prepared. Who is not goes
 // on learning. Every replica id of the old layout closes.
-func (c *change) switchOver() bool {
+func (c *pendingConfig) switchOver() bool {
 	if c.Reshard.Phase != Copying {
 		return false
 	}

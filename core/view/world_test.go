@@ -25,12 +25,12 @@ type world struct {
 	requests  map[view.LifeID]uint64
 
 	owners   map[causal.ReplicaID]view.LifeID // of every replica id ever
-	retired  []debt                           // what all who serve must hold for ever
+	retired  []retiredWrites                  // what all who serve must hold for ever
 	orphaned shard.Set                        // slots that nobody served at some time: what was retired there may be lost
 }
 
 // A debt is what a retired replica id had written.
-type debt struct {
+type retiredWrites struct {
 	replica causal.ReplicaID
 	slots   shard.Set
 	finals  []view.Extent

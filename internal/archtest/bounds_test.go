@@ -25,27 +25,27 @@ var fixedNumbers = []struct {
 	patterns []string
 }{
 	{"a part of an encoding, which all releases must read alike", []string{
-		"codec/codec.go *", "hlc/hlc.go *", "peer.go applyClock *", "record.go *Schema", "view/entry.go kind*", "view/founding.go Found 16",
+		"codec/codec.go *", "hlc/hlc.go *", "peer.go applyClock *", "record.go *Schema", "view/entry.go kind*", "view/bootstrap.go Found 16",
 		"consensus/message.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/request.go String *",
-		"token/token.go macLength", "token/token.go parse 17", "store/part.go cursorBits", "watch.go cursorOf *", "page/source.go boot",
+		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go cursorOf *", "page/source.go boot",
 		"hidden/intent.go *", "write_execution.go leaseBits",
 	}},
 	{"a bound of a format: a reader refuses more", []string{
 		"consensus/consensus.go MaxVoters", "token/token.go maxText", "wire/condition.go MaxTags", "wire/change.go Max*",
 	}},
-	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/shelves.go rowLength"}},
-	{"a weight: it is counted against a bound of Config", []string{"store/copy.go entryBytes", "store/part.go lookCost", "store/expire.go Expire 8"}},
+	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_tables.go rowLength"}},
+	{"a weight: it is counted against a bound of Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8"}},
 	{"a promise of the API, which scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
 	{"so few that runs reach it as it is", []string{
-		"pause.go maxStampedForwards", "peer.go most", "state_transfer.go maxPullAttempts", "store/shelf.go arrive 16",
+		"pause.go maxStampedForwards", "peer.go most", "state_transfer.go maxPullAttempts", "store/slot_table.go arrive 16",
 	}},
-	{"the size of an index: the search behind it has the same results", []string{"view/configuration.go maxSpan", "store/table.go *"}},
+	{"the size of an index: the search behind it has the same results", []string{"view/configuration.go maxSpan", "store/hash_table.go *"}},
 	{"how versions lie in memory, which no run can tell", []string{"store/entry.go *"}},
 	{"a pace, in multiples of a time of Config, or of a measured one", []string{
 		"clock_skew.go noticeEvery", "discovery.go searchEvery", "discovery.go eagerSearches", "discovery.go maxSearchBackoff", "state_transfer_install.go times",
 	}},
 	{"how far clocks may be off, or late: faults of clocks and pauses reach it", []string{
-		"clock_skew.go maxClock*", "clock_skew.go reportLead *", "pause.go pauseThreshold", "pause.go detectPause *", "ttl.go due 1000", "page/close.go repeated",
+		"clock_skew.go maxClock*", "clock_skew.go reportLead *", "pause.go pauseThreshold", "pause.go detectPause *", "ttl.go due 1000", "page/dependencies.go expiryOverlap",
 	}},
 	{"no bound", []string{"clock_skew.go day", "clock_skew.go formatDuration *", "consensus/timer.go never"}},
 }

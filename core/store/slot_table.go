@@ -8,17 +8,17 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// shelf holds the versions of one slot. The zero value is empty.
-type shelf struct {
-	entries  table
+// slotTable holds the versions of one slot. The zero value is empty.
+type slotTable struct {
+	entries  hashTable
 	live     int       // keys that exist
 	order    []arrival // every current version where it arrived; places of superseded ones are empty
 	holes    int       // empty places in order
 	floor    uint64    // log position before which nothing here is durable
-	names    names     // the keys in order, while somebody lists them
+	keyIndex keyIndex  // the keys in order, while somebody lists them
 	deleted  []*entry  // all tombstones, and some keys that have been written again
 	expiring expiring
-	hidden   hiddenKeys
+	system   systemKeys
 	gone     int // keys whose tombstones were dropped since memory was last given back
 }
 
@@ -27,10 +27,10 @@ type arrival struct {
 	entry  *entry // nil: superseded
 }
 
-func (s *shelf) durableAt(e *entry) uint64 { return max(e.position, s.floor) }
+func (s *slotTable) durableAt(e *entry) uint64 { return max(e.position, s.floor) }
 
 // offer lets a version compete for its key, and arrive under a number.
-func (s *shelf) offer(v *Version, position, number uint64, w watermark) Result {
+func (s *slotTable) offer(v *Version, position, number uint64, w watermark) Result {
 	e := s.entries.get(v.Key)
 	if e == nil {
 		s.arrive(s.add(v, position), number)
@@ -53,7 +53,7 @@ func (s *shelf) offer(v *Version, position, number uint64, w watermark) Result {
 }
 
 // join is offer where one of the versions merges.
-func (s *shelf) join(e *entry, here, v *Version, position uint64) Result {
+func (s *slotTable) join(e *entry, here, v *Version, position uint64) Result {
 	joined := Join(here, v)
 	if joined == here {
 		return Loser
@@ -65,8 +65,8 @@ func (s *shelf) join(e *entry, here, v *Version, position uint64) Result {
 	return Joined
 }
 
-// take has a version of another store take the place of what came from there before.
-func (s *shelf) take(v *Version) {
+// stage has a version of another store take the place of what came from there before.
+func (s *slotTable) stage(v *Version) {
 	e := s.entries.get(v.Key)
 	if e == nil {
 		e = s.add(v, 0)
@@ -77,45 +77,45 @@ func (s *shelf) take(v *Version) {
 }
 
 // add begins with a key that is new here.
-func (s *shelf) add(v *Version, position uint64) *entry {
+func (s *slotTable) add(v *Version, position uint64) *entry {
 	if s.entries.isFull() {
-		s.entries = tableOf(s.order, s.entries.count*3/2+1)
+		s.entries = newHashTable(s.order, s.entries.count*3/2+1)
 	}
 	e := &entry{index: -1}
 	e.set(v, position)
 	s.entries.add(e)
 	if shard.IsHidden(v.Key) {
-		s.hidden.note(e, v, true, false)
+		s.system.update(e, v, true, false)
 	} else {
-		s.names.add(e)
+		s.keyIndex.add(e)
 	}
 	s.live += liveOf(v.Deleted)
-	s.bury(e)
+	s.trackTombstone(e)
 	s.expiring.schedule(e, v)
 	return e
 }
 
-func (s *shelf) replace(e *entry, v *Version, position uint64) {
+func (s *slotTable) replace(e *entry, v *Version, position uint64) {
 	if shard.IsHidden(v.Key) {
-		s.hidden.note(e, v, false, !e.deleted)
+		s.system.update(e, v, false, !e.deleted)
 	}
 	s.live += liveOf(v.Deleted) - liveOf(e.deleted)
 	e.set(v, position)
-	s.bury(e)
+	s.trackTombstone(e)
 	s.expiring.schedule(e, v)
 }
 
-// bury lists a key that has a tombstone now.
-func (s *shelf) bury(e *entry) {
+// trackTombstone lists a key that has a tombstone now.
+func (s *slotTable) trackTombstone(e *entry) {
 	if e.deleted && !e.listed {
 		e.listed = true
 		s.deleted = append(s.deleted, e)
 	}
 }
 
-// expect makes room in an empty shelf.
-func (s *shelf) expect(keys int) {
-	s.entries = tableOf(nil, keys+keys/8)
+// reserve makes room in an empty shelf.
+func (s *slotTable) reserve(keys int) {
+	s.entries = newHashTable(nil, keys+keys/8)
 	s.order = make([]arrival, 0, keys+keys/8)
 }
 
@@ -128,7 +128,7 @@ func liveOf(deleted bool) int {
 }
 
 // arrive puts a key at the end of the order. Its number is 0 in a copy that is under way.
-func (s *shelf) arrive(e *entry, number uint64) {
+func (s *slotTable) arrive(e *entry, number uint64) {
 	if e.index >= 0 {
 		s.order[e.index].entry = nil
 		s.holes++
@@ -146,7 +146,7 @@ func (s *shelf) arrive(e *entry, number uint64) {
 // makeRoom frees a place in an order that is full. It grows by a quarter, and only if few places are empty: append would
 // leave a key that is overwritten with up to four places. The empty places of a copy stay, since exchange numbers them too,
 // and no number may depend on a capacity.
-func (s *shelf) makeRoom(numbered bool) {
+func (s *slotTable) makeRoom(numbered bool) {
 	if numbered && s.holes > len(s.order)/4 {
 		s.compact()
 		return
@@ -154,7 +154,7 @@ func (s *shelf) makeRoom(numbered bool) {
 	s.order = append(slices.Grow([]arrival(nil), len(s.order)+len(s.order)/4+4), s.order...)
 }
 
-func (s *shelf) compact() {
+func (s *slotTable) compact() {
 	kept := s.order[:0]
 	for i, a := range s.order {
 		if a.entry == nil {
@@ -170,7 +170,7 @@ func (s *shelf) compact() {
 }
 
 // since are the arrivals from a number on.
-func (s *shelf) since(number uint64) []arrival {
+func (s *slotTable) since(number uint64) []arrival {
 	start, _ := slices.BinarySearchFunc(s.order, number, func(a arrival, number uint64) int {
 		return cmp.Compare(a.number, number)
 	})
@@ -178,7 +178,7 @@ func (s *shelf) since(number uint64) []arrival {
 }
 
 // all yields every key, in the order of arrival.
-func (s *shelf) all(yield func(*entry) bool) {
+func (s *slotTable) all(yield func(*entry) bool) {
 	for _, a := range s.order {
 		if a.entry != nil && !yield(a.entry) {
 			return
@@ -187,7 +187,7 @@ func (s *shelf) all(yield func(*entry) bool) {
 }
 
 // check is Store.Check for one shelf.
-func (s *shelf) check() error {
+func (s *slotTable) check() error {
 	live, holes, listed := 0, 0, 0
 	for i, a := range s.order {
 		e := a.entry
@@ -223,5 +223,5 @@ func (s *shelf) check() error {
 	case len(s.deleted) != listed:
 		return fmt.Errorf("%d keys are listed as deleted, and %d know of that", len(s.deleted), listed)
 	}
-	return cmp.Or(s.entries.check(), s.expiring.check(s.order), s.hidden.check(s), s.names.check(&s.entries, s.hidden.all))
+	return cmp.Or(s.entries.check(), s.expiring.check(s.order), s.system.check(s), s.keyIndex.check(&s.entries, s.system.all))
 }

@@ -9,7 +9,7 @@ import (
 
 // Enter that comes late, of a life that came and was forgotten before the present one, must not end
 // the present one: so it names the life that it takes the place of.
-func (e Enter) apply(c *change) Outcome {
+func (e Enter) apply(c *pendingConfig) Outcome {
 	i, known := c.MemberAt(e.Address), c.MemberOf(e.Life)
 	switch {
 	case e.Life == 0 || c.HasEnded(e.Life) || known >= 0 && known != i:
@@ -22,34 +22,34 @@ func (e Enter) apply(c *change) Outcome {
 		c.join(Member{Address: e.Address, Life: e.Life, Joined: c.index})
 	case e.Instead == 0:
 		c.Members[i].Life = e.Life
-		c.restructure()
+		c.startEpoch()
 	default:
-		c.forget(&c.Members[i], e.Life)
+		c.replaceIncarnation(&c.Members[i], e.Life)
 	}
 	return Outcome{Result: Done}
 }
 
-// forget puts a life in the place of one that lost its memory: it learns the shard of the old one anew,
+// replaceIncarnation puts a life in the place of one that lost its memory: it learns the shard of the old one anew,
 // under a replica id of its own. A member that was leaving has nothing left to hand over, and is gone
 // when its assignments are.
-func (c *change) forget(m *Member, life LifeID) {
+func (c *pendingConfig) replaceIncarnation(m *Member, life LifeID) {
 	home := shard.ID(0)
 	if a := c.current(m.Life); a != nil {
 		home = a.Shard
 	}
-	c.kill(m.Life)
+	c.endIncarnation(m.Life)
 	m.Life, m.LastRequest, m.LastOutcome = life, 0, Outcome{}
 	if home != 0 {
 		c.assign(life, home, c.Layout)
 	}
 }
 
-// kill ends a life. What it wrote is what the others hold of it; the writes of lives that ended before
+// endIncarnation ends a life. What it wrote is what the others hold of it; the writes of lives that ended before
 // may have been known to nobody but this one, so that their finals are open again as well. Everybody
 // who holds slots of theirs, and has applied this entry, takes no more from the dead, and reports: that
 // is a round. A final of zero cannot be lowered.
-func (c *change) kill(life LifeID) {
-	c.restructure()
+func (c *pendingConfig) endIncarnation(life LifeID) {
+	c.startEpoch()
 	at, _ := slices.BinarySearch(c.Ended, life)
 	c.Ended = slices.Insert(c.Ended, at, life)
 	c.Reports = slices.DeleteFunc(c.Reports, func(r Reported) bool { return r.Life == life })
@@ -72,15 +72,15 @@ func (c *change) kill(life LifeID) {
 }
 
 // expel removes a member, whose life ends.
-func (c *change) expel(i int) {
+func (c *pendingConfig) expel(i int) {
 	if life := c.Members[i].Life; life != 0 {
-		c.kill(life)
+		c.endIncarnation(life)
 	}
 	c.Members = slices.Delete(c.Members, i, i+1)
-	c.restructure()
+	c.startEpoch()
 }
 
-func (e Unseat) apply(c *change) Outcome {
+func (e Unseat) apply(c *pendingConfig) Outcome {
 	for i := range c.Members {
 		if m := &c.Members[i]; m.Life == e.Life && m.Leaving && !m.Unseated {
 			m.Unseated, c.changed = true, true
@@ -91,7 +91,7 @@ func (e Unseat) apply(c *change) Outcome {
 }
 
 // Expel that comes late, of a life that is gone or was never to leave, ends nobody else.
-func (e Expel) apply(c *change) Outcome {
+func (e Expel) apply(c *pendingConfig) Outcome {
 	for i := range c.Members {
 		if m := &c.Members[i]; m.Life == e.Life && m.Leaving {
 			c.expel(i)
@@ -101,8 +101,8 @@ func (e Expel) apply(c *change) Outcome {
 	return Outcome{}
 }
 
-// leave removes the members that were to go and have nothing left to hand over.
-func (c *change) leave() (again bool) {
+// removeLeavers removes the members that were to go and have nothing left to hand over.
+func (c *pendingConfig) removeLeavers() (again bool) {
 	for i := len(c.Members) - 1; i >= 0; i-- {
 		if m := &c.Members[i]; m.Leaving && m.Unseated && !c.assigned(m.Life) {
 			c.expel(i)

@@ -25,7 +25,7 @@ func (s *Store) since(r *Request) uint64 {
 	if r.Gone == nil {
 		return 1
 	}
-	for _, c := range s.covers {
+	for _, c := range s.growth {
 		if r.lacks(c.dot) {
 			return c.number
 		}
@@ -33,8 +33,8 @@ func (s *Store) since(r *Request) uint64 {
 	return s.next
 }
 
-// lookCost is what looking at a version counts as, in bytes: a part that brings little ends as well.
-const lookCost = 16
+// scanCost is what looking at a version counts as, in bytes: a part that brings little ends as well.
+const scanCost = 16
 
 // Part is a piece of a copy: the versions from cursor on that the requester lacks, of about size bytes, and
 // the cursor of the next piece. A copy begins at cursor 0. last tells that nothing was left when the
@@ -47,7 +47,7 @@ func (s *Store) Part(cursor uint64, r *Request, size int) (versions []Version, n
 			return false
 		}
 		v := e.version()
-		if size -= lookCost; v.HasWrite(r.lacks) {
+		if size -= scanCost; v.HasWrite(r.lacks) {
 			v.Key = u.key(e)
 			versions = append(versions, v)
 			size -= len(v.Key) + len(v.Value) + len(v.Notes) + len(v.Context) + 16
@@ -62,7 +62,7 @@ const cursorBits = 48
 
 func cursorOf(slot shard.Slot, number uint64) uint64 { return uint64(slot)<<cursorBits | number }
 
-// placeOf understands every number: cursors come over the wire.
-func placeOf(cursor uint64) (shard.Slot, uint64) {
+// splitCursor understands every number: cursors come over the wire.
+func splitCursor(cursor uint64) (shard.Slot, uint64) {
 	return shard.Slot(min(cursor>>cursorBits, shard.Slots)), cursor & (1<<cursorBits - 1)
 }

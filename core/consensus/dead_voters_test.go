@@ -8,11 +8,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/consensus"
 )
 
-// forget takes the memory of nodes, and tells all others.
-func (w *world) forget(victims ...*slot) {
+// loseDataAndNotify takes the memory of nodes, and tells all others.
+func (w *world) loseDataAndNotify(victims ...*slot) {
 	w.t.Helper()
 	for _, s := range victims {
-		w.amnesia(s)
+		w.loseData(s)
 	}
 	for _, s := range w.slots {
 		if s.log != nil {
@@ -27,14 +27,14 @@ func TestHalfForgets(t *testing.T) {
 		for _, leads := range []bool{true, false} {
 			w := newCluster(t, voters, 100)
 			leader := w.leader()
-			w.must("op 1", "op 2")
-			w.flow(election)
+			w.mustCommit("op 1", "op 2")
+			w.runFor(election)
 			victims := w.others(leader)[:voters/2]
 			if leads {
 				victims[0] = leader
 			}
 			begin := w.now
-			w.forget(victims...)
+			w.loseDataAndNotify(victims...)
 			w.heal()
 			if took := w.now - begin; took > 10*election {
 				t.Errorf("%d voters, leader among the dead: %v: it took %v", voters, leads, took)
@@ -50,10 +50,10 @@ func TestHalfForgets(t *testing.T) {
 				}
 			}
 			// Then the other half forgets.
-			w.flow(election)
-			w.forget(w.others(victims...)...)
+			w.runFor(election)
+			w.loseDataAndNotify(w.others(victims...)...)
 			w.heal()
-			w.must("op 3")
+			w.mustCommit("op 3")
 		}
 	}
 }
@@ -64,18 +64,18 @@ func TestOtherHalfIsUnanimous(t *testing.T) {
 	w := newCluster(t, 4, 100)
 	leader := w.leader()
 	other := w.others(leader)[0]
-	w.flow(election)
+	w.runFor(election)
 	w.lost = func(p packet) bool { return p.to == other.life || p.from == other.life }
-	w.forget(w.others(leader, other)...)
+	w.loseDataAndNotify(w.others(leader, other)...)
 	w.propose(leader, "op 1")
-	w.flow(election / 2)
+	w.runFor(election / 2)
 	if !leader.log.Leading() {
 		t.Error("a leader gives up before it can know that anybody is silent")
 	}
 	if len(w.history) > 0 {
 		t.Error("an entry is committed that one voter lacks")
 	}
-	w.flow(10 * election)
+	w.runFor(10 * election)
 	for _, s := range []*slot{leader, other} {
 		if status := s.log.Status(); s.log.Leading() || len(w.history) > 0 || status.Lost {
 			t.Errorf("node %d decides alone: %+v", s.life, status)
@@ -93,10 +93,10 @@ func TestOtherHalfIsUnanimous(t *testing.T) {
 func TestMoreThanHalfIsLost(t *testing.T) {
 	w := newCluster(t, 4, 100)
 	leader := w.leader()
-	w.must("op 1")
-	w.flow(election)
-	w.forget(w.others(leader)...)
-	w.flow(20 * election)
+	w.mustCommit("op 1")
+	w.runFor(election)
+	w.loseDataAndNotify(w.others(leader)...)
+	w.runFor(20 * election)
 	if status := leader.log.Status(); leader.log.Leading() || !status.Lost || leader.log.Decides(func(consensus.ID) bool { return true }) {
 		t.Errorf("one of four goes on: %+v", status)
 	}
@@ -107,14 +107,14 @@ func TestMoreThanHalfIsLost(t *testing.T) {
 	w.add(w.lives, nil)
 	promoted := func(s *slot) bool { return slices.Contains(s.log.Status().Voters, 2) }
 	w.lost = func(packet) bool { return promoted(w.slots[0]) } // nobody else hears of the promotion
-	w.must("join 2")
-	w.flow(5 * election)
+	w.mustCommit("join 2")
+	w.runFor(5 * election)
 	if promoted(w.slots[1]) {
 		t.Fatal("the learner knows that it votes")
 	}
 	w.lost = nil
-	w.forget(w.slots[0])
-	w.flow(20 * election)
+	w.loseDataAndNotify(w.slots[0])
+	w.runFor(20 * election)
 	if status := w.slots[1].log.Status(); w.slots[1].log.Leading() || !status.Lost {
 		t.Errorf("a learner goes on: %+v", status)
 	}
@@ -129,14 +129,14 @@ func TestUnsettledIsLost(t *testing.T) {
 	w.add(w.lives, nil)
 	s := w.slots[1]
 	w.lost = func(p packet) bool { return p.to == s.life && len(s.log.Status().Voters) == 2 }
-	w.must("join 2")
-	w.flow(5 * election)
+	w.mustCommit("join 2")
+	w.runFor(5 * election)
 	if status := s.log.Status(); !slices.Equal(status.Voters, ids(1, 2)) || status.Settled || status.Lost {
 		t.Fatalf("it knows of its promotion, and of nothing after it: %+v", status)
 	}
 	w.lost = nil
-	w.forget(w.slots[0])
-	w.flow(20 * election)
+	w.loseDataAndNotify(w.slots[0])
+	w.runFor(20 * election)
 	if status := s.log.Status(); s.log.Leading() || !status.Lost {
 		t.Errorf("it goes on: %+v", status)
 	}
@@ -154,8 +154,8 @@ func promotion(t *testing.T, deaf func(consensus.ID) bool) *world {
 	w.lives++
 	w.add(w.lives, nil)
 	w.lost = func(p packet) bool { return deaf(p.to) && len(leader.log.Status().Voters) == 3 }
-	w.must("join 3")
-	w.flow(5 * election)
+	w.mustCommit("join 3")
+	w.runFor(5 * election)
 	if status := w.slots[0].log.Status(); !slices.Equal(status.Voters, ids(1, 2)) || !slices.Equal(leader.log.Status().Voters, ids(1, 3)) ||
 		status.Last == status.Applied {
 		t.Fatalf("node 1 has %+v", status)
@@ -170,10 +170,10 @@ func promotion(t *testing.T, deaf func(consensus.ID) bool) *world {
 //	node 3  … i k    k is committed by nodes 2 and 3
 func TestPendingVoterCounts(t *testing.T) {
 	w := promotion(t, func(id consensus.ID) bool { return id == 1 })
-	w.must("op 1")
+	w.mustCommit("op 1")
 	w.lost = func(p packet) bool { return p.from == 3 || p.to == 3 }
-	w.forget(w.slots[1])
-	w.flow(10 * election)
+	w.loseDataAndNotify(w.slots[1])
+	w.runFor(10 * election)
 	if status := w.slots[0].log.Status(); w.slots[0].log.Leading() || status.Lost {
 		t.Errorf("node 1 leads without node 3, or gives up: %+v", status)
 	}
@@ -181,10 +181,10 @@ func TestPendingVoterCounts(t *testing.T) {
 	w.heal()
 
 	w = promotion(t, func(id consensus.ID) bool { return id == 1 })
-	w.must("op 1")
+	w.mustCommit("op 1")
 	w.lost = nil
-	w.forget(w.slots[1], w.slots[2])
-	w.flow(10 * election)
+	w.loseDataAndNotify(w.slots[1], w.slots[2])
+	w.runFor(10 * election)
 	if status := w.slots[0].log.Status(); w.slots[0].log.Leading() || !slices.Equal(status.Voters, ids(1, 2)) || !status.Lost {
 		t.Errorf("node 1 led or goes on waiting, although two of perhaps three forgot: %+v", status)
 	}
@@ -197,7 +197,7 @@ func TestPendingVoterIsAsked(t *testing.T) {
 		t.Fatalf("node 3 knows the voters %d", voters)
 	}
 	w.lost = nil
-	w.forget(w.slots[1])
+	w.loseDataAndNotify(w.slots[1])
 	w.heal()
 }
 
@@ -205,20 +205,20 @@ func TestPendingVoterIsAsked(t *testing.T) {
 func TestDeathIsOnRecord(t *testing.T) {
 	w := newCluster(t, 2, 100)
 	leader := w.leader()
-	w.flow(election)
+	w.runFor(election)
 	s := w.others(leader)[0]
-	w.amnesia(leader)
+	w.loseData(leader)
 	w.bury(s, w.dead...)
 	w.sync(s, len(s.unsynced))
 	w.stop(s)
 	w.boot(s)
 	for range 10 {
-		w.flow(election)
-		for _, wish := range slices.Clone(w.wishes) {
+		w.runFor(election)
+		for _, wish := range slices.Clone(w.proposals) {
 			w.propose(s, wish)
 		}
 	}
-	if !s.log.Leading() || len(w.wishes) > 0 {
+	if !s.log.Leading() || len(w.proposals) > 0 {
 		t.Errorf("after its restart: %+v", s.log.Status())
 	}
 }
@@ -236,11 +236,11 @@ func TestBuriedReturns(t *testing.T) {
 		}
 		return false
 	}
-	w.flow(election)
+	w.runFor(election)
 	if result := s.log.Step(beat.from, beat.payload); result != consensus.Stepped {
 		t.Fatalf("a message of the living: %d", result)
 	}
-	w.forget(leader)
+	w.loseDataAndNotify(leader)
 	if result := s.log.Step(beat.from, beat.payload); result != consensus.Ignored {
 		t.Errorf("a message of the buried: %d", result)
 	}
@@ -251,11 +251,11 @@ func TestBuriedReturns(t *testing.T) {
 func TestBuriedHalfKeepsTheLeader(t *testing.T) {
 	w := newCluster(t, 4, 100)
 	leader := w.leader()
-	w.flow(election)
+	w.runFor(election)
 	term := leader.log.Status().Term
-	w.forget(w.others(leader)[1:]...)
+	w.loseDataAndNotify(w.others(leader)[1:]...)
 	for range 10 {
-		w.flow(election)
+		w.runFor(election)
 		if status := leader.log.Status(); !leader.log.Leading() || status.Term != term || len(status.Voters) != 4 {
 			t.Fatalf("after %v: %+v", w.now, status)
 		}
@@ -267,13 +267,13 @@ func TestBuriedHalfKeepsTheLeader(t *testing.T) {
 func TestDeathsAmongManyChangeLittle(t *testing.T) {
 	w := newCluster(t, 5, 100)
 	old := w.leader()
-	w.flow(election)
-	w.forget(old, w.others(old)[0])
+	w.runFor(election)
+	w.loseDataAndNotify(old, w.others(old)[0])
 	leader := w.leader()
-	for _, wish := range slices.Clone(w.wishes) {
+	for _, wish := range slices.Clone(w.proposals) {
 		w.propose(leader, wish)
 	}
-	w.flow(election / 2)
+	w.runFor(election / 2)
 	if status := leader.log.Status(); !leader.log.Leading() || status.Lost || slices.Contains(status.Voters, w.dead[0]) {
 		t.Errorf("after two deaths: %+v", status)
 	}
@@ -284,23 +284,23 @@ func TestDeathsAmongManyChangeLittle(t *testing.T) {
 func TestNothingFollowsPendingChange(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	leader := w.leader()
-	w.must("leave 3")
-	w.flow(election / 2)                                                             // node 3 is alive, as far as the leader knows
+	w.mustCommit("leave 3")
+	w.runFor(election / 2)                                                           // node 3 is alive, as far as the leader knows
 	w.lost = func(p packet) bool { return p.to == leader.life && p.payload[1] == 4 } // raftpb.MsgAppResp
 	for leader.log.Status().Last == leader.log.Status().Applied {
-		w.flow(heartbeat / 4)
+		w.runFor(heartbeat / 4)
 	}
 	last := leader.log.Status().Last
 	w.propose(leader, "op 1")
 	for _, s := range w.others(leader) {
 		w.propose(s, "op 2")
 	}
-	w.flow(heartbeat)
+	w.runFor(heartbeat)
 	if status := leader.log.Status(); !leader.log.Leading() || status.Last != last {
 		t.Errorf("the log ended at %d: %+v", last, status)
 	}
 	w.lost = nil
-	w.must("op 3")
+	w.mustCommit("op 3")
 }
 
 // TestBuryIsForOthers: a node takes no notice of its own death, nor of one who is no member.
@@ -316,5 +316,5 @@ func TestBuryIsForOthers(t *testing.T) {
 			t.Errorf("node %d had %s, has %s", s.life, had, has)
 		}
 	}
-	w.must("op 1")
+	w.mustCommit("op 1")
 }

@@ -31,10 +31,10 @@ func News(old, next *Configuration) (lines []string) {
 			say("%s was deleted from the view", address)
 		}
 	}
-	return append(lines, newsOfReshard(old, next)...)
+	return append(lines, reshardLines(old, next)...)
 }
 
-func newsOfReshard(old, next *Configuration) (lines []string) {
+func reshardLines(old, next *Configuration) (lines []string) {
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	r := &next.Reshard
 	same := old.Reshard.Started == r.Started

@@ -11,15 +11,15 @@ import (
 // TestCheckFindsWrongCountsOfTombstones falsifies each figure that tells tombstones from values.
 func TestCheckFindsWrongCountsOfTombstones(t *testing.T) {
 	for name, c := range map[string]struct {
-		falsify func(s *Store, tombstone *entry, of *shelf)
+		falsify func(s *Store, tombstone *entry, of *slotTable)
 		says    string
 	}{
-		"the store counts one too few":  {func(s *Store, _ *entry, _ *shelf) { s.live++ }, "2 of them not deleted"},
-		"the store counts one too many": {func(s *Store, _ *entry, _ *shelf) { s.live-- }, "0 of them not deleted"},
-		"its slot counts one too few":   {func(s *Store, _ *entry, of *shelf) { s.live++; of.live++ }, "said to exist"},
-		"it has become a value":         {func(_ *Store, e *entry, _ *shelf) { e.deleted = false }, "said to exist"},
-		"it is missing in the list":     {func(_ *Store, _ *entry, of *shelf) { of.deleted = nil }, "0 keys are listed as deleted"},
-		"it is not marked as listed":    {func(_ *Store, e *entry, _ *shelf) { e.listed = false }, "not listed as that"},
+		"the store counts one too few":  {func(s *Store, _ *entry, _ *slotTable) { s.live++ }, "2 of them not deleted"},
+		"the store counts one too many": {func(s *Store, _ *entry, _ *slotTable) { s.live-- }, "0 of them not deleted"},
+		"its slot counts one too few":   {func(s *Store, _ *entry, of *slotTable) { s.live++; of.live++ }, "said to exist"},
+		"it has become a value":         {func(_ *Store, e *entry, _ *slotTable) { e.deleted = false }, "said to exist"},
+		"it is missing in the list":     {func(_ *Store, _ *entry, of *slotTable) { of.deleted = nil }, "0 keys are listed as deleted"},
+		"it is not marked as listed":    {func(_ *Store, e *entry, _ *slotTable) { e.listed = false }, "not listed as that"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, all := New(), shard.All()

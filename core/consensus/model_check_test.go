@@ -45,17 +45,17 @@ func (e entry) change(voters set) set {
 	return voters
 }
 
-// small is a life.
-type small struct {
+// modelNode is a life.
+type modelNode struct {
 	dead, leads           bool
 	term, applied, length uint8
 	log                   [smallLog]entry
 	match                 [smallLives]uint8 // of a leader: what others have acknowledged, the dead as well
 }
 
-// situation is all of them, and what was decided.
-type situation struct {
-	lives   [smallLives]small
+// modelState is all of them, and what was decided.
+type modelState struct {
+	lives   [smallLives]modelNode
 	length  uint8
 	decided [smallLog]entry
 }
@@ -76,16 +76,16 @@ type explorer struct {
 	founders set
 	terms    uint8
 	deaths   int
-	seen     map[situation]struct{}
-	before   map[situation]situation // nil: the way is not wanted
-	todo     []situation
-	current  situation
+	seen     map[modelState]struct{}
+	before   map[modelState]modelState // nil: the way is not wanted
+	todo     []modelState
+	current  modelState
 	wrong    string
 	rests    map[[3]set]set // what split says
 }
 
 // voters are those of a life as of an index, and whether the last change of them is settled.
-func (x *explorer) voters(l *small, index uint8) (voters set, settled bool) {
+func (x *explorer) voters(l *modelNode, index uint8) (voters set, settled bool) {
 	voters, settled = x.founders, true
 	for i := range index {
 		next := l.log[i].change(voters)
@@ -135,7 +135,7 @@ func (x *explorer) rest(voters, next, buried set) set {
 }
 
 // decides tells whether a life takes the word of some for that of all, whomever of the dead it knows to be so.
-func (x *explorer) decides(l *small, agree set) bool {
+func (x *explorer) decides(l *modelNode, agree set) bool {
 	voters, settled := x.voters(l, l.applied)
 	if 2*bits.OnesCount8(uint8(voters&agree)) > bits.OnesCount8(uint8(voters)) {
 		return true
@@ -159,7 +159,7 @@ func (x *explorer) decides(l *small, agree set) bool {
 }
 
 // reach notes a situation.
-func (x *explorer) reach(s situation) {
+func (x *explorer) reach(s modelState) {
 	if _, known := x.seen[s]; known {
 		return
 	}
@@ -172,8 +172,8 @@ func (x *explorer) reach(s situation) {
 
 // run explores everything, or up to the first contradiction.
 func (x *explorer) run() {
-	x.seen, x.rests, x.todo, x.wrong = make(map[situation]struct{}), make(map[[3]set]set), nil, ""
-	x.reach(situation{})
+	x.seen, x.rests, x.todo, x.wrong = make(map[modelState]struct{}), make(map[[3]set]set), nil, ""
+	x.reach(modelState{})
 	for len(x.todo) > 0 && x.wrong == "" {
 		x.current = x.todo[0]
 		x.todo = x.todo[1:]
@@ -197,7 +197,7 @@ func (x *explorer) run() {
 			}
 			if dead < x.deaths {
 				s := x.current
-				s.lives[i] = small{dead: true}
+				s.lives[i] = modelNode{dead: true}
 				x.reach(s)
 			}
 		}
@@ -241,8 +241,8 @@ func (x *explorer) elect(i int) {
 }
 
 // newer tells whether a life has a newer log than a candidate.
-func newer(l, candidate *small) bool {
-	last := func(l *small) uint8 {
+func newer(l, candidate *modelNode) bool {
+	last := func(l *modelNode) uint8 {
 		if l.length == 0 {
 			return 0
 		}
@@ -342,10 +342,10 @@ func (x *explorer) send(from, to int) {
 	x.reach(s)
 }
 
-// way tells how the explorer came to where it is: a situation a line, life by life.
-func (x *explorer) way() string {
+// trace tells how the explorer came to where it is: a situation a line, life by life.
+func (x *explorer) trace() string {
 	var lines []string
-	for s := x.current; s != (situation{}); s = x.before[s] {
+	for s := x.current; s != (modelState{}); s = x.before[s] {
 		var lives []string
 		for i := range s.lives {
 			lives = append(lives, fmt.Sprintf("%d %s", i+1, s.lives[i]))
@@ -357,7 +357,7 @@ func (x *explorer) way() string {
 }
 
 // String has of each entry its term, and the life that votes from there on, or does not.
-func (l small) String() string {
+func (l modelNode) String() string {
 	if l.dead {
 		return "is dead"
 	}
@@ -392,9 +392,9 @@ func TestSmallLogs(t *testing.T) {
 		x.run()
 		t.Logf("founders %03b, %d terms: %d situations", x.founders, x.terms, len(x.seen))
 		if x.wrong != "" {
-			x.before = make(map[situation]situation)
+			x.before = make(map[modelState]modelState)
 			x.run()
-			t.Errorf("%s\n%s", x.wrong, x.way())
+			t.Errorf("%s\n%s", x.wrong, x.trace())
 		}
 	}
 }
@@ -407,12 +407,12 @@ func TestSmallLogsNeedTheRules(t *testing.T) {
 	} {
 		found := false
 		for _, founders := range []set{0b001, 0b011} {
-			x := explorer{rules: allRules, founders: founders, terms: 2, deaths: 2, before: make(map[situation]situation)}
+			x := explorer{rules: allRules, founders: founders, terms: 2, deaths: 2, before: make(map[modelState]modelState)}
 			leave(&x.rules)
 			x.run()
 			if x.wrong != "" {
 				found = true
-				t.Logf("without %s, founders %03b: %s\n%s", name, founders, x.wrong, x.way())
+				t.Logf("without %s, founders %03b: %s\n%s", name, founders, x.wrong, x.trace())
 			}
 		}
 		if !found {

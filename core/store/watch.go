@@ -7,11 +7,11 @@ import (
 )
 
 // Arrived counts what has come or expired: as long as it stays as it is, there are no changes.
-func (s *Store) Arrived() uint64 { return s.next + s.lapses.count }
+func (s *Store) Arrived() uint64 { return s.next + s.expiryLog.count }
 
 // Since is the number of an arrival before which somebody who knows a vector lacks nothing that those wrote who have not retired.
 func (s *Store) Since(known causal.Vector) uint64 {
-	for _, c := range s.covers {
+	for _, c := range s.growth {
 		if !known.Covers(c.dot) {
 			return c.number
 		}
@@ -29,15 +29,15 @@ func (s *Store) Changes(cursor uint64, slots *shard.Set, since uint64, most int,
 
 // arrivals is Changes, for entries.
 func (s *Store) arrivals(cursor uint64, slots *shard.Set, since uint64, most int, yield func(*entry) bool) (next uint64, last bool) {
-	slot, number := placeOf(cursor)
-	for at, shelf := range s.shelves.all {
+	slot, number := splitCursor(cursor)
+	for at, st := range s.tables.all {
 		if at < slot || !slots.Has(at) {
 			continue
 		}
 		if at > slot {
 			number = 0
 		}
-		for _, a := range shelf.since(max(number, since)) {
+		for _, a := range st.since(max(number, since)) {
 			if a.entry == nil {
 				continue
 			}
@@ -49,22 +49,22 @@ func (s *Store) arrivals(cursor uint64, slots *shard.Set, since uint64, most int
 	return cursor, true
 }
 
-// lapses are the keys that expired last, for those who ask for changes: the write of such a key is none that they lack. The zero
+// expiryLog are the keys that expired last, for those who ask for changes: the write of such a key is none that they lack. The zero
 // value is that of a store which nobody has asked.
-type lapses struct {
-	keys  []lapse
+type expiryLog struct {
+	keys  []expiredKey
 	from  hlc.Time // whatever expired after this is among them
 	kept  bool
 	count uint64 // of all that ever were
 }
 
-type lapse struct {
+type expiredKey struct {
 	key string
 	at  hlc.Time
 }
 
 // add notes a key that has expired. It forgets the older half if most keys are remembered already.
-func (l *lapses) add(v *Version, most int) {
+func (l *expiryLog) add(v *Version, most int) {
 	if shard.IsHidden(v.Key) {
 		return
 	}
@@ -79,7 +79,7 @@ func (l *lapses) add(v *Version, most int) {
 		}
 		l.keys = append(l.keys[:0], l.keys[older:]...)
 	}
-	l.keys = append(l.keys, lapse{v.Key, v.Expires()})
+	l.keys = append(l.keys, expiredKey{v.Key, v.Expires()})
 }
 
 // Lapsed calls yield for the keys in some slots that expired after a time and up to another one, and were not written since.
@@ -92,18 +92,18 @@ func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Versio
 		}
 	}
 	if s.due != 0 && s.due <= now {
-		for slot, shelf := range s.shelves.all {
-			if !slots.Has(slot) || shelf.expiring.isEmpty() || shelf.expiring.due() > now {
+		for slot, st := range s.tables.all {
+			if !slots.Has(slot) || st.expiring.isEmpty() || st.expiring.due() > now {
 				continue
 			}
-			shelf.expiring.until(now, lapsed)
+			st.expiring.until(now, lapsed)
 		}
 	}
-	l := &s.lapses
+	l := &s.expiryLog
 	if !l.kept || after < l.from {
 		latest := now // keys may have expired by a later time, before the clock went back
-		for slot, shelf := range s.shelves.all {
-			for _, e := range shelf.deleted {
+		for slot, st := range s.tables.all {
+			for _, e := range st.deleted {
 				if v := e.version(); v.Deleted {
 					latest = max(latest, v.Expires())
 				}
@@ -113,19 +113,19 @@ func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Versio
 			}
 		}
 		if !l.kept {
-			*l = lapses{from: latest, kept: true, count: l.count}
+			*l = expiryLog{from: latest, kept: true, count: l.count}
 		}
 		return
 	}
-	for _, lapse := range l.keys {
-		if lapse.at <= after || !slots.Has(shard.SlotOf(lapse.key)) {
+	for _, k := range l.keys {
+		if k.at <= after || !slots.Has(shard.SlotOf(k.key)) {
 			continue
 		}
-		if e, _ := s.find(lapse.key); e != nil {
+		if e, _ := s.find(k.key); e != nil {
 			lapsed(e)
 		}
 	}
 }
 
 // Unwatch forgets what expired, as nobody asks for changes any more.
-func (s *Store) Unwatch() { s.lapses = lapses{count: s.lapses.count} }
+func (s *Store) Unwatch() { s.expiryLog = expiryLog{count: s.expiryLog.count} }

@@ -52,11 +52,11 @@ func (s *Source) takeDecisions(p *wire.Part) {
 	for e, ok := p.Next(); ok; e, ok = p.Next() {
 		s.decided[string(e.Key)] = hidden.DecisionOf(e.Value)
 	}
-	s.lookups, s.asks = nil, false
+	s.lookups, s.pollsChanges = nil, false
 }
 
-// followed calls yield for the intents that the page follows, with the shard that has their decision.
-func (p *Page) followed(yield func(pending *hidden.Pending, intent *hidden.Intent, home *Source)) {
+// coveredIntents calls yield for the intents that the page follows, with the shard that has their decision.
+func (p *Page) coveredIntents(yield func(pending *hidden.Pending, intent *hidden.Intent, home *Source)) {
 	for i := range p.Sources {
 		for j := range p.Sources[i].pending {
 			pending := &p.Sources[i].pending[j]
@@ -75,19 +75,19 @@ func (p *Page) followed(yield func(pending *hidden.Pending, intent *hidden.Inten
 func (p *Page) lookUp() (waits bool) {
 	for i := range p.Sources {
 		if s := &p.Sources[i]; s.skipped && p.query.Since != nil && p.Traces()&store.TraceIntents != 0 {
-			s.asks, s.after, waits = true, "", true
+			s.pollsChanges, s.after, waits = true, "", true
 		}
 	}
 	if waits {
 		p.forgetDecisions()
 	} else {
-		p.followed(func(_ *hidden.Pending, intent *hidden.Intent, home *Source) {
+		p.coveredIntents(func(_ *hidden.Pending, intent *hidden.Intent, home *Source) {
 			switch _, known := home.decided[intent.Decision]; {
 			case known:
 			case !home.hasVector:
 				p.torn = true
 			default:
-				home.lookups, home.asks, waits = append(home.lookups, intent.Decision), true, true
+				home.lookups, home.pollsChanges, waits = append(home.lookups, intent.Decision), true, true
 			}
 		})
 	}
@@ -104,11 +104,11 @@ func (p *Page) forgetDecisions() {
 	}
 }
 
-// promote puts the writes on the page whose commits it has seen.
-func (p *Page) promote() {
+// applyCommits puts the writes on the page whose commits it has seen.
+func (p *Page) applyCommits() {
 	var keys []string
 	versions := make(map[string]*store.Version)
-	p.followed(func(pending *hidden.Pending, intent *hidden.Intent, home *Source) {
+	p.coveredIntents(func(pending *hidden.Pending, intent *hidden.Intent, home *Source) {
 		key := intent.Next.Key
 		versions[key] = join(versions[key], pending.Current)
 		if d := home.decided[intent.Decision]; d.Commits(&intent.Attempt) && hidden.Includes(p.configuration, &p.seen, &d.Context) {

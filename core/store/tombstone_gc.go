@@ -43,27 +43,27 @@ func (s *Store) Tombstones() uint64 { return uint64(s.keys - s.live) }
 func (s *Store) Collect(epoch uint64, clock hlc.Time, from shard.Slot, most int, dropped func(*Version)) (next shard.Slot, more bool) {
 	w := watermark{epoch: epoch, clock: clock}
 	var u unpacker
-	for slot, shelf := range s.shelves.all {
-		if slot < from || len(shelf.deleted) == 0 {
+	for slot, st := range s.tables.all {
+		if slot < from || len(st.deleted) == 0 {
 			continue
 		}
 		if most <= 0 {
 			return slot, true
 		}
-		most -= len(shelf.deleted)
-		s.keys -= shelf.clean(w, func(e *entry) { dropped(u.version(e)) })
+		most -= len(st.deleted)
+		s.keys -= st.dropTombstones(w, func(e *entry) { dropped(u.version(e)) })
 	}
 	return 0, false
 }
 
-// clean drops the tombstones that a watermark covers, and returns how many it were.
-func (s *shelf) clean(w watermark, dropped func(*entry)) (count int) {
+// dropTombstones drops the tombstones that a watermark covers, and returns how many it were.
+func (s *slotTable) dropTombstones(w watermark, dropped func(*entry)) (count int) {
 	kept := s.deleted[:0]
 	for _, e := range s.deleted {
 		switch v := e.version(); {
 		case !v.Deleted:
 			e.listed = false // the key has been written again
-		case !w.covers(&v) || s.hidden.awaits(e):
+		case !w.covers(&v) || s.system.hasIntentOn(e):
 			kept = append(kept, e)
 		default:
 			dropped(e)
@@ -74,16 +74,16 @@ func (s *shelf) clean(w watermark, dropped func(*entry)) (count int) {
 	clear(s.deleted[len(kept):])
 	s.deleted = kept
 	if count > 0 {
-		s.names.drop()
+		s.keyIndex.drop()
 		s.shrink(count)
 	}
 	return count
 }
 
 // remove takes a key off the shelf that neither exists nor expires.
-func (s *shelf) remove(e *entry) {
+func (s *slotTable) remove(e *entry) {
 	if shard.IsHidden(e.key()) {
-		s.hidden.all--
+		s.system.all--
 	}
 	s.entries.remove(e)
 	s.order[e.index].entry = nil
@@ -92,18 +92,18 @@ func (s *shelf) remove(e *entry) {
 }
 
 // shrink gives memory back once half as many keys have gone as are left.
-func (s *shelf) shrink(gone int) {
+func (s *slotTable) shrink(gone int) {
 	if s.gone += gone; 2*s.gone <= s.entries.count {
 		return
 	}
 	s.gone = 0
 	s.compact()
 	s.order, s.deleted = slices.Clone(s.order), slices.Clone(s.deleted)
-	s.entries = tableOf(s.order, s.entries.count)
+	s.entries = newHashTable(s.order, s.entries.count)
 }
 
 // drop takes the keys out that are gone.
-func (n *names) drop() {
+func (n *keyIndex) drop() {
 	if !n.kept {
 		return
 	}

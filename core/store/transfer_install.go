@@ -18,7 +18,7 @@ type Installed struct {
 func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, position uint64, stored func(*Version)) (n Installed) {
 	before, held := s.have.Clone(), s.have.Slots()
 	var u unpacker
-	s.meet(c.traces)
+	s.addTraces(c.traces)
 	for i := range c.to {
 		for _, dot := range c.to[i].Vector {
 			if !gone(dot.Replica) {
@@ -28,16 +28,16 @@ func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, po
 	}
 	for _, dot := range c.beyond {
 		if !gone(dot.Replica) {
-			s.note(dot) // whoever copies from here has to find that, too
+			s.markGrowth(dot) // whoever copies from here has to find that, too
 		}
 	}
-	for slot, theirs := range c.shelves.all {
+	for slot, theirs := range c.tables.all {
 		if !held.Has(slot) {
 			continue
 		}
-		switch mine := s.shelves.need(slot); {
+		switch mine := s.tables.getOrCreate(slot); {
 		case full && theirs.entries.count > mine.entries.count:
-			n.Skipped = s.exchange(slot, theirs, position, stored, &u) || n.Skipped
+			n.Skipped = s.replaceTable(slot, theirs, position, stored, &u) || n.Skipped
 		default:
 			have := before.At(slot)
 			lacks := func(dot causal.Dot) bool { return !have.Covers(dot) && (full || !gone(dot.Replica)) }
@@ -61,10 +61,10 @@ func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, po
 	return n
 }
 
-// exchange puts what a copy brought for a slot in the place of the little that is here, which competes
+// replaceTable puts what a copy brought for a slot in the place of the little that is here, which competes
 // there. It tells whether some of that wins.
-func (s *Store) exchange(slot shard.Slot, theirs *shelf, position uint64, stored func(*Version), u *unpacker) (skipped bool) {
-	mine := s.shelves.at(slot)
+func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64, stored func(*Version), u *unpacker) (skipped bool) {
+	mine := s.tables.at(slot)
 	for e := range mine.all {
 		v := u.version(e)
 		both := theirs.entries.get(v.Key) != nil

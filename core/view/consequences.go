@@ -9,13 +9,13 @@ import (
 
 // settle draws the consequences of an entry until there are none left. Each of them moves something
 // forward that never moves back, so there is an end.
-func (c *change) settle() {
+func (c *pendingConfig) settle() {
 	for again := true; again; {
 		again = c.fixDead()
 		again = c.promote() || again
 		again = c.switchOver() || again
 		again = c.retire() || again
-		again = c.leave() || again
+		again = c.removeLeavers() || again
 	}
 }
 
@@ -23,7 +23,7 @@ func (c *change) settle() {
 // force. Who copied all from somebody who serves is as good as that one: it may lack a write, and then
 // waits for it as everybody does. Where nobody serves, a learner must hold all that is left, and the
 // first to do so becomes the one that the others copy from.
-func (c *change) promote() (again bool) {
+func (c *pendingConfig) promote() (again bool) {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
 		if a.Stage != Learning || a.Claimed < a.Since {
@@ -39,8 +39,8 @@ func (c *change) promote() (again bool) {
 			continue
 		}
 		a.Stage = Serving
-		c.restructure()
-		c.copyAnew(&orphaned)
+		c.startEpoch()
+		c.invalidateTransfers(&orphaned)
 	}
 	return again
 }
@@ -81,8 +81,8 @@ func (c *Configuration) have(life LifeID) causal.Coverage {
 	return nil
 }
 
-// copyAnew voids the copies of those who learn some of the slots: there is a new source.
-func (c *change) copyAnew(slots *shard.Set) {
+// invalidateTransfers voids the copies of those who learn some of the slots: there is a new source.
+func (c *pendingConfig) invalidateTransfers(slots *shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Stage == Learning && a.Slots.Intersects(slots) {
 			a.Since = c.next
@@ -113,7 +113,7 @@ func covered(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
 
 // retire ends the story of closed replica ids. Assignments whose slots overlap, directly or through
 // others, go together: those who copy have to begin anew only once.
-func (c *change) retire() (again bool) {
+func (c *pendingConfig) retire() (again bool) {
 	closed := false
 	for i := range c.Assignments {
 		closed = closed || c.Assignments[i].Stage == Closed
@@ -162,7 +162,7 @@ func (c *Configuration) retirable(component *shard.Set) bool {
 			continue
 		}
 		closed = true
-		if !a.Fixed || !serving.Contains(&a.Slots) || !a.Dead && c.leaverSilent(a) {
+		if !a.Fixed || !serving.Contains(&a.Slots) || !a.Dead && c.unreportedSinceClose(a) {
 			return false
 		}
 	}
@@ -177,8 +177,8 @@ func (c *Configuration) retirable(component *shard.Set) bool {
 // ready tells whether others may rely on what the assignment holds.
 func (a *Assignment) ready() bool { return a.Stage == Serving || a.Stage == Prepared }
 
-// leaverSilent tells whether the life of a closed assignment has not reported since it closed.
-func (c *Configuration) leaverSilent(a *Assignment) bool {
+// unreportedSinceClose tells whether the life of a closed assignment has not reported since it closed.
+func (c *Configuration) unreportedSinceClose(a *Assignment) bool {
 	r := c.reported(a.Life)
 	return r == nil || r.Epoch < a.Round
 }
@@ -236,8 +236,8 @@ func (c *Configuration) kept(life LifeID, epoch uint64) (slots shard.Set) {
 
 // retireAll removes the closed assignments of a component. Who copies its slots begins anew, from
 // somebody who holds all that the retired wrote: nobody asks for those writes by name any more.
-func (c *change) retireAll(component *shard.Set) {
-	c.restructure()
+func (c *pendingConfig) retireAll(component *shard.Set) {
+	c.startEpoch()
 	c.Assignments = slices.DeleteFunc(c.Assignments, func(a Assignment) bool {
 		if a.Stage != Closed || !a.Slots.Intersects(component) {
 			return false
@@ -246,7 +246,7 @@ func (c *change) retireAll(component *shard.Set) {
 		c.Retirements = slices.Insert(c.Retirements, at, Retirement{Replica: a.Replica, Epoch: c.next})
 		return true
 	})
-	c.copyAnew(component)
+	c.invalidateTransfers(component)
 	for i := range c.Reports {
 		r := &c.Reports[i]
 		// What it got anew since may have gone and come back, with nothing in it.

@@ -29,10 +29,10 @@ func (l *Log) Step(from ID, payload []byte) Result {
 	case ID(m.GetTo()) != l.config.Self:
 		return Misdirected
 	}
-	if result := l.judge(m); result != Stepped {
+	if result := l.filter(m); result != Stepped {
 		return result
 	}
-	l.note(m)
+	l.recordVote(m)
 	term, vote := l.status.Term, l.vote
 	l.dirty = true
 	if l.node.Step(m) != nil {
@@ -50,14 +50,14 @@ func (l *Log) Step(from ID, payload []byte) Result {
 	return Stepped
 }
 
-// judge finds the messages that raft must not see.
-func (l *Log) judge(m *pb.Message) Result {
+// filter finds the messages that raft must not see.
+func (l *Log) filter(m *pb.Message) Result {
 	if l.Buried(ID(m.GetFrom())) {
 		return Ignored
 	}
 	switch m.GetType() {
 	case pb.MsgProp: // one hop is enough: who was taken for the leader is none
-		if !l.leading || l.unsteady() || len(m.GetEntries()) == 1 && l.holdsUncommitted(m.GetEntries()[0].GetData()) {
+		if !l.leading || l.hasPendingChange() || len(m.GetEntries()) == 1 && l.holdsUncommitted(m.GetEntries()[0].GetData()) {
 			return Ignored
 		}
 	case pb.MsgPreVote: // whoever hears from a leader wants no other (Raft thesis, 6.2)
@@ -66,7 +66,7 @@ func (l *Log) judge(m *pb.Message) Result {
 		}
 	case pb.MsgHeartbeat:
 		if m.GetTerm() >= l.status.Term {
-			return l.judgeHeartbeat(m)
+			return l.filterHeartbeat(m)
 		}
 	case pb.MsgApp:
 		if m.GetTerm() >= l.status.Term && l.contradicts(m) {
@@ -81,10 +81,10 @@ func (l *Log) judge(m *pb.Message) Result {
 	return Stepped
 }
 
-// judgeHeartbeat looks at what the leader knows this node to have: all up to the commit index in it. Entries that a
+// filterHeartbeat looks at what the leader knows this node to have: all up to the commit index in it. Entries that a
 // disk has brought back are taken for those of the leader by their index alone, so an index is news only if the entry
 // there is of the leader's term. Whoever is behind gets the rest, and the index with it.
-func (l *Log) judgeHeartbeat(m *pb.Message) Result {
+func (l *Log) filterHeartbeat(m *pb.Message) Result {
 	if m.GetCommit() > l.storage.last() {
 		return Rollback
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// followed is a store whose changes somebody follows. It is written by two replicas in turns, each write a second after the one before.
-type followed struct {
+// watchedStore is a store whose changes somebody follows. It is written by two replicas in turns, each write a second after the one before.
+type watchedStore struct {
 	*store.Store
 	t       *rapid.T
 	seq     [3]uint64
@@ -24,7 +24,7 @@ type followed struct {
 	touched map[string]bool
 }
 
-func (f *followed) write(*rapid.T) {
+func (f *watchedStore) write(*rapid.T) {
 	id := causal.ReplicaID(rapid.IntRange(1, 2).Draw(f.t, "replica"))
 	f.seq[id]++
 	f.writes++
@@ -39,7 +39,7 @@ func (f *followed) write(*rapid.T) {
 }
 
 // expire gives up some of the keys that have expired.
-func (f *followed) expire(*rapid.T) {
+func (f *watchedStore) expire(*rapid.T) {
 	f.Expire(f.now, rapid.IntRange(1, 3).Draw(f.t, "most"), f.writes, func(*store.Version) { f.lapses++ })
 }
 
@@ -56,7 +56,7 @@ func drawHalf(t *rapid.T) (slots shard.Set) {
 // has expired since it asked last.
 func TestChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		f := &followed{Store: full(), t: t, touched: map[string]bool{}}
+		f := &watchedStore{Store: full(), t: t, touched: map[string]bool{}}
 		var known causal.Vector
 		expired := hlc.Time(0)
 		arrived, happened := f.Arrived(), uint64(0)
@@ -84,7 +84,7 @@ func TestChanges(t *testing.T) {
 }
 
 // changes asks for all that a vector does not cover, while keys are written.
-func (f *followed) changes(slots *shard.Set, known causal.Vector) {
+func (f *watchedStore) changes(slots *shard.Set, known causal.Vector) {
 	since := f.Since(known)
 	clear(f.touched)
 	lacks := map[string]causal.Dot{}
@@ -123,7 +123,7 @@ func (f *followed) changes(slots *shard.Set, known causal.Vector) {
 }
 
 // lapsed asks for the keys that have expired since a time.
-func (f *followed) lapsed(slots *shard.Set, after hlc.Time) {
+func (f *watchedStore) lapsed(slots *shard.Set, after hlc.Time) {
 	want, got := map[string]hlc.Time{}, map[string]hlc.Time{}
 	f.Versions(func(v *store.Version) bool {
 		if at := v.Expires(); at > after && at <= f.now && slots.Has(shard.SlotOf(v.Key)) {

@@ -11,14 +11,14 @@ import (
 // Copy is a copy under way: what came of it so far, sorted, so that little is left to do when it is
 // whole. Nobody sees it before that. Make one with NewCopy.
 type Copy struct {
-	to      causal.Coverage
-	shelves shelves
-	last    *shelf        // of the version that came last
-	count   int           // versions that came
-	bytes   int           // that they count as
-	clock   hlc.Time      // the highest of theirs
-	beyond  causal.Vector // the last write of each replica among them that to does not cover
-	traces  Traces
+	to     causal.Coverage
+	tables slotTables
+	last   *slotTable    // of the version that came last
+	count  int           // versions that came
+	bytes  int           // that they count as
+	clock  hlc.Time      // the highest of theirs
+	beyond causal.Vector // the last write of each replica among them that to does not cover
+	traces Traces
 }
 
 // NewCopy begins a copy that will hold everything that to covers.
@@ -58,7 +58,7 @@ func (c *Copy) Add(versions []Version) {
 	for i := range versions {
 		v := &versions[i]
 		slot := shard.SlotOf(v.Key)
-		c.shelfOf(slot).take(v)
+		c.tableFor(slot).stage(v)
 		c.clock = max(c.clock, v.Known())
 		c.bytes += len(v.Key) + len(v.Value) + len(v.Notes) + entryBytes
 		var one [1]causal.Dot
@@ -74,13 +74,13 @@ func (c *Copy) Add(versions []Version) {
 	c.count += len(versions)
 }
 
-// shelfOf is the shelf of a slot. A copy goes from slot to slot, and they hold about as many keys each, so a new shelf gets
+// tableFor is the shelf of a slot. A copy goes from slot to slot, and they hold about as many keys each, so a new shelf gets
 // room for as many as the one before.
-func (c *Copy) shelfOf(slot shard.Slot) *shelf {
-	shelf := c.shelves.need(slot)
-	if shelf.order == nil && c.last != nil {
-		shelf.expect(c.last.entries.count)
+func (c *Copy) tableFor(slot shard.Slot) *slotTable {
+	st := c.tables.getOrCreate(slot)
+	if st.order == nil && c.last != nil {
+		st.reserve(c.last.entries.count)
 	}
-	c.last = shelf
-	return shelf
+	c.last = st
+	return st
 }

@@ -42,7 +42,7 @@ type expiring struct {
 type expiry struct {
 	at    hlc.Time
 	entry *entry
-	place int // in the heap
+	index int // in the heap
 }
 
 // schedule notes when a key expires that has the version v now.
@@ -57,13 +57,13 @@ func (x *expiring) schedule(e *entry, v *Version) {
 	switch {
 	case known != nil && at != 0:
 		known.at = at
-		x.next.Fix(known.place)
+		x.next.Fix(known.index)
 	case known != nil:
-		x.next.Remove(known.place)
+		x.next.Remove(known.index)
 		e.expiry = nil
 	case at != 0:
 		if x.isEmpty() {
-			x.next = heap.New(func(a, b *expiry) bool { return a.at < b.at }, func(e *expiry) *int { return &e.place })
+			x.next = heap.New(func(a, b *expiry) bool { return a.at < b.at }, func(e *expiry) *int { return &e.index })
 		}
 		e.expiry = &expiry{at: at, entry: e}
 		x.next.Push(e.expiry)
@@ -92,10 +92,10 @@ func (x *expiring) until(now hlc.Time, yield func(*entry)) {
 }
 
 // discard takes a receipt off the shelf that has expired.
-func (s *shelf) discard(e *entry) {
-	s.expiring.next.Remove(e.expiry.place)
+func (s *slotTable) discard(e *entry) {
+	s.expiring.next.Remove(e.expiry.index)
 	s.live--
-	s.hidden.live--
+	s.system.live--
 	s.remove(e)
 	s.shrink(1)
 }
@@ -143,23 +143,23 @@ func (s *Store) Expire(now hlc.Time, most int, position uint64, expired func(*Ve
 		return
 	}
 	s.due, most = 0, most*8
-	for _, shelf := range s.shelves.all {
-		for most > 0 && !shelf.expiring.isEmpty() && shelf.expiring.due() <= now {
-			e := shelf.expiring.next.Items()[0].entry
+	for _, st := range s.tables.all {
+		for most > 0 && !st.expiring.isEmpty() && st.expiring.due() <= now {
+			e := st.expiring.next.Items()[0].entry
 			v := e.version()
 			v.Key = string(e.key()) // of its own: lapses keep it
 			s.live--
 			if KindOf(v.Key) == KindReceipt && !e.listed {
-				shelf.discard(e)
+				st.discard(e)
 				s.keys--
 				most--
 			} else {
-				shelf.replace(e, v.Expired(), position)
-				s.lapses.add(&v, s.limits.Lapses)
+				st.replace(e, v.Expired(), position)
+				s.expiryLog.add(&v, s.limits.Lapses)
 				most -= 8
 			}
 			expired(v.Expired())
 		}
-		s.awaitExpiry(shelf.expiring.due())
+		s.awaitExpiry(st.expiring.due())
 	}
 }

@@ -25,10 +25,10 @@ func (p *Page) begin() {
 	if p.query.Least != nil {
 		p.seen.Merge(*p.query.Least)
 	}
-	p.complete, p.places = true, make(map[string]int)
+	p.complete, p.indexes = true, make(map[string]int)
 	for i := range p.Sources {
 		s := &p.Sources[i]
-		s.part.Last, s.hasVector, s.asks = true, true, !s.idle
+		s.part.Last, s.hasVector, s.pollsChanges = true, true, !s.idle
 		s.have, s.expired = p.query.Since.Vector.Clone(), p.query.Since.Expired
 	}
 	p.tokens, p.asked = string(p.token()), p.seen.Vector.Clone()
@@ -52,41 +52,41 @@ func (p *Page) Forgotten(s *Source) {
 // Skip goes on without what a shard does not tell now, while the others have nothing that follows it. It is for those who ask for changes.
 func (p *Page) Skip(s *Source) {
 	s.skipped = s.skipped || len(s.lookups) == 0
-	s.asks, s.after, s.until, s.changed, s.lookups = false, "", 0, nil, nil
+	s.pollsChanges, s.after, s.until, s.changed, s.lookups = false, "", 0, nil, nil
 }
 
 // Drain takes what has changed so far off the page, so that it does not grow. What changes again is on it again.
 func (p *Page) Drain() []wire.Entry {
 	entries := p.entries
 	p.entries, p.size = nil, 0
-	clear(p.places)
+	clear(p.indexes)
 	return entries
 }
 
 // Size is that of the keys and values on the page, of changes those that came.
 func (p *Page) Size() int { return p.size }
 
-// close puts on the page what has changed, and asks those shards for more that lack something which the page follows.
-func (p *Page) close(late bool) (waits bool) {
+// resolve puts on the page what has changed, and asks those shards for more that lack something which the page follows.
+func (p *Page) resolve(late bool) (waits bool) {
 	for i := range p.Sources {
 		s := &p.Sources[i]
 		for j := range s.changed {
 			p.change(&s.changed[j])
 		}
 		s.changed = nil
-		if s.until != 0 && !s.asks {
+		if s.until != 0 && !s.pollsChanges {
 			s.have, s.expired, s.until = s.next.RaiseAll(p.asked), s.until, 0
 		}
 		if p.query.Since != nil {
 			p.seen.Vector = p.seen.Vector.RaiseAll(s.have)
 		}
-		waits = waits || s.asks
+		waits = waits || s.pollsChanges
 	}
 	if waits && !late {
 		return true
 	}
 	if p.configuration != nil {
-		waits = p.ask()
+		waits = p.requestMissing()
 	}
 	if late || p.rounds > p.query.Rounds && p.query.Since == nil {
 		p.torn, waits = p.torn || waits, false
@@ -94,15 +94,15 @@ func (p *Page) close(late bool) (waits bool) {
 	if !waits && !p.torn && p.configuration != nil {
 		waits = p.lookUp()
 		if p.torn, waits = p.torn || waits && late, waits && !late; !waits {
-			p.promote()
+			p.applyCommits()
 		}
 	}
 	p.cut()
 	return waits
 }
 
-// ask finds the shards that lack something, and tells whether there are any.
-func (p *Page) ask() (waits bool) {
+// requestMissing finds the shards that lack something, and tells whether there are any.
+func (p *Page) requestMissing() (waits bool) {
 	for i := range p.Sources {
 		s := &p.Sources[i]
 		switch {
@@ -110,7 +110,7 @@ func (p *Page) ask() (waits bool) {
 		case !s.hasVector:
 			p.torn = true
 		default:
-			s.asks, s.after, waits = true, "", true
+			s.pollsChanges, s.after, waits = true, "", true
 		}
 	}
 	if !waits {
@@ -166,9 +166,9 @@ func (p *Page) change(e *wire.Entry) {
 // note puts a key among those that have changed, in the place of what was there.
 func (p *Page) note(e *wire.Entry) {
 	p.size += len(e.Key) + len(e.Value)
-	at, found := p.places[string(e.Key)]
+	at, found := p.indexes[string(e.Key)]
 	if !found {
-		p.places[string(e.Key)] = len(p.entries)
+		p.indexes[string(e.Key)] = len(p.entries)
 		p.entries = append(p.entries, *e)
 		return
 	}
@@ -197,9 +197,9 @@ func (p *Page) Known() Known {
 	return k
 }
 
-// repeated is how far back a token goes that is to say when keys were known to have expired: the time in it may be ahead of the clocks of
+// expiryOverlap is how far back a token goes that is to say when keys were known to have expired: the time in it may be ahead of the clocks of
 // owners by as much. What is told twice does no harm.
-const repeated = 60_000 // ms
+const expiryOverlap = 60_000 // ms
 
 // Resume is what somebody knows who has followed the changes up to a token, or listed the keys: then that of the first page. The error is
 // that of a token which is not of this store.
@@ -208,8 +208,8 @@ func Resume(c *view.Configuration, token string) (*Known, error) {
 	if _, _, err := c.Tokens.Merge(&k.Context, token, nil, nil); err != nil {
 		return nil, err
 	}
-	if ms := k.Clock.Millis(); ms > repeated {
-		k.Expired = hlc.At(ms - repeated)
+	if ms := k.Clock.Millis(); ms > expiryOverlap {
+		k.Expired = hlc.At(ms - expiryOverlap)
 	}
 	return k, nil
 }

@@ -23,7 +23,7 @@ func anyHash(uint64) bool { return true }
 
 // colliding hashes name the first of up to 16 buckets twice, and have one of 4 tags.
 func colliding() func(uint64) bool {
-	t := table{buckets: make([]bucket, 16)}
+	t := hashTable{buckets: make([]bucket, 16)}
 	return func(hash uint64) bool {
 		both, tag := t.choices(hash)
 		return both[0] == &t.buckets[0] && both[1] == both[0] && tag < 4
@@ -36,16 +36,16 @@ func TestTableIsAMap(t *testing.T) {
 	keys = append(keys, "", string(make([]byte, 300)))
 	spilled := false
 	rapid.Check(t, func(t *rapid.T) {
-		var s shelf
+		var s slotTable
 		model := map[string]*entry{}
 		for _, i := range rapid.SliceOfN(rapid.IntRange(0, len(keys)-1), 100, 300).Draw(t, "keys that come or go") {
 			key := keys[len(keys)-1-i] // low numbers are drawn more often
 			if e := model[key]; e == nil {
-				s.take(&Version{Key: key})
+				s.stage(&Version{Key: key})
 				model[key] = s.order[len(s.order)-1].entry
 			} else {
-				s.take(&Version{Key: key, Deleted: true})
-				s.clean(watermark{clock: 1}, func(*entry) {})
+				s.stage(&Version{Key: key, Deleted: true})
+				s.dropTombstones(watermark{clock: 1}, func(*entry) {})
 				delete(model, key)
 			}
 			for _, key := range keys {
@@ -66,11 +66,11 @@ func TestTableIsAMap(t *testing.T) {
 
 // Ordinary keys stay in the buckets of a table that is full. Keys that collide do not make it grow.
 func TestTableSpills(t *testing.T) {
-	fill := func(keys []string) *table {
-		var s shelf
-		s.entries = tableOf(nil, len(keys))
+	fill := func(keys []string) *hashTable {
+		var s slotTable
+		s.entries = newHashTable(nil, len(keys))
 		for _, key := range keys {
-			s.take(&Version{Key: key})
+			s.stage(&Version{Key: key})
 		}
 		if got, want := len(s.entries.buckets), bucketsFor(len(keys)); got != want {
 			t.Errorf("%d keys have %d buckets, want %d", len(keys), got, want)
@@ -80,7 +80,7 @@ func TestTableSpills(t *testing.T) {
 	if got := len(fill(keysWhere(55_000, anyHash)).spilled); got >= 55 {
 		t.Errorf("%d of 55,000 ordinary keys are in the map", got)
 	}
-	if got := len(fill(keysWhere(30, colliding())).spilled); got != 30-bucketPlaces {
+	if got := len(fill(keysWhere(30, colliding())).spilled); got != 30-bucketSize {
 		t.Errorf("%d of 30 keys of one bucket are in the map", got)
 	}
 }

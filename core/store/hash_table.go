@@ -8,12 +8,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// table finds the entries of a shelf by their keys, in 12 to 20 bytes per key. A map takes 30 to 60, and a string for each key.
+// hashTable finds the entries of a shelf by their keys, in 12 to 20 bytes per key. A map takes 30 to 60, and a string for each key.
 //
 // The hash of a key names two buckets, and the key goes into the emptier one. If both are full it goes into a map. The hash
 // has no secret, so a client can choose keys that collide. Those end up in the map, which has one: no search looks at more
 // than two buckets and the map. The zero value is empty.
-type table struct {
+type hashTable struct {
 	buckets []bucket
 	spilled map[string]*entry // fewer than one key in a thousand, unless they are chosen for it
 	count   int
@@ -22,13 +22,13 @@ type table struct {
 // bucket fills a cache line.
 type bucket struct {
 	// tags has 8 bits of each key's hash, which spare a look at nearly all other keys. The last byte counts the keys.
-	tags    [bucketPlaces + 1]uint8
-	entries [bucketPlaces]*entry // nil behind the last key
+	tags    [bucketSize + 1]uint8
+	entries [bucketSize]*entry // nil behind the last key
 }
 
-const bucketPlaces = 7
+const bucketSize = 7
 
-func (b *bucket) used() uint8 { return b.tags[bucketPlaces] }
+func (b *bucket) used() uint8 { return b.tags[bucketSize] }
 
 // match compares all tags at once. Bit 8i of the result is set if place i has the tag, and seldom otherwise.
 func (b *bucket) match(tag uint8) uint64 {
@@ -41,14 +41,14 @@ func (b *bucket) match(tag uint8) uint64 {
 func bucketsFor(keys int) int { return (2*keys + 10) / 11 }
 
 // choices returns the buckets and the tag of a hash. It leaves out the 10 highest bits: they are the slot.
-func (t *table) choices(hash uint64) (both [2]*bucket, tag uint8) {
+func (t *hashTable) choices(hash uint64) (both [2]*bucket, tag uint8) {
 	const width, mask = 23, 1<<23 - 1
 	n := uint64(len(t.buckets))
 	return [2]*bucket{&t.buckets[hash&mask*n>>width], &t.buckets[hash>>width&mask*n>>width]}, uint8(hash >> (2 * width))
 }
 
 // get is the entry of a key, nil if there is none.
-func (t *table) get(key string) *entry {
+func (t *hashTable) get(key string) *entry {
 	if t.count == 0 {
 		return nil
 	}
@@ -64,15 +64,15 @@ func (t *table) get(key string) *entry {
 }
 
 // add takes an entry whose key is not here. There must be room for it.
-func (t *table) add(e *entry) {
+func (t *hashTable) add(e *entry) {
 	t.count++
 	both, tag := t.choices(xxhash.Sum64(e.key()))
 	b := both[0]
 	if both[1].used() < b.used() {
 		b = both[1]
 	}
-	if i := b.used(); i < bucketPlaces {
-		b.tags[i], b.entries[i], b.tags[bucketPlaces] = tag, e, i+1
+	if i := b.used(); i < bucketSize {
+		b.tags[i], b.entries[i], b.tags[bucketSize] = tag, e, i+1
 		return
 	}
 	if t.spilled == nil {
@@ -82,7 +82,7 @@ func (t *table) add(e *entry) {
 }
 
 // remove takes an entry out that is here.
-func (t *table) remove(e *entry) {
+func (t *hashTable) remove(e *entry) {
 	t.count--
 	both, _ := t.choices(xxhash.Sum64(e.key()))
 	for _, b := range both {
@@ -90,7 +90,7 @@ func (t *table) remove(e *entry) {
 			if other == e {
 				last := b.used() - 1
 				b.tags[i], b.entries[i] = b.tags[last], b.entries[last]
-				b.entries[last], b.tags[bucketPlaces] = nil, last
+				b.entries[last], b.tags[bucketSize] = nil, last
 				return
 			}
 		}
@@ -99,11 +99,11 @@ func (t *table) remove(e *entry) {
 }
 
 // isFull tells whether there is no room for another key.
-func (t *table) isFull() bool { return bucketsFor(t.count+1) > len(t.buckets) }
+func (t *hashTable) isFull() bool { return bucketsFor(t.count+1) > len(t.buckets) }
 
-// tableOf makes a table of the entries in an order of arrival, with room for a number of keys.
-func tableOf(order []arrival, keys int) table {
-	t := table{buckets: make([]bucket, bucketsFor(keys))}
+// newHashTable makes a table of the entries in an order of arrival, with room for a number of keys.
+func newHashTable(order []arrival, keys int) hashTable {
+	t := hashTable{buckets: make([]bucket, bucketsFor(keys))}
 	for _, a := range order {
 		if a.entry != nil {
 			t.add(a.entry)
@@ -113,7 +113,7 @@ func tableOf(order []arrival, keys int) table {
 }
 
 // check is Store.Check for what the table counts.
-func (t *table) check() error {
+func (t *hashTable) check() error {
 	held := len(t.spilled)
 	for i := range t.buckets {
 		held += int(t.buckets[i].used())

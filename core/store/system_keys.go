@@ -25,15 +25,15 @@ func KindOf[Key string | []byte](key Key) byte {
 	return key[shard.HiddenPrefix]
 }
 
-// hiddenKeys are those of a shelf.
-type hiddenKeys struct {
+// systemKeys are those of a shelf.
+type systemKeys struct {
 	all  int      // tombstones included
 	live int      // of them, those that exist
 	open []*entry // of these, those that do not expire: somebody has to end them
 }
 
-// note takes a hidden key that has a version now. It had another one before, unless it is new; was says whether that existed.
-func (h *hiddenKeys) note(e *entry, v *Version, isNew, was bool) {
+// update takes a hidden key that has a version now. It had another one before, unless it is new; was says whether that existed.
+func (h *systemKeys) update(e *entry, v *Version, isNew, was bool) {
 	if isNew {
 		h.all++
 	}
@@ -46,9 +46,9 @@ func (h *hiddenKeys) note(e *entry, v *Version, isNew, was bool) {
 	}
 }
 
-// awaits tells whether an intent may be about a key: its name ends with that key. The tombstone of such a key has to stay,
+// hasIntentOn tells whether an intent may be about a key: its name ends with that key. The tombstone of such a key has to stay,
 // as the intent may hold a counter or a set from before the deletion.
-func (h *hiddenKeys) awaits(e *entry) bool {
+func (h *systemKeys) hasIntentOn(e *entry) bool {
 	return slices.ContainsFunc(h.open, func(open *entry) bool {
 		return KindOf(open.key()) == KindIntent && bytes.HasSuffix(open.key(), e.key())
 	})
@@ -75,11 +75,11 @@ func tracesOf(v *Version) Traces {
 	}
 }
 
-// meet notes a version that IsNoted.
-func (s *Store) meet(t Traces) {
+// addTraces notes a version that IsNoted.
+func (s *Store) addTraces(t Traces) {
 	s.traces |= t
 	if t&TraceIntents != 0 {
-		s.turns++
+		s.intentChanges++
 	}
 }
 
@@ -87,15 +87,15 @@ func (s *Store) meet(t Traces) {
 func (s *Store) Traces() Traces { return s.traces }
 
 // Turns stays the same as long as all intents and decisions do.
-func (s *Store) Turns() uint64 { return s.turns }
+func (s *Store) Turns() uint64 { return s.intentChanges }
 
 // OpenAt returns the intents and the decisions of a slot that nobody has ended yet.
 func (s *Store) OpenAt(slot shard.Slot) []*Version {
 	if s.traces&TraceIntents == 0 {
 		return nil
 	}
-	if shelf := s.shelves.at(slot); shelf != nil {
-		return shelf.hidden.appendOpen(nil)
+	if st := s.tables.at(slot); st != nil {
+		return st.system.appendOpen(nil)
 	}
 	return nil
 }
@@ -105,15 +105,15 @@ func (s *Store) Open(slots *shard.Set) (open []*Version) {
 	if s.traces&TraceIntents == 0 {
 		return nil
 	}
-	for slot, shelf := range s.shelves.all {
-		if len(shelf.hidden.open) > 0 && (slots == nil || slots.Has(slot)) {
-			open = shelf.hidden.appendOpen(open)
+	for slot, st := range s.tables.all {
+		if len(st.system.open) > 0 && (slots == nil || slots.Has(slot)) {
+			open = st.system.appendOpen(open)
 		}
 	}
 	return open
 }
 
-func (h *hiddenKeys) appendOpen(open []*Version) []*Version {
+func (h *systemKeys) appendOpen(open []*Version) []*Version {
 	for _, e := range h.open {
 		v := e.version()
 		v.Key = string(e.key())
@@ -123,7 +123,7 @@ func (h *hiddenKeys) appendOpen(open []*Version) []*Version {
 }
 
 // check is Store.Check for the hidden keys of a shelf.
-func (h *hiddenKeys) check(s *shelf) error {
+func (h *systemKeys) check(s *slotTable) error {
 	all, live, open := 0, 0, 0
 	for e := range s.all {
 		if !shard.IsHidden(e.key()) {

@@ -19,7 +19,7 @@ func (l *Log) Bury(id ID) {
 	}
 	if at, found := slices.BinarySearch(l.storage.buried, id); !found {
 		l.storage.buried = slices.Insert(l.storage.buried, at, id)
-		l.news = append(l.news, deathRecord(id))
+		l.buryRecords = append(l.buryRecords, deathRecord(id))
 		l.dirty = true
 	}
 }
@@ -34,7 +34,7 @@ func (l *Log) Buried(id ID) bool {
 func (l *Log) Exhume(id ID) {
 	if at, found := slices.BinarySearch(l.storage.buried, id); found {
 		l.storage.buried = slices.Delete(l.storage.buried, at, at+1)
-		l.news = append(l.news, Record{Key: deathKey(id)})
+		l.buryRecords = append(l.buryRecords, Record{Key: deathKey(id)})
 		l.dirty = true
 	}
 }
@@ -70,8 +70,8 @@ func (l *Log) Spares(life ID, up func(ID) bool) bool {
 	return 2*present > len(l.status.Voters) || 2*rest == len(l.status.Voters) && present == rest
 }
 
-// judgeLoss finds out whether too many voters are buried.
-func (l *Log) judgeLoss() {
+// updateLost finds out whether too many voters are buried.
+func (l *Log) updateLost() {
 	dead := 0
 	for _, id := range l.status.Voters {
 		if l.Buried(id) {
@@ -142,8 +142,8 @@ func (l *Log) nextVoters() []ID {
 	return next
 }
 
-// note takes down who granted this candidate a vote.
-func (l *Log) note(m *pb.Message) {
+// recordVote takes down who granted this candidate a vote.
+func (l *Log) recordVote(m *pb.Message) {
 	if m.GetReject() {
 		return
 	}
@@ -154,8 +154,8 @@ func (l *Log) note(m *pb.Message) {
 	}
 }
 
-// standIn has the buried half of the voters agree to whatever all the others agree to.
-func (l *Log) standIn() {
+// agreeForBuried has the buried half of the voters agree to whatever all the others agree to.
+func (l *Log) agreeForBuried() {
 	dead, rest := l.halves()
 	if len(dead) == 0 {
 		return
@@ -165,9 +165,9 @@ func (l *Log) standIn() {
 	})
 	switch {
 	case l.role == raft.StatePreCandidate && unanimous:
-		l.speakFor(dead, pb.MsgPreVoteResp, l.status.Term+1, 0)
+		l.stepAs(dead, pb.MsgPreVoteResp, l.status.Term+1, 0)
 	case l.role == raft.StateCandidate && unanimous:
-		l.speakFor(dead, pb.MsgVoteResp, l.status.Term, 0)
+		l.stepAs(dead, pb.MsgVoteResp, l.status.Term, 0)
 	case l.role == raft.StateLeader:
 		l.acknowledge(dead, rest)
 	}
@@ -188,19 +188,19 @@ func (l *Log) acknowledge(dead, rest []ID) {
 		}
 	})
 	if found == len(rest) {
-		l.speakFor(behind, pb.MsgAppResp, l.status.Term, match)
+		l.stepAs(behind, pb.MsgAppResp, l.status.Term, match)
 	}
 }
 
-// vouch has the dead be heard by this leader if all the others were, so that it goes on leading.
-func (l *Log) vouch() {
+// heartbeatForBuried has the dead be heard by this leader if all the others were, so that it goes on leading.
+func (l *Log) heartbeatForBuried() {
 	dead, rest := l.halves()
 	if !slices.ContainsFunc(rest, func(id ID) bool { return !l.alive(id) }) {
-		l.speakFor(dead, pb.MsgHeartbeatResp, l.status.Term, 0)
+		l.stepAs(dead, pb.MsgHeartbeatResp, l.status.Term, 0)
 	}
 }
 
-func (l *Log) speakFor(dead []ID, kind pb.MessageType, term, index uint64) {
+func (l *Log) stepAs(dead []ID, kind pb.MessageType, term, index uint64) {
 	for _, id := range dead {
 		_ = l.node.Step(&pb.Message{
 			Type: kind.Enum(), From: new(uint64(id)), To: new(uint64(l.config.Self)), Term: new(term), Index: new(index),
@@ -208,9 +208,9 @@ func (l *Log) speakFor(dead []ID, kind pb.MessageType, term, index uint64) {
 	}
 }
 
-// canvass asks those for their votes who may be voters already, by an entry that is not known to be
+// requestPendingVotes asks those for their votes who may be voters already, by an entry that is not known to be
 // committed: where half of the voters is buried, they have to agree too.
-func (l *Log) canvass(requests []*pb.Message, out *Output) {
+func (l *Log) requestPendingVotes(requests []*pb.Message, out *Output) {
 	_, rest := l.halves()
 	at := slices.IndexFunc(requests, func(m *pb.Message) bool {
 		return m.GetType() == pb.MsgVote || m.GetType() == pb.MsgPreVote

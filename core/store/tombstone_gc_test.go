@@ -55,7 +55,7 @@ func TestCollect(t *testing.T) {
 			if s.Len() != uint64(len(want)) || s.Live() != uint64(live) || s.Tombstones() != uint64(len(want)-live) {
 				t.Fatalf("%d keys, %d live, %d tombstones; want %d and %d", s.Len(), s.Live(), s.Tombstones(), len(want), live)
 			}
-			request := store.Request{Slots: shard.All(), Gone: nobody}
+			request := store.Request{Slots: shard.All(), Gone: noneRetired}
 			if versions, _, last := s.Part(0, &request, 1<<30); len(versions) != len(want) || !last {
 				t.Fatalf("a copy has %d versions, want %d", len(versions), len(want))
 			}

@@ -13,18 +13,18 @@ import (
 // It changes nothing, takes long, and is for tests.
 func (s *Store) Check(gone func(causal.ReplicaID) bool) error {
 	keys, live := 0, 0
-	for slot, shelf := range s.shelves.all {
-		if err := cmp.Or(shelf.check(), s.checkCovers(shelf, gone)); err != nil {
+	for slot, st := range s.tables.all {
+		if err := cmp.Or(st.check(), s.checkGrowth(st, gone)); err != nil {
 			return fmt.Errorf("slot %d: %w", slot, err)
 		}
-		keys += shelf.entries.count
-		live += shelf.live
-		if due := shelf.expiring.due(); due != 0 && (s.due == 0 || s.due > due) {
+		keys += st.entries.count
+		live += st.live
+		if due := st.expiring.due(); due != 0 && (s.due == 0 || s.due > due) {
 			return fmt.Errorf("slot %d has a key that expires at %s, and the store says that none does before %s", slot, due, s.due)
 		}
 	}
-	if i := slices.IndexFunc(s.covers, func(c coverage) bool { return gone != nil && gone(c.dot.Replica) }); i >= 0 {
-		return fmt.Errorf("whoever asks for changes is told all since %s came, which everybody has", s.covers[i].dot)
+	if i := slices.IndexFunc(s.growth, func(c growthMark) bool { return gone != nil && gone(c.dot.Replica) }); i >= 0 {
+		return fmt.Errorf("whoever asks for changes is told all since %s came, which everybody has", s.growth[i].dot)
 	}
 	if s.keys != keys || s.live != live {
 		return fmt.Errorf("the store counts %d keys, %d of them not deleted; it holds %d and %d", s.keys, s.live, keys, live)
@@ -32,12 +32,12 @@ func (s *Store) Check(gone func(causal.ReplicaID) bool) error {
 	return s.checkListing()
 }
 
-// checkCovers tells whether a copy for somebody who lacks a version would begin behind it.
-func (s *Store) checkCovers(shelf *shelf, gone func(causal.ReplicaID) bool) error {
+// checkGrowth tells whether a copy for somebody who lacks a version would begin behind it.
+func (s *Store) checkGrowth(st *slotTable, gone func(causal.ReplicaID) bool) error {
 	if gone == nil {
 		return nil
 	}
-	for _, a := range shelf.order {
+	for _, a := range st.order {
 		if a.number >= s.next {
 			return fmt.Errorf("arrival %d is here, and the next one gets number %d", a.number, s.next)
 		}
@@ -48,8 +48,8 @@ func (s *Store) checkCovers(shelf *shelf, gone func(causal.ReplicaID) bool) erro
 		if gone(dot.Replica) {
 			continue
 		}
-		behind, _ := slices.BinarySearchFunc(s.covers, a.number+1, func(c coverage, number uint64) int { return cmp.Compare(c.number, number) })
-		if !slices.ContainsFunc(s.covers[:behind], func(c coverage) bool { return c.dot.Replica == dot.Replica && c.dot.Seq >= dot.Seq }) {
+		behind, _ := slices.BinarySearchFunc(s.growth, a.number+1, func(c growthMark, number uint64) int { return cmp.Compare(c.number, number) })
+		if !slices.ContainsFunc(s.growth[:behind], func(c growthMark) bool { return c.dot.Replica == dot.Replica && c.dot.Seq >= dot.Seq }) {
 			return fmt.Errorf("%s arrived as number %d, and nothing up to there says that writes of its replica id came", dot, a.number)
 		}
 	}

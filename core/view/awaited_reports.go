@@ -23,7 +23,7 @@ func (c *Configuration) Awaits(life LifeID, have causal.Coverage) (w Wanted) {
 		a := &c.Assignments[i]
 		switch {
 		case a.Dead && !a.Fixed:
-			w.Report = w.Report || r.Epoch < a.Round && c.isAsked(life, a)
+			w.Report = w.Report || r.Epoch < a.Round && c.isPolled(life, a)
 		case a.Life != life:
 		case a.Stage == Closed:
 			if !a.Fixed {
@@ -42,10 +42,10 @@ func (c *Configuration) Awaits(life LifeID, have causal.Coverage) (w Wanted) {
 	return w
 }
 
-// isAsked tells whether the round on a dead assignment waits for a life.
-func (c *Configuration) isAsked(life LifeID, dead *Assignment) bool {
+// isPolled tells whether the round on a dead assignment waits for a life.
+func (c *Configuration) isPolled(life LifeID, dead *Assignment) bool {
 	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Life == life && a.holds(dead) {
+		if a := &c.Assignments[i]; a.Life == life && a.isPolledFor(dead) {
 			return true
 		}
 	}
