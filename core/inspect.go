@@ -84,7 +84,8 @@ func (m *Machine) Lookup(key string) *store.Version {
 	return v
 }
 
-// Versions calls yield for each local version, tombstones included, in order of arrival, until yield returns false.
+// Versions calls yield for each local version, tombstones included, until yield returns false. It goes slot by slot, and
+// within a slot in order of arrival.
 func (m *Machine) Versions(yield func(*store.Version) bool) { m.store.Versions(yield) }
 
 // LiveKeys returns the number of local keys that are not deleted.

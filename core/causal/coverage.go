@@ -8,22 +8,21 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Part is a set of slots that are covered alike: of every replica in Vector, each write up to that
-// number that falls into one of the slots.
+// Part is a set of slots with the same version vector. For each dot in Vector, it covers every write of that replica
+// up to the dot that falls into one of the slots.
 type Part struct {
 	Slots  shard.Set // not empty
 	Vector Vector
 }
 
-// Coverage says for every slot that is held what is covered there; a slot that is not held is in no
-// part. Slots of one history share a part, so that a store whose slots do not move has one part, a
-// store in the middle of a reshard a few. The parts are disjoint, no two vectors are equal, and they
-// are sorted by their first slots: equal coverages are equal slices. The zero value holds nothing.
+// Coverage maps each slot that a node holds to a version vector. A slot that is not held is in no part. Slots with
+// the same history share a part, so there is one part in the steady state and a few during a reshard.
 //
-// As with Vector, methods that return a Coverage change their receiver.
+// The parts are disjoint, have distinct vectors, and are sorted by their first slot, so equal coverages are equal
+// slices. The zero value holds no slots. As with Vector, methods that return a Coverage may modify their receiver.
 type Coverage []Part
 
-// At is the vector of a slot, nil if the slot is not held; not to be modified.
+// At returns the vector of a slot, or nil if the slot is not held. The caller must not modify it.
 func (c Coverage) At(slot shard.Slot) Vector {
 	for i := range c {
 		if c[i].Slots.Has(slot) {
@@ -33,7 +32,7 @@ func (c Coverage) At(slot shard.Slot) Vector {
 	return nil
 }
 
-// Slots is the set of slots that are held.
+// Slots returns the set of slots that are held.
 func (c Coverage) Slots() (all shard.Set) {
 	for i := range c {
 		all = all.Union(&c[i].Slots)
@@ -41,7 +40,7 @@ func (c Coverage) Slots() (all shard.Set) {
 	return all
 }
 
-// Least is what is covered at every one of the slots; nil if one of them is not held.
+// Least returns the pointwise minimum of the vectors of slots, or nil if one of the slots is not held.
 func (c Coverage) Least(slots *shard.Set) (least Vector) {
 	left, first := *slots, true
 	for i := range c {
@@ -61,7 +60,7 @@ func (c Coverage) Least(slots *shard.Set) (least Vector) {
 	return least
 }
 
-// Meet changes v into the pointwise minimum of v and other and returns it.
+// Meet sets v to the pointwise minimum of v and other, and returns it.
 func (v Vector) Meet(other Vector) Vector {
 	kept := v[:0]
 	for _, dot := range v {
@@ -72,9 +71,9 @@ func (v Vector) Meet(other Vector) Vector {
 	return kept
 }
 
-// CoversAll tells whether c covers, at every slot that other holds, what other covers there.
+// CoversAll reports whether c covers everything that other covers, in every slot of other.
 func (c Coverage) CoversAll(other Coverage) bool {
-	if len(c) == 1 && len(other) == 1 && c[0].Slots == other[0].Slots { // almost always
+	if len(c) == 1 && len(other) == 1 && c[0].Slots == other[0].Slots { // the common case
 		return c[0].Vector.CoversAll(other[0].Vector)
 	}
 	for i := range other {
@@ -95,9 +94,9 @@ func (c Coverage) CoversAll(other Coverage) bool {
 	return true
 }
 
-// Hold adds the slots that are not held yet: nothing is covered there.
+// Hold adds the slots that are not held yet, with an empty vector.
 func (c Coverage) Hold(slots *shard.Set) Coverage {
-	if len(c) == 1 && c[0].Slots.Contains(slots) { // almost always
+	if len(c) == 1 && c[0].Slots.Contains(slots) { // the common case
 		return c
 	}
 	held := c.Slots()
@@ -115,16 +114,16 @@ func (c Coverage) Drop(slots *shard.Set) Coverage {
 	return c.normal()
 }
 
-// Raise covers the writes of dot's replica up to dot at those of the slots where the writes up to
-// from are covered already: it knows no more than what lies between. It tells whether c changed.
+// Raise covers the writes up to dot in those of slots that already cover dot's replica up to from. The caller has
+// only the writes between from and dot. Raise reports whether c changed.
 func (c Coverage) Raise(slots *shard.Set, from uint64, dot Dot) (raised Coverage, changed bool) {
-	if len(c) == 1 && slots.Contains(&c[0].Slots) { // almost always
+	if len(c) == 1 && slots.Contains(&c[0].Slots) { // the common case
 		if before := c[0].Vector.Get(dot.Replica); before >= from && before < dot.Seq {
 			c[0].Vector, changed = c[0].Vector.Raise(dot), true
 		}
 		return c, changed
 	}
-	for i := range c { // parts that are split off follow behind
+	for i := range c { // parts that are split off are appended, and not visited
 		p := &c[i]
 		if before := p.Vector.Get(dot.Replica); before < from || before >= dot.Seq || !p.Slots.Intersects(slots) {
 			continue
@@ -142,9 +141,9 @@ func (c Coverage) Raise(slots *shard.Set, from uint64, dot Dot) (raised Coverage
 	return c, changed
 }
 
-// RaiseAll covers, at the slots that c holds, what other covers there.
+// RaiseAll raises each slot of c to cover what other covers in that slot.
 func (c Coverage) RaiseAll(other Coverage) Coverage {
-	if len(c) == 1 && len(other) == 1 && other[0].Slots.Contains(&c[0].Slots) { // almost always
+	if len(c) == 1 && len(other) == 1 && other[0].Slots.Contains(&c[0].Slots) { // the common case
 		c[0].Vector = c[0].Vector.RaiseAll(other[0].Vector)
 		return c
 	}
@@ -156,7 +155,7 @@ func (c Coverage) RaiseAll(other Coverage) Coverage {
 	return c
 }
 
-// Join holds what either holds, and covers there what either covers.
+// Join adds the slots of other to c, and raises each slot to the maximum of both.
 func (c Coverage) Join(other Coverage) Coverage {
 	for i := range other {
 		c = c.Hold(&other[i].Slots)
@@ -164,7 +163,7 @@ func (c Coverage) Join(other Coverage) Coverage {
 	return c.RaiseAll(other)
 }
 
-// Within returns a copy of c that is cut to the slots.
+// Within returns a copy of c restricted to slots.
 func (c Coverage) Within(slots *shard.Set) Coverage {
 	cut := c.Clone()
 	for i := range cut {
@@ -173,7 +172,7 @@ func (c Coverage) Within(slots *shard.Set) Coverage {
 	return cut.normal()
 }
 
-// Forget removes the replicas that gone names.
+// Forget removes the replica ids for which gone is true.
 func (c Coverage) Forget(gone func(ReplicaID) bool) Coverage {
 	for i := range c {
 		c[i].Vector = slices.DeleteFunc(c[i].Vector, func(dot Dot) bool { return gone(dot.Replica) })
@@ -181,7 +180,7 @@ func (c Coverage) Forget(gone func(ReplicaID) bool) Coverage {
 	return c.normal()
 }
 
-// normal restores what the type promises of its parts.
+// normal restores the invariants of Coverage.
 func (c Coverage) normal() Coverage {
 	kept := c[:0]
 next:
@@ -215,7 +214,7 @@ func (c Coverage) Clone() Coverage {
 	return copied
 }
 
-// CopyInto makes into, whose memory is reused, a copy of c.
+// CopyInto copies c into the memory of into, and returns the copy.
 func (c Coverage) CopyInto(into Coverage) Coverage {
 	for len(into) < len(c) {
 		into = append(into, Part{})
@@ -228,7 +227,7 @@ func (c Coverage) CopyInto(into Coverage) Coverage {
 	return into
 }
 
-// Equal tells whether c and other hold the same slots and cover the same.
+// Equal reports whether c and other have the same slots and vectors.
 func (c Coverage) Equal(other Coverage) bool {
 	if len(c) != len(other) {
 		return false
@@ -241,8 +240,8 @@ func (c Coverage) Equal(other Coverage) bool {
 	return true
 }
 
-// String prints the vector of one part alone, several parts as "N slots: vector" separated by
-// semicolons, and "-" for the zero value.
+// String formats a single part as its vector, several parts as "N slots: vector" separated by semicolons, and the
+// zero value as "-".
 func (c Coverage) String() string {
 	switch len(c) {
 	case 0:
@@ -278,7 +277,7 @@ func ReadCoverage(r *codec.Reader) Coverage {
 	c := make(Coverage, 0, min(n, 16))
 	for ; n > 0; n-- {
 		p := Part{Slots: shard.ReadSet(r), Vector: ReadVector(r, nil)}
-		if !c.continues(&p) { // nor does the empty part of a reader that has failed
+		if !c.continues(&p) { // this also rejects the empty part from a failed reader
 			r.Fail()
 			return nil
 		}
@@ -290,7 +289,7 @@ func ReadCoverage(r *codec.Reader) Coverage {
 	return c
 }
 
-// continues tells whether c with one more part is as the type promises.
+// continues reports whether appending next to c keeps the invariants of Coverage.
 func (c Coverage) continues(next *Part) bool {
 	first, ok := next.Slots.First()
 	for i := range c {

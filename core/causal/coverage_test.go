@@ -14,10 +14,10 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// slotwise is what a coverage stands for: one vector per slot that is held, and nothing shared.
+// slotwise is a naive model of a coverage, with a separate vector for each slot that is held.
 type slotwise map[shard.Slot]map[causal.ReplicaID]uint64
 
-// probes are the slots that the sets of these tests are made of, ascending.
+// probes returns the slots that these tests use, ascending.
 func probes() []shard.Slot { return []shard.Slot{0, 1, 63, 64, 500, 1022, 1023} }
 
 func setOf(slots ...shard.Slot) (s shard.Set) {
@@ -37,7 +37,7 @@ func drawSlots(t *rapid.T, name string) (s shard.Set) {
 	return s
 }
 
-// vector is the vector of one slot, nil if nothing is covered there.
+// vector returns the vector of one slot, or nil if it is empty.
 func (m slotwise) vector(slot shard.Slot) (v causal.Vector) {
 	for replica := range causal.ReplicaID(4) {
 		if seq := m[slot][replica]; seq > 0 {
@@ -47,7 +47,7 @@ func (m slotwise) vector(slot shard.Slot) (v causal.Vector) {
 	return v
 }
 
-// coverage is the one coverage that stands for m.
+// coverage returns the unique coverage that represents m.
 func (m slotwise) coverage() (c causal.Coverage) {
 next:
 	for _, slot := range probes() {
@@ -65,10 +65,10 @@ next:
 	return c
 }
 
-// text prints everything that a coverage holds.
+// text formats all contents of a coverage.
 func text(c causal.Coverage) string { return fmt.Sprintf("%+v", []causal.Part(c)) }
 
-// matches fails the test unless c is the one coverage that stands for m.
+// matches fails the test unless c is the unique coverage that represents m.
 func (m slotwise) matches(t *rapid.T, c causal.Coverage) {
 	want := m.coverage()
 	if text(c) != text(want) {
@@ -85,7 +85,7 @@ func (m slotwise) matches(t *rapid.T, c causal.Coverage) {
 	}
 }
 
-// change does one thing to c and m alike.
+// change applies the same random operation to c and m.
 func (m slotwise) change(t *rapid.T, c causal.Coverage) causal.Coverage {
 	slots := drawSlots(t, "slots")
 	each := func(do func(covered map[causal.ReplicaID]uint64, slot shard.Slot)) {
@@ -148,7 +148,7 @@ func (m slotwise) change(t *rapid.T, c causal.Coverage) causal.Coverage {
 	}
 }
 
-// drawCoverage makes a coverage and its model.
+// drawCoverage returns a random coverage and its model.
 func drawCoverage(t *rapid.T) (c causal.Coverage, m slotwise) {
 	m = slotwise{}
 	for _, slot := range probes() {
@@ -164,8 +164,7 @@ func drawCoverage(t *rapid.T) (c causal.Coverage, m slotwise) {
 	return m.coverage(), m
 }
 
-// A coverage behaves like a map from slot to vector, in the one form that its type promises, and its
-// copies do not share its memory.
+// A coverage behaves like a map from slot to vector, stays in canonical form, and shares no memory with its copies.
 func TestCoverageIsAMapOfVectors(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var c, clone, copied causal.Coverage
@@ -183,7 +182,7 @@ func TestCoverageIsAMapOfVectors(t *testing.T) {
 					t.Fatalf("%v and %v are no copies of %v", text(clone), text(copied), kept)
 				}
 			}
-			if rapid.IntRange(0, 3).Draw(t, "spoil") == 0 { // nor may a change of the copies change c
+			if rapid.IntRange(0, 3).Draw(t, "spoil") == 0 { // modifying the copies must not affect c either
 				spoil(clone)
 				spoil(copied)
 				m.matches(t, c)
@@ -193,7 +192,7 @@ func TestCoverageIsAMapOfVectors(t *testing.T) {
 	})
 }
 
-// spoil overwrites whatever memory c has.
+// spoil overwrites all memory of c.
 func spoil(c causal.Coverage) {
 	for i := range c {
 		for j := range c[i].Vector {
@@ -207,7 +206,7 @@ func TestCoverageComparisons(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, model := drawCoverage(t)
 		b, other := drawCoverage(t)
-		if rapid.Bool().Draw(t, "above") { // else one hardly ever covers the other
+		if rapid.Bool().Draw(t, "above") { // otherwise one would rarely cover the other
 			b = b.RaiseAll(a)
 			for slot := range other {
 				for replica, seq := range model[slot] {
@@ -262,7 +261,7 @@ func TestCoverageComparisons(t *testing.T) {
 	})
 }
 
-// What holds a slot and covers nothing there asks nothing of another coverage.
+// A slot with an empty vector is covered by any coverage, even one that does not hold it.
 func TestHeldIsNotCovered(t *testing.T) {
 	held := causal.Coverage{{Slots: setOf(3)}, {Slots: setOf(4), Vector: causal.Vector{{Replica: 1, Seq: 2}}}}
 	if !held[1:].CoversAll(held) || held[:1].CoversAll(held) {
@@ -270,8 +269,7 @@ func TestHeldIsNotCovered(t *testing.T) {
 	}
 }
 
-// The encoding is canonical: equal coverages, however they came about, are equal bytes, and are
-// read back as they were.
+// The encoding is canonical: equal coverages encode to equal bytes however they were built, and decode unchanged.
 func TestCoverageRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c, _ := drawCoverage(t)
@@ -285,7 +283,7 @@ func TestCoverageRoundTrip(t *testing.T) {
 		if got := causal.ReadCoverage(&r); r.Close() == nil || got != nil {
 			t.Fatalf("a piece of %x is read as %v", buf, text(got))
 		}
-		// The same parts in another order are refused.
+		// The same parts in another order are rejected.
 		if turned := slices.Clone(c); len(turned) > 1 {
 			turned = append(turned[1:], turned[0])
 			r = codec.NewReader(causal.AppendCoverage(nil, turned))
@@ -319,7 +317,7 @@ func TestCoveragesOfAnotherFormAreRefused(t *testing.T) {
 	}
 }
 
-// FuzzCoverage: whatever is accepted keeps the promise of the type and has no other encoding.
+// FuzzCoverage checks that any accepted input is canonical and satisfies the type's invariants.
 func FuzzCoverage(f *testing.F) {
 	all := shard.All()
 	f.Add(causal.AppendCoverage(nil, nil))
@@ -354,13 +352,13 @@ func FuzzCoverage(f *testing.F) {
 	})
 }
 
-// steady is the coverage of a store whose slots do not move, with the set of a write there.
+// steady returns a coverage with a single part, and its slots.
 func steady() (causal.Coverage, shard.Set) {
 	all := shard.All()
 	return causal.Coverage{{Slots: all, Vector: causal.Vector{{Replica: 1, Seq: 1}, {Replica: 2, Seq: 1}, {Replica: 3, Seq: 1}}}}, all
 }
 
-// Where slots do not move, a write costs no memory.
+// With a single part, a write does not allocate.
 func TestOnePartAllocatesNothing(t *testing.T) {
 	c, all := steady()
 	copied := c.Clone()

@@ -7,9 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// Packed is a context in its canonical encoding, a third of the size or less: the form in which
-// contexts are stored and sent. It is never modified, and shared freely. The zero value depends on
-// nothing.
+// Packed is a context in its canonical encoding, which takes at most a third of the memory. Contexts are stored and
+// sent in this form. It may be shared and must never be modified. The zero value is the empty context.
 type Packed []byte
 
 // Pack returns the packed form of c.
@@ -17,17 +16,17 @@ func Pack(c Context) Packed {
 	if c.IsZero() {
 		return nil
 	}
-	var buf [128]byte // enough for most, so that the result is cut to size in one allocation
+	var buf [128]byte // enough for most contexts, so that the result takes one exact allocation
 	return bytes.Clone(AppendContext(buf[:0], c))
 }
 
-// header reads what stands before the dots.
+// header decodes the fields that precede the dots.
 func (p Packed) header() (r codec.Reader, epoch uint64, clock hlc.Time) {
 	r = codec.NewReader(p)
 	return r, r.Uint(), hlc.Time(r.Uint())
 }
 
-// Clock is the highest hybrid time of the context.
+// Clock returns the highest hybrid time of the context.
 func (p Packed) Clock() hlc.Time {
 	if len(p) == 0 {
 		return 0
@@ -36,7 +35,7 @@ func (p Packed) Clock() hlc.Time {
 	return clock
 }
 
-// Epoch is the configuration epoch of the context.
+// Epoch returns the configuration epoch of the context.
 func (p Packed) Epoch() uint64 {
 	if len(p) == 0 {
 		return 0
@@ -62,7 +61,7 @@ func (p Packed) Dots(yield func(Dot) bool) {
 	}
 }
 
-// Covers tells whether the context includes the write that dot names.
+// Covers reports whether the context includes the write that dot names.
 func (p Packed) Covers(dot Dot) bool {
 	for d := range p.Dots {
 		if d.Replica == dot.Replica {
@@ -72,7 +71,7 @@ func (p Packed) Covers(dot Dot) bool {
 	return dot.Seq == 0
 }
 
-// MergeInto changes c into the pointwise maximum of c and p.
+// MergeInto sets c to the pointwise maximum of c and p.
 func (p Packed) MergeInto(c *Context) {
 	if len(p) == 0 {
 		return
@@ -92,7 +91,7 @@ func (p Packed) Unpack() Context {
 	return c
 }
 
-// String prints the context's vector.
+// String formats the context's vector.
 func (p Packed) String() string { return p.Unpack().Vector.String() }
 
 // AppendPacked appends the canonical encoding of the context.
@@ -107,7 +106,7 @@ func AppendPacked(buf []byte, p Packed) []byte {
 // input.
 func ReadPacked(r *codec.Reader) Packed { return bytes.Clone(BorrowPacked(r)) }
 
-// BorrowPacked is ReadPacked, but the result points into the input.
+// BorrowPacked is like ReadPacked, but the result aliases the input.
 func BorrowPacked(r *codec.Reader) Packed {
 	start := *r
 	epoch, clock := r.Uint(), r.Uint()

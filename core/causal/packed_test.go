@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// TestPacked compares the packed form with the context that it stands for.
+// TestPacked compares the packed form with the context that it encodes.
 func TestPacked(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		drawContext := func(name string) (c causal.Context) {
@@ -51,7 +51,7 @@ func TestPacked(t *testing.T) {
 		if got := causal.ReadPacked(&r); !bytes.Equal(got, packed) || r.Remaining() != 1 || r.Err() != nil {
 			t.Fatalf("read %x, %d left, %v", got, r.Remaining(), r.Err())
 		}
-		// Whatever is read is what AppendPacked writes, and what ReadContext accepts.
+		// ReadPacked accepts exactly the inputs that ReadContext accepts, and AppendPacked reproduces them.
 		garbage := rapid.SliceOfN(rapid.Byte(), 0, 24).Draw(t, "garbage")
 		r, reference := codec.NewReader(garbage), codec.NewReader(garbage)
 		read := causal.ReadPacked(&r)

@@ -1,8 +1,8 @@
-// Package causal names writes and what they depend on: dots, version vectors and contexts.
+// Package causal identifies writes and their dependencies with dots, version vectors and contexts.
 //
-// A replica id stands for one life of a node in one shard assignment and is never reused; a dot
-// names one write (Preguiça et al., "Dotted Version Vectors", 2010); a version vector says "every
-// write of this replica up to this number".
+// A replica id identifies one assignment of a shard to one incarnation of a node, and is never reused. A dot
+// identifies one write (Preguiça et al., "Dotted Version Vectors", 2010). A version vector covers, for each replica
+// id, all writes up to a sequence number.
 package causal
 
 import (
@@ -14,16 +14,17 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// ReplicaID is a small number handed out by the configuration. Zero is no replica.
+// ReplicaID is a small number assigned by the configuration. Zero means none.
 type ReplicaID uint32
 
-// Dot names one write: the Seq-th write, counted from 1, of a replica. The zero value names nothing.
+// Dot identifies one write by its replica id and its sequence number, which starts at 1. The zero value means no
+// write.
 type Dot struct {
 	Replica ReplicaID
 	Seq     uint64
 }
 
-// String prints a dot as replica.seq, the zero value as "-".
+// String formats a dot as replica.seq, and the zero value as "-".
 func (d Dot) String() string {
 	if d == (Dot{}) {
 		return "-"
@@ -31,13 +32,12 @@ func (d Dot) String() string {
 	return strconv.FormatUint(uint64(d.Replica), 10) + "." + strconv.FormatUint(d.Seq, 10)
 }
 
-// Vector is a version vector: for each replica the number of its writes that are covered, counted
-// from the first. It is sorted by replica, without duplicates and without zero counts, so that
-// equal vectors are equal slices. The zero value covers nothing. Methods that do not name
-// themselves as changing the vector never modify it.
+// Vector is a version vector: for each replica id, the sequence number up to which its writes are covered. It is
+// sorted by replica id and has no duplicates or zero counts, so equal vectors are equal slices. The zero value covers
+// nothing. Methods modify the vector only if their comment says so.
 type Vector []Dot
 
-// find returns where replica stands or would stand.
+// find returns the index at which replica is or would be inserted, and whether it is present.
 func (v Vector) find(replica ReplicaID) (int, bool) {
 	for i := range v {
 		if v[i].Replica >= replica {
@@ -47,10 +47,11 @@ func (v Vector) find(replica ReplicaID) (int, bool) {
 	return len(v), false
 }
 
-// hasAt tells whether replica stands at a place. That spares a search where two vectors name the same replicas, as most do.
+// hasAt reports whether replica is at index i. That avoids a search when two vectors name the same replica ids, as
+// most do.
 func (v Vector) hasAt(i int, replica ReplicaID) bool { return i < len(v) && v[i].Replica == replica }
 
-// Get is the number of writes of replica that v covers.
+// Get returns the number of writes of replica that v covers.
 func (v Vector) Get(replica ReplicaID) uint64 {
 	if i, ok := v.find(replica); ok {
 		return v[i].Seq
@@ -58,10 +59,10 @@ func (v Vector) Get(replica ReplicaID) uint64 {
 	return 0
 }
 
-// Covers tells whether v includes the write that dot names.
+// Covers reports whether v includes the write that dot names.
 func (v Vector) Covers(dot Dot) bool { return v.Get(dot.Replica) >= dot.Seq }
 
-// CoversAll tells whether v includes every write that other includes.
+// CoversAll reports whether v includes every write that other includes.
 func (v Vector) CoversAll(other Vector) bool {
 	for i, dot := range other {
 		if v.hasAt(i, dot.Replica) && v[i].Seq >= dot.Seq {
@@ -74,7 +75,7 @@ func (v Vector) CoversAll(other Vector) bool {
 	return true
 }
 
-// Raise changes v so that it covers dot and returns it; counts never fall.
+// Raise modifies v to cover dot, and returns it. Counts never decrease.
 func (v Vector) Raise(dot Dot) Vector {
 	if dot.Seq == 0 {
 		return v
@@ -90,7 +91,7 @@ func (v Vector) Raise(dot Dot) Vector {
 	return v
 }
 
-// RaiseAll changes v so that it covers everything other does (the pointwise maximum) and returns it.
+// RaiseAll sets v to the pointwise maximum of v and other, and returns it.
 func (v Vector) RaiseAll(other Vector) Vector {
 	if len(v) == 0 {
 		return append(v, other...)
@@ -115,7 +116,7 @@ func (v Vector) Clone() Vector {
 	return copied
 }
 
-// String prints the dots separated by spaces, "-" for the empty vector.
+// String formats the dots separated by spaces, and the empty vector as "-".
 func (v Vector) String() string {
 	if len(v) == 0 {
 		return "-"
@@ -139,7 +140,7 @@ func AppendVector(buf []byte, v Vector) []byte {
 	return buf
 }
 
-// ReadVector reads what AppendVector wrote into the memory of into, which may be nil.
+// ReadVector reads what AppendVector wrote. It reuses the memory of into, which may be nil.
 func ReadVector(r *codec.Reader, into Vector) Vector {
 	last, n := ReplicaID(0), r.Count(2)
 	for into = slices.Grow(into[:0], min(n, 16)); n > 0; n-- {
@@ -153,7 +154,7 @@ func ReadVector(r *codec.Reader, into Vector) Vector {
 	return into
 }
 
-// readDot reads the next dot of a vector, after one of the replica last.
+// readDot reads the next dot of a vector, given the previous replica id.
 func readDot(r *codec.Reader, last ReplicaID) Dot {
 	replica := uint64(last) + r.UintMax(1<<32-1)
 	seq := r.Uint()
@@ -164,19 +165,19 @@ func readDot(r *codec.Reader, last ReplicaID) Dot {
 	return Dot{Replica: ReplicaID(replica), Seq: seq}
 }
 
-// Context is what a version or a session depends on: the newest configuration epoch and the highest
-// hybrid time it saw, and the writes it follows. The zero value depends on nothing.
+// Context is the causal past of a version or session: the highest configuration epoch and hybrid time that it has
+// seen, and the writes that it depends on. The zero value is the empty context.
 type Context struct {
 	Epoch  uint64
 	Clock  hlc.Time
 	Vector Vector
 }
 
-// IsZero tells whether c depends on nothing.
+// IsZero reports whether c is the empty context.
 func (c Context) IsZero() bool { return c.Epoch == 0 && c.Clock == 0 && len(c.Vector) == 0 }
 
-// Merge changes c into the pointwise maximum of c and other. The vector of c may be reallocated and
-// never shares memory with that of other.
+// Merge sets c to the pointwise maximum of c and other. The vector of c may be reallocated, and never shares memory
+// with that of other.
 func (c *Context) Merge(other Context) {
 	c.Epoch = max(c.Epoch, other.Epoch)
 	c.Clock = max(c.Clock, other.Clock)
@@ -196,7 +197,7 @@ func AppendContext(buf []byte, c Context) []byte {
 	return AppendVector(buf, c.Vector)
 }
 
-// ReadContext reads what AppendContext wrote, its vector into the memory of into, which may be nil.
+// ReadContext reads what AppendContext wrote. The vector reuses the memory of into, which may be nil.
 func ReadContext(r *codec.Reader, into Vector) Context {
 	return Context{Epoch: r.Uint(), Clock: hlc.Time(r.Uint()), Vector: ReadVector(r, into)}
 }

@@ -32,7 +32,7 @@ func drawContext(t *rapid.T) causal.Context {
 	}
 }
 
-// valid tells whether a vector keeps the promise of its type.
+// valid reports whether v satisfies the invariants of Vector.
 func valid(v causal.Vector) bool {
 	for i, dot := range v {
 		if dot.Replica == 0 || dot.Seq == 0 || i > 0 && v[i-1].Replica >= dot.Replica {
@@ -42,7 +42,7 @@ func valid(v causal.Vector) bool {
 	return true
 }
 
-// A vector behaves like a map from replica to the highest number raised to.
+// A vector behaves like a map from replica id to the highest sequence number passed to Raise.
 func TestVectorIsAMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var v causal.Vector
@@ -132,7 +132,7 @@ func TestContextRoundTrip(t *testing.T) {
 	})
 }
 
-// FuzzContext: whatever is accepted is a valid context without another encoding.
+// FuzzContext checks that any accepted input is a valid context in canonical form.
 func FuzzContext(f *testing.F) {
 	f.Add([]byte{1, 5, 2, 1, 3, 2, 9})
 	f.Add([]byte{0, 0, 2, 1, 3, 0, 9})

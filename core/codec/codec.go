@@ -1,9 +1,9 @@
 // Package codec is the canonical binary encoding shared by tokens, peer messages and records.
 //
-// Canonical means that one value has exactly one encoding: unsigned integers are LEB128 varints of
-// minimal length, strings and byte slices are length-prefixed, booleans are 0 or 1, and a reader
-// refuses everything else. Equal values therefore compare, hash and authenticate as equal bytes,
-// which protocol buffers do not promise; tokens and the simulator's digests depend on it.
+// Canonical means that each value has exactly one encoding: unsigned integers are LEB128 varints of minimal length,
+// strings and byte slices are length-prefixed, and booleans are 0 or 1. A reader rejects everything else. Equal
+// values therefore compare, hash and authenticate as equal bytes, which protocol buffers do not guarantee. Tokens and
+// the simulator's digests depend on this.
 package codec
 
 import (
@@ -31,31 +31,30 @@ func AppendBool(buf []byte, v bool) []byte {
 	return append(buf, 0)
 }
 
-// AppendBytes appends the length of v and v.
+// AppendBytes appends v, prefixed by its length.
 func AppendBytes(buf, v []byte) []byte { return append(AppendUint(buf, uint64(len(v))), v...) }
 
-// AppendString appends the length of v and v.
+// AppendString appends v, prefixed by its length.
 func AppendString(buf []byte, v string) []byte { return append(AppendUint(buf, uint64(len(v))), v...) }
 
-// Reader decodes a byte slice from front to back. The first failure sticks: every later call
-// returns a zero value, so that a caller checks Err or Close once at the end. The zero value reads
-// from an empty slice.
+// Reader decodes a byte slice sequentially. Errors are sticky: after a failure every call returns a zero value, so a
+// caller can check Err or Close once at the end. The zero value reads from an empty slice.
 type Reader struct {
 	data   []byte
-	read   int // of data; a number is cheaper to move than a slice
+	read   int // offset into data; cheaper to update than a slice
 	failed bool
 }
 
-// NewReader reads from data, which the reader never modifies. Bytes returned by it alias data.
+// NewReader returns a Reader for data, which it never modifies. Byte slices that it returns alias data.
 func NewReader(data []byte) Reader { return Reader{data: data} }
 
-// Fail marks the input as malformed: for callers that find a value out of their range.
+// Fail marks the input as malformed. Callers use it when a decoded value is invalid.
 func (r *Reader) Fail() {
 	r.read = len(r.data)
 	r.failed = true
 }
 
-// Err is ErrMalformed after the first failure, else nil.
+// Err returns ErrMalformed after a failure, and nil otherwise.
 func (r *Reader) Err() error {
 	if r.failed {
 		return ErrMalformed
@@ -63,7 +62,7 @@ func (r *Reader) Err() error {
 	return nil
 }
 
-// Close is Err, and ErrMalformed too when input is left over.
+// Close is like Err, but also fails if any input is left.
 func (r *Reader) Close() error {
 	if r.Remaining() != 0 {
 		r.Fail()
@@ -71,10 +70,10 @@ func (r *Reader) Close() error {
 	return r.Err()
 }
 
-// After returns what was read since the reader was as in start; it aliases the input.
+// After returns the bytes read since start, an earlier copy of r. The result aliases the input.
 func (r *Reader) After(start Reader) []byte { return r.data[start.read:r.read] }
 
-// Remaining is the number of unread bytes.
+// Remaining returns the number of unread bytes.
 func (r *Reader) Remaining() int { return len(r.data) - r.read }
 
 // Uint reads what AppendUint wrote; padded varints are malformed.
@@ -115,11 +114,11 @@ func (r *Reader) UintMax(limit uint64) uint64 {
 	return v
 }
 
-// Count reads the number of elements that follow, each of at least size bytes, so that a few
-// hostile bytes never make a caller allocate for more elements than the input can hold.
+// Count reads the number of elements that follow, each of which takes at least size bytes. It fails if the input
+// cannot hold that many, so that a hostile count cannot cause a large allocation.
 func (r *Reader) Count(size int) int {
 	n := r.Uint()
-	if n > uint64(r.Remaining()/size) { // what is left after the count itself
+	if n > uint64(r.Remaining()/size) { // the input after the count itself
 		r.Fail()
 		return 0
 	}

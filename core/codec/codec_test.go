@@ -11,7 +11,7 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// program reads values of the kinds that ops name, and returns them encoded anew.
+// program reads values of the kinds that ops lists, and returns them encoded again.
 func program(r *codec.Reader, ops []byte) (again []byte) {
 	for _, op := range ops {
 		switch op % 7 {
@@ -34,7 +34,7 @@ func program(r *codec.Reader, ops []byte) (again []byte) {
 	return again
 }
 
-// encode appends drawn values of the kinds that ops name.
+// encode appends random values of the kinds that ops lists.
 func encode(t *rapid.T, ops []byte) (buf []byte) {
 	for _, op := range ops {
 		switch op % 7 {
@@ -76,7 +76,7 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// FuzzCanonical: whatever is accepted has no other encoding.
+// FuzzCanonical checks that any accepted input is canonical.
 func FuzzCanonical(f *testing.F) {
 	f.Add([]byte{0, 0}, []byte{0x80, 0x01, 0x80, 0x00})
 	f.Add([]byte{2, 3, 4}, []byte{1, 2, 'h', 'i', 0})

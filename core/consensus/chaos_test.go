@@ -19,7 +19,7 @@ import (
 // maxSlots bounds the size of a world.
 const maxSlots = 10
 
-// action is something that may happen to a world; it returns false if it cannot happen now.
+// action is a random event in a world. do returns false if the event is not possible now.
 type action struct {
 	name   string
 	weight int
@@ -83,7 +83,7 @@ func (w *world) deliverOne() bool {
 	}
 	i := w.dice.roll(len(w.inFlight), "packet")
 	p := w.inFlight[i]
-	if w.dice.roll(4, "keep") > 0 { // else it will arrive again
+	if w.dice.roll(4, "keep") > 0 { // otherwise it will be delivered again
 		w.inFlight = slices.Delete(w.inFlight, i, i+1)
 	}
 	w.deliver(p)
@@ -128,7 +128,7 @@ func (w *world) proposePending() bool {
 	return true
 }
 
-// crash loses what was not durable; part of what was under way may have become so.
+// crash loses a node's unsynced steps, of which some may have become durable.
 func (w *world) crash() bool {
 	s := w.running()
 	if s == nil {
@@ -169,8 +169,8 @@ func (w *world) healLink() bool {
 	return true
 }
 
-// wipe takes the memory of members, and other lives begin in their places: of less than a majority of the
-// voters at a time, or exactly half of them, and only while all others remember everything.
+// wipe replaces members with new incarnations. It wipes less than half of the voters at a time, or exactly half, and
+// only while all others have their data.
 func (w *world) wipe() bool {
 	leader, ok := w.settled()
 	if !ok {
@@ -202,7 +202,7 @@ func (w *world) wipe() bool {
 	return true
 }
 
-// recoverable tells whether all voters but some know, durably, that the last change of voters is over.
+// recoverable reports whether all voters except but know durably that the last change of voters is complete.
 func (w *world) recoverable(voters, but []consensus.ID) bool {
 	for _, s := range w.slots {
 		d := &s.durable
@@ -213,7 +213,7 @@ func (w *world) recoverable(voters, but []consensus.ID) bool {
 	return true
 }
 
-// loseData begins another life in the place of a member.
+// loseData replaces a member with a new incarnation.
 func (w *world) loseData(s *slot) {
 	w.lives++
 	w.proposals = append(w.proposals, fmt.Sprintf("replace %d by %d", s.life, w.lives))
@@ -223,7 +223,7 @@ func (w *world) loseData(s *slot) {
 	w.boot(s)
 }
 
-// notifyDeath lets a node know of a death.
+// notifyDeath informs a node of an ended incarnation.
 func (w *world) notifyDeath() bool {
 	s := w.running()
 	if s == nil || len(w.dead) == 0 {
@@ -244,7 +244,7 @@ func (w *world) join() bool {
 	return true
 }
 
-// leave removes a member, perhaps the leader, but never two at a time.
+// leave removes a member, possibly the leader, but never two at a time.
 func (w *world) leave() bool {
 	if leader, ok := w.settled(); ok && len(w.known.members) > 1 {
 		id := w.known.members[w.dice.roll(len(w.known.members), "member")]
@@ -275,7 +275,7 @@ type rapidDice struct{ t *rapid.T }
 
 func (d rapidDice) roll(n int, label string) int { return rapid.IntRange(0, n-1).Draw(d.t, label) }
 
-// TestConsensus lets rapid choose what happens.
+// TestConsensus runs random actions chosen by rapid.
 func TestConsensus(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t, rapidDice{t})
@@ -294,7 +294,7 @@ func TestConsensus(t *testing.T) {
 	})
 }
 
-// runSeed is a longer run of the same kind, the same for the same seed on every platform.
+// runSeed is a longer run of the same kind. A seed gives the same run on every platform.
 func runSeed(t failer, seed uint64, length int) *world {
 	w := newWorld(t, seeded{rand.New(rand.NewPCG(seed, 0))})
 	var deck []action
@@ -310,7 +310,7 @@ func runSeed(t failer, seed uint64, length int) *world {
 	return w
 }
 
-// runHalves lets half of the voters forget everything, several times over, amid other faults.
+// runHalves repeatedly wipes half of the voters, amid other faults.
 func runHalves(t failer, d dice) *world {
 	w := newCluster(t, 2+2*d.roll(3, "pairs"), 4+d.roll(12, "compact after"))
 	w.dice = d
@@ -339,7 +339,7 @@ func runHalves(t failer, d dice) *world {
 	return w
 }
 
-// TestHalves demands that a cluster comes back by itself when half of its voters forget.
+// TestHalves checks that a cluster recovers by itself when half of its voters lose their data.
 func TestHalves(t *testing.T) {
 	for seed := *from; seed < *from+4**seeds; seed++ {
 		runHalves(seedT{t, seed}, seeded{rand.New(rand.NewPCG(seed, 1))})
@@ -353,7 +353,7 @@ var (
 	from   = flag.Uint64("from", 1, "the first seed of TestSeeds")
 )
 
-// TestSeeds must also reach the situations that make consensus hard.
+// TestSeeds runs fixed seeds, and checks that they reach the hard cases of consensus.
 func TestSeeds(t *testing.T) {
 	total := map[string]int{}
 	for seed := *from; seed < *from+*seeds; seed++ {
@@ -382,7 +382,7 @@ func (s seedT) Fatalf(format string, args ...any) {
 	s.T.Fatalf("seed %d: "+format, append([]any{s.seed}, args...)...)
 }
 
-// TestDigests compares every byte of some runs with those of other platforms, and of another run.
+// TestDigests checks that some runs are identical, byte for byte, when repeated and across platforms.
 func TestDigests(t *testing.T) {
 	const golden = "testdata/digests.txt"
 	var b strings.Builder

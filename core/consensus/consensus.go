@@ -14,59 +14,57 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// ID names one life of a node. Zero is nobody.
+// ID identifies an incarnation of a node. Zero means none.
 type ID uint64
 
-// valid tells whether id may take part: the library keeps the two greatest for itself.
+// valid reports whether id can be a member. The Raft library reserves the two highest values.
 func (id ID) valid() bool { return id != 0 && !raft.IsLocalMsgTarget(uint64(id)) }
 
-// MaxVoters bounds the members whose majority commits. Other members are learners: they receive the
-// log and take no part in decisions.
+// MaxVoters is the maximum number of voters. Further members are learners, which receive the log but do not vote.
 const MaxVoters = 7
 
-// neverTicks is an election timeout that the library never reaches: only leaders tick, and none
-// lives that long.
+// neverTicks is an election timeout that the library never reaches: only leaders tick, and none lasts that long.
 const neverTicks = math.MaxInt32
 
-// ErrConfig reports a Config that no Log can be made of.
+// ErrConfig reports an invalid Config.
 var ErrConfig = errors.New("consensus: invalid configuration")
 
-// ErrRecords reports records that no Log has written.
+// ErrRecords reports corrupt records.
 var ErrRecords = errors.New("consensus: invalid records")
 
-// Config is what a Log is made with.
+// Config is the configuration of a Log.
 type Config struct {
-	Self ID // neither 0 nor one of the two greatest uint64
-	// Founders are the members that the log begins with, in ascending order: the first MaxVoters are
-	// voters, the others learners; the very first stands for election at once. A node that is not among them joins later: it waits, without a
-	// vote, until a leader sends it the state. Ignored when there are records.
+	Self ID // neither 0 nor one of the two highest uint64 values
+	// Founders lists the initial members in ascending order. The first MaxVoters are voters and the rest learners.
+	// The very first starts an election at once. A node that is not listed joins later: it waits, without a vote,
+	// until a leader sends it a snapshot. Founders is ignored if there are records.
 	Founders []ID
-	// Genesis is the state of the application that the log begins with: its snapshot at index 1.
+	// Genesis is the application's initial state: the snapshot at index 1.
 	Genesis []byte
 
-	HeartbeatInterval time.Duration // between the signs of life of a leader; positive
-	// ElectionTimeout is how long a follower waits for a leader at least, twice as long at most; and
-	// how long a leader does without a majority. It must be greater than HeartbeatInterval; ten
-	// times that is usual.
+	HeartbeatInterval time.Duration // interval between a leader's heartbeats; must be positive
+	// ElectionTimeout is the minimum time that a follower waits for a leader; the maximum is twice as long. It is
+	// also how long a leader continues without a majority. It must be greater than HeartbeatInterval, typically ten
+	// times.
 	ElectionTimeout time.Duration
-	Random          *rand.Rand // jitter of elections; used by this Log alone
+	Random          *rand.Rand // source of election jitter; must not be shared
 
-	// CompactAfter is how many entries make the log ask for compaction; it keeps a quarter as many
-	// afterwards, for followers that lag a little. Zero means 1024.
+	// CompactAfter is the number of entries after which the log requests compaction. It then keeps a quarter as many,
+	// for followers that lag slightly. Zero means 1024.
 	CompactAfter int
 
 	Limits Limits
 }
 
-// Limits bound what a Log keeps and sends. Zero stands for the default.
+// Limits bounds what a Log stores and sends. Zero selects the default, which ends each comment.
 type Limits struct {
-	CompactBytes     int // of entries that make the log ask for compaction, however few they are; 1 MiB
-	MessageBytes     int // of the entries in one message, more only by one entry; 256 KiB
-	UncommittedBytes int // of the entries that a leader takes without a majority: proposals are repeated; 4 MiB
+	CompactBytes     int // size of the entries that triggers compaction, however few they are; 1 MiB
+	MessageBytes     int // size of the entries in one message, which one entry may exceed; 256 KiB
+	UncommittedBytes int // size of the uncommitted entries that a leader accepts; 4 MiB
 	Inflight         int // unacknowledged messages with entries to one follower; 64
 }
 
-// WithDefaults returns the limits that are in force: each zero is replaced by its default.
+// WithDefaults returns l with each zero field replaced by its default.
 func (l Limits) WithDefaults() Limits {
 	return Limits{
 		CompactBytes: cmp.Or(l.CompactBytes, 1<<20), MessageBytes: cmp.Or(l.MessageBytes, 256<<10),
@@ -99,39 +97,38 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// Message is for one peer. It may be lost, repeated, delayed and overtaken.
+// Message is a message for one peer. It may be lost, duplicated, delayed or reordered.
 type Message struct {
 	To      ID
 	Payload []byte
 }
 
-// Record is a change of durable state: Key now has Value, or nothing if Value is nil. The first byte
-// of a key is one of this package's own.
+// Record is a change to durable state: it sets Key to Value, or deletes Key if Value is nil. This package defines the
+// first byte of each key.
 type Record struct{ Key, Value []byte }
 
 // Entry is a committed proposal.
 type Entry struct {
 	Index uint64 // ascending, with gaps
-	Data  []byte // not to be modified
+	Data  []byte // must not be modified
 }
 
-// Snapshot is the state of the application after the entry at Index and all before it. Index is
-// zero for none.
+// Snapshot is the application's state after all entries up to Index. An Index of zero means no snapshot.
 type Snapshot struct {
 	Index uint64
-	Data  []byte // not to be modified
+	Data  []byte // must not be modified
 }
 
-// Output collects what there is to do. It belongs to the caller: a Log only appends.
+// Output collects the work for the caller. The caller owns it; a Log only appends to it.
 type Output struct {
-	Records  []Record  // in this order; those of one step of the caller are one atomic unit
-	Messages []Message // once all Records so far are durable, and not before
+	Records  []Record  // persist in this order; those of one step of the caller must be atomic
+	Messages []Message // send only after all Records so far are durable
 
-	// Installed replaces the whole state of the application, before Committed applies: the genesis,
-	// what was on record at a restart, or what a leader sent to a follower that lagged far behind.
+	// Installed replaces the application's whole state, before Committed is applied. It is the genesis, the snapshot
+	// found at a restart, or a snapshot that a leader sent to a lagging follower.
 	Installed Snapshot
 	Committed []Entry
-	// Compact asks the caller to call Compact, once it has applied the above.
+	// Compact requests a call to Log.Compact after the fields above have been applied.
 	Compact bool
 }
 
@@ -143,55 +140,55 @@ func (o *Output) Reset() {
 	*o = Output{Records: o.Records[:0], Messages: o.Messages[:0], Committed: o.Committed[:0]}
 }
 
-// Status is what a Log knows. Its slices are not to be modified.
+// Status is the state of a Log. The caller must not modify its slices.
 type Status struct {
-	Leader   ID // of Term, as far as is known; 0: none
+	Leader   ID // leader of Term; 0 if unknown
 	Term     uint64
-	Voters   []ID   // ascending; empty: this node has not been told of the members yet
+	Voters   []ID   // ascending; empty if this node does not know the members yet
 	Learners []ID   // ascending
-	Applied  uint64 // index up to which entries were handed out: all those known to be committed
+	Applied  uint64 // index of the last entry delivered, which is the last one known to be committed
 	Last     uint64 // index and term of the last entry, committed or not
 	LastTerm uint64
-	Snapshot uint64 // index up to which entries are replaced by a state
-	// Settled says that the last change of voters is over: nobody can decide anything by the voters
-	// before it any more. Until then the log does not recover from the loss of half of the voters.
+	Snapshot uint64 // index of the snapshot
+	// Settled is true if the last change of voters is complete, so that the previous voters can no longer decide
+	// anything. Until then the log cannot recover from the loss of half of the voters.
 	Settled bool
-	// Lost says that so many voters lost their memory that there will never be a majority again, unless
-	// others know more than this node.
+	// Lost is true if so many voters have lost their data that there can never be a quorum again, as far as this node
+	// knows.
 	Lost bool
 }
 
-// Log is one member's part of the replicated log. Make one with New.
+// Log is one member's replica of the log. Create one with New.
 type Log struct {
 	config      Config
 	node        *raft.RawNode
 	storage     storage
-	dirty       bool     // something happened since the last Ready
-	booted      Output   // what New found to do
-	buryRecords []Record // of deaths
+	dirty       bool     // something has happened since the last Ready
+	booted      Output   // output produced by New
+	buryRecords []Record // pending records from Bury and Exhume
 
 	status  Status
 	vote    ID
 	role    raft.StateType
-	granted []ID // as candidate, of whatever kind: who voted for it
+	granted []ID // as candidate or pre-candidate: the peers that voted for it
 	leading bool
-	backlog uint64 // about the size of the applied entries that the snapshot does not cover
+	backlog uint64 // approximate size of the applied entries after the snapshot
 
 	timers
-	heard       map[ID]time.Duration // as leader: when a peer last spoke
-	confFloor   uint64               // as leader: a change of members may be pending until this index is applied
-	settling    bool                 // as leader: the entry is in the log that settles the last change of voters
+	heard       map[ID]time.Duration // as leader: time of each peer's last message
+	confFloor   uint64               // as leader: a membership change may be pending until this index is applied
+	settling    bool                 // as leader: the entry that settles the last change of voters has been appended
 	appliedTerm uint64               // term of the entry at status.Applied
 
-	scratch []byte // working memory
-	// inbox holds the latest message. The answers of the library point into it until Ready has taken them.
+	scratch []byte // reusable buffer
+	// inbox holds the latest message. The library's responses point into it until Ready has consumed them.
 	inbox *fields
 
-	known uint64 // up to which index leaders have said that this node has what is committed
+	known uint64 // highest commit index in a leader's heartbeat, which implies that this node had these entries
 }
 
-// New makes the Log of a node that starts, from the records that are durable, in any order; none for
-// a new life. It fails with ErrConfig or ErrRecords. The first Ready hands out the state.
+// New creates the Log of a starting node from its durable records, in any order. A new incarnation has no records.
+// Errors wrap ErrConfig or ErrRecords. The first Ready delivers the application's state.
 func New(config Config, records []Record) (*Log, error) {
 	if err := config.validate(); err != nil {
 		return nil, err
@@ -221,13 +218,13 @@ func New(config Config, records []Record) (*Log, error) {
 	l.adoptSnapshot()
 	l.observe()
 	l.drain(&l.booted)
-	l.dirty = true // hand out what was found
+	l.dirty = true // so that Ready delivers booted
 	return l, nil
 }
 
-// Propose asks for data to be appended to the log and tells whether that may happen: false means
-// surely not. A proposal is lost or repeated as easily as a message: propose it again until it is
-// committed, and apply it once. The log keeps data, which must not be empty.
+// Propose proposes appending data to the log. If it returns false, the data will certainly not be appended. A
+// proposal can be lost or duplicated like a message, so the caller must repeat it until it is committed, and apply it
+// only once. data must not be empty, and the log retains it.
 func (l *Log) Propose(data []byte) bool {
 	if l.holdsUncommitted(data) {
 		return true
@@ -239,8 +236,8 @@ func (l *Log) Propose(data []byte) bool {
 	return true
 }
 
-// holdsUncommitted tells whether this node leads, and has an equal proposal that waits for its commit.
-// A slow log that took each repetition would fall further and further behind.
+// holdsUncommitted reports whether this node is the leader and has an equal proposal that is not committed yet. A
+// slow log that appended every repetition would fall further and further behind.
 func (l *Log) holdsUncommitted(data []byte) bool {
 	for index := l.storage.last(); l.leading && index > l.status.Applied; index-- {
 		if held, _ := l.Entry(index); len(held) > 0 && bytes.Equal(held, data) {
@@ -250,17 +247,17 @@ func (l *Log) holdsUncommitted(data []byte) bool {
 	return false
 }
 
-// hasPendingChange tells whether this leader's log may hold a change of voters that is not committed. Nothing is
-// appended until it is: what follows would be decided by the voters before the change.
+// hasPendingChange reports whether this leader's log may contain an uncommitted change of voters. Nothing is appended
+// until it commits, since the previous voters would decide any later entry.
 func (l *Log) hasPendingChange() bool {
 	return l.leading && (l.confFloor == unknownFloor || !slices.Equal(l.nextVoters(), l.status.Voters))
 }
 
-// HasReady tells whether Ready may have something to do.
+// HasReady reports whether Ready may have output.
 func (l *Log) HasReady() bool { return l.dirty }
 
-// Ready appends to out all there is to do since it was last called. It must be called before what a
-// call changed is revealed to anybody, and costs nothing when there is nothing.
+// Ready appends all output since its last call to out. It must be called before any effect of another method is
+// revealed. It is free when there is no output.
 func (l *Log) Ready(out *Output) {
 	if l.dirty {
 		l.ready(out)
@@ -279,8 +276,8 @@ func (l *Log) ready(out *Output) {
 	l.drain(out)
 }
 
-// drain takes all work from the library and tells it at once that it is done: see the package
-// comment for why that is safe.
+// drain takes all work from the library and immediately reports it as done. The package comment explains why that is
+// safe.
 func (l *Log) drain(out *Output) {
 	l.agreeForBuried()
 	l.settle()
@@ -321,10 +318,10 @@ func (l *Log) drain(out *Output) {
 	out.Compact = out.Compact || l.storage.snapshotWanted || l.needsCompaction()
 }
 
-// apply hands out a committed entry, or obeys it.
+// apply delivers a committed entry, or executes it if it is a membership change.
 func (l *Log) apply(e *pb.Entry, out *Output) {
 	l.status.Applied = e.GetIndex()
-	// The first entry of a term may be older than what its leader knows of the members; none after it is.
+	// The first entry of a term may predate its leader's knowledge of the members; later entries do not.
 	l.status.Settled = l.status.Settled || e.GetTerm() == l.appliedTerm
 	l.appliedTerm = e.GetTerm()
 	l.backlog += entryBytes(e)
@@ -345,7 +342,8 @@ func (l *Log) apply(e *pb.Entry, out *Output) {
 	}
 }
 
-// Entry is the proposal at an index, committed or not; nil if something else is there, and false if nothing is, or not any more.
+// Entry returns the proposal at index, committed or not, or nil for an entry of another kind. It returns false if the
+// index is beyond the log or has been compacted.
 func (l *Log) Entry(index uint64) ([]byte, bool) {
 	s := &l.storage
 	if index <= s.base.index || index > s.last() {
@@ -357,23 +355,22 @@ func (l *Log) Entry(index uint64) ([]byte, bool) {
 	return nil, true
 }
 
-// Status is what the log knows since the last Ready.
+// Status returns the state of the log as of the last Ready.
 func (l *Log) Status() Status {
 	status := l.status
 	status.Snapshot = l.storage.snapshot.Index
 	return status
 }
 
-// Leading tells whether this node is the leader, as far as it knows.
+// Leading reports whether this node believes that it is the leader.
 func (l *Log) Leading() bool { return l.leading }
 
 func (l *Log) needsCompaction() bool {
 	return l.status.Applied-l.storage.snapshot.Index >= uint64(l.config.CompactAfter) || l.backlog >= uint64(l.config.Limits.CompactBytes)
 }
 
-// Compact replaces the older part of the log by the state of the application, which must have
-// applied all that Ready has handed out; call it at any time, and whenever an Output asks for it. The
-// log keeps state.
+// Compact replaces the older part of the log with state, the application's state after everything that Ready has
+// delivered. It may be called at any time, and must be called when an Output requests it. The log retains state.
 func (l *Log) Compact(state []byte, out *Output) {
 	if len(l.status.Voters) == 0 || l.status.Applied == l.storage.snapshot.Index {
 		return

@@ -9,10 +9,10 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Bury tells the log for certain that a life is over for ever: because its memory is gone, as a new life
-// runs in its place, or because an entry of this log ended it. From then on the log, also after a restart, takes no message of it; and if half of
-// the voters are buried, the log does without them: see the package comment. It has no effect on who is
-// no member, as far as this node knows, and on this node itself.
+// Bury marks an incarnation as dead. The caller must be certain: either a new incarnation has replaced it after data
+// loss, or an entry of this log has ended it. The log then ignores its messages, even after a restart. If half of the
+// voters are buried, the log continues without them; see the package comment. Bury has no effect on this node itself,
+// or on a node that is not known to be a member.
 func (l *Log) Bury(id ID) {
 	if id == l.config.Self || !l.member(id) {
 		return
@@ -24,13 +24,14 @@ func (l *Log) Bury(id ID) {
 	}
 }
 
-// Buried tells whether a life was buried here, and is still counted among the members.
+// Buried reports whether an incarnation has been marked as dead and is still a member of the log.
 func (l *Log) Buried(id ID) bool {
 	_, found := slices.BinarySearch(l.storage.buried, id)
 	return found
 }
 
-// Exhume tells the log that a life is here that was buried: somebody has brought its disk back. It takes part as if it had been away.
+// Exhume undoes Bury for an incarnation that has returned because its disk was restored. It takes part again as if it
+// had only been down.
 func (l *Log) Exhume(id ID) {
 	if at, found := slices.BinarySearch(l.storage.buried, id); found {
 		l.storage.buried = slices.Delete(l.storage.buried, at, at+1)
@@ -39,8 +40,8 @@ func (l *Log) Exhume(id ID) {
 	}
 }
 
-// Decides tells whether the voters for whom up holds are enough to decide something, provided that they
-// reach each other. The buried are never up.
+// Decides reports whether the voters for which up is true can commit an entry, if they can reach each other. Buried
+// voters never count as up.
 func (l *Log) Decides(up func(ID) bool) bool {
 	count := 0
 	for _, id := range l.status.Voters {
@@ -55,7 +56,8 @@ func (l *Log) Decides(up func(ID) bool) bool {
 	return len(rest) > 0 && !slices.ContainsFunc(rest, func(id ID) bool { return !up(id) })
 }
 
-// Spares tells whether the voters for whom up holds would be enough to decide something if a life lost its memory.
+// Spares reports whether the voters for which up is true could commit an entry if the given incarnation lost its
+// data.
 func (l *Log) Spares(life ID, up func(ID) bool) bool {
 	rest, present := 0, 0
 	for _, id := range l.status.Voters {
@@ -70,7 +72,7 @@ func (l *Log) Spares(life ID, up func(ID) bool) bool {
 	return 2*present > len(l.status.Voters) || 2*rest == len(l.status.Voters) && present == rest
 }
 
-// updateLost finds out whether too many voters are buried.
+// updateLost recomputes Status.Lost.
 func (l *Log) updateLost() {
 	dead := 0
 	for _, id := range l.status.Voters {
@@ -82,9 +84,9 @@ func (l *Log) updateLost() {
 	l.status.Lost = 2*dead > len(l.status.Voters) || dead > 0 && 2*dead == len(l.status.Voters) && len(rest) == 0
 }
 
-// halves finds the half of the voters that is buried, and the rest, who decide together if they are
-// unanimous. There are none unless exactly half is buried: with less, a majority is left, and with more, what
-// was decided may be known to nobody.
+// halves returns the buried half of the voters and the rest, who can decide if they are unanimous. Both are nil
+// unless exactly half are buried. With fewer, a majority remains. With more, no survivor may know of some committed
+// entry.
 func (l *Log) halves() (dead, rest []ID) {
 	if len(l.storage.buried) == 0 || !l.status.Settled {
 		return nil, nil
@@ -92,8 +94,9 @@ func (l *Log) halves() (dead, rest []ID) {
 	return split(l.status.Voters, l.nextVoters(), l.Buried)
 }
 
-// split is halves for voters, and those that a change in the log would make them, which may be committed or
-// not. That must make no difference: who is in one of both counts, and enough of both must be left.
+// split computes halves from the current voters, and the next voters after a change in the log that may or may not be
+// committed. The result must be safe in both cases: rest includes the survivors of both sets, and at least half of
+// each set must survive.
 func split(voters, next []ID, buried func(ID) bool) (dead, rest []ID) {
 	for _, id := range voters {
 		if buried(id) {
@@ -120,7 +123,7 @@ func split(voters, next []ID, buried func(ID) bool) (dead, rest []ID) {
 	return dead, rest
 }
 
-// nextVoters are the voters once everything in the log is committed.
+// nextVoters returns the voters after all entries in the log are committed.
 func (l *Log) nextVoters() []ID {
 	next := l.status.Voters
 	for _, e := range l.storage.entries[max(l.status.Applied, l.storage.base.index)-l.storage.base.index:] {
@@ -142,7 +145,7 @@ func (l *Log) nextVoters() []ID {
 	return next
 }
 
-// recordVote takes down who granted this candidate a vote.
+// recordVote records a vote granted to this candidate.
 func (l *Log) recordVote(m *pb.Message) {
 	if m.GetReject() {
 		return
@@ -154,7 +157,7 @@ func (l *Log) recordVote(m *pb.Message) {
 	}
 }
 
-// agreeForBuried has the buried half of the voters agree to whatever all the others agree to.
+// agreeForBuried makes the buried half of the voters agree to everything that all other voters agree to.
 func (l *Log) agreeForBuried() {
 	dead, rest := l.halves()
 	if len(dead) == 0 {
@@ -173,7 +176,7 @@ func (l *Log) agreeForBuried() {
 	}
 }
 
-// acknowledge has the dead acknowledge the entries that the rest has acknowledged, every one of them.
+// acknowledge acknowledges, on behalf of the dead voters, the entries that every voter in rest has acknowledged.
 func (l *Log) acknowledge(dead, rest []ID) {
 	match, found := uint64(unknownFloor), 0
 	var behind []ID
@@ -192,7 +195,8 @@ func (l *Log) acknowledge(dead, rest []ID) {
 	}
 }
 
-// heartbeatForBuried has the dead be heard by this leader if all the others were, so that it goes on leading.
+// heartbeatForBuried responds to heartbeats on behalf of the buried half if all other voters are alive, so that this
+// leader does not step down.
 func (l *Log) heartbeatForBuried() {
 	dead, rest := l.halves()
 	if !slices.ContainsFunc(rest, func(id ID) bool { return !l.alive(id) }) {
@@ -208,8 +212,8 @@ func (l *Log) stepAs(dead []ID, kind pb.MessageType, term, index uint64) {
 	}
 }
 
-// requestPendingVotes asks those for their votes who may be voters already, by an entry that is not known to be
-// committed: where half of the voters is buried, they have to agree too.
+// requestPendingVotes also sends vote requests to nodes that an uncommitted entry may already have made voters. When
+// half of the voters are buried, these must agree too.
 func (l *Log) requestPendingVotes(requests []*pb.Message, out *Output) {
 	_, rest := l.halves()
 	at := slices.IndexFunc(requests, func(m *pb.Message) bool {

@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/consensus"
 )
 
-// loseDataAndNotify takes the memory of nodes, and tells all others.
+// loseDataAndNotify wipes the victims, and informs all other nodes.
 func (w *world) loseDataAndNotify(victims ...*slot) {
 	w.t.Helper()
 	for _, s := range victims {
@@ -21,7 +21,8 @@ func (w *world) loseDataAndNotify(victims ...*slot) {
 	}
 }
 
-// TestHalfForgets: the other half brings its successors in, and nothing is lost.
+// TestHalfForgets checks that when half of the voters lose their data, the other half admits their successors and
+// nothing is lost.
 func TestHalfForgets(t *testing.T) {
 	for _, voters := range []int{2, 4, 6} {
 		for _, leads := range []bool{true, false} {
@@ -49,7 +50,7 @@ func TestHalfForgets(t *testing.T) {
 					}
 				}
 			}
-			// Then the other half forgets.
+			// Then the other half loses its data.
 			w.runFor(election)
 			w.loseDataAndNotify(w.others(victims...)...)
 			w.heal()
@@ -58,8 +59,7 @@ func TestHalfForgets(t *testing.T) {
 	}
 }
 
-// TestOtherHalfIsUnanimous: no voter outside the buried half is passed over, neither in an election nor when
-// an entry is to be committed.
+// TestOtherHalfIsUnanimous checks that both elections and commits need every voter outside the buried half.
 func TestOtherHalfIsUnanimous(t *testing.T) {
 	w := newCluster(t, 4, 100)
 	leader := w.leader()
@@ -89,7 +89,7 @@ func TestOtherHalfIsUnanimous(t *testing.T) {
 	w.heal()
 }
 
-// TestMoreThanHalfIsLost: what a majority decided may be known to nobody.
+// TestMoreThanHalfIsLost checks that the log stops, since no survivor may know what a majority has decided.
 func TestMoreThanHalfIsLost(t *testing.T) {
 	w := newCluster(t, 4, 100)
 	leader := w.leader()
@@ -106,7 +106,7 @@ func TestMoreThanHalfIsLost(t *testing.T) {
 	w.lives++
 	w.add(w.lives, nil)
 	promoted := func(s *slot) bool { return slices.Contains(s.log.Status().Voters, 2) }
-	w.lost = func(packet) bool { return promoted(w.slots[0]) } // nobody else hears of the promotion
+	w.lost = func(packet) bool { return promoted(w.slots[0]) } // no other node learns of the promotion
 	w.mustCommit("join 2")
 	w.runFor(5 * election)
 	if promoted(w.slots[1]) {
@@ -120,8 +120,8 @@ func TestMoreThanHalfIsLost(t *testing.T) {
 	}
 }
 
-// TestUnsettledIsLost: as long as the voters before a change may have decided more, half of those after it
-// do not go on without them.
+// TestUnsettledIsLost checks that half of the new voters do not continue alone while the previous voters may have
+// decided more.
 func TestUnsettledIsLost(t *testing.T) {
 	w := newCluster(t, 1, 100)
 	w.leader()
@@ -142,8 +142,8 @@ func TestUnsettledIsLost(t *testing.T) {
 	}
 }
 
-// promotion brings node 3 into a cluster of two, and then loses all that node 2, which leads, tells the nodes
-// that deaf holds for.
+// promotion adds node 3 to a cluster of two, and then drops all messages from the leader, node 2, to the nodes for
+// which deaf is true.
 func promotion(t *testing.T, deaf func(consensus.ID) bool) *world {
 	w := newCluster(t, 2, 100)
 	w.lost = func(p packet) bool { return p.from == 1 && p.payload[1] == 17 } // raftpb.MsgPreVote
@@ -163,10 +163,10 @@ func promotion(t *testing.T, deaf func(consensus.ID) bool) *world {
 	return w
 }
 
-// TestPendingVoterCounts: node 3 may be a voter already, as far as node 1 knows, so that it must be asked.
+// TestPendingVoterCounts checks that node 1 needs the vote of node 3, which may already be a voter.
 //
-//	node 1  … i      i: node 3 votes
-//	node 2  … i k    and forgets
+//	node 1  … i      i: node 3 becomes a voter
+//	node 2  … i k    then loses its data
 //	node 3  … i k    k is committed by nodes 2 and 3
 func TestPendingVoterCounts(t *testing.T) {
 	w := promotion(t, func(id consensus.ID) bool { return id == 1 })
@@ -190,7 +190,8 @@ func TestPendingVoterCounts(t *testing.T) {
 	}
 }
 
-// TestPendingVoterIsAsked: here node 3 does not know either whether it is a voter, and would never stand.
+// TestPendingVoterIsAsked covers the case in which node 3 does not know that it is a voter either, and would never
+// campaign.
 func TestPendingVoterIsAsked(t *testing.T) {
 	w := promotion(t, func(consensus.ID) bool { return true })
 	if voters := w.slots[2].log.Status().Voters; !slices.Equal(voters, ids(1, 2)) {
@@ -201,7 +202,7 @@ func TestPendingVoterIsAsked(t *testing.T) {
 	w.heal()
 }
 
-// TestDeathIsOnRecord: a restart makes nobody forget it.
+// TestDeathIsOnRecord checks that Bury survives a restart.
 func TestDeathIsOnRecord(t *testing.T) {
 	w := newCluster(t, 2, 100)
 	leader := w.leader()
@@ -223,8 +224,7 @@ func TestDeathIsOnRecord(t *testing.T) {
 	}
 }
 
-// TestBuriedReturns: nobody listens any more to a life that counts as over, should it turn up with its old
-// disk.
+// TestBuriedReturns checks that messages from a buried incarnation are ignored if it returns with its old disk.
 func TestBuriedReturns(t *testing.T) {
 	w := newCluster(t, 2, 100)
 	leader := w.leader()
@@ -246,8 +246,8 @@ func TestBuriedReturns(t *testing.T) {
 	}
 }
 
-// TestBuriedHalfKeepsTheLeader: a leader that the other half hears goes on to lead, as long as nobody has
-// decided to remove the dead.
+// TestBuriedHalfKeepsTheLeader checks that a leader that hears from the surviving half keeps leading while the dead
+// voters are still members.
 func TestBuriedHalfKeepsTheLeader(t *testing.T) {
 	w := newCluster(t, 4, 100)
 	leader := w.leader()
@@ -262,8 +262,8 @@ func TestBuriedHalfKeepsTheLeader(t *testing.T) {
 	}
 }
 
-// TestDeathsAmongManyChangeLittle: as long as there is a majority, it decides as before. But nobody has to find
-// out whether the dead are silent: they are removed at once.
+// TestDeathsAmongManyChangeLittle checks that a remaining majority decides as usual, and removes buried voters
+// without waiting for a timeout.
 func TestDeathsAmongManyChangeLittle(t *testing.T) {
 	w := newCluster(t, 5, 100)
 	old := w.leader()
@@ -280,7 +280,8 @@ func TestDeathsAmongManyChangeLittle(t *testing.T) {
 	w.heal()
 }
 
-// TestNothingFollowsPendingChange: a leader appends nothing while it does not know who decides about it.
+// TestNothingFollowsPendingChange checks that a leader appends nothing while it does not know which voters would
+// decide it.
 func TestNothingFollowsPendingChange(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	leader := w.leader()
@@ -303,7 +304,7 @@ func TestNothingFollowsPendingChange(t *testing.T) {
 	w.mustCommit("op 3")
 }
 
-// TestBuryIsForOthers: a node takes no notice of its own death, nor of one who is no member.
+// TestBuryIsForOthers checks that Bury ignores the node itself and non-members.
 func TestBuryIsForOthers(t *testing.T) {
 	w := newCluster(t, 1, 100)
 	w.leader()

@@ -1,80 +1,86 @@
-// Package consensus is a replicated log: the Raft of go.etcd.io/raft/v3 as a part of a deterministic
-// state machine. Messages, proposals and readings of a monotonic clock go in; messages, records and
-// committed entries come out; it does no IO and has no randomness but the generator that it is given.
+// Package consensus is a replicated log. It wraps go.etcd.io/raft/v3 for use in a deterministic state machine: messages,
+// proposals and monotonic clock readings go in, and messages, records and committed entries come out. It does no IO, and
+// its only randomness is the generator that it is given.
 //
 // # Durability
 //
-// Raft lets a node send some messages before it has written its log, and wants others held back. Here all of them
-// wait: whoever runs a Log must not let anything that a call produced leave the node before the records of that call,
-// and of all calls before it, are durable. A Log counts its records as written at once, and so a leader counts an
-// entry towards the majority that its own disk lacks still. That is safe, because whatever reveals the commitment
-// (messages, answers, a commit index on record) comes from the same call or a later one and so waits for the entry
-// itself to be durable here. Should this node crash before that, the entry may be lost, and nobody ever learned that
-// it was committed.
+// Raft allows some messages to be sent before the log is written, and requires others to wait. Here all of them wait:
+// no output of a call may leave the node until the records of that call, and of all earlier calls, are durable.
 //
-// # What was made pure
+// A Log treats its records as written at once, so a leader counts an entry toward the majority before its own disk has
+// it. That is safe because everything that reveals the commit (messages, responses, a persisted commit index) comes from
+// the same call or a later one, and so waits until the entry is durable here. If the node crashes before that, the entry
+// may be lost, but no other node or client has learned that it was committed.
 //
-// The library draws election timeouts from crypto/rand and counts them in ticks. Its ticks never reach that timeout
-// here: a Log has its own timers, starts elections itself, and checks its quorum itself, so that a leader cut off
-// from the majority steps down. Nor are leadership transfer, joint consensus and read indexes used. Messages and
-// records have an encoding of their own, canonical, which protocol buffers do not promise to be.
+// # Determinism
+//
+// The library takes random election timeouts from crypto/rand and counts them in ticks. Here its ticks never reach that
+// timeout. A Log has its own timers, starts elections itself, and checks its quorum itself, so that a leader cut off from
+// the majority steps down. It does not use leadership transfer, joint consensus or read indexes. Messages and records
+// have their own canonical encoding, which protocol buffers do not guarantee.
 //
 // # Identity
 //
-// The ID of a node is that of a life: a node that lost its memory takes part under a new one, as a
-// learner at first, and never votes twice in a term.
+// An ID identifies an incarnation. A node that has lost its data rejoins under a new ID, at first as a learner, and so
+// never votes twice in a term.
 //
-// # When half of the voters forget
+// # When half of the voters lose their data
 //
-// A majority has to let a new life in, and there is none when half of an even number of voters lost their
-// memory: in a cluster of two, when one did. A Log that is told for certain that these lives are over
-// (Bury) then counts them as agreeing to whatever all other voters agree to, each of them: it steps their
-// answers into the library. With their votes the dead are removed and new lives promoted, and majorities
-// are usual ones again. More than half is beyond help (Status.Lost).
+// Admitting a new incarnation takes a majority. There is none when exactly half of the voters have lost their data, such
+// as one node in a cluster of two. Once the caller has marked these incarnations as dead with Bury, the Log counts the
+// buried voters as agreeing to anything that every other voter agrees to, by stepping responses into the library on
+// their behalf. With these votes it removes the dead voters and promotes the new incarnations, and then ordinary
+// majorities apply again. The log cannot recover from the loss of more than half (Status.Lost).
 //
 // # Why that is safe
 //
-// Whoever is buried must be over, or have been removed by a committed entry of this very log. Let V be the
-// voters, D the buried half of them, and R the rest. A quorum is a set of voters whose agreement elects a
-// leader, or commits an entry: any majority of V, and now R as well.
+// A buried incarnation must have ended, or have been removed by a committed entry of this same log. Let V be the voters,
+// D the buried half, and R the rest. A quorum is a set of voters whose agreement elects a leader or commits an entry:
+// any majority of V, and now also R.
 //
-// Any two quorums have a voter in common that remembers what it agreed to:
-//   - Two majorities do, as always.
-//   - A majority has more than half of V and R has half, so they share somebody; and all of R were alive when
-//     R agreed, which was after D had died.
-//   - Two halves that share nobody would each have been dead before the other one agreed.
+// Any two quorums share a voter that remembers what it agreed to:
+//   - Two majorities do, as usual.
+//   - A majority has more than half of V and R has half, so they share a voter. All of R were alive when R agreed, which
+//     was after D had died.
+//   - Two disjoint halves would each have had to die before the other agreed.
 //
 // The proofs that a term has one leader, and that each leader has all committed entries (Ongaro and Ousterhout,
-// In search of an understandable consensus algorithm, 5.4.3), use nothing else of majorities. So they hold.
+// In search of an understandable consensus algorithm, 5.4.3), use no other property of majorities, so they still hold.
 //
-// That was for voters who stay the same. Raft changes them one at a time, because majorities before and after
-// such a change intersect. R need not: of voters 1 and 2 that become 1, 2 and 3, node 1 is a half before, and
-// nodes 2 and 3 are a majority after. Three rules make up for it:
-//   - Pending: voters after a change that is in the log must agree too, all that are not buried, and at most
-//     half of them may be (split, canvass). For the change may be committed, and what followed it as well.
-//   - Steady: a leader appends nothing on top of a change that it does not know to be committed, but the
-//     first entry of its term, which is beyond its power. Or it could decide by the voters before the change
-//     what the rest after it knows nothing of.
-//   - Settled: the rest acts only when an entry after the last change is committed that is not the first of its
-//     term (Status.Settled; leaders append one, see settle). Its leader knew of the change, and leaders that do
-//     not cannot be elected any more, nor commit anything. Until then, half of the voters is too many to lose.
+// That argument assumes a fixed set of voters. Raft changes the voters one at a time, because the majorities before and
+// after such a change intersect. R need not intersect them: if the voters 1 and 2 become 1, 2 and 3, then node 1 is a
+// half before the change, and nodes 2 and 3 are a majority after it. Three rules close this gap:
+//   - Pending: if the log contains a change, all surviving voters after the change must agree too, and at most half of
+//     those voters may be buried (split, requestPendingVotes). The change, and entries after it, may be committed.
+//   - Steady: a leader appends nothing after a change that it does not know to be committed, except for the first entry
+//     of its term, which it cannot avoid. Otherwise the old voters could commit an entry that the surviving half of the
+//     new voters does not have.
+//   - Settled: R acts only after an entry has been committed that follows the last change and is not the first of its
+//     term (Status.Settled; leaders append one, see settle). That entry's leader knew of the change, and leaders that do
+//     not can no longer be elected or commit. Until then, the log cannot survive the loss of half of the voters.
 //
-// small_test.go finds every state of small logs, and no two decisions in them that contradict each other; without
-// any one of the three rules it finds some, and tells how it comes to them: go test -v -run NeedTheRules. A leader
-// that removes itself must stop leading, too: it is in no quorum of those who stay.
+// model_check_test.go visits every state of small logs, and finds no two contradictory decisions. With any one of the
+// three rules disabled it finds some, and prints a trace: go test -v -run NeedTheRules. A leader that removes itself must
+// also step down, since it belongs to no quorum of the remaining voters.
 //
-// If somebody brings back the disk of a life that is buried, that one is exhumed as soon as it is heard of. It remembers what it agreed to,
-// and lacks what the rest has decided. So it counts as one who was away, as long as somebody of the rest remembers.
+// If an operator restores the disk of a buried incarnation, Exhume revives it as soon as it is heard from. It remembers
+// what it agreed to, and lacks what R has decided since. So it is equivalent to a node that was down, as long as some
+// member of R still has its data.
 //
-// A life that the log itself removed may be buried though it still runs and does not know. Whoever buries
-// it has the entry that removed it, all of R will have what R decides, and a majority with
-// such lives in it needs somebody of R, who votes for nobody that lacks it. Only if all of
-// R lose their memory, too, may those lives decide as if nothing had happened since.
+// An incarnation that the log itself has removed may be buried although it is still running and unaware of that. A node
+// that buries it has the entry that removed it, and all of R will have whatever R decides. A majority that includes such
+// incarnations needs a member of R, which votes for no candidate that lacks these entries. Only if all of R lose their
+// data too can those incarnations decide as if nothing had happened since.
 //
 // # Reading order
 //
-//	consensus.go, timer.go  Log: Propose, Ready, Compact; election time-outs, heartbeats, a leader that steps down
-//	members.go, deaths.go   adding, promoting and removing voters; buried lives, and deciding with half of the voters
-//	message.go, judge.go    messages as bytes; which of them the library may see
-//	storage.go, again.go    what is on record, and the check of that. logger.go drops the log of the library
+//	consensus.go      Log: Propose, Ready, Compact
+//	timer.go          election timeouts, heartbeats, stepping down
+//	members.go        adding, promoting and removing voters
+//	dead_voters.go    buried incarnations, and deciding with half of the voters
+//	message.go        the encoding of messages
+//	receive.go        Step, and which messages the library may see
+//	storage.go        the persisted state
+//	restart_check.go  a check for tests that the state survives a restart
+//	logger.go         discards the library's log
 package consensus

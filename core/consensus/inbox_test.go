@@ -9,7 +9,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// TestAnswersSurviveTheNextMessage: an answer points into its question, so that memory is not used again before Ready.
+// TestAnswersSurviveTheNextMessage checks that the inbox is not reused before Ready, since a response points into its
+// request.
 func TestAnswersSurviveTheNextMessage(t *testing.T) {
 	l, err := New(Config{
 		Self: 3, Founders: []ID{1, 2, 3}, Genesis: []byte("g"),

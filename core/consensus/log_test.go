@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/consensus"
 )
 
-// leader runs the world until there is one leader whom all running members know.
+// leader runs the world until all running members agree on one leader, and returns it.
 func (w *world) leader() *slot {
 	w.t.Helper()
 	for range 200 {
@@ -31,7 +31,7 @@ func (w *world) leader() *slot {
 	return nil
 }
 
-// others are all slots but some.
+// others returns all slots except but.
 func (w *world) others(but ...*slot) []*slot {
 	return slices.DeleteFunc(slices.Clone(w.slots), func(s *slot) bool { return slices.Contains(but, s) })
 }
@@ -42,7 +42,7 @@ func (w *world) stop(s *slot) {
 
 func (w *world) sever(from, to *slot) { w.cut[[2]int{from.index, to.index}] = true }
 
-// mustCommit has wishes proposed until they come true.
+// mustCommit repeats proposals until they are committed.
 func (w *world) mustCommit(wishes ...string) {
 	w.t.Helper()
 	w.proposals = append(w.proposals, wishes...)
@@ -109,7 +109,7 @@ func TestJoinerWaits(t *testing.T) {
 	}
 }
 
-// TestAloneAtOnce: who is the only voter need not wait for another leader.
+// TestAloneAtOnce checks that a sole voter leads without waiting for an election timeout.
 func TestAloneAtOnce(t *testing.T) {
 	w := newCluster(t, 1, 100)
 	s := w.slots[0]
@@ -123,8 +123,8 @@ func TestAloneAtOnce(t *testing.T) {
 	}
 }
 
-// TestFirstFounderLeadsAtOnce: nobody waits for an election timeout where a cluster begins, and the first
-// founder tries again until enough of the others have begun too.
+// TestFirstFounderLeadsAtOnce checks that a new cluster does not wait for an election timeout, and that the first
+// initial member retries until enough others have started.
 func TestFirstFounderLeadsAtOnce(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	first := w.slots[0]
@@ -146,7 +146,7 @@ func TestFirstFounderLeadsAtOnce(t *testing.T) {
 	if term := first.log.Status().Term; !first.log.Leading() || term != 2 {
 		t.Errorf("two intervals after the others began it is in term %d, leading: %v", term, first.log.Leading())
 	}
-	// Later it is one like the others.
+	// Afterwards it has no special role.
 	w.stop(first)
 	w.leader()
 	w.boot(first)
@@ -156,7 +156,7 @@ func TestFirstFounderLeadsAtOnce(t *testing.T) {
 	}
 }
 
-// TestFirstFounderWaitsForVotes: votes that take longer than a heartbeat interval elect it all the same.
+// TestFirstFounderWaitsForVotes checks that it is elected even if votes take longer than a heartbeat interval.
 func TestFirstFounderWaitsForVotes(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	first := w.slots[0]
@@ -179,7 +179,7 @@ func TestFirstFounderWaitsForVotes(t *testing.T) {
 	}
 }
 
-// TestFirstFounderIsDown: the others do not wait for it for ever.
+// TestFirstFounderIsDown checks that the others eventually elect another leader.
 func TestFirstFounderIsDown(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	w.stop(w.slots[0])
@@ -189,7 +189,7 @@ func TestFirstFounderIsDown(t *testing.T) {
 	}
 }
 
-// TestDeafLeader: a leader that others hear, but that hears nobody, makes room for one that does.
+// TestDeafLeader checks that a leader that can send but not receive steps down.
 func TestDeafLeader(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	deaf := w.leader()
@@ -208,8 +208,8 @@ func TestDeafLeader(t *testing.T) {
 	}
 }
 
-// TestLonelyVoterDisturbsNobody: a voter that does not hear the leader, and can reach the others,
-// wins none of them over while they hear the leader.
+// TestLonelyVoterDisturbsNobody checks that a voter cut off from the leader wins no votes from nodes that still hear
+// the leader.
 func TestLonelyVoterDisturbsNobody(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	leader := w.leader()
@@ -229,7 +229,7 @@ func TestLonelyVoterDisturbsNobody(t *testing.T) {
 	}
 }
 
-// TestPromotion: a place among the voters goes to no learner that is silent or behind.
+// TestPromotion checks that a silent or lagging learner is not promoted.
 func TestPromotion(t *testing.T) {
 	const appendMessage = 3 // raftpb.MsgApp
 	for name, hinder := range map[string]func(w *world, learner *slot){
@@ -258,7 +258,7 @@ func TestPromotion(t *testing.T) {
 	}
 }
 
-// TestLearnerForgetsSilentLeader: it does not go on to send proposals into the void.
+// TestLearnerForgetsSilentLeader checks that a learner stops sending proposals to a silent leader.
 func TestLearnerForgetsSilentLeader(t *testing.T) {
 	w := newCluster(t, 8, 100)
 	leader := w.leader()
@@ -275,7 +275,7 @@ func TestLearnerForgetsSilentLeader(t *testing.T) {
 	}
 }
 
-// TestOverwritten: what a new leader overwrites is gone from the disk too, also where the new log is
+// TestOverwritten checks that entries overwritten by a new leader are deleted from the disk, even if the new log is
 // shorter.
 func TestOverwritten(t *testing.T) {
 	w := newCluster(t, 3, 100)
@@ -300,8 +300,7 @@ func TestOverwritten(t *testing.T) {
 	w.mustCommit("op 9")
 }
 
-// TestMajorityIsKept: to remove a voter that is alive while others are silent would leave the rest
-// without a majority.
+// TestMajorityIsKept checks that a live voter is not removed if the remaining live voters would lack a majority.
 func TestMajorityIsKept(t *testing.T) {
 	w := newCluster(t, 5, 100)
 	w.leader()
@@ -314,7 +313,7 @@ func TestMajorityIsKept(t *testing.T) {
 	leaving := w.others(append(down, leader)...)[0]
 	w.mustCommit(fmt.Sprintf("leave %d", leaving.life))
 	w.runFor(5 * election)
-	// A new leader does not know yet who is silent.
+	// A new leader does not know yet which voters are silent.
 	w.stop(leader)
 	w.boot(leader)
 	next := w.leader()
@@ -322,19 +321,19 @@ func TestMajorityIsKept(t *testing.T) {
 	if voters := next.log.Status().Voters; !slices.Equal(voters, ids(1, 5)) {
 		t.Errorf("voters are %d", voters)
 	}
-	w.mustCommit("op 1") // with a majority
+	w.mustCommit("op 1") // there is still a majority
 	w.heal()
 	if voters := w.leader().log.Status().Voters; len(voters) != 4 || slices.Contains(voters, leaving.life) {
 		t.Errorf("voters are %d", voters)
 	}
 }
 
-// TestSilentGoFirst: of two voters to remove, the one that is alive must outlive the silent one.
+// TestSilentGoFirst checks that of two voters to remove, the silent one is removed before the live one.
 func TestSilentGoFirst(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	leader := w.leader()
 	others := w.others(leader)
-	alive, silent := others[0], others[1] // the alive one comes first in the order of IDs
+	alive, silent := others[0], others[1] // the live one has the lower ID
 	w.stop(silent)
 	w.runFor(2 * election)
 	w.mustCommit(fmt.Sprintf("leave %d", alive.life), fmt.Sprintf("leave %d", silent.life), "op 1")
@@ -344,7 +343,7 @@ func TestSilentGoFirst(t *testing.T) {
 	}
 }
 
-// TestLeaderLeavesLast: a leader hands the whole cluster over before it goes.
+// TestLeaderLeavesLast checks that a leader completes all other membership changes before it removes itself.
 func TestLeaderLeavesLast(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	leader := w.leader()
@@ -369,7 +368,7 @@ func TestLeaderLeavesLast(t *testing.T) {
 	}
 }
 
-// TestRollback: a disk that lost what it had called durable is found out.
+// TestRollback checks that a disk that lost durable data is detected.
 func TestRollback(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	w.forgetful = true
@@ -388,8 +387,8 @@ func TestRollback(t *testing.T) {
 	}
 }
 
-// TestRollbackToOtherEntries: so is one that came back with entries of a leader before, which nobody else has any more:
-// the leader knows how many entries it had, and it takes the old ones for them.
+// TestRollbackToOtherEntries covers a disk that rolls back to entries of an earlier leader, which no other node has.
+// The leader knows only how many entries the node had, so the old ones could be mistaken for them.
 func TestRollbackToOtherEntries(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	w.forgetful = true
@@ -422,7 +421,7 @@ func TestRollbackToOtherEntries(t *testing.T) {
 	}
 }
 
-// TestOneHop: a proposal goes to the leader, and no further if that is none.
+// TestOneHop checks that a proposal is not forwarded again by a node that is not the leader.
 func TestOneHop(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	leader := w.leader()
@@ -454,7 +453,7 @@ func TestOneHop(t *testing.T) {
 	}
 }
 
-// TestBounds: neither the records nor what a leader takes without a majority grow without end.
+// TestBounds checks that the records and a leader's uncommitted entries are bounded.
 func TestBounds(t *testing.T) {
 	w := newCluster(t, 2, 8)
 	for i := range 300 {
@@ -479,7 +478,8 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-// TestRepeatedProposals: a leader appends a proposal once while it waits for its commit, and anew afterwards.
+// TestRepeatedProposals checks that a leader appends a repeated proposal once while it is uncommitted, and again
+// after its commit.
 func TestRepeatedProposals(t *testing.T) {
 	w := newCluster(t, 2, 100)
 	w.mustCommit("op 0")
@@ -499,7 +499,7 @@ func TestRepeatedProposals(t *testing.T) {
 	}
 }
 
-// TestBytesAskForCompaction: few entries, but large ones.
+// TestBytesAskForCompaction checks that a few large entries trigger compaction.
 func TestBytesAskForCompaction(t *testing.T) {
 	w := newCluster(t, 1, 1000)
 	leader := w.leader()
@@ -539,7 +539,7 @@ func TestConfigErrors(t *testing.T) {
 	}
 }
 
-// TestRecordErrors takes and breaks each record of a log.
+// TestRecordErrors removes and corrupts each record of a log.
 func TestRecordErrors(t *testing.T) {
 	w := newCluster(t, 1, 100)
 	w.leader()
@@ -573,7 +573,7 @@ func TestRecordErrors(t *testing.T) {
 	try("no key", func(d map[string][]byte) { d[""] = []byte{1} }, true)
 }
 
-// idle is a leader of three with nothing to do.
+// idle returns the leader of an idle cluster of three.
 func idle(t testing.TB) (*world, *consensus.Log) {
 	w := newCluster(t, 3, 100)
 	leader := w.leader()

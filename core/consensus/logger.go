@@ -2,8 +2,8 @@ package consensus
 
 import "fmt"
 
-// nopLogger drops the library's log: a Log tells by its results what others should know. What the
-// library calls fatal is a state that it cannot be in, and stops the machine.
+// nopLogger discards the library's log, since a Log reports through its results. Fatal messages indicate a broken
+// invariant, and panic.
 type nopLogger struct{}
 
 func (nopLogger) Debug(...any)            {}

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// members is who takes part at some index of the log; both slices ascend and are never modified.
+// members is the membership at some log index. Both slices are sorted and never modified.
 type members struct{ voters, learners []ID }
 
 func membersOf(state *pb.ConfState) members {
@@ -40,7 +40,7 @@ func (l *Log) setMembers(m members) {
 	l.status.Applied = max(l.status.Applied, l.storage.snapshot.Index)
 }
 
-// adoptSnapshot takes over what the snapshot on record says about the members.
+// adoptSnapshot takes the membership from the stored snapshot.
 func (l *Log) adoptSnapshot() {
 	l.status.Settled, l.appliedTerm = l.storage.snapshot.settled, l.storage.snapshot.term
 	l.setMembers(l.storage.snapshot.members)
@@ -50,8 +50,8 @@ func (l *Log) member(id ID) bool {
 	return slices.Contains(l.status.Voters, id) || slices.Contains(l.status.Learners, id)
 }
 
-// settle finds out where a change of members may be pending, and appends an entry once none is: its
-// commitment settles the last change of voters.
+// settle determines up to which index a membership change may be pending. Once none is, it appends an entry whose
+// commit settles the last change of voters.
 func (l *Log) settle() {
 	if l.leading && l.confFloor == unknownFloor && !l.node.HasReady() {
 		l.confFloor = l.storage.last()
@@ -61,14 +61,14 @@ func (l *Log) settle() {
 	}
 }
 
-// Reconcile takes one step from the members that there are to those that are desired, in order of
-// priority, and tells whether it proposed one. Only a leader does, one step at a time: call it again
-// and again. Members that are not desired go first, then the missing ones join as learners, then
-// learners that have caught up become voters up to MaxVoters; voters that are desired stay. A leader
-// that is not desired removes itself last.
+// Reconcile proposes one change toward the desired members, which are listed in order of priority, and reports
+// whether it did. Only a leader proposes, one change at a time, so call it repeatedly.
 //
-// No step takes the majority away from the voters that are alive, as far as the leader can tell: it
-// learns within an election timeout that a peer fell silent.
+// It first removes the members that are not desired, then adds missing ones as learners, and then promotes learners
+// that have caught up, up to MaxVoters. Desired voters stay voters. A leader that is not desired removes itself last.
+//
+// No change deprives the live voters of their majority, as far as the leader knows. It notices a silent peer within
+// an election timeout.
 func (l *Log) Reconcile(desired []ID) bool {
 	if !l.leading || l.status.Applied < l.confFloor {
 		return false
@@ -85,7 +85,7 @@ func (l *Log) Reconcile(desired []ID) bool {
 	return true
 }
 
-// nextChange finds the next step of Reconcile; the ID is zero for none.
+// nextChange returns the next change for Reconcile. The ID is zero if there is none.
 func (l *Log) nextChange(desired []ID) (pb.ConfChangeType, ID) {
 	if id := l.unwantedLearner(desired); id != 0 {
 		return pb.ConfChangeRemoveNode, id
@@ -117,8 +117,9 @@ func (l *Log) unwantedLearner(desired []ID) ID {
 	return 0
 }
 
-// unwantedVoter finds the next voter to remove. More says that there is one, but it is too early to
-// know who is alive, or another voter must come first. The buried can go at once: nobody is worse off.
+// unwantedVoter returns the next voter to remove. If id is zero and more is true, there is one that has to wait: it
+// is too early to know which voters are alive, or another change must come first. A buried voter can always be
+// removed at once.
 func (l *Log) unwantedVoter(desired []ID) (id ID, more bool) {
 	for _, id := range l.status.Voters {
 		if id == l.config.Self || slices.Contains(desired, id) {
@@ -132,8 +133,8 @@ func (l *Log) unwantedVoter(desired []ID) (id ID, more bool) {
 	return 0, more
 }
 
-// alive tells whether a peer spoke within an election timeout. As long as a leader has not led for
-// that long, it takes everybody to be alive but the buried.
+// alive reports whether a peer has sent a message within the election timeout. During its first election timeout, a
+// leader considers all peers alive that are not buried.
 func (l *Log) alive(id ID) bool {
 	spoke, known := l.heard[id]
 	if !known {
@@ -142,7 +143,7 @@ func (l *Log) alive(id ID) bool {
 	return id == l.config.Self || !l.Buried(id) && l.now-spoke < l.config.ElectionTimeout
 }
 
-// canRemove tells whether the voters without one of them have a majority that is alive.
+// canRemove reports whether a majority of the voters other than id is alive.
 func (l *Log) canRemove(id ID) bool {
 	rest, alive := 0, 0
 	for _, voter := range l.status.Voters {
@@ -156,8 +157,8 @@ func (l *Log) canRemove(id ID) bool {
 	return alive > rest/2
 }
 
-// readyLearner finds the first desired learner that may become a voter: it has acknowledged all that is
-// committed. Else the majority could have to wait for it.
+// readyLearner returns the first desired learner that has acknowledged all committed entries, or zero. Promoting a
+// lagging learner could make the majority wait for it.
 func (l *Log) readyLearner(desired []ID) ID {
 	if len(l.status.Voters) >= MaxVoters || len(l.status.Learners) == 0 {
 		return 0

@@ -10,8 +10,7 @@ import (
 // messageVersion is the first byte of a payload.
 const messageVersion = 1
 
-// appendMessage appends the encoding of a message of the library. The sender is not part of it: the
-// transport names it.
+// appendMessage appends the encoding of a Raft message. It omits the sender, which the transport provides.
 func appendMessage(buf []byte, m *pb.Message) []byte {
 	buf = append(buf, messageVersion, byte(m.GetType()))
 	buf = codec.AppendFixed64(buf, m.GetTo())
@@ -34,7 +33,7 @@ func appendMessage(buf []byte, m *pb.Message) []byte {
 	return buf
 }
 
-// fields is a message of the library with what it points to, in one piece of memory.
+// fields holds a Raft message and the values that its pointers refer to, in one allocation.
 type fields struct {
 	pb.Message
 
@@ -43,8 +42,8 @@ type fields struct {
 	reject                                             bool
 }
 
-// readMessage reads what appendMessage wrote and refuses all that would confuse the library: it
-// trusts its peers, and takes a message without a term for one of its own. The result lies in f.
+// readMessage decodes what appendMessage wrote, into f. It rejects anything that would confuse the library, which
+// trusts its peers and treats a message without a term as local.
 func readMessage(f *fields, from ID, payload []byte) (*pb.Message, bool) {
 	r := codec.NewReader(payload)
 	if r.Byte() != messageVersion {
@@ -79,10 +78,10 @@ func readMessage(f *fields, from ID, payload []byte) (*pb.Message, bool) {
 	return m, r.Close() == nil
 }
 
-// minEntryBytes is the least size of an encoded entry: a byte each for term, type and length.
+// minEntryBytes is the minimum size of an encoded entry: one byte each for term, type and length.
 const minEntryBytes = 3
 
-// readProposals accepts data only: members are changed by leaders alone.
+// readProposals accepts only normal entries, since only leaders change the membership.
 func readProposals(r *codec.Reader, m *pb.Message) {
 	count := r.Count(minEntryBytes)
 	if count == 0 {
@@ -119,7 +118,7 @@ func appendEntry(buf []byte, e *pb.Entry) []byte {
 	return codec.AppendBytes(buf, e.GetData())
 }
 
-// entryFields is to entries what fields is to messages.
+// entryFields is like fields, for an entry.
 type entryFields struct {
 	pb.Entry
 
@@ -146,7 +145,7 @@ func readEntry(r *codec.Reader, index uint64) *pb.Entry {
 	return e
 }
 
-// readChange reads what the library made of a proposal of Reconcile.
+// readChange decodes a membership change that Reconcile proposed.
 func readChange(data []byte) (*pb.ConfChange, bool) {
 	change := new(pb.ConfChange)
 	if proto.Unmarshal(data, change) != nil || !ID(change.GetNodeId()).valid() {

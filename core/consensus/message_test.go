@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// messages of every kind that is sent.
+// messages returns a message of every kind that is sent.
 func messages(t testing.TB) []*pb.Message {
 	t.Helper()
 	change, err := proto.Marshal(&pb.ConfChange{Type: pb.ConfChangeAddLearnerNode.Enum(), NodeId: new(uint64(7))})
@@ -64,7 +64,7 @@ func TestMessageIsWholeAndCanonical(t *testing.T) {
 	}
 }
 
-// TestMessagesRefused are those that the library would take for its own, or choke on.
+// TestMessagesRefused covers messages that the library would treat as local, or could not handle.
 func TestMessagesRefused(t *testing.T) {
 	all := messages(t)
 	proposal, entries, snapshot := all[0], all[1], all[3]
@@ -102,7 +102,7 @@ func TestMessagesRefused(t *testing.T) {
 
 func clone(m *pb.Message) *pb.Message { return proto.Clone(m).(*pb.Message) }
 
-// FuzzMessage: what is accepted has one encoding only.
+// FuzzMessage checks that any accepted input is canonical.
 func FuzzMessage(f *testing.F) {
 	for _, m := range messages(f) {
 		f.Add(appendMessage(nil, m))
@@ -114,7 +114,7 @@ func FuzzMessage(f *testing.F) {
 		}
 		for _, e := range m.GetEntries() {
 			if e.GetType() == pb.EntryConfChange {
-				return // protocol buffers have many encodings of one value; they are kept as they are
+				return // protocol buffers are not canonical, and are passed through unchanged
 			}
 		}
 		if again := appendMessage(nil, m); !bytes.Equal(payload, again) {

@@ -8,27 +8,27 @@ import (
 	"testing"
 )
 
-// This is Raft in the small: some lives, few terms, short logs, and everything that can happen to them, one thing after the other. A
-// message and its answer are one thing; who does not answer is not asked. What decides while lives are buried is split, the
-// function that runs. The test finds every state, and no two decisions that contradict each other in any. Without any one of the
-// rules it finds some.
+// This file model-checks a small Raft: a few incarnations, few terms and short logs, with every interleaving of
+// events. A message and its response are one atomic event, and a node that does not respond is modeled as never
+// asked. Quorums with buried voters use the production function split. The test visits every state, and finds no two
+// contradictory decisions. With any one of the rules disabled, it finds some.
 
 const (
 	smallLives = 3
 	smallLog   = 5
 )
 
-// Entries: the term, and what is in it.
+// An entry packs its term and its kind.
 const (
-	entryFirst  = 0 // of its term
+	entryFirst  = 0 // the first entry of its term
 	entryPlain  = 1
-	entryAdd    = 2              // + life: it votes
-	entryRemove = 2 + smallLives // + life: it does not
+	entryAdd    = 2              // + incarnation: add it as a voter
+	entryRemove = 2 + smallLives // + incarnation: remove it
 	termShift   = 4
 )
 
 type (
-	set   uint8 // of lives
+	set   uint8 // bit set of incarnations
 	entry uint8
 )
 
@@ -45,46 +45,46 @@ func (e entry) change(voters set) set {
 	return voters
 }
 
-// modelNode is a life.
+// modelNode is one incarnation.
 type modelNode struct {
 	dead, leads           bool
 	term, applied, length uint8
 	log                   [smallLog]entry
-	match                 [smallLives]uint8 // of a leader: what others have acknowledged, the dead as well
+	match                 [smallLives]uint8 // as leader: the index that each peer has acknowledged, including dead peers
 }
 
-// modelState is all of them, and what was decided.
+// modelState holds all incarnations and the decided entries.
 type modelState struct {
 	lives   [smallLives]modelNode
 	length  uint8
 	decided [smallLog]entry
 }
 
-// rules are those of the package comment that can be left out.
+// rules selects which rules of the package comment apply.
 type rules struct {
-	pending bool // voters after a change that is in the log have to agree, too
-	settled bool // the rest acts only once a later entry has followed the last change
-	steady  bool // a leader appends nothing on top of a change that is not committed
-	half    bool // half of the voters may be buried, and no more
+	pending bool // the voters after a change in the log must agree too
+	settled bool // the surviving half acts only once an entry has followed the last change
+	steady  bool // a leader appends nothing after an uncommitted change
+	half    bool // at most half of the voters may be buried
 }
 
 var allRules = rules{true, true, true, true}
 
-// explorer finds all situations.
+// explorer visits all reachable states.
 type explorer struct {
 	rules
 	founders set
 	terms    uint8
 	deaths   int
 	seen     map[modelState]struct{}
-	before   map[modelState]modelState // nil: the way is not wanted
+	before   map[modelState]modelState // predecessor of each state; nil if no trace is needed
 	todo     []modelState
 	current  modelState
 	wrong    string
-	rests    map[[3]set]set // what split says
+	rests    map[[3]set]set // cached results of split
 }
 
-// voters are those of a life as of an index, and whether the last change of them is settled.
+// voters returns the voters in l's log as of index, and whether the last change to them is settled.
 func (x *explorer) voters(l *modelNode, index uint8) (voters set, settled bool) {
 	voters, settled = x.founders, true
 	for i := range index {
@@ -100,7 +100,7 @@ func (x *explorer) voters(l *modelNode, index uint8) (voters set, settled bool) 
 	return voters, settled
 }
 
-// rest is who has to be unanimous if some are buried; 0: nobody can decide.
+// rest returns the incarnations that must be unanimous if some are buried, or 0 if no decision is possible.
 func (x *explorer) rest(voters, next, buried set) set {
 	key := [3]set{voters, next, buried}
 	if rest, known := x.rests[key]; known {
@@ -134,7 +134,7 @@ func (x *explorer) rest(voters, next, buried set) set {
 	return rest
 }
 
-// decides tells whether a life takes the word of some for that of all, whomever of the dead it knows to be so.
+// decides reports whether l treats agree as a quorum, for some subset of the dead that it may have buried.
 func (x *explorer) decides(l *modelNode, agree set) bool {
 	voters, settled := x.voters(l, l.applied)
 	if 2*bits.OnesCount8(uint8(voters&agree)) > bits.OnesCount8(uint8(voters)) {
@@ -158,7 +158,7 @@ func (x *explorer) decides(l *modelNode, agree set) bool {
 	return false
 }
 
-// reach notes a situation.
+// reach records a state, and queues it if it is new.
 func (x *explorer) reach(s modelState) {
 	if _, known := x.seen[s]; known {
 		return
@@ -170,7 +170,7 @@ func (x *explorer) reach(s modelState) {
 	x.todo = append(x.todo, s)
 }
 
-// run explores everything, or up to the first contradiction.
+// run explores all states, stopping at the first contradiction.
 func (x *explorer) run() {
 	x.seen, x.rests, x.todo, x.wrong = make(map[modelState]struct{}), make(map[[3]set]set), nil, ""
 	x.reach(modelState{})
@@ -204,7 +204,7 @@ func (x *explorer) run() {
 	}
 }
 
-// elect has a life stand for election, and any of those vote for it who may.
+// elect makes an incarnation campaign, with every subset of the nodes that may vote for it.
 func (x *explorer) elect(i int) {
 	candidate := &x.current.lives[i]
 	if voters, _ := x.voters(candidate, candidate.applied); voters&(1<<i) == 0 || candidate.term == x.terms || candidate.leads {
@@ -240,7 +240,7 @@ func (x *explorer) elect(i int) {
 	}
 }
 
-// newer tells whether a life has a newer log than a candidate.
+// newer reports whether l has a newer log than candidate.
 func newer(l, candidate *modelNode) bool {
 	last := func(l *modelNode) uint8 {
 		if l.length == 0 {
@@ -251,7 +251,7 @@ func newer(l, candidate *modelNode) bool {
 	return last(l) > last(candidate) || last(l) == last(candidate) && l.length > candidate.length
 }
 
-// append has a leader append an entry: of the application, or a change of the voters if none is pending.
+// append makes a leader append a normal entry, or a change of voters if none is pending.
 func (x *explorer) append(i int) {
 	leader := &x.current.lives[i]
 	if leader.length == smallLog {
@@ -281,7 +281,7 @@ func (x *explorer) append(i int) {
 	}
 }
 
-// commit has a leader commit what enough have acknowledged.
+// commit makes a leader commit the entries that a quorum has acknowledged.
 func (x *explorer) commit(i int) {
 	leader := &x.current.lives[i]
 	for index := leader.applied + 1; index <= leader.length; index++ {
@@ -307,13 +307,13 @@ func (x *explorer) commit(i int) {
 		}
 		s.length = max(s.length, index)
 		if voters, _ := x.voters(leader, index); voters&(1<<i) == 0 {
-			s.lives[i].leads = false // who has removed itself leads no more
+			s.lives[i].leads = false // a leader that has removed itself steps down
 		}
 		x.reach(s)
 	}
 }
 
-// send has a leader send the next entry that another life lacks, and how far all is committed.
+// send makes a leader send its commit index and the next entry that another node lacks.
 func (x *explorer) send(from, to int) {
 	leader, l := &x.current.lives[from], &x.current.lives[to]
 	if from == to || l.dead || l.term > leader.term {
@@ -342,7 +342,7 @@ func (x *explorer) send(from, to int) {
 	x.reach(s)
 }
 
-// trace tells how the explorer came to where it is: a situation a line, life by life.
+// trace describes the path to the current state, with one state per line.
 func (x *explorer) trace() string {
 	var lines []string
 	for s := x.current; s != (modelState{}); s = x.before[s] {
@@ -356,7 +356,7 @@ func (x *explorer) trace() string {
 	return strings.Join(lines, "\n")
 }
 
-// String has of each entry its term, and the life that votes from there on, or does not.
+// String shows each entry's term, and the incarnation that it adds or removes.
 func (l modelNode) String() string {
 	if l.dead {
 		return "is dead"
@@ -381,10 +381,10 @@ func (l modelNode) String() string {
 	return b.String()
 }
 
-// TestSmallLogs explores everything that can happen to small logs while lives end.
+// TestSmallLogs explores all states of small logs while incarnations end.
 func TestSmallLogs(t *testing.T) {
 	explorers := []explorer{{founders: 0b001, terms: 2}, {founders: 0b011, terms: 2}}
-	if !testing.Short() { // a minute
+	if !testing.Short() { // takes a minute
 		explorers = append(explorers, explorer{founders: 0b111, terms: 3})
 	}
 	for _, x := range explorers {
@@ -399,7 +399,7 @@ func TestSmallLogs(t *testing.T) {
 	}
 }
 
-// TestSmallLogsNeedTheRules leaves one rule out after the other.
+// TestSmallLogsNeedTheRules disables each rule in turn, and expects a contradiction.
 func TestSmallLogsNeedTheRules(t *testing.T) {
 	for name, leave := range map[string]func(*rules){
 		"pending": func(r *rules) { r.pending = false }, "settled": func(r *rules) { r.settled = false },

@@ -2,22 +2,22 @@ package consensus
 
 import pb "go.etcd.io/raft/v3/raftpb"
 
-// Result says what became of a message.
+// Result is the outcome of a message.
 type Result uint8
 
-// The results of a Step.
+// The results of Step.
 const (
-	Stepped     Result = iota // raft took it
-	Ignored                   // well-formed, of no use now
-	Malformed                 // no Log of this release sent it
-	Misdirected               // for another life
-	// Rollback means that this node's disk lost what it had called durable: the leader knows it to
-	// hold entries that it lacks. It must not go on under this ID.
+	Stepped     Result = iota // Raft processed it
+	Ignored                   // well-formed, but of no use now
+	Malformed                 // not a valid message of this release
+	Misdirected               // addressed to another incarnation
+	// Rollback means that this node's disk has lost durable data: it lacks entries that the leader knows it had. The
+	// node must not continue under this ID.
 	Rollback
 )
 
-// Step takes a message of a peer. The log keeps payload. Tick comes first, so that the log knows
-// what time it is.
+// Step processes a message from a peer. The log retains payload. Call Tick first, so that the log has the current
+// time.
 func (l *Log) Step(from ID, payload []byte) Result {
 	if l.dirty || l.inbox == nil {
 		l.inbox = new(fields)
@@ -42,25 +42,25 @@ func (l *Log) Step(from ID, payload []byte) Result {
 	switch {
 	case l.leading:
 		l.heard[from] = l.now
-	case l.status.Leader == from && l.status.Term == m.GetTerm(), // it was heard
-		l.vote == from && (vote != from || term != l.status.Term): // it may become the leader
+	case l.status.Leader == from && l.status.Term == m.GetTerm(), // a message from the leader
+		l.vote == from && (vote != from || term != l.status.Term): // this node has just voted for the sender
 		l.waitForLeader()
 		l.leaderUntil = l.now + l.config.ElectionTimeout
 	}
 	return Stepped
 }
 
-// filter finds the messages that raft must not see.
+// filter returns Stepped if Raft may see m, and otherwise the reason why not.
 func (l *Log) filter(m *pb.Message) Result {
 	if l.Buried(ID(m.GetFrom())) {
 		return Ignored
 	}
 	switch m.GetType() {
-	case pb.MsgProp: // one hop is enough: who was taken for the leader is none
+	case pb.MsgProp: // proposals travel one hop; a node mistaken for the leader drops them
 		if !l.leading || l.hasPendingChange() || len(m.GetEntries()) == 1 && l.holdsUncommitted(m.GetEntries()[0].GetData()) {
 			return Ignored
 		}
-	case pb.MsgPreVote: // whoever hears from a leader wants no other (Raft thesis, 6.2)
+	case pb.MsgPreVote: // a node that hears from a leader supports no other (Raft thesis, 6.2)
 		if l.leading || l.status.Leader != 0 && l.now < l.leaderUntil {
 			return Ignored
 		}
@@ -81,9 +81,10 @@ func (l *Log) filter(m *pb.Message) Result {
 	return Stepped
 }
 
-// filterHeartbeat looks at what the leader knows this node to have: all up to the commit index in it. Entries that a
-// disk has brought back are taken for those of the leader by their index alone, so an index is news only if the entry
-// there is of the leader's term. Whoever is behind gets the rest, and the index with it.
+// filterHeartbeat checks a heartbeat's commit index, up to which the leader knows that this node had all entries. A
+// disk that rolled back may hold other entries at the same indexes, and Raft would accept them by index alone. So a
+// higher commit index is used only if the local entry there has the leader's term. A node that is behind gets the
+// commit index with the remaining entries.
 func (l *Log) filterHeartbeat(m *pb.Message) Result {
 	if m.GetCommit() > l.storage.last() {
 		return Rollback
@@ -97,8 +98,8 @@ func (l *Log) filterHeartbeat(m *pb.Message) Result {
 	return Stepped
 }
 
-// contradicts tells whether a leader has another entry where this node has one that is committed, or that a leader has
-// known it to have.
+// contradicts reports whether the leader has a different entry at an index that this node has committed, or that a
+// leader knew it to have.
 func (l *Log) contradicts(m *pb.Message) bool {
 	if m.GetIndex() > max(l.storage.hard.GetCommit(), l.known) {
 		return false

@@ -9,7 +9,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// CheckAgain tells what a Log that was made from all records of this one does not know, or knows otherwise. It is for tests.
+// CheckAgain compares l with next, which must have been created from all records of l. It returns an error if next
+// lacks some state or differs in it. It is meant for tests.
 func (l *Log) CheckAgain(next *Log) error {
 	here, there := &l.storage, &next.storage
 	switch {

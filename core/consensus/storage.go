@@ -11,22 +11,22 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// storage is what is on record, in memory: raft.Storage. Every change of it appends the records that
-// make the same change durable.
+// storage implements raft.Storage as an in-memory copy of the persisted state. Each method that changes it also
+// appends the records that persist the change.
 type storage struct {
-	hard           *pb.HardState // nil: empty
+	hard           *pb.HardState // nil if empty
 	snapshot       storedSnapshot
-	base           position    // of the entry before the first; zero position: the log begins with the first entry
+	base           position    // the entry before entries[0]; zero if the log starts at index 1
 	entries        []*pb.Entry // consecutive, never modified
-	changed        uint64      // index of the last applied change of members; never on record
-	snapshotWanted bool        // a follower needs a snapshot that tells of the members since
-	buried         []ID        // lives that are over for certain; ascending
+	changed        uint64      // index of the last applied membership change; not persisted
+	snapshotWanted bool        // a follower needs a snapshot that includes that change
+	buried         []ID        // dead incarnations, ascending
 }
 
-// position of an entry.
+// position identifies an entry.
 type position struct{ index, term uint64 }
 
-// storedSnapshot is a snapshot of the application and of who takes part.
+// storedSnapshot is a snapshot of the application and of the membership.
 type storedSnapshot struct {
 	Snapshot
 	term    uint64
@@ -36,11 +36,11 @@ type storedSnapshot struct {
 
 var _ raft.Storage = (*storage)(nil)
 
-// genesisIndex is where every log begins, in the term of the same number.
+// genesisIndex is the index, and the term, at which every log starts.
 const genesisIndex = 1
 
-// bootstrap begins the log: one snapshot that all founders have, so that no entry is needed to tell them
-// of each other.
+// bootstrap starts the log with a snapshot that all initial members share, so that no entries are needed to establish
+// the membership.
 func (s *storage) bootstrap(founders []ID, genesis []byte) {
 	voters := slices.Clone(founders[:min(len(founders), MaxVoters)])
 	learners := slices.Clone(founders[len(voters):])
@@ -49,13 +49,13 @@ func (s *storage) bootstrap(founders []ID, genesis []byte) {
 	s.hard = &pb.HardState{Term: new(uint64(genesisIndex)), Vote: new(uint64(0)), Commit: new(uint64(genesisIndex))}
 }
 
-// InitialState implements raft.Storage: the members at the index of the snapshot, from where the
-// entries are applied again.
+// InitialState implements raft.Storage. It returns the membership as of the snapshot, from which the entries are
+// replayed.
 func (s *storage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	return s.hard, s.snapshot.members.state(), nil
 }
 
-// Entries implements raft.Storage. The library asks for entries that are here, and for one at least.
+// Entries implements raft.Storage. The library requests only entries that exist, and at least one.
 func (s *storage) Entries(lo, hi, maxBytes uint64) ([]*pb.Entry, error) {
 	entries := s.entries[lo-s.base.index-1 : hi-s.base.index-1]
 	var bytes uint64
@@ -68,7 +68,7 @@ func (s *storage) Entries(lo, hi, maxBytes uint64) ([]*pb.Entry, error) {
 	return entries[:len(entries):len(entries)], nil
 }
 
-// entryBytes is about the size of an encoded entry.
+// entryBytes returns the approximate size of an encoded entry.
 func entryBytes(e *pb.Entry) uint64 { return uint64(len(e.GetData())) + 16 }
 
 // Term implements raft.Storage.
@@ -99,8 +99,9 @@ func (s *storage) lastTerm() uint64 {
 	return s.entries[len(s.entries)-1].GetTerm()
 }
 
-// Snapshot implements raft.Storage. Raft ignores a snapshot that does not tell its receiver to be a
-// member, so one from before the last change of members is useless: a newer one is on its way.
+// Snapshot implements raft.Storage. Raft ignores a snapshot that does not list its receiver as a member. So if the
+// snapshot predates the last membership change, Snapshot requests a new one and reports it as temporarily
+// unavailable.
 func (s *storage) Snapshot() (*pb.Snapshot, error) {
 	if s.changed > s.snapshot.Index || s.snapshot.Index == 0 {
 		s.snapshotWanted = true
@@ -109,7 +110,7 @@ func (s *storage) Snapshot() (*pb.Snapshot, error) {
 	return pack(s.snapshot), nil
 }
 
-// pack makes the library's form of a snapshot, whose data begin with what it has no place for.
+// pack converts a snapshot to the library's type. The settled flag has no field there, and is prepended to the data.
 func pack(s storedSnapshot) *pb.Snapshot {
 	data := append(codec.AppendBool(make([]byte, 0, 1+len(s.Data)), s.settled), s.Data...)
 	return &pb.Snapshot{Data: data, Metadata: &pb.SnapshotMetadata{
@@ -117,7 +118,7 @@ func pack(s storedSnapshot) *pb.Snapshot {
 	}}
 }
 
-// unpack reads what pack made.
+// unpack is the inverse of pack.
 func unpack(snapshot *pb.Snapshot) storedSnapshot {
 	metadata, r := snapshot.GetMetadata(), codec.NewReader(snapshot.GetData())
 	return storedSnapshot{
@@ -131,11 +132,11 @@ func (s *storage) setHard(hard *pb.HardState, records []Record) []Record {
 	return append(records, s.hardRecord())
 }
 
-// append adds entries that follow on one that is here, and drops what else followed on it.
+// append adds entries after an existing entry, replacing any entries that followed it.
 func (s *storage) append(entries []*pb.Entry, records []Record) []Record {
 	first, before := entries[0].GetIndex(), s.last()
 	if kept := first - s.base.index - 1; kept < uint64(len(s.entries)) {
-		s.entries = s.entries[:kept:kept] // the library may still look at those behind
+		s.entries = s.entries[:kept:kept] // force a copy: the library may still reference the replaced entries
 	}
 	s.entries = append(s.entries, entries...)
 	for _, e := range entries {
@@ -144,7 +145,7 @@ func (s *storage) append(entries []*pb.Entry, records []Record) []Record {
 	return appendDeletions(records, s.last()+1, before)
 }
 
-// install replaces everything by a leader's snapshot.
+// install replaces the whole log with a leader's snapshot.
 func (s *storage) install(snapshot *pb.Snapshot, records []Record) []Record {
 	first, last := s.base.index+1, s.last()
 	s.snapshot = unpack(snapshot)
@@ -153,7 +154,8 @@ func (s *storage) install(snapshot *pb.Snapshot, records []Record) []Record {
 	return appendDeletions(append(records, s.snapshotRecord()), first, last)
 }
 
-// compact makes a state the snapshot, whose term is found here, and drops all but the last keep of the entries that it covers.
+// compact stores snapshot, taking its term from the log, and drops all but the last keep of the entries that it
+// covers.
 func (s *storage) compact(snapshot storedSnapshot, keep uint64, records []Record) []Record {
 	applied := snapshot.Index
 	snapshot.term, _ = s.Term(applied)
@@ -169,12 +171,12 @@ func (s *storage) compact(snapshot storedSnapshot, keep uint64, records []Record
 	return appendDeletions(append(records, s.snapshotRecord()), first, s.base.index)
 }
 
-// The first byte of a record's key says what it is about, that of its value in which version.
+// The first byte of a record's key is its kind. The first byte of its value is the format version.
 const (
 	recordHard     = 'h' // term, vote, commit index
 	recordSnapshot = 's' // base, and the snapshot
 	recordEntry    = 'e' // + index: an entry of the log
-	recordDeath    = 'd' // + id: this life is over
+	recordDeath    = 'd' // + id: this incarnation is buried
 
 	recordVersion = 1
 )
@@ -192,7 +194,8 @@ func deathKey(id ID) []byte { return codec.AppendFixed64([]byte{recordDeath}, ui
 
 func deathRecord(id ID) Record { return Record{Key: deathKey(id), Value: []byte{recordVersion}} }
 
-// pruneBuried forgets deaths that are of no interest any more: those who are no members will never be again.
+// pruneBuried forgets the buried incarnations for which interesting is false. An incarnation that has left the
+// membership never returns.
 func (s *storage) pruneBuried(interesting func(ID) bool, records []Record) []Record {
 	kept := make([]ID, 0, len(s.buried))
 	for _, id := range s.buried {
@@ -206,7 +209,7 @@ func (s *storage) pruneBuried(interesting func(ID) bool, records []Record) []Rec
 	return records
 }
 
-// appendDeletions deletes the entries from first to last.
+// appendDeletions appends records that delete the entries from first to last.
 func appendDeletions(records []Record, first, last uint64) []Record {
 	for index := first; index <= last; index++ {
 		records = append(records, Record{Key: entryKey(index)})
@@ -226,7 +229,7 @@ func (s *storage) snapshotRecord() Record {
 	return Record{Key: []byte{recordSnapshot}, Value: appendStored(value, s.snapshot)}
 }
 
-// appendAll appends the whole state.
+// appendAll appends records for the whole state.
 func (s *storage) appendAll(records []Record) []Record {
 	records = append(records, s.snapshotRecord(), s.hardRecord())
 	for _, e := range s.entries {
@@ -235,7 +238,7 @@ func (s *storage) appendAll(records []Record) []Record {
 	return records
 }
 
-// restore reads the state that records tell of.
+// restore loads the state from records.
 func (s *storage) restore(records []Record) error {
 	for _, record := range records {
 		if len(record.Key) == 0 || len(record.Value) == 0 {
@@ -276,7 +279,7 @@ func (s *storage) restoreRecord(key []byte, r codec.Reader) bool {
 	return r.Close() == nil && id.Close() == nil
 }
 
-// check finds what no prefix of the records of a Log leaves behind.
+// check returns an error if no prefix of a Log's records could produce this state.
 func (s *storage) check() error {
 	if s.hard == nil {
 		return fmt.Errorf("%w: no term among them", ErrRecords)

@@ -10,26 +10,26 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// never is a time that does not come.
+// never is a time that is never reached.
 const never = time.Duration(math.MaxInt64)
 
-// unknownFloor stands for the end of the log, which is known when the library's work is drained.
+// unknownFloor stands for the end of the log, which is known only once the library's work is drained.
 const unknownFloor = math.MaxUint64
 
-// timers replaces the library's: it counts ticks and draws timeouts from crypto/rand.
+// timers replaces the library's timers, which count ticks and take random timeouts from crypto/rand.
 type timers struct {
-	started      bool          // the first Tick told where the clock stands
-	now          time.Duration // of the last Tick
-	electionDue  time.Duration // as follower or candidate: stand for election; as learner: forget the leader
-	leaderUntil  time.Duration // as follower: the leader is not doubted before
+	started      bool          // Tick has been called
+	now          time.Duration // time of the last Tick
+	electionDue  time.Duration // as follower or candidate: when to campaign; as learner: when to forget the leader
+	leaderUntil  time.Duration // as follower: pre-votes are ignored until then
 	heartbeatDue time.Duration // as leader
-	quorumDue    time.Duration // as leader: see who spoke
+	quorumDue    time.Duration // as leader: time of the next quorum check
 	ledSince     time.Duration // as leader
-	sending      []ID          // as leader: who was receiving a snapshot when the quorum was last checked; ascending
+	sending      []ID          // as leader: sorted peers that were receiving a snapshot at the last quorum check
 }
 
-// Tick tells the time by a monotonic clock of any origin, which never goes back, and does what has
-// come due.
+// Tick sets the current time and runs the timers that are due. now comes from a monotonic clock with any origin, and
+// must never go back.
 func (l *Log) Tick(now time.Duration) {
 	l.now = now
 	if now >= l.Due() {
@@ -37,7 +37,7 @@ func (l *Log) Tick(now time.Duration) {
 	}
 }
 
-// Due is when Tick must be called next, at the latest: at once before the first call.
+// Due returns the latest time at which Tick must next be called. Before the first Tick, it is due at once.
 func (l *Log) Due() time.Duration {
 	switch {
 	case !l.started:
@@ -57,7 +57,7 @@ func (l *Log) expire() {
 		l.started = true
 		l.waitForLeader()
 		if voters := l.status.Voters; len(voters) == 1 && voters[0] == l.config.Self || l.isFirstCandidate() {
-			l.electionDue = l.now // who else could lead, or who else is to?
+			l.electionDue = l.now // the only voter, or the designated first leader
 		}
 	case l.leading:
 		l.lead()
@@ -68,26 +68,26 @@ func (l *Log) expire() {
 			l.granted = nil
 			_ = l.node.Campaign()
 		} else {
-			_ = l.node.ForgetLeader() // a learner only stops sending it proposals
+			_ = l.node.ForgetLeader() // a learner just stops sending proposals to it
 		}
 	}
 	l.observe()
 }
 
-// votes tells whether this node knows itself to be a voter.
+// votes reports whether this node knows that it is a voter.
 func (l *Log) votes() bool {
 	_, found := slices.BinarySearch(l.status.Voters, l.config.Self)
 	return found
 }
 
-// isFirstCandidate tells whether this node is to lead a log that nobody has led yet, as far as it knows: one founder
-// stands at once, so that a new cluster need not wait for an election timeout.
+// isFirstCandidate reports whether this node should lead a log that has had no leader yet, as far as it knows. One
+// initial member campaigns at once, so that a new cluster need not wait for an election timeout.
 func (l *Log) isFirstCandidate() bool {
 	return len(l.status.Voters) > 0 && l.status.Voters[0] == l.config.Self && l.storage.last() == genesisIndex &&
 		l.status.Leader == 0 && (l.vote == 0 || l.vote == l.config.Self)
 }
 
-// waitForLeader draws the time by which a leader must have been heard.
+// waitForLeader picks a random deadline for hearing from a leader.
 func (l *Log) waitForLeader() {
 	timeout := l.config.ElectionTimeout
 	l.electionDue = l.now + timeout + time.Duration(l.config.Random.Uint64()%uint64(timeout))
@@ -96,7 +96,8 @@ func (l *Log) waitForLeader() {
 	}
 }
 
-// Succeed tells that a member is about to end. If it leads, the others elect another one without waiting until they miss it.
+// Succeed records that a member is shutting down. If it is the leader, this node starts an election without waiting
+// for the timeout.
 func (l *Log) Succeed(leader ID) {
 	if l.leading || l.status.Leader != leader {
 		return
@@ -105,7 +106,7 @@ func (l *Log) Succeed(leader ID) {
 	l.electionDue = l.now + time.Duration(l.config.Random.Uint64()%uint64(l.config.HeartbeatInterval))
 }
 
-// lead does what a leader does from time to time.
+// lead runs the leader's timers.
 func (l *Log) lead() {
 	if l.now >= l.heartbeatDue {
 		l.heartbeatDue = l.now + l.config.HeartbeatInterval
@@ -117,15 +118,15 @@ func (l *Log) lead() {
 		l.dirty = true
 		l.resendSnapshots()
 		l.heartbeatForBuried()
-		// The library's check, made deterministic: a leader steps down that has not heard from a majority
-		// since the last one. Without it, one that can send but not receive would be obeyed for ever. The
-		// message is local; its sender is the only name under which RawNode takes it.
+		// Run the library's quorum check deterministically: a leader steps down if it has not heard from a majority
+		// since the last check. Otherwise a leader that can send but not receive would never be replaced. The message
+		// is local, and RawNode accepts it only from this sender.
 		_ = l.node.Step(&pb.Message{Type: pb.MsgCheckQuorum.Enum(), From: new(raft.LocalAppendThread)})
 	}
 }
 
-// resendSnapshots gives up those that were under way at the last check too: raft sends nothing to
-// their receivers until it is told of their fate, and a message may be lost.
+// resendSnapshots reports as failed the snapshots that were already in flight at the last check. The message may have
+// been lost, and Raft sends nothing to the receiver until it learns the outcome.
 func (l *Log) resendSnapshots() {
 	var sending, lost []ID
 	l.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
@@ -144,12 +145,12 @@ func (l *Log) resendSnapshots() {
 	l.sending = sending
 }
 
-// observe learns what the library made of what it was told.
+// observe updates the status and the timers from the library's state.
 func (l *Log) observe() {
 	s := l.node.BasicStatus()
 	if s.RaftState != l.role || s.GetTerm() != l.status.Term {
 		l.role, l.granted = s.RaftState, nil
-		if l.role == raft.StateCandidate && l.isFirstCandidate() { // the first founder stands again sooner than slow disks vote
+		if l.role == raft.StateCandidate && l.isFirstCandidate() { // otherwise the first candidate would campaign again before slow disks have voted
 			l.electionDue = max(l.electionDue, l.now+l.config.ElectionTimeout)
 		}
 	}

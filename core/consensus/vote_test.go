@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/consensus"
 )
 
-// voter is one of three founders whose messages the test carries.
+// voter is one of three initial members, whose messages the test delivers.
 type voter struct {
 	id     consensus.ID
 	log    *consensus.Log
@@ -27,7 +27,7 @@ func newVoter(t *testing.T, id consensus.ID) *voter {
 	return v
 }
 
-// start makes the log from what is on the disk.
+// start creates the log from the disk.
 func (v *voter) start(t *testing.T) {
 	t.Helper()
 	var records []consensus.Record
@@ -42,7 +42,7 @@ func (v *voter) start(t *testing.T) {
 	v.work()
 }
 
-// work writes what is to be on record and collects the messages.
+// work persists the log's records and collects its messages.
 func (v *voter) work() {
 	var out consensus.Output
 	v.log.Ready(&out)
@@ -56,8 +56,8 @@ func (v *voter) work() {
 	v.sent = append(v.sent, out.Messages...)
 }
 
-// carry delivers the messages between two voters until there are none or the first one leads: what it
-// sends then is lost, and so is what is for others.
+// carry delivers messages between two voters until none is left or a is the leader. The leader's messages, and those
+// for other nodes, are lost.
 func carry(a, b *voter) {
 	for len(a.sent)+len(b.sent) > 0 && !a.log.Leading() {
 		for _, pair := range [][2]*voter{{a, b}, {b, a}} {
@@ -73,8 +73,8 @@ func carry(a, b *voter) {
 	}
 }
 
-// TestVoteOutlivesRestart: 1 and 2 stand for election in the same term, knowing nothing of each other; 3
-// votes for 1, crashes, and is asked by 2. Were the vote not on record, the term would have two leaders.
+// TestVoteOutlivesRestart lets nodes 1 and 2 campaign in the same term, unaware of each other. Node 3 votes for 1,
+// crashes, and then gets the request from 2. If its vote were not persisted, the term would have two leaders.
 func TestVoteOutlivesRestart(t *testing.T) {
 	first, second, third := newVoter(t, 1), newVoter(t, 2), newVoter(t, 3)
 	stand := func(v *voter) {
@@ -96,7 +96,7 @@ func TestVoteOutlivesRestart(t *testing.T) {
 	}
 }
 
-// Whoever hears that the leader is about to end stands for election within a heartbeat.
+// A node that learns of the leader's shutdown campaigns within a heartbeat interval.
 func TestSuccession(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	leader := w.leader()

@@ -18,27 +18,27 @@ const (
 	election  = time.Second
 )
 
-// failer is what a test and a rapid run have in common.
+// failer is the common interface of testing.T and rapid.T.
 type failer interface {
 	Helper()
 	Fatalf(format string, args ...any)
 }
 
-// dice makes the choices of a run.
+// dice makes the random choices of a run.
 type dice interface {
 	// roll returns a number below n.
 	roll(n int, label string) int
 }
 
-// seeded dice are the same on every platform.
+// seeded makes the same choices on every platform.
 type seeded struct{ random *rand.Rand }
 
 func (s seeded) roll(n int, _ string) int { return int(s.random.Uint64() % uint64(n)) }
 
-// state is the application: what was applied, and who is to take part.
+// state is the application: the applied entries and the desired members.
 type state struct {
-	applied []consensus.Entry // the first of its kind is a fact; the same proposal again is none
-	members []consensus.ID    // in the order in which they came
+	applied []consensus.Entry // without repetitions of a proposal
+	members []consensus.ID    // in order of joining
 }
 
 func (s *state) apply(e consensus.Entry) {
@@ -92,8 +92,8 @@ func decodeState(data []byte) state {
 	return s
 }
 
-// step is what one call produced: nothing of it leaves the node before all of its records, and those
-// of the steps before, are durable.
+// step is the output of one call. None of it leaves the node until its records, and those of earlier steps, are
+// durable.
 type step struct {
 	records  []consensus.Record
 	messages []consensus.Message
@@ -102,27 +102,27 @@ type step struct {
 	status   consensus.Status
 }
 
-// slot is a place where one life after the other runs.
+// slot is a node, in which successive incarnations run.
 type slot struct {
 	index    int
 	life     consensus.ID
 	founders []consensus.ID
-	log      *consensus.Log // nil: down
+	log      *consensus.Log // nil while down
 	state    state
 	disk     map[string][]byte
 	unsynced []step
-	durable  consensus.Status // of the last step that is durable
+	durable  consensus.Status // as of the last durable step
 	boots    int
 	out      consensus.Output
 }
 
 type packet struct {
 	from, to consensus.ID
-	source   int // slot
+	source   int // index of the sending slot
 	payload  []byte
 }
 
-// world runs slots by the choices of dice and holds them to what consensus promises.
+// world runs nodes under the choices of dice, and checks the guarantees of consensus.
 type world struct {
 	t         failer
 	dice      dice
@@ -132,21 +132,21 @@ type world struct {
 	slots     []*slot
 	inFlight  []packet
 	cut       map[[2]int]bool // from, to
-	lives     consensus.ID    // so many there were
-	dead      []consensus.ID  // of them; their memory is gone
-	proposals []string        // proposals that are not known to be committed
-	told      int             // proposals so far
+	lives     consensus.ID    // number of incarnations so far
+	dead      []consensus.ID  // incarnations that lost their data
+	proposals []string        // proposals not known to be committed
+	told      int             // number of proposals so far
 	history   []consensus.Entry
-	known     state                   // by history
+	known     state                   // the result of applying history
 	leaders   map[uint64]consensus.ID // by term
 	digest    hash.Hash
 	counts    map[string]int
 
-	forgetful bool              // disks may lose what is durable
-	lost      func(packet) bool // further packets that do not arrive; nil: none
+	forgetful bool              // disks may lose durable data
+	lost      func(packet) bool // selects additional packets to drop; may be nil
 }
 
-// newWorld lets dice choose how many nodes there are, and what will happen.
+// newWorld creates a world in which dice choose the number of nodes and all events.
 func newWorld(t failer, d dice) *world {
 	w := newCluster(t, 1+d.roll(8, "founders"), 4+d.roll(12, "compact after"))
 	w.dice = d
@@ -176,7 +176,7 @@ func (w *world) add(life consensus.ID, founders []consensus.ID) {
 	w.boot(s)
 }
 
-// boot starts a slot from its disk and compares what it finds with what it had.
+// boot starts a slot from its disk, and compares the restored state with its earlier state.
 func (w *world) boot(s *slot) {
 	w.t.Helper()
 	var records []consensus.Record
@@ -205,7 +205,7 @@ func (w *world) boot(s *slot) {
 	}
 }
 
-// act is one step of a node.
+// act runs one step of a node.
 func (w *world) act(s *slot, call func()) {
 	w.t.Helper()
 	s.out.Reset()
@@ -225,7 +225,7 @@ func (w *world) act(s *slot, call func()) {
 	w.finish(s)
 }
 
-// applyOutput applies what a node was told, once.
+// applyOutput applies a node's snapshot and committed entries, each once.
 func (w *world) applyOutput(s *slot) {
 	w.t.Helper()
 	if i := s.out.Installed; i.Index != 0 {
@@ -250,7 +250,7 @@ func (w *world) applyOutput(s *slot) {
 	s.out.Committed = s.out.Committed[:0]
 }
 
-// pending is the step under way.
+// pending returns the step in progress.
 func (w *world) pending(s *slot) *step {
 	if len(s.unsynced) == 0 || s.unsynced[len(s.unsynced)-1].status.Term != 0 {
 		s.unsynced = append(s.unsynced, step{})
@@ -264,7 +264,7 @@ func (w *world) finish(s *slot) {
 	p.records, p.messages = slices.Clone(s.out.Records), slices.Clone(s.out.Messages)
 	p.status, p.leading = s.log.Status(), s.log.Leading()
 	if p.status.Term == 0 {
-		p.status.Term = 1 // marks the step as complete; nothing of such a node is on record
+		p.status.Term = 1 // marks the step as complete; such a node has no records
 		if len(p.records) > 0 {
 			w.t.Fatalf("node %d has records in term 0", s.life)
 		}
@@ -286,7 +286,7 @@ func (w *world) finish(s *slot) {
 	w.digest.Write(codec.AppendBytes(nil, buf))
 }
 
-// compare holds an entry that a node applies against what others have applied at its index.
+// compare checks an entry that a node applies against the entry that others applied at its index.
 func (w *world) compare(s *slot, e consensus.Entry) {
 	w.t.Helper()
 	for _, h := range w.history {
@@ -306,7 +306,7 @@ func (w *world) compare(s *slot, e consensus.Entry) {
 	}
 }
 
-// sync makes the oldest unsynced steps of a slot durable; a node that lives releases what waited.
+// sync makes the oldest count unsynced steps of a slot durable. A running node then releases their output.
 func (w *world) sync(s *slot, count int) {
 	w.t.Helper()
 	for _, done := range s.unsynced[:count] {
@@ -345,14 +345,14 @@ func (w *world) release(s *slot, done step) {
 	}
 }
 
-// remember adds an entry to what everybody may know.
+// remember adds an entry to the history of revealed entries.
 func (w *world) remember(e consensus.Entry) {
 	w.history = append(w.history, e)
 	w.known.apply(e)
 	w.proposals = slices.DeleteFunc(w.proposals, func(wish string) bool { return wish == string(e.Data) })
 }
 
-// deliver hands a packet over, unless its link is cut or its receiver is no more.
+// deliver delivers a packet, unless its link is cut or its receiver is gone.
 func (w *world) deliver(p packet) {
 	w.t.Helper()
 	for _, s := range w.slots {
@@ -374,7 +374,7 @@ func (w *world) deliver(p packet) {
 	}
 }
 
-// runFor lets the world run undisturbed for some time, except for what is cut or down.
+// runFor runs the world for d without new faults. Cut links and stopped nodes stay as they are.
 func (w *world) runFor(d time.Duration) {
 	w.t.Helper()
 	const turn = 25 * time.Millisecond
@@ -406,7 +406,7 @@ func (w *world) propose(s *slot, wish string) {
 	})
 }
 
-// bury lets a node know for certain that lives are over.
+// bury calls Bury on a node for each dead incarnation.
 func (w *world) bury(s *slot, dead ...consensus.ID) {
 	w.t.Helper()
 	w.act(s, func() {
@@ -416,7 +416,7 @@ func (w *world) bury(s *slot, dead ...consensus.ID) {
 	})
 }
 
-// settled tells whether the members are those of the history, in the eyes of a leader.
+// settled reports whether some leader's membership matches the history.
 func (w *world) settled() (*slot, bool) {
 	for _, s := range w.slots {
 		if s.log == nil || !s.log.Leading() || len(s.unsynced) > 0 {
@@ -437,7 +437,7 @@ func (w *world) settled() (*slot, bool) {
 
 func aboutMembers(wish string) bool { return !strings.HasPrefix(wish, "op ") }
 
-// heal ends all faults and demands that everything wished for comes true in bounded time.
+// heal ends all faults, and checks that all proposals are committed within a bounded time.
 func (w *world) heal() {
 	w.t.Helper()
 	clear(w.cut)
@@ -463,7 +463,7 @@ func (w *world) heal() {
 	}
 }
 
-// complete tells whether all wishes are known to all members.
+// complete reports whether all members have applied all proposals.
 func (w *world) complete() bool {
 	w.t.Helper()
 	if _, ok := w.settled(); !ok || len(w.proposals) > 0 {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// SameAddress tells whether two texts can only mean the same address: letter case, the dot that ends a full name, and the
-// many forms of an IPv6 address make no difference. Whether a name and an IP address belong together is not looked up.
+// SameAddress reports whether a and b are spellings of the same address. It ignores letter case, the trailing dot of
+// a fully qualified name, and the different forms of an IPv6 address. It does not resolve names.
 func SameAddress(a, b string) bool { return a == b || canonical(a) == canonical(b) }
 
 func canonical(address string) string {
@@ -22,7 +22,7 @@ func canonical(address string) string {
 	return strings.TrimSuffix(strings.ToLower(host), ".") + port
 }
 
-// SameView tells whether two lists name the same addresses.
+// SameView reports whether two lists name the same addresses.
 func SameView(a, b []string) bool {
 	return slices.Equal(a, b) || slices.Equal(canonicalView(a), canonicalView(b))
 }
@@ -36,7 +36,7 @@ func canonicalView(addresses []string) []string {
 	return slices.Compact(view)
 }
 
-// distinct leaves out what only spells another address anew. Own stays as it is.
+// distinct removes alternative spellings of the same address. It keeps own as it is.
 func distinct(addresses []string, own string) []string {
 	kept := make([]string, 0, len(addresses))
 	for _, address := range addresses {

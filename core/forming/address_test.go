@@ -32,7 +32,8 @@ func TestSameAddress(t *testing.T) {
 	}
 }
 
-// A node that answers under another name is named, and no founder; but it may lead to a store.
+// A node that responds under another name is reported and is no initial member, but it may lead to an existing
+// cluster.
 func TestOtherName(t *testing.T) {
 	self := view.Founder{Address: "localhost:2", Life: 1}
 	answer := func(f *forming.Former, asked string, peer view.Founder, formed bool) {
@@ -69,7 +70,7 @@ func TestOtherName(t *testing.T) {
 	}
 }
 
-// A member of a store that has the very address of this node is alive: this node must not take its place.
+// A cluster member with this node's own address is alive, so this node must not replace it.
 func TestMemberOfTheSameName(t *testing.T) {
 	self := view.Founder{Address: "a:1", Life: 1}
 	f := forming.New(self, []string{"10.0.0.1:1", "a:1"}, 0, view.Founding{})

@@ -1,13 +1,15 @@
-// Package forming decides, once for ever, who founds a store.
+// Package forming bootstraps a cluster: it decides, exactly once, on the initial members (§4).
 //
-// Every founder learns by challenge and response which life answers at each address of VIEW, so that what it knows of
-// a peer only moves forward. When it knows all, it pledges the list, durably, before it says so. The store is formed
-// when every life of a list has pledged that same list: a life that ended in between cannot have, and a list that was
-// left never comes back. A founder that hears of a store that is formed joins it, and founds none.
+// Each initial member learns by challenge and response which incarnation runs at each address of VIEW, so its
+// knowledge of a peer never goes back in time. Once it knows them all, it votes for that list, and persists this
+// bootstrap vote (a pledge) before sending it. The cluster is formed when every incarnation in a list has voted for
+// that same list. An incarnation that ended in between cannot have voted, and a node never returns to a list that it
+// has abandoned. A node that learns of an existing cluster joins it instead.
 //
-// A peer goes by the name that it gives itself, which may be spelled otherwise in VIEW. One that answers under another
-// name altogether is not taken for a founder: a name that leads now to one node and now to another could let two
-// stores form. It says so instead. A store that is formed may be found under any name.
+// A peer is identified by the address that it reports, which VIEW may spell differently. A peer that responds under
+// an entirely different name is not accepted as an initial member, because a name that resolves to different nodes
+// over time could let two clusters form. The mismatch is reported instead. An existing cluster may be found under any
+// name.
 package forming
 
 import (
@@ -19,36 +21,36 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Former is the part of one founder. Make one with New.
+// Former is the bootstrap state of one initial member. Create one with New.
 type Former struct {
 	self        int
 	view        []string // sorted
-	shardCount  int      // as given to this node; 0: not given
+	shardCount  int      // as configured on this node; 0 if unspecified
 	peers       []peer   // by index in view; self included
-	outsideView []peer   // members of the store of this node that VIEW does not name
+	outsideView []peer   // members of this node's cluster that VIEW does not list
 }
 
 type peer struct {
-	challenge  uint64 // of the question under way; zero: none
+	challenge  uint64 // of the pending Hello; zero if none
 	founder    view.Founder
 	known      bool
-	other      view.Founder // who answered here under another name; no address: nobody
+	other      view.Founder // the node that responded here under another name, if any
 	view       []string
 	shardCount int
-	formed     bool          // the peer belongs to a store
-	decides    bool          // a majority of that store seems to be up, as the peer sees it
-	missing    string        // who is not up there
-	vote       view.Founding // that the peer has told last. It names all lives: one of before has pledged nothing for the next
+	formed     bool          // the peer belongs to a cluster
+	decides    bool          // the peer sees a majority of that cluster's voters as up
+	missing    string        // the voters that it sees as missing
+	vote       view.Founding // its last vote; it names all incarnations, so an earlier one's vote never counts for a later one
 }
 
-// New makes the founder at self.Address, which addresses (sorted, without duplicates) contain.
-// pledged is what this life pledged before a restart, or the zero value.
+// New returns the bootstrap state for the node at self.Address. addresses must contain that address, and be sorted
+// and free of duplicates. pledged is this incarnation's vote from before a restart, or the zero value.
 func New(self view.Founder, addresses []string, shardCount int, pledged view.Founding) *Former {
 	addresses = distinct(addresses, self.Address)
 	f := &Former{view: addresses, shardCount: shardCount, peers: make([]peer, len(addresses))}
 	f.self = slices.Index(addresses, self.Address)
 	for _, p := range pledged.Founders {
-		// A restart on the same memory resumes with the lives of its pledge, or its knowledge would move back.
+		// After a restart, resume with the incarnations in the vote, or this node's knowledge could go back in time.
 		if i := slices.IndexFunc(addresses, func(a string) bool { return SameAddress(a, p.Address) }); i >= 0 {
 			f.peers[i] = peer{founder: p, known: true, view: addresses, shardCount: pledged.ShardCount}
 		}
@@ -57,29 +59,29 @@ func New(self view.Founder, addresses []string, shardCount int, pledged view.Fou
 	return f
 }
 
-// Peers are the addresses to ask, own included, sorted.
+// Peers returns the sorted addresses of all initial members, including this node.
 func (f *Former) Peers() []string { return f.view }
 
-// Ask notes that the peer at an index is asked with a fresh challenge, not zero; the answer to an
-// earlier one no longer counts.
+// Ask returns a Hello for the peer at index, with a new, nonzero challenge. Responses to earlier challenges no longer
+// count.
 func (f *Former) Ask(index int, challenge uint64) *wire.Hello {
 	f.peers[index].challenge = challenge
 	return &wire.Hello{Address: f.view[f.self], Challenge: challenge, View: f.view, ShardCount: f.shardCount}
 }
 
-// Answer answers a question of a peer, of a node that belongs to no store.
+// Answer returns the response to h from a node that belongs to no cluster.
 func Answer(h *wire.Hello, self view.Founder, addresses []string, shardCount int) *wire.Welcome {
 	return &wire.Welcome{Address: self.Address, Challenge: h.Challenge, Key: self.Key, View: addresses, ShardCount: shardCount}
 }
 
-// Welcomed takes the answer of a life, and tells whether it answers the last question.
+// Welcomed handles a Welcome from an incarnation, and reports whether it responds to the latest Hello.
 func (f *Former) Welcomed(life view.LifeID, w *wire.Welcome) bool {
 	i := slices.IndexFunc(f.peers, func(p peer) bool { return p.challenge == w.Challenge })
 	if w.Challenge == 0 || i < 0 || i == f.self {
 		return false
 	}
 	p := &f.peers[i]
-	// A member with the address of this node is not the way into its store, either: this node would take its place.
+	// A member with this node's own address cannot admit it either: this node would replace it.
 	if !SameAddress(w.Address, f.view[i]) && (!w.Formed || SameAddress(w.Address, f.view[f.self])) {
 		p.challenge, p.known, p.formed, p.other = 0, false, false, view.Founder{Address: w.Address, Life: life}
 		return !w.Formed
@@ -92,7 +94,7 @@ func (f *Former) Welcomed(life view.LifeID, w *wire.Welcome) bool {
 	return true
 }
 
-// Met takes the word of a member of the store that this node belonged to, whom VIEW does not name: nothing is founded then.
+// Met handles a Welcome from a member of this node's former cluster that VIEW does not list. It prevents a bootstrap.
 func (f *Former) Met(w *wire.Welcome) {
 	host := peer{founder: view.Founder{Address: w.Address}, formed: true, decides: w.Decides, missing: w.Missing}
 	if i := slices.IndexFunc(f.outsideView, func(p peer) bool { return p.founder.Address == w.Address }); i >= 0 {
@@ -102,7 +104,7 @@ func (f *Former) Met(w *wire.Welcome) {
 	f.outsideView = append(f.outsideView, host)
 }
 
-// AddressOf is the address that a life has given as its own, "" for one that has not answered.
+// AddressOf returns the address that an incarnation has reported, or "" if it has not responded.
 func (f *Former) AddressOf(life view.LifeID) string {
 	for i := range f.peers {
 		if f.peers[i].known && f.peers[i].founder.Life == life {
@@ -112,7 +114,7 @@ func (f *Former) AddressOf(life view.LifeID) string {
 	return ""
 }
 
-// Pledged takes the pledge of a life.
+// Pledged records the bootstrap vote of an incarnation.
 func (f *Former) Pledged(life view.LifeID, founding view.Founding) {
 	for i := range f.peers {
 		if p := &f.peers[i]; p.known && p.founder.Life == life {
@@ -121,11 +123,11 @@ func (f *Former) Pledged(life view.LifeID, founding view.Founding) {
 	}
 }
 
-// Pledge returns the list that this node pledges at this moment; fresh tells that it is another
-// than before and must be made durable before it is sent, and replaced that there was one before. ok
-// is false while something stands in the way.
+// Pledge returns this node's current bootstrap vote. fresh is true if the vote is new, in which case it must be
+// persisted before it is sent. replaced is true if it replaces an earlier vote. ok is false while the node cannot
+// vote.
 func (f *Former) Pledge() (founding view.Founding, fresh, replaced, ok bool) {
-	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.Obstacle() != "" { // the first needs no words
+	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.Obstacle() != "" { // the first test avoids formatting a message
 		return view.Founding{}, false, false, false
 	}
 	founding = view.Founding{ShardCount: f.count(), Founders: make([]view.Founder, len(f.peers))}
@@ -140,10 +142,10 @@ func (f *Former) Pledge() (founding view.Founding, fresh, replaced, ok bool) {
 	return founding, fresh, fresh && replaced, true
 }
 
-// Founding returns what this node has pledged last, the zero value if nothing.
+// Founding returns this node's last vote, or the zero value.
 func (f *Former) Founding() view.Founding { return f.peers[f.self].vote }
 
-// Formed returns the founding when every founder has pledged what this one pledges.
+// Formed returns the founding if every initial member has cast the same vote as this node.
 func (f *Former) Formed() (founding view.Founding, ok bool) {
 	founding = f.peers[f.self].vote
 	if len(founding.Founders) == 0 {
@@ -157,7 +159,7 @@ func (f *Former) Formed() (founding view.Founding, ok bool) {
 	return founding, true
 }
 
-// count is the number of shards that the founders ask for, one if none of them says.
+// count returns the number of shards that the initial members request, or 1 if none specifies it.
 func (f *Former) count() int {
 	count := 0
 	for i := range f.peers {
@@ -166,8 +168,8 @@ func (f *Former) count() int {
 	return max(count, 1)
 }
 
-// Joining says in a sentence that a peer belongs to a store, which this node is to join, and what is in the way;
-// "" if no peer does. A peer that sees a majority is believed rather than others, then one that knows who is missing.
+// Joining returns a message if a peer belongs to a cluster that this node must join, and "" otherwise. The message
+// says what delays the join. It prefers a peer that sees a majority, and then one that knows the missing voters.
 func (f *Former) Joining() string {
 	text, named := "", false
 	for i := range len(f.peers) + len(f.outsideView) {
@@ -194,7 +196,7 @@ func (f *Former) Joining() string {
 	return text
 }
 
-// Obstacle says in a sentence what keeps this node from pledging, "" for nothing.
+// Obstacle returns the reason why this node cannot vote, or "" if it can.
 func (f *Former) Obstacle() string {
 	if joining := f.Joining(); joining != "" {
 		return joining
@@ -222,12 +224,12 @@ func (f *Former) Obstacle() string {
 	return ""
 }
 
-// Waiting says in a sentence what this node waits for once nothing stands in its way.
+// Waiting returns a message that names the peers whose votes are missing. It applies once Obstacle returns "".
 func (f *Former) Waiting() string {
 	return fmt.Sprintf("Cluster is forming: %d of %d nodes seen; waiting for the agreement of %s", len(f.peers), len(f.peers), strings.Join(f.waitsFor(), ", "))
 }
 
-// waitsFor lists the peers that have not pledged what this node does.
+// waitsFor returns the peers that have not cast the same vote as this node.
 func (f *Former) waitsFor() (missing []string) {
 	for i := range f.peers {
 		if !f.peers[i].vote.Equal(f.peers[f.self].vote) {
@@ -237,7 +239,7 @@ func (f *Former) waitsFor() (missing []string) {
 	return missing
 }
 
-// otherName says in a sentence what to do about a node that answered at an address of VIEW under another name.
+// otherName returns advice about a node that responded at an address of VIEW under another name.
 func otherName(address string, other, self view.Founder) string {
 	switch {
 	case other.Life == self.Life:

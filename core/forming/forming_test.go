@@ -15,8 +15,8 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// world is the founders of one VIEW, and every message that was ever sent: any of them may arrive
-// at any time, in any order, often or never.
+// world holds the nodes of one VIEW and every message ever sent. Any message may arrive at any time, in any order,
+// repeatedly or never.
 type world struct {
 	addresses []string
 	nodes     []*node
@@ -28,24 +28,25 @@ type world struct {
 
 type node struct {
 	self    view.Founder
-	former  *forming.Former // nil: formed
+	former  *forming.Former // nil once formed
 	pledged view.Founding   // durable
 	formed  *view.Founding  // durable
 	count   int             // SHARD_COUNT
-	view    []string        // VIEW, in which others may be spelled otherwise
+	view    []string        // VIEW, which may spell the other addresses differently
 }
 
 type message struct {
 	from    view.LifeID
 	to      int         // index of the address
-	life    view.LifeID // zero: whoever lives there
+	life    view.LifeID // zero for any incarnation
 	reply   int         // index of the sender's address
 	hello   *wire.Hello
 	welcome *wire.Welcome
 	pledge  *wire.Pledge
 }
 
-// newWorld makes founders; those whose bit is set in loud are in capital letters in the VIEW of all others.
+// newWorld creates the initial members. Those whose bit is set in loud appear in upper case in the VIEW of all
+// others.
 func newWorld(count, loud int) *world {
 	w := &world{ended: map[view.LifeID]bool{}}
 	for i := range count {
@@ -65,7 +66,7 @@ func newWorld(count, loud int) *world {
 	return w
 }
 
-// wipe ends the life at an address and begins another one.
+// wipe replaces the incarnation at an address with a new one.
 func (w *world) wipe(i int) {
 	w.ended[w.nodes[i].self.Life] = true
 	w.lives++
@@ -74,7 +75,7 @@ func (w *world) wipe(i int) {
 	w.nodes[i] = n
 }
 
-// restart keeps what is durable.
+// restart restarts a node with its durable state.
 func (w *world) restart(i int) {
 	if n := w.nodes[i]; n.formed == nil {
 		n.former = forming.New(n.self, n.view, n.count, n.pledged)
@@ -95,7 +96,7 @@ func (w *world) ask(i int) {
 	w.pledge(i, false)
 }
 
-// pledge lets a founder pledge what it can; with crash it dies before that is durable, and restarts.
+// pledge lets a node vote if it can. With crash, the node restarts before the vote is durable.
 func (w *world) pledge(i int, crash bool) {
 	n := w.nodes[i]
 	if n.former == nil {
@@ -133,7 +134,7 @@ func (w *world) deliver(m message) {
 	switch {
 	case m.hello != nil:
 		answer := forming.Answer(m.hello, n.self, n.view, n.count)
-		if n.formed != nil { // the founding stands for the configuration
+		if n.formed != nil { // the founding stands in for the configuration
 			answer.Formed, answer.Store = true, view.AppendFounding(nil, *n.formed)
 		}
 		w.sent = append(w.sent, message{from: n.self.Life, to: m.reply, life: m.from, reply: m.to, welcome: answer})
@@ -153,7 +154,7 @@ func (w *world) deliver(m message) {
 	}
 }
 
-// check demands that the lives that have not ended never belong to two stores, and that each belongs to its own.
+// check verifies that the live incarnations never belong to two clusters, and that each is listed in its cluster.
 func (w *world) check(t *rapid.T) {
 	var first *view.Founding
 	for i, n := range w.nodes {
@@ -172,7 +173,7 @@ func (w *world) check(t *rapid.T) {
 	}
 }
 
-// settle lets everybody ask and hear everything, a few times: nothing is lost any more.
+// settle runs a few rounds in which every node sends Hello and no message is lost.
 func (w *world) settle() {
 	for range 6 {
 		for i := range w.nodes {
@@ -186,14 +187,14 @@ func (w *world) settle() {
 	}
 }
 
-// Lives end, nodes restart, messages are lost, repeated and reordered without limit: never do two
-// lives that go on belong to two stores, and when all that stops, the store forms.
+// Incarnations end, nodes restart, and messages are lost, duplicated and reordered without limit. Two surviving
+// incarnations never belong to different clusters, and the cluster forms once the faults stop.
 func TestOneStoreForms(t *testing.T) {
 	formed, late, changed := 0, 0, 0
 	property := func(t *rapid.T) {
 		w := newWorld(rapid.IntRange(1, 3).Draw(t, "nodes"), rapid.IntRange(0, 7).Draw(t, "capital letters"))
 		who := func(t *rapid.T) int { return rapid.IntRange(0, len(w.nodes)-1).Draw(t, "node") }
-		recent := func(t *rapid.T) int { // mostly the newest, or nothing ever completes
+		recent := func(t *rapid.T) int { // favor recent messages, or bootstrap would never complete
 			age := rapid.OneOf(rapid.IntRange(0, 3), rapid.IntRange(0, 1000)).Draw(t, "age")
 			return max(len(w.sent)-1-age, 0)
 		}
@@ -230,7 +231,7 @@ func TestOneStoreForms(t *testing.T) {
 			if n.former == nil {
 				continue
 			}
-			// A life that came too late is to join; nothing else may keep it from forming.
+			// Only an incarnation that came too late, and has to join, may fail to form.
 			if stores == 0 || n.former.Joining() == "" {
 				t.Fatalf("%s does not form: %s; %s", n.self.Address, n.former.Obstacle(), n.former.Waiting())
 			}
@@ -242,7 +243,7 @@ func TestOneStoreForms(t *testing.T) {
 		}
 	}
 	rapid.Check(t, property)
-	// One short check in a hundred sees no life that comes too late: chance, if it does not go on so.
+	// By chance, one short check in a hundred sees no late incarnation, so retry a few times.
 	for more := 0; more < 10 && !t.Failed() && (formed == 0 || late == 0 || changed == 0); more++ {
 		rapid.Check(t, property)
 	}
@@ -251,7 +252,7 @@ func TestOneStoreForms(t *testing.T) {
 	}
 }
 
-// former is a founder n1 of addresses, and welcome the answer of a peer to its newest question.
+// answered gives f the response of the peer at address to a new Hello.
 func answered(f *forming.Former, address string, life view.LifeID, addresses []string, count int) {
 	for i, peer := range f.Peers() {
 		if peer == address {
@@ -291,7 +292,7 @@ func TestObstacles(t *testing.T) {
 	}
 }
 
-// An answer counts once, for the question asked last, and only from an address of VIEW.
+// A response counts once, only for the latest Hello, and only from an address of VIEW.
 func TestOnlyTheNewestAnswerCounts(t *testing.T) {
 	two := []string{"n1", "n2"}
 	peer := view.Founder{Address: "n2", Life: 2}
@@ -318,7 +319,7 @@ func TestOnlyTheNewestAnswerCounts(t *testing.T) {
 	}
 }
 
-// A pledge is new, then known; another one replaces it.
+// A vote is fresh only the first time, and a different vote replaces it.
 func TestPledge(t *testing.T) {
 	two := []string{"n1", "n2"}
 	f := forming.New(view.Founder{Address: "n1", Life: 1}, two, 1, view.Founding{})
@@ -336,7 +337,7 @@ func TestPledge(t *testing.T) {
 	if !fresh || !replaced || second.Equal(first) {
 		t.Errorf("another life: fresh %t, replaced %t", fresh, replaced)
 	}
-	f.Pledged(2, second) // of a life that is no more
+	f.Pledged(2, second) // from an ended incarnation
 	if _, formed := f.Formed(); formed {
 		t.Error("formed with the pledge of an earlier life")
 	}
@@ -350,7 +351,7 @@ func TestPledge(t *testing.T) {
 	}
 }
 
-// A node that has met a member outside its VIEW says that it joins that store.
+// A node that has met a member outside its VIEW reports that it is joining that cluster.
 func TestMetOutsideView(t *testing.T) {
 	f := forming.New(view.Founder{Address: "n1", Life: 1}, []string{"n1", "n2"}, 0, view.Founding{})
 	f.Met(&wire.Welcome{Address: "n3", Formed: true, Decides: true})

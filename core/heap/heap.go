@@ -1,24 +1,24 @@
-// Package heap is a binary heap whose elements know where they are, so that any of them can be
-// removed without a search.
+// Package heap is a binary heap whose elements store their own index, so that any of them can be removed without a
+// search.
 package heap
 
 import "fmt"
 
-// Heap keeps its least element on top. Make one with New.
+// Heap is a min-heap. Create one with New.
 type Heap[T any] struct {
 	items []T
 	less  func(a, b T) bool
 	index func(T) *int
 }
 
-// New makes an empty heap. index returns where an element keeps its place; the place of an element
-// that is in no heap is -1 by convention of the callers.
+// New returns an empty heap. index returns a pointer to the field in which an element stores its index. By
+// convention, that field is -1 for an element that is in no heap.
 func New[T any](less func(a, b T) bool, index func(T) *int) Heap[T] {
 	return Heap[T]{less: less, index: index}
 }
 
-// Items are the elements, the least one first, the others in an order that depends only on the
-// calls made before; not to be modified.
+// Items returns the elements, with the least one first. The order of the others depends only on the earlier calls.
+// The caller must not modify the slice.
 func (h *Heap[T]) Items() []T { return h.items }
 
 // Push adds an element.
@@ -28,7 +28,7 @@ func (h *Heap[T]) Push(item T) {
 	h.up(len(h.items) - 1)
 }
 
-// Remove takes out the element at a place and marks it as being in no heap.
+// Remove removes and returns the element at the given index, and sets its index to -1.
 func (h *Heap[T]) Remove(place int) T {
 	last := len(h.items) - 1
 	h.swap(place, last)
@@ -43,13 +43,13 @@ func (h *Heap[T]) Remove(place int) T {
 	return item
 }
 
-// Fix restores the order after the element at a place has changed.
+// Fix restores the heap order after the element at the given index has changed.
 func (h *Heap[T]) Fix(place int) {
 	h.down(place)
 	h.up(place)
 }
 
-// Check tells whether an element is out of order, or does not know its place. For tests.
+// Check returns an error if an element is out of order or stores the wrong index. It is meant for tests.
 func (h *Heap[T]) Check() error {
 	for i, item := range h.items {
 		switch place := *h.index(item); {

@@ -12,12 +12,12 @@ import (
 
 type item struct{ rank, place int }
 
-// A heap gives what a sorted list would, and every element knows its place in it.
+// A heap behaves like a sorted list, and every element stores its index.
 func TestHeapIsASortedList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := heap.New(func(a, b *item) bool { return a.rank < b.rank }, func(i *item) *int { return &i.place })
 		var model []*item
-		// with acts on an element of the heap, if there is one.
+		// with calls act on a random element, if there is one.
 		with := func(t *rapid.T, act func(i *item)) {
 			if len(model) > 0 {
 				act(rapid.SampledFrom(model).Draw(t, "item"))

@@ -10,8 +10,8 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// Whatever the wall clock does, every time is above all that the clock gave or saw before, above
-// what it must follow, and not below the wall clock.
+// For any wall clock readings, each time exceeds all earlier ones and its after argument, and is not below the wall
+// clock.
 func TestClock(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var clock hlc.Clock

@@ -12,14 +12,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Known is what somebody knows of all keys of a store who follows its changes: a state that is closed under causes. The zero value is that
-// of somebody who knows nothing.
+// Known is the position of a watcher: the causally complete state of all keys that it has seen. The zero value means
+// that it has seen nothing.
 type Known struct {
 	causal.Context
-	Expired hlc.Time // up to when it is known which keys have expired
+	Expired hlc.Time // expiries are known up to this time
 }
 
-// begin asks all shards for what has changed.
+// begin prepares a query for changes at all shards.
 func (p *Page) begin() {
 	p.seen.Merge(p.query.Since.Context)
 	if p.query.Least != nil {
@@ -34,7 +34,7 @@ func (p *Page) begin() {
 	p.tokens, p.asked = string(p.token()), p.seen.Vector.Clone()
 }
 
-// since asks for what has changed in a shard since it has told something.
+// since returns the position from which s is queried for changes.
 func (p *Page) since(s *Source) *wire.Since {
 	since := &wire.Since{Epoch: p.configuration.Epoch, Vector: s.have, Expired: s.expired}
 	if p.query.Since != nil && p.rounds == 0 {
@@ -43,19 +43,22 @@ func (p *Page) since(s *Source) *wire.Since {
 	return since
 }
 
-// Forgotten says that a shard does not tell what has changed since it has told something: some of that is forgotten, or it takes too long.
+// Forgotten records that a shard cannot report its changes since its last part, because it has dropped some of them
+// or takes too long.
 func (p *Page) Forgotten(s *Source) {
 	p.Skip(s)
 	s.hasVector = false
 }
 
-// Skip goes on without what a shard does not tell now, while the others have nothing that follows it. It is for those who ask for changes.
+// Skip continues without a shard that is not responding, as long as no other shard's changes depend on its writes. It
+// is for queries for changes.
 func (p *Page) Skip(s *Source) {
 	s.skipped = s.skipped || len(s.lookups) == 0
 	s.pollsChanges, s.after, s.until, s.changed, s.lookups = false, "", 0, nil, nil
 }
 
-// Drain takes what has changed so far off the page, so that it does not grow. What changes again is on it again.
+// Drain removes and returns the changes collected so far, so that the page does not grow. A key that changes again is
+// added again.
 func (p *Page) Drain() []wire.Entry {
 	entries := p.entries
 	p.entries, p.size = nil, 0
@@ -63,10 +66,11 @@ func (p *Page) Drain() []wire.Entry {
 	return entries
 }
 
-// Size is that of the keys and values on the page, of changes those that came.
+// Size returns the size of the keys and values on the page. For changes, it counts all that were received.
 func (p *Page) Size() int { return p.size }
 
-// resolve puts on the page what has changed, and asks those shards for more that lack something which the page follows.
+// resolve applies the received changes to the page, and queries the shards that lack some of the page's dependencies.
+// It reports whether more parts are needed.
 func (p *Page) resolve(late bool) (waits bool) {
 	for i := range p.Sources {
 		s := &p.Sources[i]
@@ -101,7 +105,7 @@ func (p *Page) resolve(late bool) (waits bool) {
 	return waits
 }
 
-// requestMissing finds the shards that lack something, and tells whether there are any.
+// requestMissing marks the shards that lack a dependency for another query, and reports whether there are any.
 func (p *Page) requestMissing() (waits bool) {
 	for i := range p.Sources {
 		s := &p.Sources[i]
@@ -122,7 +126,7 @@ func (p *Page) requestMissing() (waits bool) {
 	return true
 }
 
-// isBehind tells whether a shard has told of less than what the page follows there.
+// isBehind reports whether the page depends on a write in the shard s that its parts do not cover.
 func (p *Page) isBehind(s *Source) bool {
 	var beyond causal.Vector
 	for _, dot := range p.seen.Vector {
@@ -143,7 +147,7 @@ func (p *Page) isBehind(s *Source) bool {
 	return false
 }
 
-// change puts a key on the page as it is now, if it belongs there.
+// change updates a key on the page, if the key is within the page's range.
 func (p *Page) change(e *wire.Entry) {
 	if p.query.Since != nil {
 		p.note(e)
@@ -163,7 +167,7 @@ func (p *Page) change(e *wire.Entry) {
 	}
 }
 
-// note puts a key among those that have changed, in the place of what was there.
+// note adds a key to the changes, replacing any earlier entry for it.
 func (p *Page) note(e *wire.Entry) {
 	p.size += len(e.Key) + len(e.Value)
 	at, found := p.indexes[string(e.Key)]
@@ -175,7 +179,7 @@ func (p *Page) note(e *wire.Entry) {
 	p.entries[at] = *e
 }
 
-// cut ends the page earlier if keys have come in the middle.
+// cut shortens the page to its limit if keys were inserted in the middle.
 func (p *Page) cut() {
 	if p.query.Since == nil && len(p.entries) > p.query.Limit {
 		p.entries = p.entries[:p.query.Limit]
@@ -183,7 +187,7 @@ func (p *Page) cut() {
 	}
 }
 
-// Known is what whoever takes the changes knows then. They are no page: ask for it once no more parts have to come.
+// Known returns the watcher's position after these changes. Call it only when no more parts are needed.
 func (p *Page) Known() Known {
 	k := Known{Context: p.seen.Clone()}
 	first := true
@@ -197,12 +201,12 @@ func (p *Page) Known() Known {
 	return k
 }
 
-// expiryOverlap is how far back a token goes that is to say when keys were known to have expired: the time in it may be ahead of the clocks of
-// owners by as much. What is told twice does no harm.
+// expiryOverlap is how far before a token's time a resumed watch looks for expired keys. The token's time may be that
+// far ahead of the owners' clocks. Reporting an expiry twice is harmless.
 const expiryOverlap = 60_000 // ms
 
-// Resume is what somebody knows who has followed the changes up to a token, or listed the keys: then that of the first page. The error is
-// that of a token which is not of this store.
+// Resume returns the position of a watcher from a token: that of its last changes, or that of the first page of a
+// listing. It returns an error if the token does not belong to this cluster.
 func Resume(c *view.Configuration, token string) (*Known, error) {
 	k := &Known{}
 	if _, _, err := c.Tokens.Merge(&k.Context, token, nil, nil); err != nil {

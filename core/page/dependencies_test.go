@@ -11,10 +11,10 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// of is the encoding of a vector.
+// of returns the encoding of a vector.
 func of(dots ...causal.Dot) []byte { return causal.AppendVector(nil, causal.Vector(dots)) }
 
-// changes is a part that tells what has changed.
+// changes returns a part with the given changes.
 func changes(entries ...wire.Entry) (part []byte) {
 	for i := range entries {
 		part = wire.AppendChange(part, &entries[i])
@@ -22,7 +22,8 @@ func changes(entries ...wire.Entry) (part []byte) {
 	return wire.AppendEnd(part, "process1cursor..", true)
 }
 
-// TestClosed: one shard tells of a reply before the other one has the post, which is asked for it, and for nothing else.
+// TestClosed lets one shard return a reply before the other shard has the post. That shard is queried again, for the
+// post only.
 func TestClosed(t *testing.T) {
 	c := twoShards()
 	post, reply := causal.Dot{Replica: 1, Seq: 2}, causal.Dot{Replica: 2, Seq: 1}
@@ -61,8 +62,8 @@ func TestClosed(t *testing.T) {
 	}
 }
 
-// TestHalfClosed: a shard is asked on from where its part of what has changed ended. If no more comes, as it is late or the shard does not
-// tell it, the page is torn.
+// TestHalfClosed checks that a query for changes continues where the last part ended. If no more parts arrive,
+// because of a timeout or because the shard cannot report them, the page is torn.
 func TestHalfClosed(t *testing.T) {
 	c := twoShards()
 	post, reply := causal.Dot{Replica: 1, Seq: 2}, causal.Dot{Replica: 2, Seq: 1}
@@ -89,13 +90,14 @@ func TestHalfClosed(t *testing.T) {
 	}
 }
 
-// TestChangedMeanwhile: what has changed since its shard told it takes its place on the page, if it has one there.
+// TestChangedMeanwhile checks that a key that changed after its shard's part is updated on the page, if it is within
+// the page's range.
 func TestChangedMeanwhile(t *testing.T) {
 	c := twoShards()
 	post, reply := causal.Dot{Replica: 1, Seq: 2}, causal.Dot{Replica: 2, Seq: 1}
 	token, _ := c.Tokens.Append(nil, nil, causal.Context{Epoch: 1, Clock: 9, Vector: causal.Vector{post, reply}})
 	for _, test := range []struct {
-		has, changed string // keys; a minus says that one is deleted
+		has, changed string // keys; a minus marks a deletion
 		keys, up     string
 		more         bool
 	}{
@@ -136,7 +138,7 @@ func TestChangedMeanwhile(t *testing.T) {
 	}
 }
 
-// TestNeverClosed: keys that change faster than it can be told do not keep a page for ever.
+// TestNeverClosed checks that a page ends even if keys change faster than they can be fetched.
 func TestNeverClosed(t *testing.T) {
 	c := twoShards()
 	p := New(c, Query{Limit: 9}, "")
@@ -158,7 +160,7 @@ func TestNeverClosed(t *testing.T) {
 	}
 }
 
-// TestPartsOfTwoOwners: of what one owner has told, and another one after it, no more is known than both have.
+// TestPartsOfTwoOwners checks that parts from two owners of a shard cover only the minimum of their vectors.
 func TestPartsOfTwoOwners(t *testing.T) {
 	p := New(twoShards(), Query{Limit: 9}, "")
 	s := &p.Sources[0]
@@ -170,7 +172,8 @@ func TestPartsOfTwoOwners(t *testing.T) {
 	}
 }
 
-// TestSteps: whoever follows the changes knows what all shards have told, and when keys were looked at last.
+// TestSteps checks that a watcher's position includes the vectors of all shards, and the last time at which expiry
+// was evaluated.
 func TestSteps(t *testing.T) {
 	c := twoShards()
 	known := Known{Context: causal.Context{Epoch: 1, Vector: causal.Vector{{Replica: 1, Seq: 3}}}, Expired: 5}

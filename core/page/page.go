@@ -1,15 +1,16 @@
-// Package page joins what owners of each shard tell of their keys: into a page of keys, or into what has changed since. Owners tell it part
-// by part; whoever wants it asks for the parts, and decides how long it waits for them.
+// Package page merges the responses of all shards into a page of keys, or into the changes for a watcher (§28, §35).
+// Owners respond in parts. The caller requests the parts, and decides how long to wait for them.
 //
-// What comes out is closed under causes: if it has a value, it has what that value follows, too, or something later. Parts are made at
-// different moments, so that a value may follow a write that the part of another shard had not got yet. So each part says which writes
-// it knows of. Where that is less than what all parts together follow, the shard is asked for what has changed there since. That is
-// little, and soon told. It is done again until nothing is missing.
+// The result is causally complete: if it contains a value, it also contains the writes that the value depends on, or
+// later ones. Parts are produced at different times, so a value may depend on a write that another shard's part
+// lacks. Each part therefore states the vector that it covers. A shard whose vector does not cover the dependencies
+// of all parts is queried for its changes since then, which are few and quick to fetch. This repeats until nothing is
+// missing.
 //
-//	page.go    a page, from its first part to its last
-//	source.go  what one shard tells
-//	close.go   whether something is missing, and who is asked for it
-//	pending.go writes of several keys that have not reached all of them
+//	page.go          building a page, from its first part to its last
+//	source.go        the parts of one shard
+//	dependencies.go  finding and fetching missing dependencies
+//	transaction.go   transactions that have not reached all their keys
 package page
 
 import (
@@ -22,20 +23,20 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Query is what a page is to have: keys in the order of their bytes.
+// Query selects the keys of a page, which are in byte order.
 type Query struct {
-	Prefix string          // that they begin with
-	After  string          // they are greater than this one
-	Limit  int             // at most so many
-	Bytes  int             // of keys and values, beyond which nothing is added; 0: there is no limit
-	Values bool            // with their values
-	Keys   []string        // if there are any: these alone, which are in order, as far as they exist
-	Least  *causal.Context // if it is not nil: what has changed is to have at least this
-	Since  *Known          // if it is not nil: what has changed, deletions too; After, Limit and Bytes say nothing then
+	Prefix string          // only keys with this prefix
+	After  string          // only keys greater than this one
+	Limit  int             // maximum number of keys
+	Bytes  int             // size of keys and values at which the page is full; 0 means no limit
+	Values bool            // include the values
+	Keys   []string        // if not empty: only these keys, which must be sorted
+	Least  *causal.Context // if not nil: the changes must cover at least this context
+	Since  *Known          // if not nil: return the changes since then, including deletions; After, Limit and Bytes are ignored
 
-	// Rounds is how often a page asks for what has changed before it counts as torn; 0: 16. A second
-	// round is needed only if a key changes between two answers, by somebody who has just seen what
-	// the one has and the other has not.
+	// Rounds is how often a page queries for changes before it counts as torn; 0 means 16. A second round is needed
+	// only if a key changes between two responses, and the writer has just seen a write that one response has and the
+	// other lacks.
 	Rounds int
 }
 
@@ -45,28 +46,28 @@ func (q *Query) setDefaults() {
 	}
 }
 
-// Page is a page that is being made. All of its parts are of one configuration.
+// Page is a page under construction. All its parts are from one configuration.
 type Page struct {
 	Sources []Source
 
 	query         Query
 	configuration *view.Configuration
-	tokens        string         // that parts are asked for with
-	seen          causal.Context // by who reads the page
+	tokens        string         // tokens for requesting parts
+	seen          causal.Context // the reader's context
 	entries       []wire.Entry
-	indexes       map[string]int // in entries, by key; of changes
-	size          int            // of the keys and values that were put on the page
-	up            []byte         // all keys up to this one are on this page, or before it
-	more          bool           // there may be keys behind it
+	indexes       map[string]int // for changes: index in entries, by key
+	size          int            // size of the keys and values added
+	up            []byte         // all keys up to this one are on this page or an earlier one
+	more          bool           // more keys may follow
 
-	complete bool          // no more keys are to come, but for what has changed since
-	rounds   int           // in which shards were asked for that
-	asked    causal.Vector // that who answers them has
+	complete bool          // all keys are in; only changes may still arrive
+	rounds   int           // rounds of queries for changes so far
+	asked    causal.Vector // vector that the responses of this round will cover
 	torn     bool
 }
 
-// New begins an empty page for somebody who has seen what some tokens stand for. Without a configuration it has one source, shard 0:
-// whoever is asked for that says why there is none.
+// New starts an empty page for a reader with the given tokens. If c is nil, the page has the single source shard 0,
+// and the response to its query says why the node has no configuration.
 func New(c *view.Configuration, q Query, tokens string) *Page {
 	q.setDefaults()
 	p := &Page{query: q, configuration: c, tokens: tokens, up: []byte(q.After)}
@@ -81,14 +82,14 @@ func New(c *view.Configuration, q Query, tokens string) *Page {
 		}
 		p.Sources = append(p.Sources, s)
 	}
-	p.See(tokens) // though no part may come in time
+	p.See(tokens) // in case no part arrives in time
 	if q.Since != nil {
 		p.begin()
 	}
 	return p
 }
 
-// hasQueriedKeys tells whether some of the keys are in the shard.
+// hasQueriedKeys reports whether the shard may have keys that q selects.
 func (s *Source) hasQueriedKeys(q *Query) bool {
 	for _, key := range q.Keys {
 		if s.slots.Has(shard.SlotOf(key)) {
@@ -98,14 +99,15 @@ func (s *Source) hasQueriedKeys(q *Query) bool {
 	return len(q.Keys) == 0
 }
 
-// MayEndEarly tells whether the page may be late, and end with what it has. Without a configuration it
-// can make no token, so its source has to be asked.
+// MayEndEarly reports whether the page may time out and end with the keys that it has. Without a configuration it
+// cannot make a token, so its source must be queried.
 func (p *Page) MayEndEarly() bool { return p.configuration != nil }
 
-// Tokens are those that parts are to be asked for with.
+// Tokens returns the tokens with which to request parts.
 func (p *Page) Tokens() string { return p.tokens }
 
-// Question asks for the next part of a shard: for about as many keys as it will have on the page, as keys are spread evenly.
+// Question returns the query for the next part of a shard. It requests about the shard's share of the page, since
+// keys are spread evenly.
 func (p *Page) Question(s *Source) wire.Listing {
 	left := p.query.Limit - len(p.entries)
 	question := wire.Listing{Prefix: p.query.Prefix, After: s.part.Up, Values: p.query.Values, Keys: p.query.Keys}
@@ -127,15 +129,15 @@ func (p *Page) Question(s *Source) wire.Listing {
 	return question
 }
 
-// See notes what whoever reads the page has seen then: the token that came with a part.
+// See adds the token of a part to the reader's context.
 func (p *Page) See(token string) {
 	if p.configuration != nil {
-		_, _, _ = p.configuration.Tokens.Merge(&p.seen, token, nil, nil) // who makes the parts refuses a wrong one
+		_, _, _ = p.configuration.Tokens.Merge(&p.seen, token, nil, nil) // the node that produces the parts rejects an invalid token
 	}
 }
 
-// Proceed goes as far as it can with the parts that have come, and tells whether more have to come: from the sources that lack some. If it
-// is late, none will come.
+// Proceed processes the parts received so far. It reports whether more are needed, from the sources for which Lacks
+// is true. If late is set, no more parts will arrive.
 func (p *Page) Proceed(late bool) (waits bool) {
 	for !p.complete && !p.full() {
 		e, ok := p.next()
@@ -159,12 +161,12 @@ func (p *Page) Proceed(late bool) (waits bool) {
 	return p.resolve(late)
 }
 
-// full tells whether the page has as many keys as it may.
+// full reports whether the page has reached its limit of keys or bytes.
 func (p *Page) full() bool {
 	return len(p.entries) >= p.query.Limit || p.query.Bytes > 0 && p.size >= p.query.Bytes
 }
 
-// lacks tells whether a source does.
+// lacks reports whether any source needs another part.
 func (p *Page) lacks() bool {
 	for i := range p.Sources {
 		if p.Sources[i].Lacks() {
@@ -174,8 +176,8 @@ func (p *Page) lacks() bool {
 	return false
 }
 
-// next takes the least key of all shards. There is none if all have been taken, or if a lesser one may be in a part that has
-// not come.
+// next takes the smallest key of all shards. ok is false if there are no more keys, or if a part that has not arrived
+// could hold a smaller one.
 func (p *Page) next() (e wire.Entry, ok bool) {
 	least, bound, late := p.least()
 	if least == nil || late && string(least.entry.Key) > bound {
@@ -189,8 +191,8 @@ func (p *Page) next() (e wire.Entry, ok bool) {
 	return e, true
 }
 
-// least is the source with the least key, nil if none has any. Where keys of a shard have not come, nobody knows of any beyond
-// a bound.
+// least returns the source with the smallest key, or nil if no source has one. If late is true, some shard's keys
+// beyond bound have not arrived.
 func (p *Page) least() (least *Source, bound string, late bool) {
 	for i := range p.Sources {
 		switch s := &p.Sources[i]; {
@@ -207,17 +209,17 @@ func (p *Page) least() (least *Source, bound string, late bool) {
 	return least, bound, late
 }
 
-// Entries are the keys of the page, or what has changed.
+// Entries returns the keys of the page, or the changes.
 func (p *Page) Entries() []wire.Entry { return p.entries }
 
-// Torn tells whether the page may have a value and lack what that follows: keys changed faster than it could be told, or an owner runs an
-// earlier release.
+// Torn reports whether the page may contain a value without its dependencies. That happens if keys changed faster
+// than they could be fetched, or an owner runs an older release.
 func (p *Page) Torn() bool { return p.torn }
 
-// End finishes the page: the next one begins behind a key, if there may be more. The token is for who reads the page.
+// End finishes the page. If more is true, the next page starts after the key up. The token is for the page's reader.
 func (p *Page) End() (up string, more bool, token []byte) { return string(p.up), p.more, p.token() }
 
-// token is the text of what is seen.
+// token returns the token for the reader's context.
 func (p *Page) token() (text []byte) {
 	if p.configuration != nil {
 		p.seen.Vector = p.configuration.Trim(p.seen.Vector, p.seen.Epoch)

@@ -10,12 +10,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// twoShards is a configuration of two shards.
+// twoShards returns a configuration with two shards.
 func twoShards() *view.Configuration {
 	return view.Found(view.Founding{ShardCount: 2, Founders: []view.Founder{{Address: "a:1", Life: 1}, {Address: "b:1", Life: 2}}})
 }
 
-// part is what an owner tells: some keys, with more to come behind the last one, unless the text ends with a full stop.
+// part returns a part with the given keys. More keys follow unless the text ends with a period.
 func part(keys string) (buf []byte) {
 	keys, last := strings.CutSuffix(keys, ".")
 	up := ""
@@ -25,7 +25,7 @@ func part(keys string) (buf []byte) {
 	return wire.AppendEnd(buf, up, last)
 }
 
-// keys takes what there is for a page.
+// keys finishes a page with the parts that it has, and returns its keys.
 func keys(p *Page) (got string) {
 	p.Proceed(true)
 	for _, e := range p.Entries() {
@@ -34,10 +34,10 @@ func keys(p *Page) (got string) {
 	return got
 }
 
-// TestLateParts: a page ends where a key of a shard may be missing, and the next one goes on from there.
+// TestLateParts checks that a page ends where a shard's key may be missing, and that the next page continues there.
 func TestLateParts(t *testing.T) {
 	for _, test := range []struct {
-		one, other string // parts of both shards; "": none came
+		one, other string // the parts of both shards; "" if none arrived
 		limit      int
 		keys, up   string
 		more       bool
@@ -69,7 +69,8 @@ func TestLateParts(t *testing.T) {
 	}
 }
 
-// TestQuestions: a shard is asked for its share of the page and some more, but never for more than there is room for.
+// TestQuestions checks that a shard is queried for slightly more than its share of the page, but never for more than
+// fits.
 func TestQuestions(t *testing.T) {
 	for _, test := range []struct{ limit, put, asked int }{{9, 0, 9}, {800, 0, 508}, {800, 400, 258}, {9, 8, 1}} {
 		p := New(twoShards(), Query{Limit: test.limit}, "")
@@ -80,7 +81,7 @@ func TestQuestions(t *testing.T) {
 	}
 }
 
-// TestNamedKeys: only the shards are asked that have one of the keys, and for as many as there is room for.
+// TestNamedKeys checks that only the shards of the named keys are queried, each for as many keys as fit.
 func TestNamedKeys(t *testing.T) {
 	c := twoShards()
 	for _, key := range []string{"a", "b", "c", "d"} {
@@ -94,7 +95,7 @@ func TestNamedKeys(t *testing.T) {
 	}
 }
 
-// TestFull: no more parts have to come for a page that has as many keys as it may, or as many bytes.
+// TestFull checks that a page that has reached its limit of keys or bytes needs no more parts.
 func TestFull(t *testing.T) {
 	for _, q := range []Query{{Limit: 2}, {Limit: 9, Bytes: 2}} {
 		p := New(twoShards(), q, "")
@@ -107,7 +108,8 @@ func TestFull(t *testing.T) {
 	}
 }
 
-// TestTokens: who reads a page has seen what it had before, though no part came, and what every part tells.
+// TestTokens checks that a page's token covers the reader's token, even if no part arrived, and the tokens of all
+// parts.
 func TestTokens(t *testing.T) {
 	c := twoShards()
 	token := func(replica causal.ReplicaID, seq uint64) string {
@@ -127,7 +129,7 @@ func TestTokens(t *testing.T) {
 	}
 }
 
-// TestWithoutStore: the question about shard 0 says why there are no keys.
+// TestWithoutStore checks that a page without a configuration queries shard 0, whose response gives the reason.
 func TestWithoutStore(t *testing.T) {
 	p := New(nil, Query{Limit: 5}, "")
 	if len(p.Sources) != 1 || p.Sources[0].Shard != 0 || !p.Sources[0].Lacks() || p.Question(&p.Sources[0]).Epoch != 0 {

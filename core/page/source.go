@@ -10,39 +10,39 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Source is a shard whose keys come part by part.
+// Source is one shard of a page, whose keys arrive in parts.
 type Source struct {
 	Shard shard.ID
 	slots *shard.Set
-	idle  bool // it has none of the keys, and is asked for decisions at most
+	idle  bool // has none of the keys, and is queried only for decisions
 
-	part  wire.Part // that came last
-	has   bool      // there is a next entry; else a part has to come before anything is known
+	part  wire.Part // the last part received
+	has   bool      // entry is valid; otherwise another part is needed
 	entry wire.Entry
 
-	pollsChanges bool // for what has changed
+	pollsChanges bool // a query for changes is pending
 	after        string
 	changed      []wire.Entry
 
-	begun     bool          // something has come
-	hasVector bool          // it tells what its parts are of; earlier releases do not
-	have      causal.Vector // all keys that it has told are of this, or later,
-	expired   hlc.Time      // and no key among them had expired by then
-	next      causal.Vector // the same, once all that has changed is told
+	begun     bool          // a part has arrived
+	hasVector bool          // its parts state their vector; older releases omit it
+	have      causal.Vector // vector that all its keys so far cover
+	expired   hlc.Time      // none of these keys had expired at this time
+	next      causal.Vector // next and until replace have and expired once all changes have arrived
 	until     hlc.Time
 
 	pending []hidden.Pending           // intents on its keys
-	lookups []string                   // decisions that it is asked for
-	decided map[string]hidden.Decision // and those that it has told
-	skipped bool                       // it has not told its changes
+	lookups []string                   // decisions requested from it
+	decided map[string]hidden.Decision // decisions that it has returned
+	skipped bool                       // it has not returned its changes
 	traces  store.Traces
 }
 
-// Lacks tells whether another part of the shard has to come before the page goes on.
+// Lacks reports whether the page needs another part from this shard.
 func (s *Source) Lacks() bool { return s.pollsChanges || !s.has && !s.part.Last }
 
-// Take adds the next part of the shard, which it aliases, with what the answer says that the part is of: see core.Response. The error is
-// codec.ErrMalformed.
+// Take adds the next part of the shard, and retains it. have and now are the Have and Clock of the core.Response. The
+// only error is codec.ErrMalformed.
 func (s *Source) Take(part, have []byte, now hlc.Time) error {
 	p, err := wire.ReadPart(part)
 	if err != nil {
@@ -66,7 +66,7 @@ func (s *Source) Take(part, have []byte, now hlc.Time) error {
 	}
 	if !s.begun {
 		s.have, s.expired, s.hasVector, s.begun = of, now, len(have) > 0, true
-	} else { // of another owner, perhaps
+	} else { // possibly from another owner
 		s.have, s.expired, s.hasVector = s.have.Meet(of), min(s.expired, now), s.hasVector && len(have) > 0
 	}
 	s.part = p
@@ -74,9 +74,10 @@ func (s *Source) Take(part, have []byte, now hlc.Time) error {
 	return s.takePending(&p, nil)
 }
 
-// takeChanges takes a part of what has changed. If another process made it than the one before, that began anew.
+// takeChanges adds a part of changes. If it comes from a different process than the previous part, the scan has
+// restarted.
 func (s *Source) takeChanges(p *wire.Part, of causal.Vector, now hlc.Time) {
-	const boot = 8 // bytes of where a part ended that say which process it was
+	const boot = 8 // length of the boot id at the start of a cursor
 	if len(s.after) < boot || len(p.Up) < boot || s.after[:boot] != p.Up[:boot] {
 		s.next, s.until = of, now
 	}

@@ -11,11 +11,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A write of several keys reaches its keys one by one. A part that lacks one of them has its intent, as the others name that.
-// The write belongs on the page if the page has seen all that the commit names. Asking for the decisions adds nothing to what
-// the page has seen, so this ends after one round, however busy the keys are.
+// A transaction writes its keys one by one. A part that lacks one of these writes has its intent instead, since the
+// other writes depend on all intents. The transaction belongs on the page if the page's context includes that of the
+// commit. Reading the decisions does not extend the page's context, so it takes one round, however busy the keys are
+// (§37).
 
-// takePending notes the intents of a part. What it says of a key replaces what earlier parts have said.
+// takePending records the intents of a part. They replace what earlier parts reported for the same keys.
 func (s *Source) takePending(p *wire.Part, changed []wire.Entry) error {
 	s.traces |= store.Traces(p.Traces)
 	if len(s.pending) > 0 && len(changed) > 0 {
@@ -41,7 +42,7 @@ func keyOf(p *hidden.Pending) string {
 	return key
 }
 
-// takeDecisions takes the answer to the lookups of a source. Those that it leaves out are no commits.
+// takeDecisions handles the response to a source's lookups. Decisions that it omits are not commits.
 func (s *Source) takeDecisions(p *wire.Part) {
 	if s.decided == nil {
 		s.decided = make(map[string]hidden.Decision)
@@ -55,7 +56,7 @@ func (s *Source) takeDecisions(p *wire.Part) {
 	s.lookups, s.pollsChanges = nil, false
 }
 
-// coveredIntents calls yield for the intents that the page follows, with the shard that has their decision.
+// coveredIntents calls yield for each intent that the page's context covers, with the shard that has its decision.
 func (p *Page) coveredIntents(yield func(pending *hidden.Pending, intent *hidden.Intent, home *Source)) {
 	for i := range p.Sources {
 		for j := range p.Sources[i].pending {
@@ -70,8 +71,8 @@ func (p *Page) coveredIntents(yield func(pending *hidden.Pending, intent *hidden
 	}
 }
 
-// lookUp asks for the decisions that are not known, and tells whether there are any. A shard that has told nothing may have
-// intents as well, so it is asked again where the store has such writes.
+// lookUp requests the unknown decisions, and reports whether there are any. A skipped shard may have intents too, so
+// it is queried again if the cluster has seen transactions.
 func (p *Page) lookUp() (waits bool) {
 	for i := range p.Sources {
 		if s := &p.Sources[i]; s.skipped && p.query.Since != nil && p.Traces()&store.TraceIntents != 0 {
@@ -97,14 +98,14 @@ func (p *Page) lookUp() (waits bool) {
 	return waits
 }
 
-// forgetDecisions drops what shards have told, as the page is about to see more.
+// forgetDecisions discards the decisions received so far, because the page's context is about to grow.
 func (p *Page) forgetDecisions() {
 	for i := range p.Sources {
 		p.Sources[i].decided = nil
 	}
 }
 
-// applyCommits puts the writes on the page whose commits it has seen.
+// applyCommits adds the writes of the transactions whose commits are in the page's context.
 func (p *Page) applyCommits() {
 	var keys []string
 	versions := make(map[string]*store.Version)
@@ -121,7 +122,7 @@ func (p *Page) applyCommits() {
 	}
 }
 
-// join is store.Join for versions that may be nil.
+// join is like store.Join, but either version may be nil.
 func join(here, v *store.Version) *store.Version {
 	if here == nil || v == nil {
 		return cmp.Or(here, v)
@@ -129,7 +130,7 @@ func join(here, v *store.Version) *store.Version {
 	return store.Join(here, v)
 }
 
-// show puts a version on the page.
+// show adds a version to the page.
 func (p *Page) show(v *store.Version) {
 	e := wire.Entry{Key: []byte(v.Key), Deleted: v.Deleted, Clock: v.Clock(), Dot: v.Dot}
 	for i := range p.Sources {
@@ -145,8 +146,8 @@ func (p *Page) show(v *store.Version) {
 	p.change(&e)
 }
 
-// Traces tells what the owners that told of changes have met. Changes of counters, of sets and of several keys cannot be put
-// in order by their times.
+// Traces returns the kinds of versions that the responding owners have seen. Changes to counters and sets, and
+// transactions, cannot be ordered by their timestamps.
 func (p *Page) Traces() (t store.Traces) {
 	for i := range p.Sources {
 		t |= p.Sources[i].traces

@@ -6,10 +6,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// Layout says which shard owns each slot. The zero value owns nothing (every slot in shard 0).
+// Layout maps each slot to its shard. In the zero value every slot is in shard 0, which means none.
 type Layout struct{ owner [Slots]smallID }
 
-// smallID is an ID up to MaxShards. Every configuration has a layout, so its size counts.
+// smallID is an ID up to MaxShards. Every configuration has a layout, so its size matters.
 type smallID uint16
 
 // Initial spreads the slots over shards 1 to count in contiguous ranges whose sizes differ by at
@@ -22,10 +22,10 @@ func Initial(count int) *Layout {
 	return l
 }
 
-// Owner is the shard of a slot.
+// Owner returns the shard of a slot.
 func (l *Layout) Owner(slot Slot) ID { return ID(l.owner[slot]) }
 
-// SlotsOf is the set of slots that a shard owns.
+// SlotsOf returns the slots of a shard.
 func (l *Layout) SlotsOf(id ID) Set {
 	var s Set
 	for start, end := 0, 0; start < Slots; start = end {
@@ -36,7 +36,7 @@ func (l *Layout) SlotsOf(id ID) Set {
 	return s
 }
 
-// Shards are the sets of slots of all shards, by id from 1.
+// Shards returns the slots of each shard, in order of id, starting at 1.
 func (l *Layout) Shards() []Set {
 	var sets []Set
 	for start, end := 0, 0; start < Slots; start = end {
@@ -52,7 +52,7 @@ func (l *Layout) Shards() []Set {
 	return sets
 }
 
-// runEnd is the first slot behind start that another shard owns than that one; Slots if there is none.
+// runEnd returns the first slot after start that belongs to a different shard, or Slots.
 func (l *Layout) runEnd(start int) int {
 	const long, short = 128, 8 // arrays are compared many elements at a time
 	end := start + 1
@@ -68,7 +68,7 @@ func (l *Layout) runEnd(start int) int {
 	return end
 }
 
-// Count is the number of shards: the highest id that owns a slot.
+// Count returns the number of shards, which is the highest id that owns a slot.
 func (l *Layout) Count() int {
 	highest := smallID(0)
 	for slot := 0; slot < Slots; slot = l.runEnd(slot) {
@@ -77,7 +77,7 @@ func (l *Layout) Count() int {
 	return int(highest)
 }
 
-// sizes is the number of slots of each shard, by id.
+// sizes returns the number of slots of each shard, indexed by id.
 func (l *Layout) sizes() []int {
 	sizes := make([]int, 1, 16)
 	for _, owner := range l.owner {
@@ -89,18 +89,17 @@ func (l *Layout) sizes() []int {
 	return sizes
 }
 
-// Resized spreads the slots over shards 1 to count, between 1 and MaxShards, so that their sizes
-// differ by at most one and as few slots as possible change their shard. The same count levels an
-// uneven layout and returns an equal one otherwise.
+// Resized returns a layout of count shards, between 1 and MaxShards, whose sizes differ by at most one. It moves as
+// few slots as possible. With the current count, it rebalances an uneven layout and otherwise returns an equal one.
 func (l *Layout) Resized(count int) *Layout {
 	sizes := l.sizes()
 	for len(sizes) <= count {
 		sizes = append(sizes, 0)
 	}
-	wanted := append(Even(Slots, count, sizes), make([]int, len(sizes)-count-1)...) // none for the rest
+	wanted := append(Even(Slots, count, sizes), make([]int, len(sizes)-count-1)...) // shards beyond count get no slots
 	resized := *l
 	receiver := smallID(1)
-	// From the highest slot down, and one receiver after the other, so that the sets stay contiguous.
+	// Go from the highest slot down, and fill one receiver at a time, so that the sets stay contiguous.
 	for slot := Slots - 1; slot >= 0; slot-- {
 		owner := l.owner[slot]
 		if sizes[owner] <= wanted[owner] {
@@ -116,8 +115,8 @@ func (l *Layout) Resized(count int) *Layout {
 	return &resized
 }
 
-// Even divides total among shards 1 to count, by id: what does not divide evenly goes to those that
-// have most now, so that nobody has to give more away than is necessary. now is by id too.
+// Even divides total among shards 1 to count. The remainder goes to the shards that have the most now, so that as
+// little as possible has to move. Both now and the result are indexed by id.
 func Even(total, count int, now []int) []int {
 	even := make([]int, count+1)
 	for id := 1; id <= count; id++ {
@@ -135,7 +134,7 @@ func Even(total, count int, now []int) []int {
 	return even
 }
 
-// Moves is the number of slots that two layouts give to different shards.
+// Moves returns the number of slots that the two layouts assign to different shards.
 func Moves(from, to *Layout) int {
 	n := 0
 	for slot, owner := range from.owner {
@@ -146,8 +145,8 @@ func Moves(from, to *Layout) int {
 	return n
 }
 
-// AppendLayout appends the layout as runs of slots of one shard: the length of each and the shard.
-// The layout gives every slot to a shard, and a slot to every shard.
+// AppendLayout appends the layout as runs of slots, each with its length and shard. In l, every slot must have a
+// shard and every shard a slot.
 func AppendLayout(buf []byte, l *Layout) []byte {
 	for start, end := 0, 0; start < Slots; start = end {
 		end = l.runEnd(start)
@@ -177,7 +176,7 @@ func ReadLayout(r *codec.Reader) *Layout {
 	return l
 }
 
-// fill gives slots to a shard. Each copy doubles the part that is done.
+// fill sets all owners to id. Each copy doubles the filled prefix.
 func fill(owners []smallID, id smallID) {
 	for done := copy(owners, []smallID{id}); done < len(owners); {
 		done += copy(owners[done:], owners[:done])

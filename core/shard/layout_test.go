@@ -12,7 +12,7 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// evenKeys fails unless every shard holds at least 3/4 and at most 5/4 of its part of key0 to key599.
+// evenKeys fails unless every shard holds between 3/4 and 5/4 of its share of the keys key0 to key599.
 func evenKeys(t *testing.T, layout *shard.Layout, path string) {
 	t.Helper()
 	count := layout.Count()
@@ -30,7 +30,7 @@ func evenKeys(t *testing.T, layout *shard.Layout, path string) {
 	}
 }
 
-// Clients see how evenly the layouts spread their keys, however the layout came about.
+// Keys stay evenly spread after any sequence of reshards.
 func TestBalance(t *testing.T) {
 	for first := 1; first <= 4; first++ {
 		for second := 1; second <= 4; second++ {
@@ -82,9 +82,9 @@ func slotsByShard(layout *shard.Layout) (sizes [shard.MaxShards + 1]int) {
 	return sizes
 }
 
-// leastMoves is the least number of slots that must move so that count shards differ by at most one:
-// whatever is above the greater size moves, whatever is above the smaller size in too many shards
-// too.
+// leastMoves returns the minimum number of slots that must move so that the sizes of count shards differ by at most
+// one. All slots above the larger size must move, and so must those above the smaller size if too many shards exceed
+// it.
 func leastMoves(sizes [shard.MaxShards + 1]int, count int) int {
 	moves, larger := 0, 0
 	for id := 1; id <= shard.MaxShards; id++ {
@@ -130,7 +130,7 @@ func TestResized(t *testing.T) {
 	})
 }
 
-// A layout that is uneven, such as one of an earlier version, is levelled without a new count.
+// Resizing to the same count rebalances an uneven layout, such as one from an older version.
 func TestResizedLevels(t *testing.T) {
 	buf := codec.AppendUint(nil, 1000)
 	for _, v := range []uint64{1, 4, 2, 20, 3} {
@@ -159,7 +159,7 @@ func TestLayoutRoundTrip(t *testing.T) {
 	})
 }
 
-// FuzzLayout: whatever is accepted has no other encoding, and gives every shard a slot.
+// FuzzLayout checks that any accepted input is canonical, and gives every shard a slot.
 func FuzzLayout(f *testing.F) {
 	f.Add(shard.AppendLayout(nil, shard.Initial(3)))
 	f.Add([]byte{0x80, 8, 2})

@@ -9,13 +9,13 @@ import (
 // Set is a set of slots. The zero value is empty; sets compare with ==.
 type Set struct{ words [Slots / 64]uint64 }
 
-// Add puts slot into the set.
+// Add adds slot to the set.
 func (s *Set) Add(slot Slot) { s.words[slot/64] |= 1 << (slot % 64) }
 
-// Has tells whether slot is in the set.
+// Has reports whether slot is in the set.
 func (s *Set) Has(slot Slot) bool { return s.words[slot/64]&(1<<(slot%64)) != 0 }
 
-// Contains tells whether every slot of other is in the set.
+// Contains reports whether every slot of other is in the set.
 func (s *Set) Contains(other *Set) bool {
 	for i, word := range &other.words {
 		if word&^s.words[i] != 0 {
@@ -25,7 +25,7 @@ func (s *Set) Contains(other *Set) bool {
 	return true
 }
 
-// Len is the number of slots in the set.
+// Len returns the number of slots in the set.
 func (s *Set) Len() int {
 	n := 0
 	for _, word := range &s.words {
@@ -34,7 +34,7 @@ func (s *Set) Len() int {
 	return n
 }
 
-// All is the set of every slot.
+// All returns the set of all slots.
 func All() Set {
 	var s Set
 	for i := range s.words {
@@ -43,10 +43,10 @@ func All() Set {
 	return s
 }
 
-// IsEmpty tells whether the set has no slot.
+// IsEmpty reports whether the set is empty.
 func (s *Set) IsEmpty() bool { return *s == Set{} }
 
-// Intersects tells whether the sets have a slot in common.
+// Intersects reports whether the sets have a slot in common.
 func (s *Set) Intersects(other *Set) bool {
 	for i, word := range &other.words {
 		if word&s.words[i] != 0 {
@@ -56,7 +56,7 @@ func (s *Set) Intersects(other *Set) bool {
 	return false
 }
 
-// Union is the set of the slots of either set.
+// Union returns the slots that are in either set.
 func (s *Set) Union(other *Set) Set {
 	union := *s
 	for i, word := range &other.words {
@@ -65,7 +65,7 @@ func (s *Set) Union(other *Set) Set {
 	return union
 }
 
-// Intersect is the set of the slots of both sets.
+// Intersect returns the slots that are in both sets.
 func (s *Set) Intersect(other *Set) Set {
 	common := *s
 	for i, word := range &other.words {
@@ -74,7 +74,7 @@ func (s *Set) Intersect(other *Set) Set {
 	return common
 }
 
-// Minus is the set without the slots of other.
+// Minus returns the slots of s that are not in other.
 func (s *Set) Minus(other *Set) Set {
 	rest := *s
 	for i, word := range &other.words {
@@ -83,21 +83,20 @@ func (s *Set) Minus(other *Set) Set {
 	return rest
 }
 
-// UpTo is what is in the set up to a slot, which may be one of them.
+// UpTo returns the slots of s up to and including last.
 func (s *Set) UpTo(last Slot) Set {
 	var low Set
 	low.addRun(0, int(last)+1)
 	return s.Intersect(&low)
 }
 
-// First is the lowest slot of the set; ok is false if it has none.
+// First returns the lowest slot of the set. ok is false if the set is empty.
 func (s *Set) First() (slot Slot, ok bool) {
 	first := s.runEnd(0, false)
 	return Slot(first % Slots), first < Slots
 }
 
-// runEnd is the first slot from start on that is in the set if present is false, or not in it if
-// present is true; Slots if there is none.
+// runEnd returns the first slot from start on whose membership differs from present, or Slots if there is none.
 func (s *Set) runEnd(start int, present bool) int {
 	var flip uint64
 	if present {
@@ -113,7 +112,7 @@ func (s *Set) runEnd(start int, present bool) int {
 	return Slots
 }
 
-// addRun puts the slots from start to end, exclusively, into the set.
+// addRun adds the slots in [start, end).
 func (s *Set) addRun(start, end int) {
 	if start >= end {
 		return
@@ -126,8 +125,8 @@ func (s *Set) addRun(start, end int) {
 	s.words[last] |= word & (^uint64(0) >> (63 - uint(end-1)%64))
 }
 
-// AppendSet appends the set as the lengths of its alternating runs, absent slots first: a few bytes
-// for the contiguous sets of a fresh store.
+// AppendSet appends the set as the lengths of its alternating runs, absent slots first. The contiguous sets of a new
+// cluster take only a few bytes.
 func AppendSet(buf []byte, s *Set) []byte {
 	for slot, present := 0, false; slot < Slots; present = !present {
 		end := s.runEnd(slot, present)

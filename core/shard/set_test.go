@@ -55,7 +55,7 @@ func TestSet(t *testing.T) {
 	})
 }
 
-// FuzzSet: whatever is accepted has no other encoding.
+// FuzzSet checks that any accepted input is canonical.
 func FuzzSet(f *testing.F) {
 	f.Add([]byte{0, 0, 0x80, 8})
 	f.Add([]byte{0x80, 4, 0x80, 4})

@@ -16,10 +16,10 @@ const MaxShards = Slots
 // Slot is a number in [0, Slots).
 type Slot uint16
 
-// ID names a shard, counted from 1. Zero is none.
+// ID identifies a shard, starting at 1. Zero means none.
 type ID uint32
 
-// String prints the id as clients see it; zero prints as "none".
+// String formats the id as clients see it, and zero as "none".
 func (id ID) String() string {
 	if id == 0 {
 		return "none"
@@ -27,7 +27,7 @@ func (id ID) String() string {
 	return strconv.FormatUint(uint64(id), 10)
 }
 
-// ParseID reads what String prints; ok is false for anything else.
+// ParseID parses a nonzero id as String formats it. ok is false for anything else.
 func ParseID(text string) (id ID, ok bool) {
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil || n == 0 || strconv.FormatUint(n, 10) != text {
@@ -36,7 +36,7 @@ func ParseID(text string) (id ID, ok bool) {
 	return ID(n), true
 }
 
-// SlotOf hashes a key (XXH64, its highest bits). A hidden key names its slot.
+// SlotOf returns the slot of a key: the highest bits of its XXH64 hash. A system key contains its slot instead.
 func SlotOf(key string) Slot {
 	if IsHidden(key) {
 		return (Slot(key[len(hiddenMark)])<<8 | Slot(key[len(hiddenMark)+1])) % Slots
@@ -44,18 +44,18 @@ func SlotOf(key string) Slot {
 	return Slot(xxhash.Sum64String(key) >> (64 - 10))
 }
 
-// hiddenMark begins the keys in which the store keeps its own state. It is no text in any encoding.
+// hiddenMark is the prefix of system keys, which hold the store's own state. It is not valid text in any encoding.
 const hiddenMark = "\xff\x00\xfe\x01sq\x00\xff"
 
-// HiddenPrefix is the length of what Hide puts before a name.
+// HiddenPrefix is the length of the prefix that Hide adds to a name.
 const HiddenPrefix = len(hiddenMark) + 2
 
-// IsHidden tells whether a key is one of the store itself. Clients can neither read nor write it.
+// IsHidden reports whether key is a system key. Clients can neither read nor write such a key.
 func IsHidden[Key string | []byte](key Key) bool {
 	return len(key) > HiddenPrefix && key[0] == hiddenMark[0] && string(key[:len(hiddenMark)]) == hiddenMark
 }
 
-// Hide returns the hidden key of a name in a slot. The name must not be empty.
+// Hide returns the system key for a name in a slot. The name must not be empty.
 func Hide(slot Slot, name []byte) string {
 	return hiddenMark + string([]byte{byte(slot >> 8), byte(slot)}) + string(name)
 }

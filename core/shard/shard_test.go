@@ -6,7 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// The hash decides where data lives on disk and over the network: it never changes.
+// The hash determines where data is stored and sent, so it must never change.
 func TestSlotsAreForEver(t *testing.T) {
 	for key, want := range map[string]shard.Slot{"": 957, "x": 370, "key0": 394, "key599": 426, "ключ": 645} {
 		if got := shard.SlotOf(key); got != want {

@@ -8,20 +8,21 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// entry is a key on its shelf. It takes 48 bytes, a size class of the allocator: one more field costs each key 16.
+// entry is a key in its slot table. It takes 48 bytes, which is an allocator size class: one more field would cost 16
+// bytes per key.
 type entry struct {
-	// data is the current version in one allocation: key, dot, time to live, notes, context and value. Another version gets
-	// new memory, as contexts and values that were handed out point into the old one.
+	// data holds the current version in one allocation: key, dot, TTL, metadata, context and value. A new version
+	// gets new memory, because contexts and values returned earlier point into the old one.
 	data        []byte
-	expiry      *expiry // nil: the key does not expire
-	position    uint64  // log position that made it durable; 0: the floor
-	index       int32   // in order; -1: its tombstone was dropped
+	expiry      *expiry // nil if the key does not expire
+	position    uint64  // log position at which it is durable; 0 means the table's floor
+	index       int32   // index in slotTable.order; -1 once removed
 	deleted     bool    // the version is a tombstone
-	listed      bool    // in the shelf's deleted
-	hasMetadata bool    // the version has notes
+	listed      bool    // the entry is in slotTable.deleted
+	hasMetadata bool    // the version has metadata
 }
 
-// set has the entry hold a copy of a version.
+// set stores a copy of v in the entry.
 func (e *entry) set(v *Version, position uint64) {
 	var buf [6 * binary.MaxVarintLen64]byte
 	before := codec.AppendUint(buf[:0], uint64(len(v.Key)))
@@ -39,7 +40,7 @@ func (e *entry) set(v *Version, position uint64) {
 	e.position, e.deleted = position, v.Deleted
 }
 
-// number reads a varint of data at a place, and returns the place behind it.
+// number decodes the varint at offset at of data, and returns the offset after it.
 func (e *entry) number(at int) (n uint64, next int) {
 	for shift := uint(0); ; shift += 7 {
 		b := e.data[at]
@@ -50,19 +51,19 @@ func (e *entry) number(at int) (n uint64, next int) {
 	}
 }
 
-// key is not to be modified.
+// key returns the key. The caller must not modify it.
 func (e *entry) key() []byte {
 	length, at := e.number(0)
 	return e.data[at : at+int(length)]
 }
 
-// version is the current version without its key, which would take an allocation.
+// version returns the current version without its key, which would need an allocation.
 func (e *entry) version() (v Version) {
 	e.read(&v)
 	return v
 }
 
-// read sets all of v but the key.
+// read sets all fields of v except the key.
 func (e *entry) read(v *Version) {
 	length, at := e.number(0)
 	replica, at := e.number(at + int(length))
@@ -78,7 +79,7 @@ func (e *entry) read(v *Version) {
 	v.Context, v.Value = split(e.data[at:], int(length))
 }
 
-// split cuts a context of some length and the value behind it apart. An empty one is nil.
+// split separates a context of the given length from the value that follows it. An empty result is nil.
 func split(both []byte, length int) (context causal.Packed, value []byte) {
 	if length > 0 {
 		context = both[:length:length]
@@ -89,8 +90,8 @@ func split(both []byte, length int) (context causal.Packed, value []byte) {
 	return context, value
 }
 
-// unpacker makes the keys and versions that callers get, and may keep. It takes them from slabs, which double up to
-// a size: an allocation for each would take longer than all else. The zero value is ready.
+// unpacker creates keys and versions that callers may retain. It allocates them from slabs that double up to a
+// maximum size, since an allocation for each would dominate the cost. The zero value is ready to use.
 type unpacker struct {
 	keys     strings.Builder
 	versions []Version

@@ -6,7 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 )
 
-// What a store remembers of the order of arrival stays within its limit, however many writes come.
+// The number of growth marks stays within its limit, however many writes arrive.
 func TestGrowthIsBounded(t *testing.T) {
 	s := New()
 	s.SetLimits(Limits{Growth: 8})

@@ -9,7 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// keysWhere are some keys that a client may look for: those whose hashes meet a condition.
+// keysWhere returns n keys whose hashes satisfy wanted, as an attacker could find them.
 func keysWhere(n int, wanted func(hash uint64) bool) (keys []string) {
 	for i := 0; len(keys) < n; i++ {
 		if key := fmt.Sprint("key-", i); wanted(xxhash.Sum64String(key)) {
@@ -21,7 +21,7 @@ func keysWhere(n int, wanted func(hash uint64) bool) (keys []string) {
 
 func anyHash(uint64) bool { return true }
 
-// colliding hashes name the first of up to 16 buckets twice, and have one of 4 tags.
+// colliding returns a predicate for hashes that select the first of up to 16 buckets twice, and have one of 4 tags.
 func colliding() func(uint64) bool {
 	t := hashTable{buckets: make([]bucket, 16)}
 	return func(hash uint64) bool {
@@ -30,7 +30,7 @@ func colliding() func(uint64) bool {
 	}
 }
 
-// A table holds what a map holds, while it grows and shrinks, and whatever keys collide.
+// A hash table behaves like a map while it grows and shrinks, even with colliding keys.
 func TestTableIsAMap(t *testing.T) {
 	keys := append(keysWhere(40, anyHash), keysWhere(24, colliding())...)
 	keys = append(keys, "", string(make([]byte, 300)))
@@ -39,7 +39,7 @@ func TestTableIsAMap(t *testing.T) {
 		var s slotTable
 		model := map[string]*entry{}
 		for _, i := range rapid.SliceOfN(rapid.IntRange(0, len(keys)-1), 100, 300).Draw(t, "keys that come or go") {
-			key := keys[len(keys)-1-i] // low numbers are drawn more often
+			key := keys[len(keys)-1-i] // rapid favors low numbers
 			if e := model[key]; e == nil {
 				s.stage(&Version{Key: key})
 				model[key] = s.order[len(s.order)-1].entry
@@ -64,7 +64,7 @@ func TestTableIsAMap(t *testing.T) {
 	}
 }
 
-// Ordinary keys stay in the buckets of a table that is full. Keys that collide do not make it grow.
+// Ordinary keys stay in the buckets of a full table. Colliding keys do not make it grow.
 func TestTableSpills(t *testing.T) {
 	fill := func(keys []string) *hashTable {
 		var s slotTable

@@ -8,9 +8,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 )
 
-// Check tells which figure of the store is not what follows from the versions that it holds. gone names replicas that have retired; nil:
-// nobody copies from the store.
-// It changes nothing, takes long, and is for tests.
+// Check returns an error if the store's derived state is inconsistent with its versions. gone reports whether a
+// replica id has retired; if it is nil, the state for transfers is not checked. Check does not modify the store. It
+// is slow, and meant for tests.
 func (s *Store) Check(gone func(causal.ReplicaID) bool) error {
 	keys, live := 0, 0
 	for slot, st := range s.tables.all {
@@ -32,7 +32,7 @@ func (s *Store) Check(gone func(causal.ReplicaID) bool) error {
 	return s.checkListing()
 }
 
-// checkGrowth tells whether a copy for somebody who lacks a version would begin behind it.
+// checkGrowth returns an error if a transfer for a requester that lacks some version would start after that version.
 func (s *Store) checkGrowth(st *slotTable, gone func(causal.ReplicaID) bool) error {
 	if gone == nil {
 		return nil

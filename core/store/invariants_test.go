@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// TestCheckFindsWrongCountsOfTombstones falsifies each figure that tells tombstones from values.
+// TestCheckFindsWrongCountsOfTombstones corrupts each counter that distinguishes tombstones from values.
 func TestCheckFindsWrongCountsOfTombstones(t *testing.T) {
 	for name, c := range map[string]struct {
 		falsify func(s *Store, tombstone *entry, of *slotTable)

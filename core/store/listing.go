@@ -10,33 +10,34 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// keyIndex are the keys of a shelf in the order of their bytes, for those who list them. They are made by the first listing, a
-// few with each part of it, and cost nothing before. From then on a new key waits at the end until the next part
-// puts it in its place; what happens to a key that is there already changes nothing. The zero value is that of a shelf
-// that nobody lists.
+// keyIndex holds the keys of a slot table in byte order, for listings. The first listing builds it incrementally, a
+// little with each part; until then it costs nothing. Afterwards a new key is appended unsorted, and the next part
+// moves it into place. Updates of existing keys do not affect it. The zero value is for a table that is not being
+// listed.
 type keyIndex struct {
-	kept   bool // new keys are added
+	kept   bool // the index is being maintained
 	all    []*entry
-	sorted int  // how many of all, from the first on, are in order
-	next   int  // place of the first key behind the last part
-	moved  bool // next may be another one by now
+	sorted int  // length of the sorted prefix of all
+	next   int  // index of the first key after the last part
+	moved  bool // next may be out of date
 }
 
-// add takes a key that is new on the shelf.
+// add appends a key that is new in the table.
 func (n *keyIndex) add(e *entry) {
 	if n.kept {
 		n.all = append(n.all, e)
 	}
 }
 
-// listing is where the last part ended. Mostly the next one begins there, and finds the heads of the shelves in their heap.
+// listing is the position at which the last part ended. The next part usually starts there, and can reuse the heap of
+// heads.
 type listing struct {
 	slots         shard.Set
 	prefix, after string
-	heads         []head // nil: there was none
+	heads         []head // nil if there was no previous part
 }
 
-// buildKeyIndex begins to keep the keys of a shelf.
+// buildKeyIndex starts maintaining the key index of a table.
 func (s *slotTable) buildKeyIndex() {
 	s.keyIndex = keyIndex{kept: true, moved: true, all: make([]*entry, 0, s.entries.count+s.entries.count/8)}
 	for e := range s.all {
@@ -48,11 +49,11 @@ func (s *slotTable) buildKeyIndex() {
 
 func byKey(a, b *entry) int { return bytes.Compare(a.key(), b.key()) }
 
-// sort puts at most a number of keys in their places, and returns how many it were.
+// sort moves up to most unsorted keys into place, and returns their number.
 func (n *keyIndex) sort(most int) int {
 	fresh := slices.Clone(n.all[n.sorted:min(n.sorted+most, len(n.all))])
 	slices.SortFunc(fresh, byKey)
-	// From the last one on: what is greater moves up by as many places as there are keys to come.
+	// Merge from the end: greater keys shift up by the number of keys still to be inserted.
 	end := n.sorted
 	for i, e := range slices.Backward(fresh) {
 		at, _ := slices.BinarySearchFunc(n.all[:end], e, byKey)
@@ -64,7 +65,7 @@ func (n *keyIndex) sort(most int) int {
 	return len(fresh)
 }
 
-// find returns the first place whose key is not less than from.
+// find returns the index of the first key that is not less than from.
 func (n *keyIndex) find(from string) int {
 	after := func(i int) bool { return i == len(n.all) || string(n.all[i].key()) >= from }
 	if i := n.next; i <= len(n.all) && after(i) && (i == 0 || !after(i-1)) {
@@ -73,15 +74,16 @@ func (n *keyIndex) find(from string) int {
 	return sort.Search(len(n.all), after)
 }
 
-// head is the next key of a shelf in a listing.
+// head is the next key of one table in a listing.
 type head struct {
 	key   string
 	table *slotTable
 }
 
-// List calls yield for the current versions, tombstones too, of the keys in some slots that begin with prefix and come after
-// a key, in the order of their bytes, each with the log position that made it durable, until yield refuses one. It returns up to
-// which key it came, and whether none are left. It may end before there is any reason to: then the next call goes on.
+// List calls yield for the current versions, including tombstones, of the keys in slots that begin with prefix and
+// are greater than after. It yields them in byte order, each with the log position at which it is durable, until
+// yield returns false. It returns the last key that it passed, and whether the listing is complete. To bound its work
+// it may stop early, even before the first key; the next call then continues.
 func (s *Store) List(slots *shard.Set, prefix, after string, yield func(*Version, uint64) bool) (up string, last bool) {
 	if !s.sortKeys(slots) {
 		return after, false
@@ -110,19 +112,19 @@ func (s *Store) List(slots *shard.Set, prefix, after string, yield func(*Version
 	return l.after, true
 }
 
-// seekHeads finds the first key behind after on every shelf, or on those alone where it may be another one than at the end of
-// the last part.
+// seekHeads finds the first key greater than after in each table. When it continues the last part, it searches only
+// the tables that have changed.
 func (s *Store) seekHeads(slots *shard.Set, prefix, after string, u *unpacker) {
 	from := prefix
 	if after >= prefix {
-		from = after + "\x00" // the least key above it
+		from = after + "\x00" // the smallest key greater than after
 	}
 	l := &s.listing
 	goesOn := l.heads != nil && l.slots == *slots && l.prefix == prefix && l.after == after
 	heads := l.heads[:0]
 	if goesOn {
 		heads = slices.DeleteFunc(l.heads, func(h head) bool {
-			return h.table.keyIndex.moved || s.tables.at(shard.SlotOf(h.key)) != h.table // another one has taken its place
+			return h.table.keyIndex.moved || s.tables.at(shard.SlotOf(h.key)) != h.table // the table has been replaced
 		})
 	}
 	before := len(heads)
@@ -143,7 +145,7 @@ func (s *Store) seekHeads(slots *shard.Set, prefix, after string, u *unpacker) {
 	*l = listing{slots: *slots, prefix: prefix, after: after, heads: heads}
 }
 
-// head is the key at next, if there is one that begins with prefix.
+// head returns the key at next, if there is one and it begins with prefix.
 func (n *keyIndex) head(prefix string, u *unpacker) (key string, ok bool) {
 	if n.next == len(n.all) {
 		return "", false
@@ -152,7 +154,7 @@ func (n *keyIndex) head(prefix string, u *unpacker) (key string, ok bool) {
 	return key, strings.HasPrefix(key, prefix)
 }
 
-// siftDown moves a head down to its place in a heap with the least key on top.
+// siftDown moves heads[i] down to its position in a min-heap.
 func siftDown(heads []head, i int) {
 	for {
 		least := i
@@ -169,7 +171,7 @@ func siftDown(heads []head, i int) {
 	}
 }
 
-// sortKeys puts some keys in their places, and tells whether all are there.
+// sortKeys does a bounded amount of sorting, and reports whether the indexes of all the slots are fully sorted.
 func (s *Store) sortKeys(slots *shard.Set) bool {
 	left := s.limits.Sorted
 	for slot, st := range s.tables.all {
@@ -193,7 +195,7 @@ func (s *Store) sortKeys(slots *shard.Set) bool {
 	return true
 }
 
-// IsFollowed tells whether anything is kept for those who list keys, or ask for changes.
+// IsFollowed reports whether the store keeps any state for listings or watchers.
 func (s *Store) IsFollowed() bool {
 	for _, st := range s.tables.all {
 		if st.keyIndex.kept {
@@ -203,7 +205,7 @@ func (s *Store) IsFollowed() bool {
 	return s.expiryLog.kept || s.listing.heads != nil
 }
 
-// check is Store.Check for the order of the keys of a shelf.
+// check is the part of Store.Check for the key index of one table.
 func (n *keyIndex) check(entries *hashTable, hidden int) error {
 	if want := entries.count - hidden; n.kept && len(n.all) != want || !n.kept && len(n.all) != 0 {
 		return fmt.Errorf("%d keys are kept in order, of %d", len(n.all), want)
@@ -219,7 +221,7 @@ func (n *keyIndex) check(entries *hashTable, hidden int) error {
 	return nil
 }
 
-// checkListing is Check for where the last part of a listing ended.
+// checkListing is the part of Check for the position of the last listing.
 func (s *Store) checkListing() error {
 	heads := s.listing.heads
 	for i, h := range heads {
@@ -227,7 +229,7 @@ func (s *Store) checkListing() error {
 			return fmt.Errorf("a listing goes on with %q before %q", heads[(i-1)/2].key, h.key)
 		}
 		if h.table.keyIndex.moved || s.tables.at(shard.SlotOf(h.key)) != h.table {
-			continue // the next part looks for it again
+			continue // the next part seeks it again
 		}
 		if next, _ := h.table.keyIndex.head(s.listing.prefix, new(unpacker)); next != h.key {
 			return fmt.Errorf("a listing goes on with %q, and the next key is %q", h.key, next)
@@ -236,7 +238,7 @@ func (s *Store) checkListing() error {
 	return nil
 }
 
-// Unlist gives the order of the keys up, as nobody lists them any more.
+// Unlist discards the key indexes. Call it when keys are no longer being listed.
 func (s *Store) Unlist() {
 	s.listing = listing{}
 	for _, st := range s.tables.all {

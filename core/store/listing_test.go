@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// writer offers versions to a store, each newer than all before.
+// writer offers versions to a store, each newer than all earlier ones.
 type writer struct {
 	*store.Store
 	written uint64
@@ -29,7 +29,7 @@ func (w *writer) write(key string, deleted bool) {
 	}, w.written)
 }
 
-// list lists everything in parts of at most a number of keys, and has something happen between two of them.
+// list lists all keys in parts of up to most keys, and calls between after each part.
 func (w *writer) list(slots *shard.Set, prefix string, most int, between func()) (keys []string) {
 	for after, last := "", false; !last; between() {
 		n := 0
@@ -46,15 +46,15 @@ func (w *writer) list(slots *shard.Set, prefix string, most int, between func())
 	return keys
 }
 
-// However a listing is cut into parts, and whatever is written meanwhile: keys come in order, each once, those that
-// exist all the time are there, and those that never do are not.
+// For any split into parts and any concurrent writes, a listing returns keys in order and without duplicates. It
+// includes every key that exists throughout, and no key that never exists.
 func TestListing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &writer{Store: store.New()}
 		key := rapid.StringMatching(`[a-c\x00é]{1,4}`)
 		all := shard.All()
 		w.Hold(&all)
-		stays := map[string]bool{} // false: it is written meanwhile, or was deleted
+		stays := map[string]bool{} // false if the key is deleted, or written during the listing
 		for _, k := range rapid.SliceOfN(key, 0, 60).Draw(t, "keys") {
 			deleted := rapid.IntRange(0, 4).Draw(t, "deleted") == 0
 			w.write(k, deleted)
@@ -96,7 +96,7 @@ func TestListing(t *testing.T) {
 	})
 }
 
-// One part looks at a bounded number of keys, also while the order is made.
+// One part examines a bounded number of keys, even while the index is being built.
 func TestListingInShortSteps(t *testing.T) {
 	const keys = 10_000
 	w := &writer{Store: store.New()}
@@ -142,7 +142,7 @@ func benchmarkListing(b *testing.B, keys int, order bool) {
 	}
 }
 
-// A part of a listing of a million keys; in the first one, the order is made as well.
+// BenchmarkListing measures one part of a listing of a million keys. The "first" case also builds the index.
 func BenchmarkListing(b *testing.B) {
 	b.Run("first", func(b *testing.B) { benchmarkListing(b, 1_000_000, true) })
 	b.Run("again", func(b *testing.B) { benchmarkListing(b, 1_000_000, false) })

@@ -25,11 +25,11 @@ func liveHeap() uint64 {
 	return m.HeapAlloc
 }
 
-// A key takes at most 140 bytes beside itself and its value: at each size, however often it is overwritten, while it is
-// listed, and in a store that got it by a copy. Its writer has seen three replicas, each with a million writes.
+// The overhead per key is at most 140 bytes: at every size, after any number of overwrites, during a listing, and
+// after a transfer. Each version's context names three replicas with a million writes each.
 func TestBytesPerKey(t *testing.T) {
 	const slots, most = 32, 140
-	var keys []string // of few slots, whose shelves are then as full as in a large store
+	var keys []string // in few slots, so that their tables are as full as in a large store
 	for i := 0; len(keys) < 500*slots; i++ {
 		if key := fmt.Sprintf("k%09d", i); shard.SlotOf(key) < slots {
 			keys = append(keys, key)
@@ -76,7 +76,7 @@ func TestBytesPerKey(t *testing.T) {
 	runtime.KeepAlive(keys)
 }
 
-// A version comes out of a store as it went in, whatever its lengths and numbers, and shares no memory with what went in.
+// The store returns a version unchanged, for any lengths and numbers, and shares no memory with the input.
 func TestVersionIsKeptAsItIs(t *testing.T) {
 	text := rapid.Custom(func(t *rapid.T) []byte {
 		times := rapid.SampledFrom([]int{1, 127, 128, 16384}).Draw(t, "times")
@@ -110,7 +110,7 @@ func TestVersionIsKeptAsItIs(t *testing.T) {
 	})
 }
 
-// Callers may keep the versions that they get: neither the next one nor a later write changes them.
+// Callers may retain the versions that they get: neither the next version nor a later write modifies them.
 func TestVersionsMayBeKept(t *testing.T) {
 	const keys = 200
 	all := shard.All()
@@ -143,9 +143,9 @@ func TestVersionsMayBeKept(t *testing.T) {
 	}
 }
 
-// Numbers of arrivals go into cursors, so they must not depend on when a slice is full, which differs between platforms.
+// Arrival numbers appear in cursors, so they must not depend on slice capacities, which differ between platforms.
 func TestNumbersOfACopyIgnoreCapacity(t *testing.T) {
-	const again = 12 // more than an order has room for at first, and too few for it to be compacted
+	const again = 12 // more than the initial capacity of order, but too few to trigger compaction
 	s := full()
 	c, before := store.NewCopy(s.Have()), s.Arrived()
 	for seq := range uint64(again) {

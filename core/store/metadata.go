@@ -10,15 +10,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core/merge"
 )
 
-// Notes are what a version may carry beside its value. Most versions have none.
+// Notes is the version metadata that may accompany a value. Most versions have none.
 type Notes struct {
-	// Joint names the write of several keys that the version is a part of. Of two such writes with one time, the same wins on all keys.
+	// Joint identifies the transaction that wrote the version. Of two transactions with the same timestamp, the same
+	// one wins on all keys.
 	Joint    uint64
-	Receipts []byte // of the decided writes that led to the version, and are kept nowhere else yet: see package hidden
-	State    []byte // a merge.State; nil: the version is plain
+	Receipts []byte // idempotency records of earlier decided writes that have no system key yet; see package hidden
+	State    []byte // an encoded merge.State; nil for a plain version
 }
 
-// Encode makes the bytes of Version.Notes.
+// Encode returns the encoding of n for Version.Notes.
 func (n Notes) Encode() []byte {
 	if n.Joint == 0 && len(n.Receipts) == 0 && len(n.State) == 0 {
 		return nil
@@ -27,7 +28,7 @@ func (n Notes) Encode() []byte {
 	return append(codec.AppendBytes(codec.AppendUint(buf, n.Joint), n.Receipts), n.State...)
 }
 
-// Noted reads the notes of a version, which the result aliases.
+// Noted decodes the version's metadata. The result aliases v.Notes.
 func (v *Version) Noted() (n Notes) {
 	if len(v.Notes) == 0 {
 		return n
@@ -40,22 +41,22 @@ func (v *Version) Noted() (n Notes) {
 	return n
 }
 
-// Merges tells whether the version is that of a counter or a set.
+// Merges reports whether v is a counter or a set.
 func (v *Version) Merges() bool { return len(v.Notes) > 0 && v.Noted().State != nil }
 
-// State reads the state of a version that merges.
+// State decodes the state of a counter or set.
 func (v *Version) State() merge.State {
 	r := codec.NewReader(v.Noted().State)
 	return merge.Read(&r)
 }
 
-// SetState makes the version that of a counter or a set. A state without a value makes it a tombstone.
+// SetState makes v a counter or set with the state s. A state without a value makes it a tombstone.
 func (v *Version) SetState(s *merge.State, receipts []byte) {
 	v.Value, v.TTL = s.Value(), 0
 	v.Deleted, v.Notes = v.Value == nil, Notes{Receipts: receipts, State: merge.Append(nil, s)}.Encode()
 }
 
-// Rank is the place of a plain version among the writes of its key.
+// Rank returns the position of a plain version in the order of its key's writes.
 func (v *Version) Rank() merge.Rank {
 	if joint := v.Noted().Joint; joint != 0 {
 		return merge.Rank{Clock: v.Clock(), Joint: joint}
@@ -63,7 +64,8 @@ func (v *Version) Rank() merge.Rank {
 	return merge.Rank{Clock: v.Clock(), Replica: v.Dot.Replica}
 }
 
-// Writes names the writes that the version stands for: several, if it merges. They are appended to into, which is empty.
+// Writes returns the dots of the writes that v includes; a counter or set can include several. It may reuse into,
+// which must be empty.
 func (v *Version) Writes(into causal.Vector) causal.Vector {
 	if !v.Merges() {
 		return append(into, v.Dot)
@@ -72,7 +74,7 @@ func (v *Version) Writes(into causal.Vector) causal.Vector {
 	return causal.ReadVector(&r, nil).Raise(v.Dot)
 }
 
-// HasWrite tells whether the version stands for a write of which something holds.
+// HasWrite reports whether holds is true for any write that v includes.
 func (v *Version) HasWrite(holds func(causal.Dot) bool) bool {
 	if len(v.Notes) == 0 {
 		return holds(v.Dot)
@@ -80,8 +82,8 @@ func (v *Version) HasWrite(holds func(causal.Dot) bool) bool {
 	return slices.ContainsFunc(v.Writes(nil), holds)
 }
 
-// Join is what a key has once two versions have come, in either order: one of them, or a new one of two that merge.
-// Of two that are the same it is here.
+// Join returns the version of a key after both arguments have arrived, in either order. That is one of the two, or a
+// new version if their states merge. For equal versions it returns here.
 func Join(here, v *Version) *Version {
 	mine, theirs := here.Merges(), v.Merges()
 	if !mine && !theirs {
@@ -105,12 +107,12 @@ func Join(here, v *Version) *Version {
 	}
 }
 
-// asState is the state of a version. That of a plain one has nothing but its floor.
+// asState returns the state of v. For a plain version, only the floor is set.
 func (v *Version) asState() merge.State {
 	if v.Merges() {
 		return v.State()
 	}
-	return merge.State{Floor: v.Rank(), OnValue: !v.Deleted && v.TTL == 0} // what has expired here may not have elsewhere
+	return merge.State{Floor: v.Rank(), OnValue: !v.Deleted && v.TTL == 0} // a value with a TTL may have expired at some replicas but not at others
 }
 
 func joinStates(here, v *Version, a, b merge.State) *Version {
@@ -121,7 +123,7 @@ func joinStates(here, v *Version, a, b merge.State) *Version {
 	context := here.Context.Unpack()
 	v.Context.MergeInto(&context)
 	joined.Context = causal.Pack(context)
-	receipts, others := here.Noted().Receipts, v.Noted().Receipts // they live and die with the share of the leaseholders
+	receipts, others := here.Noted().Receipts, v.Noted().Receipts // keep those of the winning decided share
 	if cmp.Or(cmp.Compare(b.DecidedAt(), a.DecidedAt()), bytes.Compare(others, receipts)) > 0 {
 		receipts = others
 	}
@@ -131,7 +133,7 @@ func joinStates(here, v *Version, a, b merge.State) *Version {
 	return joined
 }
 
-// checkNotes fails a reader whose version has notes that nobody wrote.
+// checkNotes fails r if the metadata of v is not a canonical encoding.
 func checkNotes(v *Version, r *codec.Reader) {
 	n := v.Noted()
 	if !bytes.Equal(n.Encode(), v.Notes) {

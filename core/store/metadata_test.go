@@ -15,7 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// drawWrites has three replicas put, delete and add to one key, each on some of what the others have written.
+// drawWrites returns random puts, deletions and increments of one key by three replicas, each of which has seen some
+// of the others' writes.
 func drawWrites(t *rapid.T) (writes []store.Version) {
 	stores := []*store.Store{store.New(), store.New(), store.New()}
 	for n := range rapid.Uint64Range(1, 12).Draw(t, "writes") {
@@ -58,7 +59,7 @@ func drawWrites(t *rapid.T) (writes []store.Version) {
 	return writes
 }
 
-// TestJoinInAnyOrder: replicas that get the same writes have the same value and state, and can read it back.
+// TestJoinInAnyOrder checks that replicas with the same writes have the same value and state, and can decode them.
 func TestJoinInAnyOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		writes := drawWrites(t)
@@ -74,7 +75,7 @@ func TestJoinInAnyOrder(t *testing.T) {
 			if read := store.ReadVersion(&r); r.Close() != nil || !bytes.Equal(store.AppendVersion(nil, &read), encoded[i]) || s.Check(nil) != nil {
 				t.Fatalf("%+v is read back as %+v; %v", v, read, s.Check(nil))
 			}
-			if v.Merges() { // it may name writes that it has outlasted, or not
+			if v.Merges() { // it may or may not name superseded writes
 				state := v.State()
 				state.Writes = nil
 				encoded[i] = merge.Append(v.Value[:len(v.Value):len(v.Value)], &state)
@@ -86,7 +87,8 @@ func TestJoinInAnyOrder(t *testing.T) {
 	})
 }
 
-// TestCopyBringsEveryAddition: the requester has the write that the source's version is named after, and lacks another one in it.
+// TestCopyBringsEveryAddition covers a requester that has the write named by the version's dot, but lacks another
+// write merged into it.
 func TestCopyBringsEveryAddition(t *testing.T) {
 	source := store.New()
 	for replica := range causal.ReplicaID(2) {
@@ -104,7 +106,8 @@ func TestCopyBringsEveryAddition(t *testing.T) {
 	}
 }
 
-// TestHiddenKeys are neither counted nor listed, and a receipt leaves nothing behind.
+// TestHiddenKeys checks that system keys are neither counted nor listed, and that an idempotency record leaves no
+// tombstone.
 func TestHiddenKeys(t *testing.T) {
 	s := store.New()
 	var slots shard.Set

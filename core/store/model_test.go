@@ -15,11 +15,10 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// covered says slot by slot what a store covers: the naive form of a coverage.
+// covered is a naive model of causal.Coverage, with one vector per slot.
 type covered map[shard.Slot]map[causal.ReplicaID]uint64
 
-// raise covers, at those of the slots that are held and cover the writes up to from, the writes up
-// to dot.
+// raise covers the writes up to dot in those of slots that are held and already cover the writes up to from.
 func (c covered) raise(slots shard.Set, from uint64, dot causal.Dot) {
 	for slot, at := range c {
 		if slots.Has(slot) && at[dot.Replica] >= from {
@@ -39,45 +38,45 @@ func (c covered) slots() (s shard.Set) {
 type replica struct {
 	id       causal.ReplicaID
 	store    *store.Store
-	have     covered                   // what the store's Have must be
-	owed     covered                   // what it must hold: have, and all that Have stopped to name
-	complete map[shard.Slot]bool       // slots where it holds all writes of the replicas that it forgot
-	forgot   map[causal.ReplicaID]bool // retired replicas that Have does not name any more
+	have     covered                   // the expected result of Have
+	owed     covered                   // writes that it must hold: have, plus those of forgotten replica ids
+	complete map[shard.Slot]bool       // slots in which it holds all writes of forgotten replica ids
+	forgot   map[causal.ReplicaID]bool // retired replica ids that Have no longer names
 	clock    hlc.Time
-	era      int // grows when copies that others make of it become worthless
+	era      int // incremented when transfers from this replica become invalid
 	copy     *copying
 }
 
 func (r *replica) gone(id causal.ReplicaID) bool { return r.forgot[id] }
 
-// copying is a copy that a replica makes of another one, part by part.
+// copying is a transfer in progress between two replicas.
 type copying struct {
 	source  *replica
-	era     int // of the source
+	era     int // the source's era
 	request store.Request
-	first   bool            // the requester may lack writes of replicas that others have forgotten
-	slots   shard.Set       // those of the request that the requester did not give up meanwhile
-	to      causal.Coverage // at those
-	told    causal.Coverage // at all slots of the request
-	owed    covered         // by the source
+	first   bool            // the requester may lack writes of replica ids that others have forgotten
+	slots   shard.Set       // the requested slots that the requester still holds
+	to      causal.Coverage // coverage in these slots
+	told    causal.Coverage // coverage in all requested slots
+	owed    covered         // the source's owed
 	whole   map[shard.Slot]bool
 	cursor  uint64
 	staged  []store.Version
 	last    bool
 }
 
-// world is a few replicas and every write that was ever made.
+// world holds a few replicas and every write ever made.
 type world struct {
 	replicas []*replica
 	keys     map[shard.Slot][]string // two for each slot
-	slots    []shard.Slot            // of the keys, ascending
+	slots    []shard.Slot            // the slots of the keys, ascending
 	writes   map[causal.ReplicaID][]*store.Version
-	last     causal.ReplicaID // handed out
+	last     causal.ReplicaID // the last replica id assigned
 	sealed   []causal.ReplicaID
 	retired  []causal.ReplicaID
 }
 
-// newWorld makes four replicas that hold all of a few slots.
+// newWorld creates four replicas that all hold the same few slots.
 func newWorld(slots int) *world {
 	w := &world{keys: map[shard.Slot][]string{}, writes: map[causal.ReplicaID][]*store.Version{}}
 	found := map[shard.Slot][]string{}
@@ -106,7 +105,7 @@ func (w *world) all() (s shard.Set) {
 	return s
 }
 
-// drawIndex draws a number below 1<<bits, each as often as any other.
+// drawIndex returns a uniformly random number below 1<<bits.
 func drawIndex(t *rapid.T, bits int, name string) (n int) {
 	for range bits {
 		if n *= 2; rapid.Bool().Draw(t, name) {
@@ -130,8 +129,8 @@ func (w *world) drawSlots(t *rapid.T) (s shard.Set) {
 	return s
 }
 
-// gain has a replica hold more slots: from then on it writes under another id, so that what it
-// covers of its own writes is the same at every slot.
+// gain adds slots to a replica. The replica then writes under a new id, so that it covers its own writes equally in
+// every slot.
 func (w *world) gain(r *replica, slots shard.Set) {
 	held := r.have.slots()
 	fresh := slots.Minus(&held)
@@ -140,7 +139,7 @@ func (w *world) gain(r *replica, slots shard.Set) {
 		return
 	}
 	if r.copy != nil && fresh.Intersects(&r.copy.request.Slots) {
-		r.copy = nil // given up, and held again: what was asked for is not enough any more
+		r.copy = nil // dropped and regained: the request no longer suffices
 	}
 	for _, slot := range w.slots {
 		if fresh.Has(slot) {
@@ -156,7 +155,7 @@ func (w *world) gain(r *replica, slots shard.Set) {
 
 func (w *world) hold(t *rapid.T) { w.gain(w.drawReplica(t, "holder"), w.drawSlots(t)) }
 
-// drop has a replica give slots up.
+// drop removes random slots from a replica.
 func (w *world) drop(t *rapid.T) {
 	r, slots := w.drawReplica(t, "holder"), w.drawSlots(t)
 	var want, got []string
@@ -205,7 +204,7 @@ func (w *world) write(t *rapid.T) {
 	r.store.Offer(v, 1)
 }
 
-// stream brings a replica a piece of what was written under some id: it knows of some slots alone.
+// stream delivers a range of one replica id's writes to a replica, for a subset of the slots.
 func (w *world) stream(t *rapid.T) {
 	r := w.drawReplica(t, "receiver")
 	id := causal.ReplicaID(rapid.Uint32Range(1, uint32(w.last)).Draw(t, "stream"))
@@ -237,7 +236,7 @@ func (w *world) piece(r *replica, slots shard.Set, from uint64, dot causal.Dot) 
 	r.owed.raise(slots, from, dot)
 }
 
-// retire brings everybody what was written under a sealed id, so that no coverage need name it.
+// retire delivers all writes of a sealed id to every replica, so that no coverage needs to name it.
 func (w *world) retire(t *rapid.T) {
 	if len(w.sealed) == 0 {
 		return
@@ -250,7 +249,7 @@ func (w *world) retire(t *rapid.T) {
 	}
 }
 
-// forget lets a replica learn that an id is retired; others may not know yet.
+// forget lets one replica learn that an id has retired; others may not know yet.
 func (w *world) forget(t *rapid.T) {
 	if len(w.retired) > 0 {
 		w.drawReplica(t, "forgetful").forget(rapid.SampledFrom(w.retired).Draw(t, "forgotten"))
@@ -265,7 +264,7 @@ func (r *replica) forget(id causal.ReplicaID) {
 	}
 }
 
-// begin starts a copy of some slots of another replica.
+// begin starts a transfer of some slots from another replica.
 func (w *world) begin(t *rapid.T) {
 	r, source := w.drawReplica(t, "requester"), w.drawReplica(t, "source")
 	have := r.store.Have()
@@ -279,7 +278,7 @@ func (w *world) begin(t *rapid.T) {
 	w.ask(r, source, slots, rapid.Bool().Draw(t, "first"))
 }
 
-// ask starts a copy of those of the slots that are held, either of the complete ones or of the rest.
+// ask starts a transfer of the held slots among slots: either the complete ones or the others.
 func (w *world) ask(r, source *replica, slots shard.Set, first bool) {
 	for slot := range shard.Slot(shard.Slots) {
 		if slots.Has(slot) && (r.have[slot] == nil || r.complete[slot] == first) {
@@ -302,8 +301,8 @@ func (w *world) ask(r, source *replica, slots shard.Set, first bool) {
 	r.copy = c
 }
 
-// part fetches the next part of a copy under way; when it is the last, the copy is installed, perhaps
-// after other things have happened.
+// part fetches the next part of a transfer. After the last part the transfer is installed, possibly after other
+// actions.
 func (w *world) part(t *rapid.T) {
 	var busy []int
 	for i, r := range w.replicas {
@@ -351,7 +350,7 @@ func (w *world) install(t *rapid.T, r *replica) {
 	before, want := r.store.Have().Clone(), store.Installed{}
 	old, best := map[string]store.Version{}, map[string]*store.Version{}
 	whole := store.NewCopy(c.told)
-	whole.Add(c.staged[:len(c.staged)/2]) // parts
+	whole.Add(c.staged[:len(c.staged)/2]) // in two parts
 	whole.Add(c.staged[len(c.staged)/2:])
 	for i := range c.staged {
 		v := &c.staged[i]
@@ -403,7 +402,7 @@ func (w *world) install(t *rapid.T, r *replica) {
 	}
 }
 
-// restart rebuilds a store from what is on record: versions in any order, and have.
+// restart rebuilds a store from its records: the versions in any order, and the applied vector.
 func (w *world) restart(t *rapid.T) {
 	r := w.drawReplica(t, "restarted")
 	var versions []store.Version
@@ -422,9 +421,9 @@ func (w *world) restart(t *rapid.T) {
 	r.copy = nil
 }
 
-// check holds a store against the promise of its type: for every write that is covered it holds that
-// write, or a later one of the same key; it holds nothing that nobody wrote, and nothing of slots
-// that it does not hold; and its counts are right.
+// check verifies the invariant of Store: for every covered write, the store holds that write or a later one of the
+// same key. It also verifies the counters, and that the store holds no unwritten versions and no versions of other
+// slots.
 func (w *world) check(t *rapid.T, r *replica) {
 	have := r.store.Have()
 	if held := have.Slots(); held != r.have.slots() {
@@ -503,7 +502,7 @@ func setOf(slot shard.Slot) (s shard.Set) {
 	return s
 }
 
-// contents is all that a store has of a slot.
+// contents describes all versions of a slot.
 func contents(s *store.Store, slot shard.Slot) string {
 	var current []*store.Version
 	s.Versions(func(v *store.Version) bool {

@@ -11,25 +11,26 @@ import (
 // slotTable holds the versions of one slot. The zero value is empty.
 type slotTable struct {
 	entries  hashTable
-	live     int       // keys that exist
-	order    []arrival // every current version where it arrived; places of superseded ones are empty
-	holes    int       // empty places in order
-	floor    uint64    // log position before which nothing here is durable
-	keyIndex keyIndex  // the keys in order, while somebody lists them
-	deleted  []*entry  // all tombstones, and some keys that have been written again
+	live     int       // number of keys that are not deleted
+	order    []arrival // the current versions in order of arrival, with holes for superseded ones
+	holes    int       // number of holes in order
+	floor    uint64    // nothing in the table is durable before this log position
+	keyIndex keyIndex  // the sorted keys, while they are being listed
+	deleted  []*entry  // all tombstones, and some keys that have been written again since
 	expiring expiring
 	system   systemKeys
-	gone     int // keys whose tombstones were dropped since memory was last given back
+	gone     int // keys removed since memory was last released
 }
 
 type arrival struct {
 	number uint64
-	entry  *entry // nil: superseded
+	entry  *entry // nil if superseded
 }
 
 func (s *slotTable) durableAt(e *entry) uint64 { return max(e.position, s.floor) }
 
-// offer lets a version compete for its key, and arrive under a number.
+// offer stores v unless the key has a version that wins against it. In either case the key gets the given arrival
+// number.
 func (s *slotTable) offer(v *Version, position, number uint64, w watermark) Result {
 	e := s.entries.get(v.Key)
 	if e == nil {
@@ -52,7 +53,7 @@ func (s *slotTable) offer(v *Version, position, number uint64, w watermark) Resu
 	return Stored
 }
 
-// join is offer where one of the versions merges.
+// join is the part of offer for a counter or set.
 func (s *slotTable) join(e *entry, here, v *Version, position uint64) Result {
 	joined := Join(here, v)
 	if joined == here {
@@ -65,7 +66,7 @@ func (s *slotTable) join(e *entry, here, v *Version, position uint64) Result {
 	return Joined
 }
 
-// stage has a version of another store take the place of what came from there before.
+// stage stores a version of a transfer, replacing any version that the source sent earlier.
 func (s *slotTable) stage(v *Version) {
 	e := s.entries.get(v.Key)
 	if e == nil {
@@ -76,7 +77,7 @@ func (s *slotTable) stage(v *Version) {
 	s.arrive(e, 0)
 }
 
-// add begins with a key that is new here.
+// add creates the entry for a new key.
 func (s *slotTable) add(v *Version, position uint64) *entry {
 	if s.entries.isFull() {
 		s.entries = newHashTable(s.order, s.entries.count*3/2+1)
@@ -105,7 +106,7 @@ func (s *slotTable) replace(e *entry, v *Version, position uint64) {
 	s.expiring.schedule(e, v)
 }
 
-// trackTombstone lists a key that has a tombstone now.
+// trackTombstone adds e to deleted if it is a tombstone.
 func (s *slotTable) trackTombstone(e *entry) {
 	if e.deleted && !e.listed {
 		e.listed = true
@@ -113,13 +114,13 @@ func (s *slotTable) trackTombstone(e *entry) {
 	}
 }
 
-// reserve makes room in an empty shelf.
+// reserve allocates space for keys in an empty table.
 func (s *slotTable) reserve(keys int) {
 	s.entries = newHashTable(nil, keys+keys/8)
 	s.order = make([]arrival, 0, keys+keys/8)
 }
 
-// liveOf is 1 for a value, 0 for a tombstone.
+// liveOf returns 1 for a value and 0 for a tombstone.
 func liveOf(deleted bool) int {
 	if deleted {
 		return 0
@@ -127,7 +128,7 @@ func liveOf(deleted bool) int {
 	return 1
 }
 
-// arrive puts a key at the end of the order. Its number is 0 in a copy that is under way.
+// arrive moves a key to the end of the order. The number is 0 in a staged transfer.
 func (s *slotTable) arrive(e *entry, number uint64) {
 	if e.index >= 0 {
 		s.order[e.index].entry = nil
@@ -143,9 +144,9 @@ func (s *slotTable) arrive(e *entry, number uint64) {
 	}
 }
 
-// makeRoom frees a place in an order that is full. It grows by a quarter, and only if few places are empty: append would
-// leave a key that is overwritten with up to four places. The empty places of a copy stay, since exchange numbers them too,
-// and no number may depend on a capacity.
+// makeRoom makes space in a full order slice. It compacts the slice if it has many holes, and otherwise grows it by a
+// quarter; with append, an overwritten key could take up to four elements. A staged transfer is not compacted here,
+// because replaceTable numbers its holes too, and no arrival number may depend on a capacity.
 func (s *slotTable) makeRoom(numbered bool) {
 	if numbered && s.holes > len(s.order)/4 {
 		s.compact()
@@ -160,7 +161,7 @@ func (s *slotTable) compact() {
 		if a.entry == nil {
 			continue
 		}
-		if i != len(kept) { // else the entry need not be fetched from memory
+		if i != len(kept) { // avoid a cache miss for entries that do not move
 			a.entry.index = int32(len(kept))
 		}
 		kept = append(kept, a)
@@ -169,7 +170,7 @@ func (s *slotTable) compact() {
 	s.order, s.holes = kept, 0
 }
 
-// since are the arrivals from a number on.
+// since returns the arrivals whose number is at least number.
 func (s *slotTable) since(number uint64) []arrival {
 	start, _ := slices.BinarySearchFunc(s.order, number, func(a arrival, number uint64) int {
 		return cmp.Compare(a.number, number)
@@ -177,7 +178,7 @@ func (s *slotTable) since(number uint64) []arrival {
 	return s.order[start:]
 }
 
-// all yields every key, in the order of arrival.
+// all yields every entry in order of arrival.
 func (s *slotTable) all(yield func(*entry) bool) {
 	for _, a := range s.order {
 		if a.entry != nil && !yield(a.entry) {
@@ -186,7 +187,7 @@ func (s *slotTable) all(yield func(*entry) bool) {
 	}
 }
 
-// check is Store.Check for one shelf.
+// check is the part of Store.Check for one table.
 func (s *slotTable) check() error {
 	live, holes, listed := 0, 0, 0
 	for i, a := range s.order {

@@ -2,15 +2,15 @@ package store
 
 import "github.com/sequitur-kv/sequitur/core/shard"
 
-// slotTables has the shelf of each slot, nil where there is none. They are kept by the row, so that few keys take little
-// memory, and little time to go through. The zero value is empty.
+// slotTables maps each slot to its table, or nil. It allocates rows on demand, so that a store with few keys is small
+// and quick to iterate. The zero value is empty.
 type slotTables [shard.Slots / rowLength]*row
 
 const rowLength = 32
 
 type row [rowLength]*slotTable
 
-// at is the shelf of a slot, nil if there is none.
+// at returns the table of a slot, or nil.
 func (s *slotTables) at(slot shard.Slot) *slotTable {
 	if row := s[slot/rowLength]; row != nil {
 		return row[slot%rowLength]
@@ -18,7 +18,7 @@ func (s *slotTables) at(slot shard.Slot) *slotTable {
 	return nil
 }
 
-// getOrCreate is at, but that there is one from now on.
+// getOrCreate is like at, but creates a missing table.
 func (s *slotTables) getOrCreate(slot shard.Slot) *slotTable {
 	found := s.at(slot)
 	if found == nil {
@@ -28,7 +28,7 @@ func (s *slotTables) getOrCreate(slot shard.Slot) *slotTable {
 	return found
 }
 
-// put replaces the shelf of a slot.
+// put replaces the table of a slot.
 func (s *slotTables) put(slot shard.Slot, with *slotTable) {
 	at := &s[slot/rowLength]
 	if *at == nil {
@@ -37,7 +37,7 @@ func (s *slotTables) put(slot shard.Slot, with *slotTable) {
 	(*at)[slot%rowLength] = with
 }
 
-// all yields every shelf there is, by slot.
+// all yields every table, in slot order.
 func (s *slotTables) all(yield func(shard.Slot, *slotTable) bool) {
 	for i, row := range s {
 		if row == nil {

@@ -11,10 +11,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// manyKeys do not fit into the caches of a processor.
+// manyKeys is large enough to exceed the processor's caches.
 const manyKeys = 300_000
 
-// manyVersions are writes of as many keys, encoded one after the other.
+// manyVersions returns the concatenated encodings of writes to manyKeys keys.
 func manyVersions() (encoded []byte) {
 	for i := range uint64(manyKeys) {
 		encoded = store.AppendVersion(encoded, write(1, i+1, fmt.Sprint("key-", i), hlc.Time(i+1), false))
@@ -22,7 +22,7 @@ func manyVersions() (encoded []byte) {
 	return encoded
 }
 
-// received is a store that got versions as a replica does.
+// received returns a store that has applied the versions as a replica would.
 func received(encoded []byte) *store.Store {
 	s := full()
 	for r := codec.NewReader(encoded); r.Remaining() > 0; {

@@ -10,51 +10,49 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Store is what one node holds. Have never runs ahead of the versions: for every write that Have
-// covers at its key's slot, the store holds that write or a later one of the same key. Make one with
-// New.
+// Store is the local store of one node. The applied vector never runs ahead of the versions: for every write that
+// Have covers in its key's slot, the store holds that write or a later one of the same key. Create one with New.
 type Store struct {
-	tables slotTables // slots come and go whole, whatever is in them
-	keys   int        // in all shelves
-	live   int        // of them, those that exist
+	tables slotTables // whole slots can be added or dropped in constant time
+	keys   int        // number of keys in all tables
+	live   int        // number of keys that are not deleted
 	have   causal.Coverage
-	next   uint64       // number of the next arrival; numbers start at 1
-	growth []growthMark // what arrives since when, oldest first; bounded by Limits.Growth
+	next   uint64       // the next arrival number, starting at 1
+	growth []growthMark // oldest first; bounded by Limits.Growth
 	limits Limits
 
 	watermark watermark
-	due       hlc.Time // before which no key expires; zero: none ever does
+	due       hlc.Time // no key expires before this time; zero if none expires
 
-	expected      int // keys in a slot, while the store is restored; 0: unknown
+	expected      int // expected keys per slot during a restore; 0 if unknown
 	listing       listing
 	expiryLog     expiryLog
 	traces        Traces
 	intentChanges uint64
 }
 
-// growthMark says that the writes of a dot's replica up to its number, beyond the coverage before, are
-// found at arrivals from number on. Each current version of a replica that Have may name is named by
-// one that is no younger, whether Have covers it or not.
+// growthMark records that the writes of dot's replica id up to dot, beyond that id's previous mark, have arrival
+// numbers of at least number. Every current version of an unretired replica id is covered by a mark that is no later
+// than its arrival, whether or not Have covers it.
 type growthMark struct {
 	dot    causal.Dot
 	number uint64
 }
 
-// New makes an empty store.
+// New returns an empty store.
 func New() *Store { return &Store{next: 1, limits: Limits{}.WithDefaults()} }
 
-// Limits bound what a store remembers beside its versions, and what it does in one call. Zero stands
-// for the default.
+// Limits bounds a store's auxiliary memory and its work per call. Zero selects the default, which ends each comment.
 type Limits struct {
-	Growth int // steps of growth that are remembered one by one, see Remember; 1,024
-	Sorted int // keys that one part of a listing puts in their places; 2,048
-	Listed int // versions that one part of a listing looks at; 256
-	// Lapses is how many expired keys are remembered for those who ask for changes. If more expire
-	// between two questions, all deleted keys are looked at; 4,096.
+	Growth int // growth steps that are tracked individually (see Remember); 1,024
+	Sorted int // keys sorted for one part of a listing; 2,048
+	Listed int // versions examined for one part of a listing; 256
+	// Lapses is the number of expired keys remembered for watchers. If more expire between two queries, all
+	// tombstones are scanned; 4,096.
 	Lapses int
 }
 
-// WithDefaults returns the limits that are in force: each zero is replaced by its default.
+// WithDefaults returns l with each zero field replaced by its default.
 func (l Limits) WithDefaults() Limits {
 	return Limits{
 		Growth: cmp.Or(l.Growth, 1024), Sorted: cmp.Or(l.Sorted, 2048), Listed: cmp.Or(l.Listed, 256), Lapses: cmp.Or(l.Lapses, 4096),
@@ -64,24 +62,24 @@ func (l Limits) WithDefaults() Limits {
 // SetLimits replaces all limits. None may be negative.
 func (s *Store) SetLimits(l Limits) { s.limits = l.WithDefaults() }
 
-// Remember bounds the memory of growth by about as many steps, instead of 1,024. What is long past is remembered less
-// exactly, so that a copy for a requester that is far behind looks at more versions than it brings.
+// Remember sets Limits.Growth, the approximate number of steps of the applied vector that the store tracks. Older
+// steps are merged, so a transfer for a requester that is far behind examines more versions than it sends.
 func (s *Store) Remember(steps int) { s.limits.Growth = steps }
 
-// Have is what is applied of the slots that are held; not to be modified.
+// Have returns the applied vector of each slot that the store holds. The caller must not modify it.
 func (s *Store) Have() causal.Coverage { return s.have }
 
-// Hold begins to hold slots; of those that are new here nothing is covered.
+// Hold adds slots to the store. New slots start with an empty applied vector.
 func (s *Store) Hold(slots *shard.Set) { s.have = s.have.Hold(slots) }
 
-// Forget stops to name replicas in Have: whoever holds a slot covers all that they ever wrote there.
+// Forget removes retired replica ids from the applied vector. Every holder of a slot has all their writes there.
 func (s *Store) Forget(gone func(causal.ReplicaID) bool) {
 	s.have = s.have.Forget(gone)
 	s.growth = slices.DeleteFunc(s.growth, func(c growthMark) bool { return gone(c.dot.Replica) })
 }
 
-// Drop gives slots up. It calls dropped, if that is not nil, for each key that goes with them; otherwise it
-// takes no longer for many keys than for none.
+// Drop removes slots from the store. If dropped is not nil, Drop calls it for each key removed; otherwise its cost
+// does not depend on the number of keys.
 func (s *Store) Drop(slots *shard.Set, dropped func(key string)) {
 	s.have = s.have.Drop(slots)
 	var u unpacker
@@ -98,7 +96,7 @@ func (s *Store) Drop(slots *shard.Set, dropped func(key string)) {
 	}
 }
 
-// put replaces a shelf; nil: by none.
+// put replaces the table of a slot, or removes it if with is nil.
 func (s *Store) put(slot shard.Slot, with *slotTable) {
 	if old := s.tables.at(slot); old != nil {
 		s.keys -= old.entries.count
@@ -112,7 +110,7 @@ func (s *Store) put(slot shard.Slot, with *slotTable) {
 	s.tables.put(slot, with)
 }
 
-// Live is the number of keys that exist: tombstones and hidden keys do not count.
+// Live returns the number of keys, excluding tombstones and system keys.
 func (s *Store) Live() uint64 {
 	live := s.live
 	if s.traces != 0 {
@@ -123,7 +121,7 @@ func (s *Store) Live() uint64 {
 	return uint64(live)
 }
 
-// LiveIn is the number of keys that exist in some slots.
+// LiveIn is like Live for a set of slots.
 func (s *Store) LiveIn(slots *shard.Set) (n uint64) {
 	for slot, st := range s.tables.all {
 		if slots.Has(slot) {
@@ -133,21 +131,22 @@ func (s *Store) LiveIn(slots *shard.Set) (n uint64) {
 	return n
 }
 
-// Len is the number of keys held, tombstones included.
+// Len returns the number of keys, including tombstones and system keys.
 func (s *Store) Len() uint64 { return uint64(s.keys) }
 
-// Expect says how many keys are about to be restored in each slot, about: room is made for them at once.
+// Expect announces roughly how many keys per slot are about to be restored, so that space can be allocated at once.
 func (s *Store) Expect(keys int) { s.expected = keys }
 
-// Restore offers the version that AppendVersion wrote, as read from a log. It is ReadVersion and Offer with one copy less.
+// Restore offers a version encoded by AppendVersion, as read from a record. It is equivalent to ReadVersion and
+// Offer, but saves a copy.
 func (s *Store) Restore(r *codec.Reader, position uint64) {
 	if v := borrowVersion(r); r.Err() == nil {
 		s.Offer(&v, position)
 	}
 }
 
-// Restored makes have what a log says it is, once every version on record has been offered. The order on
-// record is not the one of growth, and have does not name everybody.
+// Restored sets the applied vector after all persisted versions have been offered. It derives the growth marks from
+// the versions, because records are not in order of arrival and have need not name every replica id.
 func (s *Store) Restored(have causal.Coverage) {
 	s.have, s.expected = have, 0
 	var newest causal.Vector
@@ -165,11 +164,11 @@ func (s *Store) Restored(have causal.Coverage) {
 	}
 }
 
-// Lookup returns the current version of a key, perhaps a tombstone, and the log position that made
-// it durable; nil if there is none. It is inlined, so it allocates only if the caller keeps the pointer.
+// Lookup returns the current version or tombstone of a key, and the log position at which it is durable. It returns
+// nil if there is none. It is inlined, so it allocates only if the caller retains the pointer.
 func (s *Store) Lookup(key string) (*Version, uint64) { return s.LookupInto(key, new(Version)) }
 
-// LookupInto is Lookup with memory of the caller: the version that it returns is v, or nil.
+// LookupInto is like Lookup, but stores the version in v. It returns v or nil.
 func (s *Store) LookupInto(key string, v *Version) (*Version, uint64) {
 	e, st := s.find(key)
 	if e == nil {
@@ -180,7 +179,7 @@ func (s *Store) LookupInto(key string, v *Version) (*Version, uint64) {
 	return v, st.durableAt(e)
 }
 
-// find returns the entry of a key and its shelf; no entry if there is none.
+// find returns the entry of a key, or nil, and its table.
 func (s *Store) find(key string) (*entry, *slotTable) {
 	st := s.tables.at(shard.SlotOf(key))
 	if st == nil {
@@ -189,20 +188,19 @@ func (s *Store) find(key string) (*entry, *slotTable) {
 	return st.entries.get(key), st
 }
 
-// Result says what became of an offered version.
+// Result is the outcome of offering a version.
 type Result uint8
 
 // The results of offering a version.
 const (
-	Stored  Result = iota // it is the current one now
-	Present               // it was the current one already
-	Loser                 // a later write of the key is kept
-	Joined                // it has merged with the current one: the key has a version that is neither
+	Stored  Result = iota // it is now the current version
+	Present               // it was already the current version
+	Loser                 // the key keeps a later write
+	Joined                // it was merged with the current version into a new one
 )
 
-// Cover raises have to cover dot at those of the slots where it covers the writes up to from. The
-// caller must offer, without anything in between, every version that the store has not got and that
-// have covers now. It tells whether have changed.
+// Cover raises the applied vector to dot in those of slots where it already covers the writes up to from, and reports
+// whether it changed. The caller must then immediately offer every newly covered version that the store lacks.
 func (s *Store) Cover(slots *shard.Set, from uint64, dot causal.Dot) (changed bool) {
 	if s.have, changed = s.have.Raise(slots, from, dot); changed {
 		s.markGrowth(dot)
@@ -210,7 +208,7 @@ func (s *Store) Cover(slots *shard.Set, from uint64, dot causal.Dot) (changed bo
 	return changed
 }
 
-// markGrowth remembers that versions up to dot, of its replica, arrive from now on.
+// markGrowth records that the versions of dot's replica id up to dot arrive from now on.
 func (s *Store) markGrowth(dot causal.Dot) {
 	if len(s.growth) >= s.limits.Growth {
 		s.thin()
@@ -218,11 +216,11 @@ func (s *Store) markGrowth(dot causal.Dot) {
 	s.growth = append(s.growth, growthMark{dot: dot, number: s.next})
 }
 
-// thin joins what the older half remembers, two of a replica to one.
+// thin merges pairs of marks of the same replica id in the older half of the growth marks.
 func (s *Store) thin() {
 	old := s.growth[:len(s.growth)/2]
 	kept := old[:0]
-	single := make(map[causal.ReplicaID]int) // places in kept
+	single := make(map[causal.ReplicaID]int) // indexes into kept
 	for _, c := range old {
 		if i, ok := single[c.dot.Replica]; ok {
 			kept[i].dot.Seq = max(kept[i].dot.Seq, c.dot.Seq)
@@ -235,9 +233,9 @@ func (s *Store) thin() {
 	s.growth = slices.Delete(s.growth, len(kept), len(old))
 }
 
-// Offer lets a version compete for its key. Whoever wins arrives anew, even a version that was
-// there before: have may have come to cover it, or one that it beats, just now, and a copy for
-// somebody who lacks that begins no earlier. The store keeps a copy of the version.
+// Offer stores a copy of v unless the key has a version that wins against it. The winner gets a new arrival number
+// even if it was already present. The applied vector may have just come to cover it, or a version that it supersedes,
+// and a transfer for a requester that lacks that write starts no earlier.
 func (s *Store) Offer(v *Version, position uint64) Result {
 	st := s.tables.getOrCreate(shard.SlotOf(v.Key))
 	if st.order == nil && s.expected > 0 {
@@ -253,15 +251,15 @@ func (s *Store) Offer(v *Version, position uint64) Result {
 	}
 	if v.TTL != 0 {
 		s.awaitExpiry(v.Expires())
-		if v.Deleted && result == Stored { // it has expired elsewhere
+		if v.Deleted && result == Stored { // it expired at another replica
 			s.expiryLog.add(v, s.limits.Lapses)
 		}
 	}
 	return result
 }
 
-// Versions calls yield for every current version until it returns false: by slot, in each in the order of
-// arrival.
+// Versions calls yield for every current version until yield returns false. It goes slot by slot, and within a slot
+// in order of arrival.
 func (s *Store) Versions(yield func(*Version) bool) {
 	var u unpacker
 	for _, st := range s.tables.all {

@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// write makes a version as a replica would.
+// write returns a version as a replica would create it.
 func write(replica causal.ReplicaID, seq uint64, key string, clock hlc.Time, deleted bool) *store.Version {
 	dot := causal.Dot{Replica: replica, Seq: seq}
 	v := &store.Version{Key: key, Dot: dot, Context: causal.Pack(causal.Context{Epoch: 1, Clock: clock, Vector: causal.Vector{dot}}), Deleted: deleted}
@@ -24,14 +24,14 @@ func write(replica causal.ReplicaID, seq uint64, key string, clock hlc.Time, del
 	return v
 }
 
-// apply takes a write that follows all that the store covers.
+// apply covers and offers the next write of its replica id.
 func apply(s *store.Store, v *store.Version, position uint64) store.Result {
 	all := shard.All()
 	s.Cover(&all, v.Dot.Seq-1, v.Dot)
 	return s.Offer(v, position)
 }
 
-// full makes a store that holds every slot.
+// full returns a store that holds every slot.
 func full() *store.Store {
 	s, all := store.New(), shard.All()
 	s.Hold(&all)
@@ -46,9 +46,9 @@ func copyOf(to causal.Coverage, versions ...store.Version) *store.Copy {
 	return c
 }
 
-// A store keeps its promise while it writes, hears of writes, gains slots and gives them up, copies
-// part by part from sources that go on changing, and restarts; and when everybody has copied
-// everybody, all who hold a slot are equal there.
+// A store keeps its invariant while it writes, receives writes, gains and drops slots, fetches transfers from
+// changing sources, and restarts. After transfers between all pairs of replicas, all holders of a slot are equal
+// there.
 func TestStoreKeepsItsPromise(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(4)
@@ -66,7 +66,7 @@ func TestStoreKeepsItsPromise(t *testing.T) {
 				r.forget(id)
 			}
 		}
-		for range 2 { // what the last one copied, the first one lacks
+		for range 2 { // after one round, the first replica lacks what the last one fetched
 			for _, r := range w.replicas {
 				for _, source := range w.replicas {
 					w.copyAll(t, r, source)
@@ -88,8 +88,7 @@ func TestStoreKeepsItsPromise(t *testing.T) {
 	})
 }
 
-// copyAll copies everything that another replica has, by one request for each part of the
-// requester's coverage.
+// copyAll transfers everything from source, with one request for each part of the requester's coverage.
 func (w *world) copyAll(t *rapid.T, r, source *replica) {
 	if r == source {
 		return
@@ -109,8 +108,8 @@ func (w *world) copyAll(t *rapid.T, r, source *replica) {
 	}
 }
 
-// The memory of growth and the list of arrivals are bounded. A requester that is further behind than they reach
-// still gets everything, and one that is close gets little.
+// The growth marks and the arrival order are bounded. A requester that is further behind than they reach still gets
+// everything, and one that is nearly up to date gets little.
 func TestLongHistory(t *testing.T) {
 	const writes, keys, once = 5000, 100, 50 // the first keys are never written again
 	s := full()
@@ -132,7 +131,8 @@ func TestLongHistory(t *testing.T) {
 			t.Errorf("%d writes behind: %d versions, want %d", behind, len(versions), want)
 		}
 	}
-	// Whoever is close is answered without a look at everything: looking costs something, too.
+	// A requester that is nearly up to date is served without a full scan, which would also count toward the part's
+	// size.
 	for behind := range uint64(300) {
 		request := store.Request{Slots: shard.All(), Have: causal.Vector{{Replica: 1, Seq: writes - behind}}, Gone: noneRetired}
 		if _, _, last := s.Part(0, &request, 1+int(behind)*100); !last {
@@ -144,14 +144,14 @@ func TestLongHistory(t *testing.T) {
 	}
 }
 
-// Nobody's coverage names a replica any more that has retired. Who is new to a slot gets its writes
-// all the same: of one who restarted since, and of one who got them so.
+// No coverage names a retired replica id, but a new holder of a slot still gets its writes. That holds for a source
+// that has restarted, and for one that got them by a transfer itself.
 func TestCopyOfWhatARetiredReplicaWrote(t *testing.T) {
 	all := shard.All()
 	gone := func(id causal.ReplicaID) bool { return id == 1 }
 	fill := func(source *store.Store) *store.Store {
 		s := full()
-		request := store.Request{Slots: all, Have: source.Have().At(0).Clone()} // got by streams
+		request := store.Request{Slots: all, Have: source.Have().At(0).Clone()} // received through streams
 		for _, dot := range request.Have {
 			s.Cover(&all, 0, dot)
 		}
@@ -180,14 +180,15 @@ func TestCopyOfWhatARetiredReplicaWrote(t *testing.T) {
 			t.Errorf("a copy of %s has %d keys, %d of them live", name, s.Len(), s.Live())
 		}
 	}
-	// Who held the slot all the time has them.
+	// A requester that has held the slot throughout already has them.
 	request := store.Request{Slots: all, Gone: gone}
 	if versions, _, last := restarted.Part(0, &request, 1<<30); len(versions) != 0 || !last {
 		t.Errorf("%d versions for one who has them", len(versions))
 	}
 }
 
-// One who forgot a retired replica has all that it wrote, though the source does not know so yet.
+// A store that has forgotten a retired replica id has all its writes, even if the source does not know of the
+// retirement.
 func TestInstallSkipsTheForgotten(t *testing.T) {
 	s, old := full(), write(1, 1, "x", 5, false)
 	apply(s, old, 1)
@@ -200,7 +201,7 @@ func TestInstallSkipsTheForgotten(t *testing.T) {
 	}
 }
 
-// What a slot that was given up meanwhile had in a copy is left out.
+// Install ignores the versions of a slot that was dropped during the transfer.
 func TestInstallAfterDrop(t *testing.T) {
 	s, kept, lost := full(), write(1, 1, "x", 5, false), write(1, 2, "y", 6, false)
 	slots := setOf(shard.SlotOf("y"))
@@ -216,8 +217,8 @@ func TestInstallAfterDrop(t *testing.T) {
 	}
 }
 
-// What a full copy brought is durable where the copy is, and what was here where it was before. That holds
-// where a slot of the copy takes the place of what is here, and where it is put there version by version.
+// Transferred versions are durable at the position of the transfer, and local versions keep their positions. That
+// holds both when the staged table replaces the local one and when its versions are offered one by one.
 func TestPositionsOfACopy(t *testing.T) {
 	s, keys := full(), ofOneSlot(3)
 	apply(s, write(1, 1, "x", 5, false), 3)
@@ -240,7 +241,7 @@ func TestPositionsOfACopy(t *testing.T) {
 	}
 }
 
-// ofOneSlot are keys that share a slot.
+// ofOneSlot returns n keys that share a slot.
 func ofOneSlot(n int) (keys []string) {
 	for i := 0; len(keys) < n; i++ {
 		if key := fmt.Sprint(i); shard.SlotOf(key) == shard.SlotOf("0") {
@@ -250,14 +251,14 @@ func ofOneSlot(n int) (keys []string) {
 	return keys
 }
 
-// A part ends when much was looked at, too, however little it brings.
+// A part also ends after examining many versions, however few it returns.
 func TestPartsThatBringLittle(t *testing.T) {
 	const keys = 5000
 	s := store.New()
 	for seq := range uint64(keys) {
 		s.Offer(write(1, seq+1, fmt.Sprint(seq), hlc.Time(seq+1), false), 1)
 	}
-	s.Restored(causal.Coverage{{Slots: shard.All(), Vector: causal.Vector{{Replica: 1, Seq: keys}}}}) // nothing is known of the order of growth
+	s.Restored(causal.Coverage{{Slots: shard.All(), Vector: causal.Vector{{Replica: 1, Seq: keys}}}}) // the order of arrival is unknown
 	request := store.Request{Slots: shard.All(), Have: causal.Vector{{Replica: 1, Seq: keys - 1}}, Gone: noneRetired}
 	parts, brought, cursor := 0, 0, uint64(0)
 	for last := false; !last; parts++ {
@@ -280,7 +281,7 @@ func TestOffer(t *testing.T) {
 		{write(1, 1, "x", 5, false), store.Stored, 1},
 		{write(1, 1, "x", 5, false), store.Present, 1},
 		{write(2, 1, "x", 4, false), store.Loser, 1},
-		{write(2, 2, "x", 5, true), store.Stored, 0}, // the replica breaks the tie
+		{write(2, 2, "x", 5, true), store.Stored, 0}, // the replica id breaks the tie
 		{write(1, 2, "x", 5, false), store.Loser, 0},
 		{write(1, 3, "x", 6, false), store.Stored, 1},
 		{write(1, 4, "y", 7, true), store.Stored, 1},
@@ -293,7 +294,7 @@ func TestOffer(t *testing.T) {
 	if v, _ := s.Lookup("z"); v != nil {
 		t.Errorf("z is %v", v)
 	}
-	// A version that was there before keeps the position that made it durable.
+	// A version that is already present keeps its log position.
 	s.Offer(write(1, 3, "x", 6, false), 99)
 	if _, position := s.Lookup("x"); position != 6 {
 		t.Errorf("position %d", position)
@@ -319,7 +320,7 @@ func TestVersionRoundTrip(t *testing.T) {
 	})
 }
 
-// A version without a name, or whose context does not contain it, is refused: it could not be covered.
+// A version without a dot, or whose context omits its dot, is rejected: no vector could cover it.
 func TestVersionsWithoutADotAreRefused(t *testing.T) {
 	for name, change := range map[string]func(*store.Version){
 		"no replica":      func(v *store.Version) { v.Dot.Replica = 0 },

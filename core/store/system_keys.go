@@ -8,16 +8,17 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Hidden keys are replicated like all others. They are not counted or listed, and two kinds of them are known here.
+// System keys ("hidden" in exported names) are replicated like other keys, but are neither counted nor listed. This
+// package treats idempotency records, intents and decisions specially.
 
-// The first byte of the name of a hidden key says what it is. Package hidden has the rest.
+// The first byte of a system key's name is its kind. Package hidden defines the rest of the name.
 const (
-	KindReceipt  = 'r' // leaves no tombstone when it expires: whatever it has replaced has expired as well
+	KindReceipt  = 'r' // an idempotency record; leaves no tombstone, since any version that it replaced has expired too
 	KindIntent   = 'i'
 	KindDecision = 'd'
 )
 
-// KindOf is the kind of a hidden key; 0 for a key of a client.
+// KindOf returns the kind of a system key, or 0 for a client's key.
 func KindOf[Key string | []byte](key Key) byte {
 	if !shard.IsHidden(key) {
 		return 0
@@ -25,14 +26,15 @@ func KindOf[Key string | []byte](key Key) byte {
 	return key[shard.HiddenPrefix]
 }
 
-// systemKeys are those of a shelf.
+// systemKeys tracks the system keys of one slot table.
 type systemKeys struct {
-	all  int      // tombstones included
-	live int      // of them, those that exist
-	open []*entry // of these, those that do not expire: somebody has to end them
+	all  int      // number of keys, including tombstones
+	live int      // number of keys that are not deleted
+	open []*entry // the live keys without a TTL, which have yet to be resolved
 }
 
-// update takes a hidden key that has a version now. It had another one before, unless it is new; was says whether that existed.
+// update accounts for the new version v of a system key. isNew is true if the key had no version before, and was is
+// true if it had a value.
 func (h *systemKeys) update(e *entry, v *Version, isNew, was bool) {
 	if isNew {
 		h.all++
@@ -46,22 +48,22 @@ func (h *systemKeys) update(e *entry, v *Version, isNew, was bool) {
 	}
 }
 
-// hasIntentOn tells whether an intent may be about a key: its name ends with that key. The tombstone of such a key has to stay,
-// as the intent may hold a counter or a set from before the deletion.
+// hasIntentOn reports whether an open intent may refer to e, that is, whether its name ends with e's key. The
+// tombstone of such a key must stay, because the intent may hold a counter or set from before the deletion.
 func (h *systemKeys) hasIntentOn(e *entry) bool {
 	return slices.ContainsFunc(h.open, func(open *entry) bool {
 		return KindOf(open.key()) == KindIntent && bytes.HasSuffix(open.key(), e.key())
 	})
 }
 
-// Traces tells which kinds of versions a store has met since it was made.
+// Traces is the set of special kinds of versions that a store has seen since it was created.
 type Traces uint8
 
-// The kinds.
+// The kinds of versions.
 const (
-	TraceAny     Traces = 1 << iota // a hidden key, or notes
+	TraceAny     Traces = 1 << iota // a system key, or version metadata
 	TraceMerges                     // a counter or a set
-	TraceIntents                    // a write of several keys
+	TraceIntents                    // a transaction
 )
 
 func tracesOf(v *Version) Traces {
@@ -75,7 +77,7 @@ func tracesOf(v *Version) Traces {
 	}
 }
 
-// addTraces notes a version that IsNoted.
+// addTraces records the traces of a version for which IsNoted is true.
 func (s *Store) addTraces(t Traces) {
 	s.traces |= t
 	if t&TraceIntents != 0 {
@@ -83,13 +85,13 @@ func (s *Store) addTraces(t Traces) {
 	}
 }
 
-// Traces tells what the store has met.
+// Traces returns the kinds of versions that the store has seen.
 func (s *Store) Traces() Traces { return s.traces }
 
-// Turns stays the same as long as all intents and decisions do.
+// Turns returns a counter that changes whenever an intent or a decision may have changed.
 func (s *Store) Turns() uint64 { return s.intentChanges }
 
-// OpenAt returns the intents and the decisions of a slot that nobody has ended yet.
+// OpenAt returns the unresolved intents and decisions of a slot.
 func (s *Store) OpenAt(slot shard.Slot) []*Version {
 	if s.traces&TraceIntents == 0 {
 		return nil
@@ -100,7 +102,7 @@ func (s *Store) OpenAt(slot shard.Slot) []*Version {
 	return nil
 }
 
-// Open is OpenAt for some slots; nil: for all.
+// Open is like OpenAt for a set of slots, or for all slots if slots is nil.
 func (s *Store) Open(slots *shard.Set) (open []*Version) {
 	if s.traces&TraceIntents == 0 {
 		return nil
@@ -122,7 +124,7 @@ func (h *systemKeys) appendOpen(open []*Version) []*Version {
 	return open
 }
 
-// check is Store.Check for the hidden keys of a shelf.
+// check is the part of Store.Check for the system keys of one table.
 func (h *systemKeys) check(s *slotTable) error {
 	all, live, open := 0, 0, 0
 	for e := range s.all {

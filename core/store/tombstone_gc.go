@@ -7,9 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// watermark says which tombstones count no more: those of its epoch or an earlier one, up to its time. All versions that they
-// beat are gone everywhere, so that a version which comes now, and is older by its time, was written after them all the same. The
-// zero value covers none.
+// watermark identifies the tombstones that no longer count: those of its epoch or earlier, up to its time. All
+// versions that they superseded are gone from every replica. So a version that arrives now with an older timestamp
+// was in fact written after them. The zero value covers no tombstone.
 type watermark struct {
 	epoch uint64
 	clock hlc.Time
@@ -19,27 +19,27 @@ func (w watermark) covers(v *Version) bool {
 	return w.clock != 0 && v.Deleted && v.Context.Epoch() <= w.epoch && v.Known() <= w.clock
 }
 
-// yields tells whether a version that is here gives way to one that loses against it by its time.
+// yields reports whether the local version here gives way to the version to, although to has the older timestamp.
 func (w watermark) yields(here, to *Version) bool {
 	return w.covers(here) && to.Context.Epoch() > w.epoch
 }
 
-// SetWatermark says that tombstones made in an epoch or before it, up to a time, count no more.
+// SetWatermark declares that the tombstones of the given epoch or earlier, up to the given time, no longer count.
 func (s *Store) SetWatermark(epoch uint64, clock hlc.Time) {
 	s.watermark = watermark{epoch: epoch, clock: clock}
 }
 
-// Watermark returns what SetWatermark was told last.
+// Watermark returns the arguments of the last call to SetWatermark.
 func (s *Store) Watermark() (epoch uint64, clock hlc.Time) {
 	return s.watermark.epoch, s.watermark.clock
 }
 
-// Tombstones is the number of deleted keys whose tombstones are held.
+// Tombstones returns the number of tombstones in the store.
 func (s *Store) Tombstones() uint64 { return uint64(s.keys - s.live) }
 
-// Collect drops tombstones made in an epoch or before it, up to a time. It calls dropped for each, goes through the slots from
-// one on, and ends behind the first one in which it has looked at most of them or more, all slots together. next is where to go
-// on, and more tells whether there is anything.
+// Collect drops the tombstones of the given epoch or earlier, up to the given time, and calls dropped for each. It
+// starts at the slot from, and stops after the slot in which the total of examined tombstones reaches most. If more
+// is true, the next call should start at next.
 func (s *Store) Collect(epoch uint64, clock hlc.Time, from shard.Slot, most int, dropped func(*Version)) (next shard.Slot, more bool) {
 	w := watermark{epoch: epoch, clock: clock}
 	var u unpacker
@@ -56,7 +56,7 @@ func (s *Store) Collect(epoch uint64, clock hlc.Time, from shard.Slot, most int,
 	return 0, false
 }
 
-// dropTombstones drops the tombstones that a watermark covers, and returns how many it were.
+// dropTombstones drops the tombstones that w covers, and returns their number.
 func (s *slotTable) dropTombstones(w watermark, dropped func(*entry)) (count int) {
 	kept := s.deleted[:0]
 	for _, e := range s.deleted {
@@ -80,7 +80,7 @@ func (s *slotTable) dropTombstones(w watermark, dropped func(*entry)) (count int
 	return count
 }
 
-// remove takes a key off the shelf that neither exists nor expires.
+// remove deletes an entry that is not counted as live and has no pending expiry.
 func (s *slotTable) remove(e *entry) {
 	if shard.IsHidden(e.key()) {
 		s.system.all--
@@ -91,7 +91,7 @@ func (s *slotTable) remove(e *entry) {
 	s.holes++
 }
 
-// shrink gives memory back once half as many keys have gone as are left.
+// shrink releases memory once the removed keys exceed half of the remaining ones.
 func (s *slotTable) shrink(gone int) {
 	if s.gone += gone; 2*s.gone <= s.entries.count {
 		return
@@ -102,7 +102,7 @@ func (s *slotTable) shrink(gone int) {
 	s.entries = newHashTable(s.order, s.entries.count)
 }
 
-// drop takes the keys out that are gone.
+// drop removes the entries of dropped keys from the index.
 func (n *keyIndex) drop() {
 	if !n.kept {
 		return

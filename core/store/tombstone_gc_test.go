@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// collect drops all tombstones up to a time, a few at a time, and returns how many it were.
+// collect drops all tombstones up to clock in small batches, and returns their number.
 func collect(s *store.Store, clock hlc.Time, most int) (count int) {
 	from, more := shard.Slot(0), true
 	for more {
@@ -21,7 +21,7 @@ func collect(s *store.Store, clock hlc.Time, most int) (count int) {
 	return count
 }
 
-// Whatever is written, deleted and written again: what is dropped are exactly the tombstones up to a time, and the rest stays.
+// After any sequence of writes and deletions, Collect drops exactly the tombstones up to its time.
 func TestCollect(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, want, seq := full(), map[string]*store.Version{}, uint64(0)
@@ -63,7 +63,7 @@ func TestCollect(t *testing.T) {
 	})
 }
 
-// A tombstone of a later epoch stays, however old: it was made under an old time.
+// A tombstone of a later epoch stays, however old its timestamp: it was written later, under an old time.
 func TestCollectKeepsLaterEpochs(t *testing.T) {
 	s := full()
 	v := write(1, 1, "x", 5, true)
@@ -74,7 +74,8 @@ func TestCollectKeepsLaterEpochs(t *testing.T) {
 	}
 }
 
-// A version that comes under an old time, from where a tombstone has been dropped, wins against it where it has not.
+// A version with an old timestamp, from a replica that has dropped a tombstone, wins against that tombstone at other
+// replicas.
 func TestTombstoneUnderWatermarkYields(t *testing.T) {
 	restored := write(2, 1, "x", 5, false)
 	restored.Context = causal.Pack(causal.Context{Epoch: 2, Clock: 5, Vector: causal.Vector{restored.Dot}})
@@ -91,7 +92,7 @@ func TestTombstoneUnderWatermarkYields(t *testing.T) {
 	}
 }
 
-// The memory of keys that are gone is free, whatever is left.
+// The memory of dropped keys is released, whichever keys remain.
 func TestCollectGivesMemoryBack(t *testing.T) {
 	const keys = 50_000
 	s, seq := full(), uint64(0)
@@ -118,7 +119,7 @@ func TestCollectGivesMemoryBack(t *testing.T) {
 	}
 }
 
-// Keys with values cost a collection nothing: it ends even if it may look at no key.
+// Collect does not examine keys with values: it finishes even with a budget of zero.
 func TestCollectSkipsValues(t *testing.T) {
 	s := full()
 	apply(s, write(1, 1, "k", 1, false), 1)

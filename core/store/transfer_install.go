@@ -5,16 +5,20 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Installed tells what an installation found.
+// Installed is the result of Install.
 type Installed struct {
-	Skipped bool // versions that are here, or were superseded here
+	Skipped bool // some versions were already present or superseded
 }
 
-// Install takes a whole copy: versions that together hold everything that it covers and that have did not cover
-// when the copy was asked for. gone names replicas that neither vector names any more; a full copy
-// has their writes, of which nothing may be here yet, otherwise all of them are. What falls into slots
-// that are not held any more is left out. It calls stored, if that is not nil, for each version that may have
-// changed a key; otherwise slots of which little is here cost next to nothing. The copy must not be used again.
+// Install applies a complete transfer. c must contain every write that it covers, or a later write of the same key,
+// except for those that the applied vector covered when the transfer was requested.
+//
+// gone reports the retired replica ids, which neither vector names. A full transfer includes their writes, which the
+// store may lack; otherwise the store must have all of them. Versions in slots that the store no longer holds are
+// ignored.
+//
+// If stored is not nil, Install calls it for each version that may have changed a key. If it is nil, a slot that is
+// nearly empty here costs almost nothing. c must not be used afterwards.
 func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, position uint64, stored func(*Version)) (n Installed) {
 	before, held := s.have.Clone(), s.have.Slots()
 	var u unpacker
@@ -28,7 +32,7 @@ func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, po
 	}
 	for _, dot := range c.beyond {
 		if !gone(dot.Replica) {
-			s.markGrowth(dot) // whoever copies from here has to find that, too
+			s.markGrowth(dot) // transfers from this store must find these too
 		}
 	}
 	for slot, theirs := range c.tables.all {
@@ -61,8 +65,8 @@ func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, po
 	return n
 }
 
-// replaceTable puts what a copy brought for a slot in the place of the little that is here, which competes
-// there. It tells whether some of that wins.
+// replaceTable replaces a nearly empty local table with the staged one, after merging the local versions into it. It
+// reports whether a local version won against or equaled a transferred one.
 func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64, stored func(*Version), u *unpacker) (skipped bool) {
 	mine := s.tables.at(slot)
 	for e := range mine.all {
@@ -74,16 +78,16 @@ func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64
 		}
 		skipped = skipped || both && result != Loser
 	}
-	for i := range theirs.order { // all of it arrives now
+	for i := range theirs.order { // every key gets a new arrival number
 		theirs.order[i].number = s.next
 		s.next++
 	}
 	theirs.floor = position
 	s.put(slot, theirs)
-	s.Unwatch() // what expired there is among the deleted keys, if anywhere
+	s.Unwatch() // keys that expired at the source can be found only among the tombstones
 	if stored != nil {
 		for e := range theirs.all {
-			if e.position == 0 { // not durable before the floor
+			if e.position == 0 { // not yet persisted: durable only at the floor
 				stored(u.version(e))
 			}
 		}

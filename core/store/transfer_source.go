@@ -7,20 +7,20 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Request is what a copy is asked for: Slots beyond Have, which covers all of them, and without the
-// writes of the replicas that Gone names; nil if it is to bring those, too.
+// Request selects the versions of a state transfer: those in Slots that Have does not cover. Have must hold for all
+// of the slots. If Gone is not nil, the writes of the replica ids that it reports are omitted.
 type Request struct {
 	Slots shard.Set
 	Have  causal.Vector
 	Gone  func(causal.ReplicaID) bool
 }
 
-// lacks tells whether the requester may lack a write.
+// lacks reports whether the requester may lack a write.
 func (r *Request) lacks(dot causal.Dot) bool {
 	return !r.Have.Covers(dot) && (r.Gone == nil || !r.Gone(dot.Replica))
 }
 
-// since is the number of an arrival before which the requester lacks nothing.
+// since returns an arrival number before which the requester lacks nothing.
 func (s *Store) since(r *Request) uint64 {
 	if r.Gone == nil {
 		return 1
@@ -33,13 +33,15 @@ func (s *Store) since(r *Request) uint64 {
 	return s.next
 }
 
-// scanCost is what looking at a version counts as, in bytes: a part that brings little ends as well.
+// scanCost is the cost in bytes of examining a version, so that even a part with few results is bounded.
 const scanCost = 16
 
-// Part is a piece of a copy: the versions from cursor on that the requester lacks, of about size bytes, and
-// the cursor of the next piece. A copy begins at cursor 0. last tells that nothing was left when the
-// piece was made. A copy goes from slot to slot. A key that is overwritten while it goes on either was copied
-// before, or arrives anew where the copy will come to, so that the copy misses nothing.
+// Part returns one part of a transfer: about size bytes of the versions that the requester lacks, starting at cursor,
+// and the cursor of the next part. A transfer starts at cursor 0. last is true if nothing was left at the time of the
+// call.
+//
+// A transfer proceeds slot by slot. A key that is overwritten meanwhile has either been sent already, or arrives
+// again at a position that the transfer has yet to reach, so no key is missed.
 func (s *Store) Part(cursor uint64, r *Request, size int) (versions []Version, next uint64, last bool) {
 	var u unpacker
 	next, last = s.arrivals(cursor, &r.Slots, s.since(r), math.MaxInt, func(e *entry) bool {
@@ -57,12 +59,12 @@ func (s *Store) Part(cursor uint64, r *Request, size int) (versions []Version, n
 	return versions, next, last
 }
 
-// A cursor is a slot and the number of an arrival, which starts at 1.
+// A cursor consists of a slot and an arrival number, which starts at 1.
 const cursorBits = 48
 
 func cursorOf(slot shard.Slot, number uint64) uint64 { return uint64(slot)<<cursorBits | number }
 
-// splitCursor understands every number: cursors come over the wire.
+// splitCursor accepts any value, since cursors come from the network.
 func splitCursor(cursor uint64) (shard.Slot, uint64) {
 	return shard.Slot(min(cursor>>cursorBits, shard.Slots)), cursor & (1<<cursorBits - 1)
 }

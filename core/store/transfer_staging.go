@@ -8,52 +8,53 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Copy is a copy under way: what came of it so far, sorted, so that little is left to do when it is
-// whole. Nobody sees it before that. Make one with NewCopy.
+// Copy stages a state transfer in progress. It keeps the received versions in slot tables, so that little work is
+// left for Install. Readers do not see them until then. Create one with NewCopy.
 type Copy struct {
 	to     causal.Coverage
 	tables slotTables
-	last   *slotTable    // of the version that came last
-	count  int           // versions that came
-	bytes  int           // that they count as
-	clock  hlc.Time      // the highest of theirs
-	beyond causal.Vector // the last write of each replica among them that to does not cover
+	last   *slotTable    // table of the last version received
+	count  int           // number of versions received
+	bytes  int           // their estimated size
+	clock  hlc.Time      // their highest hybrid time
+	beyond causal.Vector // for each replica id, the last received write that to does not cover
 	traces Traces
 }
 
-// NewCopy begins a copy that will hold everything that to covers.
+// NewCopy starts a transfer that will contain everything that to covers.
 func NewCopy(to causal.Coverage) *Copy { return &Copy{to: to} }
 
-// To is what the copy covers; not to be modified.
+// To returns the coverage of the transfer. The caller must not modify it.
 func (c *Copy) To() causal.Coverage { return c.to }
 
-// Len is the number of versions that came.
+// Len returns the number of versions received.
 func (c *Copy) Len() int { return c.count }
 
-// entryBytes is what a version counts as beside its key and its value. It is more than it takes: the figure decides where
-// a copy is split, and SPEC.md has it.
+// entryBytes is the size counted for a version besides its key and value. It exceeds the real overhead, but it
+// determines where a transfer is split and is fixed by SPEC §8.
 const entryBytes = 256
 
-// Bytes is an estimate, on the high side, of the memory that what came takes.
+// Bytes returns a high estimate of the memory that the received versions use.
 func (c *Copy) Bytes() int { return c.bytes }
 
-// Restrict gives up what is not in some slots, of which nothing has come.
+// Restrict limits the transfer to slots. No version of another slot may have been received.
 func (c *Copy) Restrict(slots *shard.Set) { c.to = c.to.Within(slots) }
 
-// Clock is the highest hybrid time that came, and that whoever sent it had reached; zero for none.
+// Clock returns the highest hybrid time of the received versions, which their sender had reached. It is zero if there
+// are none.
 func (c *Copy) Clock() hlc.Time { return c.clock }
 
-// Overtaken tells whether versions came that the source got while the copy was made, so that they are beyond
-// its coverage; gone names replicas that no coverage names any more.
+// Overtaken reports whether the transfer has versions beyond its coverage, which the source received while it was in
+// progress. It ignores the replica ids that gone reports as retired.
 func (c *Copy) Overtaken(gone func(causal.ReplicaID) bool) bool {
 	return slices.ContainsFunc(c.beyond, func(dot causal.Dot) bool { return !gone(dot.Replica) })
 }
 
-// Follow goes on with a copy: the source covers to by now, and with it all that came so far. What it covers
-// more than before is still to come.
+// Follow extends the transfer to the source's newer coverage to, which covers all versions received so far. The
+// additional writes have yet to arrive.
 func (c *Copy) Follow(to causal.Coverage) { c.to, c.beyond = c.to.RaiseAll(to), nil }
 
-// Add takes a part. A key may come again, as it is at the source by then.
+// Add stages the versions of one part. A key may be sent again, with the source's newer version.
 func (c *Copy) Add(versions []Version) {
 	for i := range versions {
 		v := &versions[i]
@@ -74,8 +75,8 @@ func (c *Copy) Add(versions []Version) {
 	c.count += len(versions)
 }
 
-// tableFor is the shelf of a slot. A copy goes from slot to slot, and they hold about as many keys each, so a new shelf gets
-// room for as many as the one before.
+// tableFor returns the table of a slot. A transfer proceeds slot by slot, and slots have similar sizes, so a new
+// table reserves space for as many keys as the previous one has.
 func (c *Copy) tableFor(slot shard.Slot) *slotTable {
 	st := c.tables.getOrCreate(slot)
 	if st.order == nil && c.last != nil {

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// TestCopyBringsTheTimeOfExpiry: whoever copies a key that has expired has reached that time. A key that is still to expire
-// brings only the time of its write.
+// TestCopyBringsTheTimeOfExpiry checks that receiving an expired key advances the clock to the expiry time. A key
+// that has yet to expire contributes only the timestamp of its write.
 func TestCopyBringsTheTimeOfExpiry(t *testing.T) {
 	dot := causal.Dot{Replica: 1, Seq: 1}
 	v := Version{Key: "k", Dot: dot, Context: causal.Pack(causal.Context{Epoch: 1, Clock: hlc.At(1000), Vector: causal.Vector{dot}}), Value: []byte("1"), TTL: 3}

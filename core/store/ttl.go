@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// Expires is the time from which on the key counts as deleted by this version; zero: never. It depends on the write alone, so that
-// it is the same wherever the version is.
+// Expires returns the time from which the key counts as deleted, or zero if the version has no TTL. It depends only
+// on the write, so it is the same at every replica.
 func (v *Version) Expires() hlc.Time {
 	if v.TTL == 0 {
 		return 0
@@ -16,16 +16,17 @@ func (v *Version) Expires() hlc.Time {
 	return v.Clock() + hlc.At(int64(v.TTL)*1000)
 }
 
-// ExpiredBy tells whether the version is a value that has expired at a time.
+// ExpiredBy reports whether v is a value that has expired at the time now.
 func (v *Version) ExpiredBy(now hlc.Time) bool { return v.TTL != 0 && !v.Deleted && v.Expires() <= now }
 
-// Expired is what becomes of a version when it expires: a tombstone that takes its place among the writes of the key, so that it
-// beats what the version beats.
+// Expired returns the tombstone that replaces v when it expires. The tombstone has the same rank among the writes of
+// the key, so it wins against the same versions.
 func (v *Version) Expired() *Version {
 	return &Version{Key: v.Key, Dot: v.Dot, Context: v.Context, Deleted: true, TTL: v.TTL, Notes: v.Notes}
 }
 
-// Known is the time that whoever hears of the version has reached: a key that has expired for one reader has for the next.
+// Known returns the time that a node or session has reached once it sees v. For an expired key that is the expiry
+// time, so that the key stays expired for later readers.
 func (v *Version) Known() hlc.Time {
 	if v.Deleted && v.TTL != 0 {
 		return v.Expires()
@@ -33,19 +34,19 @@ func (v *Version) Known() hlc.Time {
 	return v.Clock()
 }
 
-// expiring are the keys of a shelf that expire. The zero value is that of a shelf without any.
+// expiring holds the keys with a TTL in one slot table. The zero value is empty.
 type expiring struct {
 	next heap.Heap[*expiry]
 }
 
-// expiry says when a key expires.
+// expiry is the expiry time of one key.
 type expiry struct {
 	at    hlc.Time
 	entry *entry
-	index int // in the heap
+	index int // index in the heap
 }
 
-// schedule notes when a key expires that has the version v now.
+// schedule updates the expiry time of e for its new version v.
 func (x *expiring) schedule(e *entry, v *Version) {
 	if v.TTL == 0 && e.expiry == nil {
 		return
@@ -72,7 +73,7 @@ func (x *expiring) schedule(e *entry, v *Version) {
 
 func (x *expiring) isEmpty() bool { return len(x.next.Items()) == 0 }
 
-// due is when the next key expires; zero: none does.
+// due returns the earliest expiry time, or zero if there is none.
 func (x *expiring) due() hlc.Time {
 	if x.isEmpty() {
 		return 0
@@ -80,7 +81,7 @@ func (x *expiring) due() hlc.Time {
 	return x.next.Items()[0].at
 }
 
-// until yields the keys that have expired at a time, in the order of the heap.
+// until yields the keys that have expired at the time now, in heap order.
 func (x *expiring) until(now hlc.Time, yield func(*entry)) {
 	items := x.next.Items()
 	for places := []int{0}; len(places) > 0; places = places[1:] {
@@ -91,7 +92,7 @@ func (x *expiring) until(now hlc.Time, yield func(*entry)) {
 	}
 }
 
-// discard takes a receipt off the shelf that has expired.
+// discard removes an expired idempotency record without leaving a tombstone.
 func (s *slotTable) discard(e *entry) {
 	s.expiring.next.Remove(e.expiry.index)
 	s.live--
@@ -100,7 +101,7 @@ func (s *slotTable) discard(e *entry) {
 	s.shrink(1)
 }
 
-// check is Store.Check for when the keys of a shelf expire.
+// check is the part of Store.Check for the expiry times of one table.
 func (x *expiring) check(keys []arrival) error {
 	expire, noted := 0, 0
 	for _, a := range keys {
@@ -126,18 +127,18 @@ func (x *expiring) check(keys []arrival) error {
 	return x.next.Check()
 }
 
-// Due is a time before which no key expires here; zero: none ever does.
+// Due returns a lower bound on the next expiry time, or zero if no key expires.
 func (s *Store) Due() hlc.Time { return s.due }
 
-// awaitExpiry notes that a key expires at a time, zero for none.
+// awaitExpiry lowers s.due to at, unless at is zero.
 func (s *Store) awaitExpiry(at hlc.Time) {
 	if at != 0 && (s.due == 0 || at < s.due) {
 		s.due = at
 	}
 }
 
-// Expire puts tombstones in the place of versions that have expired at a time, of some keys at most, and calls expired for each.
-// Receipts go without a tombstone, and eight of them count as one key.
+// Expire replaces up to most versions that have expired at the time now with tombstones, and calls expired for each.
+// Idempotency records leave no tombstone, and eight of them count as one version.
 func (s *Store) Expire(now hlc.Time, most int, position uint64, expired func(*Version)) {
 	if s.due == 0 || s.due > now {
 		return
@@ -147,7 +148,7 @@ func (s *Store) Expire(now hlc.Time, most int, position uint64, expired func(*Ve
 		for most > 0 && !st.expiring.isEmpty() && st.expiring.due() <= now {
 			e := st.expiring.next.Items()[0].entry
 			v := e.version()
-			v.Key = string(e.key()) // of its own: lapses keep it
+			v.Key = string(e.key()) // a copy, since expiryLog retains it
 			s.live--
 			if KindOf(v.Key) == KindReceipt && !e.listed {
 				st.discard(e)

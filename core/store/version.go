@@ -1,19 +1,23 @@
-// Package store holds the versions of one replica: what it serves, what it covers, and the order in
-// which things arrived, from which catch-up is answered.
+// Package store is the local store of one replica. It holds the versions, the applied vector, and the order in which
+// the versions arrived, from which it serves state transfers and watches.
 //
 // # Reading order
 //
-//	version.go              a write, and which of two wins: Compare
-//	notes.go                versions that merge, and what else a version may carry: Join
-//	store.go                Offer, Cover, Lookup
-//	shelf.go, shelves.go    the versions of one slot; the shelves of all slots
-//	entry.go, table.go      how a version lies in memory; how a shelf finds it by its key
-//	part.go, install.go     the two ends of a copy: Part and Install
-//	copy.go                 a copy that is under way
-//	listing.go, changes.go  keys in order; what has changed since a vector
-//	expire.go, collect.go   keys that expire; tombstones under the watermark
-//	hidden.go               the keys of the store itself
-//	check.go                what must hold of a store, for tests
+//	version.go            a write, and which of two wins: Compare
+//	metadata.go           version metadata, counters and sets: Join
+//	store.go              Offer, Cover, Lookup
+//	slot_table.go         the versions of one slot
+//	slot_tables.go        the tables of all slots
+//	entry.go              the memory layout of a version
+//	hash_table.go         lookup by key within a slot
+//	transfer_source.go    sending a state transfer: Part
+//	transfer_staging.go   staging a state transfer: Copy
+//	transfer_install.go   installing a state transfer: Install
+//	listing.go, watch.go  keys in order; changes since a vector
+//	ttl.go                expiry of keys
+//	tombstone_gc.go       dropping tombstones below the watermark
+//	system_keys.go        idempotency records, intents and decisions
+//	invariants.go         consistency checks for tests
 package store
 
 import (
@@ -27,40 +31,40 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Version is one write as it is stored and sent: a value, or a tombstone. Its memory is shared
-// freely and never modified.
+// Version is one write as it is stored and sent: a value or a tombstone. Its memory may be shared and must never be
+// modified.
 type Version struct {
 	Key     string
 	Dot     causal.Dot
-	Context causal.Packed // what the write follows, itself included; its clock is that of the write
+	Context causal.Packed // the write's causal past, including itself; its clock is the write's timestamp
 	Value   []byte        // JSON text; nil for a tombstone
 	Deleted bool
-	TTL     uint32 // seconds after its time at which the key is deleted by itself, if it is not written again; 0: it is not
-	Notes   []byte // see Noted; nil: none
+	TTL     uint32 // seconds from the timestamp until the key expires; 0 means never
+	Notes   []byte // encoded version metadata, or nil; see Noted
 }
 
-// What the byte behind the context says.
+// Flags in the byte that follows the context.
 const (
 	flagDeleted = 1 << iota
-	flagExpires // a time to live follows; earlier releases refuse this
+	flagExpires // a TTL follows; older releases reject this flag
 	flagsEnd
 
-	flagMetadata = flagsEnd // of a version only: notes follow, perhaps none; releases before 0.4.0 refuse this
+	flagMetadata = flagsEnd // versions only: metadata follows, possibly empty; releases before 0.4.0 reject this flag
 )
 
-// IsNoted tells whether the version is beyond releases before 0.4.0: it has notes, or a hidden key.
+// IsNoted reports whether v has metadata or a system key, and so requires release 0.4.0 or later.
 func (v *Version) IsNoted() bool { return len(v.Notes) > 0 || shard.IsHidden(v.Key) }
 
-// Clock is the hybrid time of the write.
+// Clock returns the timestamp of the write.
 func (v *Version) Clock() hlc.Time { return v.Context.Clock() }
 
-// Compare orders the plain versions of a key: last writer wins by (clock, replica, sequence number). The
-// clock grows along causality, so this refines causal order; along the writes of one replica too.
+// Compare orders the plain versions of a key: the last writer wins by (timestamp, replica id, sequence number).
+// Timestamps increase along causality and along the writes of one replica, so this order refines the causal order.
 func (v *Version) Compare(other *Version) int {
-	if len(v.Notes)+len(other.Notes) > 0 && v.Noted().Joint|other.Noted().Joint != 0 { // a part has the time of its whole
+	if len(v.Notes)+len(other.Notes) > 0 && v.Noted().Joint|other.Noted().Joint != 0 { // all writes of a transaction share its timestamp
 		return cmp.Or(v.Rank().Compare(other.Rank()), cmp.Compare(v.Dot.Replica, other.Dot.Replica), cmp.Compare(v.Dot.Seq, other.Dot.Seq))
 	}
-	if v.Dot.Replica == other.Dot.Replica { // nearly always, and cheaper than two clocks
+	if v.Dot.Replica == other.Dot.Replica { // the common case, and cheaper than decoding two timestamps
 		return cmp.Compare(v.Dot.Seq, other.Dot.Seq)
 	}
 	return cmp.Or(
@@ -86,7 +90,7 @@ func AppendVersion(buf []byte, v *Version) []byte {
 	return buf
 }
 
-// AppendLifetime appends whether a key is deleted, and when it deletes itself.
+// AppendLifetime appends whether a key is deleted, and its TTL.
 func AppendLifetime(buf []byte, deleted bool, ttl uint32) []byte {
 	flags := byte(0)
 	if deleted {
@@ -119,7 +123,7 @@ func ReadVersion(r *codec.Reader) Version {
 	return v
 }
 
-// borrowVersion is ReadVersion, but context, value and notes point into the input.
+// borrowVersion is like ReadVersion, but the context, value and metadata alias the input.
 func borrowVersion(r *codec.Reader) Version {
 	v := Version{
 		Key:     r.String(),

@@ -6,10 +6,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Arrived counts what has come or expired: as long as it stays as it is, there are no changes.
+// Arrived counts the versions that have been offered or have expired. While it stays the same, there are no changes.
 func (s *Store) Arrived() uint64 { return s.next + s.expiryLog.count }
 
-// Since is the number of an arrival before which somebody who knows a vector lacks nothing that those wrote who have not retired.
+// Since returns an arrival number such that known covers all earlier arrivals from unretired replica ids.
 func (s *Store) Since(known causal.Vector) uint64 {
 	for _, c := range s.growth {
 		if !known.Covers(c.dot) {
@@ -19,15 +19,15 @@ func (s *Store) Since(known causal.Vector) uint64 {
 	return s.next
 }
 
-// Changes calls yield for the current versions in some slots that arrived under a number or a later one, from a cursor on, until it
-// has looked at most of them or yield refuses one. It returns the cursor of the next part, and whether nothing was left. What
-// changes between two parts was in one before, or will be in a later one.
+// Changes calls yield for the current versions in slots whose arrival number is at least since, starting at cursor.
+// It stops after most versions, or when yield returns false. It returns the cursor of the next part, and whether the
+// scan is complete. A key that changes between two parts was in an earlier part or will be in a later one.
 func (s *Store) Changes(cursor uint64, slots *shard.Set, since uint64, most int, yield func(*Version) bool) (next uint64, last bool) {
 	var u unpacker
 	return s.arrivals(cursor, slots, since, most, func(e *entry) bool { return yield(u.version(e)) })
 }
 
-// arrivals is Changes, for entries.
+// arrivals is like Changes, but yields entries.
 func (s *Store) arrivals(cursor uint64, slots *shard.Set, since uint64, most int, yield func(*entry) bool) (next uint64, last bool) {
 	slot, number := splitCursor(cursor)
 	for at, st := range s.tables.all {
@@ -49,13 +49,13 @@ func (s *Store) arrivals(cursor uint64, slots *shard.Set, since uint64, most int
 	return cursor, true
 }
 
-// expiryLog are the keys that expired last, for those who ask for changes: the write of such a key is none that they lack. The zero
-// value is that of a store which nobody has asked.
+// expiryLog lists the most recently expired keys, for watchers. An expiry is not a new write, so a version vector
+// cannot reveal it. The zero value is for a store without watchers.
 type expiryLog struct {
 	keys  []expiredKey
-	from  hlc.Time // whatever expired after this is among them
+	from  hlc.Time // all keys that expired after this time are listed
 	kept  bool
-	count uint64 // of all that ever were
+	count uint64 // total number of expiries
 }
 
 type expiredKey struct {
@@ -63,7 +63,7 @@ type expiredKey struct {
 	at  hlc.Time
 }
 
-// add notes a key that has expired. It forgets the older half if most keys are remembered already.
+// add records an expired key. If the log already has most keys, it drops the older half.
 func (l *expiryLog) add(v *Version, most int) {
 	if shard.IsHidden(v.Key) {
 		return
@@ -82,7 +82,7 @@ func (l *expiryLog) add(v *Version, most int) {
 	l.keys = append(l.keys, expiredKey{v.Key, v.Expires()})
 }
 
-// Lapsed calls yield for the keys in some slots that expired after a time and up to another one, and were not written since.
+// Lapsed calls yield for the keys in slots that expired in the interval (after, now] and have not been written since.
 func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Version)) {
 	var u unpacker
 	lapsed := func(e *entry) {
@@ -101,7 +101,7 @@ func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Versio
 	}
 	l := &s.expiryLog
 	if !l.kept || after < l.from {
-		latest := now // keys may have expired by a later time, before the clock went back
+		latest := now // keys may have expired at a later time, before the clock was set back
 		for slot, st := range s.tables.all {
 			for _, e := range st.deleted {
 				if v := e.version(); v.Deleted {
@@ -127,5 +127,5 @@ func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Versio
 	}
 }
 
-// Unwatch forgets what expired, as nobody asks for changes any more.
+// Unwatch discards the log of expired keys. Call it when there are no more watchers.
 func (s *Store) Unwatch() { s.expiryLog = expiryLog{count: s.expiryLog.count} }

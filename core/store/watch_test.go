@@ -13,14 +13,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// watchedStore is a store whose changes somebody follows. It is written by two replicas in turns, each write a second after the one before.
+// watchedStore is a store with a watcher. Two replicas write to it, one write per second.
 type watchedStore struct {
 	*store.Store
 	t       *rapid.T
 	seq     [3]uint64
 	now     hlc.Time
 	writes  uint64
-	lapses  uint64 // keys that have expired
+	lapses  uint64 // number of expired keys
 	touched map[string]bool
 }
 
@@ -38,12 +38,12 @@ func (f *watchedStore) write(*rapid.T) {
 	apply(f.Store, v, f.writes)
 }
 
-// expire gives up some of the keys that have expired.
+// expire removes some of the expired keys.
 func (f *watchedStore) expire(*rapid.T) {
 	f.Expire(f.now, rapid.IntRange(1, 3).Draw(f.t, "most"), f.writes, func(*store.Version) { f.lapses++ })
 }
 
-// drawHalf draws all slots, or half of them.
+// drawHalf returns all slots or every second slot, at random.
 func drawHalf(t *rapid.T) (slots shard.Set) {
 	step := rapid.IntRange(1, 2).Draw(t, "step")
 	for slot := 0; slot < shard.Slots; slot += step {
@@ -52,8 +52,8 @@ func drawHalf(t *rapid.T) (slots shard.Set) {
 	return slots
 }
 
-// Whoever asks for what has changed, part by part, gets all that it lacks and nothing that was there before, and is told of each key that
-// has expired since it asked last.
+// A watcher that reads changes part by part gets every write that it lacks and no older one. It also gets every key
+// that has expired since its last query.
 func TestChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := &watchedStore{Store: full(), t: t, touched: map[string]bool{}}
@@ -83,7 +83,7 @@ func TestChanges(t *testing.T) {
 	})
 }
 
-// changes asks for all that a vector does not cover, while keys are written.
+// changes queries all versions that known does not cover, while keys are being written.
 func (f *watchedStore) changes(slots *shard.Set, known causal.Vector) {
 	since := f.Since(known)
 	clear(f.touched)
@@ -122,7 +122,7 @@ func (f *watchedStore) changes(slots *shard.Set, known causal.Vector) {
 	}
 }
 
-// lapsed asks for the keys that have expired since a time.
+// lapsed queries the keys that have expired since after.
 func (f *watchedStore) lapsed(slots *shard.Set, after hlc.Time) {
 	want, got := map[string]hlc.Time{}, map[string]hlc.Time{}
 	f.Versions(func(v *store.Version) bool {
@@ -137,7 +137,7 @@ func (f *watchedStore) lapsed(slots *shard.Set, after hlc.Time) {
 	}
 }
 
-// However many keys expire between two questions, all of them are told.
+// Lapsed reports every key that expires between two queries, however many there are.
 func TestManyKeysExpire(t *testing.T) {
 	s, all := full(), shard.All()
 	s.Lapsed(&all, 0, 1, func(*store.Version) {})

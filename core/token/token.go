@@ -1,8 +1,8 @@
-// Package token turns a causal context into the causal-metadata text that clients carry, and back.
+// Package token converts between causal contexts and the causal-metadata tokens that clients carry (§6).
 //
-// Layout, before base64url without padding: version byte, cluster id (8 bytes), context, SipHash-2-4 of all that (8
-// bytes) under a secret that only the members of the store know. A client can therefore neither forge a token nor
-// combine parts of two, and a node never has to guess whether a token is plausible.
+// A token is the unpadded base64url encoding of a version byte, the cluster id (8 bytes), the context, and a
+// SipHash-2-4 MAC of all that (8 bytes). Only the cluster's members know the MAC key. So a client can neither forge a
+// token nor combine parts of two, and a node never has to guess whether a token is plausible.
 package token
 
 import (
@@ -19,38 +19,38 @@ import (
 const (
 	version   = 1
 	macLength = 8
-	maxText   = 16 << 10 // far above any honest token: a thousand replicas need 12 KiB
+	maxText   = 16 << 10 // far above any valid token: a thousand replicas need 12 KiB
 )
 
-// Errors of Parse. Each text is shown to the client.
+// Errors returned by Merge. Clients see these messages.
 var (
 	ErrMalformed = errors.New("causal-metadata is not a token of this store; send back what a response gave, or nothing")
 	ErrCluster   = errors.New("causal-metadata comes from another store; drop it")
 	ErrMAC       = errors.New("causal-metadata was changed on its way; send back exactly what a response gave")
 )
 
-// ClusterID identifies a store for ever; zero is none.
+// ClusterID permanently identifies a cluster. Zero means none.
 type ClusterID uint64
 
 // Secret is the key of the MAC.
 type Secret [16]byte
 
-// Codec encodes and parses the tokens of one store. It is a value and safe for concurrent use.
+// Codec encodes and parses the tokens of one cluster. It is a value type, and safe for concurrent use.
 type Codec struct {
 	cluster ClusterID
 	k0, k1  uint64
 	base64  *base64.Encoding
 }
 
-// NewCodec makes the codec for a store.
+// NewCodec returns the codec for a cluster.
 func NewCodec(cluster ClusterID, secret Secret) Codec {
 	r := codec.NewReader(secret[:])
-	// Strict, or one token would have several texts.
+	// Without Strict, one token would have several valid encodings.
 	return Codec{cluster: cluster, k0: r.Fixed64(), k1: r.Fixed64(), base64: base64.RawURLEncoding.Strict()}
 }
 
-// Append appends the text of c to buf: nothing for the zero context. The same context always gives
-// the same bytes. scratch is working memory; it is returned, perhaps grown, for the next call.
+// Append appends the token for c to buf, or nothing for the empty context. Equal contexts give equal bytes. scratch
+// is a reusable buffer, which Append returns, possibly grown, for the next call.
 func (k Codec) Append(buf, scratch []byte, c causal.Context) (text, grown []byte) {
 	if c.IsZero() {
 		return buf, scratch
@@ -58,7 +58,7 @@ func (k Codec) Append(buf, scratch []byte, c causal.Context) (text, grown []byte
 	return k.seal(buf, causal.AppendContext(k.begin(scratch), c))
 }
 
-// AppendPacked is Append for a context in its packed form.
+// AppendPacked is like Append, for a packed context.
 func (k Codec) AppendPacked(buf, scratch []byte, p causal.Packed) (text, grown []byte) {
 	if len(p) == 0 {
 		return buf, scratch
@@ -66,21 +66,20 @@ func (k Codec) AppendPacked(buf, scratch []byte, p causal.Packed) (text, grown [
 	return k.seal(buf, append(k.begin(scratch), p...))
 }
 
-// begin writes what stands before the context.
+// begin writes the header that precedes the context.
 func (k Codec) begin(scratch []byte) []byte {
 	return codec.AppendFixed64(append(scratch[:0], version), uint64(k.cluster))
 }
 
-// seal appends the MAC to a raw token, and the text of the whole to buf.
+// seal appends the MAC to raw, and the base64 encoding of the result to buf.
 func (k Codec) seal(buf, raw []byte) (text, grown []byte) {
 	raw = codec.AppendFixed64(raw, siphash.Hash(k.k0, k.k1, raw))
 	return k.base64.AppendEncode(buf, raw), raw
 }
 
-// Merge parses text, a list of tokens separated by commas, and merges them into c. Spaces around a
-// token and empty tokens are allowed: they depend on nothing. scratch and spare are working memory
-// and are returned, perhaps grown. On an error c is unchanged in meaning but may have merged the
-// tokens before the bad one.
+// Merge parses text, a comma-separated list of tokens, and merges them into c. It ignores spaces around a token and
+// empty tokens. scratch and spare are reusable buffers, which Merge returns, possibly grown. After an error c is
+// still a valid context, but may include the tokens before the invalid one.
 func (k Codec) Merge(c *causal.Context, text string, scratch []byte, spare causal.Vector) ([]byte, causal.Vector, error) {
 	for text != "" {
 		one := text
@@ -103,7 +102,7 @@ func (k Codec) Merge(c *causal.Context, text string, scratch []byte, spare causa
 	return scratch, spare, nil
 }
 
-// Knows tells whether text is a token of this store.
+// Knows reports whether text is a valid token of this cluster.
 func (k Codec) Knows(text string) bool {
 	_, _, err := k.parse(text, nil, nil)
 	return err == nil
@@ -113,7 +112,7 @@ func (k Codec) parse(text string, scratch []byte, spare causal.Vector) (causal.C
 	if len(text) > maxText {
 		return causal.Context{}, scratch, ErrMalformed
 	}
-	scratch = append(scratch[:0], text...) // a copy in reused memory: the conversion of a string would allocate
+	scratch = append(scratch[:0], text...) // copy into the reused buffer, since converting the string would allocate
 	scratch, err := k.base64.AppendDecode(scratch, scratch)
 	raw := scratch[min(len(text), len(scratch)):]
 	// The base64 decoder skips line breaks, which no token contains.

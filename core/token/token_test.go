@@ -22,7 +22,7 @@ func text(c causal.Context) string {
 	return string(buf)
 }
 
-// parse reads a list of tokens with a codec.
+// parse merges a list of tokens.
 func parse(k token.Codec, list string) (causal.Context, error) {
 	var c causal.Context
 	_, _, err := k.Merge(&c, list, nil, nil)
@@ -43,7 +43,7 @@ func drawContext(t *rapid.T) causal.Context {
 	return c
 }
 
-// example is what a token of a store with six replicas looks like after 2⁴² writes by each.
+// example returns the context of a cluster with six replicas after 2⁴² writes by each.
 func example() causal.Context {
 	c := causal.Context{Epoch: 1, Clock: hlc.At(1_700_000_000_000) + 3}
 	for r := range causal.ReplicaID(6) {
@@ -73,7 +73,7 @@ func TestNothing(t *testing.T) {
 	}
 }
 
-// Every order and grouping of tokens gives the same bytes, however often each of them comes.
+// Merging gives the same bytes for every order, grouping and repetition of tokens.
 func TestMergeOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		contexts := rapid.SliceOfN(rapid.Custom(drawContext), 1, 5).Draw(t, "contexts")
@@ -92,7 +92,7 @@ func TestMergeOrder(t *testing.T) {
 	})
 }
 
-// A change of any single bit of the text is refused.
+// A token with any single bit flipped is rejected.
 func TestEveryBitCounts(t *testing.T) {
 	for _, c := range []causal.Context{example(), {Epoch: 1}, {Clock: 7}, {Vector: causal.Vector{{Replica: 1, Seq: 1}}}} {
 		good := []byte(text(c))
@@ -142,7 +142,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// Nothing that a client sends is accepted unless it is a token that this store gave.
+// Only tokens that this cluster issued are accepted.
 func FuzzParse(f *testing.F) {
 	f.Add(text(example()))
 	f.Add(text(causal.Context{Epoch: 1}) + "," + text(example()))
@@ -152,7 +152,7 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// Whoever finds a token must have been given it: the seeds are the only ones.
+		// The fuzzer cannot forge a token, so any accepted one must be a seed.
 		var want causal.Context
 		for _, one := range strings.Split(list, ",") {
 			switch strings.Trim(one, " \t") {

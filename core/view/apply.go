@@ -7,26 +7,25 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// pendingConfig is a configuration in the making: a copy of the last one, which an entry of the log, and
-// then everything that follows from it, is applied to.
+// pendingConfig is a configuration under construction: a copy of the previous one, to which a log entry and then its
+// consequences are applied.
 type pendingConfig struct {
-	Configuration // nothing that derive makes is up to date
+	Configuration // the fields set by derive are out of date
 
-	index      uint64 // of the entry
-	next       uint64 // the epoch of whatever the entry changes
-	changed    bool   // the configuration differs from the last one
-	structural bool   // and starts a new epoch
-	by         LifeID // who made the request, zero for none
+	index      uint64 // log index of the entry
+	next       uint64 // the new epoch, if the entry starts one
+	changed    bool   // the configuration differs from the previous one
+	structural bool   // the change starts a new epoch
+	by         LifeID // the member that made the request, or zero
 	number     uint64
 }
 
-// Apply returns the configuration that follows from c with the entry at an index of the log, and how
-// it ended. It never changes c, and is c itself when nothing changes. It depends on nothing but its
-// arguments: every member that applies the same log comes to the same configurations.
+// Apply returns the configuration that results from applying the entry e at the given log index, and the entry's
+// outcome. It never modifies c, and returns c itself if nothing changes. It is deterministic, so all members that
+// apply the same log get the same configurations.
 //
-// What the log is told are requests and facts. The decisions (a round of questions is complete, a new
-// layout comes into force, replica ids retire, a member is gone) are consequences: they are drawn
-// here, at once, as soon as their conditions hold.
+// Entries contain only requests and facts. Decisions are consequences that Apply derives as soon as their conditions
+// hold: a round completes, a new layout takes effect, replica ids retire, or a member is removed.
 func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
 	if index <= c.Index {
 		return c, Outcome{}
@@ -35,7 +34,7 @@ func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
 	draft.Members = slices.Clone(c.Members)
 	draft.Assignments = slices.Clone(c.Assignments)
 	draft.Reports = slices.Clone(c.Reports)
-	draft.Ended, draft.Retirements = slices.Clip(c.Ended), slices.Clip(c.Retirements) // which only grow
+	draft.Ended, draft.Retirements = slices.Clip(c.Ended), slices.Clip(c.Retirements) // these only grow
 	outcome := e.apply(draft)
 	if !draft.changed {
 		return c, outcome
@@ -57,10 +56,10 @@ func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
 	return &draft.Configuration, outcome
 }
 
-// startEpoch marks the change as one that starts an epoch.
+// startEpoch marks the change as one that starts a new epoch.
 func (c *pendingConfig) startEpoch() { c.changed, c.structural = true, true }
 
-// apply does an operation once, however often it is proposed.
+// apply executes the operation once, however often the request is proposed.
 func (e Request) apply(c *pendingConfig) Outcome {
 	i := c.MemberOf(e.By)
 	if i < 0 || e.Number < c.Members[i].LastRequest || e.Number == 0 {
@@ -97,17 +96,17 @@ func (o Remove) request(c *pendingConfig) Outcome {
 	m := &c.Members[i]
 	down, others := slices.Contains(o.Down, m.Life), o.Down
 	if down {
-		others = nil // it serves as little as they do
+		others = nil // the member is down itself, so other down members count as its equals
 	}
 	switch {
 	case c.holdsAlone(m.Life, others):
 		return Outcome{Result: LastMember}
 	case down || m.Life == 0:
 		c.expel(i)
-	case m.Leaving: // already
+	case m.Leaving: // nothing more to do
 	case c.Reshard.Phase == Copying && c.assigned(m.Life):
 		return Outcome{Result: Busy}
-	default: // it goes when what it was in charge of has retired, and its vote is gone: see leave
+	default: // removed once its replica ids have retired and it has no vote; see removeLeavers
 		m.Leaving = true
 		for k := range c.Assignments {
 			if a := &c.Assignments[k]; a.Life == m.Life {
@@ -119,9 +118,9 @@ func (o Remove) request(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// holdsAlone tells whether a shard would be left without a member, or without one that serves and is
-// none of those that are down, if a life ended: that is refused even if that one is down itself. Data that
-// cannot be reached is not lost yet; it is when the node returns without its memory.
+// holdsAlone reports whether ending an incarnation would leave its shard without a member, or without an owner that
+// is not in down. Such a removal is rejected even if the member itself is down. Unreachable data is not lost until
+// the node returns with an empty disk.
 func (c *pendingConfig) holdsAlone(life LifeID, down []LifeID) bool {
 	own := c.current(life)
 	if own == nil {
@@ -139,7 +138,7 @@ func (c *pendingConfig) holdsAlone(life LifeID, down []LifeID) bool {
 	return true
 }
 
-// assigned tells whether a life has assignments that have not retired.
+// assigned reports whether an incarnation has unretired assignments.
 func (c *pendingConfig) assigned(life LifeID) bool {
 	return slices.ContainsFunc(c.Assignments, func(a Assignment) bool { return a.Life == life })
 }
@@ -170,7 +169,7 @@ func (o AddMember) request(c *pendingConfig) Outcome {
 	return Outcome{Result: Done, Replica: c.assign(life, o.Shard, c.Layout)}
 }
 
-// assign gives a life a shard of a layout, under a fresh replica id.
+// assign assigns a shard of layout to an incarnation, under a new replica id.
 func (c *pendingConfig) assign(life LifeID, id shard.ID, layout *shard.Layout) causal.ReplicaID {
 	a := Assignment{
 		Replica: c.NextReplica, Life: life, Shard: id, Slots: layout.SlotsOf(id),
@@ -182,8 +181,9 @@ func (c *pendingConfig) assign(life LifeID, id shard.ID, layout *shard.Layout) c
 	return a.Replica
 }
 
-// close ends an assignment: nothing more is written under its replica id. One that never served wrote
-// nothing. The last write of any other is known when its life tells, or when it is dead.
+// close closes an assignment, so that its replica id makes no more writes. One that never served has no writes. For
+// any other, the final becomes known when its incarnation reports it, or through a round if the incarnation has
+// ended.
 func (c *pendingConfig) close(a *Assignment) {
 	if a.Stage == Closed {
 		return

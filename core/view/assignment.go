@@ -5,44 +5,44 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Stage is how far an assignment has come. It only moves forward.
+// Stage is the stage of an assignment. It only moves forward.
 type Stage uint8
 
 // The stages of an assignment.
 const (
-	Learning Stage = iota // copies what the slots hold; answers nothing by itself
-	Prepared              // holds all of a layout that is not in force yet
-	Serving               // an owner of its slots in the layout in force
-	Closed                // makes no further write
+	Learning Stage = iota // fetching the slots' data; not serving
+	Prepared              // has all its data for a layout that has not taken effect yet
+	Serving               // an owner of its slots in the current layout
+	Closed                // makes no more writes
 )
 
-// Assignment gives a life a shard to hold, under a replica id of its own: the writes that the life
-// makes there carry that id. It is part of the configuration until the replica id has retired.
+// Assignment makes an incarnation a replica of a shard, under a replica id that all its writes there carry. It stays
+// in the configuration until that replica id retires.
 type Assignment struct {
 	Replica causal.ReplicaID
 	Life    LifeID
 	Shard   shard.ID
-	Slots   shard.Set // of the shard when the assignment was made; never changes
-	Born    uint64    // epoch of its making
+	Slots   shard.Set // the shard's slots when the assignment was created; never changes
+	Born    uint64    // epoch in which it was created
 	Stage   Stage
-	Target  bool   // it belongs to the layout that a reshard copies to: Learning or Prepared
-	Since   uint64 // a full copy counts if it began at this epoch or later
-	Claimed uint64 // epoch at which the life last reported to have made a full copy, zero for never
-	Dead    bool   // Closed, and its life has ended: what it wrote is what the others hold of it
-	Round   uint64 // when Closed: reports say something of it from this epoch on
+	Target  bool   // belongs to the target layout of a reshard; Stage is Learning or Prepared
+	Since   uint64 // a full transfer is valid if it began in this epoch or later
+	Claimed uint64 // epoch of the last report of a full transfer; zero if none
+	Dead    bool   // Closed, and its incarnation has ended: only writes that others hold count
+	Round   uint64 // if Closed: reports about it count from this epoch on
 
-	Fixed  bool     // Closed, and Finals say what it wrote
-	Finals []Extent // while Fixed; disjoint, ascending by Seq, no slots for Seq 0
+	Fixed  bool     // Closed, and Finals is known
+	Finals []Extent // if Fixed; disjoint and sorted by Seq; omits slots whose final is 0
 }
 
-// Extent says of some slots how many writes of a replica id count there.
+// Extent is the final of a replica id in a set of slots: the number of its writes that count there.
 type Extent struct {
 	Slots shard.Set
 	Seq   uint64
 }
 
-// Final is the number of writes of the replica id that count in a slot: its last, or the last that
-// anybody holds; as long as that is not known, the greatest number.
+// Final returns the number of writes of the replica id that count in slot: up to its last write, or the last one that
+// any node holds. While that is unknown, it returns the largest uint64.
 func (a *Assignment) Final(slot shard.Slot) uint64 {
 	if !a.Fixed {
 		return 1<<64 - 1
@@ -55,8 +55,8 @@ func (a *Assignment) Final(slot shard.Slot) uint64 {
 	return 0
 }
 
-// Need is how many writes of dot.Replica a replica must hold in a slot so that it lacks nothing that
-// dot covers there: none if the replica id never owned the slot or is not assigned any more.
+// Need returns how many writes of dot.Replica a replica must hold in slot to satisfy a dependency on dot. It returns
+// zero if the replica id was never assigned the slot, or has retired.
 func (c *Configuration) Need(slot shard.Slot, dot causal.Dot) uint64 {
 	a := c.Assignment(dot.Replica)
 	if a == nil || !a.Slots.Has(slot) {
@@ -65,8 +65,8 @@ func (c *Configuration) Need(slot shard.Slot, dot causal.Dot) uint64 {
 	return min(dot.Seq, a.Final(slot))
 }
 
-// Missing finds the first dot of need whose Need in the slot is beyond have. What it returns is what
-// to wait for: the seq is the Need. ok is false when have lacks nothing.
+// Missing returns the first dot of need whose Need in slot exceeds have, with its Seq reduced to that Need. ok is
+// false if have satisfies all of need.
 func (c *Configuration) Missing(slot shard.Slot, have, need causal.Vector) (missing causal.Dot, ok bool) {
 	i := 0
 	for _, dot := range need {
@@ -78,7 +78,7 @@ func (c *Configuration) Missing(slot shard.Slot, have, need causal.Vector) (miss
 			held = have[i].Seq
 		}
 		if held >= dot.Seq {
-			continue // before the look-up: nearly always
+			continue // the common case, which needs no lookup
 		}
 		if dot.Seq = c.Need(slot, dot); dot.Seq > held {
 			return dot, true

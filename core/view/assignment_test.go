@@ -11,14 +11,14 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// assigned makes a configuration of nothing but assignments.
+// assigned returns a configuration that has only assignments.
 func assigned(assignments ...Assignment) *Configuration {
 	c := &Configuration{Layout: shard.Initial(1), Assignments: assignments}
 	c.derive()
 	return c
 }
 
-// run is the set of the slots from start to end, exclusively.
+// run returns the set of slots in [start, end).
 func run(start, end shard.Slot) (s shard.Set) {
 	for ; start < end; start++ {
 		s.Add(start)
@@ -40,8 +40,8 @@ func TestNeed(t *testing.T) {
 		want    uint64
 	}{
 		{0, 5, 5}, {99, 5, 5}, {100, 5, 0}, // only its own slots
-		{0, 8, 0}, {50, 8, 5}, // nobody knows yet how far it came
-		{50, 9, 0}, {100, 9, 3}, {150, 9, 5}, {0, 9, 0}, // at most what counts
+		{0, 8, 0}, {50, 8, 5}, // its final is not known yet
+		{50, 9, 0}, {100, 9, 3}, {150, 9, 5}, {0, 9, 0}, // capped at the final
 		{50, 0, 0}, {50, 1, 0}, {50, 4, 0}, {50, 6, 0}, {50, 7, 0}, {50, 10, 0}, {50, 1<<32 - 1, 0}, // retired or unknown
 	} {
 		if got := c.Need(row.slot, causal.Dot{Replica: row.replica, Seq: 5}); got != row.want {
@@ -53,7 +53,7 @@ func TestNeed(t *testing.T) {
 	}
 }
 
-// A replica id may stay unretired while many others come and go.
+// A replica id may stay unretired while many later ones are created and retired.
 func TestAssignmentsFarApart(t *testing.T) {
 	replicas := []causal.ReplicaID{3, 5, 3 + maxSpan, 4 + maxSpan, 1 << 30, 1<<32 - 1}
 	assignments := make([]Assignment, len(replicas))
@@ -74,7 +74,7 @@ func TestAssignmentsFarApart(t *testing.T) {
 	}
 }
 
-// What overlaps through others is connected, in whatever order it was made.
+// Assignments that overlap indirectly are connected, whatever their order.
 func TestComponent(t *testing.T) {
 	c := assigned(
 		Assignment{Replica: 1, Slots: run(0, 1)}, Assignment{Replica: 2, Slots: run(2, 4)}, Assignment{Replica: 3, Slots: run(1, 3)},
@@ -101,7 +101,7 @@ func TestRetired(t *testing.T) {
 	}
 }
 
-// Missing is Need, dot by dot.
+// Missing agrees with Need applied to each dot.
 func TestMissing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var assignments []Assignment
@@ -157,7 +157,7 @@ func TestMissingAllocatesNothing(t *testing.T) {
 	}
 }
 
-// BenchmarkMissing/covered is what nearly every GET pays; fixed has dots beyond a final.
+// BenchmarkMissing/covered is the cost for nearly every GET; fixed has dots beyond a final.
 func BenchmarkMissing(b *testing.B) {
 	c, have, need := sixDots()
 	for name, v := range map[string]causal.Vector{"covered": have, "fixed": need} {

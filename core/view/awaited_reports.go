@@ -2,15 +2,15 @@ package view
 
 import "github.com/sequitur-kv/sequitur/core/causal"
 
-// Wanted is what the log waits for from a life. The zero value: nothing.
+// Wanted lists the reports that the configuration is waiting for from an incarnation. The zero value means none.
 type Wanted struct {
-	Seal   []causal.ReplicaID // closed; their last writes are to be reported, once they are durable
-	Copy   []causal.ReplicaID // learning; full copies are to be reported, once they are complete
-	Report bool               // a report with the coverage at hand would bring something forward
+	Seal   []causal.ReplicaID // closed replica ids whose last write must be reported, once it is durable
+	Copy   []causal.ReplicaID // learners whose full transfer must be reported, once it is complete
+	Report bool               // a report with the current applied vector would make progress
 }
 
-// Awaits tells what the log waits for from a life that covers have, all of it durable. It looks at the
-// last report of the life that is in c: while one is under way, the answer does not change.
+// Awaits returns the reports that c is waiting for from an incarnation with the durable applied vector have. It
+// considers only the last report recorded in c, so its result does not change while a report is in flight.
 func (c *Configuration) Awaits(life LifeID, have causal.Coverage) (w Wanted) {
 	if c.settled {
 		return Wanted{}
@@ -29,12 +29,12 @@ func (c *Configuration) Awaits(life LifeID, have causal.Coverage) (w Wanted) {
 			if !a.Fixed {
 				w.Seal = append(w.Seal, a.Replica)
 			}
-			w.Report = w.Report || r.Epoch < a.Round // it hands over what it holds
+			w.Report = w.Report || r.Epoch < a.Round // the handover needs its applied vector
 		case a.ready():
 			w.Report = w.Report || !c.inherits(a, r.Have) && c.inherits(a, have)
 		case a.Claimed < a.Since:
 			w.Copy = append(w.Copy, a.Replica)
-		default: // a learner where nobody serves
+		default: // a learner of slots without an owner
 			orphaned := c.orphaned(a)
 			w.Report = w.Report || !c.holdsAll(r.Have, &orphaned) && c.holdsAll(have, &orphaned)
 		}
@@ -42,7 +42,7 @@ func (c *Configuration) Awaits(life LifeID, have causal.Coverage) (w Wanted) {
 	return w
 }
 
-// isPolled tells whether the round on a dead assignment waits for a life.
+// isPolled reports whether the round on a dead assignment needs a report from an incarnation.
 func (c *Configuration) isPolled(life LifeID, dead *Assignment) bool {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == life && a.isPolledFor(dead) {

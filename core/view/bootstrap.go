@@ -11,33 +11,34 @@ import (
 	"github.com/sequitur-kv/sequitur/core/token"
 )
 
-// LifeID names a life: a node from an empty memory to the loss of it. Drawn at random when the
-// memory is empty; zero is none.
+// LifeID identifies an incarnation of a node: the span from an empty disk until the node loses its data. A node with
+// an empty disk picks it at random. Zero means none.
 type LifeID uint64
 
-// String prints the life as 16 hexadecimal digits.
+// String formats the id as 16 hexadecimal digits.
 func (l LifeID) String() string {
 	return hex.EncodeToString(codec.AppendFixed64(nil, uint64(l)))
 }
 
-// Key is the share that a life adds to the secrets of the store. It travels between members only.
+// Key is an incarnation's share of the cluster secret. It is sent only to peers.
 type Key [16]byte
 
-// Founder is one line of the list that forms a store: an address, the life that answered there and
-// the share of that life.
+// Founder is an initial member of a cluster: an address, the incarnation that responded there, and its share of the
+// secret.
 type Founder struct {
 	Address string
 	Life    LifeID
 	Key     Key
 }
 
-// Founding is everything that the first configuration follows from. All founders pledge the same one.
+// Founding holds the bootstrap parameters, which determine the first configuration. All initial members must vote for
+// the same one.
 type Founding struct {
 	ShardCount int       // at least 1
 	Founders   []Founder // sorted by address, without duplicates
 }
 
-// Equal compares two foundings.
+// Equal reports whether f and other are the same.
 func (f Founding) Equal(other Founding) bool {
 	return f.ShardCount == other.ShardCount && slices.Equal(f.Founders, other.Founders)
 }
@@ -73,9 +74,8 @@ func ReadFounding(r *codec.Reader) Founding {
 	return f
 }
 
-// Found makes the first configuration, index and epoch 1, of a founding: founders in the order of their
-// addresses get replica ids from 1 and fill the shards in contiguous groups whose sizes differ by at
-// most one.
+// Found returns the first configuration of a cluster, with index and epoch 1. The initial members get replica ids
+// from 1 in address order, and fill the shards in contiguous groups whose sizes differ by at most one.
 func Found(f Founding) *Configuration {
 	raw := AppendFounding(nil, f)
 	id := sha256.Sum256(append([]byte("sequitur cluster id\x00"), raw...))

@@ -1,16 +1,24 @@
-// Package view knows who belongs to the store (Configuration) and who of them is up (Detector).
+// Package view tracks the members of a cluster and their slots (Configuration), and which members are up (Detector).
 //
 // # Reading order
 //
-//	configuration.go, assignment.go  members, shards, and who is in charge of which slots under which replica id
-//	founding.go, entry.go            the first configuration; the entries of the log, which lead to the next ones
-//	apply.go, outcome.go             whether invite, remove or add-member is allowed, and its effect; the results
-//	lives.go, report.go              lives that enter, leave (C5) or are expelled; reports, rounds and finals (C1)
-//	reshard.go                       which member goes to which shard in a reshard; its switch (C3) and its abort
-//	settle.go                        what follows from every entry: learners serve (C2), replica ids retire (C4)
-//	await.go, handover.go            what the log waits for from a member; when a leaver may go
-//	detector.go                      the failure detector: when a silent member counts as down
-//	encoding.go, news.go             a configuration as bytes; its changes as lines of a log
+// The labels C1 to C5 are the consequences in SPEC §17.
+//
+//	configuration.go     members and shards
+//	assignment.go        which incarnation holds which slots, under which replica id
+//	bootstrap.go         the first configuration
+//	entry.go             the log entries that produce later configurations
+//	apply.go             the conditions and effects of invite, remove and add-member
+//	outcome.go           the results of entries
+//	incarnation.go       incarnations that join, leave (C5) or are expelled
+//	report.go            reports, rounds and finals (C1)
+//	reshard.go           placing members in a reshard; its switch (C3) and its rollback
+//	consequences.go      the rules applied after every entry: learners serve (C2), replica ids retire (C4)
+//	awaited_reports.go   the reports that the configuration is waiting for
+//	handover.go          when a leaving member may be removed
+//	failure_detector.go  when a silent member counts as down
+//	encoding.go          the binary encoding of a configuration
+//	log_lines.go         log messages about configuration changes
 package view
 
 import (
@@ -24,66 +32,66 @@ import (
 	"github.com/sequitur-kv/sequitur/core/token"
 )
 
-// Member is a node that belongs to the store.
+// Member is a node that belongs to the cluster.
 type Member struct {
 	Address     string
-	Life        LifeID  // zero: invited, not heard of yet
-	Joined      uint64  // index of the entry of the log that made it a member
-	Leaving     bool    // it is deleted when it has handed over what it holds, and has no vote any more
-	Unseated    bool    // it has no vote in the log any more: only of one that is Leaving
-	LastRequest uint64  // number of the last request that this life made for a client
-	LastOutcome Outcome // of that request
+	Life        LifeID  // its incarnation; zero if it is invited but has not joined
+	Joined      uint64  // index of the log entry that made it a member
+	Leaving     bool    // it will be removed once it has handed over its data and has no vote
+	Unseated    bool    // it is Leaving, and no longer votes in the log
+	LastRequest uint64  // number of this incarnation's last administrative request
+	LastOutcome Outcome // outcome of that request
 
 	Replica causal.ReplicaID // its replica id in Shard
-	Shard   shard.ID         // zero: unassigned
+	Shard   shard.ID         // zero if unassigned
 }
 
-// Retirement says that a replica id is of no further interest from an epoch on.
+// Retirement records the epoch from which a replica id is retired.
 type Retirement struct {
 	Replica causal.ReplicaID
 	Epoch   uint64
 }
 
-// Configuration is who owns what. It never changes once made: Apply makes a new one of it and an entry
-// of the configuration log.
+// Configuration describes the members of a cluster and the slots that they own. It is immutable: Apply derives a new
+// one from an entry of the configuration log.
 type Configuration struct {
 	Cluster     token.ClusterID
 	Secret      token.Secret
-	Index       uint64   // of the last entry that changed anything; the founding is entry 1
-	Epoch       uint64   // advances whenever members or assignments change, at most once per entry
+	Index       uint64   // index of the last entry that changed anything; bootstrap is entry 1
+	Epoch       uint64   // incremented by each entry that changes members or assignments
 	Members     []Member // sorted by address
-	Ended       []LifeID // of members: they never come back; ascending
+	Ended       []LifeID // sorted incarnations of former members, which never return
 	Layout      *shard.Layout
-	Target      *shard.Layout // nil unless a reshard copies
+	Target      *shard.Layout // the target layout while a reshard is Copying; otherwise nil
 	Reshard     Reshard
-	Assignments []Assignment     // that have not retired, sorted by replica id
+	Assignments []Assignment     // unretired assignments, sorted by replica id
 	Retirements []Retirement     // sorted by replica id
-	NextReplica causal.ReplicaID // the next one to be handed out
-	Reports     []Reported       // by lives of members, ascending
-	Rounds      uint64           // how often it was found out what is left of the writes of a dead replica id
+	NextReplica causal.ReplicaID // the next replica id to assign
+	Reports     []Reported       // sorted by the member's incarnation
+	Rounds      uint64           // number of completed rounds on dead replica ids
 
-	// What follows from the above.
+	// Derived from the fields above.
 	Tokens token.Codec
-	Shards []Shard // by id, from 1
+	Shards []Shard // in order of id, starting at 1
 
-	first     causal.ReplicaID // lowest of the assignments
-	byReplica []*Assignment    // from first on; nil: retired
-	settled   bool             // all assignments serve
+	first     causal.ReplicaID // lowest replica id in Assignments
+	byReplica []*Assignment    // indexed from first; nil if retired
+	settled   bool             // all assignments are Serving
 }
 
-// maxSpan bounds the table of assignments by replica id; any further apart are searched for.
+// maxSpan bounds the length of byReplica. Replica ids beyond it are found by binary search.
 const maxSpan = 1 << 14
 
-// Shard is what a configuration says of one shard.
+// Shard describes one shard of a configuration.
 type Shard struct {
 	ID       shard.ID
 	Slots    shard.Set
-	Members  []int              // who is assigned to it: indices into Configuration.Members, ascending
-	Serving  []int              // those of Members that own it now; the others are learning it
-	Replicas []causal.ReplicaID // every unretired replica id whose assignment ever held one of the slots
+	Members  []int              // its owners and learners, as ascending indexes into Configuration.Members
+	Serving  []int              // the owners among Members
+	Replicas []causal.ReplicaID // every unretired replica id that was assigned any of its slots
 }
 
-// derive makes everything that follows from the rest but Tokens, which never change.
+// derive computes all derived fields except Tokens, which never changes.
 func (c *Configuration) derive() {
 	c.deriveReplicas()
 	slots := c.Layout.Shards()
@@ -113,7 +121,7 @@ func (c *Configuration) derive() {
 	}
 }
 
-// deriveReplicas makes the table of assignments by replica id.
+// deriveReplicas builds the table of assignments by replica id.
 func (c *Configuration) deriveReplicas() {
 	c.first, c.byReplica, c.settled = 0, nil, true
 	if len(c.Assignments) == 0 {
@@ -131,7 +139,7 @@ func (c *Configuration) deriveReplicas() {
 	}
 }
 
-// current is the assignment of a life in the layout in force, nil if it has none.
+// current returns the open assignment of an incarnation in the current layout, or nil.
 func (c *Configuration) current(life LifeID) *Assignment {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == life && a.Stage != Closed && !a.Target {
@@ -141,10 +149,10 @@ func (c *Configuration) current(life LifeID) *Assignment {
 	return nil
 }
 
-// Settled tells whether all who are in charge of slots serve them: nothing moves.
+// Settled reports whether all assignments are serving, so that no slots are moving.
 func (c *Configuration) Settled() bool { return c.settled }
 
-// MemberAt is the index of the member with an address, -1 if there is none.
+// MemberAt returns the index of the member with the given address, or -1.
 func (c *Configuration) MemberAt(address string) int {
 	i, ok := c.searchMember(address)
 	if !ok {
@@ -153,13 +161,13 @@ func (c *Configuration) MemberAt(address string) int {
 	return i
 }
 
-// searchMember is where the member with an address stands, or would stand.
+// searchMember returns the index at which address is or would be inserted in Members.
 func (c *Configuration) searchMember(address string) (at int, ok bool) {
 	return sort.Find(len(c.Members), func(i int) int { return strings.Compare(address, c.Members[i].Address) })
 }
 
-// MemberOf is the index of the member with a life, -1 if there is none; a member that was not seen yet
-// has none.
+// MemberOf returns the index of the member with the given incarnation, or -1. An invited member has no incarnation,
+// and is never found.
 func (c *Configuration) MemberOf(life LifeID) int {
 	if life == 0 {
 		return -1
@@ -172,7 +180,7 @@ func (c *Configuration) MemberOf(life LifeID) int {
 	return -1
 }
 
-// Shard returns what is known of a shard, nil for an unknown id.
+// Shard returns the shard with the given id, or nil.
 func (c *Configuration) Shard(id shard.ID) *Shard {
 	if id == 0 || int(id) > len(c.Shards) {
 		return nil
@@ -180,15 +188,15 @@ func (c *Configuration) Shard(id shard.ID) *Shard {
 	return &c.Shards[id-1]
 }
 
-// Assignment is the assignment of a replica id, nil for one that is unknown or has retired.
+// Assignment returns the assignment of a replica id, or nil if the id is unknown or retired.
 func (c *Configuration) Assignment(replica causal.ReplicaID) *Assignment {
-	if i := uint64(replica) - uint64(c.first); i < uint64(len(c.byReplica)) { // wraps around below first
+	if i := uint64(replica) - uint64(c.first); i < uint64(len(c.byReplica)) { // wraps around if replica is below first
 		return c.byReplica[i]
 	}
 	return c.find(replica) // beyond the table, or retired
 }
 
-// find is Assignment for a configuration in the making, whose table is not up to date.
+// find is like Assignment, but also works in a pendingConfig, whose table is out of date.
 func (c *Configuration) find(replica causal.ReplicaID) *Assignment {
 	i, ok := sort.Find(len(c.Assignments), func(i int) int { return cmp.Compare(replica, c.Assignments[i].Replica) })
 	if !ok {
@@ -197,7 +205,7 @@ func (c *Configuration) find(replica causal.ReplicaID) *Assignment {
 	return &c.Assignments[i]
 }
 
-// AssignmentsOf are the assignments of a life, ascending by replica id.
+// AssignmentsOf returns the assignments of an incarnation, sorted by replica id.
 func (c *Configuration) AssignmentsOf(life LifeID) []*Assignment {
 	var own []*Assignment
 	for i := range c.Assignments {
@@ -208,7 +216,7 @@ func (c *Configuration) AssignmentsOf(life LifeID) []*Assignment {
 	return own
 }
 
-// Retired tells whether a replica id had retired at an epoch: contexts of that epoch do without it.
+// Retired reports whether a replica id had retired at the given epoch. Contexts of that epoch omit it.
 func (c *Configuration) Retired(replica causal.ReplicaID, epoch uint64) bool {
 	i, ok := slices.BinarySearchFunc(c.Retirements, replica, byRetired)
 	return ok && c.Retirements[i].Epoch <= epoch
@@ -216,8 +224,8 @@ func (c *Configuration) Retired(replica causal.ReplicaID, epoch uint64) bool {
 
 func byRetired(r Retirement, replica causal.ReplicaID) int { return cmp.Compare(r.Replica, replica) }
 
-// Trim removes from the vector of a context of an epoch what had retired by then, and returns it.
-// Contexts of one epoch are trimmed alike by everybody who knows it.
+// Trim removes the replica ids that had retired at epoch from vector, in place, and returns the result. All nodes
+// that know the epoch trim alike.
 func (c *Configuration) Trim(vector causal.Vector, epoch uint64) causal.Vector {
 	if len(c.Retirements) == 0 {
 		return vector

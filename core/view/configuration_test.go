@@ -19,7 +19,7 @@ func drawFounding(t *rapid.T) view.Founding {
 	f := view.Founding{}
 	n := rapid.IntRange(1, 12).Draw(t, "nodes")
 	for i := range n {
-		founder := view.Founder{Address: fmt.Sprintf("node%02d:80", i), Life: view.LifeID(rapid.Uint64().Draw(t, "life")<<4 | uint64(i+1))} // each its own
+		founder := view.Founder{Address: fmt.Sprintf("node%02d:80", i), Life: view.LifeID(rapid.Uint64().Draw(t, "life")<<4 | uint64(i+1))} // distinct ids
 		copy(founder.Key[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "key"))
 		f.Founders = append(f.Founders, founder)
 	}
@@ -71,7 +71,7 @@ func TestFound(t *testing.T) {
 	})
 }
 
-// Any difference between two foundings makes two stores, whose tokens do not mix.
+// Any difference between two foundings yields two clusters, which reject each other's tokens.
 func TestStoresDiffer(t *testing.T) {
 	base := view.Founding{ShardCount: 1, Founders: []view.Founder{{Address: "a", Life: 1}, {Address: "b", Life: 2}}}
 	variants := []view.Founding{base}
@@ -114,7 +114,7 @@ func TestFoundingRoundTrip(t *testing.T) {
 	})
 }
 
-// FuzzFounding: whatever is accepted has no other encoding, and makes a configuration.
+// FuzzFounding checks that any accepted input is canonical, and yields a configuration.
 func FuzzFounding(f *testing.F) {
 	f.Add(view.AppendFounding(nil, view.Founding{ShardCount: 2, Founders: []view.Founder{{Address: "a", Life: 1}, {Address: "b", Life: 2}}}))
 	f.Add([]byte{1, 0})
@@ -131,7 +131,7 @@ func FuzzFounding(f *testing.F) {
 	})
 }
 
-// A member that was not seen yet has no life: nothing that concerns nobody in particular is taken for its own.
+// An invited member has no incarnation, and a lookup of the zero incarnation must not find it.
 func TestInvitedMemberHasNoLife(t *testing.T) {
 	c := view.Found(view.Founding{ShardCount: 1, Founders: []view.Founder{{Address: "a", Life: 1}, {Address: "b", Life: 2}}})
 	c, _ = c.Apply(2, view.Request{By: 1, Number: 1, Operation: view.Invite{Address: "c"}})

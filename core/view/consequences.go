@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// settle draws the consequences of an entry until there are none left. Each of them moves something
-// forward that never moves back, so there is an end.
+// settle applies the consequences of an entry (§17) until none is left. It terminates because each one advances state
+// that never moves back.
 func (c *pendingConfig) settle() {
 	for again := true; again; {
 		again = c.fixDead()
@@ -19,10 +19,10 @@ func (c *pendingConfig) settle() {
 	}
 }
 
-// promote makes learners that have made their full copies owners, or prepared if their layout is not in
-// force. Who copied all from somebody who serves is as good as that one: it may lack a write, and then
-// waits for it as everybody does. Where nobody serves, a learner must hold all that is left, and the
-// first to do so becomes the one that the others copy from.
+// promote turns learners that have completed a full transfer into owners, or marks them prepared if they belong to
+// the target layout. A learner with a full transfer from an owner is as good as that owner: if it lacks a write,
+// requests wait for it as usual. If a slot has no owner, a learner must hold all surviving writes, and the first one
+// that does becomes the source for the others.
 func (c *pendingConfig) promote() (again bool) {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
@@ -45,7 +45,7 @@ func (c *pendingConfig) promote() (again bool) {
 	return again
 }
 
-// serving is the set of the slots that somebody serves.
+// serving returns the slots that have an owner.
 func (c *Configuration) serving() (slots shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Stage == Serving {
@@ -55,14 +55,13 @@ func (c *Configuration) serving() (slots shard.Set) {
 	return slots
 }
 
-// orphaned is the set of the slots of an assignment that nobody serves.
+// orphaned returns the slots of a that have no owner.
 func (c *Configuration) orphaned(a *Assignment) shard.Set {
 	serving := c.serving()
 	return a.Slots.Minus(&serving)
 }
 
-// holdsAll tells whether it is known what counts of the closed replica ids in some slots, and have
-// covers it.
+// holdsAll reports whether the finals of all closed replica ids in slots are known, and have covers them.
 func (c *Configuration) holdsAll(have causal.Coverage, slots *shard.Set) bool {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
@@ -73,7 +72,7 @@ func (c *Configuration) holdsAll(have causal.Coverage, slots *shard.Set) bool {
 	return true
 }
 
-// have is what a life has reported.
+// have returns the applied vector that an incarnation has reported.
 func (c *Configuration) have(life LifeID) causal.Coverage {
 	if r := c.reported(life); r != nil {
 		return r.Have
@@ -81,7 +80,7 @@ func (c *Configuration) have(life LifeID) causal.Coverage {
 	return nil
 }
 
-// invalidateTransfers voids the copies of those who learn some of the slots: there is a new source.
+// invalidateTransfers voids the full transfers of all learners of slots, because there is a new source.
 func (c *pendingConfig) invalidateTransfers(slots *shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Stage == Learning && a.Slots.Intersects(slots) {
@@ -90,8 +89,7 @@ func (c *pendingConfig) invalidateTransfers(slots *shard.Set) {
 	}
 }
 
-// finalsWithin tells whether have covers the finals of a fixed assignment in those of its slots that
-// are among slots.
+// finalsWithin reports whether have covers the finals of the fixed assignment a within slots.
 func (a *Assignment) finalsWithin(have causal.Coverage, slots *shard.Set) bool {
 	for i := range a.Finals {
 		if part := a.Finals[i].Slots.Intersect(slots); !covered(have, part, causal.Dot{Replica: a.Replica, Seq: a.Finals[i].Seq}) {
@@ -101,7 +99,7 @@ func (a *Assignment) finalsWithin(have causal.Coverage, slots *shard.Set) bool {
 	return true
 }
 
-// covered tells whether have covers dot in all of the slots.
+// covered reports whether have covers dot in all of slots.
 func covered(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
 	for i := range have {
 		if have[i].Vector.Covers(dot) {
@@ -111,8 +109,8 @@ func covered(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
 	return slots.IsEmpty()
 }
 
-// retire ends the story of closed replica ids. Assignments whose slots overlap, directly or through
-// others, go together: those who copy have to begin anew only once.
+// retire retires closed replica ids. Assignments whose slots overlap, directly or indirectly, retire together, so
+// that learners have to restart their transfers only once.
 func (c *pendingConfig) retire() (again bool) {
 	closed := false
 	for i := range c.Assignments {
@@ -130,13 +128,13 @@ func (c *pendingConfig) retire() (again bool) {
 		seen = seen.Union(&component)
 		if c.retirable(&component) {
 			c.retireAll(&component)
-			again, i = true, -1 // those of the component are seen
+			again, i = true, -1 // restart the loop; seen skips this component
 		}
 	}
 	return again
 }
 
-// component is the set of the slots of all assignments that are connected to some slots.
+// component returns the slots of all assignments that are connected to slots.
 func (c *Configuration) component(slots shard.Set) shard.Set {
 	for {
 		before := slots
@@ -151,9 +149,8 @@ func (c *Configuration) component(slots shard.Set) shard.Set {
 	}
 }
 
-// retirable tells whether everything closed in a component can retire: it is known how far each came,
-// somebody serves its slots, those who left have told what they hold, and all who are ready have all of
-// that.
+// retirable reports whether all closed replica ids in a component can retire. Their finals must be known, their slots
+// must have owners, and their incarnations must have reported. Every ready replica must hold all these writes.
 func (c *Configuration) retirable(component *shard.Set) bool {
 	closed, serving := false, c.serving()
 	for i := range c.Assignments {
@@ -174,17 +171,17 @@ func (c *Configuration) retirable(component *shard.Set) bool {
 	return closed
 }
 
-// ready tells whether others may rely on what the assignment holds.
+// ready reports whether other nodes may rely on the assignment's data.
 func (a *Assignment) ready() bool { return a.Stage == Serving || a.Stage == Prepared }
 
-// unreportedSinceClose tells whether the life of a closed assignment has not reported since it closed.
+// unreportedSinceClose reports whether the incarnation of a closed assignment has not reported since it closed.
 func (c *Configuration) unreportedSinceClose(a *Assignment) bool {
 	r := c.reported(a.Life)
 	return r == nil || r.Epoch < a.Round
 }
 
-// inherits tells whether a life that reports have, and is ready by heir, holds what is left of closed
-// replica ids in its slots, and what those held who leave the slots.
+// inherits reports whether the ready assignment heir, with the applied vector have, holds the writes of the closed
+// replica ids in its slots, and all writes held by the incarnations that are leaving these slots.
 func (c *Configuration) inherits(heir *Assignment, have causal.Coverage) bool {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
@@ -201,9 +198,9 @@ func (c *Configuration) inherits(heir *Assignment, have causal.Coverage) bool {
 	return true
 }
 
-// handedOver tells whether have covers, in the slots of heir, what the life of a closed assignment
-// reported there, unless it stays in charge of them. It may be the only one to hold a write of somebody
-// who dies before it goes. Who gets the slots back, and may not know it yet, drops them in between.
+// handedOver reports whether have covers what the incarnation of closed has reported in the slots of heir, except for
+// slots that it keeps. That incarnation may be the only holder of a write whose author fails before the handover
+// ends. Slots that it regains, perhaps without knowing yet, do not count as kept, because it drops them in between.
 func (c *Configuration) handedOver(closed, heir *Assignment, have causal.Coverage) bool {
 	r := c.reported(closed.Life)
 	if r == nil {
@@ -215,7 +212,7 @@ func (c *Configuration) handedOver(closed, heir *Assignment, have causal.Coverag
 	for _, p := range r.Have {
 		part := p.Slots.Intersect(&left)
 		for _, dot := range p.Vector {
-			// Of closed replica ids the finals count, and are looked at by themselves.
+			// For closed replica ids the finals count, and these are checked separately.
 			if a := c.find(dot.Replica); a != nil && a.Stage != Closed && !covered(have, part.Intersect(&a.Slots), dot) {
 				return false
 			}
@@ -224,7 +221,7 @@ func (c *Configuration) handedOver(closed, heir *Assignment, have causal.Coverag
 	return true
 }
 
-// kept is the set of the slots that a life has been in charge of since an epoch, or longer, and stays so.
+// kept returns the slots of an incarnation's open assignments that date from the given epoch or earlier.
 func (c *Configuration) kept(life LifeID, epoch uint64) (slots shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == life && a.Stage != Closed && a.Born <= epoch {
@@ -234,8 +231,8 @@ func (c *Configuration) kept(life LifeID, epoch uint64) (slots shard.Set) {
 	return slots
 }
 
-// retireAll removes the closed assignments of a component. Who copies its slots begins anew, from
-// somebody who holds all that the retired wrote: nobody asks for those writes by name any more.
+// retireAll removes the closed assignments of a component. Learners of its slots must restart their transfers, from a
+// source that holds all writes of the retired replica ids, since no request names these writes any more.
 func (c *pendingConfig) retireAll(component *shard.Set) {
 	c.startEpoch()
 	c.Assignments = slices.DeleteFunc(c.Assignments, func(a Assignment) bool {
@@ -249,7 +246,7 @@ func (c *pendingConfig) retireAll(component *shard.Set) {
 	c.invalidateTransfers(component)
 	for i := range c.Reports {
 		r := &c.Reports[i]
-		// What it got anew since may have gone and come back, with nothing in it.
+		// Slots assigned after the report may have been dropped and regained empty.
 		held := c.held(r.Life, r.Epoch)
 		r.Have = r.Have.Within(&held).Forget(func(replica causal.ReplicaID) bool { return c.find(replica) == nil })
 	}

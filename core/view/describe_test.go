@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// describe is a configuration in lines, each about one subject, which stands before the colon.
+// describe formats a configuration as lines of the form "subject: details".
 func describe(c *view.Configuration) (lines []string) {
 	line := func(format string, arguments ...any) { lines = append(lines, fmt.Sprintf(format, arguments...)) }
 	line("epoch: %d", c.Epoch)

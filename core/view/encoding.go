@@ -9,8 +9,8 @@ import (
 
 const configurationVersion = 1
 
-// AppendConfiguration appends the canonical encoding of c, which contains all that Apply depends on:
-// as a snapshot of the log, and to hand it to peers. It contains the secret of the store.
+// AppendConfiguration appends the canonical encoding of c, for log snapshots and for peers. The encoding has
+// everything that Apply depends on, including the cluster's secret.
 func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	buf = append(buf, configurationVersion)
 	buf = codec.AppendFixed64(buf, uint64(c.Cluster))
@@ -51,8 +51,8 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	return codec.AppendUint(buf, c.Rounds)
 }
 
-// ReadHeading reads the beginning of what AppendConfiguration wrote: whose configuration it is, and its
-// Index. Both are zero if the reader has failed.
+// ReadHeading reads the cluster id and the Index from the start of an encoded configuration. Both are zero if the
+// reader has failed.
 func ReadHeading(r *codec.Reader) (cluster token.ClusterID, index uint64) {
 	if r.Byte() != configurationVersion {
 		r.Fail()
@@ -64,7 +64,7 @@ func ReadHeading(r *codec.Reader) (cluster token.ClusterID, index uint64) {
 	return cluster, index
 }
 
-// ReadConfiguration reads what AppendConfiguration wrote; it is nil if the reader has failed.
+// ReadConfiguration reads what AppendConfiguration wrote. It returns nil if the reader has failed.
 func ReadConfiguration(r *codec.Reader) *Configuration {
 	c := new(Configuration)
 	c.Cluster, c.Index = ReadHeading(r)
@@ -109,11 +109,11 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	return c
 }
 
-// makeBounded makes some for n elements that are about to be read: a hostile number must not make much of a few bytes.
+// makeBounded returns an empty slice for n elements that are about to be read. It caps the capacity, so that a
+// hostile count cannot cause a large allocation.
 func makeBounded[T any](n int) []T { return make([]T, 0, min(n, 32)) }
 
-// consistent tells whether everything is in its order and refers to what exists, which Apply relies
-// on.
+// consistent reports whether all lists are sorted and all references are valid, which Apply relies on.
 func (c *Configuration) consistent() bool {
 	shards := c.Layout.Count()
 	for i := range c.Assignments {

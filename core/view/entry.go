@@ -6,78 +6,77 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Entry is one entry of the configuration log: a Request, an Enter, a Report, an Unseat or an Expel. It is a request or a
-// fact, never a decision: those follow from the entries, inside of Apply.
+// Entry is an entry of the configuration log: a Request, Enter, Report, Unseat or Expel. It states a request or a
+// fact, never a decision. Apply derives the decisions.
 type Entry interface {
 	kind() byte
 	append(buf []byte) []byte
 	apply(c *pendingConfig) Outcome
 }
 
-// Operation is what a Request asks for: Invite, Remove, AddMember, Reshard or Abort.
+// Operation is the operation of a Request: Invite, Remove, AddMember, StartReshard or Abort.
 type Operation interface {
 	kind() byte
 	append(buf []byte) []byte
 	request(c *pendingConfig) Outcome
 }
 
-// Request is an operation that a member wants for a client. It may be proposed again and again: it is
-// applied once.
+// Request is an operation that a member proposes, usually for a client. It may be proposed repeatedly, and is applied
+// once.
 type Request struct {
-	By        LifeID // a member
-	Number    uint64 // of this request of that life, ascending from 1; a life has one under way at a time
+	By        LifeID // the proposing member
+	Number    uint64 // increasing and positive; an incarnation has one request in flight at a time
 	Operation Operation
 }
 
-// Invite adds a member that has not been heard of yet.
+// Invite adds a member that has not joined yet.
 type Invite struct{ Address string }
 
-// Remove deletes a member. One that is up hands over first what only it holds.
+// Remove deletes a member. A member that is up first hands over the writes that only it holds.
 type Remove struct {
 	Address string
-	Down    []LifeID // that are not reachable, ascending: one of them is deleted without more ado
+	Down    []LifeID // sorted unreachable incarnations; one of these is deleted without handover
 }
 
-// AddMember assigns a member that has no shard.
+// AddMember assigns a shard to a member that has none.
 type AddMember struct {
 	Address string
 	Shard   shard.ID
 	Down    []LifeID // as in Remove
 }
 
-// StartReshard spreads the slots, and all members, over another number of shards; the same number
-// levels them anew.
+// StartReshard redistributes the slots and all members over Count shards. With the current count, it rebalances them.
 type StartReshard struct {
 	Count int
-	Up    []string // members that are reachable, sorted: those that the new layout waits for
+	Up    []string // sorted addresses of the reachable members, which the switch waits for
 }
 
-// Abort gives up the reshard that started at an index of the log, if it still copies.
+// Abort rolls back the reshard that started at the given log index, if it is still Copying.
 type Abort struct{ Started uint64 }
 
-// Enter says that a life was met at an address: it becomes a member, or takes the place of the life
-// that was there.
+// Enter states that an incarnation was seen at an address. It becomes a member, or replaces the previous incarnation
+// there.
 type Enter struct {
 	Address string
 	Life    LifeID
-	Instead LifeID // the life at that address as the proposer knows it, zero for none: else the entry is outdated
+	Instead LifeID // the incarnation that the proposer knew at that address, or zero; a mismatch voids the entry
 }
 
-// Report is what a life says of itself: all of it durable there when it was proposed.
+// Report states the durable state of an incarnation at the time of the proposal.
 type Report struct {
 	Life   LifeID
-	Epoch  uint64             // that it had applied
-	Sealed []causal.Dot       // the last writes, Seq 0 for none, under its replica ids that have closed; ascending
-	Ready  []causal.ReplicaID // its replica ids, ascending, for which it made a full copy begun at their Since or later
-	Have   causal.Coverage    // what it covers, own writes included
+	Epoch  uint64             // the epoch that it had applied
+	Sealed []causal.Dot       // last write of each of its closed replica ids, sorted; Seq is 0 if there is none
+	Ready  []causal.ReplicaID // its sorted replica ids with a full transfer that began at their Since or later
+	Have   causal.Coverage    // its applied vector, including its own writes
 }
 
-// Unseat says that a life that is leaving has no vote in the log any more. Before that it must not go: a
-// majority of those who vote may need it, and whoever is gone does not vote.
+// Unseat states that a leaving incarnation no longer votes in the log. The member must not be removed before that: a
+// quorum may need its vote, and a removed member does not vote.
 type Unseat struct{ Life LifeID }
 
-// Expel says that a life that is leaving has been silent for so long that it is not waited for: it goes without handing
-// over what only it holds.
+// Expel removes a leaving incarnation without waiting for its handover, for example because it has been silent for
+// too long. Writes that only it holds are lost.
 type Expel struct{ Life LifeID }
 
 const (
@@ -108,8 +107,8 @@ func (e Expel) kind() byte        { return kindExpel }
 // AppendEntry appends the canonical encoding of e.
 func AppendEntry(buf []byte, e Entry) []byte { return e.append(append(buf, entryVersion, e.kind())) }
 
-// ReadEntry reads what AppendEntry wrote; it is nil, and the reader has failed, if that is not an
-// entry of this version.
+// ReadEntry reads what AppendEntry wrote. If the input is not an entry of this version, it fails the reader and
+// returns nil.
 func ReadEntry(r *codec.Reader) Entry {
 	if r.Byte() != entryVersion {
 		r.Fail()
@@ -231,7 +230,7 @@ func appendLives(buf []byte, lives []LifeID) []byte {
 	return buf
 }
 
-// readLives reads lives that ascend, each once.
+// readLives reads a strictly ascending list of incarnations.
 func readLives(r *codec.Reader) (lives []LifeID) {
 	for n := r.Count(8); n > 0; n-- {
 		life := LifeID(r.Fixed64())
@@ -243,7 +242,7 @@ func readLives(r *codec.Reader) (lives []LifeID) {
 	return lives
 }
 
-// appendReplicas appends ascending replica ids as their differences.
+// appendReplicas appends ascending replica ids, delta-encoded.
 func appendReplicas(buf []byte, replicas []causal.ReplicaID) []byte {
 	buf = codec.AppendUint(buf, uint64(len(replicas)))
 	last := causal.ReplicaID(0)
@@ -263,7 +262,7 @@ func readReplicas(r *codec.Reader) (replicas []causal.ReplicaID) {
 	return replicas
 }
 
-// readNext reads a replica id as the difference to the last one, which is lower.
+// readNext reads a replica id encoded as its positive difference from last.
 func readNext(r *codec.Reader, last causal.ReplicaID) causal.ReplicaID {
 	step := r.UintMax(1<<32 - 1 - uint64(last))
 	if step == 0 {

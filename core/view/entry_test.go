@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// entries is one of each kind.
+// entries returns an entry of each kind.
 func entries() []view.Entry {
 	halves := shard.Initial(2)
 	low, high := halves.SlotsOf(1), halves.SlotsOf(2)
@@ -43,7 +43,7 @@ func TestEntryRoundTrip(t *testing.T) {
 	}
 }
 
-// normal makes empty slices nil.
+// normal replaces empty slices with nil.
 func normal(e view.Entry) view.Entry {
 	report, ok := e.(view.Report)
 	if !ok {
@@ -77,7 +77,7 @@ func TestEntryIsRefused(t *testing.T) {
 	}
 }
 
-// FuzzEntry: whatever is accepted has no other encoding, and can be applied.
+// FuzzEntry checks that any accepted input is canonical, and can be applied.
 func FuzzEntry(f *testing.F) {
 	for _, e := range entries() {
 		f.Add(view.AppendEntry(nil, e))
@@ -102,7 +102,7 @@ func FuzzEntry(f *testing.F) {
 	})
 }
 
-// FuzzConfiguration: whatever is accepted has no other encoding, and goes on.
+// FuzzConfiguration checks that any accepted input is canonical, and that entries can be applied to it.
 func FuzzConfiguration(f *testing.F) {
 	c := view.Found(view.Founding{ShardCount: 2, Founders: []view.Founder{
 		{Address: "a", Life: 1}, {Address: "b", Life: 2}, {Address: "c", Life: 3}, {Address: "d", Life: 4},
@@ -132,7 +132,7 @@ func FuzzConfiguration(f *testing.F) {
 	})
 }
 
-// Every outcome has a sentence of its own.
+// Every result has a distinct message.
 func TestResultSentences(t *testing.T) {
 	seen := map[string]view.Result{}
 	for r := view.Ignored; r <= view.Refused; r++ {
@@ -143,8 +143,7 @@ func TestResultSentences(t *testing.T) {
 	}
 }
 
-// An entry that was applied already, or is part of the configuration that a peer handed over, changes
-// nothing.
+// An entry has no effect if it was already applied, or is included in a configuration received from a peer.
 func TestEntryOfThePast(t *testing.T) {
 	c := view.Found(view.Founding{ShardCount: 1, Founders: []view.Founder{{Address: "a", Life: 1}}})
 	e := view.Enter{Address: "b", Life: 2}

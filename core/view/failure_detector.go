@@ -2,17 +2,17 @@ package view
 
 import "time"
 
-// Detector is a failure detector on heartbeats: a member is up while it was heard from within a
-// time-out. It is told the time, in a monotonic reading of the owner. Make one with NewDetector.
+// Detector is a timeout-based failure detector: a member is up if it has been heard from within the timeout. The
+// caller supplies all times from its monotonic clock. Create one with NewDetector.
 type Detector struct {
 	timeout time.Duration
-	heard   []time.Duration // by member; zero: never
+	heard   []time.Duration // time of the last message, by member
 	up      []bool
-	// quietUntil is a time before which nobody expires. It stays true, since time does not go back.
+	// quietUntil is a time before which no member can expire. It stays valid because time never goes back.
 	quietUntil time.Duration
 }
 
-// NewDetector watches members 0 to count-1. All are presumed up at first, as if just heard from.
+// NewDetector returns a detector for members 0 to count-1. All start as up, as if just heard from.
 func NewDetector(count int, timeout, now time.Duration) *Detector {
 	d := &Detector{timeout: timeout, quietUntil: now, heard: make([]time.Duration, count), up: make([]bool, count)}
 	for i := range d.up {
@@ -21,8 +21,8 @@ func NewDetector(count int, timeout, now time.Duration) *Detector {
 	return d
 }
 
-// Following takes over what old knows of the members of an earlier configuration: before[i] is what
-// member i was there, negative if it is new. It returns d; old may be nil.
+// Following copies the state of the members of an earlier configuration from old, which may be nil. before[i] is the
+// earlier index of member i, or negative if the member is new. Following returns d.
 func (d *Detector) Following(old *Detector, before []int) *Detector {
 	for i, was := range before {
 		if old != nil && was >= 0 {
@@ -32,7 +32,7 @@ func (d *Detector) Following(old *Detector, before []int) *Detector {
 	return d
 }
 
-// Heard notes a sign of life; it tells whether the member was down until now.
+// Heard records a message from a member, and reports whether the member was down until now.
 func (d *Detector) Heard(member int, now time.Duration) (returned bool) {
 	d.heard[member] = now
 	returned = !d.up[member]
@@ -40,8 +40,8 @@ func (d *Detector) Heard(member int, now time.Duration) (returned bool) {
 	return returned
 }
 
-// Expire marks as down every member, self excepted, that was silent for longer than the time-out,
-// and appends to buf those that were up until now.
+// Expire marks every member except self as down if it has been silent for longer than the timeout. It appends the
+// newly down members to buf.
 func (d *Detector) Expire(self int, now time.Duration, buf []int) []int {
 	if now < d.quietUntil {
 		return buf
@@ -60,13 +60,14 @@ func (d *Detector) Expire(self int, now time.Duration, buf []int) []int {
 	return buf
 }
 
-// LastHeard is when a member was heard from last, in the monotonic reading of the owner.
+// LastHeard returns the time at which a member was last heard from.
 func (d *Detector) LastHeard(member int) time.Duration { return d.heard[member] }
 
-// Up tells whether a member is presumed up.
+// Up reports whether a member is presumed up.
 func (d *Detector) Up(member int) bool { return d.up[member] }
 
-// Excuse forgets the silence so far of the members that are up: for an owner that did not listen.
+// Excuse restarts the timeout of every member that is up. Call it when the local process was paused and could not
+// receive.
 func (d *Detector) Excuse(now time.Duration) {
 	for i := range d.up {
 		if d.up[i] {

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// A member is down exactly when it was silent for longer than the time-out, itself excepted; an
-// excuse forgets the silence of those that are up, and wakes nobody.
+// A member other than self is down exactly when it has been silent for longer than the timeout. Excuse restarts the
+// timeout of members that are up, and revives none.
 func TestDetector(t *testing.T) {
 	const members, self, timeout = 4, 1, 20
 	rapid.Check(t, func(t *rapid.T) {

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// WaitsFor lists the lives that the replica ids of a leaving member wait for before they retire: who has yet to report that
-// it holds what was written, or what it knows of the dead.
+// WaitsFor returns the incarnations that delay the retirement of a leaving member's replica ids. These have yet to
+// report that they hold the closed replica ids' writes, their own last write, or their response to a round.
 func (c *Configuration) WaitsFor(leaver LifeID) (lives []LifeID) {
 	var slots shard.Set
 	for _, a := range c.AssignmentsOf(leaver) {
@@ -30,7 +30,7 @@ func (c *Configuration) WaitsFor(leaver LifeID) (lives []LifeID) {
 	return lives
 }
 
-// owesRound tells whether the life of an assignment has yet to say what it holds of a dead one.
+// owesRound reports whether the incarnation of a has yet to report in the round of some dead assignment.
 func (c *Configuration) owesRound(a *Assignment) bool {
 	r := c.reported(a.Life)
 	return slices.ContainsFunc(c.Assignments, func(dead Assignment) bool {
@@ -38,8 +38,9 @@ func (c *Configuration) owesRound(a *Assignment) bool {
 	})
 }
 
-// Redundant tells whether a leaving member can go though others, who are absent, do not hold all that it holds: everybody
-// else who serves its slots has reported that he does. It reported after it had ceased to write, as those who retire do.
+// Redundant reports whether a leaving member can be removed although the absent incarnations lack some of its writes.
+// That requires that every other replica serving its slots has reported all of them. As for retirement, the leaving
+// member must have reported after its last write.
 func (c *Configuration) Redundant(leaver LifeID, absent []LifeID) bool {
 	if !c.ServedWithout(leaver, absent) {
 		return false
@@ -63,7 +64,7 @@ func (c *Configuration) Redundant(leaver LifeID, absent []LifeID) bool {
 	return true
 }
 
-// ServedWithout tells whether somebody who is not absent serves each slot that a leaving member was in charge of.
+// ServedWithout reports whether each slot of a leaving member has an owner that is not absent.
 func (c *Configuration) ServedWithout(leaver LifeID, absent []LifeID) bool {
 	var left shard.Set
 	for _, a := range c.AssignmentsOf(leaver) {
@@ -77,8 +78,8 @@ func (c *Configuration) ServedWithout(leaver LifeID, absent []LifeID) bool {
 	return left.IsEmpty()
 }
 
-// holdsOpen tells whether have covers in some slots what was told of replica ids of which it is not known yet what counts:
-// who told it may be the only one to know of a write of the dead.
+// holdsOpen reports whether have covers, in slots, the leaving member's writes of closed replica ids whose finals are
+// still unknown. The leaving member may be the only holder of such a write.
 func (c *Configuration) holdsOpen(have, leaverHas causal.Coverage, slots shard.Set) bool {
 	for _, p := range leaverHas {
 		part := p.Slots.Intersect(&slots)

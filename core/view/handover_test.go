@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// founded is a store of one shard, whose founders have the lives 1, 2 and so on.
+// founded returns the founding of a one-shard cluster whose members have the incarnations 1, 2 and so on.
 func founded(addresses ...string) view.Founding {
 	f := view.Founding{ShardCount: 1}
 	for i, address := range addresses {
@@ -17,7 +17,7 @@ func founded(addresses ...string) view.Founding {
 	return f
 }
 
-// applied is what some entries make of a configuration.
+// applied returns c after the entries.
 func applied(c *view.Configuration, entries ...view.Entry) *view.Configuration {
 	for _, e := range entries {
 		c, _ = c.Apply(c.Index+1, e)
@@ -25,7 +25,7 @@ func applied(c *view.Configuration, entries ...view.Entry) *view.Configuration {
 	return c
 }
 
-// A member that has reported, but has not told its last write, is not redundant.
+// A member that has reported, but without its last write, is not redundant.
 func TestLeaverMustSeal(t *testing.T) {
 	c := applied(view.Found(founded("a", "b", "c")),
 		view.Request{By: 1, Number: 1, Operation: view.Remove{Address: "c"}},
@@ -36,7 +36,7 @@ func TestLeaverMustSeal(t *testing.T) {
 	}
 }
 
-// A learner that leaves has no last write to tell. Others wait for its report all the same.
+// A leaving learner has no last write to report, but other leaving members still wait for its report.
 func TestLeaverWaitsForSilentLearner(t *testing.T) {
 	c := applied(view.Found(founded("a", "b", "c", "d")),
 		view.Enter{Address: "e", Life: 5},

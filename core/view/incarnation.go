@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Enter that comes late, of a life that came and was forgotten before the present one, must not end
-// the present one: so it names the life that it takes the place of.
+// apply admits an incarnation. A late Enter from an earlier incarnation, which lost its data before it joined, must
+// not end the current one. So the entry names the incarnation that it replaces.
 func (e Enter) apply(c *pendingConfig) Outcome {
 	i, known := c.MemberAt(e.Address), c.MemberOf(e.Life)
 	switch {
@@ -29,9 +29,9 @@ func (e Enter) apply(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// replaceIncarnation puts a life in the place of one that lost its memory: it learns the shard of the old one anew,
-// under a replica id of its own. A member that was leaving has nothing left to hand over, and is gone
-// when its assignments are.
+// replaceIncarnation replaces the incarnation of a member that lost its data. The new one becomes a learner of the
+// same shard, under a new replica id. A leaving member has nothing left to hand over, and is removed once its
+// assignments are gone.
 func (c *pendingConfig) replaceIncarnation(m *Member, life LifeID) {
 	home := shard.ID(0)
 	if a := c.current(m.Life); a != nil {
@@ -44,10 +44,12 @@ func (c *pendingConfig) replaceIncarnation(m *Member, life LifeID) {
 	}
 }
 
-// endIncarnation ends a life. What it wrote is what the others hold of it; the writes of lives that ended before
-// may have been known to nobody but this one, so that their finals are open again as well. Everybody
-// who holds slots of theirs, and has applied this entry, takes no more from the dead, and reports: that
-// is a round. A final of zero cannot be lowered.
+// endIncarnation ends an incarnation. Only those of its writes that other nodes hold still count. It may have been
+// the only holder of writes of incarnations that ended earlier, so their finals are reopened too, except for finals
+// of zero, which cannot be lowered.
+//
+// This starts a round (§20): every holder of the affected slots stops accepting messages from the ended incarnation
+// when it applies this entry, and then reports.
 func (c *pendingConfig) endIncarnation(life LifeID) {
 	c.startEpoch()
 	at, _ := slices.BinarySearch(c.Ended, life)
@@ -71,7 +73,7 @@ func (c *pendingConfig) endIncarnation(life LifeID) {
 	}
 }
 
-// expel removes a member, whose life ends.
+// expel removes a member and ends its incarnation.
 func (c *pendingConfig) expel(i int) {
 	if life := c.Members[i].Life; life != 0 {
 		c.endIncarnation(life)
@@ -90,7 +92,7 @@ func (e Unseat) apply(c *pendingConfig) Outcome {
 	return Outcome{}
 }
 
-// Expel that comes late, of a life that is gone or was never to leave, ends nobody else.
+// apply expels a leaving member. A late Expel has no effect if its incarnation is gone or is not leaving.
 func (e Expel) apply(c *pendingConfig) Outcome {
 	for i := range c.Members {
 		if m := &c.Members[i]; m.Life == e.Life && m.Leaving {
@@ -101,7 +103,7 @@ func (e Expel) apply(c *pendingConfig) Outcome {
 	return Outcome{}
 }
 
-// removeLeavers removes the members that were to go and have nothing left to hand over.
+// removeLeavers removes the leaving members that have neither a vote nor an assignment.
 func (c *pendingConfig) removeLeavers() (again bool) {
 	for i := len(c.Members) - 1; i >= 0; i-- {
 		if m := &c.Members[i]; m.Leaving && m.Unseated && !c.assigned(m.Life) {
@@ -112,17 +114,17 @@ func (c *pendingConfig) removeLeavers() (again bool) {
 	return again
 }
 
-// HasEnded tells whether a life is over: it was a member, and will never be one again. Its messages
-// are of no account.
+// HasEnded reports whether an incarnation was a member and has ended. It can never be a member again, and its
+// messages are ignored.
 func (c *Configuration) HasEnded(life LifeID) bool {
 	_, ended := slices.BinarySearch(c.Ended, life)
 	return ended
 }
 
-// HasReported tells whether a life has said anything of itself, and so had the configuration on record.
+// HasReported reports whether an incarnation has made a report, which proves that it had persisted a configuration.
 func (c *Configuration) HasReported(life LifeID) bool { return c.reported(life) != nil }
 
-// reported is the last report of a life, nil if it made none.
+// reported returns the last report of an incarnation, or nil.
 func (c *Configuration) reported(life LifeID) *Reported {
 	i, ok := slices.BinarySearchFunc(c.Reports, life, func(r Reported, life LifeID) int { return cmp.Compare(r.Life, life) })
 	if !ok {

@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// check looks at the head, and at the step to it from before, nil for the founding.
+// check verifies the head, and the transition to it from before, which is nil at bootstrap.
 func (w *world) check(before *view.Configuration) {
 	c := w.head
 	w.checkAssignments(c)
@@ -20,7 +20,8 @@ func (w *world) check(before *view.Configuration) {
 	w.checkRetiredWrites(c)
 }
 
-// checkAssignments: no replica id ever belongs to two lives, and only the living own anything.
+// checkAssignments verifies that no replica id ever belongs to two incarnations, and that ended incarnations own
+// nothing.
 func (w *world) checkAssignments(c *view.Configuration) {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
@@ -56,8 +57,8 @@ func (w *world) checkAssignments(c *view.Configuration) {
 	}
 }
 
-// checkOwners: the owners of a slot are members of the shard that the layout gives it to, and every
-// shard has a member.
+// checkOwners verifies that the owners of a slot belong to its shard in the layout, and that every shard has a
+// member.
 func (w *world) checkOwners(c *view.Configuration) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; serves(a) && a.Slots != c.Layout.SlotsOf(a.Shard) {
@@ -83,7 +84,7 @@ func (w *world) checkOwners(c *view.Configuration) {
 	w.orphaned = w.orphaned.Union(&orphaned)
 }
 
-// checkStep: what moves forward only, and what starts an epoch.
+// checkStep verifies that state only moves forward, and that the right changes start an epoch.
 func (w *world) checkStep(before, c *view.Configuration) {
 	if c.Index <= before.Index || c.Epoch < before.Epoch || c.Epoch > before.Epoch+1 {
 		w.t.Fatalf("from index %d, epoch %d to %d, %d", before.Index, before.Epoch, c.Index, c.Epoch)
@@ -119,8 +120,8 @@ func (w *world) checkStep(before, c *view.Configuration) {
 	}
 }
 
-// recordRetired notes what those who serve must hold of a replica id that retires. Its finals are as they were
-// last, or became known in the entry that retired it; the model knows those of the living.
+// recordRetired records the writes of a retiring replica id that all owners must hold. Its finals are either the
+// previous ones, or became known in the entry that retired it. For a live incarnation the model knows them.
 func (w *world) recordRetired(c *view.Configuration, a *view.Assignment) {
 	d := retiredWrites{replica: a.Replica, slots: a.Slots, finals: a.Finals}
 	if !a.Fixed {
@@ -141,8 +142,8 @@ func (w *world) process(life view.LifeID) *process {
 	return nil
 }
 
-// checkFinals: once it is said what is left of the dead, no member holds more, in slots that it is in
-// charge of; and nobody alive has written more than it sealed.
+// checkFinals verifies that no member holds writes beyond the final of a dead replica id in its slots, and that no
+// live incarnation has written beyond its reported last write.
 func (w *world) checkFinals(c *view.Configuration) {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
@@ -179,8 +180,8 @@ func (w *world) checkFinalAt(c *view.Configuration, a *view.Assignment, p *proce
 	}
 }
 
-// checkRetiredWrites: whoever serves a slot holds all that retired replica ids wrote there, unless nobody
-// served it at some time.
+// checkRetiredWrites verifies that each owner of a slot holds all writes of retired replica ids there, unless the
+// slot was ownerless at some time.
 func (w *world) checkRetiredWrites(c *view.Configuration) {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
@@ -200,8 +201,8 @@ func (w *world) checkRetiredWrites(c *view.Configuration) {
 	}
 }
 
-// checkHandedOver: what a life held when a replica id of its retires is held by all who are ready, in the
-// slots that it lets go of now.
+// checkHandedOver verifies that when a replica id retires, all ready replicas hold the writes that its incarnation
+// had in the slots that it now drops.
 func (w *world) checkHandedOver(before, c *view.Configuration, a *view.Assignment) {
 	p := w.process(a.Life)
 	if p == nil || c.HasEnded(a.Life) {

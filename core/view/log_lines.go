@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// News says in sentences what became different from one configuration to a later one, for those who watch a store: who
-// came, came back without memory or was deleted, by address, and how far a reshard has come. Of what came and went in
-// between it says nothing.
+// News returns log messages for operators that describe the changes from old to the later configuration next. They
+// name the members that joined, returned after data loss or were deleted, and the progress of a reshard. Changes that
+// were undone in between are not mentioned.
 func News(old, next *Configuration) (lines []string) {
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	for i := range next.Members {
@@ -63,7 +63,7 @@ func reshardLines(old, next *Configuration) (lines []string) {
 	return lines
 }
 
-// handingOver tells whether replica ids of the layout before the last reshard, or of an earlier one, have not retired.
+// handingOver reports whether replica ids of layouts before the last reshard have yet to retire.
 func (c *Configuration) handingOver() bool {
 	return c.Reshard.Phase == Switched && len(c.Reshard.Require) > 0 && slices.ContainsFunc(c.Assignments, func(a Assignment) bool {
 		return a.Stage == Closed && a.Replica < c.Reshard.Require[0]

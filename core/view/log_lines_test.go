@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// after is the configuration that entries lead to.
+// after returns c after the entries.
 func after(c *view.Configuration, entries ...view.Entry) *view.Configuration {
 	for _, e := range entries {
 		c, _ = c.Apply(c.Index+1, e)
@@ -16,12 +16,12 @@ func after(c *view.Configuration, entries ...view.Entry) *view.Configuration {
 	return c
 }
 
-// asked is a request of the life 1 that it has not made yet.
+// asked returns a new request from incarnation 1.
 func asked(c *view.Configuration, operation view.Operation) view.Entry {
 	return view.Request{By: 1, Number: c.Index + 1, Operation: operation}
 }
 
-// allReported is the configuration once every life has reported that it did what it was waited for; nobody wrote anything.
+// allReported returns c after every incarnation has sent its awaited reports, assuming that there were no writes.
 func allReported(c *view.Configuration) *view.Configuration {
 	var reports []view.Entry
 	for i := range c.Members {

@@ -11,9 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// TestLog runs lives that write, copy, forget, and follow the log at their own pace, while members come
-// and go and the shards change. After every entry it checks what must never be otherwise; at the end
-// everything heals, and all that was begun must come to its end.
+// TestLog runs incarnations that write, transfer data, lose their disks and follow the log at their own pace, amid
+// membership changes and reshards. It checks the invariants after every entry. At the end all faults stop, and every
+// pending operation must finish.
 func TestLog(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t)
@@ -24,7 +24,7 @@ func TestLog(t *testing.T) {
 	})
 }
 
-// below draws a number from 0 to n-1, with even odds: those of IntRange favour the small.
+// below generates a uniformly random number in [0, n). IntRange would favor small numbers.
 func below(n int) *rapid.Generator[int] {
 	return rapid.Custom(func(t *rapid.T) int {
 		bits := 0
@@ -38,12 +38,12 @@ func below(n int) *rapid.Generator[int] {
 	})
 }
 
-// oneOf draws one of some names, with even odds.
+// oneOf returns one of names, uniformly at random.
 func oneOf(t *rapid.T, label string, names ...string) string {
 	return names[below(len(names)).Draw(t, label)]
 }
 
-// step is one thing that happens.
+// step performs one random action.
 func (w *world) step() {
 	p := w.processes[below(len(w.processes)).Draw(w.t, "process")]
 	other := w.processes[below(len(w.processes)).Draw(w.t, "other")]
@@ -86,7 +86,7 @@ func (w *world) step() {
 	case "garble":
 		w.garble(p)
 	}
-	if len(w.processes) == 0 { // everybody was removed but those who never came
+	if len(w.processes) == 0 { // only invited members are left
 		w.boot("a")
 	}
 }
@@ -99,7 +99,7 @@ func (w *world) someSlots() shard.Set {
 	return shard.Initial(count).SlotsOf(shard.ID(1 + below(count).Draw(w.t, "part")))
 }
 
-// deliver applies something that was proposed, and perhaps keeps it for later.
+// deliver applies a proposed entry, and sometimes keeps it to apply again.
 func (w *world) deliver() {
 	if len(w.flight) == 0 {
 		return
@@ -112,7 +112,7 @@ func (w *world) deliver() {
 	w.apply(e)
 }
 
-// enter proposes a life in the place of whoever is at its address.
+// enter proposes that p replace the incarnation at its address.
 func (w *world) enter(p *process) {
 	e := view.Enter{Address: p.address, Life: p.life}
 	if i := w.head.MemberAt(p.address); i >= 0 {
@@ -121,7 +121,7 @@ func (w *world) enter(p *process) {
 	w.flight = append(w.flight, e)
 }
 
-// down draws lives that somebody takes for down: that of the member with an address, and few others.
+// down returns random incarnations that a proposer sees as down: that of the member at address, and a few others.
 func (w *world) down(address string) (lives []view.LifeID) {
 	for i := range w.head.Members {
 		if m := &w.head.Members[i]; m.Life != 0 && (m.Address == address || below(10).Draw(w.t, "down") == 0) {
@@ -136,7 +136,7 @@ func (w *world) request(p *process) {
 	address := string(rune('a' + below(7).Draw(w.t, "address")))
 	var o view.Operation
 	switch oneOf(w.t, "operation", "invite", "remove", "down", "add", "reshard", "reshard", "reshard", "abort", "boot", "unseat", "expel") {
-	case "expel": // whoever it is, and whenever it comes
+	case "expel": // any incarnation, at any time
 		w.flight = append(w.flight, view.Expel{Life: p.life})
 		return
 	case "unseat":
@@ -170,8 +170,8 @@ func (w *world) request(p *process) {
 	w.flight = append(w.flight, view.Request{By: p.life, Number: w.requests[p.life], Operation: o})
 }
 
-// garble proposes what no honest life would: claims of replica ids that are not its own, requests of
-// number 0. None of it may have an effect.
+// garble proposes entries that no correct node would: reports on another node's replica ids, and requests with number
+// 0. They must have no effect.
 func (w *world) garble(p *process) {
 	e := view.Report{Life: p.life, Epoch: p.applied.Epoch, Have: p.have.Clone()}
 	for i := range w.head.Assignments {
@@ -183,7 +183,7 @@ func (w *world) garble(p *process) {
 	w.flight = append(w.flight, e, view.Request{By: p.life, Operation: view.Invite{Address: "z"}}, view.Enter{Address: "z"})
 }
 
-// heal lets everybody catch up, and say what the log waits for and nothing else.
+// heal lets every process catch up and send exactly the reports that the configuration is waiting for.
 func (w *world) heal() {
 	w.flight = nil
 	for range 60 {
@@ -212,7 +212,7 @@ func (w *world) heal() {
 	w.checkHealed()
 }
 
-// unseat tells the log who is leaving and has no vote any more.
+// unseat applies an Unseat entry for every leaving member that still has its vote.
 func (w *world) unseat() {
 	for _, m := range w.head.Members {
 		if m.Leaving && !m.Unseated {

@@ -5,30 +5,30 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// Result is how an entry of the log ended.
+// Result is the result of a log entry.
 type Result uint8
 
-// The results. All but Done change nothing of who belongs to the store and who owns what.
+// The results. Only Done changes the membership or the assignments.
 const (
-	Ignored    Result = iota // of no effect any more: it was overtaken
-	Done                     // took effect; what follows from it may take a while
-	Exists                   // Invite: of a member
+	Ignored    Result = iota // no effect: the entry is out of date
+	Done                     // took effect; its consequences may take a while
+	Exists                   // Invite: already a member
 	NotFound                 // Remove, AddMember: not a member
-	NoShard                  // AddMember: to an unknown shard
-	NotSeen                  // AddMember: of a member that never showed up
-	Down                     // AddMember: of a member that is not reachable
-	LastMember               // Remove: of the only one that holds a shard, or the only one of these that is reachable
-	Already                  // AddMember: is in that shard
-	Elsewhere                // AddMember: is in another shard
-	Leaving                  // AddMember: is on its way out
-	Busy                     // Remove, AddMember, Reshard: a reshard copies
-	TooFew                   // Reshard: a shard would have fewer than two nodes
-	Over                     // Abort: that reshard does not copy any more
-	Refused                  // Enter: of a life that is over, or is a member elsewhere
+	NoShard                  // AddMember: unknown shard
+	NotSeen                  // AddMember: the member has never joined
+	Down                     // AddMember: the member is unreachable
+	LastMember               // Remove: the only member of its shard, or its only reachable owner
+	Already                  // AddMember: already in that shard
+	Elsewhere                // AddMember: in another shard
+	Leaving                  // AddMember: the member is leaving
+	Busy                     // Remove, AddMember, StartReshard: a reshard is Copying
+	TooFew                   // StartReshard: a shard would have fewer than two nodes
+	Over                     // Abort: that reshard is no longer Copying
+	Refused                  // Enter: the incarnation has ended, or is a member at another address
 	results
 )
 
-// String is a sentence for the client that asked.
+// String returns the message for the client.
 func (r Result) String() string {
 	switch r {
 	case Done:
@@ -64,12 +64,12 @@ func (r Result) String() string {
 	return "The request was overtaken by a later one"
 }
 
-// Outcome is what an entry of the log led to. The zero value: to nothing.
+// Outcome is the effect of a log entry. The zero value means no effect.
 type Outcome struct {
 	Result  Result
-	Index   uint64           // of the entry, unless it was Ignored. A reshard is known by it (Reshard.Started)
-	Epoch   uint64           // in force after the entry: whoever has applied it knows of the change
-	Replica causal.ReplicaID // AddMember: the replica id that is to serve, Already included
+	Index   uint64           // index of the entry, unless Ignored; identifies a reshard (Reshard.Started)
+	Epoch   uint64           // epoch after the entry; every node in that epoch knows of the change
+	Replica causal.ReplicaID // AddMember: the replica id that will serve; also set for Already
 }
 
 func appendOutcome(buf []byte, o Outcome) []byte {

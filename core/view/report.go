@@ -8,15 +8,15 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Reported is what the log knows of a life from its reports: a lower bound of what it covers, in the
-// slots of its assignments.
+// Reported is the sum of an incarnation's reports: a lower bound on its applied vector in the slots of its
+// assignments.
 type Reported struct {
 	Life  LifeID
-	Epoch uint64 // of the last report
+	Epoch uint64 // epoch of the last report
 	Have  causal.Coverage
 }
 
-// ReportedIn is the epoch of the last report of a life, zero for none.
+// ReportedIn returns the epoch of an incarnation's last report, or zero if it has made none.
 func (c *Configuration) ReportedIn(life LifeID) uint64 {
 	if r := c.reported(life); r != nil {
 		return r.Epoch
@@ -24,9 +24,8 @@ func (c *Configuration) ReportedIn(life LifeID) uint64 {
 	return 0
 }
 
-// apply takes what a life says of itself. Vectors never shrink while the life holds the slots, so
-// reports that were made in one epoch and came in the wrong order add up; one from before that life
-// learned of changes that it has reported on already says nothing new.
+// apply records a report. Vectors never shrink while an incarnation holds the slots, so reports of one epoch can be
+// merged in any order. A report from an earlier epoch than the last one adds nothing.
 func (e Report) apply(c *pendingConfig) Outcome {
 	if e.Life == 0 || c.MemberOf(e.Life) < 0 || e.Epoch > c.Epoch {
 		return Outcome{}
@@ -36,11 +35,11 @@ func (e Report) apply(c *pendingConfig) Outcome {
 		return Outcome{}
 	}
 	held := c.held(e.Life, e.Epoch)
-	have := e.Have.Within(&held) // what it covers in slots that it lost since then, and perhaps has anew, is gone
+	have := e.Have.Within(&held) // data in slots that it has lost since is gone, even if it has regained them
 	have = have.Forget(func(replica causal.ReplicaID) bool { return c.find(replica) == nil })
 	at, known := slices.BinarySearchFunc(c.Reports, e.Life, func(r Reported, life LifeID) int { return cmp.Compare(r.Life, life) })
 	if !known {
-		c.Reports = slices.Insert(c.Reports, at, Reported{Life: e.Life}) // of epoch 0: what is said now is news
+		c.Reports = slices.Insert(c.Reports, at, Reported{Life: e.Life}) // epoch 0, so that this report counts as a change
 	}
 	r := &c.Reports[at]
 	merged := r.Have.Clone().Join(have)
@@ -55,12 +54,13 @@ func (e Report) apply(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// seal fixes the finals of replica ids whose life has told its last write: nobody else may.
+// seal fixes the finals of the closed replica ids whose last write is in the report. Only their own incarnation may
+// report that.
 func (e Report) seal(c *pendingConfig) {
 	for _, dot := range e.Sealed {
 		a := c.find(dot.Replica)
 		if a == nil || a.Life != e.Life || a.Stage != Closed || a.Fixed || e.Epoch < a.Round {
-			continue // of an earlier epoch: it wrote on, not knowing that it was closed
+			continue // a report from an earlier epoch predates the close, and writes may have followed
 		}
 		a.Fixed, c.changed = true, true
 		if dot.Seq > 0 {
@@ -69,7 +69,7 @@ func (e Report) seal(c *pendingConfig) {
 	}
 }
 
-// claim notes which learners have made their full copies.
+// claim records the learners that have completed a full transfer.
 func (e Report) claim(c *pendingConfig) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == e.Life && a.Stage == Learning && a.Claimed < e.Epoch && slices.Contains(e.Ready, a.Replica) {
@@ -78,7 +78,7 @@ func (e Report) claim(c *pendingConfig) {
 	}
 }
 
-// held is the set of the slots that a life has been in charge of since an epoch, or longer.
+// held returns the slots that have been assigned to an incarnation since the given epoch or earlier.
 func (c *Configuration) held(life LifeID, epoch uint64) (slots shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == life && a.Born <= epoch {
@@ -104,9 +104,9 @@ func (c *pendingConfig) fixDead() (again bool) {
 	return again
 }
 
-// round asks what is left of a dead replica id: slot by slot the most that anybody holds, once
-// everybody has said so who could. Those that were assigned later know no more than they were told by
-// these; where nobody is left, nothing is.
+// round computes the finals of a dead replica id: for each slot, the highest sequence number that any node holds. It
+// is complete once all polled incarnations have reported. Later assignments are not polled, since they got their data
+// from these. If no holder is left, the final is zero.
 func (c *Configuration) round(dead *Assignment) (finals []Extent, complete bool) {
 	var most [shard.Slots]uint64
 	for i := range c.Assignments {
@@ -131,12 +131,12 @@ func (c *Configuration) round(dead *Assignment) (finals []Extent, complete bool)
 	return extents(&most), true
 }
 
-// isPolledFor tells whether an assignment is one of those that are asked what they hold of a dead one.
+// isPolledFor reports whether the round on the dead assignment polls a.
 func (a *Assignment) isPolledFor(dead *Assignment) bool {
 	return !a.Dead && a.Born < dead.Round && a.Slots.Intersects(&dead.Slots)
 }
 
-// extents is the short form of a number for each slot.
+// extents groups slots by their sequence number.
 func extents(seqs *[shard.Slots]uint64) (short []Extent) {
 	for slot, seq := range seqs {
 		if seq == 0 {

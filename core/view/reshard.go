@@ -8,26 +8,26 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Phase is how far the last reshard has come.
+// Phase is the phase of the last reshard.
 type Phase uint8
 
 // The phases of a reshard.
 const (
-	NoReshard Phase = iota // there never was one
-	Copying                // the members of the new layout copy, the old layout serves
-	Switched               // the new layout is in force
-	Aborted                // the old layout stays in force
+	NoReshard Phase = iota // there has been no reshard
+	Copying                // the new layout's members fetch their data while the old layout serves
+	Switched               // the new layout has taken effect
+	Aborted                // rolled back: the old layout remains
 )
 
-// Reshard is the last change of the layout.
+// Reshard describes the last change of the layout.
 type Reshard struct {
 	Phase   Phase
-	Count   int                // of shards
+	Count   int                // number of shards
 	Started uint64             // index of the entry that started it
-	By      LifeID             // who asked for it
-	Number  uint64             // of that request
-	Moves   int                // slots that change their shard
-	Require []causal.ReplicaID // that must be Prepared before the new layout comes into force; ascending
+	By      LifeID             // the member that requested it
+	Number  uint64             // number of that request
+	Moves   int                // number of slots that change their shard
+	Require []causal.ReplicaID // sorted replica ids that must be Prepared before the switch
 }
 
 func (o StartReshard) request(c *pendingConfig) Outcome {
@@ -54,15 +54,15 @@ func (o StartReshard) request(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// A seat is a member that a reshard gives a shard, and what it has now.
+// A candidate is a member that a reshard places, with its current shard and stage.
 type candidate struct {
 	life  LifeID
 	home  shard.ID
 	stage Stage
 }
 
-// eligible are the members that a reshard can count on, and those that are there but not reachable.
-// Who serves comes first, then by address.
+// eligible returns the reachable and the unreachable members that a reshard places. Each list has the owners first,
+// and is otherwise in address order.
 func (c *pendingConfig) eligible(reachable []string) (up, down []candidate) {
 	for i := range c.Members {
 		m := &c.Members[i]
@@ -85,9 +85,9 @@ func (c *pendingConfig) eligible(reachable []string) (up, down []candidate) {
 	return up, down
 }
 
-// chooseShards chooses the shards, 1 to count, of up and then down: so that the numbers of those that are up
-// differ by at most one, then those of all as far as possible, and as many as possible stay where they
-// are.
+// chooseShards returns a shard from 1 to count for each member of up, followed by each member of down. The numbers of
+// up members per shard differ by at most one, and the totals are as even as possible. Within these limits, as many
+// members as possible keep their shard.
 func chooseShards(up, down []candidate, count int) []shard.ID {
 	sizes := make([]int, count+1)
 	homes := fill(nil, up, sizes, evenSizes(up, count))
@@ -100,8 +100,8 @@ func chooseShards(up, down []candidate, count int) []shard.ID {
 	return fill(homes, down, sizes, limits)
 }
 
-// evenSizes is how many of the seats each of the shards is to have, by id. Those that do not divide evenly
-// go where most are now.
+// evenSizes returns the target number of members for each shard, by id. The remainder goes to the shards that have
+// the most members now.
 func evenSizes(seats []candidate, count int) []int {
 	now := make([]int, count+1)
 	for _, s := range seats {
@@ -112,8 +112,8 @@ func evenSizes(seats []candidate, count int) []int {
 	return shard.Even(len(seats), count, now)
 }
 
-// fill leaves seats in their shards up to the limits, gives the others the shard with fewest, and
-// appends the shards to homes. sizes are the numbers so far.
+// fill keeps members in their shards up to the limits, assigns the others to the smallest shard, and appends the
+// results to homes. sizes holds the numbers so far.
 func fill(homes []shard.ID, seats []candidate, sizes, limits []int) []shard.ID {
 	chosen := make([]shard.ID, len(seats))
 	for i, s := range seats {
@@ -138,7 +138,7 @@ func fill(homes []shard.ID, seats []candidate, sizes, limits []int) []shard.ID {
 	return append(homes, chosen...)
 }
 
-// Prepared is how many members hold all of a layout that is not in force yet.
+// Prepared returns the number of members that have all their data for the target layout.
 func (c *Configuration) Prepared() (count int) {
 	for i := range c.Assignments {
 		if c.Assignments[i].Stage == Prepared {
@@ -156,8 +156,8 @@ func (o Abort) request(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// abort gives up the reshard that copies. Nothing was written under the replica ids of its layout, but
-// their lives may hold what others lost by now: they hand over before those retire.
+// abort rolls back the current reshard. The target layout's replica ids have no writes, but their incarnations may
+// hold writes that others have lost since. So they hand over their data before these replica ids retire.
 func (c *pendingConfig) abort() {
 	c.Target, c.Reshard.Phase = nil, Aborted
 	for i := range c.Assignments {
@@ -167,8 +167,8 @@ func (c *pendingConfig) abort() {
 	}
 }
 
-// switchOver brings the new layout into force when all that it waits for are prepared. Who is not goes
-// on learning. Every replica id of the old layout closes.
+// switchOver makes the target layout current once all required assignments are prepared. The other target assignments
+// keep learning. Every replica id of the old layout is closed.
 func (c *pendingConfig) switchOver() bool {
 	if c.Reshard.Phase != Copying {
 		return false

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// A reshard places those who are up evenly, then all as far as possible, and moves nobody without need.
+// A reshard spreads the up members evenly, then all members as far as possible, and moves no member needlessly.
 func TestPlacement(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := view.Founding{ShardCount: 1 + below(3).Draw(t, "shards now")}

@@ -14,25 +14,25 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// TestScripts runs the scripts of testdata, which explain one mechanism of the configuration log each.
+// TestScripts runs the scripts in testdata, each of which demonstrates one mechanism of the configuration log.
 //
-// Nodes are called a, b, c and so on; their lives a1, a2 (after a lost its memory) and so on. A founder
-// a is the life a1. The directives:
+// Nodes are named a, b, c and so on. The incarnations of a are a1, a2 (after data loss) and so on, and an initial
+// member starts as a1. The directives are:
 //
-//	found NODES SHARDS   the store is founded: "found abcd 2"
-//	log                  a line is an entry of the log; its outcome is printed and what is different then
-//	awaits               a line is a life, and have; what the log waits for from it is printed
-//	show                 the whole configuration
+//	found NODES SHARDS   bootstraps the cluster: "found abcd 2"
+//	log                  applies one entry per line, and prints its outcome and the changes
+//	awaits               takes an incarnation and its have per line, and prints the awaited reports
+//	show                 prints the whole configuration
 //
-// The entries:
+// The entries are:
 //
 //	invite d | remove b | remove b down | add-member d 1 | reshard 2 up=abcd | abort
 //	enter a2 instead=a1 | enter a1 at=x
 //	report a2 epoch=3 sealed=1.5,2.0 ready=6 have=1.5,2.7
 //
-// Requests are made by the first member unless there is by=b1 or number=4. The epoch of a report is the
-// present one if it is not given. have is of all slots of the life, low= and high= are of those in the
-// lower and the upper half.
+// The first member makes each request, unless by=b1 or number=4 is given. The epoch of a report defaults to the
+// current one. have applies to all slots of the incarnation, and low= and high= to its slots in the lower and upper
+// half.
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		if strings.Contains(path, "fuzz") || strings.Contains(path, "rapid") {
@@ -91,7 +91,7 @@ func (s *script) log(t *testing.T, d *datadriven.TestData) string {
 	return out.String()
 }
 
-// subject is what a line of a description is about.
+// subject returns the part of a description line before the colon.
 func subject(line string) string {
 	before, _, _ := strings.Cut(line, ":")
 	return before
@@ -164,7 +164,7 @@ func (s *script) entry(t *testing.T, line string) view.Entry {
 	return r
 }
 
-// lives are those with these names, ascending.
+// lives returns the sorted incarnations with the given names.
 func lives(names string) (lives []view.LifeID) {
 	if names == "" {
 		return nil
@@ -230,7 +230,7 @@ func dots(t *testing.T, text string) (dots []causal.Dot) {
 	return dots
 }
 
-// life is the life that a script calls by this name.
+// life returns the incarnation with the given name in a script.
 func life(name string) view.LifeID {
 	if len(name) < 2 {
 		return 0

@@ -13,38 +13,38 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// A world is a log and the lives that follow it, each at its own pace: a model of the data plane that
-// knows of every write only who holds it.
+// A world is a log and the incarnations that follow it, each at its own pace. It models the data plane by tracking
+// only which node holds each write.
 type world struct {
 	t         *rapid.T
 	head      *view.Configuration
-	history   []*view.Configuration // head is the last
-	flight    []view.Entry          // proposed; applied in any order, perhaps twice or never
+	history   []*view.Configuration // ends with head
+	flight    []view.Entry          // proposed entries, applied in any order, possibly twice or never
 	processes []*process
-	lives     uint64 // so far
+	lives     uint64 // number of incarnations so far
 	requests  map[view.LifeID]uint64
 
-	owners   map[causal.ReplicaID]view.LifeID // of every replica id ever
-	retired  []retiredWrites                  // what all who serve must hold for ever
-	orphaned shard.Set                        // slots that nobody served at some time: what was retired there may be lost
+	owners   map[causal.ReplicaID]view.LifeID // for every replica id ever assigned
+	retired  []retiredWrites                  // writes that all owners must hold permanently
+	orphaned shard.Set                        // slots that were ownerless at some time, where retired writes may be lost
 }
 
-// A debt is what a retired replica id had written.
+// retiredWrites describes the writes of a retired replica id.
 type retiredWrites struct {
 	replica causal.ReplicaID
 	slots   shard.Set
 	finals  []view.Extent
 }
 
-// A process is a life.
+// A process models one incarnation.
 type process struct {
 	address string
 	life    view.LifeID
 	applied *view.Configuration // nil until it is a member
-	have    causal.Coverage     // as it says of itself
-	truth   causal.Coverage     // and with it what it holds of replica ids that have retired
+	have    causal.Coverage     // its applied vector
+	truth   causal.Coverage     // have, plus the writes that it holds of retired replica ids
 	wrote   map[causal.ReplicaID]uint64
-	copied  map[causal.ReplicaID]uint64 // epoch of its last full copy
+	copied  map[causal.ReplicaID]uint64 // epoch of its last full transfer
 }
 
 func newWorld(t *rapid.T) *world {
@@ -68,7 +68,7 @@ func newWorld(t *rapid.T) *world {
 	return w
 }
 
-// boot starts a life at an address, in the place of the one there.
+// boot starts a new incarnation at an address, replacing any previous one.
 func (w *world) boot(address string) *process {
 	w.processes = slices.DeleteFunc(w.processes, func(p *process) bool { return p.address == address })
 	w.lives++
@@ -80,7 +80,7 @@ func (w *world) boot(address string) *process {
 	return p
 }
 
-// apply applies an entry to the log, and checks everything that can be said of it.
+// apply applies an entry to the log, and checks all invariants.
 func (w *world) apply(e view.Entry) {
 	before := w.head
 	raw := view.AppendConfiguration(nil, before)
@@ -134,7 +134,7 @@ func entryText(e view.Entry) string {
 	return ""
 }
 
-// adopt makes a process follow the log to a later configuration.
+// adopt advances a process to a later configuration.
 func (w *world) adopt(p *process, c *view.Configuration) {
 	if p.applied != nil && c.Index < p.applied.Index {
 		return
@@ -150,14 +150,14 @@ func (w *world) adopt(p *process, c *view.Configuration) {
 		since = p.applied.Epoch
 	}
 	p.applied = c
-	// It may have lost slots and got them anew meanwhile: what it held there is handed over.
+	// It may have lost and regained slots meanwhile; their old data has been handed over.
 	kept := slotsOf(c, p.life, func(a *view.Assignment) bool { return a.Born <= since })
 	held := slotsOf(c, p.life, func(a *view.Assignment) bool { return true })
 	p.have = p.have.Within(&kept).Hold(&held).Forget(func(r causal.ReplicaID) bool { return c.Assignment(r) == nil })
 	p.truth = p.truth.Within(&kept).Hold(&held)
 }
 
-// slotsOf are the slots of the assignments of a life that are chosen.
+// slotsOf returns the slots of the incarnation's assignments for which chosen is true.
 func slotsOf(c *view.Configuration, life view.LifeID, chosen func(a *view.Assignment) bool) (slots shard.Set) {
 	for _, a := range c.AssignmentsOf(life) {
 		if chosen(a) {
@@ -180,7 +180,7 @@ func (w *world) write(p *process) {
 	}
 }
 
-// learn notes what a process holds now, in slots that it is in charge of and has not given up.
+// learn records that a process holds a write, in those of slots that belong to its open assignments.
 func (p *process) learn(slots *shard.Set, dot causal.Dot) {
 	a := p.applied.Assignment(dot.Replica)
 	if a == nil {
@@ -193,7 +193,7 @@ func (p *process) learn(slots *shard.Set, dot causal.Dot) {
 	p.truth, _ = p.truth.Raise(&growing, 0, dot)
 }
 
-// stream sends writes of the process's own to another, which may be ahead or behind.
+// stream sends a process's own writes to another process, whose epoch may be older or newer.
 func (w *world) stream(from, to *process, slots *shard.Set) {
 	if to.applied == nil || from.applied == nil || to.applied.HasEnded(from.life) {
 		return
@@ -206,7 +206,7 @@ func (w *world) stream(from, to *process, slots *shard.Set) {
 	}
 }
 
-// pull fetches what another holds, between equal epochs.
+// pull fetches the writes of another process in the same epoch.
 func (w *world) pull(from, to *process, slots *shard.Set) {
 	if to.applied == nil || from.applied == nil || from.applied.Epoch != to.applied.Epoch {
 		return
@@ -219,7 +219,7 @@ func (w *world) pull(from, to *process, slots *shard.Set) {
 	}
 }
 
-// copyFully makes the full copies that a process needs, if it finds sources.
+// copyFully performs the full transfers that a process needs, if it finds sources.
 func (w *world) copyFully(p *process) {
 	for _, a := range p.applied.AssignmentsOf(p.life) {
 		if a.Stage != view.Learning || p.applied.Epoch < a.Since {
@@ -242,7 +242,7 @@ func (w *world) copyFully(p *process) {
 	}
 }
 
-// holdsAll tells whether nobody serves the slots, and the process holds all that is left there.
+// holdsAll reports whether the slots have no owner, and the process holds all surviving writes there.
 func (p *process) holdsAll(slots *shard.Set) bool {
 	for i := range p.applied.Assignments {
 		a := &p.applied.Assignments[i]
@@ -262,12 +262,12 @@ func (p *process) holdsAll(slots *shard.Set) bool {
 	return true
 }
 
-// holds tells whether dot is covered in all of the slots.
+// holds reports whether have covers dot in all of slots.
 func holds(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
 	return dot.Seq == 0 || slots.IsEmpty() || have.Least(&slots).Covers(dot)
 }
 
-// report proposes what the process has to say.
+// report proposes the process's report.
 func (w *world) report(p *process) {
 	e := view.Report{Life: p.life, Epoch: p.applied.Epoch, Have: p.have.Clone()}
 	for _, a := range p.applied.AssignmentsOf(p.life) {
