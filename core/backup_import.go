@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// importMark distinguishes the request ids of imports from those of clients. The other bits hold the import's number.
+// importMark marks the request ids of imports. The other bits hold the import's number.
 const importMark RequestID = 1 << 63
 
 // imports writes the keys of a restored backup into the cluster (§27). Each import is a separate write. An owner
@@ -163,7 +163,7 @@ func AppendSaved(buf []byte, s *Saved) []byte {
 	return buf
 }
 
-// ReadSaved reads what AppendSaved wrote; the result shares no memory with the input.
+// ReadSaved decodes the output of AppendSaved; the result shares no memory with the input.
 func ReadSaved(r *codec.Reader) Saved {
 	s := Saved{Key: r.String(), Time: hlc.Time(r.Uint())}
 	s.Deleted, s.TTL = store.ReadLifetime(r)

@@ -82,7 +82,7 @@ func (c *call) isInternal() bool { return c.request&internalMark == internalMark
 // on this node or on another member.
 func (c *call) isImport() bool { return c.time != 0 }
 
-// callState is what a call is waiting for.
+// callState identifies the event that a call is waiting for.
 type callState uint8
 
 const (
@@ -153,7 +153,7 @@ func resultOf(status Status, v *store.Version, after Position) result {
 
 // found returns the result of a call that looked up v. v is nil if the key has neither a value nor a tombstone. The
 // tombstone may then have been collected, while a deleted node that is unaware of its deletion still serves an older
-// version. So the result carries the watermark's epoch, which that node lacks (§29).
+// version. So the result carries the watermark's epoch, which that node does not know (§29).
 func (m *Machine) found(status Status, v *store.Version, after Position) result {
 	if v == nil {
 		return result{status: status, context: m.collector.absence, after: after}
@@ -268,8 +268,8 @@ func (m *Machine) token(c *call, r result) []byte {
 }
 
 // isUnion reports whether r.context already includes the context of c, and is trimmed. That is so if the call was
-// forwarded to an owner, which may know a newer epoch than this node, or if c has no context to add to that of a
-// single write.
+// forwarded to an owner, which may know a newer epoch than this node, or if c has no context to add to a single
+// write's.
 func (r *result) isUnion(c *call) bool { return r.merged || c.context.IsZero() && !r.joined }
 
 // mergeContexts sets m.reply to the union of the contexts of c and r, without the replica ids that had retired at its

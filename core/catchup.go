@@ -9,11 +9,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// A restarted node may lack writes that others made in the meantime, and could give its own writes earlier
-// timestamps, by any amount if some clock was ahead. Its disk may also have lost durable data: its last write may
-// survive on only one other node, and its next write would reuse that dot. So the node requests a durability report
-// from every sibling, and delays its first writes until it has caught up. The delay is bounded, because no sibling
-// may be up. The node is not ready until it has caught up (§8, §32).
+// A restarted node may have missed writes, and could give its own writes earlier timestamps, by any amount if some
+// clock was ahead. Its disk may also have lost durable data: its last write may survive on only one other node, and
+// its next write would reuse that dot. So the node requests a durability report from every sibling, and delays its
+// first writes until it has caught up. The delay is bounded, because no sibling may be up. The node is not ready
+// until it has caught up (§8, §32).
 
 // beginCatchUp starts fetching the writes that this node missed while it was not running. Writes wait for the
 // catch-up, but not past the time by.

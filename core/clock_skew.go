@@ -12,8 +12,8 @@ import (
 )
 
 // The timestamp of a write and the expiry of a key cannot be undone, so a node does not trust its own wall clock
-// alone. If its clock is far from that of most members, it uses their time. It follows a jump of its clock only after
-// they confirm it (§31).
+// alone. If its clock disagrees with the majority of the members, it uses their time. It follows a jump of its clock
+// only after they confirm it (§31).
 
 const (
 	// maxClockSkew is the difference between two clocks at which one of them counts as wrong.
@@ -52,7 +52,7 @@ func (c *clocks) read(wall int64) {
 	}
 	c.follow()
 	if c.isWrong() && skewed(c.local, before) {
-		c.unconfirmedAt, c.next, c.nextHeartbeat = c.mono, c.mono, c.mono // the clock has just jumped: ask the others now
+		c.unconfirmedAt, c.next, c.nextHeartbeat = c.mono, c.mono, c.mono // the clock has just jumped: check with the others now
 	}
 }
 

@@ -238,8 +238,8 @@ func (l *configLog) reconcile() {
 	}
 }
 
-// restores reports whether a member is still importing a backup, or has not said yet whether it is. A member does not
-// leave before its imports are done.
+// restores reports whether a member is still importing a backup, or has yet to report whether it is. A member does
+// not leave before its imports are done.
 func (l *configLog) restores(life view.LifeID) bool {
 	i := l.configuration.MemberOf(life)
 	if i == l.self {

@@ -197,10 +197,10 @@ func (d *discovery) notifyRemoved(old *view.Configuration) {
 	}
 }
 
-// addJoinTargets makes this node contact all members of the cluster that it is joining, whatever VIEW says, so that
-// each learns that the previous incarnation has ended. If half of the voters have lost their data, the log continues
-// only once all others know that. The current incarnation at an address can always attest to this, since incarnations
-// at one address never overlap.
+// addJoinTargets makes this node contact all members of the cluster that it is joining, even those outside VIEW, so
+// that each learns that the previous incarnation has ended. If half of the voters have lost their data, the log
+// continues only once all others know that. The current incarnation at an address can always attest to this, since
+// incarnations at one address never overlap.
 func (d *discovery) addJoinTargets(c *view.Configuration) {
 	for _, address := range addressesOf(c) {
 		if !slices.Contains(d.joinTargets, address) {
@@ -210,8 +210,8 @@ func (d *discovery) addJoinTargets(c *view.Configuration) {
 }
 
 // A node may be started with the records of a different cluster than its peers. No data gets mixed, since every
-// message names its cluster, but the operator would not be told. So a node that cannot reach its own cluster asks its
-// peers which cluster they belong to.
+// message names its cluster, but the mistake would go unnoticed. So a node that cannot reach its own cluster queries
+// its peers for their cluster ids.
 
 // foreignPeer is a peer that responded as a member of another cluster.
 type foreignPeer struct {

@@ -104,7 +104,7 @@ func (m *Machine) refuseFull(c *call, member int) {
 	m.answer(c, result{status: wire.StatusFull, reason: m.describeFull(member) + "; nothing was written. Writes go on by themselves once there is room"})
 }
 
-// refuseValue rejects a PUT for lack of memory.
+// refuseValue rejects a PUT because memory is short.
 func (m *Machine) refuseValue(c *call) {
 	reason := m.describeFull(m.self) + "; nothing was written. Reading and deleting go on: delete keys, or give the nodes of the shard more memory"
 	if address, why := m.collector.delay(); address != "" {

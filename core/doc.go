@@ -24,7 +24,7 @@
 // # Reading order
 //
 // Four types hold the shared state: env, journal, placement and replicaState. Components such as lease and
-// transferManager keep their own state, and see only what Machine.reset gives them. Machine routes calls and messages.
+// transferManager keep their own state, and see only the parts that Machine.reset gives them. Machine routes calls and messages.
 // Section numbers such as §8 refer to SPEC.md.
 //
 // The machine:

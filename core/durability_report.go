@@ -114,8 +114,8 @@ func (m *Machine) receiveNotUnderstood(from int) {
 }
 
 // withholds reports whether a pull must go unanswered, and sends the watermark instead. A new replica must first know
-// up to which time the transfer lacks tombstones. A replica that has lost writes below the watermark must learn of
-// that loss, because the transfer would not reveal it. Only the first pull of a transfer is checked.
+// up to which time tombstones are omitted from the transfer. A replica that has lost writes below the watermark must
+// learn of that loss, because the transfer would not reveal it. Only the first pull of a transfer is checked.
 func (c *collector) withholds(from int, pull *wire.Pull) bool {
 	p := &c.peers[from]
 	switch {

@@ -56,7 +56,7 @@ func (e *env) sendAs(c *view.Configuration, address string, life view.LifeID, af
 	message.Cluster, message.Epoch = c.Cluster, c.Epoch
 }
 
-// outOfSpace reports whether this node lacks the disk space or memory for replicated writes.
+// outOfSpace reports whether this node has no disk space or memory for replicated writes.
 func (e *env) outOfSpace() bool { return e.readOnly || e.memory == MemoryFull }
 
 // stage is the lifecycle stage of an incarnation. It determines how requests and messages are handled.

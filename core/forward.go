@@ -118,7 +118,7 @@ func (m *Machine) resendWrite(c *call) {
 }
 
 // forwardElsewhere retries a read at another owner. Earlier targets may still reply: on slow links only the first
-// attempt is answered in time.
+// attempt gets its reply in time.
 func (m *Machine) forwardElsewhere(c *call) {
 	target, _ := m.owner(c, c.tries)
 	if target < 0 {

@@ -70,7 +70,7 @@ func (e *dedupWindow) mark(counter uint64) {
 	*word |= bit
 }
 
-// persist records on disk that a forward was accepted. The record replaces that of the older counter with the same
+// persist records on disk that a forward was accepted. It overwrites the record of the older counter with the same
 // index in the window. If the forward has itself become too old while it waited, its record would replace a newer
 // one. In that case persist records the highest counter instead, which also prevents the forward from running again.
 func (d *dedup) persist(life view.LifeID, counter uint64) Position {

@@ -12,9 +12,9 @@ import (
 
 // Some operations take several requests: a retried write, a transaction, or the recovery of a transaction whose
 // coordinator failed. The node runs these as internal tasks, which issue requests as if they were a local client.
-// Tasks are not persisted. If the node fails, the owners clean up what it left open (transaction_recovery.go).
+// Tasks are not persisted. If the node fails, the owners resolve its open transactions (transaction_recovery.go).
 
-// internalMark distinguishes the ids of internal requests from those of clients and imports.
+// internalMark marks the ids of internal requests, which never collide with the ids of clients or imports.
 const internalMark RequestID = 3 << 62
 
 // taskRunner runs the callbacks of internal tasks, one at a time, at the end of a Step.
@@ -73,7 +73,7 @@ func (tr *taskRunner) run() (some bool) {
 	return some
 }
 
-// abandon runs all tasks to completion. Their pending requests must have been answered already.
+// abandon runs all tasks to completion. Their pending requests must have finished already.
 func (tr *taskRunner) abandon() {
 	for tr.abandoned = true; tr.run(); {
 	}

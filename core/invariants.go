@@ -47,7 +47,7 @@ func (m *Machine) checkWritten() error {
 // All lasting state of a machine is in its records, so a machine restored from them must have the same state.
 
 // CheckAgain compares m with next, which must have been created from all records of m and not stepped yet. It returns
-// an error if next lacks some lasting state or differs in it. It is slow, and meant for tests.
+// an error if any lasting state is missing or different in next. It is slow, and meant for tests.
 func (m *Machine) CheckAgain(next *Machine) error {
 	here, there := &m.collector.watermark, &next.collector.watermark
 	switch {

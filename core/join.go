@@ -12,7 +12,7 @@ import (
 )
 
 // learnOfCluster handles the configuration in a peer's Welcome. If this incarnation is a member, the node adopts the
-// configuration. Otherwise it asks to join, replacing the incarnation that the cluster knows at its address.
+// configuration. Otherwise it requests to join, replacing the incarnation that the cluster knows at its address.
 func (m *Machine) learnOfCluster(message *wire.Message, w *wire.Welcome) {
 	if m.knows(w.Store) {
 		if c := m.deletion; m.stage == deleted && message.Epoch < c.Epoch && !w.Decides && w.Missing != "" {
@@ -134,7 +134,7 @@ func (m *Machine) exclude(c *view.Configuration) {
 	if left := m.imports.left(); left > 0 {
 		m.log("the restore is not done: %d keys of it stay on record here, and come into the store once this node is put back", left)
 	}
-	m.config.addToView(addressesOf(c)) // it must rejoin this cluster and never bootstrap another, whatever its VIEW says
+	m.config.addToView(addressesOf(c)) // it must rejoin this cluster and never bootstrap another, regardless of its VIEW
 	m.bootstrapper = forming.New(m.identity, m.config.View, m.config.ShardCount, view.Founding{})
 	m.configuration, m.discovery.foreignPeers = nil, nil
 	m.raft.logState, m.transfers.transferState = logState{}, transferState{lastID: m.transfers.lastID}
@@ -188,7 +188,7 @@ func (m *Machine) startOver(c *view.Configuration) {
 }
 
 // receiveAdmission handles a configuration sent to a node that has none. The incarnation may be or have been a member
-// without knowing it: it cast a bootstrap vote or asked to join, and all nodes that it contacted may be gone.
+// without knowing it: it cast a bootstrap vote or sent an Enter, and all nodes that it contacted may be gone.
 func (m *Machine) receiveAdmission(message *wire.Message) {
 	handed, ok := message.Body.(*wire.Configuration)
 	if !ok || message.To != m.identity.Life || m.knows(handed.Encoded) {

@@ -21,7 +21,7 @@ func (j *journal) markDirty() Position {
 	return j.position + 1
 }
 
-// latest returns the position of all state so far, including that of this Step.
+// latest returns the position of all changes so far, including this Step's.
 func (j *journal) latest() Position {
 	if j.dirty {
 		return j.position + 1

@@ -13,8 +13,7 @@ import (
 )
 
 // Keys are listed in parts. An owner of a shard produces each part in one short step. It keeps no state about the
-// client, since each part says where the next one starts. The shell merges the parts of all shards of one epoch
-// (§28).
+// client, since each part has the cursor for the next. The shell merges the parts of all shards of one epoch (§28).
 
 // lister produces the parts of listings, and of the changes that watchers request.
 type lister struct {
@@ -29,7 +28,7 @@ type lister struct {
 
 	listed      time.Duration  // time of the last listing; zero if no sorted index is kept
 	changed     uint64         // value of store.Arrived when the watchers were last polled
-	mayLackKeys bool           // replicated writes were dropped for lack of space, and may still be missing
+	mayLackKeys bool           // replicated writes were dropped while out of space, and may still be missing
 	missed      causal.Context // writes that other nodes were known to have in that time
 	spare       causal.Vector  // reusable buffer
 }
@@ -83,7 +82,7 @@ func (m *Machine) list(c *call) {
 		m.park(c, causal.Dot{})
 		return
 	}
-	if !m.acceptsWrites() { // this node may still lack keys that were written long ago
+	if !m.acceptsWrites() { // even old keys may still be missing here
 		m.postpone(c, m.config.RetryInterval)
 		return
 	}
@@ -189,7 +188,7 @@ func (m *Machine) rerouteListings() {
 	}
 }
 
-// noteMissed records the writes in a message that was dropped for lack of space.
+// noteMissed records the writes in a message that was dropped while out of space.
 func (l *lister) noteMissed(message *wire.Message) {
 	l.mayLackKeys = true
 	b, ok := message.Body.(*wire.Batch)
@@ -199,9 +198,9 @@ func (l *lister) noteMissed(message *wire.Message) {
 	}
 }
 
-// lacksKeys reports whether a part could be incomplete because this node dropped writes for lack of space. It checks
-// for every write that the client or another owner is known to have. An owner that has sent no heartbeat since this
-// node started could have any write.
+// lacksKeys reports whether a part could be incomplete because this node dropped writes while it was out of space. It
+// checks for every write that the client or another owner is known to have. An owner that has sent no heartbeat since
+// this node started could have any write.
 func (l *lister) lacksKeys(c *call) bool {
 	if !l.mayLackKeys { // the common case
 		return false

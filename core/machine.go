@@ -69,7 +69,7 @@ type Machine struct {
 	disk      diskWatch
 	dueAt     time.Duration // the last Output.WakeAt; zero before the first step
 	awakeAt   time.Duration // client writes wait until then after a pause
-	lagging   bool          // this node was away, and may lack recent writes
+	lagging   bool          // this node was away, and may have missed writes
 	catchUpBy time.Duration // writes wait for the catch-up until then
 	postponed bool          // some calls are waiting until this node accepts writes
 	inQuorum  bool          // this node has been able to vote on conditional writes during this boot

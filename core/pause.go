@@ -6,9 +6,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A client that gives up on a write may go on to write the same key at another node. If the first write ran after
-// that, it would win. So a node does not run a write that was in flight for long, or that waited through a pause of
-// the node. It returns the write to the forwarding member, which sends it again if the client is still waiting (§9).
+// A client that gives up on a write may then write the same key at another node. If the first write ran after that,
+// it would win. So a node does not run a write that was in flight for long, or that waited through a pause of the
+// node. It returns the write to the forwarding member, which sends it again if the client is still waiting (§9).
 
 // pauseThreshold is how late a wake-up may be before the node considers itself paused.
 const pauseThreshold = 250 * time.Millisecond

@@ -90,7 +90,7 @@ func (p *peer) requestedWithin(now, d time.Duration) bool {
 	return p.reportRequestedAt != 0 && now-p.reportRequestedAt < d
 }
 
-// mayRestore reports whether the peer is importing a backup, or is up and has not said yet.
+// mayRestore reports whether the peer is importing a backup, or is up and has yet to report on that.
 func (p *peer) mayRestore(up bool) bool { return p.restores || !p.heard && up }
 
 // stampAt converts a local monotonic time to the peer's stamp. It returns zero if the peer's clock is unknown.
@@ -102,7 +102,7 @@ func (p *peer) stampAt(now time.Duration) wire.Stamp {
 }
 
 // isOfStoppedProcess reports whether n is a delayed shutdown notice from the peer's previous process. A very old
-// notice can itself be mistaken for that of a new process, so a shutdown counts again if it was announced after the
+// notice can itself be mistaken for a new process's first, so a shutdown counts again if it was announced after the
 // supposed new process was seen.
 func (p *peer) isOfStoppedProcess(n *wire.Notice, now wire.Stamp) bool {
 	sentSince := n.Sent != 0 && n.Sent.Since(p.followedAt) > 0 && now.Since(n.Sent) >= -pauseThreshold.Milliseconds()

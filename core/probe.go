@@ -1,7 +1,7 @@
 package core
 
-// Probe is a coverage probe: it names a rare event in the machine, and so shows what a run has exercised. The comment
-// on each constant says what the node does. A section of SPEC.md applies until the next one is named.
+// Probe is a coverage probe: it names a rare event in the machine, and so shows which paths a run has exercised. The
+// comment on each constant describes the node's action. A section of SPEC.md applies until the next one is named.
 type Probe string
 
 // The probes of the data plane.
@@ -21,7 +21,7 @@ const (
 	ProbeUnsatisfied        Probe = "wait.unsatisfied"               // times out a parked request
 	ProbeOverloaded         Probe = "wait.overloaded"                // rejects a request because too many are waiting
 	ProbeProxied            Probe = "read.proxied"                   // proxies a parked read to a sibling
-	ProbeProxyUncovered     Probe = "read.proxy_uncovered"           // learns that the sibling lacks the dependency too
+	ProbeProxyUncovered     Probe = "read.proxy_uncovered"           // learns that the sibling is missing the dependency too
 	ProbeStreamGap          Probe = "stream.gap"                     // receives a batch out of order (§8)
 	ProbeStreamRepeated     Probe = "stream.repeated"                // receives a duplicate batch
 	ProbeStreamHeld         Probe = "stream.held_for_context"        // receives a write before its dependencies
@@ -83,8 +83,8 @@ const (
 	ProbeEndedLife             Probe = "message.of_ended_life"               // drops a message from an ended incarnation (§20)
 	ProbeHeldDropped           Probe = "stream.held_writes_dropped"          // drops the buffered writes of a stream (§20)
 	ProbeCopyVoided            Probe = "copy.voided_by_epoch"                // restarts a transfer because the epoch changed
-	ProbeFinalRaised           Probe = "rid.final_raised_by_late_sibling"    // lacks a reported write of a dead replica id (§20)
-	ProbeAmnesiacVoter         Probe = "raft.amnesiac_voter"                 // is asked to admit an incarnation that replaces a voter (§18)
+	ProbeFinalRaised           Probe = "rid.final_raised_by_late_sibling"    // is missing a reported write of a dead replica id (§20)
+	ProbeAmnesiacVoter         Probe = "raft.amnesiac_voter"                 // receives an Enter from an incarnation that replaces a voter (§18)
 )
 
 // The probes of idempotent writes and transactions.

@@ -59,7 +59,8 @@ func (rs *replicaState) lastWrite() uint64 {
 	return rs.store.Have().At(slot).Get(rs.replica)
 }
 
-// missingOf returns a write that othersHave covers and this node lacks, in a slot that is active and complete here.
+// missingOf returns a write that othersHave covers and that is missing here, in a slot that is active and complete
+// here.
 func (rs *replicaState) missingOf(othersHave causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
 	for i := range othersHave {
 		theirs := &othersHave[i]
@@ -82,7 +83,7 @@ func (rs *replicaState) missingOf(othersHave causal.Coverage) (missing causal.Do
 	return causal.Dot{}, 0, false
 }
 
-// missingAnywhere returns a write that needs requires and this node lacks in one of the slots, and that slot.
+// missingAnywhere returns a write in needs that is missing here in one of the slots, and that slot.
 func (rs *replicaState) missingAnywhere(slots *shard.Set, needs causal.Vector) (slot shard.Slot, missing causal.Dot, waits bool) {
 	if len(needs) == 0 {
 		return 0, causal.Dot{}, false

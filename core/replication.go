@@ -39,8 +39,8 @@ func (m *Machine) streamOf(replica causal.ReplicaID) *stream {
 }
 
 // replicate sends this node's new writes to the siblings that are up; the others catch up when they return. The
-// writes must be in one slot, and the slice is not retained. A sibling that lacks that slot gets an empty batch, so
-// that its stream has no gaps.
+// writes must be in one slot, and the slice is not retained. A sibling without that slot gets an empty batch, so that
+// its stream has no gaps.
 func (m *Machine) replicate(writes []store.Version, position Position) {
 	slot, first, last := shard.SlotOf(writes[0].Key), writes[0].Dot, writes[len(writes)-1].Dot
 	var whole *wire.Batch
@@ -127,7 +127,7 @@ func (m *Machine) trimBatch(b *wire.Batch) *wire.Batch {
 	return &cut
 }
 
-// pullBatch starts a repair for b and the writes before it, in the slots that lack them.
+// pullBatch starts a repair for b and the writes before it, in the slots where they are missing.
 func (m *Machine) pullBatch(b *wire.Batch, from int) {
 	for i := range m.store.Have() {
 		p := &m.store.Have()[i]

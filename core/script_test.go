@@ -86,7 +86,7 @@ type script struct {
 	ids            map[string]core.RequestID // by label
 	labels         map[core.RequestID]string
 	writes         map[core.RequestID]bool // requests whose responses hold a wire.Outcome
-	tokenOverrides map[string]string       // tokens that are not those of a response, by label
+	tokenOverrides map[string]string       // corrupted tokens and page tokens, by label
 	saved          map[string][]core.Saved // backups, by label
 	ejected        map[string]*node        // stopped nodes, by the label of their disk
 	traced         map[string]bool         // hidden kinds of messages that are printed anyway

@@ -228,7 +228,7 @@ func (m *Machine) inOneBatch(write func()) {
 // sibling may answer a read in the meantime.
 func (m *Machine) park(c *call, missing causal.Dot) {
 	if m.lostOwnWrite(missing) { // the token proves the loss, since tokens cannot be forged
-		if c == &m.current { // a parked call has been answered already
+		if c == &m.current { // a parked call has been rejected already
 			m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
 		}
 		return
@@ -283,7 +283,7 @@ func (m *Machine) wake(replica causal.ReplicaID) {
 }
 
 // proceed serves a call that was parked. It routes the call again instead if the key has moved, since a new
-// configuration may be what ended the wait. It also does so just after a pause, when the client may be gone.
+// configuration may have ended the wait. It also does so just after a pause, when the client may be gone.
 func (m *Machine) proceed(c *call) {
 	if m.isAwake() && m.serves(c.slot) {
 		m.serve(c)

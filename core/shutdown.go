@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A rolling restart stops each node once the previous one is ready. It loses no data, whatever happens to the disks,
-// because a node is ready only when it has its data, and exits only when other nodes have its writes (§32).
+// A rolling restart stops each node once the previous one is ready. It loses no data, even if disks are lost, because
+// a node is ready only when it has its data, and exits only when other nodes have its writes (§32).
 
 // stop begins a requested graceful shutdown. Peers stop forwarding to this node, and waiting calls that have not run
 // are sent back. A peer would take over the leader lease at once, so stop first waits until this node's conditional
@@ -37,7 +37,7 @@ func (m *Machine) stop() {
 }
 
 // isSinceStop reports whether a stamp echoed by a peer is from after the announcement of this shutdown. An
-// acknowledgment of an earlier shutdown says nothing about the requests that the peer has forwarded since.
+// acknowledgment of an earlier shutdown does not cover the requests that the peer has forwarded since.
 func (m *Machine) isSinceStop(sent wire.Stamp) bool {
 	return m.stopping && m.isSince(sent, m.stoppedAt)
 }
@@ -206,8 +206,8 @@ func (m *Machine) uncoveredSlots(slots *shard.Set, have causal.Vector) shard.Set
 	return left
 }
 
-// pollLaggingSiblings requests durability reports from the siblings that may lack some of this node's writes. The
-// accompanying heartbeats make them pull those writes.
+// pollLaggingSiblings requests durability reports from the siblings that may be missing some of this node's writes.
+// The accompanying heartbeats make them pull those writes.
 func (m *Machine) pollLaggingSiblings() {
 	alone, _ := m.unreplicatedSlots()
 	for i := range m.sources {

@@ -44,7 +44,7 @@ type transferState struct {
 
 // transfer is a state transfer in progress. It stages the versions and applied vector of one boot of one source until
 // they are complete. Mixing two sources, or installing half a transfer, would make the applied vector claim writes
-// that the node lacks.
+// that were never received.
 type transfer struct {
 	id         uint64
 	full       bool // a full transfer, including writes of retired replica ids; otherwise a repair
@@ -68,8 +68,8 @@ type transfer struct {
 	split        bool   // keys includes slots that were left to a later transfer
 }
 
-// check verifies the progress counters: the keys left must equal those of the current transfer plus those of
-// abandoned ones. It also verifies that a repair includes the slot that triggered it.
+// check verifies the progress counters: the keys left must be the sum of the current transfer's and the abandoned
+// ones. It also verifies that a repair includes the slot that triggered it.
 func (c *transferState) check() error {
 	left := c.abandoned
 	if t := c.full; t != nil {
@@ -100,8 +100,8 @@ func (c *transferManager) find(id uint64) *transfer {
 // started reports whether any versions have arrived.
 func (t *transfer) started() bool { return t != nil && t.staged != nil && t.staged.Len() > 0 }
 
-// maxPullAttempts is how often one source is asked for one part. A response to any attempt is accepted, so a transfer
-// makes progress even on a link that is slower than the retry interval.
+// maxPullAttempts is how often a part is requested from one source. A response to any attempt is accepted, so a
+// transfer makes progress even on a link that is slower than the retry interval.
 const maxPullAttempts = 4
 
 // pull starts a repair to fetch a write that is missing in slot. The source is preferred, unless that is -1.
@@ -244,9 +244,9 @@ func (c *transferManager) retry() {
 	}
 }
 
-// answerPull sends one part of a transfer. The source keeps no state about the requester: the cursor says where to
+// answerPull sends one part of a transfer. The source keeps no state about the requester: the cursor marks where to
 // continue, and a cursor from an earlier boot restarts the transfer. Both sides must be in the same epoch, since
-// otherwise one may have retired a replica id that the other asks about.
+// otherwise one may have retired a replica id that the other's vector names.
 func (c *transferManager) answerPull(from int, epoch uint64, p *wire.Pull) {
 	held := c.store.Have().Slots()
 	if epoch != c.configuration.Epoch || p.Slots.IsEmpty() || !held.Contains(&p.Slots) {

@@ -72,8 +72,8 @@ func (c *transferManager) receiveState(from int, epoch uint64, s *wire.State) {
 }
 
 // split leaves the slots that a large transfer has not reached to a later transfer. Each transfer is persisted as one
-// unit, which costs memory and time. The source sends slots in order, so all slots up to that of the last version
-// have at least been started.
+// unit, which costs memory and time. The source sends slots in order, so all slots up to the last version's have at
+// least been started.
 func (c *transferManager) split(t *transfer, last []store.Version) {
 	if len(last) == 0 {
 		return

@@ -77,7 +77,7 @@ func (e *expirer) due() time.Duration {
 
 // checkTTLSupport reports whether a write with a TTL may proceed. A member on release 0.1.0 would never expire the
 // key, so the write is rejected if there is one. Members without a recent durability report may have been downgraded.
-// They are asked for one, and the call waits for at most RetryInterval, since they may not respond.
+// The node requests one, and the call waits for at most RetryInterval, since they may not respond.
 func (m *Machine) checkTTLSupport(c *call) bool {
 	if c == &m.current {
 		c.since = m.mono

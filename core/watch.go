@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A watcher repeatedly asks an owner of each shard for the changes since a version vector (§35). The owner keeps no
-// state about the watcher, except for a query that is waiting for the next change.
+// A watcher repeatedly queries an owner of each shard for the changes since a version vector (§35). The owner keeps
+// no state about the watcher, except for a query that is waiting for the next change.
 
 // changes responds with one part of the changes in this node's shard.
 func (l *lister) changes(c *call, q *wire.Listing) {
@@ -211,7 +211,7 @@ func (l *lister) pollWatches() {
 }
 
 // pollWatch responds to a waiting query if there is a change or its deadline has passed. Its dependencies are covered
-// and this node still owns its shard, or it would have been answered already.
+// and this node still owns its shard, or the call would have finished already.
 func (l *lister) pollWatch(c *call) {
 	q, _ := wire.ReadListing(c.value) // decoded successfully before
 	l.changes(c, &q)

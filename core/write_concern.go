@@ -122,7 +122,7 @@ func (cf *confirmer) answerConfirmed() {
 	cf.waiting.confirming = nil
 	for _, c := range waiting {
 		if c.state != callConfirming || !c.waits() {
-			continue // already answered or canceled
+			continue // already finished or canceled
 		}
 		if have, want := cf.countReplicas(c, &c.result); have >= want {
 			cf.host.answer(c, c.result)

@@ -114,8 +114,8 @@ func (c Coverage) Drop(slots *shard.Set) Coverage {
 	return c.normal()
 }
 
-// Raise covers the writes up to dot in those of slots that already cover dot's replica up to from. The caller has
-// only the writes between from and dot. Raise reports whether c changed.
+// Raise covers the writes up to dot in each of the given slots that already covers dot's replica up to from. The
+// caller has only the writes between from and dot. Raise reports whether c changed.
 func (c Coverage) Raise(slots *shard.Set, from uint64, dot Dot) (raised Coverage, changed bool) {
 	if len(c) == 1 && slots.Contains(&c[0].Slots) { // the common case
 		if before := c[0].Vector.Get(dot.Replica); before >= from && before < dot.Seq {
@@ -141,7 +141,7 @@ func (c Coverage) Raise(slots *shard.Set, from uint64, dot Dot) (raised Coverage
 	return c, changed
 }
 
-// RaiseAll raises each slot of c to cover what other covers in that slot.
+// RaiseAll raises each slot of c to the vector that other has for that slot.
 func (c Coverage) RaiseAll(other Coverage) Coverage {
 	if len(c) == 1 && len(other) == 1 && other[0].Slots.Contains(&c[0].Slots) { // the common case
 		c[0].Vector = c[0].Vector.RaiseAll(other[0].Vector)
@@ -271,7 +271,7 @@ func AppendCoverage(buf []byte, c Coverage) []byte {
 	return buf
 }
 
-// ReadCoverage reads what AppendCoverage wrote.
+// ReadCoverage decodes the output of AppendCoverage.
 func ReadCoverage(r *codec.Reader) Coverage {
 	n := r.Count(2)
 	c := make(Coverage, 0, min(n, 16))

@@ -102,8 +102,7 @@ func AppendPacked(buf []byte, p Packed) []byte {
 	return append(buf, p...)
 }
 
-// ReadPacked reads what AppendPacked or AppendContext wrote; the result shares no memory with the
-// input.
+// ReadPacked decodes the output of AppendPacked or AppendContext; the result shares no memory with the input.
 func ReadPacked(r *codec.Reader) Packed { return bytes.Clone(BorrowPacked(r)) }
 
 // BorrowPacked is like ReadPacked, but the result aliases the input.

@@ -140,7 +140,7 @@ func AppendVector(buf []byte, v Vector) []byte {
 	return buf
 }
 
-// ReadVector reads what AppendVector wrote. It reuses the memory of into, which may be nil.
+// ReadVector decodes the output of AppendVector. It reuses the memory of into, which may be nil.
 func ReadVector(r *codec.Reader, into Vector) Vector {
 	last, n := ReplicaID(0), r.Count(2)
 	for into = slices.Grow(into[:0], min(n, 16)); n > 0; n-- {
@@ -177,7 +177,7 @@ type Context struct {
 func (c Context) IsZero() bool { return c.Epoch == 0 && c.Clock == 0 && len(c.Vector) == 0 }
 
 // Merge sets c to the pointwise maximum of c and other. The vector of c may be reallocated, and never shares memory
-// with that of other.
+// with other's.
 func (c *Context) Merge(other Context) {
 	c.Epoch = max(c.Epoch, other.Epoch)
 	c.Clock = max(c.Clock, other.Clock)
@@ -197,7 +197,7 @@ func AppendContext(buf []byte, c Context) []byte {
 	return AppendVector(buf, c.Vector)
 }
 
-// ReadContext reads what AppendContext wrote. The vector reuses the memory of into, which may be nil.
+// ReadContext decodes the output of AppendContext. The vector reuses the memory of into, which may be nil.
 func ReadContext(r *codec.Reader, into Vector) Context {
 	return Context{Epoch: r.Uint(), Clock: hlc.Time(r.Uint()), Vector: ReadVector(r, into)}
 }

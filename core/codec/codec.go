@@ -76,7 +76,7 @@ func (r *Reader) After(start Reader) []byte { return r.data[start.read:r.read] }
 // Remaining returns the number of unread bytes.
 func (r *Reader) Remaining() int { return len(r.data) - r.read }
 
-// Uint reads what AppendUint wrote; padded varints are malformed.
+// Uint decodes the output of AppendUint; padded varints are malformed.
 func (r *Reader) Uint() uint64 {
 	if at := r.read; uint(at) < uint(len(r.data)) && r.data[at] < 0x80 { // most numbers have one byte
 		r.read++
@@ -98,7 +98,7 @@ func (r *Reader) Uint() uint64 {
 	return 0
 }
 
-// Int reads what AppendInt wrote.
+// Int decodes the output of AppendInt.
 func (r *Reader) Int() int64 {
 	v := r.Uint()
 	return int64(v>>1) ^ -int64(v&1)
@@ -125,7 +125,7 @@ func (r *Reader) Count(size int) int {
 	return int(n)
 }
 
-// Fixed64 reads what AppendFixed64 wrote.
+// Fixed64 decodes the output of AppendFixed64.
 func (r *Reader) Fixed64() uint64 {
 	if r.Remaining() < 8 {
 		r.Fail()
@@ -147,7 +147,7 @@ func (r *Reader) Byte() byte {
 	return v
 }
 
-// Bool reads what AppendBool wrote.
+// Bool decodes the output of AppendBool.
 func (r *Reader) Bool() bool {
 	switch r.Byte() {
 	case 0:
@@ -160,7 +160,7 @@ func (r *Reader) Bool() bool {
 	}
 }
 
-// Bytes reads what AppendBytes wrote; the result aliases the input.
+// Bytes decodes the output of AppendBytes; the result aliases the input.
 func (r *Reader) Bytes() []byte {
 	n := r.Uint()
 	if r.failed || n > uint64(r.Remaining()) {
@@ -181,5 +181,5 @@ func (r *Reader) Raw(n int) []byte {
 	return v
 }
 
-// String reads what AppendString wrote.
+// String decodes the output of AppendString.
 func (r *Reader) String() string { return string(r.Bytes()) }

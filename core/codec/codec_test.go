@@ -123,7 +123,7 @@ func TestCount(t *testing.T) {
 	}
 }
 
-// After the first failure every read returns a zero value, whatever bytes are left.
+// After the first failure every read returns a zero value, even if bytes are left.
 func TestFailureSticks(t *testing.T) {
 	r := codec.NewReader([]byte{2, 5, 1, 'x', 9, 9, 9, 9, 9, 9, 9, 9, 9})
 	if r.Bool() {

@@ -56,7 +56,7 @@ type Config struct {
 	Limits Limits
 }
 
-// Limits bounds what a Log stores and sends. Zero selects the default, which ends each comment.
+// Limits bounds the storage and the messages of a Log. Zero selects the default, which ends each comment.
 type Limits struct {
 	CompactBytes     int // size of the entries that triggers compaction, however few they are; 1 MiB
 	MessageBytes     int // size of the entries in one message, which one entry may exceed; 256 KiB
@@ -121,7 +121,7 @@ type Snapshot struct {
 
 // Output collects the work for the caller. The caller owns it; a Log only appends to it.
 type Output struct {
-	Records  []Record  // persist in this order; those of one step of the caller must be atomic
+	Records  []Record  // persist in this order; all records of one step of the caller must be atomic
 	Messages []Message // send only after all Records so far are durable
 
 	// Installed replaces the application's whole state, before Committed is applied. It is the genesis, the snapshot

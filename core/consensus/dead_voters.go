@@ -84,7 +84,7 @@ func (l *Log) updateLost() {
 	l.status.Lost = 2*dead > len(l.status.Voters) || dead > 0 && 2*dead == len(l.status.Voters) && len(rest) == 0
 }
 
-// halves returns the buried half of the voters and the rest, who can decide if they are unanimous. Both are nil
+// halves returns the buried half of the voters and the rest, which can decide if they are unanimous. Both are nil
 // unless exactly half are buried. With fewer, a majority remains. With more, no survivor may know of some committed
 // entry.
 func (l *Log) halves() (dead, rest []ID) {

@@ -89,7 +89,7 @@ func TestOtherHalfIsUnanimous(t *testing.T) {
 	w.heal()
 }
 
-// TestMoreThanHalfIsLost checks that the log stops, since no survivor may know what a majority has decided.
+// TestMoreThanHalfIsLost checks that the log stops, since no survivor may have all committed entries.
 func TestMoreThanHalfIsLost(t *testing.T) {
 	w := newCluster(t, 4, 100)
 	leader := w.leader()

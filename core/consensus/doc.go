@@ -38,7 +38,7 @@
 // D the buried half, and R the rest. A quorum is a set of voters whose agreement elects a leader or commits an entry:
 // any majority of V, and now also R.
 //
-// Any two quorums share a voter that remembers what it agreed to:
+// Any two quorums share a voter that remembers its votes and entries:
 //   - Two majorities do, as usual.
 //   - A majority has more than half of V and R has half, so they share a voter. All of R were alive when R agreed, which
 //     was after D had died.
@@ -63,12 +63,12 @@
 // three rules disabled it finds some, and prints a trace: go test -v -run NeedTheRules. A leader that removes itself must
 // also step down, since it belongs to no quorum of the remaining voters.
 //
-// If an operator restores the disk of a buried incarnation, Exhume revives it as soon as it is heard from. It remembers
-// what it agreed to, and lacks what R has decided since. So it is equivalent to a node that was down, as long as some
+// If an operator restores the disk of a buried incarnation, Exhume revives it as soon as it is heard from. It remembers its
+// votes and entries, and has missed R's later decisions. So it is equivalent to a node that was down, as long as some
 // member of R still has its data.
 //
 // An incarnation that the log itself has removed may be buried although it is still running and unaware of that. A node
-// that buries it has the entry that removed it, and all of R will have whatever R decides. A majority that includes such
+// that buries it has the entry that removed it, and all of R will have every entry that R commits. A majority that includes such
 // incarnations needs a member of R, which votes for no candidate that lacks these entries. Only if all of R lose their
 // data too can those incarnations decide as if nothing had happened since.
 //

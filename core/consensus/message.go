@@ -42,7 +42,7 @@ type fields struct {
 	reject                                             bool
 }
 
-// readMessage decodes what appendMessage wrote, into f. It rejects anything that would confuse the library, which
+// readMessage decodes the output of appendMessage, into f. It rejects anything that would confuse the library, which
 // trusts its peers and treats a message without a term as local.
 func readMessage(f *fields, from ID, payload []byte) (*pb.Message, bool) {
 	r := codec.NewReader(payload)

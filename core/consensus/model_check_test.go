@@ -10,8 +10,8 @@ import (
 
 // This file model-checks a small Raft: a few incarnations, few terms and short logs, with every interleaving of
 // events. A message and its response are one atomic event, and a node that does not respond is modeled as never
-// asked. Quorums with buried voters use the production function split. The test visits every state, and finds no two
-// contradictory decisions. With any one of the rules disabled, it finds some.
+// contacted. Quorums with buried voters use the production function split. The test visits every state, and finds no
+// two contradictory decisions. With any one of the rules disabled, it finds some.
 
 const (
 	smallLives = 3

@@ -9,8 +9,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// CheckAgain compares l with next, which must have been created from all records of l. It returns an error if next
-// lacks some state or differs in it. It is meant for tests.
+// CheckAgain compares l with next, which must have been created from all records of l. It returns an error if any
+// state is missing or different in next. It is meant for tests.
 func (l *Log) CheckAgain(next *Log) error {
 	here, there := &l.storage, &next.storage
 	switch {

@@ -92,8 +92,7 @@ func decodeState(data []byte) state {
 	return s
 }
 
-// step is the output of one call. None of it leaves the node until its records, and those of earlier steps, are
-// durable.
+// step is the output of one call. None of it leaves the node until its records and all earlier ones are durable.
 type step struct {
 	records  []consensus.Record
 	messages []consensus.Message

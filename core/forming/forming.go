@@ -169,7 +169,7 @@ func (f *Former) count() int {
 }
 
 // Joining returns a message if a peer belongs to a cluster that this node must join, and "" otherwise. The message
-// says what delays the join. It prefers a peer that sees a majority, and then one that knows the missing voters.
+// explains any delay. It prefers a peer that sees a majority, and then one that knows the missing voters.
 func (f *Former) Joining() string {
 	text, named := "", false
 	for i := range len(f.peers) + len(f.outsideView) {

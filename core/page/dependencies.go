@@ -66,11 +66,11 @@ func (p *Page) Drain() []wire.Entry {
 	return entries
 }
 
-// Size returns the size of the keys and values on the page. For changes, it counts all that were received.
+// Size returns the size of the keys and values on the page. For changes, it counts every one received.
 func (p *Page) Size() int { return p.size }
 
-// resolve applies the received changes to the page, and queries the shards that lack some of the page's dependencies.
-// It reports whether more parts are needed.
+// resolve applies the received changes to the page, and queries the shards that are missing some of the page's
+// dependencies. It reports whether more parts are needed.
 func (p *Page) resolve(late bool) (waits bool) {
 	for i := range p.Sources {
 		s := &p.Sources[i]
@@ -105,7 +105,7 @@ func (p *Page) resolve(late bool) (waits bool) {
 	return waits
 }
 
-// requestMissing marks the shards that lack a dependency for another query, and reports whether there are any.
+// requestMissing marks the shards that are missing a dependency for another query, and reports whether there are any.
 func (p *Page) requestMissing() (waits bool) {
 	for i := range p.Sources {
 		s := &p.Sources[i]
@@ -205,8 +205,8 @@ func (p *Page) Known() Known {
 // far ahead of the owners' clocks. Reporting an expiry twice is harmless.
 const expiryOverlap = 60_000 // ms
 
-// Resume returns the position of a watcher from a token: that of its last changes, or that of the first page of a
-// listing. It returns an error if the token does not belong to this cluster.
+// Resume returns the position of a watcher from the token of its last changes, or of the first page of a listing. It
+// returns an error if the token does not belong to this cluster.
 func Resume(c *view.Configuration, token string) (*Known, error) {
 	k := &Known{}
 	if _, _, err := c.Tokens.Merge(&k.Context, token, nil, nil); err != nil {

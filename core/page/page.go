@@ -2,10 +2,10 @@
 // Owners respond in parts. The caller requests the parts, and decides how long to wait for them.
 //
 // The result is causally complete: if it contains a value, it also contains the writes that the value depends on, or
-// later ones. Parts are produced at different times, so a value may depend on a write that another shard's part
-// lacks. Each part therefore states the vector that it covers. A shard whose vector does not cover the dependencies
-// of all parts is queried for its changes since then, which are few and quick to fetch. This repeats until nothing is
-// missing.
+// later ones. Parts are produced at different times, so a value may depend on a write that is missing from another
+// shard's part. Each part therefore states the vector that it covers. A shard whose vector does not cover the
+// dependencies of all parts is queried for its changes since then, which are few and quick to fetch. This repeats
+// until nothing is missing.
 //
 //	page.go          building a page, from its first part to its last
 //	source.go        the parts of one shard
@@ -35,8 +35,8 @@ type Query struct {
 	Since  *Known          // if not nil: return the changes since then, including deletions; After, Limit and Bytes are ignored
 
 	// Rounds is how often a page queries for changes before it counts as torn; 0 means 16. A second round is needed
-	// only if a key changes between two responses, and the writer has just seen a write that one response has and the
-	// other lacks.
+	// only if a key changes between two responses, and the writer has just seen a write that only one of the two
+	// responses has.
 	Rounds int
 }
 
@@ -67,7 +67,7 @@ type Page struct {
 }
 
 // New starts an empty page for a reader with the given tokens. If c is nil, the page has the single source shard 0,
-// and the response to its query says why the node has no configuration.
+// and the response to its query explains why the node has no configuration.
 func New(c *view.Configuration, q Query, tokens string) *Page {
 	q.setDefaults()
 	p := &Page{query: q, configuration: c, tokens: tokens, up: []byte(q.After)}

@@ -11,12 +11,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A transaction writes its keys one by one. A part that lacks one of these writes has its intent instead, since the
-// other writes depend on all intents. The transaction belongs on the page if the page's context includes that of the
-// commit. Reading the decisions does not extend the page's context, so it takes one round, however busy the keys are
+// A transaction writes its keys one by one. A part without one of these writes has its intent instead, since the
+// other writes depend on all intents. The transaction belongs on the page if the page's context includes the commit's
+// context. Reading the decisions does not extend the page's context, so it takes one round, however busy the keys are
 // (§37).
 
-// takePending records the intents of a part. They replace what earlier parts reported for the same keys.
+// takePending records the intents of a part. They replace the intents of earlier parts on the same keys.
 func (s *Source) takePending(p *wire.Part, changed []wire.Entry) error {
 	s.traces |= store.Traces(p.Traces)
 	if len(s.pending) > 0 && len(changed) > 0 {

@@ -156,7 +156,7 @@ func AppendLayout(buf []byte, l *Layout) []byte {
 	return buf
 }
 
-// ReadLayout reads what AppendLayout wrote.
+// ReadLayout decodes the output of AppendLayout.
 func ReadLayout(r *codec.Reader) *Layout {
 	l := new(Layout)
 	var has [MaxShards + 1]bool

@@ -136,7 +136,7 @@ func AppendSet(buf []byte, s *Set) []byte {
 	return buf
 }
 
-// ReadSet reads what AppendSet wrote.
+// ReadSet decodes the output of AppendSet.
 func ReadSet(r *codec.Reader) Set {
 	var s Set
 	for slot, present := 0, false; slot < Slots && r.Err() == nil; present = !present {

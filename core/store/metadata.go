@@ -123,7 +123,7 @@ func joinStates(here, v *Version, a, b merge.State) *Version {
 	context := here.Context.Unpack()
 	v.Context.MergeInto(&context)
 	joined.Context = causal.Pack(context)
-	receipts, others := here.Noted().Receipts, v.Noted().Receipts // keep those of the winning decided share
+	receipts, others := here.Noted().Receipts, v.Noted().Receipts // keep the records of the winning decided share
 	if cmp.Or(cmp.Compare(b.DecidedAt(), a.DecidedAt()), bytes.Compare(others, receipts)) > 0 {
 		receipts = others
 	}

@@ -18,7 +18,7 @@ import (
 // covered is a naive model of causal.Coverage, with one vector per slot.
 type covered map[shard.Slot]map[causal.ReplicaID]uint64
 
-// raise covers the writes up to dot in those of slots that are held and already cover the writes up to from.
+// raise covers the writes up to dot in each of slots that is held and already covers the writes up to from.
 func (c covered) raise(slots shard.Set, from uint64, dot causal.Dot) {
 	for slot, at := range c {
 		if slots.Has(slot) && at[dot.Replica] >= from {

@@ -199,8 +199,9 @@ const (
 	Joined                // it was merged with the current version into a new one
 )
 
-// Cover raises the applied vector to dot in those of slots where it already covers the writes up to from, and reports
-// whether it changed. The caller must then immediately offer every newly covered version that the store lacks.
+// Cover raises the applied vector to dot in each of the given slots where it already covers the writes up to from,
+// and reports whether it changed. The caller must then immediately offer every newly covered version that is not in
+// the store yet.
 func (s *Store) Cover(slots *shard.Set, from uint64, dot causal.Dot) (changed bool) {
 	if s.have, changed = s.have.Raise(slots, from, dot); changed {
 		s.markGrowth(dot)

@@ -7,9 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// watermark identifies the tombstones that no longer count: those of its epoch or earlier, up to its time. All
-// versions that they superseded are gone from every replica. So a version that arrives now with an older timestamp
-// was in fact written after them. The zero value covers no tombstone.
+// watermark identifies the tombstones that no longer count, by their highest epoch and time. All versions that they
+// superseded are gone from every replica. So a version that arrives now with an older timestamp was in fact written
+// after them. The zero value covers no tombstone.
 type watermark struct {
 	epoch uint64
 	clock hlc.Time
@@ -19,7 +19,7 @@ func (w watermark) covers(v *Version) bool {
 	return w.clock != 0 && v.Deleted && v.Context.Epoch() <= w.epoch && v.Known() <= w.clock
 }
 
-// yields reports whether the local version here gives way to the version to, although to has the older timestamp.
+// yields reports whether the local version here is replaced by the version to, although to has the older timestamp.
 func (w watermark) yields(here, to *Version) bool {
 	return w.covers(here) && to.Context.Epoch() > w.epoch
 }

@@ -20,7 +20,7 @@ func (r *Request) lacks(dot causal.Dot) bool {
 	return !r.Have.Covers(dot) && (r.Gone == nil || !r.Gone(dot.Replica))
 }
 
-// since returns an arrival number before which the requester lacks nothing.
+// since returns an arrival number before which the requester has every version.
 func (s *Store) since(r *Request) uint64 {
 	if r.Gone == nil {
 		return 1
@@ -36,9 +36,9 @@ func (s *Store) since(r *Request) uint64 {
 // scanCost is the cost in bytes of examining a version, so that even a part with few results is bounded.
 const scanCost = 16
 
-// Part returns one part of a transfer: about size bytes of the versions that the requester lacks, starting at cursor,
-// and the cursor of the next part. A transfer starts at cursor 0. last is true if nothing was left at the time of the
-// call.
+// Part returns one part of a transfer: about size bytes of the versions that the requester is missing, starting at
+// cursor, and the cursor of the next part. A transfer starts at cursor 0. last is true if nothing was left at the
+// time of the call.
 //
 // A transfer proceeds slot by slot. A key that is overwritten meanwhile has either been sent already, or arrives
 // again at a position that the transfer has yet to reach, so no key is missed.

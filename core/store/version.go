@@ -102,7 +102,7 @@ func AppendLifetime(buf []byte, deleted bool, ttl uint32) []byte {
 	return codec.AppendUint(append(buf, flags|flagExpires), uint64(ttl))
 }
 
-// ReadLifetime reads what AppendLifetime wrote.
+// ReadLifetime decodes the output of AppendLifetime.
 func ReadLifetime(r *codec.Reader) (deleted bool, ttl uint32) { return readLifetime(r, r.Byte()) }
 
 func readLifetime(r *codec.Reader, flags byte) (deleted bool, ttl uint32) {
@@ -115,7 +115,7 @@ func readLifetime(r *codec.Reader, flags byte) (deleted bool, ttl uint32) {
 	return flags&flagDeleted != 0, ttl
 }
 
-// ReadVersion reads what AppendVersion wrote; the result shares no memory with the input.
+// ReadVersion decodes the output of AppendVersion; the result shares no memory with the input.
 func ReadVersion(r *codec.Reader) Version {
 	v := borrowVersion(r)
 	v.Context, v.Value = split(slices.Concat(v.Context, v.Value), len(v.Context))

@@ -74,7 +74,7 @@ func TestAssignmentsFarApart(t *testing.T) {
 	}
 }
 
-// Assignments that overlap indirectly are connected, whatever their order.
+// Assignments that overlap indirectly are connected, in any order.
 func TestComponent(t *testing.T) {
 	c := assigned(
 		Assignment{Replica: 1, Slots: run(0, 1)}, Assignment{Replica: 2, Slots: run(2, 4)}, Assignment{Replica: 3, Slots: run(1, 3)},

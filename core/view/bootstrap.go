@@ -55,7 +55,7 @@ func AppendFounding(buf []byte, f Founding) []byte {
 	return buf
 }
 
-// ReadFounding reads what AppendFounding wrote.
+// ReadFounding decodes the output of AppendFounding.
 func ReadFounding(r *codec.Reader) Founding {
 	f := Founding{ShardCount: int(r.UintMax(shard.MaxShards))}
 	n := r.Count(1 + 8 + 16)

@@ -64,7 +64,7 @@ func ReadHeading(r *codec.Reader) (cluster token.ClusterID, index uint64) {
 	return cluster, index
 }
 
-// ReadConfiguration reads what AppendConfiguration wrote. It returns nil if the reader has failed.
+// ReadConfiguration decodes the output of AppendConfiguration. It returns nil if the reader has failed.
 func ReadConfiguration(r *codec.Reader) *Configuration {
 	c := new(Configuration)
 	c.Cluster, c.Index = ReadHeading(r)

@@ -107,7 +107,7 @@ func (e Expel) kind() byte        { return kindExpel }
 // AppendEntry appends the canonical encoding of e.
 func AppendEntry(buf []byte, e Entry) []byte { return e.append(append(buf, entryVersion, e.kind())) }
 
-// ReadEntry reads what AppendEntry wrote. If the input is not an entry of this version, it fails the reader and
+// ReadEntry decodes the output of AppendEntry. If the input is not an entry of this version, it fails the reader and
 // returns nil.
 func ReadEntry(r *codec.Reader) Entry {
 	if r.Byte() != entryVersion {

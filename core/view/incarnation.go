@@ -44,9 +44,9 @@ func (c *pendingConfig) replaceIncarnation(m *Member, life LifeID) {
 	}
 }
 
-// endIncarnation ends an incarnation. Only those of its writes that other nodes hold still count. It may have been
-// the only holder of writes of incarnations that ended earlier, so their finals are reopened too, except for finals
-// of zero, which cannot be lowered.
+// endIncarnation ends an incarnation. Its writes still count only if other nodes hold them. It may have been the only
+// holder of writes of incarnations that ended earlier, so their finals are reopened too, except for finals of zero,
+// which cannot be lowered.
 //
 // This starts a round (§20): every holder of the affected slots stops accepting messages from the ended incarnation
 // when it applies this entry, and then reports.

@@ -180,7 +180,7 @@ func (w *world) write(p *process) {
 	}
 }
 
-// learn records that a process holds a write, in those of slots that belong to its open assignments.
+// learn records that a process holds a write, in each of slots that belongs to its open assignments.
 func (p *process) learn(slots *shard.Set, dot causal.Dot) {
 	a := p.applied.Assignment(dot.Replica)
 	if a == nil {
