@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	faultTime = 3500 * time.Millisecond // nodes count each other as down after 2 s
-	patience  = 2 * time.Minute         // of clients and of the test: far more than any disturbance takes
+	faultDuration = 3500 * time.Millisecond // nodes count each other as down after 2 s
+	timeout       = 2 * time.Minute         // of clients and of the test: far more than any disturbance takes
 )
 
 // TestDisturbed runs all applications at once while the nodes are disturbed. No call may fail, least of all as Unknown.
@@ -35,7 +35,7 @@ func TestDisturbed(t *testing.T) {
 	checks := []func(context.Context){runInventory(w), runBank(w), runQueue(w), runElection(w)}
 
 	some := func() *storetest.Node { return nodes.Nodes[rand.IntN(len(nodes.Nodes))] }
-	lasting := func(begin func()) func() { return func() { begin(); time.Sleep(faultTime) } }
+	lasting := func(begin func()) func() { return func() { begin(); time.Sleep(faultDuration) } }
 	for _, d := range []struct {
 		name string
 		do   func()
@@ -96,7 +96,7 @@ var progress = []string{"sales", "transfers", "listings", "watch steps", "jobs",
 func (w *world) client() *client.Store {
 	transport := new(http.Transport)
 	w.t.Cleanup(transport.CloseIdleConnections)
-	store, err := client.New(client.Config{Nodes: w.nodes.Addresses(), Patience: patience, Transport: network{w, transport}})
+	store, err := client.New(client.Config{Nodes: w.nodes.Addresses(), Patience: timeout, Transport: lossyTransport{w, transport}})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -104,14 +104,14 @@ func (w *world) client() *client.Store {
 	return store
 }
 
-// network loses some answers to writes with ids, since few faults fall between a write and its answer. It also counts the pages
+// lossyTransport loses some answers to writes with ids, since few faults fall between a write and its answer. It also counts the pages
 // that are not of one moment, which Snapshot reads again.
-type network struct {
+type lossyTransport struct {
 	*world
 	next http.RoundTripper
 }
 
-func (n network) RoundTrip(r *http.Request) (*http.Response, error) {
+func (n lossyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer, err := n.next.RoundTrip(r)
 	if err != nil || r.Header.Get("Accept") == "text/event-stream" {
 		return answer, err
@@ -194,14 +194,14 @@ func (w *world) awaitProgress() {
 
 func (w *world) await(what string, is func() bool) {
 	for begin := time.Now(); !is() && !w.t.Failed(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(begin) > patience {
+		if time.Since(begin) > timeout {
 			w.t.Fatalf("waited in vain for %s", what)
 		}
 	}
 }
 
-// unless returns an error if it is not the one that is expected.
-func unless(err, expected error) error {
+// ignoreErr returns an error if it is not the one that is expected.
+func ignoreErr(err, expected error) error {
 	if errors.Is(err, expected) {
 		return nil
 	}

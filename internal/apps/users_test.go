@@ -115,9 +115,9 @@ func runQueue(w *world) (check func(context.Context)) {
 	for i := range 3 {
 		worker := apps.Queue{Store: w.client(), Lease: queue.Lease}
 		w.repeat(200*time.Millisecond, func(ctx context.Context) error {
-			life, die := context.WithCancel(ctx)
+			workCtx, die := context.WithCancel(ctx)
 			defer die()
-			return unless(worker.Drain(life, fmt.Sprint("worker ", i), func(ctx context.Context, job string) ([]client.Part, error) {
+			return ignoreErr(worker.Drain(workCtx, fmt.Sprint("worker ", i), func(ctx context.Context, job string) ([]client.Part, error) {
 				if rand.IntN(20) > 0 {
 					return finish(ctx, job)
 				}
@@ -175,10 +175,10 @@ func runElection(w *world) (check func(context.Context)) {
 		election := apps.Election{Store: w.client(), Lease: 2 * time.Second}
 		var last *client.Lease
 		w.repeat(500*time.Millisecond, func(ctx context.Context) error {
-			life, pause := context.WithCancel(ctx)
+			workCtx, pause := context.WithCancel(ctx)
 			defer pause()
 			before := latest(0)
-			lease, err := election.Campaign(life, fmt.Sprint("candidate ", i))
+			lease, err := election.Campaign(workCtx, fmt.Sprint("candidate ", i))
 			if err != nil {
 				return err
 			}
@@ -186,7 +186,7 @@ func runElection(w *world) (check func(context.Context)) {
 				return fmt.Errorf("number %d follows %d", lease.Number(), before)
 			}
 			if last != nil {
-				err = unless(decide(ctx, election, last), client.NotMet) // the key exists, and is another lease
+				err = ignoreErr(decide(ctx, election, last), client.NotMet) // the key exists, and is another lease
 			}
 			last = lease
 			paused := rand.IntN(4) == 0
@@ -198,7 +198,7 @@ func runElection(w *world) (check func(context.Context)) {
 				time.Sleep(20 * time.Millisecond)
 				err = decide(ctx, election, lease)
 			}
-			return errors.Join(unless(err, client.NotMet), unless(lease.Release(ctx), client.NotMet))
+			return errors.Join(ignoreErr(err, client.NotMet), ignoreErr(lease.Release(ctx), client.NotMet))
 		})
 	}
 	return func(ctx context.Context) {

@@ -22,11 +22,11 @@ func TestModuleObeysTheLaw(t *testing.T) {
 		t.Errorf("%s", f)
 	}
 	for i := range table {
-		if !slices.ContainsFunc(tree.packages, func(m *member) bool { return lawFor(tree.local(m.path)) == &table[i] }) {
+		if !slices.ContainsFunc(tree.packages, func(m *member) bool { return policyFor(tree.local(m.path)) == &table[i] }) {
 			t.Errorf("the row %s decides for no package of the module", table[i].packages)
 		}
 	}
-	narrow := wide(t, tree, func(path string) bool { return !strings.HasPrefix(path, "./internal/") })
+	narrow := errorsOn32Bit(t, tree, func(path string) bool { return !strings.HasPrefix(path, "./internal/") })
 	for _, text := range narrow {
 		t.Errorf("on 32 bits: %s", text)
 	}
@@ -38,13 +38,13 @@ func TestWideNumbers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found := wide(t, tree, func(string) bool { return true }); len(found) != 1 || !strings.Contains(found[0], "wide.go:5") {
+	if found := errorsOn32Bit(t, tree, func(string) bool { return true }); len(found) != 1 || !strings.Contains(found[0], "wide.go:5") {
 		t.Errorf("%q", found)
 	}
 }
 
-// wide are the mistakes that packages have on a processor of 32 bits.
-func wide(t *testing.T, tree *tree, wanted func(string) bool) (found []string) {
+// errorsOn32Bit are the mistakes that packages have on a processor of 32 bits.
+func errorsOn32Bit(t *testing.T, tree *tree, wanted func(string) bool) (found []string) {
 	t.Helper()
 	var members []*member
 	for _, m := range tree.packages {

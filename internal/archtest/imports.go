@@ -18,8 +18,8 @@ func (t *tree) local(path string) string {
 	return path
 }
 
-// lawFor returns the row that decides for a local path, nil if there is none.
-func lawFor(local string) *row {
+// policyFor returns the row that decides for a local path, nil if there is none.
+func policyFor(local string) *row {
 	for i := range table {
 		if match(table[i].packages, local) {
 			return &table[i]
@@ -49,14 +49,14 @@ func isStd(path string) bool {
 // checkImports judges every import declaration of every file.
 func (t *tree) checkImports(r *report) {
 	for _, m := range t.packages {
-		law := lawFor(t.local(m.path))
-		if law == nil {
+		policy := policyFor(t.local(m.path))
+		if policy == nil {
 			r.add(m.dir, 0, "policy", "no row of the table in policy.go covers this package")
 			continue
 		}
 		for _, file := range m.files {
 			for _, s := range file.imports {
-				if why := t.refusal(law, m, s.path, file.test); why != "" {
+				if why := t.importViolation(policy, m, s.path, file.test); why != "" {
 					r.add(file.name, s.line, "import", "%s may not import %s: %s", t.local(m.path), t.local(s.path), why)
 				}
 			}
@@ -64,31 +64,31 @@ func (t *tree) checkImports(r *report) {
 	}
 }
 
-// refusal says why a file may not import path; "" means that it may.
-func (t *tree) refusal(law *row, m *member, path string, test bool) string {
+// importViolation says why a file may not import path; "" means that it may.
+func (t *tree) importViolation(policy *row, m *member, path string, test bool) string {
 	local := t.local(path)
 	if isStd(path) && local == path {
-		return stdRefusal(law, path, test)
+		return stdImportViolation(policy, path, test)
 	}
-	if test && (path == m.path || matchAny(testLibraries, local) || matchAny(law.testAllow, local)) {
+	if test && (path == m.path || matchAny(testLibraries, local) || matchAny(policy.testAllow, local)) {
 		return ""
 	}
-	if matchAny(law.except, local) {
-		return "the row " + law.packages + " excepts it"
+	if matchAny(policy.except, local) {
+		return "the row " + policy.packages + " excepts it"
 	}
-	if !matchAny(law.allow, local) {
-		return "it is not in the allowlist of " + law.packages
+	if !matchAny(policy.allow, local) {
+		return "it is not in the allowlist of " + policy.packages
 	}
 	return ""
 }
 
-func stdRefusal(law *row, path string, test bool) string {
+func stdImportViolation(policy *row, path string, test bool) string {
 	switch {
-	case !law.pure:
+	case !policy.pure:
 		return ""
 	case test && matchAny(pureTestNever, path):
 		return "the tests of a pure package also run as WebAssembly"
-	case !test && !matchAny(pureStd, path) && !matchAny(law.std, path):
+	case !test && !matchAny(pureStd, path) && !matchAny(policy.std, path):
 		return "it is not in the pure part of the standard library"
 	}
 	return ""
@@ -97,12 +97,12 @@ func stdRefusal(law *row, path string, test bool) string {
 // checkReach judges what packages reach through others, in every build.
 func (t *tree) checkReach(r *report) {
 	for _, m := range t.packages {
-		law := lawFor(t.local(m.path))
-		if law == nil {
+		policy := policyFor(t.local(m.path))
+		if policy == nil {
 			continue
 		}
 		for _, g := range t.graphs {
-			for _, pattern := range law.never {
+			for _, pattern := range policy.never {
 				if chain := t.chain(g, m.path, pattern); chain != nil {
 					t.reportChain(r, m, chain)
 				}

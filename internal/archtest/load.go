@@ -107,7 +107,7 @@ func (m *member) parse() error {
 }
 
 // typeCheck checks packages of the tree for a processor, without their tests.
-func (t *tree) typeCheck(processor string, members []*member) ([]*gosource.Checked, error) {
+func (t *tree) typeCheck(goarch string, members []*member) ([]*gosource.Checked, error) {
 	var paths []string
 	for _, m := range members {
 		paths = append(paths, m.path)
@@ -115,5 +115,5 @@ func (t *tree) typeCheck(processor string, members []*member) ([]*gosource.Check
 	if paths == nil {
 		return nil, nil
 	}
-	return gosource.Check(context.Background(), t.dir, processor, paths...)
+	return gosource.Check(context.Background(), t.dir, goarch, paths...)
 }

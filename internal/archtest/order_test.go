@@ -23,7 +23,7 @@ const orderHeading = "# Reading order"
 
 // TestReadingOrders wants the comment of each large package to lead to all of its files.
 func TestReadingOrders(t *testing.T) {
-	for _, fault := range orderFaults(t, os.DirFS("../..")) {
+	for _, fault := range readingOrderErrors(t, os.DirFS("../..")) {
 		t.Error(fault)
 	}
 }
@@ -46,13 +46,13 @@ func TestFaultsOfReadingOrders(t *testing.T) {
 		"wrong: the package comment names small/b.go, which does not exist",
 		"wrong: the reading order lacks b.go",
 	}
-	if got := orderFaults(t, tree); !slices.Equal(got, want) {
+	if got := readingOrderErrors(t, tree); !slices.Equal(got, want) {
 		t.Errorf("found\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
-// orderFaults says what is wrong with the package comments of a tree.
-func orderFaults(t *testing.T, tree fs.FS) (faults []string) {
+// readingOrderErrors says what is wrong with the package comments of a tree.
+func readingOrderErrors(t *testing.T, tree fs.FS) (faults []string) {
 	t.Helper()
 	err := fs.WalkDir(tree, ".", func(dir string, entry fs.DirEntry, err error) error {
 		switch {
@@ -61,7 +61,7 @@ func orderFaults(t *testing.T, tree fs.FS) (faults []string) {
 		case entry.Name() == "testdata" || dir != "." && strings.HasPrefix(entry.Name(), "."):
 			return fs.SkipDir
 		}
-		for _, fault := range packageFaults(t, tree, dir) {
+		for _, fault := range packageCommentErrors(t, tree, dir) {
 			faults = append(faults, dir+": "+fault)
 		}
 		return nil
@@ -74,7 +74,7 @@ func orderFaults(t *testing.T, tree fs.FS) (faults []string) {
 
 var goFile = regexp.MustCompile(`[\w/]+\.go\b`)
 
-func packageFaults(t *testing.T, tree fs.FS, dir string) (faults []string) {
+func packageCommentErrors(t *testing.T, tree fs.FS, dir string) (faults []string) {
 	t.Helper()
 	comment, files := packageComment(t, tree, dir)
 	named := goFile.FindAllString(comment, -1)

@@ -18,7 +18,7 @@ import (
 func (t *tree) checkPurity(r *report) error {
 	var pure []*member
 	for _, m := range t.packages {
-		if law := lawFor(t.local(m.path)); law != nil && law.pure {
+		if policy := policyFor(t.local(m.path)); policy != nil && policy.pure {
 			pure = append(pure, m)
 			checkSkipped(r, m)
 		}

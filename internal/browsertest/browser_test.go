@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// patience bounds the wait for each answer of the browser.
-const patience = 60 * time.Second
+// timeout bounds the wait for each answer of the browser.
+const timeout = 60 * time.Second
 
 // browser is a page in Chromium, driven by the DevTools protocol over a pair of
 // pipes: messages are JSON and end with a zero byte.
@@ -28,12 +28,12 @@ type browser struct {
 
 	mu      sync.Mutex
 	last    int
-	answers map[int]chan answer
-	// complaints are the errors that the page reported.
-	complaints []string
+	pending map[int]chan cdpMessage
+	// pageErrors are the errors that the page reported.
+	pageErrors []string
 }
 
-type answer struct {
+type cdpMessage struct {
 	ID     int
 	Method string
 	Params json.RawMessage
@@ -80,7 +80,7 @@ func launch(t *testing.T, width, height int, flags ...string) *browser {
 	}
 	toRead.Close()
 	fromWrite.Close()
-	b := &browser{t: t, to: toWrite, answers: make(map[int]chan answer)}
+	b := &browser{t: t, to: toWrite, pending: make(map[int]chan cdpMessage)}
 	b.wait.Go(func() { b.listen(fromRead) })
 	t.Cleanup(func() {
 		_, _ = b.send("Browser.close", nil)
@@ -119,23 +119,23 @@ func (b *browser) listen(from io.Reader) {
 		if err != nil {
 			return
 		}
-		var a answer
+		var a cdpMessage
 		if err := json.Unmarshal(message[:len(message)-1], &a); err != nil {
 			return
 		}
 		b.mu.Lock()
-		if waiting := b.answers[a.ID]; waiting != nil {
-			delete(b.answers, a.ID)
+		if waiting := b.pending[a.ID]; waiting != nil {
+			delete(b.pending, a.ID)
 			waiting <- a
 		}
 		if a.Method == "Runtime.exceptionThrown" || a.Method == "Log.entryAdded" {
-			b.complaints = append(b.complaints, string(a.Params))
+			b.pageErrors = append(b.pageErrors, string(a.Params))
 		}
 		b.mu.Unlock()
 	}
 }
 
-func (b *browser) send(method string, params map[string]any) (<-chan answer, error) {
+func (b *browser) send(method string, params map[string]any) (<-chan cdpMessage, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.last++
@@ -150,8 +150,8 @@ func (b *browser) send(method string, params map[string]any) (<-chan answer, err
 	if err != nil {
 		return nil, err
 	}
-	got := make(chan answer, 1)
-	b.answers[b.last] = got
+	got := make(chan cdpMessage, 1)
+	b.pending[b.last] = got
 	_, err = b.to.Write(append(text, 0))
 	return got, err
 }
@@ -174,13 +174,13 @@ func (b *browser) call(method string, params map[string]any, result any) {
 		if err := json.Unmarshal(a.Result, result); err != nil {
 			b.t.Fatalf("%s: %v", method, err)
 		}
-	case <-time.After(patience):
-		b.t.Fatalf("%s: no answer within %v", method, patience)
+	case <-time.After(timeout):
+		b.t.Fatalf("%s: no answer within %v", method, timeout)
 	}
 }
 
-// ask evaluates an expression in the page.
-func ask[T any](b *browser, expression string) T {
+// eval evaluates an expression in the page.
+func eval[T any](b *browser, expression string) T {
 	b.t.Helper()
 	var got struct {
 		Result           struct{ Value T }
@@ -193,19 +193,19 @@ func ask[T any](b *browser, expression string) T {
 	return got.Result.Value
 }
 
-// complained returns the errors that the page has reported so far.
-func (b *browser) complained() string {
+// errorLog returns the errors that the page has reported so far.
+func (b *browser) errorLog() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return strings.Join(b.complaints, "\n")
+	return strings.Join(b.pageErrors, "\n")
 }
 
 // until waits for a condition in the page.
 func (b *browser) until(condition string) {
 	b.t.Helper()
-	for begin := time.Now(); !ask[bool](b, "!!("+condition+")"); time.Sleep(20 * time.Millisecond) {
-		if complaints := b.complained(); complaints != "" || time.Since(begin) > patience {
-			b.t.Fatalf("after %v still not: %s\n%s", time.Since(begin), condition, complaints)
+	for begin := time.Now(); !eval[bool](b, "!!("+condition+")"); time.Sleep(20 * time.Millisecond) {
+		if pageErrors := b.errorLog(); pageErrors != "" || time.Since(begin) > timeout {
+			b.t.Fatalf("after %v still not: %s\n%s", time.Since(begin), condition, pageErrors)
 		}
 	}
 }
@@ -221,10 +221,10 @@ func (b *browser) press(key string) {
 	b.call("Input.dispatchKeyEvent", map[string]any{"type": "keyUp", "key": key}, nil)
 }
 
-// place is a point of the page in pixels.
-type place struct{ X, Y float64 }
+// point is a point of the page in pixels.
+type point struct{ X, Y float64 }
 
-func (b *browser) mouse(kind string, at place, more map[string]any) {
+func (b *browser) mouse(kind string, at point, more map[string]any) {
 	b.t.Helper()
 	params := map[string]any{"type": kind, "x": at.X, "y": at.Y}
 	for name, value := range more {
@@ -233,7 +233,7 @@ func (b *browser) mouse(kind string, at place, more map[string]any) {
 	b.call("Input.dispatchMouseEvent", params, nil)
 }
 
-func (b *browser) click(at place) {
+func (b *browser) click(at point) {
 	b.t.Helper()
 	b.mouse("mouseMoved", at, nil)
 	button := map[string]any{"button": "left", "clickCount": 1}
@@ -241,8 +241,8 @@ func (b *browser) click(at place) {
 	b.mouse("mouseReleased", at, button)
 }
 
-// middle is the centre of an element.
-func (b *browser) middle(selector string) place {
+// center is the centre of an element.
+func (b *browser) center(selector string) point {
 	b.t.Helper()
-	return ask[place](b, fmt.Sprintf(`(() => { const r = document.querySelector(%q).getBoundingClientRect(); return {X: r.x + r.width / 2, Y: r.y + r.height / 2} })()`, selector))
+	return eval[point](b, fmt.Sprintf(`(() => { const r = document.querySelector(%q).getBoundingClientRect(); return {X: r.x + r.width / 2, Y: r.y + r.height / 2} })()`, selector))
 }

@@ -25,7 +25,7 @@ func TestDiagram(t *testing.T) {
 		},
 	}, markup)
 	b.settled()
-	b.shoot("diagram")
+	b.screenshot("diagram")
 
 	// The strong colour has to be a quarter of the way along the first arrow, and not on the plain one.
 	const strongAt = `(() => { const {data} = pen.getImageData(0, 0, canvas.width, canvas.height);
@@ -33,25 +33,25 @@ func TestDiagram(t *testing.T) {
 			const [px, py] = curveOf(diagram.arrows[i]).point(0.25).map((v) => Math.floor(v * devicePixelRatio));
 			const red = 4 * (py * canvas.width + px);
 			return data[red] > data[red + 1] + 100 }).join() })()`
-	if got := ask[string](b, strongAt); got != "true,false" {
+	if got := eval[string](b, strongAt); got != "true,false" {
 		t.Errorf("the arrows are strong: %s", got)
 	}
-	b.click(ask[place](b, `(() => { const r = canvas.getBoundingClientRect(), [px, py] = place(steps[0]);
+	b.click(eval[point](b, `(() => { const r = canvas.getBoundingClientRect(), [px, py] = place(steps[0]);
 		return {X: r.x + px, Y: r.y + py} })()`))
 	b.settled()
-	if got := ask[string](b, "$('event').textContent"); !strings.Contains(got, "alicewrite x = 1Line17Comes after") {
+	if got := eval[string](b, "$('event').textContent"); !strings.Contains(got, "alicewrite x = 1Line17Comes after") {
 		t.Errorf("the panel says %q", got)
 	}
 	b.press("i")
-	if got := ask[string](b, "rows.map((row) => row.hidden ? 1 : 0).join('')"); got != "001" {
+	if got := eval[string](b, "rows.map((row) => row.hidden ? 1 : 0).join('')"); got != "001" {
 		t.Errorf("of the sessions without a part in the witness are hidden: %s", got)
 	}
 	b.press("Escape")
 	b.settled()
-	if ask[bool](b, "$('bold') !== null") || ask[string](b, "$('words').textContent") != markup {
+	if eval[bool](b, "$('bold') !== null") || eval[string](b, "$('words').textContent") != markup {
 		t.Error("a text has become markup")
 	}
-	if complaints := b.complained(); complaints != "" {
-		t.Errorf("the page complains: %s", complaints)
+	if pageErrors := b.errorLog(); pageErrors != "" {
+		t.Errorf("the page complains: %s", pageErrors)
 	}
 }

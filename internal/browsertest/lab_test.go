@@ -19,22 +19,22 @@ func openLab(t *testing.T, b *browser) {
 	}
 	b.call("Page.navigate", map[string]any{"url": "file://" + filepath.Join(dir, "index.html")}, nil)
 	b.until("document.documentElement?.dataset.ready")
-	t.Logf("the first run is shown %s ms after the beginning of the page", ask[string](b, "document.documentElement.dataset.ready"))
+	t.Logf("the first run is shown %s ms after the beginning of the page", eval[string](b, "document.documentElement.dataset.ready"))
 }
 
 // text is what is written in an element.
 func (b *browser) text(selector string) string {
 	b.t.Helper()
-	return ask[string](b, fmt.Sprintf("document.querySelector(%q).innerText", selector))
+	return eval[string](b, fmt.Sprintf("document.querySelector(%q).innerText", selector))
 }
 
 // TestLab learns why a read without a token is stale, as somebody would who has only the page.
 func TestLab(t *testing.T) {
 	b := launch(t, 1440, 900)
 	openLab(t, b)
-	b.click(b.middle("#next"))
+	b.click(b.center("#next"))
 	b.until("document.querySelector('#story').textContent.includes('without a token: \"old\"')")
-	b.click(b.middle("#story li:nth-child(5) button"))
+	b.click(b.center("#story li:nth-child(5) button"))
 	b.until("document.querySelector('.speaks')")
 	for selector, want := range map[string]string{
 		"#text":                    "Change this: ",
@@ -51,11 +51,11 @@ func TestLab(t *testing.T) {
 		}
 	}
 	b.settled()
-	b.shoot("lab")
+	b.screenshot("lab")
 
 	// Back to before the answer: n2 has the old value again.
 	for range 4 {
-		b.click(b.middle("#earlier"))
+		b.click(b.center("#earlier"))
 	}
 	b.settled()
 	if got := b.text("#figures > :nth-child(2)"); !strings.Contains(got, `k0 = "old"`) {
@@ -63,37 +63,37 @@ func TestLab(t *testing.T) {
 	}
 
 	// Another line, another answer; and back.
-	ask[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value = e.value.replace('B-1 n2', 'B-1 n3'); return true })()`)
-	b.click(b.middle("#run"))
+	eval[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value = e.value.replace('B-1 n2', 'B-1 n3'); return true })()`)
+	b.click(b.center("#run"))
 	b.until(`document.querySelector('#story').textContent.includes('at n3 without a token: "new"')`)
-	b.click(b.middle("#undo"))
+	b.click(b.center("#undo"))
 	b.until(`document.querySelector('#story').textContent.includes('without a token: "old"')`)
 
 	// What one does at a moment becomes a line, and the run goes on from there.
-	b.click(b.middle("#figures .node"))
-	b.click(b.middle("#request button"))
+	b.click(b.center("#figures .node"))
+	b.click(b.center("#request button"))
 	b.until(`document.querySelector('#story').textContent.includes('A reads k0 at n1')`)
 
 	// So it does once all has been played. A mistake is taken back alone.
-	ask[bool](b, "(() => { player.play(false); player.go(player.film.length); return true })()")
-	b.click(b.middle("#request button"))
+	eval[bool](b, "(() => { player.play(false); player.go(player.film.length); return true })()")
+	b.click(b.center("#request button"))
 	b.until(`document.querySelector('#story').textContent.split('A reads k0 at n1').length === 3`)
-	ask[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value = e.value.replace('faults', 'faults\nnonsense'); return true })()`)
-	b.click(b.middle("#run"))
+	eval[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value = e.value.replace('faults', 'faults\nnonsense'); return true })()`)
+	b.click(b.center("#run"))
 	b.until("document.querySelector('#headline').className === 'bad'")
-	b.click(b.middle("#undo"))
+	b.click(b.center("#undo"))
 	b.until(`document.querySelector('#headline').className === '' && document.querySelector('#story').textContent.split('A reads k0 at n1').length === 3`)
-	b.click(b.middle("#fault button"))
+	b.click(b.center("#fault button"))
 	b.until(`document.querySelector('#capsule').value.includes(' crash n1')`)
 	b.until(`document.querySelector('.node.down')`)
 	b.press("Tab") // the run goes on by itself, and the keyboard still works
-	ask[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value += 'nonsense'; return true })()`)
-	b.click(b.middle("#run"))
+	eval[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value += 'nonsense'; return true })()`)
+	b.click(b.center("#run"))
 	b.until(`document.querySelector('#headline').textContent.includes('this is no operation')`)
 
 	b.measureLab()
-	if complaints := b.complained(); complaints != "" {
-		t.Error(complaints)
+	if pageErrors := b.errorLog(); pageErrors != "" {
+		t.Error(pageErrors)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestLabDigests(t *testing.T) {
 	openLab(t, b)
 	for _, system := range kvsim.Systems() {
 		result := system.Runner().Run(1)
-		got := ask[string](b, fmt.Sprintf(`lab.ask({ Do: "draw", System: %q, Seed: "1" }).then((drawn) => lab.ask({ Do: "run", Capsule: drawn.capsule })).then((ran) => ran.digest)`, system.Name()))
+		got := eval[string](b, fmt.Sprintf(`lab.ask({ Do: "draw", System: %q, Seed: "1" }).then((drawn) => lab.ask({ Do: "run", Capsule: drawn.capsule })).then((ran) => ran.digest)`, system.Name()))
 		if want := fmt.Sprintf("%016x", result.Digest); got != want {
 			t.Errorf("%s: the digest is %s in the tab, and %s here", system.Name(), got, want)
 		}
@@ -114,7 +114,7 @@ func TestLabDigests(t *testing.T) {
 // depends on the machine.
 func (b *browser) measureLab() {
 	b.t.Helper()
-	b.t.Log(ask[string](b, `teach(1).then(async () => {
+	b.t.Log(eval[string](b, `teach(1).then(async () => {
 		const times = [], frames = [];
 		for (let i = 0; i < 10; i++) {
 			const begin = performance.now();

@@ -20,12 +20,12 @@ var shots = flag.String("shots", "", "keep screenshots in this `folder`")
 
 const counters = 5
 
-// enough steps of the gossip example are some ten thousand events.
-const enough = 2900
+// gossipSteps steps of the gossip example are some ten thousand events.
+const gossipSteps = 2900
 
-// storm lets the gossip example run in bad weather until a node knows of more than a
+// failingGossipRun lets the gossip example run in bad weather until a node knows of more than a
 // number of steps, which is taken for a failure. What a node says ends with said.
-func storm(t testing.TB, steps uint64, said string) *picture.Picture {
+func failingGossipRun(t testing.TB, steps uint64, said string) *picture.Picture {
 	t.Helper()
 	names := []string{"n1", "n2", "n3", "n4", "n5"}
 	faults, err := netsim.ParseSchedule(`
@@ -95,25 +95,25 @@ func show(t *testing.T, p interface{ WriteHTML(io.Writer, string) error }, title
 		t.Fatal(err)
 	}
 	t.Logf("%d KB, %s events, drawn %s ms after the beginning of the page", info.Size()>>10,
-		ask[string](b, "String(events.length)"), ask[string](b, "document.documentElement.dataset.ready"))
+		eval[string](b, "String(events.length)"), eval[string](b, "document.documentElement.dataset.ready"))
 	if info.Size() > 5<<20 {
 		t.Errorf("the page has %d bytes", info.Size())
 	}
 	return b
 }
 
-// shoot keeps a screenshot if one is wanted.
-func (b *browser) shoot(name string) {
+// screenshot keeps a screenshot if one is wanted.
+func (b *browser) screenshot(name string) {
 	b.t.Helper()
 	if *shots == "" {
 		return
 	}
 	var got struct{ Data string }
 	b.call("Page.captureScreenshot", nil, &got)
-	b.keep(name+".png", got.Data)
+	b.saveFile(name+".png", got.Data)
 }
 
-func (b *browser) keep(name, data string) {
+func (b *browser) saveFile(name, data string) {
 	b.t.Helper()
 	content, err := base64.StdEncoding.DecodeString(data)
 	if err == nil {
@@ -127,49 +127,49 @@ func (b *browser) keep(name, data string) {
 // settled waits until nothing moves.
 func (b *browser) settled() {
 	b.t.Helper()
-	ask[bool](b, "new Promise((done) => setTimeout(() => requestAnimationFrame(() => done(true)), 300))")
+	eval[bool](b, "new Promise((done) => setTimeout(() => requestAnimationFrame(() => done(true)), 300))")
 }
 
 func TestPictureOfTenThousandEvents(t *testing.T) {
-	b := show(t, storm(t, enough, ""), "gossip, seed 7")
+	b := show(t, failingGossipRun(t, gossipSteps, ""), "gossip, seed 7")
 	b.settled()
-	b.shoot("failure")
+	b.screenshot("failure")
 	const painted = `(() => { const {data} = pen.getImageData(0, 0, canvas.width, canvas.height); let n = 0;
 		for (let i = 0; i < data.length; i += 4) if (data[i] !== data[0] || data[i+1] !== data[1]) n++; return n / (data.length / 4) })()`
-	if share := ask[float64](b, painted); share < 0.02 {
+	if share := eval[float64](b, painted); share < 0.02 {
 		t.Errorf("%.1f %% of the picture is painted", 100*share)
 	}
 
 	b.press("0")
 	b.settled()
-	b.shoot("whole")
+	b.screenshot("whole")
 	const length = "view.until - view.from"
-	all := ask[float64](b, length)
+	all := eval[float64](b, length)
 	b.press("+")
-	b.click(b.middle("#in"))
-	b.mouse("mouseWheel", b.middle("#picture"), map[string]any{"deltaX": 0, "deltaY": -100, "modifiers": 2})
+	b.click(b.center("#in"))
+	b.mouse("mouseWheel", b.center("#picture"), map[string]any{"deltaX": 0, "deltaY": -100, "modifiers": 2})
 	b.settled()
-	if now := ask[float64](b, length); now > 0.3*all {
+	if now := eval[float64](b, length); now > 0.3*all {
 		t.Errorf("zoomed in thrice, %.0f %% of the time is in view", 100*now/all)
 	}
-	from := ask[float64](b, "view.from")
-	b.mouse("mouseWheel", b.middle("#picture"), map[string]any{"deltaX": 0, "deltaY": 200})
+	from := eval[float64](b, "view.from")
+	b.mouse("mouseWheel", b.center("#picture"), map[string]any{"deltaX": 0, "deltaY": 200})
 	b.settled()
-	if ask[float64](b, "view.from") <= from {
+	if eval[float64](b, "view.from") <= from {
 		t.Error("the wheel does not move the time")
 	}
 
-	b.click(b.middle("#names button"))
-	if !ask[bool](b, "rows[0].hidden && rows[0].height < 20 && rows[1].height > 60") {
+	b.click(b.center("#names button"))
+	if !eval[bool](b, "rows[0].hidden && rows[0].height < 20 && rows[1].height > 60") {
 		t.Error("n1 is not hidden")
 	}
-	b.shoot("hidden")
-	b.click(b.middle("#names button"))
-	if ask[bool](b, "rows[0].hidden") {
+	b.screenshot("hidden")
+	b.click(b.center("#names button"))
+	if eval[bool](b, "rows[0].hidden") {
 		t.Error("n1 stays hidden")
 	}
 	b.press("i")
-	if got := ask[string](b, "rows.map((row) => row.hidden ? 1 : 0).join('')"); got != "01011" {
+	if got := eval[string](b, "rows.map((row) => row.hidden ? 1 : 0).join('')"); got != "01011" {
 		t.Errorf("of the nodes without a part in the failure are hidden: %s", got)
 	}
 	b.press("i")
@@ -178,27 +178,27 @@ func TestPictureOfTenThousandEvents(t *testing.T) {
 	b.call("Input.insertText", map[string]any{"text": "n4 dies"}, nil)
 	b.press("Enter")
 	b.settled()
-	if got := ask[string](b, "found.textContent + ': ' + document.querySelector('#event h3').textContent"); got != "1 of 1: n4 dies" {
+	if got := eval[string](b, "found.textContent + ': ' + document.querySelector('#event h3').textContent"); got != "1 of 1: n4 dies" {
 		t.Errorf("the search finds %q", got)
 	}
-	b.shoot("found")
+	b.screenshot("found")
 	b.press("Escape")
 
 	// Open a message by its arrival, on the line of its node.
 	b.press("f")
 	b.settled()
-	b.click(ask[place](b, `(() => { const e = steps.at(-1), r = canvas.getBoundingClientRect(); return {X: r.x + x(e.at), Y: r.y + place(e)[1]} })()`))
+	b.click(eval[point](b, `(() => { const e = steps.at(-1), r = canvas.getBoundingClientRect(); return {X: r.x + x(e.at), Y: r.y + place(e)[1]} })()`))
 	b.settled()
-	if got := ask[string](b, "document.querySelector('#event').textContent"); !strings.Contains(got, "Caused by") || !strings.Contains(got, "Time") {
+	if got := eval[string](b, "document.querySelector('#event').textContent"); !strings.Contains(got, "Caused by") || !strings.Contains(got, "Time") {
 		t.Errorf("the panel says %q", got)
 	}
-	b.shoot("opened")
+	b.screenshot("opened")
 	b.measure()
 	b.press("f")
 	b.settled()
 	b.printed()
-	if complaints := b.complained(); complaints != "" {
-		t.Errorf("the page complains: %s", complaints)
+	if pageErrors := b.errorLog(); pageErrors != "" {
+		t.Errorf("the page complains: %s", pageErrors)
 	}
 }
 
@@ -218,37 +218,37 @@ func (b *browser) measure() {
 		requestAnimationFrame(frame);
 	})`
 	for _, part := range [][2]string{{"nearly the whole run", "0, whole.until * 0.97"}, {"a tenth", "0, whole.until / 10"}, {"a hundredth", "0, whole.until / 100"}} {
-		b.t.Logf("scrolling with %s in view: %s", part[0], ask[string](b, fmt.Sprintf(scroll, part[1])))
+		b.t.Logf("scrolling with %s in view: %s", part[0], eval[string](b, fmt.Sprintf(scroll, part[1])))
 	}
 }
 
 // printed checks that the page prints, and is as before afterwards.
 func (b *browser) printed() {
 	b.t.Helper()
-	before := ask[string](b, "canvas.width + ' ' + stage.height")
+	before := eval[string](b, "canvas.width + ' ' + stage.height")
 	var got struct{ Data string }
 	b.call("Page.printToPDF", map[string]any{"preferCSSPageSize": true, "printBackground": false}, &got)
 	b.settled()
-	if after := ask[string](b, "canvas.width + ' ' + stage.height"); len(got.Data) < 20_000 || after != before {
+	if after := eval[string](b, "canvas.width + ' ' + stage.height"); len(got.Data) < 20_000 || after != before {
 		b.t.Errorf("%d bytes are printed, and the canvas goes from %s to %s", len(got.Data), before, after)
 	}
 	if *shots != "" {
-		b.keep("printed.pdf", got.Data)
+		b.saveFile("printed.pdf", got.Data)
 	}
 }
 
 // TestPictureInTheDark also is about people who see no colours: for screenshots.
 func TestPictureInTheDark(t *testing.T) {
-	b := show(t, storm(t, enough, ""), "gossip, seed 7")
-	light := ask[string](b, "ink.paper")
+	b := show(t, failingGossipRun(t, gossipSteps, ""), "gossip, seed 7")
+	light := eval[string](b, "ink.paper")
 	b.call("Emulation.setEmulatedVisionDeficiency", map[string]any{"type": "achromatopsia"}, nil)
 	b.settled()
-	b.shoot("grey")
+	b.screenshot("grey")
 	b.call("Emulation.setEmulatedVisionDeficiency", map[string]any{"type": "none"}, nil)
 	b.call("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme", "value": "dark"}}}, nil)
 	b.settled()
-	b.shoot("dark")
-	if dark := ask[string](b, "ink.paper"); dark == light {
+	b.screenshot("dark")
+	if dark := eval[string](b, "ink.paper"); dark == light {
 		t.Errorf("the paper is %s in the dark, too", dark)
 	}
 }
@@ -257,24 +257,24 @@ func TestPictureInTheDark(t *testing.T) {
 // shown, and even markup that got into the page would be without effect.
 func TestMessagesRunNothing(t *testing.T) {
 	const hostile = `</script><script>owned = 1</script><img src=x onerror="owned = 1"><b id=bold>`
-	b := show(t, storm(t, enough, hostile), hostile)
-	b.click(b.middle("#story .steps button"))
+	b := show(t, failingGossipRun(t, gossipSteps, hostile), hostile)
+	b.click(b.center("#story .steps button"))
 	b.press("ArrowRight")
-	b.mouse("mouseMoved", b.middle("#picture"), nil)
+	b.mouse("mouseMoved", b.center("#picture"), nil)
 	b.settled()
-	if ask[bool](b, "'owned' in globalThis || document.querySelector('#bold, img') !== null") {
+	if eval[bool](b, "'owned' in globalThis || document.querySelector('#bold, img') !== null") {
 		t.Error("a message became a part of the page")
 	}
-	if got := ask[string](b, "document.title + document.querySelector('h1').textContent"); got != hostile+hostile {
+	if got := eval[string](b, "document.title + document.querySelector('h1').textContent"); got != hostile+hostile {
 		t.Errorf("the title is %q", got)
 	}
-	if complaints := b.complained(); complaints != "" {
-		t.Errorf("the page complains: %s", complaints)
+	if pageErrors := b.errorLog(); pageErrors != "" {
+		t.Errorf("the page complains: %s", pageErrors)
 	}
 	b.until(`(() => { document.body.insertAdjacentHTML("beforeend", '<img src="data:," onerror="owned = 1"><a href="javascript:owned = 1" id="link">');
 		document.getElementById("link").click(); return true })()`)
 	b.settled()
-	if ask[bool](b, "'owned' in globalThis") {
+	if eval[bool](b, "'owned' in globalThis") {
 		t.Error("the policy of the page lets foreign code run")
 	}
 }

@@ -23,24 +23,24 @@ import (
 
 // site is three processes of kvnode, and what stands before them.
 type site struct {
-	t      *testing.T
-	kvnode string
-	dir    string
-	closed bool
-	first  int // port: of the proxy; those of the nodes follow
-	stops  [3]func()
+	t       *testing.T
+	kvnode  string
+	dir     string
+	secured bool
+	first   int // port: of the proxy; those of the nodes follow
+	stops   [3]func()
 }
 
 // sites counts them, so that two never try the same ports.
 var sites atomic.Int32
 
-func newSite(t *testing.T, kvnode string, closed bool) *site {
+func newSite(t *testing.T, kvnode string, secured bool) *site {
 	t.Parallel()                         // it waits most of the time
 	dir, err := os.MkdirTemp("", "site") // proxies run as nobody, who does not get into t.TempDir
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &site{t: t, kvnode: kvnode, dir: dir, closed: closed}
+	s := &site{t: t, kvnode: kvnode, dir: dir, secured: secured}
 	t.Cleanup(func() { s.must(os.RemoveAll(dir)) })
 	s.must(os.Chmod(dir, 0o777))
 	for s.first == 0 || slices.ContainsFunc([]int{-1, 0, 1, 2}, s.listens) {
@@ -83,7 +83,7 @@ func (s *site) listens(node int) bool {
 
 func (s *site) prepare(program string, args ...string) *exec.Cmd {
 	command := exec.Command(program, args...)
-	if command.Dir = s.dir; s.closed {
+	if command.Dir = s.dir; s.secured {
 		command.Env = []string{"DOORS=doors"}
 	}
 	return command
@@ -116,14 +116,14 @@ func (s *site) serve(program string, args ...string) (stop func()) {
 func (s *site) until(what string, is func() bool) {
 	s.t.Helper()
 	for begin := time.Now(); !is(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(begin) > patience {
+		if time.Since(begin) > timeout {
 			s.t.Fatalf("waited in vain for %s", what)
 		}
 	}
 }
 
-// trust is that of a client that knows the authority of the site.
-func (s *site) trust() *tls.Config {
+// tlsConfig is that of a client that knows the authority of the site.
+func (s *site) tlsConfig() *tls.Config {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(s.read("doors/ca.crt")))
 	return &tls.Config{RootCAs: roots}
@@ -131,9 +131,9 @@ func (s *site) trust() *tls.Config {
 
 func (s *site) untilReady(url string) {
 	s.t.Helper()
-	asking := http.Client{Transport: &http.Transport{TLSClientConfig: s.trust(), DisableKeepAlives: true}, Timeout: patience}
+	httpClient := http.Client{Transport: &http.Transport{TLSClientConfig: s.tlsConfig(), DisableKeepAlives: true}, Timeout: timeout}
 	s.until(url, func() bool {
-		r, err := asking.Get(url + "/readyz")
+		r, err := httpClient.Get(url + "/readyz")
 		return err == nil && r.Body.Close() == nil && r.StatusCode == http.StatusOK
 	})
 }

@@ -71,7 +71,7 @@ func useClient(s *site, url, secret string) {
 	there := func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, strings.TrimPrefix(url, "https://"))
 	}
-	store, err := client.New(client.Config{Nodes: []string{url}, Secret: secret, Transport: &http.Transport{TLSClientConfig: s.trust(), DialContext: there}})
+	store, err := client.New(client.Config{Nodes: []string{url}, Secret: secret, Transport: &http.Transport{TLSClientConfig: s.tlsConfig(), DialContext: there}})
 	s.must(err)
 	defer store.Close()
 	ctx, keys := s.t.Context(), []string{"a/../b", "a//b", "a/b c%2F?ü"}
@@ -101,15 +101,15 @@ func useTabs(s *site, url, secret string) {
 		tabs[i] = b.newTab()
 		b.call("Page.navigate", map[string]any{"url": url + "/healthz"}, nil)
 		s.until("a page", func() bool {
-			return ask[bool](b, `location.protocol === "https:" && document.readyState === "complete"`)
+			return eval[bool](b, `location.protocol === "https:" && document.readyState === "complete"`)
 		})
-		ask[any](b, fmt.Sprintf("%s; secret = %q; follow()", page, secret))
+		eval[any](b, fmt.Sprintf("%s; secret = %q; follow()", page, secret))
 	}
 	inAll := func(condition string) {
 		s.t.Helper()
 		for _, b.session = range tabs {
-			s.until(condition, func() bool { return ask[bool](b, "wrong.length > 0 || "+condition) })
-			if wrong := ask[[]string](b, "wrong"); len(wrong) > 0 {
+			s.until(condition, func() bool { return eval[bool](b, "wrong.length > 0 || "+condition) })
+			if wrong := eval[[]string](b, "wrong"); len(wrong) > 0 {
 				s.t.Fatalf("before %s: %q", condition, wrong)
 			}
 		}
@@ -118,12 +118,12 @@ func useTabs(s *site, url, secret string) {
 	count := func() {
 		s.t.Helper()
 		n, b.session = n+1, tabs[0]
-		ask[any](b, fmt.Sprintf("count(%d)", n))
+		eval[any](b, fmt.Sprintf("count(%d)", n))
 		inAll(fmt.Sprintf("told === %d && read().then(() => true)", n))
 	}
 	count()
 	for i, stop := range s.stops {
-		if stop(); i > 0 || !s.closed { // else the tabs have no node
+		if stop(); i > 0 || !s.secured { // else the tabs have no node
 			count()
 		}
 		s.start(i)
@@ -162,14 +162,14 @@ func TestProxiesWriteOnce(t *testing.T) {
 			go func() { _ = server.Serve(listener) }() // until it is closed
 			defer server.Close()
 		}
-		asking := http.Client{Transport: &http.Transport{TLSClientConfig: s.trust(), DisableKeepAlives: true}}
+		httpClient := http.Client{Transport: &http.Transport{TLSClientConfig: s.tlsConfig(), DisableKeepAlives: true}}
 		for _, method := range []string{"PUT", "DELETE"} {
 			for range 6 { // connections to the nodes rest
 				s.untilReady("https://" + s.address(-1))
 			}
 			r, err := http.NewRequest(method, "https://"+s.address(-1)+"/key-value-store/x", strings.NewReader(map[string]string{"PUT": "{}"}[method]))
 			s.must(err)
-			if answer, err := asking.Do(r); err == nil {
+			if answer, err := httpClient.Do(r); err == nil {
 				answer.Body.Close()
 			}
 			if n := writes.Swap(0); n != 1 {

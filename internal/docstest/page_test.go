@@ -26,11 +26,11 @@ func TestPages(t *testing.T) {
 		name         string
 		runs, failed int // commands, and how many of them fail, the first ones
 	}{{"your-own-machine", 3, 2}, {"programs", 3, 2}, {"checker", 3, 2}, {"tests", 2, 1}} {
-		t.Run(page.name, func(t *testing.T) { follow(t, "../../docs/"+page.name+".md", page.runs, page.failed) })
+		t.Run(page.name, func(t *testing.T) { runPage(t, "../../docs/"+page.name+".md", page.runs, page.failed) })
 	}
 }
 
-func follow(t *testing.T, page string, runs, failed int) {
+func runPage(t *testing.T, page string, runs, failed int) {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
@@ -54,14 +54,14 @@ func follow(t *testing.T, page string, runs, failed int) {
 		case file != "":
 			write(t, filepath.Join(dir, file), body)
 		case language == "diff":
-			change(t, dir, body)
+			applyDiff(t, dir, body)
 		case strings.HasPrefix(body, "$ go mod init"): // it has one
 		case strings.HasPrefix(body, "$ go "):
 			if rest, tidies := strings.CutPrefix(body, "$ go mod tidy\n"); tidies {
 				tidy := exec.CommandContext(t.Context(), "go", "mod", "tidy")
 				tidy.Dir = dir
-				if said, err := tidy.CombinedOutput(); err != nil {
-					t.Fatalf("go mod tidy: %v\n%s", err, said)
+				if out, err := tidy.CombinedOutput(); err != nil {
+					t.Fatalf("go mod tidy: %v\n%s", err, out)
 				}
 				body = rest
 			}
@@ -71,16 +71,16 @@ func follow(t *testing.T, page string, runs, failed int) {
 			}
 			command := exec.CommandContext(t.Context(), "go", strings.Fields(body)[2:]...)
 			command.Dir, command.Env = dir, append(os.Environ(), flags, "NETSIM_SEED=", "NETSIM_SEEDS=", "NETSIM_FOR=")
-			said, err := command.CombinedOutput()
+			out, err := command.CombinedOutput()
 			if ran++; (ran <= failed) != (err != nil) {
-				t.Fatalf("command %d: %v\n%s", ran, err, said)
+				t.Fatalf("command %d: %v\n%s", ran, err, out)
 			}
-			if output = string(said); err == nil {
+			if output = string(out); err == nil {
 				output = "" // what passes is not shown
 			}
 		case output != "" && language == "" && shown < ran:
 			shown = ran
-			if is, says := printed(output), printed(body); is != says {
+			if is, says := normalizeOutput(output), normalizeOutput(body); is != says {
 				if os.Getenv("WRITE") == "" {
 					t.Errorf("command %d prints\n%s\nand the page says\n%s\nWRITE=1 corrects the page", ran, is, says)
 				}
@@ -97,8 +97,8 @@ func follow(t *testing.T, page string, runs, failed int) {
 	}
 }
 
-// printed leaves out what differs from one run to the next, and the lines of the go command itself.
-func printed(output string) string {
+// normalizeOutput leaves out what differs from one run to the next, and the lines of the go command itself.
+func normalizeOutput(output string) string {
 	var b strings.Builder
 	for line := range strings.Lines(output) {
 		if strings.HasPrefix(line, "FAIL") || strings.HasPrefix(line, "exit status") || strings.HasPrefix(line, "go: ") {
@@ -112,8 +112,8 @@ func printed(output string) string {
 	return b.String()
 }
 
-// change applies a diff whose removed lines follow each other in one file of a folder.
-func change(t *testing.T, dir, diff string) {
+// applyDiff applies a diff whose removed lines follow each other in one file of a folder.
+func applyDiff(t *testing.T, dir, diff string) {
 	t.Helper()
 	var from, to strings.Builder
 	for line := range strings.Lines(diff) {

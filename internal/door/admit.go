@@ -17,7 +17,7 @@ type Denial struct {
 
 // TakesPlain tells whether clients may do without TLS. What is open to all is: whoever watches over nodes may know no certificates.
 func (d *Door) TakesPlain(path string) bool {
-	return d == nil || d.config.PlainToo || d.now.Load().server == nil || slices.Contains(d.config.OpenPaths, path)
+	return d == nil || d.config.PlainToo || d.current.Load().server == nil || slices.Contains(d.config.OpenPaths, path)
 }
 
 // Admit finds who sends a request, and whether he may do what needs a right, on keys that begin so. The client is nil where nobody
@@ -26,7 +26,7 @@ func (d *Door) Admit(r *http.Request, right Right, prefix string) (*Client, *Den
 	if d == nil || right == Free {
 		return nil, nil
 	}
-	clients := d.now.Load().clients
+	clients := d.current.Load().clients
 	if clients == nil || slices.Contains(d.config.OpenPaths, r.URL.Path) {
 		return nil, nil
 	}
@@ -43,8 +43,8 @@ func (d *Door) Admit(r *http.Request, right Right, prefix string) (*Client, *Den
 	switch {
 	case client != nil && client.May(right, prefix):
 		return client, nil
-	case clients.all != nil && right != Known && clients.all.May(right, prefix):
-		return cmp.Or(client, clients.all), nil
+	case clients.anonymous != nil && right != Known && clients.anonymous.May(right, prefix):
+		return cmp.Or(client, clients.anonymous), nil
 	case client == nil:
 		return nil, &Denial{http.StatusUnauthorized, "Clients have to say who they are: send the header Authorization: Bearer and the secret of a client"}
 	case client.Has(right):
@@ -61,7 +61,7 @@ func (d *Door) AdmitSome(r *http.Request, right Right) *Denial {
 		return nil
 	}
 	known := client != nil || len(r.Header["Authorization"]) == 0
-	if all := d.now.Load().clients.all; known && all != nil && all.Has(right) {
+	if all := d.current.Load().clients.anonymous; known && all != nil && all.Has(right) {
 		return nil
 	}
 	return denied
@@ -77,7 +77,7 @@ func (d *Door) While(r *http.Request, right Right, prefix string) (context.Conte
 	go func() {
 		defer cancel()
 		for {
-			replaced := d.now.Load().replaced
+			replaced := d.current.Load().replaced
 			if _, denied := d.Admit(r, right, prefix); denied != nil {
 				return
 			}

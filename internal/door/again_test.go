@@ -12,8 +12,8 @@ import (
 
 // These tests are about what a node has to look at again while it runs.
 
-// certified writes the files of a node that has a certificate of a new authority.
-func certified(t *testing.T, dir string) Config {
+// writeCertFiles writes the files of a node that has a certificate of a new authority.
+func writeCertFiles(t *testing.T, dir string) Config {
 	t.Helper()
 	authority, err := NewAuthority()
 	if err != nil {
@@ -27,7 +27,7 @@ func certified(t *testing.T, dir string) Config {
 	return c
 }
 
-func logging(t *testing.T, config Config) (*Door, *strings.Builder) {
+func newLoggedDoor(t *testing.T, config Config) (*Door, *strings.Builder) {
 	t.Helper()
 	logged := new(strings.Builder)
 	d, err := New(config, slog.New(slog.NewTextHandler(logged, nil)))
@@ -39,12 +39,12 @@ func logging(t *testing.T, config Config) (*Door, *strings.Builder) {
 }
 
 func TestRemindsEachDay(t *testing.T) {
-	d, logged := logging(t, certified(t, t.TempDir()))
+	d, logged := newLoggedDoor(t, writeCertFiles(t, t.TempDir()))
 	if time.Until(d.Expires()) > 825*day {
 		t.Errorf("systems of Apple refuse a certificate that ends at %v", d.Expires())
 	}
 	for now := time.Now(); now.Before(d.Expires().Add(2 * day)); now = now.Add(time.Hour) {
-		d.remind(now)
+		d.warnExpiry(now)
 	}
 	if text := logged.String(); strings.Count(text, "level=WARN") != 23 || strings.Count(text, "level=ERROR") != 9 {
 		t.Errorf("want 23 days of warnings, then 9 of errors:\n%s", text)
@@ -53,14 +53,14 @@ func TestRemindsEachDay(t *testing.T) {
 
 func TestAuthorityIsReplaced(t *testing.T) {
 	dir := t.TempDir()
-	d, _ := logging(t, certified(t, dir))
-	conn := meet(t, d, d)
-	if conn.admits = conn.admits.Add(-graceTime); !conn.IsPeer() {
+	d, _ := newLoggedDoor(t, writeCertFiles(t, dir))
+	conn := connectPeers(t, d, d)
+	if conn.lastValid = conn.lastValid.Add(-gracePeriod); !conn.IsPeer() {
 		t.Error("a peer with a certificate is turned away")
 	}
-	certified(t, dir)
-	d.look()
-	if conn.admits = conn.admits.Add(-graceTime); conn.IsPeer() {
+	writeCertFiles(t, dir)
+	d.reload()
+	if conn.lastValid = conn.lastValid.Add(-gracePeriod); conn.IsPeer() {
 		t.Error("a peer keeps its connection, though its authority is not trusted any more")
 	}
 }
@@ -71,7 +71,7 @@ func TestAuditIsRotated(t *testing.T) {
 	if err := os.WriteFile(config.ClientsFile, []byte("anybody - read\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	d, logged := logging(t, config)
+	d, logged := newLoggedDoor(t, config)
 	for _, name := range []string{"first", "second"} {
 		d.Audit(d.logger, "node1", &Entry{Client: name})
 		rotated := filepath.Join(dir, name)

@@ -27,11 +27,11 @@ func openAudit(path string) (*auditFile, error) {
 		return nil, nil
 	}
 	a := &auditFile{path: path}
-	return a, a.follow()
+	return a, a.reopen()
 }
 
-// follow opens the file at the path, unless that one is open.
-func (a *auditFile) follow() (err error) {
+// reopen opens the file at the path, unless that one is open.
+func (a *auditFile) reopen() (err error) {
 	if a.file != nil {
 		named, errNamed := os.Stat(a.path)
 		open, errOpen := a.file.Stat()
@@ -49,7 +49,7 @@ func (a *auditFile) write(record slog.Record) (rotated bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	before := a.file
-	if err := a.follow(); err != nil {
+	if err := a.reopen(); err != nil {
 		return false, err
 	}
 	return a.file != before, slog.NewJSONHandler(a.file, nil).Handle(context.Background(), record)

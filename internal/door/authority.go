@@ -25,8 +25,8 @@ type Authority struct {
 
 // How long certificates are good.
 const (
-	authorityValid = 20 * 365 * day
-	nodeValid      = 824 * day // systems of Apple take none that is good for more than 825 days
+	caValidity   = 20 * 365 * day
+	nodeValidity = 824 * day // systems of Apple take none that is good for more than 825 days
 )
 
 // NewAuthority makes an authority.
@@ -35,7 +35,7 @@ func NewAuthority() (*Authority, error) {
 	if err != nil {
 		return nil, err
 	}
-	template := newTemplate("Authority of a Sequitur store", authorityValid)
+	template := newTemplate("Authority of a Sequitur store", caValidity)
 	template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign
 	signed, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
@@ -97,7 +97,7 @@ func (a *Authority) Renew(old, key []byte, more ...string) (certificate []byte, 
 }
 
 func (a *Authority) sign(public crypto.PublicKey, hosts []string) ([]byte, error) {
-	template := newTemplate("Node of a Sequitur store", nodeValid)
+	template := newTemplate("Node of a Sequitur store", nodeValidity)
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	for _, host := range hosts {

@@ -34,13 +34,13 @@ const Anybody = "-"
 
 // Clients is a list of those who may do something.
 type Clients struct {
-	byHash map[[indexed]byte]*Client
-	nobody *Client // stands in for who is not known
-	all    *Client // who has no secret; nil: no line says so
+	byHash    map[[hashIndexLen]byte]*Client
+	dummy     *Client // stands in for who is not known
+	anonymous *Client // who has no secret; nil: no line says so
 }
 
-// indexed is how much of a hash leads to a client. Nobody can choose it: who finds an entry by it knows nothing of the secret.
-const indexed = 8
+// hashIndexLen is how much of a hash leads to a client. Nobody can choose it: who finds an entry by it knows nothing of the secret.
+const hashIndexLen = 8
 
 // Client is one of them.
 type Client struct {
@@ -59,7 +59,7 @@ type grant struct {
 // and prefixes of keys as they stand in a URL, if it is not for all keys. Several lines of one client add up. A line
 // that begins with # says nothing.
 func ReadClients(text []byte) (*Clients, error) {
-	c := &Clients{byHash: make(map[[indexed]byte]*Client), nobody: new(Client)}
+	c := &Clients{byHash: make(map[[hashIndexLen]byte]*Client), dummy: new(Client)}
 	number := 0
 	for line := range strings.Lines(string(text)) {
 		number++
@@ -107,16 +107,16 @@ func (c *Clients) add(fields []string) error {
 // client finds or makes the client of a line.
 func (c *Clients) client(name, hash string) (*Client, error) {
 	if hash == Anybody {
-		if c.all == nil {
-			c.all = &Client{Name: name}
+		if c.anonymous == nil {
+			c.anonymous = &Client{Name: name}
 		}
-		return c.all, nil
+		return c.anonymous, nil
 	}
 	sum, err := base64.RawURLEncoding.DecodeString(hash)
 	if err != nil || len(sum) != sha256.Size {
 		return nil, errors.New("the second word is no hash of a secret; kvnode client makes such a line")
 	}
-	index := [indexed]byte(sum)
+	index := [hashIndexLen]byte(sum)
 	client := c.byHash[index]
 	if client == nil {
 		client = &Client{Name: name, hash: [sha256.Size]byte(sum)}
@@ -140,9 +140,9 @@ func (c *Clients) Len() int { return len(c.byHash) }
 // Find returns who has a secret, nil for nobody. It takes the same time for whatever is sent.
 func (c *Clients) Find(secret string) *Client {
 	sum := sha256.Sum256([]byte(secret))
-	client := c.byHash[[indexed]byte(sum[:indexed])]
+	client := c.byHash[[hashIndexLen]byte(sum[:hashIndexLen])]
 	if client == nil {
-		client = c.nobody
+		client = c.dummy
 	}
 	if subtle.ConstantTimeCompare(client.hash[:], sum[:]) != 1 {
 		return nil

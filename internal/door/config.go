@@ -30,10 +30,10 @@ const (
 	WordCertificates = "certificates" // of an authority in CAFile
 )
 
-// texts is what the files of a Config hold.
-type texts struct{ secret, cert, key, ca, clients []byte }
+// fileContents is what the files of a Config hold.
+type fileContents struct{ secret, cert, key, ca, clients []byte }
 
-func (t *texts) equal(other *texts) bool {
+func (t *fileContents) equal(other *fileContents) bool {
 	return bytes.Equal(t.secret, other.secret) && bytes.Equal(t.cert, other.cert) && bytes.Equal(t.key, other.key) &&
 		bytes.Equal(t.ca, other.ca) && bytes.Equal(t.clients, other.clients)
 }
@@ -43,8 +43,8 @@ func (c *Config) IsOpen() bool {
 	return c.Secret == "" && c.SecretFile == "" && c.CertFile == "" && c.KeyFile == "" && c.CAFile == "" && c.ClientsFile == "" && c.AuditFile == "" && !c.PlainToo
 }
 
-// check finds what contradicts itself.
-func (c *Config) check() error {
+// validate finds what contradicts itself.
+func (c *Config) validate() error {
 	switch {
 	case c.Secret != "" && c.SecretFile != "":
 		return errors.New("the secret of the cluster is given twice, as text and as a file; leave one out")
@@ -62,8 +62,8 @@ func (c *Config) check() error {
 var byteOrderMark = []byte("\ufeff")
 
 // read reads all files.
-func (c *Config) read() (*texts, error) {
-	t := &texts{secret: []byte(c.Secret)}
+func (c *Config) read() (*fileContents, error) {
+	t := &fileContents{secret: []byte(c.Secret)}
 	for _, file := range []struct {
 		name string
 		text *[]byte

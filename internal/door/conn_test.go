@@ -36,13 +36,13 @@ func TestProofOutlivesItsSecret(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			conn := meet(t, here, there)
+			conn := connectPeers(t, here, there)
 			write(c.then)
-			here.look()
+			here.reload()
 			if !conn.IsPeer() {
 				t.Error("a peer that proved itself is turned away")
 			}
-			conn.admits = conn.admits.Add(-graceTime)
+			conn.lastValid = conn.lastValid.Add(-gracePeriod)
 			if conn.IsPeer() {
 				t.Error("what is not accepted any more is taken for ever")
 			}
@@ -50,8 +50,8 @@ func TestProofOutlivesItsSecret(t *testing.T) {
 	}
 }
 
-// meet has one node dial another one, and say one byte.
-func meet(t *testing.T, here, there *Door) *Conn {
+// connectPeers has one node dial another one, and say one byte.
+func connectPeers(t *testing.T, here, there *Door) *Conn {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -11,18 +11,18 @@ import (
 
 // Door lets peers and clients in, or not. A nil one lets everybody in.
 type Door struct {
-	config Config
-	logger *slog.Logger
-	now    atomic.Pointer[state]
+	config  Config
+	logger  *slog.Logger
+	current atomic.Pointer[state]
 
-	read  *texts // what now was made of
-	doubt string // what was wrong at the last look, "" for nothing
-	said  string // what was last complained about
+	loaded    *fileContents // what now was made of
+	lastErr   string        // what was wrong at the last look, "" for nothing
+	loggedErr string        // what was last complained about
 
-	reminds time.Time // when the end of the certificate is next spoken of
+	nextExpiryWarning time.Time // when the end of the certificate is next spoken of
 
 	watching sync.WaitGroup
-	end      chan struct{}
+	stop     chan struct{}
 
 	refused atomic.Uint64 // handshakes of peers
 	audit   *auditFile    // nil: the log of the node gets it
@@ -30,22 +30,22 @@ type Door struct {
 
 // state is what the files say.
 type state struct {
-	peers   peers
-	server  *server  // nil: no TLS for clients
-	clients *Clients // nil: everybody may do everything
+	peers   peerAuth
+	server  *serverTLS // nil: no TLS for clients
+	clients *Clients   // nil: everybody may do everything
 
 	replaced chan struct{} // closed when another state is in force
 }
 
-// lookTime is how often the files are looked at.
-const lookTime = time.Second
+// reloadInterval is how often the files are looked at.
+const reloadInterval = time.Second
 
 // New reads the files of a config; a nil door comes of one that lets everybody in.
 func New(config Config, logger *slog.Logger) (*Door, error) {
 	if config.IsOpen() {
 		return nil, nil
 	}
-	if err := config.check(); err != nil {
+	if err := config.validate(); err != nil {
 		return nil, err
 	}
 	d := &Door{config: config, logger: logger}
@@ -53,26 +53,26 @@ func New(config Config, logger *slog.Logger) (*Door, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := d.make(text)
+	s, err := d.newState(text)
 	if err != nil {
 		return nil, err
 	}
 	if d.audit, err = openAudit(config.AuditFile); err != nil {
 		return nil, err
 	}
-	d.read = text
-	d.now.Store(s)
+	d.loaded = text
+	d.current.Store(s)
 	return d, nil
 }
 
-// make makes a state of what was read.
-func (d *Door) make(text *texts) (*state, error) {
+// newState makes a state of what was read.
+func (d *Door) newState(text *fileContents) (*state, error) {
 	s := &state{replaced: make(chan struct{})}
 	var err error
-	if s.server, err = newServer(&d.config, text); err != nil {
+	if s.server, err = newServerTLS(&d.config, text); err != nil {
 		return nil, err
 	}
-	if s.peers, err = newPeers(&d.config, text, s.server); err != nil {
+	if s.peers, err = newPeerAuth(&d.config, text, s.server); err != nil {
 		return nil, err
 	}
 	if d.config.ClientsFile != "" {
@@ -85,19 +85,19 @@ func (d *Door) make(text *texts) (*state, error) {
 
 // Watch reads the files again when they change, until Close.
 func (d *Door) Watch() {
-	if d == nil || d.end != nil {
+	if d == nil || d.stop != nil {
 		return
 	}
-	d.end = make(chan struct{})
+	d.stop = make(chan struct{})
 	d.watching.Go(func() {
-		ticker := time.NewTicker(lookTime)
+		ticker := time.NewTicker(reloadInterval)
 		defer ticker.Stop()
 		for {
-			d.remind(time.Now())
+			d.warnExpiry(time.Now())
 			select {
 			case <-ticker.C:
-				d.look()
-			case <-d.end:
+				d.reload()
+			case <-d.stop:
 				return
 			}
 		}
@@ -109,67 +109,67 @@ func (d *Door) Close() {
 	if d == nil {
 		return
 	}
-	if d.end != nil {
-		close(d.end)
+	if d.stop != nil {
+		close(d.stop)
 		d.watching.Wait()
-		d.end = nil
+		d.stop = nil
 	}
 	if d.audit != nil {
 		d.audit.close()
 	}
 }
 
-// look takes what has changed. A certificate and its key may be written one after the other, and a file is empty for a moment
+// reload takes what has changed. A certificate and its key may be written one after the other, and a file is empty for a moment
 // while it is written: what is wrong is complained about when it is still so at the next look.
-func (d *Door) look() {
-	text, s, err := d.changed()
+func (d *Door) reload() {
+	text, s, err := d.loadIfChanged()
 	switch {
 	case err != nil:
-		d.complain(err.Error())
+		d.logReloadError(err.Error())
 		return
 	case s != nil:
-		d.read, d.reminds = text, time.Time{}
-		close(d.now.Swap(s).replaced)
-		s.say(&d.config, d.logger, "who gets in was read again", false)
+		d.loaded, d.nextExpiryWarning = text, time.Time{}
+		close(d.current.Swap(s).replaced)
+		s.log(&d.config, d.logger, "who gets in was read again", false)
 	}
-	d.doubt, d.said = "", ""
+	d.lastErr, d.loggedErr = "", ""
 }
 
-// changed reads the files. The state is nil if they say what they did.
-func (d *Door) changed() (*texts, *state, error) {
+// loadIfChanged reads the files. The state is nil if they say what they did.
+func (d *Door) loadIfChanged() (*fileContents, *state, error) {
 	text, err := d.config.read()
-	if err != nil || text.equal(d.read) {
+	if err != nil || text.equal(d.loaded) {
 		return nil, nil, err
 	}
-	s, err := d.make(text)
+	s, err := d.newState(text)
 	return text, s, err
 }
 
-// complain says once that what was read before stays in force.
-func (d *Door) complain(trouble string) {
-	if trouble == d.doubt && trouble != d.said {
-		d.said = trouble
+// logReloadError says once that what was read before stays in force.
+func (d *Door) logReloadError(trouble string) {
+	if trouble == d.lastErr && trouble != d.loggedErr {
+		d.loggedErr = trouble
 		d.logger.Error("who gets in cannot be read again; what was read before stays in force", "error", trouble)
 	}
-	d.doubt = trouble
+	d.lastErr = trouble
 }
 
 // Announce says at the start who gets in. What is open to others than this machine is a warning.
 func (d *Door) Announce(logger *slog.Logger, local bool) {
 	if d == nil {
-		new(state).say(new(Config), logger, "the store is open to whoever reaches the port, for peers and for clients; kvnode doors makes what closes it", local)
+		new(state).log(new(Config), logger, "the store is open to whoever reaches the port, for peers and for clients; kvnode doors makes what closes it", local)
 		return
 	}
-	d.now.Load().say(&d.config, logger, "who gets in", local)
+	d.current.Load().log(&d.config, logger, "who gets in", local)
 }
 
-// say logs who gets in.
-func (s *state) say(config *Config, logger *slog.Logger, message string, local bool) {
+// log logs who gets in.
+func (s *state) log(config *Config, logger *slog.Logger, message string, local bool) {
 	if s.clients != nil && s.peers.open && config.Secret == "" && config.SecretFile == "" {
 		logger.Error("clients need a secret, and peers do not: whoever speaks as a peer reads and changes all keys; give the nodes a cluster-secret")
 	}
 	level := slog.LevelInfo
-	if open := len(s.peers.proofs) == 0 || s.peers.open || s.server == nil || config.PlainToo || s.clients == nil; open && !local {
+	if open := len(s.peers.credentials) == 0 || s.peers.open || s.server == nil || config.PlainToo || s.clients == nil; open && !local {
 		level = slog.LevelWarn
 	}
 	logger.Log(context.Background(), level, message, "peers", s.peers.String(), "clients", s.describeClients(config))

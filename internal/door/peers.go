@@ -17,19 +17,19 @@ import (
 const peerProtocol = "sequitur-peer/"
 
 // A proof is one way in which peers show that they belong to the store.
-type proof struct {
+type credential struct {
 	protocol    string
 	certificate tls.Certificate
 	check       func(chain []*x509.Certificate, at time.Time) error // of the other side
 }
 
-// peers says which peers are let in.
-type peers struct {
-	proofs []proof
-	open   bool // those without a proof, too
+// peerAuth says which peers are let in.
+type peerAuth struct {
+	credentials []credential
+	open        bool // those without a proof, too
 }
 
-func newPeers(config *Config, text *texts, s *server) (p peers, err error) {
+func newPeerAuth(config *Config, text *fileContents, s *serverTLS) (p peerAuth, err error) {
 	words := strings.Fields(string(text.secret))
 	if len(words) == 0 {
 		words = []string{WordOpen}
@@ -38,15 +38,15 @@ func newPeers(config *Config, text *texts, s *server) (p peers, err error) {
 		}
 	}
 	for _, word := range words {
-		var one proof
+		var one credential
 		switch word {
 		case WordOpen:
 			p.open = true
 			continue
 		case WordCertificates:
-			one, err = proofByCertificate(config, text, s)
+			one, err = certificateCredential(config, text, s)
 		default:
-			one, err = proofOf(word)
+			one, err = secretCredential(word)
 		}
 		if err != nil && config.SecretFile != "" {
 			err = fmt.Errorf("%s: %w", config.SecretFile, err)
@@ -55,23 +55,23 @@ func newPeers(config *Config, text *texts, s *server) (p peers, err error) {
 			return p, err
 		}
 		if !p.has(one.protocol) {
-			p.proofs = append(p.proofs, one)
+			p.credentials = append(p.credentials, one)
 		}
 	}
 	return p, nil
 }
 
-// proofByCertificate is that of nodes whose certificates are from the authorities of the store. Names are not compared:
+// certificateCredential is that of nodes whose certificates are from the authorities of the store. Names are not compared:
 // each node may do the same.
-func proofByCertificate(config *Config, text *texts, s *server) (proof, error) {
+func certificateCredential(config *Config, text *fileContents, s *serverTLS) (credential, error) {
 	if s == nil || config.CAFile == "" {
-		return proof{}, errors.New("peers are to prove themselves by certificates: that needs a certificate, its key, and the authority of all nodes")
+		return credential{}, errors.New("peers are to prove themselves by certificates: that needs a certificate, its key, and the authority of all nodes")
 	}
 	roots, err := readRoots(config.CAFile, text.ca)
 	if err != nil {
-		return proof{}, err
+		return credential{}, err
 	}
-	return proof{protocol: peerProtocol + "certificate", certificate: s.certificate, check: func(chain []*x509.Certificate, at time.Time) error {
+	return credential{protocol: peerProtocol + "certificate", certificate: s.certificate, check: func(chain []*x509.Certificate, at time.Time) error {
 		between := x509.NewCertPool()
 		for _, c := range chain[1:] {
 			between.AddCert(c)
@@ -81,23 +81,23 @@ func proofByCertificate(config *Config, text *texts, s *server) (proof, error) {
 	}}, nil
 }
 
-func (p *peers) has(protocol string) bool {
-	return slices.ContainsFunc(p.proofs, func(one proof) bool { return one.protocol == protocol })
+func (p *peerAuth) has(protocol string) bool {
+	return slices.ContainsFunc(p.credentials, func(one credential) bool { return one.protocol == protocol })
 }
 
 // admits tells whether a connection is that of a peer, by what it showed at the time of its handshake.
-func (p *peers) admits(c *tls.ConnectionState, at time.Time) bool {
-	return p.open || c != nil && slices.ContainsFunc(p.proofs, func(one proof) bool {
+func (p *peerAuth) admits(c *tls.ConnectionState, at time.Time) bool {
+	return p.open || c != nil && slices.ContainsFunc(p.credentials, func(one credential) bool {
 		return one.protocol == c.NegotiatedProtocol && one.check(c.PeerCertificates, at) == nil
 	})
 }
 
-func (p *peers) String() string {
-	text := fmt.Sprintf("those with one of %d proofs", len(p.proofs))
+func (p *peerAuth) String() string {
+	text := fmt.Sprintf("those with one of %d proofs", len(p.credentials))
 	switch {
-	case len(p.proofs) == 0:
+	case len(p.credentials) == 0:
 		return "all, without a proof"
-	case len(p.proofs) == 1:
+	case len(p.credentials) == 1:
 		text = "those with a proof"
 	}
 	if p.open {
@@ -106,10 +106,10 @@ func (p *peers) String() string {
 	return text
 }
 
-// accepting is how a node answers a peer; nil if they have no proof in common.
-func (p *peers) accepting(offered []string) *tls.Config {
-	for i := range p.proofs {
-		if one := &p.proofs[i]; slices.Contains(offered, one.protocol) {
+// serverConfig is how a node answers a peer; nil if they have no proof in common.
+func (p *peerAuth) serverConfig(offered []string) *tls.Config {
+	for i := range p.credentials {
+		if one := &p.credentials[i]; slices.Contains(offered, one.protocol) {
 			config := one.config()
 			config.NextProtos, config.ClientAuth = []string{one.protocol}, tls.RequireAnyClientCert
 			return config
@@ -119,7 +119,7 @@ func (p *peers) accepting(offered []string) *tls.Config {
 }
 
 // config is what both sides have in common.
-func (one *proof) config() *tls.Config {
+func (one *credential) config() *tls.Config {
 	return &tls.Config{
 		MinVersion:                  tls.VersionTLS13,
 		Certificates:                []tls.Certificate{one.certificate},
@@ -134,12 +134,12 @@ func (one *proof) config() *tls.Config {
 	}
 }
 
-// asking is how a node speaks to a peer. The peer chooses the proof.
-func (p *peers) asking() *tls.Config {
-	chosen := func(protocol string) *proof {
-		for i := range p.proofs {
-			if p.proofs[i].protocol == protocol {
-				return &p.proofs[i]
+// clientConfig is how a node speaks to a peer. The peer chooses the proof.
+func (p *peerAuth) clientConfig() *tls.Config {
+	chosen := func(protocol string) *credential {
+		for i := range p.credentials {
+			if p.credentials[i].protocol == protocol {
+				return &p.credentials[i]
 			}
 		}
 		return nil
@@ -149,10 +149,10 @@ func (p *peers) asking() *tls.Config {
 		InsecureSkipVerify:          true, // VerifyConnection does it, by the proof and not by a name
 		DynamicRecordSizingDisabled: true,
 	}
-	for i := range p.proofs {
-		config.NextProtos = append(config.NextProtos, p.proofs[i].protocol)
+	for i := range p.credentials {
+		config.NextProtos = append(config.NextProtos, p.credentials[i].protocol)
 	}
-	var agreed *proof
+	var agreed *credential
 	config.VerifyConnection = func(c tls.ConnectionState) error {
 		if agreed = chosen(c.NegotiatedProtocol); agreed == nil {
 			return errors.New("it asks for no proof")
@@ -173,10 +173,10 @@ func (p *peers) asking() *tls.Config {
 const (
 	// Lifetime is how long a node uses a connection that it has proved itself on: the next one has the newest proof.
 	Lifetime = 10 * time.Second
-	// graceTime is how long connections go on whose proof is not accepted any more.
-	graceTime = 3 * Lifetime
+	// gracePeriod is how long connections go on whose proof is not accepted any more.
+	gracePeriod = 3 * Lifetime
 
-	handshakeTime = 3 * time.Second
+	handshakeTimeout = 3 * time.Second
 )
 
 // RefusedError is why two nodes do not come together.
@@ -190,18 +190,18 @@ func (d *Door) Dial(ctx context.Context, dial func(context.Context) (net.Conn, e
 	if d == nil || err != nil {
 		return conn, err
 	}
-	p := &d.now.Load().peers
-	if len(p.proofs) == 0 {
+	p := &d.current.Load().peers
+	if len(p.credentials) == 0 {
 		return conn, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	secured := tls.Client(conn, p.asking())
+	secured := tls.Client(conn, p.clientConfig())
 	if err = secured.HandshakeContext(ctx); err == nil {
 		return &Proven{secured}, nil
 	}
 	conn.Close()
-	reason := refusal(err)
+	reason := handshakeRejection(err)
 	if reason == "" {
 		return nil, err
 	}
@@ -211,16 +211,16 @@ func (d *Door) Dial(ctx context.Context, dial func(context.Context) (net.Conn, e
 	return nil, &RefusedError{reason}
 }
 
-// refusal says why a handshake with a peer cannot succeed, "" if it may the next time.
-func refusal(err error) string {
+// handshakeRejection says why a handshake with a peer cannot succeed, "" if it may the next time.
+func handshakeRejection(err error) string {
 	var plain tls.RecordHeaderError
-	var said *net.OpError
+	var opErr *net.OpError
 	var wrong *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &plain):
 		return "it knows no proof of peers: its peer protocol is open, and that of this node is closed"
-	case errors.As(err, &said) && said.Op == "remote error":
-		return "it does not accept the proof of this node (" + said.Err.Error() + "); compare CLUSTER_SECRET, or the certificates, of both"
+	case errors.As(err, &opErr) && opErr.Op == "remote error":
+		return "it does not accept the proof of this node (" + opErr.Err.Error() + "); compare CLUSTER_SECRET, or the certificates, of both"
 	case errors.As(err, &wrong), err != nil && !isNetwork(err):
 		return "this node does not accept its proof: " + err.Error()
 	}
@@ -238,9 +238,9 @@ func Refusal(err error) string {
 	if refused := (*RefusedError)(nil); errors.As(err, &refused) {
 		return refused.Reason
 	}
-	var said *net.OpError
-	if errors.As(err, &said) && said.Op == "remote error" {
-		return refusal(err)
+	var opErr *net.OpError
+	if errors.As(err, &opErr) && opErr.Op == "remote error" {
+		return handshakeRejection(err)
 	}
 	return ""
 }

@@ -51,22 +51,22 @@ func TestBrokenFiles(t *testing.T) {
 				}
 			}
 			logged.Reset()
-			before := d.now.Load()
+			before := d.current.Load()
 			for range 5 {
-				d.look()
+				d.reload()
 			}
-			if d.now.Load() != before {
+			if d.current.Load() != before {
 				t.Errorf("%s: what is %s is in force", path, name)
 			}
 			if said := logged.String(); strings.Count(said, "\n") != 1 || !strings.Contains(said, "stays in force") || strings.Contains(said, secret) {
 				t.Errorf("%s is %s, and the log says\n%s", path, name, said)
 			}
 			write(path, append(whole, '\n')) // which is as good
-			if d.look(); d.now.Load() == before {
+			if d.reload(); d.current.Load() == before {
 				t.Errorf("%s is whole, and not taken", path)
 			}
 			write(path, whole)
-			d.look()
+			d.reload()
 		}
 	}
 }
@@ -95,7 +95,7 @@ func TestHalfChange(t *testing.T) {
 					t.Fatal(err)
 				}
 				if d != nil {
-					d.look()
+					d.reload()
 				}
 			}
 		}
@@ -144,8 +144,8 @@ func TestFilesOfWindows(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	plain, marked := doors[0].now.Load(), doors[1].now.Load()
-	if want, got := plain.peers.proofs[0].protocol, marked.peers.proofs[0].protocol; got != want {
+	plain, marked := doors[0].current.Load(), doors[1].current.Load()
+	if want, got := plain.peers.credentials[0].protocol, marked.peers.credentials[0].protocol; got != want {
 		t.Errorf("the secret is another one: %s, not %s", got, want)
 	}
 	if marked.clients.Find(secret) == nil {

@@ -15,35 +15,35 @@ import (
 	"time"
 )
 
-// leastSecret is the length from which a secret is taken, in bytes. Who meets a node can try out guesses elsewhere, as fast as
+// minSecretLength is the length from which a secret is taken, in bytes. Who meets a node can try out guesses elsewhere, as fast as
 // he likes, so a secret has to be drawn and not thought of.
-const leastSecret = 24
+const minSecretLength = 24
 
 // NewSecret draws a secret.
 func NewSecret() string {
-	var drawn [32]byte
-	rand.Read(drawn[:]) // never fails: it ends the program instead
-	return base64.RawURLEncoding.EncodeToString(drawn[:])
+	var random [32]byte
+	rand.Read(random[:]) // never fails: it ends the program instead
+	return base64.RawURLEncoding.EncodeToString(random[:])
 }
 
-// proofOf makes a key pair of a secret. Who knows the secret has the private key, and shows it in the handshake of TLS.
-func proofOf(secret string) (proof, error) {
-	if len(secret) < leastSecret {
-		return proof{}, fmt.Errorf("a secret of the cluster has %d characters; at least %d are needed, drawn at random: openssl rand -hex 32 makes one", len(secret), leastSecret)
+// secretCredential makes a key pair of a secret. Who knows the secret has the private key, and shows it in the handshake of TLS.
+func secretCredential(secret string) (credential, error) {
+	if len(secret) < minSecretLength {
+		return credential{}, fmt.Errorf("a secret of the cluster has %d characters; at least %d are needed, drawn at random: openssl rand -hex 32 makes one", len(secret), minSecretLength)
 	}
 	seed, err := hkdf.Key(sha256.New, []byte(secret), nil, "sequitur peer", ed25519.SeedSize)
 	if err != nil {
-		return proof{}, err
+		return credential{}, err
 	}
 	private := ed25519.NewKeyFromSeed(seed)
 	public := private.Public().(ed25519.PublicKey)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1<<37, 0)}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
 	if err != nil {
-		return proof{}, err
+		return credential{}, err
 	}
 	name := sha256.Sum256(public)
-	return proof{
+	return credential{
 		protocol:    peerProtocol + hex.EncodeToString(name[:16]),
 		certificate: tls.Certificate{Certificate: [][]byte{certificate}, PrivateKey: private},
 		check: func(chain []*x509.Certificate, _ time.Time) error {

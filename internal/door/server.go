@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// server is how a node speaks TLS with clients.
-type server struct {
+// serverTLS is how a node speaks TLS with clients.
+type serverTLS struct {
 	certificate tls.Certificate
 	config      *tls.Config
 }
 
-// newServer returns nil if there is no certificate.
-func newServer(config *Config, text *texts) (*server, error) {
+// newServerTLS returns nil if there is no certificate.
+func newServerTLS(config *Config, text *fileContents) (*serverTLS, error) {
 	if config.CertFile == "" {
 		return nil, nil
 	}
@@ -24,7 +24,7 @@ func newServer(config *Config, text *texts) (*server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s and %s are no certificate with its key: %w", config.CertFile, config.KeyFile, err)
 	}
-	return &server{certificate, &tls.Config{
+	return &serverTLS{certificate, &tls.Config{
 		MinVersion:   tls.VersionTLS12,
 		Certificates: []tls.Certificate{certificate},
 		NextProtos:   []string{"h2", "http/1.1"},
@@ -56,8 +56,8 @@ var (
 // serverConfig answers the first words of TLS.
 func (c *Conn) serverConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	d := c.door
-	s := d.now.Load()
-	if config := s.peers.accepting(hello.SupportedProtos); config != nil {
+	s := d.current.Load()
+	if config := s.peers.serverConfig(hello.SupportedProtos); config != nil {
 		verify := config.VerifyConnection
 		config.VerifyConnection = func(state tls.ConnectionState) error {
 			err := verify(state)
@@ -65,7 +65,7 @@ func (c *Conn) serverConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 				d.refused.Add(1)
 				return err
 			}
-			c.admits, c.proved, c.judge, c.holds = time.Now(), time.Now(), s, true
+			c.lastValid, c.handshakeAt, c.checkedState, c.valid = time.Now(), time.Now(), s, true
 			return nil
 		}
 		return config, nil

@@ -64,13 +64,13 @@ type Checked struct {
 
 // Check type-checks the packages that patterns name, for a processor. What they import comes from
 // export data of the build cache.
-func Check(ctx context.Context, dir, processor string, patterns ...string) (all []*Checked, err error) {
+func Check(ctx context.Context, dir, goarch string, patterns ...string) (all []*Checked, err error) {
 	list, err := List(ctx, dir, nil, append([]string{"-export"}, patterns...)...)
 	if err != nil {
 		return nil, err
 	}
 	fset, exports := token.NewFileSet(), map[string]string{}
-	config := types.Config{Sizes: types.SizesFor("gc", processor)}
+	config := types.Config{Sizes: types.SizesFor("gc", goarch)}
 	config.Importer = importer.ForCompiler(fset, "gc", func(path string) (io.ReadCloser, error) {
 		if exports[path] == "" {
 			return nil, fmt.Errorf("%s does not compile", path)

@@ -10,19 +10,19 @@ import (
 	"time"
 )
 
-// adding is a row in which clients add to one counter. The store and Redis add by themselves. etcd
+// addBench is a row in which clients add to one counter. The store and Redis add by themselves. etcd
 // cannot, so its clients compare and swap.
-type adding struct {
+type addBench struct {
 	clients int
 	ids     bool
 }
 
-func (a adding) enter(e *entrant) (turn, error) {
-	c := counting{a.clients, 1}
+func (a addBench) setup(e *system) (roundFunc, error) {
+	c := casBench{a.clients, 1}
 	switch e.column {
-	case ofEtcd:
-		return c.enter(e)
-	case ofRedis:
+	case colEtcd:
+		return c.setup(e)
+	case colRedis:
 		_, address, err := e.startRedis(true)
 		if err != nil {
 			return nil, err
@@ -33,23 +33,23 @@ func (a adding) enter(e *entrant) (turn, error) {
 			if err != nil {
 				return nil, err
 			}
-			conn.answer, counters[i] = readRedis, redisCounter{conn}
+			conn.readResponse, counters[i] = readRedis, redisCounter{conn}
 		}
-		return c.among(counters, func() error { return nil })
+		return c.newRound(counters, func() error { return nil })
 	default:
 		return c.atStore(e, a.counter)
 	}
 }
 
-func (a adding) counter(conn *client, path string) counter {
-	return &adder{storeCounter: storeCounter{client: conn, path: path}, ids: a.ids, poster: newPoster(conn)}
+func (a addBench) counter(conn *client, path string) counter {
+	return &adder{storeCounter: storeCounter{client: conn, path: path}, ids: a.ids, writer: newIdempotentWriter(conn)}
 }
 
 // adder is a counter to which a node adds.
 type adder struct {
 	storeCounter
 	ids    bool
-	poster *poster
+	writer *idempotentWriter
 }
 
 // read has nothing to do before an addition.
@@ -63,37 +63,39 @@ func (a *adder) read(latest bool) (int, error) {
 func (a *adder) increment() (bool, error) {
 	const body = `{"add":1}`
 	if a.ids {
-		err := a.poster.once(a.path, body)
+		err := a.writer.post(a.path, body)
 		return err == nil, err
 	}
 	if a.request == nil {
 		a.request = rawRequest("POST", a.path, "", body)
 	}
-	err := a.writeError(a.ask(a.request))
+	err := a.writeError(a.do(a.request))
 	return err == nil, err
 }
 
-// poster sends writes with ids.
-type poster struct {
+// idempotentWriter sends writes with ids.
+type idempotentWriter struct {
 	*client
 	name    string // begins its ids
 	writes  int
 	request []byte
 }
 
-func newPoster(conn *client) *poster { return &poster{client: conn, name: rand.Text()} }
+func newIdempotentWriter(conn *client) *idempotentWriter {
+	return &idempotentWriter{client: conn, name: rand.Text()}
+}
 
-// once repeats a write until its outcome is known. So the error is never errUnknown.
-func (p *poster) once(path, body string) error {
+// post repeats a write until its outcome is known. So the error is never errUnknown.
+func (p *idempotentWriter) post(path, body string) error {
 	p.writes++
 	p.request = fmt.Appendf(p.request[:0], "POST %s HTTP/1.1\r\nHost: n\r\nIdempotency-Key: %s%d\r\nContent-Length: %d\r\n\r\n%s",
 		path, p.name, p.writes, len(body), body)
-	err := p.writeError(p.ask(p.request))
+	err := p.writeError(p.do(p.request))
 	if !errors.Is(err, errUnknown) {
 		return err
 	}
-	_, err = within(time.Minute, "the outcome of a write with an id is unknown", func() (bool, error) {
-		err := p.ask(p.request)
+	_, err = pollUntil(time.Minute, "the outcome of a write with an id is unknown", func() (bool, error) {
+		err := p.do(p.request)
 		if p.status == http.StatusServiceUnavailable {
 			return false, nil
 		}
@@ -121,19 +123,19 @@ const redisKey = "counter"
 
 var redisIncrement = redisCommand("INCR", redisKey)
 
-func (c redisCounter) create() error { return c.ask(redisCommand("SET", redisKey, "0")) }
+func (c redisCounter) create() error { return c.do(redisCommand("SET", redisKey, "0")) }
 
 func (c redisCounter) read(latest bool) (int, error) {
 	if !latest {
 		return 0, nil
 	}
-	if err := c.ask(redisCommand("GET", redisKey)); err != nil {
+	if err := c.do(redisCommand("GET", redisKey)); err != nil {
 		return 0, err
 	}
 	return strconv.Atoi(string(c.body))
 }
 
 func (c redisCounter) increment() (bool, error) {
-	err := c.ask(redisIncrement)
+	err := c.do(redisIncrement)
 	return err == nil, err
 }

@@ -40,13 +40,13 @@ func TestAdditionsAreExact(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				counters = append(counters, adding{ids: true}.counter(conn, "/n"))
+				counters = append(counters, addBench{ids: true}.counter(conn, "/n"))
 			}
-			next, err := counting{clients: 4, keys: 1}.among(counters, func() error { return nil })
+			next, err := casBench{clients: 4, keys: 1}.newRound(counters, func() error { return nil })
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, err = next(e.turn)
+			_, err = next(e.roundTime)
 			expect(t, err, test.want)
 		})
 	}
@@ -78,11 +78,11 @@ func TestTransfersMustBeMade(t *testing.T) {
 		}
 		conn, err := e.connect(address)
 		if err == nil {
-			_, err = b.transfer(newPoster(conn))
+			_, err = b.transfer(newIdempotentWriter(conn))
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		expect(t, b.verify(&store{ctx: e.ctx, addresses: []string{address}}), want)
+		expect(t, b.verify(&cluster{ctx: e.ctx, addresses: []string{address}}), want)
 	}
 }

@@ -18,15 +18,15 @@ import (
 )
 
 // serve starts a server, and returns an entrant that may connect to it.
-func serve(t *testing.T, handler http.HandlerFunc) (e *entrant, address string) {
+func serve(t *testing.T, handler http.HandlerFunc) (e *system, address string) {
 	server := httptest.NewUnstartedServer(handler)
 	server.Config.Protocols = new(http.Protocols)
 	server.Config.Protocols.SetHTTP1(true)
 	server.Config.Protocols.SetUnencryptedHTTP2(true)
 	server.Start()
 	t.Cleanup(server.Close)
-	e = &entrant{options: tiny(t)}
-	t.Cleanup(e.leave)
+	e = &system{options: tiny(t)}
+	t.Cleanup(e.cleanup)
 	return e, server.Listener.Addr().String()
 }
 
@@ -58,11 +58,11 @@ func TestFloodCountsOnlyRightAnswers(t *testing.T) {
 				w.WriteHeader(test.status)
 				fmt.Fprint(w, test.body)
 			})
-			next, err := flood{connections: 4}.at(e, address, [][]byte{rawRequest("GET", "/", "", "")}, plainValue, nil)
+			next, err := throughputBench{connections: 4}.newRound(e, address, [][]byte{rawRequest("GET", "/", "", "")}, plainValue, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			out, err := next(e.turn)
+			out, err := next(e.roundTime)
 			if expect(t, err, test.want); err == nil && int64(out.done) != answers.Load() {
 				t.Errorf("%d answers count as %d", answers.Load(), out.done)
 			}
@@ -76,11 +76,11 @@ func TestAnsweredWritesMustBeMade(t *testing.T) {
 		e, address := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, `{"have":{"1":%d,"2":50}}`, have.Load())
 		})
-		s := &store{ctx: e.ctx, addresses: []string{address}}
-		_, err := s.replicating(func(time.Duration) (outcome, error) {
+		s := &cluster{ctx: e.ctx, addresses: []string{address}}
+		_, err := s.checkReplicated(func(time.Duration) (outcome, error) {
 			have.Add(made)
 			return outcome{done: 10}, nil
-		})(e.turn)
+		})(e.roundTime)
 		expect(t, err, want)
 	}
 }
@@ -150,15 +150,15 @@ func TestCounterEqualsSuccesses(t *testing.T) {
 				}
 				counters = append(counters, &storeCounter{client: c, path: "/n"})
 			}
-			next, err := counting{clients: 4, keys: 1}.among(counters, func() error { return nil })
+			next, err := casBench{clients: 4, keys: 1}.newRound(counters, func() error { return nil })
 			if err != nil {
 				t.Fatal(err)
 			}
-			out, err := next(e.turn)
+			out, err := next(e.roundTime)
 			test.fake.mu.Lock()
 			defer test.fake.mu.Unlock()
-			if expect(t, err, test.want); err == nil && (out.done != test.fake.answers || out.done+out.refused != test.fake.held) {
-				t.Errorf("%d successes and %d refusals are counted; %d of %d writes succeeded", out.done, out.refused, test.fake.answers, test.fake.held)
+			if expect(t, err, test.want); err == nil && (out.done != test.fake.answers || out.done+out.rejected != test.fake.held) {
+				t.Errorf("%d successes and %d refusals are counted; %d of %d writes succeeded", out.done, out.rejected, test.fake.answers, test.fake.held)
 			}
 		})
 	}
@@ -196,11 +196,11 @@ func TestWatcherMustBeTold(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			limit := patience
+			limit := requestTimeout
 			if test.key != "" {
 				limit = 50 * time.Millisecond
 			}
-			_, err = w.turn(e, limit)(e.turn)
+			_, err = w.newRound(e, limit)(e.roundTime)
 			expect(t, err, test.want)
 		})
 	}
@@ -224,7 +224,7 @@ func TestChannel(t *testing.T) {
 		t.Fatal(err)
 	}
 	ch := newChannel(c.conn)
-	expect(t, together(8, func(client int) error {
+	expect(t, parallel(8, func(client int) error {
 		for n := range uint64(20) {
 			got, err := ch.call("/echo", message{}.withBytes(1, []byte("x")).withNumber(2, n<<client))
 			if err != nil || got.number(2) != n<<client || string(got.bytes(1)) != "x" || got.bytes(3) != nil {

@@ -12,19 +12,19 @@ import (
 
 // Bars of a store that is closed: shares of the answers in a second of one that is open.
 const (
-	minClosedGet = 0.7
-	minClosedPut = 0.75
+	minSecuredGet = 0.7
+	minSecuredPut = 0.75
 )
 
-// doors is how to get into a store that is closed. The zero value is for one that is open.
-type doors struct {
-	dir    string
-	header string // lines of each request
-	trust  *tls.Config
+// security is how to get into a store that is closed. The zero value is for one that is open.
+type security struct {
+	dir       string
+	header    string // lines of each request
+	tlsConfig *tls.Config
 }
 
-// makeDoors has kvnode make what closes a store.
-func makeDoors(ctx context.Context, kvnode, dir string) (d doors, err error) {
+// newSecurity has kvnode make what closes a store.
+func newSecurity(ctx context.Context, kvnode, dir string) (d security, err error) {
 	d.dir = dir
 	if err := execute(ctx, kvnode, "doors", dir, "127.0.0.1"); err != nil {
 		return d, err
@@ -38,17 +38,17 @@ func makeDoors(ctx context.Context, kvnode, dir string) (d doors, err error) {
 		return d, err
 	}
 	d.header = "Authorization: Bearer " + strings.TrimSpace(string(secret)) + "\r\n"
-	d.trust = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
-	d.trust.RootCAs.AppendCertsFromPEM(authority)
+	d.tlsConfig = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
+	d.tlsConfig.RootCAs.AppendCertsFromPEM(authority)
 	return d, nil
 }
 
-// whileClosed has a store that is closed and one that is open take turns.
-func whileClosed(o options, w io.Writer) (err error) {
+// benchSecured has a store that is closed and one that is open take turns.
+func benchSecured(o options, w io.Writer) (err error) {
 	closed := o
-	if closed.doors, err = makeDoors(o.ctx, o.kvnode, filepath.Join(o.scratch, "doors")); err != nil {
+	if closed.security, err = newSecurity(o.ctx, o.kvnode, filepath.Join(o.scratch, "doors")); err != nil {
 		return err
 	}
-	p := pair{does: "has TLS, a secret and clients with rights", names: [2]string{"open", "closed"}, bars: [2]float64{minClosedGet, minClosedPut}}
+	p := pair{description: "has TLS, a secret and clients with rights", names: [2]string{"open", "closed"}, targets: [2]float64{minSecuredGet, minSecuredPut}}
 	return p.run(o, w, o, closed)
 }

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// counting is a row in which clients increment keys by conditional writes. The clients are spread
+// casBench is a row in which clients increment keys by conditional writes. The clients are spread
 // over the nodes of a durable store.
-type counting struct{ clients, keys int }
+type casBench struct{ clients, keys int }
 
 // counter is one client's view of a key that holds a number.
 type counter interface {
@@ -31,8 +31,8 @@ var (
 	errUnknown     = errors.New("the write may have been made")
 )
 
-func (c counting) enter(e *entrant) (turn, error) {
-	if e.column == ofEtcd {
+func (c casBench) setup(e *system) (roundFunc, error) {
+	if e.column == colEtcd {
 		var counters []counter
 		members, err := e.startEtcd()
 		if err != nil {
@@ -41,17 +41,17 @@ func (c counting) enter(e *entrant) (turn, error) {
 		for i := range c.clients {
 			counters = append(counters, &etcdCounter{member: members[i%replicas], key: c.key(i)})
 		}
-		return c.among(counters, func() error { return nil })
+		return c.newRound(counters, func() error { return nil })
 	}
 	return c.atStore(e, func(conn *client, path string) counter { return &storeCounter{client: conn, path: path} })
 }
 
-func (c counting) key(client int) string { return fmt.Sprintf("counter-%d", client%c.keys) }
+func (c casBench) key(client int) string { return fmt.Sprintf("counter-%d", client%c.keys) }
 
 // atStore starts a store, and makes the counter of each client.
-func (c counting) atStore(e *entrant, counterAt func(conn *client, path string) counter) (turn, error) {
+func (c casBench) atStore(e *system, counterAt func(conn *client, path string) counter) (roundFunc, error) {
 	var counters []counter
-	s, err := e.startStore(replicas, 1, true)
+	s, err := e.startCluster(replicas, 1, true)
 	if err != nil {
 		return nil, err
 	}
@@ -62,16 +62,16 @@ func (c counting) atStore(e *entrant, counterAt func(conn *client, path string) 
 		}
 		counters = append(counters, counterAt(conn, keysPath+c.key(i)))
 	}
-	return c.among(counters, func() error {
+	return c.newRound(counters, func() error {
 		_, err := s.settle()
 		return err
 	})
 }
 
-// among creates the keys, and returns the turn. Counter i has key i modulo the number of keys.
+// newRound creates the keys, and returns the turn. Counter i has key i modulo the number of keys.
 // The figures are the successes in a second, and the fewest of a client relative to the mean.
-func (c counting) among(counters []counter, settle func() error) (turn, error) {
-	if err := together(c.keys, func(key int) error { return counters[key].create() }); err != nil {
+func (c casBench) newRound(counters []counter, settle func() error) (roundFunc, error) {
+	if err := parallel(c.keys, func(key int) error { return counters[key].create() }); err != nil {
 		return nil, err
 	}
 	least, most := make([]int, c.keys), make([]int, c.keys) // of what each key may hold
@@ -79,7 +79,7 @@ func (c counting) among(counters []counter, settle func() error) (turn, error) {
 		if err := settle(); err != nil {
 			return err
 		}
-		return together(c.clients, func(i int) error {
+		return parallel(c.clients, func(i int) error {
 			n, err := counters[i].read(true)
 			if key := i % c.keys; err == nil && (n < least[key] || n > most[key]) {
 				err = fmt.Errorf("a counter is %d after %d successes, and %d writes of unknown outcome", n, least[key], most[key]-least[key])
@@ -113,11 +113,11 @@ func (c counting) among(counters []counter, settle func() error) (turn, error) {
 			return outcome{}, err
 		}
 		fewest := float64(slices.Min(timely.successes)*c.clients) / float64(max(1, timely.sum()))
-		out := outcome{figures: []float64{timely.rate(), fewest}, done: t.sum()}
+		out := outcome{values: []float64{timely.rate(), fewest}, done: t.sum()}
 		for i, n := range t.successes {
 			least[i%c.keys] += n
 			most[i%c.keys] += n + unknown[i]
-			out.refused += refused[i]
+			out.rejected += refused[i]
 		}
 		return out, verify()
 	}, verify()
@@ -133,8 +133,8 @@ type storeCounter struct {
 
 // create tries again while the store refuses: a node that has just started takes no conditional write.
 func (c *storeCounter) create() error {
-	_, err := within(startTime, "the store takes no conditional write", func() (bool, error) {
-		err := c.ask(rawRequest("PUT", c.path, "If-None-Match: *\r\n", `{"value":0}`))
+	_, err := pollUntil(startTimeout, "the store takes no conditional write", func() (bool, error) {
+		err := c.do(rawRequest("PUT", c.path, "If-None-Match: *\r\n", `{"value":0}`))
 		if c.status == http.StatusServiceUnavailable {
 			return false, nil
 		}
@@ -147,7 +147,7 @@ func (c *storeCounter) create() error {
 }
 
 func (c *storeCounter) read(bool) (int, error) {
-	if err := c.ask(rawRequest("GET", c.path, "", "")); err != nil {
+	if err := c.do(rawRequest("GET", c.path, "", "")); err != nil {
 		return 0, err
 	}
 	err := c.learn()
@@ -170,7 +170,7 @@ func (c *storeCounter) increment() (bool, error) {
 	}
 	body := `{"value":` + strconv.Itoa(c.known+1) + `}`
 	c.request = fmt.Appendf(c.request[:0], "PUT %s HTTP/1.1\r\nHost: n\r\nIf-Match: %s\r\nContent-Length: %d\r\n\r\n%s", c.path, c.tag, len(body), body)
-	switch err := c.ask(c.request); {
+	switch err := c.do(c.request); {
 	case err == nil:
 		c.known++
 		return true, nil

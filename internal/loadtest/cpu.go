@@ -11,7 +11,7 @@ import (
 
 // cpuTime is the processor time that the nodes have used so far; zero where the system does not tell.
 // It is steadier than a rate when others use the machine, too.
-func (s *store) cpuTime() time.Duration { return cpuTimeOfAll(s.nodes) }
+func (s *cluster) cpuTime() time.Duration { return cpuTimeOfAll(s.nodes) }
 
 func cpuTimeOfAll(processes []*exec.Cmd) (used time.Duration) {
 	for _, p := range processes {
@@ -54,7 +54,7 @@ func (m memory) String() string {
 }
 
 // memory is zero where the system does not tell.
-func (s *store) memory() (m memory) {
+func (s *cluster) memory() (m memory) {
 	for i, p := range s.nodes {
 		now, peak := memoryOf(p.Process.Pid)
 		m.most, m.peak = max(m.most, now), max(m.peak, peak)

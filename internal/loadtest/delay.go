@@ -19,19 +19,19 @@ const (
 	meanPause = 4 * time.Millisecond
 )
 
-// watched is a writer at one node of a durable store, and a watcher of watchedPrefix at another.
-type watched struct {
+// watchPair is a writer at one node of a durable store, and a watcher of watchedPrefix at another.
+type watchPair struct {
 	write func(key string) error
 	event func() ([]byte, error) // waits for the next event, which has the changed keys in it
 }
 
-// enterWatch starts the row that measures the time from a write to its event.
-func enterWatch(e *entrant) (turn, error) {
+// setupWatch starts the row that measures the time from a write to its event.
+func setupWatch(e *system) (roundFunc, error) {
 	start := watchStore
 	switch e.column {
-	case ofEtcd:
+	case colEtcd:
 		start = watchEtcd
-	case ofRedis:
+	case colRedis:
 		start = watchRedis
 	default:
 	}
@@ -39,7 +39,7 @@ func enterWatch(e *entrant) (turn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return w.turn(e, patience), nil
+	return w.newRound(e, requestTimeout), nil
 }
 
 // arrival is an event, or the end of the events.
@@ -49,10 +49,10 @@ type arrival struct {
 	err  error
 }
 
-// turn makes one write at a time. The figures are the median and the 99th percentile, in ms.
-func (w watched) turn(e *entrant, limit time.Duration) turn {
+// newRound makes one write at a time. The figures are the median and the 99th percentile, in ms.
+func (w watchPair) newRound(e *system, limit time.Duration) roundFunc {
 	arrivals, over := make(chan arrival, 64), make(chan struct{})
-	e.later(func() { close(over) })
+	e.onCleanup(func() { close(over) })
 	go func() {
 		for a := (arrival{}); a.err == nil; {
 			text, err := w.event()
@@ -80,12 +80,12 @@ func (w watched) turn(e *entrant, limit time.Duration) turn {
 			return outcome{}, err
 		}
 		slices.Sort(took)
-		return outcome{figures: []float64{1000 * took.quantile(0.5).Seconds(), 1000 * took.quantile(0.99).Seconds()}, done: len(took)}, nil
+		return outcome{values: []float64{1000 * took.quantile(0.5).Seconds(), 1000 * took.quantile(0.99).Seconds()}, done: len(took)}, nil
 	}
 }
 
 // once writes a key, and returns the time from sending the write to the arrival of its event.
-func (w watched) once(key string, arrivals <-chan arrival, limit time.Duration) (time.Duration, error) {
+func (w watchPair) once(key string, arrivals <-chan arrival, limit time.Duration) (time.Duration, error) {
 	late := time.After(limit)
 	sent := time.Now()
 	if err := w.write(key); err != nil {
@@ -103,26 +103,26 @@ func (w watched) once(key string, arrivals <-chan arrival, limit time.Duration) 
 	}
 }
 
-func watchStore(e *entrant) (watched, error) {
-	s, err := e.startStore(replicas, 1, true)
+func watchStore(e *system) (watchPair, error) {
+	s, err := e.startCluster(replicas, 1, true)
 	if err != nil {
-		return watched{}, err
+		return watchPair{}, err
 	}
 	return watchNodes(e, s.addresses[0], s.addresses[1])
 }
 
-func watchNodes(e *entrant, writerAddress, watcherAddress string) (watched, error) {
+func watchNodes(e *system, writerAddress, watcherAddress string) (watchPair, error) {
 	writer, err := e.connect(writerAddress)
 	if err != nil {
-		return watched{}, err
+		return watchPair{}, err
 	}
 	watcher, err := e.connect(watcherAddress)
 	if err != nil {
-		return watched{}, err
+		return watchPair{}, err
 	}
 	// The answer has no Content-Length, so that ask reads only its head.
-	if err := watcher.ask(rawRequest(http.MethodGet, listingPath+"?prefix="+watchedPrefix, "Accept: text/event-stream\r\n", "")); err != nil {
-		return watched{}, err
+	if err := watcher.do(rawRequest(http.MethodGet, listingPath+"?prefix="+watchedPrefix, "Accept: text/event-stream\r\n", "")); err != nil {
+		return watchPair{}, err
 	}
 	stream := watcher.reader
 	if watcher.chunked {
@@ -140,8 +140,8 @@ func watchNodes(e *entrant, writerAddress, watcherAddress string) (watched, erro
 		}
 	}
 	if _, err := event(); err != nil { // the keys that exist
-		return watched{}, err
+		return watchPair{}, err
 	}
-	write := func(key string) error { return writer.ask(rawRequest(http.MethodPut, keysPath+key, "", value)) }
-	return watched{write, event}, watcher.conn.SetDeadline(time.Time{})
+	write := func(key string) error { return writer.do(rawRequest(http.MethodPut, keysPath+key, "", value)) }
+	return watchPair{write, event}, watcher.conn.SetDeadline(time.Time{})
 }

@@ -20,14 +20,14 @@ const (
 	mebibyte          = 1 << 20
 )
 
-// whileDeleting has as many keys written and deleted as there are, and looks at what is left of them.
-func whileDeleting(o options, w io.Writer) error {
-	return withKeys(o, deletionsNodes, deletionsShards, func(s *store, _ *keyspace, clients []*client) error {
+// benchDeletions has as many keys written and deleted as there are, and looks at what is left of them.
+func benchDeletions(o options, w io.Writer) error {
+	return withKeys(o, deletionsNodes, deletionsShards, func(s *cluster, _ *keyspace, clients []*client) error {
 		return measureDeletions(o, s, clients, w)
 	})
 }
 
-func measureDeletions(o options, s *store, clients []*client, w io.Writer) error {
+func measureDeletions(o options, s *cluster, clients []*client, w io.Writer) error {
 	before, err := s.liveHeap()
 	if err != nil {
 		return err
@@ -61,30 +61,30 @@ func measureDeletions(o options, s *store, clients []*client, w io.Writer) error
 }
 
 // tombstones counts those of all nodes.
-func (s *store) tombstones() (n uint64, err error) {
+func (s *cluster) tombstones() (n uint64, err error) {
 	for _, address := range s.addresses {
-		told, err := s.status(address)
+		st, err := s.status(address)
 		if err != nil {
 			return 0, err
 		}
-		n += told.Tombstones
+		n += st.Tombstones
 	}
 	return n, nil
 }
 
 // liveHeap is the memory of the first node without garbage, in bytes.
-func (s *store) liveHeap() (bytes float64, err error) {
+func (s *cluster) liveHeap() (bytes float64, err error) {
 	var text []byte
 	for range 2 { // pools give up their contents in the second collection
-		if _, text, err = s.ask(http.MethodGet, s.debug, "/debug/pprof/heap?gc=1&debug=1", ""); err != nil {
+		if _, text, err = s.do(http.MethodGet, s.debug, "/debug/pprof/heap?gc=1&debug=1", ""); err != nil {
 			return 0, err
 		}
 	}
-	return figureAfter("# HeapAlloc = ", text)
+	return numberAfter("# HeapAlloc = ", text)
 }
 
-// figureAfter returns the number of the first line that begins with a prefix.
-func figureAfter(prefix string, text []byte) (float64, error) {
+// numberAfter returns the number of the first line that begins with a prefix.
+func numberAfter(prefix string, text []byte) (float64, error) {
 	for line := range strings.Lines(string(text)) {
 		if value, ok := strings.CutPrefix(line, prefix); ok {
 			return strconv.ParseFloat(strings.TrimSpace(value), 64)

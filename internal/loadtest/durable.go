@@ -20,8 +20,8 @@ const (
 	syncs       = 200
 )
 
-// whatIsDurable measures a durable store.
-func whatIsDurable(o options, w io.Writer) error {
+// benchDurable measures a durable store.
+func benchDurable(o options, w io.Writer) error {
 	if err := measureSync(o.data, w); err != nil {
 		return err
 	}

@@ -7,11 +7,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/earlier"
 )
 
-// minSince is the bar of a release: the share of the answers in a second that are left beside an earlier one.
-const minSince = 0.98
+// minVersusEarlier is the bar of a release: the share of the answers in a second that are left beside an earlier one.
+const minVersusEarlier = 0.98
 
-// sinceCommit has a store of an earlier commit and one of today take turns.
-func sinceCommit(o options, w io.Writer) error {
+// benchEarlier has a store of an earlier commit and one of today take turns.
+func benchEarlier(o options, w io.Writer) error {
 	before := o
 	before.kvnode = filepath.Join(o.scratch, "earlier-kvnode")
 	err := earlier.Tree(o.ctx, o.base, func(tree string) error {
@@ -20,6 +20,6 @@ func sinceCommit(o options, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	p := pair{does: "is of " + o.base + ", and one of today", names: [2]string{"earlier", "today"}, bars: [2]float64{minSince, minSince}}
+	p := pair{description: "is of " + o.base + ", and one of today", names: [2]string{"earlier", "today"}, targets: [2]float64{minVersusEarlier, minVersusEarlier}}
 	return p.run(o, w, before, o)
 }

@@ -14,7 +14,7 @@ import (
 type etcd struct{ *channel }
 
 // startEtcd starts a cluster with the default settings. The leader is the first of the members.
-func (e *entrant) startEtcd() (members []etcd, err error) {
+func (e *system) startEtcd() (members []etcd, err error) {
 	addresses, err := freeAddresses(2 * replicas)
 	if err != nil {
 		return nil, err
@@ -26,14 +26,14 @@ func (e *entrant) startEtcd() (members []etcd, err error) {
 	}
 	for i := range replicas {
 		client, peer := "http://"+clients[i], "http://"+peers[i]
-		if err := e.begin(rivalOf(ofEtcd).program, "--name", fmt.Sprintf("n%d", i), "--initial-cluster", strings.Join(cluster, ","),
+		if err := e.startProcess(competitorOf(colEtcd).program, "--name", fmt.Sprintf("n%d", i), "--initial-cluster", strings.Join(cluster, ","),
 			"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 			"--logger", "zap", "--log-level", "error"); err != nil {
 			return nil, err
 		}
 	}
 	for _, address := range clients {
-		if _, err := within(startTime, "etcd does not listen", func() (bool, error) {
+		if _, err := pollUntil(startTimeout, "etcd does not listen", func() (bool, error) {
 			c, err := e.connect(address)
 			if err == nil {
 				members = append(members, etcd{newChannel(c.conn)})
@@ -43,7 +43,7 @@ func (e *entrant) startEtcd() (members []etcd, err error) {
 			return nil, err
 		}
 	}
-	_, err = within(startTime, "etcd has no leader", func() (bool, error) {
+	_, err = pollUntil(startTimeout, "etcd has no leader", func() (bool, error) {
 		if slices.ContainsFunc(members, func(m etcd) bool { return m.put("ready", "") != nil }) {
 			return false, e.ctx.Err()
 		}
@@ -131,17 +131,17 @@ func (c *etcdCounter) increment() (swapped bool, err error) {
 }
 
 // watchEtcd writes at the leader, and watches at a follower.
-func watchEtcd(e *entrant) (watched, error) {
+func watchEtcd(e *system) (watchPair, error) {
 	members, err := e.startEtcd()
 	if err != nil {
-		return watched{}, err
+		return watchPair{}, err
 	}
 	create := message{}.withBytes(1, []byte(watchedPrefix)).withBytes(2, []byte(watchedPrefix+"\xff")) // key, range_end
 	stream := members[1].open("/etcdserverpb.Watch/Watch", message{}.withBytes(1, create), false)
-	if first, err := stream.receive(time.After(patience)); first.number(3) != 1 { // created
-		return watched{}, errors.Join(errors.New("etcd has created no watch"), err)
+	if first, err := stream.receive(time.After(requestTimeout)); first.number(3) != 1 { // created
+		return watchPair{}, errors.Join(errors.New("etcd has created no watch"), err)
 	}
-	return watched{
+	return watchPair{
 		write: func(key string) error { return members[0].put(key, plainValue) },
 		event: func() ([]byte, error) { return stream.receive(nil) },
 	}, nil

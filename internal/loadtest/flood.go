@@ -6,45 +6,45 @@ import (
 	"time"
 )
 
-// flood is a row in which connections to one process send one kind of request as fast as they can.
-type flood struct {
+// throughputBench is a row in which connections to one process send one kind of request as fast as they can.
+type throughputBench struct {
 	workload    string
 	connections int
 	durable     bool
 }
 
-func (f flood) writes() bool { return f.workload == "PUT" }
+func (f throughputBench) writes() bool { return f.workload == "PUT" }
 
-func (f flood) enter(e *entrant) (turn, error) {
+func (f throughputBench) setup(e *system) (roundFunc, error) {
 	switch e.column {
-	case ofCeiling:
-		s := &store{ctx: e.ctx}
-		e.later(func() { _ = s.stop() }) // it fails only if the process has ended
+	case colCeiling:
+		s := &cluster{ctx: e.ctx}
+		e.onCleanup(func() { _ = s.stop() }) // it fails only if the process has ended
 		address, err := s.startCeiling()
 		if err != nil {
 			return nil, err
 		}
 		e.processes = append(e.processes, s.ceiling)
-		return f.at(e, address, [][]byte{rawRequest("GET", keysPath+"key", "", "")}, plainValue, nil)
-	case ofEtcd:
+		return f.newRound(e, address, [][]byte{rawRequest("GET", keysPath+"key", "", "")}, plainValue, nil)
+	case colEtcd:
 		return f.atEtcd(e)
-	case ofRedis:
+	case colRedis:
 		return f.atRedis(e)
 	default:
 		return f.atStore(e)
 	}
 }
 
-// at returns the turn of a server all of whose answers must contain a text.
-func (f flood) at(e *entrant, address string, requests [][]byte, want string, answer func(*client) error) (turn, error) {
+// newRound returns the turn of a server all of whose answers must contain a text.
+func (f throughputBench) newRound(e *system, address string, requests [][]byte, want string, answer func(*client) error) (roundFunc, error) {
 	l, err := dial(address, f.connections, nil)
 	if err != nil {
 		return nil, err
 	}
-	e.later(l.close)
+	e.onCleanup(l.close)
 	l.want = []byte(want)
 	for _, c := range l.clients {
-		c.answer = answer
+		c.readResponse = answer
 	}
 	return func(length time.Duration) (outcome, error) {
 		t, err := l.count(requests, length)
@@ -52,8 +52,8 @@ func (f flood) at(e *entrant, address string, requests [][]byte, want string, an
 	}, nil
 }
 
-func (f flood) atStore(e *entrant) (turn, error) {
-	s, err := e.startStore(ceilingNodes, ceilingShards, f.durable)
+func (f throughputBench) atStore(e *system) (roundFunc, error) {
+	s, err := e.startCluster(ceilingNodes, ceilingShards, f.durable)
 	if err != nil {
 		return nil, err
 	}
@@ -66,14 +66,14 @@ func (f flood) atStore(e *entrant) (turn, error) {
 	}
 	requests := all[slices.IndexFunc(all, func(w workload) bool { return w.name == f.workload })].requests
 	if !f.writes() {
-		return f.at(e, s.addresses[0], requests, plainValue, nil)
+		return f.newRound(e, s.addresses[0], requests, plainValue, nil)
 	}
-	next, err := f.at(e, s.addresses[0], requests, `"replaced":true`, nil)
-	return s.replicating(next), err
+	next, err := f.newRound(e, s.addresses[0], requests, `"replaced":true`, nil)
+	return s.checkReplicated(next), err
 }
 
-// replicating makes a turn fail unless all replicas come to have as many new writes as were answered.
-func (s *store) replicating(next turn) turn {
+// checkReplicated makes a turn fail unless all replicas come to have as many new writes as were answered.
+func (s *cluster) checkReplicated(next roundFunc) roundFunc {
 	return func(length time.Duration) (outcome, error) {
 		before, err := s.status(s.addresses[0])
 		if err != nil {
@@ -96,7 +96,7 @@ func (s *store) replicating(next turn) turn {
 
 // atEtcd asks the leader: a follower would pass writes on. Reads are serializable, so that they
 // need no quorum, like those of the store.
-func (f flood) atEtcd(e *entrant) (turn, error) {
+func (f throughputBench) atEtcd(e *system) (roundFunc, error) {
 	members, err := e.startEtcd()
 	if err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func (f flood) atEtcd(e *entrant) (turn, error) {
 	for i := range keys {
 		keys[i] = fmt.Sprintf("key-%d", i)
 	}
-	if err := together(f.connections, func(client int) (err error) {
+	if err := parallel(f.connections, func(client int) (err error) {
 		for i := client; i < len(keys) && err == nil; i += f.connections {
 			err = leader.put(keys[i], plainValue)
 		}
@@ -131,7 +131,7 @@ func (f flood) atEtcd(e *entrant) (turn, error) {
 }
 
 // atRedis asks one process without replicas.
-func (f flood) atRedis(e *entrant) (turn, error) {
+func (f throughputBench) atRedis(e *system) (roundFunc, error) {
 	c, address, err := e.startRedis(f.durable)
 	if err != nil {
 		return nil, err
@@ -142,12 +142,12 @@ func (f flood) atRedis(e *entrant) (turn, error) {
 		gets, sets = append(gets, redisCommand("GET", key)), append(sets, redisCommand("SET", key, plainValue))
 	}
 	if f.writes() {
-		return f.at(e, address, sets, "OK", readRedis)
+		return f.newRound(e, address, sets, "OK", readRedis)
 	}
 	for _, set := range sets {
 		if err := c.exchange(set); err != nil {
 			return nil, err
 		}
 	}
-	return f.at(e, address, gets, plainValue, readRedis)
+	return f.newRound(e, address, gets, plainValue, readRedis)
 }

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// enterMemory starts the row of the memory that a key takes beside itself and its value. The system
+// setupMemory starts the row of the memory that a key takes beside itself and its value. The system
 // keeps its keys in memory only: the caches of a disk are no cost of a key.
-func enterMemory(e *entrant) (turn, error) {
+func setupMemory(e *system) (roundFunc, error) {
 	grow := growStore
-	if e.column == ofRedis {
+	if e.column == colRedis {
 		grow = growRedis
 	}
 	return func(time.Duration) (outcome, error) {
@@ -20,15 +20,15 @@ func enterMemory(e *entrant) (turn, error) {
 		for key := range e.keys {
 			bytes -= float64(len(keyPath(key)) - len(keysPath) + len(valueOf(key, 0)))
 		}
-		return outcome{figures: []float64{bytes / float64(e.keys)}}, err
+		return outcome{values: []float64{bytes / float64(e.keys)}}, err
 	}, nil
 }
 
 // growStore tells by how much the keys enlarge the live heap of one replica. Each replica takes a
 // third of the writes.
-func growStore(e *entrant) (float64, error) {
+func growStore(e *system) (float64, error) {
 	e.heap = true
-	s, err := e.startStore(replicas, 1, false)
+	s, err := e.startCluster(replicas, 1, false)
 	if err != nil {
 		return 0, err
 	}
@@ -51,7 +51,7 @@ func growStore(e *entrant) (float64, error) {
 	if _, err := s.settle(); err != nil {
 		return 0, err
 	}
-	if lost, err := keys.lost(clients[:1], [][]byte{nil}, os.Stderr); err != nil || lost > 0 {
+	if lost, err := keys.countLost(clients[:1], [][]byte{nil}, os.Stderr); err != nil || lost > 0 {
 		return 0, cmp.Or(err, fmt.Errorf("%d keys are lost", lost))
 	}
 	after, err := s.liveHeap()
@@ -59,16 +59,16 @@ func growStore(e *entrant) (float64, error) {
 }
 
 // growRedis tells by how much the keys enlarge what Redis has allocated.
-func growRedis(e *entrant) (float64, error) {
+func growRedis(e *system) (float64, error) {
 	c, _, err := e.startRedis(false)
 	if err != nil {
 		return 0, err
 	}
 	used := func() (float64, error) {
-		if err := c.ask(redisCommand("INFO", "memory")); err != nil {
+		if err := c.do(redisCommand("INFO", "memory")); err != nil {
 			return 0, err
 		}
-		return figureAfter("used_memory:", c.body)
+		return numberAfter("used_memory:", c.body)
 	}
 	before, err := used()
 	if err != nil {
@@ -79,7 +79,7 @@ func growRedis(e *entrant) (float64, error) {
 		for key := first; key < min(e.keys, first+pipelined); key++ {
 			set = append(set, strings.TrimPrefix(keyPath(key), keysPath), valueOf(key, 0))
 		}
-		if err := c.ask(redisCommand(set...)); err != nil {
+		if err := c.do(redisCommand(set...)); err != nil {
 			return 0, err
 		}
 	}

@@ -213,7 +213,7 @@ func (s *stream) receive(limit <-chan time.Time) (message, error) {
 
 // call is a unary call.
 func (c *channel) call(method string, request message) (message, error) {
-	limit := time.NewTimer(patience)
+	limit := time.NewTimer(requestTimeout)
 	defer limit.Stop()
 	response, err := c.open(method, request, true).receive(limit.C)
 	if err != nil {

@@ -45,8 +45,8 @@ func (k *keyspace) holds(key int, body []byte) bool {
 	return bytes.Contains(body, []byte(`"value":`+valueOf(key, k.writes[key])))
 }
 
-// note remembers which shard answered.
-func (k *keyspace) note(key int, body []byte) {
+// recordShard remembers which shard answered.
+func (k *keyspace) recordShard(key int, body []byte) {
 	if _, rest, ok := bytes.Cut(body, []byte(`"shard-id":"`)); ok {
 		id, _, _ := bytes.Cut(rest, []byte(`"`))
 		n, _ := strconv.Atoi(string(id))
@@ -55,14 +55,14 @@ func (k *keyspace) note(key int, body []byte) {
 }
 
 const (
-	pipelined = 64               // requests that travel together where nothing is measured
-	patience  = 30 * time.Second // with one answer
+	pipelined      = 64               // requests that travel together where nothing is measured
+	requestTimeout = 30 * time.Second // with one answer
 )
 
 // each sends a request for every key, shared out among clients: key k is one of client k modulo their
 // number. It ends when answered, which is told of failures, too, returns an error.
 func (k *keyspace) each(clients []*client, request func(key int) []byte, answered func(key int, c *client, err error) error) error {
-	return together(len(clients), func(i int) (err error) {
+	return parallel(len(clients), func(i int) (err error) {
 		for first := i; first < len(k.writes) && err == nil; first += pipelined * len(clients) {
 			last := min(len(k.writes), first+pipelined*len(clients))
 			err = k.batch(clients[i], first, last, len(clients), request, answered)
@@ -77,7 +77,7 @@ func (k *keyspace) batch(c *client, first, last, step int, request func(key int)
 	for key := first; key < last; key += step {
 		requests = append(requests, request(key)...)
 	}
-	if err := c.conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := c.conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return err
 	}
 	if _, err := c.conn.Write(requests); err != nil {
@@ -85,7 +85,7 @@ func (k *keyspace) batch(c *client, first, last, step int, request func(key int)
 	}
 	for key := first; key < last; key += step {
 		err := c.read()
-		k.note(key, c.body)
+		k.recordShard(key, c.body)
 		if err := answered(key, c, err); err != nil {
 			return err
 		}
@@ -99,17 +99,17 @@ func (k *keyspace) load(clients []*client) error {
 	return k.each(clients, put, func(_ int, _ *client, err error) error { return err })
 }
 
-// lost reads every key with a token of whoever wrote it last, and counts those that are not as written.
+// countLost reads every key with a token of whoever wrote it last, and counts those that are not as written.
 // A few are told.
-func (k *keyspace) lost(clients []*client, tokens [][]byte, w io.Writer) (int, error) {
+func (k *keyspace) countLost(clients []*client, tokens [][]byte, w io.Writer) (int, error) {
 	var count atomic.Int64
 	get := func(key int) []byte { return k.get(key, tokens[key%len(tokens)]) }
 	err := k.each(clients, get, func(key int, c *client, err error) error {
-		if err != nil && !errors.As(err, new(refusal)) {
+		if err != nil && !errors.As(err, new(statusError)) {
 			return err
 		}
 		if err != nil || !k.holds(key, c.body) {
-			if count.Add(1) <= maxTold {
+			if count.Add(1) <= maxPrinted {
 				fmt.Fprintf(w, "key-%d is lost: want %s, got %q, %v\n", key, valueOf(key, k.writes[key]), c.body, err)
 			}
 		}
@@ -118,5 +118,5 @@ func (k *keyspace) lost(clients []*client, tokens [][]byte, w io.Writer) (int, e
 	return int(count.Load()), err
 }
 
-// maxTold bounds how many failures of one kind are printed.
-const maxTold = 5
+// maxPrinted bounds how many failures of one kind are printed.
+const maxPrinted = 5

@@ -27,13 +27,13 @@ type span struct {
 	cpu      time.Duration // of the nodes
 }
 
-func whileListing(o options, w io.Writer) error {
-	return withKeys(o, listingNodes, listingShards, func(s *store, keys *keyspace, clients []*client) error {
+func benchListing(o options, w io.Writer) error {
+	return withKeys(o, listingNodes, listingShards, func(s *cluster, keys *keyspace, clients []*client) error {
 		return measureListings(o, s, keys, clients, w)
 	})
 }
 
-func measureListings(o options, s *store, keys *keyspace, clients []*client, w io.Writer) (err error) {
+func measureListings(o options, s *cluster, keys *keyspace, clients []*client, w io.Writer) (err error) {
 	before := s.memory()
 	load := startSessions(keys, clients, o.rate, oneInFive, w)
 	time.Sleep(warmUp)
@@ -41,7 +41,7 @@ func measureListings(o options, s *store, keys *keyspace, clients []*client, w i
 	for round := 0; round < o.rounds && err == nil; round++ {
 		done := s.profile(o, "listing", round)
 		var once []span
-		once, err = s.listInTurns(o, load.now, w)
+		once, err = s.listWithPauses(o, load.now, w)
 		done()
 		spans = append(spans, once...)
 	}
@@ -53,13 +53,13 @@ func measureListings(o options, s *store, keys *keyspace, clients []*client, w i
 		return err
 	}
 	fmt.Fprintf(w, "%d processes on %d processors, %d keys, %d requests/s from %d sessions, one in five writes; all keys are listed %d times, in turns of %v with rest\n",
-		listingNodes, runtime.NumCPU(), o.keys, o.rate, keyClients, o.rounds, o.turn)
+		listingNodes, runtime.NumCPU(), o.keys, o.rate, keyClients, o.rounds, o.roundTime)
 	fmt.Fprintf(w, "memory of a node: loaded %v; listed %v\n\n", before, s.memory())
 	return reportListings(w, samples, spans)
 }
 
-// listInTurns lists all keys, and rests as long as it lists in between, so that both see the same moods of the machine.
-func (s *store) listInTurns(o options, now func() time.Duration, w io.Writer) (spans []span, err error) {
+// listWithPauses lists all keys, and rests as long as it lists in between, so that both see the same moods of the machine.
+func (s *cluster) listWithPauses(o options, now func() time.Duration, w io.Writer) (spans []span, err error) {
 	began, used := now(), s.cpuTime()
 	begin, first := began, true
 	turn := func(listing bool) {
@@ -71,9 +71,9 @@ func (s *store) listInTurns(o options, now func() time.Duration, w io.Writer) (s
 			fmt.Fprintf(w, "the first page came after %v\n", now()-begin)
 			first = false
 		}
-		if last || now()-began >= o.turn {
+		if last || now()-began >= o.roundTime {
 			turn(true)
-			time.Sleep(o.turn)
+			time.Sleep(o.roundTime)
 			turn(false)
 		}
 	})
@@ -108,14 +108,14 @@ func reportListings(w io.Writer, samples []sample, spans []span) error {
 }
 
 // list lists all keys at the first node, and checks that each is there once. It calls between after each page.
-func (s *store) list(keys int, between func(last bool)) error {
+func (s *cluster) list(keys int, between func(last bool)) error {
 	last, found := "", 0
 	for next := listingPath; next != ""; between(next == "") {
 		var page struct {
 			Keys []string `json:"keys"`
 			Next string   `json:"next"`
 		}
-		if err := s.askFor(&page, http.MethodGet, s.addresses[0], next, ""); err != nil {
+		if err := s.doJSON(&page, http.MethodGet, s.addresses[0], next, ""); err != nil {
 			return err
 		}
 		for _, key := range page.Keys {

@@ -14,14 +14,14 @@ import (
 
 // client is one connection. It has one user at a time.
 type client struct {
-	conn    net.Conn
-	reader  *bufio.Reader
-	token   []byte              // of the last answer, "" for none
-	body    []byte              // likewise
-	tag     []byte              // likewise
-	status  int                 // likewise, 0 for none
-	chunked bool                // the body of the last answer comes in chunks, and is not read yet
-	answer  func(*client) error // reads an answer; nil: of HTTP
+	conn         net.Conn
+	reader       *bufio.Reader
+	token        []byte              // of the last answer, "" for none
+	body         []byte              // likewise
+	tag          []byte              // likewise
+	status       int                 // likewise, 0 for none
+	chunked      bool                // the body of the last answer comes in chunks, and is not read yet
+	readResponse func(*client) error // reads an answer; nil: of HTTP
 }
 
 // connect connects to an address, by TLS if there is whom to trust.
@@ -41,16 +41,16 @@ func (c *client) exchange(request []byte) error {
 	if _, err := c.conn.Write(request); err != nil {
 		return err
 	}
-	if c.answer != nil {
-		return c.answer(c)
+	if c.readResponse != nil {
+		return c.readResponse(c)
 	}
 	return c.read()
 }
 
-// ask is exchange with a time limit.
-func (c *client) ask(request []byte) error {
+// do is exchange with a time limit.
+func (c *client) do(request []byte) error {
 	c.status = 0
-	if err := c.conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := c.conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return err
 	}
 	return c.exchange(request)
@@ -103,13 +103,13 @@ func (c *client) read() error {
 	if c.status = status; status/100 == 2 {
 		return nil
 	}
-	return refusal("answer " + strconv.Itoa(status) + ": " + string(bytes.TrimSpace(c.body)))
+	return statusError("answer " + strconv.Itoa(status) + ": " + string(bytes.TrimSpace(c.body)))
 }
 
-// refusal is an answer that is no success.
-type refusal string
+// statusError is an answer that is no success.
+type statusError string
 
-func (r refusal) Error() string { return string(r) }
+func (r statusError) Error() string { return string(r) }
 
 // load is connections to one address that send requests again and again.
 type load struct {
@@ -145,7 +145,7 @@ func (l *load) send(requests [][]byte, turn time.Duration) (float64, error) {
 
 // count is send with the answers of each connection.
 func (l *load) count(requests [][]byte, turn time.Duration) (tally, error) {
-	deadline := time.Now().Add(turn + patience)
+	deadline := time.Now().Add(turn + requestTimeout)
 	for _, c := range l.clients {
 		if err := c.conn.SetDeadline(deadline); err != nil {
 			return tally{}, err

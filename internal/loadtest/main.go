@@ -29,7 +29,7 @@ type options struct {
 	// Beside the ceiling.
 	rounds      int
 	connections int
-	turn        time.Duration // of each measurement
+	roundTime   time.Duration // of each measurement
 	only        string
 
 	// Of the table.
@@ -41,11 +41,11 @@ type options struct {
 	rate   int           // requests in a second
 	period time.Duration // before and after; of each measurement
 
-	base    string // an earlier commit
-	record  string // directory of what the nodes record; "": nothing
-	doors   doors  // of the nodes
-	picture string // file of the picture of a soak
-	scratch string // directory that is removed in the end
+	base     string   // an earlier commit
+	record   string   // directory of what the nodes record; "": nothing
+	security security // of the nodes
+	picture  string   // file of the picture of a soak
+	scratch  string   // directory that is removed in the end
 }
 
 const (
@@ -69,7 +69,7 @@ func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writ
 	rate := func(usual int) { flags.IntVar(&o.rate, "rate", usual, "requests in a second") }
 	switch name {
 	case tableCommand:
-		o.turnFlags(flags, 5)
+		o.roundFlags(flags, 5)
 		o.baseFlag(flags, lastRelease())
 		flags.IntVar(&o.keys, "keys", 200_000, "keys whose memory is measured; GET and PUT use 1,000 of them at most")
 		flags.BoolVar(&o.rivals, "rivals", true, "measure etcd and Redis, too")
@@ -78,68 +78,68 @@ func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writ
 		o.loadFlags(flags)
 		flags.BoolVar(&o.durable, "durable", false, "have the nodes keep their data on disk, in the directory for temporary files")
 		flags.StringVar(&o.only, "only", "", "measure just the workload of this name")
-		return besideCeiling
+		return benchCeiling
 	case "durable":
 		o.durable = true
-		o.turnFlags(flags, 7)
+		o.roundFlags(flags, 7)
 		flags.IntVar(&o.rate, "rate", 1000, "requests in a second while reads are measured; half of them write. More than the processors are good for measures only who waits for one")
 		flags.DurationVar(&o.period, "period", 2*time.Second, "time of each measurement of reads")
-		return whatIsDurable
+		return benchDurable
 	case "restart":
 		o.durable = true
 		keys()
-		return whileRestarting
+		return benchRestart
 	case "reshard":
 		keys()
 		rate(5000)
 		flags.DurationVar(&o.period, "period", 10*time.Second, "time of the measurements before and after")
-		return whileResharding
+		return benchReshard
 	case "listing":
 		keys()
 		rate(1000)
 		flags.IntVar(&o.rounds, "rounds", 2, "listings")
-		flags.DurationVar(&o.turn, "turn", time.Second, "for how long keys are listed before a rest as long")
-		return whileListing
+		flags.DurationVar(&o.roundTime, "turn", time.Second, "for how long keys are listed before a rest as long")
+		return benchListing
 	case "deletions":
 		o.heap = true
 		keys()
-		return whileDeleting
+		return benchDeletions
 	case "recording":
 		o.loadFlags(flags)
-		return whileRecording
+		return benchRecording
 	case "closed":
 		o.loadFlags(flags)
-		return whileClosed
+		return benchSecured
 	case "watchers":
 		o.loadFlags(flags)
 		flags.IntVar(&o.keys, "watchers", 10_000, "clients that watch")
-		return whileWatched
+		return benchWatchers
 	case "earlier":
 		o.loadFlags(flags)
 		o.baseFlag(flags, lastRelease())
-		return sinceCommit
+		return benchEarlier
 	case "simulator":
 		flags.IntVar(&o.rounds, "rounds", 7, "rounds; the median counts")
 		o.baseFlag(flags, "")
-		return whileSimulating
+		return benchSimulator
 	case "soak":
 		o.durable = true
 		rate(300)
 		flags.DurationVar(&o.period, "for", 10*time.Minute, "how long")
 		flags.StringVar(&o.picture, "picture", "soak.html", "file of the picture")
-		return whileSoaking
+		return benchSoak
 	}
 	return nil
 }
 
-func (o *options) turnFlags(flags *flag.FlagSet, rounds int) {
+func (o *options) roundFlags(flags *flag.FlagSet, rounds int) {
 	flags.IntVar(&o.rounds, "rounds", rounds, "rounds; the median counts")
-	flags.DurationVar(&o.turn, "turn", 700*time.Millisecond, "time of each measurement")
+	flags.DurationVar(&o.roundTime, "turn", 700*time.Millisecond, "time of each measurement")
 }
 
 func (o *options) loadFlags(flags *flag.FlagSet) {
-	o.turnFlags(flags, 7)
-	flags.IntVar(&o.connections, "connections", usualClients, "connections at a time")
+	o.roundFlags(flags, 7)
+	flags.IntVar(&o.connections, "connections", defaultClients, "connections at a time")
 }
 
 func (o *options) baseFlag(flags *flag.FlagSet, base string) {
@@ -174,7 +174,7 @@ func main() {
 	switch {
 	case len(o.rows) > 0 && name != tableCommand:
 		exit(fmt.Errorf("unexpected argument %q", o.rows[0]))
-	case name == tableCommand && (o.rounds < 1 || o.turn <= 0 || o.keys < 1):
+	case name == tableCommand && (o.rounds < 1 || o.roundTime <= 0 || o.keys < 1):
 		exit(errors.New("-rounds, -turn and -keys must be positive"))
 	}
 	o.ctx, _ = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // until the exit
@@ -211,7 +211,7 @@ func run(o options, measured func(options, io.Writer) error, w io.Writer) (err e
 	case <-o.ctx.Done(): // its processes are being killed
 		select {
 		case err = <-ended:
-		case <-time.After(unwindTime):
+		case <-time.After(interruptTimeout):
 		}
 	}
 	switch {
@@ -223,8 +223,8 @@ func run(o options, measured func(options, io.Writer) error, w io.Writer) (err e
 	return err
 }
 
-// unwindTime is how long an interrupted measurement may take to notice that its processes are gone.
-const unwindTime = 5 * time.Second
+// interruptTimeout is how long an interrupted measurement may take to notice that its processes are gone.
+const interruptTimeout = 5 * time.Second
 
 // The store that is measured beside the ceiling.
 const (
@@ -232,8 +232,8 @@ const (
 	ceilingShards = 2
 )
 
-func besideCeiling(o options, w io.Writer) error {
-	return withStore(o, ceilingNodes, ceilingShards, func(s *store) error {
+func benchCeiling(o options, w io.Writer) error {
+	return withCluster(o, ceilingNodes, ceilingShards, func(s *cluster) error {
 		results, err := measure(o, s)
 		if err != nil {
 			return err

@@ -15,15 +15,15 @@ import (
 )
 
 // markdown prints the table, and tells whether a goal is missed or cannot be judged.
-func (t *table) markdown(w io.Writer, all []measured) (missed bool) {
-	fmt.Fprintf(w, "| work | this tree | %s | etcd | Redis | goal | result |\n|---|---|---|---|---|---|---|\n", t.title(ofBase))
+func (t *table) markdown(w io.Writer, all []measuredRow) (missed bool) {
+	fmt.Fprintf(w, "| work | this tree | %s | etcd | Redis | goal | result |\n|---|---|---|---|---|---|---|\n", t.title(colBase))
 	for _, m := range all {
 		for i, l := range m.lines {
 			texts := []string{l.work}
-			for who := ofTree; who < columns; who++ {
-				texts = append(texts, m.show(i, who))
+			for col := colTree; col < numColumns; col++ {
+				texts = append(texts, m.show(i, col))
 			}
-			result, met := t.judge(m, i)
+			result, met := t.checkGoal(m, i)
 			missed = missed || !met
 			fmt.Fprintf(w, "| %s |\n", strings.Join(append(texts, t.showGoal(l), result), " | "))
 		}
@@ -31,19 +31,19 @@ func (t *table) markdown(w io.Writer, all []measured) (missed bool) {
 	return missed
 }
 
-// figures returns figure i of each turn of a system, or nil if the system was not measured.
-func (m measured) figures(i int, who column) (figures []float64) {
-	if c := m.cells[who]; c != nil && c.err == nil {
-		for _, out := range c.turns {
-			figures = append(figures, out.figures[i])
+// values returns figure i of each turn of a system, or nil if the system was not measured.
+func (m measuredRow) values(i int, col column) (figures []float64) {
+	if c := m.cells[col]; c != nil && c.err == nil {
+		for _, out := range c.rounds {
+			figures = append(figures, out.values[i])
 		}
 	}
 	return figures
 }
 
 // show writes one cell.
-func (m measured) show(i int, who column) string {
-	switch c := m.cells[who]; {
+func (m measuredRow) show(i int, col column) string {
+	switch c := m.cells[col]; {
 	case c == nil:
 		return "–"
 	case c.missing:
@@ -51,9 +51,9 @@ func (m measured) show(i int, who column) string {
 	case c.err != nil:
 		return "failed"
 	}
-	l, figures := m.lines[i], m.figures(i, who)
+	l, figures := m.lines[i], m.values(i, col)
 	text := number(median(figures)) + l.unit
-	if ceiling := m.figures(i, ofCeiling); ceiling != nil {
+	if ceiling := m.values(i, colCeiling); ceiling != nil {
 		shares := ratios(figures, ceiling)
 		return fmt.Sprintf("%.2f%s (%s)", median(shares), spread(shares), text)
 	}
@@ -88,9 +88,9 @@ func (t *table) showGoal(l line) string {
 		return "–"
 	case g.never:
 		return fmt.Sprintf("> %g in each turn", g.bound)
-	case g.of == ofCeiling:
+	case g.of == colCeiling:
 		return fmt.Sprintf("≥ %.2f of the ceiling", g.bound)
-	case g.of != ofNone:
+	case g.of != colNone:
 		return fmt.Sprintf("≥ %g × %s", g.bound, t.title(g.of))
 	case g.atMost:
 		return fmt.Sprintf("≤ %g%s", g.bound, l.unit)
@@ -99,9 +99,9 @@ func (t *table) showGoal(l line) string {
 	}
 }
 
-// judge compares line i of this tree with its goal, and with the release.
-func (t *table) judge(m measured, i int) (result string, met bool) {
-	g, own := m.lines[i].goal, m.figures(i, ofTree)
+// checkGoal compares line i of this tree with its goal, and with the release.
+func (t *table) checkGoal(m measuredRow, i int) (result string, met bool) {
+	g, own := m.lines[i].goal, m.values(i, colTree)
 	if own == nil {
 		return "not measured", false
 	}
@@ -109,8 +109,8 @@ func (t *table) judge(m measured, i int) (result string, met bool) {
 		return "–", true
 	}
 	figure := median(own)
-	if g.of != ofNone {
-		other := m.figures(i, g.of)
+	if g.of != colNone {
+		other := m.values(i, g.of)
 		if other == nil {
 			return "unknown without " + t.title(g.of), false
 		}
@@ -124,76 +124,76 @@ func (t *table) judge(m measured, i int) (result string, met bool) {
 	default:
 		met = figure >= g.bound
 	}
-	if result = verdict(!met); g.of > ofCeiling {
+	if result = verdict(!met); g.of > colCeiling {
 		result += ": " + number(figure) + " ×"
 	}
-	if base := m.figures(i, ofBase); base != nil {
+	if base := m.values(i, colBase); base != nil {
 		better, worse := own, base
 		if g.atMost {
 			better, worse = base, own
 		}
 		if medianRatio(worse, better) > 1 {
-			result += "; worse than " + t.title(ofBase)
+			result += "; worse than " + t.title(colBase)
 		}
 	}
 	return result, met
 }
 
 // footnotes prints how and where the table was measured.
-func (t *table) footnotes(w io.Writer, all []measured, took time.Duration) {
+func (t *table) footnotes(w io.Writer, all []measuredRow, took time.Duration) {
 	fmt.Fprintf(w, "\nMeasured in %.0f s on %d cores of %s (%s/%s), which servers and clients share.\n",
 		took.Seconds(), runtime.NumCPU(), processor(), runtime.GOOS, runtime.GOARCH)
 	fmt.Fprintf(w, "Versions: %s.\n", strings.Join(t.versions(all), ", "))
-	fmt.Fprintf(w, "A figure is the median of %d turns of %v, or of %d longer ones; ± is half their range.\n", t.rounds, t.turn, (t.rounds+1)/2)
-	if slices.ContainsFunc(all, func(m measured) bool { return m.pace == single }) {
+	fmt.Fprintf(w, "A figure is the median of %d turns of %v, or of %d longer ones; ± is half their range.\n", t.rounds, t.roundTime, (t.rounds+1)/2)
+	if slices.ContainsFunc(all, func(m measuredRow) bool { return m.pace == paceSingle }) {
 		fmt.Fprintln(w, "A figure without ± is of one turn.")
 	}
 	var ceilings []string
 	for _, m := range all {
-		if figures := m.figures(0, ofCeiling); figures != nil {
+		if figures := m.values(0, colCeiling); figures != nil {
 			ceilings = append(ceilings, fmt.Sprintf("%s/s (%s)", number(median(figures)), m.name))
 		}
 	}
 	if ceilings != nil {
 		fmt.Fprintf(w, "The ceiling, a constant handler of net/http, answered %s.\n", strings.Join(ceilings, ", "))
 	}
-	for who := ofTree; who < columns; who++ {
+	for col := colTree; col < numColumns; col++ {
 		missing := false
 		for _, m := range all {
-			if c := m.cells[who]; c != nil {
+			if c := m.cells[col]; c != nil {
 				missing = missing || c.missing
-				if n := c.refused(); n > 0 {
-					fmt.Fprintf(w, "Not counted: %d requests that %s refused (%s).\n", n, t.title(who), m.name)
+				if n := c.rejected(); n > 0 {
+					fmt.Fprintf(w, "Not counted: %d requests that %s refused (%s).\n", n, t.title(col), m.name)
 				}
 			}
 		}
 		if missing {
-			fmt.Fprintf(w, "%s is not installed; on Debian: `apt-get install %s`.\n", t.title(who), rivalOf(who).debian)
+			fmt.Fprintf(w, "%s is not installed; on Debian: `apt-get install %s`.\n", t.title(col), competitorOf(col).debian)
 		}
 	}
 }
 
-func (c *cell) refused() (n int) {
-	for _, out := range c.turns {
-		n += out.refused
+func (c *cell) rejected() (n int) {
+	for _, out := range c.rounds {
+		n += out.rejected
 	}
 	return n
 }
 
 // versions names Go and the systems that took part.
-func (t *table) versions(all []measured) []string {
+func (t *table) versions(all []measuredRow) []string {
 	versions := []string{runtime.Version()}
-	for who := ofTree; who < columns; who++ {
-		if !slices.ContainsFunc(all, func(m measured) bool { return m.figures(0, who) != nil }) {
+	for col := colTree; col < numColumns; col++ {
+		if !slices.ContainsFunc(all, func(m measuredRow) bool { return m.values(0, col) != nil }) {
 			continue
 		}
 		version := "of an unknown commit"
-		if who >= ofEtcd {
-			version = rivalOf(who).version(t.ctx)
-		} else if text, err := output(command(t.ctx, "git", "-C", t.trees[who], "describe", "--always", "--dirty", "--exclude=*")); err == nil {
+		if col >= colEtcd {
+			version = competitorOf(col).version(t.ctx)
+		} else if text, err := output(command(t.ctx, "git", "-C", t.trees[col], "describe", "--always", "--dirty", "--exclude=*")); err == nil {
 			version = "at " + strings.TrimSpace(string(text))
 		}
-		versions = append(versions, t.title(who)+" "+version)
+		versions = append(versions, t.title(col)+" "+version)
 	}
 	return versions
 }

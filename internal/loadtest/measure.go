@@ -20,7 +20,7 @@ type result struct {
 }
 
 // measure has the workloads and the ceiling take turns.
-func measure(o options, s *store) ([]result, error) {
+func measure(o options, s *cluster) ([]result, error) {
 	all, err := workloads(s, keyCount)
 	if err != nil {
 		return nil, err
@@ -51,12 +51,12 @@ func measure(o options, s *store) ([]result, error) {
 		for i := range results {
 			r := &results[i]
 			before, ceilingBefore := s.cpuTime(), cpuTimeOf(s.ceiling.Process.Pid)
-			top, err := ceiling.send(constant, o.turn)
+			top, err := ceiling.send(constant, o.roundTime)
 			if err != nil {
 				return nil, fmt.Errorf("ceiling: %w", err)
 			}
 			done := s.profile(o, r.name, round)
-			rate, err := node.send(r.requests, o.turn)
+			rate, err := node.send(r.requests, o.roundTime)
 			done()
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", r.name, err)
@@ -79,14 +79,14 @@ func measure(o options, s *store) ([]result, error) {
 }
 
 // profile begins a profile of the target in the first round, if that is wanted; done ends it.
-func (s *store) profile(o options, name string, round int) (done func()) {
+func (s *cluster) profile(o options, name string, round int) (done func()) {
 	if o.profile == "" || round != 0 {
 		return func() {}
 	}
 	file := filepath.Join(o.profile, strings.NewReplacer(" ", "-", ",", "").Replace(name)+".cpu")
 	ended := make(chan error, 1)
 	go func() {
-		_, text, err := s.ask("GET", s.debug, fmt.Sprintf("/debug/pprof/profile?seconds=%d", max(1, int(o.turn.Seconds()))), "")
+		_, text, err := s.do("GET", s.debug, fmt.Sprintf("/debug/pprof/profile?seconds=%d", max(1, int(o.roundTime.Seconds()))), "")
 		if err == nil {
 			err = os.WriteFile(file, text, 0o666)
 		}

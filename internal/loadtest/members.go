@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	memberTime  = time.Minute
-	maxReturn   = 10 * time.Second // of a node that lost its memory, with 100,000 keys
-	memberShard = "1"
+	memberTimeout = time.Minute
+	maxReturn     = 10 * time.Second // of a node that lost its memory, with 100,000 keys
+	memberShard   = "1"
 )
 
 // measureMembers has one more node join, become a member of a shard, and lose its memory.
-func measureMembers(s *store, keys int, w io.Writer) error {
+func measureMembers(s *cluster, keys int, w io.Writer) error {
 	addresses, err := freeAddresses(1)
 	if err != nil {
 		return err
@@ -32,7 +32,7 @@ func measureMembers(s *store, keys int, w io.Writer) error {
 		return err
 	}
 	begin := time.Now()
-	if err := s.askFor(nil, http.MethodPut, s.addresses[0], shardPath+"add-member/"+memberShard, fmt.Sprintf(`{"socket-address":%q}`, address)); err != nil {
+	if err := s.doJSON(nil, http.MethodPut, s.addresses[0], shardPath+"add-member/"+memberShard, fmt.Sprintf(`{"socket-address":%q}`, address)); err != nil {
 		return err
 	}
 	added := time.Since(begin)
@@ -42,9 +42,9 @@ func measureMembers(s *store, keys int, w io.Writer) error {
 	if s.nodes[i], err = s.startNode(i); err != nil {
 		return err
 	}
-	returned, err := within(memberTime, "the node has not returned to its shard", func() (bool, error) {
-		told, err := s.status(address)
-		return err == nil && told.serves(address), nil // it does not listen at first
+	returned, err := pollUntil(memberTimeout, "the node has not returned to its shard", func() (bool, error) {
+		st, err := s.status(address)
+		return err == nil && st.serves(address), nil // it does not listen at first
 	})
 	if err != nil {
 		return err
@@ -56,9 +56,9 @@ func measureMembers(s *store, keys int, w io.Writer) error {
 }
 
 // awaitInView waits until a new node is in the view of another one.
-func (s *store) awaitInView(asked, address string) (time.Duration, error) {
-	return within(memberTime, "the new node is in no view", func() (bool, error) {
-		_, text, err := s.ask(http.MethodGet, asked, "/key-value-store-view", "")
+func (s *cluster) awaitInView(asked, address string) (time.Duration, error) {
+	return pollUntil(memberTimeout, "the new node is in no view", func() (bool, error) {
+		_, text, err := s.do(http.MethodGet, asked, "/key-value-store-view", "")
 		return bytes.Contains(text, []byte(address)), err
 	})
 }

@@ -10,18 +10,18 @@ import (
 
 // pair is two stores that take turns: one as it is, and one that does something more, whose price this shows.
 type pair struct {
-	does    string     // what the other one does
-	names   [2]string  // of the two, in a word
-	bars    [2]float64 // of reads and of writes: the share of the answers in a second that is to be left
-	stores  [2]*store
-	clients [2]*load
+	description string     // what the other one does
+	names       [2]string  // of the two, in a word
+	targets     [2]float64 // of reads and of writes: the share of the answers in a second that is to be left
+	clusters    [2]*cluster
+	clients     [2]*load
 }
 
 // with runs a store for each of two options while use does.
 func (p *pair) with(first, second options, use func() error) error {
-	return withStore(first, ceilingNodes, ceilingShards, func(s *store) error {
-		return withStore(second, ceilingNodes, ceilingShards, func(other *store) error {
-			p.stores = [2]*store{s, other}
+	return withCluster(first, ceilingNodes, ceilingShards, func(s *cluster) error {
+		return withCluster(second, ceilingNodes, ceilingShards, func(other *cluster) error {
+			p.clusters = [2]*cluster{s, other}
 			return use()
 		})
 	})
@@ -38,19 +38,19 @@ func (p *pair) run(o options, w io.Writer, first, second options) error {
 // compare sends each kind of request to the two in turn.
 func (p *pair) compare(o options, w io.Writer) (missed bool, err error) {
 	var workloadsOf [2][]workload
-	for i, s := range p.stores {
+	for i, s := range p.clusters {
 		if workloadsOf[i], err = workloads(s, keyCount); err != nil {
 			return false, err
 		}
 	}
-	for i, s := range p.stores { // nodes close connections on which nothing comes
-		if p.clients[i], err = dial(s.addresses[0], o.connections, s.doors.trust); err != nil {
+	for i, s := range p.clusters { // nodes close connections on which nothing comes
+		if p.clients[i], err = dial(s.addresses[0], o.connections, s.security.tlsConfig); err != nil {
 			return false, err
 		}
 		defer p.clients[i].close()
 	}
 	fmt.Fprintf(w, "two stores of %d processes, one of which %s; %d connections to one node of each; %d rounds of %v, medians\n\n",
-		ceilingNodes, p.does, o.connections, o.rounds, o.turn)
+		ceilingNodes, p.description, o.connections, o.rounds, o.roundTime)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "request\t%s\t%s\tshare\tbar\t\tCPU, %s\t%s\n", p.names[0], p.names[1], p.names[0], p.names[1])
 	for k := range workloadsOf[0] {
@@ -70,29 +70,29 @@ func (p *pair) measure(o options, table io.Writer, requests ...workload) (missed
 	var used [2]time.Duration
 	for round := -1; round < o.rounds; round++ { // one more to warm up
 		var turn [2]float64
-		for i, s := range p.stores {
+		for i, s := range p.clusters {
 			done := func() {}
 			if i == 1 {
 				done = s.profile(o, requests[i].name, round)
 			}
 			before := s.cpuTime()
-			turn[i], err = p.clients[i].send(requests[i].requests, o.turn)
+			turn[i], err = p.clients[i].send(requests[i].requests, o.roundTime)
 			done()
 			if err != nil {
 				return false, fmt.Errorf("%s in round %d at the %s store: %w", requests[i].name, round, p.names[i], err)
 			}
-			counts[i], used[i] = counts[i]+turn[i]*o.turn.Seconds(), used[i]+s.cpuTime()-before
+			counts[i], used[i] = counts[i]+turn[i]*o.roundTime.Seconds(), used[i]+s.cpuTime()-before
 		}
 		if round >= 0 {
 			rates[0], rates[1] = append(rates[0], turn[0]), append(rates[1], turn[1])
 		}
 	}
-	bar := p.bars[0]
+	bar := p.targets[0]
 	if requests[0].writes {
-		bar = p.bars[1]
+		bar = p.targets[1]
 	}
 	share := medianRatio(rates[1], rates[0])
-	fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\n", requests[0].name, median(rates[0]), median(rates[1]), besideBar(share, bar),
+	fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\n", requests[0].name, median(rates[0]), median(rates[1]), formatWithTarget(share, bar),
 		perRequest(used[0], counts[0]), perRequest(used[1], counts[1]))
 	return share < bar, nil
 }

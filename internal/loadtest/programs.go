@@ -22,16 +22,16 @@ const (
 	runTime = 140 * time.Millisecond
 )
 
-// enterPrograms starts the row of runs a second. Its warm-up fills the caches of compiled code.
-func enterPrograms(e *entrant) (turn, error) {
+// setupPrograms starts the row of runs a second. Its warm-up fills the caches of compiled code.
+func setupPrograms(e *system) (roundFunc, error) {
 	return func(length time.Duration) (outcome, error) {
 		seconds, err := e.benchmark("BenchmarkRequests", max(1, int(length/runTime)))
-		return outcome{figures: []float64{1 / seconds}}, err
+		return outcome{values: []float64{1 / seconds}}, err
 	}, e.buildBenchmarks()
 }
 
-// enterFirstStart starts the row of a program that no cache has.
-func enterFirstStart(e *entrant) (turn, error) {
+// setupFirstStart starts the row of a program that no cache has.
+func setupFirstStart(e *system) (roundFunc, error) {
 	file := filepath.Join(e.tree, programPackage, startFile)
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		root, err := moduleRoot(e.ctx)
@@ -48,18 +48,18 @@ func enterFirstStart(e *entrant) (turn, error) {
 	}
 	return func(time.Duration) (outcome, error) {
 		seconds, err := e.benchmark("BenchmarkFirstStart", 1)
-		return outcome{figures: []float64{seconds}}, err
+		return outcome{values: []float64{seconds}}, err
 	}, e.buildBenchmarks()
 }
 
-func (e *entrant) benchmarks() string { return filepath.Join(e.scratch, "program.test") }
+func (e *system) benchmarks() string { return filepath.Join(e.scratch, "program.test") }
 
-func (e *entrant) buildBenchmarks() error {
+func (e *system) buildBenchmarks() error {
 	return execute(e.ctx, "go", "-C", e.tree, "test", "-vet=off", "-c", "-o", e.benchmarks(), "./"+programPackage)
 }
 
 // benchmark runs a Go benchmark so many times, and returns the seconds of one.
-func (e *entrant) benchmark(name string, times int) (float64, error) {
+func (e *system) benchmark(name string, times int) (float64, error) {
 	c := command(e.ctx, e.benchmarks(), "-test.run", "^$", "-test.bench", "^"+name+"$", "-test.benchtime", fmt.Sprintf("%dx", times))
 	c.Dir = filepath.Join(e.tree, programPackage)
 	c.Env = append(c.Environ(), "TMPDIR="+e.scratch)

@@ -10,7 +10,7 @@ import (
 
 // readSide is a store whose reads are measured while it is written to.
 type readSide struct {
-	store   *store
+	cluster *cluster
 	keys    *keyspace
 	clients []*client
 	slow    []float64 // 99th percentile of GET by round, in ms
@@ -19,10 +19,10 @@ type readSide struct {
 
 // measure has half of the sessions write, the others read.
 func (r *readSide) measure(o options, w io.Writer) error {
-	used := r.store.cpuTime()
+	used := r.cluster.cpuTime()
 	load := startSessions(r.keys, r.clients, o.rate, oddWrite, w)
 	time.Sleep(o.period)
-	used = r.store.cpuTime() - used
+	used = r.cluster.cpuTime() - used
 	samples := load.end()
 	if failed := load.failed.Load(); failed > 0 {
 		return fmt.Errorf("%d requests failed", failed)
@@ -38,10 +38,10 @@ func measureReads(o options, w io.Writer) error {
 	o.keys = durableKeys
 	volatile, durable := o, o
 	volatile.data, durable.data = "", filepath.Join(o.data, "reads")
-	return withKeys(volatile, ceilingNodes, ceilingShards, func(s *store, keys *keyspace, clients []*client) error {
-		inMemory := &readSide{store: s, keys: keys, clients: clients}
-		return withKeys(durable, ceilingNodes, ceilingShards, func(s *store, keys *keyspace, clients []*client) error {
-			return compareReads(o, w, inMemory, &readSide{store: s, keys: keys, clients: clients})
+	return withKeys(volatile, ceilingNodes, ceilingShards, func(s *cluster, keys *keyspace, clients []*client) error {
+		inMemory := &readSide{cluster: s, keys: keys, clients: clients}
+		return withKeys(durable, ceilingNodes, ceilingShards, func(s *cluster, keys *keyspace, clients []*client) error {
+			return compareReads(o, w, inMemory, &readSide{cluster: s, keys: keys, clients: clients})
 		})
 	})
 }

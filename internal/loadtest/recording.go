@@ -17,14 +17,14 @@ const (
 	minReplaySpeed = 10   // times as fast as it was recorded
 )
 
-// whileRecording has a store that records itself and one that does not take turns, and replays the recording of a node.
-func whileRecording(o options, w io.Writer) error {
+// benchRecording has a store that records itself and one that does not take turns, and replays the recording of a node.
+func benchRecording(o options, w io.Writer) error {
 	recorded := o
 	recorded.record = filepath.Join(o.scratch, "recordings")
-	p := pair{does: "records itself", names: [2]string{"unrecorded", "recorded"}, bars: [2]float64{minRecorded, minRecorded}}
+	p := pair{description: "records itself", names: [2]string{"unrecorded", "recorded"}, targets: [2]float64{minRecorded, minRecorded}}
 	return p.with(o, recorded, func() error {
 		missed, err := p.compare(o, w)
-		if err = cmp.Or(err, p.stores[1].end(0, syscall.SIGTERM)); err != nil {
+		if err = cmp.Or(err, p.clusters[1].end(0, syscall.SIGTERM)); err != nil {
 			return err
 		}
 		slow, err := replayNode(o.ctx, filepath.Join(recorded.record, "0"), w)
@@ -38,22 +38,22 @@ func replayNode(ctx context.Context, dir string, w io.Writer) (slow bool, err er
 	if err != nil {
 		return false, err
 	}
-	var told struct {
+	var summary struct {
 		File     string
 		Inputs   uint64
 		Recorded float64 `json:"recorded-seconds"`
 		Replayed float64 `json:"replayed-seconds"`
 		End      string
 	}
-	if err := json.Unmarshal(text, &told); err != nil {
+	if err := json.Unmarshal(text, &summary); err != nil {
 		return false, err
 	}
-	info, err := os.Stat(told.File)
+	info, err := os.Stat(summary.File)
 	if err != nil {
 		return false, err
 	}
-	speed := told.Recorded / told.Replayed
+	speed := summary.Recorded / summary.Replayed
 	fmt.Fprintf(w, "\n%d inputs of %.0f s, %.0f bytes each on disk, were replayed in %.1f s: %.0f times as fast (bar %d); %s\n",
-		told.Inputs, told.Recorded, float64(info.Size())/float64(told.Inputs), told.Replayed, speed, minReplaySpeed, told.End)
+		summary.Inputs, summary.Recorded, float64(info.Size())/float64(summary.Inputs), summary.Replayed, speed, minReplaySpeed, summary.End)
 	return speed < minReplaySpeed, nil
 }

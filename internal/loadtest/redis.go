@@ -12,7 +12,7 @@ import (
 )
 
 // startRedis starts one process, and returns a connection to it. A durable one syncs before it answers.
-func (e *entrant) startRedis(durable bool, args ...string) (c *client, address string, err error) {
+func (e *system) startRedis(durable bool, args ...string) (c *client, address string, err error) {
 	addresses, err := freeAddresses(1)
 	if err != nil {
 		return nil, "", err
@@ -27,15 +27,15 @@ func (e *entrant) startRedis(durable bool, args ...string) (c *client, address s
 	if durable {
 		args = append(args, "--appendonly", "yes", "--appendfsync", "always")
 	}
-	if err := e.begin(rivalOf(ofRedis).program, args...); err != nil {
+	if err := e.startProcess(competitorOf(colRedis).program, args...); err != nil {
 		return nil, "", err
 	}
-	_, err = within(startTime, "Redis does not answer", func() (bool, error) {
+	_, err = pollUntil(startTimeout, "Redis does not answer", func() (bool, error) {
 		if c, err = e.connect(address); err != nil {
 			return false, e.ctx.Err() // it does not listen yet
 		}
-		c.answer = readRedis
-		return c.ask(redisCommand("PING")) == nil, nil
+		c.readResponse = readRedis
+		return c.do(redisCommand("PING")) == nil, nil
 	})
 	return c, address, err
 }
@@ -71,36 +71,36 @@ func readRedis(c *client) error {
 		}
 		return err
 	}
-	return refusal(fmt.Sprintf("answer %q", line))
+	return statusError(fmt.Sprintf("answer %q", line))
 }
 
 // watchRedis writes at a primary, and subscribes to the keyspace events of one of its replicas.
-func watchRedis(e *entrant) (watched, error) {
+func watchRedis(e *system) (watchPair, error) {
 	primary, address, err := e.startRedis(true, "--repl-diskless-sync-delay", "0")
 	if err != nil {
-		return watched{}, err
+		return watchPair{}, err
 	}
 	host, port, _ := net.SplitHostPort(address) // a listener wrote it
 	var replica *client
 	for range replicas - 1 {
 		if replica, _, err = e.startRedis(true, "--replicaof", host, port, "--notify-keyspace-events", "E$"); err != nil {
-			return watched{}, err
+			return watchPair{}, err
 		}
 	}
-	if _, err := within(startTime, "the replicas of Redis do not follow", func() (bool, error) {
-		if err := primary.ask(redisCommand("SET", "ready", "1")); err != nil {
+	if _, err := pollUntil(startTimeout, "the replicas of Redis do not follow", func() (bool, error) {
+		if err := primary.do(redisCommand("SET", "ready", "1")); err != nil {
 			return false, err
 		}
-		err := primary.ask(redisCommand("WAIT", strconv.Itoa(replicas-1), "100"))
+		err := primary.do(redisCommand("WAIT", strconv.Itoa(replicas-1), "100"))
 		return string(primary.body) == strconv.Itoa(replicas-1), err
 	}); err != nil {
-		return watched{}, err
+		return watchPair{}, err
 	}
-	if err := replica.ask(redisCommand("SUBSCRIBE", "__keyevent@0__:set")); err != nil {
-		return watched{}, err
+	if err := replica.do(redisCommand("SUBSCRIBE", "__keyevent@0__:set")); err != nil {
+		return watchPair{}, err
 	}
-	return watched{
-		write: func(key string) error { return primary.ask(redisCommand("SET", key, plainValue)) },
+	return watchPair{
+		write: func(key string) error { return primary.do(redisCommand("SET", key, plainValue)) },
 		event: func() ([]byte, error) {
 			err := readRedis(replica)
 			return replica.body, err

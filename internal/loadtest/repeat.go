@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// together runs a function for each client at the same time, and returns one of their errors.
-func together(clients int, do func(client int) error) error {
+// parallel runs a function for each client at the same time, and returns one of their errors.
+func parallel(clients int, do func(client int) error) error {
 	errs := make([]error, clients)
 	var group sync.WaitGroup
 	for i := range clients {
@@ -34,7 +34,7 @@ func (t tally) sum() (n int) {
 
 func (t tally) rate() float64 { return float64(t.sum()) / t.took.Seconds() }
 
-func (t tally) outcome() outcome { return outcome{figures: []float64{t.rate()}, done: t.sum()} }
+func (t tally) outcome() outcome { return outcome{values: []float64{t.rate()}, done: t.sum()} }
 
 // repeat has each client take steps, numbered from 0, until the time is over or a step fails. Each
 // client takes at least one. A step tells whether it was a success.
@@ -43,7 +43,7 @@ func repeat(clients int, length time.Duration, step func(client, n int) (bool, e
 	timer := time.AfterFunc(length, func() { over.Store(true) })
 	defer timer.Stop()
 	t, begin := tally{successes: make([]int, clients)}, time.Now()
-	err := together(clients, func(client int) error {
+	err := parallel(clients, func(client int) error {
 		successes := 0
 		for n := 0; n == 0 || !over.Load(); n++ {
 			success, err := step(client, n)

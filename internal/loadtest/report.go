@@ -18,20 +18,20 @@ func report(w io.Writer, o options, results []result) error {
 		where = "on disk"
 	}
 	fmt.Fprintf(w, "%d processes, %d shards, %s; %d connections to one of them; %d rounds of %v, medians\n\n",
-		ceilingNodes, ceilingShards, where, o.connections, o.rounds, o.turn)
+		ceilingNodes, ceilingShards, where, o.connections, o.rounds, o.roundTime)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "request\tper second\tceiling\tshare\tbar\t\tCPU\tof ceiling\treplicas equal after")
 	var slow, missed bool
 	for _, r := range results {
 		share, settled := medianRatio(r.rates, r.ceilings), "–"
-		missed = missed || share < r.bar
+		missed = missed || share < r.target
 		if r.writes {
 			worst := slices.Max(r.settled)
 			settled = fmt.Sprintf("%d ms at most", worst.Milliseconds())
 			slow = slow || worst > maxSettle
 		}
-		fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\t%s\n", r.name, median(r.rates), median(r.ceilings), besideBar(share, r.bar),
-			perRequest(r.cpu, r.count*o.turn.Seconds()), perRequest(r.ceilingCPU, r.ceilingCount*o.turn.Seconds()), settled)
+		fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\t%s\n", r.name, median(r.rates), median(r.ceilings), formatWithTarget(share, r.target),
+			perRequest(r.cpu, r.count*o.roundTime.Seconds()), perRequest(r.ceilingCPU, r.ceilingCount*o.roundTime.Seconds()), settled)
 	}
 	if err := table.Flush(); err != nil {
 		return err
@@ -42,8 +42,8 @@ func report(w io.Writer, o options, results []result) error {
 	return missedIf(missed)
 }
 
-// besideBar is three cells of a table: a figure, the least that it should be (0: no bar), and whether it is.
-func besideBar(figure, bar float64) string {
+// formatWithTarget is three cells of a table: a figure, the least that it should be (0: no bar), and whether it is.
+func formatWithTarget(figure, bar float64) string {
 	if bar == 0 {
 		return fmt.Sprintf("%.2f\t–\t", figure)
 	}

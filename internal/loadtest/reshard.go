@@ -13,12 +13,12 @@ import (
 
 // The store that is measured while its shards change.
 const (
-	reshardNodes = 7
-	reshardFrom  = 2
-	reshardTo    = 3
-	warmUp       = 2 * time.Second
-	reshardTime  = 3 * time.Minute // until everything has settled
-	shardPath    = "/key-value-store-shard/"
+	reshardNodes   = 7
+	reshardFrom    = 2
+	reshardTo      = 3
+	warmUp         = 2 * time.Second
+	reshardTimeout = 3 * time.Minute // until everything has settled
+	shardPath      = "/key-value-store-shard/"
 )
 
 // The bars of a reshard.
@@ -38,8 +38,8 @@ type reshardResult struct {
 	before, after       memory
 }
 
-func whileResharding(o options, w io.Writer) error {
-	return withKeys(o, reshardNodes, reshardFrom, func(s *store, keys *keyspace, clients []*client) error {
+func benchReshard(o options, w io.Writer) error {
+	return withKeys(o, reshardNodes, reshardFrom, func(s *cluster, keys *keyspace, clients []*client) error {
 		r, err := measureReshard(o, s, keys, clients, w)
 		if err != nil {
 			return err
@@ -49,7 +49,7 @@ func whileResharding(o options, w io.Writer) error {
 	})
 }
 
-func measureReshard(o options, s *store, keys *keyspace, clients []*client, w io.Writer) (r reshardResult, err error) {
+func measureReshard(o options, s *cluster, keys *keyspace, clients []*client, w io.Writer) (r reshardResult, err error) {
 	r.before = s.memory()
 	shards := slices.Clone(keys.shards)
 
@@ -70,7 +70,7 @@ func measureReshard(o options, s *store, keys *keyspace, clients []*client, w io
 	if _, err := s.settle(); err != nil {
 		return r, err
 	}
-	if r.lost, err = keys.lost(clients, load.tokens, w); err != nil {
+	if r.lost, err = keys.countLost(clients, load.tokens, w); err != nil {
 		return r, err
 	}
 	for key := range shards {
@@ -78,39 +78,39 @@ func measureReshard(o options, s *store, keys *keyspace, clients []*client, w io
 			r.moved++
 		}
 	}
-	return r, s.counted(o.keys)
+	return r, s.checkKeyCount(o.keys)
 }
 
 // reshard changes the number of shards, and tells when that was answered and when nothing of it was left
 // to do, by a clock.
-func (s *store) reshard(now func() time.Duration) (answered, settled time.Duration, err error) {
-	err = s.askFor(nil, http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
+func (s *cluster) reshard(now func() time.Duration) (answered, settled time.Duration, err error) {
+	err = s.doJSON(nil, http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
 	if answered = now(); err != nil {
 		return answered, 0, err
 	}
-	_, err = within(reshardTime, "the reshard has not settled", func() (bool, error) {
+	_, err = pollUntil(reshardTimeout, "the reshard has not settled", func() (bool, error) {
 		var progress struct{ Phase string }
-		err := s.askFor(&progress, http.MethodGet, s.addresses[0], shardPath+"reshard", "")
+		err := s.doJSON(&progress, http.MethodGet, s.addresses[0], shardPath+"reshard", "")
 		return progress.Phase == "idle", err
 	})
 	return answered, now(), err
 }
 
-// counted compares the keys that the members of each shard hold with those that there are.
-func (s *store) counted(keys int) error {
+// checkKeyCount compares the keys that the members of each shard hold with those that there are.
+func (s *cluster) checkKeyCount(keys int) error {
 	held := make(map[string]uint64)
 	total := uint64(0)
 	for _, address := range s.addresses {
-		told, err := s.status(address)
+		st, err := s.status(address)
 		if err != nil {
 			return err
 		}
-		switch before, known := held[told.Shard]; {
+		switch before, known := held[st.Shard]; {
 		case !known:
-			held[told.Shard] = told.Keys
-			total += told.Keys
-		case before != told.Keys:
-			return fmt.Errorf("members of shard %s hold %d and %d keys", told.Shard, before, told.Keys)
+			held[st.Shard] = st.Keys
+			total += st.Keys
+		case before != st.Keys:
+			return fmt.Errorf("members of shard %s hold %d and %d keys", st.Shard, before, st.Keys)
 		}
 	}
 	if total != uint64(keys) {

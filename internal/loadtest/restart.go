@@ -15,12 +15,12 @@ const maxRestart = 5 * time.Second
 
 const restartRounds = 3
 
-// whileRestarting measures how soon a node with many keys serves again, and then a backup of it, and a node that restores that.
-func whileRestarting(o options, w io.Writer) error {
-	return withKeys(o, 1, 1, func(s *store, _ *keyspace, _ []*client) error { return measureRestarts(o, s, w) })
+// benchRestart measures how soon a node with many keys serves again, and then a backup of it, and a node that restores that.
+func benchRestart(o options, w io.Writer) error {
+	return withKeys(o, 1, 1, func(s *cluster, _ *keyspace, _ []*client) error { return measureRestarts(o, s, w) })
 }
 
-func measureRestarts(o options, s *store, w io.Writer) error {
+func measureRestarts(o options, s *cluster, w io.Writer) error {
 	best := time.Duration(0)
 	for range restartRounds {
 		took, err := s.restart()
@@ -33,7 +33,7 @@ func measureRestarts(o options, s *store, w io.Writer) error {
 		fmt.Fprintf(w, "a node with %d keys serves %.1f s after its start, of which %.1f s of processor time; memory %v\n",
 			o.keys, took.Seconds(), s.cpuTime().Seconds(), s.memory())
 	}
-	if err := s.counted(o.keys); err != nil {
+	if err := s.checkKeyCount(o.keys); err != nil {
 		return err
 	}
 	if err := s.backUp(o, w); err != nil {
@@ -43,7 +43,7 @@ func measureRestarts(o options, s *store, w io.Writer) error {
 }
 
 // restart kills the node, and starts it again.
-func (s *store) restart() (took time.Duration, err error) {
+func (s *cluster) restart() (took time.Duration, err error) {
 	if err := kill(s.nodes[0]); err != nil {
 		return 0, err
 	}
@@ -56,7 +56,7 @@ func (s *store) restart() (took time.Duration, err error) {
 }
 
 // backUp saves the node, makes a new data directory of that, and has a new node bring it into a new store.
-func (s *store) backUp(o options, w io.Writer) error {
+func (s *cluster) backUp(o options, w io.Writer) error {
 	file, dir := filepath.Join(s.data, "backup"), filepath.Join(s.data, "restored")
 	begin := time.Now()
 	if err := execute(s.ctx, s.kvnode, "backup", s.addresses[0], file); err != nil {
@@ -79,12 +79,12 @@ func (s *store) backUp(o options, w io.Writer) error {
 	if s.nodes[0], err = s.startNode(0); err != nil {
 		return err
 	}
-	if _, err := within(reshardTime, "the restored node is not ready", func() (bool, error) {
-		return s.askFor(nil, http.MethodGet, s.addresses[0], "/readyz", "") == nil, nil
+	if _, err := pollUntil(reshardTimeout, "the restored node is not ready", func() (bool, error) {
+		return s.doJSON(nil, http.MethodGet, s.addresses[0], "/readyz", "") == nil, nil
 	}); err != nil {
 		return err
 	}
 	fmt.Fprintf(w, "backup %.1f s, restore %.1f s, all keys in a new store %.1f s after its start (%.1f s of processor time); memory %v\n",
 		saved.Sub(begin).Seconds(), restored.Sub(saved).Seconds(), time.Since(started).Seconds(), s.cpuTime().Seconds(), s.memory())
-	return s.counted(o.keys)
+	return s.checkKeyCount(o.keys)
 }

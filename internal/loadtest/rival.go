@@ -7,19 +7,19 @@ import (
 	"regexp"
 )
 
-// rival is a store of another project.
-type rival struct {
+// competitor is a store of another project.
+type competitor struct {
 	program string
 	debian  string // the package that has the program
 }
 
-// rivalOf returns the zero value for a column that is no rival.
-func rivalOf(who column) rival {
-	return [columns]rival{ofEtcd: {"etcd", "etcd-server"}, ofRedis: {"redis-server", "redis-server"}}[who]
+// competitorOf returns the zero value for a column that is no rival.
+func competitorOf(col column) competitor {
+	return [numColumns]competitor{colEtcd: {"etcd", "etcd-server"}, colRedis: {"redis-server", "redis-server"}}[col]
 }
 
-func installed(who column) bool {
-	program := rivalOf(who).program
+func installed(col column) bool {
+	program := competitorOf(col).program
 	if program == "" {
 		return true
 	}
@@ -27,7 +27,7 @@ func installed(who column) bool {
 	return err == nil
 }
 
-func (r rival) version(ctx context.Context) string {
+func (r competitor) version(ctx context.Context) string {
 	text, _ := output(command(ctx, r.program, "--version")) // then there is no number in it
 	return cmp.Or(string(regexp.MustCompile(`\d+\.\d+\.\d+`).Find(text)), "of an unknown version")
 }

@@ -16,7 +16,7 @@ const (
 
 // Clients of the rows.
 const (
-	usualClients   = 64
+	defaultClients = 64
 	durableClients = 256
 )
 
@@ -33,7 +33,7 @@ type line struct {
 // goal bounds the figure of this tree. The zero value is no goal.
 type goal struct {
 	bound  float64
-	of     column // the bound is a multiple of this column's figure; ofNone: it is absolute
+	of     column // the bound is a multiple of this column's figure; colNone: it is absolute
 	atMost bool   // less is better
 	never  bool   // no turn may be as low as the bound; otherwise the median counts
 }
@@ -41,49 +41,49 @@ type goal struct {
 // allRows returns the rows in the order of the table.
 func allRows() []row {
 	share := func(work string, bound float64) []line {
-		return []line{{work, "/s", goal{bound: bound, of: ofCeiling}}}
+		return []line{{work, "/s", goal{bound: bound, of: colCeiling}}}
 	}
-	ours := []column{ofTree, ofBase}
+	ours := []column{colTree, colBase}
 	with := func(others ...column) []column { return slices.Concat(ours, others) }
 	return []row{
-		{"get", with(ofCeiling, ofEtcd, ofRedis), usual, flood{"GET", usualClients, false}.enter,
+		{"get", with(colCeiling, colEtcd, colRedis), paceNormal, throughputBench{"GET", defaultClients, false}.setup,
 			share("GET at an owner, 64 connections", goalGet)},
-		{"put", with(ofCeiling, ofRedis), usual, flood{"PUT", usualClients, false}.enter,
+		{"put", with(colCeiling, colRedis), paceNormal, throughputBench{"PUT", defaultClients, false}.setup,
 			share("PUT at an owner, in memory, 64 connections", goalPut)},
-		{"forwarded", with(ofCeiling), usual, flood{"GET, forwarded", usualClients, false}.enter,
+		{"forwarded", with(colCeiling), paceNormal, throughputBench{"GET, forwarded", defaultClients, false}.setup,
 			share("forwarded GET, 64 connections", goalForwarded)},
-		{"durable", with(ofCeiling, ofEtcd, ofRedis), usual, flood{"PUT", durableClients, true}.enter,
+		{"durable", with(colCeiling, colEtcd, colRedis), paceNormal, throughputBench{"PUT", durableClients, true}.setup,
 			share("durable PUT, 256 connections", goalDurable)},
-		{"conditional", with(ofEtcd), usual, counting{usualClients, usualClients}.enter, []line{
-			{"conditional write, 64 clients with a key each", "/s", goal{bound: 3, of: ofEtcd}},
+		{"conditional", with(colEtcd), paceNormal, casBench{defaultClients, defaultClients}.setup, []line{
+			{"conditional write, 64 clients with a key each", "/s", goal{bound: 3, of: colEtcd}},
 		}},
-		{"counter", with(ofEtcd), long, counting{usualClients, 1}.enter, []line{
+		{"counter", with(colEtcd), paceLong, casBench{defaultClients, 1}.setup, []line{
 			{"conditional write, 64 clients increment one key", "/s", goal{}},
 			{"… fewest successes of a client ÷ mean", "", goal{never: true}},
 		}},
-		{"add", []column{ofTree, ofEtcd, ofRedis}, long, adding{usualClients, true}.enter, []line{
+		{"add", []column{colTree, colEtcd, colRedis}, paceLong, addBench{defaultClients, true}.setup, []line{
 			{"64 clients add to one counter, exactly once", "/s", goal{bound: 3000}},
 		}},
-		{"add-no-id", []column{ofTree, ofRedis}, long, adding{usualClients, false}.enter, []line{
+		{"add-no-id", []column{colTree, colRedis}, paceLong, addBench{defaultClients, false}.setup, []line{
 			{"64 clients add to one counter, without ids", "/s", goal{}},
 		}},
-		{"transfer", []column{ofTree}, long, enterTransfers, []line{
+		{"transfer", []column{colTree}, paceLong, setupTransfers, []line{
 			{"transfer between two shards, 64 clients", "/s", goal{}},
 		}},
-		{"watch", with(ofEtcd, ofRedis), long, enterWatch, []line{
+		{"watch", with(colEtcd, colRedis), paceLong, setupWatch, []line{
 			{"from a write to its watcher, median", " ms", goal{bound: 1, atMost: true}},
 			{"… 99th percentile", " ms", goal{bound: 5, atMost: true}},
 		}},
-		{"simulator", ours, long, enterSimulator, []line{
+		{"simulator", ours, paceLong, setupSimulator, []line{
 			{"simulator: seeds of `standard`, one core", "/s", goal{}},
 		}},
-		{"programs", ours, long, enterPrograms, []line{
+		{"programs", ours, paceLong, setupPrograms, []line{
 			{"programs: runs of three HTTP nodes, 300 requests", "/s", goal{bound: 20}},
 		}},
-		{"start", ours, single, enterFirstStart, []line{
+		{"start", ours, paceSingle, setupFirstStart, []line{
 			{"first start of the second program of a module", " s", goal{bound: 5, atMost: true}},
 		}},
-		{"memory", with(ofRedis), single, enterMemory, []line{
+		{"memory", with(colRedis), paceSingle, setupMemory, []line{
 			{"memory of a key beside itself and its value", " bytes", goal{bound: 150, atMost: true}},
 		}},
 	}

@@ -22,7 +22,7 @@ type sessions struct {
 
 	tokens  [][]byte   // by session
 	samples [][]sample // by session
-	told    io.Writer
+	log     io.Writer
 	failed  atomic.Int64
 }
 
@@ -37,7 +37,7 @@ func startSessions(keys *keyspace, clients []*client, rate int, writes func(int,
 	n := len(clients)
 	s := &sessions{
 		keys: keys, clients: clients, writes: writes, interval: time.Second * time.Duration(n) / time.Duration(rate), begin: time.Now(),
-		tokens: make([][]byte, n), samples: make([][]sample, n), told: told,
+		tokens: make([][]byte, n), samples: make([][]sample, n), log: told,
 	}
 	for i := range clients {
 		s.group.Go(func() { s.run(i) })
@@ -70,10 +70,10 @@ func (s *sessions) run(i int) {
 		if err == nil {
 			continue
 		}
-		if s.failed.Add(1) <= maxTold {
-			fmt.Fprintf(s.told, "%v after the load began: %v\n", s.now().Round(time.Millisecond), err)
+		if s.failed.Add(1) <= maxPrinted {
+			fmt.Fprintf(s.log, "%v after the load began: %v\n", s.now().Round(time.Millisecond), err)
 		}
-		if !errors.As(err, new(refusal)) {
+		if !errors.As(err, new(statusError)) {
 			return // there is no connection any more
 		}
 	}
@@ -83,7 +83,7 @@ func (s *sessions) run(i int) {
 // may read every key.
 func (s *sessions) exchange(i, key int, write bool) error {
 	c := s.clients[i]
-	if err := c.conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := c.conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return err
 	}
 	var err error
@@ -97,7 +97,7 @@ func (s *sessions) exchange(i, key int, write bool) error {
 			s.keys.writes[key]++
 		}
 	} else if err = c.exchange(s.keys.get(key, s.tokens[i])); err == nil && key%len(s.clients) == i && !s.keys.holds(key, c.body) {
-		err = refusal(fmt.Sprintf("key-%d: a session does not read its own write %s: %s", key, valueOf(key, s.keys.writes[key]), c.body))
+		err = statusError(fmt.Sprintf("key-%d: a session does not read its own write %s: %s", key, valueOf(key, s.keys.writes[key]), c.body))
 	}
 	if err != nil {
 		return fmt.Errorf("session %d, key-%d: %w", i, key, err)

@@ -38,18 +38,18 @@ func (s *status) writes() (n uint64) {
 	return n
 }
 
-func (s *store) status(address string) (told status, err error) {
-	err = s.askFor(&told, http.MethodGet, address, "/sequitur/status", "")
-	return told, err
+func (s *cluster) status(address string) (st status, err error) {
+	err = s.doJSON(&st, http.MethodGet, address, "/sequitur/status", "")
+	return st, err
 }
 
 // settle waits until the members of each shard have applied the same writes, and tells how long that took.
-func (s *store) settle() (time.Duration, error) {
-	return within(10*maxSettle, "the replicas are not equal", s.equal)
+func (s *cluster) settle() (time.Duration, error) {
+	return pollUntil(10*maxSettle, "the replicas are not equal", s.equal)
 }
 
-// within waits until done says so, and tells how long that took.
-func within(limit time.Duration, complaint string, done func() (bool, error)) (time.Duration, error) {
+// pollUntil waits until done says so, and tells how long that took.
+func pollUntil(limit time.Duration, complaint string, done func() (bool, error)) (time.Duration, error) {
 	begin := time.Now()
 	for {
 		ok, err := done()
@@ -64,17 +64,17 @@ func within(limit time.Duration, complaint string, done func() (bool, error)) (t
 	}
 }
 
-func (s *store) equal() (bool, error) {
+func (s *cluster) equal() (bool, error) {
 	have := make(map[string]map[string]uint64)
 	for _, address := range s.addresses {
-		told, err := s.status(address)
+		st, err := s.status(address)
 		if err != nil {
 			return false, err
 		}
-		if other, known := have[told.Shard]; known && !maps.Equal(other, told.Have) || told.Waiting > 0 {
+		if other, known := have[st.Shard]; known && !maps.Equal(other, st.Have) || st.Waiting > 0 {
 			return false, nil
 		}
-		have[told.Shard] = told.Have
+		have[st.Shard] = st.Have
 	}
 	return true, nil
 }

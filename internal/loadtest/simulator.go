@@ -51,18 +51,18 @@ func (s *simulator) run(ctx context.Context, what sweep) (speeds sweepSpeeds, er
 // seedTime turns the length of a turn into a number of seeds, which is the same for all trees.
 const seedTime = 14 * time.Millisecond
 
-// enterSimulator starts the simulator's row of the table.
-func enterSimulator(e *entrant) (turn, error) {
+// setupSimulator starts the simulator's row of the table.
+func setupSimulator(e *system) (roundFunc, error) {
 	s := &simulator{dir: e.scratch}
 	return func(length time.Duration) (outcome, error) {
 		speeds, err := s.run(e.ctx, sweep{"standard", max(1, int(length/seedTime))})
-		return outcome{figures: []float64{speeds.Seeds}}, err
+		return outcome{values: []float64{speeds.Seeds}}, err
 	}, s.build(e.ctx, e.tree)
 }
 
-// whileSimulating measures two scenarios in turns with the simulator of o.base, if there is one, and
+// benchSimulator measures two scenarios in turns with the simulator of o.base, if there is one, and
 // with a loop that computes the same everywhere. Two machines compare by seeds per billion steps of it.
-func whileSimulating(o options, w io.Writer) error {
+func benchSimulator(o options, w io.Writer) error {
 	sweeps := []sweep{{"standard", 200}, {"membership", 50}}
 	simulators := []*simulator{{name: "this tree", dir: o.scratch, took: map[string][]sweepSpeeds{}}}
 	root, err := moduleRoot(o.ctx)

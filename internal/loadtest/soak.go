@@ -21,12 +21,12 @@ const (
 
 // soak is a store that is used and disturbed for a long time.
 type soak struct {
-	*store
+	*cluster
 	begin time.Time
-	told  io.Writer
+	log   io.Writer
 
 	mu          sync.Mutex
-	disturbed   []disturbance
+	faults      []fault
 	measured    []measurement
 	violations  []string
 	stream      *checker.Stream // judges the operations on keys that all sessions share
@@ -35,12 +35,12 @@ type soak struct {
 	unavailable int             // requests without an answer that says what happened, or with a refusal
 }
 
-func whileSoaking(o options, w io.Writer) (err error) {
-	s := &soak{told: w, begin: time.Now(), stream: checker.NewStream(checker.Options{
+func benchSoak(o options, w io.Writer) (err error) {
+	s := &soak{log: w, begin: time.Now(), stream: checker.NewStream(checker.Options{
 		Levels: []checker.Level{checker.CausalConvergence},
 	})}
 	s.stream.Exact = true // each value is written once, and shared keys are never deleted
-	if s.store, err = startStore(o, soakNodes, soakShards); err != nil {
+	if s.cluster, err = startCluster(o, soakNodes, soakShards); err != nil {
 		return err
 	}
 	defer func() { err = cmp.Or(s.stop(), err) }()
@@ -57,7 +57,7 @@ func whileSoaking(o options, w io.Writer) (err error) {
 	}
 	ended := make(chan struct{})
 	watching.Go(func() { s.measure(ended) })
-	failed := s.disturb(o.period)
+	failed := s.injectFaults(o.period)
 	close(over)
 	working.Wait()
 	if failed == nil {
@@ -65,12 +65,12 @@ func whileSoaking(o options, w io.Writer) (err error) {
 	}
 	close(ended)
 	watching.Wait()
-	if drawn := s.draw(o.picture); drawn != nil {
+	if drawn := s.writeCharts(o.picture); drawn != nil {
 		failed = errors.Join(failed, drawn)
 	} else {
 		fmt.Fprintf(w, "\n%s shows it\n", o.picture)
 	}
-	judged := s.judge()
+	judged := s.check()
 	if failed != nil && errors.Is(judged, errMissed) {
 		return failed // which counts without -strict, too
 	}
@@ -79,7 +79,7 @@ func whileSoaking(o options, w io.Writer) (err error) {
 
 // restAndRead waits until nothing is left to do, and has every session read all keys that are shared.
 func (s *soak) restAndRead(sessions []*soakSession) error {
-	if _, err := within(2*time.Minute, "the replicas are not equal", s.equal); err != nil {
+	if _, err := pollUntil(2*time.Minute, "the replicas are not equal", s.equal); err != nil {
 		return err
 	}
 	for i, session := range sessions {
@@ -91,32 +91,32 @@ func (s *soak) restAndRead(sessions []*soakSession) error {
 	return nil
 }
 
-// note keeps what the store must not do.
-func (s *soak) note(format string, args ...any) {
+// reportViolation keeps what the store must not do.
+func (s *soak) reportViolation(format string, args ...any) {
 	text := fmt.Sprintf("%v: ", time.Since(s.begin).Round(time.Millisecond)) + fmt.Sprintf(format, args...)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.violations = append(s.violations, text); len(s.violations) <= maxTold {
-		fmt.Fprintln(s.told, "VIOLATION", text)
+	if s.violations = append(s.violations, text); len(s.violations) <= maxPrinted {
+		fmt.Fprintln(s.log, "VIOLATION", text)
 	}
 }
 
-// judge says whether the store kept its promises, and whether it grew.
-func (s *soak) judge() error {
-	fmt.Fprintf(s.told, "%d operations on shared keys, %d on keys of one session; %d without success\n", s.shared, s.owned, s.unavailable)
+// check says whether the store kept its promises, and whether it grew.
+func (s *soak) check() error {
+	fmt.Fprintf(s.log, "%d operations on shared keys, %d on keys of one session; %d without success\n", s.shared, s.owned, s.unavailable)
 	grown := s.reportGrowth()
 	report, history, err := s.stream.Close()
 	switch {
 	case err != nil:
 		return err
 	case report.Status() != checker.Holds:
-		if err := report.Explain(s.told, history); err != nil {
+		if err := report.Explain(s.log, history); err != nil {
 			return err
 		}
 		return fmt.Errorf("causal convergence is %v", report.Status())
 	case len(s.violations) > 0:
 		return fmt.Errorf("%d answers were wrong", len(s.violations))
 	}
-	fmt.Fprintln(s.told, "no violation: the history is causally convergent, and every session read what it wrote")
+	fmt.Fprintln(s.log, "no violation: the history is causally convergent, and every session read what it wrote")
 	return missedIf(grown)
 }

@@ -13,27 +13,27 @@ import (
 	"time"
 )
 
-// disturbance is something that happens to the store, one after the other.
-type disturbance struct {
+// fault is something that happens to the store, one after the other.
+type fault struct {
 	name     string
 	from, to time.Duration
 	problem  string // it did not work; "": it did
 }
 
-// restAfter is how long the store is left alone between two disturbances.
-const restAfter = 7 * time.Second
+// faultInterval is how long the store is left alone between two disturbances.
+const faultInterval = 7 * time.Second
 
-// disturb does everything to the store that happens in the life of one, in turns, until the time is over. At most one node is away
+// injectFaults does everything to the store that happens in the life of one, in turns, until the time is over. At most one node is away
 // at a time, and none loses what only it has, so that nothing may be lost.
-func (s *soak) disturb(period time.Duration) error {
+func (s *soak) injectFaults(period time.Duration) error {
 	random := rand.New(rand.NewPCG(uint64(s.begin.UnixNano()), 1))
 	shards := soakShards
 	for turn := 0; ; turn++ {
-		if time.Since(s.begin)+restAfter > period {
+		if time.Since(s.begin)+faultInterval > period {
 			time.Sleep(time.Until(s.begin.Add(period)))
 			return nil
 		}
-		time.Sleep(restAfter)
+		time.Sleep(faultInterval)
 		i := random.IntN(soakNodes)
 		away := time.Duration(random.Int64N(int64(6 * time.Second)))
 		name := fmt.Sprintf("node %d", i+1)
@@ -55,15 +55,15 @@ func (s *soak) disturb(period time.Duration) error {
 		default:
 			name, act = "all keys are listed", s.listAll
 		}
-		d := disturbance{name: name, from: time.Since(s.begin)}
+		d := fault{name: name, from: time.Since(s.begin)}
 		if err := act(); err != nil {
 			d.problem = err.Error()
 		}
 		d.to = time.Since(s.begin)
 		s.mu.Lock()
-		s.disturbed = append(s.disturbed, d)
+		s.faults = append(s.faults, d)
 		s.mu.Unlock()
-		fmt.Fprintf(s.told, "%8s  %-24s %6.2f s  %s\n", d.from.Round(time.Second), d.name, (d.to - d.from).Seconds(), d.problem)
+		fmt.Fprintf(s.log, "%8s  %-24s %6.2f s  %s\n", d.from.Round(time.Second), d.name, (d.to - d.from).Seconds(), d.problem)
 		if err := s.wait(s.addresses[i]); err != nil {
 			return err
 		}
@@ -126,8 +126,8 @@ func (s *soak) changeShards(shards int) error {
 
 // administer asks for a change, and again while something of the last one is left to do.
 func (s *soak) administer(method, address, path, body string) error {
-	_, err := within(2*time.Minute, method+" "+path+" "+body+" is not done", func() (bool, error) {
-		code, text, err := s.ask(method, address, path, body)
+	_, err := pollUntil(2*time.Minute, method+" "+path+" "+body+" is not done", func() (bool, error) {
+		code, text, err := s.do(method, address, path, body)
 		switch {
 		case err != nil:
 			return false, err
@@ -157,12 +157,12 @@ func (s *soak) backUpOnce(i int) (err error) {
 
 // listAll asks for all keys, and misses none of those that are always there.
 func (s *soak) listAll() error {
-	code, text, err := s.ask(http.MethodGet, s.addresses[0], "/key-value-store-keys?limit=10000&prefix=shared-", "")
+	code, text, err := s.do(http.MethodGet, s.addresses[0], "/key-value-store-keys?limit=10000&prefix=shared-", "")
 	if err != nil || code != http.StatusOK {
 		return fmt.Errorf("%d %s: %w", code, text, err)
 	}
 	if keys := strings.Count(string(text), `"shared-`); keys != soakShared && time.Since(s.begin) > time.Minute {
-		s.note("a listing has %d of %d keys: %s", keys, soakShared, text)
+		s.reportViolation("a listing has %d of %d keys: %s", keys, soakShared, text)
 	}
 	return nil
 }

@@ -48,8 +48,8 @@ type band struct {
 	Problem  string
 }
 
-// draw writes a page that shows how the store was, and what was done to it.
-func (s *soak) draw(path string) error {
+// writeCharts writes a page that shows how the store was, and what was done to it.
+func (s *soak) writeCharts(path string) error {
 	measured := s.measured[:max(0, len(s.measured)-1)]
 	if len(measured) == 0 {
 		return fmt.Errorf("there is nothing to draw after less than %v", measureEvery)
@@ -57,14 +57,14 @@ func (s *soak) draw(path string) error {
 	whole := float64(measured[len(measured)-1].at)
 	x := func(at time.Duration) float64 { return float64(at) / whole * chartWidth }
 	var charts []chart
-	for _, f := range soakFigures() {
+	for _, f := range soakMetrics() {
 		charts = append(charts, chartOf(&f, measured, x))
 	}
-	failures := figure{name: "requests without success", of: func(m *measurement) []float64 { return []float64{float64(m.failed)} }}
+	failures := metric{name: "requests without success", of: func(m *measurement) []float64 { return []float64{float64(m.failed)} }}
 	charts = append(charts, chartOf(&failures, measured, x))
 	var bands []band
 	room := 0.0
-	for i, d := range s.disturbed {
+	for i, d := range s.faults {
 		b := band{
 			X: x(d.from), Width: max(1, x(d.to)-x(d.from)), Number: i + 1, Name: d.name, From: d.from.Round(time.Second),
 			Seconds: (d.to - d.from).Seconds(), Problem: d.problem,
@@ -94,7 +94,7 @@ func (s *soak) draw(path string) error {
 	return os.WriteFile(path, []byte(b.String()), 0o600)
 }
 
-func chartOf(f *figure, measured []measurement, x func(time.Duration) float64) chart {
+func chartOf(f *metric, measured []measurement, x func(time.Duration) float64) chart {
 	most := 0.0
 	for i := range measured {
 		most = max(most, slices.Max(f.of(&measured[i])))

@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	soakShared = 40 // keys that all sessions write and read
-	soakOwned  = 8  // keys that a session has for itself
-	soakLong   = 35 * time.Second
+	soakShared  = 40 // keys that all sessions write and read
+	soakOwned   = 8  // keys that a session has for itself
+	soakTimeout = 35 * time.Second
 
 	// expirySlack is by how much the clocks of the nodes, which are one, and the hybrid time may differ.
 	expirySlack = 100 * time.Millisecond
@@ -43,8 +43,8 @@ type ownKey struct {
 	earliest, last time.Time
 }
 
-// soakAnswer is what became of a request.
-type soakAnswer struct {
+// soakResponse is what became of a request.
+type soakResponse struct {
 	status   int
 	value    string
 	outcome  checker.Outcome
@@ -91,16 +91,16 @@ func (c *soakSession) writeShared(key int) {
 	if c.random.IntN(10) == 0 {
 		query = "?w=majority"
 	}
-	c.keep(checker.Write, key, value, c.ask(http.MethodPut, fmt.Sprintf("shared-%d%s", key, query), fmt.Sprintf(`{"value":%q}`, value)))
+	c.record(checker.Write, key, value, c.do(http.MethodPut, fmt.Sprintf("shared-%d%s", key, query), fmt.Sprintf(`{"value":%q}`, value)))
 }
 
 func (c *soakSession) readShared(key int) {
-	a := c.ask(http.MethodGet, fmt.Sprintf("shared-%d", key), "")
-	c.keep(checker.Read, key, a.value, a)
+	a := c.do(http.MethodGet, fmt.Sprintf("shared-%d", key), "")
+	c.record(checker.Read, key, a.value, a)
 }
 
-// keep adds an operation to the history.
-func (c *soakSession) keep(kind checker.Kind, key int, value string, a soakAnswer) {
+// record adds an operation to the history.
+func (c *soakSession) record(kind checker.Kind, key int, value string, a soakResponse) {
 	s := c.soak
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,8 +112,8 @@ func (c *soakSession) keep(kind checker.Kind, key int, value string, a soakAnswe
 	})
 	if !violated && s.stream.Violated() {
 		report, history := s.stream.Violation()
-		fmt.Fprintf(s.told, "VIOLATION %v: ", time.Since(s.begin).Round(time.Millisecond))
-		_ = report.Explain(s.told, history) // judge tells it again
+		fmt.Fprintf(s.log, "VIOLATION %v: ", time.Since(s.begin).Round(time.Millisecond))
+		_ = report.Explain(s.log, history) // judge tells it again
 	}
 }
 
@@ -124,7 +124,7 @@ func (c *soakSession) path(k *ownKey, i int) string {
 // writeOwned writes a key for some seconds, or deletes it.
 func (c *soakSession) writeOwned(k *ownKey, i int) {
 	if k.value != "" && c.random.IntN(3) == 0 {
-		a := c.ask(http.MethodDelete, c.path(k, i), "")
+		a := c.do(http.MethodDelete, c.path(k, i), "")
 		c.expect(k, i, a, k.value)
 		if a.outcome != checker.Failed {
 			k.value = ""
@@ -134,7 +134,7 @@ func (c *soakSession) writeOwned(k *ownKey, i int) {
 	}
 	ttl := 1 + c.random.IntN(30)
 	value := c.newValue()
-	a := c.ask(http.MethodPut, c.path(k, i), fmt.Sprintf(`{"value":%q,"ttl":%d}`, value, ttl))
+	a := c.do(http.MethodPut, c.path(k, i), fmt.Sprintf(`{"value":%q,"ttl":%d}`, value, ttl))
 	if life := time.Duration(ttl) * time.Second; a.outcome != checker.Failed {
 		k.value, k.earliest, k.last = value, a.from.Add(life-expirySlack), a.to.Add(life+expirySlack)
 	}
@@ -142,50 +142,50 @@ func (c *soakSession) writeOwned(k *ownKey, i int) {
 }
 
 func (c *soakSession) readOwned(k *ownKey, i int) {
-	a := c.ask(http.MethodGet, c.path(k, i), "")
+	a := c.do(http.MethodGet, c.path(k, i), "")
 	c.expect(k, i, a, a.value)
 }
 
 // forget goes on with another key if nobody knows what became of a write.
-func (c *soakSession) forget(k *ownKey, a soakAnswer) {
+func (c *soakSession) forget(k *ownKey, a soakResponse) {
 	if a.outcome == checker.Indeterminate {
 		*k = ownKey{generation: k.generation + 1}
 	}
 }
 
 // expect compares what was found with what the session knows.
-func (c *soakSession) expect(k *ownKey, i int, a soakAnswer, found string) {
+func (c *soakSession) expect(k *ownKey, i int, a soakResponse, found string) {
 	c.soak.mu.Lock()
 	c.soak.owned++
 	c.soak.mu.Unlock()
 	switch {
 	case a.outcome != checker.Acknowledged:
 	case a.status == http.StatusNotFound && k.value != "" && a.to.Before(k.earliest):
-		c.soak.note("session %d finds nothing at %s under %s, %v before %s expires", c.number, c.soak.addresses[c.node], c.path(k, i), k.earliest.Sub(a.to), k.value)
+		c.soak.reportViolation("session %d finds nothing at %s under %s, %v before %s expires", c.number, c.soak.addresses[c.node], c.path(k, i), k.earliest.Sub(a.to), k.value)
 	case a.status != http.StatusNotFound && found != k.value:
-		c.soak.note("session %d finds %q at %s under %s, and had written %q", c.number, found, c.soak.addresses[c.node], c.path(k, i), k.value)
+		c.soak.reportViolation("session %d finds %q at %s under %s, and had written %q", c.number, found, c.soak.addresses[c.node], c.path(k, i), k.value)
 	case a.status != http.StatusNotFound && a.from.After(k.last):
-		c.soak.note("session %d finds %q at %s under %s, %v after it has expired", c.number, found, c.soak.addresses[c.node], c.path(k, i), a.from.Sub(k.last))
+		c.soak.reportViolation("session %d finds %q at %s under %s, %v after it has expired", c.number, found, c.soak.addresses[c.node], c.path(k, i), a.from.Sub(k.last))
 	}
 }
 
-// ask sends a request on a key and keeps the token of its answer.
-func (c *soakSession) ask(method, key, body string) (a soakAnswer) {
+// do sends a request on a key and keeps the token of its answer.
+func (c *soakSession) do(method, key, body string) (a soakResponse) {
 	a.from = time.Now()
 	a.status, a.value, a.outcome = c.exchange(method, key, body)
 	a.to = time.Now()
 	c.soak.mu.Lock()
 	defer c.soak.mu.Unlock()
-	c.soak.answered(method != http.MethodGet, a.to.Sub(a.from), a.outcome)
+	c.soak.recordRequest(method != http.MethodGet, a.to.Sub(a.from), a.outcome)
 	return a
 }
 
 func (c *soakSession) exchange(method, key, body string) (status int, value string, outcome checker.Outcome) {
-	ctx, cancel := context.WithTimeout(context.Background(), soakLong)
+	ctx, cancel := context.WithTimeout(context.Background(), soakTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.soak.addresses[c.node]+keysPath+key, strings.NewReader(body))
 	if err != nil {
-		c.soak.note("%v", err)
+		c.soak.reportViolation("%v", err)
 		return 0, "", checker.Failed
 	}
 	if c.token != "" {
@@ -209,12 +209,12 @@ func (c *soakSession) exchange(method, key, body string) (status int, value stri
 	case response.StatusCode == http.StatusServiceUnavailable:
 		return response.StatusCode, "", checker.Indeterminate
 	default:
-		c.soak.note("%s %s at %s: %d %s", method, key, c.soak.addresses[c.node], response.StatusCode, bytes.TrimSpace(text))
+		c.soak.reportViolation("%s %s at %s: %d %s", method, key, c.soak.addresses[c.node], response.StatusCode, bytes.TrimSpace(text))
 		return response.StatusCode, "", checker.Indeterminate
 	}
 	var found struct{ Value string }
 	if json.Unmarshal(text, &found) != nil {
-		c.soak.note("%s %s at %s: no JSON: %s", method, key, c.soak.addresses[c.node], text)
+		c.soak.reportViolation("%s %s at %s: no JSON: %s", method, key, c.soak.addresses[c.node], text)
 	}
 	c.token = response.Header.Get("X-Causal-Metadata")
 	return response.StatusCode, found.Value, checker.Acknowledged

@@ -15,8 +15,8 @@ import (
 // measureEvery is the time between two measurements, of which each tells of what was since the one before.
 const measureEvery = 5 * time.Second
 
-// shortest is the time from which on a run is judged by what grew: nodes that start fill their memory first.
-const shortest = 10 * time.Minute
+// minGrowthRun is the time from which on a run is judged by what grew: nodes that start fill their memory first.
+const minGrowthRun = 10 * time.Minute
 
 // measurement is how the store is at a time.
 type measurement struct {
@@ -28,8 +28,8 @@ type measurement struct {
 	disk          []float64 // in MB
 }
 
-// answered counts a request. The caller holds the mutex.
-func (s *soak) answered(write bool, took time.Duration, outcome checker.Outcome) {
+// recordRequest counts a request. The caller holds the mutex.
+func (s *soak) recordRequest(write bool, took time.Duration, outcome checker.Outcome) {
 	if len(s.measured) == 0 {
 		s.measured = append(s.measured, measurement{})
 	}
@@ -91,21 +91,21 @@ func sizeOf(dir string) (bytes int64) {
 	return bytes
 }
 
-// figure is a kind of measurement that should stay as it is.
-type figure struct {
-	name string
-	unit string
-	of   func(m *measurement) []float64
-	bar  float64 // times as much at the end as after the warm-up
+// metric is a kind of measurement that should stay as it is.
+type metric struct {
+	name      string
+	unit      string
+	of        func(m *measurement) []float64
+	maxGrowth float64 // times as much at the end as after the warm-up
 }
 
-func soakFigures() []figure {
+func soakMetrics() []metric {
 	latency := func(pick func(m *measurement) latencies) func(m *measurement) []float64 {
 		return func(m *measurement) []float64 {
 			return []float64{float64(pick(m).quantile(0.99).Microseconds()) / 1000}
 		}
 	}
-	return []figure{
+	return []metric{
 		{"memory of a node", "MB", func(m *measurement) []float64 { return m.memory }, 1.1},
 		{"open files and connections of a node", "", func(m *measurement) []float64 { return m.descriptors }, 1.1},
 		{"data of a node on disk", "MB", func(m *measurement) []float64 { return m.disk }, 1.1},
@@ -121,13 +121,13 @@ func (s *soak) reportGrowth() (grown bool) {
 	if quarter == 0 {
 		return false
 	}
-	long := measured[len(measured)-1].at >= shortest-2*measureEvery
+	long := measured[len(measured)-1].at >= minGrowthRun-2*measureEvery
 	if !long {
-		fmt.Fprintf(s.told, "\nin less than %.0f minutes, growth is warming up:", shortest.Minutes())
+		fmt.Fprintf(s.log, "\nin less than %.0f minutes, growth is warming up:", minGrowthRun.Minutes())
 	}
-	table := tabwriter.NewWriter(s.told, 0, 0, 2, ' ', 0)
+	table := tabwriter.NewWriter(s.log, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nmedians\t2nd quarter\tlast quarter\t")
-	for _, f := range soakFigures() {
+	for _, f := range soakMetrics() {
 		middle := func(part []measurement) float64 {
 			var all []float64
 			for i := range part {
@@ -137,14 +137,14 @@ func (s *soak) reportGrowth() (grown bool) {
 		}
 		early, late := middle(measured[quarter:2*quarter]), middle(measured[3*quarter:])
 		verdict := ""
-		if long && late > f.bar*early {
+		if long && late > f.maxGrowth*early {
 			verdict, grown = "GREW", true
 		}
-		fmt.Fprintf(table, "%s\t%.1f %s\t%.1f %s\t%.2f times (bar %.2f) %s\n", f.name, early, f.unit, late, f.unit, late/max(early, 1e-9), f.bar, verdict)
+		fmt.Fprintf(table, "%s\t%.1f %s\t%.1f %s\t%.2f times (bar %.2f) %s\n", f.name, early, f.unit, late, f.unit, late/max(early, 1e-9), f.maxGrowth, verdict)
 	}
 	if err := table.Flush(); err != nil {
 		return grown
 	}
-	fmt.Fprintln(s.told)
+	fmt.Fprintln(s.log)
 	return grown
 }

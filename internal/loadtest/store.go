@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	keysPath   = "/key-value-store/"
-	startTime  = 20 * time.Second
-	keyClients = 32 // of withKeys
+	keysPath     = "/key-value-store/"
+	startTimeout = 20 * time.Second
+	keyClients   = 32 // of withKeys
 )
 
-// store is nodes, and perhaps the ceiling beside them, a process each.
-type store struct {
+// cluster is nodes, and perhaps the ceiling beside them, a process each.
+type cluster struct {
 	ctx       context.Context // its end kills the processes
 	kvnode    string
 	data      string   // directory of all data, "" for none
@@ -34,19 +34,19 @@ type store struct {
 	ceiling   *exec.Cmd // nil: none
 	debug     string    // of the first node's profiles, "" for none
 	client    http.Client
-	doors     doors
+	security  security
 }
 
-// startStore starts a store and waits until it serves.
-func startStore(o options, nodes, shards int) (*store, error) {
+// startCluster starts a store and waits until it serves.
+func startCluster(o options, nodes, shards int) (*cluster, error) {
 	addresses, err := freeAddresses(nodes + 1)
 	if err != nil {
 		return nil, err
 	}
-	s := &store{ctx: o.ctx, kvnode: o.kvnode, data: o.data, record: o.record, doors: o.doors, addresses: addresses[:nodes]}
+	s := &cluster{ctx: o.ctx, kvnode: o.kvnode, data: o.data, record: o.record, security: o.security, addresses: addresses[:nodes]}
 	s.client.Timeout = time.Minute // some answers come when data is copied
-	if o.doors.trust != nil {
-		s.client.Transport = &http.Transport{TLSClientConfig: o.doors.trust}
+	if o.security.tlsConfig != nil {
+		s.client.Transport = &http.Transport{TLSClientConfig: o.security.tlsConfig}
 	}
 	if o.profile != "" || o.heap {
 		s.debug = addresses[nodes]
@@ -64,9 +64,9 @@ func startStore(o options, nodes, shards int) (*store, error) {
 	return s, nil
 }
 
-// withStore runs a store while use does.
-func withStore(o options, nodes, shards int, use func(*store) error) error {
-	s, err := startStore(o, nodes, shards)
+// withCluster runs a store while use does.
+func withCluster(o options, nodes, shards int, use func(*cluster) error) error {
+	s, err := startCluster(o, nodes, shards)
 	if err != nil {
 		return err
 	}
@@ -75,8 +75,8 @@ func withStore(o options, nodes, shards int, use func(*store) error) error {
 }
 
 // withKeys runs a store that has o.keys keys on all replicas, and clients of all nodes.
-func withKeys(o options, nodes, shards int, use func(*store, *keyspace, []*client) error) error {
-	return withStore(o, nodes, shards, func(s *store) error {
+func withKeys(o options, nodes, shards int, use func(*cluster, *keyspace, []*client) error) error {
+	return withCluster(o, nodes, shards, func(s *cluster) error {
 		var clients load
 		defer clients.close()
 		for i := range keyClients {
@@ -98,15 +98,15 @@ func withKeys(o options, nodes, shards int, use func(*store, *keyspace, []*clien
 }
 
 // startNode starts the node that has address i.
-func (s *store) startNode(i int, args ...string) (*exec.Cmd, error) {
+func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
 	args = append(args, "--socket-address", s.addresses[i], "--view", strings.Join(s.addresses, ","), "--log-level", "error")
 	if s.data == "" {
 		args = append(args, "--in-memory")
 	} else {
 		args = append(args, "--data-dir", filepath.Join(s.data, fmt.Sprint(i)))
 	}
-	if s.doors.dir != "" {
-		args = append(args, "--doors", s.doors.dir)
+	if s.security.dir != "" {
+		args = append(args, "--doors", s.security.dir)
 	}
 	if s.record != "" {
 		args = append(args, "--record", filepath.Join(s.record, fmt.Sprint(i)))
@@ -118,7 +118,7 @@ func (s *store) startNode(i int, args ...string) (*exec.Cmd, error) {
 }
 
 // startCeiling starts the ceiling and tells its address.
-func (s *store) startCeiling() (address string, err error) {
+func (s *cluster) startCeiling() (address string, err error) {
 	addresses, err := freeAddresses(1)
 	if err != nil {
 		return "", err
@@ -134,7 +134,7 @@ func (s *store) startCeiling() (address string, err error) {
 }
 
 // stop ends every process that was started.
-func (s *store) stop() (err error) {
+func (s *cluster) stop() (err error) {
 	for _, p := range append(s.nodes, s.ceiling) {
 		if p != nil {
 			err = errors.Join(err, kill(p))
@@ -145,7 +145,7 @@ func (s *store) stop() (err error) {
 }
 
 // end has a node end by a signal, and waits for that.
-func (s *store) end(i int, signal os.Signal) error {
+func (s *cluster) end(i int, signal os.Signal) error {
 	if err := s.nodes[i].Process.Signal(signal); err != nil {
 		return err
 	}
@@ -154,10 +154,10 @@ func (s *store) end(i int, signal os.Signal) error {
 }
 
 // wait returns when all addresses serve.
-func (s *store) wait(addresses ...string) error {
+func (s *cluster) wait(addresses ...string) error {
 	for _, address := range addresses {
-		if _, err := within(startTime, address+" does not serve", func() (bool, error) {
-			status, _, err := s.ask(http.MethodGet, address, keysPath+"x", "")
+		if _, err := pollUntil(startTimeout, address+" does not serve", func() (bool, error) {
+			status, _, err := s.do(http.MethodGet, address, keysPath+"x", "")
 			return err == nil && status < http.StatusInternalServerError, s.ctx.Err()
 		}); err != nil {
 			return err
@@ -166,17 +166,17 @@ func (s *store) wait(addresses ...string) error {
 	return nil
 }
 
-// ask sends one request.
-func (s *store) ask(method, address, path, body string) (status int, text []byte, err error) {
+// do sends one request.
+func (s *cluster) do(method, address, path, body string) (status int, text []byte, err error) {
 	scheme := "http://"
-	if s.doors.trust != nil && address != s.debug {
+	if s.security.tlsConfig != nil && address != s.debug {
 		scheme = "https://"
 	}
 	request, err := http.NewRequestWithContext(s.ctx, method, scheme+address+path, strings.NewReader(body))
 	if err != nil {
 		return 0, nil, err
 	}
-	if name, value, ok := strings.Cut(strings.TrimSpace(s.doors.header), ": "); ok {
+	if name, value, ok := strings.Cut(strings.TrimSpace(s.security.header), ": "); ok {
 		request.Header.Set(name, value)
 	}
 	response, err := s.client.Do(request)
@@ -188,9 +188,9 @@ func (s *store) ask(method, address, path, body string) (status int, text []byte
 	return response.StatusCode, bytes.TrimSpace(text), err
 }
 
-// askFor sends a request that has to succeed, and decodes its answer unless into is nil.
-func (s *store) askFor(into any, method, address, path, body string) error {
-	status, text, err := s.ask(method, address, path, body)
+// doJSON sends a request that has to succeed, and decodes its answer unless into is nil.
+func (s *cluster) doJSON(into any, method, address, path, body string) error {
+	status, text, err := s.do(method, address, path, body)
 	if err == nil && (status/100 != 2 || into != nil && json.Unmarshal(text, into) != nil) {
 		err = fmt.Errorf("%d %.200s", status, text)
 	}

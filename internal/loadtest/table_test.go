@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 
 // tiny are options with which a row only shows that it works.
 func tiny(t *testing.T) options {
-	return options{ctx: t.Context(), scratch: t.TempDir(), rounds: 1, turn: 5 * time.Millisecond, keys: 20}
+	return options{ctx: t.Context(), scratch: t.TempDir(), rounds: 1, roundTime: 5 * time.Millisecond, keys: 20}
 }
 
 // TestRows checks that each row of the store produces a figure from real processes.
@@ -64,20 +64,20 @@ func checkRows(t *testing.T, o options) {
 	}
 }
 
-// given is a row whose systems report given figures, one in each turn after the warm-up. A system
+// fixedRow is a row whose systems report given figures, one in each turn after the warm-up. A system
 // fails when it has none left.
-func given(l line, figures map[column][]float64) row {
+func fixedRow(l line, figures map[column][]float64) row {
 	r := row{name: l.work, lines: []line{l}}
-	for who := range figures {
-		r.columns = append(r.columns, who)
+	for col := range figures {
+		r.columns = append(r.columns, col)
 	}
-	r.enter = func(e *entrant) (turn, error) {
+	r.setup = func(e *system) (roundFunc, error) {
 		left := append([]float64{-1}, figures[e.column]...)
 		return func(time.Duration) (outcome, error) {
 			if len(left) == 0 {
 				return outcome{}, errors.New("it broke")
 			}
-			out := outcome{figures: left[:1]}
+			out := outcome{values: left[:1]}
 			left = left[1:]
 			return out, nil
 		}, nil
@@ -96,15 +96,15 @@ func TestMarkdown(t *testing.T) {
 	type turns = map[column][]float64
 	var out strings.Builder
 	err := (&table{options: o, progress: io.Discard}).print([]row{
-		given(line{"share", "/s", goal{bound: 0.9, of: ofCeiling}},
-			turns{ofCeiling: {20000, 10000, 40000}, ofTree: {18000, 9900, 32400}, ofBase: {10000, 5000, 20000}, ofRedis: nil}),
-		given(line{"times", "/s", goal{bound: 3, of: ofEtcd}}, turns{ofTree: {290, 290, 290}, ofBase: {300, 300, 300}, ofEtcd: {100, 100, 100}}),
-		given(line{"delay", " ms", goal{bound: 1, atMost: true}}, turns{ofTree: {0.5, 1, 1.5}, ofBase: {6, 6, 6}}),
-		given(line{"late", " ms", goal{bound: 1, atMost: true}}, turns{ofTree: {7, 7, 7}, ofBase: {6, 6, 6}}),
-		given(line{"starved", "", goal{never: true}}, turns{ofTree: {0.5, 0, 0.5}}),
-		given(line{"free", "/s", goal{}}, turns{ofTree: {5, 5, 5}}),
-		given(line{"alone", "/s", goal{bound: 3, of: ofEtcd}}, turns{ofTree: {5, 5, 5}, ofEtcd: {1}}),
-		given(line{"broken", "/s", goal{bound: 1}}, turns{ofTree: {5, 5}, ofBase: {5, 5, 5}}),
+		fixedRow(line{"share", "/s", goal{bound: 0.9, of: colCeiling}},
+			turns{colCeiling: {20000, 10000, 40000}, colTree: {18000, 9900, 32400}, colBase: {10000, 5000, 20000}, colRedis: nil}),
+		fixedRow(line{"times", "/s", goal{bound: 3, of: colEtcd}}, turns{colTree: {290, 290, 290}, colBase: {300, 300, 300}, colEtcd: {100, 100, 100}}),
+		fixedRow(line{"delay", " ms", goal{bound: 1, atMost: true}}, turns{colTree: {0.5, 1, 1.5}, colBase: {6, 6, 6}}),
+		fixedRow(line{"late", " ms", goal{bound: 1, atMost: true}}, turns{colTree: {7, 7, 7}, colBase: {6, 6, 6}}),
+		fixedRow(line{"starved", "", goal{never: true}}, turns{colTree: {0.5, 0, 0.5}}),
+		fixedRow(line{"free", "/s", goal{}}, turns{colTree: {5, 5, 5}}),
+		fixedRow(line{"alone", "/s", goal{bound: 3, of: colEtcd}}, turns{colTree: {5, 5, 5}, colEtcd: {1}}),
+		fixedRow(line{"broken", "/s", goal{bound: 1}}, turns{colTree: {5, 5}, colBase: {5, 5, 5}}),
 	}, &out)
 	const want = `| work | this tree | 0.1.0 | etcd | Redis | goal | result |
 |---|---|---|---|---|---|---|
@@ -144,10 +144,10 @@ func TestInterrupt(t *testing.T) {
 	o.ctx, interrupt = context.WithCancel(o.ctx)
 	defer interrupt()
 	o.kvnode = "unused"
-	var started *entrant
-	r := row{name: "endless", columns: []column{ofCeiling}, enter: func(e *entrant) (turn, error) {
+	var started *system
+	r := row{name: "endless", columns: []column{colCeiling}, setup: func(e *system) (roundFunc, error) {
 		started = e
-		next, err := flood{connections: 2}.enter(e)
+		next, err := throughputBench{connections: 2}.setup(e)
 		return func(time.Duration) (outcome, error) {
 			time.AfterFunc(time.Millisecond, interrupt)
 			return next(time.Hour)

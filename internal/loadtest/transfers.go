@@ -12,7 +12,7 @@ import (
 // The accounts of the row of transfers.
 const (
 	accountPrefix  = "account-"
-	mostAccounts   = 1000 // one page lists them
+	maxAccounts    = 1000 // one page lists them
 	openingBalance = 1000
 	largestAmount  = 10
 )
@@ -27,32 +27,32 @@ type account struct {
 // an id, and with a bound on the account that pays.
 type bank struct {
 	shards  [2][]*account
-	posters []*poster
+	writers []*idempotentWriter
 }
 
-func enterTransfers(e *entrant) (turn, error) {
-	s, err := e.startStore(2*replicas, 2, true)
+func setupTransfers(e *system) (roundFunc, error) {
+	s, err := e.startCluster(2*replicas, 2, true)
 	if err != nil {
 		return nil, err
 	}
 	var b bank
-	if err := b.open(s, min(e.keys, mostAccounts)); err != nil {
+	if err := b.open(s, min(e.keys, maxAccounts)); err != nil {
 		return nil, err
 	}
-	for i := range usualClients {
+	for i := range defaultClients {
 		conn, err := e.connect(s.addresses[i%len(s.addresses)])
 		if err != nil {
 			return nil, err
 		}
-		b.posters = append(b.posters, newPoster(conn))
+		b.writers = append(b.writers, newIdempotentWriter(conn))
 	}
-	if _, err := within(startTime, "the store takes no transfer", func() (bool, error) { // it has just started
-		return b.transfer(b.posters[0])
+	if _, err := pollUntil(startTimeout, "the store takes no transfer", func() (bool, error) { // it has just started
+		return b.transfer(b.writers[0])
 	}); err != nil {
 		return nil, err
 	}
 	return func(length time.Duration) (outcome, error) {
-		out, err := b.turn(length)
+		out, err := b.runRound(length)
 		if err != nil {
 			return out, err
 		}
@@ -64,14 +64,14 @@ func enterTransfers(e *entrant) (turn, error) {
 }
 
 // open writes so many accounts, and more until each shard has one.
-func (b *bank) open(s *store, accounts int) error {
+func (b *bank) open(s *cluster, accounts int) error {
 	for i := 0; i < accounts || len(b.shards[0]) == 0 || len(b.shards[1]) == 0; i++ {
 		a := &account{key: fmt.Sprint(accountPrefix, i)}
 		a.balance.Store(openingBalance)
 		var answer struct {
 			Shard int `json:"shard-id,string"`
 		}
-		if err := s.askFor(&answer, http.MethodPut, s.addresses[0], keysPath+a.key, fmt.Sprintf(`{"value":%d}`, openingBalance)); err != nil {
+		if err := s.doJSON(&answer, http.MethodPut, s.addresses[0], keysPath+a.key, fmt.Sprintf(`{"value":%d}`, openingBalance)); err != nil {
 			return err
 		}
 		b.shards[answer.Shard%2] = append(b.shards[answer.Shard%2], a)
@@ -80,26 +80,26 @@ func (b *bank) open(s *store, accounts int) error {
 	return err
 }
 
-func (b *bank) turn(length time.Duration) (outcome, error) {
+func (b *bank) runRound(length time.Duration) (outcome, error) {
 	var refused atomic.Int64
-	t, err := repeat(len(b.posters), length, func(i, _ int) (bool, error) {
-		made, err := b.transfer(b.posters[i])
+	t, err := repeat(len(b.writers), length, func(i, _ int) (bool, error) {
+		made, err := b.transfer(b.writers[i])
 		if !made {
 			refused.Add(1)
 		}
 		return made, err
 	})
 	out := t.outcome()
-	out.refused = int(refused.Load())
+	out.rejected = int(refused.Load())
 	return out, err
 }
 
 // transfer tells whether the store has made one. A refusal that has written nothing is no error.
-func (b *bank) transfer(p *poster) (made bool, err error) {
+func (b *bank) transfer(p *idempotentWriter) (made bool, err error) {
 	pick := func(shard int) *account { return b.shards[shard][rand.IntN(len(b.shards[shard]))] }
 	side, amount := rand.IntN(2), 1+rand.Int64N(largestAmount)
 	from, to := pick(side), pick(1-side)
-	err = p.once(listingPath, fmt.Sprintf(`{"changes":[{"key":%q,"add":%d,"min":0},{"key":%q,"add":%d}]}`, from.key, -amount, to.key, amount))
+	err = p.post(listingPath, fmt.Sprintf(`{"changes":[{"key":%q,"add":%d,"min":0},{"key":%q,"add":%d}]}`, from.key, -amount, to.key, amount))
 	if errors.Is(err, errUnavailable) || p.status == http.StatusPreconditionFailed {
 		return false, nil
 	}
@@ -111,7 +111,7 @@ func (b *bank) transfer(p *poster) (made bool, err error) {
 }
 
 // verify wants each account, in a listing of each node, to have what the answers have told.
-func (b *bank) verify(s *store) error {
+func (b *bank) verify(s *cluster) error {
 	for _, address := range s.addresses {
 		var page struct {
 			Entries []struct {
@@ -119,7 +119,7 @@ func (b *bank) verify(s *store) error {
 				Value int64  `json:"value"`
 			} `json:"entries"`
 		}
-		if err := s.askFor(&page, http.MethodGet, address, listingPath+"?values=true&prefix="+accountPrefix, ""); err != nil {
+		if err := s.doJSON(&page, http.MethodGet, address, listingPath+"?values=true&prefix="+accountPrefix, ""); err != nil {
 			return err
 		}
 		listed := make(map[string]int64)

@@ -15,17 +15,17 @@ const minWatched = 0.95
 // watchedPause is the time between two changes that one of those who watch is told of.
 const watchedPause = 10 * time.Millisecond
 
-// whileWatched has a store that many watch and one that nobody watches take turns.
-func whileWatched(o options, w io.Writer) error {
+// benchWatchers has a store that many watch and one that nobody watches take turns.
+func benchWatchers(o options, w io.Writer) error {
 	p := pair{
-		does: fmt.Sprintf("has %d clients that watch keys of their own, of which one changes each %v", o.keys, watchedPause), names: [2]string{"unwatched", "watched"},
-		bars: [2]float64{minWatched, minWatched},
+		description: fmt.Sprintf("has %d clients that watch keys of their own, of which one changes each %v", o.keys, watchedPause), names: [2]string{"unwatched", "watched"},
+		targets: [2]float64{minWatched, minWatched},
 	}
 	return p.with(o, o, func() error { return p.compareWatched(o, w) })
 }
 
 func (p *pair) compareWatched(o options, w io.Writer) error {
-	s := p.stores[1]
+	s := p.clusters[1]
 	watchers, err := dial(s.addresses[0], o.keys, nil)
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func (p *pair) compareWatched(o options, w io.Writer) error {
 	}
 	changes := time.NewTicker(watchedPause)
 	over, told := make(chan struct{}), make(chan error, 1)
-	go func() { told <- change(p.stores, watchers.clients, changes.C, over) }()
+	go func() { told <- change(p.clusters, watchers.clients, changes.C, over) }()
 	missed, err := p.compare(o, w)
 	changes.Stop()
 	close(over)
@@ -55,7 +55,7 @@ func (p *pair) compareWatched(o options, w io.Writer) error {
 func watchedKey(i int) string { return fmt.Sprintf("%s%d/", watchedPrefix, i) }
 
 // change changes a watched key of both stores at each tick, and reads what who watches it is told.
-func change(stores [2]*store, watchers []*client, ticks <-chan time.Time, over <-chan struct{}) error {
+func change(stores [2]*cluster, watchers []*client, ticks <-chan time.Time, over <-chan struct{}) error {
 	for i := 0; ; i++ {
 		select {
 		case <-over:
@@ -64,7 +64,7 @@ func change(stores [2]*store, watchers []*client, ticks <-chan time.Time, over <
 		}
 		k := i % len(watchers)
 		for _, s := range stores {
-			if err := s.askFor(nil, "PUT", s.addresses[0], keysPath+watchedKey(k)+"x", fmt.Sprintf(`{"value":%d}`, i)); err != nil {
+			if err := s.doJSON(nil, "PUT", s.addresses[0], keysPath+watchedKey(k)+"x", fmt.Sprintf(`{"value":%d}`, i)); err != nil {
 				return err
 			}
 		}

@@ -8,7 +8,7 @@ import (
 // workload is one kind of request, all of them to the first node.
 type workload struct {
 	name     string
-	bar      float64 // share of the ceiling that is wanted, 0: none
+	target   float64 // share of the ceiling that is wanted, 0: none
 	writes   bool
 	requests [][]byte
 }
@@ -21,8 +21,8 @@ const (
 	value      = `{"value":"` + plainValue + `","causal-metadata":""}`
 )
 
-// putBar is less where a PUT waits for the disk.
-func (s *store) putBar() float64 {
+// putTarget is less where a PUT waits for the disk.
+func (s *cluster) putTarget() float64 {
 	if s.data != "" {
 		return goalDurable
 	}
@@ -30,7 +30,7 @@ func (s *store) putBar() float64 {
 }
 
 // workloads writes so many keys of each shard, and makes the requests.
-func workloads(s *store, keys int) ([]workload, error) {
+func workloads(s *cluster, keys int) ([]workload, error) {
 	own, other := make([]string, 0, keys), make([]string, 0, keys)
 	tokens := make(map[string]string)
 	home, err := s.status(s.addresses[0])
@@ -43,7 +43,7 @@ func workloads(s *store, keys int) ([]workload, error) {
 			Shard string `json:"shard-id"`
 			Token string `json:"causal-metadata"`
 		}
-		if err := s.askFor(&answer, http.MethodPut, s.addresses[0], keysPath+key, value); err != nil {
+		if err := s.doJSON(&answer, http.MethodPut, s.addresses[0], keysPath+key, value); err != nil {
 			return nil, err
 		}
 		list := &own
@@ -56,15 +56,15 @@ func workloads(s *store, keys int) ([]workload, error) {
 		}
 	}
 	all := []workload{
-		{name: "GET", bar: goalGet}, {name: "GET, with token", bar: 0}, {name: "PUT", bar: s.putBar(), writes: true},
-		{name: "GET, forwarded", bar: goalForwarded}, {name: "PUT, forwarded", writes: true},
+		{name: "GET", target: goalGet}, {name: "GET, with token", target: 0}, {name: "PUT", target: s.putTarget(), writes: true},
+		{name: "GET, forwarded", target: goalForwarded}, {name: "PUT, forwarded", writes: true},
 	}
 	for i := range keys {
 		mine, theirs := keysPath+own[i], keysPath+other[i]
 		token := "X-Causal-Metadata: " + tokens[own[i]] + "\r\n"
 		for w, request := range [][]byte{
-			rawRequest("GET", mine, s.doors.header, ""), rawRequest("GET", mine, s.doors.header+token, ""), rawRequest("PUT", mine, s.doors.header, value),
-			rawRequest("GET", theirs, s.doors.header, ""), rawRequest("PUT", theirs, s.doors.header, value),
+			rawRequest("GET", mine, s.security.header, ""), rawRequest("GET", mine, s.security.header+token, ""), rawRequest("PUT", mine, s.security.header, value),
+			rawRequest("GET", theirs, s.security.header, ""), rawRequest("PUT", theirs, s.security.header, value),
 		} {
 			all[w].requests = append(all[w].requests, request)
 		}

@@ -13,16 +13,16 @@ import (
 // while the sender lingers. It never waits for the network: what the system does not take at once is
 // left to the sender.
 
-// maxDirect is the greatest weight of a queue that is written so.
-const maxDirect = 64 << 10
+// maxDirectBytes is the greatest weight of a queue that is written so.
+const maxDirectBytes = 64 << 10
 
 // FlushDirectly is Flush for a caller that has time to write.
 func (t *Transport) FlushDirectly() {
-	for p := t.borrow(); p != nil; p = t.borrow() {
+	for p := t.claimIdleLink(); p != nil; p = t.claimIdleLink() {
 		n := t.encode(p, p.batch) // all of them: they are far less than a body may be
 		whole := p.link.offer(p.body, n)
-		p.tidy()
-		p.using.Unlock()
+		p.releaseBuffers()
+		p.linkMu.Unlock()
 		if !whole {
 			p.wake()
 		}
@@ -30,19 +30,19 @@ func (t *Transport) FlushDirectly() {
 	t.Flush()
 }
 
-// borrow returns a peer whose queue it has taken, and whose link the caller uses; nil: there is none.
-func (t *Transport) borrow() *peer {
+// claimIdleLink returns a peer whose queue it has taken, and whose link the caller uses; nil: there is none.
+func (t *Transport) claimIdleLink() *peer {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, p := range t.waiting {
-		if !p.using.TryLock() {
+		if !p.linkMu.TryLock() {
 			continue
 		}
 		if p.takeDirectly() {
 			t.waiting = slices.Delete(t.waiting, i, i+1)
 			return p
 		}
-		p.using.Unlock()
+		p.linkMu.Unlock()
 	}
 	return nil
 }
@@ -51,19 +51,19 @@ func (t *Transport) borrow() *peer {
 func (p *peer) takeDirectly() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.lingering || len(p.queue) == 0 || p.urgent == 0 && len(p.batch) >= busyBatch || p.bytes > maxDirect || !p.link.takesOffer() {
+	if !p.lingering || len(p.queue) == 0 || p.urgent == 0 && len(p.batch) >= busyBatch || p.bytes > maxDirectBytes || !p.link.canOffer() {
 		return false
 	}
-	p.called = false
+	p.wakeScheduled = false
 	p.takeQueue()
 	return true
 }
 
-// takesOffer tells whether a body can follow at once: ready would have nothing to do.
-func (l *link) takesOffer() bool {
+// canOffer tells whether a body can follow at once: ready would have nothing to do.
+func (l *link) canOffer() bool {
 	_, offerer := l.conn.(socket.Offerer)
-	return offerer && l.open && l.unsent == nil && l.trouble == nil && len(l.answers) == 0 && !isClosed(l.owing) &&
-		l.size < requestBytes && time.Since(l.begun) < requestTime
+	return offerer && l.open && l.unsent == nil && l.deferredErr == nil && len(l.responses) == 0 && !isClosed(l.overdue) &&
+		l.size < maxRequestBytes && time.Since(l.begun) < maxRequestAge
 }
 
 // offer is transmit without waiting. It tells whether all has left; the rest goes before the next write.

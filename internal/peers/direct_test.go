@@ -20,8 +20,8 @@ import (
 
 const otherAddress = "a:1"
 
-// tap is a connection that keeps what is written, and on which nothing comes.
-type tap struct {
+// recordingConn is a connection that keeps what is written, and on which nothing comes.
+type recordingConn struct {
 	net.Conn
 	mu             sync.Mutex
 	text           []byte
@@ -29,14 +29,14 @@ type tap struct {
 	room           int // of each offer
 }
 
-func (c *tap) Write(p []byte) (int, error) {
+func (c *recordingConn) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.text, c.writes = append(c.text, p...), c.writes+1
 	return len(p), nil
 }
 
-func (c *tap) Offer(p []byte) int {
+func (c *recordingConn) Offer(p []byte) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p = p[:min(len(p), c.room)]
@@ -44,12 +44,12 @@ func (c *tap) Offer(p []byte) int {
 	return len(p)
 }
 
-func (c *tap) DialContext(context.Context, string, string) (net.Conn, error) { return c, nil }
+func (c *recordingConn) DialContext(context.Context, string, string) (net.Conn, error) { return c, nil }
 
-// tapped is a transport whose sender has sent message 1, and lingers.
-func tapped(t *testing.T, room int) (*Transport, *tap) {
+// newRecordedTransport is a transport whose sender has sent message 1, and lingers.
+func newRecordedTransport(t *testing.T, room int) (*Transport, *recordingConn) {
 	near, _ := net.Pipe()
-	c := &tap{Conn: near, room: room}
+	c := &recordingConn{Conn: near, room: room}
 	transport := NewTransport(testAddress, slog.New(slog.DiscardHandler), nil, c)
 	t.Cleanup(func() { transport.Close(time.Second) })
 	transport.Queue(otherAddress, heartbeat(1))
@@ -60,7 +60,7 @@ func tapped(t *testing.T, room int) (*Transport, *tap) {
 }
 
 // want wants the messages 1 to n in their order, in so many writes and offers, once all rest.
-func (c *tap) want(t *testing.T, n uint64, writes, offers int) {
+func (c *recordingConn) want(t *testing.T, n uint64, writes, offers int) {
 	t.Helper()
 	synctest.Wait()
 	c.mu.Lock()
@@ -80,7 +80,7 @@ func (c *tap) want(t *testing.T, n uint64, writes, offers int) {
 	}
 }
 
-func (t *Transport) answer(messages ...*wire.Message) {
+func (t *Transport) replyDirectly(messages ...*wire.Message) {
 	t.Heard(otherAddress, release.Current)
 	for _, message := range messages {
 		t.Queue(otherAddress, message)
@@ -91,11 +91,11 @@ func (t *Transport) answer(messages ...*wire.Message) {
 func TestDirect(t *testing.T) {
 	for room, writes := range map[int]int{1 << 20: 1, 7: 3, 0: 3} {
 		synctest.Test(t, func(t *testing.T) {
-			transport, c := tapped(t, room)
-			transport.answer(heartbeat(2), heartbeat(3))
+			transport, c := newRecordedTransport(t, room)
+			transport.replyDirectly(heartbeat(2), heartbeat(3))
 			synctest.Wait()
 			time.Sleep(lingerTime - time.Millisecond)
-			transport.answer(heartbeat(4))
+			transport.replyDirectly(heartbeat(4))
 			c.want(t, 4, writes, 2)
 			time.Sleep(2 * time.Millisecond) // the request stays open: its sender counts what others have sent
 			transport.send(otherAddress, heartbeat(5))
@@ -107,13 +107,13 @@ func TestDirect(t *testing.T) {
 // TestNotDirect leaves to the sender what is large, and what a busy one gathers.
 func TestNotDirect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		transport, c := tapped(t, 1<<20)
-		transport.answer(&wire.Message{Epoch: 2, From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, maxDirect)}})
+		transport, c := newRecordedTransport(t, 1<<20)
+		transport.replyDirectly(&wire.Message{Epoch: 2, From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, maxDirectBytes)}})
 		if synctest.Wait(); c.writes != 2 || c.offers != 0 {
 			t.Errorf("a large answer: %d writes and %d offers", c.writes, c.offers)
 		}
-		transport.answer(slices.Repeat([]*wire.Message{batch(1, 1)}, busyBatch)...)
-		transport.answer(batch(2, 1))
+		transport.replyDirectly(slices.Repeat([]*wire.Message{batch(1, 1)}, busyBatch)...)
+		transport.replyDirectly(batch(2, 1))
 		if synctest.Wait(); c.writes != 2 || c.offers != 1 {
 			t.Errorf("a write after many: %d writes and %d offers", c.writes, c.offers)
 		}
@@ -126,27 +126,27 @@ func read(n uint64) *wire.Message {
 
 // TestHoldsReads has a read under way, and two more that wait for one of three things.
 func TestHoldsReads(t *testing.T) {
-	for name, end := range map[string]func(*testing.T, *Transport, *tap){
-		"the peer is heard": func(t *testing.T, transport *Transport, c *tap) {
-			transport.answer()
+	for name, end := range map[string]func(*testing.T, *Transport, *recordingConn){
+		"the peer is heard": func(t *testing.T, transport *Transport, c *recordingConn) {
+			transport.replyDirectly()
 			c.want(t, 4, 2, 1)
 		},
-		"the time is over": func(t *testing.T, _ *Transport, c *tap) {
-			time.Sleep(holdTime / 2)
+		"the time is over": func(t *testing.T, _ *Transport, c *recordingConn) {
+			time.Sleep(readHoldTime / 2)
 			c.want(t, 4, 3, 0)
 		},
-		"another message comes": func(t *testing.T, transport *Transport, c *tap) {
+		"another message comes": func(t *testing.T, transport *Transport, c *recordingConn) {
 			transport.send(otherAddress, heartbeat(5))
 			c.want(t, 5, 3, 0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				transport, c := tapped(t, 1<<20)
+				transport, c := newRecordedTransport(t, 1<<20)
 				transport.send(otherAddress, read(2))
 				c.want(t, 2, 2, 0)
 				transport.send(otherAddress, read(3))
-				time.Sleep(holdTime / 2)
+				time.Sleep(readHoldTime / 2)
 				transport.send(otherAddress, read(4))
 				c.want(t, 2, 2, 0)
 				end(t, transport, c)

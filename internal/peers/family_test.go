@@ -40,7 +40,7 @@ func TestTransportFamilies(t *testing.T) {
 			for _, name := range names[at] {
 				tr := newTransport(self, slog.New(slog.DiscardHandler))
 				tr.send(name+":"+port, heartbeat(1))
-				tr.Close(plenty)
+				tr.Close(longTimeout)
 				if len(received) != 1 {
 					t.Errorf("%s does not reach %s", self, name)
 					continue
@@ -68,8 +68,8 @@ func TestTransportHopeless(t *testing.T) {
 		{call(syscall.EHOSTUNREACH), 0},
 		{call(syscall.ETIMEDOUT), 0},
 		{dial(context.Canceled), 0},
-		{&refusal{reason: "it starts", temporary: true}, 0},
-		{errSilent, 0},
+		{&rejection{reason: "it starts", temporary: true}, 0},
+		{errNoResponse, 0},
 	}
 	for _, test := range tests {
 		synctest.Test(t, func(t *testing.T) {
@@ -80,19 +80,19 @@ func TestTransportHopeless(t *testing.T) {
 			fail := func(want int) {
 				t.Helper()
 				for range 3 {
-					tr.note(p, test.err)
+					tr.logFailure(p, test.err)
 				}
 				if got := lines.count("cannot be reached from here"); got != want {
 					t.Errorf("%v: logged %d times, want %d: %s", test.err, got, want, lines.text.String())
 				}
 			}
 			fail(0)
-			time.Sleep(hopeTime)
+			time.Sleep(localErrorGrace)
 			fail(test.want)
-			p.link.arrived = shipment{1, 1}
-			p.count(0)
+			p.link.arrived = traffic{1, 1}
+			p.updateStats(0)
 			fail(test.want)
-			time.Sleep(hopeTime)
+			time.Sleep(localErrorGrace)
 			fail(2 * test.want)
 		})
 	}

@@ -43,8 +43,8 @@ func AppendFrame(buf []byte, message *wire.Message, to release.Number) (_ []byte
 	return buf, true
 }
 
-// frames reads frames of a body.
-type frames struct {
+// frameReader reads frames of a body.
+type frameReader struct {
 	reader *bufio.Reader
 	large  *bytes.Buffer // of a frame that was not in the reader's buffer as a whole; nil: none
 	held   int64         // of the budget for frames
@@ -54,12 +54,12 @@ type frames struct {
 const frameBuffer = 4 << 10
 
 var (
-	framesPool = sync.Pool{New: func() any { return &frames{reader: bufio.NewReaderSize(nil, frameBuffer)} }}
-	largePool  = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+	frameReaderPool = sync.Pool{New: func() any { return &frameReader{reader: bufio.NewReaderSize(nil, frameBuffer)} }}
+	largePool       = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 )
 
 // release gives back what the last frame needed.
-func (f *frames) release(b *budget.Budget) {
+func (f *frameReader) release(b *budget.Budget) {
 	b.Give(&f.held)
 	if f.large != nil && f.large.Cap() <= batchBytes {
 		largePool.Put(f.large)
@@ -68,7 +68,7 @@ func (f *frames) release(b *budget.Budget) {
 }
 
 // ready tells whether the next frame has come as a whole, so that next does not wait for it.
-func (f *frames) ready() bool {
+func (f *frameReader) ready() bool {
 	if f.reader.Buffered() < frameHeader {
 		return false
 	}
@@ -79,13 +79,13 @@ func (f *frames) ready() bool {
 // next reads one frame, whose bytes are valid until it is called again. The error is
 // io.EOF at the end, errFrame for anything malformed or cut off, ErrBusy when allow does not
 // grant a frame its size, that of the reader when its time is over.
-func (f *frames) next(allow func(size int64) bool) ([]byte, error) {
+func (f *frameReader) next(allow func(size int64) bool) ([]byte, error) {
 	header, err := f.reader.Peek(frameHeader)
 	switch {
 	case err == io.EOF && len(header) == 0:
 		return nil, io.EOF
 	case err != nil:
-		return nil, cutOff(err)
+		return nil, truncationError(err)
 	}
 	size := int64(binary.BigEndian.Uint32(header))
 	if size > maxFrame {
@@ -107,13 +107,13 @@ func (f *frames) next(allow func(size int64) bool) ([]byte, error) {
 	f.large.Reset()
 	// Copying grows the buffer as bytes arrive: a length alone makes nobody allocate.
 	if _, err := io.CopyN(f.large, f.reader, size); err != nil {
-		return nil, cutOff(err)
+		return nil, truncationError(err)
 	}
 	return f.large.Bytes(), nil
 }
 
-// cutOff is the error of next where the reader ends early.
-func cutOff(err error) error {
+// truncationError is the error of next where the reader ends early.
+func truncationError(err error) error {
 	if isTimeout(err) {
 		return err
 	}
@@ -125,14 +125,14 @@ func isTimeout(err error) bool {
 	return errors.As(err, &timeout) && timeout.Timeout()
 }
 
-// weight estimates the memory that a message keeps alive, in bytes, without encoding it.
-func weight(message *wire.Message) int {
+// estimateSize estimates the memory that a message keeps alive, in bytes, without encoding it.
+func estimateSize(message *wire.Message) int {
 	const overhead = 128
 	switch b := message.Body.(type) {
 	case *wire.Batch:
-		return overhead + weightOf(b.Writes)
+		return overhead + estimateVersionsSize(b.Writes)
 	case *wire.State:
-		return overhead + weightOf(b.Versions)
+		return overhead + estimateVersionsSize(b.Versions)
 	case *wire.Forward:
 		return overhead + len(b.Key) + len(b.Value)
 	case *wire.Reply:
@@ -142,7 +142,7 @@ func weight(message *wire.Message) int {
 	}
 }
 
-func weightOf(versions []store.Version) int {
+func estimateVersionsSize(versions []store.Version) int {
 	const perVersion = 64
 	n := 0
 	for i := range versions {

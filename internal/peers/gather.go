@@ -7,11 +7,11 @@ import (
 )
 
 // A body costs both sides as much as many writes in it. So a sender that finds many lets more
-// come before it sends the next one: replicas lag by up to gatherTime while a node is busy, and by
+// come before it sends the next one: replicas lag by up to gatherInterval while a node is busy, and by
 // nothing more than the network otherwise.
 const (
-	gatherTime = 3 * time.Millisecond // from one body to the next
-	busyBatch  = 16                   // messages in a body from which on its sender is busy
+	gatherInterval = 3 * time.Millisecond // from one body to the next
+	busyBatch      = 16                   // messages in a body from which on its sender is busy
 )
 
 // canWait tells whether nobody waits for the message: a write was answered before its siblings hear of it.
@@ -23,18 +23,18 @@ func canWait(message *wire.Message) bool {
 // gather waits, if the last body was large, until another one is worth its cost, somebody waits for what is
 // queued, or the transport ends.
 func (p *peer) gather(closing <-chan struct{}) {
-	pause := gatherTime - time.Since(p.taken)
-	if len(p.batch) < busyBatch || pause <= 0 || !p.startPause() {
+	pause := gatherInterval - time.Since(p.takenAt)
+	if len(p.batch) < busyBatch || pause <= 0 || !p.startGather() {
 		return
 	}
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-	case <-p.hurry:
+	case <-p.wakeup:
 	case <-closing:
 	}
-	p.endPause()
+	p.endWait()
 }
 
 // lingerTime is how long a request stays open for more.
@@ -47,25 +47,25 @@ func (p *peer) linger(closing <-chan struct{}) (more bool) {
 		return true
 	}
 	defer p.timer.Stop()
-	taken, answers := p.taken, p.link.answers
+	taken, answers := p.takenAt, p.link.responses
 	var answer error
 	answered := false
-	p.using.Unlock()
+	p.linkMu.Unlock()
 	select {
 	case <-p.timer.C:
-		more = p.letGo()
-	case <-p.hurry:
+		more = p.releaseReads()
+	case <-p.wakeup:
 		more = true
 	case answer = <-answers:
 		answered = true
 	case <-closing:
 	}
-	p.using.Lock()
-	p.endPause()
+	p.linkMu.Lock()
+	p.endWait()
 	if answered {
-		p.link.hear(answer)
+		p.link.recordResponse(answer)
 	}
-	return more || answered || !p.taken.Equal(taken) || p.link.unsent != nil
+	return more || answered || !p.takenAt.Equal(taken) || p.link.unsent != nil
 }
 
 // startLinger tells whether nothing has to be sent now.
@@ -73,8 +73,8 @@ func (p *peer) startLinger() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	wait := lingerTime
-	if p.holdsReads() {
-		wait = holdTime
+	if p.isHoldingReadsLocked() {
+		wait = readHoldTime
 	} else if len(p.queue) > 0 {
 		return false
 	}
@@ -84,8 +84,8 @@ func (p *peer) startLinger() bool {
 }
 
 // A peer that has a read to answer gets the next ones together, as soon as it is heard again, or after
-// holdTime. So bodies grow with the load, and a lone read goes at once.
-const holdTime = time.Millisecond
+// readHoldTime. So bodies grow with the load, and a lone read goes at once.
+const readHoldTime = time.Millisecond
 
 // isRead tells whether a message asks for a key. Its owner says something to that at once.
 func isRead(message *wire.Message) bool {
@@ -93,21 +93,23 @@ func isRead(message *wire.Message) bool {
 	return ok && f.Op == wire.OpGet
 }
 
-// holdsReads tells whether the queue waits for the peer to be heard. The caller holds the mutex.
-func (p *peer) holdsReads() bool { return p.asked && p.reads > 0 && p.reads == p.urgent }
-
-// holds is holdsReads for others.
-func (p *peer) holds() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.holdsReads()
+// isHoldingReadsLocked tells whether the queue waits for the peer to be heard. The caller holds the mutex.
+func (p *peer) isHoldingReadsLocked() bool {
+	return p.readInFlight && p.reads > 0 && p.reads == p.urgent
 }
 
-// letGo ends the wait for the peer, and tells whether anything is queued.
-func (p *peer) letGo() bool {
+// isHoldingReads is isHoldingReadsLocked for others.
+func (p *peer) isHoldingReads() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.asked = false
+	return p.isHoldingReadsLocked()
+}
+
+// releaseReads ends the wait for the peer, and tells whether anything is queued.
+func (p *peer) releaseReads() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.readInFlight = false
 	return len(p.queue) > 0
 }
 
@@ -115,36 +117,36 @@ func (p *peer) letGo() bool {
 func (p *peer) heard() (call bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	held := p.holdsReads()
-	p.asked = false
-	return held && p.call()
+	held := p.isHoldingReadsLocked()
+	p.readInFlight = false
+	return held && p.scheduleWake()
 }
 
-// startPause tells whether everything that is queued can wait.
-func (p *peer) startPause() bool {
+// startGather tells whether everything that is queued can wait.
+func (p *peer) startGather() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pausing = len(p.queue) > 0 && !p.pressing()
-	return p.pausing
+	p.gathering = len(p.queue) > 0 && !p.mustSendNow()
+	return p.gathering
 }
 
-func (p *peer) endPause() {
+func (p *peer) endWait() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pausing, p.lingering = false, false
+	p.gathering, p.lingering = false, false
 	select {
-	case <-p.hurry: // it came too late
+	case <-p.wakeup: // it came too late
 	default:
 	}
 }
 
-// pressing tells whether the queue must not wait. The caller holds the mutex.
-func (p *peer) pressing() bool { return p.urgent > 0 || p.bytes > batchBytes }
+// mustSendNow tells whether the queue must not wait. The caller holds the mutex.
+func (p *peer) mustSendNow() bool { return p.urgent > 0 || p.bytes > batchBytes }
 
-// hasten ends the pause of the sender if the queue must not wait. The caller holds the mutex.
-func (p *peer) hasten() {
-	if p.pausing && p.pressing() {
-		p.pausing = false
-		p.hurry <- struct{}{}
+// interruptGather ends the pause of the sender if the queue must not wait. The caller holds the mutex.
+func (p *peer) interruptGather() {
+	if p.gathering && p.mustSendNow() {
+		p.gathering = false
+		p.wakeup <- struct{}{}
 	}
 }

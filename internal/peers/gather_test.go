@@ -25,7 +25,7 @@ func (p *peer) takeBatches(n uint64) {
 		p.push(batch(seq+1, 10))
 	}
 	p.take()
-	p.tidy()
+	p.releaseBuffers()
 }
 
 // TestGather tells for how long a sender waits before its next body.
@@ -40,13 +40,13 @@ func TestGather(t *testing.T) {
 		want time.Duration
 	}{
 		{"few writes", busyBatch - 1, 0, batch(100, 10), nil, 0},
-		{"many writes", busyBatch, 0, batch(100, 10), nil, gatherTime},
-		{"many writes, a while ago", busyBatch, gatherTime - early, batch(100, 10), nil, early},
-		{"many writes, long ago", busyBatch, gatherTime, batch(100, 10), nil, 0},
+		{"many writes", busyBatch, 0, batch(100, 10), nil, gatherInterval},
+		{"many writes, a while ago", busyBatch, gatherInterval - early, batch(100, 10), nil, early},
+		{"many writes, long ago", busyBatch, gatherInterval, batch(100, 10), nil, 0},
 		{"nothing is queued", busyBatch, 0, nil, nil, 0},
 		{"somebody waits", busyBatch, 0, heartbeat(1), nil, 0},
 		{"somebody begins to wait", busyBatch, 0, batch(100, 10), heartbeat(1), early},
-		{"more writes", busyBatch, 0, batch(100, 10), batch(101, 10), gatherTime},
+		{"more writes", busyBatch, 0, batch(100, 10), batch(101, 10), gatherInterval},
 		{"a body is full", busyBatch, 0, batch(100, batchBytes), nil, 0},
 		{"a body becomes full", busyBatch, 0, batch(100, 10), batch(101, batchBytes), early},
 	} {
@@ -86,14 +86,14 @@ func TestGatherEnds(t *testing.T) {
 			p.takeBatches(busyBatch)
 		}
 		p.push(batch(100, 10))
-		if !p.startPause() {
+		if !p.startGather() {
 			t.Fatal("no pause")
 		}
 		p.push(heartbeat(1))
-		p.endPause() // its time is over just now
+		p.endWait() // its time is over just now
 		p.take()
 		p.takeBatches(busyBatch)
-		wantPause(gatherTime)
+		wantPause(gatherInterval)
 		time.AfterFunc(time.Millisecond, func() { close(closing) })
 		wantPause(time.Millisecond)
 	})

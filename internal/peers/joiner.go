@@ -8,33 +8,33 @@ import (
 // Bounds of what batches are joined to. A receiver holds back up to core.Config.MaxBuffered writes of
 // a stream, so that one batch must be a small part of them.
 const (
-	maxJoined      = 64       // writes
-	maxJoinedBytes = 64 << 10 // weight
+	maxMergedWrites = 64       // writes
+	maxMergedBytes  = 64 << 10 // weight
 )
 
-// joiner makes one batch of batches that follow each other in a stream: the machine sends each write
+// batchMerger makes one batch of batches that follow each other in a stream: the machine sends each write
 // by itself, and one message of many is less work for the receiver. The zero value is ready.
-type joiner struct {
+type batchMerger struct {
 	message wire.Message
 	batch   wire.Batch
 	writes  []store.Version
 }
 
-// join returns the first n messages as one, valid until the next call.
-func (j *joiner) join(messages []queued) (_ *wire.Message, n int) {
+// merge returns the first n messages as one, valid until the next call.
+func (j *batchMerger) merge(messages []queued) (_ *wire.Message, n int) {
 	first := messages[0].message
 	last, ok := first.Body.(*wire.Batch)
 	if !ok {
 		return first, 1
 	}
-	writes, weight := len(last.Writes), messages[0].weight
+	writes, weight := len(last.Writes), messages[0].size
 	for n = 1; n < len(messages); n++ {
 		next, ok := continues(first, last, messages[n].message)
 		if !ok {
 			break
 		}
-		writes, weight = writes+len(next.Writes), weight+messages[n].weight
-		if writes > maxJoined || weight > maxJoinedBytes {
+		writes, weight = writes+len(next.Writes), weight+messages[n].size
+		if writes > maxMergedWrites || weight > maxMergedBytes {
 			break
 		}
 		last = next
@@ -52,8 +52,8 @@ func (j *joiner) join(messages []queued) (_ *wire.Message, n int) {
 	return &j.message, n
 }
 
-// tidy lets go of the writes that were joined.
-func (j *joiner) tidy() { clear(j.writes[:cap(j.writes)]) }
+// releaseBuffers lets go of the writes that were joined.
+func (j *batchMerger) releaseBuffers() { clear(j.writes[:cap(j.writes)]) }
 
 // continues returns the batch in message if its header is that of first and it begins where last, a
 // batch of the same stream, ends.

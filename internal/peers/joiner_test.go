@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// piece is a batch of the writes after from up to to.
-func piece(from, to uint64, size int) *wire.Message {
+// writeBatch is a batch of the writes after from up to to.
+func writeBatch(from, to uint64, size int) *wire.Message {
 	b := &wire.Batch{Replica: 3, From: from, To: to}
 	b.Slots.Add(7)
 	for seq := from + 1; seq <= to; seq++ {
@@ -31,7 +31,7 @@ func piece(from, to uint64, size int) *wire.Message {
 // TestJoin joins what begins with a piece of the writes 1 to 10 and goes on with one from 11 to 20, or something else.
 func TestJoin(t *testing.T) {
 	other := func(change func(m *wire.Message, b *wire.Batch)) *wire.Message {
-		m := piece(10, 20, 1)
+		m := writeBatch(10, 20, 1)
 		change(m, m.Body.(*wire.Batch))
 		return m
 	}
@@ -41,38 +41,38 @@ func TestJoin(t *testing.T) {
 		want int // messages that are joined
 	}{
 		{"nothing", nil, 1},
-		{"the next ones", []*wire.Message{piece(10, 20, 1), piece(20, 30, 1)}, 3},
-		{"the next one, then a gap", []*wire.Message{piece(10, 20, 1), piece(21, 30, 1)}, 2},
-		{"the same again", []*wire.Message{piece(0, 10, 1)}, 1},
-		{"no batch", []*wire.Message{heartbeat(1), piece(10, 20, 1)}, 1},
+		{"the next ones", []*wire.Message{writeBatch(10, 20, 1), writeBatch(20, 30, 1)}, 3},
+		{"the next one, then a gap", []*wire.Message{writeBatch(10, 20, 1), writeBatch(21, 30, 1)}, 2},
+		{"the same again", []*wire.Message{writeBatch(0, 10, 1)}, 1},
+		{"no batch", []*wire.Message{heartbeat(1), writeBatch(10, 20, 1)}, 1},
 		{"another cluster", []*wire.Message{other(func(m *wire.Message, _ *wire.Batch) { m.Cluster++ })}, 1},
 		{"another epoch", []*wire.Message{other(func(m *wire.Message, _ *wire.Batch) { m.Epoch++ })}, 1},
 		{"another sender", []*wire.Message{other(func(m *wire.Message, _ *wire.Batch) { m.From++ })}, 1},
 		{"another target", []*wire.Message{other(func(m *wire.Message, _ *wire.Batch) { m.To++ })}, 1},
 		{"another stream", []*wire.Message{other(func(_ *wire.Message, b *wire.Batch) { b.Replica++ })}, 1},
 		{"other slots", []*wire.Message{other(func(_ *wire.Message, b *wire.Batch) { b.Slots = shard.Set{} })}, 1},
-		{"up to the bound", []*wire.Message{piece(10, maxJoined, 1), piece(maxJoined, maxJoined+1, 1)}, 2},
-		{"above the bound", []*wire.Message{piece(10, maxJoined+1, 1)}, 1},
-		{"large ones", []*wire.Message{piece(10, 12, maxJoinedBytes/2)}, 1},
+		{"up to the bound", []*wire.Message{writeBatch(10, maxMergedWrites, 1), writeBatch(maxMergedWrites, maxMergedWrites+1, 1)}, 2},
+		{"above the bound", []*wire.Message{writeBatch(10, maxMergedWrites+1, 1)}, 1},
+		{"large ones", []*wire.Message{writeBatch(10, 12, maxMergedBytes/2)}, 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			messages := []queued{{piece(0, 10, 1), weight(piece(0, 10, 1))}}
+			messages := []queued{{writeBatch(0, 10, 1), estimateSize(writeBatch(0, 10, 1))}}
 			for _, m := range test.rest {
-				messages = append(messages, queued{m, weight(m)})
+				messages = append(messages, queued{m, estimateSize(m)})
 			}
 			var before, want []byte
 			for _, q := range messages {
 				before = wire.Append(before, q.message)
 			}
-			var j joiner
-			got, n := j.join(messages)
+			var j batchMerger
+			got, n := j.merge(messages)
 			if n != test.want {
 				t.Fatalf("joined %d, want %d", n, test.want)
 			}
 			last := messages[n-1].message.Body.(*wire.Batch)
-			want = wire.Append(nil, piece(0, last.To, 1))
+			want = wire.Append(nil, writeBatch(0, last.To, 1))
 			if text := wire.Append(nil, got); !bytes.Equal(text, want) {
-				t.Errorf("got  %+v\nwant %+v", got.Body, piece(0, last.To, 1).Body)
+				t.Errorf("got  %+v\nwant %+v", got.Body, writeBatch(0, last.To, 1).Body)
 			}
 			var after []byte
 			for _, q := range messages {
@@ -87,7 +87,7 @@ func TestJoin(t *testing.T) {
 
 // TestTransportJoins sends the same writes to two peers, something else among them.
 func TestTransportJoins(t *testing.T) {
-	const writes = 3 * maxJoined
+	const writes = 3 * maxMergedWrites
 	tr := newTransport("a:1", slog.New(slog.DiscardHandler))
 	var peers []string
 	var received [2][]*wire.Message
@@ -98,7 +98,7 @@ func TestTransportJoins(t *testing.T) {
 		peers = append(peers, server.Listener.Addr().String())
 	}
 	for seq := range uint64(writes) {
-		m := piece(seq, seq+1, 1)
+		m := writeBatch(seq, seq+1, 1)
 		for _, peer := range peers {
 			tr.Queue(peer, m)
 			if seq == 9 {
@@ -130,7 +130,7 @@ func TestTransportJoins(t *testing.T) {
 				}
 			}
 		}
-		if want := []int{10, 0, maxJoined, maxJoined, maxJoined - 10}; !slices.Equal(counts, want) {
+		if want := []int{10, 0, maxMergedWrites, maxMergedWrites, maxMergedWrites - 10}; !slices.Equal(counts, want) {
 			t.Errorf("peer %d got batches of %v writes, want %v", i, counts, want)
 		}
 	}

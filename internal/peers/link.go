@@ -19,11 +19,11 @@ import (
 // request of its own. It ends, so that its answer tells what arrived, when nothing came for a while or when
 // it has had its time; the next one follows at once, without the answer.
 const (
-	requestTime  = 500 * time.Millisecond // from its beginning to its last chunk
-	requestBytes = 1 << 20                // after which no more chunks follow
-	requestsOpen = 2                      // not answered yet; with so many the sender waits
+	maxRequestAge      = 500 * time.Millisecond // from its beginning to its last chunk
+	maxRequestBytes    = 1 << 20                // after which no more chunks follow
+	maxPendingRequests = 2                      // not answered yet; with so many the sender waits
 
-	renewAgain = time.Second // after a connection that was to take the place of another one was not to be had
+	renewRetryDelay = time.Second // after a connection that was to take the place of another one was not to be had
 )
 
 // link is one persistent connection to a peer, dialled when it is first needed. What travels on it is
@@ -32,24 +32,24 @@ const (
 // It has one user at a time.
 type link struct {
 	address string
-	head    []byte // of every request
+	header  []byte // of every request
 	dialer  Dialer
-	alive   context.Context // its end breaks every delivery off
+	ctx     context.Context // its end breaks every delivery off
 	readers *sync.WaitGroup // of answers
-	returns *returns        // of the peer
+	returns *returnSignal   // of the peer
 	door    *door.Door      // nil: no proof is needed
 
 	buf []byte
-	line
+	peerConn
 
-	mu   sync.Mutex
-	left tally // of connections that were left
+	mu             sync.Mutex
+	detachedCounts deliveryCounts // of connections that were left
 }
 
 func newLink(alive context.Context, dialer Dialer, readers *sync.WaitGroup, self, address string) *link {
-	l := &link{address: address, dialer: dialer, alive: alive, readers: readers, returns: newReturns()}
+	l := &link{address: address, dialer: dialer, ctx: alive, readers: readers, returns: newReturnSignal()}
 	l.peer = l.returns
-	l.head = fmt.Appendf(nil, "POST %s HTTP/1.1\r\nHost: %s\r\n%s: %s\r\n%s: %v\r\nTransfer-Encoding: chunked\r\n\r\n",
+	l.header = fmt.Appendf(nil, "POST %s HTTP/1.1\r\nHost: %s\r\n%s: %s\r\n%s: %v\r\nTransfer-Encoding: chunked\r\n\r\n",
 		Path, address, FromHeader, self, ReleaseHeader, release.Current)
 	return l
 }
@@ -58,19 +58,19 @@ func newLink(alive context.Context, dialer Dialer, readers *sync.WaitGroup, self
 // that the other side has closed while it rested is no trouble. Errors: *refusal when the peer refuses a request, any other
 // when it does not answer; the connection is closed then, and all that was not answered counts as lost.
 func (l *link) ready(timeout time.Duration) error {
-	err := l.settle()
+	err := l.drainResponses()
 	if unsent := l.unsent; err == nil && unsent != nil {
 		l.unsent = nil
 		err = l.write(timeout, unsent)
 	}
-	if err == nil && len(l.sent) > 0 && isClosed(l.owing) {
-		l.leave(timeout)
+	if err == nil && len(l.pending) > 0 && isClosed(l.overdue) {
+		l.detach(timeout)
 	}
-	if err == nil && l.open && (time.Since(l.begun) >= requestTime || l.size >= requestBytes) {
-		err = l.end(timeout)
+	if err == nil && l.open && (time.Since(l.begun) >= maxRequestAge || l.size >= maxRequestBytes) {
+		err = l.endRequest(timeout)
 	}
 	if err == nil && !l.open {
-		err = l.clear(requestsOpen-1, timeout)
+		err = l.awaitOrDetach(maxPendingRequests-1, timeout)
 	}
 	switch {
 	case err == nil:
@@ -78,7 +78,7 @@ func (l *link) ready(timeout time.Duration) error {
 			l.renew(timeout)
 		}
 		return nil
-	case l.proven && !errors.As(err, new(*refusal)) && !errors.Is(err, errSilent) && !isTimeout(err):
+	case l.responded && !errors.As(err, new(*rejection)) && !errors.Is(err, errNoResponse) && !isTimeout(err):
 		l.close() // the next body goes over a new one
 		return nil
 	default:
@@ -92,7 +92,7 @@ func (l *link) ready(timeout time.Duration) error {
 func (l *link) transmit(body []byte, messages int, timeout time.Duration) error {
 	err := l.dial()
 	if err != nil {
-		l.lost.add(shipment{messages, 1})
+		l.lost.add(traffic{messages, 1})
 		return err
 	}
 	if err = l.write(timeout, l.chunk(body, messages)); err != nil {
@@ -109,15 +109,15 @@ func (l *link) transmit(body []byte, messages int, timeout time.Duration) error 
 func (l *link) chunk(body []byte, messages int) []byte {
 	l.buf = l.buf[:0]
 	if !l.open {
-		l.buf = append(l.buf, l.head...)
+		l.buf = append(l.buf, l.header...)
 		l.open, l.begun, l.size = true, time.Now(), 0
-		if len(l.sent) == 0 {
-			l.owing = l.peer.since()
+		if len(l.pending) == 0 {
+			l.overdue = l.peer.nextReturn()
 		}
-		l.sent = append(l.sent, shipment{})
+		l.pending = append(l.pending, traffic{})
 	}
 	l.size += len(body)
-	l.sent[len(l.sent)-1].add(shipment{messages, 1})
+	l.pending[len(l.pending)-1].add(traffic{messages, 1})
 	l.buf = append(strconv.AppendInt(l.buf, int64(len(body)), 16), "\r\n"...)
 	l.buf = append(append(l.buf, body...), "\r\n"...)
 	return l.buf
@@ -126,10 +126,10 @@ func (l *link) chunk(body []byte, messages int) []byte {
 // finish ends the last request and waits until all are answered, for at most timeout each. Errors are as of ready.
 func (l *link) finish(timeout time.Duration) (err error) {
 	if l.open {
-		err = l.end(timeout)
+		err = l.endRequest(timeout)
 	}
 	if err == nil {
-		err = l.clear(0, timeout)
+		err = l.awaitOrDetach(0, timeout)
 	}
 	if err != nil {
 		l.close()
@@ -137,39 +137,39 @@ func (l *link) finish(timeout time.Duration) (err error) {
 	return err
 }
 
-// clear waits until at most so many requests have no answer, or the peer returns: then the connection is left.
-func (l *link) clear(most int, timeout time.Duration) error {
+// awaitOrDetach waits until at most so many requests have no answer, or the peer returns: then the connection is left.
+func (l *link) awaitOrDetach(most int, timeout time.Duration) error {
 	begin := time.Now()
-	err := l.await(most, timeout, true)
+	err := l.awaitResponses(most, timeout, true)
 	if errors.Is(err, errOverdue) {
-		l.leave(timeout - time.Since(begin))
+		l.detach(timeout - time.Since(begin))
 		return nil
 	}
 	return err
 }
 
-// leave has the next body go over a new connection. What is under way on the old one still gets timeout to arrive: it
+// detach has the next body go over a new connection. What is under way on the old one still gets timeout to arrive: it
 // may be a moment from it, and nothing is sent again.
-func (l *link) leave(timeout time.Duration) {
-	old := l.line
-	old.tally = tally{}
-	l.line = line{peer: l.returns, tally: l.tally}
+func (l *link) detach(timeout time.Duration) {
+	old := l.peerConn
+	old.deliveryCounts = deliveryCounts{}
+	l.peerConn = peerConn{peer: l.returns, deliveryCounts: l.deliveryCounts}
 	l.readers.Go(func() {
 		_ = old.finish(timeout) // close counts what was not answered
 		old.close()
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.left.add(old.tally)
+		l.detachedCounts.add(old.deliveryCounts)
 	})
 }
 
-// count returns what arrived and what was lost since it was last called.
-func (l *link) count() (arrived, lost shipment) {
+// takeCounts returns what arrived and what was lost since it was last called.
+func (l *link) takeCounts() (arrived, lost traffic) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.add(l.left)
+	l.add(l.detachedCounts)
 	arrived, lost = l.arrived, l.lost
-	l.left, l.tally = tally{}, tally{}
+	l.detachedCounts, l.deliveryCounts = deliveryCounts{}, deliveryCounts{}
 	return arrived, lost
 }
 
@@ -177,18 +177,18 @@ func (l *link) count() (arrived, lost shipment) {
 func (l *link) renew(timeout time.Duration) {
 	conn, err := l.connect(nil)
 	if err != nil {
-		l.dialled = l.dialled.Add(renewAgain)
+		l.dialled = l.dialled.Add(renewRetryDelay)
 		return
 	}
-	l.leave(timeout)
-	l.take(conn)
+	l.detach(timeout)
+	l.adopt(conn)
 }
 
 func (l *link) dial() error {
 	if l.conn != nil {
 		return nil
 	}
-	returned := l.returns.since()
+	returned := l.returns.nextReturn()
 	conn, err := l.connect(returned)
 	if err != nil && isClosed(returned) {
 		conn, err = l.connect(nil)
@@ -196,21 +196,21 @@ func (l *link) dial() error {
 	if err != nil {
 		return err
 	}
-	l.take(conn)
+	l.adopt(conn)
 	return nil
 }
 
-// take goes on with a new connection.
-func (l *link) take(conn net.Conn) {
-	answers, theirs := make(chan error, requestsOpen+1), new(atomic.Uint32)
-	l.conn, l.answers, l.theirs, l.writeBy, l.proven, l.dialled = conn, answers, theirs, time.Time{}, false, time.Now()
-	l.unbind = context.AfterFunc(l.alive, func() { conn.Close() })
-	l.readers.Go(func() { readAnswers(conn, answers, theirs) })
+// adopt goes on with a new connection.
+func (l *link) adopt(conn net.Conn) {
+	answers, theirs := make(chan error, maxPendingRequests+1), new(atomic.Uint32)
+	l.conn, l.responses, l.peerRelease, l.writeDeadline, l.responded, l.dialled = conn, answers, theirs, time.Time{}, false, time.Now()
+	l.stopAfterFunc = context.AfterFunc(l.ctx, func() { conn.Close() })
+	l.readers.Go(func() { readResponses(conn, answers, theirs) })
 }
 
 // connect makes a connection, unless it is given up before.
 func (l *link) connect(giveUp <-chan struct{}) (net.Conn, error) {
-	ctx, cancel := context.WithCancel(l.alive)
+	ctx, cancel := context.WithCancel(l.ctx)
 	defer cancel()
 	go func() {
 		select {

@@ -23,8 +23,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// plenty is more time than anything takes that is to happen.
-const plenty = 20 * time.Second
+// longTimeout is more time than anything takes that is to happen.
+const longTimeout = 20 * time.Second
 
 // testLink is a link to a server, which is closed with the test.
 func testLink(t *testing.T, address string) *link {
@@ -39,16 +39,16 @@ func testLink(t *testing.T, address string) *link {
 	return l
 }
 
-// serving is a server of one handler for peers.
-func serving(t *testing.T, handler http.HandlerFunc) (address string) {
+// startServer is a server of one handler for peers.
+func startServer(t *testing.T, handler http.HandlerFunc) (address string) {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	return server.Listener.Addr().String()
 }
 
-func wantCounts(t *testing.T, l *link, arrived, lost shipment) {
+func wantCounts(t *testing.T, l *link, arrived, lost traffic) {
 	t.Helper()
-	if a, b := l.count(); a != arrived || b != lost {
+	if a, b := l.takeCounts(); a != arrived || b != lost {
 		t.Errorf("%+v arrived, %+v lost; want %+v, %+v", a, b, arrived, lost)
 	}
 }
@@ -58,7 +58,7 @@ func wantCounts(t *testing.T, l *link, arrived, lost shipment) {
 func TestLinkStreams(t *testing.T) {
 	arrived, requests := make(chan string, 100), make(chan string, 100)
 	answer := make(chan struct{})
-	l := testLink(t, serving(t, func(w http.ResponseWriter, r *http.Request) {
+	l := testLink(t, startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		requests <- r.Header.Get(FromHeader)
 		for buf := make([]byte, 100); ; {
 			n, err := r.Body.Read(buf)
@@ -74,7 +74,7 @@ func TestLinkStreams(t *testing.T) {
 	}))
 	pass := func(body string) {
 		t.Helper()
-		if err := l.send([]byte(body), 2, plenty); err != nil {
+		if err := l.send([]byte(body), 2, longTimeout); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -88,19 +88,19 @@ func TestLinkStreams(t *testing.T) {
 	if len(requests) != 1 || <-requests != testAddress {
 		t.Errorf("%d more requests", len(requests))
 	}
-	wantCounts(t, l, shipment{}, shipment{})
-	l.begun = l.begun.Add(-requestTime) // it has had its time
+	wantCounts(t, l, traffic{}, traffic{})
+	l.begun = l.begun.Add(-maxRequestAge) // it has had its time
 	pass("next")
 	close(answer)
 	if got := <-arrived; got != "next" || len(requests) != 1 {
 		t.Errorf("%q in %d more requests", got, len(requests))
 	}
-	l.size = requestBytes
+	l.size = maxRequestBytes
 	pass("third")
-	if err := l.finish(plenty); err != nil {
+	if err := l.finish(longTimeout); err != nil {
 		t.Error(err)
 	}
-	wantCounts(t, l, shipment{10, 5}, shipment{})
+	wantCounts(t, l, traffic{10, 5}, traffic{})
 	if len(requests) != 2 {
 		t.Errorf("%d requests", len(requests))
 	}
@@ -109,29 +109,29 @@ func TestLinkStreams(t *testing.T) {
 // TestLinkSilent has a peer that takes everything and answers nothing.
 func TestLinkSilent(t *testing.T) {
 	leave := make(chan struct{})
-	l := testLink(t, serving(t, func(_ http.ResponseWriter, r *http.Request) {
+	l := testLink(t, startServer(t, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body) // its end is no matter
 		<-leave
 	}))
 	defer close(leave)
-	const patience = 200 * time.Millisecond
-	for range requestsOpen {
-		if err := l.send([]byte("body"), 1, patience); err != nil {
+	const timeout = 200 * time.Millisecond
+	for range maxPendingRequests {
+		if err := l.send([]byte("body"), 1, timeout); err != nil {
 			t.Fatal(err)
 		}
-		l.begun = l.begun.Add(-requestTime)
+		l.begun = l.begun.Add(-maxRequestAge)
 	}
-	if err := l.send([]byte("body"), 1, patience); !errors.Is(err, errSilent) || l.conn != nil {
+	if err := l.send([]byte("body"), 1, timeout); !errors.Is(err, errNoResponse) || l.conn != nil {
 		t.Errorf("%v", err)
 	}
-	wantCounts(t, l, shipment{}, shipment{requestsOpen, requestsOpen}) // the transport counts what the link never got
-	if err := l.send([]byte("body"), 1, patience); err != nil {
+	wantCounts(t, l, traffic{}, traffic{maxPendingRequests, maxPendingRequests}) // the transport counts what the link never got
+	if err := l.send([]byte("body"), 1, timeout); err != nil {
 		t.Error(err)
 	}
-	if err := l.finish(patience); !errors.Is(err, errSilent) || l.conn != nil {
+	if err := l.finish(timeout); !errors.Is(err, errNoResponse) || l.conn != nil {
 		t.Errorf("%v", err)
 	}
-	wantCounts(t, l, shipment{}, shipment{1, 1})
+	wantCounts(t, l, traffic{}, traffic{1, 1})
 }
 
 // TestLinkTakesBack has a peer that reads only after the link has given up: what was under way must not come, for a write in it
@@ -159,30 +159,30 @@ func TestLinkTakesBack(t *testing.T) {
 // TestLinkRefused has a peer that refuses a request before it has ended.
 func TestLinkRefused(t *testing.T) {
 	refusing := make(chan string, 10)
-	l := testLink(t, serving(t, func(w http.ResponseWriter, r *http.Request) {
+	l := testLink(t, startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if _, err := io.ReadFull(r.Body, make([]byte, 4)); err != nil {
 			t.Error(err)
 		}
 		w.Header().Set("Connection", "close")
 		fail(w, http.StatusBadRequest, <-refusing)
 	}))
-	refused := new(refusal)
+	refused := new(rejection)
 	refusing <- "it is wrong"
-	err := l.send([]byte("body"), 1, plenty)
+	err := l.send([]byte("body"), 1, longTimeout)
 	for deadline := time.Now().Add(5 * time.Second); err == nil && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
-		err = l.send(make([]byte, 64<<10), 1, plenty)
+		err = l.send(make([]byte, 64<<10), 1, longTimeout)
 	}
 	if !errors.As(err, &refused) || refused.reason != "it is wrong" || refused.temporary {
 		t.Errorf("%v", err)
 	}
-	if arrived, lost := l.count(); arrived.bodies != 0 || lost.bodies == 0 || lost.bodies != lost.messages {
+	if arrived, lost := l.takeCounts(); arrived.bodies != 0 || lost.bodies == 0 || lost.bodies != lost.messages {
 		t.Errorf("%+v arrived, %+v lost", arrived, lost)
 	}
 	refusing <- "it is wrong again"
-	if err := l.send([]byte("body"), 1, plenty); err != nil {
+	if err := l.send([]byte("body"), 1, longTimeout); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.finish(plenty); !errors.As(err, &refused) || refused.reason != "it is wrong again" {
+	if err := l.finish(longTimeout); !errors.As(err, &refused) || refused.reason != "it is wrong again" {
 		t.Errorf("%v", err)
 	}
 }
@@ -197,14 +197,14 @@ func TestLinkUnasked(t *testing.T) {
 			_, _ = io.WriteString(conn, strings.Repeat("HTTP/1.1 204 No Content\r\n\r\n", answers)) // the other side may have heard enough
 			_, _ = io.Copy(io.Discard, conn)
 		}))
-		if err := l.send([]byte("body"), 1, plenty); err != nil {
+		if err := l.send([]byte("body"), 1, longTimeout); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.await(0, plenty, false); err == nil || errors.Is(err, errSilent) {
+		if err := l.awaitResponses(0, longTimeout, false); err == nil || errors.Is(err, errNoResponse) {
 			t.Errorf("%d answers to a request that has no end: %v", answers, err)
 		}
 		l.close()
-		wantCounts(t, l, shipment{}, shipment{1, 1})
+		wantCounts(t, l, traffic{}, traffic{1, 1})
 	}
 }
 
@@ -235,8 +235,8 @@ func rawServer(t *testing.T, serve func(conn net.Conn, requests *bufio.Reader)) 
 func TestLinkTalkative(t *testing.T) {
 	const answer = "HTTP/1.1 204 No Content\r\n"
 	for _, more := range []string{
-		strings.Repeat(answer+"\r\n", 2*requestsOpen) + answer + "Connection: close\r\n\r\n",
-		strings.Repeat(answer+"\r\n", requestsOpen) + answer + "Connection: close\r\n\r\n",
+		strings.Repeat(answer+"\r\n", 2*maxPendingRequests) + answer + "Connection: close\r\n\r\n",
+		strings.Repeat(answer+"\r\n", maxPendingRequests) + answer + "Connection: close\r\n\r\n",
 		answer + "X-Header: " + strings.Repeat("x", 64<<20),
 		"HTTP/1.1 400 Bad Request\r\n\r\n" + strings.Repeat("x", 64<<20),
 	} {
@@ -255,15 +255,15 @@ func TestLinkTalkative(t *testing.T) {
 				t.Error("all of it is read")
 			}
 		}))
-		if err := l.send([]byte("body"), 1, plenty); err != nil {
+		if err := l.send([]byte("body"), 1, longTimeout); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.finish(plenty); err != nil {
+		if err := l.finish(longTimeout); err != nil {
 			t.Error(err)
 		}
 		<-ended
 		l.readers.Wait() // who waits for the end of the transport waits for this
-		wantCounts(t, l, shipment{1, 1}, shipment{})
+		wantCounts(t, l, traffic{1, 1}, traffic{})
 	}
 }
 
@@ -272,16 +272,16 @@ func TestLinkLastWords(t *testing.T) {
 	l := testLink(t, "127.0.0.1:1")
 	conn, other := net.Pipe()
 	other.Close()
-	answers := make(chan error, requestsOpen+1)
-	l.conn, l.answers, l.unbind = conn, answers, func() bool { return true }
-	l.sent, l.open, l.begun = []shipment{{3, 1}, {4, 2}}, true, time.Now()
+	answers := make(chan error, maxPendingRequests+1)
+	l.conn, l.responses, l.stopAfterFunc = conn, answers, func() bool { return true }
+	l.pending, l.open, l.begun = []traffic{{3, 1}, {4, 2}}, true, time.Now()
 	answers <- nil
-	answers <- &refusal{reason: "it is wrong"}
-	if refused := (*refusal)(nil); !errors.As(l.write(time.Second, []byte("body")), &refused) || refused.reason != "it is wrong" {
+	answers <- &rejection{reason: "it is wrong"}
+	if refused := (*rejection)(nil); !errors.As(l.write(time.Second, []byte("body")), &refused) || refused.reason != "it is wrong" {
 		t.Errorf("%v", refused)
 	}
 	l.close()
-	wantCounts(t, l, shipment{3, 1}, shipment{4, 2})
+	wantCounts(t, l, traffic{3, 1}, traffic{4, 2})
 }
 
 // TestTransportPauses has a peer that closes every connection, without a word or with a refusal: it is not dialled again
@@ -323,7 +323,7 @@ func TestTransportPauses(t *testing.T) {
 		tr.Close(time.Second)
 		listener.Close()
 		server.Wait()
-		if got := tr.Figures()[0]; took < (dials-1)*firstPause || got.Sent != 0 || got.Dropped != messages {
+		if got := tr.Figures()[0]; took < (dials-1)*minBackoff || got.Sent != 0 || got.Dropped != messages {
 			t.Errorf("%q: dialled %d times in %v, %d messages, figures %+v", words, dials, took, messages, got)
 		}
 	}
@@ -335,7 +335,7 @@ func TestTransportKeepsUntried(t *testing.T) {
 	received, refuse := make(chan uint64, 10), make(chan struct{})
 	n := fakeNode(t, epochsOf(received))
 	var requests atomic.Int64
-	to := serving(t, func(w http.ResponseWriter, r *http.Request) {
+	to := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if requests.Add(1) == 1 {
 			<-refuse
 			w.Header().Set("Connection", "close")
@@ -360,7 +360,7 @@ func TestTransportKeepsUntried(t *testing.T) {
 	if got := <-received; got != 2 {
 		t.Errorf("received %d", got)
 	}
-	tr.Close(plenty)
+	tr.Close(longTimeout)
 	if got := tr.Figures()[0]; got.Sent != 1 || got.Dropped != 1 {
 		t.Errorf("figures %+v", got)
 	}
@@ -377,19 +377,19 @@ func TestPeerStops(t *testing.T) {
 	defer server.Close()
 	l := testLink(t, server.Listener.Addr().String())
 	frame, _ := AppendFrame(nil, heartbeat(1), release.Current)
-	if err := l.send(frame, 1, plenty); err != nil {
+	if err := l.send(frame, 1, longTimeout); err != nil {
 		t.Fatal(err)
 	}
 	<-received
 	cancel()
-	if err := l.await(0, plenty, false); err == nil || errors.Is(err, errSilent) {
+	if err := l.awaitResponses(0, longTimeout, false); err == nil || errors.Is(err, errNoResponse) {
 		t.Errorf("%v", err)
 	}
 }
 
 // TestLinkLastAnswer has a peer that closes the connection with its answer: the next body goes over a new one.
 func TestLinkLastAnswer(t *testing.T) {
-	l := testLink(t, serving(t, func(w http.ResponseWriter, r *http.Request) {
+	l := testLink(t, startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
 			t.Error(err)
 		}
@@ -397,17 +397,17 @@ func TestLinkLastAnswer(t *testing.T) {
 		w.WriteHeader(http.StatusNoContent)
 	}))
 	for range 3 {
-		if err := l.send([]byte("body"), 1, plenty); err != nil {
+		if err := l.send([]byte("body"), 1, longTimeout); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.finish(plenty); err != nil {
+		if err := l.finish(longTimeout); err != nil {
 			t.Fatal(err)
 		}
-		for deadline := time.Now().Add(5 * time.Second); len(l.answers) == 0 && time.Now().Before(deadline); {
+		for deadline := time.Now().Add(5 * time.Second); len(l.responses) == 0 && time.Now().Before(deadline); {
 			time.Sleep(time.Millisecond)
 		}
 	}
-	wantCounts(t, l, shipment{3, 3}, shipment{})
+	wantCounts(t, l, traffic{3, 3}, traffic{})
 }
 
 // TestTransportLingers wants messages in one request as long as they keep coming, each at once, and an end of it soon
@@ -415,7 +415,7 @@ func TestLinkLastAnswer(t *testing.T) {
 func TestTransportLingers(t *testing.T) {
 	received, ended := make(chan uint64, 10), make(chan struct{}, 10)
 	n := fakeNode(t, epochsOf(received))
-	to := serving(t, func(w http.ResponseWriter, r *http.Request) {
+	to := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		n.ServeHTTP(w, r)
 		ended <- struct{}{}
 	})
@@ -442,7 +442,7 @@ func TestTransportLingers(t *testing.T) {
 func TestTransportTooLarge(t *testing.T) {
 	received := make(chan uint64, 10)
 	n := fakeNode(t, epochsOf(received))
-	to := serving(t, n.ServeHTTP)
+	to := startServer(t, n.ServeHTTP)
 	tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
 	large := &wire.Message{From: 1, To: 2, Body: &wire.Reply{Value: make([]byte, maxFrame)}}
 	for i := range uint64(3) {
@@ -456,7 +456,7 @@ func TestTransportTooLarge(t *testing.T) {
 			}
 		}
 	}
-	tr.Close(plenty)
+	tr.Close(longTimeout)
 	if got := tr.Figures()[0]; got.Sent != 6 || got.Dropped != 3 {
 		t.Errorf("figures %+v", got)
 	}
@@ -469,11 +469,11 @@ func TestPeerPaused(t *testing.T) {
 	n.receiver.timeout = 20 * time.Millisecond
 	frame, _ := AppendFrame(nil, heartbeat(1), release.Current)
 	for _, part := range [][]byte{frame, frame[:7]} {
-		l := testLink(t, serving(t, n.ServeHTTP))
-		if err := l.send(part, 1, plenty); err != nil {
+		l := testLink(t, startServer(t, n.ServeHTTP))
+		if err := l.send(part, 1, longTimeout); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.await(0, plenty, false); err == nil || errors.Is(err, errSilent) || errors.As(err, new(*refusal)) {
+		if err := l.awaitResponses(0, longTimeout, false); err == nil || errors.Is(err, errNoResponse) || errors.As(err, new(*rejection)) {
 			t.Errorf("%d of %d bytes: %v", len(part), len(frame), err)
 		}
 	}
@@ -481,7 +481,7 @@ func TestPeerPaused(t *testing.T) {
 
 // TestLinkRenewsInVain has a connection outlive its proof while no other one is to be had: nothing is lost.
 func TestLinkRenewsInVain(t *testing.T) {
-	l := testLink(t, serving(t, func(w http.ResponseWriter, r *http.Request) {
+	l := testLink(t, startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
 			t.Error(err)
 		}
@@ -489,7 +489,7 @@ func TestLinkRenewsInVain(t *testing.T) {
 	}))
 	pass := func() {
 		t.Helper()
-		if err := errors.Join(l.send([]byte("body"), 1, plenty), l.finish(plenty)); err != nil {
+		if err := errors.Join(l.send([]byte("body"), 1, longTimeout), l.finish(longTimeout)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -505,7 +505,7 @@ func TestLinkRenewsInVain(t *testing.T) {
 		return syscall.EMFILE
 	}}
 	pass()
-	wantCounts(t, l, shipment{2, 2}, shipment{})
+	wantCounts(t, l, traffic{2, 2}, traffic{})
 	if tried == 0 {
 		t.Error("no other connection was wanted")
 	}

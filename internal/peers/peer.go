@@ -17,8 +17,8 @@ const (
 
 // How long a sender pauses after its first failure in a row, and at most.
 const (
-	firstPause = 50 * time.Millisecond
-	maxPause   = time.Second
+	minBackoff = 50 * time.Millisecond
+	maxBackoff = time.Second
 )
 
 // peer is the way to one other node: a bounded queue, and a sender that exists while there is something to send, or
@@ -26,73 +26,73 @@ const (
 type peer struct {
 	address string
 
-	rested func(*peer) // called when a stranger has rested; nil: nothing more happens
+	onIdle func(*peer) // called when a stranger has rested; nil: nothing more happens
 
 	// Under the mutex of the transport.
-	met     bool           // a message of it has come
-	release release.Number // that the last one has named
+	contacted bool           // a message of it has come
+	release   release.Number // that the last one has named
 
-	mu        sync.Mutex
-	queue     []queued
-	bytes     int  // weight of the queue
-	urgent    int  // messages queued that somebody waits for
-	reads     int  // of these, the reads of keys
-	asked     bool // a read was sent since the peer was last heard
-	sending   bool
-	called    bool   // its sender is about to be started or woken up
-	pausing   bool   // the sender gathers
-	lingering bool   // the sender waits for whatever comes
-	stranger  bool   // no member: it rests for a short time only
-	dropped   uint64 // ever
-	told      uint64 // of these, what was logged
-	sent      uint64 // messages delivered
-	bodies    uint64 // in so many bodies
-	refusal   string // why the peer and this node did not accept each other at the last try
-	rest      *time.Timer
+	mu            sync.Mutex
+	queue         []queued
+	bytes         int  // weight of the queue
+	urgent        int  // messages queued that somebody waits for
+	reads         int  // of these, the reads of keys
+	readInFlight  bool // a read was sent since the peer was last heard
+	sending       bool
+	wakeScheduled bool   // its sender is about to be started or woken up
+	gathering     bool   // the sender gathers
+	lingering     bool   // the sender waits for whatever comes
+	nonMember     bool   // no member: it rests for a short time only
+	dropped       uint64 // ever
+	droppedLogged uint64 // of these, what was logged
+	sent          uint64 // messages delivered
+	bodies        uint64 // in so many bodies
+	rejectReason  string // why the peer and this node did not accept each other at the last try
+	idleTimer     *time.Timer
 
-	hurry chan struct{} // ends the pause of the sender; capacity 1
-	timer *time.Timer   // ends its lingering
+	wakeup chan struct{} // ends the pause of the sender; capacity 1
+	timer  *time.Timer   // ends its lingering
 
 	// Used by the sender, which holds using unless it lingers; while there is no sender, under the mutex.
-	using    sync.Mutex
-	link     *link
-	refused  time.Time // when a refusal was last logged; zero: something has arrived since
-	failing  time.Time // since when nothing has arrived; zero: the last try was no failure
-	hopeless bool      // it was logged that the peer cannot be reached
-	reported time.Time // when losses were last logged
-	taken    time.Time // when the queue was last taken
-	batch    []queued  // what was taken
-	joiner   joiner
-	body     []byte
+	linkMu            sync.Mutex
+	link              *link
+	rejectLoggedAt    time.Time // when a refusal was last logged; zero: something has arrived since
+	failingSince      time.Time // since when nothing has arrived; zero: the last try was no failure
+	unreachableLogged bool      // it was logged that the peer cannot be reached
+	lossLoggedAt      time.Time // when losses were last logged
+	takenAt           time.Time // when the queue was last taken
+	batch             []queued  // what was taken
+	merger            batchMerger
+	body              []byte
 }
 
 type queued struct {
 	message *wire.Message
-	weight  int
+	size    int
 }
 
 func newPeer(address string, link *link) *peer {
-	return &peer{address: address, link: link, hurry: make(chan struct{}, 1), timer: time.NewTimer(lingerTime)}
+	return &peer{address: address, link: link, wakeup: make(chan struct{}, 1), timer: time.NewTimer(lingerTime)}
 }
 
 // push queues a message and drops the oldest ones that exceed the bounds: what the machine sent
 // last is worth more than what it sent before, and it repairs every loss. call is true when start has to be called.
 func (p *peer) push(message *wire.Message) (call bool) {
-	q := queued{message, weight(message)}
+	q := queued{message, estimateSize(message)}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.queue = append(p.queue, q)
-	p.bytes += q.weight
+	p.bytes += q.size
 	if !canWait(message) {
 		p.urgent++
 	}
 	if isRead(message) {
 		p.reads++
 	}
-	p.hasten()
+	p.interruptGather()
 	drop := 0
 	for len(p.queue)-drop > 1 && (len(p.queue)-drop > maxQueued || p.bytes > maxQueuedBytes) {
-		p.bytes -= p.queue[drop].weight
+		p.bytes -= p.queue[drop].size
 		drop++
 	}
 	if drop > 0 {
@@ -100,19 +100,19 @@ func (p *peer) push(message *wire.Message) (call bool) {
 		clear(p.queue[:drop])
 		p.queue = p.queue[drop:]
 	}
-	if p.lingering && p.holdsReads() {
+	if p.lingering && p.isHoldingReadsLocked() {
 		if p.reads == 1 && isRead(message) {
-			p.timer.Reset(holdTime)
+			p.timer.Reset(readHoldTime)
 		}
 		return false
 	}
-	return p.call()
+	return p.scheduleWake()
 }
 
-// call tells whether start has to be called for what is queued. The caller holds the mutex.
-func (p *peer) call() bool {
-	call := !p.called && (!p.sending || p.lingering)
-	p.called = p.called || call
+// scheduleWake tells whether start has to be called for what is queued. The caller holds the mutex.
+func (p *peer) scheduleWake() bool {
+	call := !p.wakeScheduled && (!p.sending || p.lingering)
+	p.wakeScheduled = p.wakeScheduled || call
 	return call
 }
 
@@ -121,7 +121,7 @@ func (p *peer) start() (none bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	none = !p.sending
-	p.called, p.sending = false, true
+	p.wakeScheduled, p.sending = false, true
 	p.endLinger()
 	return none
 }
@@ -137,19 +137,19 @@ func (p *peer) wake() {
 func (p *peer) endLinger() {
 	if p.lingering {
 		p.lingering = false
-		p.hurry <- struct{}{}
+		p.wakeup <- struct{}{}
 	}
 }
 
-// end tells whether nothing is queued, and then the sender has to end.
-func (p *peer) end() bool {
+// stopIfEmpty tells whether nothing is queued, and then the sender has to end.
+func (p *peer) stopIfEmpty() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.queue) > 0 {
 		return false
 	}
 	p.sending = false
-	p.relax()
+	p.startIdleTimer()
 	return true
 }
 
@@ -166,48 +166,48 @@ func (p *peer) take() (ok bool) {
 
 // takeQueue is take for a caller that holds the mutex.
 func (p *peer) takeQueue() {
-	p.taken = time.Now()
+	p.takenAt = time.Now()
 	p.batch, p.queue = p.queue, p.batch[:0]
-	p.asked = p.asked || p.reads > 0
+	p.readInFlight = p.readInFlight || p.reads > 0
 	p.bytes, p.urgent, p.reads = 0, 0, 0
 }
 
-// tidy lets go of what was taken.
-func (p *peer) tidy() {
+// releaseBuffers lets go of what was taken.
+func (p *peer) releaseBuffers() {
 	clear(p.batch) // its length tells how busy the sender is
-	p.joiner.tidy()
+	p.merger.releaseBuffers()
 	if cap(p.body) > maxPooled {
 		p.body = nil
 	}
 }
 
-// relax has the connection closed if nobody uses it for long. The caller holds the mutex.
-func (p *peer) relax() {
-	timeout := restTimeout
-	if p.stranger {
+// startIdleTimer has the connection closed if nobody uses it for long. The caller holds the mutex.
+func (p *peer) startIdleTimer() {
+	timeout := idleTimeout
+	if p.nonMember {
 		timeout = forgetTimeout
 	}
-	if p.rest == nil {
-		p.rest = time.AfterFunc(timeout, p.restOver)
+	if p.idleTimer == nil {
+		p.idleTimer = time.AfterFunc(timeout, p.idleExpired)
 	} else {
-		p.rest.Reset(timeout)
+		p.idleTimer.Reset(timeout)
 	}
 }
 
-func (p *peer) restOver() {
-	if p.closeIdle() && p.rested != nil {
-		p.rested(p)
+func (p *peer) idleExpired() {
+	if p.closeIdle() && p.onIdle != nil {
+		p.onIdle(p)
 	}
 }
 
-// setStranger says whether the peer is no member.
-func (p *peer) setStranger(stranger bool) {
+// setNonMember says whether the peer is no member.
+func (p *peer) setNonMember(stranger bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.stranger != stranger {
-		p.stranger = stranger
-		if !p.sending && p.rest != nil {
-			p.relax()
+	if p.nonMember != stranger {
+		p.nonMember = stranger
+		if !p.sending && p.idleTimer != nil {
+			p.startIdleTimer()
 		}
 	}
 }
@@ -216,7 +216,7 @@ func (p *peer) setStranger(stranger bool) {
 func (p *peer) closeIdle() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.sending || p.called {
+	if p.sending || p.wakeScheduled {
 		return false
 	}
 	if p.link != nil {
@@ -232,21 +232,21 @@ func (p *peer) retire() bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.rest != nil {
-		p.rest.Stop()
+	if p.idleTimer != nil {
+		p.idleTimer.Stop()
 	}
 	return true
 }
 
-// count counts what the link knows of by now, and messages that it did not even get. It tells whether anything has arrived.
-func (p *peer) count(unsent int) (arrives bool) {
-	arrived, lost := p.link.count()
-	if arrived == (shipment{}) && lost.messages+unsent == 0 { // mostly: answers come once in a while
+// updateStats counts what the link knows of by now, and messages that it did not even get. It tells whether anything has arrived.
+func (p *peer) updateStats(unsent int) (arrives bool) {
+	arrived, lost := p.link.takeCounts()
+	if arrived == (traffic{}) && lost.messages+unsent == 0 { // mostly: answers come once in a while
 		return false
 	}
 	if arrives = arrived.bodies > 0; arrives {
-		p.setRefusal("")
-		p.refused, p.failing, p.hopeless = time.Time{}, time.Time{}, false
+		p.setRejectReason("")
+		p.rejectLoggedAt, p.failingSince, p.unreachableLogged = time.Time{}, time.Time{}, false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -261,7 +261,7 @@ func (p *peer) reached() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.bodies == 0 {
-		p.told = p.dropped
+		p.droppedLogged = p.dropped
 	}
 	return p.bodies > 0
 }
@@ -270,8 +270,8 @@ func (p *peer) reached() bool {
 func (p *peer) takeDropped() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	n := p.dropped - p.told
-	p.told = p.dropped
+	n := p.dropped - p.droppedLogged
+	p.droppedLogged = p.dropped
 	return n
 }
 
@@ -284,11 +284,11 @@ type Figures struct {
 	Stranger            bool // the peer is no member
 }
 
-func (p *peer) figures() Figures {
+func (p *peer) stats() Figures {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return Figures{
 		Address: p.address, Queued: len(p.queue), QueuedBytes: p.bytes, Sent: p.sent, Bodies: p.bodies, Dropped: p.dropped,
-		Stranger: p.stranger,
+		Stranger: p.nonMember,
 	}
 }

@@ -43,8 +43,8 @@ func NewReceiver(transport *Transport, feed func([]*wire.Message) error) *Receiv
 	return &Receiver{Frames: budget.Budget{Limit: MaxFrames}, feed: feed, transport: transport, timeout: peerTimeout}
 }
 
-// maxTogether bounds how many messages are fed in one go: clients wait meanwhile.
-const maxTogether = 64
+// maxFeedBatch bounds how many messages are fed in one go: clients wait meanwhile.
+const maxFeedBatch = 64
 
 // maxWarned bounds how many senders of other versions are told apart.
 const maxWarned = 1024
@@ -58,15 +58,15 @@ func (v *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 	_ = connection.SetReadDeadline(time.Now().Add(v.timeout))
 	// A node that stops waits for no end of a request.
 	defer context.AfterFunc(r.Context(), func() { _ = connection.SetReadDeadline(time.Unix(1, 0)) })()
-	in := framesPool.Get().(*frames)
+	in := frameReaderPool.Get().(*frameReader)
 	in.reader.Reset(r.Body)
 	defer func() {
 		in.release(&v.Frames)
 		in.reader.Reset(nil)
-		framesPool.Put(in)
+		frameReaderPool.Put(in)
 	}()
 	w.Header().Set(ReleaseHeader, release.Current.String())
-	err := v.take(in, r.Header.Get(FromHeader), release.Parse(r.Header.Get(ReleaseHeader)))
+	err := v.readMessages(in, r.Header.Get(FromHeader), release.Parse(r.Header.Get(ReleaseHeader)))
 	if isTimeout(err) { // there is nothing to say to a sender that was paused
 		panic(http.ErrAbortHandler)
 	}
@@ -77,16 +77,16 @@ func (v *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// take feeds every message of a body up to the first one that is malformed, as they come. It passes
+// readMessages feeds every message of a body up to the first one that is malformed, as they come. It passes
 // over those of an unknown kind.
-func (v *Receiver) take(in *frames, from string, runs release.Number) error {
+func (v *Receiver) readMessages(in *frameReader, from string, peerVersion release.Number) error {
 	var messages []*wire.Message
 	for size := 0; ; {
-		if !in.ready() || len(messages) == maxTogether || size > batchBytes {
+		if !in.ready() || len(messages) == maxFeedBatch || size > batchBytes {
 			if len(messages) > 0 {
-				v.transport.Heard(from, runs) // first: the machine may have an answer
+				v.transport.Heard(from, peerVersion) // first: the machine may have an answer
 			}
-			if err := v.pass(messages); err != nil {
+			if err := v.feedAndFlush(messages); err != nil {
 				return err
 			}
 			messages, size = messages[:0], 0
@@ -105,15 +105,15 @@ func (v *Receiver) take(in *frames, from string, runs release.Number) error {
 			continue
 		}
 		if err != nil {
-			return cmp.Or(v.pass(messages), err)
+			return cmp.Or(v.feedAndFlush(messages), err)
 		}
 		messages = append(messages, message)
 		size += len(frame)
 	}
 }
 
-// pass feeds messages, and sends what the machine has to say to them.
-func (v *Receiver) pass(messages []*wire.Message) error {
+// feedAndFlush feeds messages, and sends what the machine has to say to them.
+func (v *Receiver) feedAndFlush(messages []*wire.Message) error {
 	defer v.transport.FlushDirectly()
 	return v.feed(messages)
 }
@@ -123,12 +123,12 @@ func (v *Receiver) log(r *http.Request, err error) {
 	from, logger := r.Header.Get(FromHeader), v.transport.logger
 	if version := (*wire.VersionError)(nil); !errors.As(err, &version) {
 		logger.Debug("messages of a peer are refused", "peer", from, "remote", r.RemoteAddr, "error", err)
-	} else if v.firstOf(from) {
+	} else if v.shouldWarn(from) {
 		logger.Warn(strings.TrimPrefix(err.Error(), "wire: "), "peer", from, "remote", r.RemoteAddr)
 	}
 }
 
-func (v *Receiver) firstOf(from string) bool {
+func (v *Receiver) shouldWarn(from string) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	_, known := v.warned[from]

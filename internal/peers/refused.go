@@ -14,35 +14,35 @@ import (
 // A peer that refuses this node looks to the machine like one that is down. The transport knows better:
 // that peer runs, and takes writes that never come here.
 
-// noteRefusal keeps what a failed delivery says against this node, and logs it at most once in reportInterval.
-func (t *Transport) noteRefusal(p *peer, err error) {
+// recordRejection keeps what a failed delivery says against this node, and logs it at most once in reportInterval.
+func (t *Transport) recordRejection(p *peer, err error) {
 	message, reason := "a peer and this node do not accept each other", door.Refusal(err)
-	if refused := (*refusal)(nil); errors.As(err, &refused) && !refused.temporary {
+	if refused := (*rejection)(nil); errors.As(err, &refused) && !refused.temporary {
 		message, reason = "a peer refuses the messages of this node", refused.reason
 	}
 	if dial := (*net.OpError)(nil); reason != "" || errors.As(err, &dial) && dial.Op == "dial" { // a reset may hide a refusal
-		p.setRefusal(reason)
+		p.setRejectReason(reason)
 	}
-	if reason != "" && time.Since(p.refused) >= reportInterval {
-		p.refused = time.Now()
+	if reason != "" && time.Since(p.rejectLoggedAt) >= reportInterval {
+		p.rejectLoggedAt = time.Now()
 		t.logger.Warn(message, "peer", p.address, "reason", reason)
 	}
 }
 
-func (p *peer) setRefusal(reason string) {
+func (p *peer) setRejectReason(reason string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.refusal = reason
+	p.rejectReason = reason
 }
 
-// lastRefusal is "" for a peer that has not refused this node, also for a nil peer.
-func (p *peer) lastRefusal() string {
+// lastRejectReason is "" for a peer that has not refused this node, also for a nil peer.
+func (p *peer) lastRejectReason() string {
 	if p == nil {
 		return ""
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.refusal
+	return p.rejectReason
 }
 
 // ShutOut says that more members refuse this node than are on its side, "" if that is not so. Of two
@@ -57,8 +57,8 @@ func (t *Transport) ShutOut(c *view.Configuration, up func(member int) bool) str
 	with, reached, reason := 0, false, ""
 	for i := range c.Members {
 		p := t.peers[c.Members[i].Address]
-		if refusal := p.lastRefusal(); refusal != "" {
-			against, reached, reason = append(against, p.address), reached || p.met, refusal
+		if refusal := p.lastRejectReason(); refusal != "" {
+			against, reached, reason = append(against, p.address), reached || p.contacted, refusal
 		} else if up(i) {
 			with++
 		}

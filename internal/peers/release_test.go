@@ -17,14 +17,14 @@ import (
 
 // TestFormFollowsTheRelease sends to a peer that is updated, and goes back.
 func TestFormFollowsTheRelease(t *testing.T) {
-	var runs atomic.Value
+	var peerVersion atomic.Value
 	bodies := make(chan []byte, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if told := r.Header.Get(ReleaseHeader); err != nil || told != release.Current.String() {
 			t.Errorf("the sender names the release %q: %v", told, err)
 		}
-		if number := runs.Load().(string); number != "" {
+		if number := peerVersion.Load().(string); number != "" {
 			w.Header().Set(ReleaseHeader, number)
 		}
 		w.WriteHeader(http.StatusNoContent)
@@ -44,7 +44,7 @@ func TestFormFollowsTheRelease(t *testing.T) {
 		{"1.2.3", []release.Number{0, release.V040}},
 		{"nonsense", []release.Number{0, 0}},
 	} {
-		runs.Store(process.runs)
+		peerVersion.Store(process.runs)
 		for i, form := range process.forms {
 			tr.send(to, message)
 			tr.senders.Wait()
@@ -54,7 +54,7 @@ func TestFormFollowsTheRelease(t *testing.T) {
 			}
 		}
 		server.CloseClientConnections() // the process ends
-		for len(tr.peers[to].link.answers) == 0 {
+		for len(tr.peers[to].link.responses) == 0 {
 			time.Sleep(time.Millisecond)
 		}
 	}

@@ -20,13 +20,13 @@ import (
 
 func TestReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newReturns()
+		r := newReturnSignal()
 		for _, step := range []struct {
 			silent time.Duration
 			want   bool
-		}{{0, true}, {0, false}, {silence - 1, false}, {silence - 1, false}, {silence, true}, {1, false}, {time.Hour, true}} {
+		}{{0, true}, {0, false}, {silenceThreshold - 1, false}, {silenceThreshold - 1, false}, {silenceThreshold, true}, {1, false}, {time.Hour, true}} {
 			time.Sleep(step.silent)
-			if got := r.hear(); got != step.want {
+			if got := r.observe(); got != step.want {
 				t.Errorf("heard after %v: returned %v", step.silent, got)
 			}
 		}
@@ -46,7 +46,7 @@ func testReturn(t *testing.T, itself bool) {
 	peer := fakeNode(t, epochsOf(received))
 	stuck, loose := make(chan struct{}), make(chan struct{})
 	var requests atomic.Int64
-	to := serving(t, func(w http.ResponseWriter, r *http.Request) {
+	to := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if requests.Add(1) == 1 {
 			close(stuck)
 			<-loose
@@ -59,7 +59,7 @@ func testReturn(t *testing.T, itself bool) {
 	from := "other:1"
 	if itself {
 		from = to
-		n.transport.anybody.hear() // another one, all the time
+		n.transport.anyPeer.observe() // another one, all the time
 	}
 	frame, _ := AppendFrame(nil, heartbeat(0), release.Current)
 	w, r := httptest.NewRecorder(), httptest.NewRequest("POST", Path, bytes.NewReader(frame))
@@ -73,7 +73,7 @@ func testReturn(t *testing.T, itself bool) {
 		if got != 2 {
 			t.Errorf("received %d", got)
 		}
-	case <-time.After(plenty):
+	case <-time.After(longTimeout):
 		t.Error("what is queued waits for the first connection")
 	}
 	close(loose)
@@ -85,32 +85,32 @@ func testReturn(t *testing.T, itself bool) {
 // TestLinkOverdue waits for an answer when the peer returns.
 func TestLinkOverdue(t *testing.T) {
 	loose := make(chan struct{})
-	l := testLink(t, serving(t, func(w http.ResponseWriter, r *http.Request) {
+	l := testLink(t, startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
 			t.Error(err)
 		}
 		<-loose
 		w.WriteHeader(http.StatusNoContent)
 	}))
-	if err := l.send([]byte("body"), 2, plenty); err != nil {
+	if err := l.send([]byte("body"), 2, longTimeout); err != nil {
 		t.Fatal(err)
 	}
 	first := l.conn
-	l.returns.tell()
-	if err := l.finish(plenty); err != nil || l.conn != nil {
+	l.returns.broadcast()
+	if err := l.finish(longTimeout); err != nil || l.conn != nil {
 		t.Errorf("the connection is %v, error %v", l.conn, err)
 	}
-	wantCounts(t, l, shipment{}, shipment{})
-	if err := l.send([]byte("body"), 3, plenty); err != nil || l.conn == first {
+	wantCounts(t, l, traffic{}, traffic{})
+	if err := l.send([]byte("body"), 3, longTimeout); err != nil || l.conn == first {
 		t.Errorf("the connection is the same, error %v", err)
 	}
 	close(loose)
-	if err := l.finish(plenty); err != nil {
+	if err := l.finish(longTimeout); err != nil {
 		t.Error(err)
 	}
 	l.close()
 	l.readers.Wait()
-	wantCounts(t, l, shipment{5, 2}, shipment{})
+	wantCounts(t, l, traffic{5, 2}, traffic{})
 }
 
 // TestLinkDialsAnew has a peer that returns while it is dialled, which would go on for a second.
@@ -123,13 +123,13 @@ func TestLinkDialsAnew(t *testing.T) {
 		}
 		return ctx.Err()
 	}}
-	l := newLink(t.Context(), dialer, &readers, testAddress, serving(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
+	l := newLink(t.Context(), dialer, &readers, testAddress, startServer(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
 	var peer sync.WaitGroup
 	peer.Go(func() {
 		for len(dialling) == 0 {
 			time.Sleep(time.Millisecond)
 		}
-		l.returns.tell()
+		l.returns.broadcast()
 	})
 	if err := l.dial(); err != nil || len(dialling) != 2 {
 		t.Errorf("dialled %d times: %v", len(dialling), err)
@@ -143,10 +143,10 @@ func TestLinkDialsAnew(t *testing.T) {
 func TestTransportPauseEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
-		r, begin := newReturns(), time.Now()
-		time.AfterFunc(maxPause/2, r.tell)
-		tr.wait(maxPause, r.since())
-		if took := time.Since(begin); took != maxPause/2 {
+		r, begin := newReturnSignal(), time.Now()
+		time.AfterFunc(maxBackoff/2, r.broadcast)
+		tr.backoff(maxBackoff, r.nextReturn())
+		if took := time.Since(begin); took != maxBackoff/2 {
 			t.Errorf("the pause took %v", took)
 		}
 		tr.Close(0)

@@ -26,13 +26,13 @@ const (
 )
 
 const (
-	dialTimeout    = time.Second
-	deliverTimeout = 3 * time.Second  // for a body to be written, and for an answer
-	reportInterval = time.Minute      // lost messages are logged at most this often for each peer
-	hopeTime       = 10 * time.Second // for a reason on this side to pass: names are often known a little later
-	restTimeout    = 90 * time.Second // after which an idle connection is closed
-	forgetTimeout  = 5 * time.Second  // the same for an address that is no member, which is forgotten then
-	maxPeers       = 1024             // addresses remembered; idle ones are forgotten above
+	dialTimeout     = time.Second
+	deliverTimeout  = 3 * time.Second  // for a body to be written, and for an answer
+	reportInterval  = time.Minute      // lost messages are logged at most this often for each peer
+	localErrorGrace = 10 * time.Second // for a reason on this side to pass: names are often known a little later
+	idleTimeout     = 90 * time.Second // after which an idle connection is closed
+	forgetTimeout   = 5 * time.Second  // the same for an address that is no member, which is forgotten then
+	maxPeers        = 1024             // addresses remembered; idle ones are forgotten above
 )
 
 // Transport delivers messages to peers over one persistent HTTP connection each. Delivery is a try:
@@ -47,7 +47,7 @@ type Transport struct {
 
 	mu      sync.Mutex
 	peers   map[string]*peer
-	anybody returns             // of the first peer when all were silent
+	anyPeer returnSignal        // of the first peer when all were silent
 	members map[string]struct{} // of the configuration; nil until there is one: then nobody is a stranger
 	waiting []*peer             // have messages, and no sender yet or one that lingers
 	closed  bool
@@ -103,8 +103,8 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 		}
 		p = newPeer(to, newLink(t.ctx, t.dialer(to), &t.readers, t.self, to))
 		p.link.door = t.door
-		p.rested = t.forget
-		p.setStranger(t.isStranger(to))
+		p.onIdle = t.forget
+		p.setNonMember(t.isNonMember(to))
 		t.peers[to] = p
 	}
 	if !t.closed && p.push(message) {
@@ -114,23 +114,23 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 
 // Heard says that a message of a peer has come, and which release the peer has named. What waits for
 // the peer is tried at once if it was silent before. If all peers were, this node was cut off, and all are tried.
-func (t *Transport) Heard(address string, runs release.Number) {
+func (t *Transport) Heard(address string, peerVersion release.Number) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[address]
 	if p != nil {
-		p.met, p.release = true, runs
+		p.contacted, p.release = true, peerVersion
 		if p.heard() {
 			t.waiting = append(t.waiting, p)
 		}
 	}
-	returned := p != nil && p.link.returns.hear()
-	if t.anybody.hear() {
+	returned := p != nil && p.link.returns.observe()
+	if t.anyPeer.observe() {
 		for _, p := range t.peers {
-			p.link.returns.tell()
+			p.link.returns.broadcast()
 		}
 	} else if returned {
-		p.link.returns.tell()
+		p.link.returns.broadcast()
 	}
 }
 
@@ -144,11 +144,11 @@ func (t *Transport) Follow(members []string) {
 		t.members[address] = struct{}{}
 	}
 	for address, p := range t.peers {
-		p.setStranger(t.isStranger(address))
+		p.setNonMember(t.isNonMember(address))
 	}
 }
 
-func (t *Transport) isStranger(address string) bool {
+func (t *Transport) isNonMember(address string) bool {
 	_, member := t.members[address]
 	return t.members != nil && !member
 }
@@ -157,7 +157,7 @@ func (t *Transport) isStranger(address string) bool {
 func (t *Transport) forget(p *peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.peers[p.address] == p && t.isStranger(p.address) && p.retire() {
+	if t.peers[p.address] == p && t.isNonMember(p.address) && p.retire() {
 		delete(t.peers, p.address)
 	}
 }
@@ -208,9 +208,9 @@ func (t *Transport) Close(timeout time.Duration) {
 
 // deliver sends what is queued for a peer until nothing has been for a while.
 func (t *Transport) deliver(p *peer) {
-	p.using.Lock()
-	defer p.using.Unlock()
-	for pause := firstPause; ; {
+	p.linkMu.Lock()
+	defer p.linkMu.Unlock()
+	for delay := minBackoff; ; {
 		// Whoever is about to send something does it first, if anybody is: bodies grow with the load.
 		runtime.Gosched()
 		p.gather(t.closing)
@@ -218,33 +218,33 @@ func (t *Transport) deliver(p *peer) {
 		err := p.link.ready(deliverTimeout) // else what is queued stays so
 		switch {
 		case err != nil:
-		case p.link.open && p.holds() && p.linger(t.closing):
+		case p.link.open && p.isHoldingReads() && p.linger(t.closing):
 			continue
 		case p.take():
-			unsent, err = t.pass(p)
-			p.tidy()
+			unsent, err = t.sendBatch(p)
+			p.releaseBuffers()
 		case p.link.open && p.linger(t.closing):
 			continue
-		case len(p.link.sent) > 0:
+		case len(p.link.pending) > 0:
 			err = p.link.finish(deliverTimeout)
-		case p.end():
+		case p.stopIfEmpty():
 			return
 		}
-		if p.count(unsent) {
-			pause = firstPause
+		if p.updateStats(unsent) {
+			delay = minBackoff
 		}
-		t.report(p)
+		t.logLosses(p)
 		if err != nil {
-			t.note(p, err)
-			t.wait(pause, p.link.returns.since())
-			pause = min(2*pause, maxPause)
+			t.logFailure(p, err)
+			t.backoff(delay, p.link.returns.nextReturn())
+			delay = min(2*delay, maxBackoff)
 		}
 	}
 }
 
-// pass sends what was taken. So many messages are not sent: after an error the rest would arrive late, and the machine
+// sendBatch sends what was taken. So many messages are not sent: after an error the rest would arrive late, and the machine
 // sends again what still matters.
-func (t *Transport) pass(p *peer) (unsent int, err error) {
+func (t *Transport) sendBatch(p *peer) (unsent int, err error) {
 	rest := p.batch
 	for len(rest) > 0 && err == nil {
 		if err = p.link.ready(deliverTimeout); err != nil {
@@ -265,39 +265,39 @@ func (t *Transport) pass(p *peer) (unsent int, err error) {
 func (t *Transport) encode(p *peer, messages []queued) (n int) {
 	p.body = p.body[:0]
 	for n < len(messages) && len(p.body) < batchBytes {
-		message, joined := p.joiner.join(messages[n:])
+		message, joined := p.merger.merge(messages[n:])
 		var ok bool
 		if p.body, ok = AppendFrame(p.body, message, p.link.release()); !ok {
-			t.logger.Error("a message is too large for the peer protocol", "bytes", weight(message))
+			t.logger.Error("a message is too large for the peer protocol", "bytes", estimateSize(message))
 		}
 		n += joined
 	}
 	return n
 }
 
-// note logs what went wrong; once what the peer says against this node, or why it cannot be reached from here.
-func (t *Transport) note(p *peer, err error) {
-	if p.failing.IsZero() {
-		p.failing = time.Now()
+// logFailure logs what went wrong; once what the peer says against this node, or why it cannot be reached from here.
+func (t *Transport) logFailure(p *peer, err error) {
+	if p.failingSince.IsZero() {
+		p.failingSince = time.Now()
 	}
-	if isLocal(err) && !p.hopeless && time.Since(p.failing) >= hopeTime {
-		p.hopeless = true
+	if isLocalDialError(err) && !p.unreachableLogged && time.Since(p.failingSince) >= localErrorGrace {
+		p.unreachableLogged = true
 		t.logger.Warn("a peer cannot be reached from here", "peer", p.address, "reason", err)
 	}
-	t.noteRefusal(p, err)
+	t.recordRejection(p, err)
 	t.logger.Debug("peer not reached", "peer", p.address, "error", err)
 }
 
-// isLocal tells whether a peer was not dialled for a reason that lies here: nobody knows its name, or this machine has no
+// isLocalDialError tells whether a peer was not dialled for a reason that lies here: nobody knows its name, or this machine has no
 // way to addresses like that. Whoever is down, or starts later, is named by the machine.
-func isLocal(err error) bool {
+func isLocalDialError(err error) bool {
 	dial := (*net.OpError)(nil)
 	return errors.As(err, &dial) && dial.Op == "dial" && !dial.Timeout() && !errors.Is(err, context.Canceled) &&
 		!errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, syscall.EHOSTUNREACH) && !errors.Is(err, syscall.ECONNRESET)
 }
 
-// wait pauses until the peer returns. It does not when the transport ends: what is queued then gets one try.
-func (t *Transport) wait(pause time.Duration, returned <-chan struct{}) {
+// backoff pauses until the peer returns. It does not when the transport ends: what is queued then gets one try.
+func (t *Transport) backoff(pause time.Duration, returned <-chan struct{}) {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
@@ -307,26 +307,26 @@ func (t *Transport) wait(pause time.Duration, returned <-chan struct{}) {
 	}
 }
 
-// report logs losses, at most once in reportInterval. Those of a peer that was never reached are none: it
+// logLosses logs losses, at most once in reportInterval. Those of a peer that was never reached are none: it
 // has not started yet, which the machine says better.
-func (t *Transport) report(p *peer) {
+func (t *Transport) logLosses(p *peer) {
 	if !p.reached() {
 		return
 	}
-	if now := time.Now(); now.Sub(p.reported) >= reportInterval {
+	if now := time.Now(); now.Sub(p.lossLoggedAt) >= reportInterval {
 		if n := p.takeDropped(); n > 0 {
-			p.reported = now
+			p.lossLoggedAt = now
 			t.logger.Warn("messages to a peer were lost", "peer", p.address, "messages", n)
 		}
 	}
 }
 
 // Release is what the last message of a peer has named, zero before 0.4.0; false: none has come.
-func (t *Transport) Release(address string) (runs release.Number, heard bool) {
+func (t *Transport) Release(address string) (peerVersion release.Number, heard bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if p := t.peers[address]; p != nil {
-		return p.release, p.met
+		return p.release, p.contacted
 	}
 	return 0, false
 }
@@ -337,7 +337,7 @@ func (t *Transport) Figures() []Figures {
 	defer t.mu.Unlock()
 	all := make([]Figures, 0, len(t.peers))
 	for _, p := range t.peers {
-		all = append(all, p.figures())
+		all = append(all, p.stats())
 	}
 	return all
 }

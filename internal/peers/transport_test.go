@@ -171,12 +171,12 @@ func TestLinkStale(t *testing.T) {
 		tr.send(to, heartbeat(1))
 		tr.senders.Wait()
 		server.CloseClientConnections()
-		for p := tr.peers[to]; len(p.link.answers) == 0; { // the news of it is on its way
+		for p := tr.peers[to]; len(p.link.responses) == 0; { // the news of it is on its way
 			time.Sleep(time.Millisecond)
 		}
 	}
 	p := tr.peers[to]
-	if got := p.figures(); got.Sent != 2 || got.Dropped != 0 {
+	if got := p.stats(); got.Sent != 2 || got.Dropped != 0 {
 		t.Errorf("%d delivered, %d lost; want 2, 0", got.Sent, got.Dropped)
 	}
 	p.closeIdle()
@@ -245,7 +245,7 @@ func TestPeerQueueBytes(t *testing.T) {
 	if !p.take() || len(p.batch) != 1 || p.batch[0].message != huge {
 		t.Error("a message above the bound is not kept alone")
 	}
-	if p.take() || !p.end() || !p.retire() || p.bytes != 0 {
+	if p.take() || !p.stopIfEmpty() || !p.retire() || p.bytes != 0 {
 		t.Error("an empty queue keeps its sender")
 	}
 }
@@ -289,7 +289,7 @@ func TestTransportFollows(t *testing.T) {
 	rest := func() { // as if the time to rest were over
 		for _, address := range []string{stays, goes} {
 			if p := peer(address); p != nil {
-				p.restOver()
+				p.idleExpired()
 			}
 		}
 	}
@@ -311,17 +311,17 @@ func TestTransportFollows(t *testing.T) {
 	for deadline := time.Now().Add(5 * time.Second); open.Load() > 0 && time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)
 	}
-	if open.Load() != 0 { // restOver closes idle connections of members, too
+	if open.Load() != 0 { // idleExpired closes idle connections of members, too
 		t.Errorf("%d connections are open", open.Load())
 	}
 	tr.send(goes, heartbeat(4)) // an answer to a stranger
 	tr.senders.Wait()
-	if p := peer(goes); p == nil || !p.stranger {
+	if p := peer(goes); p == nil || !p.nonMember {
 		t.Errorf("the peer is %+v", p)
 	}
 	tr.Follow([]string{stays, goes})
 	rest()
-	if p := peer(goes); p == nil || p.stranger {
+	if p := peer(goes); p == nil || p.nonMember {
 		t.Errorf("a member is forgotten: %+v", p)
 	}
 }
@@ -345,7 +345,7 @@ func TestFrames(t *testing.T) {
 		body, _ = AppendFrame(body, heartbeat(i), release.Current)
 	}
 	all := func(int64) bool { return true }
-	in := &frames{reader: bufio.NewReader(bytes.NewReader(body))}
+	in := &frameReader{reader: bufio.NewReader(bytes.NewReader(body))}
 	for i := range uint64(3) {
 		frame, err := in.next(all)
 		if err != nil {
@@ -359,7 +359,7 @@ func TestFrames(t *testing.T) {
 		t.Errorf("at the end: %v", err)
 	}
 	for _, bad := range []string{"\x00", "\x00\x00\x00\x01", "\x04\x00\x00\x01", "\xff\xff\xff\xff", "\x00\x00\x00\x02a"} {
-		in := &frames{reader: bufio.NewReader(strings.NewReader(bad)), large: new(bytes.Buffer)}
+		in := &frameReader{reader: bufio.NewReader(strings.NewReader(bad)), large: new(bytes.Buffer)}
 		if _, err := in.next(all); !errors.Is(err, errFrame) {
 			t.Errorf("%q: %v", bad, err)
 		}

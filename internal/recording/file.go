@@ -20,29 +20,29 @@ const maxQueued = 256
 
 // How long a node waits for a disk that does nothing.
 const (
-	beginTime = 5 * time.Second // when it starts
-	endTime   = time.Second     // when it ends
+	startTimeout = 5 * time.Second // when it starts
+	closeTimeout = time.Second     // when it ends
 )
 
 // File is a recording on disk. A disk that is slower than the machine ends the recording, not the machine.
 type File struct {
 	*Writer
-	path   string
-	most   int64       // bytes
-	blocks chan []byte // to the disk
-	free   chan []byte // back from it
-	done   chan struct{}
-	broken atomic.Pointer[error] // why nothing is written any more
+	path     string
+	maxBytes int64       // bytes
+	blocks   chan []byte // to the disk
+	free     chan []byte // back from it
+	done     chan struct{}
+	err      atomic.Pointer[error] // why nothing is written any more
 }
 
 // Create begins a recording in a directory, which has room for most bytes of this node: half of them are for this
 // recording, and of the earlier ones the newest are kept. If the disk does not answer, the recording has ended when it begins.
-func Create(dir string, most int64, header Header, records []core.Record) (*File, error) {
+func Create(dir string, maxBytes int64, header Header, records []core.Record) (*File, error) {
 	node := strings.NewReplacer(":", "-", "[", "", "]", "").Replace(header.Machine.Address) + "_"
 	node = strings.TrimLeft(node, "-") // a name that begins with it looks like a flag
 	path := filepath.Join(dir, node+header.Time.UTC().Format("2006-01-02T15-04-05.000Z")+Extension)
-	f := &File{path: path, most: most / 2, blocks: make(chan []byte, maxQueued), free: make(chan []byte, maxQueued), done: make(chan struct{})}
-	return f, f.begin(header, records, func() (*os.File, error) { return makeFile(path, node, most/2) })
+	f := &File{path: path, maxBytes: maxBytes / 2, blocks: make(chan []byte, maxQueued), free: make(chan []byte, maxQueued), done: make(chan struct{})}
+	return f, f.begin(header, records, func() (*os.File, error) { return makeFile(path, node, maxBytes/2) })
 }
 
 // begin writes what a recording begins with. All that may hang is done by a goroutine.
@@ -68,30 +68,30 @@ func (f *File) begin(header Header, records []core.Record, create func() (*os.Fi
 			close(f.blocks)
 			return fmt.Errorf("recording: %w", err)
 		}
-	case <-time.After(beginTime):
+	case <-time.After(startTimeout):
 		f.fail(errSlow)
 	}
-	f.Writer, err = NewWriter(header, records, f.wait)
+	f.Writer, err = NewWriter(header, records, f.sendBlocking)
 	if err == nil {
-		f.pass = f.queue
+		f.emit = f.sendNonBlocking
 	}
 	return err
 }
 
 // makeFile makes the file of a recording, and room for it.
-func makeFile(path, node string, most int64) (*os.File, error) {
+func makeFile(path, node string, maxBytes int64) (*os.File, error) {
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := makeRoom(dir, node, most); err != nil {
+	if err := pruneOld(dir, node, maxBytes); err != nil {
 		return nil, err
 	}
 	return os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 }
 
-// makeRoom removes the oldest recordings of a node until the others take at most so many bytes.
-func makeRoom(dir, node string, most int64) error {
+// pruneOld removes the oldest recordings of a node until the others take at most so many bytes.
+func pruneOld(dir, node string, maxBytes int64) error {
 	entries, err := os.ReadDir(dir) // by name, and so by time
 	if err != nil {
 		return err
@@ -106,8 +106,8 @@ func makeRoom(dir, node string, most int64) error {
 		if err != nil {
 			return err
 		}
-		most -= info.Size()
-		if most < 0 && (kept || most < -2*blockSize) { // the newest one may be full, and so have a block too much
+		maxBytes -= info.Size()
+		if maxBytes < 0 && (kept || maxBytes < -2*blockSize) { // the newest one may be full, and so have a block too much
 			if err := os.Remove(filepath.Join(dir, name)); err != nil {
 				return err
 			}
@@ -123,7 +123,7 @@ func (f *File) Path() string { return f.path }
 
 // Err is why no more is written, nil while it is.
 func (f *File) Err() error {
-	if err := f.broken.Load(); err != nil {
+	if err := f.err.Load(); err != nil {
 		return *err
 	}
 	return nil
@@ -136,9 +136,9 @@ var (
 	errSlow = errors.New("the disk of the recording is too slow")
 )
 
-func (f *File) fail(err error) { f.broken.CompareAndSwap(nil, &err) }
+func (f *File) fail(err error) { f.err.CompareAndSwap(nil, &err) }
 
-func (f *File) memory() []byte {
+func (f *File) newBlock() []byte {
 	select {
 	case block := <-f.free:
 		return block
@@ -147,28 +147,28 @@ func (f *File) memory() []byte {
 	}
 }
 
-// wait passes a block on. A node that starts waits for a disk that does something.
-func (f *File) wait(block []byte) []byte {
+// sendBlocking passes a block on. A node that starts waits for a disk that does something.
+func (f *File) sendBlocking(block []byte) []byte {
 	if f.Err() != nil {
 		return block
 	}
 	select {
 	case f.blocks <- block:
-		return f.memory()
-	case <-time.After(beginTime):
+		return f.newBlock()
+	case <-time.After(startTimeout):
 		f.fail(errSlow)
 		return block
 	}
 }
 
-// queue passes a block on, and never waits.
-func (f *File) queue(block []byte) []byte {
+// sendNonBlocking passes a block on, and never waits.
+func (f *File) sendNonBlocking(block []byte) []byte {
 	if f.Err() != nil {
 		return block
 	}
 	select {
 	case f.blocks <- block:
-		return f.memory()
+		return f.newBlock()
 	default:
 		f.fail(errSlow)
 		return block
@@ -178,22 +178,22 @@ func (f *File) queue(block []byte) []byte {
 // write brings blocks to the disk until there are no more, or until they cannot be written.
 func (f *File) write(file *os.File) {
 	counted := &counter{w: file}
-	_, err := io.WriteString(counted, title)
+	_, err := io.WriteString(counted, magic)
 	compressed := s2.NewWriter(counted, s2.WriterConcurrency(1), s2.WriterFlushOnWrite())
 	why := "the node was stopped"
 	if err == nil {
 		err = f.copy(compressed, func() error {
-			if counted.n > f.most {
+			if counted.n > f.maxBytes {
 				return ErrFull
 			}
-			return f.found(file)
+			return f.checkExists(file)
 		})
 	}
 	if err != nil {
 		f.fail(err)
 		why = err.Error()
 	}
-	(&Writer{pass: func(block []byte) []byte {
+	(&Writer{emit: func(block []byte) []byte {
 		_, err = compressed.Write(block)
 		return block
 	}}).End(why)
@@ -202,8 +202,8 @@ func (f *File) write(file *os.File) {
 	}
 }
 
-// found tells whether the file is still where people look for it.
-func (f *File) found(file *os.File) error {
+// checkExists tells whether the file is still where people look for it.
+func (f *File) checkExists(file *os.File) error {
 	own, err := file.Stat()
 	if err != nil {
 		return err
@@ -237,13 +237,13 @@ func (f *File) copy(w *s2.Writer, check func() error) error {
 // closed while the machine goes on: nothing of it is read.
 func (f *File) Close() error {
 	if f.Err() == nil {
-		f.mark()
+		f.writeDigest()
 		f.Flush()
 	}
 	close(f.blocks)
 	select {
 	case <-f.done:
-	case <-time.After(endTime):
+	case <-time.After(closeTimeout):
 		f.fail(errSlow)
 	}
 	return f.Err()

@@ -15,10 +15,10 @@ func TestDiskThatHangs(t *testing.T) {
 	for _, opens := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			answer := make(chan struct{})
-			f := &File{path: t.TempDir() + "/file", most: 1 << 20, blocks: make(chan []byte, 1), free: make(chan []byte), done: make(chan struct{})}
+			f := &File{path: t.TempDir() + "/file", maxBytes: 1 << 20, blocks: make(chan []byte, 1), free: make(chan []byte), done: make(chan struct{})}
 			if opens { // and nothing is written
 				f.blocks <- nil
-				f.Writer = &Writer{pass: f.wait, block: []byte("first")}
+				f.Writer = &Writer{emit: f.sendBlocking, block: []byte("first")}
 				f.Flush()
 			} else if err := f.begin(Header{}, make([]core.Record, 1000), func() (*os.File, error) {
 				<-answer
@@ -35,7 +35,7 @@ func TestDiskThatHangs(t *testing.T) {
 			if took := time.Since(begin); took != 0 {
 				t.Errorf("a step waits for %v", took)
 			}
-			if err := f.Close(); !errors.Is(err, errSlow) || time.Since(begin) != endTime {
+			if err := f.Close(); !errors.Is(err, errSlow) || time.Since(begin) != closeTimeout {
 				t.Errorf("%v after %v", err, time.Since(begin))
 			}
 			close(answer)

@@ -35,9 +35,9 @@ type Player struct {
 	// End says why the recording ends, once Next has returned io.EOF.
 	End string
 
-	items items
-	last  times
-	done  digest
+	items  itemReader
+	last   deltaBase
+	digest digest
 }
 
 // Play reads what the machine began with, and makes it. Errors: ErrForeign, ErrDamaged; those of core.New.
@@ -49,8 +49,8 @@ func Play(r io.Reader) (*Player, error) {
 	p := &Player{items: items, Header: header}
 	records := make([]core.Record, 0, min(header.Records, 1<<20))
 	for range header.Records {
-		letter, payload, err := p.items.next()
-		if err != nil || letter != recordItem {
+		kind, payload, err := p.items.next()
+		if err != nil || kind != recordItem {
 			return nil, fmt.Errorf("%w: it ends before the first input", ErrDamaged)
 		}
 		r := codec.NewReader(bytes.Clone(payload))
@@ -65,19 +65,19 @@ func Play(r io.Reader) (*Player, error) {
 }
 
 // open reads the header.
-func open(r io.Reader) (items, Header, error) {
-	begin := make([]byte, len(title))
-	if _, err := io.ReadFull(r, begin); err != nil || string(begin) != title {
+func open(r io.Reader) (itemReader, Header, error) {
+	begin := make([]byte, len(magic))
+	if _, err := io.ReadFull(r, begin); err != nil || string(begin) != magic {
 		if len(bytes.Trim(begin, "\x00")) == 0 {
-			return items{}, Header{}, fmt.Errorf("%w: nothing of it was on the disk when the machine lost its power, or the process ended", ErrDamaged)
+			return itemReader{}, Header{}, fmt.Errorf("%w: nothing of it was on the disk when the machine lost its power, or the process ended", ErrDamaged)
 		}
-		return items{}, Header{}, ErrForeign
+		return itemReader{}, Header{}, ErrForeign
 	}
 	var header Header
 	source := &source{Reader: r}
-	items := items{reader: bufio.NewReaderSize(s2.NewReader(source), 64<<10), source: source}
-	letter, payload, err := items.next()
-	if err != nil || letter != headerItem || json.Unmarshal(payload, &header) != nil {
+	items := itemReader{reader: bufio.NewReaderSize(s2.NewReader(source), 64<<10), source: source}
+	kind, payload, err := items.next()
+	if err != nil || kind != headerItem || json.Unmarshal(payload, &header) != nil {
 		return items, header, fmt.Errorf("%w: there is no header", ErrDamaged)
 	}
 	return items, header, nil
@@ -94,9 +94,9 @@ func (p *Panic) Error() string { return fmt.Sprintf("the machine panics: %v", p.
 // Next reads what happens next into Input. Errors: io.EOF at the end, ErrDamaged, ErrDiffers.
 func (p *Player) Next() (err error) {
 	for {
-		letter, payload, err := p.items.next()
+		kind, payload, err := p.items.next()
 		switch {
-		case err != nil && p.items.source.zeros():
+		case err != nil && p.items.source.endsInZeros():
 			p.End = "the rest of the file is zeros: the machine lost its power before more was on the disk"
 			return io.EOF
 		case err != nil && p.items.source.ended:
@@ -105,13 +105,13 @@ func (p *Player) Next() (err error) {
 		case err != nil:
 			return fmt.Errorf("%w: after input %d: %w", ErrDamaged, p.Number, err)
 		}
-		switch letter {
+		switch kind {
 		case endItem:
 			p.End = string(payload)
 			return io.EOF
 		case digestItem:
 			r := codec.NewReader(payload)
-			if r.Fixed64() != p.done.with(p.Machine.Have()) {
+			if r.Fixed64() != p.digest.withApplied(p.Machine.Have()) {
 				return fmt.Errorf("%w: before input %d. It was recorded by %s; replay it with the same version", ErrDiffers, p.Number+1, p.Header.Program)
 			}
 			p.Digests++
@@ -133,7 +133,7 @@ func (p *Player) Step() (err error) {
 		}
 	}()
 	p.Machine.Step(p.Input, &p.Output)
-	p.done.observe(&p.Output)
+	p.digest.observe(&p.Output)
 	return nil
 }
 
@@ -142,8 +142,8 @@ func (p *Player) read(payload []byte) error {
 	r := codec.NewReader(payload)
 	first := r.Byte()
 	p.last.mono += time.Duration(r.Uint())
-	p.last.wall += unfolded(r.Uint())
-	p.last.durable += core.Position(unfolded(r.Uint()))
+	p.last.wall += unzigzag(r.Uint())
+	p.last.durable += core.Position(unzigzag(r.Uint()))
 	p.Input = core.Input{
 		Kind: core.InputKind(first & kindMask), Full: first&inputFull != 0, Memory: core.Memory(first &^ inputFull >> memoryShift),
 		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable,
@@ -172,8 +172,8 @@ func readRequest(r *codec.Reader) core.Request {
 		Key: r.String(), Value: bytes.Clone(r.Bytes()), Tokens: r.String(),
 		Shard: shard.ID(r.UintMax(math.MaxUint32)), Member: r.String(), Count: int(r.UintMax(math.MaxInt32)), TTL: uint32(r.UintMax(math.MaxUint32)),
 	}
-	if request.Copies&conditional != 0 {
-		request.Copies &^= conditional
+	if request.Copies&conditionalFlag != 0 {
+		request.Copies &^= conditionalFlag
 		request.If = wire.ReadCondition(r)
 	}
 	return request
@@ -183,9 +183,9 @@ func readRequest(r *codec.Reader) core.Request {
 func Named(r io.Reader, name string) (ids []core.RequestID, err error) {
 	items, _, err := open(r)
 	for err == nil {
-		var letter byte
+		var kind byte
 		var payload []byte
-		if letter, payload, err = items.next(); err != nil || letter != nameItem {
+		if kind, payload, err = items.next(); err != nil || kind != nameItem {
 			continue
 		}
 		r := codec.NewReader(payload)
@@ -199,42 +199,42 @@ func Named(r io.Reader, name string) (ids []core.RequestID, err error) {
 	return ids, nil // a recording may end anywhere
 }
 
-// items reads items one by one.
-type items struct {
+// itemReader reads items one by one.
+type itemReader struct {
 	reader *bufio.Reader
 	source *source
-	memory []byte
+	buf    []byte
 }
 
 // source tells what is cut short, or ends with zeros, from what is damaged.
 type source struct {
 	io.Reader
-	ended bool
-	read  int64
-	solid int64 // up to the last byte that is not zero
+	ended      bool
+	read       int64
+	nonZeroEnd int64 // up to the last byte that is not zero
 }
 
 func (s *source) Read(b []byte) (int, error) {
 	n, err := s.Reader.Read(b)
 	if text := bytes.TrimRight(b[:n], "\x00"); len(text) > 0 {
-		s.solid = s.read + int64(len(text))
+		s.nonZeroEnd = s.read + int64(len(text))
 	}
 	s.read += int64(n)
 	s.ended = s.ended || errors.Is(err, io.EOF)
 	return n, err
 }
 
-// zeros tells whether what could not be read are zeros up to the end of the file. A few are there by chance.
-func (s *source) zeros() bool {
+// endsInZeros tells whether what could not be read are zeros up to the end of the file. A few are there by chance.
+func (s *source) endsInZeros() bool {
 	const few = 8
 	failed := s.read
 	rest := *s
 	_, err := io.Copy(io.Discard, &rest)
-	return err == nil && rest.solid <= failed && rest.read-rest.solid >= few
+	return err == nil && rest.nonZeroEnd <= failed && rest.read-rest.nonZeroEnd >= few
 }
 
 // next returns an item, which is valid until the next call.
-func (i *items) next() (letter byte, payload []byte, err error) {
+func (i *itemReader) next() (kind byte, payload []byte, err error) {
 	size, err := binary.ReadUvarint(i.reader)
 	if err != nil {
 		return 0, nil, err
@@ -242,15 +242,15 @@ func (i *items) next() (letter byte, payload []byte, err error) {
 	if size > maxItem {
 		return 0, nil, fmt.Errorf("an item of %d bytes", size)
 	}
-	if letter, err = i.reader.ReadByte(); err != nil {
+	if kind, err = i.reader.ReadByte(); err != nil {
 		return 0, nil, err
 	}
-	if uint64(cap(i.memory)) < size {
-		i.memory = make([]byte, size)
+	if uint64(cap(i.buf)) < size {
+		i.buf = make([]byte, size)
 	}
-	payload = i.memory[:size]
+	payload = i.buf[:size]
 	if _, err = io.ReadFull(i.reader, payload); err != nil {
 		return 0, nil, err
 	}
-	return letter, payload, nil
+	return kind, payload, nil
 }

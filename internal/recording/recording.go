@@ -21,7 +21,7 @@ import (
 // Extension is that of the files.
 const Extension = ".recording"
 
-const title = "Sequitur recording, format 1\n"
+const magic = "Sequitur recording, format 1\n"
 
 // Kinds of items.
 const (
@@ -85,10 +85,10 @@ func (d *digest) observe(out *core.Output) {
 	}
 }
 
-// with is the digest together with what the machine has applied.
-func (d digest) with(have causal.Coverage) uint64 {
-	for i := range have {
-		for _, dot := range have[i].Vector {
+// withApplied is the digest together with what the machine has applied.
+func (d digest) withApplied(applied causal.Coverage) uint64 {
+	for i := range applied {
+		for _, dot := range applied[i].Vector {
 			d.add(uint64(dot.Replica)<<40 ^ dot.Seq)
 		}
 	}

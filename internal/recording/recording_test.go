@@ -21,8 +21,8 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// lonely is a store of one node that is recorded.
-type lonely struct {
+// recordedNode is a store of one node that is recorded.
+type recordedNode struct {
 	t       *testing.T
 	file    *recording.File
 	machine *core.Machine
@@ -40,9 +40,9 @@ func header(hidden bool) recording.Header {
 	}
 }
 
-func newLonely(t *testing.T, dir string, most int64, h recording.Header) *lonely {
+func newRecordedNode(t *testing.T, dir string, maxBytes int64, h recording.Header) *recordedNode {
 	t.Helper()
-	file, err := recording.Create(dir, most, h, nil)
+	file, err := recording.Create(dir, maxBytes, h, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func newLonely(t *testing.T, dir string, most int64, h recording.Header) *lonely
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &lonely{t: t, file: file, machine: machine}
+	n := &recordedNode{t: t, file: file, machine: machine}
 	for range 10 {
 		n.step(core.Input{Kind: core.InputWake})
 	}
@@ -60,7 +60,7 @@ func newLonely(t *testing.T, dir string, most int64, h recording.Header) *lonely
 	return n
 }
 
-func (n *lonely) step(in core.Input) {
+func (n *recordedNode) step(in core.Input) {
 	n.now += 300 * time.Millisecond
 	in.Mono, in.Wall, in.Durable = n.now, 1_700_000_000_000+n.now.Milliseconds(), n.durable
 	n.file.Input(&in)
@@ -71,7 +71,7 @@ func (n *lonely) step(in core.Input) {
 }
 
 // putNoise writes a value that cannot be compressed.
-func (n *lonely) putNoise(id core.RequestID) {
+func (n *recordedNode) putNoise(id core.RequestID) {
 	value := make([]byte, 2000)
 	for i := range value {
 		n.noise = n.noise*1664525 + 1013904223
@@ -80,7 +80,7 @@ func (n *lonely) putNoise(id core.RequestID) {
 	n.step(core.Input{Kind: core.InputRequest, Request: core.Request{ID: id, Op: wire.OpPut, Key: "k", Value: value}})
 }
 
-func (n *lonely) close() {
+func (n *recordedNode) close() {
 	if err := n.file.Close(); err != nil {
 		n.t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func read(t *testing.T, path string) []byte {
 func TestTheSameAgain(t *testing.T) {
 	for _, hidden := range []bool{false, true} {
 		dir := t.TempDir()
-		n := newLonely(t, dir, 1<<20, header(hidden))
+		n := newRecordedNode(t, dir, 1<<20, header(hidden))
 		n.step(core.Input{Kind: core.InputRequest, Request: core.Request{ID: 1, Op: wire.OpPut, Key: "k", Value: []byte(`"secret"`)}})
 		n.file.Name(1, "mine")
 		n.step(core.Input{Kind: core.InputRequest, Request: core.Request{ID: 2, Op: wire.OpGet, Key: "k"}})
@@ -152,7 +152,7 @@ func TestTheSameAgain(t *testing.T) {
 
 // TestHiddenRecords begins a recording with a stored set, and with the receipt of a write that has met it.
 func TestHiddenRecords(t *testing.T) {
-	n := newLonely(t, t.TempDir(), 1<<20, header(false))
+	n := newRecordedNode(t, t.TempDir(), 1<<20, header(false))
 	for i, change := range []wire.Change{{Key: "k", Action: wire.Amend, Insert: [][]byte{[]byte(`"secret"`)}}, {Key: "k", Action: wire.Add}} {
 		write := wire.AppendWrite(nil, &wire.Write{ID: strings.Repeat("i", i+1), Changes: []wire.Change{change}})
 		n.step(core.Input{Kind: core.InputRequest, Request: core.Request{ID: core.RequestID(i + 1), Op: wire.OpChange, Value: write}})
@@ -173,7 +173,7 @@ func TestHiddenRecords(t *testing.T) {
 
 // TestAnotherMachine replays what happened to one machine to another one.
 func TestAnotherMachine(t *testing.T) {
-	n := newLonely(t, t.TempDir(), 1<<20, header(false))
+	n := newRecordedNode(t, t.TempDir(), 1<<20, header(false))
 	other := header(false)
 	other.Machine.Entropy[0]++ // of the recording alone
 	file, err := recording.Create(t.TempDir(), 1<<20, other, nil)
@@ -199,7 +199,7 @@ func TestAnotherMachine(t *testing.T) {
 
 // TestAnyEnd cuts a recording everywhere, as the end of a process does, and damages it.
 func TestAnyEnd(t *testing.T) {
-	n := newLonely(t, t.TempDir(), 4<<20, header(false))
+	n := newRecordedNode(t, t.TempDir(), 4<<20, header(false))
 	for id := range core.RequestID(300) {
 		n.putNoise(id + 1)
 	}
@@ -242,11 +242,11 @@ func TestAnyEnd(t *testing.T) {
 // TestRoom records more than there is room for, again and again.
 func TestRoom(t *testing.T) {
 	dir := t.TempDir()
-	const most = 64 << 10
+	const maxBytes = 64 << 10
 	for boot := range 4 {
 		h := header(false)
 		h.Time = h.Time.Add(time.Duration(boot) * time.Hour)
-		n := newLonely(t, dir, most, h)
+		n := newRecordedNode(t, dir, maxBytes, h)
 		for id := core.RequestID(1); n.file.Err() == nil; id++ {
 			n.putNoise(id)
 		}
@@ -266,7 +266,7 @@ func TestRoom(t *testing.T) {
 // TestGone deletes the directory while a machine is recorded.
 func TestGone(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "recordings")
-	n := newLonely(t, dir, 1<<20, header(false))
+	n := newRecordedNode(t, dir, 1<<20, header(false))
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
@@ -296,7 +296,7 @@ func TestWholeInput(t *testing.T) {
 			field.SetUint(uint64(i) + 1)
 		}
 	}
-	n := newLonely(t, t.TempDir(), 1<<20, header(false))
+	n := newRecordedNode(t, t.TempDir(), 1<<20, header(false))
 	in := core.Input{Kind: core.InputRequest, Full: true, Memory: core.MemoryFull, Request: request}
 	n.step(core.Input{Kind: core.InputStop})
 	n.step(in)

@@ -19,26 +19,26 @@ const (
 
 // Writer turns what happens to a machine into blocks. Its methods are called in the order in which things happen.
 type Writer struct {
-	pass   func(block []byte) (next []byte) // takes a block, and gives memory for the next one
-	hidden bool
-	block  []byte
-	item   []byte
-	last   times // of the input before
-	passed time.Duration
-	done   digest
-	have   causal.Coverage // of the machine, after its last step
+	emit      func(block []byte) (next []byte) // takes a block, and gives memory for the next one
+	hidden    bool
+	block     []byte
+	item      []byte
+	last      deltaBase // of the input before
+	lastFlush time.Duration
+	digest    digest
+	applied   causal.Coverage // of the machine, after its last step
 }
 
-// times are what is written as differences.
-type times struct {
+// deltaBase are what is written as differences.
+type deltaBase struct {
 	wall    int64
 	mono    time.Duration
 	durable core.Position
 }
 
 // NewWriter begins a recording of the machine that core.New makes of the same.
-func NewWriter(header Header, records []core.Record, pass func(block []byte) (next []byte)) (*Writer, error) {
-	w := &Writer{pass: pass, hidden: header.Hidden}
+func NewWriter(header Header, records []core.Record, emit func(block []byte) (next []byte)) (*Writer, error) {
+	w := &Writer{emit: emit, hidden: header.Hidden}
 	header.Records = len(records)
 	text, err := json.Marshal(header)
 	if err != nil {
@@ -60,16 +60,16 @@ func NewWriter(header Header, records []core.Record, pass func(block []byte) (ne
 }
 
 // append writes an item, whose payload may be that of w.item.
-func (w *Writer) append(letter byte, payload []byte) {
+func (w *Writer) append(kind byte, payload []byte) {
 	w.block = codec.AppendUint(w.block, uint64(len(payload)))
-	w.block = append(append(w.block, letter), payload...)
+	w.block = append(append(w.block, kind), payload...)
 	w.item = payload[:0]
 }
 
 // Flush passes on what there is.
 func (w *Writer) Flush() {
 	if len(w.block) > 0 {
-		w.block = w.pass(w.block)[:0]
+		w.block = w.emit(w.block)[:0]
 	}
 }
 
@@ -88,9 +88,9 @@ func (w *Writer) Input(in *core.Input) {
 	}
 	b := append(w.item[:0], first)
 	b = codec.AppendUint(b, uint64(in.Mono-w.last.mono))
-	b = codec.AppendUint(b, folded(in.Wall-w.last.wall))
-	b = codec.AppendUint(b, folded(int64(in.Durable-w.last.durable)))
-	w.last = times{wall: in.Wall, mono: in.Mono, durable: in.Durable}
+	b = codec.AppendUint(b, zigzag(in.Wall-w.last.wall))
+	b = codec.AppendUint(b, zigzag(int64(in.Durable-w.last.durable)))
+	w.last = deltaBase{wall: in.Wall, mono: in.Mono, durable: in.Durable}
 	switch in.Kind {
 	case core.InputWake, core.InputStop:
 	case core.InputCancel:
@@ -115,7 +115,7 @@ func appendRequest(b []byte, r *core.Request) []byte {
 	b = codec.AppendUint(b, uint64(r.ID))
 	copies := byte(r.Copies)
 	if r.If.Asked {
-		copies |= conditional
+		copies |= conditionalFlag
 	}
 	b = append(b, byte(r.Op), copies)
 	b = codec.AppendString(b, r.Key)
@@ -131,31 +131,31 @@ func appendRequest(b []byte, r *core.Request) []byte {
 	return b
 }
 
-// conditional marks a request whose condition follows at its end: earlier releases, which know none, refuse it.
-const conditional = 0x80
+// conditionalFlag marks a request whose condition follows at its end: earlier releases, which know none, refuse it.
+const conditionalFlag = 0x80
 
-// folded is a small number for one that is near zero.
-func folded(n int64) uint64 { return uint64(n)<<1 ^ uint64(n>>63) }
+// zigzag is a small number for one that is near zero.
+func zigzag(n int64) uint64 { return uint64(n)<<1 ^ uint64(n>>63) }
 
-func unfolded(n uint64) int64 { return int64(n>>1) ^ -int64(n&1) }
+func unzigzag(n uint64) int64 { return int64(n>>1) ^ -int64(n&1) }
 
 // Output is called with what came of the input, and what the machine has applied now.
-func (w *Writer) Output(out *core.Output, have causal.Coverage) {
-	w.done.observe(out)
-	w.have = have
-	if len(w.block) >= blockSize || w.last.mono-w.passed >= blockTime {
-		w.mark()
-		w.passed = w.last.mono
+func (w *Writer) Output(out *core.Output, applied causal.Coverage) {
+	w.digest.observe(out)
+	w.applied = applied
+	if len(w.block) >= blockSize || w.last.mono-w.lastFlush >= blockTime {
+		w.writeDigest()
+		w.lastFlush = w.last.mono
 		w.Flush()
 	}
 }
 
-// mark writes the digest of everything so far.
-func (w *Writer) mark() {
+// writeDigest writes the digest of everything so far.
+func (w *Writer) writeDigest() {
 	if w.last.mono == 0 {
 		return // nothing has happened
 	}
-	w.append(digestItem, codec.AppendFixed64(w.item[:0], w.done.with(w.have)))
+	w.append(digestItem, codec.AppendFixed64(w.item[:0], w.digest.withApplied(w.applied)))
 }
 
 // Name says by which name a client knows a request.

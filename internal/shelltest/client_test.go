@@ -13,9 +13,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/programtest"
 )
 
-// using is the store with programs that use it by package client, and judge it themselves.
-func using(p lab.Plan[program.Message], programs []lab.Machines[program.Message]) lab.Plan[program.Message] {
-	p.Clients, p.History, p.Ends = lab.Clients[program.Message]{}, nil, heals+5*netsim.Second
+// withPrograms is the store with programs that use it by package client, and judge it themselves.
+func withPrograms(p lab.Plan[program.Message], programs []lab.Machines[program.Message]) lab.Plan[program.Message] {
+	p.Clients, p.History, p.Ends = lab.Clients[program.Message]{}, nil, healTime+5*netsim.Second
 	p.Nodes = slices.Concat(p.Nodes, programs)
 	return p
 }
@@ -24,7 +24,7 @@ func using(p lab.Plan[program.Message], programs []lab.Machines[program.Message]
 func TestClient(t *testing.T) {
 	p := plan(t)
 	session := programtest.Build(t, "./testdata/session")
-	p = using(p, lab.Nodes("c", 2, session.With("counter").Boot))
+	p = withPrograms(p, lab.Nodes("c", 2, session.With("counter").Boot))
 	p.Faults = faults()
 	p.Sometimes = []string{"client.unknown", "client.written"}
 	netsimtest.Sweep(t, 10, p)
@@ -35,7 +35,7 @@ func TestServices(t *testing.T) {
 	store := plan(t)
 	session := programtest.Build(t, "./testdata/session")
 	with := func(front ...string) lab.Plan[program.Message] {
-		return using(store, slices.Concat(lab.Nodes("b", 1, session.With("back").Boot), lab.Nodes("f", 1, session.With(front...).Boot)))
+		return withPrograms(store, slices.Concat(lab.Nodes("b", 1, session.With("back").Boot), lab.Nodes("f", 1, session.With(front...).Boot)))
 	}
 	p := with("front")
 	p.Faults = faults()
@@ -44,7 +44,7 @@ func TestServices(t *testing.T) {
 
 	p = with("front", "plain")
 	p.Faults = faults()
-	breaks(t, p, 40, "stale")
+	wantViolation(t, p, 40, "stale")
 }
 
 // TestClientsMoveOn has one node hang, and later another one cut off from the others, while clients watch or write.
@@ -53,7 +53,7 @@ func TestClientsMoveOn(t *testing.T) {
 	session := programtest.Build(t, "./testdata/session")
 	for role, met := range map[string]string{"watcher": "watch.old", "writer": "write.late"} {
 		t.Run(role, func(t *testing.T) {
-			p := using(store, lab.Nodes("c", 4, session.With(role).Boot))
+			p := withPrograms(store, lab.Nodes("c", 4, session.With(role).Boot))
 			p.Script = "at 3s for 8s pause n1\nat 14s for 8s isolate n2 from n1,n3"
 			p.Heals, p.Ends, p.Sometimes = 22*netsim.Second, 23*netsim.Second, []string{met}
 			netsimtest.Sweep(t, 10, p)

@@ -20,38 +20,38 @@ import (
 )
 
 // Each client writes so many keys, each once, and then reads them in the same order.
-const written = 20
+const keysPerClient = 20
 
 // Faults end at heals. What is asked after agreed has to be answered with all that was
 // acknowledged.
 const (
-	heals  = 8 * netsim.Second
-	agreed = heals + 5*netsim.Second
-	ends   = 30 * netsim.Second
+	healTime     = 8 * netsim.Second
+	convergeTime = healTime + 5*netsim.Second
+	endTime      = 30 * netsim.Second
 
-	patience = 2 * netsim.Second // of a client
+	clientTimeout = 2 * netsim.Second // of a client
 )
 
-func ask(_ *netsim.Stream, client netsim.NodeID, number int) program.Message {
-	m := program.Message{ID: number + 1, Path: fmt.Sprintf("/key-value-store/c%d-%d", client, number%written)}
-	if number < written {
+func nextRequest(_ *netsim.Stream, client netsim.NodeID, number int) program.Message {
+	m := program.Message{ID: number + 1, Path: fmt.Sprintf("/key-value-store/c%d-%d", client, number%keysPerClient)}
+	if number < keysPerClient {
 		m.Method, m.Body = http.MethodPut, `{"value":"kept","causal-metadata":""}`
 	}
 	return m
 }
 
-// judge tells what went wrong: a key whose write was acknowledged is there for ever, and
+// checkHistory tells what went wrong: a key whose write was acknowledged is there for ever, and
 // once the faults are over everybody is answered.
-func judge(h *lab.History) *lab.Failure { return judgeFrom(agreed, h) }
+func checkHistory(h *lab.History) *lab.Failure { return checkHistoryFrom(convergeTime, h) }
 
-func judgeFrom(agreed netsim.Time, h *lab.History) *lab.Failure {
+func checkHistoryFrom(agreed netsim.Time, h *lab.History) *lab.Failure {
 	acknowledged := map[string]bool{}
 	for i := range h.Calls {
 		c := &h.Calls[i]
 		request := c.Request.(program.Message)
 		answer, answered := c.Answer.(program.Message)
 		switch {
-		case c.Invoked > agreed && c.Invoked < ends-patience && (!answered || answer.Status >= http.StatusInternalServerError):
+		case c.Invoked > agreed && c.Invoked < endTime-clientTimeout && (!answered || answer.Status >= http.StatusInternalServerError):
 			return &lab.Failure{Kind: lab.KindHistory, Name: "unserved", Operation: c.Operation,
 				Explanation: fmt.Sprintf("no fault is left, and %s answers %s %s with: %d %s", c.Node, request.Method, request.Path, answer.Status, answer.Body)}
 		case !answered:
@@ -80,10 +80,10 @@ func plan(t *testing.T, flags ...string) lab.Plan[program.Message] {
 	}
 	return lab.Plan[program.Message]{
 		Nodes:   lab.Nodes("n", 3, boot),
-		Clients: lab.Clients[program.Message]{Count: 3, Requests: 2 * written, Next: ask, Answers: program.Answers, Patience: patience},
-		History: judge,
-		Heals:   heals,
-		Ends:    ends,
+		Clients: lab.Clients[program.Message]{Count: 3, Requests: 2 * keysPerClient, Next: nextRequest, Answers: program.Answers, Patience: clientTimeout},
+		History: checkHistory,
+		Heals:   healTime,
+		Ends:    endTime,
 	}
 }
 
@@ -114,15 +114,15 @@ func TestPlanted(t *testing.T) {
 	cut := func(flags ...string) lab.Plan[program.Message] {
 		p := plan(t, flags...)
 		p.Heals, p.Script = healed, "at 0s for 12s partition n1 | n2,n3"
-		p.History = func(h *lab.History) *lab.Failure { return judgeFrom(healed+agreed-heals, h) }
+		p.History = func(h *lab.History) *lab.Failure { return checkHistoryFrom(healed+convergeTime-healTime, h) }
 		return p
 	}
-	breaks(t, cut("-overlay", overlay), 5, "unserved")
+	wantViolation(t, cut("-overlay", overlay), 5, "unserved")
 	netsimtest.Sweep(t, 5, cut())
 }
 
-// breaks wants one of the first seeds to break a rule.
-func breaks(t *testing.T, p lab.Plan[program.Message], seeds uint64, rule string) {
+// wantViolation wants one of the first seeds to break a rule.
+func wantViolation(t *testing.T, p lab.Plan[program.Message], seeds uint64, rule string) {
 	t.Helper()
 	system, err := lab.New(p)
 	if err != nil {
@@ -139,5 +139,5 @@ func breaks(t *testing.T, p lab.Plan[program.Message], seeds uint64, rule string
 func TestLostDisks(t *testing.T) {
 	p := plan(t)
 	p.Script = "at 7900ms for 50ms wipe n1,n2,n3"
-	breaks(t, p, 5, "lost")
+	wantViolation(t, p, 5, "lost")
 }

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxCall bounds the bytes of one system call: the garbage collector cannot stop the world meanwhile.
-const maxCall = 256 << 10
+// maxSyscallBytes bounds the bytes of one system call: the garbage collector cannot stop the world meanwhile.
+const maxSyscallBytes = 256 << 10
 
 // maxStreak is how many reads in a row may succeed without Go's knowledge. The next one wakes the
 // monitor, which alone preempts a goroutine that never has to wait.
@@ -29,14 +29,14 @@ type conn struct {
 
 // direction is the reads of a connection, or its writes.
 type direction struct {
-	mu     sync.Mutex
-	trap   uintptr
-	try    func(fd uintptr) (done bool) // call, bound once: a method value allocates
-	p      []byte
-	waits  bool
-	n      int
-	errno  syscall.Errno
-	streak int // reads since one had to wait
+	mu       sync.Mutex
+	trap     uintptr
+	try      func(fd uintptr) (done bool) // call, bound once: a method value allocates
+	p        []byte
+	blocking bool
+	n        int
+	errno    syscall.Errno
+	streak   int // reads since one had to wait
 }
 
 func quick(tcp *net.TCPConn) net.Conn {
@@ -51,13 +51,13 @@ func quick(tcp *net.TCPConn) net.Conn {
 
 func (d *direction) call(fd uintptr) (done bool) {
 	for {
-		n, _, errno := syscall.RawSyscall6(d.trap, fd, uintptr(unsafe.Pointer(&d.p[0])), uintptr(min(len(d.p), maxCall)), 0, 0, 0)
+		n, _, errno := syscall.RawSyscall6(d.trap, fd, uintptr(unsafe.Pointer(&d.p[0])), uintptr(min(len(d.p), maxSyscallBytes)), 0, 0, 0)
 		if d.errno = errno; errno == 0 {
 			d.n = int(n)
 		}
 		if errno == syscall.EAGAIN {
 			d.streak = 0
-			return !d.waits
+			return !d.blocking
 		}
 		if errno != syscall.EINTR {
 			return true
@@ -65,9 +65,9 @@ func (d *direction) call(fd uintptr) (done bool) {
 	}
 }
 
-// move moves some bytes of p, which is not empty. The caller holds the mutex of the direction.
-func (c *conn) move(d *direction, p []byte, waits bool) (n int, err error) {
-	d.p, d.waits, d.n, d.errno = p, waits, 0, 0
+// transfer moves some bytes of p, which is not empty. The caller holds the mutex of the direction.
+func (c *conn) transfer(d *direction, p []byte, waits bool) (n int, err error) {
+	d.p, d.blocking, d.n, d.errno = p, waits, 0, 0
 	op := "read"
 	if d == &c.in {
 		err = c.raw.Read(d.try)
@@ -95,7 +95,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		c.in.streak = 0
 		return c.TCPConn.Read(p)
 	}
-	n, err := c.move(&c.in, p, true)
+	n, err := c.transfer(&c.in, p, true)
 	if n == 0 && err == nil {
 		return 0, io.EOF
 	}
@@ -107,7 +107,7 @@ func (c *conn) Write(p []byte) (n int, err error) {
 	defer c.out.mu.Unlock()
 	for n < len(p) && err == nil {
 		var more int
-		more, err = c.move(&c.out, p[n:], true)
+		more, err = c.transfer(&c.out, p[n:], true)
 		n += more
 	}
 	return n, err
@@ -118,6 +118,6 @@ func (c *conn) Offer(p []byte) (n int) {
 		return 0
 	}
 	defer c.out.mu.Unlock()
-	n, _ = c.move(&c.out, p, false)
+	n, _ = c.transfer(&c.out, p, false)
 	return n
 }

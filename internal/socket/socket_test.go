@@ -58,7 +58,7 @@ func TestSameErrors(t *testing.T) {
 		"closed":   func(near net.Conn, _ *net.TCPConn) error { return near.Close() },
 		"deadline": func(near net.Conn, _ *net.TCPConn) error { return near.SetDeadline(time.Now().Add(time.Millisecond)) },
 	} {
-		var said [2]string
+		var results [2]string
 		for i, wrap := range []func(net.Conn) net.Conn{Quick, func(c net.Conn) net.Conn { return c }} {
 			near, far := pair(t)
 			c := wrap(near)
@@ -68,14 +68,14 @@ func TestSameErrors(t *testing.T) {
 			_, read := c.Read(make([]byte, 1))
 			_, written := c.Write(make([]byte, 1))
 			for _, err := range []error{read, written} {
-				said[i] += fmt.Sprintf("%T %v %v; ", err, errors.Is(err, net.ErrClosed), errors.Is(err, os.ErrDeadlineExceeded))
+				results[i] += fmt.Sprintf("%T %v %v; ", err, errors.Is(err, net.ErrClosed), errors.Is(err, os.ErrDeadlineExceeded))
 				if op := (*net.OpError)(nil); errors.As(err, &op) {
-					said[i] += fmt.Sprintln(op.Op, op.Net, op.Err, op.Timeout())
+					results[i] += fmt.Sprintln(op.Op, op.Net, op.Err, op.Timeout())
 				}
 			}
 		}
-		if said[0] != said[1] {
-			t.Errorf("%s: %q, want %q", name, said[0], said[1])
+		if results[0] != results[1] {
+			t.Errorf("%s: %q, want %q", name, results[0], results[1])
 		}
 	}
 }

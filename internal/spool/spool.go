@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	most     = 4096                   // lines that wait
-	patience = 300 * time.Millisecond // for the last lines
+	maxQueued    = 4096                   // lines that wait
+	drainTimeout = 300 * time.Millisecond // for the last lines
 )
 
 // Logger returns a logger that writes to the same handler, and never waits for it. One that this function made stays as it is.
 func Logger(logger *slog.Logger) *slog.Logger {
-	if of(logger) != nil {
+	if spoolOf(logger) != nil {
 		return logger
 	}
 	h := logger.Handler()
@@ -25,7 +25,7 @@ func Logger(logger *slog.Logger) *slog.Logger {
 
 // Lost is how many lines of a logger, and of all that were made from it, could not be written so far.
 func Lost(logger *slog.Logger) uint64 {
-	s := of(logger)
+	s := spoolOf(logger)
 	if s == nil {
 		return 0
 	}
@@ -36,12 +36,12 @@ func Lost(logger *slog.Logger) uint64 {
 
 // Drain waits until the lines of a logger are written, but not for long, and not a second time for lines that are stuck.
 func Drain(logger *slog.Logger) {
-	if s := of(logger); s != nil {
+	if s := spoolOf(logger); s != nil {
 		s.drain()
 	}
 }
 
-func of(logger *slog.Logger) *spool {
+func spoolOf(logger *slog.Logger) *spool {
 	h, _ := logger.Handler().(handler)
 	return h.spool
 }
@@ -78,8 +78,8 @@ type line struct {
 
 // spool is a queue with a goroutine that lives as long as there is something to write.
 type spool struct {
-	handler slog.Handler // without attributes
-	missing uint64       // lines that nobody was told of yet; only the goroutine uses it
+	handler    slog.Handler // without attributes
+	unreported uint64       // lines that nobody was told of yet; only the goroutine uses it
 
 	mu    sync.Mutex
 	lines []line
@@ -91,7 +91,7 @@ type spool struct {
 func (s *spool) add(l line) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.lines) >= most {
+	if len(s.lines) >= maxQueued {
 		if s.lines[len(s.lines)-1].dropped == 0 {
 			s.lines = append(s.lines, line{})
 		}
@@ -109,12 +109,12 @@ func (s *spool) add(l line) {
 // write writes lines until there are none. Where some are missing it says how many, as soon as that can be written.
 func (s *spool) write() {
 	for l, more := s.next(); more; l, more = s.next() {
-		s.missing += l.dropped
-		if s.missing > 0 && s.report() == nil {
-			s.missing = 0
+		s.unreported += l.dropped
+		if s.unreported > 0 && s.report() == nil {
+			s.unreported = 0
 		}
-		if l.dropped == 0 && (s.missing > 0 || l.handler.Handle(l.ctx, l.record) != nil) {
-			s.missing++
+		if l.dropped == 0 && (s.unreported > 0 || l.handler.Handle(l.ctx, l.record) != nil) {
+			s.unreported++
 			s.mu.Lock()
 			s.lost++
 			s.mu.Unlock()
@@ -139,7 +139,7 @@ func (s *spool) next() (l line, more bool) {
 
 func (s *spool) report() error {
 	record := slog.NewRecord(time.Now(), slog.LevelError, "lines are missing here: the log could not be written", 0)
-	record.AddAttrs(slog.Uint64("lines", s.missing))
+	record.AddAttrs(slog.Uint64("lines", s.unreported))
 	return s.handler.Handle(context.Background(), record)
 }
 
@@ -152,7 +152,7 @@ func (s *spool) drain() {
 	}
 	select {
 	case <-idle:
-	case <-time.After(patience):
+	case <-time.After(drainTimeout):
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.stuck = idle

@@ -62,7 +62,7 @@ func TestPausedReader(t *testing.T) {
 		begin := time.Now()
 		logger.Info("first")
 		synctest.Wait() // it is being written
-		for i := range most + 17 {
+		for i := range maxQueued + 17 {
 			logger.With("node", "a").WithGroup("g").Info("line", "i", i)
 		}
 		if n := Lost(logger); n != 17 {
@@ -70,8 +70,8 @@ func TestPausedReader(t *testing.T) {
 		}
 		Drain(logger)
 		Drain(logger)
-		if took := time.Since(begin); took != patience {
-			t.Errorf("%v went by, want %v", took, patience)
+		if took := time.Since(begin); took != drainTimeout {
+			t.Errorf("%v went by, want %v", took, drainTimeout)
 		}
 		close(r.paused)
 		Drain(logger)
@@ -80,7 +80,7 @@ func TestPausedReader(t *testing.T) {
 		Drain(logger)
 		got := r.messages()
 		want(t, logger, 17, append(got[:3:3], got[len(got)-3:]...),
-			"first", "line node=a g.i=0", "line node=a g.i=1", fmt.Sprintf("line node=a g.i=%d", most-1), missing+"17", "last")
+			"first", "line node=a g.i=0", "line node=a g.i=1", fmt.Sprintf("line node=a g.i=%d", maxQueued-1), missing+"17", "last")
 	})
 }
 
@@ -106,7 +106,7 @@ func TestBrokenReader(t *testing.T) {
 // TestOneSpool makes a logger of one that never waits already.
 func TestOneSpool(t *testing.T) {
 	logger, _ := newLogger()
-	if child := logger.With("node", "a"); Logger(child) != child || of(child) != of(logger) {
+	if child := logger.With("node", "a"); Logger(child) != child || spoolOf(child) != spoolOf(logger) {
 		t.Error("a second spool")
 	}
 }
