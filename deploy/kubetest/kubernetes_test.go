@@ -1,5 +1,5 @@
-// Package kubetest reads the Kubernetes manifest as a cluster would. It is a module of its own, because the types of the
-// Kubernetes API bring more modules than the whole store needs.
+// Package kubetest validates the Kubernetes manifests against the Kubernetes API types. It is a separate module,
+// because those types need more modules than the whole store.
 package kubetest
 
 import (
@@ -17,14 +17,14 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// manifest is what the file describes, by kind and name.
+// manifest holds the objects of kubernetes.yaml, by kind and name.
 type manifest struct {
 	services map[string]*core.Service
 	budget   policy.PodDisruptionBudget
 	set      apps.StatefulSet
 }
 
-// read decodes every document into the type of its kind, and refuses members that the type does not have.
+// read decodes every document into the type for its kind, and rejects unknown fields.
 func read(t *testing.T) manifest {
 	t.Helper()
 	text, err := os.ReadFile("../kubernetes.yaml")
@@ -59,8 +59,8 @@ func read(t *testing.T) manifest {
 	return m
 }
 
-// TestNodesFindEachOther wants a store to be able to form: all pods at once, under names that are known before they are
-// ready, each with the VIEW of all.
+// TestNodesFindEachOther checks that the cluster can bootstrap: all pods start in parallel, their names resolve
+// before they are ready, and VIEW lists all of them.
 func TestNodesFindEachOther(t *testing.T) {
 	m := read(t)
 	spec := m.set.Spec
@@ -106,13 +106,13 @@ func TestNodesFindEachOther(t *testing.T) {
 	}
 }
 
-// environment is what the variables are in a pod of this name.
+// environment returns the values of the variables in the named pod.
 func environment(t *testing.T, variables []core.EnvVar, pod string) map[string]string {
 	t.Helper()
 	known := map[string]string{}
 	for _, v := range variables {
 		if v.ValueFrom != nil && v.ValueFrom.SecretKeyRef != nil {
-			continue // of a secret that there need not be
+			continue // comes from an optional secret
 		}
 		if v.ValueFrom != nil {
 			if v.ValueFrom.FieldRef == nil || v.ValueFrom.FieldRef.FieldPath != "metadata.name" {
@@ -132,7 +132,7 @@ func environment(t *testing.T, variables []core.EnvVar, pod string) map[string]s
 	return known
 }
 
-// TestPods wants pods that keep their data, tell how they are, and have no privileges.
+// TestPods checks that pods have persistent data, health probes and no privileges.
 func TestPods(t *testing.T) {
 	m := read(t)
 	pod := m.set.Spec.Template.Spec
@@ -162,7 +162,7 @@ func TestPods(t *testing.T) {
 	}
 }
 
-// TestDoors wants a secret to close the store by being there, and the store to run without it.
+// TestDoors checks that the Kubernetes secret is optional, and secures the cluster if it exists.
 func TestDoors(t *testing.T) {
 	pod := read(t).set.Spec.Template.Spec
 	container := pod.Containers[0]
@@ -184,7 +184,7 @@ func TestDoors(t *testing.T) {
 	}
 }
 
-// dataDir is where the image keeps its data.
+// dataDir returns the image's data directory.
 func dataDir(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile("../../Dockerfile")

@@ -12,7 +12,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// TestSeeds wants a job in which each part of the range runs once, and no verdict is taken for a broken machine.
+// TestSeeds checks that the job runs each part of the seed range once, and that a failing seed is not treated as a
+// failed pod.
 func TestSeeds(t *testing.T) {
 	text, err := os.ReadFile("../simulate.yaml")
 	if err != nil {

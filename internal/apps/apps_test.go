@@ -20,11 +20,12 @@ import (
 )
 
 const (
-	faultDuration = 3500 * time.Millisecond // nodes count each other as down after 2 s
-	timeout       = 2 * time.Minute         // of clients and of the test: far more than any disturbance takes
+	faultDuration = 3500 * time.Millisecond // nodes consider a peer down after 2 s
+	timeout       = 2 * time.Minute         // for clients and the test; far longer than any fault
 )
 
-// TestDisturbed runs all applications at once while the nodes are disturbed. No call may fail, least of all as Unknown.
+// TestDisturbed runs all applications at once while it injects faults. No call may fail, in particular not with
+// Unknown.
 func TestDisturbed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes most of a minute")
@@ -77,7 +78,7 @@ func oneOfEachShard(nodes *storetest.Store) []*storetest.Node {
 	return slices.Collect(maps.Values(byShard))
 }
 
-// world is the store with the clients that use it.
+// world is the cluster and its clients.
 type world struct {
 	t       *testing.T
 	nodes   *storetest.Store
@@ -86,11 +87,11 @@ type world struct {
 	once    sync.Once
 
 	mu     sync.Mutex
-	counts map[string]int // of events, by name
-	seen   []string       // by the clients that have ended
+	counts map[string]int // event counts by name
+	seen   []string       // final tokens of the clients that have stopped
 }
 
-// progress names the events that show all applications to be at work.
+// progress lists the events that show that all applications are making progress.
 var progress = []string{"sales", "transfers", "listings", "watch steps", "jobs", "decisions"}
 
 func (w *world) client() *client.Store {
@@ -104,8 +105,8 @@ func (w *world) client() *client.Store {
 	return store
 }
 
-// lossyTransport loses some answers to writes with ids, since few faults fall between a write and its answer. It also counts the pages
-// that are not of one moment, which Snapshot reads again.
+// lossyTransport drops some responses to idempotent writes, because few faults fall between a write and its response.
+// It also counts torn pages, which are not consistent snapshots and which Snapshot reads again.
 type lossyTransport struct {
 	*world
 	next http.RoundTripper
@@ -132,7 +133,7 @@ func (n lossyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return answer, nil
 }
 
-// repeat has a client with a session of its own do something again and again, with pauses of up to some time, until stop.
+// repeat starts a client with its own session that calls do until stop, with random pauses of up to pause.
 func (w *world) repeat(pause time.Duration, do func(context.Context) error) {
 	ctx := client.WithSession(w.t.Context())
 	w.clients.Go(func() {
@@ -149,7 +150,7 @@ func (w *world) repeat(pause time.Duration, do func(context.Context) error) {
 	})
 }
 
-// stop lets each client end its call, since a write that is cancelled has an unknown outcome.
+// stop lets each client finish its current call, because a canceled write has an unknown outcome.
 func (w *world) stop() {
 	w.once.Do(func() { close(w.stopped) })
 	w.clients.Wait()
@@ -200,7 +201,7 @@ func (w *world) await(what string, is func() bool) {
 	}
 }
 
-// ignoreErr returns an error if it is not the one that is expected.
+// ignoreErr returns nil if err matches expected, and err otherwise.
 func ignoreErr(err, expected error) error {
 	if errors.Is(err, expected) {
 		return nil

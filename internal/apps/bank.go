@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// Bank keeps accounts, which lie in any shards. No account is overdrawn, and no reader sees half a transfer.
+// Bank keeps accounts, which may be in different shards. No account is overdrawn, and no reader sees half a transfer.
 type Bank struct{ Store *client.Store }
 
 // Balances are amounts of money, by account.
@@ -15,7 +15,7 @@ type Balances map[string]int64
 
 const accounts = "account/"
 
-// Open opens all the accounts, or none if one of them exists.
+// Open creates all the accounts, or none if one of them exists.
 func (b Bank) Open(ctx context.Context, balances Balances) error {
 	var parts []client.Part
 	for name, amount := range balances {
@@ -25,7 +25,7 @@ func (b Bank) Open(ctx context.Context, balances Balances) error {
 	return err
 }
 
-// Transfer moves an amount, and tells whether the first account covered it.
+// Transfer moves an amount atomically, and reports whether the source account covered it.
 func (b Bank) Transfer(ctx context.Context, from, to string, amount int64) (covered bool, err error) {
 	_, err = b.Store.Write(ctx, client.Add(accounts+from, -amount, client.AtLeast(0)), client.Add(accounts+to, amount))
 	if errors.Is(err, client.NotMet) {
@@ -34,7 +34,7 @@ func (b Bank) Transfer(ctx context.Context, from, to string, amount int64) (cove
 	return err == nil, err
 }
 
-// List returns all balances as of one moment.
+// List returns a consistent snapshot of all balances.
 func (b Bank) List(ctx context.Context) (Balances, error) {
 	entries, err := b.Store.Snapshot(ctx, accounts)
 	balances := Balances{}
@@ -44,7 +44,7 @@ func (b Bank) List(ctx context.Context) (Balances, error) {
 	return balances, err
 }
 
-// Watch shows all balances after each change, until the context ends.
+// Watch calls show with all balances after each update, until ctx is done.
 func (b Bank) Watch(ctx context.Context, show func(Balances)) error {
 	balances := Balances{}
 	for step, err := range b.Store.Watch(ctx, accounts) {

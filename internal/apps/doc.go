@@ -1,10 +1,11 @@
-// Package apps has four small applications of package client. None of them has a line about writes whose outcome is unknown. Their test
-// runs them together on six nodes, disturbs the nodes, and checks what each application promises.
+// Package apps contains four small applications built on package client. None of them needs code for writes with an
+// unknown outcome. Their test runs them together on six nodes, injects faults, and checks each application's
+// guarantees.
 //
 // # Reading order
 //
-//	inventory.go  stocks that stay exact: counters with a bound
-//	bank.go       transfers between accounts: several keys in one write, listed and watched
-//	queue.go      jobs that are finished once: a lease that ends with its job
-//	leader.go     one leader at a time: writes that demand a lease
+//	inventory.go  exact stock levels: bounded counters
+//	bank.go       transfers between accounts: transactions, snapshots and watches
+//	queue.go      jobs that finish exactly once: a lease released together with the result
+//	leader.go     leader election: writes that are conditional on a lease
 package apps

@@ -7,16 +7,16 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// Inventory keeps the stocks of items. It never sells an item that is not there.
+// Inventory tracks the stock of items. It never sells an item that is out of stock.
 type Inventory struct{ Store *client.Store }
 
-// Restock adds n pieces of an item. It works on both sides of a partition.
+// Restock adds n units of an item. It works on both sides of a partition.
 func (i Inventory) Restock(ctx context.Context, item string, n int64) error {
 	_, err := i.Store.Add(ctx, "stock/"+item, n)
 	return err
 }
 
-// Sell takes n pieces of an item, and tells whether there were so many.
+// Sell removes n units of an item, and reports whether that many were in stock.
 func (i Inventory) Sell(ctx context.Context, item string, n int64) (sold bool, err error) {
 	_, err = i.Store.Add(ctx, "stock/"+item, -n, client.AtLeast(0))
 	if errors.Is(err, client.NotMet) {
@@ -25,7 +25,7 @@ func (i Inventory) Sell(ctx context.Context, item string, n int64) (sold bool, e
 	return err == nil, err
 }
 
-// Stock is the number of pieces of an item.
+// Stock returns the number of units of an item.
 func (i Inventory) Stock(ctx context.Context, item string) (n int64, err error) {
 	_, err = i.Store.Get(ctx, "stock/"+item, &n)
 	return n, err

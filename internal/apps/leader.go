@@ -7,24 +7,26 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// Election chooses one leader at a time. Only the leader writes the journal, even if an earlier one still believes that it leads.
+// Election elects one leader at a time. Only the current leader can write the journal, even if an earlier one still
+// believes that it leads.
 type Election struct {
 	Store *client.Store
-	Lease time.Duration // for how long nobody leads after a leader has died
+	Lease time.Duration // how long there is no leader after one dies
 }
 
-// Term is a line of the journal: how many decisions a leader has made.
+// Term is a journal entry: a leader's fencing token, and the number of decisions that it made.
 type Term struct {
 	Number    int64
 	Decisions int
 }
 
-// Campaign waits until the candidate leads. It leads until it releases the lease, or the lease's context ends.
+// Campaign blocks until the candidate is the leader. It stays the leader until it releases the lease or the lease's
+// context is done.
 func (e Election) Campaign(ctx context.Context, candidate string) (*client.Lease, error) {
 	return e.Store.Acquire(ctx, "leader", candidate, e.Lease)
 }
 
-// Decide counts a decision in the journal. The error is client.NotMet if the lease has ended.
+// Decide counts a decision in the journal. It returns client.NotMet if the lease has ended.
 func (e Election) Decide(ctx context.Context, lease *client.Lease) error {
 	_, err := client.Update(ctx, e.Store, "journal", func(terms []Term, _ bool) ([]Term, error) {
 		if len(terms) == 0 || terms[len(terms)-1].Number != lease.Number() {

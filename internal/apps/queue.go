@@ -8,27 +8,28 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// Queue has jobs for workers. A job passes to another worker if its worker dies, and is finished exactly once.
+// Queue is a job queue. If a worker dies, its job passes to another worker. Each job is finished exactly once.
 type Queue struct {
 	Store *client.Store
-	Lease time.Duration // for how long a dead worker keeps its job
+	Lease time.Duration // how long a dead worker keeps its job
 }
 
-// Work does a job, and returns the writes that are its result. Its context ends when another worker may take the job.
+// Work performs a job and returns the writes that make up its result. Its context is canceled when another worker may
+// take the job.
 type Work func(ctx context.Context, job string) ([]client.Part, error)
 
-// Submit adds a job, unless it waits already.
+// Submit adds a job, unless it is already queued.
 func (q Queue) Submit(ctx context.Context, job string) error {
 	return q.Store.Put(ctx, "job/"+job, "waiting", client.IfAbsent())
 }
 
-// Drain goes through the jobs once, and works on those that no other worker has.
+// Drain makes one pass over the jobs, and performs those that no other worker holds.
 func (q Queue) Drain(ctx context.Context, worker string, work Work) error {
 	for key, err := range q.Store.Keys(ctx, "job/") {
 		if err == nil {
 			err = q.do(ctx, key, worker, work)
 		}
-		if err != nil && !errors.Is(err, client.NotMet) { // another worker has the job, or has finished it
+		if err != nil && !errors.Is(err, client.NotMet) { // NotMet: another worker holds or has finished the job
 			return err
 		}
 	}

@@ -16,7 +16,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apps"
 )
 
-// Each function starts the users of one application. They note what they are told, and the returned check compares that with the store.
+// Each function starts the clients of one application. The clients record their results, and the returned check
+// compares those with the contents of the store.
 
 func runInventory(w *world) (check func(context.Context)) {
 	var stocks [2]atomic.Int64
@@ -84,7 +85,7 @@ func runBank(w *world) (check func(context.Context)) {
 	for range 2 {
 		bank := apps.Bank{Store: w.client()}
 		w.repeat(50*time.Millisecond, func(context.Context) error {
-			balances, err := bank.List(client.WithSession(w.t.Context(), client.Seen(opened))) // it has seen no transfer
+			balances, err := bank.List(client.WithSession(w.t.Context(), client.Seen(opened))) // a session that has seen no transfer
 			if err == nil {
 				audit("listings", balances)
 			}
@@ -150,7 +151,7 @@ func runQueue(w *world) (check func(context.Context)) {
 
 func runElection(w *world) (check func(context.Context)) {
 	var mu sync.Mutex
-	var highest int64 // of the numbers that candidates have got
+	var highest int64 // highest fencing token so far
 	decisions := map[int64]int{}
 	latest := func(number int64) int64 {
 		mu.Lock()
@@ -186,12 +187,12 @@ func runElection(w *world) (check func(context.Context)) {
 				return fmt.Errorf("number %d follows %d", lease.Number(), before)
 			}
 			if last != nil {
-				err = ignoreErr(decide(ctx, election, last), client.NotMet) // the key exists, and is another lease
+				err = ignoreErr(decide(ctx, election, last), client.NotMet) // the key exists, but holds another lease
 			}
 			last = lease
 			paused := rand.IntN(4) == 0
 			if w.count("terms"); paused {
-				pause() // it renews no more, and goes on writing until the store refuses that
+				pause() // stop renewing, and keep writing until rejected
 				w.count("paused leaders")
 			}
 			for n := 0; err == nil && (paused || n < 5); n++ {

@@ -21,7 +21,7 @@ func (w *walker) address(expr ast.Expr, value types.TypeAndValue) {
 	}
 }
 
-// hasVerb reports whether a format of fmt contains a verb, with whatever flags,
+// hasVerb reports whether a fmt format string contains a verb, with any flags,
 // width, precision and argument index.
 func hasVerb(format string, verb byte) bool {
 	for {

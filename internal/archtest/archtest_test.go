@@ -32,7 +32,7 @@ func TestModuleObeysTheLaw(t *testing.T) {
 	}
 }
 
-// TestWideNumbers: a number that no int of 32 bits holds is found.
+// TestWideNumbers checks that a constant that overflows a 32-bit int is found.
 func TestWideNumbers(t *testing.T) {
 	tree, err := load(filepath.Join("testdata", "wide"), fixturePath("wide"))
 	if err != nil {
@@ -43,7 +43,7 @@ func TestWideNumbers(t *testing.T) {
 	}
 }
 
-// errorsOn32Bit are the mistakes that packages have on a processor of 32 bits.
+// errorsOn32Bit returns the type errors that the wanted packages have on a 32-bit architecture.
 func errorsOn32Bit(t *testing.T, tree *tree, wanted func(string) bool) (found []string) {
 	t.Helper()
 	var members []*member
@@ -58,7 +58,7 @@ func errorsOn32Bit(t *testing.T, tree *tree, wanted func(string) bool) (found []
 	}
 	for _, c := range all {
 		for _, e := range c.Errors {
-			if strings.Contains(e.Msg, "math.MaxInt (") { // it is that of this processor here
+			if strings.Contains(e.Msg, "math.MaxInt (") { // export data has the host's value
 				continue
 			}
 			found = append(found, fmt.Sprintf("%s: %s", c.Fset.Position(e.Pos), e.Msg))
@@ -104,7 +104,7 @@ func TestEveryRuleHasAFixture(t *testing.T) {
 	}
 }
 
-// TestGuardAcceptsTheCleanTree has pure code with all that looks forbidden and is not.
+// TestGuardAcceptsTheCleanTree checks that pure code that only looks forbidden yields no findings.
 func TestGuardAcceptsTheCleanTree(t *testing.T) {
 	_, findings := mustCheck(t, filepath.Join("testdata", "clean"), fixturePath("clean"))
 	for _, f := range findings {
@@ -226,7 +226,7 @@ func readWants(root, name string, want map[string][]string) error {
 	return lines.Err()
 }
 
-// take removes the expectation that the finding meets.
+// take removes the expectation that f matches, and reports whether there was one.
 func take(want map[string][]string, f finding) bool {
 	place := fmt.Sprintf("%s:%d", f.file, f.line)
 	for i, p := range want[place] {

@@ -18,8 +18,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/gosource"
 )
 
-// fixedNumbers are the numbers in core that are no field of Limits or Config, each with its reason.
-// A pattern names a file and a constant, or a file, a function and a value.
+// fixedNumbers lists the numbers in core that are exempt from being fields of Limits or Config, with the reasons. A
+// pattern names a file and a constant, or a file, a function and a value.
 var fixedNumbers = []struct {
 	reason   string
 	patterns []string
@@ -50,8 +50,8 @@ var fixedNumbers = []struct {
 	{"no bound", []string{"clock_skew.go day", "clock_skew.go formatDuration *", "consensus/timer.go never"}},
 }
 
-// TestBoundsAreLimits wants every bound of the core in core.Limits or core.Config, where a scenario
-// can lower it.
+// TestBoundsAreLimits checks that every limit in core is a field of core.Limits or core.Config, where a scenario can
+// lower it.
 func TestBoundsAreLimits(t *testing.T) {
 	found := numbersIn(t, filepath.Join("..", "..", "core"))
 	for _, row := range fixedNumbers {
@@ -91,8 +91,7 @@ type number struct {
 	name  string
 }
 
-// numbersIn finds the numbers above 2 in the packages below dir. It leaves out defaults, and what
-// cannot be a bound.
+// numbersIn finds the numbers above 2 in the packages below dir. It skips defaults and numbers that cannot be bounds.
 func numbersIn(t *testing.T, dir string) (found []number) {
 	t.Helper()
 	dir, err := filepath.Abs(dir)
@@ -140,8 +139,8 @@ func numbersIn(t *testing.T, dir string) (found []number) {
 	return found
 }
 
-// isLarge tells whether a constant expression is written with a number, and is an integer above 2.
-// The greatest values of 32 bits and more are those of types, and bound nothing.
+// isLarge reports whether a constant expression contains a numeric literal and is an integer above 2. It excludes the
+// maximum values of types with 32 or more bits, which are not real bounds.
 func isLarge(info *types.Info, expr ast.Expr) bool {
 	literal, counts := false, false
 	for n := range ast.Preorder(expr) {
@@ -162,15 +161,14 @@ func isLarge(info *types.Info, expr ast.Expr) bool {
 
 func isDuration(t types.Type) bool { return t.String() == "time.Duration" }
 
-// isQuantity tells a count or a time from the member of an enumeration, which has a type of its own.
+// isQuantity reports whether t is the type of a count or a duration, as opposed to the named type of an enumeration.
 func isQuantity(t types.Type) bool {
 	_, basic := t.(*types.Basic)
 	return basic || isDuration(t)
 }
 
-// mayBound tells whether a number stands where it could bound something. These do not: a factor, a
-// sum that is not compared, an index, a capacity, the length of an array of bytes, and an argument of
-// an encoding.
+// mayBound reports whether a number is used in a position where it could be a bound. That excludes factors, sums that
+// are not compared, indexes, capacities, lengths of byte arrays, and arguments of encoding functions.
 func mayBound(info *types.Info, expr ast.Expr, stack []ast.Node) bool {
 	for _, outer := range stack {
 		if call, ok := outer.(*ast.CallExpr); ok {
@@ -200,7 +198,7 @@ func isComparison(n ast.Node) bool {
 	return ok && binary.Op.Precedence() == token.LSS.Precedence()
 }
 
-// declarationOf names the function or the type that a node is part of.
+// declarationOf returns the name of the function or type that encloses a node.
 func declarationOf(stack []ast.Node) string {
 	for _, n := range stack {
 		switch n := n.(type) {

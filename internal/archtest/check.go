@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// check applies the law to the packages below dir, whose import path is path.
-// The findings are sorted by place; err means that the tree could not be read.
+// check applies the policy to the packages below dir, whose import path is path. The findings are sorted by position.
+// An error means that the tree could not be read.
 func check(dir, path string) (*tree, []finding, error) {
 	t, err := load(dir, path)
 	if err != nil {
@@ -25,7 +25,7 @@ func check(dir, path string) (*tree, []finding, error) {
 	return t, r.sorted(), nil
 }
 
-// A finding is one breach of the law. Line 0 stands for a whole directory.
+// A finding is one violation of the policy. Line 0 stands for a whole directory.
 type finding struct {
 	file    string // slash-separated, relative to the root of the tree
 	line    int

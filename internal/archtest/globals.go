@@ -9,8 +9,7 @@ import (
 	"strings"
 )
 
-// globals judges the package variables of a file: state that two machines in
-// one process would share.
+// globals checks the package variables of a file, which two machines in one process would share.
 func (w *walker) globals(file *ast.File) {
 	if ast.IsGenerated(file) {
 		return
@@ -66,8 +65,8 @@ func (w *walker) isPlainConstant(expr ast.Expr) bool {
 	return plain
 }
 
-// namesSentinel accepts an error variable of a package, this or another. Those
-// of this package are judged where they are declared.
+// namesSentinel accepts an error variable of this or another package. Those of this package are checked where they
+// are declared.
 func (w *walker) namesSentinel(expr ast.Expr) bool {
 	v := w.packageVar(expr)
 	if v == nil || !types.Identical(v.Type(), types.Universe.Lookup("error").Type()) {

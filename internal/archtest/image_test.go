@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestImageHasWhatItIsBuiltFrom compares what the image leaves out of its build with what kvnode imports.
+// TestImageHasWhatItIsBuiltFrom checks that .dockerignore does not exclude any internal package that kvnode imports.
 func TestImageHasWhatItIsBuiltFrom(t *testing.T) {
 	text, err := os.ReadFile("../../.dockerignore")
 	if err != nil {

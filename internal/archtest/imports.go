@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// local writes an import path of the tree as "./rel", and leaves any other.
+// local shortens an import path inside the tree to "./rel". It returns other paths unchanged.
 func (t *tree) local(path string) string {
 	if path == t.path {
 		return "."
@@ -18,7 +18,7 @@ func (t *tree) local(path string) string {
 	return path
 }
 
-// policyFor returns the row that decides for a local path, nil if there is none.
+// policyFor returns the first policy row that matches a local path, or nil.
 func policyFor(local string) *row {
 	for i := range table {
 		if match(table[i].packages, local) {
@@ -46,7 +46,7 @@ func isStd(path string) bool {
 	return !strings.Contains(first, ".")
 }
 
-// checkImports judges every import declaration of every file.
+// checkImports checks every import declaration of every file.
 func (t *tree) checkImports(r *report) {
 	for _, m := range t.packages {
 		policy := policyFor(t.local(m.path))
@@ -64,7 +64,7 @@ func (t *tree) checkImports(r *report) {
 	}
 }
 
-// importViolation says why a file may not import path; "" means that it may.
+// importViolation returns the reason why a file may not import path, or "" if it may.
 func (t *tree) importViolation(policy *row, m *member, path string, test bool) string {
 	local := t.local(path)
 	if isStd(path) && local == path {
@@ -94,7 +94,7 @@ func stdImportViolation(policy *row, path string, test bool) string {
 	return ""
 }
 
-// checkReach judges what packages reach through others, in every build.
+// checkReach checks the transitive imports of every package, in every build.
 func (t *tree) checkReach(r *report) {
 	for _, m := range t.packages {
 		policy := policyFor(t.local(m.path))
@@ -137,8 +137,8 @@ func (t *tree) chain(g graph, from, pattern string) []string {
 	return nil
 }
 
-// importsOf is sorted, as go list leaves it, so that the same tree always gives
-// the same chain.
+// importsOf returns the imports of a package in the sorted order of go list, so that the same tree always yields the
+// same chain.
 func (g graph) importsOf(path string) []string {
 	if p := g[path]; p != nil {
 		return p.Imports
@@ -146,7 +146,7 @@ func (g graph) importsOf(path string) []string {
 	return nil
 }
 
-// reportChain blames the import declaration that opens the chain.
+// reportChain reports a finding at the import declaration that starts the chain.
 func (t *tree) reportChain(r *report, m *member, chain []string) {
 	names := make([]string, len(chain))
 	for i, path := range chain {

@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/gosource"
 )
 
-// A tree is a directory of packages that the law applies to.
+// A tree is a directory of packages that the policy applies to.
 type tree struct {
 	dir  string // absolute path of the root
 	path string // import path of the root
@@ -24,11 +24,10 @@ type tree struct {
 	graphs   []graph // the import graph of every build
 }
 
-// A graph holds packages and all that they import, keyed by import path.
+// A graph holds packages and their dependencies, keyed by import path.
 type graph map[string]*gosource.Package
 
-// A member is one package of the tree, its files read whatever their build
-// constraints say.
+// A member is one package of the tree. Its files are read regardless of their build constraints.
 type member struct {
 	path    string // import path
 	dir     string
@@ -48,8 +47,8 @@ type spec struct {
 	line int
 }
 
-// builds are those whose import graphs must obey, the host without tags first. A package whose
-// files all carry a build tag is seen only if a build sets the tag.
+// builds lists the configurations whose import graphs are checked, starting with the host without tags. A package
+// whose files all have a build tag is seen only if a build sets that tag.
 var builds = []struct {
 	env  []string
 	tags string
@@ -98,7 +97,7 @@ func (m *member) parse() error {
 		}
 		one := source{name: name, test: strings.HasSuffix(name, "_test.go")}
 		for _, s := range file.Imports {
-			path, _ := strconv.Unquote(s.Path.Value) // the parser has refused what is no string
+			path, _ := strconv.Unquote(s.Path.Value) // the parser accepts only strings
 			one.imports = append(one.imports, spec{path, fset.Position(s.Pos()).Line})
 		}
 		m.files = append(m.files, one)
@@ -106,7 +105,7 @@ func (m *member) parse() error {
 	return nil
 }
 
-// typeCheck checks packages of the tree for a processor, without their tests.
+// typeCheck type-checks packages of the tree for an architecture, without their tests.
 func (t *tree) typeCheck(goarch string, members []*member) ([]*gosource.Checked, error) {
 	var paths []string
 	for _, m := range members {

@@ -8,8 +8,8 @@ import (
 	"go/types"
 )
 
-// mutations looks at every node that can write to a variable, or that hands
-// out a way to write to it.
+// mutations checks every kind of node that can write to a variable or create a reference through which it can be
+// written.
 func (w *walker) mutations(node ast.Node) {
 	switch n := node.(type) {
 	case *ast.AssignStmt:
@@ -74,8 +74,8 @@ func (w *walker) writesArgument(n *ast.CallExpr) bool {
 	return false
 }
 
-// mutation reports that target is, or lies within, or is reached through, a
-// package variable of this or another package.
+// mutation reports a finding if target is a package variable of any package, is part of one, or is reached through
+// one.
 func (w *walker) mutation(target ast.Expr) {
 	for expr := target; expr != nil; {
 		if v := w.packageVar(expr); v != nil {

@@ -16,12 +16,12 @@ import (
 	"testing/fstest"
 )
 
-// manyFiles is the number of files from which on a package needs a reading order.
+// manyFiles is the number of files at which a package needs a reading order.
 const manyFiles = 8
 
 const orderHeading = "# Reading order"
 
-// TestReadingOrders wants the comment of each large package to lead to all of its files.
+// TestReadingOrders checks that the package comment of each large package mentions all of its files.
 func TestReadingOrders(t *testing.T) {
 	for _, fault := range readingOrderErrors(t, os.DirFS("../..")) {
 		t.Error(fault)
@@ -51,7 +51,7 @@ func TestFaultsOfReadingOrders(t *testing.T) {
 	}
 }
 
-// readingOrderErrors says what is wrong with the package comments of a tree.
+// readingOrderErrors returns the problems with the package comments of a tree.
 func readingOrderErrors(t *testing.T, tree fs.FS) (faults []string) {
 	t.Helper()
 	err := fs.WalkDir(tree, ".", func(dir string, entry fs.DirEntry, err error) error {
@@ -78,7 +78,7 @@ func packageCommentErrors(t *testing.T, tree fs.FS, dir string) (faults []string
 	t.Helper()
 	comment, files := packageComment(t, tree, dir)
 	named := goFile.FindAllString(comment, -1)
-	for _, name := range named { // a path begins at the package or at the root
+	for _, name := range named { // relative to the package or to the root
 		_, here := fs.Stat(tree, path.Join(dir, name))
 		if _, there := fs.Stat(tree, name); here != nil && there != nil {
 			faults = append(faults, "the package comment names "+name+", which does not exist")
@@ -101,7 +101,7 @@ func packageCommentErrors(t *testing.T, tree fs.FS, dir string) (faults []string
 // packageComment returns the comment of a package, and its files without tests and without doc.go.
 func packageComment(t *testing.T, tree fs.FS, dir string) (comment string, files []string) {
 	t.Helper()
-	names, _ := fs.Glob(tree, path.Join(dir, "*.go")) // the pattern is a good one
+	names, _ := fs.Glob(tree, path.Join(dir, "*.go")) // the pattern is valid
 	for _, name := range names {
 		if strings.HasSuffix(name, "_test.go") {
 			continue

@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/gosource"
 )
 
-// checkPurity judges the code of the pure packages, tests excluded.
+// checkPurity checks the code of the pure packages, excluding tests.
 func (t *tree) checkPurity(r *report) error {
 	var pure []*member
 	for _, m := range t.packages {
@@ -42,8 +42,8 @@ func (t *tree) checkPurity(r *report) error {
 	return nil
 }
 
-// checkSkipped insists that the guard sees every file: one that the host leaves
-// out could hide anything.
+// checkSkipped reports files that the host's build excludes. They are not type-checked, so they could hide any
+// violation.
 func checkSkipped(r *report, m *member) {
 	for _, name := range m.skipped {
 		if !strings.HasSuffix(name, "_test.go") {
@@ -65,7 +65,7 @@ func checkDefs(r *report, c *gosource.Checked) {
 	}
 }
 
-// A walker judges one file, node by node.
+// A walker checks one file, node by node.
 type walker struct {
 	report *report
 	*gosource.Checked

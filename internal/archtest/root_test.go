@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestRootHasNoLeftovers wants nothing committed that a run leaves in the root.
+// TestRootHasNoLeftovers checks that no file in the root directory is both committed and listed in .gitignore.
 func TestRootHasNoLeftovers(t *testing.T) {
 	if _, err := os.Stat("../../.git"); err != nil {
 		t.Skip("no repository")

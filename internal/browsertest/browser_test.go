@@ -1,5 +1,5 @@
-// Package browsertest opens what the module makes for browsers in one: Chromium,
-// without a window and without a network. Its tests are skipped where there is none.
+// Package browsertest tests the module's web pages in headless Chromium, without external network access. The tests
+// are skipped if Chromium is not installed.
 package browsertest
 
 import (
@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// timeout bounds the wait for each answer of the browser.
+// timeout bounds the wait for each response from the browser.
 const timeout = 60 * time.Second
 
 // browser is a page in Chromium, driven by the DevTools protocol over a pair of
@@ -41,7 +41,7 @@ type cdpMessage struct {
 	Error  *struct{ Message string }
 }
 
-// launch starts Chromium with an empty page of a size.
+// launch starts Chromium with an empty page of the given size.
 func launch(t *testing.T, width, height int, flags ...string) *browser {
 	t.Helper()
 	if testing.Short() {
@@ -71,7 +71,7 @@ func launch(t *testing.T, width, height int, flags ...string) *browser {
 		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "about:blank",
 	}
 	if os.Geteuid() == 0 {
-		args = append(args, "--no-sandbox") // which refuses to run as root
+		args = append(args, "--no-sandbox") // the sandbox does not run as root
 	}
 	command := exec.Command(program, append(args, flags...)...)
 	command.ExtraFiles = []*os.File{toRead, fromWrite}
@@ -86,7 +86,7 @@ func launch(t *testing.T, width, height int, flags ...string) *browser {
 		_, _ = b.send("Browser.close", nil)
 		toWrite.Close()
 		stuck := time.AfterFunc(10*time.Second, func() { _ = command.Process.Kill() })
-		_ = command.Wait() // its status says nothing of the test
+		_ = command.Wait() // the exit status is irrelevant
 		stuck.Stop()
 		b.wait.Wait()
 		fromRead.Close()
@@ -111,7 +111,7 @@ func (b *browser) newTab() string {
 	return b.session
 }
 
-// listen hands answers to who waits for them and keeps complaints.
+// listen passes responses to their callers and collects page errors.
 func (b *browser) listen(from io.Reader) {
 	in := bufio.NewReader(from)
 	for {
@@ -156,7 +156,7 @@ func (b *browser) send(method string, params map[string]any) (<-chan cdpMessage,
 	return got, err
 }
 
-// call waits for the result of a command, or fails the test.
+// call sends a command and waits for its result. It fails the test on error.
 func (b *browser) call(method string, params map[string]any, result any) {
 	b.t.Helper()
 	got, err := b.send(method, params)
@@ -179,7 +179,7 @@ func (b *browser) call(method string, params map[string]any, result any) {
 	}
 }
 
-// eval evaluates an expression in the page.
+// eval evaluates a JavaScript expression in the page.
 func eval[T any](b *browser, expression string) T {
 	b.t.Helper()
 	var got struct {
@@ -210,7 +210,7 @@ func (b *browser) until(condition string) {
 	}
 }
 
-// press is a key of a keyboard; a text of one character also types it.
+// press presses and releases a key. A single character is also typed as text.
 func (b *browser) press(key string) {
 	b.t.Helper()
 	down := map[string]any{"type": "keyDown", "key": key}
@@ -221,7 +221,7 @@ func (b *browser) press(key string) {
 	b.call("Input.dispatchKeyEvent", map[string]any{"type": "keyUp", "key": key}, nil)
 }
 
-// point is a point of the page in pixels.
+// point is a position on the page, in pixels.
 type point struct{ X, Y float64 }
 
 func (b *browser) mouse(kind string, at point, more map[string]any) {
@@ -241,7 +241,7 @@ func (b *browser) click(at point) {
 	b.mouse("mouseReleased", at, button)
 }
 
-// center is the centre of an element.
+// center returns the center of an element.
 func (b *browser) center(selector string) point {
 	b.t.Helper()
 	return eval[point](b, fmt.Sprintf(`(() => { const r = document.querySelector(%q).getBoundingClientRect(); return {X: r.x + r.width / 2, Y: r.y + r.height / 2} })()`, selector))

@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// TestDiagram uses a diagram with every kind of thing in it, whose texts look like markup.
+// TestDiagram tests a diagram that has every kind of element, and texts that look like markup.
 func TestDiagram(t *testing.T) {
 	const markup = `</script><b id="bold">`
 	b := show(t, &picture.Diagram{
@@ -27,7 +27,7 @@ func TestDiagram(t *testing.T) {
 	b.settled()
 	b.screenshot("diagram")
 
-	// The strong colour has to be a quarter of the way along the first arrow, and not on the plain one.
+	// A quarter of the way along, the first arrow must have the highlight color and the plain arrow must not.
 	const strongAt = `(() => { const {data} = pen.getImageData(0, 0, canvas.width, canvas.height);
 		return [0, 2].map((i) => {
 			const [px, py] = curveOf(diagram.arrows[i]).point(0.25).map((v) => Math.floor(v * devicePixelRatio));

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
 )
 
-// openLab opens the simulated store in a tab, as a file.
+// openLab builds the in-browser simulator and opens it from a file URL.
 func openLab(t *testing.T, b *browser) {
 	t.Helper()
 	dir := t.TempDir()
@@ -22,13 +22,13 @@ func openLab(t *testing.T, b *browser) {
 	t.Logf("the first run is shown %s ms after the beginning of the page", eval[string](b, "document.documentElement.dataset.ready"))
 }
 
-// text is what is written in an element.
+// text returns the visible text of an element.
 func (b *browser) text(selector string) string {
 	b.t.Helper()
 	return eval[string](b, fmt.Sprintf("document.querySelector(%q).innerText", selector))
 }
 
-// TestLab learns why a read without a token is stale, as somebody would who has only the page.
+// TestLab follows the lesson on stale reads without a token, using the page as a visitor would.
 func TestLab(t *testing.T) {
 	b := launch(t, 1440, 900)
 	openLab(t, b)
@@ -40,7 +40,7 @@ func TestLab(t *testing.T) {
 		"#text":                    "Change this: ",
 		"#story .open":             `n2 has k0 = "old", and A has seen more: it waits for k0 = "new"`,
 		"#figures > :nth-child(1)": `k0 = "new"`,
-		"#figures .client":         `k0 = "new"`, // what A has seen
+		"#figures .client":         `k0 = "new"`, // the value that A has seen
 		"#figures .speaks":         "n2",
 		"#headline[role=status]":   "Every promise was kept.",
 		"#caption[aria-live]":      `n2 has k0 = "new", and answers with that`,
@@ -53,7 +53,7 @@ func TestLab(t *testing.T) {
 	b.settled()
 	b.screenshot("lab")
 
-	// Back to before the answer: n2 has the old value again.
+	// Step back to before the response: n2 has the old value again.
 	for range 4 {
 		b.click(b.center("#earlier"))
 	}
@@ -62,19 +62,19 @@ func TestLab(t *testing.T) {
 		t.Errorf("back in time n2 shows %q", got)
 	}
 
-	// Another line, another answer; and back.
+	// Editing a line of the capsule changes the response; undo restores it.
 	eval[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value = e.value.replace('B-1 n2', 'B-1 n3'); return true })()`)
 	b.click(b.center("#run"))
 	b.until(`document.querySelector('#story').textContent.includes('at n3 without a token: "new"')`)
 	b.click(b.center("#undo"))
 	b.until(`document.querySelector('#story').textContent.includes('without a token: "old"')`)
 
-	// What one does at a moment becomes a line, and the run goes on from there.
+	// An action at the current moment becomes a capsule line, and the run continues from there.
 	b.click(b.center("#figures .node"))
 	b.click(b.center("#request button"))
 	b.until(`document.querySelector('#story').textContent.includes('A reads k0 at n1')`)
 
-	// So it does once all has been played. A mistake is taken back alone.
+	// The same holds after playback has ended. Undo reverts only the invalid edit.
 	eval[bool](b, "(() => { player.play(false); player.go(player.film.length); return true })()")
 	b.click(b.center("#request button"))
 	b.until(`document.querySelector('#story').textContent.split('A reads k0 at n1').length === 3`)
@@ -86,7 +86,7 @@ func TestLab(t *testing.T) {
 	b.click(b.center("#fault button"))
 	b.until(`document.querySelector('#capsule').value.includes(' crash n1')`)
 	b.until(`document.querySelector('.node.down')`)
-	b.press("Tab") // the run goes on by itself, and the keyboard still works
+	b.press("Tab") // the keyboard still works during playback
 	eval[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value += 'nonsense'; return true })()`)
 	b.click(b.center("#run"))
 	b.until(`document.querySelector('#headline').textContent.includes('this is no operation')`)
@@ -97,7 +97,7 @@ func TestLab(t *testing.T) {
 	}
 }
 
-// TestLabDigests runs a seed of each scenario in the tab and here.
+// TestLabDigests checks that one seed of each scenario has the same digest in the browser and natively.
 func TestLabDigests(t *testing.T) {
 	b := launch(t, 800, 600)
 	openLab(t, b)
@@ -110,8 +110,8 @@ func TestLabDigests(t *testing.T) {
 	}
 }
 
-// measureLab reports how long it takes to run a changed text, to go to a moment, and to show a frame. It asserts nothing: that
-// depends on the machine.
+// measureLab logs how long it takes to run an edited capsule and to seek to a moment. It asserts nothing, because the
+// times depend on the machine.
 func (b *browser) measureLab() {
 	b.t.Helper()
 	b.t.Log(eval[string](b, `teach(1).then(async () => {

@@ -22,7 +22,7 @@ func (b *browser) fill(selector, text string) {
 	b.call("Input.insertText", map[string]any{"text": text}, nil)
 }
 
-// TestNodePage uses a store with a browser alone: writes at one node, and reads at another one with the token.
+// TestNodePage uses a cluster through the browser alone: it writes on one node, and reads on another with the token.
 func TestNodePage(t *testing.T) {
 	b := launch(t, 1280, 1100)
 	nodes := storetest.Start(t, 6, 2).Nodes

@@ -20,11 +20,11 @@ var shots = flag.String("shots", "", "keep screenshots in this `folder`")
 
 const counters = 5
 
-// gossipSteps steps of the gossip example are some ten thousand events.
+// gossipSteps makes the gossip example produce about ten thousand events.
 const gossipSteps = 2900
 
-// failingGossipRun lets the gossip example run in bad weather until a node knows of more than a
-// number of steps, which is taken for a failure. What a node says ends with said.
+// failingGossipRun runs the gossip example under faults, and treats it as a failure when n3 has counted more than
+// steps. suffix is appended to the description of every message.
 func failingGossipRun(t testing.TB, steps uint64, said string) *picture.Picture {
 	t.Helper()
 	names := []string{"n1", "n2", "n3", "n4", "n5"}
@@ -102,7 +102,7 @@ func show(t *testing.T, p interface{ WriteHTML(io.Writer, string) error }, title
 	return b
 }
 
-// screenshot keeps a screenshot if one is wanted.
+// screenshot saves a screenshot if -shots is set.
 func (b *browser) screenshot(name string) {
 	b.t.Helper()
 	if *shots == "" {
@@ -124,7 +124,7 @@ func (b *browser) saveFile(name, data string) {
 	}
 }
 
-// settled waits until nothing moves.
+// settled waits for animations to finish.
 func (b *browser) settled() {
 	b.t.Helper()
 	eval[bool](b, "new Promise((done) => setTimeout(() => requestAnimationFrame(() => done(true)), 300))")
@@ -184,7 +184,7 @@ func TestPictureOfTenThousandEvents(t *testing.T) {
 	b.screenshot("found")
 	b.press("Escape")
 
-	// Open a message by its arrival, on the line of its node.
+	// Open a message by clicking its arrival on the node's line.
 	b.press("f")
 	b.settled()
 	b.click(eval[point](b, `(() => { const e = steps.at(-1), r = canvas.getBoundingClientRect(); return {X: r.x + x(e.at), Y: r.y + place(e)[1]} })()`))
@@ -202,8 +202,8 @@ func TestPictureOfTenThousandEvents(t *testing.T) {
 	}
 }
 
-// measure reports how smooth it is to scroll through the whole run and a part of it.
-// It asserts nothing: that depends on the machine.
+// measure logs the frame times while scrolling at several zoom levels. It asserts nothing, because the times depend
+// on the machine.
 func (b *browser) measure() {
 	b.t.Helper()
 	const scroll = `new Promise((done) => {
@@ -222,7 +222,7 @@ func (b *browser) measure() {
 	}
 }
 
-// printed checks that the page prints, and is as before afterwards.
+// printed checks that the page can be printed, and is unchanged afterwards.
 func (b *browser) printed() {
 	b.t.Helper()
 	before := eval[string](b, "canvas.width + ' ' + stage.height")
@@ -237,7 +237,7 @@ func (b *browser) printed() {
 	}
 }
 
-// TestPictureInTheDark also is about people who see no colours: for screenshots.
+// TestPictureInTheDark checks dark mode. It also emulates color blindness, for screenshots.
 func TestPictureInTheDark(t *testing.T) {
 	b := show(t, failingGossipRun(t, gossipSteps, ""), "gossip, seed 7")
 	light := eval[string](b, "ink.paper")
@@ -253,8 +253,8 @@ func TestPictureInTheDark(t *testing.T) {
 	}
 }
 
-// TestMessagesRunNothing: what a machine says is shown as it is, wherever it is
-// shown, and even markup that got into the page would be without effect.
+// TestMessagesRunNothing checks that message texts are escaped everywhere, and that the page's security policy would
+// block injected markup anyway.
 func TestMessagesRunNothing(t *testing.T) {
 	const hostile = `</script><script>owned = 1</script><img src=x onerror="owned = 1"><b id=bold>`
 	b := show(t, failingGossipRun(t, gossipSteps, hostile), hostile)

@@ -21,22 +21,22 @@ import (
 	"time"
 )
 
-// site is three processes of kvnode, and what stands before them.
+// site is three kvnode processes, and optionally a reverse proxy in front of them.
 type site struct {
 	t       *testing.T
 	kvnode  string
 	dir     string
 	secured bool
-	first   int // port: of the proxy; those of the nodes follow
+	first   int // the proxy's port; the nodes use the following ones
 	stops   [3]func()
 }
 
-// sites counts them, so that two never try the same ports.
+// sites counts the sites, so that no two try the same ports.
 var sites atomic.Int32
 
 func newSite(t *testing.T, kvnode string, secured bool) *site {
-	t.Parallel()                         // it waits most of the time
-	dir, err := os.MkdirTemp("", "site") // proxies run as nobody, who does not get into t.TempDir
+	t.Parallel()                         // the test mostly waits
+	dir, err := os.MkdirTemp("", "site") // proxies run unprivileged and cannot enter t.TempDir
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func newSite(t *testing.T, kvnode string, secured bool) *site {
 	t.Cleanup(func() { s.must(os.RemoveAll(dir)) })
 	s.must(os.Chmod(dir, 0o777))
 	for s.first == 0 || slices.ContainsFunc([]int{-1, 0, 1, 2}, s.listens) {
-		s.first = 9000 + 4*((os.Getpid()+int(sites.Add(1)))%250) // below the ports that systems hand out
+		s.first = 9000 + 4*((os.Getpid()+int(sites.Add(1)))%250) // below the ephemeral port range
 	}
 	s.command("doors", "doors", "127.0.0.1")
 	s.write("site.pem", s.read("doors/tls.crt")+s.read("doors/tls.key"))
@@ -70,7 +70,7 @@ func (s *site) write(name, text string) string {
 	return path
 }
 
-// address is that of a node; -1 is the proxy.
+// address returns the address of a node, or of the proxy for -1.
 func (s *site) address(node int) string { return fmt.Sprint("127.0.0.1:", s.first+1+node) }
 
 func (s *site) listens(node int) bool {
@@ -89,7 +89,7 @@ func (s *site) prepare(program string, args ...string) *exec.Cmd {
 	return command
 }
 
-// command runs kvnode to its end.
+// command runs a kvnode command and waits for it.
 func (s *site) command(args ...string) {
 	s.t.Helper()
 	if out, err := s.prepare(s.kvnode, args...).CombinedOutput(); err != nil {
@@ -97,14 +97,14 @@ func (s *site) command(args ...string) {
 	}
 }
 
-// serve starts a program. stop, or the end of the test, ends it in order.
+// serve starts a program. It is shut down gracefully by stop or when the test ends.
 func (s *site) serve(program string, args ...string) (stop func()) {
 	command, said := s.prepare(program, args...), new(strings.Builder)
 	command.Stderr, command.WaitDelay = said, time.Second
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM} // Apache signals its whole group
 	s.must(command.Start())
 	stop = sync.OnceFunc(func() {
-		_ = command.Process.Signal(syscall.SIGTERM) // else it has ended
+		_ = command.Process.Signal(syscall.SIGTERM) // fails only if it has already exited
 		if err := command.Wait(); s.t.Failed() {
 			s.t.Logf("%s: %v\n%.2000s", program, err, said)
 		}
@@ -122,7 +122,7 @@ func (s *site) until(what string, is func() bool) {
 	}
 }
 
-// tlsConfig is that of a client that knows the authority of the site.
+// tlsConfig returns a client configuration that trusts the site's CA.
 func (s *site) tlsConfig() *tls.Config {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(s.read("doors/ca.crt")))
@@ -149,7 +149,7 @@ func (s *site) start(nodes ...int) {
 	}
 }
 
-// proxy starts one with its file of deploy/proxies, and with a cache that keeps all that it may.
+// proxy starts a proxy with its configuration from deploy/proxies, plus a cache that stores every cacheable response.
 func (s *site) proxy(program string) {
 	shipped := func(name string) string {
 		text, err := os.ReadFile("../../deploy/proxies/" + name)

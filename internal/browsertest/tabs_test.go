@@ -25,8 +25,8 @@ import (
 
 var tabCount = flag.Int("tabs", 20, "how many tabs TestTabs opens; more than six need HTTP/2")
 
-// TestTabs has many tabs count and follow a key, at a closed node and behind each proxy, while the nodes are
-// restarted in turns and the store is restored from a backup. No tab goes back in time, and each stream goes on.
+// TestTabs opens many tabs that count and watch a key, on a secured node and behind each proxy, during a rolling
+// restart and a restore from backup. No tab may see an older value, and every stream must resume.
 func TestTabs(t *testing.T) {
 	kvnode := program(t)
 	t.Run("closed", func(t *testing.T) {
@@ -52,7 +52,7 @@ func program(t *testing.T) string {
 	return kvnode
 }
 
-// behindProxies runs a test with each proxy. No node runs yet.
+// behindProxies runs a test with each proxy. The test must start the nodes.
 func behindProxies(t *testing.T, kvnode string, test func(*site)) {
 	for _, proxy := range []string{"nginx", "apache2", "haproxy"} {
 		t.Run(proxy, func(t *testing.T) {
@@ -66,7 +66,8 @@ func behindProxies(t *testing.T, kvnode string, test func(*site)) {
 	}
 }
 
-// useClient has package client update keys that a proxy might tidy up, and write those of the tabs.
+// useClient uses package client to update keys whose paths a proxy might normalize, and to write the keys that the
+// tabs use.
 func useClient(s *site, url, secret string) {
 	there := func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, strings.TrimPrefix(url, "https://"))
@@ -93,7 +94,7 @@ func useTabs(s *site, url, secret string) {
 	s.must(err)
 	pair, err := tls.X509KeyPair([]byte(s.read("site.pem")), []byte(s.read("site.pem")))
 	s.must(err)
-	key := sha256.Sum256(pair.Leaf.RawSubjectPublicKeyInfo) // trusted so, the site gets the browser's cache, too
+	key := sha256.Sum256(pair.Leaf.RawSubjectPublicKeyInfo) // trusting the key this way keeps the browser's cache enabled
 	b := launch(s.t, 200, 200, "--process-per-site", "--disable-background-timer-throttling",
 		"--ignore-certificate-errors-spki-list="+base64.StdEncoding.EncodeToString(key[:]))
 	tabs := make([]string, *tabCount)
@@ -123,7 +124,7 @@ func useTabs(s *site, url, secret string) {
 	}
 	count()
 	for i, stop := range s.stops {
-		if stop(); i > 0 || !s.secured { // else the tabs have no node
+		if stop(); i > 0 || !s.secured { // otherwise the tabs' only node is down
 			count()
 		}
 		s.start(i)
@@ -137,7 +138,7 @@ func useTabs(s *site, url, secret string) {
 		stop()
 	}
 	inAll("(failures = 0) === 0")
-	inAll("failures > 0") // each has asked while no node was there
+	inAll("failures > 0") // each tab has sent a request while all nodes were down
 	s.must(os.RemoveAll(filepath.Join(s.dir, "data")))
 	for i := range s.stops {
 		s.command("restore", fmt.Sprint("backup", i), "--data-dir", fmt.Sprint("data/", i))
@@ -146,7 +147,8 @@ func useTabs(s *site, url, secret string) {
 	count()
 }
 
-// TestProxiesWriteOnce has nodes take a write and end before their answer. No proxy may send it again.
+// TestProxiesWriteOnce uses fake nodes that accept a write and drop the connection before responding. No proxy may
+// retry the write.
 func TestProxiesWriteOnce(t *testing.T) {
 	behindProxies(t, program(t), func(s *site) {
 		var writes atomic.Int32
@@ -159,12 +161,12 @@ func TestProxiesWriteOnce(t *testing.T) {
 					panic(http.ErrAbortHandler)
 				}
 			})}
-			go func() { _ = server.Serve(listener) }() // until it is closed
+			go func() { _ = server.Serve(listener) }() // runs until Close
 			defer server.Close()
 		}
 		httpClient := http.Client{Transport: &http.Transport{TLSClientConfig: s.tlsConfig(), DisableKeepAlives: true}}
 		for _, method := range []string{"PUT", "DELETE"} {
-			for range 6 { // connections to the nodes rest
+			for range 6 { // leave idle connections to the nodes
 				s.untilReady("https://" + s.address(-1))
 			}
 			r, err := http.NewRequest(method, "https://"+s.address(-1)+"/key-value-store/x", strings.NewReader(map[string]string{"PUT": "{}"}[method]))

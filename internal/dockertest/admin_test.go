@@ -16,7 +16,7 @@ const seventh = nodes
 
 func (c *cluster) member(i int) string { return `{"socket-address":"` + c.addresses[i] + `"}` }
 
-// administer sends a change that must succeed.
+// administer sends a membership change that must succeed.
 func (c *cluster) administer(t *testing.T, url, method, path, body string, status int, message string) {
 	t.Helper()
 	begin := time.Now()
@@ -106,7 +106,7 @@ func testReshard(t *testing.T, c *cluster) {
 	c.administer(t, c.urls[0], "PUT", apitest.ShardsPath+"reshard", `{"shard-count":2}`, 200, "Resharding done successfully")
 }
 
-// total waits until every node counts the same keys, and returns how many there are.
+// total waits until all nodes report the same key counts, and returns their sum.
 func (c *cluster) total(t *testing.T, shards int) (total int) {
 	t.Helper()
 	for shard := 1; shard <= shards; shard++ {
@@ -123,7 +123,7 @@ func (c *cluster) total(t *testing.T, shards int) (total int) {
 	return total
 }
 
-// testDeleted deletes a node that runs, takes it back, and deletes it when it has stopped.
+// testDeleted removes a running node from the cluster, adds it back, and removes it again after it has stopped.
 func testDeleted(t *testing.T, c *cluster) {
 	first, second := c.keys(t, c.urls[0], "deleted")
 	token := c.write(t, c.urls[seventh], first, "last words", c.write(t, c.urls[seventh], second, "last words", ""))
@@ -153,7 +153,7 @@ func testDeleted(t *testing.T, c *cluster) {
 	c.urls = c.urls[:seventh]
 }
 
-// testEnd stops what is left.
+// testEnd stops the remaining nodes.
 func testEnd(t *testing.T, c *cluster) {
 	for i := range c.urls {
 		c.stop(t, c.node(i))

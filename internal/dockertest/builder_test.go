@@ -19,26 +19,25 @@ import (
 	"time"
 )
 
-// standInLabel marks a builder image that these tests have made.
+// standInLabel marks a builder image that these tests created.
 const standInLabel = "sequitur.stand-in"
 
-// provideBuilder makes sure that there is a builder image. One that is there
-// is used, else it is pulled. Only where that is impossible, on a machine without a
-// registry, a stand-in is made under its name: the Go toolchain of this
-// machine, the modules that kvnode needs, and busybox as the shell.
+// provideBuilder makes sure that the builder image exists, pulling it if necessary. If no registry is reachable, it
+// creates a stand-in under the same name from the host's Go toolchain, the modules that kvnode needs, and busybox as
+// the shell.
 func (e *engine) provideBuilder(name string) error {
 	label, err := command(e.ctx, "docker", "image", "inspect", "--format", `{{index .Config.Labels "`+standInLabel+`"}}`, name)
 	if err == nil && label == "" {
 		return nil
 	}
-	if err == nil { // a stand-in that an interrupted run has left: it may be outdated
+	if err == nil { // a stand-in left by an interrupted run; it may be outdated
 		if err := e.remove("docker", "rmi", name); err != nil {
 			return err
 		}
 	}
 	_, pullError := command(e.ctx, "docker", "pull", "--quiet", name)
 	if pullError == nil {
-		return nil // as after any build, it stays
+		return nil // keep the pulled image, as any build would
 	}
 	begin := time.Now()
 	if err := e.importStandIn(name); err != nil {
@@ -52,7 +51,7 @@ func (e *engine) provideBuilder(name string) error {
 func (e *engine) importStandIn(name string) error {
 	e.images = append(e.images, name)
 	args := []string{"import"}
-	for _, change := range []string{ // as in the official image, but for the last two
+	for _, change := range []string{ // as in the official image, except for the last two
 		"ENV PATH=/go/bin:/usr/local/go/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 		"ENV GOPATH=/go", "ENV GOTOOLCHAIN=local", "WORKDIR /go", `CMD ["sh"]`,
 		"ENV GOPROXY=off", "LABEL " + standInLabel + "=yes",
@@ -117,7 +116,7 @@ func (s *standIn) system(*engine) error {
 	return err
 }
 
-// isStatic tells whether a program runs without any library.
+// isStatic reports whether a program is statically linked.
 func isStatic(name string) bool {
 	program, err := elf.Open(name)
 	if err != nil {
@@ -160,7 +159,7 @@ func (s *standIn) toolchain(e *engine) error {
 	})
 }
 
-// modules writes the module cache, as far as kvnode needs it.
+// modules writes the part of the module cache that kvnode needs.
 func (s *standIn) modules(e *engine) error {
 	list, err := command(e.ctx, "go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}}{{end}}{{end}}", "./cmd/kvnode")
 	if err != nil {

@@ -9,8 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// newClient makes a client that keeps no connection: one would outlive the
-// network that it went through.
+// newClient returns a client without keep-alives, because a connection could outlive the network that it used.
 func newClient(ctx context.Context) apitest.Client {
 	return apitest.NewClient(ctx, &http.Transport{DisableKeepAlives: true})
 }

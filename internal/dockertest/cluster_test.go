@@ -17,17 +17,16 @@ import (
 // nodes is the size of a cluster; its first half is shard 1.
 const nodes = 6
 
-// A cluster is six nodes in containers, started by the command lines of the
-// documentation.
+// A cluster is six nodes in containers, started with the command lines from the documentation.
 type cluster struct {
 	apitest.Client
 	*engine
-	owner     *testing.T // with its end the containers are removed
-	network   string     // name on the engine, between the nodes
+	owner     *testing.T // the containers are removed when it ends
+	network   string     // name of the Docker network between the nodes
 	addresses []string   // of the nodes on that network
-	urls      []string   // where this machine reaches the nodes
+	urls      []string   // for reaching the nodes from the host
 
-	since time.Time // of the last fault, or of its end
+	since time.Time // when the last fault started or ended
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -41,7 +40,7 @@ func newCluster(t *testing.T) *cluster {
 	return c
 }
 
-// freePort finds a port of this machine that nobody listens on.
+// freePort returns an unused port on the host.
 func freePort(t *testing.T) int {
 	t.Helper()
 	listener, err := net.Listen("tcp", ":0")
@@ -52,10 +51,10 @@ func freePort(t *testing.T) int {
 	return listener.Addr().(*net.TCPAddr).Port
 }
 
-// short is the name of a node without the prefix; nodes are counted from 0.
+// short returns the name of node i, counted from 0, without the prefix.
 func short(i int) string { return "node" + strconv.Itoa(i+1) }
 
-// node is the name of a node on the engine.
+// node returns the container name of node i.
 func (c *cluster) node(i int) string { return c.name(short(i)) }
 
 func (c *cluster) ip(i int) string {
@@ -63,7 +62,7 @@ func (c *cluster) ip(i int) string {
 	return ip
 }
 
-// start runs the container of a node, by the variables that the first six are started with.
+// start runs the container of node i with the environment of the six initial members.
 func (c *cluster) start(t *testing.T, i int) {
 	t.Helper()
 	c.startWith(t, i, "-e", "VIEW="+strings.Join(c.addresses[:nodes], ","), "-e", "SHARD_COUNT=2")
@@ -76,7 +75,7 @@ func (c *cluster) startWith(t *testing.T, i int, options ...string) {
 	c.run(t, c.owner, short(i), append(append(args, options...), c.image)...)
 }
 
-// view is the text of a view without some nodes.
+// view returns the expected text of the view without the given nodes.
 func (c *cluster) view(without ...int) string {
 	var up []string
 	for i, address := range c.addresses {
@@ -87,25 +86,25 @@ func (c *cluster) view(without ...int) string {
 	return strings.Join(up, ",")
 }
 
-// viewTime is how long a change may take to be seen in the view.
+// viewTime is how long a change may take to appear in the view.
 const viewTime = 10 * time.Second
 
-// untilView waits until the node at url says that everybody but some is up.
+// untilView waits until the view of the node at url has all nodes except the given ones.
 func (c *cluster) untilView(t *testing.T, url string, without ...int) {
 	t.Helper()
 	want := c.view(without...)
 	c.Until(t, viewTime, url, apitest.ViewPath, func(a apitest.Answer) bool { return a.Members["view"] == want })
 }
 
-// fault runs a command of Docker that changes who reaches whom.
+// fault runs a Docker command that starts or ends a fault, and records the time.
 func (c *cluster) fault(t *testing.T, args ...string) {
 	t.Helper()
 	c.since = time.Now()
 	c.docker(t, args...)
 }
 
-// everyView is untilView at every node but some, within viewTime of the last
-// fault.
+// everyView calls untilView for all nodes except the given ones, and checks that they agree within viewTime of the
+// last fault.
 func (c *cluster) everyView(t *testing.T, event string, without ...int) {
 	t.Helper()
 	for i, url := range c.urls {
@@ -120,7 +119,7 @@ func (c *cluster) everyView(t *testing.T, event string, without ...int) {
 	}
 }
 
-// write puts a value and returns the token of the answer.
+// write puts a value and returns the token of the response.
 func (c *cluster) write(t *testing.T, url, key, value, token string) string {
 	t.Helper()
 	begin := time.Now()
@@ -131,7 +130,7 @@ func (c *cluster) write(t *testing.T, url, key, value, token string) string {
 	return a.Token()
 }
 
-// read wants a value.
+// read checks that key has the given value.
 func (c *cluster) read(t *testing.T, url, key, value, token string) {
 	t.Helper()
 	if a := c.Ask(t, url, "GET", apitest.KeysPath+key, "", apitest.TokenHeader, token); a.Status != 200 || a.Members["value"] != value {
@@ -139,7 +138,7 @@ func (c *cluster) read(t *testing.T, url, key, value, token string) {
 	}
 }
 
-// keys finds a key of each shard that does not exist.
+// keys returns one absent key for each shard.
 func (c *cluster) keys(t *testing.T, url, prefix string) (first, second string) {
 	t.Helper()
 	for i := 0; first == "" || second == ""; i++ {

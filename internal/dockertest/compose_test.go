@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// composeCommand finds the program that understands compose.yaml: the old one
-// if it is there, because whatever it understands the new one does as well.
+// composeCommand returns the Docker Compose command. It prefers the old docker-compose, because a file that works
+// with it also works with the new one.
 func composeCommand(t *testing.T) []string {
 	t.Helper()
 	for _, candidate := range [][]string{{"docker-compose"}, {"docker", "compose"}} {
@@ -27,7 +27,7 @@ func composeCommand(t *testing.T) []string {
 	return nil
 }
 
-// TestCompose starts the store of compose.yaml, on other ports.
+// TestCompose starts the cluster of compose.yaml, on free ports.
 func TestCompose(t *testing.T) {
 	compose := composeCommand(t)
 	variables := []string{"KV_IMAGE=" + rig.image, "DOCKER_BUILDKIT=0", "COMPOSE_DOCKER_CLI_BUILD=0"}
@@ -76,7 +76,7 @@ func TestCompose(t *testing.T) {
 			t.Errorf("GET at %s: %v", url, a)
 		}
 	}
-	// The name of a stopped container is gone from the network as well.
+	// Stopping a container also removes its name from the network.
 	must("stop", "node3")
 	left := strings.Replace(all, "node3:8085,", "", 1)
 	for i, url := range urls {
@@ -87,7 +87,7 @@ func TestCompose(t *testing.T) {
 	if a := c.Ask(t, urls[1], "PUT", apitest.KeysPath+"greeting", `{"value":"hello again"}`, apitest.TokenHeader, put.Token()); a.Status != 200 {
 		t.Errorf("PUT without node 3: %v", a)
 	}
-	// What was written is there when all of them have been stopped.
+	// The data survives a stop of all nodes.
 	must("stop")
 	must("start")
 	for _, url := range urls {

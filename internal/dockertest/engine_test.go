@@ -17,16 +17,16 @@ import (
 	"time"
 )
 
-// engine is a Docker engine and what was made on it.
+// engine is a Docker engine and the resources that the tests created on it.
 type engine struct {
 	ctx    context.Context
 	prefix string // of all names
 	root   string // directory of the Dockerfile
 	image  string // tag of the image under test
-	given  bool   // by KV_IMAGE: it is tested instead of being built
+	given  bool   // KV_IMAGE names an existing image, so none is built
 
 	containers, networks []string // names
-	images               []string // ids and tags, in the order in which they were made
+	images               []string // ids and tags, in order of creation
 }
 
 func newEngine(ctx context.Context) (*engine, error) {
@@ -51,29 +51,29 @@ func newEngine(ctx context.Context) (*engine, error) {
 	return e, nil
 }
 
-// command runs a program in the root of the module and returns its standard
-// output without the last newline, or as far as it got.
+// command runs a program in the module root and returns its standard output without the final newline. On error it
+// returns the output so far.
 func command(ctx context.Context, name string, args ...string) (string, error) {
 	var stdout, stderr strings.Builder
 	c := exec.CommandContext(ctx, name, args...)
 	c.Dir, c.Stdout, c.Stderr = "../..", &stdout, &stderr
-	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // which docker tells the engine
+	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // docker passes it on to the engine
 	c.WaitDelay = 10 * time.Second
-	c.Env = append(os.Environ(), "DOCKER_BUILDKIT=0") // whoever has no BuildKit must be able to build, too
+	c.Env = append(os.Environ(), "DOCKER_BUILDKIT=0") // the build must also work without BuildKit
 	if err := c.Run(); err != nil {
 		return stdout.String(), fmt.Errorf("%s %s: %w\n%s\n%s", name, strings.Join(args, " "), err, lastLines(stdout.String()), lastLines(stderr.String()))
 	}
 	return strings.TrimRight(stdout.String(), "\n"), nil
 }
 
-// lastLines is the end of text.
+// lastLines returns the last 40 lines of text.
 func lastLines(text string) string {
 	const kept = 40
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	return strings.Join(lines[max(0, len(lines)-kept):], "\n")
 }
 
-// docker runs a command of Docker that must succeed.
+// docker runs a Docker command that must succeed.
 func (e *engine) docker(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := command(e.ctx, "docker", args...)
@@ -101,11 +101,10 @@ func (e *engine) run(t, owner *testing.T, name string, args ...string) {
 	e.docker(t, append([]string{"run", "-d", "--name=" + name}, args...)...)
 }
 
-// name is the name of a container, network or project on the engine.
+// name returns the prefixed name of a container, network or project.
 func (e *engine) name(short string) string { return e.prefix + "-" + short }
 
-// network makes a network with a subnet of 65,536 addresses and returns the
-// first two numbers of them. It prefers 10.10.
+// network creates a /16 network and returns the first two octets of its address. It prefers 10.10.
 func (e *engine) network(t *testing.T, name string) (subnet string) {
 	t.Helper()
 	name = e.name(name)
@@ -131,7 +130,7 @@ func (e *engine) network(t *testing.T, name string) (subnet string) {
 	return subnet
 }
 
-// taken tells whether this machine has an address in the network.
+// taken reports whether the host has an address in the subnet.
 func taken(t *testing.T, subnet string) bool {
 	t.Helper()
 	addresses, err := net.InterfaceAddrs()
@@ -159,8 +158,8 @@ func (e *engine) removeNetwork(name string) error {
 	return e.remove("docker", "network", "rm", name)
 }
 
-// remove runs a command even when the time of the tests is over. What does not
-// exist is removed.
+// remove runs a cleanup command, even after the tests have timed out. It is not an error if the resource does not
+// exist.
 func (e *engine) remove(name string, args ...string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(e.ctx), time.Minute)
 	defer cancel()
@@ -171,7 +170,7 @@ func (e *engine) remove(name string, args ...string) error {
 	return err
 }
 
-// close removes everything that is still there.
+// close removes all remaining resources.
 func (e *engine) close() error {
 	var all error
 	for _, name := range slices.Clone(e.containers) {

@@ -34,8 +34,7 @@ func eventually(t *testing.T, limit time.Duration, want string, look func() stri
 	}
 }
 
-// testDisconnected takes the network from a node and gives it back. The node
-// runs on, but nobody reaches it.
+// testDisconnected disconnects a node from the network and reconnects it. The node keeps running, but is unreachable.
 func testDisconnected(t *testing.T, c *cluster) {
 	const cut = 1
 	first, second := c.keys(t, c.urls[0], "disconnected")
@@ -59,10 +58,10 @@ func testDisconnected(t *testing.T, c *cluster) {
 	}
 }
 
-// testTwoSides cuts nodes off from each other, but not from this machine: both
-// sides of a shard go on writing, and agree afterwards.
+// testTwoSides partitions a shard while the host can still reach both sides. Both must keep accepting writes, and
+// converge afterwards.
 func testTwoSides(t *testing.T, c *cluster) {
-	const cut = 4 // of shard 2, as the second key
+	const cut = 4 // in shard 2, like the second key
 	clients := c.name("clients")
 	c.engine.network(t, "clients")
 	c.docker(t, "network", "connect", clients, c.node(cut))
@@ -74,7 +73,7 @@ func testTwoSides(t *testing.T, c *cluster) {
 	c.read(t, beside, key, "before", token)
 	c.fault(t, "network", "disconnect", c.network, c.node(cut))
 
-	// At once, before anybody knows of the cut.
+	// Write immediately, before the nodes detect the partition.
 	theirs := c.write(t, beside, key, "of the lonely", token)
 	ours := c.write(t, c.urls[3], key, "of the many", token)
 	lonely := c.write(t, beside, private, "of the lonely", theirs)
@@ -90,7 +89,7 @@ func testTwoSides(t *testing.T, c *cluster) {
 	c.everyView(t, "the cut", cut)
 
 	c.fault(t, "network", "connect", "--ip", c.ip(cut), c.network, c.node(cut))
-	// The token of what only the lonely node had makes others wait and pull.
+	// A token for a write that only the isolated node has makes the others wait and fetch it.
 	c.Until(t, viewTime, c.urls[3], apitest.ViewPath, func(a apitest.Answer) bool { return strings.Contains(a.Text, c.addresses[cut]) })
 	c.read(t, c.urls[3], private, "of the lonely", lonely)
 	c.everyView(t, "the end of the cut")
@@ -106,7 +105,7 @@ func testTwoSides(t *testing.T, c *cluster) {
 	}
 }
 
-// testPaused freezes a node, which keeps its memory and knows nothing of it.
+// testPaused freezes a node. The node keeps its memory and is not notified of the pause.
 func testPaused(t *testing.T, c *cluster) {
 	const frozen = 3
 	first, second := c.keys(t, c.urls[0], "paused")
@@ -120,10 +119,10 @@ func testPaused(t *testing.T, c *cluster) {
 	c.read(t, c.urls[frozen], first, "meanwhile", token)
 }
 
-// stopTime is how long a node may take from SIGTERM to its end.
+// stopTime is how long a node may take to exit after SIGTERM.
 const stopTime = 2 * time.Second
 
-// stop sends SIGTERM to a container, and wants exit code 0 in time.
+// stop sends SIGTERM to a container and checks that it exits with code 0 within stopTime.
 func (e *engine) stop(t *testing.T, name string) {
 	t.Helper()
 	patience, cancel := context.WithTimeout(e.ctx, 5*stopTime)
@@ -155,15 +154,15 @@ func testStopped(t *testing.T, c *cluster) {
 	c.read(t, c.urls[stopped], second, "without it", token)
 }
 
-// wantBack wants a node to be an owner of its shard again within viewTime of the last fault.
+// wantBack checks that a node owns its shard again within viewTime of the last fault.
 func (c *cluster) wantBack(t *testing.T, i int, shard string) {
 	t.Helper()
 	c.Until(t, viewTime-time.Since(c.since), c.urls[i], apitest.ShardsPath+"node-shard-id", func(a apitest.Answer) bool { return a.Members["shard-id"] == shard })
 	t.Logf("%s was back in shard %s after %.1f s", short(i), shard, time.Since(c.since).Seconds())
 }
 
-// testKilled kills a node and makes another container at its address: one
-// without the memory of the first. By itself it is back in the shard, with the data.
+// testKilled kills a node and starts a new, empty container at its address. The new node must rejoin the shard and
+// get the data without intervention.
 func testKilled(t *testing.T, c *cluster) {
 	const killed = 2
 	first, _ := c.keys(t, c.urls[0], "killed")
@@ -186,7 +185,7 @@ func testKilled(t *testing.T, c *cluster) {
 	c.read(t, c.urls[1], first, "after", token)
 }
 
-// testAlone takes the network from everybody but node 1.
+// testAlone disconnects all nodes except node 1.
 func testAlone(t *testing.T, c *cluster) {
 	first, second := c.keys(t, c.urls[0], "alone")
 	token := c.write(t, c.urls[0], first, "before", "")

@@ -12,8 +12,7 @@ import (
 	"time"
 )
 
-// buildImage builds the Dockerfile, exactly as a person would, unless the image
-// to test is given.
+// buildImage builds the Dockerfile as a user would, unless KV_IMAGE names the image to test.
 func (e *engine) buildImage() error {
 	if e.given {
 		_, err := command(e.ctx, "docker", "image", "inspect", e.image)
@@ -32,8 +31,8 @@ func (e *engine) buildImage() error {
 	}
 	begin := time.Now()
 	steps, err := command(e.ctx, "docker", "build", "--force-rm", "-t", e.image, ".")
-	// Also when the build failed: what it made until then shall go. The tag goes
-	// first, and what only it holds on to.
+	// Register the build's leftovers for cleanup even if it failed. The tag is removed first, along with the layers
+	// that only it references.
 	e.images = append(append(e.images, madeIn(steps, imageLine, before)...), e.image)
 	e.containers = append(e.containers, madeIn(steps, containerLine, "")...)
 	if err != nil {
@@ -43,14 +42,13 @@ func (e *engine) buildImage() error {
 	return nil
 }
 
-// What the legacy builder prints of the things that it makes for its steps.
+// The lines in which the legacy builder prints the ids of its intermediate images and containers.
 var (
 	imageLine     = regexp.MustCompile(`(?m)^ ---> ([0-9a-f]{12})$`)
 	containerLine = regexp.MustCompile(`(?m)^ ---> Running in ([0-9a-f]{12})$`)
 )
 
-// madeIn finds the ids of things that a build has made and that did not exist
-// before.
+// madeIn returns the ids in the build output that match line and are not listed in before.
 func madeIn(steps string, line *regexp.Regexp, before string) []string {
 	existed := strings.Fields(before)
 	var ids []string
@@ -64,7 +62,7 @@ func madeIn(steps string, line *regexp.Regexp, before string) []string {
 
 var fromLine = regexp.MustCompile(`(?m)^FROM (\S+) AS build$`)
 
-// builderName is the image that the Dockerfile builds with.
+// builderName returns the base image of the Dockerfile's build stage.
 func (e *engine) builderName() (string, error) {
 	text, err := os.ReadFile(filepath.Join(e.root, "Dockerfile"))
 	if err != nil {

@@ -21,10 +21,10 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// user is the number that the image runs as.
+// user is the user and group id that the image runs as.
 const user = 65532
 
-// TestImage looks at what was built.
+// TestImage checks the size and configuration of the image.
 func TestImage(t *testing.T) {
 	size, err := strconv.Atoi(rig.docker(t, "image", "inspect", "--format", "{{.Size}}", rig.image))
 	if err != nil {
@@ -50,8 +50,8 @@ func TestImage(t *testing.T) {
 	}
 }
 
-// TestFiles reads the file system of a container: what is not the engine's is
-// the program, its data directory, and one for what closes a store.
+// TestFiles checks a container's file system. Apart from the files that Docker adds, it must have only the program,
+// its data directory, and a directory for certificates and secrets.
 func TestFiles(t *testing.T) {
 	name := rig.name("files")
 	rig.containers = append(rig.containers, name)
@@ -87,8 +87,8 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-// TestOneNode runs a container without any setting, and without what it does
-// not need: a writable file system beside its data, privileges. Then it is killed and started again.
+// TestOneNode runs a container with default settings, no privileges, and a file system that is read-only except for
+// its data. It then kills and restarts the container.
 func TestOneNode(t *testing.T) {
 	port := strconv.Itoa(freePort(t))
 	rig.run(t, t, "one", "-p", port+":8085", "--read-only", "-v", "/data", "--cap-drop=ALL", "--security-opt=no-new-privileges", rig.image)
@@ -99,7 +99,7 @@ func TestOneNode(t *testing.T) {
 		{Method: "PUT", Path: key, Body: `{"value":"1"}`, Status: 201, Want: apitest.Added, Save: "a"},
 		{Method: "GET", Path: key, Status: 200, Want: apitest.Found("{a}", `"1"`, "1")},
 	})
-	// A line of titles, and one process.
+	// Expect a header line and one process.
 	processes := strings.Fields(rig.docker(t, "top", rig.name("one"), "-o", "pid,uid,gid,comm"))
 	if want := []string{strconv.Itoa(user), strconv.Itoa(user), "kvnode"}; !slices.Equal(processes[min(5, len(processes)):], want) {
 		t.Errorf("processes: %q", processes)
@@ -111,7 +111,8 @@ func TestOneNode(t *testing.T) {
 	rig.stop(t, rig.name("one"))
 }
 
-// TestClosedNode wants a closed container to speak HTTP/2, and to be healthy though its certificate lacks its name.
+// TestClosedNode checks that a secured container speaks HTTP/2, and passes its health check although its certificate
+// lacks its host name.
 func TestClosedNode(t *testing.T) {
 	port := strconv.Itoa(freePort(t))
 	rig.run(t, t, "doors", "-v", "/doors", rig.image, "doors", "/doors", "127.0.0.1")
@@ -130,7 +131,7 @@ func TestClosedNode(t *testing.T) {
 	rig.docker(t, "exec", rig.name("closed"), "/kvnode", "healthcheck")
 }
 
-// TestFullDisk writes to a node until its disk is full: it goes on with reading.
+// TestFullDisk writes to a node until its disk is full, and checks that it still serves reads.
 func TestFullDisk(t *testing.T) {
 	const room, reserve = 128 << 20, 48 << 20
 	port := strconv.Itoa(freePort(t))
@@ -161,7 +162,7 @@ func TestFullDisk(t *testing.T) {
 	t.Logf("%d values of 64 KiB fit", written)
 }
 
-// TestWrongSettings wants exit code 2 and a sentence.
+// TestWrongSettings checks that invalid settings produce exit code 2 and an explanation.
 func TestWrongSettings(t *testing.T) {
 	for _, test := range []struct{ variable, want string }{
 		{"SHARD_COUNT=2", "2 shards need at least 4 nodes"},

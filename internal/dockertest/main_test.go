@@ -1,12 +1,10 @@
 //go:build docker
 
-// Package dockertest builds the image from the Dockerfile and tests real
-// containers: the API against six of them, and what happens when networks and
-// nodes fail. It needs a Docker engine and its command line program; run it
-// with "make test-with WHAT=docker".
+// Package dockertest builds the image from the Dockerfile and tests real containers: the API of a six-node cluster,
+// and its behavior when networks and nodes fail. It needs a Docker engine and the docker command; run it with "make
+// test-with WHAT=docker".
 //
-// Everything that it makes on the engine bears a prefix of its own and is
-// removed in the end.
+// All resources that it creates on the engine have a unique prefix and are removed at the end.
 package dockertest
 
 import (
@@ -19,11 +17,11 @@ import (
 	"time"
 )
 
-// maxDuration bounds a run. It is shorter than the time-out of "make
-// test-with WHAT=docker", which would leave everything behind.
+// maxDuration bounds a run. It is shorter than the timeout of "make test-with WHAT=docker", which would skip the
+// cleanup.
 const maxDuration = 8 * time.Minute
 
-// rig is what all tests share.
+// rig is the engine that all tests share.
 var rig *engine
 
 func TestMain(m *testing.M) { os.Exit(run(m)) }

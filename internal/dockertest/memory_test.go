@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// TestLittleMemory fills a container that may have 96 MiB, with small values and large ones, and kills it again and again.
-// It is never killed for its memory, and answers reads and deletions all the while.
+// TestLittleMemory fills a container limited to 96 MiB with small and large values, and kills it repeatedly. The node
+// must never be OOM-killed, and must serve reads and deletions throughout.
 func TestLittleMemory(t *testing.T) {
 	const memory, rounds, writers, roundTime = "96m", 3, 16, 4 * time.Second
 	port := strconv.Itoa(freePort(t))

@@ -11,8 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// TestStore starts six containers, takes them through the API and then
-// through failures, each of which leaves the store as the next one expects it.
+// TestStore starts six containers, tests the API, and then injects faults. The subtests run in order, and each
+// depends on the state that the previous one leaves.
 func TestStore(t *testing.T) {
 	c := newCluster(t)
 	for _, part := range []struct {
@@ -32,7 +32,7 @@ func TestStore(t *testing.T) {
 	}
 }
 
-// testForming starts the nodes, the last two after a look at the others.
+// testForming tests bootstrap: it starts four nodes, checks that they wait, and then starts the last two.
 func testForming(t *testing.T, c *cluster) {
 	const first = 4
 	for i := range first {
@@ -63,11 +63,11 @@ func testAPI(t *testing.T, c *cluster) {
 	}
 }
 
-// limits are those of a node that was told none.
+// limits are a node's default limits.
 var limits = apitest.Limits{KeyLength: 1024, ValueSize: 1 << 20}
 
-// testBadInput sends everything to a node of either shard: one of them
-// forwards what concerns a key, if it is not refused before.
+// testBadInput sends every bad request to a node of each shard, so that one of them forwards key requests unless it
+// rejects them first.
 func testBadInput(t *testing.T, c *cluster) {
 	for _, half := range [][]string{c.urls[:nodes/2], c.urls[nodes/2:]} {
 		apitest.Play(t, c.Client, half, nil, apitest.BadInput(limits))
@@ -82,7 +82,7 @@ func testKeyBytes(t *testing.T, c *cluster) {
 	apitest.Play(t, c.Client, apitest.Pairs(c.urls), nil, apitest.KeyBytes(limits))
 }
 
-// testTokens wants the very token of the PUT from every node.
+// testTokens checks that every node returns exactly the token of the PUT.
 func testTokens(t *testing.T, c *cluster) {
 	for i, via := range c.urls {
 		path := fmt.Sprintf("%stoken-%d", apitest.KeysPath, i)
@@ -117,8 +117,7 @@ func testCausality(t *testing.T, c *cluster) {
 	}
 }
 
-// testKeyCounts writes keys whose number it knows. key0 … key599 must be
-// spread within 25 % of even.
+// testKeyCounts writes key0 … key599 and checks the key counts. Each shard must be within 25 % of an even split.
 func testKeyCounts(t *testing.T, c *cluster) {
 	const keys = 600
 	count := func(shard int) (n float64) {

@@ -17,7 +17,7 @@ var (
 	noAnchor = regexp.MustCompile(`[^\w\- ]`)
 )
 
-// prose is a page without its blocks of code.
+// prose returns the text of a page without its code blocks.
 func prose(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -27,7 +27,7 @@ func prose(t *testing.T, file string) string {
 	return fenced.ReplaceAllString(string(text), "")
 }
 
-// TestLinks: a fact stands on one page, so each link to it has to arrive at its file and its heading.
+// TestLinks checks that every relative link in the documentation points to an existing file and heading.
 func TestLinks(t *testing.T) {
 	top, _ := filepath.Glob("../../*.md")
 	docs, _ := filepath.Glob("../../docs/*.md")

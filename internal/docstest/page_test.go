@@ -1,4 +1,4 @@
-// Package docstest does what pages of docs/ say, in modules of its own.
+// Package docstest checks the links in the documentation, and runs its tutorials in temporary modules.
 package docstest
 
 import (
@@ -16,15 +16,15 @@ var (
 	tried = regexp.MustCompile(`in \d+ s, compiled in \d+ s`)
 )
 
-// TestPages does what pages say, each in an empty module, and compares what it prints. With WRITE=1
-// it puts the true output into the page.
+// TestPages follows each tutorial in an empty module, and compares the output with the page. With WRITE=1 it writes
+// the actual output into the page.
 func TestPages(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it runs go test in a module of its own")
 	}
 	for _, page := range []struct {
 		name         string
-		runs, failed int // commands, and how many of them fail, the first ones
+		runs, failed int // number of commands, and of leading ones that fail
 	}{{"your-own-machine", 3, 2}, {"programs", 3, 2}, {"checker", 3, 2}, {"tests", 2, 1}} {
 		t.Run(page.name, func(t *testing.T) { runPage(t, "../../docs/"+page.name+".md", page.runs, page.failed) })
 	}
@@ -55,7 +55,7 @@ func runPage(t *testing.T, page string, runs, failed int) {
 			write(t, filepath.Join(dir, file), body)
 		case language == "diff":
 			applyDiff(t, dir, body)
-		case strings.HasPrefix(body, "$ go mod init"): // it has one
+		case strings.HasPrefix(body, "$ go mod init"): // go.mod already exists
 		case strings.HasPrefix(body, "$ go "):
 			if rest, tidies := strings.CutPrefix(body, "$ go mod tidy\n"); tidies {
 				tidy := exec.CommandContext(t.Context(), "go", "mod", "tidy")
@@ -66,7 +66,7 @@ func runPage(t *testing.T, page string, runs, failed int) {
 				body = rest
 			}
 			flags := "GOFLAGS="
-			if strings.Contains(body, "@latest") { // that is this tree, and needs no module around it
+			if strings.Contains(body, "@latest") { // use this tree instead of the latest release
 				body, flags = strings.Replace(body, "@latest", "", 1), "GOFLAGS=-mod=mod"
 			}
 			command := exec.CommandContext(t.Context(), "go", strings.Fields(body)[2:]...)
@@ -76,7 +76,7 @@ func runPage(t *testing.T, page string, runs, failed int) {
 				t.Fatalf("command %d: %v\n%s", ran, err, out)
 			}
 			if output = string(out); err == nil {
-				output = "" // what passes is not shown
+				output = "" // pages omit the output of passing commands
 			}
 		case output != "" && language == "" && shown < ran:
 			shown = ran
@@ -97,7 +97,7 @@ func runPage(t *testing.T, page string, runs, failed int) {
 	}
 }
 
-// normalizeOutput leaves out what differs from one run to the next, and the lines of the go command itself.
+// normalizeOutput replaces timings, which vary between runs, and drops the go command's own lines.
 func normalizeOutput(output string) string {
 	var b strings.Builder
 	for line := range strings.Lines(output) {
@@ -105,14 +105,14 @@ func normalizeOutput(output string) string {
 			continue
 		}
 		if strings.HasPrefix(line, "  … ") {
-			continue // it goes on
+			continue // a progress line
 		}
 		b.WriteString(tried.ReplaceAllString(timed.ReplaceAllString(line, "(0.4s)"), "in 1 s, compiled in 9 s"))
 	}
 	return b.String()
 }
 
-// applyDiff applies a diff whose removed lines follow each other in one file of a folder.
+// applyDiff applies a diff whose removed lines are contiguous in one file of dir.
 func applyDiff(t *testing.T, dir, diff string) {
 	t.Helper()
 	var from, to strings.Builder

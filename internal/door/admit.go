@@ -9,19 +9,20 @@ import (
 	"strings"
 )
 
-// A Denial is why a request is not let in, as an answer of HTTP.
+// A Denial is the HTTP status and message with which a request is rejected.
 type Denial struct {
 	Status int
 	Reason string
 }
 
-// TakesPlain tells whether clients may do without TLS. What is open to all is: whoever watches over nodes may know no certificates.
+// TakesPlain reports whether clients may request path without TLS. Config.OpenPaths never need TLS, because
+// monitoring systems may not have the certificates.
 func (d *Door) TakesPlain(path string) bool {
 	return d == nil || d.config.PlainToo || d.current.Load().server == nil || slices.Contains(d.config.OpenPaths, path)
 }
 
-// Admit finds who sends a request, and whether he may do what needs a right, on keys that begin so. The client is nil where nobody
-// is asked who he is.
+// Admit authenticates the client of a request and checks that it has the permission right for the keys with the given
+// prefix. The client is nil if the request needs no authentication.
 func (d *Door) Admit(r *http.Request, right Right, prefix string) (*Client, *Denial) {
 	if d == nil || right == Free {
 		return nil, nil
@@ -54,7 +55,8 @@ func (d *Door) Admit(r *http.Request, right Right, prefix string) (*Client, *Den
 	}
 }
 
-// AdmitSome denies a request unless its client has a right on some keys at least. So a body that names the keys is not read first.
+// AdmitSome denies a request unless its client has the permission for at least some keys. It lets the caller reject a
+// request before reading a body that names the keys.
 func (d *Door) AdmitSome(r *http.Request, right Right) *Denial {
 	client, denied := d.Admit(r, right, "")
 	if denied == nil || client != nil && client.Has(right) {
@@ -67,8 +69,8 @@ func (d *Door) AdmitSome(r *http.Request, right Right) *Denial {
 	return denied
 }
 
-// While returns a context of a request that ends when its client loses a right: for answers that take
-// long. The caller cancels it.
+// While returns a context, derived from the request's, that is canceled when the client loses the permission. It is
+// meant for long-running responses. The caller must cancel it.
 func (d *Door) While(r *http.Request, right Right, prefix string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(r.Context())
 	if d == nil || d.config.ClientsFile == "" {

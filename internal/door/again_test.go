@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// These tests are about what a node has to look at again while it runs.
+// These tests cover state that changes while a node runs: certificate expiry, CA replacement and audit log rotation.
 
-// writeCertFiles writes the files of a node that has a certificate of a new authority.
+// writeCertFiles creates a new CA, and writes its certificate and a node's certificate and key to dir.
 func writeCertFiles(t *testing.T, dir string) Config {
 	t.Helper()
 	authority, err := NewAuthority()

@@ -8,20 +8,21 @@ import (
 	"time"
 )
 
-// Entry is what a client has asked for, and how that ended.
+// Entry is an audit log entry: a client's request and its result.
 type Entry struct {
 	Client, Method, Path, Remote string
-	Status                       int // of the answer; 0: it was broken off
+	Status                       int // of the response; 0 if it was aborted
 }
 
-// auditFile is the file that has a path now, so that it can be rotated without a word to the node.
+// auditFile always writes to the file that is currently at path, so that the log can be rotated without signaling the
+// node.
 type auditFile struct {
 	path string
 	mu   sync.Mutex
 	file *os.File
 }
 
-// openAudit opens the file of the audit log, and makes it if need be; nil if there is none.
+// openAudit opens or creates the audit log. It returns nil if path is empty.
 func openAudit(path string) (*auditFile, error) {
 	if path == "" {
 		return nil, nil
@@ -30,7 +31,7 @@ func openAudit(path string) (*auditFile, error) {
 	return a, a.reopen()
 }
 
-// reopen opens the file at the path, unless that one is open.
+// reopen opens the file at a.path, unless that file is already open.
 func (a *auditFile) reopen() (err error) {
 	if a.file != nil {
 		named, errNamed := os.Stat(a.path)
@@ -44,7 +45,7 @@ func (a *auditFile) reopen() (err error) {
 	return err
 }
 
-// write appends a record, and tells whether the file is another one than before.
+// write appends a record and reports whether the file was rotated since the last write.
 func (a *auditFile) write(record slog.Record) (rotated bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -61,7 +62,7 @@ func (a *auditFile) close() {
 	a.file.Close()
 }
 
-// Audit writes an entry to the audit log, or to that of the node if there is none, or it cannot be written.
+// Audit writes an entry to the audit log. It falls back to logger if there is no audit file or the write fails.
 func (d *Door) Audit(logger *slog.Logger, node string, e *Entry) {
 	attributes := []slog.Attr{
 		slog.String("client", e.Client), slog.String("method", e.Method), slog.String("path", e.Path), slog.Int("status", e.Status), slog.String("remote", e.Remote),
@@ -71,7 +72,7 @@ func (d *Door) Audit(logger *slog.Logger, node string, e *Entry) {
 		record.AddAttrs(append(attributes, slog.String("node", node))...)
 		rotated, err := d.audit.write(record)
 		if err == nil {
-			if rotated { // so the removal of a file leaves a trace
+			if rotated { // so that deleting the file leaves a trace
 				logger.LogAttrs(context.Background(), slog.LevelInfo, "the audit log goes on in a new file, with this entry", attributes...)
 			}
 			return

@@ -16,20 +16,20 @@ import (
 	"time"
 )
 
-// Authority signs the certificates of a store that has no other one.
+// Authority is a certificate authority (CA) for clusters that do not have their own.
 type Authority struct {
-	PEM         []byte // its certificate, for those who are to trust it
+	PEM         []byte // the CA certificate, for nodes and clients to trust
 	certificate *x509.Certificate
 	key         crypto.PrivateKey
 }
 
-// How long certificates are good.
+// Validity periods of certificates.
 const (
 	caValidity   = 20 * 365 * day
-	nodeValidity = 824 * day // systems of Apple take none that is good for more than 825 days
+	nodeValidity = 824 * day // Apple systems reject certificates valid for over 825 days
 )
 
-// NewAuthority makes an authority.
+// NewAuthority creates a self-signed CA.
 func NewAuthority() (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -46,7 +46,7 @@ func NewAuthority() (*Authority, error) {
 	return a, err
 }
 
-// ReadAuthority reads the certificate of an authority and its key, both PEM.
+// ReadAuthority loads a CA from its PEM-encoded certificate and key.
 func ReadAuthority(certificate, key []byte) (*Authority, error) {
 	pair, err := readPair(certificate, key)
 	if err != nil {
@@ -59,7 +59,7 @@ func readPair(certificate, key []byte) (tls.Certificate, error) {
 	return tls.X509KeyPair(bytes.TrimPrefix(certificate, byteOrderMark), bytes.TrimPrefix(key, byteOrderMark))
 }
 
-// Key is that of the authority, as PEM.
+// Key returns the CA's private key in PEM format.
 func (a *Authority) Key() ([]byte, error) { return encodeKey(a.key) }
 
 func encodeKey(key crypto.PrivateKey) ([]byte, error) {
@@ -67,7 +67,7 @@ func encodeKey(key crypto.PrivateKey) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded}), err
 }
 
-// Issue makes a certificate for names and IP addresses, with its key, as PEM.
+// Issue creates a key and a certificate for the given host names and IP addresses, both in PEM format.
 func (a *Authority) Issue(hosts ...string) (certificate, key []byte, err error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -80,7 +80,8 @@ func (a *Authority) Issue(hosts ...string) (certificate, key []byte, err error) 
 	return certificate, key, err
 }
 
-// Renew makes a certificate in place of an old one: for the same key, for its hosts and some more.
+// Renew issues a replacement for the certificate old, with the same key. It covers the old certificate's hosts and
+// those in more, and returns that list.
 func (a *Authority) Renew(old, key []byte, more ...string) (certificate []byte, hosts []string, err error) {
 	pair, err := readPair(old, key)
 	if err != nil {
@@ -113,10 +114,10 @@ func (a *Authority) sign(public crypto.PublicKey, hosts []string) ([]byte, error
 
 func newTemplate(name string, validFor time.Duration) *x509.Certificate {
 	var serial [16]byte
-	rand.Read(serial[:]) // never fails: it ends the program instead
+	rand.Read(serial[:]) // never returns an error; it crashes instead
 	now := time.Now()
 	return &x509.Certificate{
 		SerialNumber: new(big.Int).SetBytes(serial[:]), Subject: pkix.Name{CommonName: name},
-		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(validFor), // clocks differ
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(validFor), // allow for clock skew
 	}
 }

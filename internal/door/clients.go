@@ -11,17 +11,17 @@ import (
 	"strings"
 )
 
-// Right is what a client may do.
+// Right is a client permission.
 type Right uint8
 
-// The rights. Free is what needs none.
+// The permissions. Free marks requests that need none.
 const (
 	Free       Right = iota
-	Read             // keys and their values, listings; without a prefix also backups
-	Write            // keys
-	Administer       // who belongs to the store, and who has which keys
-	Observe          // status, metrics, who belongs to the store
-	Known            // what every client may do that is known, and no line has to say: learn where the nodes are
+	Read             // read and list keys; without a prefix, also take backups
+	Write            // write keys
+	Administer       // change membership and shards
+	Observe          // read status, metrics and membership
+	Known            // list the nodes; implicit for every authenticated client
 	rightsEnd
 )
 
@@ -29,35 +29,36 @@ var rightNames = [rightsEnd]string{"", "read", "write", "administer", "observe",
 
 func (r Right) String() string { return rightNames[r] }
 
-// Anybody stands in a list in place of a hash: the line is for clients without a secret.
+// Anybody replaces the hash in a line of the clients file that applies to clients without a secret.
 const Anybody = "-"
 
-// Clients is a list of those who may do something.
+// Clients is a parsed clients file: the known clients and their permissions.
 type Clients struct {
 	byHash    map[[hashIndexLen]byte]*Client
-	dummy     *Client // stands in for who is not known
-	anonymous *Client // who has no secret; nil: no line says so
+	dummy     *Client // compared against when the secret is unknown
+	anonymous *Client // for clients without a secret; nil if no line allows them
 }
 
-// hashIndexLen is how much of a hash leads to a client. Nobody can choose it: who finds an entry by it knows nothing of the secret.
+// hashIndexLen is the length of the hash prefix that indexes clients. An attacker cannot choose the prefix, and
+// matching one reveals nothing about the secret.
 const hashIndexLen = 8
 
-// Client is one of them.
+// Client is a named client with its permissions.
 type Client struct {
 	Name   string
 	hash   [sha256.Size]byte
 	grants []grant
 }
 
-// grant is a line of the list.
+// grant holds the permissions from one line of the clients file.
 type grant struct {
 	rights   [rightsEnd]bool
-	prefixes []string // of keys; none: all keys
+	prefixes []string // key prefixes; empty means all keys
 }
 
-// ReadClients reads a list. Each line has a name, a hash of the client's secret as Hash makes it, rights with commas in between,
-// and prefixes of keys as they stand in a URL, if it is not for all keys. Several lines of one client add up. A line
-// that begins with # says nothing.
+// ReadClients parses a clients file. Each line has a name, the Hash of the client's secret, comma-separated
+// permissions, and optionally URL-escaped key prefixes to which they are limited. Lines for the same client add up.
+// Lines that start with # are comments.
 func ReadClients(text []byte) (*Clients, error) {
 	c := &Clients{byHash: make(map[[hashIndexLen]byte]*Client), dummy: new(Client)}
 	number := 0
@@ -104,7 +105,7 @@ func (c *Clients) add(fields []string) error {
 	return nil
 }
 
-// client finds or makes the client of a line.
+// client returns the client with the given name and hash, creating it if necessary.
 func (c *Clients) client(name, hash string) (*Client, error) {
 	if hash == Anybody {
 		if c.anonymous == nil {
@@ -128,16 +129,17 @@ func (c *Clients) client(name, hash string) (*Client, error) {
 	return client, nil
 }
 
-// Hash is what a list says of a secret. It needs no salt and no slowness, because secrets are drawn: nobody guesses them.
+// Hash returns the hash under which a secret appears in the clients file. It is neither salted nor slow, because
+// secrets are random and cannot be guessed.
 func Hash(secret string) string {
 	sum := sha256.Sum256([]byte(secret))
 	return base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
-// Len is the number of clients.
+// Len returns the number of clients that have a secret.
 func (c *Clients) Len() int { return len(c.byHash) }
 
-// Find returns who has a secret, nil for nobody. It takes the same time for whatever is sent.
+// Find returns the client with the given secret, or nil. It takes the same time for known and unknown secrets.
 func (c *Clients) Find(secret string) *Client {
 	sum := sha256.Sum256([]byte(secret))
 	client := c.byHash[[hashIndexLen]byte(sum[:hashIndexLen])]
@@ -150,7 +152,8 @@ func (c *Clients) Find(secret string) *Client {
 	return client
 }
 
-// May tells whether a client may do something with the keys that begin so. Only Read and Write ask for keys.
+// May reports whether the client has the permission for all keys with the given prefix. Only Read and Write depend on
+// the prefix.
 func (c *Client) May(right Right, prefix string) bool {
 	if right == Known {
 		return true
@@ -164,7 +167,7 @@ func (c *Client) May(right Right, prefix string) bool {
 	return false
 }
 
-// Has tells whether a client has a right for some keys at least.
+// Has reports whether the client has the permission for at least some keys.
 func (c *Client) Has(right Right) bool {
 	return slices.ContainsFunc(c.grants, func(g grant) bool { return g.rights[right] })
 }

@@ -33,7 +33,7 @@ func TestReadClients(t *testing.T) {
 	}
 }
 
-// TestBadSecretsCostNoMore compares what a node allocates for secrets that it does not know with what it does for one that it knows.
+// TestBadSecretsCostNoMore checks that looking up an unknown secret allocates no more than looking up a known one.
 func TestBadSecretsCostNoMore(t *testing.T) {
 	secret := NewSecret()
 	var list strings.Builder
@@ -54,7 +54,7 @@ func TestBadSecretsCostNoMore(t *testing.T) {
 	}
 }
 
-// BenchmarkAdmit tells what it costs to ask who sends a request.
+// BenchmarkAdmit measures the cost of authenticating a request.
 func BenchmarkAdmit(b *testing.B) {
 	secret := NewSecret()
 	file := filepath.Join(b.TempDir(), "clients")

@@ -7,30 +7,30 @@ import (
 	"os"
 )
 
-// Config says who gets in. The zero value lets everybody in.
+// Config configures TLS and authentication. The zero value allows all access.
 type Config struct {
-	// Secret lists how peers prove that they belong to the store, separated by white space: secrets that all nodes share,
-	// or the words of WordOpen and WordCertificates. Each of them is accepted. If it is empty, peers need certificates where
-	// there is a CAFile, and nothing elsewhere.
+	// Secret lists the accepted ways for peers to authenticate, separated by white space: secrets shared by all
+	// nodes, or the keywords WordOpen and WordCertificates. If it is empty, peers need certificates when CAFile is
+	// set, and no credentials otherwise.
 	Secret     string
-	SecretFile string // the same as a file, in place of it
+	SecretFile string // file with the contents of Secret; excludes Secret
 
-	CertFile, KeyFile string // PEM; "": no TLS for clients
-	CAFile            string // PEM: who has a certificate of these authorities is a node of the store
-	PlainToo          bool   // clients may do without TLS, too
+	CertFile, KeyFile string // PEM; if empty, no TLS for clients
+	CAFile            string // PEM; a certificate from these CAs identifies a cluster node
+	PlainToo          bool   // TLS is optional for clients
 
-	ClientsFile string   // who may do what, see ReadClients; "": everybody may do everything
-	AuditFile   string   // gets a line for each change of the store, and each attempt; "": the log of the node gets it
-	OpenPaths   []string // that need no secret of a client though there is a ClientsFile; nil: those that say whether a node is well
+	ClientsFile string   // see ReadClients; if empty, all clients may do everything
+	AuditFile   string   // logs each attempted change to the cluster; if empty, the node's log is used
+	OpenPaths   []string // need no client secret despite ClientsFile; nil means the health endpoints
 }
 
-// Words of Config.Secret.
+// Keywords for Config.Secret.
 const (
-	WordOpen         = "open"         // peers without a proof are let in, too
-	WordCertificates = "certificates" // of an authority in CAFile
+	WordOpen         = "open"         // also accept unauthenticated peers
+	WordCertificates = "certificates" // accept certificates from a CA in CAFile
 )
 
-// fileContents is what the files of a Config hold.
+// fileContents holds the contents of the files that a Config names.
 type fileContents struct{ secret, cert, key, ca, clients []byte }
 
 func (t *fileContents) equal(other *fileContents) bool {
@@ -38,12 +38,12 @@ func (t *fileContents) equal(other *fileContents) bool {
 		bytes.Equal(t.ca, other.ca) && bytes.Equal(t.clients, other.clients)
 }
 
-// IsOpen tells whether everybody is let in.
+// IsOpen reports whether c enables no security feature at all.
 func (c *Config) IsOpen() bool {
 	return c.Secret == "" && c.SecretFile == "" && c.CertFile == "" && c.KeyFile == "" && c.CAFile == "" && c.ClientsFile == "" && c.AuditFile == "" && !c.PlainToo
 }
 
-// validate finds what contradicts itself.
+// validate returns an error for contradictory settings.
 func (c *Config) validate() error {
 	switch {
 	case c.Secret != "" && c.SecretFile != "":
@@ -58,7 +58,7 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// byteOrderMark begins the files of some editors, and means nothing.
+// byteOrderMark is ignored at the start of a file, where some editors add it.
 var byteOrderMark = []byte("\ufeff")
 
 // read reads all files.

@@ -8,22 +8,22 @@ import (
 	"time"
 )
 
-// Conn is a connection that somebody has made to a node. It is one of TLS if it begins as one.
+// Conn is an accepted connection. It switches to TLS if its first byte starts a TLS handshake.
 type Conn struct {
 	net.Conn
 	door     *Door
-	sniffed  bool // the first byte, which Read looks at
+	sniffed  bool // Read has inspected the first byte
 	tlsConn  atomic.Pointer[tls.Conn]
 	tlsState atomic.Pointer[tls.ConnectionState]
 
-	// Of a peer. Who reads first and who calls IsPeer take turns.
-	handshakeAt  time.Time // of the handshake
-	checkedState *state    // by which the proof was last looked at,
-	valid        bool      // and what came of that
-	lastValid    time.Time // when it last held
+	// Peer authentication state. It needs no lock, because the first Read and the calls of IsPeer never overlap.
+	handshakeAt  time.Time // time of the handshake
+	checkedState *state    // state that the credential was last checked against
+	valid        bool      // result of that check
+	lastValid    time.Time // when the credential was last found valid
 }
 
-// Accept looks after a connection that was accepted.
+// Accept wraps an accepted connection in a *Conn. A nil Door returns conn unchanged.
 func (d *Door) Accept(conn net.Conn) net.Conn {
 	if d == nil {
 		return conn
@@ -35,10 +35,10 @@ func (d *Door) Accept(conn net.Conn) net.Conn {
 	return c
 }
 
-// handshakeRecord is the first byte of a connection of TLS, and of no request of HTTP.
+// handshakeRecord is the first byte of every TLS connection. No HTTP request starts with it.
 const handshakeRecord = 0x16
 
-// Read reads what the other side says, without its TLS.
+// Read reads from the connection, decrypting if it uses TLS.
 func (c *Conn) Read(p []byte) (int, error) {
 	if secured := c.tlsConn.Load(); secured != nil {
 		return secured.Read(p)
@@ -56,7 +56,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return secured.Read(p)
 }
 
-// Write writes p as the other side understands it.
+// Write writes to the connection, encrypting if it uses TLS.
 func (c *Conn) Write(p []byte) (int, error) {
 	if secured := c.tlsConn.Load(); secured != nil {
 		return secured.Write(p)
@@ -72,7 +72,7 @@ func (c *Conn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite tells the other side that nothing more comes.
+// CloseWrite shuts down the writing side of the connection.
 func (c *Conn) CloseWrite() error {
 	if secured := c.tlsConn.Load(); secured != nil {
 		return secured.CloseWrite()
@@ -83,7 +83,7 @@ func (c *Conn) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-// TLS is what both sides have agreed on once a request has come, nil if they speak no TLS.
+// TLS returns the negotiated TLS state, or nil for a plain connection. It is valid once a request has arrived.
 func (c *Conn) TLS() *tls.ConnectionState {
 	if secured := c.tlsConn.Load(); secured != nil && c.tlsState.Load() == nil {
 		c.tlsState.Store(new(secured.ConnectionState()))
@@ -91,9 +91,9 @@ func (c *Conn) TLS() *tls.ConnectionState {
 	return c.tlsState.Load()
 }
 
-// IsPeer tells whether peer messages are taken on the connection. One that was proved by what is not accepted any more goes
-// on for a moment: the other side may not have heard of the change, and loses nothing that way. The proof counts from the
-// handshake: what is accepted may change before the first request.
+// IsPeer reports whether peer messages are accepted on the connection. If its credential is no longer accepted, the
+// connection stays valid for gracePeriod, so that a peer that has not yet seen the change loses no messages. The
+// credential counts from the handshake, because the configuration may change before the first request.
 func (c *Conn) IsPeer() bool {
 	if s := c.door.current.Load(); s != c.checkedState {
 		c.checkedState, c.valid = s, s.peers.admits(c.TLS(), c.handshakeAt)
@@ -105,7 +105,7 @@ func (c *Conn) IsPeer() bool {
 	return now.Sub(c.lastValid) < gracePeriod
 }
 
-// prefixedConn is a connection of which something was read.
+// prefixedConn is a connection that first replays bytes already read from it.
 type prefixedConn struct {
 	net.Conn
 	prefix []byte

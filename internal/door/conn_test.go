@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// TestProofOutlivesItsSecret takes a secret away between the handshake of a peer and its first request. The peer did all that was asked
-// of it, so the connection goes on for a moment, and no longer.
+// TestProofOutlivesItsSecret removes a secret between a peer's handshake and its first request. The peer
+// authenticated correctly, so the connection must stay valid for the grace period, and no longer.
 func TestProofOutlivesItsSecret(t *testing.T) {
 	first, second := NewSecret(), NewSecret()
 	for name, c := range map[string]struct{ here, there, then string }{
@@ -50,7 +50,7 @@ func TestProofOutlivesItsSecret(t *testing.T) {
 	}
 }
 
-// connectPeers has one node dial another one, and say one byte.
+// connectPeers dials here from there, sends one byte, and returns the accepted connection.
 func connectPeers(t *testing.T, here, there *Door) *Conn {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

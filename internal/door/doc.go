@@ -1,13 +1,15 @@
-// Package door decides who gets into a node: peers by a proof that nobody can copy from the wire, clients by TLS and by
-// what a list of them says. It reads its files again when they change, and keeps what it had if they are broken.
+// Package door implements TLS, authentication and authorization for a node. Peers authenticate by mutual TLS, so
+// their credentials cannot be copied from the network. Clients present a secret and get the permissions that the
+// clients file lists. The package reloads its files when they change, and keeps the previous configuration if they
+// are invalid.
 //
 // # Reading order
 //
-//	config.go                the files that close a node, and settings that contradict each other
-//	door.go                  Door: reloads changed certificates, secrets and clients each second (Watch, look)
-//	conn.go, server.go       telling TLS from plain HTTP on one port; the handshake, for clients or peers
-//	peers.go, secret.go      which peer is admitted, dialling one, why it refuses; the key pair made of a secret
-//	clients.go, admit.go     the list of clients, rights and prefixes; 401 or 403, and ending a stream that lost its right
-//	audit.go                 writing the audit log, and reopening it after rotation
-//	authority.go, expiry.go  making and renewing certificates; warnings before one expires
+//	config.go               the configuration, its files and its validation
+//	door.go                 Door: reloads certificates, secrets and clients every second (Watch, reload)
+//	conn.go, server.go      TLS and plain HTTP on one port; the handshake for clients and peers
+//	peerauth.go, secret.go  peer authentication, dialing and rejections; deriving a key pair from a secret
+//	clients.go, admit.go    the clients file and permissions; 401 and 403; ending streams after revocation
+//	audit.go                the audit log and its rotation
+//	ca.go, expiry.go        issuing and renewing certificates; expiry warnings
 package door

@@ -9,38 +9,38 @@ import (
 	"time"
 )
 
-// Door lets peers and clients in, or not. A nil one lets everybody in.
+// Door authenticates and authorizes peers and clients. A nil *Door allows all access.
 type Door struct {
 	config  Config
 	logger  *slog.Logger
 	current atomic.Pointer[state]
 
-	loaded    *fileContents // what now was made of
-	lastErr   string        // what was wrong at the last look, "" for nothing
-	loggedErr string        // what was last complained about
+	loaded    *fileContents // contents from which current was built
+	lastErr   string        // error of the last reload, or ""
+	loggedErr string        // last reload error that was logged
 
-	nextExpiryWarning time.Time // when the end of the certificate is next spoken of
+	nextExpiryWarning time.Time // earliest time of the next expiry warning
 
 	watching sync.WaitGroup
 	stop     chan struct{}
 
-	refused atomic.Uint64 // handshakes of peers
-	audit   *auditFile    // nil: the log of the node gets it
+	refused atomic.Uint64 // failed peer handshakes
+	audit   *auditFile    // nil means the node's log
 }
 
-// state is what the files say.
+// state is the configuration parsed from one version of the files.
 type state struct {
 	peers   peerAuth
-	server  *serverTLS // nil: no TLS for clients
-	clients *Clients   // nil: everybody may do everything
+	server  *serverTLS // nil if clients have no TLS
+	clients *Clients   // nil if all clients may do everything
 
-	replaced chan struct{} // closed when another state is in force
+	replaced chan struct{} // closed when a newer state takes effect
 }
 
-// reloadInterval is how often the files are looked at.
+// reloadInterval is how often the files are checked for changes.
 const reloadInterval = time.Second
 
-// New reads the files of a config; a nil door comes of one that lets everybody in.
+// New loads the files of config. It returns a nil *Door if config.IsOpen.
 func New(config Config, logger *slog.Logger) (*Door, error) {
 	if config.IsOpen() {
 		return nil, nil
@@ -65,7 +65,7 @@ func New(config Config, logger *slog.Logger) (*Door, error) {
 	return d, nil
 }
 
-// newState makes a state of what was read.
+// newState parses the contents of the files.
 func (d *Door) newState(text *fileContents) (*state, error) {
 	s := &state{replaced: make(chan struct{})}
 	var err error
@@ -83,7 +83,7 @@ func (d *Door) newState(text *fileContents) (*state, error) {
 	return s, nil
 }
 
-// Watch reads the files again when they change, until Close.
+// Watch starts a goroutine that reloads the files when they change, until Close.
 func (d *Door) Watch() {
 	if d == nil || d.stop != nil {
 		return
@@ -104,7 +104,7 @@ func (d *Door) Watch() {
 	})
 }
 
-// Close ends Watch, and closes the audit log.
+// Close stops watching the files and closes the audit log.
 func (d *Door) Close() {
 	if d == nil {
 		return
@@ -119,8 +119,8 @@ func (d *Door) Close() {
 	}
 }
 
-// reload takes what has changed. A certificate and its key may be written one after the other, and a file is empty for a moment
-// while it is written: what is wrong is complained about when it is still so at the next look.
+// reload applies changes to the files. An error is logged only if the next reload finds it too, because a certificate
+// and its key may be written one after the other, and a file is briefly empty while it is rewritten.
 func (d *Door) reload() {
 	text, s, err := d.loadIfChanged()
 	switch {
@@ -135,7 +135,7 @@ func (d *Door) reload() {
 	d.lastErr, d.loggedErr = "", ""
 }
 
-// loadIfChanged reads the files. The state is nil if they say what they did.
+// loadIfChanged reads the files and parses them. The state is nil if they have not changed.
 func (d *Door) loadIfChanged() (*fileContents, *state, error) {
 	text, err := d.config.read()
 	if err != nil || text.equal(d.loaded) {
@@ -145,7 +145,7 @@ func (d *Door) loadIfChanged() (*fileContents, *state, error) {
 	return text, s, err
 }
 
-// logReloadError says once that what was read before stays in force.
+// logReloadError logs an error once, when it has occurred in two consecutive reloads.
 func (d *Door) logReloadError(trouble string) {
 	if trouble == d.lastErr && trouble != d.loggedErr {
 		d.loggedErr = trouble
@@ -154,7 +154,8 @@ func (d *Door) logReloadError(trouble string) {
 	d.lastErr = trouble
 }
 
-// Announce says at the start who gets in. What is open to others than this machine is a warning.
+// Announce logs the security configuration at startup. Incomplete protection is a warning unless local is set,
+// meaning that only this machine can reach the node.
 func (d *Door) Announce(logger *slog.Logger, local bool) {
 	if d == nil {
 		new(state).log(new(Config), logger, "the store is open to whoever reaches the port, for peers and for clients; kvnode doors makes what closes it", local)
@@ -163,7 +164,7 @@ func (d *Door) Announce(logger *slog.Logger, local bool) {
 	d.current.Load().log(&d.config, logger, "who gets in", local)
 }
 
-// log logs who gets in.
+// log logs how peers and clients are authenticated.
 func (s *state) log(config *Config, logger *slog.Logger, message string, local bool) {
 	if s.clients != nil && s.peers.open && config.Secret == "" && config.SecretFile == "" {
 		logger.Error("clients need a secret, and peers do not: whoever speaks as a peer reads and changes all keys; give the nodes a cluster-secret")

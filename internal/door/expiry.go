@@ -8,15 +8,15 @@ import (
 
 const day = 24 * time.Hour
 
-// Times before the end of a certificate.
+// Thresholds for the remaining validity of a certificate.
 const (
-	// Soon is when people are warned.
+	// Soon is when expiry warnings start.
 	Soon = 30 * day
-	// expiryErrorThreshold is when the warning becomes an error.
+	// expiryErrorThreshold is when the warnings become errors.
 	expiryErrorThreshold = 7 * day
 )
 
-// Expires is when the certificate for clients ends; the zero value: there is none.
+// Expires returns the expiry time of the certificate shown to clients, or the zero time if there is none.
 func (d *Door) Expires() (end time.Time) {
 	if d != nil {
 		if s := d.current.Load().server; s != nil && s.certificate.Leaf != nil {
@@ -26,8 +26,8 @@ func (d *Door) Expires() (end time.Time) {
 	return end
 }
 
-// warnExpiry says that the certificate ends soon, or has: whenever a day less is left. The certificate is
-// used all the same, as some clients may still take it.
+// warnExpiry logs once a day that the certificate is about to expire or has expired. The certificate stays in use,
+// because some clients may still accept it.
 func (d *Door) warnExpiry(now time.Time) {
 	end := d.Expires()
 	left := end.Sub(now)

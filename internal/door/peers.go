@@ -12,21 +12,21 @@ import (
 	"time"
 )
 
-// peerProtocol begins the names of the protocols (ALPN) by which peers ask for each other's proof. The rest names the proof,
-// so that two nodes find one that both have.
+// peerProtocol is the prefix of the ALPN protocol names that peers use. The suffix identifies a credential, so that
+// two nodes can negotiate one that both have.
 const peerProtocol = "sequitur-peer/"
 
-// A proof is one way in which peers show that they belong to the store.
+// A credential is one way for peers to prove that they belong to the cluster.
 type credential struct {
 	protocol    string
 	certificate tls.Certificate
-	check       func(chain []*x509.Certificate, at time.Time) error // of the other side
+	check       func(chain []*x509.Certificate, at time.Time) error // verifies the other side
 }
 
-// peerAuth says which peers are let in.
+// peerAuth is the policy for authenticating peers.
 type peerAuth struct {
 	credentials []credential
-	open        bool // those without a proof, too
+	open        bool // also accept peers without a credential
 }
 
 func newPeerAuth(config *Config, text *fileContents, s *serverTLS) (p peerAuth, err error) {
@@ -61,8 +61,8 @@ func newPeerAuth(config *Config, text *fileContents, s *serverTLS) (p peerAuth, 
 	return p, nil
 }
 
-// certificateCredential is that of nodes whose certificates are from the authorities of the store. Names are not compared:
-// each node may do the same.
+// certificateCredential returns the credential for nodes with a certificate from the cluster's CAs. Host names are
+// not checked, because all nodes have the same privileges.
 func certificateCredential(config *Config, text *fileContents, s *serverTLS) (credential, error) {
 	if s == nil || config.CAFile == "" {
 		return credential{}, errors.New("peers are to prove themselves by certificates: that needs a certificate, its key, and the authority of all nodes")
@@ -85,7 +85,7 @@ func (p *peerAuth) has(protocol string) bool {
 	return slices.ContainsFunc(p.credentials, func(one credential) bool { return one.protocol == protocol })
 }
 
-// admits tells whether a connection is that of a peer, by what it showed at the time of its handshake.
+// admits reports whether a connection belongs to a peer, given its TLS state and the time of its handshake.
 func (p *peerAuth) admits(c *tls.ConnectionState, at time.Time) bool {
 	return p.open || c != nil && slices.ContainsFunc(p.credentials, func(one credential) bool {
 		return one.protocol == c.NegotiatedProtocol && one.check(c.PeerCertificates, at) == nil
@@ -106,7 +106,8 @@ func (p *peerAuth) String() string {
 	return text
 }
 
-// serverConfig is how a node answers a peer; nil if they have no proof in common.
+// serverConfig returns the TLS configuration for a peer that offers the given protocols, or nil if there is no common
+// credential.
 func (p *peerAuth) serverConfig(offered []string) *tls.Config {
 	for i := range p.credentials {
 		if one := &p.credentials[i]; slices.Contains(offered, one.protocol) {
@@ -118,12 +119,12 @@ func (p *peerAuth) serverConfig(offered []string) *tls.Config {
 	return nil
 }
 
-// config is what both sides have in common.
+// config returns the base TLS configuration for the credential.
 func (one *credential) config() *tls.Config {
 	return &tls.Config{
 		MinVersion:                  tls.VersionTLS13,
 		Certificates:                []tls.Certificate{one.certificate},
-		SessionTicketsDisabled:      true, // each connection has a proof of its own
+		SessionTicketsDisabled:      true, // authenticate every connection afresh
 		DynamicRecordSizingDisabled: true,
 		VerifyConnection: func(c tls.ConnectionState) error {
 			if len(c.PeerCertificates) == 0 {
@@ -134,7 +135,7 @@ func (one *credential) config() *tls.Config {
 	}
 }
 
-// clientConfig is how a node speaks to a peer. The peer chooses the proof.
+// clientConfig returns the TLS configuration for dialing a peer. The peer chooses the credential.
 func (p *peerAuth) clientConfig() *tls.Config {
 	chosen := func(protocol string) *credential {
 		for i := range p.credentials {
@@ -146,7 +147,7 @@ func (p *peerAuth) clientConfig() *tls.Config {
 	}
 	config := &tls.Config{
 		MinVersion:                  tls.VersionTLS13,
-		InsecureSkipVerify:          true, // VerifyConnection does it, by the proof and not by a name
+		InsecureSkipVerify:          true, // VerifyConnection checks the credential, not a host name
 		DynamicRecordSizingDisabled: true,
 	}
 	for i := range p.credentials {
@@ -159,7 +160,7 @@ func (p *peerAuth) clientConfig() *tls.Config {
 		}
 		return agreed.check(c.PeerCertificates, time.Now())
 	}
-	// Called after VerifyConnection: nothing is shown to who has not proved himself.
+	// This runs after VerifyConnection, so an unauthenticated server never sees our certificate.
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		if agreed == nil {
 			return nil, errors.New("it has not proved itself")
@@ -169,22 +170,23 @@ func (p *peerAuth) clientConfig() *tls.Config {
 	return config
 }
 
-// Times of connections to peers.
+// Time limits of peer connections.
 const (
-	// Lifetime is how long a node uses a connection that it has proved itself on: the next one has the newest proof.
+	// Lifetime is how long a node uses an authenticated connection before it dials a new one with its newest
+	// credentials.
 	Lifetime = 10 * time.Second
-	// gracePeriod is how long connections go on whose proof is not accepted any more.
+	// gracePeriod is how long a connection stays valid after its credential is no longer accepted.
 	gracePeriod = 3 * Lifetime
 
 	handshakeTimeout = 3 * time.Second
 )
 
-// RefusedError is why two nodes do not come together.
+// RefusedError reports that two nodes failed to authenticate each other.
 type RefusedError struct{ Reason string }
 
 func (e *RefusedError) Error() string { return "door: " + e.Reason }
 
-// Dial makes a connection to a peer, on which both sides have proved themselves if they have to.
+// Dial connects to a peer with dial, and performs mutual authentication if this node has credentials.
 func (d *Door) Dial(ctx context.Context, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
 	conn, err := dial(ctx)
 	if d == nil || err != nil {
@@ -211,7 +213,7 @@ func (d *Door) Dial(ctx context.Context, dial func(context.Context) (net.Conn, e
 	return nil, &RefusedError{reason}
 }
 
-// handshakeRejection says why a handshake with a peer cannot succeed, "" if it may the next time.
+// handshakeRejection explains a permanent handshake failure. It returns "" if the error may be temporary.
 func handshakeRejection(err error) string {
 	var plain tls.RecordHeaderError
 	var opErr *net.OpError
@@ -232,8 +234,8 @@ func isNetwork(err error) bool {
 	return errors.As(err, &network) || errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed) || strings.HasSuffix(err.Error(), "EOF")
 }
 
-// Refusal says why two nodes do not accept each other, "" if an error tells of something else. The other side may say so after
-// the handshake only.
+// Refusal returns the reason if err means that two nodes do not accept each other, and "" otherwise. It also
+// recognizes a TLS alert that the peer sends after the handshake.
 func Refusal(err error) string {
 	if refused := (*RefusedError)(nil); errors.As(err, &refused) {
 		return refused.Reason
@@ -245,10 +247,10 @@ func Refusal(err error) string {
 	return ""
 }
 
-// Proven is a connection to a peer on which both sides have proved themselves.
+// Proven is a mutually authenticated connection to a peer.
 type Proven struct{ *tls.Conn }
 
-// Wire is the connection of the network that carries another one, or itself.
+// Wire returns the network connection underneath a *Proven, and any other connection unchanged.
 func Wire(conn net.Conn) net.Conn {
 	if proven, ok := conn.(*Proven); ok {
 		return proven.NetConn()
@@ -256,5 +258,6 @@ func Wire(conn net.Conn) net.Conn {
 	return conn
 }
 
-// Close closes the connection at once. What has an end in HTTP needs none in TLS.
+// Close closes the connection immediately, without a TLS close_notify alert. HTTP already marks the end of each
+// message.
 func (p *Proven) Close() error { return p.NetConn().Close() }

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestBrokenFiles breaks every file in turn. What was read before stays in force, the log says once what is wrong, and a file that is
-// whole again is taken.
+// TestBrokenFiles corrupts each file in turn. The previous configuration must stay in effect, the error must be
+// logged once, and the repaired file must be loaded.
 func TestBrokenFiles(t *testing.T) {
 	authority, err := NewAuthority()
 	if err != nil {
@@ -61,7 +61,7 @@ func TestBrokenFiles(t *testing.T) {
 			if said := logged.String(); strings.Count(said, "\n") != 1 || !strings.Contains(said, "stays in force") || strings.Contains(said, secret) {
 				t.Errorf("%s is %s, and the log says\n%s", path, name, said)
 			}
-			write(path, append(whole, '\n')) // which is as good
+			write(path, append(whole, '\n')) // different bytes, same meaning
 			if d.reload(); d.current.Load() == before {
 				t.Errorf("%s is whole, and not taken", path)
 			}
@@ -71,8 +71,8 @@ func TestBrokenFiles(t *testing.T) {
 	}
 }
 
-// TestHalfChange has a certificate and its key written one after the other, each of them empty at first, and looks in between: that is
-// nothing to complain about.
+// TestHalfChange rewrites a certificate and then its key, each empty at first, and reloads after every step. No error
+// may be logged.
 func TestHalfChange(t *testing.T) {
 	var certs, keys [2][]byte
 	for i := range certs {
@@ -111,8 +111,7 @@ func TestHalfChange(t *testing.T) {
 	}
 }
 
-// TestFilesOfWindows has a byte order mark at the beginning of every file, and a carriage return at the end of every line. They say the
-// same as without.
+// TestFilesOfWindows checks that byte order marks and CRLF line endings do not change the meaning of the files.
 func TestFilesOfWindows(t *testing.T) {
 	authority, err := NewAuthority()
 	if err != nil {

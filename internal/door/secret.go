@@ -15,18 +15,19 @@ import (
 	"time"
 )
 
-// minSecretLength is the length from which a secret is taken, in bytes. Who meets a node can try out guesses elsewhere, as fast as
-// he likes, so a secret has to be drawn and not thought of.
+// minSecretLength is the minimum length of a cluster secret in bytes. An attacker who can reach a node can test
+// guesses offline at any speed, so the secret must be random and not chosen by a person.
 const minSecretLength = 24
 
-// NewSecret draws a secret.
+// NewSecret returns a random secret.
 func NewSecret() string {
 	var random [32]byte
-	rand.Read(random[:]) // never fails: it ends the program instead
+	rand.Read(random[:]) // never returns an error; it crashes instead
 	return base64.RawURLEncoding.EncodeToString(random[:])
 }
 
-// secretCredential makes a key pair of a secret. Who knows the secret has the private key, and shows it in the handshake of TLS.
+// secretCredential derives a key pair from a secret. A node proves that it knows the secret by using the private key
+// in the TLS handshake.
 func secretCredential(secret string) (credential, error) {
 	if len(secret) < minSecretLength {
 		return credential{}, fmt.Errorf("a secret of the cluster has %d characters; at least %d are needed, drawn at random: openssl rand -hex 32 makes one", len(secret), minSecretLength)

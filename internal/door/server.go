@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// serverTLS is how a node speaks TLS with clients.
+// serverTLS is the TLS configuration for client connections.
 type serverTLS struct {
 	certificate tls.Certificate
 	config      *tls.Config
 }
 
-// newServerTLS returns nil if there is no certificate.
+// newServerTLS returns nil if no certificate is configured.
 func newServerTLS(config *Config, text *fileContents) (*serverTLS, error) {
 	if config.CertFile == "" {
 		return nil, nil
@@ -31,7 +31,7 @@ func newServerTLS(config *Config, text *fileContents) (*serverTLS, error) {
 	}}, nil
 }
 
-// Refused is how many handshakes have failed because a peer had no proof.
+// Refused returns the number of handshakes that failed because a peer had no valid credential.
 func (d *Door) Refused() uint64 {
 	if d == nil {
 		return 0
@@ -39,7 +39,7 @@ func (d *Door) Refused() uint64 {
 	return d.refused.Load()
 }
 
-// readRoots reads the certificates of authorities.
+// readRoots parses PEM-encoded CA certificates.
 func readRoots(name string, text []byte) (*x509.CertPool, error) {
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(text) {
@@ -53,7 +53,7 @@ var (
 	errNoTLS   = errors.New("door: this node has no certificate for clients")
 )
 
-// serverConfig answers the first words of TLS.
+// serverConfig chooses the peer or client TLS configuration for a ClientHello.
 func (c *Conn) serverConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	d := c.door
 	s := d.current.Load()

@@ -1,4 +1,4 @@
-// Package earlier gives tools the source of an earlier commit, to compare it with that of today.
+// Package earlier checks out an earlier commit, so that tools can compare it with the current tree.
 package earlier
 
 import (
@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// Tree checks a commit out to a directory of its own, which is gone once use returns. The number of
-// a release stands for its commit.
+// Tree checks out a commit into a temporary directory, calls use, and removes the directory. commit may also be a
+// release number.
 func Tree(ctx context.Context, commit string, use func(dir string) error) (err error) {
 	for _, r := range release.Earlier() {
 		if commit == r.Number.String() {
@@ -34,8 +34,8 @@ func Tree(ctx context.Context, commit string, use func(dir string) error) (err e
 	return use(dir)
 }
 
-// claimDir makes a temporary directory whose name is the same each time, unless that is taken. Go's
-// build cache knows a package by its directory, so a random name would compile the tree anew.
+// claimDir creates a temporary directory with the same name each time, unless that name is taken. Go's build cache
+// keys packages by directory, so a random name would recompile the tree.
 func claimDir() (string, error) {
 	for n := 0; ; n++ {
 		dir := filepath.Join(os.TempDir(), fmt.Sprintf("sequitur-earlier-%d", n))

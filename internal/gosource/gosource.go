@@ -1,4 +1,4 @@
-// Package gosource lists and type-checks the packages of a module, for tools that judge or change code.
+// Package gosource lists and type-checks the packages of a module, for tools that check or edit code.
 package gosource
 
 import (
@@ -19,10 +19,10 @@ import (
 	"slices"
 )
 
-// Package is what go list says about a package.
+// Package is the output of go list for one package.
 type Package struct {
 	ImportPath, Dir string
-	Export          string // file of its export data, with -export only
+	Export          string // path of the export data; set only with -export
 	DepOnly         bool
 	Module          *struct{ Path string }
 
@@ -31,16 +31,16 @@ type Package struct {
 	IgnoredGoFiles, CgoFiles, SFiles, CFiles, SysoFiles []string
 }
 
-// fields are those of Package: with all that it knows, the go command takes several times as long.
+// fields lists the fields of Package. go list takes several times as long if it must compute all fields.
 const fields = "ImportPath,Dir,Export,DepOnly,Module,Imports,TestImports,XTestImports," +
 	"GoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles,CgoFiles,SFiles,CFiles,SysoFiles"
 
-// List runs go list in dir, with more variables in its environment. It returns the packages and all
-// their dependencies, each one after those that it imports. Check reports errors within a package.
+// List runs go list in dir, with env added to its environment. It returns the packages and all their dependencies, in
+// dependency order. Errors within a package are left for Check to report.
 func List(ctx context.Context, dir string, env []string, args ...string) (list []*Package, err error) {
 	cmd := exec.CommandContext(ctx, "go", append([]string{"list", "-e", "-deps", "-json=" + fields}, args...)...)
 	var stderr bytes.Buffer
-	// Without PWD the go command would resolve links in the path of dir.
+	// Without PWD, the go command would resolve symbolic links in dir.
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, slices.Concat(os.Environ(), env, []string{"PWD=" + dir}), &stderr
 	output, err := cmd.Output()
 	for decoder := json.NewDecoder(bytes.NewReader(output)); err == nil && decoder.More(); {
@@ -59,11 +59,11 @@ type Checked struct {
 	Fset   *token.FileSet
 	Files  []*ast.File
 	Info   *types.Info
-	Errors []types.Error // of its code
+	Errors []types.Error // type errors
 }
 
-// Check type-checks the packages that patterns name, for a processor. What they import comes from
-// export data of the build cache.
+// Check type-checks the packages that match patterns, for the architecture goarch. Imports are loaded from export
+// data in the build cache.
 func Check(ctx context.Context, dir, goarch string, patterns ...string) (all []*Checked, err error) {
 	list, err := List(ctx, dir, nil, append([]string{"-export"}, patterns...)...)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// addBench is a row in which clients add to one counter. The store and Redis add by themselves. etcd
-// cannot, so its clients compare and swap.
+// addBench is a row in which clients add to one counter. Sequitur and Redis add on the server. etcd cannot, so its
+// clients use compare-and-swap.
 type addBench struct {
 	clients int
 	ids     bool
@@ -45,14 +45,14 @@ func (a addBench) counter(conn *client, path string) counter {
 	return &adder{storeCounter: storeCounter{client: conn, path: path}, ids: a.ids, writer: newIdempotentWriter(conn)}
 }
 
-// adder is a counter to which a node adds.
+// adder is a counter that a node increments on the server.
 type adder struct {
 	storeCounter
 	ids    bool
 	writer *idempotentWriter
 }
 
-// read has nothing to do before an addition.
+// read skips the request unless latest is set, because an addition does not need the current value.
 func (a *adder) read(latest bool) (int, error) {
 	if !latest {
 		return 0, nil
@@ -73,10 +73,10 @@ func (a *adder) increment() (bool, error) {
 	return err == nil, err
 }
 
-// idempotentWriter sends writes with ids.
+// idempotentWriter sends writes with idempotency keys.
 type idempotentWriter struct {
 	*client
-	name    string // begins its ids
+	name    string // prefix of its idempotency keys
 	writes  int
 	request []byte
 }
@@ -85,7 +85,7 @@ func newIdempotentWriter(conn *client) *idempotentWriter {
 	return &idempotentWriter{client: conn, name: rand.Text()}
 }
 
-// post repeats a write until its outcome is known. So the error is never errUnknown.
+// post retries a write until its outcome is known, so it never returns errUnknown.
 func (p *idempotentWriter) post(path, body string) error {
 	p.writes++
 	p.request = fmt.Appendf(p.request[:0], "POST %s HTTP/1.1\r\nHost: n\r\nIdempotency-Key: %s%d\r\nContent-Length: %d\r\n\r\n%s",
@@ -104,7 +104,7 @@ func (p *idempotentWriter) post(path, body string) error {
 	return err
 }
 
-// writeError makes errUnavailable or errUnknown of the error of a 503.
+// writeError converts the error of a 503 response to errUnavailable or errUnknown.
 func (c *client) writeError(err error) error {
 	switch {
 	case c.status != http.StatusServiceUnavailable:
@@ -116,7 +116,7 @@ func (c *client) writeError(err error) error {
 	}
 }
 
-// redisCounter is a counter at Redis.
+// redisCounter is a counter in Redis.
 type redisCounter struct{ *client }
 
 const redisKey = "counter"

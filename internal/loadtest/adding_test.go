@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestAdditionsAreExact has a server that makes its first addition, and does not say so.
+// TestAdditionsAreExact tests a server that applies its first addition but responds with an error.
 func TestAdditionsAreExact(t *testing.T) {
 	for name, test := range map[string]struct {
 		keepsIDs   bool

@@ -7,7 +7,8 @@ import (
 	"github.com/julienschmidt/httprouter"
 )
 
-// serveCeiling answers every GET below keysPath with a body of the size of a node's.
+// serveCeiling runs the ceiling: a server that responds to every GET under keysPath with a constant body of the same
+// size as a node's.
 func serveCeiling(address string) error {
 	body := []byte(`{"message":"Retrieved successfully","doesExist":true,"value":"0123456789","shard-id":"1",` +
 		`"causal-metadata":"AaHy8VMGHuNlAYDwn8XgmGUCAQECBZDVfZh2l0Z_AgAAAQ"}`)

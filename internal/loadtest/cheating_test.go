@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// serve starts a server, and returns an entrant that may connect to it.
+// serve starts a fake server, and returns a system that can connect to it.
 func serve(t *testing.T, handler http.HandlerFunc) (e *system, address string) {
 	server := httptest.NewUnstartedServer(handler)
 	server.Config.Protocols = new(http.Protocols)
@@ -30,7 +30,7 @@ func serve(t *testing.T, handler http.HandlerFunc) (e *system, address string) {
 	return e, server.Listener.Addr().String()
 }
 
-// expect wants an error that contains a text, or none if the text is empty.
+// expect checks that err contains want, or is nil if want is empty.
 func expect(t *testing.T, err error, want string) {
 	t.Helper()
 	if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
@@ -85,21 +85,21 @@ func TestAnsweredWritesMustBeMade(t *testing.T) {
 	}
 }
 
-// fakeCounter serves one key. Its trick replaces the handling of the first write whose condition holds.
+// fakeCounter serves one key. If trick is set, it handles the first write whose condition holds.
 type fakeCounter struct {
 	mu               sync.Mutex
 	n, held, answers int
-	extra            int // what the trick has added; it shows with the next write
+	extra            int // added by trick; visible after the next write
 	trick            func(f *fakeCounter, w http.ResponseWriter)
 	unconditional    bool
-	stuck            bool // no condition holds
+	stuck            bool // every condition fails
 }
 
 func (f *fakeCounter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var body struct{ Value int }
-	_ = json.NewDecoder(r.Body).Decode(&body) // a GET has none
+	_ = json.NewDecoder(r.Body).Decode(&body) // a GET has no body
 	status := http.StatusOK
 	switch tag := r.Header.Get("If-Match"); {
 	case tag == "":
@@ -167,7 +167,7 @@ func TestCounterEqualsSuccesses(t *testing.T) {
 func TestWatcherMustBeTold(t *testing.T) {
 	for name, test := range map[string]struct {
 		status    int
-		key, want string // the event's key; "": that of the write
+		key, want string // key in the event; "" means the written key
 	}{
 		"honest":      {201, "", ""},
 		"another key": {201, watchedKey(0), "no event tells of " + watchedKey(1)},
@@ -206,7 +206,7 @@ func TestWatcherMustBeTold(t *testing.T) {
 	}
 }
 
-// TestChannel calls the server of HTTP/2 that net/http has, which echoes a request or fails.
+// TestChannel tests the gRPC client against net/http's HTTP/2 server, which echoes the request or fails.
 func TestChannel(t *testing.T) {
 	e, address := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		request, _ := io.ReadAll(r.Body)

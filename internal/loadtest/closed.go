@@ -10,20 +10,20 @@ import (
 	"strings"
 )
 
-// Bars of a store that is closed: shares of the answers in a second of one that is open.
+// Targets for a secured cluster, as fractions of the throughput of an unsecured one.
 const (
 	minSecuredGet = 0.7
 	minSecuredPut = 0.75
 )
 
-// security is how to get into a store that is closed. The zero value is for one that is open.
+// security holds the credentials for a secured cluster. The zero value is for an unsecured one.
 type security struct {
 	dir       string
-	header    string // lines of each request
+	header    string // header lines to add to each request
 	tlsConfig *tls.Config
 }
 
-// newSecurity has kvnode make what closes a store.
+// newSecurity runs kvnode to generate certificates and secrets in dir.
 func newSecurity(ctx context.Context, kvnode, dir string) (d security, err error) {
 	d.dir = dir
 	if err := execute(ctx, kvnode, "doors", dir, "127.0.0.1"); err != nil {
@@ -43,7 +43,7 @@ func newSecurity(ctx context.Context, kvnode, dir string) (d security, err error
 	return d, nil
 }
 
-// benchSecured has a store that is closed and one that is open take turns.
+// benchSecured compares a secured cluster with an unsecured one.
 func benchSecured(o options, w io.Writer) (err error) {
 	closed := o
 	if closed.security, err = newSecurity(o.ctx, o.kvnode, filepath.Join(o.scratch, "doors")); err != nil {

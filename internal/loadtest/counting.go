@@ -10,22 +10,22 @@ import (
 	"time"
 )
 
-// casBench is a row in which clients increment keys by conditional writes. The clients are spread
-// over the nodes of a durable store.
+// casBench is a row in which clients increment keys with conditional writes (compare-and-swap). The clients are
+// spread over the nodes of a durable cluster.
 type casBench struct{ clients, keys int }
 
 // counter is one client's view of a key that holds a number.
 type counter interface {
 	// create writes 0.
 	create() error
-	// read learns the number from the client's node. With latest it must see all answered writes,
-	// once the system has settled.
+	// read fetches the number from the client's node. If latest is set, it must see all acknowledged writes once the
+	// system has settled.
 	read(latest bool) (int, error)
-	// increment adds 1, and tells whether it has. A conditional one learns the present number either way.
+	// increment adds 1 and reports whether it succeeded. A conditional counter learns the current number either way.
 	increment() (bool, error)
 }
 
-// Refusals that leave the turn going. They are not counted as work.
+// Errors that do not abort a round. Such requests do not count towards throughput.
 var (
 	errUnavailable = errors.New("nothing was written")
 	errUnknown     = errors.New("the write may have been made")
@@ -48,7 +48,7 @@ func (c casBench) setup(e *system) (roundFunc, error) {
 
 func (c casBench) key(client int) string { return fmt.Sprintf("counter-%d", client%c.keys) }
 
-// atStore starts a store, and makes the counter of each client.
+// atStore starts a cluster and creates each client's counter with counterAt.
 func (c casBench) atStore(e *system, counterAt func(conn *client, path string) counter) (roundFunc, error) {
 	var counters []counter
 	s, err := e.startCluster(replicas, 1, true)
@@ -68,13 +68,13 @@ func (c casBench) atStore(e *system, counterAt func(conn *client, path string) c
 	})
 }
 
-// newRound creates the keys, and returns the turn. Counter i has key i modulo the number of keys.
-// The figures are the successes in a second, and the fewest of a client relative to the mean.
+// newRound creates the keys and returns the function that runs a round. Counter i uses key i modulo the number of
+// keys. The results are successes per second, and the fewest successes of any client relative to the mean.
 func (c casBench) newRound(counters []counter, settle func() error) (roundFunc, error) {
 	if err := parallel(c.keys, func(key int) error { return counters[key].create() }); err != nil {
 		return nil, err
 	}
-	least, most := make([]int, c.keys), make([]int, c.keys) // of what each key may hold
+	least, most := make([]int, c.keys), make([]int, c.keys) // bounds on each key's value
 	verify := func() error {
 		if err := settle(); err != nil {
 			return err
@@ -97,10 +97,10 @@ func (c casBench) newRound(counters []counter, settle func() error) (roundFunc, 
 			if err == nil {
 				success, err = counters[i].increment()
 			}
-			if success && time.Now().Before(end) { // later there are fewer competitors
+			if success && time.Now().Before(end) { // after the end there is less contention
 				timely.successes[i]++
 			}
-			stale[i] = err != nil || success && c.keys < c.clients // a key of its own needs no read
+			stale[i] = err != nil || success && c.keys < c.clients // an unshared key needs no read
 			if errors.Is(err, errUnknown) {
 				unknown[i]++
 			} else if !errors.Is(err, errUnavailable) {
@@ -123,7 +123,7 @@ func (c casBench) newRound(counters []counter, settle func() error) (roundFunc, 
 	}, verify()
 }
 
-// storeCounter is a counter at a node.
+// storeCounter is a counter on a Sequitur node.
 type storeCounter struct {
 	*client
 	path    string
@@ -131,14 +131,14 @@ type storeCounter struct {
 	request []byte
 }
 
-// create tries again while the store refuses: a node that has just started takes no conditional write.
+// create retries on 503, because a node that has just started rejects conditional writes.
 func (c *storeCounter) create() error {
 	_, err := pollUntil(startTimeout, "the store takes no conditional write", func() (bool, error) {
 		err := c.do(rawRequest("PUT", c.path, "If-None-Match: *\r\n", `{"value":0}`))
 		if c.status == http.StatusServiceUnavailable {
 			return false, nil
 		}
-		if c.status == http.StatusPreconditionFailed { // an attempt of unknown outcome has made it
+		if c.status == http.StatusPreconditionFailed { // an attempt with an unknown outcome created it
 			return true, nil
 		}
 		return true, err
@@ -154,7 +154,7 @@ func (c *storeCounter) read(bool) (int, error) {
 	return c.known, err
 }
 
-// learn takes the number from the last answer.
+// learn parses the number from the last response.
 func (c *storeCounter) learn() (err error) {
 	_, rest, _ := bytes.Cut(c.body, []byte(`"value":`))
 	digits := rest[:max(0, bytes.IndexAny(rest, ",}"))]

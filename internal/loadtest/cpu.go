@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// cpuTime is the processor time that the nodes have used so far; zero where the system does not tell.
-// It is steadier than a rate when others use the machine, too.
+// cpuTime returns the CPU time that the nodes have used so far, or zero if the OS does not report it. On a shared
+// machine it is steadier than throughput.
 func (s *cluster) cpuTime() time.Duration { return cpuTimeOfAll(s.nodes) }
 
 func cpuTimeOfAll(processes []*exec.Cmd) (used time.Duration) {
@@ -22,7 +22,7 @@ func cpuTimeOfAll(processes []*exec.Cmd) (used time.Duration) {
 
 // cpuTimeOf reads the fields utime and stime of /proc/PID/stat (Linux).
 func cpuTimeOf(pid int) time.Duration {
-	const tick = 10 * time.Millisecond // on every platform of Go
+	const tick = 10 * time.Millisecond // on every platform that Go supports
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return 0
@@ -43,8 +43,8 @@ func cpuTimeOf(pid int) time.Duration {
 	return time.Duration(ticks) * tick
 }
 
-// memory is what nodes have in use.
-type memory struct{ least, most, peak int64 } // bytes; of the one that has least, has most, ever had most
+// memory summarizes the resident memory of the nodes.
+type memory struct{ least, most, peak int64 } // bytes: current minimum, current maximum, highest peak
 
 func (m memory) String() string {
 	if m.most == 0 {
@@ -53,7 +53,7 @@ func (m memory) String() string {
 	return fmt.Sprintf("%d to %d MB, at most %d MB", m.least>>20, m.most>>20, m.peak>>20)
 }
 
-// memory is zero where the system does not tell.
+// memory returns the nodes' memory use, or zero if the OS does not report it.
 func (s *cluster) memory() (m memory) {
 	for i, p := range s.nodes {
 		now, peak := memoryOf(p.Process.Pid)

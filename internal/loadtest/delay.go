@@ -14,18 +14,18 @@ import (
 const (
 	watchedPrefix = "watched/"
 
-	// meanPause lies between an event and the next write. Pauses vary, so that writes do not fall
-	// in step with a timer of the server.
+	// meanPause is the mean time between an event and the next write. Pauses are random, so that writes do not
+	// synchronize with a timer in the server.
 	meanPause = 4 * time.Millisecond
 )
 
-// watchPair is a writer at one node of a durable store, and a watcher of watchedPrefix at another.
+// watchPair is a writer on one node of a durable cluster and a watcher of watchedPrefix on another.
 type watchPair struct {
 	write func(key string) error
-	event func() ([]byte, error) // waits for the next event, which has the changed keys in it
+	event func() ([]byte, error) // blocks for the next event, which contains the changed keys
 }
 
-// setupWatch starts the row that measures the time from a write to its event.
+// setupWatch sets up the row that measures the latency from a write to its watch event.
 func setupWatch(e *system) (roundFunc, error) {
 	start := watchStore
 	switch e.column {
@@ -42,14 +42,15 @@ func setupWatch(e *system) (roundFunc, error) {
 	return w.newRound(e, requestTimeout), nil
 }
 
-// arrival is an event, or the end of the events.
+// arrival is an event, or the error that ended the stream.
 type arrival struct {
 	text []byte
 	at   time.Time
 	err  error
 }
 
-// newRound makes one write at a time. The figures are the median and the 99th percentile, in ms.
+// newRound returns a round that makes one write at a time. The results are the median and 99th percentile latency in
+// ms.
 func (w watchPair) newRound(e *system, limit time.Duration) roundFunc {
 	arrivals, over := make(chan arrival, 64), make(chan struct{})
 	e.onCleanup(func() { close(over) })
@@ -120,7 +121,7 @@ func watchNodes(e *system, writerAddress, watcherAddress string) (watchPair, err
 	if err != nil {
 		return watchPair{}, err
 	}
-	// The answer has no Content-Length, so that ask reads only its head.
+	// The response has no Content-Length, so do reads only its header.
 	if err := watcher.do(rawRequest(http.MethodGet, listingPath+"?prefix="+watchedPrefix, "Accept: text/event-stream\r\n", "")); err != nil {
 		return watchPair{}, err
 	}
@@ -128,7 +129,7 @@ func watchNodes(e *system, writerAddress, watcherAddress string) (watchPair, err
 	if watcher.chunked {
 		stream = bufio.NewReader(httputil.NewChunkedReader(stream))
 	}
-	event := func() (data []byte, err error) { // an empty line ends it
+	event := func() (data []byte, err error) { // an empty line ends an event
 		for {
 			line, err := stream.ReadBytes('\n')
 			if err != nil || len(bytes.TrimSpace(line)) == 0 && data != nil {
@@ -139,7 +140,7 @@ func watchNodes(e *system, writerAddress, watcherAddress string) (watchPair, err
 			}
 		}
 	}
-	if _, err := event(); err != nil { // the keys that exist
+	if _, err := event(); err != nil { // the initial event, with the existing keys
 		return watchPair{}, err
 	}
 	write := func(key string) error { return writer.do(rawRequest(http.MethodPut, keysPath+key, "", value)) }

@@ -11,16 +11,17 @@ import (
 	"time"
 )
 
-// The store whose keys are deleted, and its bars.
+// The cluster and targets of the deletion benchmark.
 const (
 	deletionsNodes    = 4
 	deletionsShards   = 2
-	maxHeapAfter      = 1.15 // times the live heap before
+	maxHeapAfter      = 1.15 // relative to the initial live heap
 	maxUntilForgotten = 30 * time.Second
 	mebibyte          = 1 << 20
 )
 
-// benchDeletions has as many keys written and deleted as there are, and looks at what is left of them.
+// benchDeletions writes and deletes as many keys as the cluster already has, and measures how soon their tombstones
+// and memory are freed.
 func benchDeletions(o options, w io.Writer) error {
 	return withKeys(o, deletionsNodes, deletionsShards, func(s *cluster, _ *keyspace, clients []*client) error {
 		return measureDeletions(o, s, clients, w)
@@ -33,7 +34,7 @@ func measureDeletions(o options, s *cluster, clients []*client, w io.Writer) err
 		return err
 	}
 	succeeded := func(_ int, _ *client, err error) error { return err }
-	others := newKeyspace(o.keys) // beside the first
+	others := newKeyspace(o.keys) // a second set of keys
 	put := func(key int) []byte { return others.put(o.keys+key, 0, nil) }
 	remove := func(key int) []byte {
 		return rawRequest("DELETE", keyPath(o.keys+key), "", "")
@@ -60,7 +61,7 @@ func measureDeletions(o options, s *cluster, clients []*client, w io.Writer) err
 	return missedIf(left > 0 || took > maxUntilForgotten || after > maxHeapAfter*before)
 }
 
-// tombstones counts those of all nodes.
+// tombstones returns the total number of tombstones on all nodes.
 func (s *cluster) tombstones() (n uint64, err error) {
 	for _, address := range s.addresses {
 		st, err := s.status(address)
@@ -72,10 +73,10 @@ func (s *cluster) tombstones() (n uint64, err error) {
 	return n, nil
 }
 
-// liveHeap is the memory of the first node without garbage, in bytes.
+// liveHeap returns the first node's heap size in bytes, after garbage collection.
 func (s *cluster) liveHeap() (bytes float64, err error) {
 	var text []byte
-	for range 2 { // pools give up their contents in the second collection
+	for range 2 { // a sync.Pool is only emptied by the second collection
 		if _, text, err = s.do(http.MethodGet, s.debug, "/debug/pprof/heap?gc=1&debug=1", ""); err != nil {
 			return 0, err
 		}
@@ -83,7 +84,7 @@ func (s *cluster) liveHeap() (bytes float64, err error) {
 	return numberAfter("# HeapAlloc = ", text)
 }
 
-// numberAfter returns the number of the first line that begins with a prefix.
+// numberAfter parses the number in the first line that starts with prefix.
 func numberAfter(prefix string, text []byte) (float64, error) {
 	for line := range strings.Lines(string(text)) {
 		if value, ok := strings.CutPrefix(line, prefix); ok {

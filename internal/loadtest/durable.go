@@ -11,16 +11,16 @@ import (
 	"time"
 )
 
-// maxSlowerRead is the bar of reads beside durable writes: times the 99th percentile of GET beside as
-// many PUTs in memory.
+// maxSlowerRead is the target for GET latency during durable writes: its 99th percentile relative to that during the
+// same rate of in-memory writes.
 const maxSlowerRead = 2.0
 
 const (
-	durableKeys = 2000 // of the reads beside writes
+	durableKeys = 2000 // keys in the read benchmark
 	syncs       = 200
 )
 
-// benchDurable measures a durable store.
+// benchDurable benchmarks a cluster that stores its data on disk.
 func benchDurable(o options, w io.Writer) error {
 	if err := measureSync(o.data, w); err != nil {
 		return err
@@ -34,7 +34,7 @@ func benchDurable(o options, w io.Writer) error {
 	return cmp.Or(measureReads(o, w), writes)
 }
 
-// measureSync tells how long it takes to make 200 bytes more of a file durable.
+// measureSync prints how long it takes to sync 200 bytes appended to a file.
 func measureSync(dir string, w io.Writer) (err error) {
 	f, err := os.Create(filepath.Join(dir, "sync"))
 	if err != nil {

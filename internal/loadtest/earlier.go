@@ -7,10 +7,10 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/earlier"
 )
 
-// minVersusEarlier is the bar of a release: the share of the answers in a second that are left beside an earlier one.
+// minVersusEarlier is the target throughput of this tree, as a fraction of an earlier release's.
 const minVersusEarlier = 0.98
 
-// benchEarlier has a store of an earlier commit and one of today take turns.
+// benchEarlier compares a cluster built from this tree with one built from an earlier commit.
 func benchEarlier(o options, w io.Writer) error {
 	before := o
 	before.kvnode = filepath.Join(o.scratch, "earlier-kvnode")

@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// etcd is a member of a cluster, asked by its native API. The numbers of the fields are those of
-// etcdserverpb/rpc.proto and mvccpb/kv.proto; comments name them.
+// etcd is a client of one etcd member, using the native gRPC API. Field numbers come from etcdserverpb/rpc.proto and
+// mvccpb/kv.proto; trailing comments give the field names.
 type etcd struct{ *channel }
 
-// startEtcd starts a cluster with the default settings. The leader is the first of the members.
+// startEtcd starts an etcd cluster with default settings. The first member returned is the leader.
 func (e *system) startEtcd() (members []etcd, err error) {
 	addresses, err := freeAddresses(2 * replicas)
 	if err != nil {
@@ -78,7 +78,7 @@ func putRequest(key, value string) message {
 	return message{}.withBytes(1, []byte(key)).withBytes(2, []byte(value))
 }
 
-// get reads a key. A serializable read is answered by the member alone.
+// get reads a key. The member serves a serializable read without contacting the others.
 func (m etcd) get(key string, serializable bool) (keyValue, error) {
 	request := rangeRequest(key)
 	if serializable {
@@ -93,7 +93,7 @@ func (m etcd) put(key, value string) error {
 	return err
 }
 
-// swap writes a value if the key still has a revision. It returns what the key has then.
+// swap writes value if the key is still at revision. It returns the key's resulting state.
 func (m etcd) swap(key string, revision uint64, value string) (now keyValue, swapped bool, err error) {
 	compare := message{}.withNumber(2, 2).withBytes(3, []byte(key)).withNumber(6, revision) // target MOD, key, mod_revision
 	success := message{}.withBytes(2, putRequest(key, value))                               // request_put
@@ -105,7 +105,7 @@ func (m etcd) swap(key string, revision uint64, value string) (now keyValue, swa
 	return keyValueOf(response.bytes(3).bytes(1)), false, err // responses, response_range
 }
 
-// etcdCounter is a counter at a member of etcd.
+// etcdCounter is a counter in etcd.
 type etcdCounter struct {
 	member etcd
 	key    string
@@ -130,7 +130,7 @@ func (c *etcdCounter) increment() (swapped bool, err error) {
 	return swapped, err
 }
 
-// watchEtcd writes at the leader, and watches at a follower.
+// watchEtcd writes to the leader and watches a follower.
 func watchEtcd(e *system) (watchPair, error) {
 	members, err := e.startEtcd()
 	if err != nil {

@@ -5,5 +5,5 @@ import (
 	"syscall"
 )
 
-// fdatasync makes the content of a file durable, without what a reader does not need.
+// fdatasync flushes a file's data to disk, and only the metadata needed to read it.
 func fdatasync(f *os.File) error { return syscall.Fdatasync(int(f.Fd())) }

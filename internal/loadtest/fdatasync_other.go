@@ -4,5 +4,5 @@ package main
 
 import "os"
 
-// fdatasync is a sync of everything where there is nothing less.
+// fdatasync falls back to a full sync on this platform.
 func fdatasync(f *os.File) error { return f.Sync() }

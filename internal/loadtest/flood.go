@@ -19,7 +19,7 @@ func (f throughputBench) setup(e *system) (roundFunc, error) {
 	switch e.column {
 	case colCeiling:
 		s := &cluster{ctx: e.ctx}
-		e.onCleanup(func() { _ = s.stop() }) // it fails only if the process has ended
+		e.onCleanup(func() { _ = s.stop() }) // fails only if the process has already exited
 		address, err := s.startCeiling()
 		if err != nil {
 			return nil, err
@@ -35,7 +35,7 @@ func (f throughputBench) setup(e *system) (roundFunc, error) {
 	}
 }
 
-// newRound returns the turn of a server all of whose answers must contain a text.
+// newRound returns a round that sends requests to address. Every response must contain want.
 func (f throughputBench) newRound(e *system, address string, requests [][]byte, want string, answer func(*client) error) (roundFunc, error) {
 	l, err := dial(address, f.connections, nil)
 	if err != nil {
@@ -61,7 +61,7 @@ func (f throughputBench) atStore(e *system) (roundFunc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.settle(); err != nil { // any replica may answer a forwarded read
+	if _, err := s.settle(); err != nil { // any replica may serve a forwarded read
 		return nil, err
 	}
 	requests := all[slices.IndexFunc(all, func(w workload) bool { return w.name == f.workload })].requests
@@ -72,7 +72,8 @@ func (f throughputBench) atStore(e *system) (roundFunc, error) {
 	return s.checkReplicated(next), err
 }
 
-// checkReplicated makes a turn fail unless all replicas come to have as many new writes as were answered.
+// checkReplicated wraps a round so that it fails unless all replicas apply at least as many new writes as were
+// acknowledged.
 func (s *cluster) checkReplicated(next roundFunc) roundFunc {
 	return func(length time.Duration) (outcome, error) {
 		before, err := s.status(s.addresses[0])
@@ -94,8 +95,8 @@ func (s *cluster) checkReplicated(next roundFunc) roundFunc {
 	}
 }
 
-// atEtcd asks the leader: a follower would pass writes on. Reads are serializable, so that they
-// need no quorum, like those of the store.
+// atEtcd sends requests to the leader, because a follower would forward writes. Reads are serializable so that, like
+// Sequitur's, they need no quorum.
 func (f throughputBench) atEtcd(e *system) (roundFunc, error) {
 	members, err := e.startEtcd()
 	if err != nil {
@@ -130,7 +131,7 @@ func (f throughputBench) atEtcd(e *system) (roundFunc, error) {
 	}, nil
 }
 
-// atRedis asks one process without replicas.
+// atRedis sends requests to one process without replicas.
 func (f throughputBench) atRedis(e *system) (roundFunc, error) {
 	c, address, err := e.startRedis(f.durable)
 	if err != nil {

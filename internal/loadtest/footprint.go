@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// setupMemory starts the row of the memory that a key takes beside itself and its value. The system
-// keeps its keys in memory only: the caches of a disk are no cost of a key.
+// setupMemory sets up the row that measures the memory overhead per key, excluding the key and its value. The systems
+// run in memory only, so that disk caches are not counted.
 func setupMemory(e *system) (roundFunc, error) {
 	grow := growStore
 	if e.column == colRedis {
@@ -24,7 +24,7 @@ func setupMemory(e *system) (roundFunc, error) {
 	}, nil
 }
 
-// growStore tells by how much the keys enlarge the live heap of one replica. Each replica takes a
+// growStore returns how much the live heap of one replica grows when the keys are written. Each replica accepts a
 // third of the writes.
 func growStore(e *system) (float64, error) {
 	e.heap = true
@@ -58,7 +58,7 @@ func growStore(e *system) (float64, error) {
 	return after - before, err
 }
 
-// growRedis tells by how much the keys enlarge what Redis has allocated.
+// growRedis returns how much the allocated memory of Redis grows when the keys are written.
 func growRedis(e *system) (float64, error) {
 	c, _, err := e.startRedis(false)
 	if err != nil {

@@ -13,20 +13,19 @@ import (
 	"time"
 )
 
-// channel calls methods of gRPC at one server. All calls share one connection, as those of etcd's
-// own client do.
+// channel is a minimal gRPC client for one server. All calls share one connection, as in etcd's own client.
 //
-// It speaks just enough HTTP/2 for that. The client of net/http takes a quarter of the processors
-// under this load, which would make etcd look slower than it is. Requests must be small: the
-// server's windows of flow control are not tracked. Headers of answers are not decoded: a call has
-// succeeded if a message comes, which a failed call never has.
+// It implements just enough of HTTP/2. The net/http client uses a quarter of the CPUs under this load, which would
+// make etcd look slower than it is. Requests must be small, because the server's flow-control windows are not
+// tracked. Response headers are not decoded: a call has succeeded if it returns a message, which a failed call never
+// does.
 type channel struct {
 	conn net.Conn
-	wake chan struct{} // tells the writer that out has frames
+	wake chan struct{} // signals the writer that out has frames
 
 	mu      sync.Mutex
 	out     []byte
-	indexed [][2]string // the dynamic table of HPACK, oldest first; it stays below 60 entries
+	indexed [][2]string // HPACK dynamic table, oldest first; stays below 60 entries
 	nextID  uint32
 	streams map[uint32]*stream // nil once the connection has ended
 }
@@ -52,11 +51,11 @@ const (
 )
 
 const (
-	window       = 1 << 30 // bytes that the server may send ahead
-	prefixLength = 5       // a flag for compression and a length precede each message
+	window       = 1 << 30 // flow-control window granted to the server, in bytes
+	prefixLength = 5       // a compression flag and a length precede each message
 )
 
-// newChannel begins to use a connection. Closing the connection ends the channel.
+// newChannel starts a channel on conn. Closing conn ends the channel.
 func newChannel(conn net.Conn) *channel {
 	c := &channel{conn: conn, wake: make(chan struct{}, 1), nextID: 1, streams: make(map[uint32]*stream)}
 	c.out = []byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
@@ -80,7 +79,7 @@ func (c *channel) send(kind, flags byte, id uint32, payload []byte) {
 func (c *channel) write() {
 	var frames []byte
 	for range c.wake {
-		runtime.Gosched() // calls that are about to be made share the write
+		runtime.Gosched() // let imminent calls share the write
 		c.mu.Lock()
 		frames, c.out = c.out, frames[:0]
 		c.mu.Unlock()
@@ -88,7 +87,7 @@ func (c *channel) write() {
 			continue
 		}
 		if _, err := c.conn.Write(frames); err != nil {
-			c.conn.Close() // read ends the calls
+			c.conn.Close() // read then fails the calls
 		}
 	}
 }
@@ -125,7 +124,7 @@ func (c *channel) read() {
 	close(c.wake)
 }
 
-// take handles a frame of the server. The caller holds mu.
+// take handles a frame from the server. The caller holds mu.
 func (c *channel) take(kind, flags byte, id uint32, payload []byte) {
 	switch {
 	case kind == frameSettings && flags&flagAck == 0:
@@ -149,7 +148,7 @@ func (c *channel) take(kind, flags byte, id uint32, payload []byte) {
 		select {
 		case s.messages <- s.partial[prefixLength:end]:
 		default:
-			ended = true // its receiver does not keep up
+			ended = true // the receiver is not keeping up
 		}
 		s.partial = s.partial[end:]
 	}
@@ -159,7 +158,7 @@ func (c *channel) take(kind, flags byte, id uint32, payload []byte) {
 	}
 }
 
-// open begins a call with its first request, which is the last if the call is unary.
+// open starts a call and sends its first request, which is the only one if the call is unary.
 func (c *channel) open(method string, request message, unary bool) *stream {
 	flags, backlog := byte(0), 64
 	if unary {
@@ -198,7 +197,7 @@ func (c *channel) encode(headers [][2]string) (block []byte) {
 	return block
 }
 
-// receive waits for the next message, until a limit if there is one.
+// receive waits for the next message, or until limit fires. limit may be nil.
 func (s *stream) receive(limit <-chan time.Time) (message, error) {
 	select {
 	case m, ok := <-s.messages:
@@ -211,7 +210,7 @@ func (s *stream) receive(limit <-chan time.Time) (message, error) {
 	}
 }
 
-// call is a unary call.
+// call makes a unary call.
 func (c *channel) call(method string, request message) (message, error) {
 	limit := time.NewTimer(requestTimeout)
 	defer limit.Stop()

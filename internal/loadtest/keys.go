@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// keyspace is every key of the store, and what must be read of it.
+// keyspace tracks the expected value of every key in the cluster.
 type keyspace struct {
-	writes []uint32 // by key: how often it was overwritten; moved by the one session that writes it
-	shards []uint8  // by key: the shard that answered last
+	writes []uint32 // overwrites per key; only the key's owning session updates it
+	shards []uint8  // per key, the shard in the last response
 }
 
 func newKeyspace(keys int) *keyspace {
@@ -22,7 +22,7 @@ func newKeyspace(keys int) *keyspace {
 
 func keyPath(key int) string { return fmt.Sprintf("%skey-%d", keysPath, key) }
 
-// valueOf names the key and the write.
+// valueOf returns a JSON value that identifies the key and the write.
 func valueOf(key int, write uint32) string { return fmt.Sprintf(`"%d-%d"`, key, write) }
 
 func (k *keyspace) put(key int, write uint32, token []byte) []byte {
@@ -40,12 +40,12 @@ func tokenHeader(token []byte) string {
 	return string(tokenPrefix) + string(token) + "\r\n"
 }
 
-// holds tells whether a body brings the last write of a key.
+// holds reports whether a response body contains the last value written to key.
 func (k *keyspace) holds(key int, body []byte) bool {
 	return bytes.Contains(body, []byte(`"value":`+valueOf(key, k.writes[key])))
 }
 
-// recordShard remembers which shard answered.
+// recordShard records which shard served a key.
 func (k *keyspace) recordShard(key int, body []byte) {
 	if _, rest, ok := bytes.Cut(body, []byte(`"shard-id":"`)); ok {
 		id, _, _ := bytes.Cut(rest, []byte(`"`))
@@ -55,12 +55,12 @@ func (k *keyspace) recordShard(key int, body []byte) {
 }
 
 const (
-	pipelined      = 64               // requests that travel together where nothing is measured
-	requestTimeout = 30 * time.Second // with one answer
+	pipelined      = 64               // pipelining depth outside of measurements
+	requestTimeout = 30 * time.Second // for one response
 )
 
-// each sends a request for every key, shared out among clients: key k is one of client k modulo their
-// number. It ends when answered, which is told of failures, too, returns an error.
+// each sends one request per key; client i handles the keys that equal i modulo the number of clients. It calls
+// answered with every response or error, and stops if answered returns an error.
 func (k *keyspace) each(clients []*client, request func(key int) []byte, answered func(key int, c *client, err error) error) error {
 	return parallel(len(clients), func(i int) (err error) {
 		for first := i; first < len(k.writes) && err == nil; first += pipelined * len(clients) {
@@ -71,7 +71,7 @@ func (k *keyspace) each(clients []*client, request func(key int) []byte, answere
 	})
 }
 
-// batch is each for every step-th key from first to last, exclusively.
+// batch pipelines the requests for every step-th key in [first, last).
 func (k *keyspace) batch(c *client, first, last, step int, request func(key int) []byte, answered func(key int, c *client, err error) error) error {
 	var requests []byte
 	for key := first; key < last; key += step {
@@ -99,8 +99,8 @@ func (k *keyspace) load(clients []*client) error {
 	return k.each(clients, put, func(_ int, _ *client, err error) error { return err })
 }
 
-// countLost reads every key with a token of whoever wrote it last, and counts those that are not as written.
-// A few are told.
+// countLost reads every key with the token of its last writer, and counts the keys whose value is wrong. It prints
+// the first few.
 func (k *keyspace) countLost(clients []*client, tokens [][]byte, w io.Writer) (int, error) {
 	var count atomic.Int64
 	get := func(key int) []byte { return k.get(key, tokens[key%len(tokens)]) }

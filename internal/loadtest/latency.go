@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// sample is one answer, or failure, to a request of a session.
+// sample is the timing of one request of a session, successful or not.
 type sample struct {
-	due   time.Duration // when it was to be sent, since the load began
-	took  time.Duration // from then on, however late it was sent
+	due   time.Duration // scheduled send time, from the start of the load
+	took  time.Duration // measured from due, even if it was sent late
 	write bool
 }
 
-// latencies are sorted.
+// latencies is a sorted list of latencies.
 type latencies []time.Duration
 
-// between picks the latencies of reads or writes that were due in a span of time.
+// between returns the latencies of the reads or writes that were due in [from, to).
 func between(samples []sample, from, to time.Duration, write bool) (picked latencies) {
 	for _, s := range samples {
 		if s.write == write && s.due >= from && s.due < to {
@@ -27,7 +27,7 @@ func between(samples []sample, from, to time.Duration, write bool) (picked laten
 	return picked
 }
 
-// quantile is the latency that a share of the requests, below 1, does not exceed; zero without requests.
+// quantile returns the latency at the given quantile, which must be below 1. It returns zero for an empty list.
 func (l latencies) quantile(share float64) time.Duration {
 	if len(l) == 0 {
 		return 0

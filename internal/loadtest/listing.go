@@ -10,21 +10,21 @@ import (
 	"time"
 )
 
-// The store whose keys are listed.
+// The cluster of the listing benchmark.
 const (
 	listingNodes  = 6
 	listingShards = 2
 	listingPath   = "/key-value-store-keys"
 )
 
-// maxSlowerListed is the bar of a listing: times the 99th percentile of reads without it.
+// maxSlowerListed is the target for read latency during a listing: its 99th percentile relative to that without one.
 const maxSlowerListed = 2.0
 
-// span is a time in which keys were listed, or were not, since the load began.
+// span is an interval with or without listing, measured from the start of the load.
 type span struct {
 	listing  bool
 	from, to time.Duration
-	cpu      time.Duration // of the nodes
+	cpu      time.Duration // used by the nodes
 }
 
 func benchListing(o options, w io.Writer) error {
@@ -58,7 +58,8 @@ func measureListings(o options, s *cluster, keys *keyspace, clients []*client, w
 	return reportListings(w, samples, spans)
 }
 
-// listWithPauses lists all keys, and rests as long as it lists in between, so that both see the same moods of the machine.
+// listWithPauses lists all keys, alternating with pauses of equal length so that both phases see the same background
+// load.
 func (s *cluster) listWithPauses(o options, now func() time.Duration, w io.Writer) (spans []span, err error) {
 	began, used := now(), s.cpuTime()
 	begin, first := began, true
@@ -83,7 +84,7 @@ func (s *cluster) listWithPauses(o options, now func() time.Duration, w io.Write
 func reportListings(w io.Writer, samples []sample, spans []span) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\ttime\tprocessors that the nodes used\tGET\tmedian\t99 %\t99.9 %\tworst\t99 % of the median turn")
-	var slow [2]float64 // it does not matter to them that the machine stood still once
+	var slow [2]float64 // medians over rounds, which one stall of the machine does not affect
 	for i, name := range []string{"nobody lists", "keys are listed"} {
 		var took, cpu time.Duration
 		var all latencies
@@ -107,7 +108,7 @@ func reportListings(w io.Writer, samples []sample, spans []span) error {
 	return missedIf(slower > maxSlowerListed)
 }
 
-// list lists all keys at the first node, and checks that each is there once. It calls between after each page.
+// list lists all keys through the first node and checks that each appears once. It calls between after each page.
 func (s *cluster) list(keys int, between func(last bool)) error {
 	last, found := "", 0
 	for next := listingPath; next != ""; between(next == "") {

@@ -12,19 +12,19 @@ import (
 	"time"
 )
 
-// client is one connection. It has one user at a time.
+// client is one connection. It is not safe for concurrent use.
 type client struct {
 	conn         net.Conn
 	reader       *bufio.Reader
-	token        []byte              // of the last answer, "" for none
-	body         []byte              // likewise
-	tag          []byte              // likewise
-	status       int                 // likewise, 0 for none
-	chunked      bool                // the body of the last answer comes in chunks, and is not read yet
-	readResponse func(*client) error // reads an answer; nil: of HTTP
+	token        []byte              // of the last response; may be empty
+	body         []byte              // of the last response
+	tag          []byte              // ETag of the last response
+	status       int                 // of the last response, or 0
+	chunked      bool                // the last body is chunked and has not been read
+	readResponse func(*client) error // reads a response; nil means HTTP
 }
 
-// connect connects to an address, by TLS if there is whom to trust.
+// connect dials address, with TLS if trust is not nil.
 func connect(address string, trust *tls.Config) (*client, error) {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
@@ -36,7 +36,7 @@ func connect(address string, trust *tls.Config) (*client, error) {
 	return &client{conn: conn, reader: bufio.NewReader(conn)}, nil
 }
 
-// exchange sends a request and reads the answer.
+// exchange sends a request and reads the response.
 func (c *client) exchange(request []byte) error {
 	if _, err := c.conn.Write(request); err != nil {
 		return err
@@ -47,7 +47,7 @@ func (c *client) exchange(request []byte) error {
 	return c.read()
 }
 
-// do is exchange with a time limit.
+// do is exchange with a timeout.
 func (c *client) do(request []byte) error {
 	c.status = 0
 	if err := c.conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
@@ -64,8 +64,8 @@ var (
 	tokenPrefix  = []byte("X-Causal-Metadata: ")
 )
 
-// read reads an answer, and looks at little of it: most of the time is to be the server's. Errors:
-// refusal, any other when there is no answer.
+// read reads an HTTP response. It parses as little as possible, to leave the CPU to the server. It returns a
+// statusError for a status other than 2xx, and another error if there is no response.
 func (c *client) read() error {
 	line, err := c.reader.ReadSlice('\n')
 	if err != nil {
@@ -73,7 +73,7 @@ func (c *client) read() error {
 	}
 	status := 0
 	if rest, ok := bytes.CutPrefix(line, statusPrefix); ok && len(rest) > 3 {
-		status, _ = strconv.Atoi(string(rest[:3])) // 0 is a refusal, too
+		status, _ = strconv.Atoi(string(rest[:3])) // 0 becomes a statusError too
 	}
 	length := 0
 	c.token, c.tag, c.chunked = c.token[:0], c.tag[:0], false
@@ -106,15 +106,15 @@ func (c *client) read() error {
 	return statusError("answer " + strconv.Itoa(status) + ": " + string(bytes.TrimSpace(c.body)))
 }
 
-// statusError is an answer that is no success.
+// statusError is an unsuccessful response.
 type statusError string
 
 func (r statusError) Error() string { return string(r) }
 
-// load is connections to one address that send requests again and again.
+// load is a set of connections to one address that send requests in a loop.
 type load struct {
 	clients []*client
-	want    []byte // the body of each answer must contain it
+	want    []byte // every response body must contain it
 }
 
 func dial(address string, connections int, trust *tls.Config) (*load, error) {
@@ -136,14 +136,13 @@ func (l *load) close() {
 	}
 }
 
-// send sends the requests in turn over every connection until the time is over, and returns how
-// many were answered in a second.
+// send cycles through the requests on every connection for the given time, and returns the responses per second.
 func (l *load) send(requests [][]byte, turn time.Duration) (float64, error) {
 	t, err := l.count(requests, turn)
 	return t.rate(), err
 }
 
-// count is send with the answers of each connection.
+// count is like send, but returns the number of responses per connection.
 func (l *load) count(requests [][]byte, turn time.Duration) (tally, error) {
 	deadline := time.Now().Add(turn + requestTimeout)
 	for _, c := range l.clients {
@@ -152,7 +151,7 @@ func (l *load) count(requests [][]byte, turn time.Duration) (tally, error) {
 		}
 	}
 	return repeat(len(l.clients), turn, func(i, n int) (bool, error) {
-		// Connections begin far apart, so that they rarely meet at a key.
+		// Connections start far apart in the list, so that they rarely use the same key at once.
 		c, next := l.clients[i], i*len(requests)/len(l.clients)+n
 		err := c.exchange(requests[next%len(requests)])
 		if err == nil && !bytes.Contains(c.body, l.want) {
@@ -162,7 +161,7 @@ func (l *load) count(requests [][]byte, turn time.Duration) (tally, error) {
 	})
 }
 
-// rawRequest is a request as bytes; header is whole lines.
+// rawRequest returns an encoded HTTP request. header consists of complete lines.
 func rawRequest(method, path, header, body string) []byte {
 	request := fmt.Appendf(nil, "%s %s HTTP/1.1\r\nHost: n\r\n%s", method, path, header)
 	if body != "" {

@@ -16,44 +16,44 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// options are what a run can be told.
+// options configures a run.
 type options struct {
-	ctx     context.Context // ends when the run is interrupted
-	kvnode  string          // program to measure; "" builds it
+	ctx     context.Context // canceled when the run is interrupted
+	kvnode  string          // binary to measure; if empty, it is built
 	strict  bool
 	durable bool
-	data    string // directory of the nodes' data; "": they keep nothing on disk
+	data    string // data directory of the nodes; if empty, they run in memory
 	profile string
-	heap    bool // the first node tells of its heap
+	heap    bool // the first node serves heap profiles
 
-	// Beside the ceiling.
+	// For throughput benchmarks.
 	rounds      int
 	connections int
-	roundTime   time.Duration // of each measurement
+	roundTime   time.Duration // length of each round
 	only        string
 
-	// Of the table.
-	rows   []string // none: all
-	rivals bool     // etcd and Redis take part
+	// For the table.
+	rows   []string // empty means all
+	rivals bool     // also measure etcd and Redis
 
-	// While shards change, or writes come at a fixed rate.
+	// For benchmarks with a fixed request rate, such as resharding.
 	keys   int
-	rate   int           // requests in a second
-	period time.Duration // before and after; of each measurement
+	rate   int           // requests per second
+	period time.Duration // length of each measured phase
 
-	base     string   // an earlier commit
-	record   string   // directory of what the nodes record; "": nothing
-	security security // of the nodes
-	picture  string   // file of the picture of a soak
-	scratch  string   // directory that is removed in the end
+	base     string   // earlier commit to compare with
+	record   string   // directory for the nodes' recordings; if empty, none are made
+	security security // credentials of the nodes
+	picture  string   // output file for the charts of a soak test
+	scratch  string   // temporary directory, removed at the end
 }
 
 const (
-	ceilingCommand = "ceiling" // makes this program serve the constant
+	ceilingCommand = "ceiling" // subcommand that runs the ceiling server
 	tableCommand   = "table"
 )
 
-// errMissed ends a measurement that has missed a bar.
+// errMissed is returned by a benchmark that missed a target.
 var errMissed = errors.New("a bar is missed")
 
 func missedIf(missed bool) error {
@@ -63,7 +63,7 @@ func missedIf(missed bool) error {
 	return nil
 }
 
-// choose returns the measurement of a name, nil if there is none, and declares its flags.
+// choose declares the flags of the named benchmark and returns its function, or nil if there is none.
 func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writer) error {
 	keys := func() { flags.IntVar(&o.keys, "keys", 1_000_000, "keys in the store") }
 	rate := func(usual int) { flags.IntVar(&o.rate, "rate", usual, "requests in a second") }
@@ -168,7 +168,7 @@ func main() {
 	if measured == nil {
 		exit(fmt.Errorf("there is no measurement %q; make bench WHAT=help lists them", name))
 	}
-	for _ = flags.Parse(args); flags.NArg() > 0; _ = flags.Parse(flags.Args()[1:]) { // Parse exits at an error
+	for _ = flags.Parse(args); flags.NArg() > 0; _ = flags.Parse(flags.Args()[1:]) { // Parse exits on error
 		o.rows = append(o.rows, flags.Arg(0))
 	}
 	switch {
@@ -177,7 +177,7 @@ func main() {
 	case name == tableCommand && (o.rounds < 1 || o.roundTime <= 0 || o.keys < 1):
 		exit(errors.New("-rounds, -turn and -keys must be positive"))
 	}
-	o.ctx, _ = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // until the exit
+	o.ctx, _ = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // active until the process exits
 	exit(run(o, measured, os.Stdout))
 }
 
@@ -189,7 +189,7 @@ func exit(err error) {
 	os.Exit(0)
 }
 
-// run has a kvnode program measured.
+// run builds kvnode if necessary and runs a benchmark.
 func run(o options, measured func(options, io.Writer) error, w io.Writer) (err error) {
 	if o.scratch, err = os.MkdirTemp("", "loadtest"); err != nil {
 		return err
@@ -208,7 +208,7 @@ func run(o options, measured func(options, io.Writer) error, w io.Writer) (err e
 	go func() { ended <- measured(o, w) }()
 	select {
 	case err = <-ended:
-	case <-o.ctx.Done(): // its processes are being killed
+	case <-o.ctx.Done(): // the child processes are being killed
 		select {
 		case err = <-ended:
 		case <-time.After(interruptTimeout):
@@ -223,10 +223,10 @@ func run(o options, measured func(options, io.Writer) error, w io.Writer) (err e
 	return err
 }
 
-// interruptTimeout is how long an interrupted measurement may take to notice that its processes are gone.
+// interruptTimeout is how long an interrupted benchmark may take to notice that its processes are gone.
 const interruptTimeout = 5 * time.Second
 
-// The store that is measured beside the ceiling.
+// The cluster that is compared with the ceiling.
 const (
 	ceilingNodes  = 6
 	ceilingShards = 2

@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// markdown prints the table, and tells whether a goal is missed or cannot be judged.
+// markdown prints the table, and reports whether any goal was missed or could not be checked.
 func (t *table) markdown(w io.Writer, all []measuredRow) (missed bool) {
 	fmt.Fprintf(w, "| work | this tree | %s | etcd | Redis | goal | result |\n|---|---|---|---|---|---|---|\n", t.title(colBase))
 	for _, m := range all {
@@ -31,7 +31,7 @@ func (t *table) markdown(w io.Writer, all []measuredRow) (missed bool) {
 	return missed
 }
 
-// values returns figure i of each turn of a system, or nil if the system was not measured.
+// values returns result i of each round of a system, or nil if the system was not measured.
 func (m measuredRow) values(i int, col column) (figures []float64) {
 	if c := m.cells[col]; c != nil && c.err == nil {
 		for _, out := range c.rounds {
@@ -41,7 +41,7 @@ func (m measuredRow) values(i int, col column) (figures []float64) {
 	return figures
 }
 
-// show writes one cell.
+// show formats one cell.
 func (m measuredRow) show(i int, col column) string {
 	switch c := m.cells[col]; {
 	case c == nil:
@@ -60,7 +60,7 @@ func (m measuredRow) show(i int, col column) string {
 	return text + spread(figures)
 }
 
-// spread is half the range of the turns, relative to their median.
+// spread formats half the range of the values, relative to their median.
 func spread(figures []float64) string {
 	if len(figures) < 2 || median(figures) == 0 {
 		return ""
@@ -68,7 +68,7 @@ func spread(figures []float64) string {
 	return fmt.Sprintf(" ±%.0f %%", 50*(slices.Max(figures)-slices.Min(figures))/median(figures))
 }
 
-// number writes a figure with two or three significant digits.
+// number formats a value with two or three significant digits.
 func number(figure float64) string {
 	switch {
 	case figure >= 1000:
@@ -99,7 +99,7 @@ func (t *table) showGoal(l line) string {
 	}
 }
 
-// checkGoal compares line i of this tree with its goal, and with the release.
+// checkGoal compares this tree's result for line i with its goal and with the base release.
 func (t *table) checkGoal(m measuredRow, i int) (result string, met bool) {
 	g, own := m.lines[i].goal, m.values(i, colTree)
 	if own == nil {
@@ -180,7 +180,7 @@ func (c *cell) rejected() (n int) {
 	return n
 }
 
-// versions names Go and the systems that took part.
+// versions returns the versions of Go and of the measured systems.
 func (t *table) versions(all []measuredRow) []string {
 	versions := []string{runtime.Version()}
 	for col := colTree; col < numColumns; col++ {
@@ -198,9 +198,9 @@ func (t *table) versions(all []measuredRow) []string {
 	return versions
 }
 
-// processor is the model that /proc/cpuinfo names (Linux).
+// processor returns the CPU model from /proc/cpuinfo (Linux).
 func processor() string {
-	text, _ := os.ReadFile("/proc/cpuinfo") // other systems have none
+	text, _ := os.ReadFile("/proc/cpuinfo") // absent on other systems
 	for line := range strings.Lines(string(text)) {
 		if name, model, _ := strings.Cut(line, ":"); strings.TrimSpace(name) == "model name" {
 			return strings.TrimSpace(model)

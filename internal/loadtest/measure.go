@@ -8,18 +8,18 @@ import (
 	"time"
 )
 
-// result is what came of a workload, a figure for each round.
+// result holds the measurements of a workload, one per round.
 type result struct {
 	workload
-	rates    []float64 // answers in a second
-	ceilings []float64 // of the ceiling, right before
+	rates    []float64 // responses per second
+	ceilings []float64 // the ceiling's rate just before
 	settled  []time.Duration
 
-	count, ceilingCount float64       // answers in all
-	cpu, ceilingCPU     time.Duration // used by the store for them, and by the ceiling
+	count, ceilingCount float64       // sums of the rates
+	cpu, ceilingCPU     time.Duration // CPU time used by the cluster and by the ceiling
 }
 
-// measure has the workloads and the ceiling take turns.
+// measure runs the workloads and the ceiling in alternating rounds.
 func measure(o options, s *cluster) ([]result, error) {
 	all, err := workloads(s, keyCount)
 	if err != nil {
@@ -47,7 +47,7 @@ func measure(o options, s *cluster) ([]result, error) {
 			results = append(results, result{workload: w})
 		}
 	}
-	for round := -1; round < o.rounds; round++ { // one more to warm up
+	for round := -1; round < o.rounds; round++ { // round -1 is the warm-up
 		for i := range results {
 			r := &results[i]
 			before, ceilingBefore := s.cpuTime(), cpuTimeOf(s.ceiling.Process.Pid)
@@ -78,7 +78,7 @@ func measure(o options, s *cluster) ([]result, error) {
 	return results, nil
 }
 
-// profile begins a profile of the target in the first round, if that is wanted; done ends it.
+// profile starts a CPU profile of the first node in round 0, if -profile is set. done waits for it to finish.
 func (s *cluster) profile(o options, name string, round int) (done func()) {
 	if o.profile == "" || round != 0 {
 		return func() {}

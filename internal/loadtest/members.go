@@ -10,11 +10,12 @@ import (
 
 const (
 	memberTimeout = time.Minute
-	maxReturn     = 10 * time.Second // of a node that lost its memory, with 100,000 keys
+	maxReturn     = 10 * time.Second // target for recovery from data loss, with 100,000 keys
 	memberShard   = "1"
 )
 
-// measureMembers has one more node join, become a member of a shard, and lose its memory.
+// measureMembers measures how long a new node takes to join the cluster, to join a shard, and to recover from data
+// loss.
 func measureMembers(s *cluster, keys int, w io.Writer) error {
 	addresses, err := freeAddresses(1)
 	if err != nil {
@@ -44,7 +45,7 @@ func measureMembers(s *cluster, keys int, w io.Writer) error {
 	}
 	returned, err := pollUntil(memberTimeout, "the node has not returned to its shard", func() (bool, error) {
 		st, err := s.status(address)
-		return err == nil && st.serves(address), nil // it does not listen at first
+		return err == nil && st.serves(address), nil // errors are expected until it listens
 	})
 	if err != nil {
 		return err
@@ -55,7 +56,7 @@ func measureMembers(s *cluster, keys int, w io.Writer) error {
 	return nil
 }
 
-// awaitInView waits until a new node is in the view of another one.
+// awaitInView waits until the node at asked has address in its view.
 func (s *cluster) awaitInView(asked, address string) (time.Duration, error) {
 	return pollUntil(memberTimeout, "the new node is in no view", func() (bool, error) {
 		_, text, err := s.do(http.MethodGet, asked, "/key-value-store-view", "")

@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// pair is two stores that take turns: one as it is, and one that does something more, whose price this shows.
+// pair measures the cost of a feature, by running a baseline cluster and one with the feature in alternating rounds.
 type pair struct {
-	description string     // what the other one does
-	names       [2]string  // of the two, in a word
-	targets     [2]float64 // of reads and of writes: the share of the answers in a second that is to be left
+	description string     // how the second cluster differs
+	names       [2]string  // one-word labels
+	targets     [2]float64 // minimum relative throughput of reads and of writes
 	clusters    [2]*cluster
 	clients     [2]*load
 }
 
-// with runs a store for each of two options while use does.
+// with runs a cluster for each of the two options while it calls use.
 func (p *pair) with(first, second options, use func() error) error {
 	return withCluster(first, ceilingNodes, ceilingShards, func(s *cluster) error {
 		return withCluster(second, ceilingNodes, ceilingShards, func(other *cluster) error {
@@ -27,7 +27,7 @@ func (p *pair) with(first, second options, use func() error) error {
 	})
 }
 
-// run starts the two stores, compares them, and stops them.
+// run starts the two clusters, compares them, and stops them.
 func (p *pair) run(o options, w io.Writer, first, second options) error {
 	return p.with(first, second, func() error {
 		missed, err := p.compare(o, w)
@@ -35,7 +35,7 @@ func (p *pair) run(o options, w io.Writer, first, second options) error {
 	})
 }
 
-// compare sends each kind of request to the two in turn.
+// compare measures each kind of request on both clusters.
 func (p *pair) compare(o options, w io.Writer) (missed bool, err error) {
 	var workloadsOf [2][]workload
 	for i, s := range p.clusters {
@@ -43,7 +43,7 @@ func (p *pair) compare(o options, w io.Writer) (missed bool, err error) {
 			return false, err
 		}
 	}
-	for i, s := range p.clusters { // nodes close connections on which nothing comes
+	for i, s := range p.clusters { // dial only now, because nodes close idle connections
 		if p.clients[i], err = dial(s.addresses[0], o.connections, s.security.tlsConfig); err != nil {
 			return false, err
 		}
@@ -63,12 +63,12 @@ func (p *pair) compare(o options, w io.Writer) (missed bool, err error) {
 	return missed, table.Flush()
 }
 
-// measure prints the line of one kind of request.
+// measure measures one kind of request and prints its line.
 func (p *pair) measure(o options, table io.Writer, requests ...workload) (missed bool, err error) {
 	var rates [2][]float64
 	var counts [2]float64
 	var used [2]time.Duration
-	for round := -1; round < o.rounds; round++ { // one more to warm up
+	for round := -1; round < o.rounds; round++ { // round -1 is the warm-up
 		var turn [2]float64
 		for i, s := range p.clusters {
 			done := func() {}

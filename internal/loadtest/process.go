@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// start starts a server, which is killed when the context ends.
+// start starts a server, which is killed when ctx is done.
 func start(ctx context.Context, program string, args ...string) (*exec.Cmd, error) {
 	p := exec.CommandContext(ctx, program, args...)
 	p.Stderr = os.Stderr
@@ -20,22 +20,22 @@ func start(ctx context.Context, program string, args ...string) (*exec.Cmd, erro
 
 func kill(p *exec.Cmd) error {
 	if p.Process == nil || p.ProcessState != nil {
-		return nil // it never began, or has ended
+		return nil // never started, or already exited
 	}
 	err := p.Process.Kill()
-	_ = p.Wait() // it says that the process was killed
+	_ = p.Wait() // the error only reports the kill
 	return err
 }
 
-// command prepares a program that ends by itself. The end of the context interrupts it, so that it
-// can end its own children.
+// command prepares a program that exits by itself. When ctx is done the program gets an interrupt, so that it can
+// stop its own children.
 func command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, program, args...)
 	c.Cancel, c.WaitDelay = func() error { return c.Process.Signal(os.Interrupt) }, time.Second
 	return c
 }
 
-// output runs a command that has to succeed, and returns its standard output.
+// output runs a command and returns its standard output. The error includes the command's output.
 func output(c *exec.Cmd) ([]byte, error) {
 	var stderr bytes.Buffer
 	c.Stderr = &stderr
@@ -46,7 +46,7 @@ func output(c *exec.Cmd) ([]byte, error) {
 	return text, err
 }
 
-// execute runs a program that has to succeed.
+// execute runs a program and returns an error if it fails.
 func execute(ctx context.Context, program string, args ...string) error {
 	_, err := output(command(ctx, program, args...))
 	return err

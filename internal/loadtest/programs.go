@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// programPackage has the Go benchmarks of ordinary programs.
+	// programPackage contains the Go benchmarks of simulated programs.
 	programPackage = "netsim/program"
 
-	// startFile has BenchmarkFirstStart. A tree that lacks it gets that of this tree.
+	// startFile contains BenchmarkFirstStart. It is copied into earlier trees that lack it.
 	startFile = "start_test.go"
 
-	// runTime turns the length of a turn into a number of runs, which is the same for all trees.
+	// runTime converts the length of a round to a number of runs, which is the same for all trees.
 	runTime = 140 * time.Millisecond
 )
 
-// setupPrograms starts the row of runs a second. Its warm-up fills the caches of compiled code.
+// setupPrograms sets up the row that measures program runs per second. Its warm-up fills the caches of compiled code.
 func setupPrograms(e *system) (roundFunc, error) {
 	return func(length time.Duration) (outcome, error) {
 		seconds, err := e.benchmark("BenchmarkRequests", max(1, int(length/runTime)))
@@ -30,7 +30,7 @@ func setupPrograms(e *system) (roundFunc, error) {
 	}, e.buildBenchmarks()
 }
 
-// setupFirstStart starts the row of a program that no cache has.
+// setupFirstStart sets up the row that measures the first start of a program that is not cached.
 func setupFirstStart(e *system) (roundFunc, error) {
 	file := filepath.Join(e.tree, programPackage, startFile)
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
@@ -58,7 +58,7 @@ func (e *system) buildBenchmarks() error {
 	return execute(e.ctx, "go", "-C", e.tree, "test", "-vet=off", "-c", "-o", e.benchmarks(), "./"+programPackage)
 }
 
-// benchmark runs a Go benchmark so many times, and returns the seconds of one.
+// benchmark runs a Go benchmark for the given number of iterations, and returns the seconds per iteration.
 func (e *system) benchmark(name string, times int) (float64, error) {
 	c := command(e.ctx, e.benchmarks(), "-test.run", "^$", "-test.bench", "^"+name+"$", "-test.benchtime", fmt.Sprintf("%dx", times))
 	c.Dir = filepath.Join(e.tree, programPackage)

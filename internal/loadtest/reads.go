@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// readSide is a store whose reads are measured while it is written to.
+// readSide is a cluster whose read latency is measured under write load.
 type readSide struct {
 	cluster *cluster
 	keys    *keyspace
 	clients []*client
-	slow    []float64 // 99th percentile of GET by round, in ms
-	busy    []float64 // processors that the nodes used, by round
+	slow    []float64 // 99th percentile of GET per round, in ms
+	busy    []float64 // CPUs used by the nodes, per round
 }
 
-// measure has half of the sessions write, the others read.
+// measure runs one round in which half of the sessions write and the others read.
 func (r *readSide) measure(o options, w io.Writer) error {
 	used := r.cluster.cpuTime()
 	load := startSessions(r.keys, r.clients, o.rate, oddWrite, w)
@@ -33,7 +33,7 @@ func (r *readSide) measure(o options, w io.Writer) error {
 	return nil
 }
 
-// measureReads compares reads beside durable writes with those beside as many in memory.
+// measureReads compares read latency during durable writes with that during the same rate of in-memory writes.
 func measureReads(o options, w io.Writer) error {
 	o.keys = durableKeys
 	volatile, durable := o, o
@@ -46,7 +46,7 @@ func measureReads(o options, w io.Writer) error {
 	})
 }
 
-// compareReads has the two stores take turns.
+// compareReads measures the two clusters in alternating rounds.
 func compareReads(o options, w io.Writer, sides ...*readSide) error {
 	for range o.rounds {
 		for _, side := range sides {

@@ -11,13 +11,13 @@ import (
 	"syscall"
 )
 
-// Bars of a store that records itself.
+// Targets for a cluster with recording enabled.
 const (
-	minRecorded    = 0.85 // share of the answers in a second
-	minReplaySpeed = 10   // times as fast as it was recorded
+	minRecorded    = 0.85 // relative throughput
+	minReplaySpeed = 10   // relative to real time
 )
 
-// benchRecording has a store that records itself and one that does not take turns, and replays the recording of a node.
+// benchRecording compares clusters with and without recording, then replays the recording of one node.
 func benchRecording(o options, w io.Writer) error {
 	recorded := o
 	recorded.record = filepath.Join(o.scratch, "recordings")
@@ -32,7 +32,7 @@ func benchRecording(o options, w io.Writer) error {
 	})
 }
 
-// replayNode replays the recording of a node, and tells whether that is slow.
+// replayNode replays a node's recording and reports whether it missed minReplaySpeed.
 func replayNode(ctx context.Context, dir string, w io.Writer) (slow bool, err error) {
 	text, err := output(command(ctx, "go", "run", "github.com/sequitur-kv/sequitur/cmd/simulate", "replay-node", "--json", dir))
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// startRedis starts one process, and returns a connection to it. A durable one syncs before it answers.
+// startRedis starts a Redis process and returns a connection to it. If durable is set, Redis syncs before it
+// responds.
 func (e *system) startRedis(durable bool, args ...string) (c *client, address string, err error) {
 	addresses, err := freeAddresses(1)
 	if err != nil {
@@ -22,7 +23,7 @@ func (e *system) startRedis(durable bool, args ...string) (c *client, address st
 		return nil, "", err
 	}
 	address = addresses[0]
-	host, port, _ := net.SplitHostPort(address) // a listener wrote it
+	host, port, _ := net.SplitHostPort(address) // a listener's address is valid
 	args = append(args, "--bind", host, "--port", port, "--dir", dir, "--save", "")
 	if durable {
 		args = append(args, "--appendonly", "yes", "--appendfsync", "always")
@@ -32,7 +33,7 @@ func (e *system) startRedis(durable bool, args ...string) (c *client, address st
 	}
 	_, err = pollUntil(startTimeout, "Redis does not answer", func() (bool, error) {
 		if c, err = e.connect(address); err != nil {
-			return false, e.ctx.Err() // it does not listen yet
+			return false, e.ctx.Err() // not listening yet
 		}
 		c.readResponse = readRedis
 		return c.do(redisCommand("PING")) == nil, nil
@@ -48,7 +49,7 @@ func redisCommand(args ...string) []byte {
 	return text
 }
 
-// readRedis reads one reply into the client's body. Of an array, the last element stays there.
+// readRedis reads one reply into c.body. For an array, c.body holds the last element.
 func readRedis(c *client) error {
 	line, err := c.reader.ReadSlice('\n')
 	if err != nil {
@@ -74,13 +75,13 @@ func readRedis(c *client) error {
 	return statusError(fmt.Sprintf("answer %q", line))
 }
 
-// watchRedis writes at a primary, and subscribes to the keyspace events of one of its replicas.
+// watchRedis writes to a primary and subscribes to keyspace events on one of its replicas.
 func watchRedis(e *system) (watchPair, error) {
 	primary, address, err := e.startRedis(true, "--repl-diskless-sync-delay", "0")
 	if err != nil {
 		return watchPair{}, err
 	}
-	host, port, _ := net.SplitHostPort(address) // a listener wrote it
+	host, port, _ := net.SplitHostPort(address) // a listener's address is valid
 	var replica *client
 	for range replicas - 1 {
 		if replica, _, err = e.startRedis(true, "--replicaof", host, port, "--notify-keyspace-events", "E$"); err != nil {

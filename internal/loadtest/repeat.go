@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// parallel runs a function for each client at the same time, and returns one of their errors.
+// parallel calls do concurrently for each client, and returns one of the errors, if any.
 func parallel(clients int, do func(client int) error) error {
 	errs := make([]error, clients)
 	var group sync.WaitGroup
@@ -19,10 +19,10 @@ func parallel(clients int, do func(client int) error) error {
 	return cmp.Or(errs...)
 }
 
-// tally is what clients achieved in a turn.
+// tally counts the successes of clients in a round.
 type tally struct {
-	successes []int         // by client
-	took      time.Duration // in which they came
+	successes []int         // per client
+	took      time.Duration // length of the round
 }
 
 func (t tally) sum() (n int) {
@@ -36,8 +36,8 @@ func (t tally) rate() float64 { return float64(t.sum()) / t.took.Seconds() }
 
 func (t tally) outcome() outcome { return outcome{values: []float64{t.rate()}, done: t.sum()} }
 
-// repeat has each client take steps, numbered from 0, until the time is over or a step fails. Each
-// client takes at least one. A step tells whether it was a success.
+// repeat makes each client call step, with n counting from 0, until the time is up or a call returns an error. Each
+// client makes at least one call. step reports whether its operation succeeded.
 func repeat(clients int, length time.Duration, step func(client, n int) (bool, error)) (tally, error) {
 	var over atomic.Bool
 	timer := time.AfterFunc(length, func() { over.Store(true) })

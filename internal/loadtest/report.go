@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// maxSettle is how long replicas may take to become equal once nobody writes.
+// maxSettle is how long replicas may take to converge after the last write.
 const maxSettle = time.Second
 
-// report prints the figures, and returns an error when the replicas were too slow.
+// report prints the results. It returns an error if the replicas converged too slowly or a target was missed.
 func report(w io.Writer, o options, results []result) error {
 	where := "in memory"
 	if o.durable {
@@ -42,7 +42,8 @@ func report(w io.Writer, o options, results []result) error {
 	return missedIf(missed)
 }
 
-// formatWithTarget is three cells of a table: a figure, the least that it should be (0: no bar), and whether it is.
+// formatWithTarget returns three table cells: a value, its minimum target (0 for none), and whether the target was
+// met.
 func formatWithTarget(figure, bar float64) string {
 	if bar == 0 {
 		return fmt.Sprintf("%.2f\t–\t", figure)
@@ -57,7 +58,7 @@ func verdict(missed bool) string {
 	return "met"
 }
 
-// medianRatio divides the figures of each round, and returns the median.
+// medianRatio returns the median of the per-round ratios.
 func medianRatio(figures, others []float64) float64 { return median(ratios(figures, others)) }
 
 func ratios(figures, others []float64) []float64 {
@@ -68,7 +69,7 @@ func ratios(figures, others []float64) []float64 {
 	return ratios
 }
 
-// perRequest is processor time for one request.
+// perRequest formats the CPU time per request.
 func perRequest(used time.Duration, count float64) string {
 	if used == 0 {
 		return "–"

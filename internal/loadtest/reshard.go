@@ -11,30 +11,30 @@ import (
 	"time"
 )
 
-// The store that is measured while its shards change.
+// The cluster of the resharding benchmark.
 const (
 	reshardNodes   = 7
 	reshardFrom    = 2
 	reshardTo      = 3
 	warmUp         = 2 * time.Second
-	reshardTimeout = 3 * time.Minute // until everything has settled
+	reshardTimeout = 3 * time.Minute // for the reshard to complete
 	shardPath      = "/key-value-store-shard/"
 )
 
-// The bars of a reshard.
+// Targets for resharding.
 const (
-	maxSlower = 3.0 // times the 99th percentile of reads before
-	maxMoved  = 1.1 // times the least number of keys
+	maxSlower = 3.0 // 99th percentile of reads, relative to before
+	maxMoved  = 1.1 // keys moved, relative to the minimum
 )
 
-// reshardResult is what clients noticed.
+// reshardResult holds the measurements of a reshard.
 type reshardResult struct {
 	keys                int
 	samples             []sample
-	began, answered     time.Duration // the reshard, since the load began
+	began, answered     time.Duration // the reshard's request and response, from the start of the load
 	settled, over       time.Duration
 	failed, lost, moved int
-	cpu                 time.Duration // of the nodes, before
+	cpu                 time.Duration // used by the nodes before the reshard
 	before, after       memory
 }
 
@@ -81,8 +81,8 @@ func measureReshard(o options, s *cluster, keys *keyspace, clients []*client, w 
 	return r, s.checkKeyCount(o.keys)
 }
 
-// reshard changes the number of shards, and tells when that was answered and when nothing of it was left
-// to do, by a clock.
+// reshard changes the number of shards. It returns the times, according to now, when the response arrived and when
+// all remaining work was done.
 func (s *cluster) reshard(now func() time.Duration) (answered, settled time.Duration, err error) {
 	err = s.doJSON(nil, http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
 	if answered = now(); err != nil {
@@ -96,7 +96,7 @@ func (s *cluster) reshard(now func() time.Duration) (answered, settled time.Dura
 	return answered, now(), err
 }
 
-// checkKeyCount compares the keys that the members of each shard hold with those that there are.
+// checkKeyCount checks that the members of each shard hold equally many keys, and that the shards add up to keys.
 func (s *cluster) checkKeyCount(keys int) error {
 	held := make(map[string]uint64)
 	total := uint64(0)
@@ -119,7 +119,7 @@ func (s *cluster) checkKeyCount(keys int) error {
 	return nil
 }
 
-// report prints the figures, and returns an error when something failed or was lost.
+// report prints the results. It returns an error if a request failed, a key was lost or a target was missed.
 func (r *reshardResult) report(o options, w io.Writer) error {
 	fmt.Fprintf(w, "%d processes, %d keys, %d requests/s from %d sessions, one in five writes; latencies since a request was due\n",
 		reshardNodes, r.keys, o.rate, keyClients)

@@ -15,7 +15,7 @@ const maxRestart = 5 * time.Second
 
 const restartRounds = 3
 
-// benchRestart measures how soon a node with many keys serves again, and then a backup of it, and a node that restores that.
+// benchRestart measures the restart time of a node with many keys, and then the times to back it up and restore it.
 func benchRestart(o options, w io.Writer) error {
 	return withKeys(o, 1, 1, func(s *cluster, _ *keyspace, _ []*client) error { return measureRestarts(o, s, w) })
 }
@@ -42,7 +42,7 @@ func measureRestarts(o options, s *cluster, w io.Writer) error {
 	return missedIf(best > maxRestart)
 }
 
-// restart kills the node, and starts it again.
+// restart kills the node, starts it again, and returns the time until it serves.
 func (s *cluster) restart() (took time.Duration, err error) {
 	if err := kill(s.nodes[0]); err != nil {
 		return 0, err
@@ -55,7 +55,8 @@ func (s *cluster) restart() (took time.Duration, err error) {
 	return time.Since(begin), err
 }
 
-// backUp saves the node, makes a new data directory of that, and has a new node bring it into a new store.
+// backUp times a backup of the node, its restoration to a new data directory, and the start of a new cluster from
+// that directory.
 func (s *cluster) backUp(o options, w io.Writer) error {
 	file, dir := filepath.Join(s.data, "backup"), filepath.Join(s.data, "restored")
 	begin := time.Now()

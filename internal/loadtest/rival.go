@@ -7,13 +7,13 @@ import (
 	"regexp"
 )
 
-// competitor is a store of another project.
+// competitor is a third-party store that the table compares with.
 type competitor struct {
 	program string
-	debian  string // the package that has the program
+	debian  string // Debian package that contains the program
 }
 
-// competitorOf returns the zero value for a column that is no rival.
+// competitorOf returns the competitor of a column, or the zero value if it has none.
 func competitorOf(col column) competitor {
 	return [numColumns]competitor{colEtcd: {"etcd", "etcd-server"}, colRedis: {"redis-server", "redis-server"}}[col]
 }
@@ -28,6 +28,6 @@ func installed(col column) bool {
 }
 
 func (r competitor) version(ctx context.Context) string {
-	text, _ := output(command(ctx, r.program, "--version")) // then there is no number in it
+	text, _ := output(command(ctx, r.program, "--version")) // on error, no version is found
 	return cmp.Or(string(regexp.MustCompile(`\d+\.\d+\.\d+`).Find(text)), "of an unknown version")
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Goals as shares of the ceiling.
+// Throughput goals, as fractions of the ceiling.
 const (
 	goalGet       = 0.95
 	goalPut       = 0.90
@@ -14,13 +14,13 @@ const (
 	goalDurable   = 0.60
 )
 
-// Clients of the rows.
+// Numbers of clients.
 const (
 	defaultClients = 64
 	durableClients = 256
 )
 
-// replicas is the size of the stores that are compared with a cluster of etcd, and of that cluster.
+// replicas is the size of the etcd cluster, and of the clusters that are compared with it.
 const replicas = 3
 
 // line is a line of the printed table.
@@ -30,12 +30,12 @@ type line struct {
 	goal goal
 }
 
-// goal bounds the figure of this tree. The zero value is no goal.
+// goal is a bound on this tree's result. The zero value means no goal.
 type goal struct {
 	bound  float64
-	of     column // the bound is a multiple of this column's figure; colNone: it is absolute
-	atMost bool   // less is better
-	never  bool   // no turn may be as low as the bound; otherwise the median counts
+	of     column // bound is a multiple of this column's result, or absolute for colNone
+	atMost bool   // lower is better
+	never  bool   // every round must exceed bound, not just the median
 }
 
 // allRows returns the rows in the order of the table.
@@ -89,7 +89,7 @@ func allRows() []row {
 	}
 }
 
-// chooseRows returns the rows of these names, or all if there is no name.
+// chooseRows returns the named rows, or all rows if names is empty.
 func chooseRows(names []string) ([]row, error) {
 	rows := allRows()
 	var known []string

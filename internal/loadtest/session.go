@@ -10,12 +10,14 @@ import (
 	"time"
 )
 
-// sessions are clients that pass their tokens on and send requests at a fixed rate together. A session whose answer is late sends the next request at once, and counts the time since it was due.
+// sessions is a group of clients that carry their causal tokens forward and together send requests at a fixed rate.
+// After a late response a session sends its next request immediately, and measures the latency from when that request
+// was due.
 type sessions struct {
 	keys     *keyspace
 	clients  []*client
 	interval time.Duration                             // between two requests of one session
-	writes   func(session int, random *rand.Rand) bool // whether its next request is a write
+	writes   func(session int, random *rand.Rand) bool // reports whether the next request is a write
 	begin    time.Time
 	over     atomic.Bool
 	group    sync.WaitGroup
@@ -26,13 +28,13 @@ type sessions struct {
 	failed  atomic.Int64
 }
 
-// oneInFive has one in five requests of each session write.
+// oneInFive makes one request in five a write, at random.
 func oneInFive(_ int, random *rand.Rand) bool { return random.IntN(5) == 0 }
 
-// oddWrite has every other session write, and only write.
+// oddWrite makes odd sessions only write and even ones only read.
 func oddWrite(session int, _ *rand.Rand) bool { return session%2 == 1 }
 
-// startSessions begins a load of rate requests in a second, a session for each client.
+// startSessions starts one session per client, with a total of rate requests per second.
 func startSessions(keys *keyspace, clients []*client, rate int, writes func(int, *rand.Rand) bool, told io.Writer) *sessions {
 	n := len(clients)
 	s := &sessions{
@@ -45,10 +47,10 @@ func startSessions(keys *keyspace, clients []*client, rate int, writes func(int,
 	return s
 }
 
-// now is the time since the load began.
+// now returns the time since the load started.
 func (s *sessions) now() time.Duration { return time.Since(s.begin) }
 
-// end ends the load.
+// end stops the load and returns all samples.
 func (s *sessions) end() (samples []sample) {
 	s.over.Store(true)
 	s.group.Wait()
@@ -74,13 +76,13 @@ func (s *sessions) run(i int) {
 			fmt.Fprintf(s.log, "%v after the load began: %v\n", s.now().Round(time.Millisecond), err)
 		}
 		if !errors.As(err, new(statusError)) {
-			return // there is no connection any more
+			return // the connection is lost
 		}
 	}
 }
 
-// exchange makes one request of a session, which writes a key of its own, next to the given one, and
-// may read every key.
+// exchange makes one request for session i. A read may use any key. A write uses the nearby key that the session
+// owns.
 func (s *sessions) exchange(i, key int, write bool) error {
 	c := s.clients[i]
 	if err := c.conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {

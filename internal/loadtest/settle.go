@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// status is what of GET /sequitur/status matters here.
+// status holds the fields of GET /sequitur/status that the benchmarks use.
 type status struct {
 	Shard      string            `json:"shard-id"`
 	Have       map[string]uint64 `json:"have"`
@@ -20,7 +20,7 @@ type status struct {
 	} `json:"members"`
 }
 
-// serves tells whether the node at an address serves a shard.
+// serves reports whether the node at address is serving a shard.
 func (s *status) serves(address string) bool {
 	for _, m := range s.Members {
 		if m.Address == address && m.State == "serving" {
@@ -30,7 +30,7 @@ func (s *status) serves(address string) bool {
 	return false
 }
 
-// writes counts those that the node has applied.
+// writes returns the number of writes that the node has applied.
 func (s *status) writes() (n uint64) {
 	for _, last := range s.Have {
 		n += last
@@ -43,12 +43,12 @@ func (s *cluster) status(address string) (st status, err error) {
 	return st, err
 }
 
-// settle waits until the members of each shard have applied the same writes, and tells how long that took.
+// settle waits until the members of each shard have applied the same writes, and returns how long that took.
 func (s *cluster) settle() (time.Duration, error) {
 	return pollUntil(10*maxSettle, "the replicas are not equal", s.equal)
 }
 
-// pollUntil waits until done says so, and tells how long that took.
+// pollUntil calls done until it returns true or an error, or limit has passed. It returns the elapsed time.
 func pollUntil(limit time.Duration, complaint string, done func() (bool, error)) (time.Duration, error) {
 	begin := time.Now()
 	for {

@@ -12,20 +12,20 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/earlier"
 )
 
-// simulator is the program simulate of one tree.
+// simulator is the simulate binary built from one source tree.
 type simulator struct {
 	name string
-	dir  string                   // of its own
+	dir  string                   // private working directory
 	took map[string][]sweepSpeeds // by scenario
 }
 
-// sweepSpeeds are the figures that a sweep prints.
+// sweepSpeeds holds the rates that a sweep prints.
 type sweepSpeeds struct {
 	Seeds  float64 `json:"seeds_per_second"`
 	Events float64 `json:"events_per_second"`
 }
 
-// sweep is the seeds from 1 on of a scenario.
+// sweep specifies a scenario and a number of seeds, starting at 1.
 type sweep struct {
 	scenario string
 	seeds    int
@@ -37,7 +37,7 @@ func (s *simulator) build(ctx context.Context, tree string) error {
 	return execute(ctx, "go", "-C", tree, "build", "-o", s.file(), "./cmd/simulate")
 }
 
-// run sweeps on one core. A violation is an error: it ends its run early.
+// run runs a sweep on one core. A violation is an error, because it ends its run early and distorts the rate.
 func (s *simulator) run(ctx context.Context, what sweep) (speeds sweepSpeeds, err error) {
 	c := command(ctx, s.file(), "sweep", "--json", "--workers", "1", "--scenario", what.scenario, "--seeds", fmt.Sprintf("1..%d", what.seeds))
 	c.Dir, c.Env = s.dir, append(os.Environ(), "GOMAXPROCS=1")
@@ -48,10 +48,10 @@ func (s *simulator) run(ctx context.Context, what sweep) (speeds sweepSpeeds, er
 	return speeds, err
 }
 
-// seedTime turns the length of a turn into a number of seeds, which is the same for all trees.
+// seedTime converts the length of a round to a number of seeds, which is the same for all trees.
 const seedTime = 14 * time.Millisecond
 
-// setupSimulator starts the simulator's row of the table.
+// setupSimulator sets up the simulator's row of the table.
 func setupSimulator(e *system) (roundFunc, error) {
 	s := &simulator{dir: e.scratch}
 	return func(length time.Duration) (outcome, error) {
@@ -60,8 +60,8 @@ func setupSimulator(e *system) (roundFunc, error) {
 	}, s.build(e.ctx, e.tree)
 }
 
-// benchSimulator measures two scenarios in turns with the simulator of o.base, if there is one, and
-// with a loop that computes the same everywhere. Two machines compare by seeds per billion steps of it.
+// benchSimulator measures two scenarios, alternating with the simulator of o.base, if set, and with a fixed
+// calibration loop. Seeds per billion loop steps can be compared across machines.
 func benchSimulator(o options, w io.Writer) error {
 	sweeps := []sweep{{"standard", 200}, {"membership", 50}}
 	simulators := []*simulator{{name: "this tree", dir: o.scratch, took: map[string][]sweepSpeeds{}}}
@@ -94,8 +94,8 @@ func benchSimulator(o options, w io.Writer) error {
 	return nil
 }
 
-// calibrate is how many steps a second this core makes of a computation that needs no memory: each
-// waits for the one before it.
+// calibrate returns this core's steps per second in a loop that uses no memory and in which each step depends on the
+// previous one.
 func calibrate() float64 {
 	const steps = 200_000_000
 	x, begin := uint64(1), time.Now()
@@ -103,7 +103,7 @@ func calibrate() float64 {
 		x ^= x >> 30
 		x *= 0xbf58476d1ce4e5b9
 	}
-	if took := time.Since(begin).Seconds(); x != 0 { // which it never is; but the compiler cannot leave the loop out
+	if took := time.Since(begin).Seconds(); x != 0 { // always true, but keeps the compiler from removing the loop
 		return steps / took
 	}
 	return 0

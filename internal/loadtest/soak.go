@@ -12,14 +12,14 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// The store that is soaked.
+// The cluster of the soak test.
 const (
 	soakNodes    = 7
 	soakShards   = 2
 	soakSessions = 12
 )
 
-// soak is a store that is used and disturbed for a long time.
+// soak is a long-running test of a cluster under load and faults.
 type soak struct {
 	*cluster
 	begin time.Time
@@ -29,10 +29,10 @@ type soak struct {
 	faults      []fault
 	measured    []measurement
 	violations  []string
-	stream      *checker.Stream // judges the operations on keys that all sessions share
-	shared      int             // their number
-	owned       int             // operations on keys that one session has for itself
-	unavailable int             // requests without an answer that says what happened, or with a refusal
+	stream      *checker.Stream // checks the operations on keys that all sessions share
+	shared      int             // operations on shared keys
+	owned       int             // operations on keys private to a session
+	unavailable int             // requests that were rejected or have an unknown outcome
 }
 
 func benchSoak(o options, w io.Writer) (err error) {
@@ -72,12 +72,12 @@ func benchSoak(o options, w io.Writer) (err error) {
 	}
 	judged := s.check()
 	if failed != nil && errors.Is(judged, errMissed) {
-		return failed // which counts without -strict, too
+		return failed // an error even without -strict
 	}
 	return errors.Join(failed, judged)
 }
 
-// restAndRead waits until nothing is left to do, and has every session read all keys that are shared.
+// restAndRead waits for the replicas to converge, then makes every session read all shared keys.
 func (s *soak) restAndRead(sessions []*soakSession) error {
 	if _, err := pollUntil(2*time.Minute, "the replicas are not equal", s.equal); err != nil {
 		return err
@@ -91,7 +91,7 @@ func (s *soak) restAndRead(sessions []*soakSession) error {
 	return nil
 }
 
-// reportViolation keeps what the store must not do.
+// reportViolation records a violated guarantee, and prints the first few.
 func (s *soak) reportViolation(format string, args ...any) {
 	text := fmt.Sprintf("%v: ", time.Since(s.begin).Round(time.Millisecond)) + fmt.Sprintf(format, args...)
 	s.mu.Lock()
@@ -101,7 +101,7 @@ func (s *soak) reportViolation(format string, args ...any) {
 	}
 }
 
-// check says whether the store kept its promises, and whether it grew.
+// check prints the verdict. It returns an error if a guarantee was violated or resource use grew.
 func (s *soak) check() error {
 	fmt.Fprintf(s.log, "%d operations on shared keys, %d on keys of one session; %d without success\n", s.shared, s.owned, s.unavailable)
 	grown := s.reportGrowth()

@@ -13,18 +13,18 @@ import (
 	"time"
 )
 
-// fault is something that happens to the store, one after the other.
+// fault is an injected fault or administrative operation. They run one at a time.
 type fault struct {
 	name     string
 	from, to time.Duration
-	problem  string // it did not work; "": it did
+	problem  string // error text, or "" on success
 }
 
-// faultInterval is how long the store is left alone between two disturbances.
+// faultInterval is the quiet time between two faults.
 const faultInterval = 7 * time.Second
 
-// injectFaults does everything to the store that happens in the life of one, in turns, until the time is over. At most one node is away
-// at a time, and none loses what only it has, so that nothing may be lost.
+// injectFaults cycles through the faults and operations that a cluster sees in production, until period has passed.
+// At most one node is down at a time, and no node loses the only copy of a write, so no data may be lost.
 func (s *soak) injectFaults(period time.Duration) error {
 	random := rand.New(rand.NewPCG(uint64(s.begin.UnixNano()), 1))
 	shards := soakShards
@@ -98,7 +98,7 @@ func (s *soak) startAgain(i int) error {
 	return s.wait(s.addresses[i])
 }
 
-// replace deletes a node from the view, and has one with an empty disk take its place.
+// replace removes a node from the view and starts one with an empty disk in its place.
 func (s *soak) replace(i, shards int) error {
 	other, address := s.addresses[(i+1)%soakNodes], s.addresses[i]
 	if err := s.administer(http.MethodDelete, other, "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, address)); err != nil {
@@ -116,15 +116,15 @@ func (s *soak) replace(i, shards int) error {
 	if _, err := s.awaitInView(other, address); err != nil {
 		return err
 	}
-	return s.changeShards(shards) // it has no shard yet
+	return s.changeShards(shards) // the new node has no shard yet
 }
 
-// changeShards also levels the shards if their number stays.
+// changeShards reshards the cluster. If the count is unchanged, this rebalances the shards.
 func (s *soak) changeShards(shards int) error {
 	return s.administer(http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, shards))
 }
 
-// administer asks for a change, and again while something of the last one is left to do.
+// administer requests a membership change, retrying while the previous one is in progress.
 func (s *soak) administer(method, address, path, body string) error {
 	_, err := pollUntil(2*time.Minute, method+" "+path+" "+body+" is not done", func() (bool, error) {
 		code, text, err := s.do(method, address, path, body)
@@ -133,7 +133,7 @@ func (s *soak) administer(method, address, path, body string) error {
 			return false, err
 		case code == http.StatusOK || code == http.StatusCreated:
 			return true, nil
-		case code == http.StatusConflict || code == http.StatusServiceUnavailable || code == http.StatusBadRequest: // some node is not up again yet
+		case code == http.StatusConflict || code == http.StatusServiceUnavailable || code == http.StatusBadRequest: // some node is not back yet
 			time.Sleep(200 * time.Millisecond)
 			return false, nil
 		}
@@ -155,7 +155,7 @@ func (s *soak) backUpOnce(i int) (err error) {
 	return err
 }
 
-// listAll asks for all keys, and misses none of those that are always there.
+// listAll lists the shared keys, which are never deleted, and checks that none is missing.
 func (s *soak) listAll() error {
 	code, text, err := s.do(http.MethodGet, s.addresses[0], "/key-value-store-keys?limit=10000&prefix=shared-", "")
 	if err != nil || code != http.StatusOK {

@@ -15,40 +15,40 @@ import (
 //go:embed soak.html
 var soakPage string
 
-// Size of a chart in the picture.
+// The size of a chart.
 const (
 	chartWidth  = 1000.0
 	chartHeight = 130.0
 )
 
-// chart is a figure over time.
+// chart plots one metric over time.
 type chart struct {
 	Name, Most string
-	Lines      []template.HTMLAttr // points, by node
-	Middle     template.HTMLAttr   // of the medians; "" with one line
+	Lines      []template.HTMLAttr // points, per node
+	Middle     template.HTMLAttr   // points of the median line
 }
 
-// tick is a time under every chart.
+// tick is a label on the time axis.
 type tick struct {
 	X    float64
 	Text string
 }
 
-// numberWidth is the room of a band's number; where there is less, none is drawn.
+// numberWidth is the width that a band's number needs. The number is omitted if there is less room.
 const numberWidth = 24.0
 
-// band is a disturbance in every chart.
+// band marks the duration of a fault in every chart.
 type band struct {
 	X, Width float64
 	Number   int
-	Numbered bool // in the charts: it has room there
+	Numbered bool // there is room to show Number
 	Name     string
 	From     time.Duration
 	Seconds  float64
 	Problem  string
 }
 
-// writeCharts writes a page that shows how the store was, and what was done to it.
+// writeCharts writes an HTML page with the metrics and the injected faults.
 func (s *soak) writeCharts(path string) error {
 	measured := s.measured[:max(0, len(s.measured)-1)]
 	if len(measured) == 0 {

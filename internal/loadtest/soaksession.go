@@ -18,32 +18,32 @@ import (
 
 const (
 	soakShared  = 40 // keys that all sessions write and read
-	soakOwned   = 8  // keys that a session has for itself
+	soakOwned   = 8  // keys private to each session
 	soakTimeout = 35 * time.Second
 
-	// expirySlack is by how much the clocks of the nodes, which are one, and the hybrid time may differ.
+	// expirySlack is how far hybrid time may differ from the physical clock, which all nodes share.
 	expirySlack = 100 * time.Millisecond
 )
 
-// soakSession is a client that passes its token on and goes from node to node. It knows what its own keys hold.
+// soakSession is a client that carries its causal token from node to node. It tracks the values of its private keys.
 type soakSession struct {
 	soak   *soak
 	number int
 	random *rand.Rand
 	node   int
 	token  string
-	writes int // so far, which makes each value unique
+	writes int // count so far; makes each value unique
 	owned  [soakOwned]ownKey
 }
 
-// ownKey is a key that one session writes.
+// ownKey is a key that only one session writes.
 type ownKey struct {
-	generation     int    // after a write whose outcome is unknown the next key is another one
-	value          string // "": nothing
+	generation     int    // incremented to switch keys after an unknown outcome
+	value          string // "" if the key is absent
 	earliest, last time.Time
 }
 
-// soakResponse is what became of a request.
+// soakResponse is the result of a request.
 type soakResponse struct {
 	status   int
 	value    string
@@ -80,7 +80,7 @@ func (c *soakSession) run(over <-chan struct{}, interval time.Duration) {
 	}
 }
 
-// newValue is a value that nobody else writes.
+// newValue returns a globally unique value.
 func (c *soakSession) newValue() string {
 	c.writes++
 	return fmt.Sprintf("%d-%d", c.number, c.writes)
@@ -113,7 +113,7 @@ func (c *soakSession) record(kind checker.Kind, key int, value string, a soakRes
 	if !violated && s.stream.Violated() {
 		report, history := s.stream.Violation()
 		fmt.Fprintf(s.log, "VIOLATION %v: ", time.Since(s.begin).Round(time.Millisecond))
-		_ = report.Explain(s.log, history) // judge tells it again
+		_ = report.Explain(s.log, history) // check prints it again
 	}
 }
 
@@ -121,7 +121,7 @@ func (c *soakSession) path(k *ownKey, i int) string {
 	return fmt.Sprintf("own-%d-%d-%d", c.number, i, k.generation)
 }
 
-// writeOwned writes a key for some seconds, or deletes it.
+// writeOwned writes a private key with a time to live of some seconds, or deletes it.
 func (c *soakSession) writeOwned(k *ownKey, i int) {
 	if k.value != "" && c.random.IntN(3) == 0 {
 		a := c.do(http.MethodDelete, c.path(k, i), "")
@@ -146,14 +146,14 @@ func (c *soakSession) readOwned(k *ownKey, i int) {
 	c.expect(k, i, a, a.value)
 }
 
-// forget goes on with another key if nobody knows what became of a write.
+// forget switches to a new key if the outcome of a write is unknown.
 func (c *soakSession) forget(k *ownKey, a soakResponse) {
 	if a.outcome == checker.Indeterminate {
 		*k = ownKey{generation: k.generation + 1}
 	}
 }
 
-// expect compares what was found with what the session knows.
+// expect checks a response against the value and expiry time that the session last wrote.
 func (c *soakSession) expect(k *ownKey, i int, a soakResponse, found string) {
 	c.soak.mu.Lock()
 	c.soak.owned++
@@ -169,7 +169,7 @@ func (c *soakSession) expect(k *ownKey, i int, a soakResponse, found string) {
 	}
 }
 
-// do sends a request on a key and keeps the token of its answer.
+// do sends a request for a key and saves the token of the response.
 func (c *soakSession) do(method, key, body string) (a soakResponse) {
 	a.from = time.Now()
 	a.status, a.value, a.outcome = c.exchange(method, key, body)

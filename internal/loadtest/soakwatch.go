@@ -12,23 +12,23 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// measureEvery is the time between two measurements, of which each tells of what was since the one before.
+// measureEvery is the sampling interval. Each measurement covers the time since the previous one.
 const measureEvery = 5 * time.Second
 
-// minGrowthRun is the time from which on a run is judged by what grew: nodes that start fill their memory first.
+// minGrowthRun is the shortest run that is checked for growth. In shorter runs, the nodes are still warming up.
 const minGrowthRun = 10 * time.Minute
 
-// measurement is how the store is at a time.
+// measurement holds the metrics of one sampling interval.
 type measurement struct {
 	at            time.Duration
 	reads, writes latencies
 	failed        int
-	memory        []float64 // by node, in MB; 0: it is not there
+	memory        []float64 // per node, in MB; 0 if the node is down
 	descriptors   []float64
 	disk          []float64 // in MB
 }
 
-// recordRequest counts a request. The caller holds the mutex.
+// recordRequest adds a request to the current measurement. The caller holds s.mu.
 func (s *soak) recordRequest(write bool, took time.Duration, outcome checker.Outcome) {
 	if len(s.measured) == 0 {
 		s.measured = append(s.measured, measurement{})
@@ -45,7 +45,7 @@ func (s *soak) recordRequest(write bool, took time.Duration, outcome checker.Out
 	}
 }
 
-// measure looks at the processes from time to time until the end.
+// measure samples the processes periodically until ended is closed.
 func (s *soak) measure(ended <-chan struct{}) {
 	ticker := time.NewTicker(measureEvery)
 	defer ticker.Stop()
@@ -75,14 +75,14 @@ func (s *soak) measure(ended <-chan struct{}) {
 
 // descriptorsOf counts the open files and connections of a process (Linux).
 func descriptorsOf(pid int) int {
-	entries, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid)) // none if it is not there
+	entries, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid)) // empty if the process is gone
 	return len(entries)
 }
 
 func sizeOf(dir string) (bytes int64) {
 	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
-			if info, err := entry.Info(); err == nil { // else it has gone meanwhile
+			if info, err := entry.Info(); err == nil { // otherwise it was just deleted
 				bytes += info.Size()
 			}
 		}
@@ -91,12 +91,12 @@ func sizeOf(dir string) (bytes int64) {
 	return bytes
 }
 
-// metric is a kind of measurement that should stay as it is.
+// metric is a measured quantity that should not grow.
 type metric struct {
 	name      string
 	unit      string
 	of        func(m *measurement) []float64
-	maxGrowth float64 // times as much at the end as after the warm-up
+	maxGrowth float64 // allowed ratio of the final value to that after the warm-up
 }
 
 func soakMetrics() []metric {
@@ -114,9 +114,10 @@ func soakMetrics() []metric {
 	}
 }
 
-// reportGrowth compares the second quarter of the time with the last one, and tells whether something grew by more than its bar.
+// reportGrowth compares the last quarter of the run with the second, and reports whether any metric grew by more than
+// its limit.
 func (s *soak) reportGrowth() (grown bool) {
-	measured := s.measured[:max(0, len(s.measured)-1)] // the last one is not complete
+	measured := s.measured[:max(0, len(s.measured)-1)] // the last one is incomplete
 	quarter := len(measured) / 4
 	if quarter == 0 {
 		return false

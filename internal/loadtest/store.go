@@ -20,31 +20,31 @@ import (
 const (
 	keysPath     = "/key-value-store/"
 	startTimeout = 20 * time.Second
-	keyClients   = 32 // of withKeys
+	keyClients   = 32 // clients that withKeys creates
 )
 
-// cluster is nodes, and perhaps the ceiling beside them, a process each.
+// cluster is a set of node processes, and optionally a ceiling process.
 type cluster struct {
-	ctx       context.Context // its end kills the processes
+	ctx       context.Context // canceling it kills the processes
 	kvnode    string
-	data      string   // directory of all data, "" for none
-	record    string   // likewise of what the nodes record
+	data      string   // data directory, or "" for in-memory nodes
+	record    string   // directory for recordings, or ""
 	addresses []string // of the nodes
 	nodes     []*exec.Cmd
-	ceiling   *exec.Cmd // nil: none
-	debug     string    // of the first node's profiles, "" for none
+	ceiling   *exec.Cmd // nil if not started
+	debug     string    // the first node's pprof address, or ""
 	client    http.Client
 	security  security
 }
 
-// startCluster starts a store and waits until it serves.
+// startCluster starts a cluster and waits until it serves.
 func startCluster(o options, nodes, shards int) (*cluster, error) {
 	addresses, err := freeAddresses(nodes + 1)
 	if err != nil {
 		return nil, err
 	}
 	s := &cluster{ctx: o.ctx, kvnode: o.kvnode, data: o.data, record: o.record, security: o.security, addresses: addresses[:nodes]}
-	s.client.Timeout = time.Minute // some answers come when data is copied
+	s.client.Timeout = time.Minute // some responses wait for a state transfer
 	if o.security.tlsConfig != nil {
 		s.client.Transport = &http.Transport{TLSClientConfig: o.security.tlsConfig}
 	}
@@ -64,7 +64,7 @@ func startCluster(o options, nodes, shards int) (*cluster, error) {
 	return s, nil
 }
 
-// withCluster runs a store while use does.
+// withCluster runs a cluster while it calls use.
 func withCluster(o options, nodes, shards int, use func(*cluster) error) error {
 	s, err := startCluster(o, nodes, shards)
 	if err != nil {
@@ -74,7 +74,8 @@ func withCluster(o options, nodes, shards int, use func(*cluster) error) error {
 	return cmp.Or(s.stop(), err)
 }
 
-// withKeys runs a store that has o.keys keys on all replicas, and clients of all nodes.
+// withKeys is like withCluster, but first writes o.keys keys, waits for them to replicate, and connects clients to
+// all nodes.
 func withKeys(o options, nodes, shards int, use func(*cluster, *keyspace, []*client) error) error {
 	return withCluster(o, nodes, shards, func(s *cluster) error {
 		var clients load
@@ -117,7 +118,7 @@ func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
 	return start(s.ctx, s.kvnode, args...)
 }
 
-// startCeiling starts the ceiling and tells its address.
+// startCeiling starts the ceiling server and returns its address.
 func (s *cluster) startCeiling() (address string, err error) {
 	addresses, err := freeAddresses(1)
 	if err != nil {
@@ -133,7 +134,7 @@ func (s *cluster) startCeiling() (address string, err error) {
 	return addresses[0], s.wait(addresses[0])
 }
 
-// stop ends every process that was started.
+// stop kills all processes of the cluster.
 func (s *cluster) stop() (err error) {
 	for _, p := range append(s.nodes, s.ceiling) {
 		if p != nil {
@@ -144,16 +145,16 @@ func (s *cluster) stop() (err error) {
 	return err
 }
 
-// end has a node end by a signal, and waits for that.
+// end sends a signal to node i and waits for it to exit.
 func (s *cluster) end(i int, signal os.Signal) error {
 	if err := s.nodes[i].Process.Signal(signal); err != nil {
 		return err
 	}
-	_ = s.nodes[i].Wait() // a killed process says that it was killed
+	_ = s.nodes[i].Wait() // the error only reports the signal
 	return nil
 }
 
-// wait returns when all addresses serve.
+// wait blocks until all addresses serve requests.
 func (s *cluster) wait(addresses ...string) error {
 	for _, address := range addresses {
 		if _, err := pollUntil(startTimeout, address+" does not serve", func() (bool, error) {
@@ -188,7 +189,7 @@ func (s *cluster) do(method, address, path, body string) (status int, text []byt
 	return response.StatusCode, bytes.TrimSpace(text), err
 }
 
-// doJSON sends a request that has to succeed, and decodes its answer unless into is nil.
+// doJSON sends a request that must succeed, and decodes the response unless into is nil.
 func (s *cluster) doJSON(into any, method, address, path, body string) error {
 	status, text, err := s.do(method, address, path, body)
 	if err == nil && (status/100 != 2 || into != nil && json.Unmarshal(text, into) != nil) {
@@ -200,7 +201,7 @@ func (s *cluster) doJSON(into any, method, address, path, body string) error {
 	return nil
 }
 
-// freeAddresses are addresses of 127.0.0.1 that nobody listens on.
+// freeAddresses returns n unused addresses on 127.0.0.1.
 func freeAddresses(n int) ([]string, error) {
 	var addresses []string
 	for range n {

@@ -16,7 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/earlier"
 )
 
-// column is a system that the table measures.
+// column identifies a system that the table measures.
 type column int
 
 const (
@@ -29,61 +29,61 @@ const (
 	numColumns
 )
 
-// row is one set-up, in which several systems take turns.
+// row is one benchmark, which several systems run in alternating rounds.
 type row struct {
 	name    string
 	columns []column
 	pace    pace
 	setup   func(*system) (roundFunc, error) // starts the system of one column
-	lines   []line                           // one for each figure of a turn
+	lines   []line                           // one for each result of a round
 }
 
-// pace is the number and the length of the turns of a row.
+// pace determines the number and length of a row's rounds.
 type pace int
 
 const (
-	paceNormal pace = iota // as the flags say
-	paceLong               // half as many, and longer: for figures that need many samples in one turn
-	paceSingle             // one, without a warm-up
+	paceNormal pace = iota // as the flags specify
+	paceLong               // half as many, but longer, for results that need many samples
+	paceSingle             // one round, without a warm-up
 )
 
-// longRoundFactor is the length of a long turn, in usual ones.
+// longRoundFactor is the length of a long round, in normal rounds.
 const longRoundFactor = 4
 
-// roundFunc measures a system for about so long.
+// roundFunc runs one round: it measures a system for about the given time.
 type roundFunc func(time.Duration) (outcome, error)
 
-// outcome is the result of one turn.
+// outcome is the result of one round.
 type outcome struct {
 	values   []float64
-	done     int // operations that succeeded; 0: they are not counted
-	rejected int // operations that the system declined; they are no part of the figures
+	done     int // successful operations; 0 if not counted
+	rejected int // rejected operations, which values does not include
 }
 
-// cell is what one system achieved in one row.
+// cell holds the results of one system in one row.
 type cell struct {
 	rounds  []outcome
 	missing bool // the system is not installed
 	err     error
 }
 
-// measuredRow is a row with its cells. A system that takes no part has none.
+// measuredRow is a row with its results. The cell of a system that does not take part is nil.
 type measuredRow struct {
 	row
 	cells [numColumns]*cell
 }
 
-// system is one system in one row. It owns the processes and the directory of that system.
+// system is one system under test in one row. It owns its processes and its directory.
 type system struct {
-	options   // kvnode and scratch are its own
+	options   // with its own kvnode and scratch
 	column    column
-	tree      string // the source of colTree or colBase
+	tree      string // source directory, for colTree and colBase
 	processes []*exec.Cmd
 	cluster   *cluster // nil for other systems
 	cleanups  []func()
 }
 
-// onCleanup registers what ends with the row. The last one runs first.
+// onCleanup registers a function to run when the row ends. The functions run in reverse order.
 func (e *system) onCleanup(cleanup func()) { e.cleanups = append(e.cleanups, cleanup) }
 
 func (e *system) cleanup() {
@@ -92,7 +92,7 @@ func (e *system) cleanup() {
 	}
 }
 
-// startProcess starts a process whose output is dropped.
+// startProcess starts a process and discards its output.
 func (e *system) startProcess(program string, args ...string) error {
 	p := exec.CommandContext(e.ctx, program, args...)
 	p.Dir = e.scratch
@@ -100,7 +100,7 @@ func (e *system) startProcess(program string, args ...string) error {
 		return err
 	}
 	e.processes = append(e.processes, p)
-	e.onCleanup(func() { _ = kill(p) }) // it fails only if the process has ended
+	e.onCleanup(func() { _ = kill(p) }) // fails only if the process has already exited
 	return nil
 }
 
@@ -114,11 +114,11 @@ func (e *system) startCluster(nodes, shards int, durable bool) (*cluster, error)
 		return nil, err
 	}
 	e.cluster, e.processes = s, s.nodes
-	e.onCleanup(func() { _ = s.stop() }) // as in begin
+	e.onCleanup(func() { _ = s.stop() }) // as in startProcess
 	return s, nil
 }
 
-// connect opens a connection that ends with the row.
+// connect opens a connection that is closed when the row ends.
 func (e *system) connect(address string) (*client, error) {
 	c, err := connect(address, nil)
 	if err == nil {
@@ -130,8 +130,8 @@ func (e *system) connect(address string) (*client, error) {
 // table measures rows.
 type table struct {
 	options
-	trees    [numColumns]string // of colTree and colBase
-	kvnodes  [numColumns]string // likewise
+	trees    [numColumns]string // source directories of colTree and colBase
+	kvnodes  [numColumns]string // their kvnode binaries
 	progress io.Writer
 }
 
@@ -164,7 +164,7 @@ func moduleRoot(ctx context.Context) (string, error) {
 	return strings.TrimSpace(string(text)), err
 }
 
-// print goes on after a row that fails, and returns the failures of all rows.
+// print measures and prints the rows. It continues after a row fails, and returns all errors.
 func (t *table) print(rows []row, w io.Writer) error {
 	begin := time.Now()
 	var all []measuredRow
@@ -190,7 +190,7 @@ func (t *table) title(col column) string {
 	return [numColumns]string{colCeiling: "ceiling", colTree: "this tree", colBase: cmp.Or(t.base, "release"), colEtcd: "etcd", colRedis: "Redis"}[col]
 }
 
-// measure has the systems of a row take turns. A system that fails leaves the others to go on.
+// measure runs the systems of a row in alternating rounds. If one fails, the others continue.
 func (t *table) measure(r row) measuredRow {
 	m := measuredRow{row: r}
 	var entrants [numColumns]*system
@@ -232,14 +232,14 @@ func (e *system) setup(r row) (next roundFunc, err error) {
 	if e.scratch, err = os.MkdirTemp(e.scratch, r.name); err != nil {
 		return nil, err
 	}
-	e.onCleanup(func() { _ = os.RemoveAll(e.scratch) }) // run reports what cannot be removed
+	e.onCleanup(func() { _ = os.RemoveAll(e.scratch) }) // run reports anything left over
 	if next, err = r.setup(e); err == nil && r.pace != paceSingle {
 		_, err = next(e.roundTime)
 	}
 	return next, err
 }
 
-// runRound runs one turn, and reports it as progress.
+// runRound runs one round and prints it as progress.
 func (t *table) runRound(m *measuredRow, e *system, next roundFunc, round int, length time.Duration) error {
 	done := func() {}
 	if e.cluster != nil {

@@ -22,12 +22,12 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// tiny are options with which a row only shows that it works.
+// tiny returns options that are just enough to show that a row works.
 func tiny(t *testing.T) options {
 	return options{ctx: t.Context(), scratch: t.TempDir(), rounds: 1, roundTime: 5 * time.Millisecond, keys: 20}
 }
 
-// TestRows checks that each row of the store produces a figure from real processes.
+// TestRows checks that each row for the store produces a result from real processes.
 func TestRows(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts a cluster for each row")
@@ -64,8 +64,8 @@ func checkRows(t *testing.T, o options) {
 	}
 }
 
-// fixedRow is a row whose systems report given figures, one in each turn after the warm-up. A system
-// fails when it has none left.
+// fixedRow returns a row whose systems report the given values, one per round after the warm-up. A system fails when
+// it runs out of values.
 func fixedRow(l line, figures map[column][]float64) row {
 	r := row{name: l.work, lines: []line{l}}
 	for col := range figures {
@@ -86,7 +86,7 @@ func fixedRow(l line, figures map[column][]float64) row {
 }
 
 func TestMarkdown(t *testing.T) {
-	path := t.TempDir() // has etcd, and no Redis
+	path := t.TempDir() // will contain etcd, but not Redis
 	if err := os.WriteFile(filepath.Join(path, "etcd"), nil, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +135,7 @@ func TestChooseRows(t *testing.T) {
 	}
 }
 
-// TestInterrupt ends the context in a turn that would take an hour.
+// TestInterrupt cancels the context during a round that would take an hour.
 func TestInterrupt(t *testing.T) {
 	temporary := t.TempDir()
 	t.Setenv("TMPDIR", temporary)
@@ -165,7 +165,7 @@ func TestInterrupt(t *testing.T) {
 	}
 }
 
-// TestInterruptBeforeStart leaves rows whose processes could not be started.
+// TestInterruptBeforeStart checks the cleanup of rows whose processes could not be started.
 func TestInterruptBeforeStart(t *testing.T) {
 	o := tiny(t)
 	var interrupt context.CancelFunc

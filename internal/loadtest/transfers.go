@@ -9,22 +9,22 @@ import (
 	"time"
 )
 
-// The accounts of the row of transfers.
+// The accounts of the transfer benchmark.
 const (
 	accountPrefix  = "account-"
-	maxAccounts    = 1000 // one page lists them
+	maxAccounts    = 1000 // fits into one page of a listing
 	openingBalance = 1000
 	largestAmount  = 10
 )
 
-// account is a key, with what the answered transfers have made of it.
+// account is a key and its expected balance after the acknowledged transfers.
 type account struct {
 	key     string
 	balance atomic.Int64
 }
 
-// bank has clients move amounts between the accounts of two shards. Each transfer is one write with
-// an id, and with a bound on the account that pays.
+// bank is a benchmark in which clients move amounts between accounts in two shards. Each transfer is one idempotent
+// transaction, with a lower bound on the paying account.
 type bank struct {
 	shards  [2][]*account
 	writers []*idempotentWriter
@@ -46,7 +46,7 @@ func setupTransfers(e *system) (roundFunc, error) {
 		}
 		b.writers = append(b.writers, newIdempotentWriter(conn))
 	}
-	if _, err := pollUntil(startTimeout, "the store takes no transfer", func() (bool, error) { // it has just started
+	if _, err := pollUntil(startTimeout, "the store takes no transfer", func() (bool, error) { // a new cluster may reject it at first
 		return b.transfer(b.writers[0])
 	}); err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func setupTransfers(e *system) (roundFunc, error) {
 	}, nil
 }
 
-// open writes so many accounts, and more until each shard has one.
+// open creates the given number of accounts, and more if needed to give each shard one.
 func (b *bank) open(s *cluster, accounts int) error {
 	for i := 0; i < accounts || len(b.shards[0]) == 0 || len(b.shards[1]) == 0; i++ {
 		a := &account{key: fmt.Sprint(accountPrefix, i)}
@@ -94,7 +94,8 @@ func (b *bank) runRound(length time.Duration) (outcome, error) {
 	return out, err
 }
 
-// transfer tells whether the store has made one. A refusal that has written nothing is no error.
+// transfer attempts a random transfer and reports whether it was applied. A rejection that wrote nothing is not an
+// error.
 func (b *bank) transfer(p *idempotentWriter) (made bool, err error) {
 	pick := func(shard int) *account { return b.shards[shard][rand.IntN(len(b.shards[shard]))] }
 	side, amount := rand.IntN(2), 1+rand.Int64N(largestAmount)
@@ -110,7 +111,7 @@ func (b *bank) transfer(p *idempotentWriter) (made bool, err error) {
 	return err == nil, err
 }
 
-// verify wants each account, in a listing of each node, to have what the answers have told.
+// verify lists the accounts on every node and checks their balances against the acknowledged transfers.
 func (b *bank) verify(s *cluster) error {
 	for _, address := range s.addresses {
 		var page struct {

@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// minWatched is the bar of a node that many watch: the share of the answers in a second that others get.
+// minWatched is the target throughput of a node with many watchers, relative to one without.
 const minWatched = 0.95
 
-// watchedPause is the time between two changes that one of those who watch is told of.
+// watchedPause is the time between two writes to watched keys.
 const watchedPause = 10 * time.Millisecond
 
-// benchWatchers has a store that many watch and one that nobody watches take turns.
+// benchWatchers compares a cluster with many watchers with one that has none.
 func benchWatchers(o options, w io.Writer) error {
 	p := pair{
 		description: fmt.Sprintf("has %d clients that watch keys of their own, of which one changes each %v", o.keys, watchedPause), names: [2]string{"unwatched", "watched"},
@@ -54,7 +54,7 @@ func (p *pair) compareWatched(o options, w io.Writer) error {
 
 func watchedKey(i int) string { return fmt.Sprintf("%s%d/", watchedPrefix, i) }
 
-// change changes a watched key of both stores at each tick, and reads what who watches it is told.
+// change writes a watched key in both clusters at each tick, and reads the event from the key's watcher.
 func change(stores [2]*cluster, watchers []*client, ticks <-chan time.Time, over <-chan struct{}) error {
 	for i := 0; ; i++ {
 		select {

@@ -5,15 +5,15 @@ import (
 	"net/http"
 )
 
-// workload is one kind of request, all of them to the first node.
+// workload is one kind of request. All requests go to the first node.
 type workload struct {
 	name     string
-	target   float64 // share of the ceiling that is wanted, 0: none
+	target   float64 // fraction of the ceiling, or 0 for none
 	writes   bool
 	requests [][]byte
 }
 
-// keyCount is the number of keys in each shard that requests are about.
+// keyCount is the number of keys per shard that the requests use.
 const keyCount = 1000
 
 const (
@@ -21,7 +21,7 @@ const (
 	value      = `{"value":"` + plainValue + `","causal-metadata":""}`
 )
 
-// putTarget is less where a PUT waits for the disk.
+// putTarget returns the throughput target for PUT, which is lower if writes wait for the disk.
 func (s *cluster) putTarget() float64 {
 	if s.data != "" {
 		return goalDurable
@@ -29,7 +29,7 @@ func (s *cluster) putTarget() float64 {
 	return goalPut
 }
 
-// workloads writes so many keys of each shard, and makes the requests.
+// workloads writes the given number of keys to each shard, and builds the requests for them.
 func workloads(s *cluster, keys int) ([]workload, error) {
 	own, other := make([]string, 0, keys), make([]string, 0, keys)
 	tokens := make(map[string]string)

@@ -8,18 +8,17 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/socket"
 )
 
-// To wake a sender costs more than a small body: another thread starts, looks for work, and sleeps
-// again. So the goroutine that has received messages, or has synced the log, writes the next ones itself
-// while the sender lingers. It never waits for the network: what the system does not take at once is
-// left to the sender.
+// Waking a sender goroutine costs more than writing a small body: another thread starts, looks for work, and sleeps
+// again. So while the sender lingers, the goroutine that received messages or synced the log writes the next messages
+// itself. It never blocks on the network: bytes that the kernel does not accept immediately are left for the sender.
 
-// maxDirectBytes is the greatest weight of a queue that is written so.
+// maxDirectBytes is the largest estimated size of a queue that is written directly.
 const maxDirectBytes = 64 << 10
 
-// FlushDirectly is Flush for a caller that has time to write.
+// FlushDirectly is like Flush, but writes small queues from the calling goroutine if it can do so without blocking.
 func (t *Transport) FlushDirectly() {
 	for p := t.claimIdleLink(); p != nil; p = t.claimIdleLink() {
-		n := t.encode(p, p.batch) // all of them: they are far less than a body may be
+		n := t.encode(p, p.batch) // encodes the whole batch, which is far below batchBytes
 		whole := p.link.offer(p.body, n)
 		p.releaseBuffers()
 		p.linkMu.Unlock()
@@ -30,7 +29,8 @@ func (t *Transport) FlushDirectly() {
 	t.Flush()
 }
 
-// claimIdleLink returns a peer whose queue it has taken, and whose link the caller uses; nil: there is none.
+// claimIdleLink takes the queue of a peer that can be written to directly, and returns the peer with linkMu locked.
+// It returns nil if there is no such peer.
 func (t *Transport) claimIdleLink() *peer {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -47,7 +47,8 @@ func (t *Transport) claimIdleLink() *peer {
 	return nil
 }
 
-// takeDirectly is take in place of a sender that lingers, if the queue is small and would not gather.
+// takeDirectly takes the queue on behalf of a lingering sender and reports whether it did. It leaves the queue alone
+// if it is large, or if the sender would gather more messages first.
 func (p *peer) takeDirectly() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -59,14 +60,15 @@ func (p *peer) takeDirectly() bool {
 	return true
 }
 
-// canOffer tells whether a body can follow at once: ready would have nothing to do.
+// canOffer reports whether a body can be written immediately, that is, ready would have nothing to do.
 func (l *link) canOffer() bool {
 	_, offerer := l.conn.(socket.Offerer)
 	return offerer && l.open && l.unsent == nil && l.deferredErr == nil && len(l.responses) == 0 && !isClosed(l.overdue) &&
 		l.size < maxRequestBytes && time.Since(l.begun) < maxRequestAge
 }
 
-// offer is transmit without waiting. It tells whether all has left; the rest goes before the next write.
+// offer is a non-blocking transmit. It reports whether the whole body was written; any remainder is sent before the
+// next write.
 func (l *link) offer(body []byte, messages int) (whole bool) {
 	chunk := l.chunk(body, messages)
 	if n := l.conn.(socket.Offerer).Offer(chunk); n < len(chunk) {

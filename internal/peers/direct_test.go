@@ -20,13 +20,13 @@ import (
 
 const otherAddress = "a:1"
 
-// recordingConn is a connection that keeps what is written, and on which nothing comes.
+// recordingConn is a connection that records writes and never receives anything.
 type recordingConn struct {
 	net.Conn
 	mu             sync.Mutex
 	text           []byte
 	writes, offers int
-	room           int // of each offer
+	room           int // bytes accepted per Offer
 }
 
 func (c *recordingConn) Write(p []byte) (int, error) {
@@ -46,7 +46,7 @@ func (c *recordingConn) Offer(p []byte) int {
 
 func (c *recordingConn) DialContext(context.Context, string, string) (net.Conn, error) { return c, nil }
 
-// newRecordedTransport is a transport whose sender has sent message 1, and lingers.
+// newRecordedTransport returns a transport whose sender has sent message 1 and is lingering.
 func newRecordedTransport(t *testing.T, room int) (*Transport, *recordingConn) {
 	near, _ := net.Pipe()
 	c := &recordingConn{Conn: near, room: room}
@@ -59,7 +59,8 @@ func newRecordedTransport(t *testing.T, room int) (*Transport, *recordingConn) {
 	return transport, c
 }
 
-// want wants the messages 1 to n in their order, in so many writes and offers, once all rest.
+// want waits until all goroutines are idle, then checks that messages 1 to n were sent in order, with the given
+// numbers of writes and offers.
 func (c *recordingConn) want(t *testing.T, n uint64, writes, offers int) {
 	t.Helper()
 	synctest.Wait()
@@ -97,14 +98,14 @@ func TestDirect(t *testing.T) {
 			time.Sleep(lingerTime - time.Millisecond)
 			transport.replyDirectly(heartbeat(4))
 			c.want(t, 4, writes, 2)
-			time.Sleep(2 * time.Millisecond) // the request stays open: its sender counts what others have sent
+			time.Sleep(2 * time.Millisecond) // the request stays open: direct writes count as activity
 			transport.send(otherAddress, heartbeat(5))
 			c.want(t, 5, writes+1, 2)
 		})
 	}
 }
 
-// TestNotDirect leaves to the sender what is large, and what a busy one gathers.
+// TestNotDirect checks that large messages, and those that a busy sender gathers, are not written directly.
 func TestNotDirect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		transport, c := newRecordedTransport(t, 1<<20)
@@ -124,7 +125,7 @@ func read(n uint64) *wire.Message {
 	return &wire.Message{Epoch: n, From: 1, To: 2, Body: &wire.Forward{Counter: n, Op: wire.OpGet, Key: "k"}}
 }
 
-// TestHoldsReads has a read under way, and two more that wait for one of three things.
+// TestHoldsReads checks the three events that release reads held back behind a read in flight.
 func TestHoldsReads(t *testing.T) {
 	for name, end := range map[string]func(*testing.T, *Transport, *recordingConn){
 		"the peer is heard": func(t *testing.T, transport *Transport, c *recordingConn) {

@@ -25,7 +25,7 @@ func (t *Transport) send(to string, message *wire.Message) {
 	t.Flush()
 }
 
-// node is both ends of a node, with a function in the place of its machine.
+// node is a transport and a receiver, with a callback in place of the state machine.
 type node struct {
 	transport *Transport
 	receiver  *Receiver
@@ -51,19 +51,19 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// epochsOf passes on the epochs of the messages that a node receives.
+// epochsOf returns a callback that sends the epoch of each message to received.
 func epochsOf(received chan<- uint64) func(*wire.Message) {
 	return func(message *wire.Message) { received <- message.Epoch }
 }
 
 func ignore(*wire.Message) {}
 
-// fail refuses a request as a node does.
+// fail writes an error response in the format that a node uses.
 func fail(w http.ResponseWriter, status int, reason string) {
 	http.Error(w, fmt.Sprintf(`{"error":%q}`, reason), status)
 }
 
-// send sends a body as soon as the link is ready, as Transport.pass does.
+// send sends a body as soon as the link is ready, as Transport.sendBatch does.
 func (l *link) send(body []byte, messages int, timeout time.Duration) error {
 	if err := l.ready(timeout); err != nil {
 		return err

@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// TestTransportFamilies has nodes at IPv4 addresses, IPv6 addresses and names, each of which reaches each other one.
+// TestTransportFamilies checks that nodes with IPv4 addresses, IPv6 addresses and host names can all reach each
+// other.
 func TestTransportFamilies(t *testing.T) {
 	for _, at := range []string{"127.0.0.1", "127.0.0.2", "[::1]"} {
 		listener, err := net.Listen("tcp", at+":0")
@@ -51,8 +52,8 @@ func TestTransportFamilies(t *testing.T) {
 	}
 }
 
-// TestTransportHopeless has peers that cannot be reached: that is logged once if the reason is on this side and stays, and
-// again if the peer was reached in between.
+// TestTransportHopeless checks that an unreachable peer is logged once if the cause is local and persistent, and
+// again only after the peer was reached in between.
 func TestTransportHopeless(t *testing.T) {
 	dial := func(err error) error { return &net.OpError{Op: "dial", Net: "tcp", Err: err} }
 	call := func(errno syscall.Errno) error { return dial(os.NewSyscallError("connect", errno)) }

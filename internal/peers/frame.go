@@ -15,23 +15,22 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
-// A body of the peer transport is a sequence of frames: the length of a message in four bytes, most
-// significant first, and the message.
+// A body is a sequence of frames. A frame is a 4-byte big-endian length followed by the encoded message.
 const (
 	frameHeader = 4
-	maxFrame    = 64 << 20 // bytes; far above what a machine puts into one message
-	batchBytes  = 1 << 20  // a body is closed once it has this size
+	maxFrame    = 64 << 20 // bytes; far above any message that the machine sends
+	batchBytes  = 1 << 20  // no more frames are added to a body of this size
 )
 
 var (
 	errFrame = errors.New("peers: malformed frame from a peer")
 
-	// ErrBusy reports a frame that the budget of a Receiver has no room for.
+	// ErrBusy is returned when a frame does not fit into the memory budget of the Receiver.
 	ErrBusy = errors.New("peers: too many large frames are under way; try again later")
 )
 
-// AppendFrame appends message as one frame, for a node of a release.
-// ok is false, and buf unchanged, when the message is too large to be sent.
+// AppendFrame appends message to buf as one frame, encoded for a node that runs release to. If the message is too
+// large to send, it returns buf unchanged and false.
 func AppendFrame(buf []byte, message *wire.Message, to release.Number) (_ []byte, ok bool) {
 	start := len(buf)
 	buf = wire.AppendFor(append(buf, 0, 0, 0, 0), message, to)
@@ -43,14 +42,14 @@ func AppendFrame(buf []byte, message *wire.Message, to release.Number) (_ []byte
 	return buf, true
 }
 
-// frameReader reads frames of a body.
+// frameReader reads the frames of a request body.
 type frameReader struct {
 	reader *bufio.Reader
-	large  *bytes.Buffer // of a frame that was not in the reader's buffer as a whole; nil: none
-	held   int64         // of the budget for frames
+	large  *bytes.Buffer // holds a frame that was not fully buffered; may be nil
+	held   int64         // bytes reserved from the frame budget
 }
 
-// frameBuffer is small, for each request has one as long as it lasts.
+// frameBuffer is small because every open request holds a buffer of this size.
 const frameBuffer = 4 << 10
 
 var (
@@ -58,7 +57,7 @@ var (
 	largePool       = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 )
 
-// release gives back what the last frame needed.
+// release returns the budget and the buffer that the last frames used.
 func (f *frameReader) release(b *budget.Budget) {
 	b.Give(&f.held)
 	if f.large != nil && f.large.Cap() <= batchBytes {
@@ -67,7 +66,7 @@ func (f *frameReader) release(b *budget.Budget) {
 	f.large = nil
 }
 
-// ready tells whether the next frame has come as a whole, so that next does not wait for it.
+// ready reports whether the next frame is fully buffered, so that next will not block.
 func (f *frameReader) ready() bool {
 	if f.reader.Buffered() < frameHeader {
 		return false
@@ -76,9 +75,8 @@ func (f *frameReader) ready() bool {
 	return int64(f.reader.Buffered()-frameHeader) >= int64(binary.BigEndian.Uint32(header))
 }
 
-// next reads one frame, whose bytes are valid until it is called again. The error is
-// io.EOF at the end, errFrame for anything malformed or cut off, ErrBusy when allow does not
-// grant a frame its size, that of the reader when its time is over.
+// next reads one frame, which is valid until the next call. It returns io.EOF at the end of the body, errFrame for a
+// malformed or truncated frame, ErrBusy if allow rejects the frame's size, and the reader's error on a timeout.
 func (f *frameReader) next(allow func(size int64) bool) ([]byte, error) {
 	header, err := f.reader.Peek(frameHeader)
 	switch {
@@ -95,24 +93,24 @@ func (f *frameReader) next(allow func(size int64) bool) ([]byte, error) {
 	if !allow(size) {
 		return nil, ErrBusy
 	}
-	_, _ = f.reader.Discard(frameHeader) // which is there
+	_, _ = f.reader.Discard(frameHeader) // cannot fail after Peek
 	if whole {
 		frame, _ := f.reader.Peek(int(size))
-		_, _ = f.reader.Discard(int(size)) // its bytes stay until more is read
+		_, _ = f.reader.Discard(int(size)) // frame stays valid until the next read
 		return frame, nil
 	}
 	if f.large == nil {
 		f.large = largePool.Get().(*bytes.Buffer)
 	}
 	f.large.Reset()
-	// Copying grows the buffer as bytes arrive: a length alone makes nobody allocate.
+	// Copying grows the buffer only as bytes arrive, so a large length prefix alone allocates nothing.
 	if _, err := io.CopyN(f.large, f.reader, size); err != nil {
 		return nil, truncationError(err)
 	}
 	return f.large.Bytes(), nil
 }
 
-// truncationError is the error of next where the reader ends early.
+// truncationError returns the error that next reports when the reader fails in the middle of a frame.
 func truncationError(err error) error {
 	if isTimeout(err) {
 		return err
@@ -125,7 +123,7 @@ func isTimeout(err error) bool {
 	return errors.As(err, &timeout) && timeout.Timeout()
 }
 
-// estimateSize estimates the memory that a message keeps alive, in bytes, without encoding it.
+// estimateSize estimates the bytes of memory that a message keeps alive, without encoding it.
 func estimateSize(message *wire.Message) int {
 	const overhead = 128
 	switch b := message.Body.(type) {

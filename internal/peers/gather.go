@@ -6,22 +6,23 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A body costs both sides as much as many writes in it. So a sender that finds many lets more
-// come before it sends the next one: replicas lag by up to gatherInterval while a node is busy, and by
-// nothing more than the network otherwise.
+// Sending a body costs both sides as much as many writes inside it. So a busy sender waits for more messages before
+// it sends the next body. Replicas therefore lag by up to gatherInterval while a node is busy, and only by the
+// network latency otherwise.
 const (
-	gatherInterval = 3 * time.Millisecond // from one body to the next
-	busyBatch      = 16                   // messages in a body from which on its sender is busy
+	gatherInterval = 3 * time.Millisecond // between two bodies of a busy sender
+	busyBatch      = 16                   // messages in a body that mark its sender as busy
 )
 
-// canWait tells whether nobody waits for the message: a write was answered before its siblings hear of it.
+// canWait reports whether the message may be delayed. Replication batches may: a write is acknowledged before
+// siblings receive it.
 func canWait(message *wire.Message) bool {
 	_, ok := message.Body.(*wire.Batch)
 	return ok
 }
 
-// gather waits, if the last body was large, until another one is worth its cost, somebody waits for what is
-// queued, or the transport ends.
+// gather delays the next body if the last one held many messages. It returns after gatherInterval, when the queue
+// becomes urgent or full, or when the transport closes.
 func (p *peer) gather(closing <-chan struct{}) {
 	pause := gatherInterval - time.Since(p.takenAt)
 	if len(p.batch) < busyBatch || pause <= 0 || !p.startGather() {
@@ -37,11 +38,12 @@ func (p *peer) gather(closing <-chan struct{}) {
 	p.endWait()
 }
 
-// lingerTime is how long a request stays open for more.
+// lingerTime is how long an idle request stays open for more messages.
 const lingerTime = 100 * time.Millisecond
 
-// linger waits until something is to be sent, or the other side says something, and tells whether that is so, or the time for
-// it or the transport is over. Others may use the link meanwhile.
+// linger waits for something to send or for a response, and reports whether the sender has more to do. It also stops
+// waiting when the timer expires or the transport closes. It unlocks linkMu while it waits, so that other goroutines
+// can write directly.
 func (p *peer) linger(closing <-chan struct{}) (more bool) {
 	if !p.startLinger() {
 		return true
@@ -68,7 +70,8 @@ func (p *peer) linger(closing <-chan struct{}) (more bool) {
 	return more || answered || !p.takenAt.Equal(taken) || p.link.unsent != nil
 }
 
-// startLinger tells whether nothing has to be sent now.
+// startLinger marks the sender as lingering and starts the timer. It returns false instead if messages must be sent
+// now.
 func (p *peer) startLinger() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -83,29 +86,30 @@ func (p *peer) startLinger() bool {
 	return true
 }
 
-// A peer that has a read to answer gets the next ones together, as soon as it is heard again, or after
-// readHoldTime. So bodies grow with the load, and a lone read goes at once.
+// readHoldTime bounds how long reads are held back. While a forwarded read is in flight, further reads for that peer
+// are queued, and sent together when its next message arrives or after readHoldTime. So bodies grow with the load,
+// and a single read is sent immediately.
 const readHoldTime = time.Millisecond
 
-// isRead tells whether a message asks for a key. Its owner says something to that at once.
+// isRead reports whether a message is a forwarded read, which the key's owner responds to promptly.
 func isRead(message *wire.Message) bool {
 	f, ok := message.Body.(*wire.Forward)
 	return ok && f.Op == wire.OpGet
 }
 
-// isHoldingReadsLocked tells whether the queue waits for the peer to be heard. The caller holds the mutex.
+// isHoldingReadsLocked reports whether the queue is held back until the peer sends a message. The caller holds p.mu.
 func (p *peer) isHoldingReadsLocked() bool {
 	return p.readInFlight && p.reads > 0 && p.reads == p.urgent
 }
 
-// isHoldingReads is isHoldingReadsLocked for others.
+// isHoldingReads is isHoldingReadsLocked for callers that do not hold p.mu.
 func (p *peer) isHoldingReads() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.isHoldingReadsLocked()
 }
 
-// releaseReads ends the wait for the peer, and tells whether anything is queued.
+// releaseReads stops holding reads back and reports whether anything is queued.
 func (p *peer) releaseReads() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -113,7 +117,7 @@ func (p *peer) releaseReads() bool {
 	return len(p.queue) > 0
 }
 
-// heard ends the wait for the peer. call is true when start has to be called.
+// heard stops holding reads back because the peer has sent a message. It reports whether the caller must call start.
 func (p *peer) heard() (call bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -122,7 +126,8 @@ func (p *peer) heard() (call bool) {
 	return held && p.scheduleWake()
 }
 
-// startGather tells whether everything that is queued can wait.
+// startGather marks the sender as gathering if messages are queued and all of them can wait, and reports whether it
+// did.
 func (p *peer) startGather() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -135,15 +140,15 @@ func (p *peer) endWait() {
 	defer p.mu.Unlock()
 	p.gathering, p.lingering = false, false
 	select {
-	case <-p.wakeup: // it came too late
+	case <-p.wakeup: // discard a late wake-up
 	default:
 	}
 }
 
-// mustSendNow tells whether the queue must not wait. The caller holds the mutex.
+// mustSendNow reports whether the queue is urgent or full. The caller holds p.mu.
 func (p *peer) mustSendNow() bool { return p.urgent > 0 || p.bytes > batchBytes }
 
-// interruptGather ends the pause of the sender if the queue must not wait. The caller holds the mutex.
+// interruptGather wakes a gathering sender if the queue must be sent now. The caller holds p.mu.
 func (p *peer) interruptGather() {
 	if p.gathering && p.mustSendNow() {
 		p.gathering = false

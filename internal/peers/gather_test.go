@@ -13,7 +13,7 @@ func batch(seq uint64, size int) *wire.Message {
 	return &wire.Message{From: 1, To: 2, Body: &wire.Batch{Replica: 1, From: seq - 1, To: seq, Writes: []store.Version{{Value: make([]byte, size)}}}}
 }
 
-// busyPeer is a peer whose sender has just taken n messages.
+// busyPeer returns a peer whose sender has just taken n messages.
 func busyPeer(n uint64) *peer {
 	p := newPeer("a:1", nil)
 	p.takeBatches(n)
@@ -28,15 +28,15 @@ func (p *peer) takeBatches(n uint64) {
 	p.releaseBuffers()
 }
 
-// TestGather tells for how long a sender waits before its next body.
+// TestGather checks how long a sender waits before it sends the next body.
 func TestGather(t *testing.T) {
 	const early = time.Millisecond
 	for _, test := range []struct {
 		name string
 		last uint64        // messages in the last body
-		idle time.Duration // since then
+		idle time.Duration // time since the last body
 		next *wire.Message
-		late *wire.Message // comes when the sender waits already
+		late *wire.Message // arrives while the sender is waiting
 		want time.Duration
 	}{
 		{"few writes", busyBatch - 1, 0, batch(100, 10), nil, 0},
@@ -70,7 +70,7 @@ func TestGather(t *testing.T) {
 	}
 }
 
-// TestGatherEnds ends one pause in two ways at once, which must not cut the next one short.
+// TestGatherEnds checks that a wait that ends by timeout and wake-up at once does not shorten the next wait.
 func TestGatherEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := busyPeer(busyBatch)
@@ -90,7 +90,7 @@ func TestGatherEnds(t *testing.T) {
 			t.Fatal("no pause")
 		}
 		p.push(heartbeat(1))
-		p.endWait() // its time is over just now
+		p.endWait() // as if the timer had just expired
 		p.take()
 		p.takeBatches(busyBatch)
 		wantPause(gatherInterval)

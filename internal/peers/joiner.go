@@ -5,22 +5,23 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Bounds of what batches are joined to. A receiver holds back up to core.Config.MaxBuffered writes of
-// a stream, so that one batch must be a small part of them.
+// Limits of a merged batch. A receiver buffers at most core.Config.MaxBuffered writes per stream, so one batch must
+// be a small fraction of that.
 const (
 	maxMergedWrites = 64       // writes
-	maxMergedBytes  = 64 << 10 // weight
+	maxMergedBytes  = 64 << 10 // estimated size
 )
 
-// batchMerger makes one batch of batches that follow each other in a stream: the machine sends each write
-// by itself, and one message of many is less work for the receiver. The zero value is ready.
+// batchMerger merges consecutive batches of a replication stream. The machine sends each write separately, and one
+// message with many writes is cheaper for the receiver. The zero value is ready to use.
 type batchMerger struct {
 	message wire.Message
 	batch   wire.Batch
 	writes  []store.Version
 }
 
-// merge returns the first n messages as one, valid until the next call.
+// merge merges as many leading messages as possible, and returns the result and their number. The result is valid
+// until the next call.
 func (j *batchMerger) merge(messages []queued) (_ *wire.Message, n int) {
 	first := messages[0].message
 	last, ok := first.Body.(*wire.Batch)
@@ -52,11 +53,11 @@ func (j *batchMerger) merge(messages []queued) (_ *wire.Message, n int) {
 	return &j.message, n
 }
 
-// releaseBuffers lets go of the writes that were joined.
+// releaseBuffers drops the references to the merged writes.
 func (j *batchMerger) releaseBuffers() { clear(j.writes[:cap(j.writes)]) }
 
-// continues returns the batch in message if its header is that of first and it begins where last, a
-// batch of the same stream, ends.
+// continues returns the batch in message, and reports whether it has the same header as first and starts where last
+// ends in the same stream.
 func continues(first *wire.Message, last *wire.Batch, message *wire.Message) (*wire.Batch, bool) {
 	next, ok := message.Body.(*wire.Batch)
 	if !ok || next.Replica != last.Replica || next.From != last.To || next.Slots != last.Slots {

@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// writeBatch is a batch of the writes after from up to to.
+// writeBatch returns a batch of the writes in (from, to].
 func writeBatch(from, to uint64, size int) *wire.Message {
 	b := &wire.Batch{Replica: 3, From: from, To: to}
 	b.Slots.Add(7)
@@ -28,7 +28,7 @@ func writeBatch(from, to uint64, size int) *wire.Message {
 	return &wire.Message{Cluster: 1, Epoch: 1, From: 1, To: 2, Body: b}
 }
 
-// TestJoin joins what begins with a piece of the writes 1 to 10 and goes on with one from 11 to 20, or something else.
+// TestJoin checks which messages are merged with a batch of the writes 1 to 10.
 func TestJoin(t *testing.T) {
 	other := func(change func(m *wire.Message, b *wire.Batch)) *wire.Message {
 		m := writeBatch(10, 20, 1)
@@ -38,7 +38,7 @@ func TestJoin(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		rest []*wire.Message
-		want int // messages that are joined
+		want int // number of merged messages
 	}{
 		{"nothing", nil, 1},
 		{"the next ones", []*wire.Message{writeBatch(10, 20, 1), writeBatch(20, 30, 1)}, 3},
@@ -85,7 +85,7 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// TestTransportJoins sends the same writes to two peers, something else among them.
+// TestTransportJoins sends the same writes to two peers, with a heartbeat among them.
 func TestTransportJoins(t *testing.T) {
 	const writes = 3 * maxMergedWrites
 	tr := newTransport("a:1", slog.New(slog.DiscardHandler))

@@ -17,29 +17,29 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// peerConn is a connection to a peer, and the requests on it.
+// peerConn is one connection to a peer, with the state of its pipelined requests.
 type peerConn struct {
 	peer *returnSignal
 
-	conn          net.Conn        // nil: none
-	stopAfterFunc func() bool     // stops closing conn with the transport
-	peerRelease   *atomic.Uint32  // the release that the last answer on conn has named; nil: no conn
-	responses     <-chan error    // to the requests on conn, in their order; then why there are no more
-	responded     bool            // there was an answer on conn
-	deferredErr   error           // what was heard and not told yet
-	pending       []traffic       // requests without an answer
-	overdue       <-chan struct{} // closed if the peer has returned since the last answer, or since the first request of sent
-	open          bool            // the last request has no end yet
-	begun         time.Time       // when it began
-	size          int             // bytes in its chunks
-	writeDeadline time.Time       // the write deadline
-	dialled       time.Time       // when conn was made
-	unsent        []byte          // the rest of a chunk that was offered; ready writes it
+	conn          net.Conn        // nil if not connected
+	stopAfterFunc func() bool     // stops conn from being closed with the transport
+	peerRelease   *atomic.Uint32  // release in the last response on conn; nil without conn
+	responses     <-chan error    // one result per request, in order, then the error that ended conn
+	responded     bool            // a response has arrived on conn
+	deferredErr   error           // error from recordResponse, returned by drainResponses
+	pending       []traffic       // requests awaiting a response
+	overdue       <-chan struct{} // closed if the peer has returned since the last response or the oldest pending request
+	open          bool            // the last request has not ended
+	begun         time.Time       // when the last request began
+	size          int             // body bytes in the last request
+	writeDeadline time.Time       // current write deadline
+	dialled       time.Time       // when conn was dialed
+	unsent        []byte          // remainder of a partly offered chunk; ready writes it
 
-	deliveryCounts // since it was last counted
+	deliveryCounts // since the last takeCounts
 }
 
-// traffic is what one request carries.
+// traffic counts messages and bodies, for example those of one request.
 type traffic struct{ messages, bodies int }
 
 func (s *traffic) add(more traffic) {
@@ -47,7 +47,7 @@ func (s *traffic) add(more traffic) {
 	s.bodies += more.bodies
 }
 
-// deliveryCounts is what became of requests.
+// deliveryCounts counts delivered and lost traffic.
 type deliveryCounts struct{ arrived, lost traffic }
 
 func (t *deliveryCounts) add(more deliveryCounts) {
@@ -55,7 +55,7 @@ func (t *deliveryCounts) add(more deliveryCounts) {
 	t.lost.add(more.lost)
 }
 
-// rejection is what a peer says against a request. Temporary ones are not worth a warning.
+// rejection is an error response from a peer. Temporary rejections are not logged as warnings.
 type rejection struct {
 	reason    string
 	temporary bool
@@ -71,9 +71,8 @@ var (
 
 const endOfRequest = "0\r\n\r\n"
 
-// release is that of the process at the other end; zero until it has answered, and before 0.4.0.
-// It counts for this connection only: the next one may reach a node that has gone back to an
-// earlier release.
+// release returns the peer's release, or zero if it has not responded yet or is older than 0.4.0. The result holds
+// for this connection only: the next one may reach a node that was downgraded.
 func (l *peerConn) release() release.Number {
 	if l.peerRelease == nil {
 		return 0
@@ -81,7 +80,8 @@ func (l *peerConn) release() release.Number {
 	return release.Number(l.peerRelease.Load())
 }
 
-// finish ends the last request and waits until all are answered, for at most timeout each, whether the peer returns or not.
+// finish ends the last request and waits up to timeout for each outstanding response. Unlike link.finish, it keeps
+// waiting when the peer returns.
 func (l *peerConn) finish(timeout time.Duration) (err error) {
 	if l.open {
 		err = l.endRequest(timeout)
@@ -92,7 +92,7 @@ func (l *peerConn) finish(timeout time.Duration) (err error) {
 	return err
 }
 
-// endRequest ends the last request.
+// endRequest writes the final chunk of the last request.
 func (l *peerConn) endRequest(timeout time.Duration) error {
 	l.open = false
 	return l.write(timeout, []byte(endOfRequest))
@@ -101,7 +101,7 @@ func (l *peerConn) endRequest(timeout time.Duration) error {
 // write writes a part of a request.
 func (l *peerConn) write(timeout time.Duration, part []byte) error {
 	var err error
-	if by := time.Now().Add(timeout); by.Sub(l.writeDeadline) > timeout/4 { // to move it costs as much as a small body
+	if by := time.Now().Add(timeout); by.Sub(l.writeDeadline) > timeout/4 { // moving the deadline costs as much as a small body
 		l.writeDeadline, err = by, l.conn.SetWriteDeadline(by)
 	}
 	if err == nil {
@@ -110,22 +110,23 @@ func (l *peerConn) write(timeout time.Duration, part []byte) error {
 	if err == nil {
 		return nil
 	}
-	// Who refuses a request closes the connection while it is written, and has said why.
+	// A peer that rejects a request closes the connection during the write. Prefer its response, which has the
+	// reason.
 	if said := l.awaitResponses(0, rejectionWait, false); said != nil && !errors.Is(said, errNoResponse) {
 		return said
 	}
 	return err
 }
 
-// rejectionWait is how long answers are waited for after a request that could not be written.
+// rejectionWait is how long to wait for responses after a failed write.
 const rejectionWait = 50 * time.Millisecond
 
-// recordResponse takes an answer; what is wrong with it is told by settle.
+// recordResponse handles a response, and saves any error for drainResponses to return.
 func (l *peerConn) recordResponse(answer error) {
 	l.deferredErr = cmp.Or(l.deferredErr, l.handleResponse(answer))
 }
 
-// drainResponses takes the answers that have come.
+// drainResponses handles the responses that have arrived, without blocking.
 func (l *peerConn) drainResponses() error {
 	for l.deferredErr == nil {
 		select {
@@ -140,8 +141,8 @@ func (l *peerConn) drainResponses() error {
 	return l.deferredErr
 }
 
-// awaitResponses waits until at most so many requests have no answer. An eager caller gets errOverdue as soon as the peer
-// returns, since a new connection is faster then.
+// awaitResponses waits until no more than most requests are pending. If eager is set, it returns errOverdue as soon
+// as the peer returns after a silence, because a new connection is faster then.
 func (l *peerConn) awaitResponses(most int, timeout time.Duration, eager bool) error {
 	if len(l.pending) <= most {
 		return nil
@@ -171,7 +172,7 @@ func (l *peerConn) awaitResponses(most int, timeout time.Duration, eager bool) e
 	return nil
 }
 
-// handleResponse takes the answer to the first request that has none.
+// handleResponse matches a response to the oldest pending request.
 func (l *peerConn) handleResponse(err error) error {
 	switch ended := len(l.pending); {
 	case err != nil:
@@ -186,7 +187,7 @@ func (l *peerConn) handleResponse(err error) error {
 	return nil
 }
 
-// close gives the connection up; the next body dials anew.
+// close closes the connection and counts pending requests as lost. The next body dials again.
 func (l *peerConn) close() {
 	unanswered := len(l.pending) > 0
 	for _, s := range l.pending {
@@ -198,31 +199,32 @@ func (l *peerConn) close() {
 	}
 	l.stopAfterFunc()
 	if conn, ok := door.Wire(l.conn).(interface{ SetLinger(int) error }); ok && unanswered {
-		_ = conn.SetLinger(0) // what has not left yet never does: the system would try for minutes, and a write would be made late
+		_ = conn.SetLinger(0) // discard unsent data: the kernel would retry for minutes and deliver a write late
 	}
 	l.conn.Close()
 	l.conn, l.responses, l.stopAfterFunc, l.peerRelease = nil, nil, nil, nil
 }
 
-// parseRejection reads what a peer that is no 204 says.
+// parseRejection extracts the reason from a response whose status is not 204.
 func parseRejection(response *http.Response) *rejection {
 	var said struct {
 		Error string `json:"error"`
 	}
-	text, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)) // what was read up to an error may do
+	text, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)) // a partial body may be enough
 	if json.Unmarshal(bytes.TrimSpace(text), &said) != nil || said.Error == "" {
 		said.Error = fmt.Sprintf("it answers with HTTP status %d, so it is no node of a store", response.StatusCode)
 	}
 	return &rejection{reason: said.Error, temporary: response.StatusCode == http.StatusServiceUnavailable}
 }
 
-// Bounds of what the other side says.
+// Limits on a peer's responses.
 const (
 	maxResponseBytes     = 16 << 10    // bytes
-	rejectionBodyTimeout = time.Second // for the rest of a refusal
+	rejectionBodyTimeout = time.Second // for reading the body of a rejection
 )
 
-// readResponses reads what the other side says: nil for a 204, and why nothing more comes at the end.
+// readResponses reads responses from conn and sends nil for each 204. Its last value is the error that ended the
+// connection.
 func readResponses(conn net.Conn, answers chan<- error, theirs *atomic.Uint32) {
 	defer conn.Close()
 	bound := &io.LimitedReader{R: conn}
@@ -231,7 +233,7 @@ func readResponses(conn net.Conn, answers chan<- error, theirs *atomic.Uint32) {
 		select {
 		case answers <- err:
 			return true
-		default: // it says more than it was asked
+		default: // more responses than requests
 			return false
 		}
 	}
@@ -248,7 +250,7 @@ func readResponses(conn net.Conn, answers chan<- error, theirs *atomic.Uint32) {
 	}
 }
 
-// readResponse reads one answer; last tells that the other side says no more.
+// readResponse reads one response. last is true if no more will follow.
 func readResponse(conn net.Conn, reader *bufio.Reader, theirs *atomic.Uint32) (last bool, err error) {
 	response, err := http.ReadResponse(reader, nil)
 	if err != nil {
@@ -258,7 +260,7 @@ func readResponse(conn net.Conn, reader *bufio.Reader, theirs *atomic.Uint32) (l
 		theirs.Store(uint32(release.Parse(response.Header.Get(ReleaseHeader))))
 		return response.Close, response.Body.Close()
 	}
-	// Its body is not closed, which would read all of it.
+	// Do not close the body: that would read all of it.
 	if err := conn.SetReadDeadline(time.Now().Add(rejectionBodyTimeout)); err != nil {
 		return true, err
 	}

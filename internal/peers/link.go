@@ -15,35 +15,34 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/socket"
 )
 
-// A request has no end while bodies keep coming: each is a chunk of it, and costs both sides less than a
-// request of its own. It ends, so that its answer tells what arrived, when nothing came for a while or when
-// it has had its time; the next one follows at once, without the answer.
+// A request stays open while bodies keep coming. Each body is one chunk, which is cheaper for both sides than a
+// request of its own. The request ends when it has been idle for a while or reaches these limits, so that its
+// response confirms delivery. The next request starts without waiting for that response.
 const (
-	maxRequestAge      = 500 * time.Millisecond // from its beginning to its last chunk
-	maxRequestBytes    = 1 << 20                // after which no more chunks follow
-	maxPendingRequests = 2                      // not answered yet; with so many the sender waits
+	maxRequestAge      = 500 * time.Millisecond // from its start to its last chunk
+	maxRequestBytes    = 1 << 20                // no more chunks are added beyond this
+	maxPendingRequests = 2                      // the sender waits when this many await a response
 
-	renewRetryDelay = time.Second // after a connection that was to take the place of another one was not to be had
+	renewRetryDelay = time.Second // after a replacement connection could not be dialed
 )
 
-// link is one persistent connection to a peer, dialled when it is first needed. What travels on it is
-// plain HTTP/1.1 that any server understands; http.Client could not pipeline it, and its goroutines for each
-// connection would cost more than everything else on the way of a message.
-// It has one user at a time.
+// link is the persistent connection to a peer, dialed on first use. It speaks plain HTTP/1.1, which any server
+// understands. It does not use http.Client, which cannot pipeline requests, and whose per-connection goroutines would
+// cost more than the rest of a message's path. A link is not safe for concurrent use.
 type link struct {
 	address string
-	header  []byte // of every request
+	header  []byte // request line and headers of every request
 	dialer  Dialer
-	ctx     context.Context // its end breaks every delivery off
-	readers *sync.WaitGroup // of answers
-	returns *returnSignal   // of the peer
-	door    *door.Door      // nil: no proof is needed
+	ctx     context.Context // canceling it aborts all deliveries
+	readers *sync.WaitGroup // goroutines that read responses
+	returns *returnSignal   // fires when the peer returns after a silence
+	door    *door.Door      // nil if peers do not authenticate
 
 	buf []byte
 	peerConn
 
 	mu             sync.Mutex
-	detachedCounts deliveryCounts // of connections that were left
+	detachedCounts deliveryCounts // from detached connections
 }
 
 func newLink(alive context.Context, dialer Dialer, readers *sync.WaitGroup, self, address string) *link {
@@ -54,9 +53,11 @@ func newLink(alive context.Context, dialer Dialer, readers *sync.WaitGroup, self
 	return l
 }
 
-// ready waits until a body may be sent: while too many requests have no answer, for at most timeout each. A connection
-// that the other side has closed while it rested is no trouble. Errors: *refusal when the peer refuses a request, any other
-// when it does not answer; the connection is closed then, and all that was not answered counts as lost.
+// ready blocks until a body may be sent. While too many requests are pending, it waits up to timeout for each
+// response. It is not an error if the peer has closed an idle connection.
+//
+// It returns a *rejection if the peer rejects a request, and another error if the peer does not respond. In both
+// cases the connection is closed and all pending requests count as lost.
 func (l *link) ready(timeout time.Duration) error {
 	err := l.drainResponses()
 	if unsent := l.unsent; err == nil && unsent != nil {
@@ -79,7 +80,7 @@ func (l *link) ready(timeout time.Duration) error {
 		}
 		return nil
 	case l.responded && !errors.As(err, new(*rejection)) && !errors.Is(err, errNoResponse) && !isTimeout(err):
-		l.close() // the next body goes over a new one
+		l.close() // the next body uses a new connection
 		return nil
 	default:
 		l.close()
@@ -87,8 +88,9 @@ func (l *link) ready(timeout time.Duration) error {
 	}
 }
 
-// transmit sends one body of so many messages, after ready. It keeps the connection that ready has
-// left, so the body can be encoded for the release at its other end. Errors are as of ready.
+// transmit sends one body that holds the given number of messages. It must follow ready, and does not replace the
+// connection that ready left, so the body can be encoded for the release at the other end. It returns the same errors
+// as ready.
 func (l *link) transmit(body []byte, messages int, timeout time.Duration) error {
 	err := l.dial()
 	if err != nil {
@@ -104,8 +106,8 @@ func (l *link) transmit(body []byte, messages int, timeout time.Duration) error 
 	return err
 }
 
-// chunk counts a body as sent, and returns its bytes, behind the head of a request if none is open. They
-// are one piece: where there is TLS, each write is a record of its own and a packet.
+// chunk records a body as pending and returns its chunked encoding, preceded by the request header if no request is
+// open. It returns a single slice because with TLS each write becomes a separate record and packet.
 func (l *link) chunk(body []byte, messages int) []byte {
 	l.buf = l.buf[:0]
 	if !l.open {
@@ -123,7 +125,8 @@ func (l *link) chunk(body []byte, messages int) []byte {
 	return l.buf
 }
 
-// finish ends the last request and waits until all are answered, for at most timeout each. Errors are as of ready.
+// finish ends the last request and waits up to timeout for each outstanding response. It returns the same errors as
+// ready.
 func (l *link) finish(timeout time.Duration) (err error) {
 	if l.open {
 		err = l.endRequest(timeout)
@@ -137,7 +140,8 @@ func (l *link) finish(timeout time.Duration) (err error) {
 	return err
 }
 
-// awaitOrDetach waits until at most so many requests have no answer, or the peer returns: then the connection is left.
+// awaitOrDetach waits until no more than most requests are pending. If the peer returns after a silence first, it
+// detaches the connection instead.
 func (l *link) awaitOrDetach(most int, timeout time.Duration) error {
 	begin := time.Now()
 	err := l.awaitResponses(most, timeout, true)
@@ -148,14 +152,14 @@ func (l *link) awaitOrDetach(most int, timeout time.Duration) error {
 	return err
 }
 
-// detach has the next body go over a new connection. What is under way on the old one still gets timeout to arrive: it
-// may be a moment from it, and nothing is sent again.
+// detach makes the next body use a new connection. Requests in flight on the old one get up to timeout to complete in
+// the background, because they may be about to arrive and are never resent.
 func (l *link) detach(timeout time.Duration) {
 	old := l.peerConn
 	old.deliveryCounts = deliveryCounts{}
 	l.peerConn = peerConn{peer: l.returns, deliveryCounts: l.deliveryCounts}
 	l.readers.Go(func() {
-		_ = old.finish(timeout) // close counts what was not answered
+		_ = old.finish(timeout) // close counts the pending requests as lost
 		old.close()
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -163,7 +167,7 @@ func (l *link) detach(timeout time.Duration) {
 	})
 }
 
-// takeCounts returns what arrived and what was lost since it was last called.
+// takeCounts returns the traffic that was delivered and lost since the last call.
 func (l *link) takeCounts() (arrived, lost traffic) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -173,7 +177,8 @@ func (l *link) takeCounts() (arrived, lost traffic) {
 	return arrived, lost
 }
 
-// renew has the next body go over a connection with the newest proof. If there is none to be had, the old one does for a while.
+// renew switches to a new connection, which is authenticated with the newest credentials. If dialing fails, the old
+// connection is used for another renewRetryDelay.
 func (l *link) renew(timeout time.Duration) {
 	conn, err := l.connect(nil)
 	if err != nil {
@@ -200,7 +205,7 @@ func (l *link) dial() error {
 	return nil
 }
 
-// adopt goes on with a new connection.
+// adopt starts using a new connection.
 func (l *link) adopt(conn net.Conn) {
 	answers, theirs := make(chan error, maxPendingRequests+1), new(atomic.Uint32)
 	l.conn, l.responses, l.peerRelease, l.writeDeadline, l.responded, l.dialled = conn, answers, theirs, time.Time{}, false, time.Now()
@@ -208,7 +213,7 @@ func (l *link) adopt(conn net.Conn) {
 	l.readers.Go(func() { readResponses(conn, answers, theirs) })
 }
 
-// connect makes a connection, unless it is given up before.
+// connect dials and authenticates a connection. Closing giveUp aborts it.
 func (l *link) connect(giveUp <-chan struct{}) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(l.ctx)
 	defer cancel()

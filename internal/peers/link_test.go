@@ -23,10 +23,10 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// longTimeout is more time than anything takes that is to happen.
+// longTimeout is a timeout that never expires in a passing test.
 const longTimeout = 20 * time.Second
 
-// testLink is a link to a server, which is closed with the test.
+// testLink returns a link to address that is closed when the test ends.
 func testLink(t *testing.T, address string) *link {
 	ctx, cancel := context.WithCancel(context.Background())
 	var readers sync.WaitGroup
@@ -39,7 +39,7 @@ func testLink(t *testing.T, address string) *link {
 	return l
 }
 
-// startServer is a server of one handler for peers.
+// startServer starts an HTTP server and returns its address.
 func startServer(t *testing.T, handler http.HandlerFunc) (address string) {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
@@ -53,8 +53,8 @@ func wantCounts(t *testing.T, l *link, arrived, lost traffic) {
 	}
 }
 
-// TestLinkStreams wants bodies to arrive before their request ends, and the next request to begin before the one before
-// it is answered.
+// TestLinkStreams checks that bodies arrive before their request ends, and that the next request starts before the
+// previous one has a response.
 func TestLinkStreams(t *testing.T) {
 	arrived, requests := make(chan string, 100), make(chan string, 100)
 	answer := make(chan struct{})
@@ -79,7 +79,7 @@ func TestLinkStreams(t *testing.T) {
 		}
 	}
 	for i := range 3 {
-		l.begun = time.Now() // however slow the machine is
+		l.begun = time.Now() // keep the request young on a slow machine
 		pass(fmt.Sprintf("body %d", i))
 		if got := <-arrived; got != fmt.Sprintf("body %d", i) {
 			t.Errorf("got %q", got)
@@ -89,7 +89,7 @@ func TestLinkStreams(t *testing.T) {
 		t.Errorf("%d more requests", len(requests))
 	}
 	wantCounts(t, l, traffic{}, traffic{})
-	l.begun = l.begun.Add(-maxRequestAge) // it has had its time
+	l.begun = l.begun.Add(-maxRequestAge) // make the request expire
 	pass("next")
 	close(answer)
 	if got := <-arrived; got != "next" || len(requests) != 1 {
@@ -106,11 +106,11 @@ func TestLinkStreams(t *testing.T) {
 	}
 }
 
-// TestLinkSilent has a peer that takes everything and answers nothing.
+// TestLinkSilent tests a peer that reads everything and never responds.
 func TestLinkSilent(t *testing.T) {
 	leave := make(chan struct{})
 	l := testLink(t, startServer(t, func(_ http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body) // its end is no matter
+		_, _ = io.Copy(io.Discard, r.Body) // the error is irrelevant
 		<-leave
 	}))
 	defer close(leave)
@@ -124,7 +124,7 @@ func TestLinkSilent(t *testing.T) {
 	if err := l.send([]byte("body"), 1, timeout); !errors.Is(err, errNoResponse) || l.conn != nil {
 		t.Errorf("%v", err)
 	}
-	wantCounts(t, l, traffic{}, traffic{maxPendingRequests, maxPendingRequests}) // the transport counts what the link never got
+	wantCounts(t, l, traffic{}, traffic{maxPendingRequests, maxPendingRequests}) // the transport counts bodies that the link never sent
 	if err := l.send([]byte("body"), 1, timeout); err != nil {
 		t.Error(err)
 	}
@@ -134,8 +134,8 @@ func TestLinkSilent(t *testing.T) {
 	wantCounts(t, l, traffic{}, traffic{1, 1})
 }
 
-// TestLinkTakesBack has a peer that reads only after the link has given up: what was under way must not come, for a write in it
-// would be made late.
+// TestLinkTakesBack tests a peer that starts reading only after the link has given up. Data in flight must be
+// discarded, or a write in it would be applied late.
 func TestLinkTakesBack(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -156,7 +156,7 @@ func TestLinkTakesBack(t *testing.T) {
 	}
 }
 
-// TestLinkRefused has a peer that refuses a request before it has ended.
+// TestLinkRefused tests a peer that rejects a request before it has ended.
 func TestLinkRefused(t *testing.T) {
 	refusing := make(chan string, 10)
 	l := testLink(t, startServer(t, func(w http.ResponseWriter, r *http.Request) {
@@ -187,14 +187,14 @@ func TestLinkRefused(t *testing.T) {
 	}
 }
 
-// TestLinkUnasked has a peer that says more than it was asked.
+// TestLinkUnasked tests a peer that sends unsolicited responses.
 func TestLinkUnasked(t *testing.T) {
 	for answers := 1; answers < 6; answers++ {
 		l := testLink(t, rawServer(t, func(conn net.Conn, requests *bufio.Reader) {
 			if _, err := requests.ReadString('\n'); err != nil {
 				t.Error(err)
 			}
-			_, _ = io.WriteString(conn, strings.Repeat("HTTP/1.1 204 No Content\r\n\r\n", answers)) // the other side may have heard enough
+			_, _ = io.WriteString(conn, strings.Repeat("HTTP/1.1 204 No Content\r\n\r\n", answers)) // the link may have closed the connection
 			_, _ = io.Copy(io.Discard, conn)
 		}))
 		if err := l.send([]byte("body"), 1, longTimeout); err != nil {
@@ -208,7 +208,7 @@ func TestLinkUnasked(t *testing.T) {
 	}
 }
 
-// rawServer is a server of one connection.
+// rawServer serves a single connection with serve.
 func rawServer(t *testing.T, serve func(conn net.Conn, requests *bufio.Reader)) (address string) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -231,7 +231,7 @@ func rawServer(t *testing.T, serve func(conn net.Conn, requests *bufio.Reader)) 
 	return listener.Addr().String()
 }
 
-// TestLinkTalkative has a peer that answers a request, and goes on talking while the link rests: not for long.
+// TestLinkTalkative checks that an idle link stops reading from a peer that keeps sending after its response.
 func TestLinkTalkative(t *testing.T) {
 	const answer = "HTTP/1.1 204 No Content\r\n"
 	for _, more := range []string{
@@ -262,12 +262,12 @@ func TestLinkTalkative(t *testing.T) {
 			t.Error(err)
 		}
 		<-ended
-		l.readers.Wait() // who waits for the end of the transport waits for this
+		l.readers.Wait() // Transport.Close waits for this too
 		wantCounts(t, l, traffic{1, 1}, traffic{})
 	}
 }
 
-// TestLinkLastWords wants what the peer has said before a write fails.
+// TestLinkLastWords checks that a failed write returns the rejection that the peer sent before it.
 func TestLinkLastWords(t *testing.T) {
 	l := testLink(t, "127.0.0.1:1")
 	conn, other := net.Pipe()
@@ -284,8 +284,8 @@ func TestLinkLastWords(t *testing.T) {
 	wantCounts(t, l, traffic{3, 1}, traffic{4, 2})
 }
 
-// TestTransportPauses has a peer that closes every connection, without a word or with a refusal: it is not dialled again
-// and again for each message.
+// TestTransportPauses checks that the sender backs off, instead of dialing for every message, when the peer closes
+// every connection with or without a rejection.
 func TestTransportPauses(t *testing.T) {
 	const dials = 4
 	for _, words := range []string{"", "hello\r\n", "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n\r\n"} {
@@ -302,7 +302,7 @@ func TestTransportPauses(t *testing.T) {
 					return
 				}
 				dialled <- struct{}{}
-				_, _ = io.WriteString(conn, words) // whether it is read or not
+				_, _ = io.WriteString(conn, words) // it need not be read
 				conn.Close()
 			}
 		})
@@ -329,7 +329,7 @@ func TestTransportPauses(t *testing.T) {
 	}
 }
 
-// TestTransportKeepsUntried has a peer that refuses the first request: what is queued by then goes over the next
+// TestTransportKeepsUntried checks that messages still queued when the peer rejects a request are sent on the next
 // connection.
 func TestTransportKeepsUntried(t *testing.T) {
 	received, refuse := make(chan uint64, 10), make(chan struct{})
@@ -355,7 +355,7 @@ func TestTransportKeepsUntried(t *testing.T) {
 	for !lingers() {
 		runtime.Gosched()
 	}
-	tr.Queue(to, heartbeat(2)) // the sender is not told of it, but of the refusal
+	tr.Queue(to, heartbeat(2)) // no Flush: the rejection wakes the sender
 	close(refuse)
 	if got := <-received; got != 2 {
 		t.Errorf("received %d", got)
@@ -366,7 +366,8 @@ func TestTransportKeepsUntried(t *testing.T) {
 	}
 }
 
-// TestPeerStops ends the contexts of all requests, as a node does that stops: a request without an end does not hold it up.
+// TestPeerStops cancels the contexts of all requests, as a node does on shutdown, and checks that an open request
+// does not delay it.
 func TestPeerStops(t *testing.T) {
 	received := make(chan uint64, 1)
 	n := fakeNode(t, epochsOf(received))
@@ -387,7 +388,7 @@ func TestPeerStops(t *testing.T) {
 	}
 }
 
-// TestLinkLastAnswer has a peer that closes the connection with its answer: the next body goes over a new one.
+// TestLinkLastAnswer checks that the next body uses a new connection after a response with "Connection: close".
 func TestLinkLastAnswer(t *testing.T) {
 	l := testLink(t, startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
@@ -410,8 +411,8 @@ func TestLinkLastAnswer(t *testing.T) {
 	wantCounts(t, l, traffic{3, 3}, traffic{})
 }
 
-// TestTransportLingers wants messages in one request as long as they keep coming, each at once, and an end of it soon
-// after the last one.
+// TestTransportLingers checks that a steady stream of messages shares one request, that each is delivered
+// immediately, and that the request ends soon after the last one.
 func TestTransportLingers(t *testing.T) {
 	received, ended := make(chan uint64, 10), make(chan struct{}, 10)
 	n := fakeNode(t, epochsOf(received))
@@ -438,7 +439,7 @@ func TestTransportLingers(t *testing.T) {
 	}
 }
 
-// TestTransportTooLarge has a message that no frame holds among others.
+// TestTransportTooLarge checks that a message too large for a frame does not affect other messages.
 func TestTransportTooLarge(t *testing.T) {
 	received := make(chan uint64, 10)
 	n := fakeNode(t, epochsOf(received))
@@ -446,7 +447,7 @@ func TestTransportTooLarge(t *testing.T) {
 	tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
 	large := &wire.Message{From: 1, To: 2, Body: &wire.Reply{Value: make([]byte, maxFrame)}}
 	for i := range uint64(3) {
-		for tr.send(to, large); tr.Figures()[0].Queued > 0; { // until its sender has taken it alone
+		for tr.send(to, large); tr.Figures()[0].Queued > 0; { // wait until the sender has taken it on its own
 			time.Sleep(time.Millisecond)
 		}
 		for epoch := range uint64(2) {
@@ -462,8 +463,8 @@ func TestTransportTooLarge(t *testing.T) {
 	}
 }
 
-// TestPeerPaused has a sender that falls asleep in the middle of a request, and of a message: when it wakes up it is told
-// nothing that would count against its messages.
+// TestPeerPaused tests a sender that stalls in the middle of a request, or of a message. The receiver must close the
+// connection without sending a rejection.
 func TestPeerPaused(t *testing.T) {
 	n := fakeNode(t, ignore)
 	n.receiver.timeout = 20 * time.Millisecond
@@ -479,7 +480,7 @@ func TestPeerPaused(t *testing.T) {
 	}
 }
 
-// TestLinkRenewsInVain has a connection outlive its proof while no other one is to be had: nothing is lost.
+// TestLinkRenewsInVain checks that nothing is lost when a connection is due for renewal and dialing fails.
 func TestLinkRenewsInVain(t *testing.T) {
 	l := testLink(t, startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {

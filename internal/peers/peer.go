@@ -8,60 +8,60 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Bounds of what waits for one peer.
+// Limits of a peer's queue and buffers.
 const (
 	maxQueued      = 4096
 	maxQueuedBytes = 64 << 20
-	maxPooled      = 64 << 10 // of a buffer that is kept for the next body
+	maxPooled      = 64 << 10 // largest buffer that is reused for the next body
 )
 
-// How long a sender pauses after its first failure in a row, and at most.
+// The range of a sender's exponential backoff after failures.
 const (
 	minBackoff = 50 * time.Millisecond
 	maxBackoff = time.Second
 )
 
-// peer is the way to one other node: a bounded queue, and a sender that exists while there is something to send, or
-// was a moment ago.
+// peer holds the outgoing state for one other node: a bounded queue, and a sender goroutine that runs while there are
+// messages and for a short time afterwards.
 type peer struct {
 	address string
 
-	onIdle func(*peer) // called when a stranger has rested; nil: nothing more happens
+	onIdle func(*peer) // called after the idle timeout; may be nil
 
-	// Under the mutex of the transport.
-	contacted bool           // a message of it has come
-	release   release.Number // that the last one has named
+	// Guarded by Transport.mu.
+	contacted bool           // a message from the peer has arrived
+	release   release.Number // the peer's release, as of its last message
 
 	mu            sync.Mutex
 	queue         []queued
-	bytes         int  // weight of the queue
-	urgent        int  // messages queued that somebody waits for
-	reads         int  // of these, the reads of keys
-	readInFlight  bool // a read was sent since the peer was last heard
+	bytes         int  // estimated size of the queue
+	urgent        int  // queued messages that cannot wait
+	reads         int  // urgent messages that are reads
+	readInFlight  bool // a read was sent since the peer's last message
 	sending       bool
-	wakeScheduled bool   // its sender is about to be started or woken up
-	gathering     bool   // the sender gathers
-	lingering     bool   // the sender waits for whatever comes
-	nonMember     bool   // no member: it rests for a short time only
-	dropped       uint64 // ever
-	droppedLogged uint64 // of these, what was logged
+	wakeScheduled bool   // the sender is about to be started or woken
+	gathering     bool   // the sender is waiting in gather
+	lingering     bool   // the sender is waiting in linger
+	nonMember     bool   // not a cluster member, so the idle timeout is short
+	dropped       uint64 // total messages dropped
+	droppedLogged uint64 // dropped messages already logged
 	sent          uint64 // messages delivered
-	bodies        uint64 // in so many bodies
-	rejectReason  string // why the peer and this node did not accept each other at the last try
+	bodies        uint64 // bodies delivered
+	rejectReason  string // why the last attempt was rejected, by either side
 	idleTimer     *time.Timer
 
-	wakeup chan struct{} // ends the pause of the sender; capacity 1
-	timer  *time.Timer   // ends its lingering
+	wakeup chan struct{} // wakes a waiting sender; capacity 1
+	timer  *time.Timer   // ends lingering
 
-	// Used by the sender, which holds using unless it lingers; while there is no sender, under the mutex.
+	// Owned by the sender, which holds linkMu except while it lingers. Guarded by mu while there is no sender.
 	linkMu            sync.Mutex
 	link              *link
-	rejectLoggedAt    time.Time // when a refusal was last logged; zero: something has arrived since
-	failingSince      time.Time // since when nothing has arrived; zero: the last try was no failure
-	unreachableLogged bool      // it was logged that the peer cannot be reached
+	rejectLoggedAt    time.Time // last logged rejection; zero after a delivery
+	failingSince      time.Time // first of the current failures; zero after a delivery
+	unreachableLogged bool      // the peer was logged as unreachable
 	lossLoggedAt      time.Time // when losses were last logged
 	takenAt           time.Time // when the queue was last taken
-	batch             []queued  // what was taken
+	batch             []queued  // messages taken from the queue
 	merger            batchMerger
 	body              []byte
 }
@@ -75,8 +75,8 @@ func newPeer(address string, link *link) *peer {
 	return &peer{address: address, link: link, wakeup: make(chan struct{}, 1), timer: time.NewTimer(lingerTime)}
 }
 
-// push queues a message and drops the oldest ones that exceed the bounds: what the machine sent
-// last is worth more than what it sent before, and it repairs every loss. call is true when start has to be called.
+// push queues a message and drops the oldest ones if the queue exceeds its limits. Recent messages are worth more
+// than old ones, and the machine recovers from every loss. push reports whether the caller must call start.
 func (p *peer) push(message *wire.Message) (call bool) {
 	q := queued{message, estimateSize(message)}
 	p.mu.Lock()
@@ -109,14 +109,15 @@ func (p *peer) push(message *wire.Message) (call bool) {
 	return p.scheduleWake()
 }
 
-// scheduleWake tells whether start has to be called for what is queued. The caller holds the mutex.
+// scheduleWake reports whether the caller must call start, and if so records that the call is pending. The caller
+// holds p.mu.
 func (p *peer) scheduleWake() bool {
 	call := !p.wakeScheduled && (!p.sending || p.lingering)
 	p.wakeScheduled = p.wakeScheduled || call
 	return call
 }
 
-// start wakes the sender up if it lingers; it tells whether there is none, and it has to be started.
+// start wakes a lingering sender. It returns true if there is no sender, in which case the caller must start one.
 func (p *peer) start() (none bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -126,14 +127,14 @@ func (p *peer) start() (none bool) {
 	return none
 }
 
-// wake wakes the sender up if it lingers.
+// wake wakes the sender if it is lingering.
 func (p *peer) wake() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.endLinger()
 }
 
-// endLinger is wake for a caller that holds the mutex.
+// endLinger is wake for callers that hold p.mu.
 func (p *peer) endLinger() {
 	if p.lingering {
 		p.lingering = false
@@ -141,7 +142,7 @@ func (p *peer) endLinger() {
 	}
 }
 
-// stopIfEmpty tells whether nothing is queued, and then the sender has to end.
+// stopIfEmpty reports whether the queue is empty. If so, it marks the sender as stopped, and the sender must return.
 func (p *peer) stopIfEmpty() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -153,7 +154,7 @@ func (p *peer) stopIfEmpty() bool {
 	return true
 }
 
-// take moves everything queued into p.batch; ok is false when there is nothing.
+// take moves the queue into p.batch. It returns false if the queue is empty.
 func (p *peer) take() (ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -164,7 +165,7 @@ func (p *peer) take() (ok bool) {
 	return true
 }
 
-// takeQueue is take for a caller that holds the mutex.
+// takeQueue is take for callers that hold p.mu.
 func (p *peer) takeQueue() {
 	p.takenAt = time.Now()
 	p.batch, p.queue = p.queue, p.batch[:0]
@@ -172,16 +173,16 @@ func (p *peer) takeQueue() {
 	p.bytes, p.urgent, p.reads = 0, 0, 0
 }
 
-// releaseBuffers lets go of what was taken.
+// releaseBuffers drops the references to the taken messages, and any oversized body buffer.
 func (p *peer) releaseBuffers() {
-	clear(p.batch) // its length tells how busy the sender is
+	clear(p.batch) // keep the length, which shows how busy the sender is
 	p.merger.releaseBuffers()
 	if cap(p.body) > maxPooled {
 		p.body = nil
 	}
 }
 
-// startIdleTimer has the connection closed if nobody uses it for long. The caller holds the mutex.
+// startIdleTimer schedules the connection to be closed if it stays unused. The caller holds p.mu.
 func (p *peer) startIdleTimer() {
 	timeout := idleTimeout
 	if p.nonMember {
@@ -200,7 +201,7 @@ func (p *peer) idleExpired() {
 	}
 }
 
-// setNonMember says whether the peer is no member.
+// setNonMember records whether the peer is outside the cluster, and adjusts its idle timer.
 func (p *peer) setNonMember(stranger bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -212,7 +213,7 @@ func (p *peer) setNonMember(stranger bool) {
 	}
 }
 
-// closeIdle closes the connection unless something is under way.
+// closeIdle closes the connection unless a sender is active or scheduled, and reports whether the peer was idle.
 func (p *peer) closeIdle() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -225,7 +226,7 @@ func (p *peer) closeIdle() bool {
 	return true
 }
 
-// retire frees a peer that is idle; it tells whether it was.
+// retire releases the resources of an idle peer and reports whether it was idle.
 func (p *peer) retire() bool {
 	if !p.closeIdle() {
 		return false
@@ -238,10 +239,11 @@ func (p *peer) retire() bool {
 	return true
 }
 
-// updateStats counts what the link knows of by now, and messages that it did not even get. It tells whether anything has arrived.
+// updateStats adds the link's counts to the peer's stats, plus unsent messages that never reached the link. It
+// reports whether anything was delivered.
 func (p *peer) updateStats(unsent int) (arrives bool) {
 	arrived, lost := p.link.takeCounts()
-	if arrived == (traffic{}) && lost.messages+unsent == 0 { // mostly: answers come once in a while
+	if arrived == (traffic{}) && lost.messages+unsent == 0 { // the common case: responses are infrequent
 		return false
 	}
 	if arrives = arrived.bodies > 0; arrives {
@@ -256,7 +258,7 @@ func (p *peer) updateStats(unsent int) (arrives bool) {
 	return arrives
 }
 
-// reached tells whether anything was ever delivered; what was lost before does not count then.
+// reached reports whether anything was ever delivered. Until then, it marks all losses as already logged.
 func (p *peer) reached() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -275,13 +277,13 @@ func (p *peer) takeDropped() uint64 {
 	return n
 }
 
-// Figures are the counts of the way to one peer.
+// Figures holds the statistics of the traffic to one peer.
 type Figures struct {
 	Address             string
 	Queued, QueuedBytes int
-	Sent, Bodies        uint64 // messages that were delivered, in so many bodies
+	Sent, Bodies        uint64 // messages and bodies delivered
 	Dropped             uint64
-	Stranger            bool // the peer is no member
+	Stranger            bool // the peer is not a cluster member
 }
 
 func (p *peer) stats() Figures {

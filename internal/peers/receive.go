@@ -16,11 +16,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
-// Receiver takes what the transports of peers deliver.
+// Receiver reads the requests that peers send and feeds their messages to the machine.
 type Receiver struct {
-	Frames budget.Budget // for the frames that are being read
+	Frames budget.Budget // memory budget for frames being read
 
-	// Unknown counts the messages of later releases that were passed over.
+	// Unknown counts skipped messages of unknown kinds, which newer releases send.
 	Unknown atomic.Uint64
 
 	feed      func([]*wire.Message) error
@@ -28,35 +28,35 @@ type Receiver struct {
 	timeout   time.Duration // for one request
 
 	mu     sync.Mutex
-	warned map[string]struct{} // senders whose version was complained about
+	warned map[string]struct{} // senders whose protocol version was logged
 }
 
-// Limits of what comes over the wire. Anybody who reaches the port can send it.
+// Limits on incoming requests, which anyone who can reach the port may send.
 const (
-	MaxFrames   = 256 << 20        // bytes of all frames that are being read, unless Frames says less
-	peerTimeout = 10 * time.Second // for one request, which a sender that runs ends much sooner
+	MaxFrames   = 256 << 20        // default byte limit for all frames being read
+	peerTimeout = 10 * time.Second // for one request; a healthy sender ends it much sooner
 )
 
-// NewReceiver makes the receiver of the node that sends by a transport. feed gives messages to the machine;
-// the receiver flushes the transport after it.
+// NewReceiver returns a receiver for the node that owns transport. The receiver passes messages to feed, and flushes
+// the transport after each call.
 func NewReceiver(transport *Transport, feed func([]*wire.Message) error) *Receiver {
 	return &Receiver{Frames: budget.Budget{Limit: MaxFrames}, feed: feed, transport: transport, timeout: peerTimeout}
 }
 
-// maxFeedBatch bounds how many messages are fed in one go: clients wait meanwhile.
+// maxFeedBatch bounds the messages per call of feed, because clients wait during the call.
 const maxFeedBatch = 64
 
-// maxWarned bounds how many senders of other versions are told apart.
+// maxWarned bounds the number of senders remembered for version warnings.
 const maxWarned = 1024
 
-// Receive feeds the messages of a request as they come; its body may have no end yet. The caller
-// writes the answer: 204 if there is no error. Errors: ErrBusy, the error of feed, or why a message
+// Receive feeds the messages of a request to the machine as they arrive, until the body ends. The caller writes the
+// response, which is 204 if there is no error. The error is ErrBusy, an error from feed, or the reason why a message
 // is malformed.
 func (v *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
-	// What is no connection of a server cannot be told; the timeout of the whole server is left.
+	// If w does not support deadlines, the server's own timeout still applies.
 	connection := http.NewResponseController(w)
 	_ = connection.SetReadDeadline(time.Now().Add(v.timeout))
-	// A node that stops waits for no end of a request.
+	// On shutdown, do not wait for the request to end.
 	defer context.AfterFunc(r.Context(), func() { _ = connection.SetReadDeadline(time.Unix(1, 0)) })()
 	in := frameReaderPool.Get().(*frameReader)
 	in.reader.Reset(r.Body)
@@ -67,24 +67,24 @@ func (v *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 	}()
 	w.Header().Set(ReleaseHeader, release.Current.String())
 	err := v.readMessages(in, r.Header.Get(FromHeader), release.Parse(r.Header.Get(ReleaseHeader)))
-	if isTimeout(err) { // there is nothing to say to a sender that was paused
+	if isTimeout(err) { // the sender was paused; do not send it a rejection
 		panic(http.ErrAbortHandler)
 	}
 	if err != nil {
-		w.Header().Set("Connection", "close") // else the answer would wait for the end of the body
+		w.Header().Set("Connection", "close") // otherwise the response would wait for the end of the body
 		v.log(r, err)
 	}
 	return err
 }
 
-// readMessages feeds every message of a body up to the first one that is malformed, as they come. It passes
-// over those of an unknown kind.
+// readMessages feeds the messages of a body as they arrive, up to the first malformed one. It skips messages of
+// unknown kinds.
 func (v *Receiver) readMessages(in *frameReader, from string, peerVersion release.Number) error {
 	var messages []*wire.Message
 	for size := 0; ; {
 		if !in.ready() || len(messages) == maxFeedBatch || size > batchBytes {
 			if len(messages) > 0 {
-				v.transport.Heard(from, peerVersion) // first: the machine may have an answer
+				v.transport.Heard(from, peerVersion) // before feeding, because the machine may respond
 			}
 			if err := v.feedAndFlush(messages); err != nil {
 				return err
@@ -94,7 +94,7 @@ func (v *Receiver) readMessages(in *frameReader, from string, peerVersion releas
 		}
 		frame, err := in.next(func(n int64) bool { return v.Frames.Take(&in.held, n) })
 		if errors.Is(err, io.EOF) {
-			return nil // what came before was fed: nothing was ready
+			return nil // earlier messages were fed above, since no frame was ready
 		}
 		var message *wire.Message
 		if err == nil {
@@ -112,13 +112,14 @@ func (v *Receiver) readMessages(in *frameReader, from string, peerVersion releas
 	}
 }
 
-// feedAndFlush feeds messages, and sends what the machine has to say to them.
+// feedAndFlush feeds messages to the machine and sends its responses.
 func (v *Receiver) feedAndFlush(messages []*wire.Message) error {
 	defer v.transport.FlushDirectly()
 	return v.feed(messages)
 }
 
-// log tells the operator of a peer of another version, once for each peer.
+// log logs a rejected request. A protocol version mismatch is a warning, once per peer; other errors are debug
+// messages.
 func (v *Receiver) log(r *http.Request, err error) {
 	from, logger := r.Header.Get(FromHeader), v.transport.logger
 	if version := (*wire.VersionError)(nil); !errors.As(err, &version) {

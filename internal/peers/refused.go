@@ -11,16 +11,16 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// A peer that refuses this node looks to the machine like one that is down. The transport knows better:
-// that peer runs, and takes writes that never come here.
+// To the machine, a peer that rejects this node looks like one that is down. The transport can see the difference,
+// which matters: that peer is running, and accepts writes that never reach this node.
 
-// recordRejection keeps what a failed delivery says against this node, and logs it at most once in reportInterval.
+// recordRejection records the reason if err is a rejection, and logs it at most once per reportInterval.
 func (t *Transport) recordRejection(p *peer, err error) {
 	message, reason := "a peer and this node do not accept each other", door.Refusal(err)
 	if refused := (*rejection)(nil); errors.As(err, &refused) && !refused.temporary {
 		message, reason = "a peer refuses the messages of this node", refused.reason
 	}
-	if dial := (*net.OpError)(nil); reason != "" || errors.As(err, &dial) && dial.Op == "dial" { // a reset may hide a refusal
+	if dial := (*net.OpError)(nil); reason != "" || errors.As(err, &dial) && dial.Op == "dial" { // other errors keep the reason: a reset may hide a rejection
 		p.setRejectReason(reason)
 	}
 	if reason != "" && time.Since(p.rejectLoggedAt) >= reportInterval {
@@ -35,7 +35,7 @@ func (p *peer) setRejectReason(reason string) {
 	p.rejectReason = reason
 }
 
-// lastRejectReason is "" for a peer that has not refused this node, also for a nil peer.
+// lastRejectReason returns "" if p is nil or has not rejected this node.
 func (p *peer) lastRejectReason() string {
 	if p == nil {
 		return ""
@@ -45,8 +45,8 @@ func (p *peer) lastRejectReason() string {
 	return p.rejectReason
 }
 
-// ShutOut says that more members refuse this node than are on its side, "" if that is not so. Of two
-// equal sides, the one that came later is shut out: it has never heard the other one.
+// ShutOut returns an explanation if more members reject this node than are on its side, and "" otherwise. In a tie,
+// the side that started later is shut out, which is the one that has never received a message from the other.
 func (t *Transport) ShutOut(c *view.Configuration, up func(member int) bool) string {
 	if c == nil {
 		return ""

@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestFormFollowsTheRelease sends to a peer that is updated, and goes back.
+// TestFormFollowsTheRelease checks that the message encoding follows a peer that is upgraded and downgraded.
 func TestFormFollowsTheRelease(t *testing.T) {
 	var peerVersion atomic.Value
 	bodies := make(chan []byte, 1)
@@ -36,7 +36,7 @@ func TestFormFollowsTheRelease(t *testing.T) {
 	message := &wire.Message{From: 1, To: 2, Body: &wire.Holdings{Ready: true}}
 	for _, process := range []struct {
 		runs  string
-		forms []release.Number // of its first messages
+		forms []release.Number // expected encodings of the first messages
 	}{
 		{"", []release.Number{0, 0}},
 		{"0.4.0", []release.Number{0, release.V040, release.V040}},
@@ -53,14 +53,14 @@ func TestFormFollowsTheRelease(t *testing.T) {
 				t.Errorf("message %d to a process of %q is %x, want %x", i+1, process.runs, got, want)
 			}
 		}
-		server.CloseClientConnections() // the process ends
+		server.CloseClientConnections() // simulate the end of the process
 		for len(tr.peers[to].link.responses) == 0 {
 			time.Sleep(time.Millisecond)
 		}
 	}
 }
 
-// TestUnknownKindsArePassedOver gets a body of a later release.
+// TestUnknownKindsArePassedOver checks that unknown messages from a newer release are skipped.
 func TestUnknownKindsArePassedOver(t *testing.T) {
 	var epochs []uint64
 	n := fakeNode(t, func(m *wire.Message) { epochs = append(epochs, m.Epoch) })
@@ -72,8 +72,8 @@ func TestUnknownKindsArePassedOver(t *testing.T) {
 		}
 		body = append(body, frame...)
 	}
-	n.transport.cancel()                       // it dials nobody
-	n.transport.Queue("later:1", heartbeat(0)) // it knows the peer
+	n.transport.cancel()                       // prevent dialing
+	n.transport.Queue("later:1", heartbeat(0)) // make the peer known
 	if _, heard := n.transport.Release("later:1"); heard {
 		t.Error("a peer is heard that has said nothing")
 	}

@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// silenceThreshold is longer than a peer in reach ever says nothing: it sends a heartbeat every half second.
+// silenceThreshold is longer than a reachable peer ever stays silent: it sends a heartbeat every 500 ms.
 const silenceThreshold = 600 * time.Millisecond
 
-// returnSignal tells when a peer is heard again after a silence, or for the first time. What kept its messages away may
-// have kept those to it away as well, and is gone. Whoever tries to reach the peer does not know: TCP waits longer after
-// each vain attempt, and so does the sender.
+// returnSignal fires when a peer "returns": when a message from it arrives after a silence, or for the first time.
+// The fault that blocked its messages may have blocked ours too, and is now over. Without this signal the sender
+// would not notice soon, because both TCP and the sender back off after each failed attempt.
 type returnSignal struct {
 	mu        sync.Mutex
-	lastHeard time.Time     // when it was last
-	next      chan struct{} // closed by tell
+	lastHeard time.Time     // when the last message arrived
+	next      chan struct{} // closed by broadcast
 }
 
 func newReturnSignal() *returnSignal { return &returnSignal{next: make(chan struct{})} }
 
-// observe notes that a message of the peer has come, and tells whether it has returned with it.
+// observe records the arrival of a message and reports whether it ended a silence.
 func (r *returnSignal) observe() (returned bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -29,7 +29,7 @@ func (r *returnSignal) observe() (returned bool) {
 	return returned
 }
 
-// broadcast tells all who wait for the peer that it has returned.
+// broadcast wakes everything that is waiting for the peer to return.
 func (r *returnSignal) broadcast() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -37,7 +37,7 @@ func (r *returnSignal) broadcast() {
 	r.next = make(chan struct{})
 }
 
-// nextReturn returns a channel that is closed as soon as the peer has returned after this call.
+// nextReturn returns a channel that is closed the next time the peer returns.
 func (r *returnSignal) nextReturn() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()

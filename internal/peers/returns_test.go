@@ -33,9 +33,9 @@ func TestReturns(t *testing.T) {
 	})
 }
 
-// TestTransportReturns has a peer whose first connection is stuck, as after a cable was pulled and plugged in: when the peer
-// is heard, or anybody after all were silent, what is queued goes over another connection, and what is under way on the first
-// one may still arrive.
+// TestTransportReturns tests a peer whose first connection is stuck, as after a cable was unplugged and plugged in
+// again. When a message arrives from that peer, or from any peer after all were silent, queued messages must use a
+// new connection. Messages in flight on the first one may still arrive.
 func TestTransportReturns(t *testing.T) {
 	t.Run("peer", func(t *testing.T) { testReturn(t, true) })
 	t.Run("other", func(t *testing.T) { testReturn(t, false) })
@@ -59,7 +59,7 @@ func testReturn(t *testing.T, itself bool) {
 	from := "other:1"
 	if itself {
 		from = to
-		n.transport.anyPeer.observe() // another one, all the time
+		n.transport.anyPeer.observe() // other peers were never silent
 	}
 	frame, _ := AppendFrame(nil, heartbeat(0), release.Current)
 	w, r := httptest.NewRecorder(), httptest.NewRequest("POST", Path, bytes.NewReader(frame))
@@ -82,7 +82,7 @@ func testReturn(t *testing.T, itself bool) {
 	}
 }
 
-// TestLinkOverdue waits for an answer when the peer returns.
+// TestLinkOverdue tests a peer that returns while a response is outstanding.
 func TestLinkOverdue(t *testing.T) {
 	loose := make(chan struct{})
 	l := testLink(t, startServer(t, func(w http.ResponseWriter, r *http.Request) {
@@ -113,7 +113,8 @@ func TestLinkOverdue(t *testing.T) {
 	wantCounts(t, l, traffic{5, 2}, traffic{})
 }
 
-// TestLinkDialsAnew has a peer that returns while it is dialled, which would go on for a second.
+// TestLinkDialsAnew checks that a hanging dial is restarted when the peer returns, instead of running for its full
+// second.
 func TestLinkDialsAnew(t *testing.T) {
 	var readers sync.WaitGroup
 	dialling := make(chan struct{}, 10)
@@ -139,7 +140,7 @@ func TestLinkDialsAnew(t *testing.T) {
 	readers.Wait()
 }
 
-// TestTransportPauseEnds has a peer that returns while its sender pauses after a failure.
+// TestTransportPauseEnds checks that the backoff after a failure ends when the peer returns.
 func TestTransportPauseEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tr := newTransport(testAddress, slog.New(slog.DiscardHandler))

@@ -16,66 +16,66 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// What a request between peers looks like in HTTP.
+// The path and headers of requests between peers.
 const (
 	Path       = "/sequitur/peer"
 	FromHeader = "Sequitur-Node" // address of the sending node, for logs and for Transport.Heard
 
-	// ReleaseHeader names the release of a node in its requests and answers, from 0.4.0 on.
+	// ReleaseHeader carries a node's release in its requests and responses, since 0.4.0.
 	ReleaseHeader = "Sequitur-Release"
 )
 
 const (
 	dialTimeout     = time.Second
-	deliverTimeout  = 3 * time.Second  // for a body to be written, and for an answer
-	reportInterval  = time.Minute      // lost messages are logged at most this often for each peer
-	localErrorGrace = 10 * time.Second // for a reason on this side to pass: names are often known a little later
-	idleTimeout     = 90 * time.Second // after which an idle connection is closed
-	forgetTimeout   = 5 * time.Second  // the same for an address that is no member, which is forgotten then
-	maxPeers        = 1024             // addresses remembered; idle ones are forgotten above
+	deliverTimeout  = 3 * time.Second  // for writing a body, and for a response
+	reportInterval  = time.Minute      // minimum time between loss warnings for one peer
+	localErrorGrace = 10 * time.Second // before a local dial error is logged: names often resolve a little late
+	idleTimeout     = 90 * time.Second // until an idle connection is closed
+	forgetTimeout   = 5 * time.Second  // until an idle non-member is closed and forgotten
+	maxPeers        = 1024             // addresses remembered; idle ones are evicted at this limit
 )
 
-// Transport delivers messages to peers over one persistent HTTP connection each. Delivery is a try:
-// what fails is lost, and the machine copes.
+// Transport delivers messages to peers, over one persistent HTTP connection each. Delivery is best effort: messages
+// that fail are dropped, and the machine recovers.
 type Transport struct {
 	self    string
 	logger  *slog.Logger
-	door    *door.Door      // to which peers have a proof, too; nil: none is needed
-	network Dialer          // nil: that of the system
-	ctx     context.Context // ends all deliveries
+	door    *door.Door      // authenticates peers; nil if they need no credentials
+	network Dialer          // nil means the system's network
+	ctx     context.Context // canceling it aborts all deliveries
 	cancel  context.CancelFunc
 
 	mu      sync.Mutex
 	peers   map[string]*peer
-	anyPeer returnSignal        // of the first peer when all were silent
-	members map[string]struct{} // of the configuration; nil until there is one: then nobody is a stranger
-	waiting []*peer             // have messages, and no sender yet or one that lingers
+	anyPeer returnSignal        // detects the first message after all peers were silent
+	members map[string]struct{} // nil until there is a configuration; then all peers count as members
+	waiting []*peer             // peers with messages whose sender must be started or woken
 	closed  bool
-	closing chan struct{} // closed with closed
+	closing chan struct{} // closed by Close
 	senders sync.WaitGroup
-	readers sync.WaitGroup // of answers
+	readers sync.WaitGroup // goroutines that read responses
 }
 
-// Dialer makes connections, as a *net.Dialer does.
+// Dialer opens connections. *net.Dialer implements it.
 type Dialer interface {
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// NewTransport makes the transport of the node at the address self. door and network may be nil.
+// NewTransport returns a transport for the node at address self. door and network may be nil.
 func NewTransport(self string, logger *slog.Logger, door *door.Door, network Dialer) *Transport {
 	t := &Transport{self: self, logger: logger, door: door, network: network, peers: make(map[string]*peer), closing: make(chan struct{})}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t
 }
 
-// dialer is for one peer.
+// dialer returns the dialer to use for the peer at address to.
 func (t *Transport) dialer(to string) Dialer {
 	if t.network != nil {
 		return t.network
 	}
 	d := &net.Dialer{Timeout: dialTimeout}
-	if own := loopback(t.self); own != nil && loopback(to) != nil { // from there nothing else is reached, ::1 neither
-		// Nodes on 127.x.y.z then see each other under the addresses that they go by.
+	if own := loopback(t.self); own != nil && loopback(to) != nil { // 127.x.y.z cannot reach anything else, not even ::1
+		// Bind the source address, so that nodes on 127.x.y.z see each other under their own addresses.
 		d.LocalAddr = &net.TCPAddr{IP: own}
 	}
 	return d
@@ -90,8 +90,8 @@ func loopback(address string) net.IP {
 	return at.Addr().AsSlice()
 }
 
-// Queue queues a message, and never blocks on the network. The message may rest until the next
-// Flush, so that messages sent together travel together.
+// Queue queues a message and never blocks on the network. The message may wait until the next Flush, so that messages
+// queued together share a body.
 func (t *Transport) Queue(to string, message *wire.Message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -112,8 +112,9 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 	}
 }
 
-// Heard says that a message of a peer has come, and which release the peer has named. What waits for
-// the peer is tried at once if it was silent before. If all peers were, this node was cut off, and all are tried.
+// Heard records that a message has arrived from a peer that runs the given release. If the peer was silent before,
+// delivery to it is retried immediately. If all peers were silent, this node was cut off, and all of them are
+// retried.
 func (t *Transport) Heard(address string, peerVersion release.Number) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -134,8 +135,8 @@ func (t *Transport) Heard(address string, peerVersion release.Number) {
 	}
 }
 
-// Follow names the members from now on. The connections to all others are closed soon: not at once,
-// because the last message to one of them tells it that it is no member any more.
+// Follow sets the current members of the cluster. Connections to other addresses are closed soon, but not
+// immediately, because a removed node learns of its removal from a final message.
 func (t *Transport) Follow(members []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -153,7 +154,7 @@ func (t *Transport) isNonMember(address string) bool {
 	return t.members != nil && !member
 }
 
-// forget frees a stranger that has rested.
+// forget removes a peer that is idle and not a member.
 func (t *Transport) forget(p *peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -162,7 +163,7 @@ func (t *Transport) forget(p *peer) {
 	}
 }
 
-// Flush starts, or wakes up, the senders of what was queued.
+// Flush starts or wakes the senders of all queued messages.
 func (t *Transport) Flush() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -175,7 +176,8 @@ func (t *Transport) Flush() {
 	t.waiting = t.waiting[:0]
 }
 
-// forgetIdle makes room when there are too many peers: addresses come from messages, too.
+// forgetIdle evicts idle peers when the table is full. The limit is needed because addresses also come from incoming
+// messages.
 func (t *Transport) forgetIdle() {
 	if len(t.peers) < maxPeers {
 		return
@@ -187,7 +189,7 @@ func (t *Transport) forgetIdle() {
 	}
 }
 
-// Close delivers what is queued, for at most the given time, and frees everything.
+// Close delivers queued messages for at most timeout, then releases all resources.
 func (t *Transport) Close(timeout time.Duration) {
 	t.mu.Lock()
 	t.closed = true
@@ -206,16 +208,16 @@ func (t *Transport) Close(timeout time.Duration) {
 	}
 }
 
-// deliver sends what is queued for a peer until nothing has been for a while.
+// deliver is the sender goroutine of a peer. It sends queued messages until the queue has been empty for a while.
 func (t *Transport) deliver(p *peer) {
 	p.linkMu.Lock()
 	defer p.linkMu.Unlock()
 	for delay := minBackoff; ; {
-		// Whoever is about to send something does it first, if anybody is: bodies grow with the load.
+		// Yield to goroutines that are about to queue messages, so that bodies grow with the load.
 		runtime.Gosched()
 		p.gather(t.closing)
 		unsent := 0
-		err := p.link.ready(deliverTimeout) // else what is queued stays so
+		err := p.link.ready(deliverTimeout) // on error, the messages stay queued
 		switch {
 		case err != nil:
 		case p.link.open && p.isHoldingReads() && p.linger(t.closing):
@@ -242,8 +244,8 @@ func (t *Transport) deliver(p *peer) {
 	}
 }
 
-// sendBatch sends what was taken. So many messages are not sent: after an error the rest would arrive late, and the machine
-// sends again what still matters.
+// sendBatch sends p.batch and returns the number of messages that it did not send. After an error it drops the rest:
+// they would arrive late, and the machine resends those that still matter.
 func (t *Transport) sendBatch(p *peer) (unsent int, err error) {
 	rest := p.batch
 	for len(rest) > 0 && err == nil {
@@ -253,7 +255,7 @@ func (t *Transport) sendBatch(p *peer) (unsent int, err error) {
 		n := t.encode(p, rest)
 		if len(p.body) > 0 {
 			err = p.link.transmit(p.body, n, deliverTimeout)
-		} else { // it would end the request
+		} else { // an empty chunk would end the request
 			unsent += n
 		}
 		rest = rest[n:]
@@ -261,7 +263,7 @@ func (t *Transport) sendBatch(p *peer) (unsent int, err error) {
 	return unsent + len(rest), err
 }
 
-// encode makes one body of the first n messages.
+// encode encodes as many messages as fit into p.body, and returns their number.
 func (t *Transport) encode(p *peer, messages []queued) (n int) {
 	p.body = p.body[:0]
 	for n < len(messages) && len(p.body) < batchBytes {
@@ -275,7 +277,8 @@ func (t *Transport) encode(p *peer, messages []queued) (n int) {
 	return n
 }
 
-// logFailure logs what went wrong; once what the peer says against this node, or why it cannot be reached from here.
+// logFailure logs a failed delivery at debug level. It also warns, without repeating itself, about rejections and
+// persistent local dial errors.
 func (t *Transport) logFailure(p *peer, err error) {
 	if p.failingSince.IsZero() {
 		p.failingSince = time.Now()
@@ -288,15 +291,16 @@ func (t *Transport) logFailure(p *peer, err error) {
 	t.logger.Debug("peer not reached", "peer", p.address, "error", err)
 }
 
-// isLocalDialError tells whether a peer was not dialled for a reason that lies here: nobody knows its name, or this machine has no
-// way to addresses like that. Whoever is down, or starts later, is named by the machine.
+// isLocalDialError reports whether dialing failed for a local reason, such as a name that does not resolve or an
+// address family without a route. It excludes peers that are down or not yet started, which the machine reports.
 func isLocalDialError(err error) bool {
 	dial := (*net.OpError)(nil)
 	return errors.As(err, &dial) && dial.Op == "dial" && !dial.Timeout() && !errors.Is(err, context.Canceled) &&
 		!errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, syscall.EHOSTUNREACH) && !errors.Is(err, syscall.ECONNRESET)
 }
 
-// backoff pauses until the peer returns. It does not when the transport ends: what is queued then gets one try.
+// backoff sleeps for pause, or until the peer returns. It does not sleep once the transport is closing, so that
+// queued messages get one last attempt.
 func (t *Transport) backoff(pause time.Duration, returned <-chan struct{}) {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
@@ -307,8 +311,8 @@ func (t *Transport) backoff(pause time.Duration, returned <-chan struct{}) {
 	}
 }
 
-// logLosses logs losses, at most once in reportInterval. Those of a peer that was never reached are none: it
-// has not started yet, which the machine says better.
+// logLosses logs dropped messages at most once per reportInterval. It skips a peer that was never reached: that peer
+// has not started yet, which the machine reports more clearly.
 func (t *Transport) logLosses(p *peer) {
 	if !p.reached() {
 		return
@@ -321,7 +325,8 @@ func (t *Transport) logLosses(p *peer) {
 	}
 }
 
-// Release is what the last message of a peer has named, zero before 0.4.0; false: none has come.
+// Release returns the release given in the peer's last message, which is zero before 0.4.0. heard is false if no
+// message has arrived.
 func (t *Transport) Release(address string) (peerVersion release.Number, heard bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -331,7 +336,7 @@ func (t *Transport) Release(address string) (peerVersion release.Number, heard b
 	return 0, false
 }
 
-// Figures are those of all peers.
+// Figures returns the statistics of all peers.
 func (t *Transport) Figures() []Figures {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -25,7 +25,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// logLines is a logger whose text a test can read.
+// logLines captures log output for tests.
 type logLines struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -62,7 +62,7 @@ func TestTransportDelivers(t *testing.T) {
 	to := server.Listener.Addr().String()
 	for i := range uint64(messages) {
 		tr.send(to, heartbeat(i))
-		if i%1000 == 0 { // the queue is bounded: let it run empty
+		if i%1000 == 0 { // let the bounded queue drain
 			for last := uint64(0); last != i; {
 				last = <-received
 			}
@@ -92,7 +92,7 @@ func TestTransportDelivers(t *testing.T) {
 	}
 }
 
-// TestTransportOtherVersion sends to a peer that speaks another version.
+// TestTransportOtherVersion sends to a peer with another protocol version.
 func TestTransportOtherVersion(t *testing.T) {
 	const want = `{"error":"The peer speaks version 2; run the same release everywhere"}`
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -117,7 +117,7 @@ func TestTransportOtherVersion(t *testing.T) {
 	}
 }
 
-// TestTransportLosses has a peer that is reached once, and then refuses everything.
+// TestTransportLosses tests a peer that accepts one request and then rejects all others.
 func TestTransportLosses(t *testing.T) {
 	var status atomic.Int64
 	status.Store(http.StatusNoContent)
@@ -139,7 +139,7 @@ func TestTransportLosses(t *testing.T) {
 	}
 }
 
-// TestTransportTogether wants what is queued before a flush in one body.
+// TestTransportTogether checks that messages queued before a flush share one body.
 func TestTransportTogether(t *testing.T) {
 	received := make(chan uint64, 10)
 	n := fakeNode(t, epochsOf(received))
@@ -160,7 +160,7 @@ func TestTransportTogether(t *testing.T) {
 	tr.Close(time.Second)
 }
 
-// TestLinkStale closes the connection under a link that rests: the next body arrives over a new one.
+// TestLinkStale closes the connection of an idle link and checks that the next body arrives over a new one.
 func TestLinkStale(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
 	defer server.Close()
@@ -171,7 +171,7 @@ func TestLinkStale(t *testing.T) {
 		tr.send(to, heartbeat(1))
 		tr.senders.Wait()
 		server.CloseClientConnections()
-		for p := tr.peers[to]; len(p.link.responses) == 0; { // the news of it is on its way
+		for p := tr.peers[to]; len(p.link.responses) == 0; { // wait until the link sees the close
 			time.Sleep(time.Millisecond)
 		}
 	}
@@ -198,7 +198,7 @@ func TestTransportNoNode(t *testing.T) {
 	}
 }
 
-// TestTransportHanging sends to a peer that accepts and never answers.
+// TestTransportHanging sends to a peer that accepts connections and never responds.
 func TestTransportHanging(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -250,7 +250,7 @@ func TestPeerQueueBytes(t *testing.T) {
 	}
 }
 
-// countingServer is a node that passes on the epochs it receives, and counts its connections.
+// countingServer starts a node that sends the epochs of its messages to received and counts its open connections.
 func countingServer(t *testing.T, received chan<- uint64, open *atomic.Int64) (address string) {
 	n := fakeNode(t, epochsOf(received))
 	server := httptest.NewUnstartedServer(n)
@@ -268,8 +268,8 @@ func countingServer(t *testing.T, received chan<- uint64, open *atomic.Int64) (a
 	return server.Listener.Addr().String()
 }
 
-// TestTransportFollows changes who is a member: the connection to one who is none any more is closed soon, after the
-// last message to it was delivered; that to a member stays.
+// TestTransportFollows changes the membership. A removed member still gets its last message and is then forgotten; a
+// remaining member is kept.
 func TestTransportFollows(t *testing.T) {
 	var open atomic.Int64
 	received := make(chan uint64, 10)
@@ -286,14 +286,14 @@ func TestTransportFollows(t *testing.T) {
 		defer tr.mu.Unlock()
 		return tr.peers[address]
 	}
-	rest := func() { // as if the time to rest were over
+	rest := func() { // simulate the idle timeout
 		for _, address := range []string{stays, goes} {
 			if p := peer(address); p != nil {
 				p.idleExpired()
 			}
 		}
 	}
-	both() // nobody knows who is a member: the store has not formed
+	both() // before bootstrap, the members are unknown
 	first := peer(goes)
 	rest()
 	if len(received) != 2 || peer(goes) != first {
@@ -311,10 +311,10 @@ func TestTransportFollows(t *testing.T) {
 	for deadline := time.Now().Add(5 * time.Second); open.Load() > 0 && time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)
 	}
-	if open.Load() != 0 { // idleExpired closes idle connections of members, too
+	if open.Load() != 0 { // idleExpired closes idle connections to members too
 		t.Errorf("%d connections are open", open.Load())
 	}
-	tr.send(goes, heartbeat(4)) // an answer to a stranger
+	tr.send(goes, heartbeat(4)) // a response to a non-member
 	tr.senders.Wait()
 	if p := peer(goes); p == nil || !p.nonMember {
 		t.Errorf("the peer is %+v", p)
@@ -336,7 +336,7 @@ func TestTransportPeersBounded(t *testing.T) {
 		t.Errorf("%d peers are remembered", len(tr.peers))
 	}
 	tr.Close(0)
-	tr.send("127.0.0.1:1", heartbeat(1)) // after close: nothing
+	tr.send("127.0.0.1:1", heartbeat(1)) // no effect after Close
 }
 
 func TestFrames(t *testing.T) {

@@ -15,37 +15,39 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// maxQueued bounds the blocks that wait for the disk: some seconds of a busy node.
+// maxQueued bounds the blocks waiting for the disk. It is a few seconds of output from a busy node.
 const maxQueued = 256
 
-// How long a node waits for a disk that does nothing.
+// Timeouts for an unresponsive disk.
 const (
-	startTimeout = 5 * time.Second // when it starts
-	closeTimeout = time.Second     // when it ends
+	startTimeout = 5 * time.Second // at startup
+	closeTimeout = time.Second     // at shutdown
 )
 
-// File is a recording on disk. A disk that is slower than the machine ends the recording, not the machine.
+// File is a recording that is being written to disk. If the disk cannot keep up, the recording ends and the machine
+// continues.
 type File struct {
 	*Writer
 	path     string
-	maxBytes int64       // bytes
-	blocks   chan []byte // to the disk
-	free     chan []byte // back from it
+	maxBytes int64       // size limit
+	blocks   chan []byte // blocks to write
+	free     chan []byte // written blocks, for reuse
 	done     chan struct{}
-	err      atomic.Pointer[error] // why nothing is written any more
+	err      atomic.Pointer[error] // why writing has stopped
 }
 
-// Create begins a recording in a directory, which has room for most bytes of this node: half of them are for this
-// recording, and of the earlier ones the newest are kept. If the disk does not answer, the recording has ended when it begins.
+// Create starts a recording in dir. This node's recordings may take maxBytes in total: half for the new one, and half
+// for the newest earlier ones; older ones are deleted. If the disk does not respond, Create returns a recording that
+// has already ended (see Err).
 func Create(dir string, maxBytes int64, header Header, records []core.Record) (*File, error) {
 	node := strings.NewReplacer(":", "-", "[", "", "]", "").Replace(header.Machine.Address) + "_"
-	node = strings.TrimLeft(node, "-") // a name that begins with it looks like a flag
+	node = strings.TrimLeft(node, "-") // a leading dash would look like a flag
 	path := filepath.Join(dir, node+header.Time.UTC().Format("2006-01-02T15-04-05.000Z")+Extension)
 	f := &File{path: path, maxBytes: maxBytes / 2, blocks: make(chan []byte, maxQueued), free: make(chan []byte, maxQueued), done: make(chan struct{})}
 	return f, f.begin(header, records, func() (*os.File, error) { return makeFile(path, node, maxBytes/2) })
 }
 
-// begin writes what a recording begins with. All that may hang is done by a goroutine.
+// begin writes the header and the initial records. All IO that may hang runs in a separate goroutine.
 func (f *File) begin(header Header, records []core.Record, create func() (*os.File, error)) (err error) {
 	made := make(chan error, 1)
 	go func() {
@@ -54,12 +56,12 @@ func (f *File) begin(header Header, records []core.Record, create func() (*os.Fi
 		made <- err
 		switch {
 		case err != nil:
-		case f.Err() != nil: // nobody waits for it any more
+		case f.Err() != nil: // begin has timed out
 			_ = errors.Join(file.Close(), os.Remove(f.path))
 		default:
 			f.write(file)
 		}
-		for range f.blocks { // nobody may wait for this one
+		for range f.blocks { // drain, so that no sender blocks
 		}
 	}()
 	select {
@@ -78,7 +80,7 @@ func (f *File) begin(header Header, records []core.Record, create func() (*os.Fi
 	return err
 }
 
-// makeFile makes the file of a recording, and room for it.
+// makeFile deletes old recordings as needed and creates the new file.
 func makeFile(path, node string, maxBytes int64) (*os.File, error) {
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -90,9 +92,9 @@ func makeFile(path, node string, maxBytes int64) (*os.File, error) {
 	return os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 }
 
-// pruneOld removes the oldest recordings of a node until the others take at most so many bytes.
+// pruneOld deletes a node's oldest recordings until the rest take at most maxBytes.
 func pruneOld(dir, node string, maxBytes int64) error {
-	entries, err := os.ReadDir(dir) // by name, and so by time
+	entries, err := os.ReadDir(dir) // sorted by name, and so by time
 	if err != nil {
 		return err
 	}
@@ -107,7 +109,7 @@ func pruneOld(dir, node string, maxBytes int64) error {
 			return err
 		}
 		maxBytes -= info.Size()
-		if maxBytes < 0 && (kept || maxBytes < -2*blockSize) { // the newest one may be full, and so have a block too much
+		if maxBytes < 0 && (kept || maxBytes < -2*blockSize) { // the newest may exceed its limit by a block
 			if err := os.Remove(filepath.Join(dir, name)); err != nil {
 				return err
 			}
@@ -118,10 +120,10 @@ func pruneOld(dir, node string, maxBytes int64) error {
 	return nil
 }
 
-// Path is where the file is.
+// Path returns the path of the file.
 func (f *File) Path() string { return f.path }
 
-// Err is why no more is written, nil while it is.
+// Err returns the reason why the recording has stopped, or nil while it is running.
 func (f *File) Err() error {
 	if err := f.err.Load(); err != nil {
 		return *err
@@ -129,7 +131,7 @@ func (f *File) Err() error {
 	return nil
 }
 
-// Errors of a recording that ends before its node.
+// Reasons why a recording ends while its node is running.
 var (
 	ErrFull = errors.New("the recording is as large as it may get")
 	ErrGone = errors.New("the file of the recording was deleted or moved")
@@ -147,7 +149,7 @@ func (f *File) newBlock() []byte {
 	}
 }
 
-// sendBlocking passes a block on. A node that starts waits for a disk that does something.
+// sendBlocking queues a block for the disk, waiting up to startTimeout for room. It is used at startup.
 func (f *File) sendBlocking(block []byte) []byte {
 	if f.Err() != nil {
 		return block
@@ -161,7 +163,7 @@ func (f *File) sendBlocking(block []byte) []byte {
 	}
 }
 
-// sendNonBlocking passes a block on, and never waits.
+// sendNonBlocking queues a block for the disk, or ends the recording if the queue is full.
 func (f *File) sendNonBlocking(block []byte) []byte {
 	if f.Err() != nil {
 		return block
@@ -175,7 +177,7 @@ func (f *File) sendNonBlocking(block []byte) []byte {
 	}
 }
 
-// write brings blocks to the disk until there are no more, or until they cannot be written.
+// write compresses and writes blocks until the channel is closed or an error occurs.
 func (f *File) write(file *os.File) {
 	counted := &counter{w: file}
 	_, err := io.WriteString(counted, magic)
@@ -202,7 +204,7 @@ func (f *File) write(file *os.File) {
 	}
 }
 
-// checkExists tells whether the file is still where people look for it.
+// checkExists returns ErrGone if the file is no longer at its path.
 func (f *File) checkExists(file *os.File) error {
 	own, err := file.Stat()
 	if err != nil {
@@ -233,8 +235,8 @@ func (f *File) copy(w *s2.Writer, check func() error) error {
 	return nil
 }
 
-// Close writes what is left, if the disk takes that soon. The error is that of Err, or of the disk. A recording that has ended can be
-// closed while the machine goes on: nothing of it is read.
+// Close writes the remaining data, waiting at most closeTimeout for the disk, and returns Err. If the recording has
+// already ended, Close does not touch the machine's state, so it may be called while the machine is running.
 func (f *File) Close() error {
 	if f.Err() == nil {
 		f.writeDigest()
@@ -249,7 +251,7 @@ func (f *File) Close() error {
 	return f.Err()
 }
 
-// counter counts the bytes that it passes on.
+// counter counts the bytes written to w.
 type counter struct {
 	w io.Writer
 	n int64

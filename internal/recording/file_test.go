@@ -10,13 +10,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// TestDiskThatHangs records to one that does not answer, from the beginning or later. Nobody waits long for it.
+// TestDiskThatHangs checks that a disk that hangs, from the start or later, never blocks the node for long.
 func TestDiskThatHangs(t *testing.T) {
 	for _, opens := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			answer := make(chan struct{})
 			f := &File{path: t.TempDir() + "/file", maxBytes: 1 << 20, blocks: make(chan []byte, 1), free: make(chan []byte), done: make(chan struct{})}
-			if opens { // and nothing is written
+			if opens { // the file opens, but writes hang
 				f.blocks <- nil
 				f.Writer = &Writer{emit: f.sendBlocking, block: []byte("first")}
 				f.Flush()

@@ -8,7 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// hide returns JSON text of the same length that says nothing. Only conditions, counters and sets look at more than the length.
+// hide redacts a value, returning meaningless JSON of the same length. Only conditions, counters and sets depend on
+// more than the length of a value.
 func hide(value []byte) []byte {
 	switch len(value) {
 	case 0:
@@ -21,7 +22,7 @@ func hide(value []byte) []byte {
 	return masked
 }
 
-// hideMessage returns a message without the values in it, which is shared.
+// hideMessage returns a redacted copy of message. The original is shared and must not be modified.
 func hideMessage(message *wire.Message) *wire.Message {
 	masked := *message
 	switch body := message.Body.(type) {
@@ -57,11 +58,11 @@ func hideVersions(versions []store.Version) []store.Version {
 	return masked
 }
 
-// hidePart hides the values of a listing.
+// hidePart redacts the values in one part of a listing.
 func hidePart(value []byte) []byte {
 	part, err := wire.ReadPart(value)
 	if err != nil {
-		return nil // no answer to a listing
+		return nil // not a listing response
 	}
 	var masked []byte
 	for entry, ok := part.Next(); ok; entry, ok = part.Next() {

@@ -10,7 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestHiddenPartsKeepAllButValues: a replay compares the lengths of answers, also of those with changes.
+// TestHiddenPartsKeepAllButValues checks that redaction changes only values. A replay compares the lengths of
+// responses, including those with watch events.
 func TestHiddenPartsKeepAllButValues(t *testing.T) {
 	part := func(value string) []byte {
 		dot := causal.Dot{Replica: 1, Seq: 2}

@@ -20,19 +20,19 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// maxItem bounds the memory that a damaged length costs; a message between nodes is smaller.
+// maxItem bounds the allocation that a corrupt length can cause. Messages between nodes are smaller.
 const maxItem = 128 << 20
 
-// Player has everything in a recording happen again.
+// Player replays a recording.
 type Player struct {
 	Header  Header
 	Machine *core.Machine
-	Number  uint64 // of the last input, from 1 on
+	Number  uint64 // of the last input, starting at 1
 	Input   core.Input
 	Output  core.Output
-	Digests uint64 // that were the same
+	Digests uint64 // number of digests that matched
 
-	// End says why the recording ends, once Next has returned io.EOF.
+	// End is the reason why the recording ends. It is set when Next returns io.EOF.
 	End string
 
 	items  itemReader
@@ -40,7 +40,8 @@ type Player struct {
 	digest digest
 }
 
-// Play reads what the machine began with, and makes it. Errors: ErrForeign, ErrDamaged; those of core.New.
+// Play reads the initial state of a recording and creates the machine. It returns ErrForeign, ErrDamaged, or an error
+// from core.New.
 func Play(r io.Reader) (*Player, error) {
 	items, header, err := open(r)
 	if err != nil {
@@ -83,7 +84,7 @@ func open(r io.Reader) (itemReader, Header, error) {
 	return items, header, nil
 }
 
-// Panic is the error of a machine that panicked.
+// Panic is the error returned when the machine panics during a replay.
 type Panic struct {
 	Value any
 	Stack []byte
@@ -91,7 +92,8 @@ type Panic struct {
 
 func (p *Panic) Error() string { return fmt.Sprintf("the machine panics: %v", p.Value) }
 
-// Next reads what happens next into Input. Errors: io.EOF at the end, ErrDamaged, ErrDiffers.
+// Next reads the next input into p.Input. It returns io.EOF at the end, or an error that wraps ErrDamaged or
+// ErrDiffers.
 func (p *Player) Next() (err error) {
 	for {
 		kind, payload, err := p.items.next()
@@ -125,7 +127,7 @@ func (p *Player) Next() (err error) {
 	}
 }
 
-// Step has it happen to the machine. The error is a *Panic.
+// Step feeds p.Input to the machine. Any error is a *Panic.
 func (p *Player) Step() (err error) {
 	defer func() {
 		if value := recover(); value != nil {
@@ -137,7 +139,7 @@ func (p *Player) Step() (err error) {
 	return nil
 }
 
-// read reads what Writer.Input wrote.
+// read decodes an input that Writer.Input encoded.
 func (p *Player) read(payload []byte) error {
 	r := codec.NewReader(payload)
 	first := r.Byte()
@@ -179,7 +181,7 @@ func readRequest(r *codec.Reader) core.Request {
 	return request
 }
 
-// Named finds the requests that their clients know by a name.
+// Named returns the IDs of the recorded requests that have the given name (see Writer.Name).
 func Named(r io.Reader, name string) (ids []core.RequestID, err error) {
 	items, _, err := open(r)
 	for err == nil {
@@ -196,22 +198,22 @@ func Named(r io.Reader, name string) (ids []core.RequestID, err error) {
 	if errors.Is(err, ErrForeign) || errors.Is(err, ErrDamaged) {
 		return nil, err
 	}
-	return ids, nil // a recording may end anywhere
+	return ids, nil // a recording may be truncated anywhere
 }
 
-// itemReader reads items one by one.
+// itemReader reads the items of a recording one at a time.
 type itemReader struct {
 	reader *bufio.Reader
 	source *source
 	buf    []byte
 }
 
-// source tells what is cut short, or ends with zeros, from what is damaged.
+// source wraps the file, to distinguish one that is truncated or ends in zeros from a corrupt one.
 type source struct {
 	io.Reader
 	ended      bool
 	read       int64
-	nonZeroEnd int64 // up to the last byte that is not zero
+	nonZeroEnd int64 // offset after the last nonzero byte
 }
 
 func (s *source) Read(b []byte) (int, error) {
@@ -224,7 +226,8 @@ func (s *source) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// endsInZeros tells whether what could not be read are zeros up to the end of the file. A few are there by chance.
+// endsInZeros reports whether the file has only zeros from the point where reading failed. A few trailing zeros occur
+// by chance and do not count.
 func (s *source) endsInZeros() bool {
 	const few = 8
 	failed := s.read

@@ -1,12 +1,19 @@
-// Package recording writes down all that happens to a machine, and has it happen again: the machine is pure, so it does the same
-// again.
+// Package recording records the inputs of a machine and replays them. The machine is deterministic, so a replay
+// behaves exactly like the original. A file has this form:
 //
 //	Sequitur recording, format 1⏎
 //	item…
 //
-// The items are compressed (S2). An item is a length, a letter, and what that stands for: h, the header, first and once; r, a record
-// that the machine begins with; i, an input; n, the name of a request; d, the digest of everything that the machine has done
-// so far; e, why no more follows. A recording of a process that was killed ends anywhere.
+// The items are compressed with S2. Each consists of a length, a letter for its kind, and a payload:
+//
+//	h  the header, which is first and occurs once
+//	r  a stored record that the machine starts with
+//	i  an input
+//	n  the name of a request
+//	d  a digest of all the machine's outputs so far
+//	e  the reason why the recording ends
+//
+// The recording of a killed process may be truncated anywhere.
 package recording
 
 import (
@@ -18,7 +25,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 )
 
-// Extension is that of the files.
+// Extension is the file name extension of recordings.
 const Extension = ".recording"
 
 const magic = "Sequitur recording, format 1\n"
@@ -33,25 +40,25 @@ const (
 	endItem    = 'e'
 )
 
-// Errors of reading. The text that wraps them says more.
+// Errors from reading a recording. They may be wrapped with details.
 var (
 	ErrForeign = errors.New("recording: not a recording of a node")
 	ErrDamaged = errors.New("recording: damaged")
-	// ErrDiffers is that of a machine that does something else than the one that was recorded.
+	// ErrDiffers means that the replayed machine behaves differently from the recorded one.
 	ErrDiffers = errors.New("recording: the machine does something else now")
 )
 
-// Header says what a recording begins with.
+// Header describes the initial state of a recording.
 type Header struct {
 	Machine  core.Config
 	Position core.Position // of the records that follow
 	Records  int
-	Time     time.Time // by the clock of the node
-	Program  string    // its version: another one may do something else
-	Hidden   bool      // values are, but for their length
+	Time     time.Time // by the node's clock
+	Program  string    // program version; another one may behave differently
+	Hidden   bool      // values are redacted, except for their length
 }
 
-// digest stands for everything that a machine has done.
+// digest is a running hash of a machine's outputs.
 type digest uint64
 
 func (d *digest) add(v uint64) {
@@ -79,13 +86,13 @@ func (d *digest) observe(out *core.Output) {
 		d.add(uint64(r.Dot.Replica)<<40 ^ r.Dot.Seq)
 		d.add(uint64(r.Clock))
 		d.add(uint64(len(r.Value)))
-		if n := len(r.Token); n >= 8 { // it ends with what authenticates it all
+		if n := len(r.Token); n >= 8 { // a token ends with its MAC, which covers the rest
 			d.add(binary.LittleEndian.Uint64(r.Token[n-8:]))
 		}
 	}
 }
 
-// withApplied is the digest together with what the machine has applied.
+// withApplied returns the digest combined with the machine's applied vector.
 func (d digest) withApplied(applied causal.Coverage) uint64 {
 	for i := range applied {
 		for _, dot := range applied[i].Vector {

@@ -21,7 +21,7 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// recordedNode is a store of one node that is recorded.
+// recordedNode is a single-node cluster that is being recorded.
 type recordedNode struct {
 	t       *testing.T
 	file    *recording.File
@@ -86,7 +86,7 @@ func (n *recordedNode) close() {
 	}
 }
 
-// replay has everything happen again, and returns what that comes to.
+// replay replays data to the end, and returns the player and the final error.
 func replay(t *testing.T, data []byte) (*recording.Player, error) {
 	t.Helper()
 	p, err := recording.Play(bytes.NewReader(data))
@@ -107,7 +107,8 @@ func read(t *testing.T, path string) []byte {
 	return data
 }
 
-// TestTheSameAgain records a machine, and one that begins with what that had stored.
+// TestTheSameAgain records and replays a machine, and then a second one that starts from the first one's stored
+// records.
 func TestTheSameAgain(t *testing.T) {
 	for _, hidden := range []bool{false, true} {
 		dir := t.TempDir()
@@ -150,7 +151,8 @@ func TestTheSameAgain(t *testing.T) {
 	}
 }
 
-// TestHiddenRecords begins a recording with a stored set, and with the receipt of a write that has met it.
+// TestHiddenRecords checks the redaction of initial records: a stored set, and the idempotency record of a write that
+// saw the set.
 func TestHiddenRecords(t *testing.T) {
 	n := newRecordedNode(t, t.TempDir(), 1<<20, header(false))
 	for i, change := range []wire.Change{{Key: "k", Action: wire.Amend, Insert: [][]byte{[]byte(`"secret"`)}}, {Key: "k", Action: wire.Add}} {
@@ -171,11 +173,11 @@ func TestHiddenRecords(t *testing.T) {
 	}
 }
 
-// TestAnotherMachine replays what happened to one machine to another one.
+// TestAnotherMachine checks that replaying into a differently configured machine returns ErrDiffers.
 func TestAnotherMachine(t *testing.T) {
 	n := newRecordedNode(t, t.TempDir(), 1<<20, header(false))
 	other := header(false)
-	other.Machine.Entropy[0]++ // of the recording alone
+	other.Machine.Entropy[0]++ // only in the recorded header
 	file, err := recording.Create(t.TempDir(), 1<<20, other, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -197,7 +199,7 @@ func TestAnotherMachine(t *testing.T) {
 	}
 }
 
-// TestAnyEnd cuts a recording everywhere, as the end of a process does, and damages it.
+// TestAnyEnd truncates a recording at many offsets, as killing the process does, and also corrupts it.
 func TestAnyEnd(t *testing.T) {
 	n := newRecordedNode(t, t.TempDir(), 4<<20, header(false))
 	for id := range core.RequestID(300) {
@@ -221,7 +223,7 @@ func TestAnyEnd(t *testing.T) {
 	if ended == 0 {
 		t.Error("no cut recording was replayed")
 	}
-	for size := len(data) / 2; size < len(data); size += len(data) / 7 { // ext4 does so after a loss of power
+	for size := len(data) / 2; size < len(data); size += len(data) / 7 { // ext4 leaves zeros after a power loss
 		p, err := replay(t, append(bytes.Clone(data[:size]), make([]byte, 5000)...))
 		if !errors.Is(err, io.EOF) || !strings.Contains(p.End, "zeros") || p.Number < 100 {
 			t.Errorf("%d bytes, then zeros: %v", size, err)
@@ -239,7 +241,7 @@ func TestAnyEnd(t *testing.T) {
 	}
 }
 
-// TestRoom records more than there is room for, again and again.
+// TestRoom exceeds the size limit in several consecutive recordings.
 func TestRoom(t *testing.T) {
 	dir := t.TempDir()
 	const maxBytes = 64 << 10
@@ -272,14 +274,14 @@ func TestGone(t *testing.T) {
 	}
 	for deadline := time.Now().Add(10 * time.Second); n.file.Err() == nil && time.Now().Before(deadline); {
 		n.step(core.Input{Kind: core.InputWake})
-		time.Sleep(time.Millisecond) // the file is written meanwhile
+		time.Sleep(time.Millisecond) // give the writer time to run
 	}
 	if err := n.file.Close(); !errors.Is(err, recording.ErrGone) {
 		t.Error(err)
 	}
 }
 
-// TestWholeInput has every field of an input come back.
+// TestWholeInput checks that every field of an input survives a round trip.
 func TestWholeInput(t *testing.T) {
 	request := core.Request{}
 	for i := range reflect.TypeFor[core.Request]().NumField() {

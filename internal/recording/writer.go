@@ -13,30 +13,31 @@ import (
 )
 
 const (
-	blockSize = 64 << 10    // that a block passed on has at least,
-	blockTime = time.Second // unless so much time has passed since the last one
+	blockSize = 64 << 10    // a block is emitted when it reaches this size
+	blockTime = time.Second // or this long after the previous one
 )
 
-// Writer turns what happens to a machine into blocks. Its methods are called in the order in which things happen.
+// Writer encodes a machine's history into blocks. Its methods must be called in the order of the events.
 type Writer struct {
-	emit      func(block []byte) (next []byte) // takes a block, and gives memory for the next one
+	emit      func(block []byte) (next []byte) // consumes a block and returns a buffer for the next
 	hidden    bool
 	block     []byte
 	item      []byte
-	last      deltaBase // of the input before
+	last      deltaBase // from the previous input
 	lastFlush time.Duration
 	digest    digest
-	applied   causal.Coverage // of the machine, after its last step
+	applied   causal.Coverage // applied vector after the last step
 }
 
-// deltaBase are what is written as differences.
+// deltaBase holds the input fields that are encoded as differences from the previous input.
 type deltaBase struct {
 	wall    int64
 	mono    time.Duration
 	durable core.Position
 }
 
-// NewWriter begins a recording of the machine that core.New makes of the same.
+// NewWriter starts a recording of the machine that core.New creates from header and records. It passes each block to
+// emit, which returns a buffer for the next one.
 func NewWriter(header Header, records []core.Record, emit func(block []byte) (next []byte)) (*Writer, error) {
 	w := &Writer{emit: emit, hidden: header.Hidden}
 	header.Records = len(records)
@@ -59,28 +60,28 @@ func NewWriter(header Header, records []core.Record, emit func(block []byte) (ne
 	return w, nil
 }
 
-// append writes an item, whose payload may be that of w.item.
+// append adds an item to the block. payload may alias w.item.
 func (w *Writer) append(kind byte, payload []byte) {
 	w.block = codec.AppendUint(w.block, uint64(len(payload)))
 	w.block = append(append(w.block, kind), payload...)
 	w.item = payload[:0]
 }
 
-// Flush passes on what there is.
+// Flush emits the current block, unless it is empty.
 func (w *Writer) Flush() {
 	if len(w.block) > 0 {
 		w.block = w.emit(w.block)[:0]
 	}
 }
 
-// What the first byte of an input says beside its kind.
+// Layout of the first byte of an input, which holds its kind and the disk and memory flags.
 const (
 	inputFull   = 1 << 7
 	memoryShift = 5
 	kindMask    = 1<<memoryShift - 1
 )
 
-// Input is called before the machine gets an input, so that one that makes it panic is recorded, too.
+// Input records an input. Call it before the machine's step, so that an input that causes a panic is recorded too.
 func (w *Writer) Input(in *core.Input) {
 	first := byte(in.Kind) | byte(in.Memory)<<memoryShift
 	if in.Full {
@@ -131,15 +132,15 @@ func appendRequest(b []byte, r *core.Request) []byte {
 	return b
 }
 
-// conditionalFlag marks a request whose condition follows at its end: earlier releases, which know none, refuse it.
+// conditionalFlag marks a request that is followed by its condition. Releases without conditions reject it.
 const conditionalFlag = 0x80
 
-// zigzag is a small number for one that is near zero.
+// zigzag maps integers near zero, of either sign, to small unsigned ones.
 func zigzag(n int64) uint64 { return uint64(n)<<1 ^ uint64(n>>63) }
 
 func unzigzag(n uint64) int64 { return int64(n>>1) ^ -int64(n&1) }
 
-// Output is called with what came of the input, and what the machine has applied now.
+// Output records the result of a step, and the machine's applied vector after it.
 func (w *Writer) Output(out *core.Output, applied causal.Coverage) {
 	w.digest.observe(out)
 	w.applied = applied
@@ -150,20 +151,20 @@ func (w *Writer) Output(out *core.Output, applied causal.Coverage) {
 	}
 }
 
-// writeDigest writes the digest of everything so far.
+// writeDigest writes the digest of all outputs so far.
 func (w *Writer) writeDigest() {
 	if w.last.mono == 0 {
-		return // nothing has happened
+		return // no input yet
 	}
 	w.append(digestItem, codec.AppendFixed64(w.item[:0], w.digest.withApplied(w.applied)))
 }
 
-// Name says by which name a client knows a request.
+// Name records the name by which a client knows a request.
 func (w *Writer) Name(id core.RequestID, name string) {
 	w.append(nameItem, codec.AppendString(codec.AppendUint(w.item[:0], uint64(id)), name))
 }
 
-// End says why no more follows.
+// End records why the recording ends, and flushes.
 func (w *Writer) End(why string) {
 	w.append(endItem, []byte(why))
 	w.Flush()

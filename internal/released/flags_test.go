@@ -13,8 +13,8 @@ import (
 
 var write = flag.Bool("write", false, "build each release that has no file in testdata yet, and list its commands and flags there")
 
-// TestFlags wants each command, flag and variable that the help of a release names. Those of the
-// releases are in testdata, since they never change and take minutes to build.
+// TestFlags checks that every command, flag and environment variable in a release's help text still exists. The
+// releases' lists are stored in testdata, because they never change and take minutes to build.
 func TestFlags(t *testing.T) {
 	now := understood(t, today)
 	for name, commit := range releases() {
@@ -36,7 +36,7 @@ func TestFlags(t *testing.T) {
 	}
 }
 
-// understood lists what the programs of a tree understand, as "kvnode status --json".
+// understood lists the commands, flags and variables of a tree's programs, in the form "kvnode status --json".
 func understood(t *testing.T, dir string) (all []string) {
 	t.Helper()
 	bin := t.TempDir()
@@ -57,7 +57,7 @@ var (
 	commandList = regexp.MustCompile(`Available Commands:\n((?:  .*\n)+)`)
 )
 
-// helped lists what the help of a command names, and that of the commands below it.
+// helped lists the flags and variables in the help text of a command, and recursively of its subcommands.
 func helped(bin string, words ...string) []string {
 	text, _ := exec.Command(filepath.Join(bin, words[0]), slices.Concat(words[1:], []string{"--help"})...).CombinedOutput() // some exit with 2
 	command := strings.Join(words, " ")

@@ -15,14 +15,14 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// accepted are the differences that stay, each with its reason.
+// accepted lists the incompatible changes that are allowed, with their reasons.
 var accepted = map[string]string{
 	"./core/release.Current: value changed from 4000 to 5000": "it names the release of the tree",
 	"./httpnode/backup.Format: value changed from 1 to 2":     "it names the newest format, and both are read",
 	"./core/wire.Listing: old is comparable, new is not":      "0.3.0 has released its field Keys, a slice: no type can have both",
 }
 
-// TestNames wants each exported name of each release to be there, with a type that fits.
+// TestNames checks that every exported name of every release still exists with a compatible type.
 func TestNames(t *testing.T) {
 	now, unused := load(t, today), maps.Clone(accepted)
 	for name, commit := range releases() {
@@ -37,20 +37,20 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// checked are packages by their paths.
+// checked maps import paths to type-checked packages.
 type checked map[string]*types.Package
 
 func (c checked) Import(path string) (*types.Package, error) {
-	return cmp.Or(c[path], c["vendor/"+path]), nil // the standard library has copies of modules
+	return cmp.Or(c[path], c["vendor/"+path]), nil // the standard library vendors some modules
 }
 
-// load returns the packages of a tree that others can import. It reads declarations, and compiles nothing.
+// load returns the importable packages of a tree. It type-checks declarations only, and compiles nothing.
 func load(t *testing.T, dir string) *apidiff.Module {
 	t.Helper()
 	t.Setenv("CGO_ENABLED", "0")
 	m, all, positions := &apidiff.Module{Path: module}, checked{"unsafe": types.Unsafe}, token.NewFileSet()
 	listed := json.NewDecoder(strings.NewReader(run(t, dir, "go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,DepOnly,Name", "./...")))
-	for listed.More() { // each one after those that it imports
+	for listed.More() { // in dependency order
 		var p struct {
 			ImportPath, Dir, Name string
 			GoFiles               []string

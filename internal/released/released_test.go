@@ -1,5 +1,5 @@
-// Package released compares this tree with each release: programs and scripts that were written for one
-// have to keep working. It is a module of its own, so that nobody who imports the store gets its tools.
+// Package released checks that this tree is compatible with every release, so that programs and scripts written for
+// one keep working. It is a separate module, so that importers of the store do not depend on its tools.
 package released
 
 import (
@@ -25,7 +25,7 @@ func releases() map[string]string {
 	return commits
 }
 
-// run returns what a program prints that has to succeed.
+// run runs a program that must succeed, and returns its standard output.
 func run(t *testing.T, dir, program string, args ...string) string {
 	t.Helper()
 	var complaints strings.Builder

@@ -13,14 +13,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/programtest"
 )
 
-// withPrograms is the store with programs that use it by package client, and judge it themselves.
+// withPrograms replaces the plan's clients with programs that use package client and check their own results.
 func withPrograms(p lab.Plan[program.Message], programs []lab.Machines[program.Message]) lab.Plan[program.Message] {
 	p.Clients, p.History, p.Ends = lab.Clients[program.Message]{}, nil, healTime+5*netsim.Second
 	p.Nodes = slices.Concat(p.Nodes, programs)
 	return p
 }
 
-// TestClient has two sessions count, each in a key of its own, while nodes fail. Neither may go back in time, or find a write undone.
+// TestClient runs two sessions that each increment their own key while nodes fail. Neither may read an older value or
+// lose a write.
 func TestClient(t *testing.T) {
 	p := plan(t)
 	session := programtest.Build(t, "./testdata/session")
@@ -30,7 +31,7 @@ func TestClient(t *testing.T) {
 	netsimtest.Sweep(t, 10, p)
 }
 
-// TestServices has two services share a session that neither of them knows of.
+// TestServices tests a session that is propagated between two services without their code handling it.
 func TestServices(t *testing.T) {
 	store := plan(t)
 	session := programtest.Build(t, "./testdata/session")
@@ -47,7 +48,8 @@ func TestServices(t *testing.T) {
 	wantViolation(t, p, 40, "stale")
 }
 
-// TestClientsMoveOn has one node hang, and later another one cut off from the others, while clients watch or write.
+// TestClientsMoveOn checks that watching and writing clients fail over when one node hangs, and later when another is
+// partitioned from the rest.
 func TestClientsMoveOn(t *testing.T) {
 	store := plan(t)
 	session := programtest.Build(t, "./testdata/session")

@@ -1,7 +1,7 @@
 //go:build !js && !wasip1
 
-// Package shelltest runs kvnode as it is, with net/http, Pebble and its clocks, in the
-// simulator: the protocol is tested there without them, and they elsewhere in real time.
+// Package shelltest runs the unmodified kvnode, including net/http, Pebble and its clocks, in the simulator. Other
+// tests simulate the protocol without these parts, and test the parts only in real time.
 package shelltest
 
 import (
@@ -19,17 +19,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/programtest"
 )
 
-// Each client writes so many keys, each once, and then reads them in the same order.
+// keysPerClient is the number of keys that each client writes once and then reads in the same order.
 const keysPerClient = 20
 
-// Faults end at heals. What is asked after agreed has to be answered with all that was
-// acknowledged.
+// Faults end at healTime. Requests after convergeTime must be served, and must see all acknowledged writes.
 const (
 	healTime     = 8 * netsim.Second
 	convergeTime = healTime + 5*netsim.Second
 	endTime      = 30 * netsim.Second
 
-	clientTimeout = 2 * netsim.Second // of a client
+	clientTimeout = 2 * netsim.Second // for one request
 )
 
 func nextRequest(_ *netsim.Stream, client netsim.NodeID, number int) program.Message {
@@ -40,8 +39,8 @@ func nextRequest(_ *netsim.Stream, client netsim.NodeID, number int) program.Mes
 	return m
 }
 
-// checkHistory tells what went wrong: a key whose write was acknowledged is there for ever, and
-// once the faults are over everybody is answered.
+// checkHistory checks that no acknowledged write is lost, and that all requests are served once the faults have
+// ended.
 func checkHistory(h *lab.History) *lab.Failure { return checkHistoryFrom(convergeTime, h) }
 
 func checkHistoryFrom(agreed netsim.Time, h *lab.History) *lab.Failure {
@@ -65,7 +64,7 @@ func checkHistoryFrom(agreed netsim.Time, h *lab.History) *lab.Failure {
 	return nil
 }
 
-// plan is three nodes of a shard, and clients that write and read.
+// plan returns a plan with one shard of three nodes, and clients that write and read.
 func plan(t *testing.T, flags ...string) lab.Plan[program.Message] {
 	t.Helper()
 	if os.Getenv("SHELL_TEST") == "" {
@@ -87,8 +86,8 @@ func plan(t *testing.T, flags ...string) lab.Plan[program.Message] {
 	}
 }
 
-// TestNothingAcknowledgedIsLost crashes nodes at each point in the work of their disks,
-// so between two steps of any write of Pebble.
+// TestNothingAcknowledgedIsLost crashes nodes at every disk operation, and so between any two steps of a Pebble
+// write.
 func TestNothingAcknowledgedIsLost(t *testing.T) {
 	p := plan(t)
 	p.Faults = faults()
@@ -102,14 +101,14 @@ func faults() netsim.Swarm {
 	}
 }
 
-// TestPlanted plants a bug that only shows where packets vanish: tests on a real network
-// of one machine never see that.
+// TestPlanted plants a bug that shows only when packets are dropped silently, which never happens in tests on one
+// machine's real network.
 func TestPlanted(t *testing.T) {
 	overlay, err := planted.Overlay("../..", "testdata/endless-dial.txt", t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Linux asks for a connection every second at first, and after 11 s waits for eight.
+	// Linux retransmits a SYN every second at first, and after 11 s waits for 8 s.
 	const healed = 12 * netsim.Second
 	cut := func(flags ...string) lab.Plan[program.Message] {
 		p := plan(t, flags...)
@@ -121,7 +120,7 @@ func TestPlanted(t *testing.T) {
 	netsimtest.Sweep(t, 5, cut())
 }
 
-// wantViolation wants one of the first seeds to break a rule.
+// wantViolation checks that one of the first seeds violates the given rule.
 func wantViolation(t *testing.T, p lab.Plan[program.Message], seeds uint64, rule string) {
 	t.Helper()
 	system, err := lab.New(p)
@@ -135,7 +134,7 @@ func wantViolation(t *testing.T, p lab.Plan[program.Message], seeds uint64, rule
 	t.Logf("seed %d: %v", swept.Failures[0].Seed, swept.Failures[0].Failure)
 }
 
-// TestLostDisks shows that the judge sees a loss: all disks are lost at once.
+// TestLostDisks wipes all disks at once, to show that checkHistory detects lost writes.
 func TestLostDisks(t *testing.T) {
 	p := plan(t)
 	p.Script = "at 7900ms for 50ms wipe n1,n2,n3"

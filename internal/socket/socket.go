@@ -1,23 +1,24 @@
-// Package socket reads and writes TCP connections without telling Go's scheduler.
+// Package socket reads and writes TCP connections with raw system calls, which bypass Go's scheduler.
 //
-// Go's sockets never block, yet each of their system calls counts as one that might. The first call
-// after a pause wakes the runtime's monitor, which then polls every 20 µs, and hands the processor of
-// a slow call to another thread. A node that answers bursts of its peers spends a third of its time so.
+// Go's sockets never block, but the runtime treats each of their system calls as if it might. The first call after an
+// idle period wakes the runtime's monitor thread (sysmon), which then polls every 20 µs and hands the processor of a
+// slow call to another thread. A node that serves bursts from its peers spends a third of its time on this.
 //
-// socket_linux.go has the system calls. Elsewhere, and under the race detector, which learns the order
-// of events from Go's own calls, connections stay as they are (socket_other.go).
+// socket_linux.go has the system calls. On other systems connections are left unchanged (socket_other.go). They also
+// are under the race detector, which derives the order of events from Go's own calls.
 package socket
 
 import "net"
 
-// Offerer is a connection that can be written to without waiting.
+// Offerer is a connection that supports non-blocking writes.
 type Offerer interface {
-	// Offer writes as much of p as the system takes at once. An error counts as no room, and is left to
+	// Offer writes as much of p as the kernel accepts immediately. On an error it returns 0 and leaves the error for
 	// the next Write.
 	Offer(p []byte) (n int)
 }
 
-// Quick returns a connection that behaves as conn does. It is an Offerer if conn is one of TCP, on Linux.
+// Quick returns a connection that behaves like conn but uses raw system calls where possible. For a TCP connection on
+// Linux, the result is an Offerer.
 func Quick(conn net.Conn) net.Conn {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		return quick(tcp)

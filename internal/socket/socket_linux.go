@@ -14,11 +14,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxSyscallBytes bounds the bytes of one system call: the garbage collector cannot stop the world meanwhile.
+// maxSyscallBytes bounds the size of one system call, because the garbage collector cannot stop the world during a
+// raw call.
 const maxSyscallBytes = 256 << 10
 
-// maxStreak is how many reads in a row may succeed without Go's knowledge. The next one wakes the
-// monitor, which alone preempts a goroutine that never has to wait.
+// maxStreak is how many consecutive reads may bypass the runtime. The next read is an ordinary one and wakes the
+// monitor thread, which is the only thing that preempts a goroutine that never blocks.
 const maxStreak = 16
 
 type conn struct {
@@ -27,16 +28,16 @@ type conn struct {
 	in, out direction
 }
 
-// direction is the reads of a connection, or its writes.
+// direction holds the state for either the reads or the writes of a connection.
 type direction struct {
 	mu       sync.Mutex
 	trap     uintptr
-	try      func(fd uintptr) (done bool) // call, bound once: a method value allocates
+	try      func(fd uintptr) (done bool) // d.call, bound once because a method value allocates
 	p        []byte
 	blocking bool
 	n        int
 	errno    syscall.Errno
-	streak   int // reads since one had to wait
+	streak   int // reads since the last one that had to wait
 }
 
 func quick(tcp *net.TCPConn) net.Conn {
@@ -65,7 +66,7 @@ func (d *direction) call(fd uintptr) (done bool) {
 	}
 }
 
-// transfer moves some bytes of p, which is not empty. The caller holds the mutex of the direction.
+// transfer reads or writes some bytes of p, which must not be empty. The caller holds d.mu.
 func (c *conn) transfer(d *direction, p []byte, waits bool) (n int, err error) {
 	d.p, d.blocking, d.n, d.errno = p, waits, 0, 0
 	op := "read"
@@ -76,7 +77,7 @@ func (c *conn) transfer(d *direction, p []byte, waits bool) (n int, err error) {
 	}
 	switch d.p = nil; {
 	case err != nil:
-		err = errors.Unwrap(err) // it names another operation
+		err = errors.Unwrap(err) // the wrapper names the raw operation
 	case d.errno != 0:
 		err = os.NewSyscallError(op, d.errno)
 	default:

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestOffer fills a connection that nobody reads. All that was taken arrives.
+// TestOffer fills a connection that is not being read, and checks that all accepted bytes arrive.
 func TestOffer(t *testing.T) {
 	near, far := pair(t)
 	c, p, taken := Quick(near).(Offerer), make([]byte, 100_000), int64(0)

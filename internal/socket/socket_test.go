@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// pair is both ends of a connection.
+// pair returns both ends of a TCP connection.
 func pair(t *testing.T) (near net.Conn, far *net.TCPConn) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -30,7 +30,7 @@ func pair(t *testing.T) (near net.Conn, far *net.TCPConn) {
 	return near, accepted.(*net.TCPConn)
 }
 
-// TestEcho moves more than the system's buffers hold, in both directions at once.
+// TestEcho sends more data than the kernel's buffers hold, in both directions at once.
 func TestEcho(t *testing.T) {
 	near, far := pair(t)
 	c := Quick(near)
@@ -38,19 +38,19 @@ func TestEcho(t *testing.T) {
 	rand.Read(sent)
 	go func() {
 		echo := Quick(far)
-		_, _ = io.Copy(struct{ io.Writer }{echo}, struct{ io.Reader }{echo}) // an error shows in what comes back
+		_, _ = io.Copy(struct{ io.Writer }{echo}, struct{ io.Reader }{echo}) // an error shows up in the echoed data
 		echo.Close()
 	}()
 	go func() {
 		_, _ = c.Write(sent)
-		_ = c.(interface{ CloseWrite() error }).CloseWrite() // else the test does not end
+		_ = c.(interface{ CloseWrite() error }).CloseWrite() // if this fails, the test hangs
 	}()
 	if got, err := io.ReadAll(c); err != nil || !bytes.Equal(got, sent) {
 		t.Errorf("%d of %d bytes come back: %v", len(got), len(sent), err)
 	}
 }
 
-// TestSameErrors compares what callers can tell of an error with what Go's own connection says.
+// TestSameErrors checks that errors look the same to callers as those of a net.TCPConn.
 func TestSameErrors(t *testing.T) {
 	for name, trouble := range map[string]func(near net.Conn, far *net.TCPConn) error{
 		"end":      func(_ net.Conn, far *net.TCPConn) error { return far.Close() },

@@ -1,5 +1,5 @@
-// Package spool hands the lines of a log to whoever takes them, and never waits for that: a terminal may be paused, a pipe
-// full or without a reader, a disk without room. Lines that find no place are dropped and counted.
+// Package spool provides a logger that never blocks on its output, which may be a paused terminal, a pipe that is
+// full or has no reader, or a full disk. Lines that do not fit into the queue are dropped and counted.
 package spool
 
 import (
@@ -10,11 +10,12 @@ import (
 )
 
 const (
-	maxQueued    = 4096                   // lines that wait
-	drainTimeout = 300 * time.Millisecond // for the last lines
+	maxQueued    = 4096                   // queued lines
+	drainTimeout = 300 * time.Millisecond // for writing the last lines
 )
 
-// Logger returns a logger that writes to the same handler, and never waits for it. One that this function made stays as it is.
+// Logger returns a logger that writes to the handler of logger without blocking. A logger that is already spooled is
+// returned unchanged.
 func Logger(logger *slog.Logger) *slog.Logger {
 	if spoolOf(logger) != nil {
 		return logger
@@ -23,7 +24,7 @@ func Logger(logger *slog.Logger) *slog.Logger {
 	return slog.New(handler{Handler: h, spool: &spool{handler: h}})
 }
 
-// Lost is how many lines of a logger, and of all that were made from it, could not be written so far.
+// Lost returns the number of lines that logger, and the loggers derived from it, could not write.
 func Lost(logger *slog.Logger) uint64 {
 	s := spoolOf(logger)
 	if s == nil {
@@ -34,7 +35,8 @@ func Lost(logger *slog.Logger) uint64 {
 	return s.lost
 }
 
-// Drain waits until the lines of a logger are written, but not for long, and not a second time for lines that are stuck.
+// Drain waits briefly for queued lines to be written. It returns immediately if an earlier call timed out and the
+// output is still stuck.
 func Drain(logger *slog.Logger) {
 	if s := spoolOf(logger); s != nil {
 		s.drain()
@@ -46,7 +48,7 @@ func spoolOf(logger *slog.Logger) *spool {
 	return h.spool
 }
 
-// handler is one for a spool, with the attributes that a logger has.
+// handler queues records for the wrapped handler, which carries the logger's attributes.
 type handler struct {
 	slog.Handler
 	spool *spool
@@ -68,7 +70,7 @@ func (h handler) WithGroup(name string) slog.Handler {
 	return handler{Handler: h.Handler.WithGroup(name), spool: h.spool}
 }
 
-// line is one that waits, or stands for some that were dropped.
+// line is a queued record, or a placeholder for dropped ones.
 type line struct {
 	ctx     context.Context //nolint:containedctx // the handler may want its values
 	handler slog.Handler
@@ -76,16 +78,16 @@ type line struct {
 	dropped uint64
 }
 
-// spool is a queue with a goroutine that lives as long as there is something to write.
+// spool is a queue of lines, with a writer goroutine that runs while the queue is not empty.
 type spool struct {
 	handler    slog.Handler // without attributes
-	unreported uint64       // lines that nobody was told of yet; only the goroutine uses it
+	unreported uint64       // lost lines not yet logged; owned by the goroutine
 
 	mu    sync.Mutex
 	lines []line
-	lost  uint64        // in all
-	idle  chan struct{} // closed when the goroutine ends; nil: there is none
-	stuck chan struct{} // the idle for which drain has waited in vain
+	lost  uint64        // total
+	idle  chan struct{} // closed when the goroutine exits; nil if none is running
+	stuck chan struct{} // the idle channel on which drain timed out
 }
 
 func (s *spool) add(l line) {
@@ -106,7 +108,8 @@ func (s *spool) add(l line) {
 	}
 }
 
-// write writes lines until there are none. Where some are missing it says how many, as soon as that can be written.
+// write writes lines until the queue is empty. After a gap it logs the number of lost lines, as soon as the output
+// works again.
 func (s *spool) write() {
 	for l, more := s.next(); more; l, more = s.next() {
 		s.unreported += l.dropped
@@ -122,7 +125,7 @@ func (s *spool) write() {
 	}
 }
 
-// next takes the oldest line. If there is none, the goroutine has to end.
+// next removes the oldest line. If more is false, the goroutine must exit.
 func (s *spool) next() (l line, more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// reader takes the lines of a log, if it is not paused and has not gone.
+// reader is a log destination that can block or fail.
 type reader struct {
-	paused chan struct{} // until it is closed; nil: it is not
+	paused chan struct{} // if not nil, Write blocks until it is closed
 	gone   bool
 	text   strings.Builder
 }
@@ -28,7 +28,7 @@ func (r *reader) Write(line []byte) (int, error) {
 	return r.text.Write(line)
 }
 
-// messages are the texts and figures of what was read.
+// messages returns the logged lines without time and level.
 func (r *reader) messages() []string {
 	var all []string
 	for line := range strings.Lines(r.text.String()) {
@@ -54,14 +54,14 @@ func want(t *testing.T, logger *slog.Logger, lost uint64, got []string, lines ..
 	}
 }
 
-// TestPausedReader writes more than there is room for. Nobody waits, and one line stands for all that are missing.
+// TestPausedReader overflows the queue. Logging must not block, and one line must report all lost ones.
 func TestPausedReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		logger, r := newLogger()
 		r.paused = make(chan struct{})
 		begin := time.Now()
 		logger.Info("first")
-		synctest.Wait() // it is being written
+		synctest.Wait() // the first line is now being written
 		for i := range maxQueued + 17 {
 			logger.With("node", "a").WithGroup("g").Info("line", "i", i)
 		}
@@ -84,7 +84,7 @@ func TestPausedReader(t *testing.T) {
 	})
 }
 
-// TestBrokenReader loses its reader, and gets another one.
+// TestBrokenReader tests an output that fails and then recovers.
 func TestBrokenReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		logger, r := newLogger()
@@ -103,7 +103,7 @@ func TestBrokenReader(t *testing.T) {
 	})
 }
 
-// TestOneSpool makes a logger of one that never waits already.
+// TestOneSpool checks that Logger does not wrap a spooled logger again.
 func TestOneSpool(t *testing.T) {
 	logger, _ := newLogger()
 	if child := logger.With("node", "a"); Logger(child) != child || spoolOf(child) != spoolOf(logger) {

@@ -1,4 +1,4 @@
-// Package version says which release a program is, in the same words for all programs.
+// Package version formats the version of a program, in the same way for all programs.
 package version
 
 import (
@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// Text is the number of the release. The commit follows if the go command has stamped one into the
-// program, and the release's tag is not on it: "0.4.0 (e2f9b66d01aa+dirty)".
+// Text returns the release number. If the go command stamped a commit other than the release's tag into the program,
+// the commit follows: "0.4.0 (e2f9b66d01aa+dirty)".
 func Text() string {
 	stamp := ""
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -28,7 +28,7 @@ func text(stamp string) string {
 	return number + " (" + stamp[strings.LastIndexByte(stamp, '-')+1:] + ")" // a pseudo-version ends with the commit
 }
 
-// Line is what a program prints for --version.
+// Line returns the line that a program prints for --version.
 func Line(program string, more ...string) string {
 	facts := append([]string{Text()}, more...)
 	return fmt.Sprintf("%s %s, %s %s/%s\n", program, strings.Join(facts, ", "), runtime.Version(), runtime.GOOS, runtime.GOARCH)

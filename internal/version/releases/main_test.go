@@ -19,7 +19,7 @@ func git(dir string, args ...string) (string, error) {
 	return strings.TrimSpace(string(text)), err
 }
 
-// TestChangelog wants one heading for each release of the table, the latest first.
+// TestChangelog checks that the changelog has one heading per release, newest first.
 func TestChangelog(t *testing.T) {
 	text, err := os.ReadFile(root + "/CHANGELOG.md")
 	if err != nil {
@@ -39,7 +39,7 @@ func TestChangelog(t *testing.T) {
 	}
 }
 
-// TestTags wants each tag that the clone has at the commit of the table.
+// TestTags checks that each release tag in the clone points to the commit in the release table.
 func TestTags(t *testing.T) {
 	for _, r := range release.Earlier() {
 		t.Run(r.Tag(), func(t *testing.T) {
