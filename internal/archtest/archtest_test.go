@@ -16,7 +16,7 @@ import (
 
 const modulePath = "github.com/sequitur-kv/sequitur"
 
-func TestModuleObeysTheLaw(t *testing.T) {
+func TestModuleFollowsPolicy(t *testing.T) {
 	tree, findings := mustCheck(t, filepath.Join("..", ".."), modulePath)
 	for _, f := range findings {
 		t.Errorf("%s", f)

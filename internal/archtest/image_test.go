@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestImageHasWhatItIsBuiltFrom checks that .dockerignore does not exclude any internal package that kvnode imports.
-func TestImageHasWhatItIsBuiltFrom(t *testing.T) {
+// TestDockerignoreKeepsImports checks that .dockerignore does not exclude any internal package that kvnode imports.
+func TestDockerignoreKeepsImports(t *testing.T) {
 	text, err := os.ReadFile("../../.dockerignore")
 	if err != nil {
 		t.Fatal(err)

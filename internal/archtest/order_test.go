@@ -28,7 +28,7 @@ func TestReadingOrders(t *testing.T) {
 	}
 }
 
-func TestFaultsOfReadingOrders(t *testing.T) {
+func TestReadingOrderErrors(t *testing.T) {
 	tree := fstest.MapFS{
 		"small/a.go":      {Data: []byte("// Package small is described in old.go.\npackage small")},
 		"wrong/doc.go":    {Data: []byte("// Package wrong.\n//\n// # Reading order\n//\n//\ta.go, gone.go, small/a.go, small/b.go\npackage wrong")},

@@ -25,7 +25,7 @@ const gossipSteps = 2900
 
 // failingGossipRun runs the gossip example under faults, and treats it as a failure when n3 has counted more than
 // steps. suffix is appended to the description of every message.
-func failingGossipRun(t testing.TB, steps uint64, said string) *picture.Picture {
+func failingGossipRun(t testing.TB, steps uint64, suffix string) *picture.Picture {
 	t.Helper()
 	names := []string{"n1", "n2", "n3", "n4", "n5"}
 	faults, err := netsim.ParseSchedule(`
@@ -56,7 +56,7 @@ func failingGossipRun(t testing.TB, steps uint64, said string) *picture.Picture 
 		Schedule: faults,
 		End:      200 * netsim.Second,
 		Encode:   gossip.Encode,
-		Describe: func(counts gossip.Counts) string { return fmt.Sprint("counted ", []uint64(counts), said) },
+		Describe: func(counts gossip.Counts) string { return fmt.Sprint("counted ", []uint64(counts), suffix) },
 		Observe:  p.Observe,
 		Invariant: func(w *netsim.World[gossip.Counts]) error {
 			if total := w.Node(2).(*gossip.Counter).Total(); total > steps {

@@ -111,9 +111,9 @@ func TestOneNode(t *testing.T) {
 	rig.stop(t, rig.name("one"))
 }
 
-// TestClosedNode checks that a secured container speaks HTTP/2, and passes its health check although its certificate
+// TestSecuredNode checks that a secured container speaks HTTP/2, and passes its health check although its certificate
 // lacks its host name.
-func TestClosedNode(t *testing.T) {
+func TestSecuredNode(t *testing.T) {
 	port := strconv.Itoa(freePort(t))
 	rig.run(t, t, "doors", "-v", "/doors", rig.image, "doors", "/doors", "127.0.0.1")
 	rig.docker(t, "wait", rig.name("doors"))

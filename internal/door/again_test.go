@@ -38,7 +38,7 @@ func newLoggedDoor(t *testing.T, config Config) (*Door, *strings.Builder) {
 	return d, logged
 }
 
-func TestRemindsEachDay(t *testing.T) {
+func TestWarnsDailyBeforeExpiry(t *testing.T) {
 	d, logged := newLoggedDoor(t, writeCertFiles(t, t.TempDir()))
 	if time.Until(d.Expires()) > 825*day {
 		t.Errorf("systems of Apple refuse a certificate that ends at %v", d.Expires())

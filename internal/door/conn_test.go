@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// TestProofOutlivesItsSecret removes a secret between a peer's handshake and its first request. The peer
+// TestGracePeriod removes a secret between a peer's handshake and its first request. The peer
 // authenticated correctly, so the connection must stay valid for the grace period, and no longer.
-func TestProofOutlivesItsSecret(t *testing.T) {
+func TestGracePeriod(t *testing.T) {
 	first, second := NewSecret(), NewSecret()
 	for name, c := range map[string]struct{ here, there, then string }{
 		"a secret": {first + " " + second, first + " " + second, second},

@@ -71,9 +71,9 @@ func TestBrokenFiles(t *testing.T) {
 	}
 }
 
-// TestHalfChange rewrites a certificate and then its key, each empty at first, and reloads after every step. No error
+// TestPartialUpdate rewrites a certificate and then its key, each empty at first, and reloads after every step. No error
 // may be logged.
-func TestHalfChange(t *testing.T) {
+func TestPartialUpdate(t *testing.T) {
 	var certs, keys [2][]byte
 	for i := range certs {
 		authority, err := NewAuthority()
@@ -111,8 +111,8 @@ func TestHalfChange(t *testing.T) {
 	}
 }
 
-// TestFilesOfWindows checks that byte order marks and CRLF line endings do not change the meaning of the files.
-func TestFilesOfWindows(t *testing.T) {
+// TestWindowsFiles checks that byte order marks and CRLF line endings do not change the meaning of the files.
+func TestWindowsFiles(t *testing.T) {
 	authority, err := NewAuthority()
 	if err != nil {
 		t.Fatal(err)

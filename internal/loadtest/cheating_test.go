@@ -38,7 +38,7 @@ func expect(t *testing.T, err error, want string) {
 	}
 }
 
-func TestFloodCountsOnlyRightAnswers(t *testing.T) {
+func TestThroughputCountsOnlyCorrectResponses(t *testing.T) {
 	for name, test := range map[string]struct {
 		status     int
 		body, want string
@@ -70,7 +70,7 @@ func TestFloodCountsOnlyRightAnswers(t *testing.T) {
 	}
 }
 
-func TestAnsweredWritesMustBeMade(t *testing.T) {
+func TestAcknowledgedWritesMustBeApplied(t *testing.T) {
 	for made, want := range map[int64]string{10: "", 9: "10 writes were answered, and 9 were made"} {
 		var have atomic.Int64
 		e, address := serve(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -164,7 +164,7 @@ func TestCounterEqualsSuccesses(t *testing.T) {
 	}
 }
 
-func TestWatcherMustBeTold(t *testing.T) {
+func TestWatcherMustReceiveEvent(t *testing.T) {
 	for name, test := range map[string]struct {
 		status    int
 		key, want string // key in the event; "" means the written key
@@ -242,7 +242,7 @@ func TestChannel(t *testing.T) {
 	expect(t, err, "the call has failed")
 }
 
-func TestRedisErrorsAreNoAnswers(t *testing.T) {
+func TestRedisErrorReplies(t *testing.T) {
 	for reply, want := range map[string]string{"+OK\r\n": "", "*2\r\n:1\r\n$2\r\nOK\r\n": "", "-ERR OK\r\n": "-ERR", "$-1\r\n": "$-1"} {
 		c := &client{reader: bufio.NewReader(strings.NewReader(reply))}
 		if expect(t, readRedis(c), want); want == "" && string(c.body) != "OK" {

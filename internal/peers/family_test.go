@@ -52,9 +52,9 @@ func TestTransportFamilies(t *testing.T) {
 	}
 }
 
-// TestTransportHopeless checks that an unreachable peer is logged once if the cause is local and persistent, and
+// TestTransportUnreachable checks that an unreachable peer is logged once if the cause is local and persistent, and
 // again only after the peer was reached in between.
-func TestTransportHopeless(t *testing.T) {
+func TestTransportUnreachable(t *testing.T) {
 	dial := func(err error) error { return &net.OpError{Op: "dial", Net: "tcp", Err: err} }
 	call := func(errno syscall.Errno) error { return dial(os.NewSyscallError("connect", errno)) }
 	tests := []struct {

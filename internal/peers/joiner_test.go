@@ -85,8 +85,8 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// TestTransportJoins sends the same writes to two peers, with a heartbeat among them.
-func TestTransportJoins(t *testing.T) {
+// TestTransportMerges sends the same writes to two peers, with a heartbeat among them.
+func TestTransportMerges(t *testing.T) {
 	const writes = 3 * maxMergedWrites
 	tr := newTransport("a:1", slog.New(slog.DiscardHandler))
 	var peers []string

@@ -134,9 +134,9 @@ func TestLinkSilent(t *testing.T) {
 	wantCounts(t, l, traffic{}, traffic{1, 1})
 }
 
-// TestLinkTakesBack tests a peer that starts reading only after the link has given up. Data in flight must be
+// TestLinkDiscardsUnsent tests a peer that starts reading only after the link has given up. Data in flight must be
 // discarded, or a write in it would be applied late.
-func TestLinkTakesBack(t *testing.T) {
+func TestLinkDiscardsUnsent(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -187,8 +187,8 @@ func TestLinkRefused(t *testing.T) {
 	}
 }
 
-// TestLinkUnasked tests a peer that sends unsolicited responses.
-func TestLinkUnasked(t *testing.T) {
+// TestLinkUnsolicited tests a peer that sends unsolicited responses.
+func TestLinkUnsolicited(t *testing.T) {
 	for answers := 1; answers < 6; answers++ {
 		l := testLink(t, rawServer(t, func(conn net.Conn, requests *bufio.Reader) {
 			if _, err := requests.ReadString('\n'); err != nil {
@@ -231,8 +231,8 @@ func rawServer(t *testing.T, serve func(conn net.Conn, requests *bufio.Reader)) 
 	return listener.Addr().String()
 }
 
-// TestLinkTalkative checks that an idle link stops reading from a peer that keeps sending after its response.
-func TestLinkTalkative(t *testing.T) {
+// TestLinkBoundsResponses checks that an idle link stops reading from a peer that keeps sending after its response.
+func TestLinkBoundsResponses(t *testing.T) {
 	const answer = "HTTP/1.1 204 No Content\r\n"
 	for _, more := range []string{
 		strings.Repeat(answer+"\r\n", 2*maxPendingRequests) + answer + "Connection: close\r\n\r\n",
@@ -267,8 +267,8 @@ func TestLinkTalkative(t *testing.T) {
 	}
 }
 
-// TestLinkLastWords checks that a failed write returns the rejection that the peer sent before it.
-func TestLinkLastWords(t *testing.T) {
+// TestLinkRejectionBeforeWriteError checks that a failed write returns the rejection that the peer sent before it.
+func TestLinkRejectionBeforeWriteError(t *testing.T) {
 	l := testLink(t, "127.0.0.1:1")
 	conn, other := net.Pipe()
 	other.Close()
@@ -284,9 +284,9 @@ func TestLinkLastWords(t *testing.T) {
 	wantCounts(t, l, traffic{3, 1}, traffic{4, 2})
 }
 
-// TestTransportPauses checks that the sender backs off, instead of dialing for every message, when the peer closes
+// TestTransportBacksOff checks that the sender backs off, instead of dialing for every message, when the peer closes
 // every connection with or without a rejection.
-func TestTransportPauses(t *testing.T) {
+func TestTransportBacksOff(t *testing.T) {
 	const dials = 4
 	for _, words := range []string{"", "hello\r\n", "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n\r\n"} {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -388,8 +388,8 @@ func TestPeerStops(t *testing.T) {
 	}
 }
 
-// TestLinkLastAnswer checks that the next body uses a new connection after a response with "Connection: close".
-func TestLinkLastAnswer(t *testing.T) {
+// TestLinkConnectionClose checks that the next body uses a new connection after a response with "Connection: close".
+func TestLinkConnectionClose(t *testing.T) {
 	l := testLink(t, startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
 			t.Error(err)
@@ -480,8 +480,8 @@ func TestPeerPaused(t *testing.T) {
 	}
 }
 
-// TestLinkRenewsInVain checks that nothing is lost when a connection is due for renewal and dialing fails.
-func TestLinkRenewsInVain(t *testing.T) {
+// TestLinkRenewFails checks that nothing is lost when a connection is due for renewal and dialing fails.
+func TestLinkRenewFails(t *testing.T) {
 	l := testLink(t, startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
 			t.Error(err)

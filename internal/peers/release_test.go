@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestFormFollowsTheRelease checks that the message encoding follows a peer that is upgraded and downgraded.
-func TestFormFollowsTheRelease(t *testing.T) {
+// TestEncodingFollowsPeerRelease checks that the message encoding follows a peer that is upgraded and downgraded.
+func TestEncodingFollowsPeerRelease(t *testing.T) {
 	var peerVersion atomic.Value
 	bodies := make(chan []byte, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -60,8 +60,8 @@ func TestFormFollowsTheRelease(t *testing.T) {
 	}
 }
 
-// TestUnknownKindsArePassedOver checks that unknown messages from a newer release are skipped.
-func TestUnknownKindsArePassedOver(t *testing.T) {
+// TestUnknownKindsAreSkipped checks that unknown messages from a newer release are skipped.
+func TestUnknownKindsAreSkipped(t *testing.T) {
 	var epochs []uint64
 	n := fakeNode(t, func(m *wire.Message) { epochs = append(epochs, m.Epoch) })
 	var body []byte

@@ -113,9 +113,9 @@ func TestLinkOverdue(t *testing.T) {
 	wantCounts(t, l, traffic{5, 2}, traffic{})
 }
 
-// TestLinkDialsAnew checks that a hanging dial is restarted when the peer returns, instead of running for its full
+// TestLinkRedialsOnReturn checks that a hanging dial is restarted when the peer returns, instead of running for its full
 // second.
-func TestLinkDialsAnew(t *testing.T) {
+func TestLinkRedialsOnReturn(t *testing.T) {
 	var readers sync.WaitGroup
 	dialling := make(chan struct{}, 10)
 	dialer := &net.Dialer{ControlContext: func(ctx context.Context, _, _ string, _ syscall.RawConn) error {
@@ -140,8 +140,8 @@ func TestLinkDialsAnew(t *testing.T) {
 	readers.Wait()
 }
 
-// TestTransportPauseEnds checks that the backoff after a failure ends when the peer returns.
-func TestTransportPauseEnds(t *testing.T) {
+// TestBackoffEndsOnReturn checks that the backoff after a failure ends when the peer returns.
+func TestBackoffEndsOnReturn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
 		r, begin := newReturnSignal(), time.Now()

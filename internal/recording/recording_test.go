@@ -107,9 +107,9 @@ func read(t *testing.T, path string) []byte {
 	return data
 }
 
-// TestTheSameAgain records and replays a machine, and then a second one that starts from the first one's stored
+// TestReplay records and replays a machine, and then a second one that starts from the first one's stored
 // records.
-func TestTheSameAgain(t *testing.T) {
+func TestReplay(t *testing.T) {
 	for _, hidden := range []bool{false, true} {
 		dir := t.TempDir()
 		n := newRecordedNode(t, dir, 1<<20, header(hidden))
@@ -199,8 +199,8 @@ func TestAnotherMachine(t *testing.T) {
 	}
 }
 
-// TestAnyEnd truncates a recording at many offsets, as killing the process does, and also corrupts it.
-func TestAnyEnd(t *testing.T) {
+// TestTruncation truncates a recording at many offsets, as killing the process does, and also corrupts it.
+func TestTruncation(t *testing.T) {
 	n := newRecordedNode(t, t.TempDir(), 4<<20, header(false))
 	for id := range core.RequestID(300) {
 		n.putNoise(id + 1)
