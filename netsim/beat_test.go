@@ -17,13 +17,13 @@ type beat struct {
 
 	boot   Boot[uint64]
 	beats  uint64
-	got    []receipt
+	got    []delivery
 	wakes  []Clock
 	syncs  []Position
 	synced []Time
 }
 
-type receipt struct {
+type delivery struct {
 	at    Time
 	from  NodeID
 	count uint64
@@ -32,7 +32,7 @@ type receipt struct {
 func (b *beat) Start(now Clock, out *Outbox[uint64]) { out.WakeAt(now.Mono + b.every) }
 
 func (b *beat) Receive(now Clock, from NodeID, count uint64, _ *Outbox[uint64]) {
-	b.got = append(b.got, receipt{now.Mono, from, count})
+	b.got = append(b.got, delivery{now.Mono, from, count})
 }
 
 func (b *beat) Wake(now Clock, out *Outbox[uint64]) {
@@ -133,8 +133,8 @@ func (r *rig) run() *rig {
 }
 
 // got returns what a node received from another, over all its incarnations.
-func (r *rig) got(at, from NodeID) []receipt {
-	var list []receipt
+func (r *rig) got(at, from NodeID) []delivery {
+	var list []delivery
 	for _, b := range r.all[at] {
 		for _, g := range b.got {
 			if g.from == from {
@@ -146,7 +146,7 @@ func (r *rig) got(at, from NodeID) []receipt {
 }
 
 // between counts the receipts with low <= time < high.
-func between(list []receipt, low, high Time) int {
+func between(list []delivery, low, high Time) int {
 	count := 0
 	for _, g := range list {
 		if low <= g.at && g.at < high {
@@ -157,7 +157,7 @@ func between(list []receipt, low, high Time) int {
 }
 
 // wantHeld wants no receipt in between, and count of them at the end of that time.
-func wantHeld(t *testing.T, list []receipt, from, until Time, count int) {
+func wantHeld(t *testing.T, list []delivery, from, until Time, count int) {
 	t.Helper()
 	if n := between(list, from, until); n != 0 {
 		t.Errorf("%d messages were handled from %v to %v, want none", n, from, until)

@@ -20,8 +20,8 @@ type Redrawer interface {
 	Redraw(random uint64)
 }
 
-// seed has everything drawn from a seed from now on.
-func (w *World[M]) seed(seed Seed) {
+// reseed has everything drawn from a seed from now on.
+func (w *World[M]) reseed(seed Seed) {
 	w.config.Seed = seed
 	w.keys.boot, w.keys.sync, w.keys.start = seed.Key("boot"), seed.Key("sync"), seed.Key("start")
 	w.keys.write, w.keys.tear = seed.Key("write"), seed.Key("tear")
@@ -32,7 +32,7 @@ func (w *World[M]) seed(seed Seed) {
 func (w *World[M]) branch() {
 	b := w.config.Branches[w.branched]
 	w.branched++
-	w.seed(b.Seed)
+	w.reseed(b.Seed)
 	for i := range w.nodes {
 		p := &w.nodes[i]
 		if node, ok := p.node.(Redrawer); ok && p.booted {

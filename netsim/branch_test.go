@@ -56,20 +56,20 @@ func TestBranchesAreInOrder(t *testing.T) {
 	}
 }
 
-// drawer draws one number, and another one after a branch.
-type drawer struct {
+// redrawNode draws one number, and another one after a branch.
+type redrawNode struct {
 	Node[uint64]
 	redrawn []uint64
 }
 
-func (d *drawer) Redraw(random uint64) { d.redrawn = append(d.redrawn, random) }
+func (d *redrawNode) Redraw(random uint64) { d.redrawn = append(d.redrawn, random) }
 
 func TestNodesDrawAnewAtABranch(t *testing.T) {
 	r := newRig(t, 2, "at 100ms for 50ms crash n1")
-	boot, all := r.config.Boot, map[NodeID]*drawer{}
+	boot, all := r.config.Boot, map[NodeID]*redrawNode{}
 	r.config.Boot = func(b Boot[uint64]) Node[uint64] {
 		b.Crashed = nil
-		all[b.ID] = &drawer{Node: boot(b)}
+		all[b.ID] = &redrawNode{Node: boot(b)}
 		return all[b.ID]
 	}
 	r.config.Branches = []Branch{{at(120), 5}, {at(200), 6}}

@@ -48,7 +48,7 @@ type Choice struct {
 // Disturb. An empty list: only Step goes on from here.
 func (w *World[M]) Choices(into []Choice) []Choice {
 	first := len(into)
-	into = w.open(into)
+	into = w.appendChoices(into)
 	if w.over {
 		return into[:first]
 	}
@@ -67,8 +67,8 @@ func (w *World[M]) Choices(into []Choice) []Choice {
 	return kept
 }
 
-// open appends what is queued and can be chosen, messages behind others of their link included.
-func (w *World[M]) open(into []Choice) []Choice {
+// appendChoices appends what is queued and can be chosen, messages behind others of their link included.
+func (w *World[M]) appendChoices(into []Choice) []Choice {
 	first := len(into)
 	for _, e := range w.queue.all() {
 		if c, ok := w.choice(e); ok {
@@ -88,7 +88,7 @@ func (w *World[M]) choice(e entry) (Choice, bool) {
 	c := Choice{From: NoNode, Index: event.index, Due: e.at, Sequence: e.sequence, slot: e.slot}
 	if event.kind == eventEnd {
 		c.Kind, c.Nodes = Recovers, w.faults[event.index].Nodes
-		if w.faults[event.index].Kind.row().target != onNodes {
+		if w.faults[event.index].Kind.info().target != onNodes {
 			c.Nodes = FirstNodes(len(w.nodes))
 		}
 		return c, true
@@ -107,7 +107,7 @@ func (w *World[M]) choice(e entry) (Choice, bool) {
 		return c, true
 	case eventStop:
 		c.Kind = Stops
-		return c, p.alive(event.boot) && !p.asked
+		return c, p.alive(event.boot) && !p.stopRequested
 	case eventWake:
 		c.Kind, c.Due, c.Index = Wakes, max(e.at, p.wakeAt), 0
 		return c, event.index == p.wakeNumber && p.wakeAt != 0 && c.Due < w.chaosEnd
@@ -151,7 +151,7 @@ func (w *World[M]) Disturb(f Fault) error {
 	index := len(w.faults)
 	w.config.Schedule = append(slices.Clip(w.config.Schedule), f)
 	w.faults = append(w.faults, runningFault{Fault: f, met: NoNode})
-	w.because(0) // it comes from outside
+	w.setCause(0) // it comes from outside
 	w.queueEnd(int32(index), w.queue.push)
 	w.begin(int32(index))
 	w.count++

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// chosen steps a world of beats up to a time, from where the test chooses.
-func (r *rig) chosen(until Time) *World[uint64] {
+// stepUntil steps a world of beats up to a time, from where the test chooses.
+func (r *rig) stepUntil(until Time) *World[uint64] {
 	r.t.Helper()
 	w, err := New(r.config)
 	if err != nil {
@@ -69,7 +69,7 @@ func wantChoices(t *testing.T, w *World[uint64], want string) {
 // and time never goes back.
 func TestChoices(t *testing.T) {
 	r := newRig(t, 2, "").logging()
-	w := r.chosen(10 * Millisecond)
+	w := r.stepUntil(10 * Millisecond)
 	wantChoices(t, w, "n2 wakes at 10ms; n1 syncs 1 at 13ms; n1 wakes at 20ms")
 	take(t, w, Wakes, 1)
 	take(t, w, Syncs, 1)
@@ -98,7 +98,7 @@ func TestChoices(t *testing.T) {
 
 	reorders := newRig(t, 2, "").logging()
 	reorders.config.Network.Reorder = true
-	w = reorders.chosen(10 * Millisecond)
+	w = reorders.stepUntil(10 * Millisecond)
 	for range 2 {
 		take(t, w, Wakes, 0)
 		take(t, w, Syncs, 0)
@@ -111,7 +111,7 @@ func TestChoices(t *testing.T) {
 // TestDisturb: a fault begins at once, and its end can be chosen.
 func TestDisturb(t *testing.T) {
 	r := newRig(t, 2, "").logging()
-	w := r.chosen(10 * Millisecond)
+	w := r.stepUntil(10 * Millisecond)
 	take(t, w, Syncs, 0)
 	if err := w.Disturb(Fault{Kind: Crash, Nodes: Nodes(1), For: Second}); err != nil {
 		t.Fatal(err)
@@ -144,7 +144,7 @@ func TestDisturb(t *testing.T) {
 }
 
 func TestTakeOfThePast(t *testing.T) {
-	w := newRig(t, 2, "").chosen(10 * Millisecond)
+	w := newRig(t, 2, "").stepUntil(10 * Millisecond)
 	c := w.Choices(nil)[0]
 	w.Take(c)
 	defer func() {
@@ -156,7 +156,7 @@ func TestTakeOfThePast(t *testing.T) {
 }
 
 func TestMet(t *testing.T) {
-	w := newRig(t, 2, "").meeting(oddAt(1, 2)).run().world
+	w := newRig(t, 2, "").withProbes(oddAt(1, 2)).run().world
 	if w.Met("odd") != 1 || w.Met("even") != 0 {
 		t.Errorf("odd was met %d times, even %d times", w.Met("odd"), w.Met("even"))
 	}

@@ -4,13 +4,13 @@ import "math/bits"
 
 // Clock is what a node would read now, for an invariant that depends on it. It is
 // no reading of the node's: no fault counts it.
-func (w *World[M]) Clock(id NodeID) Clock { return w.read(&w.nodes[id], 0) }
+func (w *World[M]) Clock(id NodeID) Clock { return w.readClock(&w.nodes[id], 0) }
 
 // clock is what a node reads now. A reading that a fault falsifies counts as
 // touched by it.
-func (w *World[M]) clock(p *process[M]) Clock { return w.read(p, 1) }
+func (w *World[M]) clock(p *process[M]) Clock { return w.readClock(p, 1) }
 
-func (w *World[M]) read(p *process[M], touches uint64) Clock {
+func (w *World[M]) readClock(p *process[M], touches uint64) Clock {
 	now := Clock{Mono: w.now, Wall: w.epoch + int64(w.now)}
 	if len(w.active[ofClocks]) == 0 {
 		return now

@@ -14,16 +14,16 @@ var ErrMessageChanged = errors.New("netsim: the message changed between send and
 // The digest is one stream of bytes with fixed widths. What events do is gathered in
 // w.scratch and hashed when that is worth a call.
 
-func (w *World[M]) note(kind eventKind, id NodeID) {
+func (w *World[M]) hashEvent(kind eventKind, id NodeID) {
 	w.scratch = append(binary.LittleEndian.AppendUint64(w.scratch, uint64(w.now)), byte(kind), byte(id))
 }
 
-func (w *World[M]) noteNumber(x uint64) {
+func (w *World[M]) hashNumber(x uint64) {
 	w.scratch = binary.LittleEndian.AppendUint64(w.scratch, x)
 }
 
-// noteMessage adds the encoded message and returns the hash of its bytes.
-func (w *World[M]) noteMessage(m M) uint64 {
+// hashMessage adds the encoded message and returns the hash of its bytes.
+func (w *World[M]) hashMessage(m M) uint64 {
 	if w.config.Encode == nil {
 		return 0
 	}
@@ -35,27 +35,27 @@ func (w *World[M]) noteMessage(m M) uint64 {
 	return xxhash.Sum64(w.scratch[start:])
 }
 
-func (w *World[M]) noteSend(from, to NodeID, m M, after Position) uint64 {
-	w.note(outputSend, from)
+func (w *World[M]) hashSend(from, to NodeID, m M, after Position) uint64 {
+	w.hashEvent(outputSend, from)
 	w.scratch = append(w.scratch, byte(to))
-	w.noteNumber(uint64(after))
-	return w.noteMessage(m)
+	w.hashNumber(uint64(after))
+	return w.hashMessage(m)
 }
 
-// noteDelivery adds the message as it is now, and stops the run when that is not
+// hashDelivery adds the message as it is now, and stops the run when that is not
 // what was sent.
-func (w *World[M]) noteDelivery(e *event[M]) {
-	w.note(eventDeliver, e.node)
+func (w *World[M]) hashDelivery(e *event[M]) {
+	w.hashEvent(eventDeliver, e.node)
 	w.scratch = append(w.scratch, byte(e.from))
-	if w.noteMessage(e.message) != e.sum {
+	if w.hashMessage(e.message) != e.sum {
 		panic(ErrMessageChanged)
 	}
 }
 
-func (w *World[M]) noteFault(kind eventKind, f *runningFault) {
-	w.note(kind, NoNode)
+func (w *World[M]) hashFault(kind eventKind, f *runningFault) {
+	w.hashEvent(kind, NoNode)
 	w.scratch = append(w.scratch, byte(f.Kind))
-	w.noteNumber(f.touched)
+	w.hashNumber(f.touched)
 }
 
 // flush hashes what was noted, once there is enough of it.

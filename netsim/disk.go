@@ -13,8 +13,8 @@ type disk struct {
 	forgotten Position
 	// durable is how far the syncs that succeeded reach.
 	durable Position
-	// kept is what a crash leaves for sure: durable, unless a sync was false.
-	kept Position
+	// persisted is what a crash leaves for sure: durable, unless a sync was false.
+	persisted Position
 	// written is how far the latest sync reaches. What was appended since is in the
 	// memory of the process only.
 	written Position
@@ -26,8 +26,8 @@ type disk struct {
 	syncs, tears uint64
 	// torn is what is left of the record behind the last one, said how far all was
 	// durable before the crash by the word of the disk.
-	torn []byte
-	said Position
+	torn            []byte
+	reportedDurable Position
 }
 
 func (d *disk) appended() Position { return d.forgotten + Position(len(d.ends)) }
@@ -47,11 +47,11 @@ func (d *disk) store(records [][]byte) {
 		d.append(record)
 	}
 	d.durable = d.appended()
-	d.kept, d.written, d.said = d.durable, d.durable, d.durable
+	d.persisted, d.written, d.reportedDurable = d.durable, d.durable, d.durable
 }
 
-// at is where the record behind a position begins.
-func (d *disk) at(p Position) int {
+// offset is where the record behind a position begins.
+func (d *disk) offset(p Position) int {
 	if p == d.forgotten {
 		return 0
 	}
@@ -63,7 +63,7 @@ func (d *disk) forget(upTo Position) {
 	if upTo <= d.forgotten {
 		return
 	}
-	begin := d.at(upTo)
+	begin := d.offset(upTo)
 	d.bytes = append([]byte(nil), d.bytes[begin:]...)
 	d.ends = append([]int(nil), d.ends[upTo-d.forgotten:]...)
 	for i := range d.ends {
@@ -74,11 +74,11 @@ func (d *disk) forget(upTo Position) {
 
 // crash drops all beyond a position, but for some bytes of the next record.
 func (d *disk) crash(left Position, torn int) {
-	end := d.at(left)
+	end := d.offset(left)
 	d.torn = append(d.torn[:0], d.bytes[end:end+torn]...)
 	d.ends, d.bytes = d.ends[:left-d.forgotten], d.bytes[:end]
-	d.said = d.durable
-	d.durable, d.kept, d.written = left, left, left
+	d.reportedDurable = d.durable
+	d.durable, d.persisted, d.written = left, left, left
 	d.syncing = false
 }
 
@@ -100,11 +100,11 @@ func (d *disk) tear(draw Stream) (left Position, torn int) {
 	case 1:
 		whole = Ratio{7, 8}
 	}
-	for left = d.kept; left < d.written; left++ {
+	for left = d.persisted; left < d.written; left++ {
 		if draw.Chance(whole) {
 			continue
 		}
-		if length := d.at(left+1) - d.at(left); draw.Below(2) == 0 {
+		if length := d.offset(left+1) - d.offset(left); draw.Below(2) == 0 {
 			torn = int(draw.Below(uint64(length)))
 		}
 		break
@@ -136,8 +136,8 @@ func (w *World[M]) startSync(p *process[M]) {
 		return
 	}
 	if d.appended() == d.durable {
-		if p.leaving {
-			w.leave(p)
+		if p.exiting {
+			w.exitProcess(p)
 		}
 		return
 	}
@@ -150,13 +150,13 @@ func (w *World[M]) startSync(p *process[M]) {
 	w.write(p)
 }
 
-// written is when a sync begins that had to wait for its turn.
-func (w *World[M]) written(slot int32) outcome {
+// handleWrite is when a sync begins that had to wait for its turn.
+func (w *World[M]) handleWrite(slot int32) outcome {
 	e := &w.events[slot]
 	if p := &w.nodes[e.node]; p.alive(e.boot) {
 		w.write(p)
 	}
-	return vanished
+	return dropped
 }
 
 // write hands what is appended to the disk, and the sync of it begins.
@@ -167,7 +167,7 @@ func (w *World[M]) write(p *process[M]) {
 	d.syncs++
 	slot := w.newSlot(event[M]{kind: eventSync, node: p.id, boot: p.boot, index: uint64(d.written)})
 	w.queue.push(w.slowSync(&w.events[slot], w.now+latency), slot)
-	w.reach(PointWriting, p.id)
+	w.reachDiskPoint(PointWriting, p.id)
 }
 
 // slowSync is when a sync that is due at a time ends, given the slow-sync faults
@@ -205,7 +205,7 @@ func (w *World[M]) sync(slot int32) outcome {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
 	if !p.alive(e.boot) {
-		return vanished
+		return dropped
 	}
 	if at := w.slowSync(e, w.now); at > w.now {
 		w.queue.push(at, slot)
@@ -214,17 +214,17 @@ func (w *World[M]) sync(slot int32) outcome {
 	if len(w.active[ofDisks]) > 0 {
 		if fault := w.diskFault(FailDisk, p.id); fault != nil {
 			w.failDisk(p, fault)
-			return happened
+			return handled
 		}
 		if w.diskFault(FalseSync, p.id) == nil {
-			p.disk.kept = Position(e.index)
+			p.disk.persisted = Position(e.index)
 		}
 	} else {
-		p.disk.kept = Position(e.index)
+		p.disk.persisted = Position(e.index)
 	}
 	p.disk.durable = Position(e.index)
 	e.kind = eventSynced
-	if w.reach(PointDurable, p.id) { // something happens before the process hears of it
+	if w.reachDiskPoint(PointDurable, p.id) { // something happens before the process hears of it
 		w.queue.push(w.now, slot)
 		return requeued
 	}
@@ -233,11 +233,11 @@ func (w *World[M]) sync(slot int32) outcome {
 
 // failDisk ends a process whose write failed, until the fault ends.
 func (w *World[M]) failDisk(p *process[M], fault *runningFault) {
-	w.note(eventSync, p.id)
+	w.hashEvent(eventSync, p.id)
 	if w.tracing {
 		w.traceText(w.config.Names[p.id] + " cannot write and ends")
 	}
-	fault.felled |= Nodes(p.id)
+	fault.crashed |= Nodes(p.id)
 	w.crash(p, FailDisk)
 }
 
@@ -246,16 +246,16 @@ func (w *World[M]) synced(slot int32) outcome {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
 	if !p.alive(e.boot) {
-		return vanished
+		return dropped
 	}
-	if !w.gate(slot) {
+	if !w.admit(slot) {
 		return requeued
 	}
 	if e.arrived { // it heard before, and something came between what it then sent
 		e.arrived = false
 	} else {
-		w.note(eventSynced, p.id)
-		w.noteNumber(e.index)
+		w.hashEvent(eventSynced, p.id)
+		w.hashNumber(e.index)
 		if w.tracing {
 			w.traceEvent(slot)
 		}
@@ -264,18 +264,18 @@ func (w *World[M]) synced(slot int32) outcome {
 		again := w.newSlot(w.events[slot])
 		w.events[again].arrived = true
 		w.queue.push(w.now, again)
-		return happened
+		return handled
 	}
 	p.disk.syncing = false
 	now := w.clock(p)
-	if p.syncer != nil && !p.leaving {
+	if p.syncer != nil && !p.exiting {
 		p.out.open = true
 		p.syncer.Synced(now, p.disk.durable, &p.out)
 		p.out.open = false
 	}
-	w.reach(PointSynced, p.id)
+	w.reachDiskPoint(PointSynced, p.id)
 	w.startSync(p)
-	return happened
+	return handled
 }
 
 // sendHeld sends what the durable position allows, in the order of Send. False:
@@ -285,12 +285,12 @@ func (w *World[M]) sendHeld(p *process[M]) bool {
 		return true
 	}
 	synced := w.cause()
-	whole := p.held.Release(p.disk.durable, func(s *send[M]) bool {
-		w.because(s.cause)
+	whole := p.held.Release(p.disk.durable, func(s *heldSend[M]) bool {
+		w.setCause(s.cause)
 		w.transmit(p.id, s.to, s.message, s.sum)
-		return !w.reach(PointReleased, p.id)
+		return !w.reachDiskPoint(PointReleased, p.id)
 	})
-	w.because(synced)
+	w.setCause(synced)
 	return whole
 }
 
@@ -309,12 +309,12 @@ func DiskPoints() []string {
 	return []string{PointAppended, PointWriting, PointDurable, PointReleased, PointSynced}
 }
 
-// reach tells the faults that wait for it that a disk is at such a moment, and
+// reachDiskPoint tells the faults that wait for it that a disk is at such a moment, and
 // whether one of them waits no longer.
-func (w *World[M]) reach(point string, id NodeID) bool {
+func (w *World[M]) reachDiskPoint(point string, id NodeID) bool {
 	waiting := len(w.waitingFaults)
 	if waiting > 0 {
-		w.meet(point, id)
+		w.fireTriggers(point, id)
 	}
 	return len(w.waitingFaults) < waiting
 }

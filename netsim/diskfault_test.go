@@ -17,7 +17,7 @@ import (
 type writers struct {
 	config Config[uint64]
 	boots  []Boot[uint64]
-	got    []receipt
+	got    []delivery
 	heard  []Position // by boot: of the last Synced
 	full   []Time     // when the disk was full
 	short  []Time     // when memory was short
@@ -48,7 +48,7 @@ func (r *recorder) Wake(now Clock, out *Outbox[uint64]) {
 }
 
 func (r *recorder) Receive(now Clock, from NodeID, count uint64, _ *Outbox[uint64]) {
-	r.in.got = append(r.in.got, receipt{now.Mono, from, count})
+	r.in.got = append(r.in.got, delivery{now.Mono, from, count})
 }
 
 func (r *recorder) Synced(_ Clock, upTo Position, _ *Outbox[uint64]) {

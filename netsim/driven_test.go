@@ -10,9 +10,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// parcel is a message that says what it depends on: the record with the number
+// testMessage is a message that says what it depends on: the record with the number
 // proof at the position after, in the log of its sender.
-type parcel struct {
+type testMessage struct {
 	id    uint64
 	from  NodeID
 	to    NodeID
@@ -23,16 +23,16 @@ type parcel struct {
 
 // model is what must be true of a world, whatever its faults.
 type model struct {
-	world  *World[parcel]
+	world  *World[testMessage]
 	logs   [][]uint64 // the log of each node, as it must be
-	todo   [][]func(n *driven, now Clock, out *Outbox[parcel])
+	todo   [][]func(n *driven, now Clock, out *Outbox[testMessage])
 	wakeAt []Time // the timer, zero for none
 	mono   []Time
 	last   Time
 	serial uint64
 	// got counts the deliveries of each parcel, by id.
 	got  []int
-	sent []parcel
+	sent []testMessage
 	err  error
 }
 
@@ -68,7 +68,7 @@ func (n *driven) check(now Clock) {
 	}
 }
 
-func (n *driven) tick(now Clock, out *Outbox[parcel]) {
+func (n *driven) tick(now Clock, out *Outbox[testMessage]) {
 	for _, do := range n.m.todo[n.id] {
 		do(n, now, out)
 	}
@@ -78,18 +78,18 @@ func (n *driven) tick(now Clock, out *Outbox[parcel]) {
 	}
 }
 
-func (n *driven) setWake(at Time, out *Outbox[parcel]) {
+func (n *driven) setWake(at Time, out *Outbox[testMessage]) {
 	n.m.wakeAt[n.id] = at
 	out.WakeAt(at)
 }
 
-func (n *driven) Start(now Clock, out *Outbox[parcel]) {
+func (n *driven) Start(now Clock, out *Outbox[testMessage]) {
 	n.m.wakeAt[n.id] = 0
 	n.check(now)
 	n.tick(now, out)
 }
 
-func (n *driven) Wake(now Clock, out *Outbox[parcel]) {
+func (n *driven) Wake(now Clock, out *Outbox[testMessage]) {
 	n.check(now)
 	at := n.m.wakeAt[n.id]
 	n.m.expect(at != 0 && at <= now.Mono, "n%d wakes at %v, the timer says %v", n.id+1, now.Mono, at)
@@ -97,7 +97,7 @@ func (n *driven) Wake(now Clock, out *Outbox[parcel]) {
 	n.tick(now, out)
 }
 
-func (n *driven) Receive(now Clock, from NodeID, p parcel, _ *Outbox[parcel]) {
+func (n *driven) Receive(now Clock, from NodeID, p testMessage, _ *Outbox[testMessage]) {
 	n.check(now)
 	m := n.m
 	m.expect(p.from == from && p.to == n.id && p == m.sent[p.id], "%+v reaches n%d from n%d", p, n.id+1, from+1)
@@ -112,7 +112,7 @@ func (n *driven) Receive(now Clock, from NodeID, p parcel, _ *Outbox[parcel]) {
 	m.expect(p.after <= m.world.Durable(from), "a parcel arrived before its record is durable")
 }
 
-func (n *driven) Synced(now Clock, upTo Position, _ *Outbox[parcel]) {
+func (n *driven) Synced(now Clock, upTo Position, _ *Outbox[testMessage]) {
 	n.check(now)
 	n.m.expect(upTo == n.m.world.Durable(n.id) && int(upTo) <= len(n.m.logs[n.id]), "synced up to %d", upTo)
 }
@@ -132,7 +132,7 @@ func (m *model) wiped(id NodeID) bool {
 }
 
 // boot checks that exactly the durable prefix is there.
-func (m *model) boot(boot Boot[parcel]) Node[parcel] {
+func (m *model) boot(boot Boot[testMessage]) Node[testMessage] {
 	log := m.logs[boot.ID]
 	if boot.Count > 0 {
 		durable := m.world.Durable(boot.ID)
@@ -154,12 +154,12 @@ func (m *model) boot(boot Boot[parcel]) Node[parcel] {
 }
 
 // queue gives a node something to do when it wakes next.
-func (m *model) queue(id NodeID, do func(n *driven, now Clock, out *Outbox[parcel])) {
+func (m *model) queue(id NodeID, do func(n *driven, now Clock, out *Outbox[testMessage])) {
 	m.todo[id] = append(m.todo[id], do)
 }
 
 func (m *model) append(id NodeID) {
-	m.queue(id, func(_ *driven, _ Clock, out *Outbox[parcel]) {
+	m.queue(id, func(_ *driven, _ Clock, out *Outbox[testMessage]) {
 		m.serial++
 		m.logs[id] = append(slices.Clone(m.logs[id]), m.serial)
 		position := out.Append(binary.LittleEndian.AppendUint64(nil, m.serial))
@@ -169,8 +169,8 @@ func (m *model) append(id NodeID) {
 
 // send sends a parcel that depends on a record back positions from the newest.
 func (m *model) send(id, to NodeID, back int) {
-	m.queue(id, func(_ *driven, now Clock, out *Outbox[parcel]) {
-		p := parcel{id: uint64(len(m.sent)), from: id, to: to, sent: now.Mono}
+	m.queue(id, func(_ *driven, now Clock, out *Outbox[testMessage]) {
+		p := testMessage{id: uint64(len(m.sent)), from: id, to: to, sent: now.Mono}
 		p.after = Position(max(0, len(m.logs[id])-back))
 		if p.after > 0 {
 			p.proof = m.logs[id][p.after-1]
@@ -181,18 +181,18 @@ func (m *model) send(id, to NodeID, back int) {
 }
 
 func (m *model) probe(id NodeID) {
-	m.queue(id, func(_ *driven, _ Clock, out *Outbox[parcel]) { out.Probe("odd") })
+	m.queue(id, func(_ *driven, _ Clock, out *Outbox[testMessage]) { out.Probe("odd") })
 }
 
 func newModel(seed Seed, n int, schedule Schedule, startAt []Time) *model {
 	m := &model{
 		logs:   make([][]uint64, n),
-		todo:   make([][]func(*driven, Clock, *Outbox[parcel]), n),
+		todo:   make([][]func(*driven, Clock, *Outbox[testMessage]), n),
 		wakeAt: make([]Time, n),
 		mono:   make([]Time, n),
 	}
 	var err error
-	m.world, err = New(Config[parcel]{
+	m.world, err = New(Config[testMessage]{
 		Seed:     seed,
 		Names:    names(n),
 		Boot:     m.boot,
@@ -202,10 +202,10 @@ func newModel(seed Seed, n int, schedule Schedule, startAt []Time) *model {
 		StartAt:  startAt,
 		ChaosEnd: Second,
 		End:      1000 * Second,
-		Encode: func(buf []byte, p parcel) []byte {
+		Encode: func(buf []byte, p testMessage) []byte {
 			return fmt.Appendf(buf, "%v", p)
 		},
-		Invariant: func(w *World[parcel]) error {
+		Invariant: func(w *World[testMessage]) error {
 			m.expect(w.Now() >= m.last, "time goes back from %v to %v", m.last, w.Now())
 			m.last = w.Now()
 			return m.err
@@ -315,7 +315,7 @@ func TestWorldAgainstModel(t *testing.T) {
 			"timer": func(t *rapid.T) {
 				node, in := id.Draw(t, "id"), Time(rapid.Int64Range(1, 4e7).Draw(t, "in"))
 				both(func(m *model) {
-					m.queue(node, func(n *driven, now Clock, out *Outbox[parcel]) { n.setWake(now.Mono+in, out) })
+					m.queue(node, func(n *driven, now Clock, out *Outbox[testMessage]) { n.setWake(now.Mono+in, out) })
 				})
 			},
 			"steps": func(t *rapid.T) {

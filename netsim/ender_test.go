@@ -5,16 +5,16 @@ import (
 	"testing"
 )
 
-// mortal counts how often it was told that its process is over.
-type mortal struct {
+// endCounter counts how often it was told that its process is over.
+type endCounter struct {
 	names []string
 	ends  int
 }
 
-func (m *mortal) Start(_ Clock, out *Outbox[int])          { out.Log("is up") }
-func (m *mortal) Receive(Clock, NodeID, int, *Outbox[int]) {}
-func (m *mortal) Wake(Clock, *Outbox[int])                 {}
-func (m *mortal) End()                                     { m.ends++ }
+func (m *endCounter) Start(_ Clock, out *Outbox[int])          { out.Log("is up") }
+func (m *endCounter) Receive(Clock, NodeID, int, *Outbox[int]) {}
+func (m *endCounter) Wake(Clock, *Outbox[int])                 {}
+func (m *endCounter) End()                                     { m.ends++ }
 
 func TestEveryProcessHearsOfItsEnd(t *testing.T) {
 	names := []string{"n1", "n2"}
@@ -22,12 +22,12 @@ func TestEveryProcessHearsOfItsEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var processes []*mortal
+	var processes []*endCounter
 	var trace []string
 	w, err := New(Config[int]{
 		Names: names, End: 5 * Second, Schedule: schedule,
 		Boot: func(boot Boot[int]) Node[int] {
-			processes = append(processes, &mortal{names: boot.Names})
+			processes = append(processes, &endCounter{names: boot.Names})
 			return processes[len(processes)-1]
 		},
 		Trace: func(line string) { trace = append(trace, line) },

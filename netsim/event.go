@@ -51,12 +51,12 @@ func (w *World[M]) newSlot(e event[M]) int32 {
 		slot := w.free[last]
 		w.free = w.free[:last]
 		w.events[slot] = e
-		w.observer.made(slot, e.kind, w.now)
+		w.observer.slotCreated(slot, e.kind, w.now)
 		return slot
 	}
 	w.events = append(w.events, e)
 	slot := int32(len(w.events) - 1)
-	w.observer.made(slot, e.kind, w.now)
+	w.observer.slotCreated(slot, e.kind, w.now)
 	return slot
 }
 
@@ -71,8 +71,8 @@ func (w *World[M]) release(slot int32) {
 type outcome uint8
 
 const (
-	happened outcome = iota
-	vanished         // it was stale, or lost: nobody saw it
+	handled  outcome = iota
+	dropped          // it was stale, or lost: nobody saw it
 	requeued         // it waits again
 )
 
@@ -87,31 +87,31 @@ func (w *World[M]) dispatch(slot int32) outcome {
 	case eventWake:
 		return w.wake(slot)
 	case eventWrite:
-		return w.written(slot)
+		return w.handleWrite(slot)
 	case eventSync:
 		return w.sync(slot)
 	case eventSynced:
 		return w.synced(slot)
 	case eventStop:
-		return w.asked(slot)
+		return w.handleStop(slot)
 	case eventBegin:
 		w.begin(int32(w.events[slot].index))
 	case eventEnd:
 		w.end(int32(w.events[slot].index))
 	case eventHeal:
 		w.healed = true
-		w.note(eventHeal, NoNode)
+		w.hashEvent(eventHeal, NoNode)
 		if w.tracing {
 			w.traceText("the world heals")
 		}
 	default: // outputs are no events
 	}
-	return happened
+	return handled
 }
 
-// gate lets an event through to its node, or queues it again behind a pause or
+// admit lets an event through to its node, or queues it again behind a pause or
 // a slow node.
-func (w *World[M]) gate(slot int32) bool {
+func (w *World[M]) admit(slot int32) bool {
 	if len(w.active[ofHandling]) == 0 {
 		return true
 	}

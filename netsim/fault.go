@@ -149,7 +149,7 @@ type Fault struct {
 // covers reports whether a fault of links or groups touches the link.
 func (f *Fault) covers(from, to NodeID) bool {
 	switch {
-	case f.Kind.row().target == onGroups:
+	case f.Kind.info().target == onGroups:
 		a, b := f.group(from), f.group(to)
 		return a >= 0 && b >= 0 && a != b
 	case f.Peers != 0:
@@ -187,13 +187,13 @@ func (f *Fault) validate(n int) error {
 		return errMet
 	case f.triggered() && f.At != 0:
 		return errors.New("a fault waits for a situation or for a time, not for both")
-	case f.Kind.row().chance && (f.Chance.Num == 0 || !f.Chance.valid()):
+	case f.Kind.info().chance && (f.Chance.Num == 0 || !f.Chance.valid()):
 		return fmt.Errorf("%v needs a probability above 0 and at most 1", f.Kind)
-	case !f.Kind.row().chance && f.Chance != Ratio{}:
+	case !f.Kind.info().chance && f.Chance != Ratio{}:
 		return fmt.Errorf("%v takes no probability", f.Kind)
 	case (f.Kind == Interrupt) != (f.Points > 0):
 		return errors.New("an interrupt counts points from 1, and no other fault does")
-	case f.Kind.hasAmount() && (f.Amount == 0 || f.Amount < 0 && !f.Kind.row().signed):
+	case f.Kind.hasAmount() && (f.Amount == 0 || f.Amount < 0 && !f.Kind.info().signed):
 		return fmt.Errorf("%v needs a length", f.Kind)
 	case !f.Kind.hasAmount() && f.Amount != 0:
 		return fmt.Errorf("%v takes no length", f.Kind)
@@ -209,10 +209,10 @@ func (f *Fault) validate(n int) error {
 var errMet = errors.New("met is a node where a fault waits for a situation, once in a set of nodes and beside others to be left out of")
 
 func (f *Fault) validateTarget(world NodeSet) error {
-	if f.Kind.row().target == onGroups {
+	if f.Kind.info().target == onGroups {
 		return f.validateGroups(world)
 	}
-	needsNodes := f.Kind.row().target == onNodes || f.Kind == Block || f.Kind == Isolate
+	needsNodes := f.Kind.info().target == onNodes || f.Kind == Block || f.Kind == Isolate
 	switch {
 	case len(f.Groups) != 0 || f.Via != 0:
 		return fmt.Errorf("%v takes no groups", f.Kind)
@@ -220,7 +220,7 @@ func (f *Fault) validateTarget(world NodeSet) error {
 		return fmt.Errorf("%v needs nodes", f.Kind)
 	case f.Peers == 0 && f.Kind == Block:
 		return fmt.Errorf("%v needs a direction, like n1 -> n2", f.Kind)
-	case f.Peers != 0 && f.Kind.row().target == onNodes:
+	case f.Peers != 0 && f.Kind.info().target == onNodes:
 		return fmt.Errorf("%v takes no second set of nodes", f.Kind)
 	}
 	return nil
@@ -248,17 +248,17 @@ func (f *Fault) validateGroups(world NodeSet) error {
 	}
 	if f.Kind == Bridge && f.Via == MetNode && f.triggered() {
 		if named&Met != 0 {
-			return errMiddle
+			return errBridgeVia
 		}
 		return nil
 	}
 	if f.Kind == Bridge && (f.Via < 0 || !world.Has(f.Via) || named.Has(f.Via)) {
-		return errMiddle
+		return errBridgeVia
 	}
 	return nil
 }
 
-var errMiddle = errors.New("the node in the middle of a bridge stands in neither group")
+var errBridgeVia = errors.New("the node in the middle of a bridge stands in neither group")
 
 // format writes the fault in the form that ParseSchedule reads.
 func (f *Fault) format(names []string) string {
@@ -277,7 +277,7 @@ func (f *Fault) format(names []string) string {
 // formatEffect writes what the fault does, without the times.
 func (f *Fault) formatEffect(names []string) string {
 	text := f.Kind.String()
-	if f.Kind.row().chance {
+	if f.Kind.info().chance {
 		text += " " + f.Chance.String()
 	}
 	if f.Kind == Interrupt {
@@ -285,12 +285,12 @@ func (f *Fault) formatEffect(names []string) string {
 	}
 	if f.Kind.hasAmount() {
 		text += " "
-		if f.Kind.row().signed && f.Amount > 0 {
+		if f.Kind.info().signed && f.Amount > 0 {
 			text += "+"
 		}
 		text += f.Amount.String()
 	}
-	if f.Kind.row().target == onGroups {
+	if f.Kind.info().target == onGroups {
 		separator := " "
 		for _, group := range f.Groups {
 			text += separator + group.format(names)

@@ -5,7 +5,7 @@ import "fmt"
 // Upcoming says in words what is to happen, in the order in which Step would take it, but for faults that begin:
 // messages under way, timers, disks at work, faults that end. In front stands when it is due.
 func (w *World[M]) Upcoming() (all []string) {
-	for _, c := range w.open(nil) {
+	for _, c := range w.appendChoices(nil) {
 		text := w.describeSafely(c.slot)
 		if c.Kind == Delivers {
 			text = fmt.Sprintf("%s gets %s from %s", w.config.Names[w.events[c.slot].node], w.describe(w.events[c.slot].message), w.config.Names[c.From])

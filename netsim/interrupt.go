@@ -13,14 +13,14 @@ func (o *Outbox[M]) Pass(points uint32) (next uint32, until Time) {
 		if !f.Nodes.Has(o.id) || f.touched > 0 {
 			continue
 		}
-		if f.asked > 0 && f.counted < w.now { // it is the same as if it had begun since
-			f.At, f.Points, f.asked = f.counted+1, f.Points-uint32(f.asked), 0
+		if f.checks > 0 && f.countedAt < w.now { // it is the same as if it had begun since
+			f.At, f.Points, f.checks = f.countedAt+1, f.Points-uint32(f.checks), 0
 		}
 		if points > 0 {
-			f.counted = w.now
+			f.countedAt = w.now
 		}
-		if f.asked += uint64(points); f.asked < uint64(f.Points) {
-			next = min(next, f.Points-uint32(f.asked))
+		if f.checks += uint64(points); f.checks < uint64(f.Points) {
+			next = min(next, f.Points-uint32(f.checks))
 			continue
 		}
 		f.touched++

@@ -14,7 +14,7 @@ type link struct {
 	// bandwidth is in bytes per second, zero for no limit; free is when all that was
 	// sent has left.
 	bandwidth uint64
-	free      Time
+	idleAt    Time
 	// faults are the active ones that cover the link, as of so many changes of the active faults.
 	faults  []int32
 	changes uint64
@@ -75,16 +75,16 @@ func (w *World[M]) lost(from, to NodeID, l *link, index uint64) (by int32, lost 
 	return 0, false
 }
 
-// fate is what the faults newer than the last look do to a message that is not
+// linkEffects is what the faults newer than the last look do to a message that is not
 // lost.
-type fate struct {
+type linkEffects struct {
 	extra Time
 	twice bool
 	echo  Time // after which it arrives again; zero: it does not
 }
 
-func (w *World[M]) shape(from, to NodeID, l *link, index, seen uint64) fate {
-	var f fate
+func (w *World[M]) faultEffects(from, to NodeID, l *link, index, seen uint64) linkEffects {
+	var f linkEffects
 	for _, i := range w.faultsOn(l, from, to) {
 		fault := &w.faults[i]
 		if fault.number <= seen {
@@ -122,14 +122,14 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 	if w.observer != nil {
 		w.observeSend(from, to, m)
 	}
-	var f fate
+	var f linkEffects
 	if from != to {
 		if by, lost := w.lost(from, to, l, index); lost {
 			w.traceLost(from, to, m, by)
 			return
 		}
 		if len(l.faults) > 0 {
-			f = w.shape(from, to, l, index, 0)
+			f = w.faultEffects(from, to, l, index, 0)
 		}
 		network := &w.config.Network
 		if network.Duplicate.Num > 0 && !w.healed && network.Duplicate.Hits(l.key.At(drawTwice, index)) {
@@ -138,7 +138,7 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 	}
 	at := w.now + l.base
 	if l.bandwidth > 0 {
-		at = w.squeeze(l, m) + l.base
+		at = w.departureTime(l, m) + l.base
 	}
 	if jitter := w.config.Network.Jitter; jitter > 0 {
 		at += Range{0, jitter}.pick(l.key.At(drawJitter, index))
@@ -151,25 +151,25 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 	at += f.extra
 	w.queue.push(at, w.newSlot(event[M]{kind: eventDeliver, node: to, from: from, seen: w.begun, index: index, sum: sum, message: m}))
 	if f.twice {
-		w.copyMessage(from, to, m, l, index, sum, at)
+		w.duplicate(from, to, m, l, index, sum, at)
 	}
 	if f.echo > 0 {
 		w.deliverAgain(from, to, m, index, sum, at+f.echo)
 	}
 }
 
-// squeeze is when the last byte of a message has left, behind those before it.
-func (w *World[M]) squeeze(l *link, m M) Time {
+// departureTime is when the last byte of a message has left, behind those before it.
+func (w *World[M]) departureTime(l *link, m M) Time {
 	size := uint64(len(w.config.Encode(nil, m)))
 	high, low := bits.Mul64(size, uint64(Second))
 	takes, _ := bits.Div64(high%l.bandwidth, low, l.bandwidth)
-	l.free = max(l.free, w.now) + Time(takes)
-	return l.free
+	l.idleAt = max(l.idleAt, w.now) + Time(takes)
+	return l.idleAt
 }
 
-// copyMessage delivers a message a second time: mostly soon after the first,
+// duplicate delivers a message a second time: mostly soon after the first,
 // sometimes long after, which is when machines have forgotten the first.
-func (w *World[M]) copyMessage(from, to NodeID, m M, l *link, index, sum uint64, after Time) {
+func (w *World[M]) duplicate(from, to NodeID, m M, l *link, index, sum uint64, after Time) {
 	draw := l.key.At(drawCopy, index)
 	spread := l.base + w.config.Network.Jitter
 	if draw&7 == 0 {
@@ -192,23 +192,23 @@ func (w *World[M]) arrive(slot int32) outcome {
 	p := &w.nodes[e.node]
 	if !e.arrived {
 		if e.from != e.node && len(w.faultsOn(w.link(e.from, e.node), e.from, e.node)) > 0 {
-			if met := w.cross(slot); met != happened {
+			if met := w.applyLinkFaults(slot); met != handled {
 				return met
 			}
 			e = &w.events[slot] // a duplicate may have moved the table
 		}
 		e.arrived, e.boot = true, p.boot
 	}
-	if !p.alive(e.boot) || p.leaving {
+	if !p.alive(e.boot) || p.exiting {
 		w.countLostToCrash(e.node)
 		w.traceLostToCrash(slot)
-		return vanished
+		return dropped
 	}
-	if !w.gate(slot) {
+	if !w.admit(slot) {
 		return requeued
 	}
 	now := w.clock(p)
-	w.noteDelivery(e)
+	w.hashDelivery(e)
 	if w.tracing {
 		w.traceEvent(slot)
 	}
@@ -217,22 +217,22 @@ func (w *World[M]) arrive(slot int32) outcome {
 	p.node.Receive(now, from, message, &p.out)
 	p.out.open = false
 	w.startSync(p)
-	return happened
+	return handled
 }
 
-// cross applies the faults that hold now to a message at the end of its link,
+// applyLinkFaults applies the faults that hold now to a message at the end of its link,
 // and reports whether it got through: happened if so.
-func (w *World[M]) cross(slot int32) outcome {
+func (w *World[M]) applyLinkFaults(slot int32) outcome {
 	e := w.events[slot]
 	l := w.link(e.from, e.node)
 	if by, lost := w.lost(e.from, e.node, l, e.index); lost {
 		w.traceLost(e.from, e.node, e.message, by)
-		return vanished
+		return dropped
 	}
-	f := w.shape(e.from, e.node, l, e.index, e.seen)
+	f := w.faultEffects(e.from, e.node, l, e.index, e.seen)
 	w.events[slot].seen = w.begun
 	if f.twice {
-		w.copyMessage(e.from, e.node, e.message, l, e.index, e.sum, w.now+f.extra)
+		w.duplicate(e.from, e.node, e.message, l, e.index, e.sum, w.now+f.extra)
 	}
 	if f.echo > 0 {
 		w.deliverAgain(e.from, e.node, e.message, e.index, e.sum, w.now+f.extra+f.echo)
@@ -245,7 +245,7 @@ func (w *World[M]) cross(slot int32) outcome {
 		}
 	}
 	if at == w.now {
-		return happened
+		return handled
 	}
 	w.queue.push(at, slot)
 	return requeued

@@ -121,7 +121,7 @@ func TestEchoComesLate(t *testing.T) {
 func TestReorderLetsMessagesOvertake(t *testing.T) {
 	r := newRig(t, 2, "at 0s for 2s reorder 50ms n1 -> n2").run()
 	got := r.got(1, 0)
-	if slices.IsSortedFunc(got, func(a, b receipt) int { return int(a.count) - int(b.count) }) {
+	if slices.IsSortedFunc(got, func(a, b delivery) int { return int(a.count) - int(b.count) }) {
 		t.Error("all messages arrived in order")
 	}
 	if len(got) != 100 || r.touched() != 100 {
@@ -156,7 +156,7 @@ func TestClogHoldsAndBursts(t *testing.T) {
 	r := newRig(t, 2, "at 102ms for 300ms clog n1 -> n2").run()
 	got := r.got(1, 0)
 	wantHeld(t, got, at(102), at(402), 30)
-	if len(got) != 100 || !slices.IsSortedFunc(got, func(a, b receipt) int { return int(a.count) - int(b.count) }) {
+	if len(got) != 100 || !slices.IsSortedFunc(got, func(a, b delivery) int { return int(a.count) - int(b.count) }) {
 		t.Error("messages were lost or out of order")
 	}
 	if r.touched() != 30 {
@@ -244,8 +244,8 @@ func TestLinksHaveFatesOfTheirOwn(t *testing.T) {
 // reorder them, unless the network is told to; what a delay fault held is
 // overtaken, but holds nobody up.
 func TestALinkKeepsItsOrder(t *testing.T) {
-	ordered := func(list []receipt) bool {
-		return slices.IsSortedFunc(list, func(a, b receipt) int { return int(a.count) - int(b.count) })
+	ordered := func(list []delivery) bool {
+		return slices.IsSortedFunc(list, func(a, b delivery) int { return int(a.count) - int(b.count) })
 	}
 	for _, reorder := range []bool{false, true} {
 		r := newRig(t, 2, "")

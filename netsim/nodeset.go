@@ -58,8 +58,8 @@ func (s NodeSet) valid(world NodeSet, met bool) bool {
 	return s&ButMet == 0 || nodes != 0
 }
 
-// metBy is the set of known nodes that s is once a node has met the situation.
-func (s NodeSet) metBy(id NodeID) NodeSet {
+// resolve is the set of known nodes that s is once a node has met the situation.
+func (s NodeSet) resolve(id NodeID) NodeSet {
 	nodes := s &^ relative
 	switch {
 	case s&Met != 0:

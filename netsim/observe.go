@@ -81,10 +81,10 @@ func (o Observation) Text() string {
 // only if somebody observes it, and keeps it beside its tables, so that nobody
 // else pays for it.
 type observer struct {
-	tell func(Observation)
+	emit func(Observation)
 	last uint64
-	// within is what is being handled: the cause of all that comes of it.
-	within uint64
+	// current is what is being handled: the cause of all that comes of it.
+	current uint64
 	// message is the sending of the message at hand.
 	message origin
 	// origins are those of the slots of World.events, timers the causes of the
@@ -102,8 +102,8 @@ type origin struct {
 	at    Time
 }
 
-// made remembers the origin of a new slot, if there is an observer.
-func (o *observer) made(slot int32, kind eventKind, now Time) {
+// slotCreated remembers the origin of a new slot, if there is an observer.
+func (o *observer) slotCreated(slot int32, kind eventKind, now Time) {
 	if o != nil {
 		o.remember(slot, kind, now)
 	}
@@ -117,7 +117,7 @@ func (o *observer) remember(slot int32, kind eventKind, now Time) {
 	for int(slot) >= len(o.origins) {
 		o.origins = append(o.origins, origin{})
 	}
-	o.origins[slot] = origin{o.within, now}
+	o.origins[slot] = origin{o.current, now}
 	if kind == eventDeliver {
 		o.origins[slot] = o.message
 	}
@@ -128,7 +128,7 @@ func (o *observer) remember(slot int32, kind eventKind, now Time) {
 func (o *observer) resume(slot int32) {
 	if o != nil {
 		o.message = o.origins[slot]
-		o.within = o.message.cause
+		o.current = o.message.cause
 	}
 }
 
@@ -137,13 +137,13 @@ func (w *World[M]) cause() uint64 {
 	if w.observer == nil {
 		return 0
 	}
-	return w.observer.within
+	return w.observer.current
 }
 
-// because makes something that was put off count as done by what asked for it.
-func (w *World[M]) because(cause uint64) {
+// setCause makes something that was put off count as done by what asked for it.
+func (w *World[M]) setCause(cause uint64) {
 	if w.observer != nil {
-		w.observer.within = cause
+		w.observer.current = cause
 	}
 }
 
@@ -153,9 +153,9 @@ func (w *World[M]) observe(o Observation) (number uint64) {
 	w.observer.last++
 	o.Number, o.At = w.observer.last, w.now
 	if o.Cause == 0 {
-		o.Cause = w.observer.within
+		o.Cause = w.observer.current
 	}
-	w.observer.tell(o)
+	w.observer.emit(o)
 	return o.Number
 }
 
@@ -180,7 +180,7 @@ func (w *World[M]) observeEvent(slot int32) {
 	default: // the world does the rest, and tells of it where it does
 		return
 	}
-	w.observer.within = w.observe(o)
+	w.observer.current = w.observe(o)
 }
 
 // observeSend tells of a message that leaves its sender now.
@@ -231,7 +231,7 @@ func (w *World[M]) downBy(id NodeID) int {
 	newest, index := uint64(0), NoFault
 	for i := range w.faults {
 		f := &w.faults[i]
-		down := f.felled
+		down := f.crashed
 		switch f.Kind {
 		case Crash, Wipe, Tear, Kill, Stop, Replace:
 			down = f.Nodes
@@ -249,7 +249,7 @@ func (w *World[M]) downBy(id NodeID) int {
 func (w *World[M]) observeFault(kind eventKind, index int32) {
 	f := &w.faults[index]
 	o := Observation{
-		Kind: FaultBegan, Node: NoNode, Peer: NoNode, Nodes: f.about(len(w.nodes)), Fault: int(index),
+		Kind: FaultBegan, Node: NoNode, Peer: NoNode, Nodes: f.involved(len(w.nodes)), Fault: int(index),
 		text: func() string { return w.faultText(f) },
 	}
 	for int(index) >= len(w.observer.begun) {
@@ -258,15 +258,15 @@ func (w *World[M]) observeFault(kind eventKind, index int32) {
 	if kind == eventEnd {
 		o.Kind, o.Cause = FaultEnded, w.observer.begun[index]
 	}
-	w.observer.within = w.observe(o)
+	w.observer.current = w.observe(o)
 	if kind == eventBegin {
-		w.observer.begun[index] = w.observer.within
+		w.observer.begun[index] = w.observer.current
 	}
 }
 
-// about is the set of nodes that a fault names; all of a world with n nodes when
+// involved is the set of nodes that a fault names; all of a world with n nodes when
 // it names none.
-func (f *Fault) about(n int) NodeSet {
+func (f *Fault) involved(n int) NodeSet {
 	nodes := f.Nodes | f.Peers
 	for _, group := range f.Groups {
 		nodes |= group

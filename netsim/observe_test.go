@@ -119,14 +119,14 @@ func TestFaultThatWaitedComesOfWhatMetIt(t *testing.T) {
 	t.Error("no fault began")
 }
 
-// spoken is a node that says what it has heard.
-type spoken struct {
+// stringerNode is a node that says what it has heard.
+type stringerNode struct {
 	Node[uint64]
 	heard uint64
 }
 
-func (s *spoken) Receive(_ Clock, _ NodeID, count uint64, _ *Outbox[uint64]) { s.heard = count }
-func (s *spoken) String() string                                             { return fmt.Sprint("heard ", s.heard/10) }
+func (s *stringerNode) Receive(_ Clock, _ NodeID, count uint64, _ *Outbox[uint64]) { s.heard = count }
+func (s *stringerNode) String() string                                             { return fmt.Sprint("heard ", s.heard/10) }
 
 // TestBecameTellsChanges: what a node says of itself is told once, and comes of what it handled.
 func TestBecameTellsChanges(t *testing.T) {
@@ -134,7 +134,7 @@ func TestBecameTellsChanges(t *testing.T) {
 	boot := r.config.Boot
 	r.config.Boot = func(b Boot[uint64]) Node[uint64] {
 		if b.ID == 1 {
-			return &spoken{Node: boot(b)}
+			return &stringerNode{Node: boot(b)}
 		}
 		return boot(b)
 	}

@@ -24,9 +24,9 @@ func (o *Outbox[M]) Send(to NodeID, m M, after Position) {
 	if w.config.Clone != nil {
 		m = w.config.Clone(m)
 	}
-	sum := w.noteSend(o.id, to, m, after)
+	sum := w.hashSend(o.id, to, m, after)
 	if after > p.disk.durable {
-		p.held.Add(after, send[M]{to: to, sum: sum, message: m, cause: w.cause()})
+		p.held.Add(after, heldSend[M]{to: to, sum: sum, message: m, cause: w.cause()})
 		return
 	}
 	w.transmit(o.id, to, m, sum)
@@ -36,11 +36,11 @@ func (o *Outbox[M]) Send(to NodeID, m M, after Position) {
 // It survives a crash once that position is durable.
 func (o *Outbox[M]) Append(record []byte) Position {
 	w, p := o.check("Append")
-	w.note(outputAppend, o.id)
-	w.noteNumber(uint64(len(record)))
+	w.hashEvent(outputAppend, o.id)
+	w.hashNumber(uint64(len(record)))
 	w.scratch = append(w.scratch, record...)
 	position := p.disk.append(record)
-	w.reach(PointAppended, o.id)
+	w.reachDiskPoint(PointAppended, o.id)
 	return position
 }
 
@@ -49,11 +49,11 @@ func (o *Outbox[M]) Append(record []byte) Position {
 // it is safe to call. Positions stay what they are.
 func (o *Outbox[M]) Forget(upTo Position) {
 	w, p := o.check("Forget")
-	if upTo > p.disk.kept {
-		panic(fmt.Sprintf("netsim: Forget up to position %d; only %d records are durable", upTo, p.disk.kept))
+	if upTo > p.disk.persisted {
+		panic(fmt.Sprintf("netsim: Forget up to position %d; only %d records are durable", upTo, p.disk.persisted))
 	}
-	w.note(outputForget, o.id)
-	w.noteNumber(uint64(upTo))
+	w.hashEvent(outputForget, o.id)
+	w.hashNumber(uint64(upTo))
 	p.disk.forget(upTo)
 }
 
@@ -84,8 +84,8 @@ func (o *Outbox[M]) hits(w *World[M], kind FaultKind) bool {
 		if f.Kind != kind || !f.Nodes.Has(o.id) {
 			continue
 		}
-		f.asked++
-		if f.Chance.Hits(w.config.Seed.Draw("disk fails", uint64(kind), uint64(o.id), uint64(w.now), f.asked)) {
+		f.checks++
+		if f.Chance.Hits(w.config.Seed.Draw("disk fails", uint64(kind), uint64(o.id), uint64(w.now), f.checks)) {
 			f.touched++
 			return true
 		}
@@ -111,10 +111,10 @@ func (o *Outbox[M]) MemoryFull() bool {
 // spent when Wake is called, and gone after a crash.
 func (o *Outbox[M]) WakeAt(t Time) {
 	w, p := o.check("WakeAt")
-	w.note(outputWakeAt, o.id)
-	w.noteNumber(uint64(t))
+	w.hashEvent(outputWakeAt, o.id)
+	w.hashNumber(uint64(t))
 	if w.observer != nil && p.wakeAt != max(t, w.now) { // else it was set before
-		w.observer.timers[o.id] = w.observer.within
+		w.observer.timers[o.id] = w.observer.current
 	}
 	if t == 0 {
 		p.wakeAt = 0
@@ -134,18 +134,18 @@ func (o *Outbox[M]) WakeAt(t Time) {
 // that is sent, the process is over; a crash may come before.
 func (o *Outbox[M]) Exit() {
 	_, p := o.check("Exit")
-	if !p.asked {
+	if !p.stopRequested {
 		panic("netsim: Exit of a process that nobody has asked to end")
 	}
-	p.leaving = true
+	p.exiting = true
 }
 
 // Probe counts one occurrence of a rare situation under its name. Faults that
 // wait for it begin after this call to the node, see Trigger.
 func (o *Outbox[M]) Probe(name string) {
 	w, _ := o.check("Probe")
-	w.note(outputProbe, o.id)
-	w.noteNumber(uint64(len(name)))
+	w.hashEvent(outputProbe, o.id)
+	w.hashNumber(uint64(len(name)))
 	w.scratch = append(w.scratch, name...)
 	w.countProbe(name)
 	if w.observer != nil {
@@ -155,7 +155,7 @@ func (o *Outbox[M]) Probe(name string) {
 		w.traceText(w.config.Names[o.id] + " probe " + name)
 	}
 	if len(w.waitingFaults) > 0 {
-		w.meet(name, o.id)
+		w.fireTriggers(name, o.id)
 	}
 }
 

@@ -23,12 +23,12 @@ type process[M any] struct {
 	down int
 	// wiped: the next boot finds nothing. ended: the process before it ended in order.
 	wiped, ended bool
-	// asked: the process knows that it is to end. leaving: it is done, and handles
+	// stopRequested: the process knows that it is to end. leaving: it is done, and handles
 	// nothing more.
-	asked, leaving bool
+	stopRequested, exiting bool
 
 	disk disk
-	held held.Queue[Position, send[M]]
+	held held.Queue[Position, heldSend[M]]
 
 	// wakeAt is the timer as the node set it, zero for none. The queue holds at
 	// most one live entry for it, due at wakeQueued or later, with the number
@@ -42,8 +42,8 @@ type process[M any] struct {
 	frozenWall int64
 }
 
-// send is a message that waits for its sender's disk.
-type send[M any] struct {
+// heldSend is a message that waits for its sender's disk.
+type heldSend[M any] struct {
 	to      NodeID
 	sum     uint64
 	message M
@@ -59,7 +59,7 @@ func (w *World[M]) bootNode(p *process[M]) {
 	if (p.boot > 0 || p.disk.appended() > 0) && !p.wiped {
 		boot.Records = p.disk.records()
 		boot.Position = p.disk.appended()
-		boot.Synced, boot.Torn = p.disk.said, slices.Clone(p.disk.torn)
+		boot.Synced, boot.Torn = p.disk.reportedDurable, slices.Clone(p.disk.torn)
 		boot.Crashed = p.node
 	}
 	node := w.config.Boot(boot)
@@ -77,17 +77,17 @@ func (w *World[M]) bootNode(p *process[M]) {
 func (w *World[M]) start(slot int32) outcome {
 	p := &w.nodes[w.events[slot].node]
 	if p.up || p.down > 0 || w.now < p.startAt {
-		return vanished
+		return dropped
 	}
-	if !w.gate(slot) {
+	if !w.admit(slot) {
 		return requeued
 	}
 	if !p.booted {
 		w.bootNode(p)
 	}
 	p.up = true
-	w.note(eventStart, p.id)
-	w.noteNumber(p.boot)
+	w.hashEvent(eventStart, p.id)
+	w.hashNumber(p.boot)
 	if w.tracing {
 		w.traceEvent(slot)
 	}
@@ -96,7 +96,7 @@ func (w *World[M]) start(slot int32) outcome {
 	p.node.Start(now, &p.out)
 	p.out.open = false
 	w.startSync(p)
-	return happened
+	return handled
 }
 
 // crash kills a process; it stays down until as many restart calls came.
@@ -104,16 +104,16 @@ func (w *World[M]) crash(p *process[M], kind FaultKind) (hit bool) {
 	p.down++
 	hit = p.up
 	if p.up {
-		w.finish(p, kind)
+		w.endProcess(p, kind)
 	}
 	return kind == Wipe && w.loseDisk(p) || hit
 }
 
-// finish ends a process that runs.
-func (w *World[M]) finish(p *process[M], kind FaultKind) {
-	w.bury(p)
+// endProcess ends a process that runs.
+func (w *World[M]) endProcess(p *process[M], kind FaultKind) {
+	w.notifyEnd(p)
 	p.up, p.booted = false, false
-	p.asked, p.leaving = false, false
+	p.stopRequested, p.exiting = false, false
 	if w.observer != nil {
 		w.observeCrash(p.id, kind)
 	}
@@ -126,8 +126,8 @@ func (w *World[M]) finish(p *process[M], kind FaultKind) {
 	}
 }
 
-// bury tells a node that wants to know that its process is over.
-func (w *World[M]) bury(p *process[M]) {
+// notifyEnd tells a node that wants to know that its process is over.
+func (w *World[M]) notifyEnd(p *process[M]) {
 	if node, ok := p.node.(Ender); ok {
 		node.End()
 	}
@@ -136,10 +136,10 @@ func (w *World[M]) bury(p *process[M]) {
 // crashDisk leaves of a disk what survives a crash of a kind.
 func (w *World[M]) crashDisk(p *process[M], kind FaultKind) {
 	d := &p.disk
-	left, torn := d.kept, 0
+	left, torn := d.persisted, 0
 	if kind == Tear || kind == FailDisk {
 		left, torn = d.tear(w.keys.tear.Stream("tail", uint64(p.id), d.tears))
-		w.traceTail(p.id, left, d.kept, d.written)
+		w.traceTail(p.id, left, d.persisted, d.written)
 	}
 	d.crash(left, torn)
 }
@@ -171,23 +171,23 @@ func (w *World[M]) wake(slot int32) outcome {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
 	switch {
-	case e.index != p.wakeNumber || p.leaving:
-		return vanished
+	case e.index != p.wakeNumber || p.exiting:
+		return dropped
 	case p.wakeAt == 0:
 		p.wakeQueued = 0
-		return vanished
+		return dropped
 	case p.wakeAt > w.now:
 		e.slowed = 0
 		p.wakeQueued = p.wakeAt
 		w.queue.push(p.wakeAt, slot)
 		return requeued
 	}
-	if !w.gate(slot) {
+	if !w.admit(slot) {
 		return requeued
 	}
 	p.wakeAt, p.wakeQueued = 0, 0
 	now := w.clock(p)
-	w.note(eventWake, p.id)
+	w.hashEvent(eventWake, p.id)
 	if w.tracing {
 		w.traceEvent(slot)
 	}
@@ -195,5 +195,5 @@ func (w *World[M]) wake(slot int32) outcome {
 	p.node.Wake(now, &p.out)
 	p.out.open = false
 	w.startSync(p)
-	return happened
+	return handled
 }

@@ -32,16 +32,16 @@ type queue struct {
 // The list takes so many entries, of those that are due within so long. Neither number
 // changes the order.
 const (
-	mostSoon   = 32
+	maxSoon    = 32
 	soonWithin = 100 * Millisecond
 )
 
-// usual is added to the sequence of what is not urgent.
-const usual uint64 = 1 << 63
+// normalPriority is added to the sequence of what is not urgent.
+const normalPriority uint64 = 1 << 63
 
 func (q *queue) push(at Time, slot int32) {
 	q.sequence++
-	q.insert(entry{at, usual | q.sequence, slot})
+	q.insert(entry{at, normalPriority | q.sequence, slot})
 }
 
 // pushUrgent pushes what comes before everything else of its time.
@@ -51,7 +51,7 @@ func (q *queue) pushUrgent(at Time, slot int32) {
 }
 
 func (q *queue) insert(added entry) {
-	if len(q.soon) == mostSoon || added.at-q.popped > soonWithin {
+	if len(q.soon) == maxSoon || added.at-q.popped > soonWithin {
 		q.insertLater(added)
 		return
 	}

@@ -16,11 +16,11 @@ func TestQueueAgainstSorting(t *testing.T) {
 		var model []entry
 		t.Repeat(map[string]func(*rapid.T){
 			"push": func(t *rapid.T) {
-				for range rapid.IntRange(1, mostSoon).Draw(t, "count") {
+				for range rapid.IntRange(1, maxSoon).Draw(t, "count") {
 					at := Time(rapid.IntRange(0, 20).Draw(t, "at")) * soonWithin / 8
 					slot := int32(len(model))
 					q.push(at, slot)
-					model = append(model, entry{at, usual | q.sequence, slot})
+					model = append(model, entry{at, normalPriority | q.sequence, slot})
 				}
 				slices.SortStableFunc(model, func(a, b entry) int { return cmp.Compare(a.at, b.at) })
 			},
@@ -29,7 +29,7 @@ func TestQueueAgainstSorting(t *testing.T) {
 				q.pushUrgent(added.at, added.slot)
 				added.sequence = q.sequence
 				place := 0 // behind what is urgent already at that time
-				for place < len(model) && (model[place].at < added.at || model[place].at == added.at && model[place].sequence < usual) {
+				for place < len(model) && (model[place].at < added.at || model[place].at == added.at && model[place].sequence < normalPriority) {
 					place++
 				}
 				model = slices.Insert(model, place, added)

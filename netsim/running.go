@@ -8,8 +8,8 @@ type runningFault struct {
 	Fault
 	// met is who met the situation, NoNode before and for a fault of a time;
 	// situation is its name then.
-	met       NodeID
-	situation string
+	met   NodeID
+	probe string
 	// skipped counts how often the situation was met in vain.
 	skipped uint32
 	// until is when it ends: cut short by the end of chaos.
@@ -18,12 +18,12 @@ type runningFault struct {
 	number       uint64
 	began, ended Time
 	cuts         bool // as the row of its kind says
-	// felled are the nodes whose process a failing disk has ended.
-	felled  NodeSet
+	// crashed are the nodes whose process a failing disk has ended.
+	crashed NodeSet
 	touched uint64
-	// asked counts the chances that it had with files, or the points in the last event that had some.
-	asked   uint64
-	counted Time // when that was
+	// checks counts the chances that it had with files, or the points in the last event that had some.
+	checks    uint64
+	countedAt Time // when that was
 }
 
 // FaultReport says what a fault did.
@@ -102,10 +102,10 @@ func (w *World[M]) queueEnd(index int32, push func(at Time, slot int32)) {
 	push(f.until, w.newSlot(event[M]{kind: eventEnd, node: NoNode, index: uint64(index)}))
 }
 
-// announce puts the beginning or the end of a fault into the digest and the trace.
-func (w *World[M]) announce(kind eventKind, index int32, word string) {
+// recordFault puts the beginning or the end of a fault into the digest and the trace.
+func (w *World[M]) recordFault(kind eventKind, index int32, word string) {
 	f := &w.faults[index]
-	w.noteFault(kind, f)
+	w.hashFault(kind, f)
 	if w.observer != nil {
 		w.observeFault(kind, index)
 	}
@@ -114,8 +114,8 @@ func (w *World[M]) announce(kind eventKind, index int32, word string) {
 	}
 }
 
-// named yields the nodes that a fault names, the first one first.
-func (w *World[M]) named(f *runningFault) iter.Seq[*process[M]] {
+// nodesOf yields the nodes that a fault names, the first one first.
+func (w *World[M]) nodesOf(f *runningFault) iter.Seq[*process[M]] {
 	return func(yield func(*process[M]) bool) {
 		for i := range w.nodes {
 			if p := &w.nodes[i]; f.Nodes.Has(p.id) && !yield(p) {
@@ -129,16 +129,16 @@ func (w *World[M]) begin(index int32) {
 	f := &w.faults[index]
 	w.begun++
 	f.number = w.begun
-	f.began, f.cuts = w.now, f.Kind.row().cuts
-	w.announce(eventBegin, index, "begins: ")
-	for p := range w.named(f) {
+	f.began, f.cuts = w.now, f.Kind.info().cuts
+	w.recordFault(eventBegin, index, "begins: ")
+	for p := range w.nodesOf(f) {
 		switch f.Kind {
 		case Crash, Wipe, Tear:
 			if w.crash(p, f.Kind) {
 				f.touched++
 			}
 		case Stop, Replace:
-			if w.ask(p, f.Kind) {
+			if w.requestStop(p, f.Kind) {
 				f.touched++
 			}
 		case Kill:
@@ -153,21 +153,21 @@ func (w *World[M]) begin(index int32) {
 		default: // it acts on single messages, handlings, readings or syncs
 		}
 	}
-	list := &w.active[f.Kind.row().concern]
+	list := &w.active[f.Kind.info().class]
 	w.changes++
 	*list = append(*list, index)
 }
 
 func (w *World[M]) end(index int32) {
 	f := &w.faults[index]
-	w.announce(eventEnd, index, "ends: ")
-	for p := range w.named(f) {
+	w.recordFault(eventEnd, index, "ends: ")
+	for p := range w.nodesOf(f) {
 		if (f.Kind == Stop || f.Kind == Replace) && p.up {
-			w.finish(p, Crash) // it has taken too long
+			w.endProcess(p, Crash) // it has taken too long
 		}
 	}
 	f.ended = w.now
-	list := &w.active[f.Kind.row().concern]
+	list := &w.active[f.Kind.info().class]
 	w.changes++
 	kept := (*list)[:0]
 	for _, other := range *list {
@@ -176,12 +176,12 @@ func (w *World[M]) end(index int32) {
 		}
 	}
 	*list = kept
-	for p := range w.named(f) {
+	for p := range w.nodesOf(f) {
 		switch f.Kind {
 		case Crash, Wipe, Tear, Stop, Replace:
 			w.restart(p)
 		case FailDisk:
-			if f.felled.Has(p.id) {
+			if f.crashed.Has(p.id) {
 				w.restart(p)
 			}
 		case Freeze:

@@ -142,7 +142,7 @@ func (p *lineParser) fault() (Fault, error) {
 		}
 	}
 	f.Kind = p.kind()
-	if p.err == nil && f.Kind.row().chance {
+	if p.err == nil && f.Kind.info().chance {
 		f.Chance = p.ratio()
 	}
 	if p.err == nil && f.Kind == Interrupt {
@@ -154,7 +154,7 @@ func (p *lineParser) fault() (Fault, error) {
 	if p.err != nil {
 		return f, p.err
 	}
-	if f.Kind.row().target == onGroups {
+	if f.Kind.info().target == onGroups {
 		p.groups(&f)
 	} else {
 		p.nodes(&f)
@@ -198,7 +198,7 @@ func (p *lineParser) groups(f *Fault) {
 }
 
 func (p *lineParser) nodes(f *Fault) {
-	everything := f.Kind.row().target == onLinks && f.Kind != Block && f.Kind != Isolate
+	everything := f.Kind.info().target == onLinks && f.Kind != Block && f.Kind != Isolate
 	alone := len(p.words) == 1 || len(p.words) > 1 && p.words[1] == "for"
 	if everything && alone && p.accept("all") {
 		return
@@ -208,7 +208,7 @@ func (p *lineParser) nodes(f *Fault) {
 	if f.Kind == Isolate {
 		arrow = "from"
 	}
-	if f.Kind.row().target == onLinks && p.accept(arrow) {
+	if f.Kind.info().target == onLinks && p.accept(arrow) {
 		f.Peers = p.set()
 	}
 }

@@ -190,7 +190,7 @@ func anyFault(t *rapid.T) Fault {
 	if f.Kind == Kill {
 		f.For = 0
 	}
-	if f.Kind.row().chance {
+	if f.Kind.info().chance {
 		f.Chance.Den = rapid.Uint32Range(1, 1<<31).Draw(t, "den")
 		f.Chance.Num = rapid.Uint32Range(1, f.Chance.Den).Draw(t, "num")
 	}
@@ -199,20 +199,20 @@ func anyFault(t *rapid.T) Fault {
 	}
 	if f.Kind.hasAmount() {
 		f.Amount = Time(rapid.Int64Range(1, 1<<50).Draw(t, "amount"))
-		if f.Kind.row().signed && rapid.Bool().Draw(t, "negative") {
+		if f.Kind.info().signed && rapid.Bool().Draw(t, "negative") {
 			f.Amount = -f.Amount
 		}
 	}
-	if f.Kind.row().target == onGroups {
+	if f.Kind.info().target == onGroups {
 		swarm := Swarm{Targets: NodeSet(set.Filter(func(s uint64) bool { return NodeSet(s).Len() > 2 }).Draw(t, "groups"))}
 		draw := Seed(rapid.Uint64().Draw(t, "seed")).Stream("groups")
 		swarm.drawGroups(&draw, &f)
 		return f
 	}
 	f.Nodes = NodeSet(set.Draw(t, "nodes"))
-	if f.Kind == Block || f.Kind.row().target == onLinks && rapid.Bool().Draw(t, "directed") {
+	if f.Kind == Block || f.Kind.info().target == onLinks && rapid.Bool().Draw(t, "directed") {
 		f.Peers = NodeSet(set.Draw(t, "peers"))
-	} else if f.Kind.row().target == onLinks && f.Kind != Isolate && rapid.Bool().Draw(t, "everywhere") {
+	} else if f.Kind.info().target == onLinks && f.Kind != Isolate && rapid.Bool().Draw(t, "everywhere") {
 		f.Nodes = 0
 	}
 	return f

@@ -53,7 +53,7 @@ func act(t *testing.T, change func(c *Config[string]), boot func(b Boot[string])
 	return w
 }
 
-func plainly(*Config[string]) {}
+func defaultConfig(*Config[string]) {}
 
 // TestLinks: a link can be slower than the others, and have room for so many bytes
 // a second only.
@@ -98,7 +98,7 @@ func TestLinks(t *testing.T) {
 // TestTimers: each name goes off once, at its time, in order.
 func TestTimers(t *testing.T) {
 	var got []string
-	act(t, plainly, func(b Boot[string]) *actor {
+	act(t, defaultConfig, func(b Boot[string]) *actor {
 		timers := Timers[string]{}
 		return &actor{
 			start: func(now Clock, out *Outbox[string]) {

@@ -3,8 +3,8 @@ package netsim
 // A process that ends in order is asked to, goes on as long as it needs, and is over
 // when its disk has all that it appended. What comes later finds nobody.
 
-// ask asks a process to end; no other one starts before as many restart calls came.
-func (w *World[M]) ask(p *process[M], kind FaultKind) (hit bool) {
+// requestStop asks a process to end; no other one starts before as many restart calls came.
+func (w *World[M]) requestStop(p *process[M], kind FaultKind) (hit bool) {
 	p.down++
 	if !p.up {
 		return kind == Replace && w.loseDisk(p)
@@ -13,17 +13,17 @@ func (w *World[M]) ask(p *process[M], kind FaultKind) (hit bool) {
 	return true
 }
 
-// asked is a process hearing that it is to end.
-func (w *World[M]) asked(slot int32) outcome {
+// handleStop is a process hearing that it is to end.
+func (w *World[M]) handleStop(slot int32) outcome {
 	p := &w.nodes[w.events[slot].node]
-	if !p.alive(w.events[slot].boot) || p.asked {
-		return vanished
+	if !p.alive(w.events[slot].boot) || p.stopRequested {
+		return dropped
 	}
-	if !w.gate(slot) {
+	if !w.admit(slot) {
 		return requeued
 	}
-	p.asked = true
-	w.note(eventStop, p.id)
+	p.stopRequested = true
+	w.hashEvent(eventStop, p.id)
 	if w.tracing {
 		w.traceEvent(slot)
 	}
@@ -33,19 +33,19 @@ func (w *World[M]) asked(slot int32) outcome {
 		node.Stop(now, &p.out)
 		p.out.open = false
 	} else {
-		p.leaving = true
+		p.exiting = true
 	}
 	w.startSync(p)
-	return happened
+	return handled
 }
 
-// leave ends a process that is done, and whose disk is.
-func (w *World[M]) leave(p *process[M]) {
-	w.note(outputExit, p.id)
+// exitProcess ends a process that is done, and whose disk is.
+func (w *World[M]) exitProcess(p *process[M]) {
+	w.hashEvent(outputExit, p.id)
 	if w.tracing {
 		w.traceText(w.config.Names[p.id] + " ends in order")
 	}
-	w.finish(p, Stop)
+	w.endProcess(p, Stop)
 	p.ended = true
 }
 

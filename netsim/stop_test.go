@@ -6,48 +6,48 @@ import (
 	"testing"
 )
 
-// leaver is a beat that goes on for a while when it is to end, and makes a last record then.
-type leaver struct {
+// stopperNode is a beat that goes on for a while when it is to end, and makes a last record then.
+type stopperNode struct {
 	*beat
 	after Time // how long it takes; zero: it ends at once, negative: never
 	asked Time
 }
 
-func (l *leaver) Stop(now Clock, out *Outbox[uint64]) {
+func (l *stopperNode) Stop(now Clock, out *Outbox[uint64]) {
 	l.asked = now.Mono
 	if l.after == 0 {
 		l.exit(out)
 	}
 }
 
-func (l *leaver) Wake(now Clock, out *Outbox[uint64]) {
+func (l *stopperNode) Wake(now Clock, out *Outbox[uint64]) {
 	l.beat.Wake(now, out)
 	if l.asked != 0 && l.after > 0 && now.Mono >= l.asked+l.after {
 		l.exit(out)
 	}
 }
 
-func (l *leaver) exit(out *Outbox[uint64]) {
+func (l *stopperNode) exit(out *Outbox[uint64]) {
 	out.Send(1, 1000, out.Append([]byte("last")))
 	out.Exit()
 	out.WakeAt(1) // which nobody is there for
 }
 
-// leaving has n1 take a time to end.
-func (r *rig) leaving(after Time) *rig {
+// withStopDelay has n1 take a time to end.
+func (r *rig) withStopDelay(after Time) *rig {
 	plain := r.config.Boot
 	r.config.Boot = func(boot Boot[uint64]) Node[uint64] {
 		node := plain(boot)
 		if boot.ID != 0 {
 			return node
 		}
-		return &leaver{beat: node.(*beat), after: after}
+		return &stopperNode{beat: node.(*beat), after: after}
 	}
 	return r
 }
 
-// lastWord is when n2 got the last word of n1, zero if it did not.
-func (r *rig) lastWord() Time {
+// lastMessageAt is when n2 got the last word of n1, zero if it did not.
+func (r *rig) lastMessageAt() Time {
 	for _, g := range r.got(1, 0) {
 		if g.count == 1000 {
 			return g.at
@@ -85,7 +85,7 @@ func TestEndInOrder(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			r := newRig(t, 2, test.faults).logging()
 			if !test.plain {
-				r.leaving(test.after)
+				r.withStopDelay(test.after)
 			}
 			r.run()
 			if len(r.all[0]) != 2 {
@@ -95,7 +95,7 @@ func TestEndInOrder(t *testing.T) {
 			if len(boot.Records) != test.records || boot.Ended != test.ended || boot.Wiped != test.wiped {
 				t.Errorf("n1 found %d records, ended %t, wiped %t", len(boot.Records), boot.Ended, boot.Wiped)
 			}
-			if last, back := r.lastWord(), r.all[0][1].wakes[0].Mono; last != test.last || back != test.back {
+			if last, back := r.lastMessageAt(), r.all[0][1].wakes[0].Mono; last != test.last || back != test.back {
 				t.Errorf("n1 said its last word at %v and beat again at %v", last, back)
 			}
 			if r.touched() == 0 {
@@ -107,7 +107,7 @@ func TestEndInOrder(t *testing.T) {
 
 // TestNothingReachesWhoHasEnded: not while its last sync is under way, and not later.
 func TestNothingReachesWhoHasEnded(t *testing.T) {
-	r := newRig(t, 2, "at 201ms for 100ms stop n1").logging().leaving(0)
+	r := newRig(t, 2, "at 201ms for 100ms stop n1").logging().withStopDelay(0)
 	r.config.Disk.Sync = Range{at(50), at(50)}
 	r.run()
 	if n := between(r.got(0, 1), at(201), at(301)); n != 0 {
@@ -120,7 +120,7 @@ func TestNothingReachesWhoHasEnded(t *testing.T) {
 
 func TestExitThatNobodyAskedFor(t *testing.T) {
 	r := newRig(t, 2, "")
-	r.config.Boot = func(boot Boot[uint64]) Node[uint64] { return &deserter{} }
+	r.config.Boot = func(boot Boot[uint64]) Node[uint64] { return &earlyExiter{} }
 	w, err := New(r.config)
 	if err != nil {
 		t.Fatal(err)
@@ -131,14 +131,14 @@ func TestExitThatNobodyAskedFor(t *testing.T) {
 	}
 }
 
-// deserter ends whenever it likes.
-type deserter struct{ beat }
+// earlyExiter ends whenever it likes.
+type earlyExiter struct{ beat }
 
-func (*deserter) Start(_ Clock, out *Outbox[uint64]) { out.Exit() }
+func (*earlyExiter) Start(_ Clock, out *Outbox[uint64]) { out.Exit() }
 
 // TestObservedEnd: the end comes of the fault, and says that it was in order.
 func TestObservedEnd(t *testing.T) {
-	all, texts := observed(newRig(t, 2, "at 201ms for 100ms stop n1\nat 401ms for 100ms replace n2\nat 601ms for 10ms stop n1").logging().leaving(at(30)))
+	all, texts := observed(newRig(t, 2, "at 201ms for 100ms stop n1\nat 401ms for 100ms replace n2\nat 601ms for 10ms stop n1").logging().withStopDelay(at(30)))
 	var ends []string
 	for i, o := range all {
 		if o.Kind != Crashed {

@@ -41,7 +41,7 @@ type Swarm struct {
 func Recoverable() []FaultKind {
 	var recoverable []FaultKind
 	for kind := Partition; kind <= lastKind; kind++ {
-		if !kind.row().unasked {
+		if !kind.info().optIn {
 			recoverable = append(recoverable, kind)
 		}
 	}
@@ -74,7 +74,7 @@ func (s Swarm) Draw(seed Seed) Schedule {
 	var schedule Schedule
 	limit := killLimit{left: s.Kills}
 	for i := range count {
-		kind := winner(seed, kinds, uint64(i))
+		kind := pickKind(seed, kinds, uint64(i))
 		fault := s.drawFault(seed, kind, uint64(i))
 		if kind == Kill && !limit.allows(fault.Nodes) {
 			continue
@@ -127,7 +127,7 @@ func (s Swarm) drawKinds(seed Seed) []FaultKind {
 		}
 	}
 	if len(drawn) == 0 && len(possible) > 0 {
-		drawn = append(drawn, winner(seed, possible, ^uint64(0)))
+		drawn = append(drawn, pickKind(seed, possible, ^uint64(0)))
 	}
 	return drawn
 }
@@ -141,15 +141,15 @@ func (s Swarm) possible(kind FaultKind) bool {
 		return s.Kills > 0
 	case kind == Bridge:
 		return s.Targets.Len() >= 3
-	case kind.row().target != onNodes:
+	case kind.info().target != onNodes:
 		return s.Targets.Len() >= 2
 	}
 	return true
 }
 
-// winner gives each kind a score per fault; the highest wins (rendezvous
+// pickKind gives each kind a score per fault; the highest wins (rendezvous
 // hashing), so that one more kind takes over some faults and leaves the rest.
-func winner(seed Seed, kinds []FaultKind, index uint64) FaultKind {
+func pickKind(seed Seed, kinds []FaultKind, index uint64) FaultKind {
 	key := seed.Key("swarm winner")
 	best := kinds[0]
 	for _, kind := range kinds[1:] {
@@ -164,11 +164,11 @@ func (s Swarm) drawFault(seed Seed, kind FaultKind, index uint64) Fault {
 	draw := seed.Stream("swarm fault", index, uint64(kind))
 	strength := seed.Stream("swarm strength", uint64(kind))
 	f := Fault{Kind: kind}
-	f.For = spread(&draw, max(1, s.Longest/64), s.Longest)
+	f.For = logUniform(&draw, max(1, s.Longest/64), s.Longest)
 	f.For = min(f.For, s.End-s.Begin)
 	f.At = draw.Between(s.Begin, s.End-f.For)
 	f.At = max(s.Begin, f.At-f.At%Millisecond) // for the reader of a schedule
-	if kind.row().chance {
+	if kind.info().chance {
 		// One strength per kind and run, from 1/50 to 1/2.
 		f.Chance = Ratio{1, uint32(2 + strength.Below(6)*strength.Below(9) + strength.Below(9))}
 	}
@@ -178,7 +178,7 @@ func (s Swarm) drawFault(seed Seed, kind FaultKind, index uint64) Fault {
 	if kind == Interrupt { // soon or later: nobody knows how many points there are
 		f.Points = uint32(1 + draw.Below(2<<draw.Below(12)))
 	}
-	switch kind.row().target {
+	switch kind.info().target {
 	case onGroups:
 		s.drawGroups(&draw, &f)
 	case onLinks:
@@ -199,18 +199,18 @@ func (s Swarm) drawFault(seed Seed, kind FaultKind, index uint64) Fault {
 
 // drawAmount draws around the strength that the kind has in this run.
 func (s Swarm) drawAmount(draw, strength *Stream, kind FaultKind) Time {
-	scale := kind.row().scale
+	scale := kind.info().scale
 	most := max(s.Strongest*Time(scale.Num)/Time(scale.Den), Millisecond)
-	limit := spread(strength, most/100, most)
-	amount := rounded(spread(draw, max(limit/8, Microsecond), max(limit, Microsecond)))
-	if kind.row().signed && draw.Below(2) == 0 {
+	limit := logUniform(strength, most/100, most)
+	amount := rounded(logUniform(draw, max(limit/8, Microsecond), max(limit, Microsecond)))
+	if kind.info().signed && draw.Below(2) == 0 {
 		return -amount
 	}
 	return amount
 }
 
-// spread draws a length whose order of magnitude is uniform.
-func spread(draw *Stream, low, high Time) Time {
+// logUniform draws a length whose order of magnitude is uniform.
+func logUniform(draw *Stream, low, high Time) Time {
 	low = max(low, 1)
 	doublings := uint64(0)
 	for bound := low; bound < high/2; bound *= 2 {

@@ -44,7 +44,7 @@ func TestSwarmDrawsValidFaultsOfItsTargets(t *testing.T) {
 				t.Fatalf("%s may be met by a node that is no target", f.format(names(8)))
 			}
 			for by := s.Targets; by != 0; by &= by - 1 {
-				if effect, hits := f.metBy(by.first(), 0); hits {
+				if effect, hits := f.resolve(by.first(), 0); hits {
 					hitsOnly(t, s.Targets, &effect)
 				}
 			}
@@ -56,13 +56,13 @@ func TestSwarmDrawsValidFaultsOfItsTargets(t *testing.T) {
 func hitsOnly(t *rapid.T, targets NodeSet, f *Fault) {
 	for from := range NodeID(8) {
 		for to := range NodeID(8) {
-			links := f.Kind.row().target != onNodes
+			links := f.Kind.info().target != onNodes
 			if links && f.covers(from, to) && from != to && !(targets.Has(from) && targets.Has(to)) {
 				t.Fatalf("%s touches the link %d -> %d", f.format(names(8)), from, to)
 			}
 		}
 	}
-	if f.Kind.row().target == onNodes && f.Nodes&^targets != 0 {
+	if f.Kind.info().target == onNodes && f.Nodes&^targets != 0 {
 		t.Fatalf("%s hits a node that is no target", f.format(names(8)))
 	}
 }

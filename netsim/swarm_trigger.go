@@ -6,13 +6,13 @@ import "slices"
 // the faults that wait for a time stay as they are.
 func (s Swarm) drawTrigger(draw Stream, seed Seed, index uint64, f *Fault) {
 	f.At = 0
-	f.When = Trigger{Probe: s.situation(seed, index), By: s.Targets}
+	f.When = Trigger{Probe: s.pickProbe(seed, index), By: s.Targets}
 	if draw.Below(3) == 0 {
 		// Some situations are met once in a run, others all the time.
 		f.When.Skip = uint32(draw.Below(1 << (1 + draw.Below(6))))
 	}
 	if draw.Below(2) == 0 {
-		f.When.After = spread(&draw, Microsecond, max(s.Strongest, Millisecond))
+		f.When.After = logUniform(&draw, Microsecond, max(s.Strongest, Millisecond))
 	}
 	if slices.Contains(DiskPoints(), f.When.Probe) {
 		// A disk is at its points all the time: somewhere in the run, and right there.
@@ -22,7 +22,7 @@ func (s Swarm) drawTrigger(draw Stream, seed Seed, index uint64, f *Fault) {
 	if s.Targets.Len() < 2 {
 		others = Met // there are none
 	}
-	switch f.Kind.row().target {
+	switch f.Kind.info().target {
 	case onGroups:
 		s.aimGroups(&draw, f)
 	case onLinks:
@@ -38,9 +38,9 @@ func (s Swarm) drawTrigger(draw Stream, seed Seed, index uint64, f *Fault) {
 	}
 }
 
-// situation picks by the highest score, so that one more takes over some faults
+// pickProbe picks by the highest score, so that one more takes over some faults
 // and leaves the rest.
-func (s Swarm) situation(seed Seed, index uint64) string {
+func (s Swarm) pickProbe(seed Seed, index uint64) string {
 	key := seed.Key("swarm situation")
 	best := s.Situations[0]
 	for _, name := range s.Situations[1:] {

@@ -58,7 +58,7 @@ func (w *World[M]) describeEvent(slot int32) string {
 func (w *World[M]) faultText(f *runningFault) string {
 	text := f.format(w.config.Names)
 	if f.met != NoNode {
-		text += " (" + w.config.Names[f.met] + " met " + f.situation + ")"
+		text += " (" + w.config.Names[f.met] + " met " + f.probe + ")"
 	}
 	return text
 }

@@ -108,13 +108,13 @@ func (p *lineParser) trigger() (t Trigger) {
 	return t
 }
 
-// metBy is the fault of a time and of known nodes that a triggered one becomes
+// resolve is the fault of a time and of known nodes that a triggered one becomes
 // when a node meets its situation. False: no nodes are left for it.
-func (f *Fault) metBy(id NodeID, begins Time) (Fault, bool) {
+func (f *Fault) resolve(id NodeID, begins Time) (Fault, bool) {
 	e := *f
 	e.When, e.At = Trigger{}, begins
-	e.Nodes, e.Peers = f.Nodes.metBy(id), f.Peers.metBy(id)
-	if f.Kind.row().target != onGroups {
+	e.Nodes, e.Peers = f.Nodes.resolve(id), f.Peers.resolve(id)
+	if f.Kind.info().target != onGroups {
 		return e, (e.Nodes != 0 || f.Nodes == 0) && (e.Peers != 0 || f.Peers == 0)
 	}
 	if f.Via == MetNode {
@@ -128,7 +128,7 @@ func (f *Fault) metBy(id NodeID, begins Time) (Fault, bool) {
 	}
 	e.Groups = nil
 	for _, group := range f.Groups {
-		known := group.metBy(id)
+		known := group.resolve(id)
 		if group&Met == 0 {
 			known &^= taken
 		}
@@ -142,8 +142,8 @@ func (f *Fault) metBy(id NodeID, begins Time) (Fault, bool) {
 	return e, len(e.Groups) >= 2
 }
 
-// meet tells the faults that wait for a situation that a node has met it.
-func (w *World[M]) meet(name string, id NodeID) {
+// fireTriggers tells the faults that wait for a situation that a node has met it.
+func (w *World[M]) fireTriggers(name string, id NodeID) {
 	waiting := w.waitingFaults[:0]
 	for _, index := range w.waitingFaults {
 		f := &w.faults[index]
@@ -170,11 +170,11 @@ func (w *World[M]) trigger(index int32, id NodeID) {
 	if begins >= w.chaosEnd {
 		return
 	}
-	effect, hits := f.metBy(id, begins)
+	effect, hits := f.resolve(id, begins)
 	if !hits {
 		return
 	}
-	f.situation, f.met = f.When.Probe, id
+	f.probe, f.met = f.When.Probe, id
 	f.Fault = effect
 	w.queueFault(index, w.queue.pushUrgent)
 }

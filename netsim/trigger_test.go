@@ -21,8 +21,8 @@ func (p *prober) Wake(now Clock, out *Outbox[uint64]) {
 	p.beat.Wake(now, out)
 }
 
-// meeting makes the beats meet situations.
-func (r *rig) meeting(meets func(id NodeID, beat uint64) string) *rig {
+// withProbes makes the beats meet situations.
+func (r *rig) withProbes(meets func(id NodeID, beat uint64) string) *rig {
 	plain := r.config.Boot
 	r.config.Boot = func(boot Boot[uint64]) Node[uint64] {
 		return &prober{plain(boot).(*beat), meets}
@@ -68,7 +68,7 @@ func TestTriggeredFaultBeginsWithTheNextEvent(t *testing.T) {
 		{"when odd then after 10ms pause met for 300ms", [3]int{30, 1, 30}},
 		{"when odd then after 11ms pause met for 300ms", [3]int{30, 2, 30}},
 	} {
-		r := newRig(t, 3, test.fault).meeting(oddAt(1, 20)).run()
+		r := newRig(t, 3, test.fault).withProbes(oddAt(1, 20)).run()
 		for id, want := range test.woke {
 			if got := r.wokeBetween(NodeID(id), at(200), at(500)); got != want {
 				t.Errorf("%s: n%d woke %d times, want %d", test.fault, id+1, got, want)
@@ -110,8 +110,8 @@ func TestTriggeredFaultIsTheTimedOne(t *testing.T) {
 		{"freeze others", "freeze n1,n3..n4"},
 		{"slow-sync 9ms met", "slow-sync 9ms n2"},
 	} {
-		triggered := newRig(t, 4, "when odd then after 3ms "+test.triggered+" for 300ms").logging().meeting(oddAt(1, 20)).run()
-		timed := newRig(t, 4, "at 203ms for 300ms "+test.timed).logging().meeting(oddAt(1, 20)).run()
+		triggered := newRig(t, 4, "when odd then after 3ms "+test.triggered+" for 300ms").logging().withProbes(oddAt(1, 20)).run()
+		timed := newRig(t, 4, "at 203ms for 300ms "+test.timed).logging().withProbes(oddAt(1, 20)).run()
 		report := triggered.world.Faults()[0]
 		if got := (Schedule{report.Effect}).Format(names(4)); got != timed.config.Schedule.Format(names(4)) {
 			t.Errorf("%s became %s", test.triggered, got)
@@ -120,8 +120,8 @@ func TestTriggeredFaultIsTheTimedOne(t *testing.T) {
 			t.Errorf("%s touched %d, %s %d", test.triggered, report.Touched, test.timed, timed.touched())
 		}
 	}
-	triggered := newRig(t, 4, "when odd then after 3ms kill met").meeting(oddAt(1, 20)).run()
-	if timed := newRig(t, 4, "at 203ms kill n2").meeting(oddAt(1, 20)).run(); triggered.world.Digest() != timed.world.Digest() {
+	triggered := newRig(t, 4, "when odd then after 3ms kill met").withProbes(oddAt(1, 20)).run()
+	if timed := newRig(t, 4, "at 203ms kill n2").withProbes(oddAt(1, 20)).run(); triggered.world.Digest() != timed.world.Digest() {
 		t.Error("a triggered kill is another one")
 	}
 }
@@ -152,7 +152,7 @@ func TestWhichMeetingCounts(t *testing.T) {
 		{"when often then pause n1 but met for 10ms", 0, NoNode}, // nobody is left
 		{"when 2nd often then pause n1 but met for 10ms", at(50), 1},
 	} {
-		r := newRig(t, 3, test.fault).meeting(often).run()
+		r := newRig(t, 3, test.fault).withProbes(often).run()
 		report := r.world.Faults()[0]
 		if report.Began != test.began || report.Met != test.met {
 			t.Errorf("%s: began at %v for n%d", test.fault, report.Began, report.Met+1)
@@ -180,7 +180,7 @@ func TestTriggeredFaultsEndWithTheChaos(t *testing.T) {
 		{70, "", 0, 0},
 		{80, "", 0, 0},
 	} {
-		r := newRig(t, 2, "when odd then "+test.delay+"pause met for 300ms").meeting(oddAt(0, test.beat))
+		r := newRig(t, 2, "when odd then "+test.delay+"pause met for 300ms").withProbes(oddAt(0, test.beat))
 		r.config.ChaosEnd = at(700)
 		report := r.run().world.Faults()[0]
 		long := test.ended-test.began > Microsecond // enough to touch something
@@ -197,7 +197,7 @@ func TestTriggersAtOneMoment(t *testing.T) {
 	r := newRig(t, 3, `when odd then crash met for 100ms
 		when odd then skew +1s others for 50ms
 		when odd then partition met | others for 80ms
-		at 200ms for 10ms slow 1ms n3`).meeting(oddAt(0, 20))
+		at 200ms for 10ms slow 1ms n3`).withProbes(oddAt(0, 20))
 	r.config.End = at(400)
 	r.config.Trace = func(line string) {
 		if strings.Contains(line, "begins") || strings.Contains(line, "ends") || strings.Contains(line, "probe") || strings.Contains(line, "n2 wake") && strings.HasPrefix(line, "0.200") {
@@ -233,7 +233,7 @@ func TestOneTriggerLessChangesNoOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	run := func(s Schedule) []FaultReport {
-		r := newRig(t, 3, "").meeting(func(id NodeID, beat uint64) string {
+		r := newRig(t, 3, "").withProbes(func(id NodeID, beat uint64) string {
 			if beat%(7+uint64(id)) == 0 {
 				return "often"
 			}
@@ -263,7 +263,7 @@ func TestEffectsAreValidTimedFaults(t *testing.T) {
 		f := anyFault(t)
 		makeTriggered(t, &f)
 		for id := range NodeID(6) {
-			effect, hits := f.metBy(id, 7)
+			effect, hits := f.resolve(id, 7)
 			if !hits {
 				continue
 			}

@@ -63,8 +63,8 @@ func (w *World[M]) describeSafely(slot int32) (text string) {
 	return w.describeEvent(slot)
 }
 
-// catch, deferred around an event, turns a panic into a violation.
-func (w *World[M]) catch(slot int32) {
+// recoverPanic, deferred around an event, turns a panic into a violation.
+func (w *World[M]) recoverPanic(slot int32) {
 	cause := recover()
 	if cause == nil {
 		return

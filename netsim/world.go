@@ -27,7 +27,7 @@ type World[M any] struct {
 	// waitingFaults are those whose situation has not been met yet.
 	waitingFaults []int32
 	// active are the faults in effect, as indices of faults.
-	active [concerns][]int32
+	active [numClasses][]int32
 	// changes counts the beginnings and ends of faults.
 	changes uint64
 
@@ -68,7 +68,7 @@ func New[M any](c Config[M]) (*World[M], error) {
 
 		probeIndex: make(map[string]int),
 	}
-	w.queue.soon, w.queue.later = make([]entry, 0, mostSoon), make([]entry, 0, 64)
+	w.queue.soon, w.queue.later = make([]entry, 0, maxSoon), make([]entry, 0, 64)
 	w.hash.Reset()
 	if w.epoch == 0 {
 		w.epoch = DefaultEpoch
@@ -76,9 +76,9 @@ func New[M any](c Config[M]) (*World[M], error) {
 	if w.chaosEnd == 0 {
 		w.chaosEnd = c.End
 	}
-	w.seed(c.Seed)
+	w.reseed(c.Seed)
 	if c.Observe != nil {
-		w.observer = &observer{tell: c.Observe, timers: make([]uint64, len(c.Names)), states: make([]string, len(c.Names))}
+		w.observer = &observer{emit: c.Observe, timers: make([]uint64, len(c.Names)), states: make([]string, len(c.Names))}
 	}
 	w.scheduleFaults()
 	return w, w.bootAll()
@@ -136,7 +136,7 @@ func (w *World[M]) Step() bool {
 			w.over = true
 			return false
 		}
-		if w.take(next) {
+		if w.runEntry(next) {
 			return !w.over
 		}
 	}
@@ -150,12 +150,12 @@ func (w *World[M]) RunUntil(t Time) {
 		if !ok || next.at > min(t, w.config.End) {
 			return
 		}
-		w.take(next)
+		w.runEntry(next)
 	}
 }
 
-// take runs the first entry of the queue; false: nothing happened.
-func (w *World[M]) take(next entry) bool {
+// runEntry runs the first entry of the queue; false: nothing happened.
+func (w *World[M]) runEntry(next entry) bool {
 	w.queue.pop(next)
 	if next.at > w.now { // else it is late: something was chosen before it
 		w.now, w.spin = next.at, 0
@@ -165,17 +165,17 @@ func (w *World[M]) take(next entry) bool {
 
 // perform runs one entry of the queue; the panics of the machine end here.
 func (w *World[M]) perform(slot int32) bool {
-	defer w.catch(slot)
+	defer w.recoverPanic(slot)
 	for w.branched < len(w.config.Branches) && w.now >= w.config.Branches[w.branched].At {
 		w.branch()
 	}
 	switch w.dispatch(slot) {
 	case requeued:
 		return false
-	case vanished:
+	case dropped:
 		w.release(slot)
 		return false
-	case happened:
+	case handled:
 	}
 	w.count++
 	w.spin++
@@ -220,7 +220,7 @@ func (w *World[M]) Close() {
 	w.over = true
 	for i := range w.nodes {
 		if p := &w.nodes[i]; p.up {
-			w.bury(p)
+			w.notifyEnd(p)
 		}
 		if node, ok := w.nodes[i].node.(Releaser); ok {
 			node.Release()

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// answer is how a request of a replayed node was answered.
-type answer struct {
+// requestTrace is how a request of a replayed node was answered.
+type requestTrace struct {
 	Number  core.RequestID `json:"request"`
 	At      time.Time      `json:"at"`
 	Op      string         `json:"op"`
@@ -21,68 +21,68 @@ type answer struct {
 	Version string         `json:"version,omitempty"`
 	Gone    string         `json:"gone,omitempty"` // how the key came to be there no more
 	Waited  float64        `json:"waited-ms"`
-	Story   []moment       `json:"story,omitempty"`
+	Story   []requestEvent `json:"story,omitempty"`
 
-	told  bool
-	begin time.Duration
-	wait  core.Wait
-	after core.Position // that must be on disk before the client gets it
+	traced bool
+	begin  time.Duration
+	wait   core.Wait
+	after  core.Position // that must be on disk before the client gets it
 }
 
-// moment is something that happens to a request.
-type moment struct {
+// requestEvent is something that happens to a request.
+type requestEvent struct {
 	After float64 `json:"after-ms"`
 	What  string  `json:"what"`
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-func (a *answer) tell(now time.Duration, format string, args ...any) {
-	if a.told {
-		a.Story = append(a.Story, moment{milliseconds(now - a.begin), fmt.Sprintf(format, args...)})
+func (a *requestTrace) addEvent(now time.Duration, format string, args ...any) {
+	if a.traced {
+		a.Story = append(a.Story, requestEvent{milliseconds(now - a.begin), fmt.Sprintf(format, args...)})
 	}
 }
 
-// watch looks at what the last input led to.
-func (r *replay) watch() {
+// observeStep looks at what the last input led to.
+func (r *replay) observeStep() {
 	in, out := &r.player.Input, &r.player.Output
 	switch in.Kind {
 	case core.InputRequest:
 		r.Requests++
-		r.ask(&in.Request)
+		r.trackRequest(&in.Request)
 	case core.InputCancel:
 		if a := r.pending[in.Request.ID]; a != nil {
-			a.tell(in.Mono, "its client goes away")
+			a.addEvent(in.Mono, "its client goes away")
 			delete(r.pending, in.Request.ID)
 		}
 	case core.InputMessage:
 		r.Messages++
-		r.follow(in.Message)
+		r.traceMessage(in.Message)
 	case core.InputWake, core.InputStop:
 	}
 	for i := range out.Replies {
 		r.reply(&out.Replies[i])
 	}
-	for _, a := range r.open {
+	for _, a := range r.tracing {
 		if wait := r.player.Machine.WaitsFor(a.Number); wait != a.wait {
 			a.wait = wait
 			if wait.Why != "" {
-				a.tell(in.Mono, "%s", wait.Why)
+				a.addEvent(in.Mono, "%s", wait.Why)
 			}
 		}
 	}
-	r.open = keep(r.open, func(a *answer) bool { return r.pending[a.Number] == a })
-	r.leaving = keep(r.leaving, func(a *answer) bool {
+	r.tracing = filter(r.tracing, func(a *requestTrace) bool { return r.pending[a.Number] == a })
+	r.awaitingSync = filter(r.awaitingSync, func(a *requestTrace) bool {
 		if in.Durable < a.after {
 			return true
 		}
-		a.tell(in.Mono, "its client gets the answer: all that it shows is on disk")
+		a.addEvent(in.Mono, "its client gets the answer: all that it shows is on disk")
 		return false
 	})
 }
 
-// keep is those of the answers that something is true of, in the same memory.
-func keep(answers []*answer, of func(*answer) bool) []*answer {
+// filter is those of the answers that something is true of, in the same memory.
+func filter(answers []*requestTrace, of func(*requestTrace) bool) []*requestTrace {
 	kept := answers[:0]
 	for _, a := range answers {
 		if of(a) {
@@ -92,20 +92,20 @@ func keep(answers []*answer, of func(*answer) bool) []*answer {
 	return kept
 }
 
-// ask begins to watch a request, if it waits or is to be told of.
-func (r *replay) ask(q *core.Request) {
+// trackRequest begins to watch a request, if it waits or is to be told of.
+func (r *replay) trackRequest(q *core.Request) {
 	in := &r.player.Input
 	told := r.wanted[q.ID] || r.key != "" && q.Key == r.key && q.Op.OnKey()
 	if replies := r.player.Output.Replies; !told && len(replies) > 0 && replies[0].ID == q.ID {
 		return
 	}
-	a := &answer{Number: q.ID, At: time.UnixMilli(in.Wall).UTC(), Op: q.Op.String(), Key: q.Key, told: told, begin: in.Mono}
+	a := &requestTrace{Number: q.ID, At: time.UnixMilli(in.Wall).UTC(), Op: q.Op.String(), Key: q.Key, traced: told, begin: in.Mono}
 	r.pending[q.ID] = a
 	if !told {
 		return
 	}
 	r.Told = append(r.Told, a)
-	r.open = append(r.open, a)
+	r.tracing = append(r.tracing, a)
 	if configuration := r.player.Machine.Configuration(); configuration != nil {
 		var needs causal.Context
 		if _, _, err := configuration.Tokens.Merge(&needs, q.Tokens, nil, nil); err == nil && len(needs.Vector) > 0 {
@@ -114,8 +114,8 @@ func (r *replay) ask(q *core.Request) {
 	}
 }
 
-// follow tells those who wait for a write that a message brings it.
-func (r *replay) follow(message *wire.Message) {
+// traceMessage tells those who wait for a write that a message brings it.
+func (r *replay) traceMessage(message *wire.Message) {
 	var writes []store.Version
 	switch body := message.Body.(type) {
 	case *wire.Batch:
@@ -134,24 +134,24 @@ func (r *replay) follow(message *wire.Message) {
 	if i := configuration.MemberOf(message.From); i >= 0 {
 		from = configuration.Members[i].Address
 	}
-	for _, a := range r.open {
+	for _, a := range r.tracing {
 		for i := range writes {
 			if v := &writes[i]; v.Dot == a.wait.Write {
-				a.tell(r.player.Input.Mono, "%s sends write %v, of %q", from, v.Dot, v.Key)
+				a.addEvent(r.player.Input.Mono, "%s sends write %v, of %q", from, v.Dot, v.Key)
 			}
 		}
 	}
 	if reply, ok := message.Body.(*wire.Reply); ok {
 		for i := range r.player.Output.Replies {
 			if a := r.pending[r.player.Output.Replies[i].ID]; a != nil {
-				a.tell(r.player.Input.Mono, "%s answers: %v", from, reply.Status)
+				a.addEvent(r.player.Input.Mono, "%s answers: %v", from, reply.Status)
 			}
 		}
 	}
 }
 
-// gone says what became of a key that is not found because of a write, as far as this node knows.
-func (r *replay) gone(key string, dot causal.Dot) string {
+// notFoundReason says what became of a key that is not found because of a write, as far as this node knows.
+func (r *replay) notFoundReason(key string, dot causal.Dot) string {
 	switch v := r.player.Machine.Lookup(key); {
 	case v == nil || v.Dot != dot:
 		return ""
@@ -177,7 +177,7 @@ func (r *replay) reply(response *core.Response) {
 	}
 	text := a.Answer
 	if response.Status == wire.StatusNotFound {
-		a.Gone = r.gone(a.Key, response.Dot)
+		a.Gone = r.notFoundReason(a.Key, response.Dot)
 	}
 	switch {
 	case response.Reason != "":
@@ -185,13 +185,13 @@ func (r *replay) reply(response *core.Response) {
 	case a.Version != "":
 		text += ", write " + a.Version + a.Gone
 	}
-	a.tell(in.Mono, "the answer is: %s", text)
-	if a.told && response.After > in.Durable {
+	a.addEvent(in.Mono, "the answer is: %s", text)
+	if a.traced && response.After > in.Durable {
 		a.after = response.After
-		r.leaving = append(r.leaving, a)
+		r.awaitingSync = append(r.awaitingSync, a)
 	}
 	if in.Mono > a.begin {
 		r.Waited++
-		r.longer(a)
+		r.recordLongest(a)
 	}
 }

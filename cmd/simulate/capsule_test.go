@@ -29,7 +29,7 @@ func capsuleOf(t *testing.T, program program) string {
 
 // TestFailureIsReplayedAndShrunk follows the commands that a failure prints.
 func TestFailureIsReplayedAndShrunk(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	file := capsuleOf(t, broken)
 	stdout, _, code := start(t, broken, "replay", file)
 	if code != command.ExitHolds {
@@ -181,7 +181,7 @@ func TestRuinIsTold(t *testing.T) {
 
 // TestPanicShrinks: a panic is a violation like others, up to the last operation.
 func TestPanicShrinks(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	file := capsuleOf(t, crashing)
 	stdout, _, code := start(t, crashing, "shrink", file)
 	if code != command.ExitHolds {
@@ -224,7 +224,7 @@ func TestBadCapsules(t *testing.T) {
 
 // TestCapsuleDirectory checks the values of --capsules: a path that cannot be created, a new directory, and none.
 func TestCapsuleDirectory(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	dir := t.TempDir()
 	_, stderr, code := start(t, broken, "sweep", "--capsules", filepath.Join(os.DevNull, "none"))
 	if code != command.ExitUsage || !strings.Contains(stderr, `the capsule cannot be written`) || !strings.Contains(stderr, `--capsules ""`) {

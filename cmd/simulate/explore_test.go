@@ -31,7 +31,7 @@ func TestExploreHolds(t *testing.T) {
 
 // TestExploreFinds: what fails is named by a command that shows it again.
 func TestExploreFinds(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	args := []string{"explore", "--depth", "40", "--departures", "1", "--faults=false", "--first-failure"}
 	stdout, _, code := start(t, broken, args...)
 	if code != command.ExitViolated {

@@ -12,7 +12,7 @@ import (
 // TestHunt: every scenario has its turn, and what fails leaves a capsule that replay understands. Its seeds are fresh, so
 // what they find is not judged here.
 func TestHunt(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	stdout, stderr, code := startIn(t, t.TempDir(), binary, "hunt", "--for", "1s")
 	if code == command.ExitUsage {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)

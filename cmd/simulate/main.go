@@ -40,7 +40,7 @@ fails is written as a capsule: a text file that replay runs again and shrink mak
 		Systems: append(kvsim.Systems(), kvsim.Swarm()), Find: kvsim.Find, FindHelp: `; or a mix, see "simulate scenarios"`,
 		Explorable: kvsim.Reshards(), ExploreFlag: "reshard",
 		Judge: kvsim.Linearizability, JudgeHelp: "judge linearizability too, which the store does not promise",
-		Figures: func() command.Figures { return &figures{} },
+		Figures: func() command.Figures { return &sweepStats{} },
 		Draw: func(w io.Writer, system lab.System, seed uint64) error {
 			return kvsim.Visualize(w, system, seed)
 		},
@@ -51,14 +51,14 @@ fails is written as a capsule: a text file that replay runs again and shrink mak
 	}))
 }
 
-// figures are what the store counts.
-type figures struct{ kvsim.Stats }
+// sweepStats are what the store counts.
+type sweepStats struct{ kvsim.Stats }
 
 // Add implements command.Figures.
-func (f *figures) Add(r *lab.Result) { f.Stats.Add(kvsim.StatsOf(r)) }
+func (f *sweepStats) Add(r *lab.Result) { f.Stats.Add(kvsim.StatsOf(r)) }
 
 // Lines implements command.Figures.
-func (f *figures) Lines() string {
+func (f *sweepStats) Lines() string {
 	s, b := &f.Stats, &strings.Builder{}
 	share := func(n uint64) string { return percent(n, s.Operations) }
 	fmt.Fprintf(b, "  operations   %s   at once %s   waited %s   proxied %s   refused %s   unknown %s   unanswered %s   (forwarded %s)\n",

@@ -70,9 +70,9 @@ func build(dir string) error {
 	return nil
 }
 
-// lengthy skips a test in -short mode. Tests that use broken or crashing call it, because they compile a second
+// skipIfShort skips a test in -short mode. Tests that use broken or crashing call it, because they compile a second
 // simulator.
-func lengthy(t *testing.T) {
+func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("it takes long")
@@ -174,7 +174,7 @@ func TestSweepJSON(t *testing.T) {
 }
 
 func TestViolation(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	stdout, _, code := start(t, broken, "sweep", "--seeds", "1..60")
 	if code != command.ExitViolated {
 		t.Errorf("exit code %d, want %d", code, command.ExitViolated)
@@ -201,7 +201,7 @@ func TestViolation(t *testing.T) {
 }
 
 func TestPanicIsViolation(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	stdout, _, code := start(t, crashing, "sweep", "--seeds", "1..10")
 	if code != command.ExitViolated {
 		t.Errorf("exit code %d, want %d", code, command.ExitViolated)
@@ -280,7 +280,7 @@ func TestHelp(t *testing.T) {
 
 // TestInterrupt ends a sweep that would take for ever as soon as it has said what it runs.
 func TestInterrupt(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	for _, test := range []struct {
 		program program
 		code    int

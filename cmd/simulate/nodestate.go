@@ -11,18 +11,18 @@ import (
 
 // state is how a replayed node is at a time.
 type state struct {
-	At       time.Time `json:"at"`
-	Obstacle string    `json:"obstacle"` // why it does not serve
-	Shard    string    `json:"shard-id"`
-	Replica  uint32    `json:"replica"`
-	Epoch    uint64    `json:"epoch"`
-	Keys     uint64    `json:"keys"`
-	Deleted  uint64    `json:"tombstones"`
-	Have     string    `json:"have"` // by parts of the slots, the last write of each replica
-	Silent   []string  `json:"down"` // members that are presumed so
-	Waiting  []*answer `json:"waiting"`
-	Value    string    `json:"value,omitempty"` // of the key that was asked for
-	Version  string    `json:"version,omitempty"`
+	At       time.Time       `json:"at"`
+	Obstacle string          `json:"obstacle"` // why it does not serve
+	Shard    string          `json:"shard-id"`
+	Replica  uint32          `json:"replica"`
+	Epoch    uint64          `json:"epoch"`
+	Keys     uint64          `json:"keys"`
+	Deleted  uint64          `json:"tombstones"`
+	Have     string          `json:"have"` // by parts of the slots, the last write of each replica
+	Silent   []string        `json:"down"` // members that are presumed so
+	Waiting  []*requestTrace `json:"waiting"`
+	Value    string          `json:"value,omitempty"` // of the key that was asked for
+	Version  string          `json:"version,omitempty"`
 }
 
 func (r *replay) state() *state {
@@ -48,7 +48,7 @@ func (r *replay) state() *state {
 		a.Waited = milliseconds(r.player.Input.Mono - a.begin)
 		s.Waiting = append(s.Waiting, a)
 	}
-	slices.SortFunc(s.Waiting, func(a, b *answer) int { return int(a.Number) - int(b.Number) })
+	slices.SortFunc(s.Waiting, func(a, b *requestTrace) int { return int(a.Number) - int(b.Number) })
 	if v := m.Lookup(r.key); r.key != "" && v != nil {
 		s.Value, s.Version = string(v.Value), v.Dot.String()
 	}
@@ -89,7 +89,7 @@ func (r *replay) text() string {
 }
 
 // line is a request in a line.
-func (a *answer) line() string {
+func (a *requestTrace) line() string {
 	text := fmt.Sprintf("request %d  %s %s  ", a.Number, a.Op, quoted(a.Key))
 	if a.Answer == "" {
 		return text + fmt.Sprintf("waits for %.1f ms: %s", a.Waited, a.wait.Why)
@@ -109,7 +109,7 @@ func quoted(key string) string {
 	return fmt.Sprintf("%q", key)
 }
 
-func (r *replay) describe(b *strings.Builder, a *answer) {
+func (r *replay) describe(b *strings.Builder, a *requestTrace) {
 	fmt.Fprintf(b, "%s  %s\n", clockTime(a.At), a.line())
 	if !r.wanted[a.Number] {
 		return
@@ -142,7 +142,7 @@ func (s *state) describe(b *strings.Builder, key string) {
 		fmt.Fprintf(b, "  takes %s for down\n", words.List(s.Silent))
 	}
 	for i, a := range s.Waiting {
-		if i == mostWaiting {
+		if i == maxWaiting {
 			fmt.Fprintf(b, "  and %d more wait\n", len(s.Waiting)-i)
 			break
 		}
@@ -150,8 +150,8 @@ func (s *state) describe(b *strings.Builder, key string) {
 	}
 }
 
-// mostWaiting bounds the waiting requests that are listed.
-const mostWaiting = 20
+// maxWaiting bounds the waiting requests that are listed.
+const maxWaiting = 20
 
 func orDeleted(value string) string {
 	if value == "" {

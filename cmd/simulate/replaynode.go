@@ -100,7 +100,7 @@ func newestRecording(path, request string) (string, error) {
 	})
 	if request != "" {
 		for _, file := range files {
-			if knows(file, request) {
+			if hasRequest(file, request) {
 				return file, nil
 			}
 		}
@@ -128,8 +128,8 @@ func noSuchRequest(request string) error {
 		"after what is recorded, in the last second, which is not on disk yet, or ask for something else than keys", request)
 }
 
-// knows tells whether a request has a name in a recording.
-func knows(path, name string) bool {
+// hasRequest tells whether a request has a name in a recording.
+func hasRequest(path, name string) bool {
 	file, err := os.Open(path)
 	if err != nil {
 		return false
@@ -156,21 +156,21 @@ type replay struct {
 	End      string    `json:"end"`               // why the recording, or the replay, ends
 	Differs  string    `json:"differs,omitempty"` // from the recording, and how
 
-	Longest []*answer `json:"waited-longest"`
-	Told    []*answer `json:"told"` // that were asked for
-	State   *state    `json:"state,omitempty"`
+	Longest []*requestTrace `json:"waited-longest"`
+	Told    []*requestTrace `json:"told"` // that were asked for
+	State   *state          `json:"state,omitempty"`
 
-	player  *recording.Player
-	key     string
-	wanted  map[core.RequestID]bool
-	until   time.Duration // on the machine's clock; 0: the end
-	pending map[core.RequestID]*answer
-	open    []*answer // of pending, those that are told of
-	leaving []*answer // that are held back until something is on disk
+	player       *recording.Player
+	key          string
+	wanted       map[core.RequestID]bool
+	until        time.Duration // on the machine's clock; 0: the end
+	pending      map[core.RequestID]*requestTrace
+	tracing      []*requestTrace // of pending, those that are told of
+	awaitingSync []*requestTrace // that are held back until something is on disk
 }
 
-// mostLongest bounds the requests that are listed for having waited.
-const mostLongest = 5
+// maxLongest bounds the requests that are listed for having waited.
+const maxLongest = 5
 
 func (r *replay) begin(until, request string) error {
 	file, err := os.Open(r.File)
@@ -202,7 +202,7 @@ func (r *replay) begin(until, request string) error {
 	}
 	h := &r.player.Header
 	r.Address, r.Program, r.Began, r.Records = h.Machine.Address, h.Program, h.Time.UTC(), h.Records
-	r.pending = make(map[core.RequestID]*answer)
+	r.pending = make(map[core.RequestID]*requestTrace)
 	r.until, err = r.parseUntil(until)
 	return err
 }
@@ -246,7 +246,7 @@ func (r *replay) run() error {
 		if err = r.player.Step(); err != nil {
 			break
 		}
-		r.watch()
+		r.observeStep()
 	}
 	r.Inputs, r.Digests = r.player.Number, r.player.Digests
 	r.Recorded, r.Replayed = (in.Mono - first.Mono).Seconds(), time.Since(begin).Seconds()
@@ -268,12 +268,12 @@ func (r *replay) run() error {
 	return err
 }
 
-// longer puts an answer among those that took longest.
-func (r *replay) longer(a *answer) {
-	at, _ := slices.BinarySearchFunc(r.Longest, a, func(x, y *answer) int { return cmp.Compare(y.Waited, x.Waited) })
-	if at < mostLongest {
+// recordLongest puts an answer among those that took longest.
+func (r *replay) recordLongest(a *requestTrace) {
+	at, _ := slices.BinarySearchFunc(r.Longest, a, func(x, y *requestTrace) int { return cmp.Compare(y.Waited, x.Waited) })
+	if at < maxLongest {
 		r.Longest = slices.Insert(r.Longest, at, a)
-		r.Longest = r.Longest[:min(len(r.Longest), mostLongest)]
+		r.Longest = r.Longest[:min(len(r.Longest), maxLongest)]
 	}
 }
 

@@ -17,13 +17,13 @@ import (
 
 // pair is a store of two nodes, of which the first one is recorded.
 type pair struct {
-	t     *testing.T
-	file  *recording.File
-	nodes map[string]*core.Machine
-	now   time.Duration
-	held  bool // messages stay on their way
-	way   []core.Send
-	last  map[core.RequestID]core.Response
+	t        *testing.T
+	file     *recording.File
+	nodes    map[string]*core.Machine
+	now      time.Duration
+	held     bool // messages stay on their way
+	inFlight []core.Send
+	last     map[core.RequestID]core.Response
 }
 
 func newPair(t *testing.T, dir string) *pair {
@@ -43,7 +43,7 @@ func newPair(t *testing.T, dir string) *pair {
 		}
 	}
 	for range 50 {
-		p.pass(100 * time.Millisecond)
+		p.advance(100 * time.Millisecond)
 	}
 	if obstacle := p.nodes["a:1"].Obstacle(); obstacle != "" {
 		t.Fatal(obstacle)
@@ -51,19 +51,19 @@ func newPair(t *testing.T, dir string) *pair {
 	return p
 }
 
-// pass lets time pass, in steps so short that no node seems to have stood still, and messages arrive.
-func (p *pair) pass(d time.Duration) {
+// advance lets time pass, in steps so short that no node seems to have stood still, and messages arrive.
+func (p *pair) advance(d time.Duration) {
 	const most = 100 * time.Millisecond
 	for ; d > most; d -= most {
-		p.pass(most)
+		p.advance(most)
 	}
 	p.now += d
 	for _, address := range []string{"a:1", "b:1"} {
 		p.step(address, core.Input{Kind: core.InputWake})
 	}
-	for !p.held && len(p.way) > 0 {
-		s := p.way[0]
-		p.way = p.way[1:]
+	for !p.held && len(p.inFlight) > 0 {
+		s := p.inFlight[0]
+		p.inFlight = p.inFlight[1:]
 		p.step(s.To, core.Input{Kind: core.InputMessage, Message: s.Message})
 	}
 }
@@ -78,7 +78,7 @@ func (p *pair) step(address string, in core.Input) {
 	if address == "a:1" {
 		p.file.Output(&out, p.nodes[address].Have())
 	}
-	p.way = append(p.way, out.Sends...)
+	p.inFlight = append(p.inFlight, out.Sends...)
 	for _, r := range out.Replies {
 		r.Token = []byte(string(r.Token))
 		p.last[r.ID] = r
@@ -110,21 +110,21 @@ func TestReplayNode(t *testing.T) {
 	token := string(p.last[1].Token)
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 7, Op: wire.OpGet, Key: "cart", Tokens: token}})
 	p.file.Name(7, "why")
-	p.pass(30 * time.Millisecond)
+	p.advance(30 * time.Millisecond)
 	p.held = false
-	p.pass(20 * time.Millisecond)
+	p.advance(20 * time.Millisecond)
 	if p.last[7].Status != wire.StatusFound {
 		t.Fatal(p.last[7])
 	}
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 8, Op: wire.OpGet, Key: "cart"}})
-	p.pass(2 * time.Second)
+	p.advance(2 * time.Second)
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 9, Op: wire.OpDelete, Key: "cart"}})
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 10, Op: wire.OpGet, Key: "cart"}})
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 11, Op: wire.OpPut, Key: "cart", Value: []byte(`1`), TTL: 1}})
-	p.pass(10 * time.Millisecond) // the other node is asked whether it knows that keys expire
-	p.pass(1100 * time.Millisecond)
+	p.advance(10 * time.Millisecond) // the other node is asked whether it knows that keys expire
+	p.advance(1100 * time.Millisecond)
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 12, Op: wire.OpGet, Key: "cart"}})
-	p.pass(time.Second)
+	p.advance(time.Second)
 	if err := p.file.Close(); err != nil {
 		t.Fatal(err)
 	}

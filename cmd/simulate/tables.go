@@ -38,7 +38,7 @@ internal/kvsim/rules_PROMISE.go.
 			case !cost && (c.Flags().Changed("scenario") || c.Flags().Changed("seeds")):
 				return errors.New("--scenario and --seeds say what --cost runs; without it, name a scenario as a word")
 			case excuses:
-				return listExcuses(c, wanted)
+				return listExemptions(c, wanted)
 			}
 			found := slices.DeleteFunc(kvsim.Rules(), func(r kvsim.Rule) bool {
 				text := strings.ToLower(strings.Join([]string{r.Name, r.Promise, r.Scenario, r.Says, remarks(r)}, " "))
@@ -60,7 +60,7 @@ internal/kvsim/rules_PROMISE.go.
 					if i == 0 || r.Promise != found[i-1].Promise {
 						fmt.Fprintf(w, "%s\n", r.Promise)
 					}
-					hang(w, fmt.Sprintf("  %-38s §%-3d", r.Name, r.Spec), r.Says+" ("+remarks(r)+")")
+					printHanging(w, fmt.Sprintf("  %-38s §%-3d", r.Name, r.Spec), r.Says+" ("+remarks(r)+")")
 				}
 			})
 		},
@@ -72,10 +72,10 @@ internal/kvsim/rules_PROMISE.go.
 	return command
 }
 
-// listExcuses prints the excuses that have all of some words.
-func listExcuses(c *cobra.Command, wanted []string) error {
+// listExemptions prints the excuses that have all of some words.
+func listExemptions(c *cobra.Command, wanted []string) error {
 	found := slices.DeleteFunc(kvsim.Excuses(), func(e kvsim.Excuse) bool {
-		text := strings.ToLower(e.Name + " " + e.Says + " " + restsOn(&e) + " " + strings.Join(e.Faults, " "))
+		text := strings.ToLower(e.Name + " " + e.Says + " " + exemptionCauses(&e) + " " + strings.Join(e.Faults, " "))
 		return slices.ContainsFunc(wanted, func(word string) bool { return !strings.Contains(text, strings.ToLower(word)) })
 	})
 	if len(found) == 0 {
@@ -83,15 +83,15 @@ func listExcuses(c *cobra.Command, wanted []string) error {
 	}
 	return show(c, found, func(w io.Writer) {
 		for i := range found {
-			hang(w, fmt.Sprintf("%-25s", found[i].Name), found[i].Says)
-			hang(w, fmt.Sprintf("%25s", "rests on:"), restsOn(&found[i]))
+			printHanging(w, fmt.Sprintf("%-25s", found[i].Name), found[i].Says)
+			printHanging(w, fmt.Sprintf("%25s", "rests on:"), exemptionCauses(&found[i]))
 		}
 		fmt.Fprintln(w)
-		hang(w, "Accidents:", strings.Join(kvsim.Accidents(), ", ")+". Slight slowness is none, nor a fault of links, disks or clocks that touches nothing.")
+		printHanging(w, "Accidents:", strings.Join(kvsim.Accidents(), ", ")+". Slight slowness is none, nor a fault of links, disks or clocks that touches nothing.")
 	})
 }
 
-func restsOn(e *kvsim.Excuse) string {
+func exemptionCauses(e *kvsim.Excuse) string {
 	causes := e.Grounds
 	if len(e.Faults) > 0 {
 		when := "a recent"
@@ -145,12 +145,12 @@ command prints the phases, the kinds of faults, and the situations that sweeps h
 				fmt.Fprintf(w, "%-23s %5s  purpose (base and additions)\n", "scenario", "seeds")
 				for _, row := range rows {
 					count := cmp.Or(strings.TrimLeft(strconv.Itoa(row.Seeds), "0"), "hunts")
-					hang(w, fmt.Sprintf("%-23s %5s ", row.Name, count), row.Purpose+" ("+cmp.Or(row.Of, "the base")+")")
+					printHanging(w, fmt.Sprintf("%-23s %5s ", row.Name, count), row.Purpose+" ("+cmp.Or(row.Of, "the base")+")")
 				}
-				hang(w, fmt.Sprintf("%-23s %5d ", kvsim.SwarmName, kvsim.SwarmSeeds), "features meet: each seed draws one of these scenarios, and additions")
+				printHanging(w, fmt.Sprintf("%-23s %5d ", kvsim.SwarmName, kvsim.SwarmSeeds), "features meet: each seed draws one of these scenarios, and additions")
 				fmt.Fprintf(w, "\n%-15s what it adds\n", "addition")
 				for _, a := range additions {
-					hang(w, fmt.Sprintf("%-15s", a.Name), a.Says)
+					printHanging(w, fmt.Sprintf("%-15s", a.Name), a.Says)
 				}
 			})
 		},
@@ -159,8 +159,8 @@ command prints the phases, the kinds of faults, and the situations that sweeps h
 	return command
 }
 
-// sampled seeds tell which faults a scenario draws.
-const sampled = 500
+// sampledSeeds seeds tell which faults a scenario draws.
+const sampledSeeds = 500
 
 // describe prints what a scenario comes to.
 func describe(c *cobra.Command, name string) error {
@@ -172,7 +172,7 @@ func describe(c *cobra.Command, name string) error {
 		return describeSwarm(c, system)
 	}
 	drawn, faults := map[string]uint64{}, 0
-	for seed := range uint64(sampled) {
+	for seed := range uint64(sampledSeeds) {
 		var kinds []string
 		for _, f := range system.Draw(seed).Faults {
 			kinds = append(kinds, f.Kind.String())
@@ -185,17 +185,17 @@ func describe(c *cobra.Command, name string) error {
 	}
 	p, situations := system.Draw(0).Phases, system.Cast().Sometimes
 	heals, settles, ends := words.Seconds(p.ChaosEnd.Duration()), words.Seconds(p.Settled.Duration()), words.Seconds(p.End.Duration())
-	about := map[string]any{"name": name, "heals": heals, "settles": settles, "ends": ends, "sampled": sampled, "faults": drawn, "situations": situations}
+	about := map[string]any{"name": name, "heals": heals, "settles": settles, "ends": ends, "sampled": sampledSeeds, "faults": drawn, "situations": situations}
 	return show(c, about, func(w io.Writer) {
 		var kinds []string
 		for kind, seeds := range drawn {
-			kinds = append(kinds, kind+" "+strings.ReplaceAll(percent(seeds, sampled), " ", ""))
+			kinds = append(kinds, kind+" "+strings.ReplaceAll(percent(seeds, sampledSeeds), " ", ""))
 		}
 		slices.Sort(kinds)
 		fmt.Fprintln(w, system)
-		hang(w, "  phases    ", fmt.Sprintf("heals at %s, is settled at %s, ends at %s", heals, settles, ends))
-		hang(w, "  faults    ", fmt.Sprintf("about %d in a run; share of the runs with each kind: %s", faults/sampled, strings.Join(kinds, ", ")))
-		hang(w, "  situations", strings.Join(situations, ", "))
+		printHanging(w, "  phases    ", fmt.Sprintf("heals at %s, is settled at %s, ends at %s", heals, settles, ends))
+		printHanging(w, "  faults    ", fmt.Sprintf("about %d in a run; share of the runs with each kind: %s", faults/sampledSeeds, strings.Join(kinds, ", ")))
+		printHanging(w, "  situations", strings.Join(situations, ", "))
 	})
 }
 
@@ -206,7 +206,7 @@ func describeSwarm(c *cobra.Command, system lab.System) error {
 		fmt.Fprintf(w, "%s\nEach feature is to meet each other one, and each kind of faults: sweep --show pairs says which have.\n", system)
 		fmt.Fprintf(w, "\n%-11s %-15s is at work while\n", "feature", "addition")
 		for _, f := range features {
-			hang(w, fmt.Sprintf("%-11s %-15s", f.Name, cmp.Or(f.Addition, "(always)")), f.Says)
+			printHanging(w, fmt.Sprintf("%-11s %-15s", f.Name, cmp.Or(f.Addition, "(always)")), f.Says)
 		}
 	})
 }
@@ -222,8 +222,8 @@ func show(c *cobra.Command, data any, text func(w io.Writer)) error {
 	return err
 }
 
-// hang prints a text beside a head, in lines of about 120 columns.
-func hang(w io.Writer, head, text string) {
+// printHanging prints a text beside a head, in lines of about 120 columns.
+func printHanging(w io.Writer, head, text string) {
 	line, indent := head, len([]rune(head))
 	for word := range strings.FieldsSeq(text) {
 		if length := len([]rune(line)); length > indent && length+len(word) >= 120 {

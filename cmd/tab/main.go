@@ -59,40 +59,40 @@ Usage:
 	if flags.NArg() > 1 {
 		return fmt.Errorf("one package is expected, not %s", strings.Join(flags.Args(), " "))
 	}
-	folder := *out
-	if folder == "" {
+	siteDir := *out
+	if siteDir == "" {
 		made, err := os.MkdirTemp("", "tab-")
 		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(made)) }()
-		folder = made
+		siteDir = made
 	}
 	target := store
 	if flags.NArg() == 1 {
 		target = flags.Arg(0)
 	}
 	fmt.Fprintf(stdout, "compiling %s for the browser; the first time takes a minute or so\n", target)
-	if err := write(ctx, folder, target, stderr); err != nil {
+	if err := writeSite(ctx, siteDir, target, stderr); err != nil {
 		return err
 	}
 	if *out != "" {
-		fmt.Fprintln(stdout, "open", filepath.Join(folder, "index.html"))
+		fmt.Fprintln(stdout, "open", filepath.Join(siteDir, "index.html"))
 		return nil
 	}
-	return serve(ctx, folder, *address, stdout)
+	return serve(ctx, siteDir, *address, stdout)
 }
 
-// write makes the folder of a page.
-func write(ctx context.Context, folder, target string, stderr io.Writer) error {
+// writeSite makes the folder of a page.
+func writeSite(ctx context.Context, siteDir, target string, stderr io.Writer) error {
 	module, err := compile(ctx, target, stderr)
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	if err := os.MkdirAll(siteDir, 0o755); err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(folder, "module.js"), module, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(siteDir, "module.js"), module, 0o644); err != nil {
 		return err
 	}
 	files, err := page.ReadDir("page")
@@ -104,7 +104,7 @@ func write(ctx context.Context, folder, target string, stderr io.Writer) error {
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(folder, file.Name()), text, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(siteDir, file.Name()), text, 0o644); err != nil {
 			return err
 		}
 	}
@@ -155,12 +155,12 @@ func compile(ctx context.Context, target string, stderr io.Writer) (script []byt
 	return append([]byte("const labModule = "), script...), err
 }
 
-func serve(ctx context.Context, folder, address string, stdout io.Writer) error {
+func serve(ctx context.Context, siteDir, address string, stdout io.Writer) error {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return fmt.Errorf("%w; choose another address by -listen", err)
 	}
-	server := &http.Server{Handler: packed(http.FileServer(http.Dir(folder))), ReadHeaderTimeout: 10 * time.Second}
+	server := &http.Server{Handler: gzipModule(http.FileServer(http.Dir(siteDir))), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	fmt.Fprintf(stdout, "open http://%s/ in a browser; Ctrl-C ends it\n", listener.Addr())
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
@@ -169,8 +169,8 @@ func serve(ctx context.Context, folder, address string, stdout io.Writer) error 
 	return nil
 }
 
-// packed sends the program with a quarter less, which is what base64 adds to it.
-func packed(files http.Handler) http.Handler {
+// gzipModule sends the program with a quarter less, which is what base64 adds to it.
+func gzipModule(files http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/module.js" || !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 			files.ServeHTTP(w, r)
@@ -182,14 +182,14 @@ func packed(files http.Handler) http.Handler {
 		if err != nil {
 			panic(err) // there is such a level
 		}
-		files.ServeHTTP(packedWriter{w, body}, r)
+		files.ServeHTTP(gzipWriter{w, body}, r)
 		_ = body.Close() // an error means that the browser is gone
 	})
 }
 
-type packedWriter struct {
+type gzipWriter struct {
 	http.ResponseWriter
 	body io.Writer
 }
 
-func (w packedWriter) Write(p []byte) (int, error) { return w.body.Write(p) }
+func (w gzipWriter) Write(p []byte) (int, error) { return w.body.Write(p) }

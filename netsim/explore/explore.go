@@ -88,12 +88,12 @@ func ParsePath(text string) (Path, error) {
 // Explorer says which paths are left. It belongs to one goroutine, but for walks
 // at the same time between a Next and the first Add.
 type Explorer struct {
-	bounds Bounds
-	known  map[uint64]visit
-	left   [][]leftPath // by departures
-	states uint64
-	joined uint64
-	walked uint64
+	bounds  Bounds
+	known   map[uint64]visit
+	pending [][]pendingPath // by departures
+	states  uint64
+	joined  uint64
+	walked  uint64
 }
 
 // visit is what is known of a state.
@@ -102,7 +102,7 @@ type visit struct {
 	reached bool
 }
 
-type leftPath struct {
+type pendingPath struct {
 	path  Path
 	state uint64
 }
@@ -111,16 +111,16 @@ type leftPath struct {
 func New(b Bounds) *Explorer {
 	e := &Explorer{bounds: b, known: make(map[uint64]visit)}
 	e.bounds.Departures = min(b.Departures, b.Depth)
-	e.left = make([][]leftPath, e.bounds.Departures+1)
-	e.left[0] = append(e.left[0], leftPath{})
+	e.pending = make([][]pendingPath, e.bounds.Departures+1)
+	e.pending[0] = append(e.pending[0], pendingPath{})
 	return e
 }
 
 // Next takes up to count paths from those with the fewest departures; none: the
 // exploration is complete. Their trails must be added before the next call.
 func (e *Explorer) Next(count int) (paths []Path) {
-	for departures := range e.left {
-		left := e.left[departures]
+	for departures := range e.pending {
+		left := e.pending[departures]
 		for len(left) > 0 && len(paths) < count {
 			p := left[0]
 			left = left[1:]
@@ -129,7 +129,7 @@ func (e *Explorer) Next(count int) (paths []Path) {
 			}
 			paths = append(paths, p.path)
 		}
-		e.left[departures] = left
+		e.pending[departures] = left
 		if len(paths) > 0 {
 			break
 		}
@@ -155,23 +155,23 @@ func (e *Explorer) Add(t *Trail) {
 		if i > 0 && e.knows(state, t.departures) {
 			return // it joined, or another walk of the same time was there
 		}
-		e.reach(state, t.departures)
+		e.markReached(state, t.departures)
 		for depth := len(t.path) + i; len(branches) > 0 && branches[0].depth == depth; branches = branches[1:] {
-			e.leave(t.path, &branches[0])
+			e.enqueue(t.path, &branches[0])
 		}
 	}
 }
 
-// reach notes that a walk came to a state.
-func (e *Explorer) reach(state uint64, departures int) {
+// markReached notes that a walk came to a state.
+func (e *Explorer) markReached(state uint64, departures int) {
 	if !e.known[state].reached {
 		e.states++
 	}
 	e.known[state] = visit{uint16(departures), true}
 }
 
-// leave leaves a branch for later, unless it leads where others lead.
-func (e *Explorer) leave(path Path, b *branch) {
+// enqueue leaves a branch for later, unless it leads where others lead.
+func (e *Explorer) enqueue(path Path, b *branch) {
 	if e.knows(b.state, b.departures) {
 		return
 	}
@@ -179,7 +179,7 @@ func (e *Explorer) leave(path Path, b *branch) {
 	longer := make(Path, b.depth+1)
 	copy(longer, path)
 	longer[b.depth] = b.choice
-	e.left[b.departures] = append(e.left[b.departures], leftPath{longer, b.state})
+	e.pending[b.departures] = append(e.pending[b.departures], pendingPath{longer, b.state})
 }
 
 // Progress is how far an exploration is.
@@ -193,7 +193,7 @@ type Progress struct {
 // Progress counts.
 func (e *Explorer) Progress() Progress {
 	p := Progress{Walked: e.walked, Joined: e.joined, States: e.states}
-	for _, left := range e.left {
+	for _, left := range e.pending {
 		p.Left += uint64(len(left))
 	}
 	return p

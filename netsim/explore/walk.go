@@ -39,22 +39,22 @@ type walker[M any] struct {
 	bounds     *Bounds
 	trail      *Trail
 	choices    []netsim.Choice
-	past       []uint64 // by node: a hash of all that happened to it
+	history    []uint64 // by node: a hash of all that happened to it
 	departures int
 	late       []uint64 // the choices that were passed over, by sequence, ascending
-	lateness   uint64   // a hash of those of them that were not taken later
+	lateHash   uint64   // a hash of those of them that were not taken later
 }
 
 // Walk lets a path choose what happens next in a world, and notes what else could
 // have happened. The world must be in the same state each time, and its machines
 // deterministic.
 func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
-	k := walker[M]{world: w, bounds: &e.bounds, past: make([]uint64, w.Len()), trail: &Trail{path: path, Struck: -1}}
+	k := walker[M]{world: w, bounds: &e.bounds, history: make([]uint64, w.Len()), trail: &Trail{path: path, Struck: -1}}
 	if len(path) == 0 {
 		k.trail.states = append(k.trail.states, k.state())
 	}
 	for depth := range k.bounds.Depth {
-		k.look()
+		k.loadChoices()
 		if len(k.choices) == 0 { // the world is over, or waits for the end of chaos
 			break
 		}
@@ -62,7 +62,7 @@ func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
 		if depth < len(path) {
 			choice = int(path[depth])
 		} else {
-			k.branch(depth)
+			k.recordBranches(depth)
 		}
 		k.take(choice)
 		if depth+1 == len(path) {
@@ -82,8 +82,8 @@ func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
 	return k.trail
 }
 
-// look brings what can happen next into its order.
-func (k *walker[M]) look() {
+// loadChoices brings what can happen next into its order.
+func (k *walker[M]) loadChoices() {
 	k.choices = k.world.Choices(k.choices[:0])
 	slices.SortStableFunc(k.choices, func(a, b netsim.Choice) int { return cmp.Compare(k.rank(&a), k.rank(&b)) })
 }
@@ -103,17 +103,17 @@ func (k *walker[M]) isLate(c *netsim.Choice) bool {
 	return late
 }
 
-// pass notes what a choice passes over.
-func (k *walker[M]) pass(choice int) {
+// skipTo notes what a choice passes over.
+func (k *walker[M]) skipTo(choice int) {
 	for i := range k.choices[:choice] {
 		c := &k.choices[i]
 		if at, late := slices.BinarySearch(k.late, c.Sequence); !late {
 			k.late = slices.Insert(k.late, at, c.Sequence)
-			k.lateness += identity(c)
+			k.lateHash += identity(c)
 		}
 	}
 	if c := &k.choices[choice]; k.isLate(c) {
-		k.lateness -= identity(c)
+		k.lateHash -= identity(c)
 	}
 }
 
@@ -122,25 +122,25 @@ func identity(c *netsim.Choice) uint64 {
 	return scramble(scramble(scramble(uint64(c.Nodes)^uint64(c.Kind)<<62)^uint64(c.From)) ^ c.Index)
 }
 
-// branch notes what could happen but what comes first.
-func (k *walker[M]) branch(depth int) {
-	past, late, lateness := slices.Clone(k.past), slices.Clone(k.late), k.lateness
+// recordBranches notes what could happen but what comes first.
+func (k *walker[M]) recordBranches(depth int) {
+	past, late, lateness := slices.Clone(k.history), slices.Clone(k.late), k.lateHash
 	note := func(choice, departures int, nodes netsim.NodeSet, what []uint64) {
-		k.happens(nodes, what)
+		k.addToHistory(nodes, what)
 		k.trail.branches = append(k.trail.branches, branch{depth, uint16(choice), departures, k.stateAt(what[0])})
-		copy(k.past, past)
-		k.late, k.lateness = append(k.late[:0], late...), lateness
+		copy(k.history, past)
+		k.late, k.lateHash = append(k.late[:0], late...), lateness
 	}
 	if k.departures < k.bounds.Departures {
 		for i := 1; i < len(k.choices); i++ {
 			c := &k.choices[i]
-			k.pass(i)
-			note(i, k.departures+1, c.Nodes, k.what(c))
+			k.skipTo(i)
+			note(i, k.departures+1, c.Nodes, k.eventKey(c))
 		}
 	}
 	if k.trail.Struck < 0 {
 		for i := range k.bounds.Faults {
-			note(len(k.choices)+i, k.departures, k.touched(i), k.strikes(i))
+			note(len(k.choices)+i, k.departures, k.faultNodes(i), k.faultKey(i))
 		}
 	}
 }
@@ -152,8 +152,8 @@ func (k *walker[M]) take(choice int) {
 		if choice > 0 {
 			k.departures++
 		}
-		k.pass(choice)
-		k.happens(c.Nodes, k.what(&c))
+		k.skipTo(choice)
+		k.addToHistory(c.Nodes, k.eventKey(&c))
 		k.world.Take(c)
 		return
 	}
@@ -162,14 +162,14 @@ func (k *walker[M]) take(choice int) {
 		panic(ErrPath)
 	}
 	k.trail.Struck = fault
-	k.happens(k.touched(fault), k.strikes(fault))
+	k.addToHistory(k.faultNodes(fault), k.faultKey(fault))
 	if err := k.world.Disturb(k.bounds.Faults[fault]); err != nil {
 		panic(err)
 	}
 }
 
-// what identifies a choice among all that can ever happen to its nodes: first when.
-func (k *walker[M]) what(c *netsim.Choice) []uint64 {
+// eventKey identifies a choice among all that can ever happen to its nodes: first when.
+func (k *walker[M]) eventKey(c *netsim.Choice) []uint64 {
 	at := k.world.Now()
 	if c.Kind == netsim.Wakes {
 		at = max(at, c.Due)
@@ -177,26 +177,26 @@ func (k *walker[M]) what(c *netsim.Choice) []uint64 {
 	return []uint64{uint64(at), uint64(c.Kind), uint64(c.From), c.Index}
 }
 
-func (k *walker[M]) strikes(fault int) []uint64 {
+func (k *walker[M]) faultKey(fault int) []uint64 {
 	return []uint64{uint64(k.world.Now()), 0, 0, uint64(fault)}
 }
 
-// touched are the nodes that a fault hits.
-func (k *walker[M]) touched(fault int) netsim.NodeSet {
+// faultNodes are the nodes that a fault hits.
+func (k *walker[M]) faultNodes(fault int) netsim.NodeSet {
 	if f := &k.bounds.Faults[fault]; len(f.Groups) == 0 && f.Nodes != 0 {
 		return f.Nodes | f.Peers
 	}
 	return netsim.FirstNodes(k.world.Len())
 }
 
-// happens adds something to the past of nodes.
-func (k *walker[M]) happens(nodes netsim.NodeSet, what []uint64) {
-	for i := range k.past {
+// addToHistory adds something to the past of nodes.
+func (k *walker[M]) addToHistory(nodes netsim.NodeSet, what []uint64) {
+	for i := range k.history {
 		if !nodes.Has(netsim.NodeID(i)) {
 			continue
 		}
 		for _, x := range what {
-			k.past[i] = scramble(k.past[i] ^ x)
+			k.history[i] = scramble(k.history[i] ^ x)
 		}
 	}
 }
@@ -210,9 +210,9 @@ func (k *walker[M]) state() uint64 { return k.stateAt(uint64(k.world.Now())) }
 func (k *walker[M]) stateAt(now uint64) uint64 {
 	state := scramble(now)
 	if k.bounds.Departures < k.bounds.Depth {
-		state = scramble(state ^ k.lateness)
+		state = scramble(state ^ k.lateHash)
 	}
-	for _, past := range k.past {
+	for _, past := range k.history {
 		state = scramble(state ^ past)
 	}
 	return state

@@ -98,8 +98,8 @@ func judgeOf(s System) string {
 	return ""
 }
 
-// bare takes the name of the package off an error that becomes part of another one.
-func bare(err error) error {
+// trimPackagePrefix takes the name of the package off an error that becomes part of another one.
+func trimPackagePrefix(err error) error {
 	if err == nil {
 		return nil
 	}

@@ -8,10 +8,10 @@ import (
 
 // client asks what a case says, one request after the other.
 type client[M any] struct {
-	play  *play[M]
-	index int
-	asks  []int // in the operations of the case
-	next  int   // in asks
+	sim        *planRun[M]
+	index      int
+	operations []int // in the operations of the case
+	next       int   // in asks
 
 	waiting  bool // for the answer to asks[next]
 	invoked  netsim.Time
@@ -30,11 +30,11 @@ func (c *client[M]) Wake(now netsim.Clock, out *netsim.Outbox[M]) { c.proceed(no
 
 // Receive implements netsim.Node.
 func (c *client[M]) Receive(now netsim.Clock, from netsim.NodeID, m M, out *netsim.Outbox[M]) {
-	if !c.waiting || !c.play.Clients.Answers(c.request(), m) {
+	if !c.waiting || !c.sim.Clients.Answers(c.request(), m) {
 		return // to what it asked before
 	}
 	c.node = int(from)
-	c.conclude(now, m)
+	c.complete(now, m)
 	c.proceed(now, out)
 }
 
@@ -43,16 +43,16 @@ func (c *client[M]) Inside() []string {
 	if !c.waiting {
 		return nil
 	}
-	return []string{fmt.Sprintf("waits since %.6f s for an answer of %s to %s", c.invoked.Duration().Seconds(), c.play.cast.Names[c.node], c.play.Describe(c.request()))}
+	return []string{fmt.Sprintf("waits since %.6f s for an answer of %s to %s", c.invoked.Duration().Seconds(), c.sim.cast.Names[c.node], c.sim.Describe(c.request()))}
 }
 
 // operation is the index of what it asks now.
-func (c *client[M]) operation() int { return c.asks[c.next] }
+func (c *client[M]) operation() int { return c.operations[c.next] }
 
 func (c *client[M]) request() M {
-	m := c.play.scene.Operations[c.operation()].Request.(message[M]).M
-	if c.play.Clients.Fill != nil {
-		m = c.play.Clients.Fill(m, c.calls)
+	m := c.sim.runCase.Operations[c.operation()].Request.(message[M]).M
+	if c.sim.Clients.Fill != nil {
+		m = c.sim.Clients.Fill(m, c.calls)
 	}
 	return m
 }
@@ -61,16 +61,16 @@ func (c *client[M]) request() M {
 // when all is to be settled is left out.
 func (c *client[M]) proceed(now netsim.Clock, out *netsim.Outbox[M]) {
 	if c.waiting && now.Mono >= c.deadline {
-		if c.play.Clients.Insist {
-			c.node = (c.node + 1) % c.play.Clients.Ask
+		if c.sim.Clients.Insist {
+			c.node = (c.node + 1) % c.sim.Clients.Ask
 			c.send(now, out)
 		} else {
-			c.conclude(now, nil)
+			c.complete(now, nil)
 		}
 	}
-	if !c.waiting && c.next < len(c.asks) {
-		o := &c.play.scene.Operations[c.operation()]
-		if now.Mono >= c.play.scene.Settled {
+	if !c.waiting && c.next < len(c.operations) {
+		o := &c.sim.runCase.Operations[c.operation()]
+		if now.Mono >= c.sim.runCase.Settled {
 			return
 		}
 		if o.At > now.Mono {
@@ -86,9 +86,9 @@ func (c *client[M]) proceed(now netsim.Clock, out *netsim.Outbox[M]) {
 }
 
 func (c *client[M]) send(now netsim.Clock, out *netsim.Outbox[M]) {
-	c.deadline = now.Mono + c.play.scene.Operations[c.operation()].Timeout
+	c.deadline = now.Mono + c.sim.runCase.Operations[c.operation()].Timeout
 	m := c.request()
-	if c.play.shares && c.play.Clone == nil { // who gets it may change it, and it is asked again
+	if c.sim.shares && c.sim.Clone == nil { // who gets it may change it, and it is asked again
 		text, _ := message[M]{m}.Text()
 		if again, err := parseRequest[M](text); err == nil {
 			m = again.(message[M]).M
@@ -97,8 +97,8 @@ func (c *client[M]) send(now netsim.Clock, out *netsim.Outbox[M]) {
 	out.Send(netsim.NodeID(c.node), m, 0)
 }
 
-// conclude ends a request; no answer is nil.
-func (c *client[M]) conclude(now netsim.Clock, answer any) {
+// complete ends a request; no answer is nil.
+func (c *client[M]) complete(now netsim.Clock, answer any) {
 	c.calls = append(c.calls, c.call(now.Mono, answer))
 	c.waiting = false
 	c.next++
@@ -106,7 +106,7 @@ func (c *client[M]) conclude(now netsim.Clock, answer any) {
 
 func (c *client[M]) call(now netsim.Time, answer any) Call {
 	return Call{
-		Client: c.index, Operation: c.operation() + 1, Node: c.play.cast.Names[c.node],
+		Client: c.index, Operation: c.operation() + 1, Node: c.sim.cast.Names[c.node],
 		Request: c.request(), Answer: answer, Invoked: c.invoked, Returned: now,
 	}
 }

@@ -15,7 +15,7 @@ type Composer interface {
 }
 
 // Compose implements Composer.
-func (s *planned[M]) Compose(seed uint64, faults, requests []uint64) Case {
+func (s *planSystem[M]) Compose(seed uint64, faults, requests []uint64) Case {
 	c := Case{Seed: seed, Phases: s.phases()}
 	swarm := s.Faults
 	swarm.Count, swarm.Targets, swarm.End = 1, s.cast.nodes(), s.Heals

@@ -11,35 +11,35 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// futures is how many are tried at a moment; a run is bound to fail where at most so many escapes are among them.
-const futures, escapes = 20, 1
+// numFutures is how many are tried at a moment; a run is bound to fail where at most so many escapes are among them.
+const numFutures, maxPassing = 20, 1
 
 // Decided looks for the moment from which on the run of a capsule was bound to fail, and says when that was and how
 // sure it is; nil if it does not fail. It tries futures of some moments: what has happened by then stays, clients ask
 // what they would ask, no further fault begins, and what is drawn is drawn anew. That takes some fifty runs, or some
 // hundred where chance decides. So many workers make several at a time; the result does not depend on their number.
 func Decided(c *Capsule, workers int) []Sentence {
-	d := decider{scene: &c.Case, tried: make(map[int]*tally)}
+	d := decider{runCase: &c.Case, tried: make(map[int]*futureCounts)}
 	for range max(1, workers) {
 		d.runners = append(d.runners, c.System.Runner())
 	}
-	if d.play(); d.first.Failure == nil || d.first.Failure.Slow {
+	if d.recordMoments(); d.first.Failure == nil || d.first.Failure.Slow {
 		return nil
 	}
-	at := d.decisive()
-	told := []Sentence{d.tell("decided", at)}
-	if at > 0 && 2*d.count(at-1) > futures {
-		told = append(told, d.tell("likely", sort.Search(at-1, func(i int) bool { return 2*d.count(i) > futures })))
+	at := d.firstDoomed()
+	told := []Sentence{d.describe("decided", at)}
+	if at > 0 && 2*d.count(at-1) > numFutures {
+		told = append(told, d.describe("likely", sort.Search(at-1, func(i int) bool { return 2*d.count(i) > numFutures })))
 	}
-	if later := (at + len(d.moments)) / 2; !d.bound(later) {
-		told = append(told, d.tell("open again", later))
+	if later := (at + len(d.moments)) / 2; !d.doomed(later) {
+		told = append(told, d.describe("open again", later))
 	}
 	return told
 }
 
-// decisive is the first moment that is bound to fail, unless some later one is not. Mostly a fault decides, so their
+// firstDoomed is the first moment that is bound to fail, unless some later one is not. Mostly a fault decides, so their
 // beginnings are tried first, each with the moment before it.
-func (d *decider) decisive() int {
+func (d *decider) firstDoomed() int {
 	last := len(d.moments) - 1 // by then it has failed
 	steps := []int{0, last}
 	for i := range d.first.Faults {
@@ -49,21 +49,21 @@ func (d *decider) decisive() int {
 		}
 	}
 	slices.Sort(steps)
-	step := sort.Search(len(steps)-1, func(i int) bool { return d.bound(steps[i]) })
+	step := sort.Search(len(steps)-1, func(i int) bool { return d.doomed(steps[i]) })
 	if step == 0 {
 		return 0
 	}
 	from := steps[step-1] + 1
-	return from + sort.Search(steps[step]-from, func(i int) bool { return d.bound(from + i) })
+	return from + sort.Search(steps[step]-from, func(i int) bool { return d.doomed(from + i) })
 }
 
-// tell says what the futures of a moment come to, and those of the moment before it.
-func (d *decider) tell(is string, at int) Sentence {
+// describe says what the futures of a moment come to, and those of the moment before it.
+func (d *decider) describe(is string, at int) Sentence {
 	if at == 0 {
-		return Sentence{Text: fmt.Sprintf("%s from the start: %d of %d futures without any fault fail", is, d.count(0), futures)}
+		return Sentence{Text: fmt.Sprintf("%s from the start: %d of %d futures without any fault fail", is, d.count(0), numFutures)}
 	}
 	m := &d.moments[at]
-	return Sentence{At: m.at, Text: fmt.Sprintf("%s%s: %d of %d futures fail from here on, %d from right before", is, m.text, d.count(at), futures, d.count(at-1))}
+	return Sentence{At: m.at, Text: fmt.Sprintf("%s%s: %d of %d futures fail from here on, %d from right before", is, m.text, d.count(at), numFutures, d.count(at-1))}
 }
 
 // WithDecided is a story with what Decided says, each where it belongs.
@@ -76,15 +76,15 @@ func WithDecided(story, decided []Sentence) []Sentence {
 }
 
 type decider struct {
-	scene   *Case
+	runCase *Case
 	first   Result // of the case itself
 	runners []Runner
-	moments []moment       // the start, and all times at which something happened until it had failed
-	tried   map[int]*tally // by moment: its futures
+	moments []moment              // the start, and all times at which something happened until it had failed
+	tried   map[int]*futureCounts // by moment: its futures
 }
 
-// tally is what came of the first futures of a moment.
-type tally struct{ runs, failed int }
+// futureCounts is what came of the first futures of a moment.
+type futureCounts struct{ runs, failed int }
 
 // moment is a time, and what happened then: " as n2 gets …".
 type moment struct {
@@ -92,13 +92,13 @@ type moment struct {
 	text string
 }
 
-// play runs the case itself.
-func (d *decider) play() {
+// recordMoments runs the case itself.
+func (d *decider) recordMoments() {
 	d.moments = []moment{{at: -1}}
-	d.first = d.runners[0].Replay(d.scene, Options{Tell: true, Observe: func(names []string) func(netsim.Observation) {
+	d.first = d.runners[0].Replay(d.runCase, Options{Tell: true, Observe: func(names []string) func(netsim.Observation) {
 		return func(o netsim.Observation) {
 			last := &d.moments[len(d.moments)-1]
-			text := happening(&o, names)
+			text := describeObservation(&o, names)
 			if o.At > last.at {
 				d.moments = append(d.moments, moment{o.At, text})
 			} else if text != "" {
@@ -113,8 +113,8 @@ func (d *decider) play() {
 	}
 }
 
-// happening is what a node handles, in words. A story tells of faults by itself.
-func happening(o *netsim.Observation, names []string) string {
+// describeObservation is what a node handles, in words. A story tells of faults by itself.
+func describeObservation(o *netsim.Observation, names []string) string {
 	const longest = 100
 	text := o.Text()
 	if len(text) > longest {
@@ -134,28 +134,30 @@ func happening(o *netsim.Observation, names []string) string {
 	}
 }
 
-// bound tells whether (nearly) all futures of a moment fail.
-func (d *decider) bound(at int) bool {
-	t := d.try(at, func(t *tally) bool { return t.runs-t.failed <= escapes })
-	return t.runs-t.failed <= escapes
+// doomed tells whether (nearly) all futures of a moment fail.
+func (d *decider) doomed(at int) bool {
+	t := d.try(at, func(t *futureCounts) bool { return t.runs-t.failed <= maxPassing })
+	return t.runs-t.failed <= maxPassing
 }
 
 // count is how many futures of a moment fail.
-func (d *decider) count(at int) int { return d.try(at, func(*tally) bool { return true }).failed }
+func (d *decider) count(at int) int {
+	return d.try(at, func(*futureCounts) bool { return true }).failed
+}
 
 // try runs futures of a moment as long as more are wanted, and there are some.
-func (d *decider) try(at int, more func(t *tally) bool) *tally {
+func (d *decider) try(at int, more func(t *futureCounts) bool) *futureCounts {
 	t := d.tried[at]
 	if t == nil {
-		t = &tally{}
+		t = &futureCounts{}
 		d.tried[at] = t
 	}
-	for t.runs < futures && more(t) {
-		failed := make([]bool, min(len(d.runners), futures-t.runs))
+	for t.runs < numFutures && more(t) {
+		failed := make([]bool, min(len(d.runners), numFutures-t.runs))
 		var group sync.WaitGroup
 		for i := range failed {
 			group.Go(func() {
-				future := d.scene.future(d.moments[at].at+1, uint64(t.runs+i+1), d.first.Faults)
+				future := d.runCase.future(d.moments[at].at+1, uint64(t.runs+i+1), d.first.Faults)
 				r := d.runners[i].Replay(&future, Options{})
 				failed[i] = r.Failure != nil && r.Failure.Rule() == d.first.Failure.Rule()
 			})

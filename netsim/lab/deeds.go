@@ -6,21 +6,21 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// deeds are what nodes tell of themselves (netsim.Outbox.Tell), each with what it led to: what a node
+// activityLog are what nodes tell of themselves (netsim.Outbox.Tell), each with what it led to: what a node
 // does until the next request, or its end, is one.
-type deeds struct {
-	all  []deed
+type activityLog struct {
+	all  []activity
 	last map[netsim.NodeID]int // the index of the one that goes on
 }
 
-type deed struct {
+type activity struct {
 	at    netsim.Time
 	node  netsim.NodeID
 	steps []string
 }
 
 // observe takes what is told, and notices where something else begins. The first nodes are no clients.
-func (d *deeds) observe(o *netsim.Observation, nodes int) {
+func (d *activityLog) observe(o *netsim.Observation, nodes int) {
 	switch o.Kind {
 	case netsim.Started, netsim.Crashed:
 		delete(d.last, o.Node)
@@ -36,7 +36,7 @@ func (d *deeds) observe(o *netsim.Observation, nodes int) {
 			}
 			i = len(d.all)
 			d.last[o.Node] = i
-			d.all = append(d.all, deed{at: o.At, node: o.Node})
+			d.all = append(d.all, activity{at: o.At, node: o.Node})
 		}
 		text, ends := strings.CutSuffix(o.Text(), "\n")
 		if d.all[i].steps = append(d.all[i].steps, text); ends {
@@ -47,7 +47,7 @@ func (d *deeds) observe(o *netsim.Observation, nodes int) {
 }
 
 // sentences tells the latest ones.
-func (d *deeds) sentences(names []string, latest int) (told []Sentence) {
+func (d *activityLog) sentences(names []string, latest int) (told []Sentence) {
 	const first, last = 3, 6 // of the steps of a long one
 	for _, one := range d.all[max(0, len(d.all)-latest):] {
 		steps := one.steps

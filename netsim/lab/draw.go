@@ -8,9 +8,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// mostMarks is how many sentences of a story are marked in a picture. A longer one
+// maxMarks is how many sentences of a story are marked in a picture. A longer one
 // says little there.
-const mostMarks = 25
+const maxMarks = 25
 
 // Draw runs a capsule and returns the picture of it, with the story as its marks.
 func Draw(c *Capsule) (Result, *picture.Picture) {
@@ -25,7 +25,7 @@ func Draw(c *Capsule) (Result, *picture.Picture) {
 	}
 	drawn.Holds = result.Failure == nil
 	for _, s := range result.Story {
-		if s.Mark == "" && len(result.Story) <= mostMarks {
+		if s.Mark == "" && len(result.Story) <= maxMarks {
 			drawn.Mark(s.At, netsim.NoNode, s.Text)
 		}
 	}

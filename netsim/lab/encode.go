@@ -14,11 +14,11 @@ import (
 // sorted. What has no content of its own, such as a function, counts as its type.
 func encode[M any](buf []byte, m M) []byte { return encodeValue(buf, reflect.ValueOf(&m).Elem(), 0) }
 
-// deepest is where a message is taken for a ring of pointers.
-const deepest = 100
+// maxDepth is where a message is taken for a ring of pointers.
+const maxDepth = 100
 
 func encodeValue(buf []byte, v reflect.Value, depth int) []byte {
-	if depth > deepest {
+	if depth > maxDepth {
 		panic(fmt.Errorf("lab: a message of type %v has no end; give the plan an Encode", v.Type()))
 	}
 	switch v.Kind() {

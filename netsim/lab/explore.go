@@ -78,8 +78,8 @@ type ExploredPath struct {
 	Result Result
 }
 
-// mostFailures is how many failures an exploration keeps; it counts all.
-const mostFailures = 20
+// maxFailures is how many failures an exploration keeps; it counts all.
+const maxFailures = 20
 
 // Verdict is that of the whole exploration: Violated beats Undecided beats Holds.
 func (x *Explored) Verdict() Verdict {
@@ -159,7 +159,7 @@ func (x *Explored) add(path explore.Path, w *Walked) {
 	x.Events += w.Result.Events
 	if w.Result.Verdict != Holds {
 		x.Failed++
-		if len(x.Failures) < mostFailures {
+		if len(x.Failures) < maxFailures {
 			x.Failures = append(x.Failures, ExploredPath{path, w.Result})
 		}
 	} else if w.Trail.Joined {
@@ -167,9 +167,9 @@ func (x *Explored) add(path explore.Path, w *Walked) {
 	}
 	x.Judged++
 	for _, p := range w.Result.Probes {
-		x.Probes = met(x.Probes, p.Name, p.Count)
+		x.Probes = addReach(x.Probes, p.Name, p.Count)
 	}
 	for _, name := range w.Met {
-		x.Probes = met(x.Probes, name, 1)
+		x.Probes = addReach(x.Probes, name, 1)
 	}
 }

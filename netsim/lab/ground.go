@@ -19,8 +19,8 @@ type Ground struct {
 	met   []uint64          // working memory
 }
 
-// groundStep is the number of seeds of one point of Ground.Curve.
-const groundStep = 1000
+// seedsPerPoint is the number of seeds of one point of Ground.Curve.
+const seedsPerPoint = 1000
 
 // add notes what a run has met.
 func (g *Ground) add(offset uint64, probes []netsim.ProbeCount) {
@@ -54,9 +54,9 @@ func (g *Ground) Curve() []int {
 	if len(g.first) == 0 {
 		return nil
 	}
-	curve := slices.Repeat([]int{0}, int(latest/groundStep)+1)
+	curve := slices.Repeat([]int{0}, int(latest/seedsPerPoint)+1)
 	for _, offset := range g.first {
-		curve[offset/groundStep]++
+		curve[offset/seedsPerPoint]++
 	}
 	return curve
 }

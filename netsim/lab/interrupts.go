@@ -11,7 +11,7 @@ import (
 //
 // Half of those runs have few, as in PCT: most races need one or two interruptions, and others only disturb them. The
 // other half has many, for places that are passed only once.
-func (s *planned[M]) interruptions(seed netsim.Seed) netsim.Schedule {
+func (s *planSystem[M]) interruptions(seed netsim.Seed) netsim.Schedule {
 	var m M
 	asks, known := any(m).(interface{ Interrupted() netsim.Ratio })
 	if !known || s.Faults.Kinds != nil || !asks.Interrupted().Hits(seed.Draw("interrupts")) {
@@ -27,7 +27,7 @@ func (s *planned[M]) interruptions(seed netsim.Seed) netsim.Schedule {
 // dropInterrupts leaves out interruptions one by one. A goroutine that is not held back does earlier what it did next,
 // and the interruptions that it met then have to come earlier, too.
 func (s *shrinker) dropInterrupts() {
-	if !slices.ContainsFunc(s.best.Faults, interrupts) {
+	if !slices.ContainsFunc(s.best.Faults, isTimedInterrupt) {
 		return
 	}
 	s.step = "dropping interruptions"
@@ -35,7 +35,7 @@ func (s *shrinker) dropInterrupts() {
 	s.try(func(c *Case) bool { // each begins right before it is met, and counts no more than it must
 		kept := c.Faults[:0]
 		for i, f := range c.Faults {
-			if interrupts(f) {
+			if isTimedInterrupt(f) {
 				f = result.Faults[i].Effect
 			}
 			if result.Faults[i].Touched > 0 {
@@ -48,12 +48,12 @@ func (s *shrinker) dropInterrupts() {
 	for i := len(s.best.Faults) - 1; i >= 0; i-- {
 		s.try(func(c *Case) bool {
 			out := c.Faults[i]
-			if !interrupts(out) {
+			if !isTimedInterrupt(out) {
 				return false
 			}
 			c.Faults = slices.Delete(c.Faults, i, i+1)
 			for later := range c.Faults {
-				if f := &c.Faults[later]; interrupts(*f) && f.At > out.At {
+				if f := &c.Faults[later]; isTimedInterrupt(*f) && f.At > out.At {
 					f.At = max(out.At, f.At-out.For)
 				}
 			}
@@ -68,7 +68,7 @@ func (s *shrinker) oneInterrupt() {
 	var longest netsim.Fault
 	count := 0
 	for _, f := range s.best.Faults {
-		if interrupts(f) {
+		if isTimedInterrupt(f) {
 			count++
 			if f.For > longest.For {
 				longest = f
@@ -82,18 +82,18 @@ func (s *shrinker) oneInterrupt() {
 	const points, events = 64, 1_000_000 // that it may cost
 	moments := s.moments()
 	var list []candidate
-	for n := range min(points, events/(s.costs+1)/uint64(len(moments))) {
+	for n := range min(points, events/(s.eventsPerRun+1)/uint64(len(moments))) {
 		for _, at := range moments {
 			list = append(list, func(c *Case) bool {
 				one := longest
 				one.At, one.Points = at, uint32(n+1)
-				c.Faults = append(slices.DeleteFunc(c.Faults, interrupts), one)
+				c.Faults = append(slices.DeleteFunc(c.Faults, isTimedInterrupt), one)
 				return true
 			})
 		}
 	}
-	s.first(list)
+	s.tryFirst(list)
 }
 
-// interrupts tells whether a fault is an interruption that waits for no situation.
-func interrupts(f netsim.Fault) bool { return f.Kind == netsim.Interrupt && f.When.Probe == "" }
+// isTimedInterrupt tells whether a fault is an interruption that waits for no situation.
+func isTimedInterrupt(f netsim.Fault) bool { return f.Kind == netsim.Interrupt && f.When.Probe == "" }

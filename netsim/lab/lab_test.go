@@ -173,7 +173,7 @@ func TestWeakenShortens(t *testing.T) {
 	s, found := hasty(t)
 	c := Record(s, &found)
 	c.Faults = append(c.Faults, netsim.Fault{Kind: netsim.Slow, At: netsim.Second, For: 8 * netsim.Second, Amount: 200 * netsim.Microsecond, Nodes: 1})
-	x := shrinker{best: c, kind: KindHistory, rule: c.Rule, left: 1 << 40, runners: []Runner{s.Runner()}}
+	x := shrinker{best: c, kind: KindHistory, rule: c.Rule, budget: 1 << 40, runners: []Runner{s.Runner()}}
 	x.weakenFault(len(c.Faults) - 1)
 	if f := &x.best.Faults[len(c.Faults)-1]; f.For > 10*netsim.Millisecond {
 		t.Errorf("left is\n%s", x.best.Format())
@@ -184,7 +184,7 @@ func TestWeakenShortens(t *testing.T) {
 func TestOnlyTheSameRuleCounts(t *testing.T) {
 	s, found := hasty(t)
 	c := Record(s, &found)
-	x := shrinker{best: c, kind: KindHistory, rule: c.Rule, left: 1 << 40, runners: []Runner{s.Runner()}}
+	x := shrinker{best: c, kind: KindHistory, rule: c.Rule, budget: 1 << 40, runners: []Runner{s.Runner()}}
 	same := func(*Case) bool { return true }
 	if !x.try(same) {
 		t.Error("the failure itself is refused")
@@ -212,7 +212,7 @@ func TestSpareLeavesAFault(t *testing.T) {
 		{one | netsim.ButMet, one, 0},
 	} {
 		f, g := netsim.Fault{Nodes: test.set}, netsim.Fault{Groups: []netsim.NodeSet{4, test.set}}
-		changed, also := spare(&f, test.spared), spare(&g, test.spared)
+		changed, also := removeNode(&f, test.spared), removeNode(&g, test.spared)
 		want := test.set
 		if test.left != 0 {
 			want = test.left
@@ -223,10 +223,10 @@ func TestSpareLeavesAFault(t *testing.T) {
 	}
 }
 
-// ruled is an error that names its rule.
-type ruled struct{ error }
+// ruleError is an error that names its rule.
+type ruleError struct{ error }
 
-func (ruled) Rule() string { return "few sums" }
+func (ruleError) Rule() string { return "few sums" }
 
 // TestRules: each part of a plan finds what is wrong, says what, and where.
 func TestRules(t *testing.T) {
@@ -248,13 +248,13 @@ func TestRules(t *testing.T) {
 		{"a rule with a name", func(p *Plan[note]) {
 			p.Always = func(w *netsim.World[note]) error {
 				if server(w).sum > 5 {
-					return ruled{errors.New("more than five")}
+					return ruleError{errors.New("more than five")}
 				}
 				return nil
 			}
 		}, KindInvariant, "few sums", "more than five"},
 		{"a panic that names its rule", func(p *Plan[note]) {
-			p.Always = func(*netsim.World[note]) error { panic(ruled{errors.New("exit status 2")}) }
+			p.Always = func(*netsim.World[note]) error { panic(ruleError{errors.New("exit status 2")}) }
 		}, KindInvariant, "few sums", "exit status 2"},
 		{"eventually", func(p *Plan[note]) {
 			p.Eventually = func(w *netsim.World[note]) error { return fmt.Errorf("only %d", server(w).sum) }

@@ -15,9 +15,9 @@ import (
 // counts work, not time, so that a verdict is the same on every machine.
 const linearBudget = 2_000_000
 
-// sequence is a history that is to be put into an order in which each operation
+// linearHistory is a history that is to be put into an order in which each operation
 // takes effect at one moment between its request and its answer.
-type sequence struct {
+type linearHistory struct {
 	what    string // whose history it is
 	clients []string
 	model   porcupine.Model
@@ -29,7 +29,7 @@ type sequence struct {
 
 // verdict judges the history up to a moment. Undecided means that the budget did
 // not suffice.
-func (s *sequence) verdict(moment int64) Verdict {
+func (s *linearHistory) verdict(moment int64) Verdict {
 	model := s.model
 	model.Partition = nil // that has been done
 	return Search(model, s.known(moment), linearBudget)
@@ -38,7 +38,7 @@ func (s *sequence) verdict(moment int64) Verdict {
 // check judges the whole history; nil if there is such an order. The culprit is the
 // first answer that no order explains, nil where only pieces of the history are too
 // hard for the budget.
-func (s *sequence) check() (f *Failure, culprit *porcupine.Operation) {
+func (s *linearHistory) check() (f *Failure, culprit *porcupine.Operation) {
 	switch s.verdict(s.end) {
 	case Holds:
 		return nil, nil
@@ -72,7 +72,7 @@ func (s *sequence) check() (f *Failure, culprit *porcupine.Operation) {
 	return f, &answered[first]
 }
 
-func (s *sequence) describe(o *porcupine.Operation) string {
+func (s *linearHistory) describe(o *porcupine.Operation) string {
 	if s.model.DescribeOperation == nil {
 		return fmt.Sprintf("%v: %v", o.Input, o.Output)
 	}
@@ -98,7 +98,7 @@ func Linearizable(model porcupine.Model) Judge {
 		}
 		var undecided *Failure
 		for _, part := range parts {
-			s := sequence{what: "the history", clients: h.Clients, model: model, end: int64(h.End)}
+			s := linearHistory{what: "the history", clients: h.Clients, model: model, end: int64(h.End)}
 			s.known = func(moment int64) []porcupine.Operation { return knownAt(part, moment, s.end) }
 			f, culprit := s.check()
 			if f != nil && f.Kind != KindUndecided {

@@ -29,7 +29,7 @@ func ParseLook(text string) (l Look, err error) {
 		return l, nil
 	}
 	if l.At, err = netsim.ParseTime(moment); err != nil {
-		return l, fmt.Errorf("lab: %w", bare(err))
+		return l, fmt.Errorf("lab: %w", trimPackagePrefix(err))
 	}
 	return l, nil
 }

@@ -9,11 +9,11 @@ import (
 )
 
 // Situations implements Explorable.
-func (s *planned[M]) Situations() []string { return s.Sometimes }
+func (s *planSystem[M]) Situations() []string { return s.Sometimes }
 
 // Explore implements Explorable: it explores the run of seed 1 without its faults,
 // with one crash at any place.
-func (s *planned[M]) Explore(from string, depth, departures int) Exploration {
+func (s *planSystem[M]) Explore(from string, depth, departures int) Exploration {
 	x := Exploration{
 		Text: fmt.Sprintf("%s with %s", s.Name(), words.Counted(s.cast.Nodes, "node")), Strikes: "one crash",
 		From: from, Bounds: explore.Bounds{Depth: depth, Departures: departures},
@@ -25,7 +25,7 @@ func (s *planned[M]) Explore(from string, depth, departures int) Exploration {
 	scene.Faults = nil
 	x.Walker = func() Walk {
 		return func(e *explore.Explorer, path explore.Path, o Options) (done Walked) {
-			p := &play[M]{planned: s, scene: &scene}
+			p := &planRun[M]{planSystem: s, runCase: &scene}
 			done.Result = p.run(o, func(w *netsim.World[M]) bool {
 				for w.Met(from) == 0 && w.Step() {
 				}

@@ -182,7 +182,7 @@ func (p *capsuleParser) header(word string, rest []string) (err error) {
 	default:
 		return fmt.Errorf("%q is unknown; known are scenario, seed, judge, heals, settles, ends, branch, expect, digest, faults, operations", word)
 	}
-	return bare(err)
+	return trimPackagePrefix(err)
 }
 
 // branch reads from when on chance is another one.
@@ -192,7 +192,7 @@ func (p *capsuleParser) branch(words []string) error {
 	}
 	at, err := netsim.ParseTime(words[0])
 	if err != nil {
-		return bare(err)
+		return trimPackagePrefix(err)
 	}
 	seed, err := strconv.ParseUint(words[1], 10, 64)
 	if err != nil {
@@ -242,7 +242,7 @@ func (p *capsuleParser) fault(line string) error {
 		if f.At > maxCapsuleEnd || f.For > maxCapsuleEnd || f.When.After > maxCapsuleEnd {
 			return fmt.Errorf("a fault begins before %v and lasts no longer", maxCapsuleEnd)
 		}
-		if named(f)&^p.cast.nodes() != 0 {
+		if faultNodes(f)&^p.cast.nodes() != 0 {
 			return fmt.Errorf("faults hit nodes of the system only: %s", strings.Join(p.cast.Names[:p.cast.Nodes], ", "))
 		}
 	}
@@ -250,8 +250,8 @@ func (p *capsuleParser) fault(line string) error {
 	return nil
 }
 
-// named are the nodes that a fault names.
-func named(f *netsim.Fault) netsim.NodeSet {
+// faultNodes are the nodes that a fault names.
+func faultNodes(f *netsim.Fault) netsim.NodeSet {
 	set := f.Nodes | f.Peers | f.When.By
 	for _, group := range f.Groups {
 		set |= group
@@ -275,7 +275,7 @@ func (p *capsuleParser) operation(words []string) error {
 		return errors.New("this is no operation; " + form)
 	}
 	if o.At, err = netsim.ParseTime(words[1]); err != nil {
-		return bare(err)
+		return trimPackagePrefix(err)
 	}
 	if err := p.operationName(&o, words[2]); err != nil {
 		return err
@@ -291,7 +291,7 @@ func (p *capsuleParser) operation(words []string) error {
 		return errors.New("how long does the client wait? " + form)
 	}
 	if o.Timeout, err = netsim.ParseTime(words[within+1]); err != nil {
-		return bare(err)
+		return trimPackagePrefix(err)
 	}
 	if o.At < 0 || o.Timeout <= 0 || o.At > maxCapsuleEnd || o.Timeout > maxCapsuleEnd {
 		return fmt.Errorf("an operation begins and waits between zero and %v", maxCapsuleEnd)

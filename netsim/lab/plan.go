@@ -101,8 +101,8 @@ type Clients[M any] struct {
 	Insist bool
 }
 
-// planned is the system of a plan.
-type planned[M any] struct {
+// planSystem is the system of a plan.
+type planSystem[M any] struct {
 	Plan[M]
 	cast   Cast
 	script netsim.Schedule
@@ -111,7 +111,7 @@ type planned[M any] struct {
 
 // New checks a plan, fills in its defaults and makes a system of it.
 func New[M any](p Plan[M]) (System, error) {
-	s := &planned[M]{Plan: p}
+	s := &planSystem[M]{Plan: p}
 	s.defaults()
 	for _, machines := range p.Nodes {
 		for i := range machines.Count {
@@ -145,7 +145,7 @@ func New[M any](p Plan[M]) (System, error) {
 	if p.Script != "" {
 		var err error
 		if s.script, err = netsim.ParseSchedule(p.Script, s.cast.Names); err != nil {
-			return nil, fmt.Errorf("lab: Plan.Script: %w", bare(err))
+			return nil, fmt.Errorf("lab: Plan.Script: %w", trimPackagePrefix(err))
 		}
 	}
 	for _, name := range p.Sometimes {
@@ -155,18 +155,18 @@ func New[M any](p Plan[M]) (System, error) {
 		}
 	}
 	for i := range min(20, p.Clients.Count*s.Clients.Requests) {
-		if err := s.operation(1, i%p.Clients.Count, i/p.Clients.Count).Request.(message[M]).lasts(); err != nil {
+		if err := s.operation(1, i%p.Clients.Count, i/p.Clients.Count).Request.(message[M]).checkRoundTrip(); err != nil {
 			return nil, err
 		}
 	}
 	probe := s.config(&Case{Phases: s.phases()}, nil)
 	if _, err := netsim.New(probe); err != nil {
-		return nil, fmt.Errorf("lab: the plan makes no world: %w", bare(err))
+		return nil, fmt.Errorf("lab: the plan makes no world: %w", trimPackagePrefix(err))
 	}
 	return s, nil
 }
 
-func (s *planned[M]) defaults() {
+func (s *planSystem[M]) defaults() {
 	if s.Plan.Name == "" {
 		s.Plan.Name = "plan"
 	}
@@ -216,18 +216,18 @@ func (s *planned[M]) defaults() {
 }
 
 // phases leave the clients half of the time after the chaos.
-func (s *planned[M]) phases() Phases {
+func (s *planSystem[M]) phases() Phases {
 	return Phases{ChaosEnd: s.Heals, Settled: s.Heals + (s.Ends-s.Heals)/2, End: s.Ends}
 }
 
 // Name implements System.
-func (s *planned[M]) Name() string { return s.Plan.Name }
+func (s *planSystem[M]) Name() string { return s.Plan.Name }
 
 // Cast implements System.
-func (s *planned[M]) Cast() Cast { return s.cast }
+func (s *planSystem[M]) Cast() Cast { return s.cast }
 
 // Draw implements System.
-func (s *planned[M]) Draw(seed uint64) Case {
+func (s *planSystem[M]) Draw(seed uint64) Case {
 	c := Case{Seed: seed, Phases: s.phases(), Faults: slices.Clone(s.script)}
 	if s.script == nil {
 		swarm := s.Faults
@@ -244,7 +244,7 @@ func (s *planned[M]) Draw(seed uint64) Case {
 
 // operation draws a request. They come in bursts of four, for what comes shortly
 // after something else finds more than what comes alone.
-func (s *planned[M]) operation(seed netsim.Seed, client, number int) Operation {
+func (s *planSystem[M]) operation(seed netsim.Seed, client, number int) Operation {
 	const burst = 4
 	settled := s.phases().Settled
 	bursts := netsim.Time((s.Clients.Requests + burst - 1) / burst)
@@ -265,12 +265,12 @@ func (s *planned[M]) operation(seed netsim.Seed, client, number int) Operation {
 	}
 }
 
-func (s *planned[M]) clientNode(client int) netsim.NodeID {
+func (s *planSystem[M]) clientNode(client int) netsim.NodeID {
 	return netsim.NodeID(s.cast.Nodes + client)
 }
 
 // ParseRequest implements System.
-func (s *planned[M]) ParseRequest(_ *Operation, words, flags []string) (Request, error) {
+func (s *planSystem[M]) ParseRequest(_ *Operation, words, flags []string) (Request, error) {
 	if len(flags) > 0 {
 		return nil, fmt.Errorf("%q is too much; an operation ends with its time", flags[0])
 	}
@@ -278,10 +278,10 @@ func (s *planned[M]) ParseRequest(_ *Operation, words, flags []string) (Request,
 }
 
 // Runner implements System.
-func (s *planned[M]) Runner() Runner { return &planRunner[M]{s} }
+func (s *planSystem[M]) Runner() Runner { return &planRunner[M]{s} }
 
 // config is the world of a case; boot makes the clients.
-func (s *planned[M]) config(c *Case, boot func(client int) netsim.Node[M]) netsim.Config[M] {
+func (s *planSystem[M]) config(c *Case, boot func(client int) netsim.Node[M]) netsim.Config[M] {
 	return netsim.Config[M]{
 		Seed: netsim.Seed(c.Seed), Branches: c.Branches, Names: s.cast.Names, Network: s.Network, Links: s.Links, Disk: s.Disk,
 		Schedule: c.Faults, ChaosEnd: c.ChaosEnd, End: c.End,
@@ -302,7 +302,7 @@ func (s *planned[M]) config(c *Case, boot func(client int) netsim.Node[M]) netsi
 }
 
 // String describes the system in a line.
-func (s *planned[M]) String() string {
+func (s *planSystem[M]) String() string {
 	return fmt.Sprintf("%s: %s, %s, %s, %s of faults", s.Plan.Name, words.Counted(s.cast.Nodes, "node"), words.Counted(s.Clients.Count, "client"),
 		words.Counted(s.Clients.Count*s.Clients.Requests, "request"), seconds(s.Heals))
 }

@@ -12,7 +12,7 @@ import (
 
 // planRunner runs cases of a plan.
 type planRunner[M any] struct {
-	system *planned[M]
+	system *planSystem[M]
 }
 
 // Run implements Runner.
@@ -23,31 +23,31 @@ func (r *planRunner[M]) Run(seed uint64) Result {
 
 // Replay implements Runner.
 func (r *planRunner[M]) Replay(c *Case, o Options) Result {
-	p := &play[M]{planned: r.system, scene: c}
+	p := &planRun[M]{planSystem: r.system, runCase: c}
 	return p.run(o, nil)
 }
 
-// play is one run of a plan.
-type play[M any] struct {
-	*planned[M]
-	scene   *Case
-	clients []*client[M]
-	met     []Sentence // situations that nodes reported, for a story
-	deeds   deeds      // what nodes told of themselves, likewise
+// planRun is one run of a plan.
+type planRun[M any] struct {
+	*planSystem[M]
+	runCase    *Case
+	clients    []*client[M]
+	probes     []Sentence  // situations that nodes reported, for a story
+	activities activityLog // what nodes told of themselves, likewise
 }
 
-func (p *play[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
+func (p *planRun[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
 	if o.Tell {
-		o.Observe = p.listen(o.Observe)
+		o.Observe = p.observeForTrace(o.Observe)
 	}
 	result := Play(Setup[M]{
 		Config: func() netsim.Config[M] {
-			config := p.config(p.scene, p.client)
-			config.Invariant = p.always
+			config := p.config(p.runCase, p.client)
+			config.Invariant = p.checkInvariant
 			return config
 		},
 		Walk:  walk,
-		Judge: p.judge,
+		Judge: p.check,
 		Tell: func(w *netsim.World[M], r *Result) {
 			for _, c := range p.clients {
 				for i := range c.calls {
@@ -57,26 +57,26 @@ func (p *play[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
 						continue
 					}
 					r.Answered++
-					if call.Invoked < p.scene.ChaosEnd {
-						r.Recovery = max(r.Recovery, call.Returned-p.scene.ChaosEnd)
+					if call.Invoked < p.runCase.ChaosEnd {
+						r.Recovery = max(r.Recovery, call.Returned-p.runCase.ChaosEnd)
 					}
 				}
 			}
 			r.Conditions = conditions(w, p.Clients.Ask)
 			if o.Tell {
-				if f := r.Failure; f != nil && f.Name == unanswered {
+				if f := r.Failure; f != nil && f.Name == answeredRule {
 					f.Explanation += goroutines(w, p.Clients.Ask)
 				}
-				r.Story = p.story(w, r)
+				r.Story = p.failureTrace(w, r)
 			}
 		},
 	}, o)
-	result.Seed, result.Scenario, result.Operations = p.scene.Seed, p.planned.Name(), len(p.scene.Operations)
+	result.Seed, result.Scenario, result.Operations = p.runCase.Seed, p.planSystem.Name(), len(p.runCase.Operations)
 	return result
 }
 
-// listen notes the situations that nodes report, and what they tell, beside what somebody else observes.
-func (p *play[M]) listen(also func(names []string) func(netsim.Observation)) func(names []string) func(netsim.Observation) {
+// observeForTrace notes the situations that nodes report, and what they tell, beside what somebody else observes.
+func (p *planRun[M]) observeForTrace(also func(names []string) func(netsim.Observation)) func(names []string) func(netsim.Observation) {
 	return func(names []string) func(netsim.Observation) {
 		other := func(netsim.Observation) {}
 		if also != nil {
@@ -85,31 +85,31 @@ func (p *play[M]) listen(also func(names []string) func(netsim.Observation)) fun
 		return func(o netsim.Observation) {
 			if o.Kind == netsim.Probed {
 				if name := o.Text(); slices.Contains(p.Sometimes, name) {
-					p.met = append(p.met, Sentence{At: o.At, Text: names[o.Node] + " reports " + name})
+					p.probes = append(p.probes, Sentence{At: o.At, Text: names[o.Node] + " reports " + name})
 				}
 			}
-			p.deeds.observe(&o, p.cast.Nodes)
+			p.activities.observe(&o, p.cast.Nodes)
 			other(o)
 		}
 	}
 }
 
 // client makes a client with what it has to ask.
-func (p *play[M]) client(index int) netsim.Node[M] {
-	c := &client[M]{play: p, index: index}
-	for i := range p.scene.Operations {
-		if p.scene.Operations[i].Client == index {
-			c.asks = append(c.asks, i)
+func (p *planRun[M]) client(index int) netsim.Node[M] {
+	c := &client[M]{sim: p, index: index}
+	for i := range p.runCase.Operations {
+		if p.runCase.Operations[i].Client == index {
+			c.operations = append(c.operations, i)
 		}
 	}
 	p.clients = append(p.clients, c)
 	return c
 }
 
-// unanswered is the rule that every request gets an answer in the end.
-const unanswered = "answered"
+// answeredRule is the rule that every request gets an answer in the end.
+const answeredRule = "answered"
 
-func (p *play[M]) always(w *netsim.World[M]) error {
+func (p *planRun[M]) checkInvariant(w *netsim.World[M]) error {
 	const mostPending = 200_000
 	if w.Events() > p.MaxEvents || w.Pending() > mostPending {
 		return fmt.Errorf("%d events by %s, and %d to come: messages breed messages", w.Events(), seconds(w.Now()), w.Pending())
@@ -120,11 +120,11 @@ func (p *play[M]) always(w *netsim.World[M]) error {
 	return p.Always(w)
 }
 
-// judge is the verdict on a run that is over.
-func (p *play[M]) judge(w *netsim.World[M], violation error) *Failure {
+// check is the verdict on a run that is over.
+func (p *planRun[M]) check(w *netsim.World[M], violation error) *Failure {
 	var stopped *netsim.Violation
 	if errors.As(violation, &stopped) {
-		f := broken(KindInvariant, "always", stopped.Err)
+		f := newRuleFailure(KindInvariant, "always", stopped.Err)
 		if stopped.Panic && f.Name == "always" { // an error that names its rule is no accident
 			f = Panicked(stopped.Err, stopped.Stack)
 		}
@@ -137,7 +137,7 @@ func (p *play[M]) judge(w *netsim.World[M], violation error) *Failure {
 	if p.History != nil {
 		if f := p.History(p.history(w)); f != nil {
 			if f.Operation > 0 {
-				f.Where = p.cast.Clients[p.scene.Operations[f.Operation-1].Client]
+				f.Where = p.cast.Clients[p.runCase.Operations[f.Operation-1].Client]
 			}
 			return f
 		}
@@ -146,14 +146,14 @@ func (p *play[M]) judge(w *netsim.World[M], violation error) *Failure {
 		if c.waiting {
 			err := fmt.Errorf("%s waits since %.3f s for an answer to %s, long after the world has healed",
 				p.cast.Clients[c.index], c.invoked.Duration().Seconds(), p.Describe(c.request()))
-			f := broken(KindPromise, unanswered, err)
+			f := newRuleFailure(KindPromise, answeredRule, err)
 			f.At, f.Operation = w.Now(), c.operation()+1
 			return f
 		}
 	}
 	if p.Eventually != nil {
 		if err := p.Eventually(w); err != nil {
-			f := broken(KindPromise, "eventually", err)
+			f := newRuleFailure(KindPromise, "eventually", err)
 			f.At = w.Now()
 			return f
 		}
@@ -161,20 +161,20 @@ func (p *play[M]) judge(w *netsim.World[M], violation error) *Failure {
 	return nil
 }
 
-// broken makes a failure of what a rule says. An error with a method Rule names the
+// newRuleFailure makes a failure of what a rule says. An error with a method Rule names the
 // rule itself, one with a method Slow whether its runs take long.
-func broken(kind Kind, rule string, err error) *Failure {
+func newRuleFailure(kind Kind, rule string, err error) *Failure {
 	var named interface{ Rule() string }
 	if errors.As(err, &named) {
 		rule = named.Rule()
 	}
 	var slow interface{ Slow() bool }
-	return &Failure{Kind: kind, Name: rule, Explanation: bare(err).Error(), Plain: true, Slow: errors.As(err, &slow) && slow.Slow()}
+	return &Failure{Kind: kind, Name: rule, Explanation: trimPackagePrefix(err).Error(), Plain: true, Slow: errors.As(err, &slow) && slow.Slow()}
 }
 
 // history is what the clients saw, by client.
-func (p *play[M]) history(w *netsim.World[M]) *History {
-	h := &History{Clients: p.cast.Clients, Healed: p.scene.ChaosEnd, End: w.Now()}
+func (p *planRun[M]) history(w *netsim.World[M]) *History {
+	h := &History{Clients: p.cast.Clients, Healed: p.runCase.ChaosEnd, End: w.Now()}
 	for _, c := range p.clients {
 		h.Calls = append(h.Calls, c.calls...)
 		if c.waiting {
@@ -184,16 +184,16 @@ func (p *play[M]) history(w *netsim.World[M]) *History {
 	return h
 }
 
-// story tells what the faults did and what the clients saw, in the order of time.
-func (p *play[M]) story(w *netsim.World[M], r *Result) (told []Sentence) {
+// failureTrace tells what the faults did and what the clients saw, in the order of time.
+func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (told []Sentence) {
 	for i := range r.Faults {
 		if f := &r.Faults[i]; f.Touched > 0 && f.Effect.Kind != netsim.Interrupt { // the program tells where
 			told = append(told, Sentence{At: f.Effect.At, Text: FaultInWords(f, p.cast.Names)})
 		}
 	}
 	const latest = 20 // of the situations: what comes long before explains little
-	told = append(told, p.met[max(0, len(p.met)-latest):]...)
-	told = append(told, p.deeds.sentences(p.cast.Names, latest)...)
+	told = append(told, p.probes[max(0, len(p.probes)-latest):]...)
+	told = append(told, p.activities.sentences(p.cast.Names, latest)...)
 	culprit, wrong := 0, ""
 	if r.Failure != nil {
 		culprit, wrong = r.Failure.Operation, "violates "+r.Failure.Rule()

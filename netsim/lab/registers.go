@@ -79,7 +79,7 @@ func CheckRegisters(history []Access, clients []string, end netsim.Time) *Failur
 }
 
 // registers separates a history by keys.
-func registers(history []Access, clients []string, end netsim.Time) (all []sequence) {
+func registers(history []Access, clients []string, end netsim.Time) (all []linearHistory) {
 	byKey := slices.Clone(history)
 	slices.SortStableFunc(byKey, func(a, b Access) int { return cmp.Compare(a.Key, b.Key) })
 	for first := 0; first < len(byKey); {
@@ -88,7 +88,7 @@ func registers(history []Access, clients []string, end netsim.Time) (all []seque
 			next++
 		}
 		part := byKey[first:next]
-		all = append(all, sequence{
+		all = append(all, linearHistory{
 			what: historyOf(part[0].Key), clients: clients, model: register(), end: int64(end),
 			known: func(moment int64) []porcupine.Operation { return accessesAt(part, netsim.Time(moment), end) },
 		})

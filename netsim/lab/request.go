@@ -18,7 +18,7 @@ func newRequest[M any](m M) Request { return message[M]{m} }
 
 // Text implements Request.
 func (r message[M]) Text() (ask, flags string) {
-	if m, ok := any(r.M).(encoding.TextMarshaler); ok && speaks[M]() {
+	if m, ok := any(r.M).(encoding.TextMarshaler); ok && hasUnmarshalText[M]() {
 		if text, err := m.MarshalText(); err == nil {
 			return string(text), ""
 		}
@@ -33,7 +33,7 @@ func (r message[M]) Text() (ask, flags string) {
 	decoder := json.NewDecoder(&b)
 	decoder.UseNumber()
 	var short strings.Builder
-	shorten(decoder, &short)
+	copyNonEmpty(decoder, &short)
 	if m, err := parseRequest[M](short.String()); err == nil && r.equals(m) {
 		return short.String(), ""
 	}
@@ -45,20 +45,20 @@ func (r message[M]) equals(other Request) bool {
 	return bytes.Equal(encode(nil, r.M), encode(nil, other.(message[M]).M))
 }
 
-// lasts tells whether a request is the same after it was written and read, and why not.
-func (r message[M]) lasts() error {
+// checkRoundTrip tells whether a request is the same after it was written and read, and why not.
+func (r message[M]) checkRoundTrip() error {
 	text, _ := r.Text()
 	again, err := parseRequest[M](text)
 	if err == nil && !r.equals(again) {
 		err = fmt.Errorf("%s lacks a part of it", text)
 	}
 	if err != nil {
-		return fmt.Errorf("lab: a request of type %T cannot be written into a capsule and read again (%w); export its fields, or give it MarshalText and UnmarshalText", r.M, bare(err))
+		return fmt.Errorf("lab: a request of type %T cannot be written into a capsule and read again (%w); export its fields, or give it MarshalText and UnmarshalText", r.M, trimPackagePrefix(err))
 	}
 	return nil
 }
 
-func speaks[M any]() bool {
+func hasUnmarshalText[M any]() bool {
 	_, ok := any(new(M)).(encoding.TextUnmarshaler)
 	return ok
 }
@@ -79,9 +79,9 @@ func parseRequest[M any](text string) (Request, error) {
 	return message[M]{m}, nil
 }
 
-// shorten copies a JSON value without those members of objects that are empty. It
+// copyNonEmpty copies a JSON value without those members of objects that are empty. It
 // tells whether anything but emptiness was copied.
-func shorten(d *json.Decoder, out *strings.Builder) (full bool) {
+func copyNonEmpty(d *json.Decoder, out *strings.Builder) (full bool) {
 	token, err := d.Token()
 	if err != nil {
 		return false
@@ -103,7 +103,7 @@ func shorten(d *json.Decoder, out *strings.Builder) (full bool) {
 			member.Write(quote(name.(string)))
 			member.WriteByte(':')
 		}
-		if !shorten(d, &member) && open == '{' {
+		if !copyNonEmpty(d, &member) && open == '{' {
 			continue
 		}
 		if !first {

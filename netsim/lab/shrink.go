@@ -42,9 +42,9 @@ type Shrunk struct {
 // (delta debugging; Zeller, Hildebrandt 2002), weakens what is left, brings it closer together, and
 // begins again as long as that helps.
 func Shrink(c Capsule, options ShrinkOptions) (Shrunk, error) {
-	s := shrinker{best: c, options: options, left: options.Events}
-	if s.left == 0 {
-		s.left = 12_000_000
+	s := shrinker{best: c, options: options, budget: options.Events}
+	if s.budget == 0 {
+		s.budget = 12_000_000
 	}
 	for range max(1, options.Workers) {
 		s.runners = append(s.runners, c.System.Runner())
@@ -53,8 +53,8 @@ func Shrink(c Capsule, options ShrinkOptions) (Shrunk, error) {
 	if err := c.shrinkable(&first); err != nil {
 		return Shrunk{}, err
 	}
-	s.kind, s.rule, s.costs = first.Failure.Kind, c.Rule, first.Events
-	s.cut(&first)
+	s.kind, s.rule, s.eventsPerRun = first.Failure.Kind, c.Rule, first.Events
+	s.dropIrrelevant(&first)
 	for again := true; again && !s.spent(); {
 		before := s.size()
 		s.dropBranches()
@@ -62,8 +62,8 @@ func Shrink(c Capsule, options ShrinkOptions) (Shrunk, error) {
 		s.drop()
 		s.oneInterrupt()
 		s.weaken()
-		s.gather()
-		again = s.size() < before || s.luck() || s.timed()
+		s.compressTime()
+		again = s.size() < before || s.tryOtherSeeds() || s.resolveTriggers()
 	}
 	s.round()
 	c = s.best
@@ -94,28 +94,30 @@ func (c *Capsule) shrinkable(r *Result) error {
 }
 
 type shrinker struct {
-	best    Capsule
-	kind    Kind
-	rule    string
-	options ShrinkOptions
-	runners []Runner
-	left    uint64 // events
-	costs   uint64 // of them one run of the best
-	runs    int
-	step    string
+	best         Capsule
+	kind         Kind
+	rule         string
+	options      ShrinkOptions
+	runners      []Runner
+	budget       uint64 // events
+	eventsPerRun uint64 // of them one run of the best
+	runs         int
+	step         string
 }
 
 func (s *shrinker) size() int { return len(s.best.Faults) + len(s.best.Operations) }
 
-func (s *shrinker) spent() bool { return s.left == 0 || s.options.Enough != nil && s.options.Enough() }
+func (s *shrinker) spent() bool {
+	return s.budget == 0 || s.options.Enough != nil && s.options.Enough()
+}
 
 // candidate changes the best case; ok is false where there is nothing to change.
 type candidate func(c *Case) (ok bool)
 
-// first runs candidates in their order until one breaks the rule as well; that one becomes the best.
+// tryFirst runs candidates in their order until one breaks the rule as well; that one becomes the best.
 // Several run at the same time, but the first in order wins, so that the result is always the same. It
 // returns the index of the winner, len(list) if there is none.
-func (s *shrinker) first(list []candidate) int {
+func (s *shrinker) tryFirst(list []candidate) int {
 	type attempt struct {
 		change Case
 		index  int
@@ -142,9 +144,9 @@ func (s *shrinker) first(list []candidate) int {
 		group.Wait()
 		for i := range batch {
 			s.runs++
-			s.left -= min(s.left, batch[i].events)
+			s.budget -= min(s.budget, batch[i].events)
 			if batch[i].broken {
-				s.costs = batch[i].events
+				s.eventsPerRun = batch[i].events
 				s.best.Case = batch[i].change
 				s.report()
 				return batch[i].index
@@ -164,11 +166,11 @@ func (s *shrinker) report() {
 }
 
 // try runs one candidate.
-func (s *shrinker) try(change candidate) bool { return s.first([]candidate{change}) == 0 }
+func (s *shrinker) try(change candidate) bool { return s.tryFirst([]candidate{change}) == 0 }
 
-// all tries every change that derive returns, each on what the ones before it left. derive is asked again
+// tryEach tries every change that derive returns, each on what the ones before it left. derive is asked again
 // with the next index, and returns nil when there are no more.
-func (s *shrinker) all(derive func(index int) candidate) {
+func (s *shrinker) tryEach(derive func(index int) candidate) {
 	for index := 0; ; {
 		var list []candidate
 		for i := index; ; i++ {
@@ -181,7 +183,7 @@ func (s *shrinker) all(derive func(index int) candidate) {
 		if len(list) == 0 || s.spent() {
 			return
 		}
-		won := s.first(list)
+		won := s.tryFirst(list)
 		if won == len(list) {
 			return
 		}
@@ -189,8 +191,8 @@ func (s *shrinker) all(derive func(index int) candidate) {
 	}
 }
 
-// cut leaves out what came too late, or touched nothing.
-func (s *shrinker) cut(first *Result) {
+// dropIrrelevant leaves out what came too late, or touched nothing.
+func (s *shrinker) dropIrrelevant(first *Result) {
 	s.step = "cutting"
 	if at := first.Failure.At; at != 0 && first.Failure.Kind != KindPromise {
 		s.try(func(c *Case) bool {
@@ -218,7 +220,7 @@ func (s *shrinker) cut(first *Result) {
 // pieces of the list of both.
 func (s *shrinker) drop() {
 	s.step = "dropping"
-	s.first([]candidate{
+	s.tryFirst([]candidate{
 		func(c *Case) bool { c.Faults, c.Operations = nil, nil; return true },
 		func(c *Case) bool { c.Operations = nil; return true },
 		func(c *Case) bool { c.Faults = nil; return true },
@@ -227,7 +229,7 @@ func (s *shrinker) drop() {
 	for i := range s.best.Operations {
 		clients = max(clients, s.best.Operations[i].Client+1)
 	}
-	s.all(func(client int) candidate {
+	s.tryEach(func(client int) candidate {
 		if client >= clients {
 			return nil
 		}
@@ -257,9 +259,9 @@ func (s *shrinker) dropBranches() {
 // fewEnough is how many faults and operations a person takes in at a glance.
 const fewEnough = 4
 
-// timed gives faults that wait for a situation the time and the nodes that they had, if that lets go of what
+// resolveTriggers gives faults that wait for a situation the time and the nodes that they had, if that lets go of what
 // led to the situation. Else they stay as they are: why a fault began explains more than when.
-func (s *shrinker) timed() bool {
+func (s *shrinker) resolveTriggers() bool {
 	waiting := slices.ContainsFunc(s.best.Faults, func(f netsim.Fault) bool { return f.When.Probe != "" })
 	if !waiting || s.size() <= fewEnough {
 		return false
@@ -267,7 +269,7 @@ func (s *shrinker) timed() bool {
 	s.step = "fixing times"
 	was := s.best
 	result := s.runners[0].Replay(&s.best.Case, Options{})
-	s.first([]candidate{func(c *Case) bool {
+	s.tryFirst([]candidate{func(c *Case) bool {
 		for i := range c.Faults {
 			if effect := result.Faults[i].Effect; effect.Kind != 0 {
 				if c.Faults[i].When.Probe != "" {
@@ -279,16 +281,16 @@ func (s *shrinker) timed() bool {
 		return true
 	}})
 	s.drop()
-	if s.size() == len(was.Faults)+len(was.Operations) && !s.luck() {
+	if s.size() == len(was.Faults)+len(was.Operations) && !s.tryOtherSeeds() {
 		s.best = was
 		return false
 	}
 	return true
 }
 
-// luck leaves out operations and lets everything else that a seed decides, such as how long messages take, be
+// tryOtherSeeds leaves out operations and lets everything else that a seed decides, such as how long messages take, be
 // drawn anew: whoever leaves out a message changes the luck of those behind it. False: that did not help.
-func (s *shrinker) luck() bool {
+func (s *shrinker) tryOtherSeeds() bool {
 	s.step = "trying other latencies"
 	const most, events = 64, 500_000             // draws per piece, and what one size of pieces may cost
 	order := make([]int, len(s.best.Operations)) // by time
@@ -299,7 +301,7 @@ func (s *shrinker) luck() bool {
 	for piece := (len(order) + 1) / 2; s.size() > fewEnough && piece > 0; piece /= 2 {
 		var list []candidate
 		pieces := uint64((len(order) + piece - 1) / piece)
-		draws := min(most, 1+events/(pieces*(s.costs+1)))
+		draws := min(most, 1+events/(pieces*(s.eventsPerRun+1)))
 		for out := range slices.Chunk(order, piece) { // the earliest first: what comes late is what fails
 			for draw := range draws {
 				list = append(list, func(c *Case) bool {
@@ -321,7 +323,7 @@ func (s *shrinker) luck() bool {
 				})
 			}
 		}
-		if s.first(list) < len(list) {
+		if s.tryFirst(list) < len(list) {
 			return true
 		}
 	}
@@ -348,7 +350,7 @@ func (s *shrinker) dropPieces(piece int) {
 			starts = append(starts, start)
 			list = append(list, dropPiece(start, e))
 		}
-		won := s.first(list)
+		won := s.tryFirst(list)
 		if won == len(list) {
 			return
 		}

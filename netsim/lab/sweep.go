@@ -11,9 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// promiseSeeds is how many seeds a sweep needs before a promised situation that it
+// minSeedsForCoverage is how many seeds a sweep needs before a promised situation that it
 // never met counts against it.
-const promiseSeeds = 500
+const minSeedsForCoverage = 500
 
 // SweepOptions says which seeds a sweep runs.
 type SweepOptions struct {
@@ -67,7 +67,7 @@ func (s *Swept) Verdict() Verdict {
 		return Violated
 	case s.Undecided > 0 || s.Interrupted || s.Seeds == 0:
 		return Undecided
-	case s.Seeds >= promiseSeeds && len(s.Unreached) > 0, s.Review.Verdict() == Undecided:
+	case s.Seeds >= minSeedsForCoverage && len(s.Unreached) > 0, s.Review.Verdict() == Undecided:
 		return Undecided
 	}
 	return Holds
@@ -143,10 +143,10 @@ func (s *Swept) add(r *Result) {
 	s.Ground.add(r.Seed-s.First, r.Probes)
 	s.Recovery.add(r.Recovery, r.Seed)
 	for _, o := range r.Outcomes {
-		s.Outcomes = met(s.Outcomes, o.Name, o.Count)
+		s.Outcomes = addReach(s.Outcomes, o.Name, o.Count)
 	}
 	for _, p := range r.Probes {
-		s.Probes = met(s.Probes, p.Name, p.Count)
+		s.Probes = addReach(s.Probes, p.Name, p.Count)
 	}
 }
 
@@ -162,8 +162,8 @@ func reached(probes []Reach, name string) Reach {
 	return Reach{Name: name}
 }
 
-// met counts a situation of a run.
-func met(probes []Reach, name string, count uint64) []Reach {
+// addReach counts a situation of a run.
+func addReach(probes []Reach, name string, count uint64) []Reach {
 	i, found := slices.BinarySearchFunc(probes, name, func(a Reach, name string) int {
 		return cmp.Compare(a.Name, name)
 	})

@@ -27,7 +27,7 @@ func (s *shrinker) simplify() {
 		}
 	}
 	for form := range forms {
-		s.all(func(i int) candidate {
+		s.tryEach(func(i int) candidate {
 			if i >= len(s.best.Operations) {
 				return nil
 			}
@@ -57,7 +57,7 @@ func (s *shrinker) weakenTrigger(fault int) {
 		*skip = 0
 		return skips
 	})
-	s.untilUseless(func(c *Case) bool {
+	s.repeat(func(c *Case) bool {
 		after := &c.Faults[fault].When.After
 		waits := *after > 0
 		if !halve(after, netsim.Millisecond) {
@@ -69,8 +69,8 @@ func (s *shrinker) weakenTrigger(fault int) {
 
 // weakenFault makes a fault shorter, smaller and aimed at less.
 func (s *shrinker) weakenFault(fault int) {
-	s.untilUseless(func(c *Case) bool { return halve(&c.Faults[fault].For, 10*netsim.Millisecond) })
-	s.untilUseless(func(c *Case) bool {
+	s.repeat(func(c *Case) bool { return halve(&c.Faults[fault].For, 10*netsim.Millisecond) })
+	s.repeat(func(c *Case) bool {
 		f := &c.Faults[fault]
 		if f.Amount < 0 {
 			f.Amount = -f.Amount
@@ -78,19 +78,19 @@ func (s *shrinker) weakenFault(fault int) {
 		}
 		return f.Amount != 0 && halve(&f.Amount, netsim.Millisecond)
 	})
-	s.all(func(i int) candidate {
+	s.tryEach(func(i int) candidate {
 		one := netsim.Met // before those that are named: a reader knows them
 		if i > netsim.MaxNodes {
 			return nil
 		} else if i > 0 {
 			one = netsim.Nodes(netsim.NodeID(i - 1))
 		}
-		return func(c *Case) bool { return spare(&c.Faults[fault], one) }
+		return func(c *Case) bool { return removeNode(&c.Faults[fault], one) }
 	})
 }
 
-// untilUseless repeats a change as long as the rule stays broken.
-func (s *shrinker) untilUseless(change candidate) {
+// repeat repeats a change as long as the rule stays broken.
+func (s *shrinker) repeat(change candidate) {
 	for s.try(change) {
 	}
 }
@@ -110,8 +110,8 @@ func halve(t *netsim.Time, enough netsim.Time) bool {
 	return true
 }
 
-// spare takes a node out of a fault; false if that leaves no fault, or was not in it.
-func spare(f *netsim.Fault, one netsim.NodeSet) bool {
+// removeNode takes a node out of a fault; false if that leaves no fault, or was not in it.
+func removeNode(f *netsim.Fault, one netsim.NodeSet) bool {
 	sets := []*netsim.NodeSet{&f.Nodes, &f.Peers}
 	for i := range f.Groups {
 		sets = append(sets, &f.Groups[i])
@@ -152,7 +152,7 @@ func (s *shrinker) fewerNodes() {
 			})
 		}
 	}
-	s.all(func(i int) candidate {
+	s.tryEach(func(i int) candidate {
 		if i >= len(list) {
 			return nil
 		}
@@ -160,13 +160,13 @@ func (s *shrinker) fewerNodes() {
 	})
 }
 
-// gather brings things closer together and forward: silence explains nothing.
-func (s *shrinker) gather() {
+// compressTime brings things closer together and forward: silence explains nothing.
+func (s *shrinker) compressTime() {
 	s.step = "gathering"
-	s.untilUseless(func(c *Case) bool { return c.Phases.move(-c.Phases.ChaosEnd/2, c.latest()) })
+	s.repeat(func(c *Case) bool { return c.Phases.move(-c.Phases.ChaosEnd/2, c.latest()) })
 	for i := 0; i < len(s.moments()); i++ {
 		for _, kept := range []netsim.Time{64, 8, 2} { // parts of the gap
-			s.untilUseless(func(c *Case) bool {
+			s.repeat(func(c *Case) bool {
 				moments := c.moments()
 				if i >= len(moments) {
 					return false
@@ -184,7 +184,7 @@ func (s *shrinker) gather() {
 			})
 		}
 	}
-	s.untilUseless(func(c *Case) bool { return c.Phases.move(-c.Phases.ChaosEnd/2, c.latest()) })
+	s.repeat(func(c *Case) bool { return c.Phases.move(-c.Phases.ChaosEnd/2, c.latest()) })
 }
 
 func (s *shrinker) moments() []netsim.Time { return s.best.moments() }

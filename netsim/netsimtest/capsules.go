@@ -13,7 +13,7 @@ import (
 // fails as well, or nobody would notice that it has stopped to count.
 func replayAll(t testing.TB, system lab.System) {
 	t.Helper()
-	files, _ := filepath.Glob(filepath.Join(capsules, "*.capsule")) // the pattern is a good one
+	files, _ := filepath.Glob(filepath.Join(capsuleDir, "*.capsule")) // the pattern is a good one
 	for _, file := range files {
 		replayFile(t, system, file)
 	}
@@ -54,7 +54,7 @@ func replay(t testing.TB, file string, capsule *lab.Capsule) {
 		if flagValue(traceFlag) == "true" {
 			capsule.Run(func(line string) { t.Log(line) })
 		}
-		t.Fatalf("netsim: %s, which was found before: %s\n%s%s", file, headline(&result), story(&result)+details(&result), draw(capsule))
+		t.Fatalf("netsim: %s, which was found before: %s\n%s%s", file, headline(&result), formatTrace(&result)+details(&result), draw(capsule))
 	}
 	for i := range result.Faults {
 		if f := &result.Faults[i]; f.Touched == 0 {

@@ -51,7 +51,7 @@ func Run[M any](t testing.TB, seeds int, build func(seed netsim.Seed) Case[M]) {
 		if seed == 1 && build(1).run(t, 1).Digest() != w.Digest() {
 			t.Fatal(notDeterministic)
 		}
-		events, faults, effective = events+w.Events(), faults+len(w.Faults()), effective+len(touching(w))
+		events, faults, effective = events+w.Events(), faults+len(w.Faults()), effective+len(effectiveFaults(w))
 		promised = append(promised, c.Situations...)
 		for _, probe := range w.Probes() {
 			reached[probe.Name] = true
@@ -78,7 +78,7 @@ func (c Case[M]) run(t testing.TB, seed netsim.Seed) *netsim.World[M] {
 			return w
 		}
 		more = "\ntrace:     the same with -v -" + traceFlag + "\nfaults that touched something:"
-		for line := range strings.Lines(touching(w).Format(w.Names())) {
+		for line := range strings.Lines(effectiveFaults(w).Format(w.Names())) {
 			more += "\n  " + strings.TrimSpace(line)
 		}
 	}
@@ -90,8 +90,8 @@ func (c Case[M]) run(t testing.TB, seed netsim.Seed) *netsim.World[M] {
 	return nil
 }
 
-// touching are the faults of a run that touched something.
-func touching[M any](w *netsim.World[M]) (faults netsim.Schedule) {
+// effectiveFaults are the faults of a run that touched something.
+func effectiveFaults[M any](w *netsim.World[M]) (faults netsim.Schedule) {
 	for _, report := range w.Faults() {
 		if report.Touched > 0 {
 			faults = append(faults, report.Fault)

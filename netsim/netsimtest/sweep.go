@@ -20,8 +20,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// capsules is where those of failures are kept, in the folder of the test.
-const capsules = "testdata/netsim"
+// capsuleDir is where those of failures are kept, in the folder of the test.
+const capsuleDir = "testdata/netsim"
 
 const notDeterministic = "netsim: seed 1 gives two different runs; the machine draws on something that is not in its inputs (map order, time.Now, a random source, memory shared by two runs)"
 
@@ -37,7 +37,7 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	if seeds < 1 {
 		t.Fatalf("netsim: a sweep of %d seeds tests nothing; name a number above zero", seeds)
 	}
-	system := describe(t, plan)
+	system := newSystem(t, plan)
 	if file := flagValue(capsuleFlag); file != "" {
 		replayFile(t, system, file)
 		return
@@ -89,7 +89,7 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 		words.Counted(swept.Seeds, "seed"), words.Grouped(swept.Events), words.Grouped(uint64(effective)), words.Grouped(uint64(faults)),
 		words.Counted(swept.Ground.Pairs(), "pair"), swept.Ground.Curve())
 	if swept.Operations > 0 {
-		t.Logf("netsim: %s%s", outcomes(&swept), hollow(&swept))
+		t.Logf("netsim: %s%s", outcomes(&swept), lowResponseWarning(&swept))
 	}
 	untested := missed(plan.Script, system, &swept, first.Faults, touched)
 	if swept.Operations > 0 && swept.Answered == 0 {
@@ -124,8 +124,8 @@ func outcomes(s *lab.Swept) string {
 	return words.Counted(s.Operations, "request") + ": " + strings.Join(each, ", ")
 }
 
-// hollow is a warning if most requests were in vain.
-func hollow(s *lab.Swept) string {
+// lowResponseWarning is a warning if most requests were in vain.
+func lowResponseWarning(s *lab.Swept) string {
 	if s.Answered*2 >= s.Operations {
 		return ""
 	}
@@ -156,8 +156,8 @@ func faultText(system lab.System, f netsim.Fault) string {
 	return strings.TrimSpace(netsim.Schedule{f}.Format(system.Cast().Names))
 }
 
-// describe makes a system of a plan, named after the test.
-func describe[M any](t testing.TB, plan lab.Plan[M]) lab.System {
+// newSystem makes a system of a plan, named after the test.
+func newSystem[M any](t testing.TB, plan lab.Plan[M]) lab.System {
 	t.Helper()
 	plan.Name = cmp.Or(plan.Name, strings.Map(func(c rune) rune {
 		if strings.ContainsRune("/\\#:* \t", c) {
@@ -216,10 +216,10 @@ func fail(t testing.TB, system lab.System, r *lab.Result) {
 	for _, f := range capsule.Faults {
 		fmt.Fprintf(&b, "    %s\n", faultText(system, f))
 	}
-	fmt.Fprintf(&b, "  what happened:\n%s", story(&told))
+	fmt.Fprintf(&b, "  what happened:\n%s", formatTrace(&told))
 	b.WriteString(details(&told))
 	again := fmt.Sprintf("-%s=%d", seedFlag, r.Seed)
-	if file, err := keep(&capsule, r.Seed); err != nil {
+	if file, err := saveCapsule(&capsule, r.Seed); err != nil {
 		fmt.Fprintf(&b, "  not saved: %v\n", err)
 	} else {
 		fmt.Fprintf(&b, "  saved:     %s, which every later go test replays first\n", file)
@@ -258,7 +258,7 @@ func details(r *lab.Result) string {
 	return rest + "\n"
 }
 
-func story(r *lab.Result) string {
+func formatTrace(r *lab.Result) string {
 	const longest = 60 // a person still reads it
 	var b strings.Builder
 	skipped := max(0, len(r.Story)-longest)
@@ -275,12 +275,12 @@ func story(r *lab.Result) string {
 	return b.String()
 }
 
-// keep writes a capsule where the next test finds it, under the seed that failed.
-func keep(c *lab.Capsule, seed uint64) (file string, err error) {
-	if err := os.MkdirAll(capsules, 0o755); err != nil {
+// saveCapsule writes a capsule where the next test finds it, under the seed that failed.
+func saveCapsule(c *lab.Capsule, seed uint64) (file string, err error) {
+	if err := os.MkdirAll(capsuleDir, 0o755); err != nil {
 		return "", err
 	}
-	file = filepath.Join(capsules, fmt.Sprintf("%s-%d.capsule", c.System.Name(), seed))
+	file = filepath.Join(capsuleDir, fmt.Sprintf("%s-%d.capsule", c.System.Name(), seed))
 	return filepath.ToSlash(file), os.WriteFile(file, []byte(c.Format()), 0o644)
 }
 
@@ -288,21 +288,21 @@ func keep(c *lab.Capsule, seed uint64) (file string, err error) {
 // request is drawn from eight bytes of its own.
 func Fuzz[M any](f *testing.F, plan lab.Plan[M]) {
 	f.Helper()
-	system := describe(f, plan).(lab.Composer)
+	system := newSystem(f, plan).(lab.Composer)
 	f.Add(uint64(1), []byte("\x01\x02\x03\x04\x05\x06\x07\x08"), []byte("\x08\x07\x06\x05\x04\x03\x02\x01"))
 	f.Fuzz(func(t *testing.T, seed uint64, faults, requests []byte) {
-		c := system.Compose(seed, genes(faults, 40), genes(requests, 400))
+		c := system.Compose(seed, splitUint64s(faults, 40), splitUint64s(requests, 400))
 		result := system.Runner().Replay(&c, lab.Options{Tell: true})
 		if result.Verdict == lab.Violated {
 			capsule := lab.Capsule{System: system, Case: c}
 			capsule.Expect(&result)
-			t.Fatalf("netsim: %s\n%s\n%s", headline(&result), story(&result), capsule.Format())
+			t.Fatalf("netsim: %s\n%s\n%s", headline(&result), formatTrace(&result), capsule.Format())
 		}
 	})
 }
 
-// genes makes a number of each eight bytes, at most so many.
-func genes(data []byte, most int) (all []uint64) {
+// splitUint64s makes a number of each eight bytes, at most so many.
+func splitUint64s(data []byte, most int) (all []uint64) {
 	for piece := range slices.Chunk(data, 8) {
 		gene := uint64(0)
 		for _, b := range piece {

@@ -36,7 +36,7 @@ func (b *booth) Receive(_ netsim.Clock, from netsim.NodeID, t ticket, out *netsi
 	out.Send(from, ticket{t.Request, b.last}, known)
 }
 
-func fair(hasty bool) lab.Plan[ticket] {
+func ticketPlan(hasty bool) lab.Plan[ticket] {
 	return lab.Plan[ticket]{
 		Nodes: lab.Nodes("b", 1, func(b netsim.Boot[ticket]) *booth { return &booth{hasty, len(b.Records)} }),
 		Clients: lab.Clients[ticket]{
@@ -63,7 +63,7 @@ func fair(hasty bool) lab.Plan[ticket] {
 // TestSweepFindsShrinksAndKeeps: a failure explains itself, comes again first, and is gone with the mistake.
 func TestSweepFindsShrinksAndKeeps(t *testing.T) {
 	t.Chdir(t.TempDir())
-	first := says(t, func(t testing.TB) { Sweep(t, 500, fair(true)) })
+	first := failureMessage(t, func(t testing.TB) { Sweep(t, 500, ticketPlan(true)) })
 	for _, want := range []string{": a ticket is sold twice\n", "1 of ", " faults and ", " of 100 requests are enough:\n", "crashed", "<- violates history", "asks b1: {Request:", "reproduce: go test -run"} {
 		if !strings.Contains(first, want) {
 			t.Errorf("%q is missing in\n%s", want, first)
@@ -73,36 +73,36 @@ func TestSweepFindsShrinksAndKeeps(t *testing.T) {
 	if err != nil || len(files) != 1 || !strings.Contains(first, filepath.ToSlash(files[0])) {
 		t.Fatalf("kept are %v, %v", files, err)
 	}
-	if again := says(t, func(t testing.TB) { Sweep(t, 1, fair(true)) }); !strings.Contains(again, files[0]+", which was found before: a ticket is") {
+	if again := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(true)) }); !strings.Contains(again, files[0]+", which was found before: a ticket is") {
 		t.Errorf("the next test says\n%s", again)
 	}
-	if now := says(t, func(t testing.TB) { Sweep(t, 50, fair(false)) }); now != "" {
+	if now := failureMessage(t, func(t testing.TB) { Sweep(t, 50, ticketPlan(false)) }); now != "" {
 		t.Errorf("without the mistake: %s", now)
 	}
 
 	number := strings.TrimSuffix(files[0][strings.LastIndex(files[0], "-")+1:], ".capsule")
 	set(t, drawFlag, "x.html")
-	drawn := says(t, func(t testing.TB) { Sweep(t, 1, fair(true)) })
+	drawn := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(true)) })
 	if page, err := os.ReadFile("x.html"); err != nil || !strings.Contains(string(page), "a ticket is sold twice") {
 		t.Errorf("%d bytes of a picture, %v, after\n%s", len(page), err, drawn)
 	}
 	set(t, drawFlag, "")
 	set(t, seedFlag, number)
-	if again := says(t, func(t testing.TB) { Sweep(t, 1, fair(true)) }); again != first {
+	if again := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(true)) }); again != first {
 		t.Errorf("its seed finds\n%s\ninstead of\n%s", again, first)
 	}
 	set(t, seedFlag, "0")
 	_, printed, _ := strings.Cut(first, "-"+capsuleFlag+"=")
 	printed, _, _ = strings.Cut(printed, " ")
 	set(t, capsuleFlag, printed)
-	if again := says(t, func(t testing.TB) { Sweep(t, 1, fair(true)) }); !strings.Contains(again, printed+", which was found before: a ticket is") {
+	if again := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(true)) }); !strings.Contains(again, printed+", which was found before: a ticket is") {
 		t.Errorf("the printed command finds\n%s", again)
 	}
-	if now := says(t, func(t testing.TB) { Sweep(t, 1, fair(false)) }); now != "" {
+	if now := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(false)) }); now != "" {
 		t.Errorf("the printed command without the mistake: %s", now)
 	}
 	set(t, inspectFlag, "ticket.sold")
-	if inside := says(t, func(t testing.TB) { Sweep(t, 1, fair(true)) }); !strings.Contains(inside, "\nb1, 1 record in its log") || !strings.Contains(inside, "last:1") {
+	if inside := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(true)) }); !strings.Contains(inside, "\nb1, 1 record in its log") || !strings.Contains(inside, "last:1") {
 		t.Errorf("inside is\n%s", inside)
 	}
 	set(t, inspectFlag, "")
@@ -110,7 +110,7 @@ func TestSweepFindsShrinksAndKeeps(t *testing.T) {
 	if err := os.WriteFile(files[0], []byte("capsule 1\nscenario TestOf.a_case\nseeds 1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if broken := says(t, func(t testing.TB) { Sweep(t, 1, fair(false)) }); !strings.Contains(broken, "line 3 of the capsule") {
+	if broken := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(false)) }); !strings.Contains(broken, "line 3 of the capsule") {
 		t.Errorf("a capsule that is none: %s", broken)
 	}
 }
@@ -128,16 +128,16 @@ func TestSweepSaysWhatWasNotTested(t *testing.T) {
 		},
 		"the plan makes no world": func(p *lab.Plan[ticket]) { p.Nodes = append(p.Nodes, p.Nodes...) },
 	} {
-		p := fair(false)
+		p := ticketPlan(false)
 		change(&p)
-		if said := says(t, func(t testing.TB) { Sweep(t, 20, p) }); !strings.Contains(said, want) {
+		if said := failureMessage(t, func(t testing.TB) { Sweep(t, 20, p) }); !strings.Contains(said, want) {
 			t.Errorf("%q is missing in\n%s", want, said)
 		}
 	}
-	p := fair(false)
+	p := ticketPlan(false)
 	p.Clients.Answers = func(ticket, ticket) bool { return false }
 	set(t, seedFlag, "1")
-	if said := says(t, func(t testing.TB) { Sweep(t, 20, p) }); !strings.Contains(said, "seed 1 tested nothing: no request ever got an answer") {
+	if said := failureMessage(t, func(t testing.TB) { Sweep(t, 20, p) }); !strings.Contains(said, "seed 1 tested nothing: no request ever got an answer") {
 		t.Errorf("of a seed alone: %s", said)
 	}
 }
@@ -162,12 +162,12 @@ func TestCapsulesThatNobodyReplays(t *testing.T) {
 		{"\xff\xfec\x00", "UTF-16"},
 	} {
 		write("testdata/netsim/x.capsule", test.text)
-		said := says(t, func(t testing.TB) { Sweep(t, 3, fair(false)) })
+		said := failureMessage(t, func(t testing.TB) { Sweep(t, 3, ticketPlan(false)) })
 		if (test.want == "") != (said == "") || !strings.Contains(said, test.want) {
 			t.Errorf("%q: %s", test.text, said)
 		}
 	}
-	if said := says(t, func(t testing.TB) { Sweep(t, -5, fair(false)) }); !strings.Contains(said, "tests nothing") {
+	if said := failureMessage(t, func(t testing.TB) { Sweep(t, -5, ticketPlan(false)) }); !strings.Contains(said, "tests nothing") {
 		t.Errorf("of -5 seeds it says %q", said)
 	}
 }
@@ -176,12 +176,12 @@ func TestCapsulesThatNobodyReplays(t *testing.T) {
 func TestFreshSeeds(t *testing.T) {
 	t.Chdir(t.TempDir())
 	set(t, forFlag, "50ms")
-	Sweep(t, 1, fair(false))
+	Sweep(t, 1, ticketPlan(false))
 }
 
 // TestRapid draws cases from the same plan.
 func TestRapid(t *testing.T) {
-	system, err := lab.New(fair(false))
+	system, err := lab.New(ticketPlan(false))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +195,7 @@ func TestRapid(t *testing.T) {
 	})
 }
 
-func FuzzFair(f *testing.F) { Fuzz(f, fair(false)) }
+func FuzzFair(f *testing.F) { Fuzz(f, ticketPlan(false)) }
 
 func set(t *testing.T, name, value string) {
 	old := flag.Lookup(name).Value.String()
@@ -205,8 +205,8 @@ func set(t *testing.T, name, value string) {
 	t.Cleanup(func() { _ = flag.Set(name, old) })
 }
 
-// says runs a test and returns the message of its failure, "" if it passes.
-func says(t *testing.T, test func(t testing.TB)) string {
+// failureMessage runs a test and returns the message of its failure, "" if it passes.
+func failureMessage(t *testing.T, test func(t testing.TB)) string {
 	t.Helper()
 	r := &recorder{TB: t}
 	func() {

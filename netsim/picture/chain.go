@@ -6,9 +6,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// place is the event that a mark is about: the last thing that its node handled by
+// markEvent is the event that a mark is about: the last thing that its node handled by
 // then; -1 if there is none.
-func (p *Picture) place(m mark) int {
+func (p *Picture) markEvent(m mark) int {
 	for i := len(p.events) - 1; i >= 0; i-- {
 		e := &p.events[i]
 		if e.at > m.at || m.node != netsim.NoNode && e.node != m.node {

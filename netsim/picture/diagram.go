@@ -88,7 +88,7 @@ func (d *Diagram) data() data {
 		Events: []row{}, Faults: []faultData{}, Gaps: [][3]int64{},
 	}
 	texts := interner{index: make(map[string]int64)}
-	story := markData{Node: int(netsim.NoNode), Text: texts.add(bounded(d.Verdict)), Event: -1, Chain: []int{}}
+	story := markData{Node: int(netsim.NoNode), Text: texts.add(truncate(d.Verdict)), Event: -1, Chain: []int{}}
 	event := make([]int, len(order)) // by point
 	for e, i := range order {
 		p := d.Points[i]

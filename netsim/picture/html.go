@@ -37,7 +37,7 @@ func (p *Picture) WriteHTML(w io.Writer, title string) error {
 func writePage(w io.Writer, title string, data []byte) error {
 	style, program, body := asset("style.css"), program(), asset("page.html")
 	_, err := strings.NewReplacer(
-		"{{policy}}", "default-src 'none'; style-src "+source(style)+"; script-src "+source(program),
+		"{{policy}}", "default-src 'none'; style-src "+cspHash(style)+"; script-src "+cspHash(program),
 		"{{title}}", html.EscapeString(title),
 		"{{style}}", style,
 		"{{data}}", string(data),
@@ -73,8 +73,8 @@ func asset(name string) string {
 	return string(content)
 }
 
-// source is what a policy calls an element with that content.
-func source(content string) string {
+// cspHash is what a policy calls an element with that content.
+func cspHash(content string) string {
 	sum := sha256.Sum256([]byte(content))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
@@ -145,7 +145,7 @@ func (p *Picture) data() data {
 		}
 	}
 	for _, m := range p.marks {
-		event := p.place(m)
+		event := p.markEvent(m)
 		d.Marks = append(d.Marks, markData{m.at, int(m.node), texts.add(m.text), event, p.chain(event)})
 	}
 	for _, g := range p.gaps() {

@@ -85,7 +85,7 @@ func (t *trace) name(process int, name string) {
 // those of one time lie in each other.
 func (t *trace) events() {
 	p := t.picture
-	lasts, copies := p.durations(), p.copies()
+	lasts, copies := p.durations(), p.arrivals()
 	for i := range p.events {
 		e := &p.events[i]
 		if e.node == netsim.NoNode {
@@ -141,8 +141,8 @@ func (p *Picture) durations() []micros {
 	return lasts
 }
 
-// copies are the numbers of the arrivals of each message, by that of its sending.
-func (p *Picture) copies() map[uint64][]uint64 {
+// arrivals are the numbers of the arrivals of each message, by that of its sending.
+func (p *Picture) arrivals() map[uint64][]uint64 {
 	copies := make(map[uint64][]uint64)
 	for i := range p.events {
 		if e := &p.events[i]; e.kind == netsim.Arrived {
@@ -179,7 +179,7 @@ func (t *trace) story() {
 	for _, m := range p.marks {
 		t.add(traceEvent{Name: m.text, Category: "mark", Phase: "i", Scope: "g", Time: micros(m.at), Process: storyProcess, Thread: 1})
 	}
-	chain := p.chain(p.place(p.marks[len(p.marks)-1]))
+	chain := p.chain(p.markEvent(p.marks[len(p.marks)-1]))
 	for i, index := range chain {
 		e, lasts := &p.events[index], micros(netsim.Microsecond)
 		if i+1 < len(chain) {

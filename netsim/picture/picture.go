@@ -97,7 +97,7 @@ func (p *Picture) Observe(o netsim.Observation) {
 	if cause := p.find(o.Cause); cause >= 0 && (o.Kind == netsim.Arrived || o.Kind == netsim.Lost) {
 		e.text = p.events[cause].text // the message is described once
 	} else {
-		e.text = bounded(o.Text())
+		e.text = truncate(o.Text())
 	}
 	if o.Kind == netsim.FaultBegan {
 		p.faults[o.Fault] = e.text
@@ -113,7 +113,7 @@ func (p *Picture) Observe(o netsim.Observation) {
 // particular) at a time, and what. The last mark is the violation; those before it
 // are what one has to know to understand it.
 func (p *Picture) Mark(at netsim.Time, node netsim.NodeID, text string) {
-	p.marks = append(p.marks, mark{at, node, bounded(text)})
+	p.marks = append(p.marks, mark{at, node, truncate(text)})
 }
 
 func (p *Picture) limit() int {
@@ -140,8 +140,8 @@ func (p *Picture) find(number uint64) int {
 	return i
 }
 
-// bounded cuts a text that is too long, between two characters.
-func bounded(text string) string {
+// truncate cuts a text that is too long, between two characters.
+func truncate(text string) string {
 	if len(text) <= maxText {
 		return text
 	}

@@ -79,7 +79,7 @@ func TestChainLeadsFromTheBeginningToTheMark(t *testing.T) {
 	play(t, p, twoFaults, 100*netsim.Millisecond)
 	p.Mark(85*netsim.Millisecond, 0, "a is wrong")
 	var steps []string
-	for _, i := range p.chain(p.place(p.marks[0])) {
+	for _, i := range p.chain(p.markEvent(p.marks[0])) {
 		steps = append(steps, fmt.Sprint(p.events[i].at, " ", p.names[p.events[i].node], " ", p.sentence(&p.events[i])))
 	}
 	want := `81ms a woke
@@ -174,7 +174,7 @@ func TestTextsStayTexts(t *testing.T) {
 }
 
 func TestLongTextsAreCut(t *testing.T) {
-	text := bounded(strings.Repeat("ä", maxText))
+	text := truncate(strings.Repeat("ä", maxText))
 	if len(text) > maxText+3 || !strings.HasSuffix(text, "ä…") {
 		t.Errorf("%d bytes, ending in %q", len(text), text[len(text)-8:])
 	}

@@ -17,7 +17,7 @@ func (p *Picture) thin(limit int) {
 	k := keeper{keep: make([]bool, len(p.events)), left: limit}
 	var marks, faults []int
 	for _, m := range slices.Backward(p.marks) {
-		if i := p.place(m); i >= 0 {
+		if i := p.markEvent(m); i >= 0 {
 			marks = append(marks, i)
 			for _, cause := range slices.Backward(p.chain(i)) {
 				k.take(cause)

@@ -28,19 +28,19 @@ func Build(ctx context.Context, root, change, dir string) (string, error) {
 const simulator = "cmd/simulate"
 
 // compile makes the simulator, or the tests of a folder.
-func compile(ctx context.Context, root, overlay, folder, dir string) (string, error) {
-	binary, err := filepath.Abs(filepath.Join(dir, strings.ReplaceAll(folder, "/", "-")+".exe"))
+func compile(ctx context.Context, root, overlay, pkgDir, dir string) (string, error) {
+	binary, err := filepath.Abs(filepath.Join(dir, strings.ReplaceAll(pkgDir, "/", "-")+".exe"))
 	if err != nil {
 		return "", err
 	}
 	args := []string{"build"}
-	if folder != simulator {
+	if pkgDir != simulator {
 		args = []string{"test", "-c", "-vet=off"}
 	}
-	command := exec.CommandContext(ctx, "go", append(args, "-overlay="+overlay, "-ldflags=-s -w", "-o", binary, "./"+folder)...)
+	command := exec.CommandContext(ctx, "go", append(args, "-overlay="+overlay, "-ldflags=-s -w", "-o", binary, "./"+pkgDir)...)
 	command.Dir = root
 	if output, err := command.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("planted: %s does not compile with %q: %w\n%s", folder, overlay, err, output)
+		return "", fmt.Errorf("planted: %s does not compile with %q: %w\n%s", pkgDir, overlay, err, output)
 	}
 	return binary, nil
 }
@@ -48,7 +48,7 @@ func compile(ctx context.Context, root, overlay, folder, dir string) (string, er
 // Builder makes programs that have planted bugs: one for all those that fit together, and others for the rest.
 type Builder struct {
 	root, dir string
-	together  *together
+	shared    *sharedBuild
 	overlay   string // of those that fit together
 
 	mu    sync.Mutex
@@ -66,10 +66,10 @@ func NewBuilder(root string, bugs []Bug, dir string) (*Builder, error) {
 		return nil, err
 	}
 	b := &Builder{root: root, dir: dir, built: make(map[string]func() (string, error))}
-	if b.together, err = newTogether(root, bugs); err != nil {
+	if b.shared, err = newSharedBuild(root, bugs); err != nil {
 		return nil, err
 	}
-	b.overlay, err = b.together.overlay(root, module, dir)
+	b.overlay, err = b.shared.overlay(root, module, dir)
 	return b, err
 }
 
@@ -78,8 +78,8 @@ func (b *Builder) Simulate(ctx context.Context, bug *Bug, args ...string) (*exec
 	return b.command(ctx, bug, simulator, args...)
 }
 
-func (b *Builder) command(ctx context.Context, bug *Bug, folder string, args ...string) (*exec.Cmd, error) {
-	program, err := b.program(ctx, bug, folder)
+func (b *Builder) command(ctx context.Context, bug *Bug, pkgDir string, args ...string) (*exec.Cmd, error) {
+	program, err := b.program(ctx, bug, pkgDir)
 	if err != nil {
 		return nil, err
 	}
@@ -92,10 +92,10 @@ func (b *Builder) command(ctx context.Context, bug *Bug, folder string, args ...
 }
 
 // program is built when it is first asked for.
-func (b *Builder) program(ctx context.Context, bug *Bug, folder string) (string, error) {
-	key, overlay, dir := folder, b.overlay, b.dir
-	if bug != nil && !b.together.fits[bug.Name] {
-		key, dir = folder+" "+bug.Name, filepath.Join(b.dir, bug.Name)
+func (b *Builder) program(ctx context.Context, bug *Bug, pkgDir string) (string, error) {
+	key, overlay, dir := pkgDir, b.overlay, b.dir
+	if bug != nil && !b.shared.fits[bug.Name] {
+		key, dir = pkgDir+" "+bug.Name, filepath.Join(b.dir, bug.Name)
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return "", err
 		}
@@ -107,7 +107,7 @@ func (b *Builder) program(ctx context.Context, bug *Bug, folder string) (string,
 	b.mu.Lock()
 	build := b.built[key]
 	if build == nil {
-		build = sync.OnceValues(func() (string, error) { return compile(ctx, b.root, overlay, folder, dir) })
+		build = sync.OnceValues(func() (string, error) { return compile(ctx, b.root, overlay, pkgDir, dir) })
 		b.built[key] = build
 	}
 	b.mu.Unlock()
@@ -117,19 +117,19 @@ func (b *Builder) program(ctx context.Context, bug *Bug, folder string) (string,
 // AimedFails runs the script or test of a bug with the bug planted, and without it: it tells whether it fails
 // with it only. An error is also that the tree with the bug cannot be tested.
 func (b *Builder) AimedFails(ctx context.Context, bug *Bug) (bool, error) {
-	folder, name := "", ""
+	pkgDir, name := "", ""
 	if bug.Script != "" {
-		folder, name = path.Dir(path.Dir(bug.Script)), "TestScripts/"+strings.TrimSuffix(path.Base(bug.Script), ".txt")
+		pkgDir, name = path.Dir(path.Dir(bug.Script)), "TestScripts/"+strings.TrimSuffix(path.Base(bug.Script), ".txt")
 	} else {
-		folder, name, _ = strings.Cut(bug.Test, " ")
+		pkgDir, name, _ = strings.Cut(bug.Test, " ")
 	}
 	pattern := "^" + strings.Replace(name, "/", "$/^", 1) + "$"
 	run := func(with *Bug) ([]byte, error) {
-		command, err := b.command(ctx, with, folder, "-test.v", "-test.run", pattern, "-rapid.nofailfile")
+		command, err := b.command(ctx, with, pkgDir, "-test.v", "-test.run", pattern, "-rapid.nofailfile")
 		if err != nil {
 			return nil, err
 		}
-		command.Dir = filepath.Join(b.root, folder)
+		command.Dir = filepath.Join(b.root, pkgDir)
 		return command.CombinedOutput()
 	}
 	output, err := run(nil)

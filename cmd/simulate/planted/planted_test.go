@@ -20,8 +20,8 @@ const root = "../../.."
 
 var all = flag.Bool("all", false, "build the tree with every bug, which takes minutes")
 
-// lengthy leaves a test to make planted.
-func lengthy(t *testing.T) {
+// skipUnlessAll leaves a test to make planted.
+func skipUnlessAll(t *testing.T) {
 	t.Helper()
 	if !*all {
 		t.Skip("make planted runs it")
@@ -49,11 +49,11 @@ func (b *Builder) simulate(t *testing.T, bug *Bug, into any, args ...string) int
 	if err != nil {
 		t.Fatal(err)
 	}
-	return answer(t, command, into)
+	return runJSON(t, command, into)
 }
 
-// answer runs a command and returns its exit code and JSON.
-func answer(t *testing.T, command *exec.Cmd, into any) int {
+// runJSON runs a command and returns its exit code and JSON.
+func runJSON(t *testing.T, command *exec.Cmd, into any) int {
 	t.Helper()
 	output, err := command.Output()
 	var failed *exec.ExitError
@@ -71,7 +71,7 @@ type replay struct{ Verdict, Rule, Differs string }
 // TestPlantedBugs: every change still applies, and its capsule shows the bug, and only the bug.
 // The scorecard looks for them with fresh eyes.
 func TestPlantedBugs(t *testing.T) {
-	lengthy(t)
+	skipUnlessAll(t)
 	bugs, builder := planted(t)
 	if len(bugs) < 40 {
 		t.Fatalf("%d planted bugs, want 40", len(bugs))
@@ -110,7 +110,7 @@ func TestPlantedBugs(t *testing.T) {
 
 // TestExploration: bugs of resharding that simulate explore finds, too, without any luck of the draw.
 func TestExploration(t *testing.T) {
-	lengthy(t)
+	skipUnlessAll(t)
 	bugs, builder := planted(t)
 	for _, name := range []string{"slots-dropped-when-sealed", "retires-when-one-covers", "seal-by-others", "serves-when-prepared"} {
 		t.Run(name, func(t *testing.T) {
@@ -154,7 +154,7 @@ func TestBugsApply(t *testing.T) {
 }
 
 func TestChangedConstants(t *testing.T) {
-	lengthy(t)
+	skipUnlessAll(t)
 	_, constants, err := List("testdata")
 	if err != nil {
 		t.Fatal(err)
@@ -168,7 +168,7 @@ func TestChangedConstants(t *testing.T) {
 		same, runner := 0, kvsim.NewRunner(kvsim.Standard())
 		for seed := range uint64(seeds) {
 			var changed struct{ Digest string }
-			answer(t, exec.Command(binary, "run", "--seed", fmt.Sprint(seed), "--json"), &changed)
+			runJSON(t, exec.Command(binary, "run", "--seed", fmt.Sprint(seed), "--json"), &changed)
 			if changed.Digest == fmt.Sprintf("%016x", runner.Run(seed).Digest) {
 				same++
 			}

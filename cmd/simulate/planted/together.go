@@ -31,9 +31,9 @@ func Is(bug string) bool { return name == bug }
 // variant is the body that a function has with a bug.
 type variant struct{ bug, body string }
 
-// together has the bugs of a tree that fit into one build, so that it is compiled once for all of them: each function
+// sharedBuild has the bugs of a tree that fit into one build, so that it is compiled once for all of them: each function
 // that a bug changes begins with the body that it has with the bug, for when that is on.
-type together struct {
+type sharedBuild struct {
 	files map[string]*file
 	fits  map[string]bool // bugs by their names
 }
@@ -52,8 +52,8 @@ type function struct {
 	labels     bool // which a function can have once only
 }
 
-func newTogether(root string, bugs []Bug) (*together, error) {
-	t := &together{files: make(map[string]*file), fits: make(map[string]bool)}
+func newSharedBuild(root string, bugs []Bug) (*sharedBuild, error) {
+	t := &sharedBuild{files: make(map[string]*file), fits: make(map[string]bool)}
 	for _, bug := range bugs {
 		changed, err := changes(root, bug.File)
 		if err != nil {
@@ -67,7 +67,7 @@ func newTogether(root string, bugs []Bug) (*together, error) {
 }
 
 // add takes a bug in, or tells that it changes more than bodies of functions. changed has the texts of files by their paths.
-func (t *together) add(bug string, changed map[string]string) (bool, error) {
+func (t *sharedBuild) add(bug string, changed map[string]string) (bool, error) {
 	bodies := make(map[*file]map[string]string)
 	for _, name := range slices.Sorted(maps.Keys(changed)) {
 		before := t.files[name]
@@ -165,7 +165,7 @@ func (f *file) source(module string) string {
 }
 
 // overlay writes the files with their variants into dir, and returns the argument for -overlay.
-func (t *together) overlay(root, module, dir string) (string, error) {
+func (t *sharedBuild) overlay(root, module, dir string) (string, error) {
 	root, err := filepath.Abs(root)
 	if err != nil {
 		return "", err

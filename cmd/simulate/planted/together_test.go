@@ -29,7 +29,7 @@ func TestTogether(t *testing.T) {
 		bug("idle", "func g() { f() }", "func g() { }"), bug("constant", "const one = 1", "const one = 2"),
 		bug("signature", "func g() { f() }", "func g(int) { f() }"), bug("label", "\tbreak end", "\treturn"),
 	}
-	all, err := newTogether(tree, bugs)
+	all, err := newSharedBuild(tree, bugs)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// told runs a capsule, and returns its story with all reasons, a line each.
-func told(t *testing.T, text string) string {
+// traceOf runs a capsule, and returns its story with all reasons, a line each.
+func traceOf(t *testing.T, text string) string {
 	t.Helper()
 	c, err := kvsim.ParseCapsule(text)
 	if err != nil {
@@ -45,13 +45,13 @@ func TestLessons(t *testing.T) {
 		{"B reads k0 at n2 without a token: nothing there", "here\" within 2s", "here\" within 8s majority", `A puts k0 = "only here" at n1: no answer within 8 s`},
 	} {
 		lesson := all[i]
-		if story := told(t, lesson.Capsule); !strings.Contains(story, test.shows) {
+		if story := traceOf(t, lesson.Capsule); !strings.Contains(story, test.shows) {
 			t.Errorf("%s: no %q in\n%s", lesson.Title, test.shows, story)
 		}
 		if !strings.Contains(lesson.Capsule, test.old) || !strings.Contains(lesson.Text, "Change this: ") {
 			t.Errorf("%s: there is nothing to change", lesson.Title)
 		}
-		if story := told(t, strings.Replace(lesson.Capsule, test.old, test.change, 1)); !strings.Contains(story, test.then) {
+		if story := traceOf(t, strings.Replace(lesson.Capsule, test.old, test.change, 1)); !strings.Contains(story, test.then) {
 			t.Errorf("%s, changed: no %q in\n%s", lesson.Title, test.then, story)
 		}
 	}

@@ -8,11 +8,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// record writes the capsules of the first failures and remembers where they are.
-func (c *common) record(system lab.System, results []lab.Result) error {
+// writeFailureCapsules writes the capsules of the first failures and remembers where they are.
+func (c *common) writeFailureCapsules(system lab.System, results []lab.Result) error {
 	c.written = make(map[uint64]string)
 	for i := range results {
-		if len(c.written) == shown || c.capsules == "" {
+		if len(c.written) == maxDetailedFailures || c.capsules == "" {
 			break
 		}
 		r := &results[i]
@@ -29,15 +29,15 @@ func (c *common) record(system lab.System, results []lab.Result) error {
 	return nil
 }
 
-// makePlace makes the directory that capsules are to be written to, unless it is there.
-func makePlace(dir string) error {
+// makeCapsuleDir makes the directory that capsules are to be written to, unless it is there.
+func makeCapsuleDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return noPlace(err)
+		return capsuleWriteError(err)
 	}
 	return nil
 }
 
-func noPlace(err error) error {
+func capsuleWriteError(err error) error {
 	return fmt.Errorf("the capsule cannot be written: %w; choose another place, or none with --capsules \"\"", err)
 }
 
@@ -57,7 +57,7 @@ func writeNewCapsule(stem string, capsule *lab.Capsule) (name string, err error)
 // writeCapsule writes a capsule over whatever is there.
 func writeCapsule(name string, capsule *lab.Capsule) error {
 	if err := os.WriteFile(name, []byte(capsule.Format()), 0o644); err != nil {
-		return noPlace(err)
+		return capsuleWriteError(err)
 	}
 	return nil
 }

@@ -78,8 +78,8 @@ func (c *common) reportExplained(r *lab.Result, files ...string) error {
 		headline = bad(r.Failure.Headline())
 	}
 	fmt.Fprintf(&b, "seed %d: %s\n", r.Seed, headline)
-	if len(r.Story) <= longestStory {
-		tell(&b, r.Story)
+	if len(r.Story) <= maxTraceLines {
+		writeTrace(&b, r.Story)
 	}
 	for _, file := range files {
 		if file != "" {

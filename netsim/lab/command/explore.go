@@ -30,11 +30,11 @@ func (p *Program) explorable() []lab.Explorable {
 	return all
 }
 
-// exploring is an exploration as the command line asks for it.
-type exploring struct {
+// exploreCommand is an exploration as the command line asks for it.
+type exploreCommand struct {
 	*common
 	lab.Exploration
-	what string // is explored
+	name string // is explored
 }
 
 func newExplore(c *common, all []lab.Explorable) *cobra.Command {
@@ -64,7 +64,7 @@ Exit code 3: the budget ended before the paths did.`,
 			if depth < 0 || departures < 0 || options.Workers < 1 {
 				return errors.New("--depth and --departures are 0 or more, --workers 1 or more")
 			}
-			x := exploring{common: c, what: what}
+			x := exploreCommand{common: c, name: what}
 			i := slices.Index(names, what)
 			if i < 0 {
 				return fmt.Errorf("%q cannot be explored; known are: %s", what, strings.Join(names, ", "))
@@ -82,7 +82,7 @@ Exit code 3: the budget ended before the paths did.`,
 			if path != "" {
 				return x.runPath(path, trace)
 			}
-			line := newLine(c)
+			line := newStatusLine(c)
 			begin := time.Now()
 			options.Progress = func(now *lab.Explored) {
 				line.show("%s paths, %s left, %s states, %s paths/s", words.Grouped(now.Walked), words.Grouped(now.Left), words.Grouped(now.States),
@@ -115,13 +115,13 @@ func (p *Program) exploreFlag() string {
 }
 
 // runPath runs one path and prints it as run prints a seed.
-func (x *exploring) runPath(text, trace string) error {
+func (x *exploreCommand) runPath(text, trace string) error {
 	path, err := explore.ParsePath(text)
 	if err != nil {
 		return err
 	}
 	var result lab.Result
-	err = tracing(trace, func(trace func(line string)) error {
+	err = withTraceFile(trace, func(trace func(line string)) error {
 		result, err = x.RunPath(path, lab.Options{Trace: trace})
 		return err
 	})
@@ -143,7 +143,7 @@ func (x *exploring) runPath(text, trace string) error {
 }
 
 // report prints what an exploration came to; the error carries the exit code.
-func (x *exploring) report(e *lab.Explored, elapsed time.Duration) error {
+func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
 	if x.json {
 		return finish(e.Verdict(), writeJSON(x.stdout, x.exploredJSON(e)))
 	}
@@ -151,8 +151,8 @@ func (x *exploring) report(e *lab.Explored, elapsed time.Duration) error {
 	fmt.Fprintf(&b, "%s\n\n", &x.Exploration)
 	for i := range e.Failures {
 		f := &e.Failures[i]
-		fmt.Fprintf(&b, "%s\n  again: %s\n", bad(f.Result.Failure.Headline()), x.again(f.Path))
-		if i+1 == shown {
+		fmt.Fprintf(&b, "%s\n  again: %s\n", bad(f.Result.Failure.Headline()), x.reproduce(f.Path))
+		if i+1 == maxDetailedFailures {
 			break
 		}
 	}
@@ -177,17 +177,17 @@ func (x *exploring) report(e *lab.Explored, elapsed time.Duration) error {
 	return finish(e.Verdict(), err)
 }
 
-// again is the command that runs a path again.
-func (x *exploring) again(path explore.Path) string {
+// reproduce is the command that runs a path again.
+func (x *exploreCommand) reproduce(path explore.Path) string {
 	calm := ""
 	if len(x.Bounds.Faults) == 0 {
 		calm = " --faults=false"
 	}
-	return fmt.Sprintf("%s explore --%s %s --from %s --depth %d%s --path %s", x.Program.Name, x.exploreFlag(), x.what, x.From, x.Bounds.Depth, calm, path)
+	return fmt.Sprintf("%s explore --%s %s --from %s --depth %d%s --path %s", x.Program.Name, x.exploreFlag(), x.name, x.From, x.Bounds.Depth, calm, path)
 }
 
 // exploredJSON names what was explored as the flag does.
-func (x *exploring) exploredJSON(e *lab.Explored) map[string]any {
+func (x *exploreCommand) exploredJSON(e *lab.Explored) map[string]any {
 	reached := make(map[string]uint64)
 	for _, p := range e.Probes {
 		reached[p.Name] = p.Seeds
@@ -196,11 +196,11 @@ func (x *exploring) exploredJSON(e *lab.Explored) map[string]any {
 	for i := range e.Failures {
 		f := e.Failures[i].Result.Failure
 		failures = append(failures, exploredFailureJSON{
-			Path: e.Failures[i].Path.String(), Kind: string(f.Kind), Name: f.Name, Explanation: f.Explanation, Reproduce: x.again(e.Failures[i].Path),
+			Path: e.Failures[i].Path.String(), Kind: string(f.Kind), Name: f.Name, Explanation: f.Explanation, Reproduce: x.reproduce(e.Failures[i].Path),
 		})
 	}
 	return map[string]any{
-		x.exploreFlag(): x.what, "from": x.From, "depth": x.Bounds.Depth, "departures": x.Bounds.Departures,
+		x.exploreFlag(): x.name, "from": x.From, "depth": x.Bounds.Depth, "departures": x.Bounds.Departures,
 		"faults":  len(x.Bounds.Faults) > 0, // one at each place
 		"verdict": e.Verdict().String(),
 		"paths":   e.Walked, // of them, orders were run to the end and judged

@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	huntTurn  = 20 * time.Second // for which one scenario runs before the next one does
-	swarmTurn = 3 * time.Second  // after which a swarm is steered anew
+	huntSlice     = 20 * time.Second // for which one scenario runs before the next one does
+	steerInterval = 3 * time.Second  // after which a swarm is steered anew
 )
 
 func newHunt(c *common) *cobra.Command {
-	var long time.Duration
+	var duration time.Duration
 	var workers int
 	var names []string
 	command := &cobra.Command{
@@ -33,7 +33,7 @@ over, and keeps the capsules of what fails. A swarm gets as much time as all oth
 together, and draws more often what it has not brought about for long. Exit codes are those of sweep.`,
 		Args: noArgs("name the time", "--for 10m"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if long <= 0 || workers < 1 {
+			if duration <= 0 || workers < 1 {
 				return errors.New("--for and --workers must be greater than zero, like: --for 10m")
 			}
 			systems := c.Systems
@@ -47,19 +47,19 @@ together, and draws more often what it has not brought about for long. Exit code
 				}
 				systems = append(systems, system)
 			}
-			return hunt(cmd.Context(), c, systems, long, workers)
+			return hunt(cmd.Context(), c, systems, duration, workers)
 		},
 	}
-	command.Flags().DurationVar(&long, "for", 10*time.Minute, "how long")
+	command.Flags().DurationVar(&duration, "for", 10*time.Minute, "how long")
 	command.Flags().StringSliceVar(&names, "scenario", nil, "hunt in these `SCENARIOS` only")
 	command.Flags().IntVar(&workers, "workers", runtime.GOMAXPROCS(0), "seeds to run at the same time (default: one per CPU)")
-	c.writes(command)
-	c.shows(command)
+	c.addCapsulesFlag(command)
+	c.addShowFlag(command)
 	return command
 }
 
-// caught is what a scenario came to in all its turns.
-type caught struct {
+// huntResult is what a scenario came to in all its turns.
+type huntResult struct {
 	Scenario   string    `json:"scenario"`
 	Seeds      uint64    `json:"seeds"`
 	Failed     uint64    `json:"failed"`
@@ -76,13 +76,13 @@ type caught struct {
 	turns    int
 }
 
-func hunt(ctx context.Context, c *common, systems []lab.System, long time.Duration, workers int) error {
+func hunt(ctx context.Context, c *common, systems []lab.System, duration time.Duration, workers int) error {
 	begin := time.Now()
-	ctx, cancel := context.WithDeadline(ctx, begin.Add(long))
+	ctx, cancel := context.WithDeadline(ctx, begin.Add(duration))
 	defer cancel()
-	var all, plain, swarms []*caught
+	var all, plain, swarms []*huntResult
 	for _, s := range systems {
-		x := &caught{Scenario: s.Name(), Capsules: []string{}, system: s}
+		x := &huntResult{Scenario: s.Name(), Capsules: []string{}, system: s}
 		all = append(all, x)
 		if _, ok := s.(lab.Swarm); ok {
 			swarms = append(swarms, x)
@@ -90,7 +90,7 @@ func hunt(ctx context.Context, c *common, systems []lab.System, long time.Durati
 			plain = append(plain, x)
 		}
 	}
-	var round []*caught // a swarm has every other turn
+	var round []*huntResult // a swarm has every other turn
 	for i := range max(len(plain), len(swarms)) {
 		if i < len(plain) {
 			round = append(round, plain[i])
@@ -99,9 +99,9 @@ func hunt(ctx context.Context, c *common, systems []lab.System, long time.Durati
 			round = append(round, swarms[i%len(swarms)])
 		}
 	}
-	turn := min(huntTurn, long/time.Duration(len(round)))
+	turn := min(huntSlice, duration/time.Duration(len(round)))
 	for i := 0; i < len(round) || ctx.Err() == nil; i++ { // each has a turn, however short
-		if err := round[i%len(round)].turn(ctx, c, turn, workers); err != nil {
+		if err := round[i%len(round)].runSlice(ctx, c, turn, workers); err != nil {
 			return err
 		}
 	}
@@ -109,7 +109,7 @@ func hunt(ctx context.Context, c *common, systems []lab.System, long time.Durati
 }
 
 // concludeHunt reviews what each scenario came to, and prints it.
-func (c *common) concludeHunt(all []*caught, long time.Duration) error {
+func (c *common) concludeHunt(all []*huntResult, duration time.Duration) error {
 	var whole lab.Swept
 	var reviews strings.Builder
 	for _, x := range all {
@@ -130,15 +130,15 @@ func (c *common) concludeHunt(all []*caught, long time.Duration) error {
 	if c.json {
 		return finish(whole.Verdict(), writeJSON(c.stdout, all))
 	}
-	err := reportHunt(c.stdout, all, long)
+	err := reportHunt(c.stdout, all, duration)
 	if err == nil {
 		_, err = io.WriteString(c.stdout, reviews.String())
 	}
 	return finish(whole.Verdict(), err)
 }
 
-// turn runs fresh seeds for a while. Every other stretch of a swarm is steered.
-func (x *caught) turn(ctx context.Context, c *common, turn time.Duration, workers int) error {
+// runSlice runs fresh seeds for a while. Every other stretch of a swarm is steered.
+func (x *huntResult) runSlice(ctx context.Context, c *common, turn time.Duration, workers int) error {
 	ctx, cancel := context.WithTimeout(ctx, turn)
 	defer cancel()
 	swarm, ok := x.system.(lab.Swarm)
@@ -155,7 +155,7 @@ func (x *caught) turn(ctx context.Context, c *common, turn time.Duration, worker
 				}
 			}
 		}
-		stretch, cancel := context.WithTimeout(ctx, swarmTurn)
+		stretch, cancel := context.WithTimeout(ctx, steerInterval)
 		err := x.run(stretch, c, system, workers)
 		if cancel(); err != nil || ctx.Err() != nil {
 			return err
@@ -164,9 +164,9 @@ func (x *caught) turn(ctx context.Context, c *common, turn time.Duration, worker
 }
 
 // run runs fresh seeds of a system until the context ends. What fails is told at once: a hunt is long.
-func (x *caught) run(ctx context.Context, c *common, system lab.System, workers int) error {
+func (x *huntResult) run(ctx context.Context, c *common, system lab.System, workers int) error {
 	c.scenario = system.Name()
-	first, _ := fresh()
+	first, _ := freshSeedRange()
 	swept := lab.Sweep(ctx, system, lab.SweepOptions{First: first, Last: first + 1e6, Workers: workers})
 	x.Seeds += swept.Seeds
 	x.Failed += swept.Failed
@@ -177,7 +177,7 @@ func (x *caught) run(ctx context.Context, c *common, system lab.System, workers 
 		x.own.Add(swept.Tally)
 		x.ownSeeds += swept.Seeds
 	}
-	if err := c.record(system, swept.Failures); err != nil {
+	if err := c.writeFailureCapsules(system, swept.Failures); err != nil {
 		return err
 	}
 	for i := range swept.Failures {
@@ -194,9 +194,9 @@ func (x *caught) run(ctx context.Context, c *common, system lab.System, workers 
 	return nil
 }
 
-func reportHunt(out io.Writer, all []*caught, long time.Duration) error {
+func reportHunt(out io.Writer, all []*huntResult, duration time.Duration) error {
 	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
-	fmt.Fprintf(table, "scenario\tfresh seeds\tviolated\tundecided\tin %s\n", long.Round(time.Second))
+	fmt.Fprintf(table, "scenario\tfresh seeds\tviolated\tundecided\tin %s\n", duration.Round(time.Second))
 	for _, x := range all {
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", x.Scenario, words.Grouped(x.Seeds), words.Grouped(x.Failed), words.Grouped(x.Undecided), strings.Join(x.Capsules, " "))
 	}

@@ -111,7 +111,7 @@ the whole undecided.`,
 			return c.reportMerged(&whole, len(parts))
 		},
 	}
-	c.shows(command)
+	c.addShowFlag(command)
 	return command
 }
 
@@ -197,13 +197,13 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 	if _, err := c.find(whole.Scenario); err != nil && whole.Tallied > 0 {
 		return whole, fmt.Errorf("the results cannot be judged: %w", err)
 	}
-	swept := whole.judged(c)
+	swept := whole.toSwept(c)
 	whole.Verdict, whole.Complaints = swept.Verdict().String(), complaints(swept.Review)
 	return whole, nil
 }
 
-// judged is the whole as far as its verdict needs it.
-func (s *sweepJSON) judged(c *common) lab.Swept {
+// toSwept is the whole as far as its verdict needs it.
+func (s *sweepJSON) toSwept(c *common) lab.Swept {
 	swept := lab.Swept{Passed: s.Passed, Undecided: s.Undecided, Interrupted: len(s.Missing) > 0}
 	swept.Seeds, swept.Failed = s.Seeds, s.Failed
 	if system, err := c.find(s.Scenario); err == nil {
@@ -214,7 +214,7 @@ func (s *sweepJSON) judged(c *common) lab.Swept {
 }
 
 func (c *common) reportMerged(s *sweepJSON, parts int) error {
-	swept := s.judged(c)
+	swept := s.toSwept(c)
 	verdict := swept.Verdict()
 	if c.json {
 		return finish(verdict, writeJSON(c.stdout, s))
@@ -242,8 +242,8 @@ func (c *common) reportMerged(s *sweepJSON, parts int) error {
 		}
 	}
 	for i, f := range s.Failures {
-		if i == shown {
-			text += fmt.Sprintf("  and %s more\n", words.Grouped(uint64(len(s.Failures)-shown)))
+		if i == maxDetailedFailures {
+			text += fmt.Sprintf("  and %s more\n", words.Grouped(uint64(len(s.Failures)-maxDetailedFailures)))
 			break
 		}
 		text += fmt.Sprintf("  seed %d: %s   %s\n", f.Seed, f.Name, f.Reproduce)

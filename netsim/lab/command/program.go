@@ -96,7 +96,7 @@ func (p Program) Run(ctx context.Context, args []string, stdout, stderr io.Write
 		return end.code
 	}
 	// Whatever else goes wrong is about the command line or a file that it names.
-	_, _ = fmt.Fprintf(stderr, "%s: %s\n", p.Name, bare(err))
+	_, _ = fmt.Fprintf(stderr, "%s: %s\n", p.Name, trimPackagePrefixes(err))
 	_, _ = fmt.Fprintf(stderr, "Run '%s --help' for usage.\n", command.CommandPath())
 	return ExitUsage
 }
@@ -109,8 +109,8 @@ type exit struct{ code int }
 
 func (e exit) Error() string { return fmt.Sprintf("exit code %d", e.code) }
 
-// bare is an error without the names of the packages that it comes from, which tell a user nothing.
-func bare(err error) string {
+// trimPackagePrefixes is an error without the names of the packages that it comes from, which tell a user nothing.
+func trimPackagePrefixes(err error) string {
 	text := err.Error()
 	for _, name := range []string{"kvsim: ", "netsim: ", "lab: "} {
 		text = strings.ReplaceAll(text, name, "")

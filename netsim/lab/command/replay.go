@@ -36,7 +36,7 @@ no capsule: the error names the line.`,
 			replays := make([]replayJSON, len(files))
 			for i, file := range files {
 				var result lab.Result
-				err := tracing(trace, func(trace func(line string)) error {
+				err := withTraceFile(trace, func(trace func(line string)) error {
 					result = capsules[i].Run(trace)
 					return nil
 				})
@@ -63,11 +63,11 @@ func describeReplay(c *common, j *replayJSON, r *lab.Result) {
 		line = fmt.Sprintf("%s: %s", j.File, r.Failure.Headline())
 	}
 	b.WriteString(line + "\n")
-	if r.Failure != nil && len(r.Story) <= longestStory {
-		tell(&b, r.Story)
+	if r.Failure != nil && len(r.Story) <= maxTraceLines {
+		writeTrace(&b, r.Story)
 	}
-	describeRuin(&b, r)
-	describeExcuses(&b, r)
+	describeUnrecoverable(&b, r)
+	describeExemptions(&b, r)
 	if j.Differs == "" {
 		fmt.Fprintf(&b, "  %s, digest %s\n", good("as expected"), j.Digest)
 	} else {

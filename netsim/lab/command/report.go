@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// shown is how many failures a sweep explains; the others are named.
-const shown = 3
+// maxDetailedFailures is how many failures a sweep explains; the others are named.
+const maxDetailedFailures = 3
 
 // announce says what is about to be run, seeds first: whatever happens, it can be run again.
 func announce(c *common, system lab.System, first, last uint64) {
@@ -29,7 +29,7 @@ func announce(c *common, system lab.System, first, last uint64) {
 
 // reportRun prints the result of one seed; the error carries the exit code.
 func (c *common) reportRun(system lab.System, r *lab.Result) error {
-	if err := c.record(system, []lab.Result{*r}); err != nil {
+	if err := c.writeFailureCapsules(system, []lab.Result{*r}); err != nil {
 		return err
 	}
 	if c.json {
@@ -44,7 +44,7 @@ func (c *common) reportRun(system lab.System, r *lab.Result) error {
 	} else {
 		fmt.Fprintf(&b, "seed %d: %s\n", r.Seed, good("no violation"))
 	}
-	describeRuin(&b, r)
+	describeUnrecoverable(&b, r)
 	c.describeRun(&b, r)
 	_, err := io.WriteString(c.stdout, b.String())
 	return finish(r.Verdict, err)
@@ -60,14 +60,14 @@ func (c *common) describeRun(b *strings.Builder, r *lab.Result) {
 		names[i] = fmt.Sprintf("%s %s", p.Name, words.Grouped(p.Count))
 	}
 	fmt.Fprintf(b, "  situations   %s\n", orNone(strings.Join(names, " · ")))
-	describeExcuses(b, r)
+	describeExemptions(b, r)
 	fmt.Fprintf(b, "  events       %s in %v of virtual time\n", words.Grouped(r.Events), r.Virtual.Duration().Round(time.Millisecond))
 	fmt.Fprintf(b, "  digest       %016x\n", r.Digest)
 }
 
 // reportSweep prints what a sweep came to; the error carries the exit code.
 func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, figures Figures, elapsed time.Duration) error {
-	if err := c.record(system, s.Failures); err != nil {
+	if err := c.writeFailureCapsules(system, s.Failures); err != nil {
 		return err
 	}
 	if c.json {
@@ -79,12 +79,12 @@ func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, 
 		words.Grouped(uint64(float64(s.Seeds)/seconds)), magnitude(float64(s.Events)/seconds),
 		words.Grouped(uint64(s.Virtual.Duration().Seconds()/seconds)), words.Grouped(s.Events/max(1, s.Seeds)))
 	for i := range s.Failures {
-		if i == shown {
-			seeds := make([]string, 0, len(s.Failures)-shown)
-			for _, f := range s.Failures[shown:min(len(s.Failures), shown+20)] {
+		if i == maxDetailedFailures {
+			seeds := make([]string, 0, len(s.Failures)-maxDetailedFailures)
+			for _, f := range s.Failures[maxDetailedFailures:min(len(s.Failures), maxDetailedFailures+20)] {
 				seeds = append(seeds, fmt.Sprint(f.Seed))
 			}
-			fmt.Fprintf(&b, "and %d more, seed %s\n\n", len(s.Failures)-shown, strings.Join(seeds, ", "))
+			fmt.Fprintf(&b, "and %d more, seed %s\n\n", len(s.Failures)-maxDetailedFailures, strings.Join(seeds, ", "))
 			break
 		}
 		describeFailure(&b, c, &s.Failures[i])
@@ -95,7 +95,7 @@ func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, 
 	describeProbes(&b, system, s)
 	fmt.Fprintf(&b, "  new ground   %s of situations in one run; new per 1,000 seeds: %s\n", words.Counted(s.Ground.Pairs(), "pair"), curve(s.Ground.Curve()))
 	fmt.Fprintf(&b, "  recovery     99 %% of the runs answer within %s of the last fault, the slowest in %s (seed %d)\n",
-		about(s.Recovery.Within(99)), about(s.Recovery.Longest), s.Recovery.Seed)
+		formatSeconds(s.Recovery.Within(99)), formatSeconds(s.Recovery.Longest), s.Recovery.Seed)
 	c.describeReview(&b, s.Review)
 	_, err := io.WriteString(c.stdout, b.String())
 	return finish(s.Verdict(), err)
@@ -127,15 +127,15 @@ func headline(s *lab.Swept) string {
 	return text + good("no violation") + "\n"
 }
 
-// describeRuin says what a run could not be asked for.
-func describeRuin(b *strings.Builder, r *lab.Result) {
+// describeUnrecoverable says what a run could not be asked for.
+func describeUnrecoverable(b *strings.Builder, r *lab.Result) {
 	if r.Ruin != "" {
 		fmt.Fprintf(b, "  beyond       %s\n", r.Ruin)
 	}
 }
 
-// describeExcuses says what the judges of a run let pass.
-func describeExcuses(b *strings.Builder, r *lab.Result) {
+// describeExemptions says what the judges of a run let pass.
+func describeExemptions(b *strings.Builder, r *lab.Result) {
 	head := "excused"
 	for _, line := range r.Excused {
 		fmt.Fprintf(b, "  %-12s %s\n", head, line)
@@ -179,7 +179,7 @@ func reproduce(c *common, seed uint64) string {
 	return text
 }
 
-func about(t netsim.Time) string { return words.Seconds(t.Duration().Round(time.Millisecond)) }
+func formatSeconds(t netsim.Time) string { return words.Seconds(t.Duration().Round(time.Millisecond)) }
 
 // curve is the latest figures of a curve and its shape.
 func curve(points []int) string {

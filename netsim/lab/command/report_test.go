@@ -3,8 +3,8 @@ package command
 import "testing"
 
 func TestFreshSeedsDiffer(t *testing.T) {
-	first, last := fresh()
-	other, _ := fresh()
+	first, last := freshSeedRange()
+	other, _ := freshSeedRange()
 	if first == other || last-first+1 != freshSeeds {
 		t.Errorf("%d..%d, then %d", first, last, other)
 	}

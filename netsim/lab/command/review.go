@@ -10,11 +10,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// mostComplaints is how many broken bounds, or missed promises, a chapter prints.
-const mostComplaints = 8
+// maxComplaints is how many broken bounds, or missed promises, a chapter prints.
+const maxComplaints = 8
 
-// shows adds the flag that asks for tables, if the systems review their sweeps.
-func (c *common) shows(command *cobra.Command) {
+// addShowFlag adds the flag that asks for tables, if the systems review their sweeps.
+func (c *common) addShowFlag(command *cobra.Command) {
 	var known []string
 	for _, chapter := range lab.ReviewOf(c.Systems[0], 0, nil) {
 		known = append(known, chapter.Name)
@@ -40,10 +40,10 @@ func (c *common) describeReview(b *strings.Builder, review lab.Review) {
 			fmt.Fprintf(b, "  %-12s %s\n", chapter.Name, chapter.Summary)
 		}
 		all := complaints(lab.Review{chapter})
-		for _, line := range all[:min(len(all), mostComplaints)] {
+		for _, line := range all[:min(len(all), maxComplaints)] {
 			fmt.Fprintf(b, "  %-12s %s\n", "", bad(line))
 		}
-		if more := len(all) - mostComplaints; more > 0 {
+		if more := len(all) - maxComplaints; more > 0 {
 			fmt.Fprintf(b, "  %-12s and %d more; --show %s has all\n", "", more, chapter.Name)
 		}
 	}

@@ -33,8 +33,8 @@ func (c *common) load() (lab.System, error) {
 	return s.(lab.Judged).With(c.Judge)
 }
 
-// runs adds the flags of commands that run seeds.
-func (c *common) runs(command *cobra.Command) {
+// addRunFlags adds the flags of commands that run seeds.
+func (c *common) addRunFlags(command *cobra.Command) {
 	flags := command.Flags()
 	names := make([]string, len(c.Systems))
 	for i, s := range c.Systems {
@@ -44,11 +44,11 @@ func (c *common) runs(command *cobra.Command) {
 	if c.Judge != "" {
 		flags.BoolVar(&c.judged, c.Judge, false, c.JudgeHelp)
 	}
-	c.writes(command)
+	c.addCapsulesFlag(command)
 }
 
-// writes adds the flag of commands that write capsules.
-func (c *common) writes(command *cobra.Command) {
+// addCapsulesFlag adds the flag of commands that write capsules.
+func (c *common) addCapsulesFlag(command *cobra.Command) {
 	command.Flags().StringVar(&c.capsules, "capsules", ".", "write the capsules of failures to this `DIR`; \"\" writes none")
 }
 
@@ -116,7 +116,7 @@ func newRoot(p *Program, stdout, stderr io.Writer) *cobra.Command {
 			if command.Flags().Lookup("capsules") == nil || c.capsules == "" {
 				return nil
 			}
-			return makePlace(c.capsules) // before hours of seeds
+			return makeCapsuleDir(c.capsules) // before hours of seeds
 		},
 	}
 	root.SetOut(stdout)

@@ -37,7 +37,7 @@ func newRun(c *common) *cobra.Command {
 		},
 	}
 	command.Flags().Uint64Var(&seed, "seed", 0, "the seed (required)")
-	c.runs(command)
+	c.addRunFlags(command)
 	if c.Draw != nil {
 		command.Flags().StringVar(&html, "html", "", "draw the history to this `FILE`, as porcupine sees it (implies --"+c.Judge+")")
 	}
@@ -50,7 +50,7 @@ func newRun(c *common) *cobra.Command {
 
 // runSeed runs a seed, with a trace unless the name of its file is empty.
 func runSeed(system lab.System, seed uint64, trace string) (result lab.Result, err error) {
-	err = tracing(trace, func(trace func(line string)) error {
+	err = withTraceFile(trace, func(trace func(line string)) error {
 		scene := system.Draw(seed)
 		result = system.Runner().Replay(&scene, lab.Options{Trace: trace})
 		return nil
@@ -58,8 +58,8 @@ func runSeed(system lab.System, seed uint64, trace string) (result lab.Result, e
 	return result, err
 }
 
-// tracing runs something with a trace in a file, with none (nil) if the name is empty.
-func tracing(name string, run func(trace func(line string)) error) error {
+// withTraceFile runs something with a trace in a file, with none (nil) if the name is empty.
+func withTraceFile(name string, run func(trace func(line string)) error) error {
 	if name == "" {
 		return run(nil)
 	}

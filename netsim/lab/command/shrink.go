@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// longestStory is how many sentences a person still reads.
-const longestStory = 60
+// maxTraceLines is how many sentences a person still reads.
+const maxTraceLines = 60
 
 func newShrink(c *common) *cobra.Command {
 	var output string
@@ -34,7 +34,7 @@ small capsule and tells its story. The same capsule always shrinks to the same o
 			if workers < 1 {
 				return fmt.Errorf("--workers %d: at least one has to do the work", workers)
 			}
-			line := newLine(c)
+			line := newStatusLine(c)
 			begin := time.Now()
 			shrunk, err := lab.Shrink(capsule, lab.ShrinkOptions{Workers: workers, Progress: func(p lab.ShrinkProgress) {
 				line.show("%s: %s, %s left after %s", p.Step, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "operation"), words.Counted(p.Runs, "run"))
@@ -75,7 +75,7 @@ func reportShrunk(c *common, file string, from *lab.Capsule, s *lab.Shrunk, elap
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s, %s (from %d and %d), same violation\n\n", file, words.Counted(len(to.Faults), "fault"),
 		words.Counted(len(to.Operations), "operation"), len(from.Faults), len(from.Operations))
-	tell(&b, lab.WithDecided(s.Result.Story, lab.Decided(to, runtime.GOMAXPROCS(0))))
+	writeTrace(&b, lab.WithDecided(s.Result.Story, lab.Decided(to, runtime.GOMAXPROCS(0))))
 	if !s.Complete {
 		b.WriteString("\nMore might be left out: the budget of work ran out. Shrink the result again.\n")
 	}
@@ -88,8 +88,8 @@ func reportShrunk(c *common, file string, from *lab.Capsule, s *lab.Shrunk, elap
 	return nil
 }
 
-// tell writes a story as a numbered list.
-func tell(b *strings.Builder, story []lab.Sentence) {
+// writeTrace writes a story as a numbered list.
+func writeTrace(b *strings.Builder, story []lab.Sentence) {
 	for i, s := range story {
 		fmt.Fprintf(b, "%3d.  %7.3f s  %s", i+1, s.At.Duration().Seconds(), s.Text)
 		if s.Mark != "" {

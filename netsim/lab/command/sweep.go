@@ -18,7 +18,7 @@ import (
 func newSweep(c *common) *cobra.Command {
 	var seeds, part string
 	var workers int
-	var stop, tells bool
+	var stop, useExitCode bool
 	command := &cobra.Command{
 		Use:   "sweep [--seeds A..B]",
 		Short: "Run many seeds",
@@ -32,7 +32,7 @@ tried and whether it held. Ctrl-C ends it early with the verdict so far.
 			if err != nil {
 				return err
 			}
-			first, last := fresh()
+			first, last := freshSeedRange()
 			if seeds != "" {
 				if first, last, err = ParseSeeds(seeds); err != nil {
 					return err
@@ -62,18 +62,18 @@ tried and whether it held. Ctrl-C ends it early with the verdict so far.
 			elapsed := time.Since(begin)
 			bar.finish()
 			err = c.reportSweep(system, &sweep, whole, figures, elapsed)
-			if verdict := (exit{}); !tells && errors.As(err, &verdict) {
+			if verdict := (exit{}); !useExitCode && errors.As(err, &verdict) {
 				return nil
 			}
 			return err
 		},
 	}
-	c.runs(command)
-	c.shows(command)
+	c.addRunFlags(command)
+	c.addShowFlag(command)
 	command.Flags().BoolVar(&stop, "first-failure", false, "end with the first seed that fails")
 	command.Flags().StringVar(&seeds, "seeds", "", "the range `A..B` to run (default: 1,000 fresh seeds)")
 	command.Flags().StringVar(&part, "part", "", "run the `I/N` of the range, from 0/N to N-1/N")
-	command.Flags().BoolVar(&tells, "exit-code", true, "tell the verdict by the exit code; false: end with 0 when all seeds were run, for results that are merged")
+	command.Flags().BoolVar(&useExitCode, "exit-code", true, "tell the verdict by the exit code; false: end with 0 when all seeds were run, for results that are merged")
 	command.Flags().IntVar(&workers, "workers", runtime.GOMAXPROCS(0), "seeds to run at the same time (default: one per CPU)")
 	return command
 }
@@ -128,8 +128,8 @@ func partError(text string) error {
 	return fmt.Errorf("--part %q is none; write 0/10 for the first of ten, 9/10 for the last", text)
 }
 
-// fresh picks seeds that probably nobody ran before.
-func fresh() (first, last uint64) {
+// freshSeedRange picks seeds that probably nobody ran before.
+func freshSeedRange() (first, last uint64) {
 	first = rand.Uint64N(1<<40)*freshSeeds + 1
 	return first, first + freshSeeds - 1
 }

@@ -39,8 +39,8 @@ type Lesson struct {
 	Capsule string `json:"capsule"`
 }
 
-// question is what the page asks, answer what it gets.
-type question struct {
+// request is what the page asks, answer what it gets.
+type request struct {
 	Do      string // about, draw, run, picture, shrink, sweep
 	System  string
 	Seed    uint64 `json:",string"`
@@ -48,22 +48,22 @@ type question struct {
 	Capsule string
 }
 
-type answer struct {
-	Error    string     `json:"error,omitempty"`
-	Systems  []about    `json:"systems,omitempty"`
-	Lessons  []Lesson   `json:"lessons,omitempty"`
-	Requests []string   `json:"requests,omitempty"`
-	Capsule  string     `json:"capsule,omitempty"`
-	Holds    bool       `json:"holds"`
-	Headline string     `json:"headline,omitempty"`
-	Digest   string     `json:"digest,omitempty"`
-	Story    []sentence `json:"story,omitempty"`
+type response struct {
+	Error    string       `json:"error,omitempty"`
+	Systems  []systemInfo `json:"systems,omitempty"`
+	Lessons  []Lesson     `json:"lessons,omitempty"`
+	Requests []string     `json:"requests,omitempty"`
+	Capsule  string       `json:"capsule,omitempty"`
+	Holds    bool         `json:"holds"`
+	Headline string       `json:"headline,omitempty"`
+	Digest   string       `json:"digest,omitempty"`
+	Story    []sentence   `json:"story,omitempty"`
 	// Run is all that happened, as picture.Picture has it, Picture the page about that.
 	Run     json.RawMessage `json:"run,omitempty"`
 	Picture string          `json:"picture,omitempty"`
 }
 
-type about struct {
+type systemInfo struct {
 	Name    string   `json:"name"`
 	Nodes   []string `json:"nodes"`
 	Clients []string `json:"clients"`
@@ -89,14 +89,14 @@ func sentences(story []lab.Sentence) (all []sentence) {
 
 // Ask answers a question of the page; both are JSON.
 func (l *Lab) Ask(text string) string {
-	var q question
-	a := answer{}
+	var q request
+	a := response{}
 	err := json.Unmarshal([]byte(text), &q)
 	if err == nil {
-		a, err = l.answer(&q)
+		a, err = l.handle(&q)
 	}
 	if err != nil {
-		a = answer{Error: err.Error()}
+		a = response{Error: err.Error()}
 	}
 	out, err := json.Marshal(a)
 	if err != nil {
@@ -105,12 +105,12 @@ func (l *Lab) Ask(text string) string {
 	return string(out)
 }
 
-func (l *Lab) answer(q *question) (a answer, err error) {
+func (l *Lab) handle(q *request) (a response, err error) {
 	switch q.Do {
 	case "about":
 		for _, s := range l.Systems {
 			cast := s.Cast()
-			a.Systems = append(a.Systems, about{Name: s.Name(), Nodes: cast.Names[:cast.Nodes], Clients: cast.Clients})
+			a.Systems = append(a.Systems, systemInfo{Name: s.Name(), Nodes: cast.Names[:cast.Nodes], Clients: cast.Clients})
 		}
 		a.Lessons, a.Requests = l.Lessons, l.Requests
 		return a, nil
@@ -164,10 +164,10 @@ func (l *Lab) find(name string) (lab.System, error) {
 }
 
 // show runs a capsule, and tells and draws what happens.
-func (l *Lab) show(c *lab.Capsule) (a answer, err error) {
+func (l *Lab) show(c *lab.Capsule) (a response, err error) {
 	result, drawn := lab.Draw(c)
 	c.Expect(&result)
-	a = answer{Capsule: c.Format(), Holds: result.Verdict == lab.Holds, Headline: "no violation", Digest: fmt.Sprintf("%016x", result.Digest)}
+	a = response{Capsule: c.Format(), Holds: result.Verdict == lab.Holds, Headline: "no violation", Digest: fmt.Sprintf("%016x", result.Digest)}
 	if result.Failure != nil {
 		a.Headline = result.Failure.Headline()
 	}
@@ -178,7 +178,7 @@ func (l *Lab) show(c *lab.Capsule) (a answer, err error) {
 }
 
 // sweep looks for a seed that fails, and shows it.
-func (l *Lab) sweep(q *question) (a answer, err error) {
+func (l *Lab) sweep(q *request) (a response, err error) {
 	system, err := l.find(q.System)
 	if err != nil {
 		return a, err
@@ -190,5 +190,5 @@ func (l *Lab) sweep(q *question) (a answer, err error) {
 			return l.show(&c)
 		}
 	}
-	return answer{Holds: true, Headline: fmt.Sprintf("%d seeds from %d on: no violation", q.Seeds, q.Seed)}, nil
+	return response{Holds: true, Headline: fmt.Sprintf("%d seeds from %d on: no violation", q.Seeds, q.Seed)}, nil
 }

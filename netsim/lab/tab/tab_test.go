@@ -50,7 +50,7 @@ func laboratory(t *testing.T) *Lab {
 // TestAsk plays what a page asks, one after the other.
 func TestAsk(t *testing.T) {
 	l := laboratory(t)
-	ask := func(question map[string]any) (a answer) {
+	ask := func(question map[string]any) (a response) {
 		t.Helper()
 		text, err := json.Marshal(question)
 		if err != nil {

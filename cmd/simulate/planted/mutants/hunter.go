@@ -26,44 +26,44 @@ type hunter struct {
 
 	search  *exec.Cmd
 	numbers io.WriteCloser
-	answers *bufio.Scanner
+	results *bufio.Scanner
 }
 
 const searcher = "cmd/simulate/planted/mutants/search"
 
 // build makes a program, or the tests of a folder, with all mutants in it.
-func (h *hunter) build(ctx context.Context, folder string) error {
+func (h *hunter) build(ctx context.Context, pkgDir string) error {
 	args := []string{"test", "-c", "-vet=off"}
-	if folder == searcher {
+	if pkgDir == searcher {
 		args = []string{"build"}
 	}
-	command := exec.CommandContext(ctx, "go", append(args, "-overlay="+h.overlay, "-o", h.program(folder), "./"+folder)...)
+	command := exec.CommandContext(ctx, "go", append(args, "-overlay="+h.overlay, "-o", h.program(pkgDir), "./"+pkgDir)...)
 	command.Dir = h.root
 	if output, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("mutants: %s does not compile with all mutants: %w\n%s", folder, err, output)
+		return fmt.Errorf("mutants: %s does not compile with all mutants: %w\n%s", pkgDir, err, output)
 	}
 	return nil
 }
 
-func (h *hunter) program(folder string) string {
-	return filepath.Join(h.dir, strings.ReplaceAll(folder, "/", "-")+".exe")
+func (h *hunter) program(pkgDir string) string {
+	return filepath.Join(h.dir, strings.ReplaceAll(pkgDir, "/", "-")+".exe")
 }
 
-// runs has the searcher look for a mutant. A searcher that a mutant has ended is started anew.
-func (h *hunter) runs(ctx context.Context, m mutant) (fate, error) {
+// trySimulation has the searcher look for a mutant. A searcher that a mutant has ended is started anew.
+func (h *hunter) trySimulation(ctx context.Context, m mutant) (outcome, error) {
 	if h.search == nil {
 		if err := h.start(ctx); err != nil {
-			return fate{}, err
+			return outcome{}, err
 		}
 	}
 	if _, err := fmt.Fprintln(h.numbers, m.number); err != nil {
-		return fate{}, h.stop()
+		return outcome{}, h.stop()
 	}
-	if !h.answers.Scan() {
+	if !h.results.Scan() {
 		if err := h.stop(); err != nil {
-			return fate{}, fmt.Errorf("mutants: the search for %q ends: %w", m.name, err)
+			return outcome{}, fmt.Errorf("mutants: the search for %q ends: %w", m.name, err)
 		}
-		return fate{by: byRuns, how: "the process goes on"}, nil
+		return outcome{by: byRuns, how: "the process goes on"}, nil
 	}
 	var found struct {
 		Met, Changes   bool
@@ -71,21 +71,21 @@ func (h *hunter) runs(ctx context.Context, m mutant) (fate, error) {
 		Seed           uint64
 		Seconds        float64
 	}
-	if err := json.Unmarshal(h.answers.Bytes(), &found); err != nil {
-		return fate{}, err
+	if err := json.Unmarshal(h.results.Bytes(), &found); err != nil {
+		return outcome{}, err
 	}
 	switch {
 	case found.Rule == "the run ends":
 		_ = h.stop() // it has ended by itself
 		fallthrough
 	case found.Rule != "":
-		return fate{by: byRuns, how: fmt.Sprintf("%s, %s seed %d", found.Rule, found.Scenario, found.Seed), seconds: found.Seconds}, nil
+		return outcome{by: byRuns, how: fmt.Sprintf("%s, %s seed %d", found.Rule, found.Scenario, found.Seed), seconds: found.Seconds}, nil
 	case !found.Met:
-		return fate{how: "no run comes here"}, nil
+		return outcome{how: "no run comes here"}, nil
 	case !found.Changes:
-		return fate{how: "no run changes", seconds: found.Seconds}, nil
+		return outcome{how: "no run changes", seconds: found.Seconds}, nil
 	}
-	return fate{how: "all rules hold", seconds: found.Seconds}, nil
+	return outcome{how: "all rules hold", seconds: found.Seconds}, nil
 }
 
 func (h *hunter) start(ctx context.Context) (err error) {
@@ -99,7 +99,7 @@ func (h *hunter) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	h.answers = bufio.NewScanner(output)
+	h.results = bufio.NewScanner(output)
 	return h.search.Start()
 }
 
@@ -113,38 +113,38 @@ func (h *hunter) stop() error {
 	return err
 }
 
-// tests runs the tests of the package of a mutant, then those of the whole core, until one fails.
-func (h *hunter) tests(ctx context.Context, m mutant) (fate, error) {
+// tryTests runs the tests of the package of a mutant, then those of the whole core, until one fails.
+func (h *hunter) tryTests(ctx context.Context, m mutant) (outcome, error) {
 	for i, suite := range h.suites {
-		if suite.folder != path.Dir(m.file) && i < len(h.suites)-1 {
+		if suite.dir != path.Dir(m.file) && i < len(h.suites)-1 {
 			continue
 		}
-		program := h.program(suite.folder)
+		program := h.program(suite.dir)
 		if _, err := os.Stat(program); err != nil {
-			if err := h.build(ctx, suite.folder); err != nil {
-				return fate{}, err
+			if err := h.build(ctx, suite.dir); err != nil {
+				return outcome{}, err
 			}
 		}
 		for _, which := range []string{"^TestScripts$", "."} { // the quickest first
 			output, err := h.test(ctx, program, suite, which, m)
 			if ctx.Err() != nil {
-				return fate{}, ctx.Err()
+				return outcome{}, ctx.Err()
 			}
 			if err != nil {
-				return fate{by: byTests, how: suite.folder + " " + firstFailure(output)}, nil
+				return outcome{by: byTests, how: suite.dir + " " + firstFailure(output)}, nil
 			}
 		}
 	}
-	return fate{by: byNobody}, nil
+	return outcome{by: survived}, nil
 }
 
 // test runs some tests of a package with a mutant, until one fails.
 func (h *hunter) test(ctx context.Context, program string, of suite, which string, m mutant) ([]byte, error) {
 	command := exec.CommandContext(ctx, program, "-test.failfast", "-test.short", "-test.timeout=3m", "-test.run="+which)
-	if of.draws {
+	if of.usesRapid {
 		command.Args = append(command.Args, "-rapid.nofailfile")
 	}
-	command.Dir, command.Env = filepath.Join(h.root, of.folder), append(os.Environ(), fmt.Sprintf("%s=%d", on.Variable, m.number))
+	command.Dir, command.Env = filepath.Join(h.root, of.dir), append(os.Environ(), fmt.Sprintf("%s=%d", on.Variable, m.number))
 	return command.CombinedOutput()
 }
 

@@ -68,13 +68,13 @@ func run(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
-	young := make(planted.Lines)
+	recent := make(planted.Lines)
 	if o.since != "" {
-		if young, err = planted.ChangedSince(ctx, o.since, o.below); err != nil {
+		if recent, err = planted.ChangedSince(ctx, o.since, o.below); err != nil {
 			return err
 		}
 	}
-	explained, err := harmless(filepath.Join(root, harmlessFile))
+	explained, err := readHarmless(filepath.Join(root, harmlessFile))
 	if err != nil {
 		return err
 	}
@@ -84,19 +84,19 @@ func run(ctx context.Context, o options) error {
 	}
 	defer func() { _ = known.file.Close() }()
 	if !o.report {
-		if err := look(ctx, root, changed, order(changed.mutants, young, explained, o.only), known, o); err != nil {
+		if err := hunt(ctx, root, changed, order(changed.mutants, recent, explained, o.only), known, o); err != nil {
 			return err
 		}
 	}
-	report(os.Stdout, changed.mutants, young, known.fates, explained)
+	report(os.Stdout, changed.mutants, recent, known.outcomes, explained)
 	return nil
 }
 
 // order has the mutants of young lines first, and mixes them, so that a part of them tells of the whole. Those that are explained are
 // not looked for.
-func order(mutants []mutant, young planted.Lines, explained reasons, only string) []mutant {
+func order(mutants []mutant, recent planted.Lines, explained harmlessList, only string) []mutant {
 	mutants = slices.DeleteFunc(slices.Clone(mutants), func(m mutant) bool {
-		return !strings.Contains(m.name, only) || explained.explain(m.name)
+		return !strings.Contains(m.name, only) || explained.contains(m.name)
 	})
 	key := func(m mutant) uint64 {
 		h := fnv.New64a()
@@ -104,8 +104,8 @@ func order(mutants []mutant, young planted.Lines, explained reasons, only string
 		return h.Sum64()
 	}
 	slices.SortFunc(mutants, func(a, b mutant) int {
-		if young.Has(a.file, a.line) != young.Has(b.file, b.line) {
-			if young.Has(a.file, a.line) {
+		if recent.Has(a.file, a.line) != recent.Has(b.file, b.line) {
+			if recent.Has(a.file, a.line) {
 				return -1
 			}
 			return 1
@@ -115,8 +115,8 @@ func order(mutants []mutant, young planted.Lines, explained reasons, only string
 	return mutants
 }
 
-// look looks for mutants whose fates are not known, until the time is over.
-func look(ctx context.Context, root string, c *changed, mutants []mutant, known *record, o options) error {
+// hunt looks for mutants whose fates are not known, until the time is over.
+func hunt(ctx context.Context, root string, c *mutatedTree, mutants []mutant, known *record, o options) error {
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
 		return err
@@ -136,14 +136,14 @@ func look(ctx context.Context, root string, c *changed, mutants []mutant, known 
 	end := time.Now().Add(o.duration)
 	// Runs are quick; tests are only for what they do not find.
 	for _, step := range []struct {
-		with func(context.Context, mutant) (fate, error)
-		open func(f fate, known bool) bool
+		with func(context.Context, mutant) (outcome, error)
+		open func(f outcome, known bool) bool
 	}{
-		{h.runs, func(f fate, known bool) bool { return !known || o.again && f.by != byRuns }},
-		{h.tests, func(f fate, _ bool) bool { return f.by == "" }},
+		{h.trySimulation, func(f outcome, known bool) bool { return !known || o.again && f.by != byRuns }},
+		{h.tryTests, func(f outcome, _ bool) bool { return f.by == "" }},
 	} {
 		for _, m := range mutants {
-			before, ok := known.fates[m.name]
+			before, ok := known.outcomes[m.name]
 			if !step.open(before, ok) {
 				continue
 			}

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// fate is what became of a mutant.
-type fate struct {
+// outcome is what became of a mutant.
+type outcome struct {
 	by      string // one of those below; "" if runs do not find it, and tests were not tried
 	how     string // the rule or the test that is violated, or why runs find nothing
 	seconds float64
@@ -21,21 +21,21 @@ type fate struct {
 const (
 	byRuns   = "runs"
 	byTests  = "tests"
-	byNobody = "nobody"
+	survived = "nobody"
 )
 
 // record is a file that has the fates of mutants by their names, so that a later run goes on where this one stops. The last
 // line about a mutant counts.
 type record struct {
-	file  *os.File
-	fates map[string]fate
+	file     *os.File
+	outcomes map[string]outcome
 }
 
 func openRecord(name string) (*record, error) {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return nil, err
 	}
-	r := &record{fates: make(map[string]fate)}
+	r := &record{outcomes: make(map[string]outcome)}
 	text, err := os.ReadFile(name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -49,29 +49,29 @@ func openRecord(name string) (*record, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s is no record of mutants: %w", name, err)
 		}
-		r.fates[parts[3]] = fate{by: parts[0], how: parts[2], seconds: seconds}
+		r.outcomes[parts[3]] = outcome{by: parts[0], how: parts[2], seconds: seconds}
 	}
 	r.file, err = os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	return r, err
 }
 
-func (r *record) add(m mutant, f fate) error {
-	r.fates[m.name] = f
+func (r *record) add(m mutant, f outcome) error {
+	r.outcomes[m.name] = f
 	_, err := fmt.Fprintf(r.file, "%s\t%.2f\t%s\t%s\n", f.by, f.seconds, strings.Join(strings.Fields(f.how), " "), m.name)
 	return err
 }
 
-// reasons say by the names of mutants, or by how names begin, why nobody can see these.
-type reasons []struct{ name, why string }
+// harmlessList say by the names of mutants, or by how names begin, why nobody can see these.
+type harmlessList []struct{ name, why string }
 
-// harmless reads them: a name in a line, which ends in * if it is the beginning of many, and the reason indented in the next.
-func harmless(name string) (reasons, error) {
+// readHarmless reads them: a name in a line, which ends in * if it is the beginning of many, and the reason indented in the next.
+func readHarmless(name string) (harmlessList, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = file.Close() }()
-	var all reasons
+	var all harmlessList
 	for lines := bufio.NewScanner(file); lines.Scan(); {
 		switch line := lines.Text(); {
 		case line == "" || line[0] == '#':
@@ -92,8 +92,8 @@ func harmless(name string) (reasons, error) {
 	return all, nil
 }
 
-// explain tells whether a mutant is one of them.
-func (r reasons) explain(mutant string) bool {
+// contains tells whether a mutant is one of them.
+func (r harmlessList) contains(mutant string) bool {
 	for i := range r {
 		if begin, many := strings.CutSuffix(r[i].name, "*"); many && strings.HasPrefix(mutant, begin) || r[i].name == mutant {
 			return true

@@ -12,7 +12,7 @@ import (
 // tally counts the fates of mutants.
 type tally struct{ known, runs, tests, harmless int }
 
-func (t *tally) add(f fate, explained bool) {
+func (t *tally) add(f outcome, explained bool) {
 	if explained {
 		t.harmless++
 		return
@@ -27,7 +27,7 @@ func (t *tally) add(f fate, explained bool) {
 }
 
 // report prints who finds how many, by folder and by age, and what nobody finds.
-func report(out io.Writer, mutants []mutant, young planted.Lines, fates map[string]fate, explained reasons) {
+func report(out io.Writer, mutants []mutant, recent planted.Lines, fates map[string]outcome, explained harmlessList) {
 	var all, changed tally
 	folders, names := make(map[string]*tally), []string(nil)
 	missed := ""
@@ -36,14 +36,14 @@ func report(out io.Writer, mutants []mutant, young planted.Lines, fates map[stri
 		if !ok {
 			continue
 		}
-		folder := path.Dir(m.file)
-		if folders[folder] == nil {
-			folders[folder], names = new(tally), append(names, folder)
+		pkgDir := path.Dir(m.file)
+		if folders[pkgDir] == nil {
+			folders[pkgDir], names = new(tally), append(names, pkgDir)
 		}
-		harmless := explained.explain(m.name)
-		folders[folder].add(f, harmless)
+		harmless := explained.contains(m.name)
+		folders[pkgDir].add(f, harmless)
 		all.add(f, harmless)
-		if young.Has(m.file, m.line) {
+		if recent.Has(m.file, m.line) {
 			changed.add(f, harmless)
 		}
 		if f.by != byRuns && f.by != byTests && !harmless {

@@ -16,11 +16,11 @@ type mutant struct {
 	name   string // file, function and what is changed: stays the same while others come and go
 }
 
-// longest is the longest text that a rule says twice.
-const longest = 120
+// maxExprLen is the longest text that a rule says twice.
+const maxExprLen = 120
 
-// changer puts the mutants into the code of a file.
-type changer struct {
+// mutator puts the mutants into the code of a file.
+type mutator struct {
 	set        *token.FileSet
 	info       *types.Info
 	path, text string
@@ -32,26 +32,26 @@ type changer struct {
 	stack      []ast.Node
 }
 
-// change walks through a function.
-func (c *changer) change(f *ast.FuncDecl) {
+// mutateFunc walks through a function.
+func (c *mutator) mutateFunc(f *ast.FuncDecl) {
 	c.function = f.Name.Name
 	ast.Inspect(f.Body, func(n ast.Node) bool {
 		if n == nil {
 			c.stack = c.stack[:len(c.stack)-1]
 			return true
 		}
-		if d, ok := n.(*ast.GenDecl); ok && d.Tok == token.CONST || c.isForOthers(n) {
+		if d, ok := n.(*ast.GenDecl); ok && d.Tok == token.CONST || c.isUnobservable(n) {
 			return false
 		}
-		c.look(n)
+		c.mutateNode(n)
 		c.stack = append(c.stack, n)
 		return true
 	})
 }
 
-// isForOthers tells whether a call changes nothing of what a node does: it puts something into words for people, tells the simulator what
+// isUnobservable tells whether a call changes nothing of what a node does: it puts something into words for people, tells the simulator what
 // was met, or lets memory go that nobody looks at any more.
-func (c *changer) isForOthers(n ast.Node) bool {
+func (c *mutator) isUnobservable(n ast.Node) bool {
 	if statement, ok := n.(*ast.ExprStmt); ok {
 		n = statement.X
 	}
@@ -69,21 +69,21 @@ func (c *changer) isForOthers(n ast.Node) bool {
 	}
 }
 
-func (c *changer) parent() ast.Node {
+func (c *mutator) parent() ast.Node {
 	if len(c.stack) == 0 {
 		return nil
 	}
 	return c.stack[len(c.stack)-1]
 }
 
-// look applies the rules to one node.
-func (c *changer) look(n ast.Node) {
+// mutateNode applies the rules to one node.
+func (c *mutator) mutateNode(n ast.Node) {
 	if condition, ok := n.(ast.Expr); ok && c.isCondition(condition) {
 		c.wrap(n, fmt.Sprintf("(mutants0.Is(%d) != (", c.add(n, "not ")), "))")
 	}
 	switch n := n.(type) {
 	case ast.Stmt:
-		c.leaveOut(n)
+		c.dropStatement(n)
 	case *ast.BinaryExpr:
 		c.binary(n)
 	case *ast.CallExpr:
@@ -99,8 +99,8 @@ func (c *changer) look(n ast.Node) {
 	}
 }
 
-// leaveOut leaves out a statement that stands in a block, where the rest compiles without it.
-func (c *changer) leaveOut(n ast.Stmt) {
+// dropStatement leaves out a statement that stands in a block, where the rest compiles without it.
+func (c *mutator) dropStatement(n ast.Stmt) {
 	switch c.parent().(type) {
 	case *ast.BlockStmt, *ast.CaseClause:
 	default:
@@ -127,7 +127,7 @@ func (c *changer) leaveOut(n ast.Stmt) {
 }
 
 // isCondition tells whether an expression decides alone what is done next.
-func (c *changer) isCondition(n ast.Expr) bool {
+func (c *mutator) isCondition(n ast.Expr) bool {
 	if b, ok := n.(*ast.BinaryExpr); ok && (b.Op == token.LAND || b.Op == token.LOR) {
 		return false // its parts are looked at
 	}
@@ -143,7 +143,7 @@ func (c *changer) isCondition(n ast.Expr) bool {
 	return false
 }
 
-func (c *changer) binary(n *ast.BinaryExpr) {
+func (c *mutator) binary(n *ast.BinaryExpr) {
 	if c.info.Types[n].Value != nil {
 		return
 	}
@@ -161,11 +161,11 @@ func (c *changer) binary(n *ast.BinaryExpr) {
 			}
 		}
 	case token.LSS, token.GTR:
-		if both, ok := c.twice(n); ok {
+		if both, ok := c.equality(n); ok {
 			c.wrap(n, "(", fmt.Sprintf(" || mutants0.Is(%d) && %s)", c.add(n, "or equal: "), both))
 		}
 	case token.LEQ, token.GEQ:
-		if both, ok := c.twice(n); ok {
+		if both, ok := c.equality(n); ok {
 			c.wrap(n, "(", fmt.Sprintf(" && !(mutants0.Is(%d) && %s))", c.add(n, "not equal: "), both))
 		}
 	case token.ADD, token.SUB:
@@ -181,21 +181,21 @@ func (c *changer) binary(n *ast.BinaryExpr) {
 }
 
 // wrapPart leaves out a part of a condition.
-func (c *changer) wrapPart(part ast.Expr, with string) {
+func (c *mutator) wrapPart(part ast.Expr, with string) {
 	c.wrap(part, fmt.Sprintf(with+"(", c.add(part, "without part ")), "))")
 }
 
-// twice is the comparison of both sides for being equal.
-func (c *changer) twice(n *ast.BinaryExpr) (string, bool) {
+// equality is the comparison of both sides for being equal.
+func (c *mutator) equality(n *ast.BinaryExpr) (string, bool) {
 	return "(" + c.source(n.X) + ") == (" + c.source(n.Y) + ")", c.isShort(n.X) && c.isShort(n.Y)
 }
 
-func (c *changer) isShort(n ast.Expr) bool {
-	return n.End()-n.Pos() <= longest && !strings.Contains(c.source(n), "func(")
+func (c *mutator) isShort(n ast.Expr) bool {
+	return n.End()-n.Pos() <= maxExprLen && !strings.Contains(c.source(n), "func(")
 }
 
 // call swaps the first two arguments of one type, and the least for the greatest.
-func (c *changer) call(n *ast.CallExpr) {
+func (c *mutator) call(n *ast.CallExpr) {
 	if c.info.Types[n].Value != nil || c.info.Types[n.Fun].IsType() {
 		return
 	}
@@ -209,7 +209,7 @@ func (c *changer) call(n *ast.CallExpr) {
 	}
 	for i := range len(n.Args) - 1 {
 		a, b := n.Args[i], n.Args[i+1]
-		if !c.isPlain(a) || !c.isPlain(b) || !types.Identical(c.info.TypeOf(a), c.info.TypeOf(b)) || c.source(a) == c.source(b) {
+		if !c.isVariable(a) || !c.isVariable(b) || !types.Identical(c.info.TypeOf(a), c.info.TypeOf(b)) || c.source(a) == c.source(b) {
 			continue
 		}
 		id := c.add(n, "swapped ")
@@ -219,28 +219,28 @@ func (c *changer) call(n *ast.CallExpr) {
 	}
 }
 
-// isPlain tells whether an argument is a variable or a field, which costs nothing to look at.
-func (c *changer) isPlain(n ast.Expr) bool {
+// isVariable tells whether an argument is a variable or a field, which costs nothing to look at.
+func (c *mutator) isVariable(n ast.Expr) bool {
 	switch n := n.(type) {
 	case *ast.Ident:
 		_, ok := c.info.Uses[n].(*types.Var)
 		return ok
 	case *ast.SelectorExpr:
 		v, ok := c.info.Uses[n.Sel].(*types.Var)
-		return ok && v.IsField() && c.isPlain(n.X)
+		return ok && v.IsField() && c.isVariable(n.X)
 	}
 	return false
 }
 
-func (c *changer) source(n ast.Node) string { return c.text[c.offset(n.Pos()):c.offset(n.End())] }
+func (c *mutator) source(n ast.Node) string { return c.text[c.offset(n.Pos()):c.offset(n.End())] }
 
-func (c *changer) offset(p token.Pos) int { return c.set.Position(p).Offset }
+func (c *mutator) offset(p token.Pos) int { return c.set.Position(p).Offset }
 
 // add names a mutant and returns its number.
-func (c *changer) add(n ast.Node, what string) int {
+func (c *mutator) add(n ast.Node, what string) int {
 	text := strings.Join(strings.Fields(c.source(n)), " ")
-	if runes := []rune(text); len(runes) > longest {
-		text = string(runes[:longest]) + "…"
+	if runes := []rune(text); len(runes) > maxExprLen {
+		text = string(runes[:maxExprLen]) + "…"
 	}
 	name := fmt.Sprintf("%s %s: %s%s", c.path, c.function, what, text)
 	if c.seen[name]++; c.seen[name] > 1 {
@@ -252,10 +252,10 @@ func (c *changer) add(n ast.Node, what string) int {
 }
 
 // wrap puts texts before and after a part of the code.
-func (c *changer) wrap(n ast.Node, before, after string) {
+func (c *mutator) wrap(n ast.Node, before, after string) {
 	c.edits.wrap(c.offset(n.Pos()), c.offset(n.End()), before, after)
 }
 
-func (c *changer) replace(n ast.Node, text string) {
+func (c *mutator) replace(n ast.Node, text string) {
 	c.edits.replace(c.offset(n.Pos()), int(n.End()-n.Pos()), text)
 }

@@ -72,8 +72,8 @@ func changeBody(t *testing.T, body string) (string, []mutant) {
 	t.Helper()
 	text := frame + body + "}\n"
 	set, file, info := checkTypes(t, text)
-	c := &changer{set: set, info: info, path: "x.go", text: text, first: 1, seen: make(map[string]int)}
-	c.change(file.Decls[len(file.Decls)-1].(*ast.FuncDecl))
+	c := &mutator{set: set, info: info, path: "x.go", text: text, first: 1, seen: make(map[string]int)}
+	c.mutateFunc(file.Decls[len(file.Decls)-1].(*ast.FuncDecl))
 	// What the changed code uses stands in the file itself here.
 	helpers := "type on struct{}\nvar mutants0 on\nfunc (on) Is(int) bool { return false }\n"
 	changed := strings.NewReplacer("mutants0.Or", "or", "mutants0.Max", "greatest").Replace(c.edits.apply(text))
@@ -104,12 +104,12 @@ func TestHarmlessMutantsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := harmless(filepath.Join(root, harmlessFile))
+	all, err := readHarmless(filepath.Join(root, harmlessFile))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range all {
-		if !slices.ContainsFunc(changed.mutants, func(m mutant) bool { return all[i : i+1].explain(m.name) }) {
+		if !slices.ContainsFunc(changed.mutants, func(m mutant) bool { return all[i : i+1].contains(m.name) }) {
 			t.Errorf("no mutant is called %q", all[i].name)
 		}
 	}

@@ -15,24 +15,24 @@ import (
 
 // suite is the tests of a package.
 type suite struct {
-	folder string // from the root
-	draws  bool   // its tests draw their input, and keep what fails unless they are told not to
+	dir       string // from the root
+	usesRapid bool   // its tests draw their input, and keep what fails unless they are told not to
 }
 
-// changed is the code with all mutants in it.
-type changed struct {
+// mutatedTree is the code with all mutants in it.
+type mutatedTree struct {
 	mutants []mutant          // by their numbers, from 1 on
 	files   map[string]string // texts by absolute paths
 	suites  []suite           // tests of packages, each after those of what it needs
 }
 
 // plant puts mutants into all packages at and below a folder of the module at root.
-func plant(ctx context.Context, root, below string) (*changed, error) {
+func plant(ctx context.Context, root, below string) (*mutatedTree, error) {
 	packages, err := gosource.Check(ctx, root, runtime.GOARCH, "./"+below+"/...")
 	if err != nil {
 		return nil, fmt.Errorf("mutants: %w", err)
 	}
-	c := &changed{files: make(map[string]string)}
+	c := &mutatedTree{files: make(map[string]string)}
 	for _, p := range packages {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("mutants: %w", p.Errors[0])
@@ -40,7 +40,7 @@ func plant(ctx context.Context, root, below string) (*changed, error) {
 		at := filepath.ToSlash(strings.TrimPrefix(p.Dir, root+string(filepath.Separator)))
 		if len(p.TestGoFiles)+len(p.XTestGoFiles) > 0 {
 			draws := slices.Contains(append(p.TestImports, p.XTestImports...), "pgregory.net/rapid")
-			c.suites = append(c.suites, suite{folder: at, draws: draws})
+			c.suites = append(c.suites, suite{dir: at, usesRapid: draws})
 		}
 		if err := c.plantPackage(at, p); err != nil {
 			return nil, err
@@ -52,19 +52,19 @@ func plant(ctx context.Context, root, below string) (*changed, error) {
 	return c, nil
 }
 
-func (c *changed) plantPackage(at string, p *gosource.Checked) error {
+func (c *mutatedTree) plantPackage(at string, p *gosource.Checked) error {
 	for _, file := range p.Files {
 		name := p.Fset.Position(file.Package).Filename
 		text, err := os.ReadFile(name)
 		if err != nil {
 			return err
 		}
-		one := &changer{
+		one := &mutator{
 			set: p.Fset, info: p.Info, path: at + "/" + filepath.Base(name), text: string(text), first: len(c.mutants) + 1, seen: make(map[string]int),
 		}
 		for _, d := range file.Decls {
-			if f, ok := d.(*ast.FuncDecl); ok && f.Body != nil && !judges(f) {
-				one.change(f)
+			if f, ok := d.(*ast.FuncDecl); ok && f.Body != nil && !isCheckOrString(f) {
+				one.mutateFunc(f)
 			}
 		}
 		if len(one.found) == 0 {
@@ -77,8 +77,8 @@ func (c *changed) plantPackage(at string, p *gosource.Checked) error {
 	return nil
 }
 
-// judges tells whether a function only looks whether the others are right, or puts something into words.
-func judges(f *ast.FuncDecl) bool {
+// isCheckOrString tells whether a function only looks whether the others are right, or puts something into words.
+func isCheckOrString(f *ast.FuncDecl) bool {
 	if f.Type.Results == nil || len(f.Type.Results.List) != 1 {
 		return false
 	}

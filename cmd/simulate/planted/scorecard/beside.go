@@ -24,9 +24,9 @@ type side struct {
 	missed  int
 }
 
-// beside measures how much processor time it takes to find the bugs that this tree and another commit have both. They are looked
+// compareWithCommit measures how much processor time it takes to find the bugs that this tree and another commit have both. They are looked
 // for in turns, on one core.
-func beside(ctx context.Context, out io.Writer, base string, names []string) (err error) {
+func compareWithCommit(ctx context.Context, out io.Writer, base string, names []string) (err error) {
 	dir, err := os.MkdirTemp("", "scorecard")
 	if err != nil {
 		return err
@@ -92,7 +92,7 @@ func (s *side) prepare(root, dir string) (err error) {
 // find looks for a bug with one process, and returns what that has used.
 func (s *side) find(ctx context.Context, bug *planted.Bug) (float64, error) {
 	command, err := s.builder.Simulate(ctx, bug, "sweep", "--json", "--workers", "1", "--first-failure", "--capsules", "",
-		"--scenario", bug.Scenario, "--seeds", fmt.Sprintf("1..%d", mostSeeds))
+		"--scenario", bug.Scenario, "--seeds", fmt.Sprintf("1..%d", maxSeeds))
 	if err != nil {
 		return 0, err
 	}
@@ -103,7 +103,7 @@ func (s *side) find(ctx context.Context, bug *planted.Bug) (float64, error) {
 		return 0, fmt.Errorf("%s, %s: %w", s.name, bug.Name, err)
 	}
 	if len(sweep.Failures) == 0 {
-		s.missed, s.seeds = s.missed+1, append(s.seeds, mostSeeds+1)
+		s.missed, s.seeds = s.missed+1, append(s.seeds, maxSeeds+1)
 	} else {
 		s.seeds = append(s.seeds, float64(sweep.Failures[0].Seed))
 	}

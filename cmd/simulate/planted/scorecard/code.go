@@ -18,8 +18,8 @@ import (
 // share is how many bugs of some code simulated runs find.
 type share struct{ bugs, found int }
 
-// byCode prints how many bugs runs find, by the age of the code that they are in and by its part: where few are found, nobody looks.
-func byCode(ctx context.Context, out io.Writer, scores []score) error {
+// reportByCode prints how many bugs runs find, by the age of the code that they are in and by its part: where few are found, nobody looks.
+func reportByCode(ctx context.Context, out io.Writer, scores []score) error {
 	releases := release.Earlier()
 	slices.Reverse(releases)
 	since := make([]planted.Lines, len(releases))

@@ -25,8 +25,8 @@ import (
 
 // The bars.
 const (
-	mostSeeds      = 2000 // a bug that takes longer is not found
-	mostMissed     = 15   // at most one of so many is not found, in each layer
+	maxSeeds       = 2000 // a bug that takes longer is not found
+	maxMissedOneIn = 15   // at most one of so many is not found, in each layer
 	medianSeeds    = 50
 	medianElements = 15 // faults and operations after shrinking
 	medianSeconds  = 10.0
@@ -46,7 +46,7 @@ type score struct {
 
 func main() {
 	write := flag.Bool("write", false, "store the shrunk capsules beside the bugs")
-	folder := flag.String("bugs", "cmd/simulate/planted/testdata", "the folder of the bugs")
+	bugDir := flag.String("bugs", "cmd/simulate/planted/testdata", "the folder of the bugs")
 	base := flag.String("base", "", "only measure how long it takes to find the bugs, beside this `commit`")
 	rows := flag.Bool("rows", false, "only say which scenarios of \"make seeds\" find a bug that no other one finds (about an hour)")
 	blind := flag.Uint64("blind", 0, "only look for the bugs in so many `seeds` of the swarm")
@@ -55,9 +55,9 @@ func main() {
 	defer stop()
 	ok, err := true, error(nil)
 	if *base != "" {
-		err = beside(ctx, os.Stdout, *base, flag.Args())
+		err = compareWithCommit(ctx, os.Stdout, *base, flag.Args())
 	} else {
-		ok, err = run(ctx, os.Stdout, *folder, flag.Args(), mode{write: *write, rows: *rows, blind: *blind})
+		ok, err = run(ctx, os.Stdout, *bugDir, flag.Args(), mode{write: *write, rows: *rows, blind: *blind})
 	}
 	switch {
 	case err != nil:
@@ -78,8 +78,8 @@ type mode struct {
 func progress(line string) { fmt.Fprint(os.Stderr, line) }
 
 // run measures the named bugs, or all.
-func run(ctx context.Context, out io.Writer, folder string, names []string, m mode) (bool, error) {
-	bugs, _, err := planted.List(folder)
+func run(ctx context.Context, out io.Writer, bugDir string, names []string, m mode) (bool, error) {
+	bugs, _, err := planted.List(bugDir)
 	if err != nil {
 		return false, err
 	}
@@ -87,7 +87,7 @@ func run(ctx context.Context, out io.Writer, folder string, names []string, m mo
 		bugs = slices.DeleteFunc(bugs, func(b planted.Bug) bool { return !slices.Contains(names, b.Name) })
 	}
 	if len(bugs) == 0 {
-		return false, fmt.Errorf("no bug in %s is called %s", folder, strings.Join(names, " or "))
+		return false, fmt.Errorf("no bug in %s is called %s", bugDir, strings.Join(names, " or "))
 	}
 	dir, err := os.MkdirTemp("", "scorecard")
 	if err != nil {
@@ -102,7 +102,7 @@ func run(ctx context.Context, out io.Writer, folder string, names []string, m mo
 		return true, searchBlind(ctx, out, builder, bugs, m.blind, dir)
 	}
 	if m.rows {
-		return true, weighRows(ctx, out, builder, bugs)
+		return true, reportRedundantRows(ctx, out, builder, bugs)
 	}
 	var scores []score
 	for _, bug := range bugs {
@@ -114,7 +114,7 @@ func run(ctx context.Context, out io.Writer, folder string, names []string, m mo
 		scores = append(scores, s)
 	}
 	ok := report(out, scores)
-	return ok, byCode(ctx, out, scores)
+	return ok, reportByCode(ctx, out, scores)
 }
 
 // measure plants a bug and looks for it.
@@ -131,7 +131,7 @@ func measure(ctx context.Context, builder *planted.Builder, bug planted.Bug, wri
 		return s, err
 	}
 	begin := time.Now()
-	capsule, err := s.search(ctx, builder, dir, mostSeeds)
+	capsule, err := s.search(ctx, builder, dir, maxSeeds)
 	if err != nil {
 		return s, err
 	}
@@ -239,11 +239,11 @@ func report(out io.Writer, scores []score) bool {
 	ok := true
 	if len(data) > 0 {
 		table(out, "the data plane", data)
-		ok = judgeData(out, data)
+		ok = checkDataPlane(out, data)
 	}
 	if len(configuration) > 0 {
 		table(out, "the configuration", configuration)
-		ok = judgeConfiguration(out, configuration) && ok
+		ok = checkConfiguration(out, configuration) && ok
 	}
 	return ok
 }
@@ -267,7 +267,7 @@ func table(out io.Writer, layer string, scores []score) {
 		if s.found {
 			fmt.Fprintf(w, "%d\t%.1f\t%d\t%d\t%.1f s\t%s\n", s.seeds, s.seconds, s.faults, s.operations, s.shrinking, what)
 		} else {
-			fmt.Fprintf(w, ">%d\t%.1f\t\u2013\t\u2013\t\u2013\t%s\n", mostSeeds, s.seconds, what)
+			fmt.Fprintf(w, ">%d\t%.1f\t\u2013\t\u2013\t\u2013\t%s\n", maxSeeds, s.seconds, what)
 		}
 	}
 	_ = w.Flush()
@@ -291,7 +291,7 @@ func add(scores []score) (total sums) {
 		}
 		total.searched++
 		if !s.found {
-			total.seeds = append(total.seeds, mostSeeds+1)
+			total.seeds = append(total.seeds, maxSeeds+1)
 			continue
 		}
 		total.found++
@@ -302,25 +302,25 @@ func add(scores []score) (total sums) {
 	return total
 }
 
-// judgeData wants bugs of the data plane found by simulated runs, soon and small. What only a script
+// checkDataPlane wants bugs of the data plane found by simulated runs, soon and small. What only a script
 // finds is no merit of theirs, and no fault.
-func judgeData(out io.Writer, scores []score) bool {
+func checkDataPlane(out io.Writer, scores []score) bool {
 	t := add(scores)
-	ok := (t.searched-t.found)*mostMissed <= t.searched && median(t.seeds) <= medianSeeds && median(t.elements) <= medianElements &&
+	ok := (t.searched-t.found)*maxMissedOneIn <= t.searched && median(t.seeds) <= medianSeeds && median(t.elements) <= medianElements &&
 		median(t.shrinkings) <= medianSeconds && t.silent == 0
 	fmt.Fprintf(out, "\n%d of %d found within %d seeds, median %.0f (bar %d); shrunk to %.0f faults and operations (bar %d) in %.1f s (bar %.0f), medians: %s\n\n",
-		t.found, t.searched, mostSeeds, median(t.seeds), medianSeeds, median(t.elements), medianElements, median(t.shrinkings), medianSeconds, verdict(ok))
+		t.found, t.searched, maxSeeds, median(t.seeds), medianSeeds, median(t.elements), medianElements, median(t.shrinkings), medianSeconds, verdict(ok))
 	return ok
 }
 
-// judgeConfiguration wants bugs of the configuration found, by whatever the file of the bug names: many
+// checkConfiguration wants bugs of the configuration found, by whatever the file of the bug names: many
 // need a chain of events that only a script arranges.
-func judgeConfiguration(out io.Writer, scores []score) bool {
+func checkConfiguration(out io.Writer, scores []score) bool {
 	t := add(scores)
 	missed := t.searched - t.found + t.silent
-	ok := missed*mostMissed <= len(scores)
+	ok := missed*maxMissedOneIn <= len(scores)
 	fmt.Fprintf(out, "\n%d of %d found: %d by scripts and tests, %d within %d seeds, median %.0f; shrunk to %.0f faults and operations in %.1f s, medians: %s\n\n",
-		len(scores)-missed, len(scores), t.aimed-t.silent, t.found, mostSeeds, median(t.seeds), median(t.elements), median(t.shrinkings), verdict(ok))
+		len(scores)-missed, len(scores), t.aimed-t.silent, t.found, maxSeeds, median(t.seeds), median(t.elements), median(t.shrinkings), verdict(ok))
 	return ok
 }
 

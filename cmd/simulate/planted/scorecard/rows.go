@@ -21,23 +21,23 @@ type row struct {
 // finder tells whether the seeds of a row show a bug.
 type finder func(r *row, bug *planted.Bug) (bool, error)
 
-// weighRows prints which rows find a planted bug that no other row finds.
-func weighRows(ctx context.Context, out io.Writer, builder *planted.Builder, bugs []planted.Bug) error {
+// reportRedundantRows prints which rows find a planted bug that no other row finds.
+func reportRedundantRows(ctx context.Context, out io.Writer, builder *planted.Builder, bugs []planted.Bug) error {
 	var table struct{ Scenarios []*row }
 	if err := simulate(ctx, builder, nil, &table, "scenarios"); err != nil {
 		return err
 	}
 	rows := slices.DeleteFunc(table.Scenarios, func(r *row) bool { return r.Seeds == 0 })
-	return weigh(out, rows, bugs, func(r *row, bug *planted.Bug) (bool, error) {
+	return pruneRows(out, rows, bugs, func(r *row, bug *planted.Bug) (bool, error) {
 		var sweep struct{ Failures []struct{ Seed uint64 } }
 		err := simulate(ctx, builder, bug, &sweep, "sweep", "--scenario", r.Name, "--first-failure", "--capsules", "", "--seeds", fmt.Sprintf("1..%d", r.Seeds))
 		return len(sweep.Failures) > 0, err
 	})
 }
 
-// weigh goes through the rows from the last to the second; the first one is the base of all, and stays. A row
+// pruneRows goes through the rows from the last to the second; the first one is the base of all, and stays. A row
 // has the bugs that name it. If other rows find all of those, it is left out, and these rows inherit the bugs.
-func weigh(out io.Writer, rows []*row, bugs []planted.Bug, finds finder) error {
+func pruneRows(out io.Writer, rows []*row, bugs []planted.Bug, finds finder) error {
 	for i := range bugs {
 		_, aimed := bugs[i].Aimed()
 		if at := slices.IndexFunc(rows, func(r *row) bool { return r.Name == bugs[i].Scenario }); at >= 0 && !aimed {
@@ -47,7 +47,7 @@ func weigh(out io.Writer, rows []*row, bugs []planted.Bug, finds finder) error {
 	for i := len(rows) - 1; i > 0; i-- {
 		r := rows[i]
 		others := slices.Concat(rows[:1], rows[i+1:], rows[1:i]) // first those that stay anyway
-		heirs, err := r.weigh(others, finds)
+		heirs, err := r.findHeirs(others, finds)
 		if err != nil {
 			return err
 		}
@@ -68,9 +68,9 @@ func weigh(out io.Writer, rows []*row, bugs []planted.Bug, finds finder) error {
 	return nil
 }
 
-// weigh looks for a bug that only this row finds. heirs are, by bug, the other rows that find them; nil where the row
+// findHeirs looks for a bug that only this row finds. heirs are, by bug, the other rows that find them; nil where the row
 // does not find it itself.
-func (r *row) weigh(others []*row, finds finder) (heirs []*row, err error) {
+func (r *row) findHeirs(others []*row, finds finder) (heirs []*row, err error) {
 	heirs = make([]*row, len(r.bugs))
 	for i, bug := range r.bugs {
 		found, err := finds(r, bug)

@@ -16,7 +16,7 @@ func TestWeigh(t *testing.T) {
 	bugs := []planted.Bug{{Name: "shared", Scenario: "other"}, {Name: "rare", Scenario: "blind"}, {Name: "own", Scenario: "alone"}, {Name: "easy", Scenario: "covered"}}
 	foundBy := map[string]string{"shared": "twin other", "own": "alone", "easy": "covered base"}
 	var out strings.Builder
-	err := weigh(&out, rows, bugs, func(r *row, bug *planted.Bug) (bool, error) { return strings.Contains(foundBy[bug.Name], r.Name), nil })
+	err := pruneRows(&out, rows, bugs, func(r *row, bug *planted.Bug) (bool, error) { return strings.Contains(foundBy[bug.Name], r.Name), nil })
 	const want = "covered can be left to hunts; base finds easy alone stays: no other row finds own " +
 		"other can be left to hunts; twin finds shared blind can be left to hunts twin stays: no other row finds shared"
 	if got := strings.Join(strings.Fields(out.String()), " "); err != nil || got != want {

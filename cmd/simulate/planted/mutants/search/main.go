@@ -27,11 +27,11 @@ import (
 )
 
 const (
-	watched     = 8       // seeds of each row that are run to see which mutants they meet
-	mixes       = 150     // of the swarm, each with its own seed
-	reviewed    = 40      // seeds of a sweep whose effort is judged
-	mostSeconds = 10      // of processor time for a run: the longest one without any mutant takes one
-	mostMemory  = 3 << 30 // bytes
+	baselineSeeds = 8       // seeds of each row that are run to see which mutants they meet
+	mixes         = 150     // of the swarm, each with its own seed
+	reviewSeeds   = 40      // seeds of a sweep whose effort is judged
+	maxSeconds    = 10      // of processor time for a run: the longest one without any mutant takes one
+	maxMemory     = 3 << 30 // bytes
 )
 
 // Found is what became of the search for a mutant.
@@ -70,13 +70,13 @@ func run(args []string) error {
 	if err != nil {
 		return err
 	}
-	go s.guard()
+	go s.watchdog()
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		mutant, err := strconv.Atoi(lines.Text())
 		if err != nil || mutant < 1 || mutant > mutants {
 			return fmt.Errorf("%q is no number of a mutant", lines.Text())
 		}
-		s.tell(s.search(mutant, seconds))
+		s.report(s.search(mutant, seconds))
 	}
 	return nil
 }
@@ -95,25 +95,25 @@ type scenario struct {
 	runner lab.Runner
 	first  uint64 // seed
 	bounds bool   // its effort is judged
-	Plain  []plain
+	Plain  []baseline
 }
 
-// plain is a run without any mutant.
-type plain struct {
+// baseline is a run without any mutant.
+type baseline struct {
 	Meets          []byte // a bit for each mutant
 	Digest, Events uint64
 }
 
-func (p *plain) meets(mutant int) bool { return p.Meets[mutant/8]&(1<<(mutant%8)) != 0 }
+func (p *baseline) covers(mutant int) bool { return p.Meets[mutant/8]&(1<<(mutant%8)) != 0 }
 
 func newSearcher(mutants int, file string) (*searcher, error) {
 	s := &searcher{}
 	for i, system := range kvsim.Systems() {
-		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), 1, kvsim.Rows()[i].Seeds > 0, make([]plain, watched)})
+		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), 1, kvsim.Rows()[i].Seeds > 0, make([]baseline, baselineSeeds)})
 	}
 	for seed := uint64(1); seed <= mixes; seed++ {
 		system := lab.Drawn(kvsim.Swarm(), seed)
-		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), seed, false, make([]plain, 1)})
+		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), seed, false, make([]baseline, 1)})
 	}
 	text, err := os.ReadFile(file)
 	if err == nil {
@@ -126,7 +126,7 @@ func newSearcher(mutants int, file string) (*searcher, error) {
 		for i := range sc.Plain {
 			on.Watch(mutants)
 			result := sc.runner.Run(sc.first + uint64(i))
-			sc.Plain[i] = plain{make([]byte, mutants/8+1), result.Digest, result.Events}
+			sc.Plain[i] = baseline{make([]byte, mutants/8+1), result.Digest, result.Events}
 			for mutant, met := range on.Reached() {
 				if met {
 					sc.Plain[i].Meets[mutant/8] |= 1 << (mutant % 8)
@@ -140,8 +140,8 @@ func newSearcher(mutants int, file string) (*searcher, error) {
 	return s, os.WriteFile(file, text, 0o600)
 }
 
-// lead is what a search knows of a scenario whose runs meet the mutant.
-type lead struct {
+// candidate is what a search knows of a scenario whose runs meet the mutant.
+type candidate struct {
 	*scenario
 	runs    int
 	cost    float64 // the time that it has had; less where the mutant changes runs, more where it does not
@@ -152,20 +152,20 @@ type lead struct {
 // search runs seeds of the scenarios that meet a mutant, and most of those in which it changes anything.
 func (s *searcher) search(mutant int, seconds float64) Found {
 	found := Found{Mutant: mutant}
-	var leads []*lead
+	var leads []*candidate
 	for i := range s.scenarios {
-		if sc := &s.scenarios[i]; slices.ContainsFunc(sc.Plain, func(p plain) bool { return p.meets(mutant) }) {
+		if sc := &s.scenarios[i]; slices.ContainsFunc(sc.Plain, func(p baseline) bool { return p.covers(mutant) }) {
 			// Rows come first. Mixes join one by one, so that a short search also goes deep.
-			leads = append(leads, &lead{scenario: sc, cost: float64(i*i) / 3e5})
+			leads = append(leads, &candidate{scenario: sc, cost: float64(i*i) / 3e5})
 		}
 	}
 	if found.Met = len(leads) > 0; !found.Met {
 		return found
 	}
 	for found.Seconds < seconds && found.Rule == "" {
-		l := slices.MinFunc(leads, func(a, b *lead) int { return cmp.Compare(a.cost, b.cost) })
+		l := slices.MinFunc(leads, func(a, b *candidate) int { return cmp.Compare(a.cost, b.cost) })
 		at := l.runs
-		if l.runs++; at < len(l.Plain) && !l.Plain[at].meets(mutant) {
+		if l.runs++; at < len(l.Plain) && !l.Plain[at].covers(mutant) {
 			continue
 		}
 		before := found.Seconds
@@ -179,8 +179,8 @@ func (s *searcher) search(mutant int, seconds float64) Found {
 			l.cost += found.Seconds - before
 		}
 	}
-	if leads = slices.DeleteFunc(leads, func(l *lead) bool { return !l.bounds || l.growth < 1.05 }); found.Rule == "" && len(leads) > 0 {
-		s.review(&found, slices.MaxFunc(leads, func(a, b *lead) int { return cmp.Compare(a.growth, b.growth) }).scenario)
+	if leads = slices.DeleteFunc(leads, func(l *candidate) bool { return !l.bounds || l.growth < 1.05 }); found.Rule == "" && len(leads) > 0 {
+		s.review(&found, slices.MaxFunc(leads, func(a, b *candidate) int { return cmp.Compare(a.growth, b.growth) }).scenario)
 	}
 	return found
 }
@@ -188,12 +188,12 @@ func (s *searcher) search(mutant int, seconds float64) Found {
 // review runs a short sweep, and judges its effort.
 func (s *searcher) review(found *Found, sc *scenario) {
 	var tally lab.Tally
-	for seed := uint64(1); seed <= reviewed && found.Rule == ""; seed++ {
+	for seed := uint64(1); seed <= reviewSeeds && found.Rule == ""; seed++ {
 		tally.Add(s.try(found, sc, seed).Tally)
 	}
-	for _, chapter := range lab.ReviewOf(sc.system, reviewed, tally) {
+	for _, chapter := range lab.ReviewOf(sc.system, reviewSeeds, tally) {
 		if found.Rule == "" && len(chapter.Broken) > 0 {
-			found.Rule, found.Scenario, found.Seed = chapter.Broken[0], sc.system.Name(), reviewed
+			found.Rule, found.Scenario, found.Seed = chapter.Broken[0], sc.system.Name(), reviewSeeds
 		}
 	}
 }
@@ -217,24 +217,24 @@ func (s *searcher) try(found *Found, sc *scenario, seed uint64) lab.Result {
 	return result
 }
 
-// guard ends this process when a run never ends, or takes all memory. Whoever asked starts another one.
-func (s *searcher) guard() {
+// watchdog ends this process when a run never ends, or takes all memory. Whoever asked starts another one.
+func (s *searcher) watchdog() {
 	memory := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	for range time.Tick(100 * time.Millisecond) {
 		metrics.Read(memory)
 		s.mu.Lock()
 		took := (processorTime() - s.begun).Seconds()
-		if s.begun == 0 || took < mostSeconds && memory[0].Value.Uint64() < mostMemory {
+		if s.begun == 0 || took < maxSeconds && memory[0].Value.Uint64() < maxMemory {
 			s.mu.Unlock()
 			continue
 		}
 		s.now.Rule, s.now.Seeds, s.now.Seconds = "the run ends", s.now.Seeds+1, s.now.Seconds+took
-		s.tell(s.now)
+		s.report(s.now)
 		os.Exit(0)
 	}
 }
 
-func (*searcher) tell(found Found) {
+func (*searcher) report(found Found) {
 	if err := json.NewEncoder(os.Stdout).Encode(found); err != nil {
 		fmt.Fprintln(os.Stderr, "search:", err)
 		os.Exit(2)
