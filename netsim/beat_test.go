@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// beat is the node of these tests: every few milliseconds it sends its count to
-// everybody, and it keeps what it saw.
+// beat is the basic test node. It periodically sends a counter to all other nodes and records the events that it
+// handles.
 type beat struct {
 	id    NodeID
 	peers int
@@ -70,7 +70,7 @@ type rig struct {
 	t      *testing.T
 	config Config[uint64]
 	world  *World[uint64]
-	// all holds the incarnations of each node.
+	// all holds each node's successive processes.
 	all [][]*beat
 }
 
@@ -132,7 +132,7 @@ func (r *rig) run() *rig {
 	return r
 }
 
-// got returns what a node received from another, over all its incarnations.
+// got returns the messages that a node received from another, across restarts.
 func (r *rig) got(at, from NodeID) []delivery {
 	var list []delivery
 	for _, b := range r.all[at] {
@@ -145,7 +145,7 @@ func (r *rig) got(at, from NodeID) []delivery {
 	return list
 }
 
-// between counts the receipts with low <= time < high.
+// between counts the deliveries with low <= time < high.
 func between(list []delivery, low, high Time) int {
 	count := 0
 	for _, g := range list {
@@ -156,7 +156,7 @@ func between(list []delivery, low, high Time) int {
 	return count
 }
 
-// wantHeld wants no receipt in between, and count of them at the end of that time.
+// wantHeld checks that there is no delivery in [from, until), and count deliveries at until.
 func wantHeld(t *testing.T, list []delivery, from, until Time, count int) {
 	t.Helper()
 	if n := between(list, from, until); n != 0 {

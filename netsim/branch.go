@@ -2,25 +2,22 @@ package netsim
 
 import "fmt"
 
-// Branch gives a run another future: up to a moment it is the same as before, and from
-// there on all that the world draws is drawn from another seed. That is how long
-// messages and syncs take, what is lost, and what a crash leaves.
+// Branch gives a run a different future. The run is unchanged up to At. From then on, the world takes its random
+// choices from another seed: message and sync latencies, message loss, and the records that survive a crash.
 //
-// So a future is a function of the two seeds and the moment. Nothing of the past has to
-// be kept for it.
+// A future is therefore a function of the two seeds and the time, and needs no snapshot of the past.
 type Branch struct {
-	At   Time // the first event at this time or later is the first one with other draws
+	At   Time // applies to the first event at or after this time
 	Seed Seed
 }
 
-// Redrawer is implemented by a node that draws from Boot.Random as long as it runs, and
-// can begin anew with another number.
+// Redrawer is implemented by nodes that keep deriving randomness from Boot.Random while they run and can be reseeded.
 type Redrawer interface {
 	// Redraw is called at a Branch, between two events.
 	Redraw(random uint64)
 }
 
-// reseed has everything drawn from a seed from now on.
+// reseed derives all further random choices from seed.
 func (w *World[M]) reseed(seed Seed) {
 	w.config.Seed = seed
 	w.keys.boot, w.keys.sync, w.keys.start = seed.Key("boot"), seed.Key("sync"), seed.Key("start")
@@ -28,7 +25,7 @@ func (w *World[M]) reseed(seed Seed) {
 	w.seedLinks(seed.Key("link"))
 }
 
-// branch goes on with the draws of the next branch, whose moment has come.
+// branch switches to the seed of the next branch, which is due.
 func (w *World[M]) branch() {
 	b := w.config.Branches[w.branched]
 	w.branched++

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// traced runs the storm with branches and returns what happened, a line each.
+// traced runs the storm schedule with branches and returns the trace and the digest.
 func traced(t *testing.T, branches ...Branch) (lines []string, digest uint64) {
 	r := stormRig(t)
 	r.config.Branches = branches
@@ -56,7 +56,7 @@ func TestBranchesAreInOrder(t *testing.T) {
 	}
 }
 
-// redrawNode draws one number, and another one after a branch.
+// redrawNode records the values passed to Redraw.
 type redrawNode struct {
 	Node[uint64]
 	redrawn []uint64

@@ -1,12 +1,11 @@
 package netsim
 
-// Buggify is true now and then, to take a rare branch of the machine on purpose: a
-// full buffer, a time-out that is too short, a batch of one. The code is the machine's
-// own; the seed decides which of its names are active in a run at all (one in four),
-// and how often (one time in four). Nothing is after the chaos, so that the machine
-// can recover. Each time counts as the situation "buggify." and its name.
+// Buggify occasionally returns true, so that the machine can deliberately take a rare path such as a full buffer, a
+// very short timeout or a batch of one. The seed decides which names are active in a run (one in four). An active
+// name returns true on one call in four. After the chaos phase Buggify always returns false, so that the machine can
+// recover. Each true result is counted as the probe "buggify." + name.
 //
-// The idea is FoundationDB's, and so is the word.
+// The idea and the name come from FoundationDB.
 func (o *Outbox[M]) Buggify(name string) bool {
 	w, p := o.check("Buggify")
 	if w.healed || w.config.Seed.Draw("buggify "+name)&3 != 0 {

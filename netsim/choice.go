@@ -7,45 +7,42 @@ import (
 	"slices"
 )
 
-// ChoiceKind says what a choice lets happen.
+// ChoiceKind is the kind of event that a Choice runs.
 type ChoiceKind uint8
 
 // The kinds of choices.
 const (
 	Starts   ChoiceKind = iota + 1 // a process starts
-	Delivers                       // a message reaches a node, or is lost because it has no process
+	Delivers                       // a message is delivered, or lost if the node is down
 	Wakes                          // the timer of a node is due
-	Syncs                          // the disk of a node has made records durable
+	Syncs                          // a node's disk completes a sync
 	Recovers                       // a fault ends
-	Stops                          // a process hears that it is to end
+	Stops                          // a process receives a shutdown request
 )
 
-// Choice is something that can happen next in a world whose order is chosen
-// instead of drawn.
+// Choice is an event that can run next when the caller, rather than the seed, decides the order of events.
 type Choice struct {
 	Kind ChoiceKind
-	// Nodes are those that it touches: one, but for the end of a fault. What touches
-	// different nodes at the same time can happen in either order.
+	// Nodes holds the affected nodes: exactly one, except for the end of a fault. Simultaneous choices that affect
+	// different nodes commute.
 	Nodes NodeSet
 	// From is the sender of a message.
 	From NodeID
 	// Index is the number of the message on its link, the position that becomes
 	// durable, or the number of the fault.
 	Index uint64
-	// Due is when Step would let it happen; it may have passed.
+	// Due is the time at which Step would run the event. It may be in the past.
 	Due Time
-	// Sequence tells the choices of a world apart as long as they are open, and
-	// orders those of the same Due.
+	// Sequence is unique among the pending choices of a world, and orders choices with the same Due.
 	Sequence uint64
 
 	slot int32
 }
 
-// Choices appends what can happen next, what Step would take first in front.
-// There is the oldest message of every link (with Network.Reorder all of them),
-// the end of each sync, start and fault that is under way, and each timer that
-// is due before the end of chaos. The faults of the schedule are none: see
-// Disturb. An empty list: only Step goes on from here.
+// Choices appends the events that can run next, in the order in which Step would run them. They are the oldest
+// message of each link (all messages with Network.Reorder), each pending sync, start and end of a fault, and each
+// timer that is due before the end of the chaos phase. The beginning of a scheduled fault is not a choice; see
+// Disturb. If there are no choices, only Step can advance the world.
 func (w *World[M]) Choices(into []Choice) []Choice {
 	first := len(into)
 	into = w.appendChoices(into)
@@ -67,7 +64,7 @@ func (w *World[M]) Choices(into []Choice) []Choice {
 	return kept
 }
 
-// appendChoices appends what is queued and can be chosen, messages behind others of their link included.
+// appendChoices appends all queued events that are choices, including messages that are behind others on their link.
 func (w *World[M]) appendChoices(into []Choice) []Choice {
 	first := len(into)
 	for _, e := range w.queue.all() {
@@ -81,8 +78,7 @@ func (w *World[M]) appendChoices(into []Choice) []Choice {
 	return into
 }
 
-// choice is what an entry of the queue lets happen; false: nothing, or nothing
-// that can be chosen.
+// choice converts a queue entry to a Choice. It returns false if the entry is stale or cannot be chosen.
 func (w *World[M]) choice(e entry) (Choice, bool) {
 	event := &w.events[e.slot]
 	c := Choice{From: NoNode, Index: event.index, Due: e.at, Sequence: e.sequence, slot: e.slot}
@@ -117,10 +113,9 @@ func (w *World[M]) choice(e entry) (Choice, bool) {
 	}
 }
 
-// Take lets a choice of the latest Choices happen in the place of what Step would
-// take, and returns what Step would. Networks and disks are as fast as that asks
-// for: only a timer moves the time, to when it is due. What was passed over stays,
-// late if its time has come.
+// Take runs c, which must come from the latest call of Choices, instead of the event that Step would run. Its result
+// has the same meaning as that of Step. Messages and syncs complete immediately; only a timer advances the time, to
+// its deadline. Skipped events stay queued, and run late if their time has passed.
 func (w *World[M]) Take(c Choice) bool {
 	at := slices.IndexFunc(w.queue.all(), func(e entry) bool { return e.slot == c.slot && e.sequence == c.Sequence })
 	if at < 0 || w.over {
@@ -134,11 +129,11 @@ func (w *World[M]) Take(c Choice) bool {
 	return !w.over
 }
 
-// DescribeChoice is a choice in words.
+// DescribeChoice returns a description of c.
 func (w *World[M]) DescribeChoice(c Choice) string { return w.describeSafely(c.slot) }
 
-// Disturb begins a fault now; its At is not looked at. The world cuts it short at
-// the end of chaos. The error says what is wrong with it.
+// Disturb injects f now, ignoring f.At. The fault ends with the chaos phase at the latest. Disturb returns an error
+// if f is invalid or has a trigger, or if the chaos phase is over.
 func (w *World[M]) Disturb(f Fault) error {
 	f.At = 0
 	if err := f.validate(len(w.nodes)); err != nil {
@@ -151,7 +146,7 @@ func (w *World[M]) Disturb(f Fault) error {
 	index := len(w.faults)
 	w.config.Schedule = append(slices.Clip(w.config.Schedule), f)
 	w.faults = append(w.faults, runningFault{Fault: f, met: NoNode})
-	w.setCause(0) // it comes from outside
+	w.setCause(0) // injected faults have no cause in the run
 	w.queueEnd(int32(index), w.queue.push)
 	w.begin(int32(index))
 	w.count++

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// stepUntil steps a world of beats up to a time, from where the test chooses.
+// stepUntil creates the world and steps it up to the given time.
 func (r *rig) stepUntil(until Time) *World[uint64] {
 	r.t.Helper()
 	w, err := New(r.config)
@@ -20,7 +20,7 @@ func (r *rig) stepUntil(until Time) *World[uint64] {
 	return w
 }
 
-// choices are those of now, in words: "n2 wakes at 20ms".
+// choices formats the current choices, as in "n2 wakes at 20ms".
 func choices(w *World[uint64]) string {
 	var list []string
 	for _, c := range w.Choices(nil) {
@@ -65,8 +65,8 @@ func wantChoices(t *testing.T, w *World[uint64], want string) {
 	}
 }
 
-// TestChoices: what can happen is what Step would do, each link in its order; what is passed over comes late
-// and time never goes back.
+// TestChoices checks that choices follow the order of Step and of each link, that skipped events run late, and that
+// time never goes back.
 func TestChoices(t *testing.T) {
 	r := newRig(t, 2, "").logging()
 	w := r.stepUntil(10 * Millisecond)
@@ -108,7 +108,7 @@ func TestChoices(t *testing.T) {
 	}
 }
 
-// TestDisturb: a fault begins at once, and its end can be chosen.
+// TestDisturb checks that an injected fault begins immediately and that its end is a choice.
 func TestDisturb(t *testing.T) {
 	r := newRig(t, 2, "").logging()
 	w := r.stepUntil(10 * Millisecond)

@@ -2,12 +2,11 @@ package netsim
 
 import "math/bits"
 
-// Clock is what a node would read now, for an invariant that depends on it. It is
-// no reading of the node's: no fault counts it.
+// Clock returns the clock that a node would read now, for use in invariants. The reading does not count toward
+// FaultReport.Touched.
 func (w *World[M]) Clock(id NodeID) Clock { return w.readClock(&w.nodes[id], 0) }
 
-// clock is what a node reads now. A reading that a fault falsifies counts as
-// touched by it.
+// clock reads the clock of p. Each fault that distorts the reading counts it as touched.
 func (w *World[M]) clock(p *process[M]) Clock { return w.readClock(p, 1) }
 
 func (w *World[M]) readClock(p *process[M], touches uint64) Clock {
@@ -32,7 +31,7 @@ func (w *World[M]) readClock(p *process[M], touches uint64) Clock {
 	return now
 }
 
-// offset is what a skew or a jump adds to a wall clock.
+// offset returns the amount that a Skew or Jump adds to the wall clock at now.
 func (f *runningFault) offset(now Time) Time {
 	switch f.Kind {
 	case Skew:
@@ -44,7 +43,7 @@ func (f *runningFault) offset(now Time) Time {
 	}
 }
 
-// scale is amount * part / whole in 128 bits, for 0 <= part <= whole, whole > 0.
+// scale returns amount * part / whole, computed in 128 bits. It requires 0 <= part <= whole and whole > 0.
 func scale(amount, part, whole Time) Time {
 	size := uint64(amount)
 	if amount < 0 {

@@ -7,36 +7,35 @@ import (
 	"slices"
 )
 
-// Config describes a world. Names, Boot and End are required; the zero value of
-// everything else is valid and means none.
+// Config describes a world. Names, Boot and End are required. For every other field the zero value is valid and
+// disables the feature.
 type Config[M any] struct {
 	Seed Seed
-	// Branches are moments from which on all is drawn anew, in the order of their times.
+	// Branches lists the times at which the run switches to another seed, in ascending order.
 	Branches []Branch
 	// Names of the nodes (at most MaxNodes), used in schedules and traces.
 	Names []string
-	// Boot makes the process of a node, at the start of the world and after each
-	// crash. It decides what survives.
+	// Boot creates a node's state machine, at the start of the world and after each crash. It decides which state
+	// survives.
 	Boot func(boot Boot[M]) Node[M]
 
 	Network Network
-	// Links are those that differ from Network; of several for one link the last counts.
+	// Links overrides Network for some links. If several entries match a link, the last one wins.
 	Links []Link
 	Disk  DiskModel
-	// Schedule holds the faults; what would begin at ChaosEnd or later never does.
+	// Schedule holds the faults. Faults that would begin at or after ChaosEnd are ignored.
 	Schedule Schedule
-	// StartWithin spreads the first starts: each node starts at a time drawn from
-	// [0, StartWithin]. What reaches it earlier is lost.
+	// StartWithin staggers the first starts: each node starts at a random time in [0, StartWithin]. Messages that
+	// arrive earlier are lost.
 	StartWithin Time
-	// StartAt, by node, is when it starts; zero or absent: drawn. A node that comes
-	// late joins a running world: it has no process before, so no crash reaches it.
+	// StartAt holds fixed start times, by node. A zero or missing entry selects a random time. A late node joins a
+	// running world; it has no process before then, so earlier crashes do not affect it.
 	StartAt []Time
-	// Stored, by node, is what its disk has before it starts for the first time, record by
-	// record; absent: nothing.
+	// Stored holds the initial records on each node's disk. A missing entry means an empty disk.
 	Stored [][][]byte
 
-	// ChaosEnd is when every fault ends, loss and duplication of the Network
-	// included, and crashed nodes restart, but killed ones; zero means End.
+	// ChaosEnd is the time at which all faults end, including the Network's loss and duplication. Crashed nodes
+	// restart then, unless they were killed. Zero means End.
 	ChaosEnd Time
 	// End is when the run stops; events at exactly that time still happen.
 	End Time
@@ -44,41 +43,39 @@ type Config[M any] struct {
 	// Unix epoch; zero means DefaultEpoch.
 	Epoch int64
 
-	// Encode appends a message in bytes. It feeds the digest and finds messages
-	// that change under way; nil leaves contents out of the digest.
+	// Encode appends the encoding of a message. The bytes feed the digest and are used to detect messages that are
+	// modified in flight. If Encode is nil, the digest omits message contents.
 	Encode func(buf []byte, m M) []byte
-	// Clone makes a deep copy, called for each Send and each duplicate, so that
-	// two nodes never share memory. Nil: messages are immutable.
+	// Clone returns a deep copy of a message. It is called for each Send and each duplicate, so that nodes never
+	// share memory. It may be nil if messages are immutable.
 	Clone func(M) M
-	// Frozen says that no node can change a message that was sent. It saves the search for such a change.
+	// Frozen declares that nodes cannot modify a message after sending it, and skips the check for such
+	// modifications.
 	Frozen bool
-	// Describe is a message in words, for traces and violations; nil: the name of
-	// its type.
+	// Describe formats a message for traces and violations. If it is nil, the message's type name is used.
 	Describe func(M) string
-	// Invariant is judged after every event; an error ends the run. It must not
-	// change anything.
+	// Invariant is called after every event. An error ends the run. It must not modify any state.
 	Invariant func(w *World[M]) error
-	// Trace gets one line per event; nil: no tracing and no cost.
+	// Trace receives one line per event. If it is nil, tracing costs nothing.
 	Trace func(line string)
-	// Observe gets the same as data, with what led to what; nil: no cost. It must not
-	// change anything. Package picture draws what it gets.
+	// Observe receives the events as structured data with causal links, which package picture can render. It must not
+	// modify any state. If it is nil, it costs nothing.
 	Observe func(o Observation)
 }
 
 // DefaultEpoch is 2026-01-01 00:00:00 UTC in nanoseconds since the Unix epoch.
 const DefaultEpoch int64 = 1_767_225_600_000_000_000
 
-// Network is the behaviour of the links while no fault touches them.
+// Network describes how links behave in the absence of faults.
 type Network struct {
-	// Latency: each link (one direction) draws its base latency once from it.
+	// Latency is the range from which each link (one direction) picks its base latency, once.
 	Latency Range
-	// Jitter: each message takes up to that much longer.
+	// Jitter is the maximum extra delay of each message.
 	Jitter Time
-	// Loss and Duplicate hit single messages until ChaosEnd.
+	// Loss and Duplicate are per-message probabilities. They apply until ChaosEnd.
 	Loss, Duplicate Ratio
-	// Reorder lets messages of one link overtake each other within the jitter.
-	// Without it a link keeps their order, except those that a reorder, delay or
-	// duplicate fault (or Duplicate) touches.
+	// Reorder lets messages on a link overtake each other within the jitter. Otherwise links are FIFO, except for
+	// messages affected by Duplicate or by a reorder, delay or duplicate fault.
 	Reorder bool
 }
 
@@ -86,10 +83,10 @@ type Network struct {
 // direction.
 type Link struct {
 	From, To NodeSet
-	// Latency takes the place of Network.Latency.
+	// Latency overrides Network.Latency.
 	Latency Range
-	// Bandwidth is in bytes per second, by the length of Config.Encode: a message waits
-	// until those before it on its link have left. Zero means no limit.
+	// Bandwidth is in bytes per second, with message sizes taken from Config.Encode. A message waits until the
+	// earlier ones on its link have been transmitted. Zero means no limit.
 	Bandwidth uint64
 }
 
@@ -105,11 +102,11 @@ func (l *Link) validate(n int, encodes bool) error {
 	return nil
 }
 
-// DiskModel is the behaviour of the disks. One sync is in flight per node; what
-// is appended meanwhile waits for the next, which covers all of it.
+// DiskModel describes how disks behave. Each node has at most one sync in flight. Records appended in the meantime
+// wait for the next sync, which covers all of them.
 type DiskModel struct {
-	// Write is how long it takes until what was appended reaches the disk and its
-	// sync begins. What is appended meanwhile goes with it.
+	// Write is the delay before appended records reach the disk and their sync begins. Records appended during the
+	// delay join the same sync.
 	Write Range
 	// Sync is how long one sync takes.
 	Sync Range

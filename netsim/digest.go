@@ -7,12 +7,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// ErrMessageChanged is the violation of a node that changed a message after it
-// sent it; Config.Clone prevents that.
+// ErrMessageChanged is the violation reported when a node modifies a message after sending it. Setting Config.Clone
+// prevents it.
 var ErrMessageChanged = errors.New("netsim: the message changed between send and delivery; set Config.Clone, or do not touch what was sent")
 
-// The digest is one stream of bytes with fixed widths. What events do is gathered in
-// w.scratch and hashed when that is worth a call.
+// The digest is the hash of one byte stream with fixed-width fields. The bytes are buffered in w.scratch and hashed
+// in batches.
 
 func (w *World[M]) hashEvent(kind eventKind, id NodeID) {
 	w.scratch = append(binary.LittleEndian.AppendUint64(w.scratch, uint64(w.now)), byte(kind), byte(id))
@@ -22,7 +22,8 @@ func (w *World[M]) hashNumber(x uint64) {
 	w.scratch = binary.LittleEndian.AppendUint64(w.scratch, x)
 }
 
-// hashMessage adds the encoded message and returns the hash of its bytes.
+// hashMessage adds the encoded message to the digest and returns its checksum, or zero if there is no Encode or
+// messages are Frozen.
 func (w *World[M]) hashMessage(m M) uint64 {
 	if w.config.Encode == nil {
 		return 0
@@ -42,8 +43,7 @@ func (w *World[M]) hashSend(from, to NodeID, m M, after Position) uint64 {
 	return w.hashMessage(m)
 }
 
-// hashDelivery adds the message as it is now, and stops the run when that is not
-// what was sent.
+// hashDelivery adds a delivered message to the digest. It ends the run if the message has changed since it was sent.
 func (w *World[M]) hashDelivery(e *event[M]) {
 	w.hashEvent(eventDeliver, e.node)
 	w.scratch = append(w.scratch, byte(e.from))
@@ -58,7 +58,7 @@ func (w *World[M]) hashFault(kind eventKind, f *runningFault) {
 	w.hashNumber(f.touched)
 }
 
-// flush hashes what was noted, once there is enough of it.
+// flush hashes the buffered bytes once there are enough of them.
 func (w *World[M]) flush() {
 	if len(w.scratch) < 4<<10 {
 		return

@@ -5,27 +5,26 @@ import (
 	"slices"
 )
 
-// disk is an append-only log of one node in one buffer.
+// disk is a node's append-only log, stored in a single buffer.
 type disk struct {
 	bytes []byte
-	ends  []int // ends[i] is where a record ends in bytes
-	// forgotten is the number of records before the first one of ends.
+	ends  []int // ends[i] is the end offset of record i in bytes
+	// forgotten is the number of records dropped from the front of the log.
 	forgotten Position
-	// durable is how far the syncs that succeeded reach.
+	// durable is the position covered by syncs that reported success.
 	durable Position
-	// persisted is what a crash leaves for sure: durable, unless a sync was false.
+	// persisted is the position that is guaranteed to survive a crash. It equals durable except after a FalseSync.
 	persisted Position
-	// written is how far the latest sync reaches. What was appended since is in the
-	// memory of the process only.
+	// written is the position covered by the latest sync to begin. Later records exist only in the memory of the
+	// process.
 	written Position
-	// syncing: a sync is in flight or about to begin, or its process has not heard
-	// of its end yet.
+	// syncing is true from the time a sync is scheduled until the process is notified of its completion.
 	syncing bool
-	// syncs counts the syncs ever started, and tears the tails that were torn: the
-	// keys of what is drawn for them.
+	// syncs counts the syncs started and tears the torn crashes. They are the keys for the corresponding random
+	// choices.
 	syncs, tears uint64
-	// torn is what is left of the record behind the last one, said how far all was
-	// durable before the crash by the word of the disk.
+	// torn is the partial record that a crash left after the last complete one. reportedDurable is the value of
+	// durable before that crash.
 	torn            []byte
 	reportedDurable Position
 }
@@ -33,7 +32,7 @@ type disk struct {
 func (d *disk) appended() Position { return d.forgotten + Position(len(d.ends)) }
 
 func (d *disk) append(record []byte) Position {
-	if len(record) > cap(d.bytes)-len(d.bytes) && len(d.bytes) < 1<<20 { // append grows by a quarter, and copies a small log often
+	if len(record) > cap(d.bytes)-len(d.bytes) && len(d.bytes) < 1<<20 { // double it: append grows by a quarter, which would copy a small log too often
 		d.bytes = slices.Grow(d.bytes, len(d.bytes)+len(record))
 	}
 	d.bytes = append(d.bytes, record...)
@@ -41,7 +40,7 @@ func (d *disk) append(record []byte) Position {
 	return d.appended()
 }
 
-// store fills the disk of a node that has not run yet. All of it is durable.
+// store fills the disk of a node that has not run yet. The records are durable.
 func (d *disk) store(records [][]byte) {
 	for _, record := range records {
 		d.append(record)
@@ -50,7 +49,7 @@ func (d *disk) store(records [][]byte) {
 	d.persisted, d.written, d.reportedDurable = d.durable, d.durable, d.durable
 }
 
-// offset is where the record behind a position begins.
+// offset returns the byte offset of the record that follows position p.
 func (d *disk) offset(p Position) int {
 	if p == d.forgotten {
 		return 0
@@ -58,7 +57,7 @@ func (d *disk) offset(p Position) int {
 	return d.ends[p-d.forgotten-1]
 }
 
-// forget drops the records up to a position, which are durable.
+// forget drops the records up to upTo, which must be durable.
 func (d *disk) forget(upTo Position) {
 	if upTo <= d.forgotten {
 		return
@@ -72,7 +71,7 @@ func (d *disk) forget(upTo Position) {
 	d.forgotten = upTo
 }
 
-// crash drops all beyond a position, but for some bytes of the next record.
+// crash truncates the log to position left, and saves the first torn bytes of the next record.
 func (d *disk) crash(left Position, torn int) {
 	end := d.offset(left)
 	d.torn = append(d.torn[:0], d.bytes[end:end+torn]...)
@@ -88,12 +87,11 @@ func (d *disk) wipe() {
 	d.crash(0, 0)
 }
 
-// tear draws what a crash leaves of the records that a sync was about to make
-// durable. Each is on the platter whole, in part or not at all, in any order; a
-// log that checks what it reads ends at the first that is not whole.
+// tear randomly chooses how many of the records being synced survive a crash. Each record may have reached the disk
+// completely, partly or not at all, in any order. A log with checksums ends at the first incomplete record.
 func (d *disk) tear(draw Stream) (left Position, torn int) {
 	d.tears++
-	whole := Ratio{1, 1} // the sync was over, but for the word
+	whole := Ratio{1, 1} // the sync finished but was not yet reported
 	switch draw.Below(3) {
 	case 0:
 		whole = Ratio{1, 2}
@@ -112,7 +110,7 @@ func (d *disk) tear(draw Stream) (left Position, torn int) {
 	return left, torn
 }
 
-// records copies the log out; nil when it is empty.
+// records returns a copy of the log, or nil if it is empty.
 func (d *disk) records() [][]byte {
 	if len(d.ends) == 0 {
 		return nil
@@ -127,9 +125,8 @@ func (d *disk) records() [][]byte {
 	return records
 }
 
-// startSync starts a sync of all that is appended, unless there is nothing to do
-// or one is in flight. It comes after whatever a node handles: with nothing left to
-// sync, a process that is done ends.
+// startSync starts a sync of all appended records, unless there are none or a sync is in flight. It is called after
+// every event that a node handles. If nothing is left to sync and the process has called Exit, the process ends.
 func (w *World[M]) startSync(p *process[M]) {
 	d := &p.disk
 	if d.syncing {
@@ -150,7 +147,7 @@ func (w *World[M]) startSync(p *process[M]) {
 	w.write(p)
 }
 
-// handleWrite is when a sync begins that had to wait for its turn.
+// handleWrite starts a sync after the DiskModel.Write delay has passed.
 func (w *World[M]) handleWrite(slot int32) outcome {
 	e := &w.events[slot]
 	if p := &w.nodes[e.node]; p.alive(e.boot) {
@@ -159,7 +156,7 @@ func (w *World[M]) handleWrite(slot int32) outcome {
 	return dropped
 }
 
-// write hands what is appended to the disk, and the sync of it begins.
+// write hands the appended records to the disk and starts their sync.
 func (w *World[M]) write(p *process[M]) {
 	d := &p.disk
 	d.written = d.appended()
@@ -170,8 +167,8 @@ func (w *World[M]) write(p *process[M]) {
 	w.reachDiskPoint(PointWriting, p.id)
 }
 
-// slowSync is when a sync that is due at a time ends, given the slow-sync faults
-// that it has not met yet. None delays it beyond its own end.
+// slowSync returns the completion time of a sync after applying the SlowSync faults that have not been applied to it
+// yet. A fault never delays a sync beyond its own end.
 func (w *World[M]) slowSync(e *event[M], due Time) Time {
 	at := due
 	for _, index := range w.active[ofDisks] {
@@ -187,8 +184,8 @@ func (w *World[M]) slowSync(e *event[M], due Time) Time {
 	return at
 }
 
-// diskFault is a fault of a kind that is in effect on the disk of a node; nil if
-// there is none. It has touched something.
+// diskFault returns an active fault of the given kind on a node's disk, or nil. It increments the fault's touched
+// count.
 func (w *World[M]) diskFault(kind FaultKind, id NodeID) *runningFault {
 	for _, index := range w.active[ofDisks] {
 		if fault := &w.faults[index]; fault.Kind == kind && fault.Nodes.Has(id) {
@@ -199,8 +196,8 @@ func (w *World[M]) diskFault(kind FaultKind, id NodeID) *runningFault {
 	return nil
 }
 
-// sync is the end of a sync at the disk: from here on the records survive, even
-// if the process is paused and does not hear of it.
+// sync completes a sync on the disk. From now on the records survive a crash, even if the process is paused and is
+// not notified.
 func (w *World[M]) sync(slot int32) outcome {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
@@ -224,14 +221,14 @@ func (w *World[M]) sync(slot int32) outcome {
 	}
 	p.disk.durable = Position(e.index)
 	e.kind = eventSynced
-	if w.reachDiskPoint(PointDurable, p.id) { // something happens before the process hears of it
+	if w.reachDiskPoint(PointDurable, p.id) { // a triggered fault begins before the process is notified
 		w.queue.push(w.now, slot)
 		return requeued
 	}
 	return w.synced(slot)
 }
 
-// failDisk ends a process whose write failed, until the fault ends.
+// failDisk crashes a process whose write failed. It stays down until the fault ends.
 func (w *World[M]) failDisk(p *process[M], fault *runningFault) {
 	w.hashEvent(eventSync, p.id)
 	if w.tracing {
@@ -241,7 +238,7 @@ func (w *World[M]) failDisk(p *process[M], fault *runningFault) {
 	w.crash(p, FailDisk)
 }
 
-// synced is the process hearing of it: what waited is sent, the node is told.
+// synced notifies a process of a completed sync: it sends the held messages, then calls Syncer.Synced.
 func (w *World[M]) synced(slot int32) outcome {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
@@ -251,7 +248,7 @@ func (w *World[M]) synced(slot int32) outcome {
 	if !w.admit(slot) {
 		return requeued
 	}
-	if e.arrived { // it heard before, and something came between what it then sent
+	if e.arrived { // resuming after a triggered fault interrupted sendHeld
 		e.arrived = false
 	} else {
 		w.hashEvent(eventSynced, p.id)
@@ -278,8 +275,8 @@ func (w *World[M]) synced(slot int32) outcome {
 	return handled
 }
 
-// sendHeld sends what the durable position allows, in the order of Send. False:
-// something happens before the rest of it leaves.
+// sendHeld sends the held messages whose records are now durable, in the order of the Send calls. It returns false if
+// a triggered fault must begin before the rest are sent.
 func (w *World[M]) sendHeld(p *process[M]) bool {
 	if len(p.held) == 0 {
 		return true
@@ -294,23 +291,22 @@ func (w *World[M]) sendHeld(p *process[M]) bool {
 	return whole
 }
 
-// The moments in the work of a disk that a fault can wait for like for the probe
-// of a node (see Trigger). They are counted for that only.
+// Disk points are stages of a disk's work. A Trigger can wait for them as for a probe, but they are not counted as
+// probes.
 const (
 	PointAppended = "disk.appended" // a record is appended
 	PointWriting  = "disk.writing"  // a sync begins
-	PointDurable  = "disk.durable"  // a sync is over, and its process has not heard of it
-	PointReleased = "disk.released" // one message that waited for a sync has left, the next has not
-	PointSynced   = "disk.synced"   // the process has heard of a sync
+	PointDurable  = "disk.durable"  // a sync is complete, but the process is not yet notified
+	PointReleased = "disk.released" // one held message has been sent, and the next has not
+	PointSynced   = "disk.synced"   // the process has been notified of a sync
 )
 
-// DiskPoints lists them, in the order in which a record passes them.
+// DiskPoints returns the disk points in the order in which a record passes them.
 func DiskPoints() []string {
 	return []string{PointAppended, PointWriting, PointDurable, PointReleased, PointSynced}
 }
 
-// reachDiskPoint tells the faults that wait for it that a disk is at such a moment, and
-// whether one of them waits no longer.
+// reachDiskPoint passes a disk point to the waiting triggers and reports whether any of them fired.
 func (w *World[M]) reachDiskPoint(point string, id NodeID) bool {
 	waiting := len(w.waitingFaults)
 	if waiting > 0 {
@@ -319,7 +315,7 @@ func (w *World[M]) reachDiskPoint(point string, id NodeID) bool {
 	return len(w.waitingFaults) < waiting
 }
 
-// traceTail tells what a torn crash left.
+// traceTail traces how many unsynced records survived a torn crash.
 func (w *World[M]) traceTail(id NodeID, left, kept, written Position) {
 	if w.tracing && written > kept {
 		w.traceText(fmt.Sprintf("%s keeps %d of %d records whose sync was not over", w.config.Names[id], left-kept, written-kept))

@@ -18,10 +18,10 @@ type writers struct {
 	config Config[uint64]
 	boots  []Boot[uint64]
 	got    []delivery
-	heard  []Position // by boot: of the last Synced
+	heard  []Position // last position passed to Synced, by boot
 	full   []Time     // when the disk was full
 	short  []Time     // when memory was short
-	filled []Time     // when it was full
+	filled []Time     // when memory was full
 	world  *World[uint64]
 }
 
@@ -92,8 +92,8 @@ func (w *writers) run(t *testing.T) *writers {
 	return w
 }
 
-// TestTearLeavesADrawnPart: of what a sync was about, each number of records is
-// left in some seed, and part of the next; never less than what was durable.
+// TestTearLeavesADrawnPart checks that every prefix of the records in a sync survives for some seed, sometimes with a
+// partial record, and that durable records always survive.
 func TestTearLeavesADrawnPart(t *testing.T) {
 	var left [4]int
 	torn := 0
@@ -123,8 +123,8 @@ func TestTearLeavesADrawnPart(t *testing.T) {
 	}
 }
 
-// TestTearLeavesNothingOfTheMemory: what no sync was about is gone, and of a disk
-// that is not busy nothing is.
+// TestTearLeavesNothingOfTheMemory checks that a Tear loses records that have not reached the disk, and loses nothing
+// from an idle disk.
 func TestTearLeavesNothingOfTheMemory(t *testing.T) {
 	for seed := range Seed(20) {
 		w := newWriters(t, "at 11ms for 1ms tear n1")
@@ -169,7 +169,7 @@ func TestFailingDiskEndsTheProcess(t *testing.T) {
 	}
 }
 
-// TestFailingDiskLosesTheTail: what a sync that failed was about to make durable may be there, in part or whole, or not.
+// TestFailingDiskLosesTheTail checks that all, some or none of the records in a failed sync may survive.
 func TestFailingDiskLosesTheTail(t *testing.T) {
 	var whole, partial, none int
 	for seed := range Seed(200) {
@@ -199,7 +199,7 @@ func TestFullDiskSaysSo(t *testing.T) {
 	}
 }
 
-// TestMemory: memory that is full is short, too.
+// TestMemory checks that MemoryFull implies MemoryShort.
 func TestMemory(t *testing.T) {
 	w := newWriters(t, "at 15ms for 10ms short-memory n1\nat 25ms for 10ms fill-memory n1\nat 35ms for 10ms fill-memory n2").run(t)
 	if !slices.Equal(w.short, []Time{20 * Millisecond, 30 * Millisecond}) || !slices.Equal(w.filled, []Time{30 * Millisecond}) {
@@ -207,8 +207,8 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestFalseSync: what depends on it leaves, a crash takes it back; after an honest
-// sync it does not.
+// TestFalseSync checks that a false sync releases held messages, and that a crash loses its records unless a real
+// sync has followed.
 func TestFalseSync(t *testing.T) {
 	w := newWriters(t, "at 15ms for 10ms false-sync n1\nat 26ms for 1ms crash n1").run(t)
 	if w.got[5].count != 6 || w.got[5].at != 24*Millisecond || w.boots[1].Position != 3 || w.boots[1].Synced != 6 {
@@ -220,13 +220,13 @@ func TestFalseSync(t *testing.T) {
 	}
 }
 
-// TestDiskPoints: a crash right there, of the second sync (records 4 to 6).
+// TestDiskPoints crashes a node at each disk point of the second sync (records 4 to 6).
 func TestDiskPoints(t *testing.T) {
 	for _, test := range []struct {
 		when string
-		left Position // at the restart
-		sent int      // of the first life
-		at   Time     // when the crash is
+		left Position // records left at the restart
+		sent int      // messages sent before the crash
+		at   Time     // time of the crash
 	}{
 		{"4th disk.appended", 3, 3, at(20)},
 		{"2nd disk.writing", 3, 3, at(20)},
@@ -245,7 +245,7 @@ func TestDiskPoints(t *testing.T) {
 		if w.world.Met(test.when) != 0 || len(w.world.Probes()) != 0 {
 			t.Errorf("%s counts as a situation of the machine", test.when)
 		}
-		// Another fault at the same point changes nothing but its own.
+		// A pause at the same point loses nothing.
 		w = newWriters(t, "when "+test.when+" at n1 then pause met for 1ms").run(t)
 		if calm := newWriters(t, "").run(t); len(w.got) != len(calm.got) || w.world.Durable(0) != calm.world.Durable(0) {
 			t.Errorf("%s: a pause there loses messages", test.when)
@@ -253,9 +253,8 @@ func TestDiskPoints(t *testing.T) {
 	}
 }
 
-// TestDiskKeepsItsWord: whatever the faults, what a process was told is durable and
-// what anybody received is there after a restart; what is there was written in
-// that order; and nobody who is told that the disk is full finds it otherwise.
+// TestDiskKeepsItsWord checks under random faults that every record reported durable, or covered by a received
+// message, survives a restart, and that records keep their order.
 func TestDiskKeepsItsWord(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		swarm := Swarm{

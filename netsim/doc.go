@@ -1,89 +1,93 @@
-// Package netsim runs deterministic state machines in a simulated world: one goroutine, virtual time, a network and
-// disks that misbehave on purpose, and the same run for the same seed on every platform.
+// Package netsim runs deterministic state machines in a simulated world, on one goroutine, with virtual time and
+// fault injection for the network and disks. A seed produces the same run on every platform.
 //
 // # The world
 //
-// A World holds nodes, links between each two of them, one disk and one wall clock per node, and a queue of events
-// ordered by time. An event is a start, a message, a timer, a sync of a disk, or the beginning or end of a fault.
-// Each is handled to its end before the next; between two events no time passes inside a node.
+// A World holds nodes, a link between each pair of them, one disk and one wall clock per node, and an event queue
+// ordered by time. An event is a process start, a message, a timer, a disk sync, or the beginning or end of a fault.
+// Each event runs to completion before the next, and handling it takes no virtual time.
 //
-// A Node is any machine that answers Start, Receive and Wake into an Outbox: it sends messages, appends records to
-// its log, sets its one timer, and reports rare situations as probes. It must take time from the Clock and randomness
-// from Boot.Random only. Clients are nodes too.
+// A Node is a state machine that handles Start, Receive and Wake and acts through an Outbox: it sends messages,
+// appends records to its log, sets its single timer, and reports rare events as coverage probes. It must take time
+// only from the Clock and randomness only from Boot.Random. Clients are nodes too.
 //
-// # What may go wrong
+// # Faults
 //
-// Faults are data: a Schedule is a list of them with a text form of one line per fault, see ParseSchedule. Swarm
-// draws one from a seed. Faults reach messages that are under way already. At Config.ChaosEnd every fault ends:
-// whatever the machine owes, it has to deliver until Config.End. Only a Kill is for good; World.Killed says whom not
-// to wait for.
+// Faults are data. A Schedule is a list of faults with a text form of one line each; see ParseSchedule. Swarm
+// generates a schedule from a seed. Faults also affect messages that are already in flight. All faults end at
+// Config.ChaosEnd, and the system has until Config.End to recover and finish its work. Only Kill is permanent;
+// World.Killed returns the nodes that will not come back.
 //
-// A process may also be asked to end in order (Stop, Replace). A node that is a Stopper
-// goes on until it calls Outbox.Exit, or the fault ends and kills it.
+// Stop and Replace ask a process to shut down gracefully. A node that implements Stopper keeps running until it calls
+// Outbox.Exit, or is killed when the fault ends.
 //
-// Chance rarely hits the moment that matters. A fault can wait for a situation instead of a time: "when
+// Random timing rarely hits a critical moment, so a fault can be triggered by a probe instead of a time. "when
 // reshard.switch then pause all but met for 3s" begins as soon as a node reports that probe, and spares that node.
-// Its beginning is the next event after the one that reported it, before all else that is due at that time.
+// The fault begins immediately after the event that reported the probe, before other events due at the same time.
 // Config.StartAt lets nodes join late.
 //
-// # What a disk promises
+// # Disk guarantees
 //
-// A log keeps its order: a restart finds a first part of it, whole records only (Boot.Records). All that
-// Syncer.Synced told of is there, and so is the record that a message waited for before it left (Outbox.Send): a
-// machine can promise only what it will remember. Config.Stored is what the first start finds.
+// The log preserves order: a restarted node finds a prefix of it, in whole records (Boot.Records). The prefix
+// includes every record reported by Syncer.Synced, and every record that a transmitted message waited for
+// (Outbox.Send), so a machine can avoid acknowledging data that it might lose. Config.Stored sets the log for the
+// first start.
 //
-// A process that ended in order left all that it had appended (Boot.Ended).
+// After a graceful shutdown, all appended records survive (Boot.Ended).
 //
-// Else nothing is promised of what comes behind. After a Crash it is gone. After a Tear, and when a FailDisk ends a
-// process, some of what was being written is there, from nothing to all of it: a write that nobody was shown, a vote
-// that was never cast. The record after the last one may be there in part (Boot.Torn). A FillDisk asks the machine to
-// write nothing new for a while (Outbox.DiskFull). A FalseSync breaks the promise itself.
+// Otherwise there is no guarantee for unsynced records. A Crash loses them. After a Tear, or a crash caused by
+// FailDisk, any prefix of the records being written may survive, such as an unacknowledged write or a vote that was
+// never sent. The next record may survive in part (Boot.Torn). FillDisk asks the machine to stop accepting new writes
+// for a while (Outbox.DiskFull). FalseSync violates the durability guarantee itself.
 //
-// Memory is the machine's own affair. A ShortMemory and a FillMemory tell it to do with
-// less for a while (Outbox.MemoryShort, Outbox.MemoryFull).
+// Memory use is not simulated. ShortMemory and FillMemory signal memory pressure to the machine (Outbox.MemoryShort,
+// Outbox.MemoryFull).
 //
-// A crash can come at each step of a disk's work, see DiskPoints: "when 17th disk.durable at n1 then crash met for
-// 2s" is one after the end of a sync, before the process hears of it.
+// A crash can be triggered at each stage of a disk's work; see DiskPoints. "when 17th disk.durable at n1 then crash
+// met for 2s" crashes the node after a sync completes and before the process is notified.
 //
-// # Every order
+// # Exhaustive exploration
 //
-// A small world can be taken through every order instead of a drawn one: Choices lists what can happen next, Take
-// lets one of it happen, Disturb begins a fault. Package explore keeps the books.
+// A small world can be run through every order of events instead of a random one. Choices lists the events that can
+// run next, Take runs one, and Disturb injects a fault. Package explore implements the search.
 //
-// # What is checked
+// # Checks
 //
-// Config.Invariant is judged after every event; it sees all nodes at once. A panic of a node is a violation as well.
-// Run returns the first as a *Violation. Judge liveness after Run: is everything answered, do all copies agree?
+// Config.Invariant is called after every event and can inspect all nodes. A panic in a node is also a violation. Run
+// returns the first one as a *Violation. Check liveness after Run returns, for example that every request got a
+// response and that all replicas agree.
 //
-// # What can be seen
+// # Tracing
 //
-// Config.Trace gets a line for each event. Config.Observe gets the same as data: each Observation has a number, and
-// names the one that led to it. Package picture makes a page of them that shows how a run came to its end.
+// Config.Trace receives a line for each event. Config.Observe receives the same events as data: each Observation is
+// numbered and refers to its cause. Package picture renders them as a page that shows how a run reached its outcome.
 //
 // # Randomness
 //
-// Draws are keyed instead of sequential, see Seed. The fate of a message is a function of the seed, its link and its
-// number on that link. A fault that is removed from a schedule leaves the fates of all other messages as they were,
-// which is what makes failing runs shrink well.
+// Random values are keyed rather than sequential; see Seed. A message's latency, loss and duplication depend only on
+// the seed, its link and its index on that link. Removing a fault from a schedule does not affect other messages,
+// which makes failing runs shrink well.
 //
-// Digest condenses a run into 64 bits; equal digests mean equal runs. Package netsimtest sweeps seeds in a go test,
-// and example/gossip is a machine with its test to copy from.
+// Digest hashes a run to 64 bits; equal digests mean equal runs. Package netsimtest sweeps seeds from a Go test, and
+// example/gossip is a machine and test to copy from.
 //
 // # Reading order
 //
-//	config.go, world.go         the description of a world, with latencies and disk times; World, and its loop
-//	node.go, outbox.go          what a node is; how it sends, appends, exits (timers.go, buggify.go, probe.go)
-//	interrupt.go                whether a goroutine of a program is held back between two statements
-//	event.go, queue.go          dispatching an event, or holding it for a paused node; the order of events
-//	process.go, stop.go         boot, crash, kill and restart of a process; an orderly stop, and a replaced disk
-//	link.go, clock.go           a message's delay, loss, duplication, partitions and bandwidth; skewed and jumping clocks
-//	disk.go                     a node's log: syncs, slow and failing disks, torn writes, messages that wait for a sync
-//	fault.go, kind.go           a fault, its checks and format; the table of kinds; running.go begins and ends it
-//	schedule.go, trigger.go     parsing faults from text; faults that wait for a situation ("when … then")
-//	swarm.go, swarm_trigger.go  which faults a seed draws; which of them wait for a situation
-//	random.go, branch.go        keyed randomness; another future for a run: a Branch draws from another seed
-//	choice.go                   every order instead of a drawn one
-//	violation.go, digest.go     how a run fails: invariant, panic, spinning; a run in 64 bits, and a changed message
-//	trace.go, observe.go        a run as text; as data with causes. inside.go lists what is queued at one moment
-//	time.go, nodeset.go         virtual time and its text; sets of nodes, such as n1,n4..n6
+//	config.go, world.go         configuration, including latencies; World and its event loop
+//	node.go, outbox.go          the Node interface; sending, appending, exiting (timers.go, buggify.go, probe.go)
+//	interrupt.go                delaying a program's goroutine between two statements
+//	event.go, queue.go          event dispatch, including paused nodes; the event queue
+//	process.go, stop.go         boot, crash, kill and restart; graceful shutdown and disk replacement
+//	link.go, clock.go           message delay, loss, duplication, partitions and bandwidth; clock faults
+//	disk.go                     the log: syncs, slow and failing disks, torn writes, messages held for a sync
+//	fault.go, fault_kind.go     Fault, its validation and format; the table of fault kinds
+//	fault_lifecycle.go          beginning and ending faults; fault reports
+//	schedule.go, trigger.go     parsing schedules; faults triggered by probes ("when … then")
+//	swarm.go, swarm_trigger.go  generating random schedules and triggers
+//	random.go, branch.go        keyed randomness; switching to another seed during a run
+//	choice.go                   choosing the order of events
+//	violation.go, digest.go     invariant failures, panics, livelock; the digest and modified messages
+//	trace.go, observe.go        text traces; structured observations with causes
+//	inspect.go                  listing pending events and held messages
+//	time.go, nodeset.go         virtual time and its format; node sets such as n1,n4..n6
 package netsim

@@ -10,8 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// testMessage is a message that says what it depends on: the record with the number
-// proof at the position after, in the log of its sender.
+// testMessage carries its own dependency: the sender's log must hold the record proof at position after.
 type testMessage struct {
 	id    uint64
 	from  NodeID
@@ -21,16 +20,16 @@ type testMessage struct {
 	sent  Time
 }
 
-// model is what must be true of a world, whatever its faults.
+// model is the expected state of a world under any faults.
 type model struct {
 	world  *World[testMessage]
-	logs   [][]uint64 // the log of each node, as it must be
+	logs   [][]uint64 // the expected log of each node
 	todo   [][]func(n *driven, now Clock, out *Outbox[testMessage])
 	wakeAt []Time // the timer, zero for none
 	mono   []Time
 	last   Time
 	serial uint64
-	// got counts the deliveries of each parcel, by id.
+	// got counts the deliveries of each message, by id.
 	got  []int
 	sent []testMessage
 	err  error
@@ -42,8 +41,7 @@ func (m *model) expect(ok bool, format string, args ...any) {
 	}
 }
 
-// driven is a node that does what the test put on its list, and checks what
-// happens to it against the model.
+// driven is a node that runs the actions queued by the test and checks its events against the model.
 type driven struct {
 	m  *model
 	id NodeID
@@ -104,7 +102,7 @@ func (n *driven) Receive(now Clock, from NodeID, p testMessage, _ *Outbox[testMe
 	m.expect(now.Mono >= p.sent+m.world.link(from, n.id).base, "a parcel is faster than its link")
 	m.got[p.id]++
 	if m.wiped(from) {
-		return // its disk keeps no promise
+		return // a wipe voids the durability guarantee
 	}
 	log := m.logs[from]
 	m.expect(p.after <= Position(len(log)) && (p.after == 0 || log[p.after-1] == p.proof),
@@ -121,7 +119,7 @@ func (n *driven) AppendState(buf []byte) []byte {
 	return binary.LittleEndian.AppendUint64(buf, uint64(len(n.m.logs[n.id])))
 }
 
-// wiped reports whether a fault has taken the disk of a node by now.
+// wiped reports whether a fault has erased the disk of a node so far.
 func (m *model) wiped(id NodeID) bool {
 	for _, report := range m.world.Faults() {
 		if f := report.Effect; (f.Kind == Wipe || f.Kind == Replace) && f.Nodes.Has(id) {
@@ -153,7 +151,7 @@ func (m *model) boot(boot Boot[testMessage]) Node[testMessage] {
 	return &driven{m: m, id: boot.ID}
 }
 
-// queue gives a node something to do when it wakes next.
+// queue adds an action for a node to run when it next wakes.
 func (m *model) queue(id NodeID, do func(n *driven, now Clock, out *Outbox[testMessage])) {
 	m.todo[id] = append(m.todo[id], do)
 }
@@ -167,7 +165,7 @@ func (m *model) append(id NodeID) {
 	})
 }
 
-// send sends a parcel that depends on a record back positions from the newest.
+// send sends a message that depends on the record back positions before the newest.
 func (m *model) send(id, to NodeID, back int) {
 	m.queue(id, func(_ *driven, now Clock, out *Outbox[testMessage]) {
 		p := testMessage{id: uint64(len(m.sent)), from: id, to: to, sent: now.Mono}
@@ -215,8 +213,7 @@ func newModel(seed Seed, n int, schedule Schedule, startAt []Time) *model {
 	return m
 }
 
-// finish runs past the chaos, sends one parcel over each link, and requires that
-// all sent since arrive exactly once.
+// finish runs past the chaos phase, sends one message over each link, and requires that each arrives exactly once.
 func (m *model) finish() error {
 	m.runUntil(1200 * Millisecond)
 	begin, first := m.world.Now(), len(m.sent)
@@ -258,7 +255,7 @@ func TestWorldAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const n = 4
 		schedule := Schedule(rapid.SliceOfN(rapid.Custom(func(t *rapid.T) Fault {
-			if rapid.IntRange(0, 2).Draw(t, "crash") == 0 { // the richest kind
+			if rapid.IntRange(0, 2).Draw(t, "crash") == 0 { // favor the most complex kind
 				return Fault{
 					Kind:  Crash,
 					At:    Time(rapid.Int64Range(0, 3e8).Draw(t, "at")),

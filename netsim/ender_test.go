@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// endCounter counts how often it was told that its process is over.
+// endCounter counts the calls of End.
 type endCounter struct {
 	names []string
 	ends  int

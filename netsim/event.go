@@ -1,6 +1,6 @@
 package netsim
 
-// eventKind says what an event does; the values are part of the digest.
+// eventKind is the kind of an event or output. The values are part of the digest.
 type eventKind uint8
 
 const (
@@ -8,7 +8,7 @@ const (
 	eventDeliver                      // a message reaches a node
 	eventWake                         // the timer of a node is due
 	eventSync                         // a disk has made records durable
-	eventSynced                       // the process hears of it
+	eventSynced                       // the process is notified of a sync
 	eventBegin                        // a fault begins
 	eventEnd                          // a fault ends
 	eventHeal                         // the chaos phase is over
@@ -16,25 +16,25 @@ const (
 	outputAppend
 	outputWakeAt
 	outputProbe
-	eventWrite // a disk takes what was appended, and a sync of it begins
+	eventWrite // the disk accepts appended records and starts a sync
 	outputForget
-	eventStop  // a process hears that it is to end
-	outputExit // and has ended in order
+	eventStop  // a process receives a shutdown request
+	outputExit // a process has shut down gracefully
 )
 
-// event is a slot of the world's table; slots are reused, so that a run
-// allocates as many as are ever pending at once.
+// event is a slot in the world's event table. Slots are reused, so a run allocates only as many as are pending at one
+// time.
 type event[M any] struct {
 	kind eventKind
-	// arrived: the message has crossed the link and waits for its node only; the
-	// process has heard of the sync and has not sent all that it may.
+	// arrived is set on a message that has crossed its link and is waiting for the node, and on a sync whose process
+	// has been notified but still has held messages to send.
 	arrived bool
 	node    NodeID
 	from    NodeID
-	// boot binds the event to one process: it is lost when that has died.
+	// boot ties the event to one process. The event is dropped if that process has died.
 	boot uint64
-	// seen and slowed are the numbers of the newest faults already applied, to
-	// the link or disk and to the handling, so that none applies twice.
+	// seen and slowed are the numbers of the newest faults already applied, to the link or disk and to event handling
+	// respectively. They keep a fault from applying twice.
 	seen, slowed uint64
 	// index is the number of the message on its link, the position that becomes
 	// durable, or the index of the fault.
@@ -44,8 +44,8 @@ type event[M any] struct {
 	message M
 }
 
-// newSlot returns a free slot with e in it. It may move the table: no pointer
-// into it outlives the call.
+// newSlot stores e in a free slot and returns the slot. It may reallocate the table, which invalidates pointers into
+// it.
 func (w *World[M]) newSlot(e event[M]) int32 {
 	if last := len(w.free) - 1; last >= 0 {
 		slot := w.free[last]
@@ -60,20 +60,20 @@ func (w *World[M]) newSlot(e event[M]) int32 {
 	return slot
 }
 
-// release frees a slot and lets go of its message.
+// release frees a slot and drops the reference to its message.
 func (w *World[M]) release(slot int32) {
 	var none M
 	w.events[slot].message = none
 	w.free = append(w.free, slot)
 }
 
-// outcome is what became of an entry of the queue.
+// outcome is the result of dispatching a queue entry.
 type outcome uint8
 
 const (
 	handled  outcome = iota
-	dropped          // it was stale, or lost: nobody saw it
-	requeued         // it waits again
+	dropped          // stale, lost or internal: not counted as an event
+	requeued         // back in the queue
 )
 
 // dispatch performs one event; the caller releases the slot unless requeued.
@@ -104,13 +104,13 @@ func (w *World[M]) dispatch(slot int32) outcome {
 		if w.tracing {
 			w.traceText("the world heals")
 		}
-	default: // outputs are no events
+	default: // outputs are never queued
 	}
 	return handled
 }
 
-// admit lets an event through to its node, or queues it again behind a pause or
-// a slow node.
+// admit reports whether an event may be handled now. If its node is paused or slow, admit requeues the event and
+// returns false.
 func (w *World[M]) admit(slot int32) bool {
 	if len(w.active[ofHandling]) == 0 {
 		return true

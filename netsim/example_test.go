@@ -6,8 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// echo answers every "ping" with a "pong"; the first node starts and tries again
-// every half second until it is answered.
+// echo replies to every "ping" with a "pong". The first node sends a ping every half second until it gets a reply.
 type echo struct {
 	id       netsim.NodeID
 	answered bool

@@ -6,20 +6,18 @@ import (
 	"strconv"
 )
 
-// FaultKind says what a fault does. The zero value is no fault.
+// FaultKind is the kind of a fault. The zero value is not a valid kind.
 //
-// A new kind needs a constant at the end of the list, which is lastKind then, a row
-// in kind.go, and its effect: on messages in link.go, on handling in event.go, on
-// processes in running.go, on clocks in clock.go, on disks in disk.go, on what a node
-// is told in outbox.go. Its text form follows from the row. Swarm draws it by itself
-// unless the row says unasked.
+// To add a kind, append a constant, update lastKind, add an entry to fault_kind.go, and implement its effect: on
+// messages in link.go, on event handling in event.go, on processes in fault_lifecycle.go, on clocks in clock.go, on
+// disks in disk.go, or on the conditions reported to a node in outbox.go. The entry determines the text form. Swarm
+// generates the kind by default unless the entry sets optIn.
 type FaultKind uint8
 
-// The kinds, in the words of a schedule's text. Links are those from one set of
-// nodes to another, those that touch a set, or all of them.
+// The fault kinds, each with an example of its schedule syntax. A link fault applies to the links from one set of
+// nodes to another, to all links of a set, or to all links.
 const (
-	// Partition drops messages between groups: "partition n1,n2 | n3..n6". Nodes
-	// that are not named see everybody.
+	// Partition drops messages between groups: "partition n1,n2 | n3..n6". Nodes in no group can reach all nodes.
 	Partition FaultKind = iota + 1
 	// Block drops messages in one direction: "block n1 -> n2,n3".
 	Block
@@ -33,116 +31,111 @@ const (
 	Loss
 	// Duplicate delivers messages again, later: "duplicate 1/4 n1,n2".
 	Duplicate
-	// Reorder delays each message by its own random time: "reorder 50ms all". What
-	// is sent later may overtake it, also after the fault.
+	// Reorder delays each message by a random time: "reorder 50ms all". Later messages may overtake it, even after
+	// the fault has ended.
 	Reorder
 	// Delay delays each message by a fixed time: "delay 100ms n1 -> n2".
 	Delay
-	// Clog holds what arrives and delivers it at its end in one burst, in order:
-	// "clog n1 -> n2".
+	// Clog holds messages and delivers them in order, in one burst, when it ends: "clog n1 -> n2".
 	Clog
-	// Pause keeps nodes from handling anything, like a long garbage collection;
-	// what arrives waits: "pause n2".
+	// Pause stops nodes from handling events, like a long garbage collection. Incoming messages wait: "pause n2".
 	Pause
-	// Slow delays each handling of a node, not beyond its own end: "slow 5ms n2".
+	// Slow delays each event that a node handles, at most until the fault ends: "slow 5ms n2".
 	Slow
-	// Crash kills processes. What is not durable of the log, held messages and what
-	// arrives meanwhile are lost; they restart when it ends: "crash n1".
+	// Crash kills processes and restarts them when it ends: "crash n1". Unsynced records, held messages and messages
+	// that arrive in the meantime are lost.
 	Crash
-	// Wipe is a crash that also empties the disk: "wipe n1". It can destroy the
-	// only copy of something; Swarm never draws it unasked.
+	// Wipe is a crash that also erases the disk: "wipe n1". It can destroy the only copy of some data, so Swarm
+	// generates it only on request.
 	Wipe
-	// Skew sets a wall clock off, until it ends: "skew -250ms n1".
+	// Skew offsets a wall clock until the fault ends: "skew -250ms n1".
 	Skew
-	// Jump sets a wall clock off and slews it back evenly until it ends, as a time
-	// daemon would: "jump +2s n1".
+	// Jump offsets a wall clock and slews it back evenly over the duration of the fault, as a time daemon would:
+	// "jump +2s n1".
 	Jump
 	// Freeze stops a wall clock: "freeze n1".
 	Freeze
-	// SlowSync makes each sync of a disk take longer, not beyond its own end:
-	// "slow-sync 30ms n1". One that is to take as long as the fault hangs until then.
+	// SlowSync delays each sync of a disk, at most until the fault ends: "slow-sync 30ms n1". If the delay is as long
+	// as the fault, the disk hangs until then.
 	SlowSync
-	// Kill is a crash for good: the process never restarts, not even after the
-	// chaos: "kill n3". Swarm never draws it unasked.
+	// Kill is a permanent crash: "kill n3". The process does not restart, even after the chaos phase. Swarm generates
+	// it only on request.
 	Kill
-	// Tear is a crash that leaves more of the log than what is durable: a drawn part
-	// of what the sync under way was about, from nothing to all of it: "tear n1".
+	// Tear is a crash with a torn write: "tear n1". A random prefix of the records in the sync in flight survives,
+	// from none to all.
 	Tear
-	// FailDisk lets the next sync of a disk fail. The process ends with it, as in a
-	// Tear, and restarts when the fault ends: "fail-disk n1".
+	// FailDisk makes the next sync of a disk fail: "fail-disk n1". The process crashes as in a Tear, and restarts
+	// when the fault ends.
 	FailDisk
-	// FillDisk lets Outbox.DiskFull say so: "fill-disk n1".
+	// FillDisk makes Outbox.DiskFull report true: "fill-disk n1".
 	FillDisk
-	// FalseSync lets the syncs of a disk report success although nothing is durable:
-	// a crash takes it back unless an honest sync came between: "false-sync n1". No
-	// store can keep its word then; Swarm never draws it unasked.
+	// FalseSync makes syncs report success without persisting anything: "false-sync n1". A crash loses those records
+	// unless a real sync has followed. No store can guarantee durability under it, so Swarm generates it only on
+	// request.
 	FalseSync
-	// ShortMemory lets Outbox.MemoryShort say so: "short-memory n1". Machines that are
-	// not told of their memory need no such faults; Swarm never draws them unasked.
+	// ShortMemory makes Outbox.MemoryShort report true: "short-memory n1". Many machines ignore memory pressure, so
+	// Swarm generates memory faults only on request.
 	ShortMemory
-	// FillMemory lets Outbox.MemoryFull say so, too: "fill-memory n1".
+	// FillMemory makes both Outbox.MemoryFull and Outbox.MemoryShort report true: "fill-memory n1".
 	FillMemory
-	// Stop asks processes to end in order, see Stopper. Who has not ended when the fault
-	// ends is killed, as in a Crash. Then they start again: "stop n1". Machines may
-	// treat an end that is announced in another way than a crash, or have no time for
-	// it; Swarm never draws it unasked.
+	// Stop asks processes to shut down gracefully (see Stopper): "stop n1". When the fault ends, any that are still
+	// running are killed as in a Crash, and all restart. Machines may handle an announced shutdown differently from a
+	// crash, or may not have time for it, so Swarm generates it only on request.
 	Stop
-	// Replace is a Stop after which the disk is lost, too: "replace n1".
+	// Replace is a Stop that also erases the disk: "replace n1".
 	Replace
-	// FailSync lets a sync of a file fail with a probability. What it was about is never
-	// written, and the next sync succeeds: "fail-sync 1/2 n1". This kind and those below are
-	// for nodes that have files, which ask for them (Outbox.DiskFails): programs, see package
-	// netsim/program. Swarm never draws them unasked.
+	// FailSync makes file syncs fail with a probability: "fail-sync 1/2 n1". The affected data is never written, and
+	// the next sync succeeds. This and the following file faults apply to nodes that have files and call
+	// Outbox.DiskFails; see package netsim/program. Swarm generates them only on request.
 	FailSync
-	// FailFiles lets files fail to open, to be read and to be written, with a probability:
-	// "fail-files 1/10 n1". A part of what is written may be in the file all the same.
+	// FailFiles makes opening, reading and writing files fail with a probability: "fail-files 1/10 n1". A failed
+	// write may still reach the file in part.
 	FailFiles
-	// FlipBit flips a bit of what is written to a disk, in a page with that probability:
-	// "flip-bit 1/10 n1". A restart finds it.
+	// FlipBit flips a bit in each written page with a probability: "flip-bit 1/10 n1". The damage is visible after a
+	// restart.
 	FlipBit
-	// LoseWrite leaves a page as it was although it was written and synced, with a
-	// probability: "lose-write 1/10 n1". A restart finds it.
+	// LoseWrite drops a written and synced page with a probability: "lose-write 1/10 n1". The old contents are
+	// visible after a restart.
 	LoseWrite
-	// MisplaceWrite writes a page to where another one belongs, with a probability:
-	// "misplace-write 1/10 n1". A restart finds both as they should not be.
+	// MisplaceWrite writes a page to the wrong location with a probability: "misplace-write 1/10 n1". After a
+	// restart, both locations have the wrong contents.
 	MisplaceWrite
-	// Interrupt lies in wait for the goroutine of a program that comes to the 12th point from now
-	// on, and holds it back for as long as the fault is to last: "interrupt 12 n1". Others go on.
-	// See Outbox.Pass; Swarm never draws it unasked.
+	// Interrupt delays one goroutine of a program while the others continue. "interrupt 12 n1" suspends the goroutine
+	// that reaches the 12th preemption point from now, for the duration of the fault. See Outbox.Pass. Swarm
+	// generates it only on request.
 	Interrupt
-	// Echo delivers messages again, each up to so much later: "echo 1/20 8s all". By then the
-	// sender, the receiver and what they agreed on may be others. Swarm never draws it unasked.
+	// Echo redelivers messages after a delay of up to the given amount: "echo 1/20 8s all". By then the sender or
+	// receiver may have restarted, or their shared state may have changed. Swarm generates it only on request.
 	Echo
-	// Break lets a connection to a server break at a request or at its answer, with a probability:
-	// "break 1/5 db1". It is for nodes that ask for it (Outbox.Breaks); Swarm never draws it unasked.
+	// Break breaks a connection to a server during a request or its response, with a probability: "break 1/5 db1". It
+	// applies to nodes that call Outbox.Breaks. Swarm generates it only on request.
 	Break
 	lastKind = Break
 )
 
-// Fault is one disturbance as data. Only the fields that its kind needs are set;
-// ParseSchedule shows all forms.
+// Fault describes one injected fault. Only the fields that its kind uses are set. ParseSchedule lists all forms.
 type Fault struct {
 	Kind FaultKind
-	// When makes it wait for a situation instead. At is zero then, and the sets of
-	// nodes may say Met and ButMet.
+	// When, if set, makes the fault wait for a probe instead of a time. At must then be zero, and the node sets may
+	// contain Met and ButMet.
 	When Trigger
-	// At is when it begins, For how long it lasts: more than zero, but zero for
-	// Kill. The world cuts it short at Config.ChaosEnd.
+	// At is the start time and For the duration. For must be positive, except that it is zero for Kill. The fault
+	// ends at Config.ChaosEnd at the latest.
 	At, For Time
 	// Groups are the sides of a Partition (two or more) or a Bridge (two).
 	Groups []NodeSet
-	// Via is the node that a Bridge leaves; MetNode is the one that met a situation.
+	// Via is the node that connects the groups of a Bridge. MetNode stands for the node that triggered the fault.
 	Via NodeID
-	// Nodes are those that a fault of nodes hits. For a fault of links: with Peers
-	// empty the links to and from Nodes, else the links from Nodes to Peers; both
-	// empty: all links. Isolate cuts both directions between Nodes and Peers.
+	// Nodes are the targets of a node fault. A link fault applies to the links from Nodes to Peers; if Peers is
+	// empty, to the links to and from Nodes; and if both are empty, to all links. Isolate cuts both directions
+	// between Nodes and Peers.
 	Nodes, Peers NodeSet
 	// Chance is the probability of Loss, Duplicate and Echo, per message.
 	Chance Ratio
-	// Points is how many an Interrupt counts, the last one included.
+	// Points selects the preemption point at which an Interrupt fires, counting from 1.
 	Points uint32
-	// Amount is the length of Reorder and Echo (the most), Delay, Slow, SlowSync, and the
-	// offset of Skew and Jump.
+	// Amount is the maximum delay for Reorder and Echo, the delay for Delay, Slow and SlowSync, and the offset for
+	// Skew and Jump.
 	Amount Time
 }
 
@@ -161,7 +154,7 @@ func (f *Fault) covers(from, to NodeID) bool {
 	return true
 }
 
-// group is the index of the group of a node, -1 when it is not named.
+// group returns the index of the group that contains id, or -1.
 func (f *Fault) group(id NodeID) int {
 	for i, group := range f.Groups {
 		if group.Has(id) {
@@ -274,7 +267,7 @@ func (f *Fault) format(names []string) string {
 	return "at " + f.At.String() + " for " + f.For.String() + " " + effect
 }
 
-// formatEffect writes what the fault does, without the times.
+// formatEffect formats the fault without its start time and duration.
 func (f *Fault) formatEffect(names []string) string {
 	text := f.Kind.String()
 	if f.Kind.info().chance {

@@ -2,8 +2,8 @@ package netsim
 
 import "fmt"
 
-// Upcoming says in words what is to happen, in the order in which Step would take it, but for faults that begin:
-// messages under way, timers, disks at work, faults that end. In front stands when it is due.
+// Upcoming describes the pending events in the order in which Step would run them: messages in flight, timers, syncs
+// and ends of faults. Beginnings of faults are omitted. Each line starts with the time at which the event is due.
 func (w *World[M]) Upcoming() (all []string) {
 	for _, c := range w.appendChoices(nil) {
 		text := w.describeSafely(c.slot)
@@ -15,7 +15,7 @@ func (w *World[M]) Upcoming() (all []string) {
 	return all
 }
 
-// Held lists the messages of a node that wait for its disk before they leave.
+// Held describes the outgoing messages of a node that are waiting for a sync.
 func (w *World[M]) Held(id NodeID) (all []string) {
 	for i := range w.nodes[id].held {
 		h := &w.nodes[id].held[i]

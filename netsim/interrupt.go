@@ -2,9 +2,9 @@ package netsim
 
 import "math"
 
-// Pass is for nodes that can be interrupted in the middle of their work, at points that they count: programs, see
-// package netsim/program. It says how many points the node has passed since the last call. It returns how many it may
-// pass until the next one, and until when the work that has come to this point is held back: zero is not at all.
+// Pass is called by nodes that can be interrupted at preemption points; see package netsim/program. The argument is
+// the number of points passed since the last call. Pass returns the number of points after which it must be called
+// again, and the time until which the goroutine at the current point is suspended, or zero if it is not.
 func (o *Outbox[M]) Pass(points uint32) (next uint32, until Time) {
 	w, _ := o.check("Pass")
 	next = math.MaxUint32
@@ -13,7 +13,7 @@ func (o *Outbox[M]) Pass(points uint32) (next uint32, until Time) {
 		if !f.Nodes.Has(o.id) || f.touched > 0 {
 			continue
 		}
-		if f.checks > 0 && f.countedAt < w.now { // it is the same as if it had begun since
+		if f.checks > 0 && f.countedAt < w.now { // rewrite it as an equivalent fault that began later
 			f.At, f.Points, f.checks = f.countedAt+1, f.Points-uint32(f.checks), 0
 		}
 		if points > 0 {

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestInterrupt has a node that passes four points each 10 ms, and one that passes as many in another event.
+// TestInterrupt runs a node that passes four preemption points every 10 ms, and another whose points must not be
+// counted.
 func TestInterrupt(t *testing.T) {
 	type hit struct{ at, point, until Time }
 	var hits []hit

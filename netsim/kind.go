@@ -1,6 +1,6 @@
 package netsim
 
-// target is what a kind is aimed at.
+// target is the kind of object that a fault applies to.
 type target uint8
 
 const (
@@ -9,7 +9,7 @@ const (
 	onNodes
 )
 
-// faultClass says whose work a fault in effect is asked about.
+// faultClass groups active faults by the part of the simulator that consults them.
 type faultClass uint8
 
 const (
@@ -17,27 +17,27 @@ const (
 	ofHandling
 	ofProcesses
 	ofClocks
-	ofDisks // and of memory, and of connections
+	ofDisks // also memory and connections
 	ofPrograms
 	numClasses
 )
 
-// kindInfo is what tells a kind of faults from the others, but for what it does.
+// kindInfo holds the static properties of a fault kind.
 type kindInfo struct {
-	word   string // in a schedule
+	word   string // keyword in a schedule
 	target target
 	class  faultClass
-	cuts   bool  // it drops every message on the links that it covers
-	chance bool  // it takes a probability
-	scale  Ratio // it takes a length of time: the most of it, in parts of Swarm.Strongest
-	signed bool  // which may be negative
-	optIn  bool  // nothing draws it unless asked to: a store may lose something by it, or not know such a thing
-	// prose is what a story says. {nodes} are those that it hits, {is} agrees with them,
-	// {peers} are the others, {links} says where messages suffer, {sides} are the groups.
+	cuts   bool  // drops every message on the links that it covers
+	chance bool  // takes a probability
+	scale  Ratio // takes an amount; the maximum, relative to Swarm.Strongest
+	signed bool  // the amount may be negative
+	optIn  bool  // generated only on request: it may lose data, or not apply to the system
+	// prose is the template for failure traces. {nodes} is the affected nodes, {is} the verb that agrees with them,
+	// {peers} the other nodes, {links} the affected links, and {sides} the groups.
 	prose string
 }
 
-// info is that of the kind; an unknown one has no target.
+// info returns the properties of k. An unknown kind has no target.
 func (k FaultKind) info() kindInfo {
 	switch k {
 	case 0:
@@ -101,7 +101,7 @@ func (k FaultKind) info() kindInfo {
 	}
 }
 
-// programInfo is that of a kind that only nodes with files and goroutines meet.
+// programInfo returns the properties of the kinds that apply only to nodes with files and goroutines.
 func (k FaultKind) programInfo() kindInfo {
 	switch k {
 	case FailSync:
@@ -123,11 +123,11 @@ func (k FaultKind) programInfo() kindInfo {
 	}
 }
 
-// String is the word that stands for the kind in a schedule.
+// String returns the kind's keyword in a schedule.
 func (k FaultKind) String() string { return k.info().word }
 
-// Prose is what a story says of such a fault, with {nodes}, {is}, {peers}, {links},
-// {sides}, {via}, {chance} and {amount} in the place of who and how much.
+// Prose returns the template that describes the fault in a failure trace. It may contain the placeholders {nodes},
+// {is}, {peers}, {links}, {sides}, {via}, {chance} and {amount}.
 func (k FaultKind) Prose() string { return k.info().prose }
 
 func (k FaultKind) hasAmount() bool { return k.info().scale.Num > 0 }

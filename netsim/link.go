@@ -5,22 +5,22 @@ import "math/bits"
 // link is one direction between two nodes.
 type link struct {
 	key Seed
-	// base is the latency of this link, drawn once.
+	// base is the latency of this link, chosen once per seed.
 	base Time
 	// count is the number of messages sent: the index of the next.
 	count uint64
-	// last is the latest arrival so far, not counting what faults added.
+	// last is the latest arrival time so far, excluding delays added by faults.
 	last Time
-	// bandwidth is in bytes per second, zero for no limit; free is when all that was
-	// sent has left.
+	// bandwidth is in bytes per second, or zero for no limit. idleAt is the time at which all messages sent so far
+	// have been transmitted.
 	bandwidth uint64
 	idleAt    Time
-	// faults are the active ones that cover the link, as of so many changes of the active faults.
+	// faults caches the active faults that cover the link. It is valid while changes equals World.changes.
 	faults  []int32
 	changes uint64
 }
 
-// What is drawn per message of a link.
+// Keys for the random choices of a link and its messages.
 const (
 	drawBase uint64 = iota
 	drawJitter
@@ -51,12 +51,11 @@ func (w *World[M]) faultsOn(l *link, from, to NodeID) []int32 {
 	return l.faults
 }
 
-// byNetwork stands in for a fault where the network itself loses a message.
+// byNetwork replaces the fault index when a message is lost to Network.Loss.
 const byNetwork int32 = -1
 
-// lost reports whether a message is lost on its link now, and to which fault.
-// Draws are keyed by the kind of fault and the message, so that asking again at
-// the other end of the link gives the same answer.
+// lost reports whether a message is lost on its link now, and to which fault. The random choice is keyed by the kind
+// of loss and the message, so a second check on arrival gives the same result.
 func (w *World[M]) lost(from, to NodeID, l *link, index uint64) (by int32, lost bool) {
 	for _, i := range w.faultsOn(l, from, to) {
 		fault := &w.faults[i]
@@ -75,12 +74,12 @@ func (w *World[M]) lost(from, to NodeID, l *link, index uint64) (by int32, lost 
 	return 0, false
 }
 
-// linkEffects is what the faults newer than the last look do to a message that is not
-// lost.
+// linkEffects is the combined effect on a message of the faults that began since it was last checked, other than
+// loss.
 type linkEffects struct {
 	extra Time
 	twice bool
-	echo  Time // after which it arrives again; zero: it does not
+	echo  Time // delay until redelivery; zero means none
 }
 
 func (w *World[M]) faultEffects(from, to NodeID, l *link, index, seen uint64) linkEffects {
@@ -113,8 +112,8 @@ func (w *World[M]) faultEffects(from, to NodeID, l *link, index, seen uint64) li
 	return f
 }
 
-// transmit puts a message on its link. A node's messages to itself take the time
-// of a link, but no fault reaches them.
+// transmit puts a message on its link. Messages from a node to itself have link latency but are not affected by
+// faults.
 func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 	l := w.link(from, to)
 	index := l.count
@@ -147,7 +146,7 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 		at = max(at, l.last)
 		l.last = at
 	}
-	// Faults come on top: what follows them overtakes what they delayed.
+	// Add fault delays last, so that later messages can overtake this one.
 	at += f.extra
 	w.queue.push(at, w.newSlot(event[M]{kind: eventDeliver, node: to, from: from, seen: w.begun, index: index, sum: sum, message: m}))
 	if f.twice {
@@ -158,7 +157,8 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 	}
 }
 
-// departureTime is when the last byte of a message has left, behind those before it.
+// departureTime queues m behind the earlier messages on a link with limited bandwidth, and returns the time at which
+// its last byte is sent.
 func (w *World[M]) departureTime(l *link, m M) Time {
 	size := uint64(len(w.config.Encode(nil, m)))
 	high, low := bits.Mul64(size, uint64(Second))
@@ -167,8 +167,8 @@ func (w *World[M]) departureTime(l *link, m M) Time {
 	return l.idleAt
 }
 
-// duplicate delivers a message a second time: mostly soon after the first,
-// sometimes long after, which is when machines have forgotten the first.
+// duplicate delivers a message a second time: usually soon after the first, but sometimes much later, when the
+// receiver may have forgotten the original.
 func (w *World[M]) duplicate(from, to NodeID, m M, l *link, index, sum uint64, after Time) {
 	draw := l.key.At(drawCopy, index)
 	spread := l.base + w.config.Network.Jitter
@@ -195,7 +195,7 @@ func (w *World[M]) arrive(slot int32) outcome {
 			if met := w.applyLinkFaults(slot); met != handled {
 				return met
 			}
-			e = &w.events[slot] // a duplicate may have moved the table
+			e = &w.events[slot] // a duplicate may have reallocated the table
 		}
 		e.arrived, e.boot = true, p.boot
 	}
@@ -220,8 +220,8 @@ func (w *World[M]) arrive(slot int32) outcome {
 	return handled
 }
 
-// applyLinkFaults applies the faults that hold now to a message at the end of its link,
-// and reports whether it got through: happened if so.
+// applyLinkFaults applies the active faults to a message at the end of its link. It returns handled if the message
+// gets through now.
 func (w *World[M]) applyLinkFaults(slot int32) outcome {
 	e := w.events[slot]
 	l := w.link(e.from, e.node)
@@ -251,7 +251,7 @@ func (w *World[M]) applyLinkFaults(slot int32) outcome {
 	return requeued
 }
 
-// countLostToCrash charges the crash that keeps a node down.
+// countLostToCrash attributes a lost message to the fault that keeps its receiver down.
 func (w *World[M]) countLostToCrash(id NodeID) {
 	for _, i := range w.active[ofProcesses] {
 		if w.faults[i].Nodes.Has(id) {

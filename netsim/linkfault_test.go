@@ -15,8 +15,8 @@ func TestNetworkDeliversEverythingWithoutFaults(t *testing.T) {
 	}
 }
 
-// TestCuts: each way to cut links drops exactly what crosses the cut while it
-// lasts, at either end of the link.
+// TestCuts checks that each kind of cut drops exactly the messages that cross it while it lasts, whether they are
+// being sent or arriving.
 func TestCuts(t *testing.T) {
 	tests := []struct {
 		fault string
@@ -38,7 +38,7 @@ func TestCuts(t *testing.T) {
 					if from == to {
 						continue
 					}
-					// Sent at 200 ms and under way when it began, up to 500 ms.
+					// The messages sent from 200 ms (in flight when the fault begins) to 500 ms.
 					got, want := between(r.got(to, from), at(205), at(506)), 31
 					if slices.Contains(test.cut, [2]NodeID{from, to}) {
 						want = 0
@@ -96,7 +96,7 @@ func TestDuplicateDeliversTwice(t *testing.T) {
 	}
 }
 
-// TestEchoComesLate: the second time may be long after the first.
+// TestEchoComesLate checks that a redelivery can come long after the original.
 func TestEchoComesLate(t *testing.T) {
 	r := newRig(t, 2, "at 104ms for 300ms echo 1/1 400ms n1 -> n2").run()
 	first, late := map[uint64]Time{}, 0
@@ -140,7 +140,7 @@ func TestDelayAddsOnce(t *testing.T) {
 	for _, g := range r.got(1, 0) {
 		sent := at(10 * Time(g.count))
 		want := at(5)
-		if at(100) <= sent && sent < at(404) { // the first was under way
+		if at(100) <= sent && sent < at(404) { // the first was already in flight
 			want = at(105)
 		}
 		if g.at != sent+want {
@@ -196,8 +196,7 @@ func TestBaseNetworkLosesDuplicatesAndReordersUntilChaosEnds(t *testing.T) {
 	}
 }
 
-// TestFatesAreKeyed: a fault that goes away changes the messages of the links
-// that it covered and no others.
+// TestFatesAreKeyed checks that removing a fault affects only the links that it covered.
 func TestFatesAreKeyed(t *testing.T) {
 	network := Network{Latency: Range{at(1), at(9)}, Jitter: at(30), Loss: Ratio{1, 9}, Duplicate: Ratio{1, 9}}
 	run := func(schedule string) *rig {
@@ -240,9 +239,8 @@ func TestLinksHaveFatesOfTheirOwn(t *testing.T) {
 	}
 }
 
-// TestALinkKeepsItsOrder: jitter beyond the distance of two messages does not
-// reorder them, unless the network is told to; what a delay fault held is
-// overtaken, but holds nobody up.
+// TestALinkKeepsItsOrder checks that jitter reorders messages only with Network.Reorder, and that a message held by a
+// Delay fault does not block later ones.
 func TestALinkKeepsItsOrder(t *testing.T) {
 	ordered := func(list []delivery) bool {
 		return slices.IsSortedFunc(list, func(a, b delivery) int { return int(a.count) - int(b.count) })

@@ -4,9 +4,8 @@ package netsim
 // log, and the position that is always durable.
 type Position uint64
 
-// Node is one deterministic state machine of the world. The world calls it, one
-// event at a time; it answers into the outbox and must not keep the outbox, read
-// another clock or draw other randomness than what it got at boot.
+// Node is a deterministic state machine. The world calls it with one event at a time, and it acts through the outbox.
+// It must not retain the outbox, read any other clock, or use randomness other than Boot.Random.
 type Node[M any] interface {
 	// Start is called once per boot, before anything else.
 	Start(now Clock, out *Outbox[M])
@@ -16,18 +15,18 @@ type Node[M any] interface {
 	Wake(now Clock, out *Outbox[M])
 }
 
-// Syncer is implemented by a node that wants to hear when its disk is durable.
+// Syncer is implemented by nodes that need to be notified when their records become durable.
 type Syncer[M any] interface {
 	// Synced is called after each sync; all records up to upTo survive a crash.
 	// Messages that waited for them have been sent already.
 	Synced(now Clock, upTo Position, out *Outbox[M])
 }
 
-// Stopper is implemented by a node that has something to do when its process is to
-// end in order (see the faults Stop and Replace). All others end at once.
+// Stopper is implemented by nodes that have work to do during a graceful shutdown (see the faults Stop and Replace).
+// Other nodes exit immediately.
 type Stopper[M any] interface {
-	// Stop is called once, when the process is asked to end. The node goes on as
-	// before, until it calls Outbox.Exit: in this call, or in a later one.
+	// Stop is called once, when the process is asked to shut down. The node keeps running until it calls Outbox.Exit,
+	// in this call or a later one.
 	Stop(now Clock, out *Outbox[M])
 }
 
@@ -38,49 +37,45 @@ type Stater interface {
 	AppendState(buf []byte) []byte
 }
 
-// Ender is implemented by a node that holds what the garbage collector does not give
-// back, such as a running program.
+// Ender is implemented by nodes that hold resources which the garbage collector does not free, such as a running
+// program.
 type Ender interface {
-	// End is called when the process is over: it ended in order, a fault ended it, or
-	// World.Close was called. The node is not called again, but may still be looked at.
+	// End is called when the process ends, through a graceful shutdown, a fault or World.Close. The node receives no
+	// more events but may still be inspected.
 	End()
 }
 
-// Releaser is implemented by a node that holds something outside of the world across its
-// restarts, such as a database of a real server. Each boot takes it over from Boot.Crashed.
+// Releaser is implemented by nodes that hold an external resource across restarts, such as a database on a real
+// server. Each new process takes it over from Boot.Crashed.
 type Releaser interface {
-	// Release is called by World.Close, also if the node is down.
+	// Release is called by World.Close, even if the node is down.
 	Release()
 }
 
-// Boot is what a node finds when its process starts.
+// Boot is the state available to a node when its process starts.
 type Boot[M any] struct {
 	ID NodeID
-	// Names are those of all nodes, by NodeID; do not change them.
+	// Names holds the names of all nodes, by NodeID. It must not be modified.
 	Names []string
 	// Count is 0 on the first boot and grows by one with each restart.
 	Count int
-	// Records is the log in the order of Append: all that was durable, and what a
-	// crash left of the rest, which nobody was shown. Nil after a wipe, and on the first
-	// boot unless Config.Stored says otherwise. The node owns it.
+	// Records is the log in Append order: all durable records, plus any unsynced ones that survived the crash. It is
+	// nil after a wipe, and on the first boot unless Config.Stored is set. The node owns it.
 	Records [][]byte
-	// Position is that of the last record: the number of Records, and of those before
-	// them that were forgotten (Outbox.Forget).
+	// Position is the position of the last record: len(Records) plus the number of records dropped by Outbox.Forget.
 	Position Position
-	// Synced is how far the log was durable by the word of the disk when the process
-	// before died: beyond Position only if a FalseSync was part of it.
+	// Synced is the position that the disk had reported durable when the previous process died. It exceeds Position
+	// only after a FalseSync.
 	Synced Position
-	// Torn is what a crash left of the record after the last one: some of its bytes,
-	// from the front. A log that checks what it reads takes no notice.
+	// Torn is a prefix of the record after the last complete one, left by a crash. A log with checksums ignores it.
 	Torn []byte
-	// Wiped: the disk was lost since the previous process ran.
+	// Wiped is true if the disk was erased since the previous process ran.
 	Wiped bool
-	// Ended: the previous process ended in order, with all that it had appended
-	// durable. Nothing of that is here if the disk was lost since.
+	// Ended is true if the previous process shut down gracefully, with all its records durable. The records are still
+	// missing if the disk was erased afterward.
 	Ended bool
-	// Crashed is the previous process as it was when it died, unsynced changes
-	// included; nil on the first boot and after a wipe. A world without disks
-	// can decide here how much of a memory survives.
+	// Crashed is the previous node in the state in which it died, including unsynced changes. It is nil on the first
+	// boot and after a wipe. A world without disks can use it to decide how much in-memory state survives.
 	Crashed Node[M]
 	// Random is fresh for every boot; derive all randomness of the node from it.
 	Random uint64

@@ -53,8 +53,7 @@ func TestCrashKeepsTheDurablePrefix(t *testing.T) {
 	if alive.boot.Crashed != Node[uint64](dead) || alive.boot.Count != 1 || alive.boot.Random == dead.boot.Random {
 		t.Error("the boot lacks the dead process, its count or a fresh nonce")
 	}
-	// Beat 20 was held for its record and died with the process; beat 20 of the
-	// second life is sent at 311 ms.
+	// Beat 20 was held for its record and lost with the process. The second process sends its beat 20 at 311 ms.
 	for _, g := range r.got(1, 0) {
 		if g.count == 20 && g.at != at(319) {
 			t.Errorf("beat 20 of the first life arrived at %v although its record was lost", g.at)
@@ -138,7 +137,7 @@ func TestGroupCommit(t *testing.T) {
 	}
 }
 
-// walls returns what n1's clock was off by at each beat.
+// walls returns the offset of n1's wall clock at each beat, and the times of the beats.
 func walls(r *rig) (list []Time, at []Time) {
 	for _, now := range r.all[0][0].wakes {
 		list = append(list, Time(now.Wall-DefaultEpoch)-now.Mono)
@@ -180,8 +179,8 @@ func TestClockFaults(t *testing.T) {
 	}
 }
 
-// TestClockFaultsOverlap: a frozen clock stays frozen through other faults, and is
-// right again when the last one is over.
+// TestClockFaultsOverlap checks that a frozen clock stays frozen during other clock faults, and is correct after the
+// last one ends.
 func TestClockFaultsOverlap(t *testing.T) {
 	r := newRig(t, 2, `at 104ms for 200ms freeze n1
 		at 204ms for 200ms freeze n1
@@ -201,8 +200,7 @@ func TestClockFaultsOverlap(t *testing.T) {
 	}
 }
 
-// TestSlownessEndsWithItsFault: however slow, nothing waits longer than the
-// fault lasts, so that a healed world is not slow.
+// TestSlownessEndsWithItsFault checks that no delay outlasts its fault, so that a healed world runs at full speed.
 func TestSlownessEndsWithItsFault(t *testing.T) {
 	slow := newRig(t, 2, "at 203ms for 100ms slow 10s n2").run()
 	got := slow.got(1, 0)

@@ -16,12 +16,12 @@ const MaxNodes = 62
 // NodeSet is a set of nodes; the zero value is empty.
 type NodeSet uint64
 
-// Members of a set that are not known before a run: in a fault with a Trigger
-// they stand for the node that met the situation.
+// Placeholder members for faults with a Trigger. They refer to the node that reports the probe, which is not known
+// before the run.
 const (
 	// Met adds that node: "met", "n1,met".
 	Met NodeSet = 1 << 63
-	// ButMet takes it out of the nodes beside it: "n1..n6 but met".
+	// ButMet removes that node from the set: "n1..n6 but met".
 	ButMet NodeSet = 1 << 62
 
 	relative = Met | ButMet
@@ -44,11 +44,10 @@ func FirstNodes(n int) NodeSet {
 // Has reports whether id is a member.
 func (s NodeSet) Has(id NodeID) bool { return s>>uint(id)&1 != 0 }
 
-// Len is the number of members that are known.
+// Len returns the number of members, not counting placeholders.
 func (s NodeSet) Len() int { return bits.OnesCount64(uint64(s &^ relative)) }
 
-// valid reports whether the set stays within a world. Only where a situation was
-// met does Met say anything.
+// valid reports whether s is a subset of world and uses placeholders correctly. They are allowed only if met is true.
 func (s NodeSet) valid(world NodeSet, met bool) bool {
 	nodes := s &^ relative
 	switch {
@@ -58,7 +57,7 @@ func (s NodeSet) valid(world NodeSet, met bool) bool {
 	return s&ButMet == 0 || nodes != 0
 }
 
-// resolve is the set of known nodes that s is once a node has met the situation.
+// resolve returns s with its placeholders resolved to id, the node that reported the probe.
 func (s NodeSet) resolve(id NodeID) NodeSet {
 	nodes := s &^ relative
 	switch {
@@ -70,10 +69,10 @@ func (s NodeSet) resolve(id NodeID) NodeSet {
 	return nodes
 }
 
-// first is the smallest member of a set that is not empty.
+// first returns the smallest member of s, which must not be empty.
 func (s NodeSet) first() NodeID { return NodeID(bits.TrailingZeros64(uint64(s))) }
 
-// nth is the member with n smaller ones; n is below Len.
+// nth returns the member at index n in ascending order. It requires n < s.Len().
 func (s NodeSet) nth(n int) NodeID {
 	for ; n > 0; n-- {
 		s &= s - 1
@@ -155,7 +154,7 @@ func indexOf(names []string, name string) int {
 	return -1
 }
 
-// checkNames refuses what the text form of a schedule could not tell apart.
+// checkNames rejects node names that would be ambiguous in a schedule.
 func checkNames(names []string) error {
 	if len(names) == 0 || len(names) > MaxNodes {
 		return fmt.Errorf("netsim: %d node names; a world has 1 to %d nodes", len(names), MaxNodes)

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// ObservationKind says what was observed.
+// ObservationKind is the kind of an Observation.
 type ObservationKind uint8
 
 // The kinds of observations.
@@ -15,16 +15,16 @@ const (
 	Arrived                               // a node handles a message
 	Lost                                  // a message will not reach its node
 	Woke                                  // the timer of a node was due
-	Synced                                // a process hears that its records are durable
-	Probed                                // a node reports a rare situation
-	Crashed                               // a process has died, or has ended in order: Text says how
+	Synced                                // a process is notified that its records are durable
+	Probed                                // a node reports a probe
+	Crashed                               // a process has crashed or shut down; Text has the cause
 	FaultBegan                            // a fault begins
 	FaultEnded                            // a fault ends
-	Told                                  // a node says what it does
-	Became                                // what a node says of itself has changed: its method String, if it has one
+	Told                                  // a node describes its activity with Outbox.Tell
+	Became                                // the result of a node's String method has changed
 )
 
-// String is the kind in a word or two.
+// String returns a short name for the kind.
 func (k ObservationKind) String() string {
 	words := [...]string{"nothing", "started", "sent", "arrived", "lost", "woke", "synced", "probed",
 		"crashed", "fault began", "fault ended", "told", "became"}
@@ -34,42 +34,38 @@ func (k ObservationKind) String() string {
 	return "unknown"
 }
 
-// Observation is one thing that happened in a run, for programs what a line of
-// Config.Trace is for people.
+// Observation is one event of a run. It is the structured counterpart of a line of Config.Trace.
 type Observation struct {
 	Kind ObservationKind
 	// Number counts the observations of a run from 1.
 	Number uint64
-	// Cause is the Number of what led to it, zero if nothing did. An arrival or a
-	// loss comes from the sending; a sending, a probe and a timer from what the node
-	// handled when it asked for them, also if the message had to wait for its disk; a
-	// crash from its fault, and the start after it from the end of that.
+	// Cause is the Number of the observation that caused this one, or zero. An arrival or loss is caused by the send.
+	// A send, probe or timer is caused by the event during which the node requested it, even if the message then
+	// waited for a sync. A crash is caused by its fault, and the restart by the end of that fault.
 	Cause uint64
 	// At is when it happened. Sent is when the message left its sender.
 	At, Sent Time
-	// Node is whom it happened to: of a message that was sent its sender, of one that
-	// arrived or was lost its receiver. NoNode for a fault.
+	// Node is the node concerned: the sender for Sent, the receiver for Arrived and Lost, and NoNode for a fault.
 	Node NodeID
 	// Peer is the other end of the message, else NoNode.
 	Peer NodeID
-	// Nodes are those that a fault is about.
+	// Nodes holds the nodes involved in a fault.
 	Nodes NodeSet
-	// Fault is the index in World.Faults of the fault that begins or ends, or that
-	// took the message or the process; NoFault if none did.
+	// Fault is the index in World.Faults of the fault that begins or ends, or that dropped the message or ended the
+	// process. Otherwise it is NoFault.
 	Fault int
-	// Why is the reason of a loss in a few words.
+	// Why is a short reason for a loss.
 	Why string
 
 	text func() string
 }
 
-// NoFault is what Observation.Fault says where no fault is to blame.
+// NoFault is the value of Observation.Fault when no fault is involved.
 const NoFault = -1
 
-// Text is what was observed in words: the message as Config.Describe has it, the
-// name of the situation, the fault as a line of a schedule. It is made here, for
-// it may be costly, and only while Config.Observe runs: later the message is the
-// node's, to change as it likes.
+// Text describes the observation: a message as formatted by Config.Describe, the name of a probe, or a fault as a
+// schedule line. The text is built on demand because that can be expensive. Call Text only during Config.Observe;
+// afterward the node owns the message and may modify it.
 func (o Observation) Text() string {
 	if o.text == nil {
 		return ""
@@ -77,40 +73,39 @@ func (o Observation) Text() string {
 	return o.text()
 }
 
-// observer numbers what happens and remembers what led to what. A world has one
-// only if somebody observes it, and keeps it beside its tables, so that nobody
-// else pays for it.
+// observer numbers observations and tracks their causes. It exists only if Config.Observe is set, and keeps its data
+// outside the world's tables so that other runs do not pay for it.
 type observer struct {
 	emit func(Observation)
 	last uint64
-	// current is what is being handled: the cause of all that comes of it.
+	// current is the observation being handled, which is the cause of all its effects.
 	current uint64
-	// message is the sending of the message at hand.
+	// message identifies the send of the current message.
 	message origin
-	// origins are those of the slots of World.events, timers the causes of the
-	// timers by node, begun the beginnings of the faults.
+	// origins is indexed like World.events. timers holds the cause of each node's timer, and begun the observation
+	// that began each fault.
 	origins []origin
 	timers  []uint64
 	begun   []uint64
-	// states are what the nodes last said of themselves.
+	// states holds the last result of each node's String method.
 	states []string
 }
 
-// origin is the Number of what made an event, and when.
+// origin is the Number and time of the observation that created an event.
 type origin struct {
 	cause uint64
 	at    Time
 }
 
-// slotCreated remembers the origin of a new slot, if there is an observer.
+// slotCreated records the origin of a new slot. It does nothing if o is nil.
 func (o *observer) slotCreated(slot int32, kind eventKind, now Time) {
 	if o != nil {
 		o.remember(slot, kind, now)
 	}
 }
 
-// remember is not part of made, which every event passes: it would make all runs a
-// tenth slower.
+// remember is kept out of slotCreated, which is called for every event. Merging them would slow all runs by about
+// 10%.
 //
 //go:noinline
 func (o *observer) remember(slot int32, kind eventKind, now Time) {
@@ -123,8 +118,8 @@ func (o *observer) remember(slot int32, kind eventKind, now Time) {
 	}
 }
 
-// resume goes on where the origin of a slot left off: what is no observation by
-// itself hands its cause on.
+// resume makes the origin of a slot the current cause, so that events which are not observed themselves propagate
+// their cause.
 func (o *observer) resume(slot int32) {
 	if o != nil {
 		o.message = o.origins[slot]
@@ -132,7 +127,7 @@ func (o *observer) resume(slot int32) {
 	}
 }
 
-// cause is what is being handled, zero if nobody observes.
+// cause returns the observation being handled, or zero if there is no observer.
 func (w *World[M]) cause() uint64 {
 	if w.observer == nil {
 		return 0
@@ -140,15 +135,14 @@ func (w *World[M]) cause() uint64 {
 	return w.observer.current
 }
 
-// setCause makes something that was put off count as done by what asked for it.
+// setCause sets the current cause, so that deferred work is attributed to the event that requested it.
 func (w *World[M]) setCause(cause uint64) {
 	if w.observer != nil {
 		w.observer.current = cause
 	}
 }
 
-// observe numbers an observation and tells it. Its cause is what is being
-// handled, unless it names one.
+// observe numbers and emits an observation. Its cause defaults to the current one.
 func (w *World[M]) observe(o Observation) (number uint64) {
 	w.observer.last++
 	o.Number, o.At = w.observer.last, w.now
@@ -159,8 +153,7 @@ func (w *World[M]) observe(o Observation) (number uint64) {
 	return o.Number
 }
 
-// observeEvent tells of what a node is about to handle; what the node does then
-// comes of it.
+// observeEvent emits the event that a node is about to handle and makes it the current cause.
 func (w *World[M]) observeEvent(slot int32) {
 	e := &w.events[slot]
 	o := Observation{Node: e.node, Peer: NoNode, Fault: NoFault}
@@ -177,13 +170,13 @@ func (w *World[M]) observeEvent(slot int32) {
 	case eventSync, eventSynced:
 		upTo := e.index
 		o.Kind, o.text = Synced, func() string { return "records up to " + strconv.FormatUint(upTo, 10) }
-	default: // the world does the rest, and tells of it where it does
+	default: // other events are observed where they are handled
 		return
 	}
 	w.observer.current = w.observe(o)
 }
 
-// observeSend tells of a message that leaves its sender now.
+// observeSend emits the departure of a message.
 func (w *World[M]) observeSend(from, to NodeID, m M) {
 	number := w.observe(Observation{
 		Kind: Sent, Sent: w.now, Node: from, Peer: to, Fault: NoFault,
@@ -192,7 +185,7 @@ func (w *World[M]) observeSend(from, to NodeID, m M) {
 	w.observer.message = origin{number, w.now}
 }
 
-// observeLost tells of the end of the message at hand.
+// observeLost emits the loss of the current message.
 func (w *World[M]) observeLost(from, to NodeID, m M, fault int, why string) {
 	w.observe(Observation{
 		Kind: Lost, Cause: w.observer.message.cause, Sent: w.observer.message.at, Node: to, Peer: from,
@@ -200,7 +193,7 @@ func (w *World[M]) observeLost(from, to NodeID, m M, fault int, why string) {
 	})
 }
 
-// observeState tells what a node says of itself, if that has changed.
+// observeState emits the result of a node's String method if it has changed.
 func (w *World[M]) observeState(id NodeID) {
 	if id == NoNode {
 		return
@@ -215,18 +208,18 @@ func (w *World[M]) observeState(id NodeID) {
 	}
 }
 
-// observeProbe tells of a rare situation.
+// observeProbe emits a probe.
 func (w *World[M]) observeProbe(id NodeID, name string) {
 	w.observe(Observation{Kind: Probed, Node: id, Peer: NoNode, Fault: NoFault, text: func() string { return name }})
 }
 
-// observeCrash tells of the end of a process; it comes of the fault at hand.
+// observeCrash emits the end of a process, caused by the current fault.
 func (w *World[M]) observeCrash(id NodeID, kind FaultKind) {
 	w.observe(Observation{Kind: Crashed, Node: id, Peer: NoNode, Fault: w.downBy(id), text: kind.String})
 }
 
-// downBy is the newest fault in effect that keeps a node without a process;
-// NoFault if there is none, for it has started since, or not yet.
+// downBy returns the newest active fault that keeps a node down. It returns NoFault if there is none, because the
+// node has restarted or has not started yet.
 func (w *World[M]) downBy(id NodeID) int {
 	newest, index := uint64(0), NoFault
 	for i := range w.faults {
@@ -244,8 +237,7 @@ func (w *World[M]) downBy(id NodeID) int {
 	return index
 }
 
-// observeFault tells of the beginning or the end of a fault; what it does to
-// processes comes of it.
+// observeFault emits the beginning or end of a fault and makes it the current cause.
 func (w *World[M]) observeFault(kind eventKind, index int32) {
 	f := &w.faults[index]
 	o := Observation{
@@ -264,8 +256,7 @@ func (w *World[M]) observeFault(kind eventKind, index int32) {
 	}
 }
 
-// involved is the set of nodes that a fault names; all of a world with n nodes when
-// it names none.
+// involved returns the nodes that f names, or all n nodes if it names none.
 func (f *Fault) involved(n int) NodeSet {
 	nodes := f.Nodes | f.Peers
 	for _, group := range f.Groups {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// observed runs a rig and returns what was observed, and the texts.
+// observed runs a rig and returns the observations and their texts.
 func observed(r *rig) (all []Observation, texts []string) {
 	r.config.Describe = func(count uint64) string { return fmt.Sprint("beat ", count) }
 	r.config.Observe = func(o Observation) {
@@ -28,8 +28,8 @@ func TestObservingChangesNothing(t *testing.T) {
 	}
 }
 
-// TestObservationsSayWhatLedToThem: in a storm of all faults, every cause is what
-// the documentation of Observation.Cause says.
+// TestObservationsSayWhatLedToThem checks under many faults that every cause matches the documentation of
+// Observation.Cause.
 func TestObservationsSayWhatLedToThem(t *testing.T) {
 	r := stormRig(t)
 	all, texts := observed(r)
@@ -82,8 +82,8 @@ func TestObservationsSayWhatLedToThem(t *testing.T) {
 	}
 }
 
-// TestLossesNameWhoIsToBlame: the network, a fault, or the fault that keeps the
-// process of the receiver down.
+// TestLossesNameWhoIsToBlame checks that a loss is attributed to the network, to a link fault, or to the fault that
+// keeps the receiver down.
 func TestLossesNameWhoIsToBlame(t *testing.T) {
 	r := newRig(t, 2, `
 		at 100ms for 100ms block n1 -> n2
@@ -104,7 +104,8 @@ func TestLossesNameWhoIsToBlame(t *testing.T) {
 	}
 }
 
-// TestFaultThatWaitedComesOfWhatMetIt also looks at probes.
+// TestFaultThatWaitedComesOfWhatMetIt checks that a triggered fault is caused by an event of the node that triggered
+// it.
 func TestFaultThatWaitedComesOfWhatMetIt(t *testing.T) {
 	r := newRig(t, 2, "when 3rd disk.durable at n2 then crash met for 50ms").logging()
 	all, texts := observed(r)
@@ -119,7 +120,7 @@ func TestFaultThatWaitedComesOfWhatMetIt(t *testing.T) {
 	t.Error("no fault began")
 }
 
-// stringerNode is a node that says what it has heard.
+// stringerNode is a node whose String method reflects the last message received.
 type stringerNode struct {
 	Node[uint64]
 	heard uint64
@@ -128,7 +129,8 @@ type stringerNode struct {
 func (s *stringerNode) Receive(_ Clock, _ NodeID, count uint64, _ *Outbox[uint64]) { s.heard = count }
 func (s *stringerNode) String() string                                             { return fmt.Sprint("heard ", s.heard/10) }
 
-// TestBecameTellsChanges: what a node says of itself is told once, and comes of what it handled.
+// TestBecameTellsChanges checks that each change of a node's String result is observed once, caused by the event that
+// it handled.
 func TestBecameTellsChanges(t *testing.T) {
 	r := newRig(t, 2, "")
 	boot := r.config.Boot

@@ -2,17 +2,17 @@ package netsim
 
 import "fmt"
 
-// Outbox is how a node acts. The world owns it; it is valid during the call that
-// it was passed to. Misuse (an unknown node, a position never appended, use
-// after the call) panics, which the world reports as a violation.
+// Outbox is the interface through which a node acts on the world. It is valid only during the call to which it is
+// passed. Misuse, such as an unknown node, a position that was never appended, or use after the call, causes a panic,
+// which the world reports as a violation.
 type Outbox[M any] struct {
 	world *World[M]
 	id    NodeID
 	open  bool
 }
 
-// Send sends m to a node once the own disk is durable up to the position after;
-// at once for zero. A crash before that loses it.
+// Send sends m to a node once the sender's log is durable up to position after, or immediately if after is zero. A
+// crash before then loses the message.
 func (o *Outbox[M]) Send(to NodeID, m M, after Position) {
 	w, p := o.check("Send")
 	if to < 0 || int(to) >= len(w.nodes) {
@@ -44,9 +44,8 @@ func (o *Outbox[M]) Append(record []byte) Position {
 	return position
 }
 
-// Forget drops the records of the log up to a position, for good: a snapshot behind
-// them has what they said. They have to be durable, and so has the snapshot, before
-// it is safe to call. Positions stay what they are.
+// Forget permanently drops the records up to upTo, because a later snapshot supersedes them. Both the records and the
+// snapshot must be durable first. Positions do not change.
 func (o *Outbox[M]) Forget(upTo Position) {
 	w, p := o.check("Forget")
 	if upTo > p.disk.persisted {
@@ -57,27 +56,28 @@ func (o *Outbox[M]) Forget(upTo Position) {
 	p.disk.forget(upTo)
 }
 
-// DiskFull reports whether the node's disk is nearly full: what is appended still
-// fits, and the node should keep that for what it has to finish.
+// DiskFull reports whether the node's disk is nearly full. Appends still succeed, but the node should reserve the
+// space for work that it has to finish.
 func (o *Outbox[M]) DiskFull() bool {
 	w, _ := o.check("DiskFull")
 	return len(w.active[ofDisks]) > 0 && w.diskFault(FillDisk, o.id) != nil
 }
 
-// DiskFails reports whether a fault of a kind hits what the node does with a file now:
-// FailSync, FailFiles, FlipBit, LoseWrite or MisplaceWrite. The node has it happen.
+// DiskFails reports whether a fault of the given kind hits the node's current file operation. The kind is FailSync,
+// FailFiles, FlipBit, LoseWrite or MisplaceWrite. The node must apply the effect itself.
 func (o *Outbox[M]) DiskFails(kind FaultKind) bool {
 	w, _ := o.check("DiskFails")
 	return o.hits(w, kind)
 }
 
-// Breaks reports whether a fault Break hits the connection that the node serves now. The node has it happen.
+// Breaks reports whether a Break fault hits the connection that the node is serving. The node must apply the effect
+// itself.
 func (o *Outbox[M]) Breaks() bool {
 	w, _ := o.check("Breaks")
 	return o.hits(w, Break)
 }
 
-// hits draws whether a fault with a probability hits the node now.
+// hits randomly decides whether a probabilistic fault hits the node now.
 func (o *Outbox[M]) hits(w *World[M], kind FaultKind) bool {
 	for _, index := range w.active[ofDisks] {
 		f := &w.faults[index]
@@ -93,27 +93,25 @@ func (o *Outbox[M]) hits(w *World[M], kind FaultKind) bool {
 	return false
 }
 
-// MemoryShort reports whether the node is to do without what needs more memory and
-// can be refused.
+// MemoryShort reports whether memory is low, so that the node should reject optional work that needs more.
 func (o *Outbox[M]) MemoryShort() bool {
 	w, _ := o.check("MemoryShort")
 	return len(w.active[ofDisks]) > 0 && w.diskFault(ShortMemory, o.id) != nil || o.MemoryFull()
 }
 
-// MemoryFull reports whether the node is to do without all that needs more memory.
+// MemoryFull reports whether memory is exhausted, so that the node should avoid all work that needs more.
 func (o *Outbox[M]) MemoryFull() bool {
 	w, _ := o.check("MemoryFull")
 	return len(w.active[ofDisks]) > 0 && w.diskFault(FillMemory, o.id) != nil
 }
 
-// WakeAt sets the node's only timer to a time of Clock.Mono, in place of what
-// was set before; a time in the past means now, zero means never. The timer is
-// spent when Wake is called, and gone after a crash.
+// WakeAt sets the node's only timer to a time of Clock.Mono, replacing any earlier setting. A time in the past means
+// now, and zero means never. The timer is cleared when Wake is called and by a crash.
 func (o *Outbox[M]) WakeAt(t Time) {
 	w, p := o.check("WakeAt")
 	w.hashEvent(outputWakeAt, o.id)
 	w.hashNumber(uint64(t))
-	if w.observer != nil && p.wakeAt != max(t, w.now) { // else it was set before
+	if w.observer != nil && p.wakeAt != max(t, w.now) { // an unchanged timer keeps its cause
 		w.observer.timers[o.id] = w.observer.current
 	}
 	if t == 0 {
@@ -129,9 +127,9 @@ func (o *Outbox[M]) WakeAt(t Time) {
 	}
 }
 
-// Exit ends the process, which has been asked to end (see Stopper). The node is not
-// called again. As soon as the disk has all that was appended, and what waited for
-// that is sent, the process is over; a crash may come before.
+// Exit completes a graceful shutdown that was requested of the process (see Stopper). The node receives no more
+// events. The process ends once all its records are durable and the messages waiting for them are sent, unless it
+// crashes first.
 func (o *Outbox[M]) Exit() {
 	_, p := o.check("Exit")
 	if !p.stopRequested {
@@ -140,8 +138,8 @@ func (o *Outbox[M]) Exit() {
 	p.exiting = true
 }
 
-// Probe counts one occurrence of a rare situation under its name. Faults that
-// wait for it begin after this call to the node, see Trigger.
+// Probe counts one occurrence of the named coverage probe. Faults that it triggers begin after the node has handled
+// the current event; see Trigger.
 func (o *Outbox[M]) Probe(name string) {
 	w, _ := o.check("Probe")
 	w.hashEvent(outputProbe, o.id)
@@ -159,15 +157,16 @@ func (o *Outbox[M]) Probe(name string) {
 	}
 }
 
-// Log adds a line to the trace, if there is one. No digest covers it.
+// Log adds a line to the trace, if tracing is on. The line is not part of the digest.
 func (o *Outbox[M]) Log(line string) {
 	if w, _ := o.check("Log"); w.tracing {
 		w.traceText(w.config.Names[o.id] + " " + line)
 	}
 }
 
-// Tell says in a few words what the node does, for stories and pictures: "wrote log (3
-// bytes)". A story joins such texts until the next request, or until one ends with a line break. No digest covers it.
+// Tell briefly describes the node's activity for failure traces and pictures, as in "wrote log (3 bytes)". A failure
+// trace joins these texts until the next request, or until one ends with a newline. The text is not part of the
+// digest.
 func (o *Outbox[M]) Tell(text string) {
 	w, _ := o.check("Tell")
 	if w.observer != nil {
@@ -178,7 +177,7 @@ func (o *Outbox[M]) Tell(text string) {
 	}
 }
 
-// Heard reports whether anybody hears what Tell says.
+// Heard reports whether Tell has any effect, that is, whether the run is traced or observed.
 func (o *Outbox[M]) Heard() bool {
 	w, _ := o.check("Heard")
 	return w.tracing

@@ -54,12 +54,12 @@ func mustRun(t *testing.T, c Config[[]byte]) *World[[]byte] {
 	return w
 }
 
-// TestWakeAt: the last call counts, in either direction; zero cancels; the past
-// is now; the timer is spent by Wake.
+// TestWakeAt checks that the last call wins, zero cancels the timer, a past time means now, and the timer fires only
+// once.
 func TestWakeAt(t *testing.T) {
 	for _, test := range []struct {
 		name string
-		set  []Time // in the start, at zero
+		set  []Time // set in Start, at time zero
 		want []Time
 	}{
 		{"once", []Time{at(5)}, []Time{at(5)}},
@@ -105,13 +105,13 @@ func TestWakeInThePastIsNow(t *testing.T) {
 	}
 }
 
-// TestTimerThatMovesWhileItWaits: a timer is moved by a message, after it was
-// found too early once, or while it waits for a slow node.
+// TestTimerThatMovesWhileItWaits moves a timer after its queue entry has fired early, and while it waits for a slow
+// node.
 func TestTimerThatMovesWhileItWaits(t *testing.T) {
 	for _, test := range []struct {
 		name                string
 		first, second       Time // the timer, set twice at the start
-		message, then, want Time // sent at, which sets the timer
+		message, then, want Time // the message's send time, the deadline that it sets, the expected wake-up
 		slow                Time
 	}{
 		{name: "back again", first: at(10), second: at(50), message: at(20), then: at(30), want: at(30)},
@@ -175,7 +175,7 @@ func TestOutboxAfterTheCall(t *testing.T) {
 	}
 }
 
-// shared is a world in which n1 changes what it sent.
+// shared returns a world in which n1 modifies a message after sending it.
 func shared() (c Config[[]byte], got *[]string) {
 	buffer := []byte("first")
 	got = new([]string)
@@ -187,7 +187,7 @@ func shared() (c Config[[]byte], got *[]string) {
 	}, &script{
 		receive: func(_ Clock, _ NodeID, message []byte, _ *Outbox[[]byte]) {
 			*got = append(*got, string(message))
-			copy(message, "*****") // it owns the message: a duplicate is another
+			copy(message, "*****") // must not affect the duplicate
 		},
 	})
 	c.Network.Duplicate = Ratio{1, 1}
@@ -239,8 +239,8 @@ func TestAppendCopies(t *testing.T) {
 	}
 }
 
-// TestHeldSendsGoInOrder: a send that waits for nothing overtakes those that
-// wait; those leave in their order, as far as the disk got.
+// TestHeldSendsGoInOrder checks that an unconditional send overtakes held messages, and that held messages are sent
+// in order once their records are durable.
 func TestHeldSendsGoInOrder(t *testing.T) {
 	var got []string
 	var when []Time
@@ -259,8 +259,8 @@ func TestHeldSendsGoInOrder(t *testing.T) {
 	}
 }
 
-// TestDiskWorksWhileTheProcessPauses: the records become durable, but the process
-// does not act on it, and a crash in the pause keeps them.
+// TestDiskWorksWhileTheProcessPauses checks that records become durable during a pause and survive a crash in it,
+// although the process is not notified.
 func TestDiskWorksWhileTheProcessPauses(t *testing.T) {
 	var got []Time
 	records := -1

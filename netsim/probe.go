@@ -2,7 +2,7 @@ package netsim
 
 import "slices"
 
-// ProbeCount is how often a rare situation occurred.
+// ProbeCount is the number of times that a coverage probe was hit.
 type ProbeCount struct {
 	Name  string
 	Count uint64
@@ -18,7 +18,7 @@ func (w *World[M]) countProbe(name string) {
 	w.probes[index].Count++
 }
 
-// Probes returns the situations that occurred, sorted by name.
+// Probes returns the probes that were hit, sorted by name.
 func (w *World[M]) Probes() []ProbeCount {
 	sorted := slices.Clone(w.probes)
 	slices.SortFunc(sorted, func(a, b ProbeCount) int {
@@ -30,7 +30,7 @@ func (w *World[M]) Probes() []ProbeCount {
 	return sorted
 }
 
-// Met is how often a situation occurred so far.
+// Met returns the number of times that the named probe has been hit so far.
 func (w *World[M]) Met(name string) uint64 {
 	index, known := w.probeIndex[name]
 	if !known {

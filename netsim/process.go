@@ -7,53 +7,52 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/held"
 )
 
-// process is a node's place in the world: its machine, disk, timer and clock.
+// process holds a node's state in the world: its machine, disk, timer and clock.
 type process[M any] struct {
 	id     NodeID
 	node   Node[M]
-	syncer Syncer[M] // node, if it is one
+	syncer Syncer[M] // node, if it implements Syncer
 	out    Outbox[M]
 	up     bool
 	booted bool
 	// boot counts the boots, from 1: the identity of a process.
 	boot uint64
-	// startAt is the given time before which it does not start; zero: none.
+	// startAt is the earliest start time from Config.StartAt, or zero.
 	startAt Time
-	// down counts the crash faults in effect, with those that never end.
+	// down counts the active faults that keep the process down, including permanent ones.
 	down int
-	// wiped: the next boot finds nothing. ended: the process before it ended in order.
+	// wiped is true if the next boot finds an empty disk. ended is true if the previous process shut down gracefully.
 	wiped, ended bool
-	// stopRequested: the process knows that it is to end. leaving: it is done, and handles
-	// nothing more.
+	// stopRequested is true once the process has received a shutdown request. exiting is true once it has finished
+	// and handles no more events.
 	stopRequested, exiting bool
 
 	disk disk
 	held held.Queue[Position, heldSend[M]]
 
-	// wakeAt is the timer as the node set it, zero for none. The queue holds at
-	// most one live entry for it, due at wakeQueued or later, with the number
-	// wakeNumber: a timer that moves away is found too early and queued again,
-	// so that the usual postponing costs nothing.
+	// wakeAt is the deadline set by the node, or zero. The queue holds at most one live entry for it, which has the
+	// number wakeNumber and is due at wakeQueued or later. When a timer is postponed, the entry fires early and is
+	// requeued, so that postponing, the common case, costs nothing.
 	wakeAt, wakeQueued Time
 	wakeNumber         uint64
 
-	// frozen counts the freezes in effect; frozenWall is what the clock shows.
+	// frozen counts the active Freeze faults. frozenWall is the time that the frozen clock shows.
 	frozen     int
 	frozenWall int64
 }
 
-// heldSend is a message that waits for its sender's disk.
+// heldSend is a message that waits for a sync of its sender's disk.
 type heldSend[M any] struct {
 	to      NodeID
 	sum     uint64
 	message M
-	// cause is for who observes: what the node handled when it sent.
+	// cause is the observation that the node was handling when it called Send.
 	cause uint64
 }
 
 func (p *process[M]) alive(boot uint64) bool { return p.up && p.boot == boot }
 
-// bootNode makes the machine of a process.
+// bootNode creates the machine of a process.
 func (w *World[M]) bootNode(p *process[M]) {
 	boot := Boot[M]{ID: p.id, Names: w.config.Names, Count: int(p.boot), Wiped: p.wiped, Ended: p.ended, Random: w.keys.boot.At(uint64(p.id), p.boot)}
 	if (p.boot > 0 || p.disk.appended() > 0) && !p.wiped {
@@ -99,7 +98,7 @@ func (w *World[M]) start(slot int32) outcome {
 	return handled
 }
 
-// crash kills a process; it stays down until as many restart calls came.
+// crash kills a process. It stays down until restart has been called once for each crash.
 func (w *World[M]) crash(p *process[M], kind FaultKind) (hit bool) {
 	p.down++
 	hit = p.up
@@ -109,7 +108,7 @@ func (w *World[M]) crash(p *process[M], kind FaultKind) (hit bool) {
 	return kind == Wipe && w.loseDisk(p) || hit
 }
 
-// endProcess ends a process that runs.
+// endProcess ends a running process.
 func (w *World[M]) endProcess(p *process[M], kind FaultKind) {
 	w.notifyEnd(p)
 	p.up, p.booted = false, false
@@ -126,14 +125,14 @@ func (w *World[M]) endProcess(p *process[M], kind FaultKind) {
 	}
 }
 
-// notifyEnd tells a node that wants to know that its process is over.
+// notifyEnd calls End if the node is an Ender.
 func (w *World[M]) notifyEnd(p *process[M]) {
 	if node, ok := p.node.(Ender); ok {
 		node.End()
 	}
 }
 
-// crashDisk leaves of a disk what survives a crash of a kind.
+// crashDisk discards the records that do not survive a crash of the given kind.
 func (w *World[M]) crashDisk(p *process[M], kind FaultKind) {
 	d := &p.disk
 	left, torn := d.persisted, 0
@@ -144,7 +143,7 @@ func (w *World[M]) crashDisk(p *process[M], kind FaultKind) {
 	d.crash(left, torn)
 }
 
-// kill is a crash that nothing undoes; false if there was one before.
+// kill crashes a process permanently. It returns false if the process was already killed.
 func (w *World[M]) kill(p *process[M]) bool {
 	if w.killed.Has(p.id) {
 		return false
@@ -154,7 +153,7 @@ func (w *World[M]) kill(p *process[M]) bool {
 	return true
 }
 
-// restart undoes one crash. The start comes to nothing while another one holds.
+// restart undoes one crash. The queued start is dropped if another fault still keeps the process down.
 func (w *World[M]) restart(p *process[M]) {
 	p.down--
 	w.queue.push(w.now, w.newSlot(event[M]{kind: eventStart, node: p.id}))

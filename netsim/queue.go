@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// entry is one place in the queue. Sequence breaks ties of time, so that the
-// order is total and the same everywhere: what is urgent, then the rest, each in
-// the order of pushing.
+// entry is an element of the queue. The sequence breaks ties in time, so that the order is total and deterministic:
+// urgent entries first, then the others, each in the order of insertion.
 type entry struct {
 	at       Time
 	sequence uint64
@@ -18,25 +17,24 @@ func (e entry) before(other entry) bool {
 	return e.borrow(other) == 1
 }
 
-// queue holds what is to happen. Most entries are messages that are due in a moment,
-// and a short sorted list spares them the way through all timers and faults.
+// queue is the priority queue of pending events. Most entries are messages that are due very soon. A short sorted
+// list keeps them out of the heap that holds the timers and faults.
 type queue struct {
 	soon []entry // sorted, the earliest last
-	// later is a heap of four children per entry: half as deep as a binary one, and
-	// the children of an entry share cache lines.
+	// later is a 4-ary heap. It is half as deep as a binary heap, and siblings share cache lines.
 	later    []entry
-	popped   Time // of the latest entry that was popped
+	popped   Time // time of the last entry popped
 	sequence uint64
 }
 
-// The list takes so many entries, of those that are due within so long. Neither number
-// changes the order.
+// The sorted list holds up to maxSoon entries that are due within soonWithin. Neither constant affects the order of
+// events.
 const (
 	maxSoon    = 32
 	soonWithin = 100 * Millisecond
 )
 
-// normalPriority is added to the sequence of what is not urgent.
+// normalPriority is added to the sequence of entries that are not urgent.
 const normalPriority uint64 = 1 << 63
 
 func (q *queue) push(at Time, slot int32) {
@@ -44,7 +42,7 @@ func (q *queue) push(at Time, slot int32) {
 	q.insert(entry{at, normalPriority | q.sequence, slot})
 }
 
-// pushUrgent pushes what comes before everything else of its time.
+// pushUrgent adds an entry that precedes all normal entries with the same time.
 func (q *queue) pushUrgent(at Time, slot int32) {
 	q.sequence++
 	q.insert(entry{at, q.sequence, slot})
@@ -77,7 +75,7 @@ func (q *queue) insertLater(added entry) {
 	q.later[i] = added
 }
 
-// next is the earliest entry; false when there is none.
+// next returns the earliest entry, or false if the queue is empty.
 func (q *queue) next() (entry, bool) {
 	last := len(q.soon) - 1
 	switch {
@@ -99,10 +97,10 @@ func (q *queue) pop(next entry) {
 	q.removeLater(0)
 }
 
-// all are the entries, in no order.
+// all returns the entries in no particular order.
 func (q *queue) all() []entry { return slices.Concat(q.soon, q.later) }
 
-// remove removes an entry by its place in all.
+// remove removes the entry at index i of the result of all.
 func (q *queue) remove(i int) {
 	if i < len(q.soon) {
 		q.soon = slices.Delete(q.soon, i, i+1)
@@ -140,7 +138,8 @@ func (q *queue) removeLater(i int) {
 	q.later[i] = moved
 }
 
-// borrow is 1 if an entry comes before another one, else 0. It takes no branch: the processor guesses those wrongly here.
+// borrow returns 1 if e precedes other, and 0 otherwise. It is branch-free because the processor mispredicts these
+// comparisons.
 func (e entry) borrow(other entry) uint64 {
 	_, borrow := bits.Sub64(e.sequence, other.sequence, 0)
 	_, borrow = bits.Sub64(uint64(e.at)^1<<63, uint64(other.at)^1<<63, borrow)

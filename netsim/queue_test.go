@@ -8,8 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestQueueAgainstSorting: the queue gives back what a sorted list would, ties in
-// the order of pushing.
+// TestQueueAgainstSorting compares the queue with a stably sorted list.
 func TestQueueAgainstSorting(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var q queue
@@ -28,7 +27,7 @@ func TestQueueAgainstSorting(t *testing.T) {
 				added := entry{at: Time(rapid.IntRange(0, 20).Draw(t, "at")) * soonWithin / 8, slot: int32(len(model))}
 				q.pushUrgent(added.at, added.slot)
 				added.sequence = q.sequence
-				place := 0 // behind what is urgent already at that time
+				place := 0 // after the urgent entries with the same time
 				for place < len(model) && (model[place].at < added.at || model[place].at == added.at && model[place].sequence < normalPriority) {
 					place++
 				}

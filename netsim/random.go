@@ -8,11 +8,10 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Seed is the root of all randomness. Draws are keyed, not drawn in sequence:
-// each is a pure function of the seed, a domain and some indices, such as
-// (seed, "latency", link, number on that link). What one part of a run draws
-// therefore never shifts what another part gets, which is what lets a fault be
-// removed from a failing run without changing everything else.
+// Seed is the root of all randomness. Random values (draws) are keyed rather than sequential: each is a pure function
+// of the seed, a domain and some indices, such as (seed, "latency", link, index on that link). One part of a run
+// therefore never shifts the values that another part gets, and a fault can be removed from a failing run without
+// changing everything else.
 type Seed uint64
 
 // Draw returns 64 uniform bits for the domain and the indices.
@@ -26,7 +25,7 @@ func (s Seed) Key(domain string) Seed {
 	return Seed(mix(mix(uint64(s)+golden) ^ xxhash.Sum64String(domain)))
 }
 
-// At returns 64 uniform bits for the indices; their number counts as well.
+// At returns 64 uniform bits for the indices. The result also depends on the number of indices.
 func (s Seed) At(indices ...uint64) uint64 {
 	state := uint64(s) + uint64(len(indices))*golden
 	for _, index := range indices {
@@ -57,10 +56,10 @@ func (s *Stream) Uint64() uint64 {
 // Below returns a uniform number in [0, n); zero when n is zero.
 func (s *Stream) Below(n uint64) uint64 { return below(s.Uint64(), n) }
 
-// Chance is true with probability r.
+// Chance returns true with probability r.
 func (s *Stream) Chance(r Ratio) bool { return r.Hits(s.Uint64()) }
 
-// Between returns a uniform time in [low, high], which must not be reversed.
+// Between returns a uniform time in [low, high]. It requires low <= high.
 func (s *Stream) Between(low, high Time) Time { return Range{low, high}.pick(s.Uint64()) }
 
 // golden is 2^64 divided by the golden ratio, the usual odd increment of a
@@ -82,14 +81,14 @@ func below(draw, n uint64) uint64 {
 	return high
 }
 
-// Ratio is a probability as a fraction, so that no float decides anything. The
-// zero value is never; Num >= Den > 0 is always.
+// Ratio is a probability expressed as a fraction, so that runs do not depend on floating-point arithmetic. The zero
+// value means never, and Num >= Den > 0 means always.
 type Ratio struct{ Num, Den uint32 }
 
-// Hits maps a uniform draw to yes with the probability r.
+// Hits maps a uniform random value to true with probability r.
 func (r Ratio) Hits(draw uint64) bool { return below(draw, uint64(r.Den)) < uint64(r.Num) }
 
-// String is "1/5".
+// String formats r like "1/5".
 func (r Ratio) String() string {
 	return strconv.FormatUint(uint64(r.Num), 10) + "/" + strconv.FormatUint(uint64(r.Den), 10)
 }

@@ -29,15 +29,14 @@ func TestDrawsAreKeyed(t *testing.T) {
 	add(stream.Uint64(), "stream again")
 }
 
-// TestDrawsAreGolden pins the draws: a change would turn every known seed into
-// another run.
+// TestDrawsAreGolden pins the random values. Changing them would change the run of every known seed.
 func TestDrawsAreGolden(t *testing.T) {
 	if got := Seed(1).Draw("golden", 2, 3); got != 0xa253f10239e7a4fd {
 		t.Errorf("draw %#x", got)
 	}
 }
 
-// TestDrawsAreUniform: each bit of an index moves about half of the bits.
+// TestDrawsAreUniform checks that each bit of an index flips about half of the output bits.
 func TestDrawsAreUniform(t *testing.T) {
 	key := Seed(3).Key("uniform")
 	for bit := range 64 {

@@ -2,52 +2,52 @@ package netsim
 
 import "iter"
 
-// runningFault is a fault of the schedule and what became of it.
+// runningFault is a scheduled fault with its run-time state.
 type runningFault struct {
-	// Fault is that of the schedule, or what it became when it was triggered.
+	// Fault is the scheduled fault, or its resolved form once it has been triggered.
 	Fault
-	// met is who met the situation, NoNode before and for a fault of a time;
-	// situation is its name then.
+	// met is the node that triggered the fault, and probe the name of the probe. met is NoNode until then, and for
+	// timed faults.
 	met   NodeID
 	probe string
-	// skipped counts how often the situation was met in vain.
+	// skipped counts the probe hits ignored because of Trigger.Skip.
 	skipped uint32
-	// until is when it ends: cut short by the end of chaos.
+	// until is the end time, capped at the end of the chaos phase.
 	until Time
-	// number counts the faults that began, from 1; zero: not yet.
+	// number is the fault's rank in the order of beginning, from 1. It is zero until the fault begins.
 	number       uint64
 	began, ended Time
-	cuts         bool // as the row of its kind says
-	// crashed are the nodes whose process a failing disk has ended.
+	cuts         bool // cached from kindInfo
+	// crashed holds the nodes that this FailDisk has crashed.
 	crashed NodeSet
 	touched uint64
-	// checks counts the chances that it had with files, or the points in the last event that had some.
+	// checks counts the operations that a probabilistic fault could have hit. For an Interrupt, it counts the
+	// preemption points in the last event that had any.
 	checks    uint64
-	countedAt Time // when that was
+	countedAt Time // time of that event
 }
 
-// FaultReport says what a fault did.
+// FaultReport describes the effect of a fault.
 type FaultReport struct {
-	// Fault is that of the schedule.
+	// Fault is the fault as scheduled.
 	Fault Fault
-	// Effect is what began: Fault, or the fault of a time and of known nodes that it
-	// became when its situation was met. Its Kind is zero while nothing has begun.
+	// Effect is the fault that began: Fault itself or, for a triggered fault, its resolved form with a fixed time and
+	// concrete nodes. Its Kind is zero until the fault begins.
 	Effect Fault
-	// Met is the node that met the situation; NoNode if none did or Fault does not
-	// wait for one.
+	// Met is the node that triggered the fault, or NoNode if none has or the fault has no trigger.
 	Met NodeID
-	// Began and Ended are zero while that has not happened; a Kill never ends.
+	// Began and Ended are zero until the fault begins and ends. A Kill never ends.
 	Began, Ended Time
-	// Touched is the number of messages, handlings, syncs, looks at a clock or at a
-	// full disk, and processes that it really changed. A fault with zero tested nothing.
+	// Touched is the number of messages, events, syncs, clock readings, full-disk checks and processes that the fault
+	// affected. If it is zero, the fault tested nothing.
 	Touched uint64
 }
 
 // Faults reports on every fault, in the order of the schedule.
 func (w *World[M]) Faults() []FaultReport { return w.UpdateFaults(nil) }
 
-// UpdateFaults is Faults in the memory of its earlier result for this world, or nil. It is for
-// invariants that ask often.
+// UpdateFaults is like Faults but reuses reports, which must be nil or an earlier result for this world. It is meant
+// for invariants that call it often.
 func (w *World[M]) UpdateFaults(reports []FaultReport) []FaultReport {
 	if reports == nil || len(reports) != len(w.faults) {
 		reports = make([]FaultReport, len(w.faults))
@@ -58,15 +58,15 @@ func (w *World[M]) UpdateFaults(reports []FaultReport) []FaultReport {
 	for i := range w.faults {
 		f, report := &w.faults[i], &reports[i]
 		report.Met, report.Began, report.Ended, report.Touched = f.met, f.began, f.ended, f.touched
-		if f.number != 0 && report.Effect.Kind == 0 { // what has begun stays as it is
+		if f.number != 0 && report.Effect.Kind == 0 { // the effect does not change once set
 			report.Effect = f.Fault
 		}
 	}
 	return reports
 }
 
-// scheduleFaults queues the beginnings and ends. They come first in the queue:
-// at equal times a fault changes the world before anything happens in it.
+// scheduleFaults queues the beginnings and ends of faults. They are queued first, so that a fault takes effect before
+// other events at the same time.
 func (w *World[M]) scheduleFaults() {
 	w.faults = make([]runningFault, len(w.config.Schedule))
 	for i, fault := range w.config.Schedule {
@@ -96,13 +96,13 @@ func (w *World[M]) queueEnd(index int32, push func(at Time, slot int32)) {
 		return
 	}
 	f.until = min(f.At+min(f.For, w.chaosEnd), w.chaosEnd)
-	if f.Kind == Interrupt { // it waits until somebody comes by
+	if f.Kind == Interrupt { // it waits until a goroutine reaches its point
 		f.until = w.chaosEnd
 	}
 	push(f.until, w.newSlot(event[M]{kind: eventEnd, node: NoNode, index: uint64(index)}))
 }
 
-// recordFault puts the beginning or the end of a fault into the digest and the trace.
+// recordFault adds the beginning or end of a fault to the digest and the trace.
 func (w *World[M]) recordFault(kind eventKind, index int32, word string) {
 	f := &w.faults[index]
 	w.hashFault(kind, f)
@@ -114,7 +114,7 @@ func (w *World[M]) recordFault(kind eventKind, index int32, word string) {
 	}
 }
 
-// nodesOf yields the nodes that a fault names, the first one first.
+// nodesOf yields the processes of f.Nodes in ascending order.
 func (w *World[M]) nodesOf(f *runningFault) iter.Seq[*process[M]] {
 	return func(yield func(*process[M]) bool) {
 		for i := range w.nodes {
@@ -150,7 +150,7 @@ func (w *World[M]) begin(index int32) {
 				p.frozenWall = w.clock(p).Wall
 			}
 			p.frozen++
-		default: // it acts on single messages, handlings, readings or syncs
+		default: // the fault acts on individual messages, events, clock readings or syncs
 		}
 	}
 	list := &w.active[f.Kind.info().class]
@@ -163,7 +163,7 @@ func (w *World[M]) end(index int32) {
 	w.recordFault(eventEnd, index, "ends: ")
 	for p := range w.nodesOf(f) {
 		if (f.Kind == Stop || f.Kind == Replace) && p.up {
-			w.endProcess(p, Crash) // it has taken too long
+			w.endProcess(p, Crash) // the shutdown timed out
 		}
 	}
 	f.ended = w.now

@@ -32,7 +32,7 @@ func (s Schedule) Validate(n int) error {
 	return nil
 }
 
-// ParseSchedule reads one fault per line:
+// ParseSchedule parses a schedule with one fault per line:
 //
 //	at 3.2s for 1.5s partition n1,n2 | n3..n6    # two or more groups
 //	at 1s for 2s bridge n1,n2 | n4,n5 via n3
@@ -59,26 +59,25 @@ func (s Schedule) Validate(n int) error {
 //	at 1s for 2s false-sync n1
 //	at 1s for 2s short-memory n1
 //	at 1s for 2s fill-memory n1
-//	at 1s for 2s stop n1                         # in order; killed after 2s
+//	at 1s for 2s stop n1                         # graceful; killed after 2s
 //	at 1s for 2s replace n1                      # the same, and the disk is lost
-//	at 4s kill n3                                # for good
+//	at 4s kill n3                                # permanent
 //	at 1s for 2s fail-sync 1/2 n1                # nodes with files: programs
 //	at 1s for 2s fail-files 1/10 n1
 //	at 1s for 2s flip-bit 1/10 n1
 //	at 1s for 2s lose-write 1/10 n1
 //	at 1s for 2s misplace-write 1/10 n1
-//	at 1s for 2s interrupt 12 n1                 # programs: who passes the 12th point
+//	at 1s for 2s interrupt 12 n1                 # programs: at the 12th preemption point
 //
-// n3..n6 means the nodes from n3 to n6 in the order of names, "all but n2" and
-// "n1..n6 but n2" leave some out. Each kind can wait for a situation that a node
-// meets (a probe, see Trigger) instead of a time:
+// n3..n6 means the nodes from n3 to n6 in the order of names. "all but n2" and "n1..n6 but n2" exclude nodes. Any
+// fault can be triggered by a probe (see Trigger) instead of a time:
 //
 //	when reshard.switch then pause all but met for 3s
 //	when 3rd stream.gap at n1,n2 then after 50ms isolate met from n4..n6 for 2s
 //
-// That is the third time that n1 or n2 meet it. In such a line, met is the node
-// that met the situation then, others the same as all but met. Empty lines and
-// what follows a # are skipped. An error names the line.
+// The second line fires the third time that n1 or n2 reports the probe. In such lines, "met" is the node that
+// reported it, and "others" is short for "all but met". Empty lines and text after a # are ignored. Errors include
+// the line number.
 func ParseSchedule(text string, names []string) (Schedule, error) {
 	if err := checkNames(names); err != nil {
 		return nil, err
@@ -168,7 +167,7 @@ func (p *lineParser) fault() (Fault, error) {
 	return f, p.err
 }
 
-// length reads how long a fault lasts.
+// length parses the duration of a fault.
 func (p *lineParser) length(f *Fault, where string) {
 	if len(p.words) == 0 || p.words[0] != "for" {
 		p.fail(fmt.Errorf("how long does it last? write a length like \"for 3s\" %s", where))
@@ -300,7 +299,7 @@ func (p *lineParser) set() NodeSet {
 	return set
 }
 
-// named reads a set without exceptions.
+// named parses a node set without a "but" clause.
 func (p *lineParser) named() NodeSet {
 	set, err := parseNodeSet(p.next(), p.names)
 	if err != nil {

@@ -179,7 +179,7 @@ func TestNamesThatTheTextCannotHold(t *testing.T) {
 	}
 }
 
-// anyFault draws a valid fault of a world of six nodes.
+// anyFault generates a valid fault for a world of six nodes.
 func anyFault(t *rapid.T) Fault {
 	set := rapid.Uint64Range(1, 63)
 	f := Fault{
@@ -218,7 +218,7 @@ func anyFault(t *rapid.T) Fault {
 	return f
 }
 
-// makeTriggered lets a fault of a world of six nodes wait for a situation.
+// makeTriggered adds a random trigger to a fault for a world of six nodes.
 func makeTriggered(t *rapid.T, f *Fault) {
 	f.At = 0
 	f.When = Trigger{
@@ -242,7 +242,7 @@ func makeTriggered(t *rapid.T, f *Fault) {
 	}
 }
 
-// relate adds the node that met a situation to a set, or takes it out.
+// relate randomly adds Met or ButMet to a set, and reports whether it added Met.
 func relate(t *rapid.T, set *NodeSet, mayAdd bool) (added bool) {
 	switch rapid.IntRange(0, 3).Draw(t, "relation") {
 	case 1:
@@ -320,8 +320,8 @@ func TestValidateRefusesWhatTextCannotSay(t *testing.T) {
 	}
 }
 
-// FuzzParseSchedule: no text makes the parser panic, and what it accepts is
-// valid and survives being written and read again.
+// FuzzParseSchedule checks that the parser never panics, and that any accepted schedule is valid and round-trips
+// through Format.
 func FuzzParseSchedule(f *testing.F) {
 	f.Add(everyForm)
 	f.Add("at 1s for 2s block n1->n2 , n3 # one way\n\n")

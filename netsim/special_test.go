@@ -55,8 +55,7 @@ func act(t *testing.T, change func(c *Config[string]), boot func(b Boot[string])
 
 func defaultConfig(*Config[string]) {}
 
-// TestLinks: a link can be slower than the others, and have room for so many bytes
-// a second only.
+// TestLinks checks per-link latency and bandwidth.
 func TestLinks(t *testing.T) {
 	arrived := map[NodeID][]Time{}
 	act(t, func(c *Config[string]) {
@@ -95,7 +94,7 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// TestTimers: each name goes off once, at its time, in order.
+// TestTimers checks that each named timer fires once, on time and in order.
 func TestTimers(t *testing.T) {
 	var got []string
 	act(t, defaultConfig, func(b Boot[string]) *actor {
@@ -125,8 +124,7 @@ func TestTimers(t *testing.T) {
 	}
 }
 
-// TestBuggify: a rare branch is active in some runs, taken now and then, and never
-// after the chaos.
+// TestBuggify checks that a name is active in some runs, fires occasionally, and never fires after the chaos phase.
 func TestBuggify(t *testing.T) {
 	active, taken, late := 0, 0, 0
 	for seed := range Seed(200) {
@@ -154,7 +152,7 @@ func TestBuggify(t *testing.T) {
 	}
 }
 
-// TestForget: what a log forgets is gone after a crash, the rest is where it was.
+// TestForget checks that forgotten records are gone after a crash and that the others keep their positions.
 func TestForget(t *testing.T) {
 	var after Boot[string]
 	act(t, func(c *Config[string]) {
@@ -178,7 +176,7 @@ func TestForget(t *testing.T) {
 				}
 				if upTo == 4 {
 					out.Forget(2)
-					out.Forget(1) // has been
+					out.Forget(1) // already forgotten
 					if last := out.Append([]byte("e")); last != 5 {
 						t.Errorf("the fifth record is at %d", last)
 					}
@@ -197,7 +195,7 @@ func TestForget(t *testing.T) {
 	}
 }
 
-// TestClockOfANode: an invariant reads what the node would, and no fault counts it.
+// TestClockOfANode checks that World.Clock returns the node's view and does not count as touched by a fault.
 func TestClockOfANode(t *testing.T) {
 	off := 0
 	w := act(t, func(c *Config[string]) {

@@ -1,9 +1,10 @@
 package netsim
 
-// A process that ends in order is asked to, goes on as long as it needs, and is over
-// when its disk has all that it appended. What comes later finds nobody.
+// In a graceful shutdown, the process receives a stop request, keeps running until it calls Exit, and ends once all
+// its records are durable. Messages that arrive after Exit are lost.
 
-// requestStop asks a process to end; no other one starts before as many restart calls came.
+// requestStop asks a process to shut down. As with crash, the node does not start again before a matching call of
+// restart.
 func (w *World[M]) requestStop(p *process[M], kind FaultKind) (hit bool) {
 	p.down++
 	if !p.up {
@@ -13,7 +14,7 @@ func (w *World[M]) requestStop(p *process[M], kind FaultKind) (hit bool) {
 	return true
 }
 
-// handleStop is a process hearing that it is to end.
+// handleStop delivers a shutdown request to a process.
 func (w *World[M]) handleStop(slot int32) outcome {
 	p := &w.nodes[w.events[slot].node]
 	if !p.alive(w.events[slot].boot) || p.stopRequested {
@@ -39,7 +40,7 @@ func (w *World[M]) handleStop(slot int32) outcome {
 	return handled
 }
 
-// exitProcess ends a process that is done, and whose disk is.
+// exitProcess ends a process that has called Exit and has nothing left to sync.
 func (w *World[M]) exitProcess(p *process[M]) {
 	w.hashEvent(outputExit, p.id)
 	if w.tracing {
@@ -49,7 +50,7 @@ func (w *World[M]) exitProcess(p *process[M]) {
 	p.ended = true
 }
 
-// replaced tells whether the disk of a node goes with its process.
+// replaced reports whether an active Replace fault erases the node's disk when its process ends.
 func (w *World[M]) replaced(id NodeID) bool {
 	for _, index := range w.active[ofProcesses] {
 		if f := &w.faults[index]; f.Kind == Replace && f.Nodes.Has(id) {
@@ -59,7 +60,7 @@ func (w *World[M]) replaced(id NodeID) bool {
 	return false
 }
 
-// loseDisk has the next process of a node find nothing; false: it never had a disk.
+// loseDisk erases a node's disk. It returns false if the node has not joined the world yet.
 func (w *World[M]) loseDisk(p *process[M]) bool {
 	if w.now < p.startAt {
 		return false

@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// stopperNode is a beat that goes on for a while when it is to end, and makes a last record then.
+// stopperNode is a beat that keeps running for a while after Stop, then appends a final record and exits.
 type stopperNode struct {
 	*beat
-	after Time // how long it takes; zero: it ends at once, negative: never
+	after Time // shutdown delay; negative means never
 	asked Time
 }
 
@@ -30,10 +30,10 @@ func (l *stopperNode) Wake(now Clock, out *Outbox[uint64]) {
 func (l *stopperNode) exit(out *Outbox[uint64]) {
 	out.Send(1, 1000, out.Append([]byte("last")))
 	out.Exit()
-	out.WakeAt(1) // which nobody is there for
+	out.WakeAt(1) // must not fire after Exit
 }
 
-// withStopDelay has n1 take a time to end.
+// withStopDelay makes n1 take the given time to shut down.
 func (r *rig) withStopDelay(after Time) *rig {
 	plain := r.config.Boot
 	r.config.Boot = func(boot Boot[uint64]) Node[uint64] {
@@ -46,7 +46,7 @@ func (r *rig) withStopDelay(after Time) *rig {
 	return r
 }
 
-// lastMessageAt is when n2 got the last word of n1, zero if it did not.
+// lastMessageAt returns the time at which n2 received n1's final message, or zero.
 func (r *rig) lastMessageAt() Time {
 	for _, g := range r.got(1, 0) {
 		if g.count == 1000 {
@@ -56,15 +56,16 @@ func (r *rig) lastMessageAt() Time {
 	return 0
 }
 
-// TestEndInOrder: beat 20 is made at 200 ms and durable at 203 ms. Whoever has nothing to do ends as soon as that is so.
+// TestEndInOrder tests graceful shutdown. Beat 20 is appended at 200 ms and durable at 203 ms, when a node with no
+// shutdown work exits.
 func TestEndInOrder(t *testing.T) {
 	tests := []struct {
 		name, faults string
 		after        Time
-		plain        bool // it does not hear that it is to end
+		plain        bool // the node is not a Stopper
 		records      int
-		last         Time // when its last word arrived
-		back         Time // when its next process beats first
+		last         Time // arrival of its final message
+		back         Time // first beat of the next process
 		ended, wiped bool
 	}{
 		{name: "by the world", faults: "at 201ms for 100ms stop n1", plain: true, records: 20, back: at(311), ended: true},
@@ -105,7 +106,7 @@ func TestEndInOrder(t *testing.T) {
 	}
 }
 
-// TestNothingReachesWhoHasEnded: not while its last sync is under way, and not later.
+// TestNothingReachesWhoHasEnded checks that a process receives no messages after Exit, even during its last sync.
 func TestNothingReachesWhoHasEnded(t *testing.T) {
 	r := newRig(t, 2, "at 201ms for 100ms stop n1").logging().withStopDelay(0)
 	r.config.Disk.Sync = Range{at(50), at(50)}
@@ -131,12 +132,12 @@ func TestExitThatNobodyAskedFor(t *testing.T) {
 	}
 }
 
-// earlyExiter ends whenever it likes.
+// earlyExiter calls Exit without a shutdown request.
 type earlyExiter struct{ beat }
 
 func (*earlyExiter) Start(_ Clock, out *Outbox[uint64]) { out.Exit() }
 
-// TestObservedEnd: the end comes of the fault, and says that it was in order.
+// TestObservedEnd checks that the end of a process names its fault and shows whether it was graceful.
 func TestObservedEnd(t *testing.T) {
 	all, texts := observed(newRig(t, 2, "at 201ms for 100ms stop n1\nat 401ms for 100ms replace n2\nat 601ms for 10ms stop n1").logging().withStopDelay(at(30)))
 	var ends []string

@@ -1,43 +1,39 @@
 package netsim
 
-// Swarm draws schedules by swarm testing (Groce et al., ISSTA 2012): each run
-// first draws which kinds of faults exist in it at all and how strong they are,
-// then the faults. A run with three kinds reaches states that a mix of all kinds
-// would never reach.
+// Swarm generates random schedules by swarm testing (Groce et al., ISSTA 2012). For each run it first chooses a
+// subset of the fault kinds and their strengths, then the faults themselves. A run with three kinds reaches states
+// that a mix of all kinds would never reach.
 type Swarm struct {
-	// Targets are the nodes that may be hit. Faults of links are drawn for links
-	// between targets only, so that other nodes meet nothing but latency.
+	// Targets are the nodes that faults may hit. Link faults apply only to links between targets, so other nodes see
+	// nothing but latency.
 	Targets NodeSet
-	// Kinds are those that may occur; nil means Recoverable().
+	// Kinds lists the allowed fault kinds. Nil means Recoverable().
 	Kinds []FaultKind
 	// Count is the usual number of faults, give or take a third; zero means 12.
 	Count int
-	// Begin and End bound the faults: the chaos phase. Nothing is drawn unless
-	// End is later.
+	// Begin and End delimit the chaos phase, in which faults occur. The schedule is empty unless End is after Begin.
 	Begin, End Time
 	// Longest bounds the length of a fault; zero means a third of the phase.
 	Longest Time
-	// Situations are names of probes. That share of the faults which Triggered says
-	// waits for one of them to be met by a target, instead of for a time, and is
-	// mostly aimed at the node that met it, or at all other targets. Such a fault may
-	// begin before Begin and after End; the world ends it with the chaos.
+	// Situations lists probe names. A fraction Triggered of the faults waits for a target to report one of these
+	// probes, instead of for a time. Such a fault usually hits the reporting node or all other targets. It may begin
+	// before Begin or after End; the world ends it with the chaos phase.
 	Situations []string
 	Triggered  Ratio
-	// AtSyncs is the share of the crashes that wait for a sync instead of a time: they come
-	// as it begins, as it is over, or right after its process has heard of it. What a store
-	// does between two syncs takes no time, so chance hardly ever hits it.
+	// AtSyncs is the fraction of crashes that are triggered by a sync instead of a time: when it begins, when it
+	// completes, or right after the process is notified. A store's work between two syncs takes no virtual time, so a
+	// random crash time would hardly ever hit it.
 	AtSyncs Ratio
-	// Kills bounds how many nodes Kill hits in a run; zero: it is not drawn.
+	// Kills is the maximum number of nodes killed in a run. Zero disables Kill.
 	Kills int
-	// Strongest bounds the amounts of Delay and Reorder; those of Slow and SlowSync
-	// are at most a quarter of it, those of clocks at most ten times. Zero means one
-	// second.
+	// Strongest is the maximum Amount of Delay and Reorder. Slow and SlowSync get at most a quarter of it, and clock
+	// faults at most ten times as much. Zero means one second.
 	Strongest Time
 }
 
-// Recoverable returns all kinds that a correct store survives without losing
-// an acknowledged write: everything but Wipe, Kill and FalseSync. Those of memory are
-// left out, too: few machines are told of it.
+// Recoverable returns the fault kinds that Swarm uses by default, all of which a correct store survives without
+// losing an acknowledged write. It omits Wipe, Kill and FalseSync, and the kinds that need support from the machine,
+// such as memory faults.
 func Recoverable() []FaultKind {
 	var recoverable []FaultKind
 	for kind := Partition; kind <= lastKind; kind++ {
@@ -48,9 +44,8 @@ func Recoverable() []FaultKind {
 	return recoverable
 }
 
-// Draw returns the schedule of a seed, in the order of time. Whether a kind
-// exists, and each fault, is keyed on its own: a new kind does not reshuffle the
-// faults of the others.
+// Draw returns the schedule for a seed, sorted by time. The choice of each kind and each fault has its own key, so
+// adding a kind does not reshuffle the faults of the others.
 func (s Swarm) Draw(seed Seed) Schedule {
 	if s.End <= s.Begin || s.Targets == 0 {
 		return nil
@@ -99,7 +94,7 @@ type killLimit struct {
 func (l *killLimit) allows(nodes NodeSet) bool {
 	more := nodes &^ l.killed &^ relative
 	need := more.Len()
-	if nodes&Met != 0 { // it may be one that nobody killed before
+	if nodes&Met != 0 { // it may resolve to a node that is not yet killed
 		need++
 	}
 	if need > l.left {
@@ -147,8 +142,8 @@ func (s Swarm) possible(kind FaultKind) bool {
 	return true
 }
 
-// pickKind gives each kind a score per fault; the highest wins (rendezvous
-// hashing), so that one more kind takes over some faults and leaves the rest.
+// pickKind chooses the kind of a fault by rendezvous hashing, so that an additional kind takes over some faults and
+// leaves the rest unchanged.
 func pickKind(seed Seed, kinds []FaultKind, index uint64) FaultKind {
 	key := seed.Key("swarm winner")
 	best := kinds[0]
@@ -167,7 +162,7 @@ func (s Swarm) drawFault(seed Seed, kind FaultKind, index uint64) Fault {
 	f.For = logUniform(&draw, max(1, s.Longest/64), s.Longest)
 	f.For = min(f.For, s.End-s.Begin)
 	f.At = draw.Between(s.Begin, s.End-f.For)
-	f.At = max(s.Begin, f.At-f.At%Millisecond) // for the reader of a schedule
+	f.At = max(s.Begin, f.At-f.At%Millisecond) // round for readability
 	if kind.info().chance {
 		// One strength per kind and run, from 1/50 to 1/2.
 		f.Chance = Ratio{1, uint32(2 + strength.Below(6)*strength.Below(9) + strength.Below(9))}
@@ -175,7 +170,7 @@ func (s Swarm) drawFault(seed Seed, kind FaultKind, index uint64) Fault {
 	if kind.hasAmount() {
 		f.Amount = s.drawAmount(&draw, &strength, kind)
 	}
-	if kind == Interrupt { // soon or later: nobody knows how many points there are
+	if kind == Interrupt { // log-uniform, since the number of points is unknown
 		f.Points = uint32(1 + draw.Below(2<<draw.Below(12)))
 	}
 	switch kind.info().target {
@@ -197,7 +192,7 @@ func (s Swarm) drawFault(seed Seed, kind FaultKind, index uint64) Fault {
 	return f
 }
 
-// drawAmount draws around the strength that the kind has in this run.
+// drawAmount returns a random amount near the strength of the kind in this run.
 func (s Swarm) drawAmount(draw, strength *Stream, kind FaultKind) Time {
 	scale := kind.info().scale
 	most := max(s.Strongest*Time(scale.Num)/Time(scale.Den), Millisecond)
@@ -209,7 +204,7 @@ func (s Swarm) drawAmount(draw, strength *Stream, kind FaultKind) Time {
 	return amount
 }
 
-// logUniform draws a length whose order of magnitude is uniform.
+// logUniform returns a random duration whose order of magnitude is uniformly distributed.
 func logUniform(draw *Stream, low, high Time) Time {
 	low = max(low, 1)
 	doublings := uint64(0)
@@ -220,7 +215,7 @@ func logUniform(draw *Stream, low, high Time) Time {
 	return rounded(draw.Between(min(low, high), min(2*low, high)))
 }
 
-// rounded keeps three digits or so, for the reader of a schedule.
+// rounded truncates t to three significant digits, to keep schedules readable.
 func rounded(t Time) Time {
 	unit := Time(1)
 	for t/unit >= 1000 {
@@ -251,7 +246,7 @@ func (s Swarm) drawGroups(draw *Stream, f *Fault) {
 	}
 }
 
-// drawLinks picks two different sets of targets, or one and the same: all.
+// drawLinks picks two disjoint sets of targets, or all links between targets.
 func (s Swarm) drawLinks(draw *Stream, f *Fault) {
 	if f.Kind == Isolate {
 		f.Nodes = Nodes(s.Targets.nth(int(draw.Below(uint64(s.Targets.Len())))))
@@ -271,8 +266,7 @@ func (s Swarm) drawLinks(draw *Stream, f *Fault) {
 	}
 }
 
-// drawNodes picks one node, sometimes two; a frozen or skewed clock may be
-// common to many.
+// drawNodes picks one node, or sometimes two. A Skew or Jump may hit many.
 func (s Swarm) drawNodes(draw *Stream, kind FaultKind) NodeSet {
 	var set NodeSet
 	count := uint64(1)

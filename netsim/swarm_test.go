@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestSwarmDrawsValidFaultsOfItsTargets: whatever the swarm, the schedule is
-// valid, keeps to the targets, the phase and the kinds, and is in order.
+// TestSwarmDrawsValidFaultsOfItsTargets checks that every generated schedule is valid, sorted, and within the
+// targets, phase and kinds.
 func TestSwarmDrawsValidFaultsOfItsTargets(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := Swarm{
@@ -71,7 +71,7 @@ func TestSwarmVaries(t *testing.T) {
 	s := Swarm{Targets: FirstNodes(6), End: 30 * Second}
 	var total, most, least int
 	least = 100
-	var runs [lastKind + 1]int // with the kind
+	var runs [lastKind + 1]int // number of runs, by kind
 	for seed := range Seed(400) {
 		schedule := s.Draw(seed)
 		total += len(schedule)
@@ -101,8 +101,7 @@ func TestSwarmVaries(t *testing.T) {
 	}
 }
 
-// TestSwarmIsKeyed: a kind more or less changes no fault of the other kinds that
-// is drawn in both.
+// TestSwarmIsKeyed checks that removing a kind does not change the faults of other kinds.
 func TestSwarmIsKeyed(t *testing.T) {
 	all := Swarm{Targets: FirstNodes(6), End: 30 * Second}
 	without := all
@@ -121,7 +120,8 @@ func TestSwarmIsKeyed(t *testing.T) {
 	}
 }
 
-// TestCrashesAtSyncs: that share of the crashes waits for a disk, and nothing else changes.
+// TestCrashesAtSyncs checks that the AtSyncs fraction of crashes is triggered by a sync and that nothing else
+// changes.
 func TestCrashesAtSyncs(t *testing.T) {
 	plain := Swarm{Targets: FirstNodes(3), End: 30 * Second, Kinds: []FaultKind{Crash, Tear, Pause}}
 	waiting := plain
@@ -163,8 +163,8 @@ func TestSwarmOfNothing(t *testing.T) {
 	}
 }
 
-// TestSwarmOfSituations: the ratio says how many faults wait for a situation; it
-// leaves the others as they were, and so does one more situation.
+// TestSwarmOfSituations checks that the Triggered fraction of faults gets a trigger, and that neither triggers nor an
+// additional probe change the other faults.
 func TestSwarmOfSituations(t *testing.T) {
 	plain := Swarm{Targets: FirstNodes(6), End: 30 * Second}
 	some, more, zero := plain, plain, plain
@@ -218,7 +218,7 @@ func TestSwarmOfSituations(t *testing.T) {
 	}
 }
 
-// TestSwarmKillsAFewOnly: only where asked for, and within the limit.
+// TestSwarmKillsAFewOnly checks that kills are generated only on request and within the limit.
 func TestSwarmKillsAFewOnly(t *testing.T) {
 	s := Swarm{
 		Targets: FirstNodes(6), End: 30 * Second, Count: 40, Kinds: []FaultKind{Kill, Crash},

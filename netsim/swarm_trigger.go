@@ -2,25 +2,24 @@ package netsim
 
 import "slices"
 
-// drawTrigger makes a fault wait for a situation. It draws under keys of its own:
-// the faults that wait for a time stay as they are.
+// drawTrigger gives f a random trigger. It uses separate random keys, so timed faults are unaffected.
 func (s Swarm) drawTrigger(draw Stream, seed Seed, index uint64, f *Fault) {
 	f.At = 0
 	f.When = Trigger{Probe: s.pickProbe(seed, index), By: s.Targets}
 	if draw.Below(3) == 0 {
-		// Some situations are met once in a run, others all the time.
+		// Some probes are hit once in a run, others constantly.
 		f.When.Skip = uint32(draw.Below(1 << (1 + draw.Below(6))))
 	}
 	if draw.Below(2) == 0 {
 		f.When.After = logUniform(&draw, Microsecond, max(s.Strongest, Millisecond))
 	}
 	if slices.Contains(DiskPoints(), f.When.Probe) {
-		// A disk is at its points all the time: somewhere in the run, and right there.
+		// Disk points are hit constantly. Pick one anywhere in the run, and begin exactly there.
 		f.When.Skip, f.When.After = uint32(draw.Below(1<<(1+draw.Below(10)))), 0
 	}
 	others := s.Targets | ButMet
 	if s.Targets.Len() < 2 {
-		others = Met // there are none
+		others = Met // there are no other targets
 	}
 	switch f.Kind.info().target {
 	case onGroups:
@@ -38,8 +37,8 @@ func (s Swarm) drawTrigger(draw Stream, seed Seed, index uint64, f *Fault) {
 	}
 }
 
-// pickProbe picks by the highest score, so that one more takes over some faults
-// and leaves the rest.
+// pickProbe chooses a probe by rendezvous hashing, so that an additional probe takes over some faults and leaves the
+// rest unchanged.
 func (s Swarm) pickProbe(seed Seed, index uint64) string {
 	key := seed.Key("swarm situation")
 	best := s.Situations[0]
@@ -51,8 +50,8 @@ func (s Swarm) pickProbe(seed Seed, index uint64) string {
 	return best
 }
 
-// aimGroups puts the node that met the situation alone on a side, or on one of
-// those drawn, or in the middle of a bridge.
+// aimGroups places the triggering node in a group of its own, in one of the existing groups, or in the middle of a
+// bridge.
 func (s Swarm) aimGroups(draw *Stream, f *Fault) {
 	if f.Kind == Bridge {
 		f.Groups[0] |= Nodes(f.Via)
@@ -69,7 +68,7 @@ func (s Swarm) aimGroups(draw *Stream, f *Fault) {
 	}
 }
 
-// aimAtSync lets a crash wait for a sync of one of its nodes, soon or later in the run.
+// aimAtSync makes a crash wait for a sync on one of its nodes, early or late in the run.
 func aimAtSync(draw Stream, f *Fault) {
 	points := [...]string{PointWriting, PointDurable, PointSynced}
 	f.When = Trigger{Probe: points[draw.Below(uint64(len(points)))], By: f.Nodes, Skip: uint32(draw.Below(1 << (1 + draw.Below(8))))}

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Time is a moment or a length of virtual time in nanoseconds. As a moment it
-// counts from the start of the world; the zero value is that start.
+// Time is an instant or a duration of virtual time, in nanoseconds. Instants count from the start of the world, which
+// is zero.
 type Time int64
 
 // Units of Time, to be multiplied: 250 * Millisecond.
@@ -23,8 +23,7 @@ const (
 // Duration converts t to the standard library's type of the same unit.
 func (t Time) Duration() time.Duration { return time.Duration(t) }
 
-// String is exact and short: "3.2s", "50ms", "12.5us", "7ns", "0s".
-// ParseTime reads it back.
+// String formats t exactly and compactly: "3.2s", "50ms", "12.5us", "7ns", "0s". ParseTime accepts the result.
 func (t Time) String() string {
 	if t == 0 {
 		return "0s"
@@ -54,9 +53,8 @@ func decimal(size, unit uint64) string {
 	return whole + "." + strings.TrimRight(fraction, "0")
 }
 
-// ParseTime reads a decimal number with one of the units s, ms, us (or µs) and
-// ns, with an optional sign. It never rounds: what is finer than a nanosecond
-// or does not fit is an error.
+// ParseTime parses an optionally signed decimal number with one of the units s, ms, us (or µs) and ns. It never
+// rounds: precision finer than a nanosecond is an error, as is overflow.
 func ParseTime(text string) (Time, error) {
 	bad := func(why string) (Time, error) {
 		return 0, fmt.Errorf("netsim: %q is not a time (%s); write it like 3.2s, 50ms or 10us", text, why)
@@ -123,17 +121,17 @@ func splitUnit(text string) (string, uint64) {
 	return text, 0
 }
 
-// Clock is all that a node may know about time.
+// Clock is a node's only source of time.
 type Clock struct {
-	// Mono counts nanoseconds since the start of the world. It never goes back,
-	// no clock fault reaches it, and neither a pause nor a restart stops it.
+	// Mono counts nanoseconds since the start of the world. It is monotonic, is not affected by clock faults, and
+	// keeps running during pauses and restarts.
 	Mono Time
-	// Wall is what the node's wall clock shows, in nanoseconds since the Unix
-	// epoch: the world's time, falsified by the clock faults in effect.
+	// Wall is the node's wall clock in nanoseconds since the Unix epoch: the world's time, distorted by the active
+	// clock faults.
 	Wall int64
 }
 
-// Range is a closed interval of lengths; the zero value is exactly zero.
+// Range is a closed interval of durations. The zero value contains only zero.
 type Range struct{ Min, Max Time }
 
 // pick maps a uniform draw into the range.

@@ -2,9 +2,8 @@ package netsim
 
 import "slices"
 
-// Timers are any number of named timers on the one that a node has. A node that keeps
-// some calls Set and Stop where it would call Outbox.WakeAt, and Due in Wake. The
-// zero value has none.
+// Timers multiplexes any number of named timers onto a node's single timer. Call Set and Stop instead of
+// Outbox.WakeAt, and Due in Wake. The zero value has no timers.
 //
 //	func (n *node) Wake(now netsim.Clock, out *netsim.Outbox[Msg]) {
 //		for name, ok := n.timers.Due(now); ok; name, ok = n.timers.Due(now) {
@@ -13,9 +12,9 @@ import "slices"
 //		out.WakeAt(n.timers.Next())
 //	}
 //
-// They are a part of the node's memory: nothing of them survives a crash.
+// Timers are part of the node's memory and do not survive a crash.
 type Timers[K comparable] struct {
-	set []timer[K] // by time; of equal times the first that was set comes first
+	set []timer[K] // sorted by time, then by the order of Set calls
 }
 
 type timer[K comparable] struct {
@@ -23,8 +22,8 @@ type timer[K comparable] struct {
 	name K
 }
 
-// Set lets a timer go off at a time of Clock.Mono, in place of what was set for it
-// before. Call Outbox.WakeAt with Next when all are set.
+// Set schedules the named timer for a time of Clock.Mono, replacing any earlier setting. After setting timers, pass
+// Next to Outbox.WakeAt.
 func (t *Timers[K]) Set(name K, at Time) {
 	t.Stop(name)
 	at = max(at, 1) // zero would mean never
@@ -37,12 +36,12 @@ func (t *Timers[K]) Set(name K, at Time) {
 	t.set = slices.Insert(t.set, i, timer[K]{at, name})
 }
 
-// Stop takes a timer back, if it is set.
+// Stop cancels the named timer, if it is set.
 func (t *Timers[K]) Stop(name K) {
 	t.set = slices.DeleteFunc(t.set, func(a timer[K]) bool { return a.name == name })
 }
 
-// Due takes the first timer whose time has come; false if there is none.
+// Due removes and returns the earliest expired timer. It returns false if none has expired.
 func (t *Timers[K]) Due(now Clock) (name K, ok bool) {
 	if len(t.set) == 0 || t.set[0].at > now.Mono {
 		return name, false
@@ -52,7 +51,7 @@ func (t *Timers[K]) Due(now Clock) (name K, ok bool) {
 	return name, true
 }
 
-// Next is when the first one goes off, for Outbox.WakeAt; zero if none is set.
+// Next returns the earliest deadline, for Outbox.WakeAt, or zero if no timer is set.
 func (t *Timers[K]) Next() Time {
 	if len(t.set) == 0 {
 		return 0

@@ -5,9 +5,8 @@ import (
 	"strconv"
 )
 
-// Trace lines read "3.210s n1 -> n2 deliver ping 7": virtual time in seconds,
-// then who does what. Nothing here runs without Config.Trace, Config.Observe or a
-// violation.
+// Trace lines look like "3.210s n1 -> n2 deliver ping 7": the virtual time in seconds, then the event. This file's
+// code runs only with Config.Trace or Config.Observe, or after a violation.
 
 func (w *World[M]) traceText(text string) {
 	if w.config.Trace == nil {
@@ -23,12 +22,12 @@ func (w *World[M]) traceEvent(slot int32) {
 	if w.observer != nil {
 		w.observeEvent(slot)
 	}
-	if w.config.Trace != nil { // else nobody reads the text, which may be costly
+	if w.config.Trace != nil { // the text can be expensive to build
 		w.traceText(w.describeEvent(slot))
 	}
 }
 
-// describeEvent is an event in words.
+// describeEvent returns a description of an event.
 func (w *World[M]) describeEvent(slot int32) string {
 	e := &w.events[slot]
 	names := w.config.Names
@@ -54,7 +53,7 @@ func (w *World[M]) describeEvent(slot int32) string {
 	}
 }
 
-// faultText is a fault as it acts, and why it does.
+// faultText formats a resolved fault, with the probe that triggered it, if any.
 func (w *World[M]) faultText(f *runningFault) string {
 	text := f.format(w.config.Names)
 	if f.met != NoNode {

@@ -7,24 +7,23 @@ import (
 	"strings"
 )
 
-// Trigger makes a fault begin when a situation is met (Outbox.Probe) instead of
-// at a time. The zero value is none.
+// Trigger makes a fault begin when a node reports a probe (Outbox.Probe) instead of at a fixed time. The zero value
+// means no trigger.
 type Trigger struct {
-	// Probe is the name of the situation: a letter, then letters, digits, '-', '_',
-	// ':' and '.'.
+	// Probe is the name of the probe: a letter followed by letters, digits, '-', '_', ':' and '.'.
 	Probe string
-	// By: only when one of these nodes meets it; empty: any.
+	// By restricts the trigger to probes from these nodes. Empty means any node.
 	By NodeSet
-	// Skip is how often it is met in vain before.
+	// Skip is the number of matching probes to ignore first.
 	Skip uint32
-	// After is how long after that the fault begins; zero: as the next event.
+	// After is the delay from the probe to the fault. With zero, the fault begins as the next event.
 	After Time
 }
 
-// MetNode as Fault.Via stands for the node that met the situation.
+// MetNode, as Fault.Via, stands for the node that reported the probe.
 const MetNode NodeID = -2
 
-// triggered reports whether the fault waits for a situation.
+// triggered reports whether the fault has a trigger.
 func (f *Fault) triggered() bool { return f.When != Trigger{} }
 
 func (t *Trigger) validate(world NodeSet) error {
@@ -52,7 +51,7 @@ func validProbe(name string) bool {
 	return true
 }
 
-// format is "when 3rd stream.gap at n1,n2 then after 50ms".
+// format returns text like "when 3rd stream.gap at n1,n2 then after 50ms".
 func (t *Trigger) format(names []string) string {
 	text := "when "
 	if t.Skip > 0 {
@@ -69,7 +68,7 @@ func (t *Trigger) format(names []string) string {
 	return text
 }
 
-// ordinal is "1st", "2nd", "3rd", "11th".
+// ordinal returns "1st", "2nd", "3rd", "11th" and so on.
 func ordinal(n uint64) string {
 	suffix := "th"
 	if tens := n / 10 % 10; tens != 1 {
@@ -85,7 +84,7 @@ func ordinal(n uint64) string {
 	return strconv.FormatUint(n, 10) + suffix
 }
 
-// trigger reads what format writes, behind the word when.
+// trigger parses the output of Trigger.format, after the word "when".
 func (p *lineParser) trigger() (t Trigger) {
 	word := p.next()
 	if digits := strings.TrimRight(word, "stndrh"); digits != "" && '0' <= word[0] && word[0] <= '9' {
@@ -108,8 +107,8 @@ func (p *lineParser) trigger() (t Trigger) {
 	return t
 }
 
-// resolve is the fault of a time and of known nodes that a triggered one becomes
-// when a node meets its situation. False: no nodes are left for it.
+// resolve converts a triggered fault to a timed fault with concrete nodes, given the node that reported the probe. It
+// returns false if no nodes are left for the fault to affect.
 func (f *Fault) resolve(id NodeID, begins Time) (Fault, bool) {
 	e := *f
 	e.When, e.At = Trigger{}, begins
@@ -120,7 +119,7 @@ func (f *Fault) resolve(id NodeID, begins Time) (Fault, bool) {
 	if f.Via == MetNode {
 		e.Via = id
 	}
-	taken := NodeSet(0) // from the groups that do not name it
+	taken := NodeSet(0) // removed from the groups without Met
 	for _, group := range f.Groups {
 		if group&Met != 0 {
 			taken = Nodes(id)
@@ -142,7 +141,7 @@ func (f *Fault) resolve(id NodeID, begins Time) (Fault, bool) {
 	return e, len(e.Groups) >= 2
 }
 
-// fireTriggers tells the faults that wait for a situation that a node has met it.
+// fireTriggers passes a probe from a node to the waiting faults.
 func (w *World[M]) fireTriggers(name string, id NodeID) {
 	waiting := w.waitingFaults[:0]
 	for _, index := range w.waitingFaults {
@@ -161,9 +160,8 @@ func (w *World[M]) fireTriggers(name string, id NodeID) {
 	w.waitingFaults = waiting
 }
 
-// trigger queues the beginning and the end of a fault, before everything else
-// that happens at the same times. What would begin at the end of chaos or later
-// never does.
+// trigger queues the beginning and end of a fault ahead of other events at the same times. A fault that would begin
+// at or after the end of the chaos phase is dropped.
 func (w *World[M]) trigger(index int32, id NodeID) {
 	f := &w.faults[index]
 	begins := w.now + min(f.When.After, w.chaosEnd)

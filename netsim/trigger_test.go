@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// prober is a beat that meets a situation at some of its beats.
+// prober is a beat that reports a probe at some of its beats.
 type prober struct {
 	*beat
 	meets func(id NodeID, beat uint64) string
@@ -21,7 +21,7 @@ func (p *prober) Wake(now Clock, out *Outbox[uint64]) {
 	p.beat.Wake(now, out)
 }
 
-// withProbes makes the beats meet situations.
+// withProbes makes the beats report the probes that meets returns.
 func (r *rig) withProbes(meets func(id NodeID, beat uint64) string) *rig {
 	plain := r.config.Boot
 	r.config.Boot = func(boot Boot[uint64]) Node[uint64] {
@@ -30,7 +30,7 @@ func (r *rig) withProbes(meets func(id NodeID, beat uint64) string) *rig {
 	return r
 }
 
-// oddAt meets "odd" at one beat of one node.
+// oddAt reports the probe "odd" at one beat of one node.
 func oddAt(node NodeID, beat uint64) func(id NodeID, beat uint64) string {
 	return func(id NodeID, b uint64) string {
 		if id == node && b == beat {
@@ -53,8 +53,7 @@ func (r *rig) wokeBetween(id NodeID, low, high Time) int {
 	return count
 }
 
-// TestTriggeredFaultBeginsWithTheNextEvent: all nodes wake at 200 ms, in their
-// order, and n2 meets the situation then.
+// TestTriggeredFaultBeginsWithTheNextEvent wakes all nodes in order at 200 ms, when n2 reports the probe.
 func TestTriggeredFaultBeginsWithTheNextEvent(t *testing.T) {
 	for _, test := range []struct {
 		fault string
@@ -80,8 +79,8 @@ func TestTriggeredFaultBeginsWithTheNextEvent(t *testing.T) {
 	}
 }
 
-// TestTriggeredFaultIsTheTimedOne: from its beginning on, a triggered fault is
-// the fault of that time and of those nodes, whatever its kind.
+// TestTriggeredFaultIsTheTimedOne checks for each kind that a triggered fault behaves exactly like the equivalent
+// timed fault.
 func TestTriggeredFaultIsTheTimedOne(t *testing.T) {
 	for _, test := range []struct{ triggered, timed string }{
 		{"pause met", "pause n2"},
@@ -126,8 +125,8 @@ func TestTriggeredFaultIsTheTimedOne(t *testing.T) {
 	}
 }
 
-// TestWhichMeetingCounts: the situation is met at 50, 100, 150, … ms by n1, then
-// by n2 in the same instant.
+// TestWhichMeetingCounts checks which probe hit fires a trigger. At 50, 100, 150, … ms, n1 and then n2 report the
+// probe.
 func TestWhichMeetingCounts(t *testing.T) {
 	often := func(id NodeID, beat uint64) string {
 		if id < 2 && beat%5 == 0 {
@@ -148,8 +147,8 @@ func TestWhichMeetingCounts(t *testing.T) {
 		{"when 3rd often at n2 then after 7ms pause met for 10ms", at(157), 1},
 		{"when often at n3 then pause met for 10ms", 0, NoNode},
 		{"when seldom then pause met for 10ms", 0, NoNode},
-		{"when 41st often then pause met for 10ms", 0, NoNode},   // of forty
-		{"when often then pause n1 but met for 10ms", 0, NoNode}, // nobody is left
+		{"when 41st often then pause met for 10ms", 0, NoNode},   // there are only forty
+		{"when often then pause n1 but met for 10ms", 0, NoNode}, // no node is left
 		{"when 2nd often then pause n1 but met for 10ms", at(50), 1},
 	} {
 		r := newRig(t, 3, test.fault).withProbes(often).run()
@@ -190,8 +189,8 @@ func TestTriggeredFaultsEndWithTheChaos(t *testing.T) {
 	}
 }
 
-// TestTriggersAtOneMoment: they begin in the order of the schedule, and what one
-// of them does not hit goes on.
+// TestTriggersAtOneMoment checks that faults with the same trigger begin in schedule order, and that unaffected nodes
+// continue.
 func TestTriggersAtOneMoment(t *testing.T) {
 	var lines []string
 	r := newRig(t, 3, `when odd then crash met for 100ms
@@ -222,8 +221,8 @@ func TestTriggersAtOneMoment(t *testing.T) {
 	}
 }
 
-// TestOneTriggerLessChangesNoOther: leaving a fault out leaves when the others
-// begin, and whom they hit, as it was.
+// TestOneTriggerLessChangesNoOther checks that removing a fault does not change the start times or nodes of the
+// others.
 func TestOneTriggerLessChangesNoOther(t *testing.T) {
 	all, err := ParseSchedule(`when often then delay 3ms others -> met for 50ms
 		at 120ms for 100ms loss 1/2 n1
@@ -256,8 +255,7 @@ func TestOneTriggerLessChangesNoOther(t *testing.T) {
 	}
 }
 
-// TestEffectsAreValidTimedFaults: whatever waits for a situation becomes a fault
-// that a schedule can hold, or nothing.
+// TestEffectsAreValidTimedFaults checks that a triggered fault resolves to a valid timed fault or to nothing.
 func TestEffectsAreValidTimedFaults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := anyFault(t)
@@ -334,7 +332,7 @@ func TestLateNodes(t *testing.T) {
 		if got := r.got(2, 0); len(got) == 0 || got[0].at < starts {
 			t.Errorf("%q: n3 hears of n1 first at %v", name, got[0].at)
 		}
-		if name == "a wipe before" && r.touched() != 10 { // but messages that would have been lost anyway
+		if name == "a wipe before" && r.touched() != 10 { // only messages that would have been lost anyway
 			t.Errorf("%q touched %d", name, r.touched())
 		}
 		if first := r.all[0][0].wakes[0].Mono; first < at(10) || first > at(13) {

@@ -6,8 +6,8 @@ import (
 	"runtime/debug"
 )
 
-// ErrSpinning is the violation of a world whose time no longer moves, such as a
-// node that wakes itself at once, for ever.
+// ErrSpinning is the violation reported when virtual time stops advancing, for example because a node keeps waking
+// itself immediately.
 var ErrSpinning = errors.New("netsim: a million events in one instant; does a node wake itself at once, or is the latency zero?")
 
 // spinLimit is the number of events in one instant that is taken for a livelock.
@@ -16,22 +16,21 @@ const spinLimit = 1 << 20
 // NoNode stands for the world itself where an event has no node.
 const NoNode NodeID = -1
 
-// Violation is why a run ended early: the invariant failed, or the machine (or
-// the invariant) panicked.
+// Violation describes why a run ended early: the invariant failed, or the machine or the invariant panicked.
 type Violation struct {
 	At Time
-	// Node is who handled the event; NoNode when a fault began or ended.
+	// Node is the node that handled the event, or NoNode if a fault began or ended.
 	Node NodeID
-	// Event is what happened last, in the words of a trace.
+	// Event is the last event, formatted as in a trace.
 	Event string
-	// Err is what the invariant returned, or the panic as an error.
+	// Err is the invariant's error, or the panic value as an error.
 	Err error
-	// Panic says which; Stack is then where.
+	// Panic is true if Err comes from a panic. Stack is then its stack trace.
 	Panic bool
 	Stack []byte
 }
 
-// Error is one line: time, event, cause.
+// Error returns one line with the cause, the time and the event.
 func (v *Violation) Error() string {
 	verb := ""
 	if v.Panic {
@@ -43,7 +42,7 @@ func (v *Violation) Error() string {
 // Unwrap returns Err.
 func (v *Violation) Unwrap() error { return v.Err }
 
-// fail ends the run; the first violation stands.
+// fail ends the run. Only the first violation is kept.
 func (w *World[M]) fail(slot int32, err error, stack []byte) {
 	w.over = true
 	if w.violation != nil {
@@ -53,7 +52,7 @@ func (w *World[M]) fail(slot int32, err error, stack []byte) {
 	w.violation.Event = w.describeSafely(slot)
 }
 
-// describeSafely survives a Describe that panics too.
+// describeSafely is like describeEvent but recovers from a panic in Config.Describe.
 func (w *World[M]) describeSafely(slot int32) (text string) {
 	defer func() {
 		if recover() != nil {
@@ -63,7 +62,7 @@ func (w *World[M]) describeSafely(slot int32) (text string) {
 	return w.describeEvent(slot)
 }
 
-// recoverPanic, deferred around an event, turns a panic into a violation.
+// recoverPanic turns a panic into a violation. It is deferred around each event.
 func (w *World[M]) recoverPanic(slot int32) {
 	cause := recover()
 	if cause == nil {

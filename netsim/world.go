@@ -6,8 +6,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// World is a run: nodes, links, disks, clocks, faults and the queue of what
-// happens next. It belongs to one goroutine; separate worlds share nothing.
+// World is one simulated run: nodes, links, disks, clocks, faults and the event queue. It is not safe for concurrent
+// use. Separate worlds share nothing.
 type World[M any] struct {
 	config   Config[M]
 	epoch    int64
@@ -24,7 +24,7 @@ type World[M any] struct {
 
 	faults []runningFault
 	begun  uint64
-	// waitingFaults are those whose situation has not been met yet.
+	// waitingFaults holds the faults whose triggers have not fired yet.
 	waitingFaults []int32
 	// active are the faults in effect, as indices of faults.
 	active [numClasses][]int32
@@ -39,10 +39,10 @@ type World[M any] struct {
 	scratch    []byte
 	probes     []ProbeCount
 	probeIndex map[string]int
-	buggified  map[string]uint64 // by name: how often a machine asked
+	buggified  map[string]uint64 // number of Buggify calls, by name
 
 	killed NodeSet
-	// tracing: somebody wants to be told, by Config.Trace or Config.Observe.
+	// tracing is true if Config.Trace or Config.Observe is set.
 	tracing   bool
 	observer  *observer
 	healed    bool
@@ -50,8 +50,8 @@ type World[M any] struct {
 	violation *Violation
 }
 
-// New makes a world at time zero: all nodes are booted, none has started. The
-// error says what is wrong with the configuration.
+// New returns a world at time zero, with all nodes booted and none started. It returns an error if the configuration
+// is invalid.
 func New[M any](c Config[M]) (*World[M], error) {
 	if err := c.validate(); err != nil {
 		return nil, err
@@ -84,12 +84,12 @@ func New[M any](c Config[M]) (*World[M], error) {
 	return w, w.bootAll()
 }
 
-// seedLinks draws what each link is like. What is under way stays so.
+// seedLinks chooses the key and base latency of each link. Messages in flight are unaffected.
 func (w *World[M]) seedLinks(key Seed) {
 	for i := range w.links {
 		l := &w.links[i]
 		from, to := i/len(w.nodes), i%len(w.nodes)
-		// Keyed by the two nodes, not by i: one more node leaves the others alone.
+		// Key by the two nodes rather than by i, so that adding a node does not change other links.
 		l.key = Seed(key.At(uint64(from), uint64(to)))
 		latency := w.config.Network.Latency
 		for _, special := range w.config.Links {
@@ -125,9 +125,8 @@ func (w *World[M]) bootAll() (err error) {
 	return nil
 }
 
-// Step lets one event happen: a start, a delivery, a wake-up, a sync, or the
-// beginning or end of a fault. False: the run is over, because End is reached,
-// nothing is left to happen, a violation was found or Stop was called.
+// Step runs one event: a start, a delivery, a wake-up, a sync, or the beginning or end of a fault. It returns false
+// when the run is over, because End is reached, the queue is empty, a violation was found or Stop was called.
 func (w *World[M]) Step() bool {
 	for !w.over {
 		next, ok := w.queue.next()
@@ -143,7 +142,7 @@ func (w *World[M]) Step() bool {
 	return false
 }
 
-// RunUntil lets all happen that is due up to a time, and nothing later.
+// RunUntil runs all events that are due at or before t.
 func (w *World[M]) RunUntil(t Time) {
 	for !w.over {
 		next, ok := w.queue.next()
@@ -154,16 +153,16 @@ func (w *World[M]) RunUntil(t Time) {
 	}
 }
 
-// runEntry runs the first entry of the queue; false: nothing happened.
+// runEntry pops and runs the first entry of the queue. It reports whether an event occurred.
 func (w *World[M]) runEntry(next entry) bool {
 	w.queue.pop(next)
-	if next.at > w.now { // else it is late: something was chosen before it
+	if next.at > w.now { // otherwise Take has skipped it, and it runs late
 		w.now, w.spin = next.at, 0
 	}
 	return w.perform(next.slot)
 }
 
-// perform runs one entry of the queue; the panics of the machine end here.
+// perform runs one entry of the queue, recovering from panics in the machine.
 func (w *World[M]) perform(slot int32) bool {
 	defer w.recoverPanic(slot)
 	for w.branched < len(w.config.Branches) && w.now >= w.config.Branches[w.branched].At {
@@ -191,7 +190,7 @@ func (w *World[M]) perform(slot int32) bool {
 	if w.spin > spinLimit {
 		w.fail(slot, ErrSpinning, nil)
 	}
-	w.release(slot) // only now: a violation describes the event
+	w.release(slot) // last, because a violation describes the event
 	return true
 }
 
@@ -203,7 +202,7 @@ func (w *World[M]) Run() error {
 	return w.Violation()
 }
 
-// Violation is the *Violation that ended the run, nil if none did.
+// Violation returns the *Violation that ended the run, or nil.
 func (w *World[M]) Violation() error {
 	if w.violation == nil {
 		return nil
@@ -214,8 +213,8 @@ func (w *World[M]) Violation() error {
 // Stop ends the run; Step returns false from now on.
 func (w *World[M]) Stop() { w.over = true }
 
-// Close ends the run and all processes that want to hear of it, see Ender. What came
-// of the run can still be read.
+// Close ends the run and notifies the nodes that implement Ender or Releaser. The results of the run can still be
+// read.
 func (w *World[M]) Close() {
 	w.over = true
 	for i := range w.nodes {
@@ -228,43 +227,41 @@ func (w *World[M]) Close() {
 	}
 }
 
-// Now is the virtual time of the latest event; End when the run is over.
+// Now returns the virtual time of the latest event, or End if the run has reached it.
 func (w *World[M]) Now() Time { return w.now }
 
-// Len is the number of nodes.
+// Len returns the number of nodes.
 func (w *World[M]) Len() int { return len(w.nodes) }
 
-// Name is the name of a node.
+// Name returns the name of a node.
 func (w *World[M]) Name(id NodeID) string { return w.config.Names[id] }
 
-// Node is the machine of a node; of a crashed one, as it died.
+// Node returns the machine of a node. A crashed machine is in the state in which it died.
 func (w *World[M]) Node(id NodeID) Node[M] { return w.nodes[id].node }
 
-// Up reports whether the process of a node runs. A paused one does.
+// Up reports whether a node's process is running. A paused process counts as running.
 func (w *World[M]) Up(id NodeID) bool { return w.nodes[id].up }
 
-// Killed are the nodes that a Kill has hit: they are down for good, also after
-// the chaos.
+// Killed returns the nodes hit by a Kill. They stay down even after the chaos phase.
 func (w *World[M]) Killed() NodeSet { return w.killed }
 
-// Durable is the position up to which the log of a node survives a crash, as its
-// disk says: false syncs included.
+// Durable returns the position that a node's disk has reported durable, including by false syncs.
 func (w *World[M]) Durable(id NodeID) Position { return w.nodes[id].disk.durable }
 
-// Appended is the position up to which a node has appended.
+// Appended returns the position of a node's last appended record.
 func (w *World[M]) Appended(id NodeID) Position { return w.nodes[id].disk.appended() }
 
-// Log is all that a node has appended, as its next process would find it if nothing of it were lost.
+// Log returns the records in a node's log, including those that are not yet durable.
 func (w *World[M]) Log(id NodeID) [][]byte { return w.nodes[id].disk.records() }
 
 // Healed reports whether the chaos phase is over.
 func (w *World[M]) Healed() bool { return w.healed }
 
-// Events is the number of events so far.
+// Events returns the number of events so far.
 func (w *World[M]) Events() uint64 { return w.count }
 
-// Names are the names of all nodes; do not change them.
+// Names returns the names of all nodes. The caller must not modify them.
 func (w *World[M]) Names() []string { return w.config.Names }
 
-// Pending is the number of events that are queued: messages under way, timers, syncs.
+// Pending returns the number of queued events, such as messages in flight, timers and syncs.
 func (w *World[M]) Pending() int { return len(w.queue.soon) + len(w.queue.later) }

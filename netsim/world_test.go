@@ -48,8 +48,8 @@ func TestSameSeedSameDigest(t *testing.T) {
 	}
 }
 
-// TestDigestIsGolden pins the digest: it is the same on every platform, and
-// whoever changes what a run does has to say so here.
+// TestDigestIsGolden pins the digest, which is the same on every platform. Any change to the behavior of runs must
+// update it.
 func TestDigestIsGolden(t *testing.T) {
 	const want uint64 = 0xcb8b5085eb06d16d
 	if got := stormRig(t).run().world.Digest(); got != want {
@@ -89,7 +89,7 @@ func TestHealReallyHeals(t *testing.T) {
 			t.Errorf("n%d is down at the end", from+1)
 		}
 		for to := range NodeID(3) {
-			// Everybody beats again from 720 ms at the latest and is heard at once.
+			// All nodes beat again by 720 ms, and their messages arrive promptly.
 			if n := between(r.got(to, from), at(730), at(1010)); from != to && n < 27 {
 				t.Errorf("n%d -> n%d: %d messages after the chaos", from+1, to+1, n)
 			}
@@ -245,8 +245,7 @@ func TestRunEndsAtEnd(t *testing.T) {
 	}
 }
 
-// TestStepsDoNotAllocate: once the tables have grown, the world itself allocates
-// nothing per event.
+// TestStepsDoNotAllocate checks that the world does not allocate per event once its tables have grown.
 func TestStepsDoNotAllocate(t *testing.T) {
 	pong := func(now Clock, out *Outbox[uint64]) {
 		out.Send(1, 1, 0)
@@ -287,8 +286,7 @@ func BenchmarkNew(b *testing.B) {
 	}
 }
 
-// BenchmarkStep measures the world alone: twelve nodes that send one message per
-// wake-up and ignore what they get.
+// BenchmarkStep measures the world alone: twelve nodes send one message per wake-up and ignore incoming messages.
 func BenchmarkStep(b *testing.B) {
 	for _, faults := range []string{"", "at 0s for 9000000s loss 1/50 all\nat 0s for 9000000s partition n1,n2 | n3..n6\nat 0s for 9000000s skew 5s n3"} {
 		name := "calm"

@@ -10,26 +10,26 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// requestTrace is how a request of a replayed node was answered.
+// requestTrace records how a replayed node handled a request.
 type requestTrace struct {
 	Number  core.RequestID `json:"request"`
 	At      time.Time      `json:"at"`
 	Op      string         `json:"op"`
 	Key     string         `json:"key,omitempty"`
-	Follows string         `json:"follows"` // the writes that its client had seen, the last one of each replica
-	Answer  string         `json:"answer"`  // "": none yet
+	Follows string         `json:"follows"` // the client's causal context: the last write seen of each replica
+	Answer  string         `json:"answer"`  // the response; "" if there is none yet
 	Version string         `json:"version,omitempty"`
-	Gone    string         `json:"gone,omitempty"` // how the key came to be there no more
+	Gone    string         `json:"gone,omitempty"` // why the key no longer exists
 	Waited  float64        `json:"waited-ms"`
 	Story   []requestEvent `json:"story,omitempty"`
 
 	traced bool
 	begin  time.Duration
 	wait   core.Wait
-	after  core.Position // that must be on disk before the client gets it
+	after  core.Position // must be durable before the response is sent
 }
 
-// requestEvent is something that happens to a request.
+// requestEvent is one event in the handling of a request.
 type requestEvent struct {
 	After float64 `json:"after-ms"`
 	What  string  `json:"what"`
@@ -43,7 +43,7 @@ func (a *requestTrace) addEvent(now time.Duration, format string, args ...any) {
 	}
 }
 
-// observeStep looks at what the last input led to.
+// observeStep updates the request traces from the last input and its output.
 func (r *replay) observeStep() {
 	in, out := &r.player.Input, &r.player.Output
 	switch in.Kind {
@@ -81,7 +81,7 @@ func (r *replay) observeStep() {
 	})
 }
 
-// filter is those of the answers that something is true of, in the same memory.
+// filter keeps the traces for which of returns true, in place.
 func filter(answers []*requestTrace, of func(*requestTrace) bool) []*requestTrace {
 	kept := answers[:0]
 	for _, a := range answers {
@@ -92,7 +92,7 @@ func filter(answers []*requestTrace, of func(*requestTrace) bool) []*requestTrac
 	return kept
 }
 
-// trackRequest begins to watch a request, if it waits or is to be told of.
+// trackRequest starts tracking a request, unless it was handled immediately and is not selected for tracing.
 func (r *replay) trackRequest(q *core.Request) {
 	in := &r.player.Input
 	told := r.wanted[q.ID] || r.key != "" && q.Key == r.key && q.Op.OnKey()
@@ -114,7 +114,7 @@ func (r *replay) trackRequest(q *core.Request) {
 	}
 }
 
-// traceMessage tells those who wait for a write that a message brings it.
+// traceMessage adds an event to the requests that are waiting for a write or reply in message.
 func (r *replay) traceMessage(message *wire.Message) {
 	var writes []store.Version
 	switch body := message.Body.(type) {
@@ -150,7 +150,8 @@ func (r *replay) traceMessage(message *wire.Message) {
 	}
 }
 
-// notFoundReason says what became of a key that is not found because of a write, as far as this node knows.
+// notFoundReason explains a not-found response that was caused by a deletion or expiry, if this node still has that
+// version.
 func (r *replay) notFoundReason(key string, dot causal.Dot) string {
 	switch v := r.player.Machine.Lookup(key); {
 	case v == nil || v.Dot != dot:
@@ -163,7 +164,7 @@ func (r *replay) notFoundReason(key string, dot causal.Dot) string {
 	return ""
 }
 
-// reply ends a request.
+// reply completes the trace of a request.
 func (r *replay) reply(response *core.Response) {
 	in := &r.player.Input
 	a := r.pending[response.ID]

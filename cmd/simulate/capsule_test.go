@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
-// capsuleOf lets a program fail and returns the file of its first capsule.
+// capsuleOf sweeps with a buggy program and returns the capsule file of its first failure.
 func capsuleOf(t *testing.T, program program) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -101,7 +101,7 @@ func TestReplayComparesDigests(t *testing.T) {
 	expect(t, string(events), `^\d+\.\d{3}s n1 start, boot 0$`, `^\d+\.\d{3}s n1 -> n2 deliver `)
 }
 
-// TestCapsulesOfPeopleStay: nothing is written over a file that somebody may have edited.
+// TestCapsulesOfPeopleStay checks that a capsule that may have been edited by hand is never overwritten.
 func TestCapsulesOfPeopleStay(t *testing.T) {
 	dir := t.TempDir()
 	read := func(name string) string {
@@ -139,7 +139,8 @@ func TestCapsulesOfPeopleStay(t *testing.T) {
 	}
 }
 
-// TestShrinkKeepsTheRule: who changes what the capsule expects is told what its run is.
+// TestShrinkKeepsTheRule checks that shrink rejects a capsule with the wrong expectation, and reports the actual
+// result.
 func TestShrinkKeepsTheRule(t *testing.T) {
 	dir := t.TempDir()
 	startIn(t, dir, binary, "run", "--seed", "3", "--linearizability")
@@ -163,7 +164,7 @@ func TestShrinkKeepsTheRule(t *testing.T) {
 	}
 }
 
-// TestRuinIsTold: a run that holds because nothing was left to ask says so.
+// TestRuinIsTold checks that a run reports when it passes only because the cluster was unrecoverable.
 func TestRuinIsTold(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "gone.capsule")
 	text := "capsule 1\nscenario standard\nseed 2\nexpect holds\nfaults\nat 10s kill n1..n6\noperations\nat 5s A-0 n1 put k0 1 within 3s\n"
@@ -179,7 +180,7 @@ func TestRuinIsTold(t *testing.T) {
 	expect(t, stdout, `"ruin": "everybody who knew`)
 }
 
-// TestPanicShrinks: a panic is a violation like others, up to the last operation.
+// TestPanicShrinks checks that a panic shrinks like any other violation.
 func TestPanicShrinks(t *testing.T) {
 	skipIfShort(t)
 	file := capsuleOf(t, crashing)
@@ -241,7 +242,7 @@ func TestCapsuleDirectory(t *testing.T) {
 	}
 }
 
-// TestLinearizability: the store does not promise it, and who asks is shown why.
+// TestLinearizability checks that the optional check explains why the store is not linearizable.
 func TestLinearizability(t *testing.T) {
 	page := filepath.Join(t.TempDir(), "page.html")
 	stdout, _, code := start(t, binary, "run", "--seed", "3", "--html", page)

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
-// listCosts runs seeds of a scenario, and prints what some rules cost in them.
+// listCosts runs seeds of a scenario and prints the time spent in each of the wanted rules.
 func listCosts(c *cobra.Command, wanted []kvsim.Rule, scenario, seeds string) error {
 	system, err := kvsim.Find(scenario)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
-// TestDocumentedCommands runs the commands of the page, one after the other in one folder. A comment names
+// TestDocumentedCommands runs the commands of docs/find-a-bug.md in order, in one directory. A trailing comment gives
 // the exit code unless it is 0.
 func TestDocumentedCommands(t *testing.T) {
 	if testing.Short() {
@@ -52,7 +52,7 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
-// TestDocumentedCapsule reads the capsule that the page on the simulator shows.
+// TestDocumentedCapsule parses the example capsule in docs/simulator.md.
 func TestDocumentedCapsule(t *testing.T) {
 	text, err := os.ReadFile("../../docs/simulator.md")
 	if err != nil {

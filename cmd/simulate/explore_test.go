@@ -29,7 +29,7 @@ func TestExploreHolds(t *testing.T) {
 	}
 }
 
-// TestExploreFinds: what fails is named by a command that shows it again.
+// TestExploreFinds checks that a failure is reported with a command that reproduces it.
 func TestExploreFinds(t *testing.T) {
 	skipIfShort(t)
 	args := []string{"explore", "--depth", "40", "--departures", "1", "--faults=false", "--first-failure"}

@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
-// TestHunt: every scenario has its turn, and what fails leaves a capsule that replay understands. Its seeds are fresh, so
-// what they find is not judged here.
+// TestHunt checks that every scenario runs, and that a failure leaves a capsule that can be replayed. The seeds are
+// random, so the verdict on the unmodified store is ignored.
 func TestHunt(t *testing.T) {
 	skipIfShort(t)
 	stdout, stderr, code := startIn(t, t.TempDir(), binary, "hunt", "--for", "1s")

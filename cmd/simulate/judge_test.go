@@ -29,7 +29,7 @@ bob read photo -
 	albumHolds = "\nwhat still holds: read your writes, monotonic reads and writes follow reads (--level all judges every level)\n"
 )
 
-// judge judges a history in a file.
+// judge writes a history to a file and runs the judge command on it.
 func judge(t *testing.T, history string, args ...string) (output string, code int) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "history.txt")
@@ -39,7 +39,7 @@ func judge(t *testing.T, history string, args ...string) (output string, code in
 	return simulate(t, append([]string{"judge", path}, args...)...)
 }
 
-// TestJudge judges histories as people and programs write them.
+// TestJudge checks histories in the variety of formats that users and programs write.
 func TestJudge(t *testing.T) {
 	spaced := strings.ReplaceAll(albumViolated, "photo", "a pic")
 	quoted := strings.NewReplacer("photo", `"a\u0020pic"`, "alice", `"alice"`).Replace(album)
@@ -81,7 +81,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// moved is an explanation of the album whose four operations are in other lines.
+// moved replaces the four line numbers in the explanation of the album history.
 func moved(text string, to ...string) string {
 	return strings.NewReplacer("line 1", "line "+to[0], "line 2", "line "+to[1], "line 3", "line "+to[2], "line 4", "line "+to[3]).Replace(text)
 }
@@ -102,7 +102,7 @@ func inUTF16(text string) string {
 	return string(b)
 }
 
-// TestJudgeJSON reads what programs read.
+// TestJudgeJSON checks the JSON output.
 func TestJudgeJSON(t *testing.T) {
 	type result struct {
 		Verdict, Guarantee   string
@@ -125,7 +125,7 @@ func TestJudgeJSON(t *testing.T) {
 	}
 }
 
-// TestJudgeStandardInput judges what another program prints.
+// TestJudgeStandardInput checks a history read from standard input.
 func TestJudgeStandardInput(t *testing.T) {
 	c := binary(t.Context(), "judge", "-")
 	c.Stdin = strings.NewReader(album)
@@ -135,7 +135,7 @@ func TestJudgeStandardInput(t *testing.T) {
 	}
 }
 
-// TestJudgeWrongly shows what is said about a file that is no history.
+// TestJudgeWrongly checks the error messages for invalid histories.
 func TestJudgeWrongly(t *testing.T) {
 	const first = "alice write photo p1\n"
 	for _, test := range []struct{ history, want string }{

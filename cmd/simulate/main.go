@@ -1,13 +1,13 @@
-// Command simulate runs the store in a simulated world, many seeds at a time, and says whether it
-// kept its promises. Most commands are those of netsim/lab/command; judge and convert are those
-// of internal/judging.
+// Command simulate runs the store in a simulated world for many seeds and checks its guarantees. Most subcommands
+// come from netsim/lab/command; judge and convert come from internal/judging.
 //
 // # Reading order
 //
-//	main.go, version.go      the program and the figures of a sweep; its release
-//	tables.go, cost.go       rules and scenarios; what each rule costs
-//	replaynode.go            the replay of a recorded node
-//	nodestate.go, answer.go  its state at a moment; why it gave an answer
+//	main.go, version.go     the program and the statistics of a sweep; its version
+//	tables.go, cost.go      listing rules and scenarios; measuring the cost of rules
+//	replaynode.go           replaying a recorded node
+//	replaynode_state.go     its state at a given time, and the text output
+//	replaynode_requests.go  tracing its requests
 package main
 
 import (
@@ -26,7 +26,7 @@ import (
 )
 
 func main() {
-	if len(os.Args) == 2 && os.Args[1] == "--version" { // as people try it first
+	if len(os.Args) == 2 && os.Args[1] == "--version" { // accept the conventional flag too
 		os.Args[1] = "version"
 	}
 	os.Exit(command.Main(command.Program{
@@ -51,7 +51,7 @@ fails is written as a capsule: a text file that replay runs again and shrink mak
 	}))
 }
 
-// sweepStats are what the store counts.
+// sweepStats collects the store's statistics.
 type sweepStats struct{ kvsim.Stats }
 
 // Add implements command.Figures.
@@ -77,7 +77,7 @@ func (f *sweepStats) Lines() string {
 	return b.String()
 }
 
-// percent prints a share; what is not nothing never reads as 0 %.
+// percent formats a fraction as a percentage. A nonzero part is never shown as 0 %.
 func percent(part, whole uint64) string {
 	switch {
 	case whole == 0 || part == 0:

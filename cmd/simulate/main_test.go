@@ -239,7 +239,7 @@ func TestBadUsage(t *testing.T) {
 	}
 }
 
-// TestUsageErrorsSayWhatToDo: each mistake is answered with what to write instead, and with the help of the command.
+// TestUsageErrorsSayWhatToDo checks that each usage error suggests a correction and points to the command's help.
 func TestUsageErrorsSayWhatToDo(t *testing.T) {
 	for _, test := range []struct {
 		args       []string
@@ -278,7 +278,7 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-// TestInterrupt ends a sweep that would take for ever as soon as it has said what it runs.
+// TestInterrupt interrupts a practically endless sweep as soon as it has printed its seed range.
 func TestInterrupt(t *testing.T) {
 	skipIfShort(t)
 	for _, test := range []struct {
@@ -311,7 +311,7 @@ func TestInterrupt(t *testing.T) {
 		if _, err := rest.ReadFrom(out); err != nil {
 			t.Fatal(err)
 		}
-		_ = command.Wait() // the exit code says more
+		_ = command.Wait() // the exit code is checked below
 		if code := command.ProcessState.ExitCode(); code != test.code {
 			t.Errorf("exit code %d, want %d", code, test.code)
 		}

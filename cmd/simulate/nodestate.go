@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// state is how a replayed node is at a time.
+// state is a snapshot of a replayed node.
 type state struct {
 	At       time.Time       `json:"at"`
 	Obstacle string          `json:"obstacle"` // why it does not serve
@@ -18,10 +18,10 @@ type state struct {
 	Epoch    uint64          `json:"epoch"`
 	Keys     uint64          `json:"keys"`
 	Deleted  uint64          `json:"tombstones"`
-	Have     string          `json:"have"` // by parts of the slots, the last write of each replica
-	Silent   []string        `json:"down"` // members that are presumed so
+	Have     string          `json:"have"` // the applied vector, by groups of slots
+	Silent   []string        `json:"down"` // members presumed down
 	Waiting  []*requestTrace `json:"waiting"`
-	Value    string          `json:"value,omitempty"` // of the key that was asked for
+	Value    string          `json:"value,omitempty"` // of the key given by --key
 	Version  string          `json:"version,omitempty"`
 }
 
@@ -55,7 +55,7 @@ func (r *replay) state() *state {
 	return s
 }
 
-// text is the result for people.
+// text formats the result for the terminal.
 func (r *replay) text() string {
 	b := &strings.Builder{}
 	fmt.Fprintf(b, "%s\nnode %s from %s on, with %s from before, recorded by %s\n\n",
@@ -88,7 +88,7 @@ func (r *replay) text() string {
 	return b.String()
 }
 
-// line is a request in a line.
+// line returns a one-line summary of the request.
 func (a *requestTrace) line() string {
 	text := fmt.Sprintf("request %d  %s %s  ", a.Number, a.Op, quoted(a.Key))
 	if a.Answer == "" {
@@ -101,7 +101,7 @@ func (a *requestTrace) line() string {
 	return text + fmt.Sprintf(" after %.1f ms", a.Waited)
 }
 
-// quoted is what a user wrote, as text that moves no cursor.
+// quoted quotes a user-supplied key, so that it cannot contain terminal control codes.
 func quoted(key string) string {
 	if key == "" {
 		return ""

@@ -74,13 +74,13 @@ Exit codes: 0 the node does the same again; 1 it does not, or panics; 2 bad usag
 	return c
 }
 
-// plainError is an error without the name of the package.
+// plainError removes the package names from an error.
 func plainError(err error) error {
 	return errors.New(strings.ReplaceAll(strings.ReplaceAll(err.Error(), "recording: ", ""), "core: ", ""))
 }
 
-// newestRecording finds a recording in a directory: the newest one that knows a request, else the newest one of the one node that has
-// any. A file is what it is.
+// newestRecording selects a recording in a directory: the newest one that contains the named request, or else the
+// newest one, provided that all are of the same node. If path is a file, it is returned as is.
 func newestRecording(path, request string) (string, error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return path, err
@@ -104,7 +104,7 @@ func newestRecording(path, request string) (string, error) {
 				return file, nil
 			}
 		}
-		if _, err := strconv.ParseUint(request, 10, 64); err != nil { // else it is the number of one in a recording
+		if _, err := strconv.ParseUint(request, 10, 64); err != nil { // a number may be a request ID in the recording
 			return "", noSuchRequest(request)
 		}
 	}
@@ -128,7 +128,7 @@ func noSuchRequest(request string) error {
 		"after what is recorded, in the last second, which is not on disk yet, or ask for something else than keys", request)
 }
 
-// hasRequest tells whether a request has a name in a recording.
+// hasRequest reports whether a recording contains a request with this name.
 func hasRequest(path, name string) bool {
 	file, err := os.Open(path)
 	if err != nil {
@@ -139,7 +139,7 @@ func hasRequest(path, name string) bool {
 	return err == nil && len(ids) > 0
 }
 
-// replay is a run of a recording. What is exported is the result as JSON.
+// replay is the state of a replay. Its exported fields are the JSON result.
 type replay struct {
 	File     string    `json:"file"`
 	Address  string    `json:"address"`
@@ -154,10 +154,10 @@ type replay struct {
 	Recorded float64   `json:"recorded-seconds"`
 	Replayed float64   `json:"replayed-seconds"`
 	End      string    `json:"end"`               // why the recording, or the replay, ends
-	Differs  string    `json:"differs,omitempty"` // from the recording, and how
+	Differs  string    `json:"differs,omitempty"` // how the replay differs from the recording
 
 	Longest []*requestTrace `json:"waited-longest"`
-	Told    []*requestTrace `json:"told"` // that were asked for
+	Told    []*requestTrace `json:"told"` // selected by --request or --key
 	State   *state          `json:"state,omitempty"`
 
 	player       *recording.Player
@@ -165,11 +165,11 @@ type replay struct {
 	wanted       map[core.RequestID]bool
 	until        time.Duration // on the machine's clock; 0: the end
 	pending      map[core.RequestID]*requestTrace
-	tracing      []*requestTrace // of pending, those that are told of
-	awaitingSync []*requestTrace // that are held back until something is on disk
+	tracing      []*requestTrace // the pending requests that are traced
+	awaitingSync []*requestTrace // traced requests whose responses wait for a sync
 }
 
-// maxLongest bounds the requests that are listed for having waited.
+// maxLongest is the length of the list of requests that waited longest.
 const maxLongest = 5
 
 func (r *replay) begin(until, request string) error {
@@ -207,7 +207,7 @@ func (r *replay) begin(until, request string) error {
 	return err
 }
 
-// parseUntil reads a length of time, or a time after the beginning.
+// parseUntil parses a duration or a clock time, and returns the time since the start of the recording.
 func (r *replay) parseUntil(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
@@ -232,7 +232,7 @@ func (r *replay) parseUntil(text string) (time.Duration, error) {
 
 func clockTime(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 
-// run replays until the end. The error is that of the player.
+// run replays until the end of the recording or --until, and returns the player's error.
 func (r *replay) run() error {
 	begin := time.Now()
 	in := &r.player.Input
@@ -268,7 +268,7 @@ func (r *replay) run() error {
 	return err
 }
 
-// recordLongest puts an answer among those that took longest.
+// recordLongest adds a request to r.Longest if it is among the slowest.
 func (r *replay) recordLongest(a *requestTrace) {
 	at, _ := slices.BinarySearchFunc(r.Longest, a, func(x, y *requestTrace) int { return cmp.Compare(y.Waited, x.Waited) })
 	if at < maxLongest {

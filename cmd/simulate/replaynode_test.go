@@ -15,13 +15,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/recording"
 )
 
-// pair is a store of two nodes, of which the first one is recorded.
+// pair is a cluster of two nodes, of which the first is recorded.
 type pair struct {
 	t        *testing.T
 	file     *recording.File
 	nodes    map[string]*core.Machine
 	now      time.Duration
-	held     bool // messages stay on their way
+	held     bool // messages stay in flight
 	inFlight []core.Send
 	last     map[core.RequestID]core.Response
 }
@@ -51,7 +51,7 @@ func newPair(t *testing.T, dir string) *pair {
 	return p
 }
 
-// advance lets time pass, in steps so short that no node seems to have stood still, and messages arrive.
+// advance advances the time, in steps short enough that no node detects a pause, and delivers messages.
 func (p *pair) advance(d time.Duration) {
 	const most = 100 * time.Millisecond
 	for ; d > most; d -= most {
@@ -101,7 +101,7 @@ func asExit(err error, exit **exec.ExitError) bool {
 	return ok
 }
 
-// TestReplayNode explains why a read waited, from what its node has recorded.
+// TestReplayNode checks that replaying a recording explains why a read waited.
 func TestReplayNode(t *testing.T) {
 	dir := t.TempDir()
 	p := newPair(t, dir)
@@ -121,7 +121,7 @@ func TestReplayNode(t *testing.T) {
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 9, Op: wire.OpDelete, Key: "cart"}})
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 10, Op: wire.OpGet, Key: "cart"}})
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 11, Op: wire.OpPut, Key: "cart", Value: []byte(`1`), TTL: 1}})
-	p.advance(10 * time.Millisecond) // the other node is asked whether it knows that keys expire
+	p.advance(10 * time.Millisecond) // checks whether the other node supports expiry
 	p.advance(1100 * time.Millisecond)
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 12, Op: wire.OpGet, Key: "cart"}})
 	p.advance(time.Second)
@@ -185,7 +185,7 @@ func TestReplayNode(t *testing.T) {
 	}
 }
 
-// TestReplayNodeWrongly shows what is said to who asks wrongly.
+// TestReplayNodeWrongly checks the error messages for bad usage.
 func TestReplayNodeWrongly(t *testing.T) {
 	empty, two := t.TempDir(), t.TempDir()
 	one := newPair(t, two)

@@ -72,7 +72,7 @@ internal/kvsim/rules_PROMISE.go.
 	return command
 }
 
-// listExemptions prints the excuses that have all of some words.
+// listExemptions prints the exemptions that match all of the wanted words.
 func listExemptions(c *cobra.Command, wanted []string) error {
 	found := slices.DeleteFunc(kvsim.Excuses(), func(e kvsim.Excuse) bool {
 		text := strings.ToLower(e.Name + " " + e.Says + " " + exemptionCauses(&e) + " " + strings.Join(e.Faults, " "))
@@ -107,7 +107,7 @@ func exemptionCauses(e *kvsim.Excuse) string {
 	return strings.Join(causes, "; or ")
 }
 
-// remarks say where a rule is met, and how it differs from most.
+// remarks returns the scenario that targets a rule, and the rule's special properties.
 func remarks(r kvsim.Rule) string {
 	text := r.Scenario
 	if r.Lesser {
@@ -159,10 +159,10 @@ command prints the phases, the kinds of faults, and the situations that sweeps h
 	return command
 }
 
-// sampledSeeds seeds tell which faults a scenario draws.
+// sampledSeeds is the number of seeds used to estimate which faults a scenario generates.
 const sampledSeeds = 500
 
-// describe prints what a scenario comes to.
+// describe prints the phases, faults and required probes of a scenario.
 func describe(c *cobra.Command, name string) error {
 	system, err := kvsim.Find(name)
 	if err != nil {
@@ -199,7 +199,7 @@ func describe(c *cobra.Command, name string) error {
 	})
 }
 
-// describeSwarm prints the features whose meetings a swarm promises.
+// describeSwarm prints the features that a swarm must cover in pairs.
 func describeSwarm(c *cobra.Command, system lab.System) error {
 	features := kvsim.Features()
 	return show(c, map[string]any{"name": system.Name(), "features": features}, func(w io.Writer) {
@@ -211,7 +211,7 @@ func describeSwarm(c *cobra.Command, system lab.System) error {
 	})
 }
 
-// show prints data as JSON if that is asked for, else as text.
+// show prints data as JSON if --json is set, and otherwise calls text.
 func show(c *cobra.Command, data any, text func(w io.Writer)) error {
 	if asked, _ := c.Flags().GetBool("json"); asked {
 		return json.NewEncoder(c.OutOrStdout()).Encode(data)
@@ -222,7 +222,7 @@ func show(c *cobra.Command, data any, text func(w io.Writer)) error {
 	return err
 }
 
-// printHanging prints a text beside a head, in lines of about 120 columns.
+// printHanging prints text after head, with a hanging indent, in lines of about 120 columns.
 func printHanging(w io.Writer, head, text string) {
 	line, indent := head, len([]rune(head))
 	for word := range strings.FieldsSeq(text) {

@@ -58,7 +58,7 @@ func TestExcuses(t *testing.T) {
 	}
 }
 
-// TestReviewOfParts: the tables of a swarm are the same, whether one sweep runs its seeds or two are merged.
+// TestReviewOfParts checks that a swarm's tables are the same for one sweep as for two merged parts.
 func TestReviewOfParts(t *testing.T) {
 	dir, sweep, show := t.TempDir(), []string{"sweep", "--scenario", "swarm", "--seeds", "1..6"}, "--show=pairs,excuses,effort"
 	whole, _, _ := start(t, binary, append(sweep, show)...)
@@ -91,7 +91,7 @@ func TestScenarios(t *testing.T) {
 	expect(t, stdout, `^forgetting\+lying-disk: 9 nodes`, `heals at 50 s, is settled at 95 s`, `false-sync`, `crash.betrayed`)
 }
 
-// TestMixIsAScenario: its name works in a sweep, and in the capsule that a failure leaves.
+// TestMixIsAScenario checks that the name of a mix works in a sweep and in the capsule of a failure.
 func TestMixIsAScenario(t *testing.T) {
 	dir := t.TempDir()
 	stdout, stderr, code := startIn(t, dir, binary, "sweep", "--scenario", "standard+deletions+quorums", "--linearizability", "--seeds", "2..2")

@@ -83,7 +83,7 @@ Usage:
 	return serve(ctx, siteDir, *address, stdout)
 }
 
-// writeSite makes the folder of a page.
+// writeSite compiles the target and writes the files of the page to a directory.
 func writeSite(ctx context.Context, siteDir, target string, stderr io.Writer) error {
 	module, err := compile(ctx, target, stderr)
 	if err != nil {
@@ -111,7 +111,7 @@ func writeSite(ctx context.Context, siteDir, target string, stderr io.Writer) er
 	return nil
 }
 
-// compile returns a script with the program, packed, and with the glue that Go has for browsers.
+// compile returns a script that contains the compressed WebAssembly program and Go's wasm_exec.js.
 func compile(ctx context.Context, target string, stderr io.Writer) (script []byte, err error) {
 	root, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
 	if err != nil {
@@ -169,7 +169,7 @@ func serve(ctx context.Context, siteDir, address string, stdout io.Writer) error
 	return nil
 }
 
-// gzipModule sends the program with a quarter less, which is what base64 adds to it.
+// gzipModule serves module.js with gzip, which removes the overhead of base64, a quarter of its size.
 func gzipModule(files http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/module.js" || !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
@@ -180,7 +180,7 @@ func gzipModule(files http.Handler) http.Handler {
 		w.Header().Set("Content-Encoding", "gzip")
 		body, err := gzip.NewWriterLevel(w, gzip.HuffmanOnly)
 		if err != nil {
-			panic(err) // there is such a level
+			panic(err) // the level is valid
 		}
 		files.ServeHTTP(gzipWriter{w, body}, r)
 		_ = body.Close() // an error means that the browser is gone

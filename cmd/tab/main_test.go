@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// TestUsage wants what is wrong to be said before anything is compiled, or by the compiler.
+// TestUsage checks the errors for bad arguments and for a package that does not compile.
 func TestUsage(t *testing.T) {
 	for _, test := range []struct {
 		args []string
@@ -38,7 +38,7 @@ func TestNotMain(t *testing.T) {
 	}
 }
 
-// TestPacked wants the program to travel small, and to arrive as it is.
+// TestPacked checks that the program is compressed in transit and arrives unchanged.
 func TestPacked(t *testing.T) {
 	dir := t.TempDir()
 	random := make([]byte, 300_000)

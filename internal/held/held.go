@@ -1,22 +1,22 @@
-// Package held keeps what a node must not say before its log is durable: kvnode and the
-// simulator let messages and answers out by the same rule, with the same code.
+// Package held holds outgoing messages and responses until the log records that they depend on are durable. kvnode
+// and the simulator share it, so that both release them by the same rule.
 package held
 
-// Queue is what waits for a log, in the order in which it came.
+// Queue holds the items that wait for the log, in the order in which they were added.
 type Queue[P ~uint64, T any] []Item[P, T]
 
-// Item may leave when the log is durable up to After.
+// Item is a value that may be released once the log is durable up to After.
 type Item[P ~uint64, T any] struct {
 	After P
 	What  T
 }
 
-// Add keeps one thing more.
+// Add appends an item.
 func (q *Queue[P, T]) Add(after P, what T) { *q = append(*q, Item[P, T]{after, what}) }
 
-// Release passes on, and forgets, what may leave now. A thing may overtake another: positions do not
-// ascend, because an answer about something old reveals nothing new. When pass returns false, all
-// behind that thing stays, and Release returns false if there is any.
+// Release removes the items that wait for positions up to durable, and calls pass for each. An item may overtake an
+// earlier one: positions need not ascend, because a response about old data reveals nothing new. If pass returns
+// false, all later items stay queued, and Release returns false if there are any.
 func (q *Queue[P, T]) Release(durable P, pass func(*T) bool) bool {
 	all, kept := *q, (*q)[:0]
 	whole := true

@@ -16,14 +16,14 @@ func TestRelease(t *testing.T) {
 	}
 	for _, step := range []struct {
 		durable uint64
-		last    string // passed before a stop
+		last    string // pass returns false for this item
 		passed  []string
 		left    int
 		whole   bool
 	}{
 		{durable: 0, passed: nil, left: 5, whole: true},
-		{durable: 2, last: "b", passed: []string{"b"}, left: 4},                   // c and e could leave, too
-		{durable: 2, last: "e", passed: []string{"c", "e"}, left: 2, whole: true}, // nothing is behind e
+		{durable: 2, last: "b", passed: []string{"b"}, left: 4},                   // c and e are also ready
+		{durable: 2, last: "e", passed: []string{"c", "e"}, left: 2, whole: true}, // nothing follows e
 		{durable: 3, last: "a", passed: []string{"a"}, left: 1},
 		{durable: 9, passed: []string{"d"}, left: 0, whole: true},
 	} {

@@ -1,13 +1,13 @@
-// Package seeded has the random tests of a package that imports it draw the same in every run, so that a change is judged
-// by itself and not by luck. With the variable FRESH they draw anew, as "make hunt" has them do; the flag -rapid.seed
-// beats both.
+// Package seeded fixes the seed of the property tests in any package that imports it, so that test results depend on
+// the code and not on luck. If the environment variable FRESH is set, as by "make hunt", the seed is random. The flag
+// -rapid.seed overrides both.
 package seeded
 
 import (
 	"flag"
 	"os"
 
-	_ "pgregory.net/rapid" // has the flag
+	_ "pgregory.net/rapid" // defines the flag
 )
 
 func init() {

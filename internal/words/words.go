@@ -1,4 +1,4 @@
-// Package words puts figures and lists into English, the same way everywhere.
+// Package words formats numbers, durations and lists consistently for English text.
 package words
 
 import (
@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Counted is a number of things: "1 fault", "2,000 faults".
+// Counted formats a count with its noun: "1 fault", "2,000 faults".
 func Counted[N int | uint64](n N, what string) string {
 	if n == 1 {
 		return "1 " + what
@@ -15,7 +15,7 @@ func Counted[N int | uint64](n N, what string) string {
 	return Grouped(uint64(n)) + " " + what + "s"
 }
 
-// Grouped is a number with a comma between thousands.
+// Grouped formats n with commas as thousands separators.
 func Grouped(n uint64) string {
 	digits := strconv.FormatUint(n, 10)
 	for i := len(digits) - 3; i > 0; i -= 3 {
@@ -24,7 +24,7 @@ func Grouped(n uint64) string {
 	return digits
 }
 
-// List is "n1", "n1 and n2" or "n1, n2 and n3".
+// List joins items like "n1", "n1 and n2" or "n1, n2 and n3".
 func List(items []string) string {
 	if len(items) < 2 {
 		return strings.Join(items, "")
@@ -32,8 +32,7 @@ func List(items []string) string {
 	return strings.Join(items[:len(items)-1], ", ") + " and " + items[len(items)-1]
 }
 
-// Seconds is a length of time for a person: "2 s", "150 ms". Above a second it has
-// milliseconds at most.
+// Seconds formats a duration like "2 s" or "150 ms". Durations above a second are truncated to milliseconds.
 func Seconds(d time.Duration) string {
 	if d > time.Second || d < -time.Second {
 		d -= d % time.Millisecond
@@ -56,7 +55,7 @@ func Seconds(d time.Duration) string {
 	return sign + strconv.FormatInt(int64(d), 10) + " ns"
 }
 
-// ForShell is a word as a shell takes it: in quotes if it needs them.
+// ForShell quotes a word for a shell, if necessary.
 func ForShell(word string) string {
 	if word != "" && !strings.ContainsAny(word, " \t\n'\"\\$`&|;<>()*?[]#~!{}") {
 		return word

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/explore"
 )
 
-// counter is a register at the first node, which the others read and then write:
-// a counter that loses counts. Messages are "read", "is 0" and "write 1".
+// counter is a racy counter. The first node holds a register, which the others read and then write, so updates can be
+// lost. Messages look like "read", "is 0" and "write 1".
 type counter struct {
 	id    netsim.NodeID
 	value int

@@ -1,20 +1,20 @@
-// Package explore tries every order in which few things can happen in a simulated world: which message arrives next,
-// which timer is due, which sync ends, and where one fault begins.
+// Package explore exhaustively searches the orders of events in a small simulated world: which message arrives next,
+// which timer fires, which sync completes, and where a single fault begins.
 //
-// Chance visits the likely orders again and again; an exploration visits each one
-// once. It is for a moment that matters, in a small world:
+// Random testing visits likely orders repeatedly, whereas an exploration visits each order once. Use it around a
+// critical moment:
 //
-//  1. bring a world to that moment with World.Step, the same way each time;
-//  2. Walk it along a Path: from here on the path chooses what happens next;
-//  3. let it go on with World.Run, and judge it.
+//  1. Advance a world to that moment with World.Step, the same way each time.
+//  2. Walk it along a Path, which chooses the next events.
+//  3. Finish the run with World.Run, and check the result.
 //
-// Machines cannot be copied, so every path is a world of its own, from the start.
-// An Explorer says which paths are left. It recognises states: what happened to
-// different nodes in either order led to the same one, and is followed once.
+// Machines cannot be copied, so every path runs in a new world from the start. An Explorer tracks the remaining
+// paths. It also merges equivalent states: events on different nodes commute, so the search continues from their
+// common result only once.
 //
 //	e := explore.New(bounds)
 //	for paths := e.Next(64); len(paths) > 0; paths = e.Next(64) {
-//		for _, path := range paths { // in any order, also at the same time
+//		for _, path := range paths { // in any order, or concurrently
 //			world := begin()
 //			trails = append(trails, explore.Walk(world, e, path))
 //			…
@@ -33,28 +33,25 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Bounds say how far an exploration goes. Within them it is exhaustive.
+// Bounds limits an exploration. Within the bounds, it is exhaustive.
 type Bounds struct {
-	// Depth is the number of choices of a path; after them things happen in the order
-	// of time again.
+	// Depth is the number of choices in a path. After them, events run in time order again.
 	Depth int
-	// Departures is how many of the choices may take something else than what comes
-	// first. What is passed over then comes when nothing else is left that needs no
-	// time, so that one departure can make a message as late as it gets. Depth or
-	// more: every order.
+	// Departures is the number of choices that may deviate from the default order. Skipped events are postponed until
+	// nothing else can run without advancing the time, so one departure can delay a message as much as possible. If
+	// Departures >= Depth, every order is tried.
 	Departures int
-	// Faults are tried one by one: each path has one of them at most, at any place,
-	// which is no departure. Their times are not looked at.
+	// Faults lists the faults to try. A path contains at most one of them, at any position, and it does not count as
+	// a departure. Their start times are ignored.
 	Faults netsim.Schedule
 }
 
-// Path says what happens at each choice, by number: first what is due now, in the
-// order of time; then what was passed over; then the timers and ends of faults to
-// come; then the faults of the bounds. Where it ends, the first one is taken: the
-// empty path is the order of time.
+// Path holds the index of the event taken at each choice. The options are numbered in this order: events that can run
+// now, by time; skipped events; future timers and ends of faults; Bounds.Faults. Beyond the end of the path the first
+// option is taken, so the empty path is the default time order.
 type Path []uint16
 
-// String is "0.0.3", "-" for the empty path. ParsePath reads it back.
+// String formats p like "0.0.3", or "-" if it is empty. ParsePath accepts the result.
 func (p Path) String() string {
 	if len(p) == 0 {
 		return "-"
@@ -69,7 +66,7 @@ func (p Path) String() string {
 	return b.String()
 }
 
-// ParsePath reads what String writes.
+// ParsePath parses the output of Path.String.
 func ParsePath(text string) (Path, error) {
 	if text == "-" {
 		return nil, nil
@@ -85,20 +82,20 @@ func ParsePath(text string) (Path, error) {
 	return p, nil
 }
 
-// Explorer says which paths are left. It belongs to one goroutine, but for walks
-// at the same time between a Next and the first Add.
+// Explorer tracks the paths that remain to be walked. It is not safe for concurrent use, except that calls of Walk
+// may run concurrently between Next and the first Add.
 type Explorer struct {
 	bounds  Bounds
 	known   map[uint64]visit
-	pending [][]pendingPath // by departures
+	pending [][]pendingPath // indexed by the number of departures
 	states  uint64
 	joined  uint64
 	walked  uint64
 }
 
-// visit is what is known of a state.
+// visit is the explorer's record of a state.
 type visit struct {
-	fewest  uint16 // departures with which it is, or will be, reached
+	fewest  uint16 // fewest departures of a walked or pending path to it
 	reached bool
 }
 
@@ -107,7 +104,7 @@ type pendingPath struct {
 	state uint64
 }
 
-// New makes an explorer that has the empty path left.
+// New returns an explorer with only the empty path pending.
 func New(b Bounds) *Explorer {
 	e := &Explorer{bounds: b, known: make(map[uint64]visit)}
 	e.bounds.Departures = min(b.Departures, b.Depth)
@@ -116,7 +113,7 @@ func New(b Bounds) *Explorer {
 	return e
 }
 
-// Next takes up to count paths from those with the fewest departures; none: the
+// Next removes and returns up to count of the pending paths with the fewest departures. It returns none when the
 // exploration is complete. Their trails must be added before the next call.
 func (e *Explorer) Next(count int) (paths []Path) {
 	for departures := range e.pending {
@@ -125,7 +122,7 @@ func (e *Explorer) Next(count int) (paths []Path) {
 			p := left[0]
 			left = left[1:]
 			if len(p.path) > 0 && e.known[p.state].fewest < uint16(departures) {
-				continue // somebody was there with fewer
+				continue // another path reaches the state with fewer departures
 			}
 			paths = append(paths, p.path)
 		}
@@ -137,14 +134,14 @@ func (e *Explorer) Next(count int) (paths []Path) {
 	return paths
 }
 
-// knows reports whether a state is, or will be, reached in another way.
+// knows reports whether a walked or pending path reaches state with at most that many departures.
 func (e *Explorer) knows(state uint64, departures int) bool {
 	v, known := e.known[state]
 	return known && v.fewest <= uint16(departures)
 }
 
-// Add notes what a walk found. Trails are added in the order of their paths, so
-// that what is left does not depend on who walked when.
+// Add records the result of a walk. Add trails in the order of their paths, so that the remaining paths do not depend
+// on the timing of concurrent walks.
 func (e *Explorer) Add(t *Trail) {
 	e.walked++
 	if t.Joined {
@@ -153,7 +150,7 @@ func (e *Explorer) Add(t *Trail) {
 	branches := t.branches
 	for i, state := range t.states {
 		if i > 0 && e.knows(state, t.departures) {
-			return // it joined, or another walk of the same time was there
+			return // the trail joined another, possibly of the same batch
 		}
 		e.markReached(state, t.departures)
 		for depth := len(t.path) + i; len(branches) > 0 && branches[0].depth == depth; branches = branches[1:] {
@@ -162,7 +159,7 @@ func (e *Explorer) Add(t *Trail) {
 	}
 }
 
-// markReached notes that a walk came to a state.
+// markReached records that a walk reached a state.
 func (e *Explorer) markReached(state uint64, departures int) {
 	if !e.known[state].reached {
 		e.states++
@@ -170,7 +167,7 @@ func (e *Explorer) markReached(state uint64, departures int) {
 	e.known[state] = visit{uint16(departures), true}
 }
 
-// enqueue leaves a branch for later, unless it leads where others lead.
+// enqueue adds a branch to the pending paths, unless another path leads to its state.
 func (e *Explorer) enqueue(path Path, b *branch) {
 	if e.knows(b.state, b.departures) {
 		return
@@ -182,15 +179,15 @@ func (e *Explorer) enqueue(path Path, b *branch) {
 	e.pending[b.departures] = append(e.pending[b.departures], pendingPath{longer, b.state})
 }
 
-// Progress is how far an exploration is.
+// Progress holds the counters of an exploration.
 type Progress struct {
-	Walked uint64 // paths
-	Joined uint64 // of them, those that ended in a state that was known
-	States uint64 // distinct ones that were reached
-	Left   uint64 // paths that are known and not walked
+	Walked uint64 // paths walked
+	Joined uint64 // paths that ended in a known state
+	States uint64 // distinct states reached
+	Left   uint64 // pending paths
 }
 
-// Progress counts.
+// Progress returns the current counters.
 func (e *Explorer) Progress() Progress {
 	p := Progress{Walked: e.walked, Joined: e.joined, States: e.states}
 	for _, left := range e.pending {

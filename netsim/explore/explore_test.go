@@ -11,18 +11,18 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// hop is a message that travels on as often as it says.
+// hop is a message that is forwarded left more times.
 type hop struct {
 	name string
 	left int
 }
 
-// relay notes what it gets and passes hops on, to another node for each letter.
+// relay logs the hops that it receives and forwards them to a node that depends on the sender.
 type relay struct {
 	id    netsim.NodeID
-	sends []netsim.NodeID // at its start
+	sends []netsim.NodeID // destinations of the initial messages
 	hops  int
-	disk  bool // it sends what is durable
+	disk  bool // sends wait for a sync
 	wakes netsim.Time
 	log   []string
 	sent  int
@@ -56,7 +56,7 @@ func (r *relay) Receive(_ netsim.Clock, from netsim.NodeID, h hop, out *netsim.O
 
 func (r *relay) Wake(_ netsim.Clock, _ *netsim.Outbox[hop]) { r.log = append(r.log, "wake") }
 
-// world makes three nodes; sends are those of each at its start. All have started.
+// world returns three started nodes. sends holds the destinations of each node's initial messages.
 func world(t *testing.T, sends [3][]netsim.NodeID, change func(c *netsim.Config[hop], r *relay)) *netsim.World[hop] {
 	t.Helper()
 	template := relay{}
@@ -86,7 +86,7 @@ func world(t *testing.T, sends [3][]netsim.NodeID, change func(c *netsim.Config[
 	return w
 }
 
-// final is what all nodes saw.
+// final returns the logs of all nodes.
 func final(w *netsim.World[hop]) string {
 	var logs []string
 	for id := range netsim.NodeID(w.Len()) {
@@ -95,7 +95,7 @@ func final(w *netsim.World[hop]) string {
 	return strings.Join(logs, " | ")
 }
 
-// explored runs an exploration and counts how each path that was not cut short ended.
+// explored runs an exploration and counts the final states of the paths that did not join another.
 func explored(b Bounds, batch int, begin func() *netsim.World[hop]) (map[string]int, Progress) {
 	ends := make(map[string]int)
 	e := New(b)
@@ -158,7 +158,7 @@ func TestOrders(t *testing.T) {
 			states: 11, ends: []string{"b1 | c1 | "}, // n2 gets c1 before or after its sync, b1 comes after that
 		}, {
 			name: "one crash", sends: [3][]netsim.NodeID{{}, {0}, {}}, bounds: Bounds{Depth: 9, Departures: 9, Faults: crash},
-			ends: []string{" |  | ", "b1 |  | "}, // lost with the memory, or before; or after the restart
+			ends: []string{" |  | ", "b1 |  | "}, // lost in the crash or before it, or delivered after the restart
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -185,7 +185,7 @@ func sets(ends map[string]int) map[string]bool {
 	return set
 }
 
-// TestEveryOrder: an exploration comes to every end that trying all sequences of choices does, each once.
+// TestEveryOrder checks that an exploration reaches each final state of a brute-force search exactly once.
 func TestEveryOrder(t *testing.T) {
 	begin := func() *netsim.World[hop] {
 		return world(t, [3][]netsim.NodeID{{1}, {0}, {1}}, func(_ *netsim.Config[hop], r *relay) { r.hops = 2 })
@@ -221,7 +221,7 @@ func TestEveryOrder(t *testing.T) {
 	}
 }
 
-// TestDepartures: what is passed over comes last.
+// TestDepartures checks that skipped events run last.
 func TestDepartures(t *testing.T) {
 	begin := func() *netsim.World[hop] {
 		return world(t, [3][]netsim.NodeID{{0}, {0}, {0}}, nil)

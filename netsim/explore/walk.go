@@ -8,11 +8,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// ErrPath is the panic of a walk whose path makes a choice that the world does not
-// have: it belongs to another world, or to other bounds.
+// ErrPath is the value with which Walk panics if a path contains a choice that the world does not offer, because it
+// belongs to another world or other bounds.
 var ErrPath = errors.New("explore: the path makes a choice that this world does not have")
 
-// branch is a state that could have been reached.
+// branch is an alternative choice and the state that it would lead to.
 type branch struct {
 	depth      int
 	choice     uint16
@@ -20,34 +20,33 @@ type branch struct {
 	state      uint64
 }
 
-// Trail is what a walk found on its way.
+// Trail records the states and alternatives that a walk encountered.
 type Trail struct {
 	path       Path
 	departures int      // of the path
 	states     []uint64 // after the path, and after each choice that followed
 	branches   []branch
-	// Joined: the walk came to a state that another path goes on from. The world was
-	// stopped there and shows nothing that the other does not.
+	// Joined is true if the walk reached a state from which another path continues. The world was stopped there,
+	// since it would show nothing new.
 	Joined bool
-	// Struck is the fault of the bounds that began, -1 if none did.
+	// Struck is the index in Bounds.Faults of the injected fault, or -1.
 	Struck int
 }
 
-// walker is a walk under way.
+// walker is the state of a walk in progress.
 type walker[M any] struct {
 	world      *netsim.World[M]
 	bounds     *Bounds
 	trail      *Trail
 	choices    []netsim.Choice
-	history    []uint64 // by node: a hash of all that happened to it
+	history    []uint64 // hash of each node's events so far
 	departures int
-	late       []uint64 // the choices that were passed over, by sequence, ascending
-	lateHash   uint64   // a hash of those of them that were not taken later
+	late       []uint64 // sequences of the skipped choices, ascending
+	lateHash   uint64   // hash of the skipped choices not yet taken
 }
 
-// Walk lets a path choose what happens next in a world, and notes what else could
-// have happened. The world must be in the same state each time, and its machines
-// deterministic.
+// Walk advances a world along a path and records the alternatives. The world must start in the same state each time,
+// and its machines must be deterministic.
 func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
 	k := walker[M]{world: w, bounds: &e.bounds, history: make([]uint64, w.Len()), trail: &Trail{path: path, Struck: -1}}
 	if len(path) == 0 {
@@ -82,7 +81,7 @@ func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
 	return k.trail
 }
 
-// loadChoices brings what can happen next into its order.
+// loadChoices gets the world's choices and sorts them as documented for Path.
 func (k *walker[M]) loadChoices() {
 	k.choices = k.world.Choices(k.choices[:0])
 	slices.SortStableFunc(k.choices, func(a, b netsim.Choice) int { return cmp.Compare(k.rank(&a), k.rank(&b)) })
@@ -103,7 +102,7 @@ func (k *walker[M]) isLate(c *netsim.Choice) bool {
 	return late
 }
 
-// skipTo notes what a choice passes over.
+// skipTo marks the choices before the given one as skipped.
 func (k *walker[M]) skipTo(choice int) {
 	for i := range k.choices[:choice] {
 		c := &k.choices[i]
@@ -117,12 +116,12 @@ func (k *walker[M]) skipTo(choice int) {
 	}
 }
 
-// identity hashes what tells a choice from all others that are open at the same time.
+// identity returns a hash that distinguishes c from the other pending choices.
 func identity(c *netsim.Choice) uint64 {
 	return scramble(scramble(scramble(uint64(c.Nodes)^uint64(c.Kind)<<62)^uint64(c.From)) ^ c.Index)
 }
 
-// recordBranches notes what could happen but what comes first.
+// recordBranches records the alternatives to the default choice.
 func (k *walker[M]) recordBranches(depth int) {
 	past, late, lateness := slices.Clone(k.history), slices.Clone(k.late), k.lateHash
 	note := func(choice, departures int, nodes netsim.NodeSet, what []uint64) {
@@ -168,7 +167,7 @@ func (k *walker[M]) take(choice int) {
 	}
 }
 
-// eventKey identifies a choice among all that can ever happen to its nodes: first when.
+// eventKey uniquely identifies a choice among all events of its nodes. The first element is the time.
 func (k *walker[M]) eventKey(c *netsim.Choice) []uint64 {
 	at := k.world.Now()
 	if c.Kind == netsim.Wakes {
@@ -181,7 +180,7 @@ func (k *walker[M]) faultKey(fault int) []uint64 {
 	return []uint64{uint64(k.world.Now()), 0, 0, uint64(fault)}
 }
 
-// faultNodes are the nodes that a fault hits.
+// faultNodes returns the nodes that a fault affects.
 func (k *walker[M]) faultNodes(fault int) netsim.NodeSet {
 	if f := &k.bounds.Faults[fault]; len(f.Groups) == 0 && f.Nodes != 0 {
 		return f.Nodes | f.Peers
@@ -189,7 +188,7 @@ func (k *walker[M]) faultNodes(fault int) netsim.NodeSet {
 	return netsim.FirstNodes(k.world.Len())
 }
 
-// addToHistory adds something to the past of nodes.
+// addToHistory mixes an event key into the history of each of the nodes.
 func (k *walker[M]) addToHistory(nodes netsim.NodeSet, what []uint64) {
 	for i := range k.history {
 		if !nodes.Has(netsim.NodeID(i)) {
@@ -201,10 +200,9 @@ func (k *walker[M]) addToHistory(nodes netsim.NodeSet, what []uint64) {
 	}
 }
 
-// state identifies the state of the world. Machines are deterministic, so what
-// happened to each node, in which order, makes all nodes, disks and messages under
-// way what they are. How the pasts of different nodes were interleaved does not
-// matter, but for the time. As long as departures are few, it matters what is late.
+// state returns a hash of the world's state. Machines are deterministic, so each node's sequence of events determines
+// all nodes, disks and messages in flight. Apart from the time, the interleaving between nodes does not matter. If
+// departures are limited, the set of skipped events matters too.
 func (k *walker[M]) state() uint64 { return k.stateAt(uint64(k.world.Now())) }
 
 func (k *walker[M]) stateAt(now uint64) uint64 {

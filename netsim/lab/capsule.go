@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// Capsule is a run as a text that a person can read and edit: everything that
-// decides it, and what it came to. ParseCapsule shows the form.
+// Capsule is a replay file: all inputs of a run and its expected result, in a text format that can be edited by hand.
+// ParseCapsule documents the format.
 type Capsule struct {
 	System System
 	Case
 
 	Verdict Verdict // expected
-	Rule    string  // expected to be broken: Failure.Rule; "" when it holds
+	Rule    string  // Failure.Rule of the expected failure; "" for none
 	Digest  uint64  // expected; zero: any
 }
 
-// Record makes the capsule of a seed that was run.
+// Record returns the capsule that reproduces the result of a seed.
 func Record(system System, r *Result) Capsule {
 	system = Drawn(system, r.Seed)
 	c := Capsule{System: system, Case: system.Draw(r.Seed)}
@@ -25,17 +25,17 @@ func Record(system System, r *Result) Capsule {
 	return c
 }
 
-// Expect makes a result what the capsule expects.
+// Expect sets the capsule's expected result to r.
 func (c *Capsule) Expect(r *Result) {
 	c.Verdict, c.Rule, c.Digest = r.Verdict, r.Failure.Rule(), r.Digest
 }
 
-// Run runs the capsule, telling its story. Trace gets one line per event; nil: none.
+// Run runs the capsule and fills in Result.Story. If trace is not nil, it receives one line per event.
 func (c *Capsule) Run(trace func(line string)) Result {
 	return c.System.Runner().Replay(&c.Case, Options{Trace: trace, Tell: true})
 }
 
-// Differs says in which way a result is not what the capsule expects, "" if in none.
+// Differs describes how r differs from the expected result. It returns "" if they match.
 func (c *Capsule) Differs(r *Result, verdictOnly bool) string {
 	rule := r.Failure.Rule()
 	switch {
@@ -86,7 +86,7 @@ func (c *Capsule) Format() string {
 	return b.String()
 }
 
-// Name is what people call an operation: the client and its number there.
+// Name returns the name of the operation: its client and its number, as in "A-0".
 func (o *Operation) Name(cast *Cast) string {
 	return fmt.Sprintf("%s-%d", cast.Clients[o.Client], o.Number)
 }
@@ -98,7 +98,7 @@ func judgeOf(s System) string {
 	return ""
 }
 
-// trimPackagePrefix takes the name of the package off an error that becomes part of another one.
+// trimPackagePrefix removes the package name from an error that is about to be included in another.
 func trimPackagePrefix(err error) error {
 	if err == nil {
 		return nil

@@ -6,48 +6,47 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Case is everything that decides a run of a system. Two runs of one case are
-// equal, event by event.
+// Case holds all inputs of a run of a system. Two runs of the same case are identical, event by event.
 type Case struct {
 	Seed uint64
 	Phases
-	Branches   []netsim.Branch // from where on chance is another one, in the order of their times
+	Branches   []netsim.Branch // switches to other seeds, in time order
 	Faults     netsim.Schedule
 	Operations []Operation
 }
 
-// Phases says when the parts of a run end.
+// Phases holds the end times of the phases of a run.
 type Phases struct {
 	ChaosEnd netsim.Time // all faults end
-	Settled  netsim.Time // nothing may be left to do
+	Settled  netsim.Time // all work must be finished
 	End      netsim.Time
 }
 
-// Operation is one request of a client. It is data: it can be left out, moved and
-// written by hand, and those that stay do what they did before.
+// Operation is one client request. Operations are plain data: they can be removed, moved or written by hand without
+// changing the others.
 type Operation struct {
-	Client  int         // index of who asks, from 0
-	Number  int         // among the operations that the client had at first: a name that stays when others are left out
-	At      netsim.Time // not before this moment, and not before the client's previous operation ended
-	Node    int         // index of the node that is asked, from 0
+	Client  int         // index of the client, from 0
+	Number  int         // original index at that client; stable when others are removed
+	At      netsim.Time // earliest start; it also waits for the client's previous operation
+	Node    int         // index of the target node, from 0
 	Timeout netsim.Time // how long the client waits
 	Request Request
 }
 
-// Request is what an operation asks for. It never changes.
+// Request is the content of an operation. It is immutable.
 type Request interface {
-	// Text is the request in the words of a capsule: what is asked for, and flags that
-	// stand at the end of the line, "" for none.
+	// Text formats the request for a capsule. It returns the request itself, and flags for the end of the line (""
+	// for none).
 	Text() (ask, flags string)
 }
 
-// Simplifier is a request of which there are simpler forms, which the shrinker
-// tries. The list always has the same length; nil is a form that changes nothing.
+// Simplifier is implemented by requests that have simpler forms for the shrinker to try. The list must always have
+// the same length; a nil entry means that the form does not apply.
 type Simplifier interface {
 	Simpler() []Request
 }
 
-// clone copies what a shrinker changes.
+// clone returns a copy that the shrinker can modify.
 func (c *Case) clone() Case {
 	d := *c
 	d.Branches, d.Faults, d.Operations = slices.Clone(c.Branches), slices.Clone(c.Faults), slices.Clone(c.Operations)

@@ -6,10 +6,9 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Causal judges causal convergence, what a store promises whose replicas accept writes
-// by themselves: each client goes on from what it has seen. Access says which key and
-// value a call is about, and whether it writes. Each value is written once per key; ""
-// is what nobody has written.
+// Causal returns a Judge that checks causal convergence, the guarantee of stores whose replicas accept writes
+// independently. The access function returns a call's key and value, and whether it is a write. Each value must be
+// written only once per key, and "" means no value.
 func Causal(access func(c *Call) Access) Judge {
 	return func(h *History) *Failure {
 		history := checker.History{Sessions: h.Clients}
@@ -32,8 +31,8 @@ func Causal(access func(c *Call) Access) Judge {
 	}
 }
 
-// CheckCausal judges a history by package checker; nil if it is causally convergent. Of
-// says which operation of the case one of the history is, counted from 1.
+// CheckCausal checks a history with package checker and returns nil if it is causally convergent. The function of
+// maps an index in the history to the operation's number in the case, counted from 1.
 func CheckCausal(history checker.History, of func(operation int) int) *Failure {
 	verdict, err := checker.CheckCausal(history)
 	switch {

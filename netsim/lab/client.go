@@ -6,17 +6,17 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// client asks what a case says, one request after the other.
+// client sends its operations of a case, one at a time.
 type client[M any] struct {
 	sim        *planRun[M]
 	index      int
-	operations []int // in the operations of the case
-	next       int   // in asks
+	operations []int // indices into Case.Operations
+	next       int   // index into operations
 
-	waiting  bool // for the answer to asks[next]
+	waiting  bool // for the response to operations[next]
 	invoked  netsim.Time
 	deadline netsim.Time
-	node     int // that is asked
+	node     int // target of the current request
 	calls    []Call
 }
 
@@ -31,7 +31,7 @@ func (c *client[M]) Wake(now netsim.Clock, out *netsim.Outbox[M]) { c.proceed(no
 // Receive implements netsim.Node.
 func (c *client[M]) Receive(now netsim.Clock, from netsim.NodeID, m M, out *netsim.Outbox[M]) {
 	if !c.waiting || !c.sim.Clients.Answers(c.request(), m) {
-		return // to what it asked before
+		return // a response to an earlier request
 	}
 	c.node = int(from)
 	c.complete(now, m)
@@ -46,7 +46,7 @@ func (c *client[M]) Inside() []string {
 	return []string{fmt.Sprintf("waits since %.6f s for an answer of %s to %s", c.invoked.Duration().Seconds(), c.sim.cast.Names[c.node], c.sim.Describe(c.request()))}
 }
 
-// operation is the index of what it asks now.
+// operation returns the index of the current operation in the case.
 func (c *client[M]) operation() int { return c.operations[c.next] }
 
 func (c *client[M]) request() M {
@@ -57,8 +57,8 @@ func (c *client[M]) request() M {
 	return m
 }
 
-// proceed does what is due and sets the timer for what comes next. What is not begun
-// when all is to be settled is left out.
+// proceed handles a timeout, starts the next operation if it is due, and sets the timer. Operations that have not
+// started by Phases.Settled are skipped.
 func (c *client[M]) proceed(now netsim.Clock, out *netsim.Outbox[M]) {
 	if c.waiting && now.Mono >= c.deadline {
 		if c.sim.Clients.Insist {
@@ -88,7 +88,7 @@ func (c *client[M]) proceed(now netsim.Clock, out *netsim.Outbox[M]) {
 func (c *client[M]) send(now netsim.Clock, out *netsim.Outbox[M]) {
 	c.deadline = now.Mono + c.sim.runCase.Operations[c.operation()].Timeout
 	m := c.request()
-	if c.sim.shares && c.sim.Clone == nil { // who gets it may change it, and it is asked again
+	if c.sim.shares && c.sim.Clone == nil { // copy it: the receiver may modify it, and it may be resent
 		text, _ := message[M]{m}.Text()
 		if again, err := parseRequest[M](text); err == nil {
 			m = again.(message[M]).M
@@ -97,7 +97,7 @@ func (c *client[M]) send(now netsim.Clock, out *netsim.Outbox[M]) {
 	out.Send(netsim.NodeID(c.node), m, 0)
 }
 
-// complete ends a request; no answer is nil.
+// complete finishes the current request with its response, which is nil after a timeout.
 func (c *client[M]) complete(now netsim.Clock, answer any) {
 	c.calls = append(c.calls, c.call(now.Mono, answer))
 	c.waiting = false

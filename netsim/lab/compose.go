@@ -6,9 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Composer is a system whose cases can be put together from numbers: each fault and
-// each request is drawn from one, so that whoever changes a number changes one of
-// them. It is what fuzzers and property tests draw.
+// Composer is a system that can build a case from a list of numbers, for fuzzers and property tests. Each fault and
+// each request is generated from one number, so changing a number changes only that fault or request.
 type Composer interface {
 	System
 	Compose(seed uint64, faults, requests []uint64) Case
@@ -33,13 +32,13 @@ func (s *planSystem[M]) Compose(seed uint64, faults, requests []uint64) Case {
 	return c
 }
 
-// FirstDifference runs a case twice and returns what happened first in one run and
-// not in the other; "" if they are equal.
+// FirstDifference runs a case twice and describes the first difference between the runs. It returns "" if they are
+// identical.
 func FirstDifference(system System, c *Case) string {
 	var first []string
 	one := system.Runner().Replay(c, Options{Trace: func(line string) { first = append(first, line) }})
 	if one.Failure != nil && one.Failure.Slow {
-		return "" // whoever runs it next finds the same failure
+		return "" // the caller's next run finds the same failure
 	}
 	at, difference := 0, ""
 	other := system.Runner().Replay(c, Options{Trace: func(line string) {

@@ -11,13 +11,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// numFutures is how many are tried at a moment; a run is bound to fail where at most so many escapes are among them.
+// numFutures is the number of futures tried per moment. A run is doomed at a moment if at most maxPassing of them
+// pass.
 const numFutures, maxPassing = 20, 1
 
-// Decided looks for the moment from which on the run of a capsule was bound to fail, and says when that was and how
-// sure it is; nil if it does not fail. It tries futures of some moments: what has happened by then stays, clients ask
-// what they would ask, no further fault begins, and what is drawn is drawn anew. That takes some fifty runs, or some
-// hundred where chance decides. So many workers make several at a time; the result does not depend on their number.
+// Decided finds the moment from which the run of a capsule was bound to fail, and returns sentences with that time
+// and its certainty. It returns nil if the run does not fail.
+//
+// It tries futures of selected moments. In a future, the past is unchanged, clients send the same requests, no
+// further faults begin, and random choices come from another seed. This takes about fifty runs, or a few hundred if
+// the failure depends on chance. The result does not depend on the number of workers.
 func Decided(c *Capsule, workers int) []Sentence {
 	d := decider{runCase: &c.Case, tried: make(map[int]*futureCounts)}
 	for range max(1, workers) {
@@ -37,8 +40,8 @@ func Decided(c *Capsule, workers int) []Sentence {
 	return told
 }
 
-// firstDoomed is the first moment that is bound to fail, unless some later one is not. Mostly a fault decides, so their
-// beginnings are tried first, each with the moment before it.
+// firstDoomed finds the first doomed moment by bisection, assuming that all later moments are doomed too. A fault is
+// usually decisive, so it first tries the start of each fault and the moment before it.
 func (d *decider) firstDoomed() int {
 	last := len(d.moments) - 1 // by then it has failed
 	steps := []int{0, last}
@@ -57,7 +60,7 @@ func (d *decider) firstDoomed() int {
 	return from + sort.Search(steps[step]-from, func(i int) bool { return d.doomed(from + i) })
 }
 
-// describe says what the futures of a moment come to, and those of the moment before it.
+// describe returns a sentence that compares the futures of a moment with those of the previous moment.
 func (d *decider) describe(is string, at int) Sentence {
 	if at == 0 {
 		return Sentence{Text: fmt.Sprintf("%s from the start: %d of %d futures without any fault fail", is, d.count(0), numFutures)}
@@ -66,10 +69,10 @@ func (d *decider) describe(is string, at int) Sentence {
 	return Sentence{At: m.at, Text: fmt.Sprintf("%s%s: %d of %d futures fail from here on, %d from right before", is, m.text, d.count(at), numFutures, d.count(at-1))}
 }
 
-// WithDecided is a story with what Decided says, each where it belongs.
+// WithDecided merges the result of Decided into a failure trace, in time order.
 func WithDecided(story, decided []Sentence) []Sentence {
 	story = append(slices.Clone(story), decided...)
-	slices.SortStableFunc(story, func(a, b Sentence) int { // what is wrong comes last
+	slices.SortStableFunc(story, func(a, b Sentence) int { // at equal times, the violation comes last
 		return cmp.Or(cmp.Compare(a.At, b.At), min(1, len(a.Mark))-min(1, len(b.Mark)))
 	})
 	return story
@@ -79,20 +82,20 @@ type decider struct {
 	runCase *Case
 	first   Result // of the case itself
 	runners []Runner
-	moments []moment              // the start, and all times at which something happened until it had failed
-	tried   map[int]*futureCounts // by moment: its futures
+	moments []moment              // the start, and every time with an event up to the failure
+	tried   map[int]*futureCounts // results by moment
 }
 
-// futureCounts is what came of the first futures of a moment.
+// futureCounts holds the results of the futures tried so far for a moment.
 type futureCounts struct{ runs, failed int }
 
-// moment is a time, and what happened then: " as n2 gets …".
+// moment is a time with a description of its event, such as " as n2 gets …".
 type moment struct {
 	at   netsim.Time
 	text string
 }
 
-// recordMoments runs the case itself.
+// recordMoments runs the original case and records its moments.
 func (d *decider) recordMoments() {
 	d.moments = []moment{{at: -1}}
 	d.first = d.runners[0].Replay(d.runCase, Options{Tell: true, Observe: func(names []string) func(netsim.Observation) {
@@ -102,7 +105,7 @@ func (d *decider) recordMoments() {
 			if o.At > last.at {
 				d.moments = append(d.moments, moment{o.At, text})
 			} else if text != "" {
-				last.text = "" // which of them it was is not known
+				last.text = "" // several events at this time, so the cause is ambiguous
 			}
 		}
 	}})
@@ -113,7 +116,7 @@ func (d *decider) recordMoments() {
 	}
 }
 
-// describeObservation is what a node handles, in words. A story tells of faults by itself.
+// describeObservation describes an event handled by a node. It omits faults, which the failure trace already lists.
 func describeObservation(o *netsim.Observation, names []string) string {
 	const longest = 100
 	text := o.Text()
@@ -134,18 +137,18 @@ func describeObservation(o *netsim.Observation, names []string) string {
 	}
 }
 
-// doomed tells whether (nearly) all futures of a moment fail.
+// doomed reports whether at most maxPassing futures of a moment pass.
 func (d *decider) doomed(at int) bool {
 	t := d.try(at, func(t *futureCounts) bool { return t.runs-t.failed <= maxPassing })
 	return t.runs-t.failed <= maxPassing
 }
 
-// count is how many futures of a moment fail.
+// count returns the number of failing futures of a moment.
 func (d *decider) count(at int) int {
 	return d.try(at, func(*futureCounts) bool { return true }).failed
 }
 
-// try runs futures of a moment as long as more are wanted, and there are some.
+// try runs futures of a moment while more returns true, up to numFutures.
 func (d *decider) try(at int, more func(t *futureCounts) bool) *futureCounts {
 	t := d.tried[at]
 	if t == nil {
@@ -173,8 +176,9 @@ func (d *decider) try(at int, more func(t *futureCounts) bool) *futureCounts {
 	return t
 }
 
-// future is what can become of a case from a time on: all is drawn from another seed, and faults that had not begun
-// never do. They stay in the schedule, for a system may ask less where one takes something away for good.
+// future returns a copy of the case that continues with another seed at time from, and in which no further faults
+// begin. Those faults are postponed rather than removed, because a system may relax its checks if the schedule
+// contains a permanent loss.
 func (c *Case) future(from netsim.Time, seed uint64, faults []netsim.FaultReport) Case {
 	future := c.clone()
 	future.Branches = slices.DeleteFunc(future.Branches, func(b netsim.Branch) bool { return b.At >= from })

@@ -11,7 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestDecidedByACrash: an answer that came before the disk was lost when the process died, and not before.
+// TestDecidedByACrash checks that a write acknowledged before its sync becomes a certain failure at the crash, and
+// not earlier.
 func TestDecidedByACrash(t *testing.T) {
 	s, found := hasty(t)
 	shrunk, err := Shrink(Record(s, &found), ShrinkOptions{})
@@ -47,7 +48,8 @@ func TestDecidedFromTheStart(t *testing.T) {
 	}
 }
 
-// TestDecidedByChance: no fault, but how long two messages take that leave at the same time.
+// TestDecidedByChance tests a failure that depends on the latencies of two simultaneous messages rather than on a
+// fault.
 func TestDecidedByChance(t *testing.T) {
 	p := sums(false)
 	p.Clients.Requests, p.Clients.Count, p.Script = 1, 2, "at 10s for 1s pause s1"

@@ -6,11 +6,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// activityLog are what nodes tell of themselves (netsim.Outbox.Tell), each with what it led to: what a node
-// does until the next request, or its end, is one.
+// activityLog groups the texts from netsim.Outbox.Tell into activities. An activity lasts until the node receives the
+// next client request, or its process ends.
 type activityLog struct {
 	all  []activity
-	last map[netsim.NodeID]int // the index of the one that goes on
+	last map[netsim.NodeID]int // index of each node's open activity
 }
 
 type activity struct {
@@ -19,7 +19,7 @@ type activity struct {
 	steps []string
 }
 
-// observe takes what is told, and notices where something else begins. The first nodes are no clients.
+// observe records a Tell text or ends a node's open activity. Every node with an ID >= nodes is a client.
 func (d *activityLog) observe(o *netsim.Observation, nodes int) {
 	switch o.Kind {
 	case netsim.Started, netsim.Crashed:
@@ -46,9 +46,9 @@ func (d *activityLog) observe(o *netsim.Observation, nodes int) {
 	}
 }
 
-// sentences tells the latest ones.
+// sentences formats the last latest activities.
 func (d *activityLog) sentences(names []string, latest int) (told []Sentence) {
-	const first, last = 3, 6 // of the steps of a long one
+	const first, last = 3, 6 // steps kept of a long activity
 	for _, one := range d.all[max(0, len(d.all)-latest):] {
 		steps := one.steps
 		if len(steps) > first+last {

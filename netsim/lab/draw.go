@@ -8,11 +8,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// maxMarks is how many sentences of a story are marked in a picture. A longer one
-// says little there.
+// maxMarks is the length of the longest failure trace whose sentences are marked in a picture. More marks would not
+// be readable.
 const maxMarks = 25
 
-// Draw runs a capsule and returns the picture of it, with the story as its marks.
+// Draw runs a capsule and returns its picture, with the failure trace as marks.
 func Draw(c *Capsule) (Result, *picture.Picture) {
 	var drawn *picture.Picture
 	var names []string
@@ -20,7 +20,7 @@ func Draw(c *Capsule) (Result, *picture.Picture) {
 		names, drawn = all, picture.New(all)
 		return drawn.Observe
 	}})
-	if drawn == nil { // the case makes no world
+	if drawn == nil { // the case is not a valid configuration
 		return result, picture.New(nil)
 	}
 	drawn.Holds = result.Failure == nil
@@ -30,7 +30,7 @@ func Draw(c *Capsule) (Result, *picture.Picture) {
 		}
 	}
 	if f := result.Failure; f != nil {
-		node := netsim.NodeID(slices.Index(names, f.Where)) // -1 is nowhere in particular
+		node := netsim.NodeID(slices.Index(names, f.Where)) // -1 is netsim.NoNode
 		at := f.At
 		for _, s := range result.Story {
 			if s.Mark != "" {

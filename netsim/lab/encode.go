@@ -9,12 +9,12 @@ import (
 	"slices"
 )
 
-// encode appends all that a message holds, unexported fields too, so that the digest
-// of a run covers it without a line of the user's. Pointers are followed; maps are
-// sorted. What has no content of its own, such as a function, counts as its type.
+// encode is the default Plan.Encode. It appends the whole content of a message by reflection, including unexported
+// fields. Pointers are followed and maps are sorted. Values without encodable content, such as functions, are encoded
+// as their type.
 func encode[M any](buf []byte, m M) []byte { return encodeValue(buf, reflect.ValueOf(&m).Elem(), 0) }
 
-// maxDepth is where a message is taken for a ring of pointers.
+// maxDepth is the nesting depth at which a message is assumed to be cyclic.
 const maxDepth = 100
 
 func encodeValue(buf []byte, v reflect.Value, depth int) []byte {
@@ -66,7 +66,7 @@ func encodeValue(buf []byte, v reflect.Value, depth int) []byte {
 	}
 }
 
-// shares tells whether values of a type share memory when they are copied.
+// shares reports whether copies of a value of type t share memory.
 func shares(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Interface, reflect.Map, reflect.Slice, reflect.Chan, reflect.Func, reflect.UnsafePointer:

@@ -9,24 +9,24 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/explore"
 )
 
-// Explorable is a system of which every order can be tried from a situation on.
+// Explorable is a system that supports exhaustive exploration, starting at a probe.
 type Explorable interface {
 	Name() string
-	// Situations are those that an exploration can begin with.
+	// Situations returns the probes at which an exploration can start.
 	Situations() []string
 	// Explore returns the exploration with these bounds (see explore.Bounds) and faults.
 	Explore(from string, depth, departures int) Exploration
 }
 
-// Exploration is a small run of which every order is tried from one moment on.
+// Exploration is a small run in which every order of events is tried, starting at one moment.
 type Exploration struct {
-	Text string // what is explored, for people: "merge of 4 nodes"
-	// Strikes says what the faults of the bounds do, for people: "one crash".
+	Text string // description, such as "merge of 4 nodes"
+	// Strikes describes Bounds.Faults, as in "one crash".
 	Strikes string
-	// From is the situation with which it begins, when a node meets it for the first time.
+	// From is the probe whose first hit starts the exploration.
 	From   string
 	Bounds explore.Bounds
-	// Walker makes what runs one path after the other. Several walk at the same time.
+	// Walker returns a Walk for one worker. Several workers run concurrently.
 	Walker func() Walk
 }
 
@@ -39,68 +39,66 @@ func (x *Exploration) String() string {
 	return text
 }
 
-// Walk runs one path: it brings a world to the situation, calls explore.Walk, lets
-// the world go on unless the trail has joined another one, and judges it.
+// Walk runs one path. It advances a world to the starting probe, calls explore.Walk, finishes the run unless the
+// trail has joined another, and checks the result.
 type Walk func(e *explore.Explorer, path explore.Path, o Options) Walked
 
-// Walked is a path that was run.
+// Walked is the result of one path.
 type Walked struct {
-	Trail  *explore.Trail // nil: the path is none of this exploration, or the harness panicked
+	Trail  *explore.Trail // nil if the path is invalid or the harness panicked
 	Result Result
-	Met    []string // situations that the system counts beside those of the result
+	Met    []string // probes in addition to Result.Probes
 }
 
-// ExploreOptions say how an exploration runs.
+// ExploreOptions configures Explore.
 type ExploreOptions struct {
 	Workers int    // goroutines; zero or less means one
 	Budget  uint64 // the most paths to run; zero: all
-	// FirstFailure ends the exploration where a path fails: one of those that depart least.
+	// FirstFailure stops at the first failing path, which is among those with the fewest departures.
 	FirstFailure bool
-	Progress     func(now *Explored) // called now and then; nil: never
+	Progress     func(now *Explored) // called periodically; may be nil
 }
 
-// Explored is what an exploration came to. Everything but Interrupted is the same
-// for any number of workers.
+// Explored is the result of an exploration. Except for Interrupted, it does not depend on the number of workers.
 type Explored struct {
 	From string
 	explore.Progress
 	Judged      uint64 // paths that were run to their end
 	Events      uint64
 	Failed      uint64
-	Probes      []Reach // by judged paths, sorted by name
+	Probes      []Reach // counted over completed paths, sorted by name
 	Failures    []ExploredPath
-	Interrupted bool // paths are missing: the context ended, or the budget, or a failure was enough
+	Interrupted bool // stopped early by the context, the budget or FirstFailure
 }
 
-// ExploredPath is a path that failed, and how.
+// ExploredPath is a failed path and its result.
 type ExploredPath struct {
 	Path   explore.Path
 	Result Result
 }
 
-// maxFailures is how many failures an exploration keeps; it counts all.
+// maxFailures is the number of failures that an exploration keeps. All are counted.
 const maxFailures = 20
 
-// Verdict is that of the whole exploration: Violated beats Undecided beats Holds.
+// Verdict returns the overall verdict. Violated takes precedence over Undecided, and Undecided over Holds.
 func (x *Explored) Verdict() Verdict {
 	switch {
 	case x.Failed > 0:
 		return Violated
 	case x.Interrupted || x.Reached(x.From).Seeds != x.Judged:
-		return Undecided // or it never began
+		return Undecided // incomplete, or the starting probe was not hit
 	}
 	return Holds
 }
 
-// Reached is how often a situation was met.
+// Reached returns the counts for the named probe.
 func (x *Explored) Reached(name string) Reach { return reached(x.Probes, name) }
 
-// explorationBatch is the number of paths that are walked before any of their trails is added: a constant, so
-// that what is walked does not depend on the number of workers.
+// explorationBatch is the number of paths walked before their trails are added. It is a constant so that the set of
+// walked paths does not depend on the number of workers.
 const explorationBatch = 64
 
-// Explore runs paths until every one within the bounds is done, or the budget or the
-// context is.
+// Explore walks all paths within the bounds, or stops early when the budget runs out or ctx is done.
 func Explore(ctx context.Context, x Exploration, options ExploreOptions) Explored {
 	explorer := explore.New(x.Bounds)
 	walkers := make([]Walk, max(1, options.Workers))
@@ -145,7 +143,7 @@ func Explore(ctx context.Context, x Exploration, options ExploreOptions) Explore
 	return total
 }
 
-// RunPath runs one path. The error is also that the exploration has no such path.
+// RunPath runs one path. It returns explore.ErrPath if the exploration has no such path.
 func (x *Exploration) RunPath(path explore.Path, options Options) (Result, error) {
 	w := x.Walker()(explore.New(x.Bounds), path, options)
 	if w.Trail == nil {

@@ -9,20 +9,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Ground answers whether more seeds still show something new. It knows which pairs of
-// situations were met in one run (each once, a few times, often, …), and which seed
-// was the first to show each. The zero value has seen nothing.
+// Ground measures whether more seeds still add coverage. It records the pairs of probes that were hit in the same
+// run, with hit counts bucketed by powers of two, and the first seed that showed each pair. The zero value is empty.
 //
-// Pairs become rare where whole sets never would: nearly every run is unlike all others.
+// It counts pairs because new pairs become rare, whereas nearly every run has a new set of probes.
 type Ground struct {
-	first map[uint64]uint64 // by pair: the offset of that seed in the sweep
-	met   []uint64          // working memory
+	first map[uint64]uint64 // offset in the sweep of each pair's first seed
+	met   []uint64          // scratch space
 }
 
-// seedsPerPoint is the number of seeds of one point of Ground.Curve.
+// seedsPerPoint is the number of seeds per point of Ground.Curve.
 const seedsPerPoint = 1000
 
-// add notes what a run has met.
+// add records the probes of a run.
 func (g *Ground) add(offset uint64, probes []netsim.ProbeCount) {
 	if g.first == nil {
 		g.first = make(map[uint64]uint64)
@@ -33,7 +32,7 @@ func (g *Ground) add(offset uint64, probes []netsim.ProbeCount) {
 	}
 	for i, a := range g.met {
 		for _, b := range g.met[i:] {
-			pair := bits.RotateLeft64(a, 1) ^ b // which comes first is their order by name
+			pair := bits.RotateLeft64(a, 1) ^ b // probes are sorted by name, so the order is stable
 			if was, known := g.first[pair]; !known || offset < was {
 				g.first[pair] = offset
 			}
@@ -41,11 +40,11 @@ func (g *Ground) add(offset uint64, probes []netsim.ProbeCount) {
 	}
 }
 
-// Pairs is how many there were.
+// Pairs returns the number of distinct pairs.
 func (g *Ground) Pairs() int { return len(g.first) }
 
-// Curve is how many pairs were new in the first thousand seeds, in the second, and so
-// on, up to the last that had one. It does not depend on who ran which seed.
+// Curve returns the number of new pairs in each block of 1,000 seeds, up to the last block that had any. It does not
+// depend on the order in which the seeds ran.
 func (g *Ground) Curve() []int {
 	latest := uint64(0)
 	for _, offset := range g.first {

@@ -6,11 +6,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// interruptions hold back goroutines in a share of the seeds, beside the other faults. The type of the messages says
-// which share, for it knows whether nodes have goroutines. A plan that names its kinds of faults gets no others.
+// interruptions generates Interrupt faults, in addition to the other faults, for a fraction of the seeds. The message
+// type supplies the fraction, because it determines whether nodes have goroutines. A plan that lists its fault kinds
+// gets none.
 //
-// Half of those runs have few, as in PCT: most races need one or two interruptions, and others only disturb them. The
-// other half has many, for places that are passed only once.
+// Half of these runs get only a few, as in PCT: most races need one or two interruptions, and more only disturb them.
+// The other half get many, to hit code that runs only once.
 func (s *planSystem[M]) interruptions(seed netsim.Seed) netsim.Schedule {
 	var m M
 	asks, known := any(m).(interface{ Interrupted() netsim.Ratio })
@@ -24,15 +25,15 @@ func (s *planSystem[M]) interruptions(seed netsim.Seed) netsim.Schedule {
 	return swarm.Draw(seed)
 }
 
-// dropInterrupts leaves out interruptions one by one. A goroutine that is not held back does earlier what it did next,
-// and the interruptions that it met then have to come earlier, too.
+// dropInterrupts removes interruptions one at a time. A goroutine that is no longer delayed runs earlier, so later
+// interruptions are moved earlier too.
 func (s *shrinker) dropInterrupts() {
 	if !slices.ContainsFunc(s.best.Faults, isTimedInterrupt) {
 		return
 	}
 	s.step = "dropping interruptions"
 	result := s.runners[0].Replay(&s.best.Case, Options{})
-	s.try(func(c *Case) bool { // each begins right before it is met, and counts no more than it must
+	s.try(func(c *Case) bool { // start each just before it fires, with the smallest point count
 		kept := c.Faults[:0]
 		for i, f := range c.Faults {
 			if isTimedInterrupt(f) {
@@ -62,8 +63,8 @@ func (s *shrinker) dropInterrupts() {
 	}
 }
 
-// oneInterrupt looks for a single interruption that does what several do: at each of the first points behind each
-// moment at which something is due.
+// oneInterrupt tries to replace several interruptions with a single one, at each of the first preemption points after
+// each scheduled operation or fault.
 func (s *shrinker) oneInterrupt() {
 	var longest netsim.Fault
 	count := 0
@@ -79,7 +80,7 @@ func (s *shrinker) oneInterrupt() {
 		return
 	}
 	s.step = "looking for a single interruption"
-	const points, events = 64, 1_000_000 // that it may cost
+	const points, events = 64, 1_000_000 // limits on the search
 	moments := s.moments()
 	var list []candidate
 	for n := range min(points, events/(s.eventsPerRun+1)/uint64(len(moments))) {
@@ -95,5 +96,5 @@ func (s *shrinker) oneInterrupt() {
 	s.tryFirst(list)
 }
 
-// isTimedInterrupt tells whether a fault is an interruption that waits for no situation.
+// isTimedInterrupt reports whether f is an Interrupt without a trigger.
 func isTimedInterrupt(f netsim.Fault) bool { return f.Kind == netsim.Interrupt && f.When.Probe == "" }

@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/explore"
 )
 
-// note is a message of the tests: a client says add, a server answers with its sum.
+// note is the test message. A client requests an increment, and the server responds with its sum.
 type note struct {
 	Client, Number, Sum int
 	Done                bool
@@ -28,7 +28,7 @@ func (n note) String() string {
 	return fmt.Sprintf("add %d.%d", n.Client, n.Number)
 }
 
-// adder counts requests, each once, and remembers its sum on disk. A hasty one answers before the disk has it.
+// adder counts each request once and persists the sum. A hasty adder responds before the record is durable.
 type adder struct {
 	hasty bool
 	sum   int
@@ -66,7 +66,7 @@ func (a *adder) Receive(_ netsim.Clock, from netsim.NodeID, n note, out *netsim.
 	out.Send(from, n, durable)
 }
 
-// sums is a plan of one server that counts what three clients ask.
+// sums returns a plan with one adder and three clients.
 func sums(hasty bool) Plan[note] {
 	return Plan[note]{
 		Name:  "sums",
@@ -104,7 +104,7 @@ func system(t *testing.T, p Plan[note]) System {
 	return s
 }
 
-// hasty is the first failure of the hasty adder.
+// hasty returns the system with a hasty adder and its first failure.
 func hasty(t *testing.T) (System, Result) {
 	t.Helper()
 	s := system(t, sums(true))
@@ -131,7 +131,7 @@ func TestSweepHolds(t *testing.T) {
 	}
 }
 
-// TestFailureBecomesSmall: one crash and a few requests show that an answer came too early.
+// TestFailureBecomesSmall checks that a premature response shrinks to one crash and a few requests.
 func TestFailureBecomesSmall(t *testing.T) {
 	s, found := hasty(t)
 	if found.Failure.Kind != KindHistory || found.Failure.Rule() != "history" {
@@ -168,7 +168,7 @@ func TestFailureBecomesSmall(t *testing.T) {
 	}
 }
 
-// TestWeakenShortens: what does not matter becomes as short and small as it can.
+// TestWeakenShortens checks that an irrelevant fault is shortened as far as possible.
 func TestWeakenShortens(t *testing.T) {
 	s, found := hasty(t)
 	c := Record(s, &found)
@@ -180,7 +180,7 @@ func TestWeakenShortens(t *testing.T) {
 	}
 }
 
-// TestOnlyTheSameRuleCounts: a candidate that fails for another reason is no smaller form of the failure.
+// TestOnlyTheSameRuleCounts checks that the shrinker rejects candidates that fail for another reason.
 func TestOnlyTheSameRuleCounts(t *testing.T) {
 	s, found := hasty(t)
 	c := Record(s, &found)
@@ -228,7 +228,7 @@ type ruleError struct{ error }
 
 func (ruleError) Rule() string { return "few sums" }
 
-// TestRules: each part of a plan finds what is wrong, says what, and where.
+// TestRules checks the kind, rule and message of the failure from each check of a plan.
 func TestRules(t *testing.T) {
 	server := func(w *netsim.World[note]) *adder { return w.Node(0).(*adder) }
 	for _, test := range []struct {
@@ -299,7 +299,7 @@ func TestPlansThatAreNone(t *testing.T) {
 	}
 }
 
-// secret is a message of which a capsule would lose a part; full one with memory of its own.
+// secret is a message that does not survive a round trip through a capsule. full is one whose copies share memory.
 type (
 	secret struct {
 		Number int
@@ -320,7 +320,8 @@ func (s silent[M]) Receive(_ netsim.Clock, _ netsim.NodeID, m M, _ *netsim.Outbo
 	}
 }
 
-// TestRequestsLast: what a capsule cannot hold is refused at once; who gets a request may change it.
+// TestRequestsLast checks that New rejects requests that a capsule cannot represent, and that a receiver may modify a
+// request.
 func TestRequestsLast(t *testing.T) {
 	_, err := New(Plan[secret]{
 		Nodes: Nodes("n", 1, func(netsim.Boot[secret]) silent[secret] { return silent[secret]{} }),
@@ -351,7 +352,7 @@ func TestRequestsLast(t *testing.T) {
 	}
 }
 
-// TestBreeding: messages that breed end a run before they fill the memory.
+// TestBreeding checks that a message storm ends the run before it exhausts memory.
 func TestBreeding(t *testing.T) {
 	p := sums(false)
 	p.Nodes = Nodes("s", 3, func(netsim.Boot[note]) breeder { return breeder{} })
@@ -360,7 +361,7 @@ func TestBreeding(t *testing.T) {
 	}
 }
 
-// breeder sends each message that it gets to all.
+// breeder forwards every message to all nodes.
 type breeder struct{ silent[note] }
 
 func (breeder) Receive(_ netsim.Clock, _ netsim.NodeID, n note, out *netsim.Outbox[note]) {
@@ -369,7 +370,8 @@ func (breeder) Receive(_ netsim.Clock, _ netsim.NodeID, n note, out *netsim.Outb
 	}
 }
 
-// TestExplore: every place for one crash finds the hasty adder, and none the other.
+// TestExplore checks that exploring one crash at every position finds the bug in the hasty adder, and none in the
+// correct one.
 func TestExplore(t *testing.T) {
 	for _, mistake := range []bool{false, true} {
 		p := sums(mistake)
@@ -391,7 +393,7 @@ func TestExplore(t *testing.T) {
 	}
 }
 
-// TestCompose: whoever changes one number changes one fault or one request.
+// TestCompose checks that changing one number changes one fault or one request.
 func TestCompose(t *testing.T) {
 	s := system(t, sums(false)).(Composer)
 	a := s.Compose(1, []uint64{5, 6}, []uint64{1, 2, 3, 4})
@@ -413,7 +415,7 @@ func TestCompose(t *testing.T) {
 	}
 }
 
-// TestCausal: who has seen a write reads it, or a later one.
+// TestCausal checks that a client that has seen a write must not read an older one.
 func TestCausal(t *testing.T) {
 	access := func(c *Call) Access {
 		a := c.Request.(Access)
@@ -438,7 +440,7 @@ func TestCausal(t *testing.T) {
 	}
 }
 
-// TestFirstDifference: a machine that draws on its surroundings is shown the event.
+// TestFirstDifference checks that the first differing event of a nondeterministic machine is reported.
 func TestFirstDifference(t *testing.T) {
 	s := system(t, sums(false))
 	c := s.Draw(1)
@@ -461,7 +463,7 @@ func TestFirstDifference(t *testing.T) {
 	}
 }
 
-// TestInterrupted: a sweep that was stopped has decided nothing.
+// TestInterrupted checks that a canceled sweep is undecided.
 func TestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -15,29 +15,27 @@ import (
 // counts work, not time, so that a verdict is the same on every machine.
 const linearBudget = 2_000_000
 
-// linearHistory is a history that is to be put into an order in which each operation
-// takes effect at one moment between its request and its answer.
+// linearHistory is a history to be checked for linearizability: each operation must take effect at one instant
+// between its request and its response.
 type linearHistory struct {
-	what    string // whose history it is
+	what    string // name of the history, for messages
 	clients []string
 	model   porcupine.Model
 	end     int64 // of the run
-	// known is the history as far as it was known at a moment: what was open then may
-	// take effect at any time later, or not at all.
+	// known returns the history as of a moment. Operations pending at that moment may take effect at any later time,
+	// or never.
 	known func(moment int64) []porcupine.Operation
 }
 
-// verdict judges the history up to a moment. Undecided means that the budget did
-// not suffice.
+// verdict checks the history up to a moment. It returns Undecided if the budget runs out.
 func (s *linearHistory) verdict(moment int64) Verdict {
 	model := s.model
-	model.Partition = nil // that has been done
+	model.Partition = nil // the history is already partitioned
 	return Search(model, s.known(moment), linearBudget)
 }
 
-// check judges the whole history; nil if there is such an order. The culprit is the
-// first answer that no order explains, nil where only pieces of the history are too
-// hard for the budget.
+// check checks the whole history and returns nil if it is linearizable. The culprit is the first response that no
+// order explains. It is nil if the budget does not suffice to identify one.
 func (s *linearHistory) check() (f *Failure, culprit *porcupine.Operation) {
 	switch s.verdict(s.end) {
 	case Holds:
@@ -79,9 +77,9 @@ func (s *linearHistory) describe(o *porcupine.Operation) string {
 	return s.model.DescribeOperation(o.Input, o.Output)
 }
 
-// Linearizable judges by a model of one machine that takes one request after the
-// other. Inputs are requests, outputs answers; an output that is nil is an answer
-// that nobody got, and the model takes any for it.
+// Linearizable returns a Judge that checks linearizability against a sequential model. The model's inputs are
+// requests and its outputs are responses. A nil output means that the client got no response, and the model must
+// accept it as matching any result.
 func Linearizable(model porcupine.Model) Judge {
 	return func(h *History) *Failure {
 		calls := make([]porcupine.Operation, len(h.Calls))
@@ -125,7 +123,7 @@ func knownAt(history []porcupine.Operation, moment, end int64) (known []porcupin
 	return known
 }
 
-// number finds the operation of a call.
+// number returns the number of o in the case, or zero if o is nil.
 func (h *History) number(o *porcupine.Operation) int {
 	if o == nil {
 		return 0
@@ -134,7 +132,7 @@ func (h *History) number(o *porcupine.Operation) int {
 	return h.Calls[i].Operation
 }
 
-// History is what the clients of a run saw.
+// History holds the requests and responses that the clients of a run observed.
 type History struct {
 	Calls   []Call
 	Clients []string    // their names
@@ -142,21 +140,22 @@ type History struct {
 	End     netsim.Time
 }
 
-// Call is a request and what came of it.
+// Call is a request and its outcome.
 type Call struct {
 	Client    int
 	Operation int    // in the case, counted from 1
-	Node      string // that answered, or was asked last
+	Node      string // the node that responded, or was tried last
 	Request   any
-	Answer    any // nil: nobody knows whether it took effect
-	// Invoked and Returned say when; without an answer, when the client gave up.
+	Answer    any // the response; nil if the outcome is unknown
+	// Invoked and Returned are the start and end of the call. Without a response, Returned is the time at which the
+	// client gave up.
 	Invoked, Returned netsim.Time
 }
 
-// Judge says what is wrong with a history; nil: nothing.
+// Judge checks a history and returns nil if it is valid.
 type Judge func(h *History) *Failure
 
-// JudgeFunc makes a judge of a function that says what is wrong by an error.
+// JudgeFunc adapts a check that returns an error to a Judge.
 func JudgeFunc(judge func(h *History) error) Judge {
 	return func(h *History) *Failure {
 		if err := judge(h); err != nil {

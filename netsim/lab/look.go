@@ -9,11 +9,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Look is a moment at which a run stops, to show what is inside: Options.Look.
+// Look is a moment at which a run stops to show its state; see Options.Look.
 type Look struct {
-	At        netsim.Time // behind all that happens up to then
-	Situation string      // in place of a time: behind the event in which a node first reports it
-	Steps     int         // how many events later
+	At        netsim.Time // stop after all events up to this time
+	Situation string      // if set, stop after the first hit of this probe instead
+	Steps     int         // number of further events to run
 }
 
 // ParseLook reads a moment: "9.6s", "stream.gap", or "9.6s+3" for three events later.
@@ -34,13 +34,14 @@ func ParseLook(text string) (l Look, err error) {
 	return l, nil
 }
 
-// Insider is a machine that says what is inside: a node of a Plan, for one. Of others their fields are shown.
+// Insider is implemented by nodes that can describe their state for inspection. For other nodes, the fields are
+// printed.
 type Insider interface {
-	// Inside returns lines. It is the last call that the node gets.
+	// Inside returns the state as lines of text. It is the last call that the node receives.
 	Inside() []string
 }
 
-// look runs a world up to a moment and says what is there. Lines are those of the trace since the moment.
+// look runs a world up to l and describes its state. It sets *trace to collect the events of the extra steps.
 func look[M any](w *netsim.World[M], l *Look, trace *func(line string)) string {
 	if l.Situation == "" {
 		w.RunUntil(l.At)
@@ -72,7 +73,7 @@ func look[M any](w *netsim.World[M], l *Look, trace *func(line string)) string {
 	return b.String()
 }
 
-// describeInside says how a node is, and its disk.
+// describeInside describes the state of a node and its disk.
 func describeInside[M any](b *strings.Builder, w *netsim.World[M], id netsim.NodeID) {
 	var lines []string
 	if node, ok := w.Node(id).(Insider); ok {

@@ -7,10 +7,10 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Unanswered is the outcome of an operation without an answer.
+// Unanswered is the outcome of an operation that got no response.
 const Unanswered = "no answer"
 
-// outcome is what an answer calls itself, such as the status of HTTP.
+// outcome returns the label for a response, such as an HTTP status, from its Outcome method if it has one.
 func outcome(answer any) string {
 	if answer == nil {
 		return Unanswered
@@ -29,7 +29,7 @@ func (r *Result) count(outcome string) {
 	r.Outcomes[i].Count++
 }
 
-// conditions are those of the first nodes of a world that say what is the matter with them.
+// conditions returns the non-empty results of the Condition methods of the world's first nodes.
 func conditions[M any](w *netsim.World[M], nodes int) (all []string) {
 	for id := range nodes {
 		if n, ok := w.Node(netsim.NodeID(id)).(interface{ Condition() string }); ok {
@@ -41,7 +41,8 @@ func conditions[M any](w *netsim.World[M], nodes int) (all []string) {
 	return all
 }
 
-// goroutines are lines that say what those of the first nodes of a world wait for, if they have some.
+// goroutines describes the blocked goroutines of the world's first nodes, one per line, for nodes that have a
+// Goroutines method.
 func goroutines[M any](w *netsim.World[M], nodes int) (text string) {
 	for id := range nodes {
 		if n, ok := w.Node(netsim.NodeID(id)).(interface{ Goroutines() []string }); ok {

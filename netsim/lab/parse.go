@@ -11,36 +11,35 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Bounds of a capsule.
+// Limits on the size of a capsule.
 const (
 	maxCapsuleLines = 100_000
 	maxCapsuleEnd   = 600 * netsim.Second
 )
 
-// ParseCapsule reads a capsule. Find returns the system of a name; its error says
-// which there are.
+// ParseCapsule parses a capsule. The function find looks up a system by name; its error should list the known names.
 //
-//	capsule 1                          # version of the form
+//	capsule 1                          # format version
 //	scenario standard                  # the name of the system
 //	seed 4711
-//	judge linearizability              # only beyond what the system promises
+//	judge linearizability              # optional extra check
 //	heals 60s                          # all faults end
-//	settles 80s                        # nothing may be left to do
+//	settles 80s                        # all work must be finished
 //	ends 90s
-//	branch 3.5s 17                     # from then on all that is drawn comes from another seed; absent: never
+//	branch 3.5s 17                     # optional: switch to another seed at this time
 //	expect violated monotonic reads    # or: holds, undecided …
-//	digest 0123456789abcdef            # absent: any
+//	digest 0123456789abcdef            # optional
 //
-//	faults                             # as netsim.ParseSchedule reads them
+//	faults                             # in the format of netsim.ParseSchedule
 //	at 3.2s for 1.5s partition n1,n2 | n3..n6
 //	when stream.gap then pause n1..n6 but met for 3s
 //
-//	operations                         # of each client in the order in which it asks
+//	operations                         # each client's in order
 //	at 2.5s A-0 n1 put k1 "A-0" within 3s
 //
-// An operation says when, who and which of its operations, whom it asks, for what
-// (in the words of the system), and how long it waits. A word that begins with #
-// begins a comment. An error names the line and what to do.
+// An operation line has the time, the client and operation number, the target node, the request in the system's own
+// syntax, and the timeout. A word that begins with # starts a comment. Errors include the line number and a suggested
+// fix.
 func ParseCapsule(text string, find func(name string) (System, error)) (Capsule, error) {
 	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") || strings.HasPrefix(text, "c\x00") || strings.HasPrefix(text, "\x00c") {
 		return Capsule{}, errors.New("lab: the capsule is in UTF-16; save it as UTF-8")
@@ -67,8 +66,7 @@ func ParseCapsule(text string, find func(name string) (System, error)) (Capsule,
 	return p.capsule, nil
 }
 
-// splitWords separates the words of a line up to a comment. What stands in double
-// quotes is part of one word, spaces included.
+// splitWords splits a line into words, up to any comment. Spaces within double quotes do not separate words.
 func splitWords(line string) (words []string) {
 	begin, quoted, escaped := -1, false, false
 	for i, c := range line {
@@ -104,7 +102,7 @@ type capsuleParser struct {
 	seen    map[string]bool
 	numbers map[string]bool // names of operations
 	judge   string
-	phases  Phases // zero where the capsule says nothing
+	phases  Phases // zero for phases that the capsule omits
 }
 
 func (p *capsuleParser) line(words []string) error {
@@ -132,7 +130,7 @@ func (p *capsuleParser) once(word string) error {
 	return nil
 }
 
-// header reads a line of the first part.
+// header parses a line of the header section.
 func (p *capsuleParser) header(word string, rest []string) (err error) {
 	c := &p.capsule
 	if word != "branch" {
@@ -185,7 +183,7 @@ func (p *capsuleParser) header(word string, rest []string) (err error) {
 	return trimPackagePrefix(err)
 }
 
-// branch reads from when on chance is another one.
+// branch parses the arguments of a branch line.
 func (p *capsuleParser) branch(words []string) error {
 	if len(words) != 2 {
 		return errors.New("a branch has a time and a seed; write it like: branch 3.5s 17")
@@ -250,7 +248,7 @@ func (p *capsuleParser) fault(line string) error {
 	return nil
 }
 
-// faultNodes are the nodes that a fault names.
+// faultNodes returns the nodes that a fault names.
 func faultNodes(f *netsim.Fault) netsim.NodeSet {
 	set := f.Nodes | f.Peers | f.When.By
 	for _, group := range f.Groups {
@@ -303,7 +301,7 @@ func (p *capsuleParser) operation(words []string) error {
 	return nil
 }
 
-// operationName reads who asks: A-0 is the first operation of client A.
+// operationName parses a name such as A-0, the first operation of client A.
 func (p *capsuleParser) operationName(o *Operation, word string) error {
 	at := strings.LastIndexByte(word, '-')
 	n, err := strconv.ParseUint(word[at+1:], 10, 31)
@@ -319,7 +317,7 @@ func (p *capsuleParser) operationName(o *Operation, word string) error {
 	return nil
 }
 
-// finish looks at the whole.
+// finish fills in defaults and validates the capsule as a whole.
 func (p *capsuleParser) finish() error {
 	for _, word := range []string{"capsule", "scenario", "seed", "expect", "faults", "operations"} {
 		if !p.seen[word] {
@@ -345,12 +343,12 @@ func (p *capsuleParser) finish() error {
 			return fmt.Errorf("%s is due at %v, after all has to be settled (%v); move one of them", o.Name(&p.cast), o.At, c.Settled)
 		}
 	}
-	// Clients one after the other, each in its own order: what the run does does not depend on how the file mixes them.
+	// Group the operations by client, so that the run does not depend on how the file interleaves them.
 	slices.SortStableFunc(c.Operations, func(a, b Operation) int { return a.Client - b.Client })
 	return nil
 }
 
-// addJudge takes the judge that the capsule names beyond those of the system, as soon as both are known.
+// addJudge enables the capsule's extra check once both the check and the system are known.
 func (p *capsuleParser) addJudge() (err error) {
 	if p.judge == "" || p.capsule.System == nil {
 		return nil

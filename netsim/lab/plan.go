@@ -12,51 +12,47 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Plan describes a system of machines that exchange messages of type M. Nodes is
-// required; the zero value of everything else is a default that the field names, or
-// means none.
+// Plan describes a system of machines that exchange messages of type M. Nodes is required. For other fields, the zero
+// value selects the documented default or disables the feature.
 type Plan[M any] struct {
-	// Name stands for the system in a capsule: one word.
+	// Name identifies the system in a capsule. It must be one word.
 	Name string
-	// Nodes are the system. Faults hit them, and clients ask them.
+	// Nodes are the system under test. Faults hit them, and clients send requests to them.
 	Nodes []Machines[M]
-	// Clients are outside of it: no fault reaches them.
+	// Clients are outside the system and are not affected by faults.
 	Clients Clients[M]
 
-	// Always is judged after every event. It sees all nodes at once and changes nothing.
+	// Always is an invariant, checked after every event. It can inspect all nodes but must not modify them.
 	Always func(w *netsim.World[M]) error
-	// Eventually is judged at the end, long after all faults are over: do all copies
-	// agree, is everything done?
+	// Eventually is checked at the end, long after all faults are over. Use it for liveness, such as the convergence
+	// of replicas.
 	Eventually func(w *netsim.World[M]) error
-	// Sometimes lists situations that machines report (netsim.Outbox.Probe) and that a
-	// sweep must reach. Faults are aimed at them, too.
+	// Sometimes lists the probes (netsim.Outbox.Probe) that a sweep must hit. They also trigger faults.
 	Sometimes []string
-	// History judges what the clients saw.
+	// History checks the requests and responses that the clients observed.
 	History Judge
 
-	// Faults is how they are drawn. Default: netsim.Swarm's own, a quarter of them aimed
-	// at situations. Targets, Begin and End are filled in.
+	// Faults configures the generation of faults. It defaults to the defaults of netsim.Swarm, with a quarter of the
+	// faults triggered by probes. Targets, Begin and End are filled in.
 	Faults netsim.Swarm
-	// Hit are the nodes that drawn faults hit; default: all.
+	// Hit restricts generated faults to these nodes. The default is all nodes.
 	Hit netsim.NodeSet
-	// Script has the same faults in every run, in the words of netsim.ParseSchedule, in
-	// place of drawn ones.
+	// Script, in the format of netsim.ParseSchedule, replaces the generated faults with a fixed schedule.
 	Script string
-	// Network and Disk default to a few milliseconds. Links are those that differ.
+	// Network and Disk default to latencies of a few milliseconds. Links overrides Network for some links.
 	Network netsim.Network
 	Links   []netsim.Link
 	Disk    netsim.DiskModel
-	// Begins is when clients and drawn faults begin: the nodes have so long to start in peace.
+	// Begins is the time at which clients and generated faults start, which lets the nodes start up undisturbed.
 	Begins netsim.Time
-	// Heals is when all faults end (default: 15 s), Ends when the run does (default:
-	// twice that).
+	// Heals is the time at which all faults end (default 15 s). Ends is the end of the run (default twice Heals).
 	Heals, Ends netsim.Time
-	// MaxEvents is far more than a healthy run needs (default: 5 million). Beyond it,
-	// messages breed messages.
+	// MaxEvents limits the events of a run (default 5 million). It should be far more than a healthy run needs;
+	// exceeding it is reported as a message storm.
 	MaxEvents uint64
 
-	// Encode, Clone and Describe are those of netsim.Config. Encode defaults to all that
-	// a message holds, Describe to what fmt prints.
+	// Encode, Clone and Describe are as in netsim.Config. By default, Encode encodes the whole message by reflection
+	// and Describe uses package fmt.
 	Encode   func(buf []byte, m M) []byte
 	Clone    func(M) M
 	Describe func(M) string
@@ -69,47 +65,45 @@ type Machines[M any] struct {
 	Boot   func(boot netsim.Boot[M]) netsim.Node[M]
 }
 
-// Nodes makes nodes of one kind from the function that makes one of them. Where
-// there are several kinds, slices.Concat joins them.
+// Nodes describes count nodes of one kind, each created by boot. To combine several kinds, use slices.Concat.
 func Nodes[M any, N netsim.Node[M]](prefix string, count int, boot func(boot netsim.Boot[M]) N) []Machines[M] {
 	return []Machines[M]{{Prefix: prefix, Count: count, Boot: func(b netsim.Boot[M]) netsim.Node[M] { return boot(b) }}}
 }
 
-// Clients ask one request after the other.
+// Clients describes the clients of a plan. Each client sends one request at a time.
 type Clients[M any] struct {
 	Count    int
-	Requests int // of each of them; default: 50
-	// Next draws a request. It must depend on its arguments alone. The client's id is
-	// where answers have to go.
+	Requests int // per client; default 50
+	// Next generates a request. It must depend only on its arguments. Responses must be sent to the node ID client.
 	Next func(draw *netsim.Stream, client netsim.NodeID, number int) M
-	// Fill completes a request by what its client was answered before, say with the id of what it made.
-	// It must depend on its arguments alone. nil: requests are as they were drawn.
+	// Fill, if not nil, completes a request from the client's earlier calls, for example with the ID of an object
+	// that it created. It must depend only on its arguments.
 	Fill func(request M, earlier []Call) M
-	// Answers tells whether a message answers a request. Messages can come late and twice.
+	// Answers reports whether message is the response to request. Messages can arrive late or twice.
 	Answers func(request, message M) bool
-	// Ask is how many of the nodes clients ask, the first ones; default: all.
+	// Ask restricts requests to the first Ask nodes. The default is all nodes.
 	Ask int
-	// Patience is how long a client waits for an answer; default: 500 ms.
+	// Patience is the request timeout. The default is 500 ms.
 	Patience netsim.Time
-	// Last is how many requests of each client come only after a Rest, when all else is long over.
-	// The rest is a part of the time until the middle between Plan.Heals and Plan.Ends.
+	// Last is the number of each client's final requests that are sent only after an idle period of Rest, when all
+	// other activity is long over. The idle period is taken from the time before the midpoint between Plan.Heals and
+	// Plan.Ends.
 	Last int
 	Rest netsim.Time
-	// Insist: who has waited in vain asks the next node the same again, until there is an
-	// answer, so the system has to know a request that comes twice. Otherwise a client
-	// gives up, and nobody knows whether the request took effect.
+	// Insist makes a client retry a timed-out request on the next node until it gets a response, so the system must
+	// detect duplicate requests. Otherwise the client gives up, and the outcome of the request is unknown.
 	Insist bool
 }
 
-// planSystem is the system of a plan.
+// planSystem implements System for a Plan.
 type planSystem[M any] struct {
 	Plan[M]
 	cast   Cast
 	script netsim.Schedule
-	shares bool // a message that is copied shares memory with the first one
+	shares bool // copies of a message share memory
 }
 
-// New checks a plan, fills in its defaults and makes a system of it.
+// New validates a plan, fills in its defaults and returns it as a System.
 func New[M any](p Plan[M]) (System, error) {
 	s := &planSystem[M]{Plan: p}
 	s.defaults()
@@ -215,7 +209,7 @@ func (s *planSystem[M]) defaults() {
 	}
 }
 
-// phases leave the clients half of the time after the chaos.
+// phases gives the clients half of the time after the chaos phase to finish.
 func (s *planSystem[M]) phases() Phases {
 	return Phases{ChaosEnd: s.Heals, Settled: s.Heals + (s.Ends-s.Heals)/2, End: s.Ends}
 }
@@ -242,8 +236,8 @@ func (s *planSystem[M]) Draw(seed uint64) Case {
 	return c
 }
 
-// operation draws a request. They come in bursts of four, for what comes shortly
-// after something else finds more than what comes alone.
+// operation generates one operation. Requests come in bursts of four, because closely spaced requests find more bugs
+// than isolated ones.
 func (s *planSystem[M]) operation(seed netsim.Seed, client, number int) Operation {
 	const burst = 4
 	settled := s.phases().Settled
@@ -280,7 +274,7 @@ func (s *planSystem[M]) ParseRequest(_ *Operation, words, flags []string) (Reque
 // Runner implements System.
 func (s *planSystem[M]) Runner() Runner { return &planRunner[M]{s} }
 
-// config is the world of a case; boot makes the clients.
+// config returns the netsim configuration for a case. The function boot creates the clients.
 func (s *planSystem[M]) config(c *Case, boot func(client int) netsim.Node[M]) netsim.Config[M] {
 	return netsim.Config[M]{
 		Seed: netsim.Seed(c.Seed), Branches: c.Branches, Names: s.cast.Names, Network: s.Network, Links: s.Links, Disk: s.Disk,

@@ -6,7 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestPeacefulTimes draws nothing before Begins, no fault for a node that is not Hit, and the last requests after the Rest.
+// TestPeacefulTimes checks that nothing is scheduled before Begins, that faults respect Hit, and that the Last
+// requests come after Rest.
 func TestPeacefulTimes(t *testing.T) {
 	const begins, heals, rest = 2 * netsim.Second, 6 * netsim.Second, 30 * netsim.Second
 	system, err := New(Plan[int]{

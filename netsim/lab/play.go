@@ -32,8 +32,8 @@ type planRun[M any] struct {
 	*planSystem[M]
 	runCase    *Case
 	clients    []*client[M]
-	probes     []Sentence  // situations that nodes reported, for a story
-	activities activityLog // what nodes told of themselves, likewise
+	probes     []Sentence  // probe hits, for the failure trace
+	activities activityLog // texts from Outbox.Tell, for the failure trace
 }
 
 func (p *planRun[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
@@ -75,7 +75,8 @@ func (p *planRun[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
 	return result
 }
 
-// observeForTrace notes the situations that nodes report, and what they tell, beside what somebody else observes.
+// observeForTrace returns an observer that records probes and node activity, and also calls the given observer, if
+// any.
 func (p *planRun[M]) observeForTrace(also func(names []string) func(netsim.Observation)) func(names []string) func(netsim.Observation) {
 	return func(names []string) func(netsim.Observation) {
 		other := func(netsim.Observation) {}
@@ -94,7 +95,7 @@ func (p *planRun[M]) observeForTrace(also func(names []string) func(netsim.Obser
 	}
 }
 
-// client makes a client with what it has to ask.
+// client creates a client with its operations.
 func (p *planRun[M]) client(index int) netsim.Node[M] {
 	c := &client[M]{sim: p, index: index}
 	for i := range p.runCase.Operations {
@@ -106,7 +107,7 @@ func (p *planRun[M]) client(index int) netsim.Node[M] {
 	return c
 }
 
-// answeredRule is the rule that every request gets an answer in the end.
+// answeredRule names the rule that every request eventually gets a response.
 const answeredRule = "answered"
 
 func (p *planRun[M]) checkInvariant(w *netsim.World[M]) error {
@@ -120,12 +121,12 @@ func (p *planRun[M]) checkInvariant(w *netsim.World[M]) error {
 	return p.Always(w)
 }
 
-// check is the verdict on a run that is over.
+// check checks a finished run and returns its failure, or nil.
 func (p *planRun[M]) check(w *netsim.World[M], violation error) *Failure {
 	var stopped *netsim.Violation
 	if errors.As(violation, &stopped) {
 		f := newRuleFailure(KindInvariant, "always", stopped.Err)
-		if stopped.Panic && f.Name == "always" { // an error that names its rule is no accident
+		if stopped.Panic && f.Name == "always" { // a panic with an error that names its rule is deliberate
 			f = Panicked(stopped.Err, stopped.Stack)
 		}
 		f.At, f.Event = stopped.At, stopped.Event
@@ -161,8 +162,8 @@ func (p *planRun[M]) check(w *netsim.World[M], violation error) *Failure {
 	return nil
 }
 
-// newRuleFailure makes a failure of what a rule says. An error with a method Rule names the
-// rule itself, one with a method Slow whether its runs take long.
+// newRuleFailure converts the error of a check to a Failure. If the error has a Rule method, it overrides the rule's
+// name. If it has a Slow method, that sets Failure.Slow.
 func newRuleFailure(kind Kind, rule string, err error) *Failure {
 	var named interface{ Rule() string }
 	if errors.As(err, &named) {
@@ -172,7 +173,7 @@ func newRuleFailure(kind Kind, rule string, err error) *Failure {
 	return &Failure{Kind: kind, Name: rule, Explanation: trimPackagePrefix(err).Error(), Plain: true, Slow: errors.As(err, &slow) && slow.Slow()}
 }
 
-// history is what the clients saw, by client.
+// history returns the calls of all clients, grouped by client.
 func (p *planRun[M]) history(w *netsim.World[M]) *History {
 	h := &History{Clients: p.cast.Clients, Healed: p.runCase.ChaosEnd, End: w.Now()}
 	for _, c := range p.clients {
@@ -184,14 +185,14 @@ func (p *planRun[M]) history(w *netsim.World[M]) *History {
 	return h
 }
 
-// failureTrace tells what the faults did and what the clients saw, in the order of time.
+// failureTrace describes the faults, probes, node activity and client calls in time order.
 func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (told []Sentence) {
 	for i := range r.Faults {
-		if f := &r.Faults[i]; f.Touched > 0 && f.Effect.Kind != netsim.Interrupt { // the program tells where
+		if f := &r.Faults[i]; f.Touched > 0 && f.Effect.Kind != netsim.Interrupt { // the program reports interruptions itself, with their location
 			told = append(told, Sentence{At: f.Effect.At, Text: FaultInWords(f, p.cast.Names)})
 		}
 	}
-	const latest = 20 // of the situations: what comes long before explains little
+	const latest = 20 // older probes and activities explain little
 	told = append(told, p.probes[max(0, len(p.probes)-latest):]...)
 	told = append(told, p.activities.sentences(p.cast.Names, latest)...)
 	culprit, wrong := 0, ""

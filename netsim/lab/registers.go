@@ -11,12 +11,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Access is what a client did to a register, such as a key of a store.
+// Access is a client's read or write of a register, such as a key of a store.
 type Access struct {
 	Key   string
 	Value string // written or read; "" stands for nothing
 	Write bool
-	// If has a write take effect only where the register has the value that it Expects, "" for nothing.
+	// If makes a write conditional: it takes effect only if the register holds Expects, where "" means no value.
 	If      bool
 	Expects string
 	// Condition, unless it is nil, takes the place of Expects.
@@ -25,17 +25,17 @@ type Access struct {
 	Client            int
 	Operation         int // in the case, counted from 1
 	Node              string
-	Unknown           bool // nobody knows whether it took effect
+	Unknown           bool // the outcome is unknown
 	Invoked, Returned netsim.Time
 }
 
-// Condition says which values a write may replace; "" stands for nothing.
+// Condition selects the values that a write may replace. "" means no value.
 type Condition interface {
 	Holds(value string) bool
-	String() string // these values, for people
+	String() string // describes the matching values
 }
 
-// replaces tells whether a conditional write takes effect where the register has a value.
+// replaces reports whether a conditional write takes effect on a register that holds value.
 func (a *Access) replaces(value string) bool {
 	if a.Condition != nil {
 		return a.Condition.Holds(value)
@@ -43,9 +43,9 @@ func (a *Access) replaces(value string) bool {
 	return a.Expects == value
 }
 
-// Registers judges that each key behaves like one register: a read returns what was
-// written last. Access says which key and value a call is about, and whether it
-// writes; the rest is filled in.
+// Registers returns a Judge that checks that each key is a linearizable register: a read returns the last value
+// written. The access function returns a call's key and value, and whether it is a write; the other fields are filled
+// in.
 func Registers(access func(c *Call) Access) Judge {
 	return func(h *History) *Failure {
 		accesses := make([]Access, len(h.Calls))
@@ -59,7 +59,7 @@ func Registers(access func(c *Call) Access) Judge {
 	}
 }
 
-// CheckRegisters judges the accesses of a run; nil if each key is linearizable.
+// CheckRegisters checks the accesses of a run and returns nil if each key is linearizable.
 func CheckRegisters(history []Access, clients []string, end netsim.Time) *Failure {
 	var undecided *Failure
 	for _, s := range registers(history, clients, end) {
@@ -104,7 +104,7 @@ func historyOf(key string) string {
 	return "the history of " + key
 }
 
-// accessesAt is the history of a key as far as it is known at a moment.
+// accessesAt returns the history of a key as of a moment.
 func accessesAt(part []Access, moment, end netsim.Time) (known []porcupine.Operation) {
 	for i := range part {
 		a := &part[i]
@@ -113,7 +113,7 @@ func accessesAt(part []Access, moment, end netsim.Time) (known []porcupine.Opera
 			continue
 		}
 		if open && a.Value != "" && !isRead(part, a.Value, moment) {
-			continue // it may come after everything, so it explains nothing and costs much
+			continue // it can be ordered last, so it would only enlarge the search
 		}
 		o := porcupine.Operation{ClientId: a.Client, Input: a, Call: int64(a.Invoked), Output: a.Value, Return: int64(a.Returned)}
 		if open {
@@ -124,7 +124,8 @@ func accessesAt(part []Access, moment, end netsim.Time) (known []porcupine.Opera
 	return known
 }
 
-// isRead tells whether a read that ended by a moment returned a value, or a write takes the place of it.
+// isRead reports whether, by the given moment, a completed read returned value or a conditional write could have
+// replaced it.
 func isRead(part []Access, value string, moment netsim.Time) bool {
 	return slices.ContainsFunc(part, func(a Access) bool {
 		if a.If && a.replaces(value) && a.Invoked <= moment {
@@ -134,7 +135,7 @@ func isRead(part []Access, value string, moment netsim.Time) bool {
 	})
 }
 
-// register is a key as porcupine sees it; "" stands for nothing.
+// register returns the Porcupine model of one key. "" means no value.
 func register() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return "" },
@@ -144,7 +145,7 @@ func register() porcupine.Model {
 			case !a.Write:
 				return output == state, state
 			case a.If && !a.replaces(state.(string)):
-				return a.Unknown, state // whoever knows that it took effect is wrong
+				return a.Unknown, state // valid only if the write was not acknowledged
 			}
 			return true, a.Value
 		},
@@ -162,7 +163,7 @@ func register() porcupine.Model {
 	}
 }
 
-// condition is that of a write in words.
+// condition describes the condition of a write.
 func condition(a *Access) string {
 	if !a.If {
 		return ""
@@ -180,18 +181,18 @@ func orNothing(value string) string {
 	return value
 }
 
-// DrawRegisters writes an HTML page of the accesses of a run, by porcupine, with the
-// faults that touched something as annotations. Names are those of the nodes.
+// DrawRegisters writes Porcupine's HTML visualization of a history, annotated with the faults that had an effect. It
+// takes the node names from names.
 func DrawRegisters(w io.Writer, history []Access, end netsim.Time, faults []netsim.FaultReport, names []string) error {
 	var decided []porcupine.Operation
 	for _, s := range registers(history, nil, end) {
-		if s.verdict(s.end) != Undecided { // what took too long once is left out
+		if s.verdict(s.end) != Undecided { // omit keys that exceed the search budget
 			decided = append(decided, s.known(s.end)...)
 		}
 	}
 	model := register()
 	model.Partition = func(history []porcupine.Operation) (parts [][]porcupine.Operation) {
-		for i, o := range history { // of one key after the other
+		for i, o := range history { // the history is grouped by key
 			if i == 0 || o.Input.(*Access).Key != history[i-1].Input.(*Access).Key {
 				parts = append(parts, nil)
 			}

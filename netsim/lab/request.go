@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// message is a request that is a message. In a capsule it is what its MarshalText
-// says, if it has that and UnmarshalText, else JSON without what is empty.
+// message is a Request that wraps a message. A capsule stores it with MarshalText if the type has both that and
+// UnmarshalText, and otherwise as JSON without empty fields.
 type message[M any] struct {
 	M M
 }
@@ -37,15 +37,15 @@ func (r message[M]) Text() (ask, flags string) {
 	if m, err := parseRequest[M](short.String()); err == nil && r.equals(m) {
 		return short.String(), ""
 	}
-	return whole, "" // what is empty means something, such as a pointer to zero
+	return whole, "" // an empty field is significant, such as a pointer to zero
 }
 
-// equals compares all that two messages hold.
+// equals reports whether two messages have the same content.
 func (r message[M]) equals(other Request) bool {
 	return bytes.Equal(encode(nil, r.M), encode(nil, other.(message[M]).M))
 }
 
-// checkRoundTrip tells whether a request is the same after it was written and read, and why not.
+// checkRoundTrip returns an error if the request changes when it is formatted and parsed again.
 func (r message[M]) checkRoundTrip() error {
 	text, _ := r.Text()
 	again, err := parseRequest[M](text)
@@ -79,8 +79,7 @@ func parseRequest[M any](text string) (Request, error) {
 	return message[M]{m}, nil
 }
 
-// copyNonEmpty copies a JSON value without those members of objects that are empty. It
-// tells whether anything but emptiness was copied.
+// copyNonEmpty copies a JSON value, omitting empty object members. It reports whether the value was non-empty.
 func copyNonEmpty(d *json.Decoder, out *strings.Builder) (full bool) {
 	token, err := d.Token()
 	if err != nil {
@@ -88,7 +87,7 @@ func copyNonEmpty(d *json.Decoder, out *strings.Builder) (full bool) {
 	}
 	open, nested := token.(json.Delim)
 	if !nested {
-		text, _ := json.Marshal(token) // a token came from JSON
+		text, _ := json.Marshal(token) // cannot fail: the token came from JSON
 		if s, ok := token.(string); ok {
 			text = quote(s)
 		}
@@ -117,11 +116,11 @@ func copyNonEmpty(d *json.Decoder, out *strings.Builder) (full bool) {
 	return full
 }
 
-// quote writes a JSON text as it is written by hand: < stays <.
+// quote encodes a JSON string without HTML escaping.
 func quote(s string) []byte {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(s) // a text always has a form
+	_ = encoder.Encode(s) // cannot fail for a string
 	return bytes.TrimSpace(b.Bytes())
 }

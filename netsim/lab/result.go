@@ -20,7 +20,7 @@ const (
 	Violated
 )
 
-// String is the verdict as in a capsule.
+// String returns the verdict as written in a capsule.
 func (v Verdict) String() string {
 	switch v {
 	case Holds:
@@ -32,40 +32,39 @@ func (v Verdict) String() string {
 	return "undecided"
 }
 
-// Kind says which judge found a failure. A system may have kinds of its own for
-// what its clients saw.
+// Kind identifies the check that found a failure. A system may define its own kinds for history checks.
 type Kind string
 
 // The kinds of failures.
 const (
-	KindInvariant       Kind = "invariant"       // a rule that holds after every event was broken
-	KindPromise         Kind = "promise"         // something was still owed after the world had healed
-	KindCausal          Kind = "causal"          // clients saw what causal consistency forbids
-	KindHistory         Kind = "history"         // a judge of one's own refuses what the clients saw
-	KindLinearizability Kind = "linearizability" // no order of the operations explains the answers
+	KindInvariant       Kind = "invariant"       // an invariant was violated
+	KindPromise         Kind = "promise"         // a liveness check failed after the world had healed
+	KindCausal          Kind = "causal"          // the history is not causally consistent
+	KindHistory         Kind = "history"         // a custom Judge rejected the history
+	KindLinearizability Kind = "linearizability" // no order of the operations explains the responses
 	KindPanic           Kind = "panic"           // a machine, or the harness, panicked
-	KindUndecided       Kind = "undecided"       // a judge could not decide
+	KindUndecided       Kind = "undecided"       // a check could not reach a verdict
 )
 
-// Failure is why a run did not hold.
+// Failure describes why a run did not pass.
 type Failure struct {
 	Kind        Kind        `json:"kind"`
 	Name        string      `json:"name"`        // of the rule
-	Guarantee   string      `json:"-"`           // what was promised to clients, in words, where there is a word for it
-	Explanation string      `json:"explanation"` // sentences for a person
-	At          netsim.Time `json:"-"`           // virtual time; zero for what the whole run shows
+	Guarantee   string      `json:"-"`           // the violated client guarantee, if it has a name
+	Explanation string      `json:"explanation"` // human-readable text
+	At          netsim.Time `json:"-"`           // virtual time; zero if it concerns the whole run
 	Event       string      `json:"event,omitempty"`
-	Operation   int         `json:"-"` // that saw what it must not, counted from 1 in the case; zero: none
+	Operation   int         `json:"-"` // the offending operation, counted from 1 in the case; zero: none
 	Where       string      `json:"-"` // the node that saw it; "" for none
-	Slow        bool        `json:"-"` // each run that shows it takes seconds, so it is not made small
-	Plain       bool        `json:"-"` // the first line of the explanation says it all, without the name of a rule
+	Slow        bool        `json:"-"` // each failing run takes seconds, so it is not shrunk
+	Plain       bool        `json:"-"` // the explanation's first line needs no rule name as a prefix
 }
 
-// Error makes a failure an error, so that it can stop a world.
+// Error implements error, so that an invariant can return a Failure to stop a world.
 func (f *Failure) Error() string { return f.Headline() }
 
-// Rule names what is broken, so that another run can be asked whether it breaks the
-// same: the guarantee, the rule, or the panic. Of no failure it is "".
+// Rule returns the name of the violated guarantee, rule or panic, so that the failures of different runs can be
+// compared. It returns "" if f is nil.
 func (f *Failure) Rule() string {
 	switch {
 	case f == nil:
@@ -74,12 +73,12 @@ func (f *Failure) Rule() string {
 		return f.Guarantee
 	case f.Kind == KindPanic:
 		first, _, _ := strings.Cut(f.Explanation, "\n")
-		return strings.Join(strings.Fields(strings.Map(notDigit, f.Name+" "+first)), " ") // its figures may change
+		return strings.Join(strings.Fields(strings.Map(notDigit, f.Name+" "+first)), " ") // numbers in the message may vary
 	}
 	return f.Name
 }
 
-// notDigit drops digits, what begins a comment in a capsule and what cannot be printed.
+// notDigit drops digits, the comment character of capsules, and unprintable characters.
 func notDigit(c rune) rune {
 	if c >= '0' && c <= '9' || c == '#' || c == utf8.RuneError || !unicode.IsPrint(c) {
 		return -1
@@ -87,13 +86,12 @@ func notDigit(c rune) rune {
 	return c
 }
 
-// Sentence tells whether the first line of the explanation says it all, without the
-// name of a rule.
+// Sentence reports whether the first line of the explanation is complete without the rule's name.
 func (f *Failure) Sentence() bool {
 	return f.Plain || f.Kind != KindInvariant && f.Kind != KindPromise && f.Kind != KindPanic
 }
 
-// Headline is the failure in one line.
+// Headline returns a one-line summary of the failure.
 func (f *Failure) Headline() string {
 	first, _, _ := strings.Cut(f.Explanation, "\n")
 	if f.Sentence() {
@@ -102,12 +100,12 @@ func (f *Failure) Headline() string {
 	return f.Name + ": " + first
 }
 
-// Panicked is the failure of a run that ended in a panic.
+// Panicked returns the failure for a run that ended in a panic.
 func Panicked(cause any, stack []byte) *Failure {
 	return &Failure{Kind: KindPanic, Name: "panic", Explanation: fmt.Sprintf("%v\n\n%s", cause, stack)}
 }
 
-// Result is what a run came to.
+// Result is the result of a run.
 type Result struct {
 	Seed       uint64
 	Scenario   string
@@ -115,33 +113,34 @@ type Result struct {
 	Digest     uint64 // equal digests mean equal runs
 	Events     uint64
 	Operations int                 // of the case
-	Answered   int                 // of them, those that got an answer
-	Outcomes   []netsim.ProbeCount // of operations, sorted by name: what an answer calls itself by a method Outcome, or Unanswered
-	// Conditions say what is the matter at the end with nodes that clients ask, by their method Condition: "s1 has ended, …".
+	Answered   int                 // operations that got a response
+	Outcomes   []netsim.ProbeCount // operations by the response's Outcome method or Unanswered, sorted by name
+	// Conditions describes problems at the end of the run, from the Condition method of the nodes that clients use,
+	// as in "s1 has ended, …".
 	Conditions []string
 	Virtual    netsim.Time          // simulated
-	Probes     []netsim.ProbeCount  // the situations that were met, sorted by name
+	Probes     []netsim.ProbeCount  // the probes that were hit, sorted by name
 	Failure    *Failure             // nil when the verdict is Holds
 	Faults     []netsim.FaultReport // in the order of the schedule
-	// Recovery is how long after the end of all faults the last client had the answer to
-	// what it had asked before.
+	// Recovery is the time from the end of the chaos phase to the last response to a request sent before it.
 	Recovery netsim.Time
-	// Ruin is what the faults did beyond what the system promises to survive: of that
-	// nothing was asked. "" for nothing.
+	// Ruin describes unrecoverable damage that exceeds the system's fault tolerance, for which checks were waived. It
+	// is "" if there was none.
 	Ruin    string
-	Story   []Sentence // what happened, in order; only if asked for
-	Inside  string     // what was inside where the run stopped; only if asked for
-	Details any        // what the system has to add
+	Story   []Sentence // the failure trace; only with Options.Tell
+	Inside  string     // the state where the run stopped; only with Options.Look
+	Details any        // system-specific data
 	Tally   Tally      // for the review of a sweep, see Reviewed
-	// Excused says what the judges let pass, and on which fault of the run that rests: a line each.
+	// Excused lists the exemptions from rules that the run used, one line each, with the fault that justifies them.
 	Excused []string
 }
 
-// Sentence is one event of a story.
+// Sentence is one entry of a failure trace.
 type Sentence struct {
 	At   netsim.Time
 	Text string
-	Mark string // what is wrong here; "" nearly everywhere
-	// Why is how that came about, as far as the system knows; nil: it does not. Sentences can be compared.
+	Mark string // the violation at this entry; usually ""
+	// Why lists the causes of the entry, or is nil if they are unknown. It is a pointer so that Sentence stays
+	// comparable.
 	Why *[]Sentence
 }

@@ -1,7 +1,7 @@
 package lab
 
-// Tally is what a system counts in a run beyond a Result: rows of numbers by name. The tallies of
-// several runs add up, number by number, also over machines.
+// Tally holds system-specific counters of a run, as named rows of numbers. Tallies add up element by element, across
+// runs and across machines.
 type Tally map[string][]uint64
 
 // Count adds numbers to a row.
@@ -26,7 +26,7 @@ func (t *Tally) Add(other Tally) {
 	}
 }
 
-// At is a number of a row, zero if there is none.
+// At returns an element of a row, or zero if it does not exist.
 func (t Tally) At(name string, column int) uint64 {
 	if row := t[name]; column < len(row) {
 		return row[column]
@@ -34,28 +34,28 @@ func (t Tally) At(name string, column int) uint64 {
 	return 0
 }
 
-// Reviewed is a system that judges whole sweeps too: some faults show in no single run, such as a
-// step that costs ten times the messages.
+// Reviewed is implemented by systems that also check whole sweeps. Some defects show in no single run, such as a
+// tenfold increase in messages.
 type Reviewed interface {
-	// Review judges the tally of so many seeds. It has the same chapters for any tally.
+	// Review checks the tally of the given number of seeds. It must return the same chapters for every tally.
 	Review(seeds uint64, t Tally) Review
 }
 
-// Review is the judgement of a sweep, topic by topic.
+// Review is the assessment of a sweep, by topic.
 type Review []Chapter
 
 // Chapter is one topic of a review.
 type Chapter struct {
 	Name    string
-	Summary string   // one line; "": there is nothing to say
-	Table   string   // all figures, for people who ask for them
-	Broken  []string // bounds that the sweep exceeds, a sentence each: it is violated
-	Missed  []string // what it had to bring about and did not: it is undecided
-	// Unsteered says that the bounds hold only for seeds that a Swarm draws by itself, not for those of Swarm.Toward.
+	Summary string   // one line; may be empty
+	Table   string   // full statistics, printed on request
+	Broken  []string // exceeded bounds, a sentence each; the sweep is violated
+	Missed  []string // missed coverage goals; the sweep is undecided
+	// Unsteered is true if the bounds apply only to a Swarm's own seeds, not to those of Swarm.Toward.
 	Unsteered bool
 }
 
-// Verdict is that of all chapters.
+// Verdict returns the combined verdict of all chapters.
 func (r Review) Verdict() Verdict {
 	verdict := Holds
 	for i := range r {
@@ -69,7 +69,7 @@ func (r Review) Verdict() Verdict {
 	return verdict
 }
 
-// ReviewOf has a system judge a tally; nil if it is not Reviewed.
+// ReviewOf returns the system's review of a tally, or nil if the system does not implement Reviewed.
 func ReviewOf(system System, seeds uint64, t Tally) Review {
 	if reviewed, ok := system.(Reviewed); ok {
 		return reviewed.Review(seeds, t)

@@ -7,32 +7,30 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Setup is a world that is ready to begin, and what is made of it.
+// Setup holds the hooks with which Play builds, runs and checks a world.
 type Setup[M any] struct {
-	// Config makes the world. What panics in it is a failure of the run.
+	// Config returns the world's configuration. A panic in it fails the run.
 	Config func() netsim.Config[M]
-	// Begin sees the world before anything has happened in it; nil: nobody does.
+	// Begin, if not nil, is called before the first event.
 	Begin func(w *netsim.World[M])
-	// Walk goes first, and tells whether it has shown all that there is to see.
+	// Walk, if not nil, drives the start of the run. If it returns true, the run ends there and passes.
 	Walk func(w *netsim.World[M]) bool
-	// Judge says what is wrong with a run that is over; nil: nothing. The violation is
-	// that of World.Run.
+	// Judge checks the finished run and returns nil if it passes. The violation is the result of World.Run.
 	Judge func(w *netsim.World[M], violation error) *Failure
-	// Tell adds what the system knows, and the story.
+	// Tell, if not nil, adds system-specific results and the failure trace.
 	Tell func(w *netsim.World[M], r *Result)
 }
 
-// Play runs a world and judges it. Seed, scenario and operations are the caller's
-// to note.
+// Play runs a world and checks it. The caller must fill in the result's Seed, Scenario and Operations.
 func Play[M any](s Setup[M], o Options) (result Result) {
 	defer func() {
-		if cause := recover(); cause != nil { // outside of the world, which catches its own
+		if cause := recover(); cause != nil { // in the harness; the world recovers its own panics
 			result.Verdict, result.Failure = Violated, Panicked(cause, debug.Stack())
 		}
 	}()
 	config := s.Config()
 	config.Trace = o.Trace
-	var later func(line string) // gets the trace of what happens behind Options.Look
+	var later func(line string) // receives the trace of the steps after Options.Look
 	if o.Look != nil {
 		config.Trace = func(line string) {
 			if o.Trace != nil {

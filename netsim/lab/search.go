@@ -8,10 +8,9 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/bounded"
 )
 
-// Search looks for an order of a history that a model explains. A budget of steps
-// bounds it, not a time, so that a verdict is the same on every machine; where that
-// does not suffice, the verdict is Undecided. The parts of Model.Partition share the
-// budget, one after the other.
+// Search looks for a linearization of a history under a model. It is limited by a budget of steps rather than by
+// time, so that the verdict is the same on every machine, and returns Undecided if the budget runs out. The parts
+// from Model.Partition are searched in sequence and share the budget.
 func Search(model porcupine.Model, history []porcupine.Operation, budget int) Verdict {
 	left := bounded.Budget{Steps: int64(budget), Bytes: math.MaxInt64}
 	parts := [][]porcupine.Operation{history}

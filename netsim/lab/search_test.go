@@ -6,7 +6,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// TestSearchOfParts: a model that takes a history apart has one budget, which ends at the same step each time.
+// TestSearchOfParts checks that the parts of a history share one budget, which runs out deterministically.
 func TestSearchOfParts(t *testing.T) {
 	model := porcupine.Model{
 		Init: func() any { return 0 },

@@ -10,37 +10,38 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// ErrNothingToShrink is returned for a capsule whose run does not break the rule that it expects, or that
-// expects none. The error says which, and what to do.
+// ErrNothingToShrink is returned for a capsule that expects no violation, or whose run does not violate the expected
+// rule. The wrapping error gives the reason and a suggested fix.
 var ErrNothingToShrink = errors.New("lab: nothing to shrink")
 
-// ShrinkOptions say how a capsule is made small.
+// ShrinkOptions configures Shrink.
 type ShrinkOptions struct {
 	Workers  int    // candidates to run at the same time, at least one; the result does not depend on it
-	Events   uint64 // give up after candidates with that many events in all; zero: 12 million
+	Events   uint64 // total event budget for all candidates; zero: 12 million
 	Progress func(ShrinkProgress)
-	// Enough is asked between candidates whether to give up, as after some time; nil: never.
+	// Enough, if not nil, is called between candidates and stops shrinking by returning true, for example after a
+	// deadline.
 	Enough func() bool
 }
 
-// ShrinkProgress is how far shrinking has come.
+// ShrinkProgress reports the progress of Shrink.
 type ShrinkProgress struct {
 	Faults, Operations int // that are left
 	Runs               int
-	Step               string // what is being tried
+	Step               string // the current pass
 }
 
-// Shrunk is a capsule made small.
+// Shrunk is the result of Shrink.
 type Shrunk struct {
 	Capsule  Capsule
-	Result   Result // of its run, with the story
+	Result   Result // of its run, with the failure trace
 	Runs     int
-	Complete bool // nothing more can be left out; false: the budget ran out
+	Complete bool // false if the budget ran out
 }
 
-// Shrink looks for the smallest capsule that breaks the rule that this one expects to be broken: it leaves out faults and operations
-// (delta debugging; Zeller, Hildebrandt 2002), weakens what is left, brings it closer together, and
-// begins again as long as that helps.
+// Shrink searches for the smallest capsule that still violates the rule that c expects. It removes faults and
+// operations (delta debugging; Zeller, Hildebrandt 2002), weakens the rest, shortens the gaps between them, and
+// repeats while that helps.
 func Shrink(c Capsule, options ShrinkOptions) (Shrunk, error) {
 	s := shrinker{best: c, options: options, budget: options.Events}
 	if s.budget == 0 {
@@ -72,8 +73,8 @@ func Shrink(c Capsule, options ShrinkOptions) (Shrunk, error) {
 	return Shrunk{Capsule: c, Result: result, Runs: s.runs, Complete: !s.spent()}, nil
 }
 
-// shrinkable tells whether a result of the capsule breaks the rule that the capsule expects; the error is an
-// ErrNothingToShrink.
+// shrinkable returns an error wrapping ErrNothingToShrink unless r violates the expected rule and is fast enough to
+// shrink.
 func (c *Capsule) shrinkable(r *Result) error {
 	why := ""
 	switch rule := r.Failure.Rule(); {
@@ -99,8 +100,8 @@ type shrinker struct {
 	rule         string
 	options      ShrinkOptions
 	runners      []Runner
-	budget       uint64 // events
-	eventsPerRun uint64 // of them one run of the best
+	budget       uint64 // events left
+	eventsPerRun uint64 // of the best case
 	runs         int
 	step         string
 }
@@ -111,12 +112,12 @@ func (s *shrinker) spent() bool {
 	return s.budget == 0 || s.options.Enough != nil && s.options.Enough()
 }
 
-// candidate changes the best case; ok is false where there is nothing to change.
+// candidate modifies a copy of the best case. It returns false if there is nothing to change.
 type candidate func(c *Case) (ok bool)
 
-// tryFirst runs candidates in their order until one breaks the rule as well; that one becomes the best.
-// Several run at the same time, but the first in order wins, so that the result is always the same. It
-// returns the index of the winner, len(list) if there is none.
+// tryFirst runs candidates until one still violates the rule, and makes that one the best case. Candidates run
+// concurrently, but the first in list order wins, so the result is deterministic. It returns the winner's index, or
+// len(list).
 func (s *shrinker) tryFirst(list []candidate) int {
 	type attempt struct {
 		change Case
@@ -137,7 +138,7 @@ func (s *shrinker) tryFirst(list []candidate) int {
 			group.Go(func() {
 				a := &batch[i]
 				result := s.runners[i].Replay(&a.change, Options{})
-				a.events = result.Events + 200 // making a world costs, too
+				a.events = result.Events + 200 // charge for creating the world
 				a.broken = result.Failure != nil && result.Failure.Kind == s.kind && result.Failure.Rule() == s.rule
 			})
 		}
@@ -168,8 +169,8 @@ func (s *shrinker) report() {
 // try runs one candidate.
 func (s *shrinker) try(change candidate) bool { return s.tryFirst([]candidate{change}) == 0 }
 
-// tryEach tries every change that derive returns, each on what the ones before it left. derive is asked again
-// with the next index, and returns nil when there are no more.
+// tryEach tries the candidates derive(0), derive(1) and so on until derive returns nil. Each applies on top of the
+// earlier successful ones.
 func (s *shrinker) tryEach(derive func(index int) candidate) {
 	for index := 0; ; {
 		var list []candidate
@@ -191,7 +192,7 @@ func (s *shrinker) tryEach(derive func(index int) candidate) {
 	}
 }
 
-// dropIrrelevant leaves out what came too late, or touched nothing.
+// dropIrrelevant removes faults and operations that come after the failure, and faults that had no effect.
 func (s *shrinker) dropIrrelevant(first *Result) {
 	s.step = "cutting"
 	if at := first.Failure.At; at != 0 && first.Failure.Kind != KindPromise {
@@ -216,8 +217,8 @@ func (s *shrinker) dropIrrelevant(first *Result) {
 	})
 }
 
-// drop leaves out faults and operations: whole kinds first, then clients, then smaller and smaller
-// pieces of the list of both.
+// drop removes faults and operations: first all of either, then whole clients, then smaller and smaller pieces of the
+// combined list.
 func (s *shrinker) drop() {
 	s.step = "dropping"
 	s.tryFirst([]candidate{
@@ -248,7 +249,7 @@ func (s *shrinker) drop() {
 	}
 }
 
-// dropBranches leaves out what only changes chance.
+// dropBranches removes branches, which only affect random choices.
 func (s *shrinker) dropBranches() {
 	s.step = "dropping branches"
 	for i := len(s.best.Branches) - 1; i >= 0; i-- {
@@ -256,11 +257,11 @@ func (s *shrinker) dropBranches() {
 	}
 }
 
-// fewEnough is how many faults and operations a person takes in at a glance.
+// fewEnough is the number of faults and operations that can be understood at a glance.
 const fewEnough = 4
 
-// resolveTriggers gives faults that wait for a situation the time and the nodes that they had, if that lets go of what
-// led to the situation. Else they stay as they are: why a fault began explains more than when.
+// resolveTriggers replaces triggered faults with their timed equivalents, if that allows dropping the operations that
+// led to the trigger. Otherwise it keeps the triggers, which explain more than times do.
 func (s *shrinker) resolveTriggers() bool {
 	waiting := slices.ContainsFunc(s.best.Faults, func(f netsim.Fault) bool { return f.When.Probe != "" })
 	if !waiting || s.size() <= fewEnough {
@@ -273,7 +274,7 @@ func (s *shrinker) resolveTriggers() bool {
 		for i := range c.Faults {
 			if effect := result.Faults[i].Effect; effect.Kind != 0 {
 				if c.Faults[i].When.Probe != "" {
-					effect.At++ // behind the event, where a fault of the same time comes before it
+					effect.At++ // a timed fault would otherwise precede the triggering event
 				}
 				c.Faults[i] = effect
 			}
@@ -288,11 +289,11 @@ func (s *shrinker) resolveTriggers() bool {
 	return true
 }
 
-// tryOtherSeeds leaves out operations and lets everything else that a seed decides, such as how long messages take, be
-// drawn anew: whoever leaves out a message changes the luck of those behind it. False: that did not help.
+// tryOtherSeeds removes operations while also changing the seed, because removing a message changes the latencies of
+// later ones. It reports whether it found a smaller case.
 func (s *shrinker) tryOtherSeeds() bool {
 	s.step = "trying other latencies"
-	const most, events = 64, 500_000             // draws per piece, and what one size of pieces may cost
+	const most, events = 64, 500_000             // seeds per piece; event budget per piece size
 	order := make([]int, len(s.best.Operations)) // by time
 	for i := range order {
 		order[i] = i
@@ -302,16 +303,16 @@ func (s *shrinker) tryOtherSeeds() bool {
 		var list []candidate
 		pieces := uint64((len(order) + piece - 1) / piece)
 		draws := min(most, 1+events/(pieces*(s.eventsPerRun+1)))
-		for out := range slices.Chunk(order, piece) { // the earliest first: what comes late is what fails
+		for out := range slices.Chunk(order, piece) { // earliest first, since the failure involves late operations
 			for draw := range draws {
 				list = append(list, func(c *Case) bool {
 					c.Seed += draw + 1
-					for i := range c.Faults { // with fewer operations all comes earlier
+					for i := range c.Faults { // with fewer operations, everything happens earlier
 						c.Faults[i].At -= c.Faults[i].At / 8 * netsim.Time(draw/2%8)
 					}
 					kept := c.Operations[:0]
 					for i, o := range c.Operations {
-						if draw%2 == 1 { // all clients at once, for what is a race
+						if draw%2 == 1 { // start all clients at once, to provoke races
 							o.At = s.best.Operations[order[0]].At
 						}
 						if !slices.Contains(out, i) {

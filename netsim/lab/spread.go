@@ -6,13 +6,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Spread is how lengths of time are distributed, each to two digits. The zero value
-// has none.
+// Spread is a histogram of durations with a precision of two significant digits. The zero value is empty.
 type Spread struct {
 	counts  map[netsim.Time]uint64
 	total   uint64
 	Longest netsim.Time
-	Seed    uint64 // of the longest, the lowest of several
+	Seed    uint64 // the lowest seed with the longest duration
 }
 
 func (s *Spread) add(t netsim.Time, seed uint64) {
@@ -30,7 +29,7 @@ func (s *Spread) add(t netsim.Time, seed uint64) {
 	s.total++
 }
 
-// Within is a time within which that many percent of all are.
+// Within returns the given percentile.
 func (s *Spread) Within(percent uint64) netsim.Time {
 	lengths := make([]netsim.Time, 0, len(s.counts))
 	for t := range s.counts {

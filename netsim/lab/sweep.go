@@ -11,46 +11,44 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// minSeedsForCoverage is how many seeds a sweep needs before a promised situation that it
-// never met counts against it.
+// minSeedsForCoverage is the number of seeds from which a sweep is undecided if it misses a required probe.
 const minSeedsForCoverage = 500
 
-// SweepOptions says which seeds a sweep runs.
+// SweepOptions configures Sweep.
 type SweepOptions struct {
 	First, Last uint64 // both included
 	Workers     int    // goroutines; zero or less means one
-	// FirstFailure ends the sweep with the first seed that fails. Those before it are
-	// all run, so it is always the same one.
+	// FirstFailure stops the sweep at the first failing seed. All earlier seeds are still run, so the first failure
+	// is deterministic.
 	FirstFailure bool
-	Each         func(r *Result)  // gets every result, in any order, one at a time; nil: nobody does
-	Progress     func(p Progress) // called now and then by any worker, one at a time; nil: never
+	Each         func(r *Result)  // receives each result, in any order, never concurrently; may be nil
+	Progress     func(p Progress) // called periodically, never concurrently; may be nil
 }
 
-// Progress is how far a sweep has come.
+// Progress holds the running totals of a sweep.
 type Progress struct {
 	Seeds, Failed, Events uint64
 	Virtual               netsim.Time
 }
 
-// Reach is how often a situation was met in many runs.
+// Reach counts the hits of a probe over many runs.
 type Reach struct {
 	Name  string
-	Count uint64 // times
-	Seeds uint64 // runs in which it was met
+	Count uint64 // total hits
+	Seeds uint64 // runs with at least one hit
 }
 
-// Swept is what a number of seeds came to. Everything but Interrupted is the same
-// for any number of workers.
+// Swept is the result of a sweep. Except for Interrupted, it does not depend on the number of workers.
 type Swept struct {
 	Scenario    string
 	First, Last uint64
 	Progress
 	Passed, Undecided uint64
 	Operations        uint64   // of all cases
-	Answered          uint64   // of them, those that got an answer
+	Answered          uint64   // operations that got a response
 	Outcomes          []Reach  // of operations, sorted by name: see Result
 	Probes            []Reach  // sorted by name
-	Unreached         []string // promised situations that were never met
+	Unreached         []string // required probes that were never hit
 	Ground            Ground
 	Recovery          Spread   // Result.Recovery of all
 	Failures          []Result // violated and undecided runs, by seed
@@ -60,7 +58,7 @@ type Swept struct {
 	Stopped           bool     // by the first failure
 }
 
-// Verdict is that of the whole sweep: Violated beats Undecided beats Holds.
+// Verdict returns the overall verdict. Violated takes precedence over Undecided, and Undecided over Holds.
 func (s *Swept) Verdict() Verdict {
 	switch {
 	case s.Failed > 0 || s.Review.Verdict() == Violated:
@@ -73,8 +71,7 @@ func (s *Swept) Verdict() Verdict {
 	return Holds
 }
 
-// Sweep runs a range of seeds until all are done or the context is, but at least
-// one per worker.
+// Sweep runs a range of seeds in parallel. It stops early when ctx is done, but runs at least one seed per worker.
 func Sweep(ctx context.Context, system System, options SweepOptions) Swept {
 	total := Swept{Scenario: system.Name(), First: options.First, Last: options.Last}
 	var (
@@ -87,7 +84,7 @@ func Sweep(ctx context.Context, system System, options SweepOptions) Swept {
 	for range max(1, options.Workers) {
 		group.Go(func() {
 			runner := system.Runner()
-			for first := true; first || ctx.Err() == nil && !found.Load(); first = false { // even an interrupted sweep has something to say
+			for first := true; first || ctx.Err() == nil && !found.Load(); first = false { // run at least one seed, even if interrupted
 				offset := next.Add(1) - 1
 				if offset > span || options.Last < options.First {
 					return
@@ -105,7 +102,7 @@ func Sweep(ctx context.Context, system System, options SweepOptions) Swept {
 					options.Progress(total.Progress)
 				}
 				mutex.Unlock()
-				runtime.Gosched() // WebAssembly has one thread and interrupts nobody: else ctx never ends
+				runtime.Gosched() // WebAssembly has no preemption, so ctx would never expire
 			}
 		})
 	}
@@ -150,7 +147,7 @@ func (s *Swept) add(r *Result) {
 	}
 }
 
-// Reached is how often a situation was met.
+// Reached returns the counts for the named probe.
 func (s *Swept) Reached(name string) Reach { return reached(s.Probes, name) }
 
 func reached(probes []Reach, name string) Reach {
@@ -162,7 +159,7 @@ func reached(probes []Reach, name string) Reach {
 	return Reach{Name: name}
 }
 
-// addReach counts a situation of a run.
+// addReach adds one run's hits of a probe to a sorted list.
 func addReach(probes []Reach, name string, count uint64) []Reach {
 	i, found := slices.BinarySearchFunc(probes, name, func(a Reach, name string) int {
 		return cmp.Compare(a.Name, name)

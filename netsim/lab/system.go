@@ -2,39 +2,39 @@ package lab
 
 import "github.com/sequitur-kv/sequitur/netsim"
 
-// System is what the tools run. New makes one of a Plan.
+// System is a system under test, as used by the tools of this package. New builds one from a Plan.
 type System interface {
-	// Name stands for the system in a capsule.
+	// Name identifies the system in a capsule.
 	Name() string
-	// Cast says who takes part.
+	// Cast returns the nodes and clients.
 	Cast() Cast
-	// Draw returns the case of a seed.
+	// Draw generates the case for a seed.
 	Draw(seed uint64) Case
-	// Runner makes a runner. Several run at the same time.
+	// Runner returns a new runner. Several runners may be used concurrently.
 	Runner() Runner
-	// ParseRequest reads the words of Request.Text, flags last. The operation says who
-	// asks; its request is not there yet.
+	// ParseRequest parses the output of Request.Text, split into words. The operation is filled in except for its
+	// Request.
 	ParseRequest(o *Operation, words, flags []string) (Request, error)
 }
 
-// Judged is a system that can be judged by more than what it promises.
+// Judged is implemented by systems that offer optional checks beyond their own guarantees.
 type Judged interface {
-	// With returns the system with one more judge; the error says which there are.
+	// With returns the system with the named check enabled. The error lists the available checks.
 	With(judge string) (System, error)
-	// Judge names that judge, "" for none.
+	// Judge returns the name of the enabled check, or "".
 	Judge() string
 }
 
-// Swarm is a system that stands for many: each seed draws one of them. A capsule names that one,
-// so it stays the same run when the swarm changes.
+// Swarm is a family of systems, of which each seed selects one. A capsule names the selected system, so it replays
+// the same run even if the swarm changes.
 type Swarm interface {
-	// Of returns the system that a seed draws.
+	// Of returns the system that a seed selects.
 	Of(seed uint64) System
-	// Toward returns a swarm that brings about more of what is rarest in a tally.
+	// Toward returns a swarm that is biased toward the rarest entries of a tally.
 	Toward(t Tally) System
 }
 
-// Drawn is the system that runs a seed: the one that a Swarm draws, else the system itself.
+// Drawn returns the system that runs a seed: the selected one for a Swarm, and otherwise system itself.
 func Drawn(system System, seed uint64) System {
 	if swarm, ok := system.(Swarm); ok {
 		return swarm.Of(seed)
@@ -42,34 +42,33 @@ func Drawn(system System, seed uint64) System {
 	return system
 }
 
-// Cast is who takes part in the runs of a system.
+// Cast lists the participants in the runs of a system.
 type Cast struct {
-	Names   []string // of the nodes of the world, as in a schedule; the nodes of the system come first
-	Nodes   int      // how many those are: faults hit them, and clients ask them
-	Clients []string // who asks, as in the names of operations
-	Again   string   // how a capsule is run again, for whoever reads it
-	// Sometimes lists the situations that a sweep must reach, or it has tested less than it promises.
+	Names   []string // all node names, as in a schedule; the system's nodes come first
+	Nodes   int      // number of the system's nodes, the targets of faults and requests
+	Clients []string // client names, as in the names of operations
+	Again   string   // how to replay a capsule, for its header comment
+	// Sometimes lists the coverage probes that a sweep must hit.
 	Sometimes []string
 }
 
-// Runner runs cases one after the other, in memory that it keeps. It belongs to
-// one goroutine.
+// Runner runs cases one at a time and may reuse memory between them. It is not safe for concurrent use.
 type Runner interface {
-	// Run runs what a seed draws.
+	// Run runs the case generated from a seed.
 	Run(seed uint64) Result
 	// Replay runs a case.
 	Replay(c *Case, o Options) Result
 }
 
-// Options say what else a run is to show. The zero value is nothing.
+// Options selects additional output from a run. The zero value selects none.
 type Options struct {
 	Trace func(line string) // gets one line per event
-	Tell  bool              // Result.Story says what happened
-	Look  *Look             // stop there, and say in Result.Inside what is inside; nil: go on to the end
-	// Observe is told the names of the nodes and returns who gets all that happens, as
-	// data, for a picture.
+	Tell  bool              // fill in the failure trace, Result.Story
+	Look  *Look             // if not nil, stop there and fill in Result.Inside
+	// Observe is called with the node names and returns the function that receives the run's observations, for
+	// example for a picture.
 	Observe func(names []string) func(netsim.Observation)
 }
 
-// nodes are those that faults may hit.
+// nodes returns the nodes that faults may hit.
 func (c *Cast) nodes() netsim.NodeSet { return netsim.FirstNodes(c.Nodes) }

@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// weaken makes what is left shorter, smaller and aimed at less.
+// weaken makes the remaining faults and operations shorter, smaller and narrower.
 func (s *shrinker) weaken() {
 	s.step = "weakening"
 	for fault := 0; fault < len(s.best.Faults); fault++ {
@@ -18,7 +18,7 @@ func (s *shrinker) weaken() {
 	s.fewerNodes()
 }
 
-// simplify asks for less.
+// simplify replaces requests with their simpler forms.
 func (s *shrinker) simplify() {
 	forms := 0
 	for i := range s.best.Operations {
@@ -43,7 +43,7 @@ func (s *shrinker) simplify() {
 	}
 }
 
-// weakenTrigger lets a fault begin as soon as any node meets its situation for the first time.
+// weakenTrigger tries to make a fault begin immediately at the first hit of its probe, on any node.
 func (s *shrinker) weakenTrigger(fault int) {
 	s.try(func(c *Case) bool {
 		by := &c.Faults[fault].When.By
@@ -67,7 +67,7 @@ func (s *shrinker) weakenTrigger(fault int) {
 	})
 }
 
-// weakenFault makes a fault shorter, smaller and aimed at less.
+// weakenFault reduces the duration, amount and nodes of a fault.
 func (s *shrinker) weakenFault(fault int) {
 	s.repeat(func(c *Case) bool { return halve(&c.Faults[fault].For, 10*netsim.Millisecond) })
 	s.repeat(func(c *Case) bool {
@@ -79,7 +79,7 @@ func (s *shrinker) weakenFault(fault int) {
 		return f.Amount != 0 && halve(&f.Amount, netsim.Millisecond)
 	})
 	s.tryEach(func(i int) candidate {
-		one := netsim.Met // before those that are named: a reader knows them
+		one := netsim.Met // remove Met first: named nodes are easier to read
 		if i > netsim.MaxNodes {
 			return nil
 		} else if i > 0 {
@@ -89,19 +89,19 @@ func (s *shrinker) weakenFault(fault int) {
 	})
 }
 
-// repeat repeats a change as long as the rule stays broken.
+// repeat applies a change for as long as the rule is still violated.
 func (s *shrinker) repeat(change candidate) {
 	for s.try(change) {
 	}
 }
 
-// halve makes a length shorter, unless it is short already.
+// halve halves a duration. It returns false if the duration is already at most enough.
 func halve(t *netsim.Time, enough netsim.Time) bool {
 	if *t <= enough {
 		return false
 	}
 	*t /= 2
-	for unit := 100 * netsim.Second; unit >= enough/10 && unit > 0; unit /= 10 { // two digits, for the reader
+	for unit := 100 * netsim.Second; unit >= enough/10 && unit > 0; unit /= 10 { // keep two significant digits
 		if *t >= 10*unit {
 			*t -= *t % unit
 			break
@@ -110,7 +110,8 @@ func halve(t *netsim.Time, enough netsim.Time) bool {
 	return true
 }
 
-// removeNode takes a node out of a fault; false if that leaves no fault, or was not in it.
+// removeNode removes a node from a fault. It returns false if the fault does not name the node, or if a set would
+// become empty.
 func removeNode(f *netsim.Fault, one netsim.NodeSet) bool {
 	sets := []*netsim.NodeSet{&f.Nodes, &f.Peers}
 	for i := range f.Groups {
@@ -125,7 +126,7 @@ func removeNode(f *netsim.Fault, one netsim.NodeSet) bool {
 	return false
 }
 
-// fewerNodes asks a node that is used anyway instead of another one.
+// fewerNodes redirects operations from rarely used nodes to more frequently used ones.
 func (s *shrinker) fewerNodes() {
 	var used [netsim.MaxNodes]int
 	for i := range s.best.Operations {
@@ -160,12 +161,12 @@ func (s *shrinker) fewerNodes() {
 	})
 }
 
-// compressTime brings things closer together and forward: silence explains nothing.
+// compressTime shortens the idle gaps between faults and operations, and the chaos phase.
 func (s *shrinker) compressTime() {
 	s.step = "gathering"
 	s.repeat(func(c *Case) bool { return c.Phases.move(-c.Phases.ChaosEnd/2, c.latest()) })
 	for i := 0; i < len(s.moments()); i++ {
-		for _, kept := range []netsim.Time{64, 8, 2} { // parts of the gap
+		for _, kept := range []netsim.Time{64, 8, 2} { // keep 1/64, 1/8 or 1/2 of the gap
 			s.repeat(func(c *Case) bool {
 				moments := c.moments()
 				if i >= len(moments) {
@@ -189,11 +190,11 @@ func (s *shrinker) compressTime() {
 
 func (s *shrinker) moments() []netsim.Time { return s.best.moments() }
 
-// moments are the times at which something is due, in order.
+// moments returns the distinct start times of faults and operations, in order.
 func (c *Case) moments() []netsim.Time {
 	var moments []netsim.Time
 	for i := range c.Faults {
-		if c.Faults[i].When.Probe == "" { // else nobody knows
+		if c.Faults[i].When.Probe == "" { // a triggered fault has no fixed time
 			moments = append(moments, c.Faults[i].At)
 		}
 	}
@@ -204,7 +205,7 @@ func (c *Case) moments() []netsim.Time {
 	return slices.Compact(moments)
 }
 
-// shift lets all that is due from a time on come earlier.
+// shift moves everything scheduled at or after from earlier by the given amount.
 func (c *Case) shift(from, earlier netsim.Time) {
 	for i := range c.Faults {
 		if c.Faults[i].At >= from {
@@ -223,7 +224,7 @@ func (c *Case) shift(from, earlier netsim.Time) {
 	}
 }
 
-// latest is when nothing more is due.
+// latest returns the time of the last operation or end of a fault.
 func (c *Case) latest() netsim.Time {
 	latest := netsim.Time(0)
 	for i := range c.Faults {
@@ -235,7 +236,7 @@ func (c *Case) latest() netsim.Time {
 	return latest
 }
 
-// move shifts all phases, but not before the time at which things are due.
+// move shifts all phases earlier, keeping the end of the chaos phase at least a second after latest.
 func (p *Phases) move(by, latest netsim.Time) bool {
 	by = max(by, latest+netsim.Second-p.ChaosEnd)
 	by -= by % netsim.Second
@@ -246,7 +247,7 @@ func (p *Phases) move(by, latest netsim.Time) bool {
 	return true
 }
 
-// round makes the figures short, for the reader.
+// round rounds times for readability.
 func (s *shrinker) round() {
 	s.step = "rounding"
 	for i := range s.best.Branches {
@@ -276,7 +277,8 @@ func (s *shrinker) round() {
 	}
 }
 
-// roundTo rounds to the nearest multiple; false if it is one.
+// roundTo rounds to the nearest multiple of unit. It returns false, and changes nothing, if *t is already a multiple
+// or would become zero.
 func roundTo(t *netsim.Time, unit netsim.Time) bool {
 	rounded := (*t + unit/2) / unit * unit
 	if rounded == *t || rounded == 0 {

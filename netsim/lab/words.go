@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// FaultInWords is a fault that began, and why: "as n2 meets stream.gap, n3 is paused
-// for 2 s". Names are those of the nodes.
+// FaultInWords describes a fault that began, with its trigger, as in "as n2 meets stream.gap, n3 is paused for 2 s".
+// It takes the node names from names.
 func FaultInWords(f *netsim.FaultReport, names []string) string {
 	text := faultInWords(&f.Effect, names)
 	if f.Met == netsim.NoNode {
@@ -28,7 +28,7 @@ func FaultInWords(f *netsim.FaultReport, names []string) string {
 
 func seconds(t netsim.Time) string { return words.Seconds(t.Duration()) }
 
-// faultInWords is a fault of a time as a person would tell it: "n3 is cut off from n1 and n2 for 2 s".
+// faultInWords describes a timed fault, as in "n3 is cut off from n1 and n2 for 2 s".
 func faultInWords(f *netsim.Fault, names []string) string {
 	if f.Kind == netsim.Kill {
 		return faultEffect(f, names)

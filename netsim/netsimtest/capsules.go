@@ -9,17 +9,17 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// replayAll runs the capsules of what was found before: it has to hold now. A file that no test replays any more
-// fails as well, or nobody would notice that it has stopped to count.
+// replayAll replays the saved capsules of earlier failures, which must now pass. A capsule that belongs to no
+// existing test is also an error, so that it cannot silently stop being run.
 func replayAll(t testing.TB, system lab.System) {
 	t.Helper()
-	files, _ := filepath.Glob(filepath.Join(capsuleDir, "*.capsule")) // the pattern is a good one
+	files, _ := filepath.Glob(filepath.Join(capsuleDir, "*.capsule")) // the pattern is valid
 	for _, file := range files {
 		replayFile(t, system, file)
 	}
 }
 
-// replayFile runs a capsule, if it is of this system.
+// replayFile replays a capsule if it belongs to this system.
 func replayFile(t testing.TB, system lab.System, file string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -63,7 +63,7 @@ func replay(t testing.TB, file string, capsule *lab.Capsule) {
 	}
 }
 
-// inspect shows what is inside at the moment of the flag; false: there is none.
+// inspect prints the state at the moment given by -netsim.inspect. It returns false if the flag is not set.
 func inspect(t testing.TB, system lab.System, c *lab.Case) bool {
 	t.Helper()
 	text := flagValue(inspectFlag)
@@ -79,7 +79,7 @@ func inspect(t testing.TB, system lab.System, c *lab.Case) bool {
 	return true
 }
 
-// inSource tells whether a test or a plan of this name is in the folder.
+// inSource reports whether the Go files in the current directory contain a test or plan with this name.
 func inSource(name string) bool {
 	test, _, _ := strings.Cut(name, ".") // the name of a sub-test follows
 	files, _ := filepath.Glob("*.go")
@@ -89,5 +89,5 @@ func inSource(name string) bool {
 			return true
 		}
 	}
-	return len(files) == 0 // the test runs elsewhere than it was written
+	return len(files) == 0 // the test runs away from its source
 }

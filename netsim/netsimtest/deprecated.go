@@ -12,24 +12,21 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Case is one run to judge.
+// Case is one run to check.
 //
-// Deprecated: describe the system once as a lab.Plan, and give it to Sweep.
+// Deprecated: describe the system as a lab.Plan and pass it to Sweep.
 type Case[M any] struct {
 	Config netsim.Config[M]
-	// Check judges the world after its run ended without a violation: liveness,
-	// agreement. Nil: nothing more to check.
+	// Check, if not nil, checks the world after a run without a violation, for example for liveness or agreement.
 	Check func(w *netsim.World[M]) error
-	// Situations are the probes that a sweep has to reach at least once; a sweep
-	// that misses one has not tested what it promised, and fails.
+	// Situations lists the probes that a sweep must hit at least once. A sweep that misses one fails.
 	Situations []string
 }
 
-// Run builds and runs the cases of the seeds 1, 2, … up to seeds, and stops the
-// test at the first that fails. It runs seed 1 twice, to find machines that are
-// not deterministic.
+// Run builds and runs the cases for the seeds from 1 to seeds, and stops the test at the first failure. It runs seed
+// 1 twice to detect nondeterminism.
 //
-// Deprecated: Sweep does more with less: it also makes a failure small, tells it, and keeps it.
+// Deprecated: use Sweep, which also shrinks, explains and saves failures.
 func Run[M any](t testing.TB, seeds int, build func(seed netsim.Seed) Case[M]) {
 	t.Helper()
 	if only := netsim.Seed(number(seedFlag)); only != 0 {
@@ -90,7 +87,7 @@ func (c Case[M]) run(t testing.TB, seed netsim.Seed) *netsim.World[M] {
 	return nil
 }
 
-// effectiveFaults are the faults of a run that touched something.
+// effectiveFaults returns the faults that had an effect on the run.
 func effectiveFaults[M any](w *netsim.World[M]) (faults netsim.Schedule) {
 	for _, report := range w.Faults() {
 		if report.Touched > 0 {

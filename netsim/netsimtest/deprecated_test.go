@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// tick wakes once and reports a situation in one of three seeds.
+// tick wakes once, and reports a probe in a third of the seeds.
 type tick struct {
 	random uint64
 	wake   func()
@@ -46,7 +46,7 @@ func ticking(seed netsim.Seed, wake func()) Case[int] {
 	}}
 }
 
-// recorder keeps what a test says; Fatal leaves it by a panic.
+// recorder is a testing.TB that records its output. Fatal panics.
 type recorder struct {
 	testing.TB
 	logs  []string

@@ -1,16 +1,16 @@
-// Package netsimtest runs simulated worlds in a go test. Sweep takes the description of a system (lab.Plan) and does
-// the rest: it looks for a seed that fails, makes the failure small, tells it, and keeps it for every later test.
+// Package netsimtest runs simulations in Go tests. Sweep takes a lab.Plan, searches for a failing seed, shrinks and
+// explains the failure, and saves it as a regression test.
 //
-// Importing it adds flags to the test binary. Where go test runs packages without
-// them, the variables of the environment do the same:
+// Importing the package adds flags to the test binary. When go test also runs packages that lack the flags, use the
+// environment variables instead:
 //
 //	-netsim.seed=92     NETSIM_SEED=92     run this seed only
-//	-netsim.seeds=5000  NETSIM_SEEDS=5000  sweep that many seeds instead of what the test asks for
-//	-netsim.for=5m      NETSIM_FOR=5m      let each Sweep run fresh seeds for so long
+//	-netsim.seeds=5000  NETSIM_SEEDS=5000  override the test's number of seeds
+//	-netsim.for=5m      NETSIM_FOR=5m      run fresh seeds for this long in each Sweep
 //	-netsim.trace       NETSIM_TRACE=true  log every event of the seed given by -netsim.seed
-//	-netsim.picture=x.html                 draw what a failing Sweep found
-//	-netsim.capsule=x.capsule              replay this failure only, as a Sweep has made it small
-//	-netsim.inspect=35ms                   show what is inside at this moment of it, or as a node reports a situation
+//	-netsim.picture=x.html                 write a picture of the failure that Sweep finds
+//	-netsim.capsule=x.capsule              replay only this saved failure
+//	-netsim.inspect=35ms                   show the state at this time, or at a probe
 package netsimtest
 
 import (
@@ -41,7 +41,7 @@ func init() {
 	flag.String(drawFlag, "", "draw what a failing Sweep found to this `file`, an HTML page")
 	flag.String(capsuleFlag, "", "let a Sweep replay this `file` only")
 	flag.String(inspectFlag, "", "show what is inside at this `moment` of what -"+capsuleFlag+" or -"+seedFlag+" names: 35ms, 35ms+3 for three events later, or a situation")
-	for _, name := range []string{seedFlag, seedsFlag, forFlag, traceFlag, drawFlag, capsuleFlag} { // a flag that is given wins: it is read later
+	for _, name := range []string{seedFlag, seedsFlag, forFlag, traceFlag, drawFlag, capsuleFlag} { // flags are parsed later, so they take precedence
 		variable := strings.ToUpper(strings.ReplaceAll(name, ".", "_"))
 		if value := os.Getenv(variable); value != "" {
 			if err := flag.Set(name, value); err != nil {
@@ -57,7 +57,7 @@ func flagValue(name string) string { return flag.Lookup(name).Value.String() }
 func number(name string) uint64 {
 	value, err := strconv.ParseUint(flagValue(name), 10, 64)
 	if err != nil {
-		return 0 // the flag package has refused it already
+		return 0 // the flag package has already validated it
 	}
 	return value
 }

@@ -20,16 +20,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// capsuleDir is where those of failures are kept, in the folder of the test.
+// capsuleDir holds the capsules of failures, relative to the test's directory.
 const capsuleDir = "testdata/netsim"
 
 const notDeterministic = "netsim: seed 1 gives two different runs; the machine draws on something that is not in its inputs (map order, time.Now, a random source, memory shared by two runs)"
 
-// Sweep looks for a seed that breaks a system, on all processors. It replays what
-// was found before, then runs the seeds 1 to seeds, and stops the test at the first
-// that fails: shrunk, told and kept as a capsule in testdata/netsim. It also fails
-// when a situation of Plan.Sometimes was never met, or a fault of Plan.Script never
-// touched anything.
+// Sweep searches for a failing seed on all processors. It first replays the saved failures, then runs the seeds from
+// 1 to seeds. At the first failure it shrinks the run, prints its trace, saves it as a capsule in testdata/netsim and
+// stops the test. It also fails if a probe in Plan.Sometimes was never hit, or a fault in Plan.Script never had an
+// effect.
 //
 // With -netsim.for=5m it runs as many fresh seeds as the time allows.
 func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
@@ -65,7 +64,7 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	}
 	touched := make([]bool, len(first.Faults))
 	faults, effective := 0, 0
-	var conditions []string // of a run without answers
+	var conditions []string // from a run without any response
 	options.Each = func(r *lab.Result) {
 		if r.Answered == 0 && len(r.Conditions) > 0 {
 			conditions = r.Conditions
@@ -100,7 +99,7 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	}
 }
 
-// missed says what of a plan never happened: situations, and faults of its script.
+// missed describes the required probes that were never hit and the scripted faults that never had an effect.
 func missed(script string, system lab.System, swept *lab.Swept, faults netsim.Schedule, touched []bool) (untested []string) {
 	if len(swept.Unreached) > 0 {
 		untested = append(untested, "no machine ever reported "+words.List(swept.Unreached))
@@ -115,7 +114,7 @@ func missed(script string, system lab.System, swept *lab.Swept, faults netsim.Sc
 
 const unanswered = "no request ever got an answer that Plan.Clients.Answers knows; do the nodes listen where the clients ask?"
 
-// outcomes says how requests were answered: "300 requests: 200 × 290, no answer × 10".
+// outcomes summarizes the responses, as in "300 requests: 200 × 290, no answer × 10".
 func outcomes(s *lab.Swept) string {
 	each := make([]string, len(s.Outcomes))
 	for i, o := range s.Outcomes {
@@ -124,7 +123,7 @@ func outcomes(s *lab.Swept) string {
 	return words.Counted(s.Operations, "request") + ": " + strings.Join(each, ", ")
 }
 
-// lowResponseWarning is a warning if most requests were in vain.
+// lowResponseWarning returns a warning if most requests got no response.
 func lowResponseWarning(s *lab.Swept) string {
 	if s.Answered*2 >= s.Operations {
 		return ""
@@ -132,7 +131,7 @@ func lowResponseWarning(s *lab.Swept) string {
 	return fmt.Sprintf("; WARNING: only %d %% were answered, so this has tested little", s.Answered*100/s.Operations)
 }
 
-// conditionText says what is the matter with the nodes.
+// conditionText formats lab.Result.Conditions as indented lines.
 func conditionText(conditions []string) string {
 	if len(conditions) == 0 {
 		return ""
@@ -140,7 +139,7 @@ func conditionText(conditions []string) string {
 	return "\n    " + strings.ReplaceAll(strings.Join(conditions, "\n"), "\n", "\n    ")
 }
 
-// reported lists what machines did report, for whoever mistyped a name.
+// reported lists the probes that were hit, to help spot a misspelled name.
 func reported(probes []lab.Reach) string {
 	if len(probes) == 0 {
 		return "\n  the machines report no situations"
@@ -156,7 +155,7 @@ func faultText(system lab.System, f netsim.Fault) string {
 	return strings.TrimSpace(netsim.Schedule{f}.Format(system.Cast().Names))
 }
 
-// newSystem makes a system of a plan, named after the test.
+// newSystem builds the system for a plan. Its name defaults to that of the test.
 func newSystem[M any](t testing.TB, plan lab.Plan[M]) lab.System {
 	t.Helper()
 	plan.Name = cmp.Or(plan.Name, strings.Map(func(c rune) rune {
@@ -192,7 +191,7 @@ func sweepOne(t testing.TB, system lab.System, seed uint64) {
 	}
 }
 
-// fail shrinks a failure, keeps its capsule and stops the test.
+// fail shrinks a failure, saves its capsule and stops the test.
 func fail(t testing.TB, system lab.System, r *lab.Result) {
 	t.Helper()
 	if r.Failure.Slow {
@@ -230,7 +229,7 @@ func fail(t testing.TB, system lab.System, r *lab.Result) {
 	t.Fatal(b.String())
 }
 
-// draw writes a picture if one is asked for, and says where it is, or why it is not.
+// draw writes a picture if -netsim.picture is set, and returns a line with its location or the error.
 func draw(c *lab.Capsule) string {
 	file := flagValue(drawFlag)
 	if file == "" {
@@ -249,7 +248,7 @@ func draw(c *lab.Capsule) string {
 
 func headline(r *lab.Result) string { return r.Failure.Headline() }
 
-// details are the stack of a panic, or what a program printed last.
+// details returns the stack of a panic, or the last output of a program.
 func details(r *lab.Result) string {
 	_, rest, _ := strings.Cut(r.Failure.Explanation, "\n")
 	if rest = strings.TrimSpace(rest); rest == "" || r.Failure.Kind != lab.KindPanic && !r.Failure.Plain {
@@ -259,7 +258,7 @@ func details(r *lab.Result) string {
 }
 
 func formatTrace(r *lab.Result) string {
-	const longest = 60 // a person still reads it
+	const longest = 60 // lines; more would not be read
 	var b strings.Builder
 	skipped := max(0, len(r.Story)-longest)
 	if skipped > 0 {
@@ -275,7 +274,7 @@ func formatTrace(r *lab.Result) string {
 	return b.String()
 }
 
-// saveCapsule writes a capsule where the next test finds it, under the seed that failed.
+// saveCapsule writes a capsule to capsuleDir, named after the system and the failing seed.
 func saveCapsule(c *lab.Capsule, seed uint64) (file string, err error) {
 	if err := os.MkdirAll(capsuleDir, 0o755); err != nil {
 		return "", err
@@ -284,8 +283,8 @@ func saveCapsule(c *lab.Capsule, seed uint64) (file string, err error) {
 	return filepath.ToSlash(file), os.WriteFile(file, []byte(c.Format()), 0o644)
 }
 
-// Fuzz lets go test -fuzz look for a case that breaks a system: each fault and each
-// request is drawn from eight bytes of its own.
+// Fuzz uses go test -fuzz to search for a failing case. Each fault and each request is generated from its own eight
+// bytes of input.
 func Fuzz[M any](f *testing.F, plan lab.Plan[M]) {
 	f.Helper()
 	system := newSystem(f, plan).(lab.Composer)
@@ -301,7 +300,7 @@ func Fuzz[M any](f *testing.F, plan lab.Plan[M]) {
 	})
 }
 
-// splitUint64s makes a number of each eight bytes, at most so many.
+// splitUint64s converts data to at most most numbers of eight bytes each.
 func splitUint64s(data []byte, most int) (all []uint64) {
 	for piece := range slices.Chunk(data, 8) {
 		gene := uint64(0)
@@ -316,6 +315,6 @@ func splitUint64s(data []byte, most int) (all []uint64) {
 }
 
 func duration(name string) time.Duration {
-	d, _ := time.ParseDuration(flagValue(name)) // the flag package has refused what is none
+	d, _ := time.ParseDuration(flagValue(name)) // the flag package has already validated it
 	return d
 }

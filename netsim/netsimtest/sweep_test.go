@@ -14,13 +14,13 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// booth sells tickets, each number once. A hasty one gives them out before its disk knows.
+// booth sells tickets with unique numbers. A hasty booth responds before the sale is durable.
 type booth struct {
 	hasty bool
 	last  int
 }
 
-// ticket is a request, with its number, and the answer, with that of the ticket.
+// ticket is both the request and the response, which adds the ticket number.
 type ticket struct{ Request, Ticket int }
 
 func (b *booth) Start(netsim.Clock, *netsim.Outbox[ticket]) {}
@@ -60,7 +60,8 @@ func ticketPlan(hasty bool) lab.Plan[ticket] {
 	}
 }
 
-// TestSweepFindsShrinksAndKeeps: a failure explains itself, comes again first, and is gone with the mistake.
+// TestSweepFindsShrinksAndKeeps checks that a failure is explained, is replayed first by later tests, and disappears
+// when the bug is fixed.
 func TestSweepFindsShrinksAndKeeps(t *testing.T) {
 	t.Chdir(t.TempDir())
 	first := failureMessage(t, func(t testing.TB) { Sweep(t, 500, ticketPlan(true)) })
@@ -115,7 +116,7 @@ func TestSweepFindsShrinksAndKeeps(t *testing.T) {
 	}
 }
 
-// TestSweepSaysWhatWasNotTested names situations and faults that never were.
+// TestSweepSaysWhatWasNotTested checks that Sweep reports missed probes and ineffective faults.
 func TestSweepSaysWhatWasNotTested(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for want, change := range map[string]func(p *lab.Plan[ticket]){
@@ -142,7 +143,7 @@ func TestSweepSaysWhatWasNotTested(t *testing.T) {
 	}
 }
 
-// TestCapsulesThatNobodyReplays: a file that has stopped to count is an error, and so is a sweep of nothing.
+// TestCapsulesThatNobodyReplays checks that orphaned or invalid capsules are errors, as is a sweep without seeds.
 func TestCapsulesThatNobodyReplays(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write := func(file, text string) {
@@ -172,7 +173,7 @@ func TestCapsulesThatNobodyReplays(t *testing.T) {
 	}
 }
 
-// TestFreshSeeds: a time in place of a number of seeds.
+// TestFreshSeeds runs a sweep that is limited by time.
 func TestFreshSeeds(t *testing.T) {
 	t.Chdir(t.TempDir())
 	set(t, forFlag, "50ms")
@@ -205,7 +206,7 @@ func set(t *testing.T, name, value string) {
 	t.Cleanup(func() { _ = flag.Set(name, old) })
 }
 
-// failureMessage runs a test and returns the message of its failure, "" if it passes.
+// failureMessage runs a test and returns its failure message, or "" if it passes.
 func failureMessage(t *testing.T, test func(t testing.TB)) string {
 	t.Helper()
 	r := &recorder{TB: t}

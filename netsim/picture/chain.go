@@ -6,8 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// markEvent is the event that a mark is about: the last thing that its node handled by
-// then; -1 if there is none.
+// markEvent returns the index of the last event that the mark's node handled up to the mark's time, or -1.
 func (p *Picture) markEvent(m mark) int {
 	for i := len(p.events) - 1; i >= 0; i-- {
 		e := &p.events[i]
@@ -15,7 +14,7 @@ func (p *Picture) markEvent(m mark) int {
 			continue
 		}
 		switch e.kind {
-		case netsim.Sent, netsim.Lost, netsim.Probed, netsim.Told, netsim.Became: // nothing that a node has handled
+		case netsim.Sent, netsim.Lost, netsim.Probed, netsim.Told, netsim.Became: // outputs, not handled events
 		default:
 			return i
 		}
@@ -23,9 +22,8 @@ func (p *Picture) markEvent(m mark) int {
 	return -1
 }
 
-// chain is how an event came about: what triggered it, what triggered that, back to
-// the beginning, which comes first. A timer that was set when it last went off is a
-// beginning: otherwise each heartbeat would lead back to the start of its node.
+// chain returns the causal chain that ends at an event, earliest first. It stops at a timer that was set by the
+// previous timer; otherwise every heartbeat would lead back to the start of its node.
 func (p *Picture) chain(last int) []int {
 	var chain []int
 	for i := last; i >= 0; {

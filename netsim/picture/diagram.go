@@ -11,44 +11,44 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Diagram is a picture of operations that no simulation has observed: the caller says where they
-// are, and which arrows join them. All texts stay text.
+// Diagram is a picture of operations that were recorded outside the simulator. The caller provides their positions
+// and the arrows between them. Texts are never interpreted as markup.
 type Diagram struct {
 	Names   []string // of the lines, from the top
 	Summary string   // below the headline
-	Verdict string   // what went wrong, in one line
-	Story   string   // and at length; its lines and columns are kept
+	Verdict string   // the violation, in one line
+	Story   string   // the full explanation; its layout is preserved
 	Points  []Point
 	Arrows  []Arrow
 }
 
-// Point is an operation in a Diagram. Places count from 0 to the right, and 1 is room for a label.
+// Point is an operation in a Diagram. Positions increase from 0 to the right, and one unit is the width of a label.
 type Point struct {
 	Line        int         // an index into Names
-	At          float64     // its place
+	At          float64     // its position
 	From, Until float64     // the ends of a bar that shows how long it took; both 0 for none
 	Verb, Text  string      // the two lines of its label
 	Time        string      // for the axis
-	Facts       [][2]string // terms and their texts, for the panel
-	Step        int         // its number in the story, from 1; 0 if it has no part in that
+	Facts       [][2]string // name-value pairs for the panel
+	Step        int         // its number in the explanation, from 1; 0 if it is not part of it
 	Group       int         // points with the same one, except 0, share a frame
 	Unsure      bool        // it may not have happened
 	Skipped     int         // how many operations of its line are left out just before it
 }
 
-// Arrow leads from one Point to another. A strong one is part of the story.
+// Arrow leads from one Point to another. A Strong arrow is part of the explanation.
 type Arrow struct {
 	From, To int // indices into Points
 	Text     string
 	Strong   bool
-	Dashed   bool // it is a conclusion, not something that a client saw
+	Dashed   bool // inferred rather than observed by a client
 	Along    bool // it runs on its line; other arrows within a line are bent
 }
 
-// column is the time that the page takes a place of 1 for.
+// column is the length of one unit of position on the page's time axis.
 const column = 1e6
 
-// diagramData is what page/diagram.js reads. Its points are the events, in their order.
+// diagramData is the input of page/diagram.js. Its points correspond to the events, in the same order.
 type diagramData struct {
 	Summary string  `json:"summary"`
 	Story   string  `json:"story"`

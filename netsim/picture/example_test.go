@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// counter passes a number on, one more each time.
+// counter increments a number and passes it on.
 type counter struct{ next netsim.NodeID }
 
 func (c counter) Start(_ netsim.Clock, out *netsim.Outbox[int]) {
@@ -46,7 +46,7 @@ func Example() {
 	if errors.As(world.Run(), &violation) {
 		p.Mark(violation.At, violation.Node, violation.Err.Error())
 	}
-	// WriteHTML draws it. For ShiViz it is a text:
+	// WriteHTML would render a page. The ShiViz format is plain text:
 	if err := p.WriteShiViz(os.Stdout); err != nil {
 		fmt.Println(err)
 	}

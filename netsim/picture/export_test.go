@@ -10,9 +10,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestShiVizReadsTheLog applies the rules by which ShiViz refuses a log: each line is
-// matched by the expression, the clock holds the own host, counts it from 1 without a
-// gap, names known hosts and events only, and is what the messages make of it.
+// TestShiVizReadsTheLog applies ShiViz's validation rules. Each line must match the expression. Each vector clock
+// must count its own host from 1 without gaps, refer only to known hosts and events, and be consistent with the
+// messages.
 func TestShiVizReadsTheLog(t *testing.T) {
 	p := New(names())
 	play(t, p, twoFaults, 100*netsim.Millisecond)
@@ -49,7 +49,7 @@ func TestShiVizReadsTheLog(t *testing.T) {
 		if clock[host] != last[host]+1 {
 			t.Fatalf("the clock of %s goes from %d to %d", host, last[host], clock[host])
 		}
-		// What it knows of others, it has from an event that knows no more than it.
+		// A clock must dominate the clocks of the events that it refers to.
 		want := map[string]uint64{}
 		for other, n := range clock {
 			source, known := clocks[moment{other, n}], other != host
@@ -79,9 +79,8 @@ func TestShiVizReadsTheLog(t *testing.T) {
 	}
 }
 
-// TestTraceFollowsItsFormat checks what the Trace Event Format and Perfetto ask
-// for: known phases with their fields, slices of a track that nest, arrows that begin
-// and end once and at a slice, tracks that end what they begin.
+// TestTraceFollowsItsFormat checks the requirements of the Trace Event Format and Perfetto: phases are known and have
+// their fields, slices on a track nest, each arrow begins and ends once at a slice, and every begin event has an end.
 func TestTraceFollowsItsFormat(t *testing.T) {
 	p := New(names())
 	play(t, p, twoFaults, 100*netsim.Millisecond)

@@ -19,13 +19,11 @@ var page embed.FS
 // scripts are the parts of the page's program, in the order in which they run.
 const scripts = "model.js scale.js scene.js draw.js story.js diagram.js panel.js main.js overview.js begin.js"
 
-// WriteHTML writes the picture as one page that loads nothing else. The title is
-// its headline.
+// WriteHTML writes the picture as a self-contained page with the given title.
 //
-// Texts of the run reach the page as JSON inside an element that no browser
-// executes, and from there the screen as text. Should one find another way, the
-// page's policy lets nothing run but the program itself, which it names by its
-// hash, and lets nothing be loaded.
+// Texts from the run are embedded as JSON in an element that browsers do not execute, and are displayed as plain
+// text. As a second defense, the content security policy allows only the page's own script, identified by its hash,
+// and forbids loading anything.
 func (p *Picture) WriteHTML(w io.Writer, title string) error {
 	data, err := p.MarshalJSON() // escapes <, > and &
 	if err != nil {
@@ -42,11 +40,11 @@ func writePage(w io.Writer, title string, data []byte) error {
 		"{{style}}", style,
 		"{{data}}", string(data),
 		"{{program}}", program,
-	).WriteString(w, body) // in one pass: what is put in is not looked at again
+	).WriteString(w, body) // a single pass, so inserted text is not expanded again
 	return err
 }
 
-// MarshalJSON returns what the page shows as data, for other pages: page/model.js reads it.
+// MarshalJSON returns the picture's data in the format that page/model.js reads, for use in other pages.
 func (p *Picture) MarshalJSON() ([]byte, error) {
 	data, err := json.Marshal(p.data())
 	if err != nil {
@@ -64,7 +62,7 @@ func program() string {
 	return b.String()
 }
 
-// asset is an embedded file; one that is missing is a mistake in this package.
+// asset returns an embedded file. It panics if the file is missing.
 func asset(name string) string {
 	content, err := page.ReadFile("page/" + name)
 	if err != nil {
@@ -73,18 +71,18 @@ func asset(name string) string {
 	return string(content)
 }
 
-// cspHash is what a policy calls an element with that content.
+// cspHash returns the content security policy source that allows an element with this content.
 func cspHash(content string) string {
 	sum := sha256.Sum256([]byte(content))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
 
-// data is what the page's program gets; model.js reads it.
+// data is the input of the page's script; see model.js.
 type data struct {
 	Holds bool        `json:"holds"`
 	Names []string    `json:"names"`
 	Until netsim.Time `json:"until"`
-	// Seen is how many events there were, Events those that are shown.
+	// Seen is the total number of events. Events holds those that are shown.
 	Seen   uint64      `json:"seen"`
 	Events []row       `json:"events"`
 	Texts  []string    `json:"texts"`
@@ -99,10 +97,10 @@ type data struct {
 // indices of its text and of the reason of a loss in Texts.
 type row [8]int64
 
-// Causes that are no index.
+// Special values for the index of a cause.
 const (
 	noCause      = -1
-	missingCause = -2 // it is not kept
+	missingCause = -2 // the cause was dropped by thin
 )
 
 type faultData struct {
@@ -126,7 +124,7 @@ func (p *Picture) data() data {
 	d := data{Holds: p.Holds, Names: p.names, Until: p.until, Seen: p.seen, Gaps: [][3]int64{}, Faults: []faultData{}, Marks: []markData{}}
 	texts := interner{index: make(map[string]int64)}
 	d.Events = make([]row, len(p.events))
-	begun := make(map[int]int) // by fault: its place in d.Faults
+	begun := make(map[int]int) // index in d.Faults, by fault
 	for i := range p.events {
 		e := &p.events[i]
 		d.Events[i] = row{
@@ -175,7 +173,7 @@ func members(set netsim.NodeSet, n int) []int {
 	return all
 }
 
-// interner gives equal texts one place.
+// interner deduplicates strings.
 type interner struct {
 	all   []string
 	index map[string]int64

@@ -17,7 +17,7 @@ const (
 	storyProcess
 )
 
-// traceEvent is one of the Trace Event Format.
+// traceEvent is an event in the Trace Event Format.
 type traceEvent struct {
 	Name     string            `json:"name"`
 	Category string            `json:"cat,omitempty"`
@@ -35,7 +35,7 @@ type traceEvent struct {
 // micros is a time that is written in microseconds, the unit of the format, exactly.
 type micros netsim.Time
 
-// MarshalJSON writes the nanoseconds behind the point.
+// MarshalJSON writes the nanoseconds as decimal places.
 func (t micros) MarshalJSON() ([]byte, error) {
 	text := strconv.AppendInt(nil, int64(t)/1000, 10)
 	if fraction := int64(t) % 1000; fraction != 0 {
@@ -45,9 +45,8 @@ func (t micros) MarshalJSON() ([]byte, error) {
 	return text, nil
 }
 
-// WritePerfetto writes the run in the Trace Event Format, which ui.perfetto.dev and
-// chrome://tracing open: a track per node, arrows for messages, tracks for the
-// faults, and one for what led to the last mark.
+// WritePerfetto writes the run in the Trace Event Format, for ui.perfetto.dev and chrome://tracing. It has a track
+// per node, arrows for messages, tracks for the faults, and a track for the causal chain of the last mark.
 func (p *Picture) WritePerfetto(w io.Writer) error {
 	p.thin(p.limit())
 	t := trace{picture: p}
@@ -79,10 +78,9 @@ func (t *trace) name(process int, name string) {
 	t.add(traceEvent{Name: "process_name", Phase: "M", Process: process, Args: map[string]string{"name": name}})
 }
 
-// events writes what happened at nodes. Arrows can only join slices, and slices
-// of one track must not overlap unless one holds the other: so each event lasts a
-// microsecond, or until the next time at which something happens at its node, and
-// those of one time lie in each other.
+// events writes the events of the nodes. Arrows can only connect slices, and slices on a track must nest rather than
+// overlap. Each event therefore lasts one microsecond, or until the node's next event time if that is sooner, and
+// simultaneous events nest.
 func (t *trace) events() {
 	p := t.picture
 	lasts, copies := p.durations(), p.arrivals()
@@ -102,8 +100,8 @@ func (t *trace) events() {
 			Name: p.sentence(e), Category: e.kind.String(), Phase: "X", Time: micros(e.at), Duration: &lasts[i],
 			Process: nodesProcess, Thread: thread, Args: args,
 		})
-		// Each copy of a message is an arrow of its own, with the number of the arrival.
-		// Both ends join the slice that was written last: here.
+		// Each delivery of a message gets its own arrow, identified by the number of the arrival. Both ends bind to
+		// the slice written last, which is this one.
 		arrow := traceEvent{Name: "message", Category: "message", Time: micros(e.at), Process: nodesProcess, Thread: thread}
 		for _, number := range copies[e.number] {
 			arrow.Phase, arrow.ID = "s", strconv.FormatUint(number, 10)
@@ -116,11 +114,11 @@ func (t *trace) events() {
 	}
 }
 
-// durations are those of the events as slices.
+// durations returns the slice duration of each event.
 func (p *Picture) durations() []micros {
 	lasts := make([]micros, len(p.events))
 	type times struct{ at, next netsim.Time }
-	behind := make([]times, len(p.names)) // by node: the time at hand and the one after it
+	behind := make([]times, len(p.names)) // each node's current and next event time
 	for node := range behind {
 		behind[node] = times{at: -1, next: -1}
 	}
@@ -141,7 +139,7 @@ func (p *Picture) durations() []micros {
 	return lasts
 }
 
-// arrivals are the numbers of the arrivals of each message, by that of its sending.
+// arrivals maps the number of each send to the numbers of its arrivals.
 func (p *Picture) arrivals() map[uint64][]uint64 {
 	copies := make(map[uint64][]uint64)
 	for i := range p.events {
@@ -152,7 +150,7 @@ func (p *Picture) arrivals() map[uint64][]uint64 {
 	return copies
 }
 
-// faults writes each as a track of its own, for they overlap.
+// faults writes each fault on its own track, because faults overlap.
 func (t *trace) faults() {
 	d := t.picture.data()
 	if len(d.Faults) == 0 {
@@ -168,8 +166,7 @@ func (t *trace) faults() {
 	}
 }
 
-// story writes the marks as lines through everything, and what led to the last one
-// as slices, each until the next.
+// story writes the marks as global instant events, and the causal chain of the last mark as consecutive slices.
 func (t *trace) story() {
 	p := t.picture
 	if len(p.marks) == 0 {

@@ -1,5 +1,5 @@
-// Package picture draws what happened in a simulated run: nodes as lines, time to the right, messages as arrows,
-// faults as bands, and in one strong colour the way that led to where it went wrong.
+// Package picture renders a simulated run as a space-time diagram. Nodes are horizontal lines, messages are arrows,
+// faults are bands, and the causal chain that led to the violation is highlighted.
 //
 //	p := picture.New(config.Names)
 //	config.Observe = p.Observe
@@ -9,20 +9,20 @@
 //	}
 //	err := p.WriteHTML(file, "seed 4711")
 //
-// The page is one file that needs no network. The same run can be written for
-// ShiViz (WriteShiViz) and for Perfetto (WritePerfetto).
+// The page is a single file that works offline. The same run can be exported for ShiViz (WriteShiViz) and Perfetto
+// (WritePerfetto).
 //
-// Whatever a machine writes into its messages stays text in all three.
+// In all three formats, message contents are escaped and treated as plain text.
 //
-// A Diagram is the same page for operations that were recorded elsewhere.
+// A Diagram produces the same page for operations that were recorded elsewhere.
 //
 // # Reading order
 //
-//	picture.go             collecting a run, and marking what went wrong
-//	chain.go, thin.go      what led to an event; which events of a long run are kept
-//	html.go                the page, and the data that its program gets
-//	diagram.go             that page for points and arrows
-//	shiviz.go, perfetto.go the formats of other viewers
+//	picture.go             collecting a run, and marking violations
+//	chain.go, thin.go      causal chains; selecting the events to keep from a long run
+//	html.go                the page and its data
+//	diagram.go             the same page for points and arrows
+//	shiviz.go, perfetto.go export formats for other viewers
 package picture
 
 import (
@@ -41,27 +41,26 @@ const maxText = 2000
 
 // Picture collects the observations of one run.
 type Picture struct {
-	// Limit is how many events are shown at most; zero: DefaultLimit. Of a longer run
-	// those are kept that led to the marks, that lie around marks and faults, and the
-	// end as long as there is no mark; the picture says where some are missing. A mark
-	// that comes after a much longer run may find its surroundings gone: set it before
-	// the run and repeat that, the same seed gives the same.
+	// Limit is the maximum number of events shown; zero means DefaultLimit. For a longer run, the picture keeps the
+	// causes of the marks and the events around marks and faults (or the end of the run, if there is no mark yet),
+	// and shows the gaps. After a much longer run, the events around a new mark may already be gone. In that case,
+	// set the mark first and repeat the run with the same seed.
 	Limit int
-	// Holds says that nothing went wrong: the marks only tell what happened.
+	// Holds is true if the run had no violation, so that the marks are only annotations.
 	Holds bool
 
 	names []string
-	// events are those that are kept, in the order of their numbers.
+	// events holds the retained events, sorted by number.
 	events []event
 	marks  []mark
-	// faults are the texts of those that began, by their index.
+	// faults holds the texts of the faults that have begun, by index.
 	faults map[int]string
 	// seen is the number of the latest event, until is when it was.
 	seen  uint64
 	until netsim.Time
 }
 
-// event is an observation with its text made.
+// event is an observation with its text already formatted.
 type event struct {
 	kind          netsim.ObservationKind
 	number, cause uint64
@@ -72,20 +71,19 @@ type event struct {
 	text, why     string
 }
 
-// mark is where something went wrong.
+// mark is an annotation added by Mark.
 type mark struct {
 	at   netsim.Time
 	node netsim.NodeID
 	text string
 }
 
-// New makes an empty picture of nodes with the given names, those of the
-// netsim.Config.
+// New returns an empty picture. The names must match netsim.Config.Names.
 func New(names []string) *Picture {
 	return &Picture{names: slices.Clone(names), faults: make(map[int]string)}
 }
 
-// Observe takes an observation; it is for netsim.Config.Observe.
+// Observe records an observation. Use it as netsim.Config.Observe.
 func (p *Picture) Observe(o netsim.Observation) {
 	if limit := p.limit(); len(p.events) >= 8*limit {
 		p.thin(4 * limit)
@@ -109,9 +107,8 @@ func (p *Picture) Observe(o netsim.Observation) {
 	p.seen, p.until = o.Number, o.At
 }
 
-// Mark says that something went wrong at a node (netsim.NoNode: nowhere in
-// particular) at a time, and what. The last mark is the violation; those before it
-// are what one has to know to understand it.
+// Mark annotates a time at a node, or at no particular node with netsim.NoNode. The last mark is the violation, and
+// earlier marks give its context.
 func (p *Picture) Mark(at netsim.Time, node netsim.NodeID, text string) {
 	p.marks = append(p.marks, mark{at, node, truncate(text)})
 }
@@ -123,7 +120,7 @@ func (p *Picture) limit() int {
 	return p.Limit
 }
 
-// find is the index of the event with a number, -1 if it is not kept.
+// find returns the index of the event with the given number, or -1 if it was not retained.
 func (p *Picture) find(number uint64) int {
 	i, found := slices.BinarySearchFunc(p.events, number, func(e event, number uint64) int {
 		switch {
@@ -140,7 +137,7 @@ func (p *Picture) find(number uint64) int {
 	return i
 }
 
-// truncate cuts a text that is too long, between two characters.
+// truncate shortens text to maxText bytes at a rune boundary, and marks the cut.
 func truncate(text string) string {
 	if len(text) <= maxText {
 		return text

@@ -10,8 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// relay passes on what a message says: "b: ask then c: tell" goes to b, which
-// sends "c: tell" to c.
+// relay forwards a message along the route in its text: "b: ask then c: tell" goes to b, which sends "c: tell" to c.
 type relay struct{ names []string }
 
 func (r relay) Start(_ netsim.Clock, out *netsim.Outbox[string]) { out.WakeAt(netsim.Millisecond) }
@@ -40,7 +39,7 @@ type idle struct{ relay }
 
 func (idle) Start(netsim.Clock, *netsim.Outbox[string]) {}
 
-// play lets a ask b, b tell c and c answer a every ten milliseconds.
+// play sends a message from a to b to c and back to a every ten milliseconds.
 func play(t *testing.T, p *Picture, schedule string, end netsim.Time) {
 	t.Helper()
 	names := []string{"a", "b", "c"}
@@ -105,8 +104,8 @@ func TestMarkWithoutAnEvent(t *testing.T) {
 	}
 }
 
-// TestLongRunKeepsWhatMatters: the chain, the faults, the surroundings of both, and
-// the numbers of what is missing add up.
+// TestLongRunKeepsWhatMatters checks that thinning keeps the faults and the events near the mark, and that the gap
+// counts add up.
 func TestLongRunKeepsWhatMatters(t *testing.T) {
 	for _, marked := range []bool{false, true} {
 		p := New(names())
@@ -142,7 +141,7 @@ func TestLongRunKeepsWhatMatters(t *testing.T) {
 	}
 }
 
-// TestTextsStayTexts: whatever a machine says, the page has no more elements.
+// TestTextsStayTexts checks that hostile texts cannot inject elements into the page.
 func TestTextsStayTexts(t *testing.T) {
 	hostile := "</script><script>alert(1)</script><!--<script>{{program}}{{title}}\u2028\x00\xff"
 	p := New([]string{hostile, "b", "c"})

@@ -9,24 +9,21 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// shivizFormat is the regular expression by which ShiViz reads a line. All of an
-// event is in one: in ShiViz's own format of two, a message that looks like a clock
-// passes for one.
+// shivizFormat is the regular expression with which ShiViz parses a line. Each event takes a single line, because in
+// ShiViz's default two-line format a message could be mistaken for a clock.
 const shivizFormat = `(?<host>\S+) (?<clock>{\S*}) (?<time>\S+) (?<event>.*)`
 
-// faultHost is the line of the faults among those of the nodes; no node of a world
-// can have this name.
+// faultHost is the pseudo-host for faults. It is not a valid node name.
 const faultHost = "(faults)"
 
-// WriteShiViz writes the run as a log file for ShiViz, which draws it by what
-// happened before what instead of by time. The first line is the regular expression
-// that reads it, the second, empty, says that it is one run: open it as a file, or
-// paste the first line and the rest into their fields.
+// WriteShiViz writes the run as a log for ShiViz, which orders events by happened-before rather than by time. The
+// first line is the regular expression that parses the log, and the empty second line indicates a single run. Open
+// the file in ShiViz, or paste the first line and the rest into their fields.
 func (p *Picture) WriteShiViz(w io.Writer) error {
 	p.thin(p.limit())
 	out := bufio.NewWriter(w)
-	_, _ = out.WriteString(shivizFormat + "\n\n") // Flush tells of errors
-	lost := make(map[uint64]string)               // a loss is told where the message was sent
+	_, _ = out.WriteString(shivizFormat + "\n\n") // Flush reports errors
+	lost := make(map[uint64]string)               // a loss is shown at the send
 	for i := range p.events {
 		if e := &p.events[i]; e.kind == netsim.Lost {
 			lost[e.cause] = " (lost " + e.why + ")"
@@ -66,7 +63,7 @@ func (c clock) merge(other clock) {
 	}
 }
 
-// json leaves out hosts of which nothing is known, as ShiViz wants it.
+// json formats the clock without its zero entries, as ShiViz requires.
 func (c clock) json(hosts []string) string {
 	known := make(map[string]uint64)
 	for i, n := range c {
@@ -81,7 +78,7 @@ func (c clock) json(hosts []string) string {
 	return string(text)
 }
 
-// sentence is an event in words, its text included.
+// sentence describes an event, including its text.
 func (p *Picture) sentence(e *event) string {
 	text := e.kind.String()
 	if e.peer != netsim.NoNode {

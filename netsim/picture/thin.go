@@ -7,9 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// thin leaves at most limit events: first those that led to the marks, then what
-// happened to faults and processes, then the surroundings of the marks, and with
-// what is left those of the faults. Without a mark the end is taken for one.
+// thin reduces the events to at most limit. In order of priority, it keeps the causes of the marks, the events of
+// faults and processes, the events around the marks, and the events around the faults. If there is no mark, the end
+// of the run counts as one.
 func (p *Picture) thin(limit int) {
 	if len(p.events) <= limit {
 		return
@@ -47,11 +47,11 @@ func (p *Picture) thin(limit int) {
 			kept = append(kept, p.events[i])
 		}
 	}
-	clear(p.events[len(kept):]) // lets go of their texts
+	clear(p.events[len(kept):]) // release their texts
 	p.events = kept
 }
 
-// keeper chooses events until none are left to choose.
+// keeper selects events up to a limit.
 type keeper struct {
 	keep []bool
 	left int
@@ -64,10 +64,10 @@ func (k *keeper) take(i int) {
 	}
 }
 
-// surround takes up to budget events around some, as far around each as that
-// allows; four times as many of those before, for they explain it.
+// surround keeps up to budget events around the given ones, with the largest radius that fits. It keeps four times as
+// many events before each as after it, because earlier events explain more.
 func (k *keeper) surround(around []int, budget int) {
-	open := make([]int, len(k.keep)+1) // open[i] of the first i are not taken
+	open := make([]int, len(k.keep)+1) // open[i] counts the unselected events among the first i
 	for i, keep := range k.keep {
 		open[i+1] = open[i]
 		if !keep {
@@ -96,13 +96,13 @@ func (k *keeper) surround(around []int, budget int) {
 	})
 }
 
-// gap is a time of which events are missing.
+// gap is an interval from which events were dropped.
 type gap struct {
 	from, until netsim.Time
 	missing     uint64
 }
 
-// gaps are found by the numbers that are missing.
+// gaps finds the gaps from the missing event numbers.
 func (p *Picture) gaps() []gap {
 	var gaps []gap
 	last := event{}

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// Lines has ranges of lines by the paths of files from the root.
+// Lines maps file paths, relative to the module root, to half-open ranges of line numbers.
 type Lines map[string][][2]int
 
-// Has tells whether a line is among them.
+// Has reports whether a line is in one of the ranges.
 func (l Lines) Has(file string, line int) bool {
 	for _, r := range l[file] {
 		if r[0] <= line && line < r[1] {
@@ -21,7 +21,8 @@ func (l Lines) Has(file string, line int) bool {
 	return false
 }
 
-// ChangedSince asks git for the lines below a folder that are there since a commit. It runs at the root.
+// ChangedSince uses git to find the lines under a directory that were added or modified since a commit. The working
+// directory must be the module root.
 func ChangedSince(ctx context.Context, commit, below string) (Lines, error) {
 	output, err := exec.CommandContext(ctx, "git", "diff", "--unified=0", "--no-renames", "--no-color", "--no-ext-diff", commit, "--", below).Output()
 	if err != nil {

@@ -8,30 +8,34 @@ import (
 	"strings"
 )
 
-// Bug is a planted bug: a change, and where it shows.
+// Bug is a planted bug: a deliberate edit of the source, and the means by which it is detected.
 type Bug struct {
-	Name     string // of its file, without the ending
+	Name     string // the file name without its extension
 	File     string
-	Sentence string // what is wrong
-	Rule     string // that it breaks, and where SPEC.md has it: a line "rule SECTION: TEXT"; "" for most of the data plane
-	Scenario string // that finds it; "standard" unless the file has a line "scenario NAME"
-	// Script is the golden script, below the root, that finds what no scenario reaches: a line "script PATH".
+	Sentence string // description of the bug
+	Rule     string // the violated rule, from a line "rule SECTION: TEXT" that cites SPEC.md; "" for most data-plane bugs
+	Scenario string // the scenario that finds it; "standard" unless the file has a line "scenario NAME"
+	// Script is the path, from the root, of the golden script that detects a bug which no scenario reaches. It comes
+	// from a line "script PATH".
 	Script string
-	// Test is the test that does, of a layer below the scripts: a line "test PACKAGE NAME".
+	// Test is the unit test that detects a bug in a layer below the scripts. It comes from a line "test PACKAGE
+	// NAME".
 	Test string
-	// Sweep is how many seeds of the scenario show a bug that breaks no rule, and only doubles an effort: a line "sweep SEEDS".
+	// Sweep is the number of seeds needed to detect a bug that violates no rule and only doubles an effort statistic.
+	// It comes from a line "sweep SEEDS".
 	Sweep uint64
-	// Configuration tells whether the bug is in the layer that decides who owns what: a line "layer configuration".
+	// Configuration is true if the bug is in the configuration layer, which assigns ownership. It comes from a line
+	// "layer configuration".
 	Configuration bool
 }
 
-// Capsule is the file of the stored capsule that shows the bug.
+// Capsule returns the path of the saved capsule that reproduces the bug.
 func (b *Bug) Capsule() string { return strings.TrimSuffix(b.File, ".txt") + ".capsule" }
 
-// constantPrefix begins the names of changes that are no bugs.
+// constantPrefix marks the files that change a constant instead of planting a bug.
 const constantPrefix = "constant-"
 
-// List reads the changes in a folder.
+// List reads the planted bugs in a directory, and lists its files of changed constants.
 func List(dir string) (bugs []Bug, constants []string, err error) {
 	names, err := filepath.Glob(filepath.Join(dir, "*.txt"))
 	if err != nil {
@@ -51,7 +55,7 @@ func List(dir string) (bugs []Bug, constants []string, err error) {
 	return bugs, constants, nil
 }
 
-// Read reads what the head of a change says.
+// Read parses the header of a bug file.
 func Read(file string) (Bug, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -83,7 +87,7 @@ func Read(file string) (Bug, error) {
 	return bug, nil
 }
 
-// Aimed tells whether the bug is looked for by a script or a test, and by which.
+// Aimed reports whether the bug is detected by a dedicated script or test, and describes which.
 func (b *Bug) Aimed() (what string, ok bool) {
 	switch {
 	case b.Script != "":

@@ -12,7 +12,8 @@ import (
 	"sync"
 )
 
-// Build makes the simulator of the tree at root with a change, "" for none, in dir, and returns its file.
+// Build builds the simulator from the tree at root with the edit in the file change ("" for none). It writes the
+// binary to dir and returns its path.
 func Build(ctx context.Context, root, change, dir string) (string, error) {
 	overlay := ""
 	if change != "" {
@@ -24,10 +25,10 @@ func Build(ctx context.Context, root, change, dir string) (string, error) {
 	return compile(ctx, root, overlay, simulator, dir)
 }
 
-// simulator is what Builder makes beside the tests of folders.
+// simulator is the package that Builder builds as a program. For other packages it builds the tests.
 const simulator = "cmd/simulate"
 
-// compile makes the simulator, or the tests of a folder.
+// compile builds the simulator, or the test binary of another package.
 func compile(ctx context.Context, root, overlay, pkgDir, dir string) (string, error) {
 	binary, err := filepath.Abs(filepath.Join(dir, strings.ReplaceAll(pkgDir, "/", "-")+".exe"))
 	if err != nil {
@@ -45,17 +46,17 @@ func compile(ctx context.Context, root, overlay, pkgDir, dir string) (string, er
 	return binary, nil
 }
 
-// Builder makes programs that have planted bugs: one for all those that fit together, and others for the rest.
+// Builder builds binaries with planted bugs: one for all bugs that can share a build, and one for each of the others.
 type Builder struct {
 	root, dir string
 	shared    *sharedBuild
-	overlay   string // of those that fit together
+	overlay   string // of the shared build
 
 	mu    sync.Mutex
-	built map[string]func() (string, error) // by folder, and the bug if it has a program of its own
+	built map[string]func() (string, error) // by package, plus the bug's name if it needs its own build
 }
 
-// NewBuilder prepares programs of the tree at root, which it will write into dir.
+// NewBuilder returns a Builder for the tree at root that writes its binaries to dir.
 func NewBuilder(root string, bugs []Bug, dir string) (*Builder, error) {
 	mod, err := os.ReadFile(filepath.Join(root, "go.mod"))
 	if err != nil {
@@ -73,7 +74,7 @@ func NewBuilder(root string, bugs []Bug, dir string) (*Builder, error) {
 	return b, err
 }
 
-// Simulate is the command that runs the simulator with a bug; nil: without one.
+// Simulate returns a command that runs the simulator with a bug, or without any if bug is nil.
 func (b *Builder) Simulate(ctx context.Context, bug *Bug, args ...string) (*exec.Cmd, error) {
 	return b.command(ctx, bug, simulator, args...)
 }
@@ -91,7 +92,7 @@ func (b *Builder) command(ctx context.Context, bug *Bug, pkgDir string, args ...
 	return command, nil
 }
 
-// program is built when it is first asked for.
+// program returns the path of a binary, building it on first use.
 func (b *Builder) program(ctx context.Context, bug *Bug, pkgDir string) (string, error) {
 	key, overlay, dir := pkgDir, b.overlay, b.dir
 	if bug != nil && !b.shared.fits[bug.Name] {
@@ -114,8 +115,8 @@ func (b *Builder) program(ctx context.Context, bug *Bug, pkgDir string) (string,
 	return build()
 }
 
-// AimedFails runs the script or test of a bug with the bug planted, and without it: it tells whether it fails
-// with it only. An error is also that the tree with the bug cannot be tested.
+// AimedFails runs a bug's script or test with and without the bug, and reports whether it fails with the bug. It
+// returns an error if the test does not pass without the bug, or cannot be run with it.
 func (b *Builder) AimedFails(ctx context.Context, bug *Bug) (bool, error) {
 	pkgDir, name := "", ""
 	if bug.Script != "" {

@@ -1,9 +1,9 @@
-// Package planted builds the tree with one deliberate change, without touching it: bugs that the
-// simulator has to find, and constants that have to show in its digests.
+// Package planted builds the source tree with a deliberate edit, without modifying the tree. An edit is either a bug
+// that the simulator must find, or a changed constant that must alter its digests.
 //
-// A change is a text file: a sentence, then one or more of: "file" with a path from the root of the
-// module, then the text "old" that occurs there exactly once, then the text "new" that takes its
-// place. Several changes of one file apply one after the other.
+// An edit is a text file with a description, followed by one or more replacements. A replacement consists of "file"
+// and a path from the module root, "old" and a text that occurs exactly once in that file, and "new" and the text
+// that replaces it. Replacements in the same file apply in order.
 package planted
 
 import (
@@ -16,8 +16,8 @@ import (
 	"strings"
 )
 
-// Overlay writes into dir what the go command needs to build the tree at root with the change in a
-// file, and returns the argument for its -overlay flag. The error says what no longer fits.
+// Overlay writes to dir the files needed to build the tree at root with the edit in the file change, and returns the
+// argument for the go command's -overlay flag. It returns an error if the edit no longer matches the source.
 func Overlay(root, change, dir string) (string, error) {
 	changed, err := changes(root, change)
 	if err != nil {
@@ -26,7 +26,7 @@ func Overlay(root, change, dir string) (string, error) {
 	return WriteOverlay(changed, dir)
 }
 
-// Place tells which file a change is of, from the root, and in which line it begins: of several the first.
+// Place returns the file, relative to root, and the line of an edit's first replacement.
 func Place(root, change string) (file string, line int, err error) {
 	text, err := os.ReadFile(change)
 	if err != nil {
@@ -46,7 +46,7 @@ func Place(root, change string) (file string, line int, err error) {
 	return file, strings.Count(before, "\n") + 1, nil
 }
 
-// changes returns the texts that files have with a change, by their absolute paths.
+// changes applies an edit and returns the new contents of the files, by absolute path.
 func changes(root, change string) (map[string]string, error) {
 	text, err := os.ReadFile(change)
 	if err != nil {
@@ -65,7 +65,7 @@ func changes(root, change string) (map[string]string, error) {
 	return changed, nil
 }
 
-// apply makes one replacement in a file, or in what is changed of it so far.
+// apply makes one replacement in a file, on top of any earlier ones.
 func apply(root, change, block string, changed map[string]string) error {
 	name, rest, ok1 := strings.Cut(block, "\nold\n")
 	old, replacement, ok2 := strings.Cut(rest, "new\n")
@@ -94,7 +94,7 @@ func apply(root, change, block string, changed map[string]string) error {
 	return nil
 }
 
-// WriteOverlay writes texts that take the place of files, and the list of them.
+// WriteOverlay writes replacement files and their overlay list to dir, and returns the path of the list.
 func WriteOverlay(texts map[string]string, dir string) (string, error) {
 	replace := make(map[string]string)
 	for _, name := range slices.Sorted(maps.Keys(texts)) {

@@ -20,7 +20,7 @@ const root = "../../.."
 
 var all = flag.Bool("all", false, "build the tree with every bug, which takes minutes")
 
-// skipUnlessAll leaves a test to make planted.
+// skipUnlessAll skips a test unless -all is set, as it is by "make planted".
 func skipUnlessAll(t *testing.T) {
 	t.Helper()
 	if !*all {
@@ -52,7 +52,7 @@ func (b *Builder) simulate(t *testing.T, bug *Bug, into any, args ...string) int
 	return runJSON(t, command, into)
 }
 
-// runJSON runs a command and returns its exit code and JSON.
+// runJSON runs a command, decodes its JSON output and returns its exit code.
 func runJSON(t *testing.T, command *exec.Cmd, into any) int {
 	t.Helper()
 	output, err := command.Output()
@@ -68,8 +68,8 @@ func runJSON(t *testing.T, command *exec.Cmd, into any) int {
 
 type replay struct{ Verdict, Rule, Differs string }
 
-// TestPlantedBugs: every change still applies, and its capsule shows the bug, and only the bug.
-// The scorecard looks for them with fresh eyes.
+// TestPlantedBugs checks that every bug is still detected: its capsule fails with the bug and passes without it. The
+// scorecard searches for the bugs from scratch instead.
 func TestPlantedBugs(t *testing.T) {
 	skipUnlessAll(t)
 	bugs, builder := planted(t)
@@ -108,7 +108,7 @@ func TestPlantedBugs(t *testing.T) {
 	}
 }
 
-// TestExploration: bugs of resharding that simulate explore finds, too, without any luck of the draw.
+// TestExploration checks that simulate explore finds some resharding bugs without relying on chance.
 func TestExploration(t *testing.T) {
 	skipUnlessAll(t)
 	bugs, builder := planted(t)
@@ -179,8 +179,8 @@ func TestChangedConstants(t *testing.T) {
 	}
 }
 
-// TestOverlay: a change that does not fit the tree is refused with its name; one that does leaves the
-// tree alone and may touch a file twice.
+// TestOverlay checks that an edit that does not match is rejected, and that a valid one may change a file twice and
+// leaves the tree unmodified.
 func TestOverlay(t *testing.T) {
 	tree, dir := t.TempDir(), t.TempDir()
 	write := func(name, text string) string {

@@ -12,10 +12,10 @@ import (
 	"strings"
 )
 
-// Variable is the variable of the environment that names the bug that a program with many has.
+// Variable is the environment variable that selects the active bug in a shared build.
 const Variable = "PLANTED_BUG"
 
-// switchPackage is a package that only the overlay has: it tells which bug is on.
+// switchPackage exists only in the overlay. It reports which bug is active.
 const (
 	switchPackage = "internal/plantedbug"
 	switchSource  = `package plantedbug
@@ -31,14 +31,14 @@ func Is(bug string) bool { return name == bug }
 // variant is the body that a function has with a bug.
 type variant struct{ bug, body string }
 
-// sharedBuild has the bugs of a tree that fit into one build, so that it is compiled once for all of them: each function
-// that a bug changes begins with the body that it has with the bug, for when that is on.
+// sharedBuild combines many bugs into one build, so that the tree is compiled only once. Each function that a bug
+// changes starts with a branch that runs the buggy body if that bug is active.
 type sharedBuild struct {
 	files map[string]*file
-	fits  map[string]bool // bugs by their names
+	fits  map[string]bool // whether a bug is included, by name
 }
 
-// file is a source file and what bugs make of its functions.
+// file is a source file with the buggy variants of its functions.
 type file struct {
 	text      string
 	functions map[string]function
@@ -49,7 +49,7 @@ type file struct {
 type function struct {
 	begin, end int // of the body, without its braces
 	results    bool
-	labels     bool // which a function can have once only
+	labels     bool // labels cannot be duplicated within a function
 }
 
 func newSharedBuild(root string, bugs []Bug) (*sharedBuild, error) {
@@ -66,7 +66,8 @@ func newSharedBuild(root string, bugs []Bug) (*sharedBuild, error) {
 	return t, nil
 }
 
-// add takes a bug in, or tells that it changes more than bodies of functions. changed has the texts of files by their paths.
+// add includes a bug in the build. It returns false if the bug needs its own build, for example because it changes
+// more than function bodies. changed holds the new file contents, by path.
 func (t *sharedBuild) add(bug string, changed map[string]string) (bool, error) {
 	bodies := make(map[*file]map[string]string)
 	for _, name := range slices.Sorted(maps.Keys(changed)) {
@@ -100,7 +101,7 @@ func (t *sharedBuild) add(bug string, changed map[string]string) (bool, error) {
 		}
 	}
 	if !slices.ContainsFunc(slices.Collect(maps.Values(bodies)), func(b map[string]string) bool { return len(b) > 0 }) {
-		return false, nil // of two functions of one name, as init may have, only one is known here
+		return false, nil // functions with the same signature, such as init, share one entry
 	}
 	for f, changed := range bodies {
 		for key, body := range changed {
@@ -132,7 +133,7 @@ func parse(name, text string) (*file, error) {
 		})
 		head := text[at:place.begin]
 		frame.WriteString(head)
-		// With all that stands before it, since it need not have a name of its own.
+		// The key is the whole signature, since names need not be unique.
 		f.functions[text[set.Position(d.Pos()).Offset:place.begin]] = place
 		at = place.end
 	}
@@ -141,7 +142,7 @@ func parse(name, text string) (*file, error) {
 	return f, nil
 }
 
-// source is the text of the file with all variants.
+// source returns the text of the file with all variants.
 func (f *file) source(module string) string {
 	places := slices.SortedFunc(maps.Keys(f.variants), func(a, b string) int { return f.functions[a].begin - f.functions[b].begin })
 	var b strings.Builder

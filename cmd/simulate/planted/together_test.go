@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestTogether: bugs within functions share a build, each in force only where it is named; what changes anything else, or
-// a function with labels, is built alone.
+// TestTogether checks that bugs within function bodies share a build, and that other edits, or edits of functions
+// with labels, are built separately.
 func TestTogether(t *testing.T) {
 	tree := t.TempDir()
 	write := func(name, text string) string {

@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// traceOf runs a capsule, and returns its story with all reasons, a line each.
+// traceOf runs a capsule and returns its trace, including causes, one sentence per line.
 func traceOf(t *testing.T, text string) string {
 	t.Helper()
 	c, err := kvsim.ParseCapsule(text)
@@ -33,7 +33,7 @@ func traceOf(t *testing.T, text string) string {
 	return b.String()
 }
 
-// TestLessons wants each lesson to show what it says, and the change that it proposes as well.
+// TestLessons checks that each lesson, and the edit that it suggests, behaves as its text describes.
 func TestLessons(t *testing.T) {
 	all := lessons()
 	for i, test := range []struct{ shows, old, change, then string }{

@@ -18,7 +18,8 @@ func main() {
 	}})
 }
 
-// lessons are capsules that begin with a comment: a title, and what there is to see.
+// lessons returns the embedded lessons. Each is a capsule that begins with a comment holding its title and
+// explanation.
 func lessons() (all []tab.Lesson) {
 	entries, err := files.ReadDir("lessons")
 	if err != nil {

@@ -1,28 +1,25 @@
-// Package gossip is a counter that many nodes count together, and an example of
-// how to bring your own machine to netsim. Copy the folder and replace the
-// counter.
+// Package gossip implements a replicated counter, as an example of testing your own state machine with netsim. Copy
+// the directory and replace the counter.
 //
-// # How to bring your own machine
+// # Testing your own machine
 //
-// 1. Choose a message type; here Counts. The world moves its values, encodes them
-// for the digest and describes them in traces.
+// 1. Choose a message type, here Counts. The world delivers its values, encodes them for the digest and describes
+// them in traces.
 //
-// 2. Write the machine as a netsim.Node: Start, Receive and Wake. It knows the
-// time only from the Clock it is given, draws only on Boot.Random, and acts only
-// through the Outbox. No goroutines, no locks, no maps that are ranged over.
+// 2. Write the machine as a netsim.Node with Start, Receive and Wake. It must take time only from the given Clock and
+// randomness only from Boot.Random, and act only through the Outbox. Do not use goroutines or locks, and do not range
+// over maps.
 //
-// 3. Decide what it promises before it may forget it. A counter must never tell
-// others of a count that it could lose in a crash, so it appends a record first
-// and sends after that record's position.
+// 3. Decide which state must be durable before it is sent. The counter must never announce a count that a crash could
+// lose, so it appends a record first and makes the message wait for that record's position.
 //
-// 4. Say how a process boots: Boot gives the records that survived.
+// 4. Restore the state at boot from the surviving records in Boot.
 //
-// 5. Report rare situations as probes (Outbox.Probe): a sweep can demand that they
-// are met, and faults can wait for them.
+// 5. Report rare events as coverage probes (Outbox.Probe). A sweep can require that they are hit, and they can
+// trigger faults.
 //
-// 6. Say what must always hold (Invariant) and what must hold once the world has
-// healed (Check in the test). See gossip_test.go: a sweep over seeds, each with
-// its own storm of faults, is twenty lines.
+// 6. State the invariant (Invariant) and the condition that must hold after the world has healed (agree in the test).
+// See gossip_test.go, where a sweep over seeds with random faults takes twenty lines.
 package gossip
 
 import (
@@ -32,10 +29,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Counts is the message, and what a node knows: how much each node has counted.
-// Merging two is taking the larger of each: a grow-only counter (Shapiro et al.,
-// A comprehensive study of convergent and commutative replicated data types,
-// 2011). Loss, duplicates and any order do no harm.
+// Counts is both the message and a node's state: the count of each node. Two values merge by taking the maximum of
+// each element, which makes this a grow-only counter (Shapiro et al., A comprehensive study of convergent and
+// commutative replicated data types, 2011). It tolerates loss, duplication and reordering.
 type Counts []uint64
 
 // Counter is one node.
@@ -46,8 +42,8 @@ type Counter struct {
 	random netsim.Stream
 	counts Counts
 	last   netsim.Position
-	// hasty plants the classic mistake, for the test that shows it is found:
-	// telling others before the own disk knows.
+	// hasty enables a classic bug, for the test that shows that it is found: the node sends a count before it is
+	// durable.
 	hasty bool
 }
 
@@ -66,19 +62,19 @@ func New(boot netsim.Boot[Counts], n int, goal uint64, every netsim.Time) *Count
 	return c
 }
 
-// Start sets the first step.
+// Start schedules the first step.
 func (c *Counter) Start(now netsim.Clock, out *netsim.Outbox[Counts]) {
 	out.WakeAt(now.Mono + c.random.Between(1, c.every))
 }
 
-// Wake counts one step and tells another node what is known.
+// Wake counts one step and sends the counts to a random peer.
 func (c *Counter) Wake(now netsim.Clock, out *netsim.Outbox[Counts]) {
 	out.WakeAt(now.Mono + c.every)
 	if c.counts[c.id] < c.goal {
 		c.counts[c.id]++
 		c.last = out.Append([]byte{1})
 		if c.counts[c.id] == c.goal {
-			out.Probe("gossip.last_step") // and no later step repairs what is lost of it
+			out.Probe("gossip.last_step") // no later step would make up for losing this one
 		}
 	}
 	peer := netsim.NodeID(c.random.Below(uint64(len(c.counts))))
@@ -92,7 +88,7 @@ func (c *Counter) Wake(now netsim.Clock, out *netsim.Outbox[Counts]) {
 	out.Send(peer, append(Counts(nil), c.counts...), after)
 }
 
-// Receive merges what another node knows.
+// Receive merges the counts of another node.
 func (c *Counter) Receive(_ netsim.Clock, _ netsim.NodeID, counts Counts, out *netsim.Outbox[Counts]) {
 	news := false
 	for i, count := range counts {
@@ -109,7 +105,7 @@ func (c *Counter) Receive(_ netsim.Clock, _ netsim.NodeID, counts Counts, out *n
 // AppendState lets the digest of a run cover the counts.
 func (c *Counter) AppendState(buf []byte) []byte { return Encode(buf, c.counts) }
 
-// Total is what the node believes all have counted.
+// Total returns the sum of all counts known to this node.
 func (c *Counter) Total() uint64 {
 	var total uint64
 	for _, count := range c.counts {
@@ -126,8 +122,7 @@ func Encode(buf []byte, counts Counts) []byte {
 	return buf
 }
 
-// Invariant holds after every event: nobody knows of a step of a node that this
-// node does not know of itself.
+// Invariant checks that no node has a higher count for another node than that node has for itself.
 func Invariant(w *netsim.World[Counts]) error {
 	for about := range netsim.NodeID(w.Len()) {
 		own := w.Node(about).(*Counter).counts[about]

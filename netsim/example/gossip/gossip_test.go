@@ -14,8 +14,8 @@ const (
 	goal  = 100
 )
 
-// plan is all that a test says of the system: who the nodes are, what must hold, and how bad the weather is. Ten seconds of faults
-// follow from it, and ten to recover.
+// plan describes the system under test: its nodes, its properties and its environment. A run has ten seconds of
+// faults and ten seconds to recover.
 func plan(hasty bool) lab.Plan[Counts] {
 	return lab.Plan[Counts]{
 		Nodes: lab.Nodes("n", nodes, func(boot netsim.Boot[Counts]) *Counter {
@@ -38,7 +38,7 @@ func plan(hasty bool) lab.Plan[Counts] {
 	}
 }
 
-// agree holds after the world has healed: all who live have counted to the end, and know what the others have counted.
+// agree checks, after the world has healed, that all surviving nodes have reached the goal and have the same total.
 func agree(w *netsim.World[Counts]) error {
 	least, most := uint64(nodes*goal), uint64(0)
 	for id := range netsim.NodeID(w.Len()) {
@@ -55,19 +55,19 @@ func agree(w *netsim.World[Counts]) error {
 
 func TestCounterUnderFaults(t *testing.T) { netsimtest.Sweep(t, 200, plan(false)) }
 
-// TestLostNode has the others count what a node has counted before it was gone for good.
+// TestLostNode checks that the survivors converge after a node is killed permanently.
 func TestLostNode(t *testing.T) {
 	p := plan(false)
 	p.Script = "when 1st gossip.last_step at n1,n2 then kill met"
 	netsimtest.Sweep(t, 50, p)
 }
 
-// TestHastyCounter wants the planted mistake to be found: half of the time by one crash as the last step of a node is under way, less
-// often by one at any time.
+// TestHastyCounter checks that the planted bug is found: in at least half of the seeds by a crash triggered by a
+// node's last step, and less often by a crash at a random time.
 func TestHastyCounter(t *testing.T) {
 	const seeds = 100
 	found := func(p lab.Plan[Counts]) int {
-		p.Sometimes = nil // a single crash leads nowhere else
+		p.Sometimes = nil // this test requires no probe coverage
 		system, err := lab.New(p)
 		if err != nil {
 			t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// writeFailureCapsules writes the capsules of the first failures and remembers where they are.
+// writeFailureCapsules writes the capsules of the first failures and records their file names.
 func (c *common) writeFailureCapsules(system lab.System, results []lab.Result) error {
 	c.written = make(map[uint64]string)
 	for i := range results {
@@ -29,7 +29,7 @@ func (c *common) writeFailureCapsules(system lab.System, results []lab.Result) e
 	return nil
 }
 
-// makeCapsuleDir makes the directory that capsules are to be written to, unless it is there.
+// makeCapsuleDir creates the directory for capsules if it does not exist.
 func makeCapsuleDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return capsuleWriteError(err)
@@ -41,8 +41,8 @@ func capsuleWriteError(err error) error {
 	return fmt.Errorf("the capsule cannot be written: %w; choose another place, or none with --capsules \"\"", err)
 }
 
-// writeNewCapsule writes stem.capsule and returns its name. A file that is there already and says something else may
-// be somebody's work: then it is stem-2.capsule, stem-3.capsule, …
+// writeNewCapsule writes stem.capsule and returns the file name. An existing file with different contents may have
+// been edited by hand, so stem-2.capsule, stem-3.capsule and so on are tried instead.
 func writeNewCapsule(stem string, capsule *lab.Capsule) (name string, err error) {
 	name = stem + ".capsule"
 	for i := 2; ; i++ {
@@ -54,7 +54,7 @@ func writeNewCapsule(stem string, capsule *lab.Capsule) (name string, err error)
 	}
 }
 
-// writeCapsule writes a capsule over whatever is there.
+// writeCapsule writes a capsule, overwriting any existing file.
 func writeCapsule(name string, capsule *lab.Capsule) error {
 	if err := os.WriteFile(name, []byte(capsule.Format()), 0o644); err != nil {
 		return capsuleWriteError(err)

@@ -16,7 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// explorable are the systems that the explore command knows.
+// explorable returns the systems that the explore command supports.
 func (p *Program) explorable() []lab.Explorable {
 	if p.Explorable != nil {
 		return p.Explorable
@@ -30,11 +30,11 @@ func (p *Program) explorable() []lab.Explorable {
 	return all
 }
 
-// exploreCommand is an exploration as the command line asks for it.
+// exploreCommand is an exploration as configured on the command line.
 type exploreCommand struct {
 	*common
 	lab.Exploration
-	name string // is explored
+	name string // of the explored system
 }
 
 func newExplore(c *common, all []lab.Explorable) *cobra.Command {
@@ -114,7 +114,7 @@ func (p *Program) exploreFlag() string {
 	return p.ExploreFlag
 }
 
-// runPath runs one path and prints it as run prints a seed.
+// runPath runs one path and prints the result like the run command.
 func (x *exploreCommand) runPath(text, trace string) error {
 	path, err := explore.ParsePath(text)
 	if err != nil {
@@ -142,7 +142,7 @@ func (x *exploreCommand) runPath(text, trace string) error {
 	return finish(result.Verdict, err)
 }
 
-// report prints what an exploration came to; the error carries the exit code.
+// report prints the result of an exploration. The error carries the exit code.
 func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
 	if x.json {
 		return finish(e.Verdict(), writeJSON(x.stdout, x.exploredJSON(e)))
@@ -177,7 +177,7 @@ func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
 	return finish(e.Verdict(), err)
 }
 
-// reproduce is the command that runs a path again.
+// reproduce returns the command that reruns a path.
 func (x *exploreCommand) reproduce(path explore.Path) string {
 	calm := ""
 	if len(x.Bounds.Faults) == 0 {
@@ -186,7 +186,7 @@ func (x *exploreCommand) reproduce(path explore.Path) string {
 	return fmt.Sprintf("%s explore --%s %s --from %s --depth %d%s --path %s", x.Program.Name, x.exploreFlag(), x.name, x.From, x.Bounds.Depth, calm, path)
 }
 
-// exploredJSON names what was explored as the flag does.
+// exploredJSON returns the JSON result. The key for the system's name is the name of its flag.
 func (x *exploreCommand) exploredJSON(e *lab.Explored) map[string]any {
 	reached := make(map[string]uint64)
 	for _, p := range e.Probes {
@@ -203,10 +203,10 @@ func (x *exploreCommand) exploredJSON(e *lab.Explored) map[string]any {
 		x.exploreFlag(): x.name, "from": x.From, "depth": x.Bounds.Depth, "departures": x.Bounds.Departures,
 		"faults":  len(x.Bounds.Faults) > 0, // one at each place
 		"verdict": e.Verdict().String(),
-		"paths":   e.Walked, // of them, orders were run to the end and judged
+		"paths":   e.Walked, // "orders" counts those that were run to the end and checked
 		"orders":  e.Judged,
 		"states":  e.States, // distinct
-		"left":    e.Left,   // paths that the budget did not allow
+		"left":    e.Left,   // paths not run because of the budget
 		"failed":  e.Failed, "reached": reached, "failures": failures,
 	}
 }

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	huntSlice     = 20 * time.Second // for which one scenario runs before the next one does
-	steerInterval = 3 * time.Second  // after which a swarm is steered anew
+	huntSlice     = 20 * time.Second // time for one scenario before the next
+	steerInterval = 3 * time.Second  // time after which a swarm is steered again
 )
 
 func newHunt(c *common) *cobra.Command {
@@ -58,7 +58,7 @@ together, and draws more often what it has not brought about for long. Exit code
 	return command
 }
 
-// huntResult is what a scenario came to in all its turns.
+// huntResult accumulates the results of one scenario over all its time slices.
 type huntResult struct {
 	Scenario   string    `json:"scenario"`
 	Seeds      uint64    `json:"seeds"`
@@ -69,10 +69,10 @@ type huntResult struct {
 	Tally      lab.Tally `json:"tally,omitempty"`
 
 	system lab.System
-	// own is the tally of the seeds that the system has drawn itself, which its bounds are for.
+	// own is the tally of the unsteered seeds, the only ones to which the system's bounds apply.
 	own      lab.Tally
 	ownSeeds uint64
-	recent   lab.Tally // of all its seeds; each turn lets the older ones fade
+	recent   lab.Tally // tally of all seeds, with exponential decay
 	turns    int
 }
 
@@ -90,7 +90,7 @@ func hunt(ctx context.Context, c *common, systems []lab.System, duration time.Du
 			plain = append(plain, x)
 		}
 	}
-	var round []*huntResult // a swarm has every other turn
+	var round []*huntResult // swarms get every other slice
 	for i := range max(len(plain), len(swarms)) {
 		if i < len(plain) {
 			round = append(round, plain[i])
@@ -100,7 +100,7 @@ func hunt(ctx context.Context, c *common, systems []lab.System, duration time.Du
 		}
 	}
 	turn := min(huntSlice, duration/time.Duration(len(round)))
-	for i := 0; i < len(round) || ctx.Err() == nil; i++ { // each has a turn, however short
+	for i := 0; i < len(round) || ctx.Err() == nil; i++ { // each gets at least one slice, however short
 		if err := round[i%len(round)].runSlice(ctx, c, turn, workers); err != nil {
 			return err
 		}
@@ -108,7 +108,7 @@ func hunt(ctx context.Context, c *common, systems []lab.System, duration time.Du
 	return c.concludeHunt(all, time.Since(begin))
 }
 
-// concludeHunt reviews what each scenario came to, and prints it.
+// concludeHunt reviews and prints the results of all scenarios.
 func (c *common) concludeHunt(all []*huntResult, duration time.Duration) error {
 	var whole lab.Swept
 	var reviews strings.Builder
@@ -137,7 +137,7 @@ func (c *common) concludeHunt(all []*huntResult, duration time.Duration) error {
 	return finish(whole.Verdict(), err)
 }
 
-// runSlice runs fresh seeds for a while. Every other stretch of a swarm is steered.
+// runSlice runs fresh seeds for one time slice. A swarm alternates between steered and unsteered intervals.
 func (x *huntResult) runSlice(ctx context.Context, c *common, turn time.Duration, workers int) error {
 	ctx, cancel := context.WithTimeout(ctx, turn)
 	defer cancel()
@@ -163,7 +163,7 @@ func (x *huntResult) runSlice(ctx context.Context, c *common, turn time.Duration
 	}
 }
 
-// run runs fresh seeds of a system until the context ends. What fails is told at once: a hunt is long.
+// run runs fresh seeds of a system until ctx is done. Failures are printed right away, because a hunt takes long.
 func (x *huntResult) run(ctx context.Context, c *common, system lab.System, workers int) error {
 	c.scenario = system.Name()
 	first, _ := freshSeedRange()

@@ -34,7 +34,7 @@ To see another future of a moment, add the line "branch 9.6s 1" to the capsule, 
 				return err
 			}
 			result := capsule.System.Runner().Replay(&capsule.Case, lab.Options{Look: &moment})
-			if result.Failure != nil { // the case makes no world
+			if result.Failure != nil { // the case is not a valid configuration
 				return result.Failure
 			}
 			_, err = io.WriteString(c.stdout, result.Inside)

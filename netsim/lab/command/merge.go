@@ -19,7 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// sweepJSON is a sweep, or what several came to.
+// sweepJSON is the result of one sweep, or of several merged ones.
 type sweepJSON struct {
 	Scenario        string            `json:"scenario"`
 	First           uint64            `json:"first"`
@@ -32,14 +32,14 @@ type sweepJSON struct {
 	Events          uint64            `json:"events"`
 	SeedsPerSecond  float64           `json:"seeds_per_second"`
 	EventsPerSecond float64           `json:"events_per_second"`
-	Probes          map[string]uint64 `json:"probes"`               // occurrences; promised ones even if zero
-	Reached         map[string]uint64 `json:"reached"`              // the same by seeds
+	Probes          map[string]uint64 `json:"probes"`               // hits; required probes appear even if zero
+	Reached         map[string]uint64 `json:"reached"`              // number of seeds that hit each probe
 	Failures        []failureJSON     `json:"failures"`             // violated and undecided seeds
-	Missing         []string          `json:"missing"`              // ranges that nobody ran
-	Whole           *seedRange        `json:"whole,omitempty"`      // that --part has divided; releases before 0.4.0 do not say
-	Tally           lab.Tally         `json:"tally,omitempty"`      // what the system counts for its review
-	Tallied         uint64            `json:"tallied,omitempty"`    // seeds of that tally: results of releases before 0.4.0 have none
-	Complaints      []string          `json:"complaints,omitempty"` // of that review: bounds that are exceeded, promises that are missed
+	Missing         []string          `json:"missing"`              // ranges that were not run
+	Whole           *seedRange        `json:"whole,omitempty"`      // range divided by --part; absent before 0.4.0
+	Tally           lab.Tally         `json:"tally,omitempty"`      // the system's counters for its review
+	Tallied         uint64            `json:"tallied,omitempty"`    // seeds in Tally; zero before 0.4.0
+	Complaints      []string          `json:"complaints,omitempty"` // exceeded bounds and missed coverage
 }
 
 type seedRange struct {
@@ -134,7 +134,7 @@ func readSweeps(name string, stdin io.Reader) (all []sweepJSON, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		if first[0] != '{' { // of something else that was printed
+		if first[0] != '{' { // skip other output, such as log lines
 			if _, err := in.ReadString('\n'); errors.Is(err, io.EOF) {
 				break
 			}
@@ -181,7 +181,7 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 		whole.SeedsPerSecond += p.SeedsPerSecond
 		whole.EventsPerSecond += p.EventsPerSecond
 		whole.Failures = append(whole.Failures, p.Failures...)
-		ends := slices.Concat(p.missingEnds()) // an earlier merge lacked these; other results may have them
+		ends := slices.Concat(p.missingEnds()) // missing in an earlier merge, but other results may cover them
 		whole.Missing = append(whole.Missing, slices.DeleteFunc(p.Missing, func(m string) bool { return slices.Contains(ends, m) })...)
 		if p.Whole != nil {
 			known := cmp.Or(whole.Whole, p.Whole)
@@ -202,7 +202,7 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 	return whole, nil
 }
 
-// toSwept is the whole as far as its verdict needs it.
+// toSwept returns a lab.Swept with the fields that determine the verdict.
 func (s *sweepJSON) toSwept(c *common) lab.Swept {
 	swept := lab.Swept{Passed: s.Passed, Undecided: s.Undecided, Interrupted: len(s.Missing) > 0}
 	swept.Seeds, swept.Failed = s.Seeds, s.Failed

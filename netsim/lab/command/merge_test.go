@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// coin is a node whose seed decides whether it shows its bad side.
+// coin is a node that reports the probe "coin.bad" for some seeds.
 type coin struct{ random uint64 }
 
 func (c *coin) Start(_ netsim.Clock, out *netsim.Outbox[int]) {
@@ -26,7 +26,7 @@ func (c *coin) Start(_ netsim.Clock, out *netsim.Outbox[int]) {
 func (c *coin) Wake(netsim.Clock, *netsim.Outbox[int])                        {}
 func (c *coin) Receive(netsim.Clock, netsim.NodeID, int, *netsim.Outbox[int]) {}
 
-// run runs a command line about coins, of which some are bad.
+// run runs the command line on the coin system. If bad is true, "coin.bad" is a failure.
 func run(t *testing.T, bad bool, args ...string) (stdout string, code int) {
 	t.Helper()
 	system, err := lab.New(lab.Plan[int]{
@@ -65,7 +65,7 @@ func parts(t *testing.T, bad bool, count int) (files []string) {
 	return files
 }
 
-// TestPartsAreTheWhole: parts that are merged come to what the whole range does.
+// TestPartsAreTheWhole checks that merged parts give the same result as a sweep of the whole range.
 func TestPartsAreTheWhole(t *testing.T) {
 	for _, bad := range []bool{false, true} {
 		whole, want := run(t, bad, "sweep", "--seeds", "1..100", "--capsules", "")

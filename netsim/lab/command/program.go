@@ -1,5 +1,5 @@
-// Package command makes a command line of systems: it runs, sweeps and hunts for
-// seeds, replays and shrinks capsules, and explores orders.
+// Package command builds a command-line program for a set of systems. The program runs single seeds, sweeps and
+// hunts, replays and shrinks capsules, and explores orders of events.
 //
 //	func main() {
 //		system, err := lab.New(plan)
@@ -9,14 +9,14 @@
 //
 // # Reading order
 //
-//	program.go, root.go        Program and exit codes; the flags that all commands share
+//	program.go, root.go        Program and exit codes; shared flags
 //	run.go, sweep.go, hunt.go  one seed and its trace; many seeds (--seeds, --part); fresh seeds of all systems
-//	merge.go                   the JSON of a sweep; merge, which adds such results up and finds missing parts
-//	replay.go, shrink.go       a capsule again; a capsule made small
-//	explain.go, inspect.go     its story and its picture; what is inside at one moment
-//	explore.go, capsule.go     every order; where the capsules of failures are written, and their names
-//	report.go, progress.go     the report of a run or sweep, the command to reproduce it; the progress line
-//	review.go                  what a system says of a whole sweep, and its tables (--show)
+//	merge.go                   the JSON result of a sweep; merging results and finding missing parts
+//	replay.go, shrink.go       replaying and shrinking a capsule
+//	explain.go, inspect.go     a capsule's failure trace and picture; its state at one moment
+//	explore.go, capsule.go     exhaustive exploration; reading and writing capsule files
+//	report.go, progress.go     reports of runs and sweeps; the progress line
+//	review.go                  a system's review of a whole sweep, and its tables (--show)
 package command
 
 import (
@@ -43,47 +43,48 @@ const (
 	ExitUndecided = 3 // no violation, but the verdict is not complete either
 )
 
-// Program is a command line. Name and Systems are required.
+// Program describes a command-line program. Name and Systems are required.
 type Program struct {
-	Name    string // as people type it
-	Short   string // what it does, in a line
-	Long    string // and in some more, without the exit codes
+	Name    string // command name
+	Short   string // one-line description
+	Long    string // long description, without the exit codes
 	Systems []lab.System
-	// Find returns the system of a name, where there are more than Systems; nil: there are not.
+	// Find looks up a system by name. Set it if there are systems besides those in Systems.
 	Find     func(name string) (lab.System, error)
 	FindHelp string // follows the names in the help of --scenario
-	// Explorable are those of which every order can be tried; nil: the systems that can.
+	// Explorable lists the systems for the explore command. Nil means those in Systems that support it.
 	Explorable []lab.Explorable
-	// ExploreFlag chooses one of them; default: "scenario".
+	// ExploreFlag is the name of the flag that selects one of them. The default is "scenario".
 	ExploreFlag string
-	// Judge is one more judge that a flag of this name adds, see lab.Judged.
+	// Judge names an optional extra check and the flag that enables it; see lab.Judged. JudgeHelp is the flag's help
+	// text.
 	Judge, JudgeHelp string
-	// Figures makes what counts what the systems say beyond a lab.Result; nil: nothing.
+	// Figures, if not nil, returns a collector of system-specific statistics.
 	Figures func() Figures
-	// Draw writes a page about a seed that was run; nil: there is no such page.
+	// Draw, if not nil, renders an HTML page for the run of a seed.
 	Draw func(w io.Writer, system lab.System, seed uint64) error
-	// More are further commands. An error that they return is about the command line or a file, unless it is an Exit.
+	// More holds additional commands. Their errors are reported as usage or input errors, unless they come from Exit.
 	More []*cobra.Command
 }
 
-// Figures are counts of a run or a sweep.
+// Figures collects statistics of a run or a sweep.
 type Figures interface {
 	Add(r *lab.Result)
-	// Lines are for people, each with its end.
+	// Lines returns the statistics as newline-terminated lines of text.
 	Lines() string
 }
 
 // Main runs the command line of the process and returns its exit code.
 func Main(p Program) int {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(800) // a run needs few megabytes: collecting them all the time costs a fifth of the speed
+		debug.SetGCPercent(800) // runs have small heaps, so frequent collections would cost a fifth of the speed
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // the second Ctrl-C kills
 	return p.Run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 }
 
-// Run is the program without its process.
+// Run runs the program with the given arguments and output streams, and returns the exit code.
 func (p Program) Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	command := newRoot(&p, stdout, stderr)
 	command.SetArgs(args)
@@ -95,13 +96,13 @@ func (p Program) Run(ctx context.Context, args []string, stdout, stderr io.Write
 	case errors.As(err, &end):
 		return end.code
 	}
-	// Whatever else goes wrong is about the command line or a file that it names.
+	// Any other error concerns the command line or a file named on it.
 	_, _ = fmt.Fprintf(stderr, "%s: %s\n", p.Name, trimPackagePrefixes(err))
 	_, _ = fmt.Fprintf(stderr, "Run '%s --help' for usage.\n", command.CommandPath())
 	return ExitUsage
 }
 
-// Exit is the error of a command that ends with a code, and has printed why.
+// Exit returns an error that ends the program with the given code. The command must already have printed the reason.
 func Exit(code int) error { return exit{code} }
 
 // exit ends the program with a code; the report has been printed already.
@@ -109,7 +110,7 @@ type exit struct{ code int }
 
 func (e exit) Error() string { return fmt.Sprintf("exit code %d", e.code) }
 
-// trimPackagePrefixes is an error without the names of the packages that it comes from, which tell a user nothing.
+// trimPackagePrefixes returns the text of err without package names, which mean nothing to a user.
 func trimPackagePrefixes(err error) string {
 	text := err.Error()
 	for _, name := range []string{"kvsim: ", "netsim: ", "lab: "} {
@@ -132,7 +133,7 @@ func (p *Program) find(name string) (lab.System, error) {
 	return nil, fmt.Errorf("no scenario is named %q; known are: %s", name, strings.Join(names, ", "))
 }
 
-// figures are new counts, which may be none.
+// figures returns a new statistics collector, which may be a no-op.
 func (p *Program) figures() Figures {
 	if p.Figures == nil {
 		return noFigures{}

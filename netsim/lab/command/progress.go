@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// progress is the line that a terminal shows while a sweep runs; elsewhere there is none.
+// progress is the progress bar of a sweep. It is shown only on a terminal.
 type progress struct {
 	container *mpb.Progress
 	bar       *mpb.Bar
@@ -37,20 +37,20 @@ func newProgress(c *common, first, last uint64) *progress {
 	return p
 }
 
-// rates is the speed so far.
+// rates formats the average speed so far.
 func (p *progress) rates(s decor.Statistics) string {
 	seconds := max(time.Since(p.begin).Seconds(), 1e-9)
 	return fmt.Sprintf("   %s seeds/s", words.Grouped(uint64(float64(s.Current)/seconds)))
 }
 
-// update notes how far the sweep is. Calls must not overlap.
+// update sets the progress. It must not be called concurrently.
 func (p *progress) update(now lab.Progress) {
 	if p.bar != nil {
 		p.bar.SetCurrent(int64(now.Seeds))
 	}
 }
 
-// finish takes the line away.
+// finish removes the progress bar.
 func (p *progress) finish() {
 	if p.bar == nil {
 		return
@@ -64,7 +64,7 @@ func isTerminal(w io.Writer) bool {
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// statusLine is a line of a terminal that is written over and over; elsewhere there is none.
+// statusLine is a terminal line that is overwritten in place. It prints nothing if the output is not a terminal.
 type statusLine struct {
 	out   io.Writer
 	shown time.Time

@@ -76,7 +76,7 @@ func describeReplay(c *common, j *replayJSON, r *lab.Result) {
 	_, _ = io.WriteString(c.stdout, b.String())
 }
 
-// finishReplay ends with the exit code that the differences ask for.
+// finishReplay prints the summary and returns an exit error if any replay differs.
 func finishReplay(c *common, replays []replayJSON) error {
 	different := 0
 	for i := range replays {
@@ -100,10 +100,10 @@ func finishReplay(c *common, replays []replayJSON) error {
 type replayJSON struct {
 	File    string `json:"file"`
 	Verdict string `json:"verdict"`
-	Rule    string `json:"rule,omitempty"`    // that is broken
-	Ruin    string `json:"ruin,omitempty"`    // what the faults did beyond what the system promises to survive
+	Rule    string `json:"rule,omitempty"`    // the violated rule
+	Ruin    string `json:"ruin,omitempty"`    // damage that exceeds the system's fault tolerance
 	Digest  string `json:"digest"`            //
-	Differs string `json:"differs,omitempty"` // from what the capsule expects, and how
+	Differs string `json:"differs,omitempty"` // how the result differs from the expected one
 }
 
 func newReplayJSON(file string, capsule *lab.Capsule, r *lab.Result, verdictOnly bool) replayJSON {

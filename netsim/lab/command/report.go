@@ -15,10 +15,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// maxDetailedFailures is how many failures a sweep explains; the others are named.
+// maxDetailedFailures is the number of failures that a sweep explains. The others are only listed.
 const maxDetailedFailures = 3
 
-// announce says what is about to be run, seeds first: whatever happens, it can be run again.
+// announce prints the seed range and the system before a sweep starts, so that it can be reproduced even after a
+// crash.
 func announce(c *common, system lab.System, first, last uint64) {
 	out := c.stdout
 	if c.json {
@@ -50,7 +51,7 @@ func (c *common) reportRun(system lab.System, r *lab.Result) error {
 	return finish(r.Verdict, err)
 }
 
-// describeRun prints the figures of a run.
+// describeRun prints the statistics of a run.
 func (c *common) describeRun(b *strings.Builder, r *lab.Result) {
 	figures := c.figures()
 	figures.Add(r)
@@ -65,7 +66,7 @@ func (c *common) describeRun(b *strings.Builder, r *lab.Result) {
 	fmt.Fprintf(b, "  digest       %016x\n", r.Digest)
 }
 
-// reportSweep prints what a sweep came to; the error carries the exit code.
+// reportSweep prints the result of a sweep. The error carries the exit code.
 func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, figures Figures, elapsed time.Duration) error {
 	if err := c.writeFailureCapsules(system, s.Failures); err != nil {
 		return err
@@ -101,7 +102,7 @@ func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, 
 	return finish(s.Verdict(), err)
 }
 
-// headline is the verdict on a sweep.
+// headline returns the verdict line of a sweep.
 func headline(s *lab.Swept) string {
 	text := words.Counted(s.Seeds, "seed") + ": "
 	if s.Stopped {
@@ -127,14 +128,14 @@ func headline(s *lab.Swept) string {
 	return text + good("no violation") + "\n"
 }
 
-// describeUnrecoverable says what a run could not be asked for.
+// describeUnrecoverable prints any damage that exceeds the system's fault tolerance.
 func describeUnrecoverable(b *strings.Builder, r *lab.Result) {
 	if r.Ruin != "" {
 		fmt.Fprintf(b, "  beyond       %s\n", r.Ruin)
 	}
 }
 
-// describeExemptions says what the judges of a run let pass.
+// describeExemptions prints the exemptions from rules that a run used.
 func describeExemptions(b *strings.Builder, r *lab.Result) {
 	head := "excused"
 	for _, line := range r.Excused {
@@ -167,7 +168,7 @@ func describeFailure(b *strings.Builder, c *common, r *lab.Result) {
 	}
 }
 
-// reproduce is the command that runs a seed again.
+// reproduce returns the command that reruns a seed.
 func reproduce(c *common, seed uint64) string {
 	text := fmt.Sprintf("%s run --seed %d", c.Name, seed)
 	if c.scenario != c.Systems[0].Name() {
@@ -181,7 +182,7 @@ func reproduce(c *common, seed uint64) string {
 
 func formatSeconds(t netsim.Time) string { return words.Seconds(t.Duration().Round(time.Millisecond)) }
 
-// curve is the latest figures of a curve and its shape.
+// curve formats points as a sparkline followed by the last values.
 func curve(points []int) string {
 	const bars, most = "▁▂▃▄▅▆▇█", 60
 	if len(points) == 0 {
@@ -203,7 +204,7 @@ func curve(points []int) string {
 	return shape.String() + "  last: " + figures.String()
 }
 
-// describe is a system in a line.
+// describe returns a one-line description of a system.
 func describe(system lab.System) string {
 	if s, ok := system.(fmt.Stringer); ok {
 		return s.String()
@@ -231,8 +232,7 @@ func describeProbes(b *strings.Builder, system lab.System, s *lab.Swept) {
 	b.WriteByte('\n')
 }
 
-// finish turns a verdict into the exit code. A result that could not be written is bad output, not
-// a verdict.
+// finish converts a verdict to an exit code. A failure to write the result takes precedence over the verdict.
 func finish(v lab.Verdict, err error) error {
 	if err != nil {
 		return fmt.Errorf("the result cannot be written: %w", err)
@@ -249,7 +249,7 @@ func finish(v lab.Verdict, err error) error {
 
 type failureJSON struct {
 	Seed        uint64 `json:"seed"`
-	Scenario    string `json:"scenario,omitempty"` // that the seed drew, in a swarm
+	Scenario    string `json:"scenario,omitempty"` // chosen by the seed, in a swarm
 	Verdict     string `json:"verdict"`
 	Kind        string `json:"kind"`
 	Name        string `json:"name"`
@@ -274,7 +274,7 @@ type runJSON struct {
 	Operations     int      `json:"operations"`
 	VirtualSeconds float64  `json:"virtual_seconds"`
 	Failure        string   `json:"failure,omitempty"`
-	Ruin           string   `json:"ruin,omitempty"` // what the faults did beyond what the system promises to survive
+	Ruin           string   `json:"ruin,omitempty"` // damage that exceeds the system's fault tolerance
 	Excused        []string `json:"excused,omitempty"`
 }
 

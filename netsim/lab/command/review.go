@@ -10,10 +10,10 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// maxComplaints is how many broken bounds, or missed promises, a chapter prints.
+// maxComplaints is the number of exceeded bounds and missed coverage goals printed per chapter.
 const maxComplaints = 8
 
-// addShowFlag adds the flag that asks for tables, if the systems review their sweeps.
+// addShowFlag adds the --show flag if the systems review their sweeps.
 func (c *common) addShowFlag(command *cobra.Command) {
 	var known []string
 	for _, chapter := range lab.ReviewOf(c.Systems[0], 0, nil) {
@@ -33,7 +33,7 @@ func (c *common) addShowFlag(command *cobra.Command) {
 	}
 }
 
-// describeReview prints a line for each chapter with its complaints, then the tables that were asked for.
+// describeReview prints the summary and complaints of each chapter, then the tables selected by --show.
 func (c *common) describeReview(b *strings.Builder, review lab.Review) {
 	for _, chapter := range review {
 		if chapter.Summary != "" {
@@ -54,7 +54,7 @@ func (c *common) describeReview(b *strings.Builder, review lab.Review) {
 	}
 }
 
-// complaints are the bounds that a review finds broken, and the promises that it finds missed.
+// complaints returns the exceeded bounds and missed coverage goals of a review.
 func complaints(review lab.Review) (all []string) {
 	for _, chapter := range review {
 		all = slices.Concat(all, chapter.Broken, chapter.Missed)

@@ -10,19 +10,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// freshSeeds is how many seeds a sweep runs that is not told which.
+// freshSeeds is the number of seeds in a sweep without --seeds.
 const freshSeeds = 1000
 
-// common is what all commands know.
+// common is the state shared by all commands.
 type common struct {
 	*Program
 	stdout, stderr io.Writer
 	scenario       string
 	json           bool
-	judged         bool              // by the judge of the program, too
+	judged         bool              // the extra check Program.Judge is enabled
 	capsules       string            // directory
-	chapters       []string          // of the review, whose tables are printed
-	written        map[uint64]string // by seed: the file of its capsule
+	chapters       []string          // review chapters selected by --show
+	written        map[uint64]string // capsule file names, by seed
 }
 
 func (c *common) load() (lab.System, error) {
@@ -52,7 +52,7 @@ func (c *common) addCapsulesFlag(command *cobra.Command) {
 	command.Flags().StringVar(&c.capsules, "capsules", ".", "write the capsules of failures to this `DIR`; \"\" writes none")
 }
 
-// noCommand refuses what is no command.
+// noCommand rejects an unknown command.
 func noCommand(command *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -66,7 +66,7 @@ func noCommand(command *cobra.Command, args []string) error {
 	return fmt.Errorf("there is no command %q; known are %s", args[0], strings.Join(names, ", "))
 }
 
-// noArgs refuses arguments; hint says what to write instead.
+// noArgs rejects positional arguments with a hint at the correct usage.
 func noArgs(hint, instead string) cobra.PositionalArgs {
 	return func(command *cobra.Command, args []string) error {
 		if len(args) == 0 {
@@ -76,7 +76,7 @@ func noArgs(hint, instead string) cobra.PositionalArgs {
 	}
 }
 
-// capsuleArgs wants files, at most so many.
+// capsuleArgs requires between one and most file arguments.
 func capsuleArgs(most int) cobra.PositionalArgs {
 	return func(command *cobra.Command, args []string) error {
 		switch {
@@ -89,7 +89,7 @@ func capsuleArgs(most int) cobra.PositionalArgs {
 	}
 }
 
-// flagError says what to write instead of a number that is none.
+// flagError replaces a strconv error with a hint for the user.
 func flagError(_ *cobra.Command, err error) error {
 	if what, _, ok := strings.Cut(err.Error(), ": strconv."); ok {
 		return fmt.Errorf("%s; write a whole number", what)
@@ -116,7 +116,7 @@ func newRoot(p *Program, stdout, stderr io.Writer) *cobra.Command {
 			if command.Flags().Lookup("capsules") == nil || c.capsules == "" {
 				return nil
 			}
-			return makeCapsuleDir(c.capsules) // before hours of seeds
+			return makeCapsuleDir(c.capsules) // fail now rather than after hours of seeds
 		},
 	}
 	root.SetOut(stdout)

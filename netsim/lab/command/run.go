@@ -58,7 +58,7 @@ func runSeed(system lab.System, seed uint64, trace string) (result lab.Result, e
 	return result, err
 }
 
-// withTraceFile runs something with a trace in a file, with none (nil) if the name is empty.
+// withTraceFile calls run with a function that writes trace lines to the named file, or with nil if name is empty.
 func withTraceFile(name string, run func(trace func(line string)) error) error {
 	if name == "" {
 		return run(nil)

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// maxTraceLines is how many sentences a person still reads.
+// maxTraceLines is the length of the longest failure trace that is worth printing.
 const maxTraceLines = 60
 
 func newShrink(c *common) *cobra.Command {
@@ -88,7 +88,7 @@ func reportShrunk(c *common, file string, from *lab.Capsule, s *lab.Shrunk, elap
 	return nil
 }
 
-// writeTrace writes a story as a numbered list.
+// writeTrace writes a failure trace as a numbered list.
 func writeTrace(b *strings.Builder, story []lab.Sentence) {
 	for i, s := range story {
 		fmt.Fprintf(b, "%3d.  %7.3f s  %s", i+1, s.At.Duration().Seconds(), s.Text)

@@ -128,7 +128,7 @@ func partError(text string) error {
 	return fmt.Errorf("--part %q is none; write 0/10 for the first of ten, 9/10 for the last", text)
 }
 
-// freshSeedRange picks seeds that probably nobody ran before.
+// freshSeedRange returns a random range of seeds that has probably never been run.
 func freshSeedRange() (first, last uint64) {
 	first = rand.Uint64N(1<<40)*freshSeeds + 1
 	return first, first + freshSeeds - 1

@@ -2,7 +2,7 @@ package tab
 
 import "syscall/js"
 
-// Run shows a laboratory in the page that has started this program. It does not return.
+// Run serves l to the page that loaded this program. It does not return.
 func Run(l Lab) {
 	ask := js.FuncOf(func(_ js.Value, args []js.Value) any { return l.Ask(args[0].String()) })
 	js.Global().Call("labIsReady", ask)

@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// Run shows a laboratory in the page that has started this program. It does not return.
+// Run serves a Lab to the page that loaded this program. Outside a browser, it prints instructions and exits.
 func Run(Lab) {
 	fmt.Fprintln(os.Stderr, "This program is for a browser. Show it by: go run github.com/sequitur-kv/sequitur/cmd/tab@latest PACKAGE")
 	os.Exit(2)

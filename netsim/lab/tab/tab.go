@@ -1,8 +1,9 @@
-// Package tab is the laboratory in a browser tab: runs, faults, stories and pictures of your own system, with no server behind them.
+// Package tab runs the simulator in a browser tab, without a server. It shows the runs, faults, failure traces and
+// pictures of your own system.
 //
 //	func main() { tab.Run(tab.Lab{Systems: []lab.System{system}}) }
 //
-// A program with this main is compiled and shown by
+// To compile and open a program with this main function, run
 //
 //	go run github.com/sequitur-kv/sequitur/cmd/tab@latest PACKAGE
 package tab
@@ -18,28 +19,28 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// Lab is what the page offers.
+// Lab holds the systems and lessons that the page offers.
 type Lab struct {
 	Systems []lab.System // lab.New makes one of a plan
-	// Find returns the system that a capsule names, where there are more than Systems; nil: there are not.
+	// Find looks up the system that a capsule names. Set it if there are systems besides those in Systems.
 	Find    func(name string) (lab.System, error)
 	Lessons []Lesson // small runs with a few words; may be empty
-	// Requests are what clients can ask for, as a capsule has it. The page offers to add one; may be empty. A comment is shown in
-	// place of the request: "get k0 fresh # get k0 without a token".
+	// Requests optionally lists client requests, in capsule syntax, that the page offers to add. A comment, if
+	// present, is shown instead of the request: "get k0 fresh # get k0 without a token".
 	Requests []string
 
 	drawn *picture.Picture // of the latest run
 	title string           // of it
 }
 
-// Lesson is a run that shows something.
+// Lesson is an example run with an explanation.
 type Lesson struct {
 	Title   string `json:"title"`
 	Text    string `json:"text"`
 	Capsule string `json:"capsule"`
 }
 
-// request is what the page asks, answer what it gets.
+// request is a call from the page, which gets a response.
 type request struct {
 	Do      string // about, draw, run, picture, shrink, sweep
 	System  string
@@ -58,7 +59,7 @@ type response struct {
 	Headline string       `json:"headline,omitempty"`
 	Digest   string       `json:"digest,omitempty"`
 	Story    []sentence   `json:"story,omitempty"`
-	// Run is all that happened, as picture.Picture has it, Picture the page about that.
+	// Run is the run in the JSON form of picture.Picture. Picture is its HTML page.
 	Run     json.RawMessage `json:"run,omitempty"`
 	Picture string          `json:"picture,omitempty"`
 }
@@ -87,7 +88,7 @@ func sentences(story []lab.Sentence) (all []sentence) {
 	return all
 }
 
-// Ask answers a question of the page; both are JSON.
+// Ask handles a JSON request from the page and returns the JSON response.
 func (l *Lab) Ask(text string) string {
 	var q request
 	a := response{}
@@ -100,7 +101,7 @@ func (l *Lab) Ask(text string) string {
 	}
 	out, err := json.Marshal(a)
 	if err != nil {
-		panic(err) // there is nothing in it that has no JSON
+		panic(err) // a response can always be encoded
 	}
 	return string(out)
 }
@@ -140,7 +141,7 @@ func (l *Lab) handle(q *request) (a response, err error) {
 	}
 	if q.Do == "shrink" {
 		result := c.Run(nil)
-		c.Expect(&result) // whatever it was found for
+		c.Expect(&result) // shrink the current failure, whatever the capsule expected
 		small, err := lab.Shrink(c, lab.ShrinkOptions{})
 		if err != nil {
 			return a, err
@@ -163,7 +164,7 @@ func (l *Lab) find(name string) (lab.System, error) {
 	return nil, fmt.Errorf("%q is unknown here; known are %s", name, strings.Join(names, ", "))
 }
 
-// show runs a capsule, and tells and draws what happens.
+// show runs a capsule and returns its failure trace and picture.
 func (l *Lab) show(c *lab.Capsule) (a response, err error) {
 	result, drawn := lab.Draw(c)
 	c.Expect(&result)

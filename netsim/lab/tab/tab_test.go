@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// echo answers what it is asked, at once.
+// echo responds to every request immediately.
 type echo struct{}
 
 func (echo) Start(netsim.Clock, *netsim.Outbox[int]) {}
@@ -19,7 +19,7 @@ func (echo) Receive(_ netsim.Clock, from netsim.NodeID, n int, out *netsim.Outbo
 	out.Send(from, -n, 0)
 }
 
-// answered wants every question to be answered, which no crash allows.
+// answered requires a response to every request, so crashes make it fail.
 func answered(h *lab.History) *lab.Failure {
 	for i := range h.Calls {
 		if c := &h.Calls[i]; c.Answer == nil {
@@ -47,7 +47,7 @@ func laboratory(t *testing.T) *Lab {
 	return &Lab{Systems: []lab.System{system}, Lessons: []Lesson{{Title: "one"}}}
 }
 
-// TestAsk plays what a page asks, one after the other.
+// TestAsk sends the same sequence of requests as the page.
 func TestAsk(t *testing.T) {
 	l := laboratory(t)
 	ask := func(question map[string]any) (a response) {

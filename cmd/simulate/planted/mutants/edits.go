@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// edits are changes of a text. Each lies within those that came before it, or beside them.
+// edits is a list of edits to a text. Each is either nested in or disjoint from the earlier ones.
 type edits []edit
 
 type edit struct {

@@ -16,7 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted/mutants/on"
 )
 
-// hunter looks for mutants with simulated runs and with tests.
+// hunter tries to detect mutants with simulated runs and with tests.
 type hunter struct {
 	root, dir string // dir has the programs
 	overlay   string
@@ -31,7 +31,7 @@ type hunter struct {
 
 const searcher = "cmd/simulate/planted/mutants/search"
 
-// build makes a program, or the tests of a folder, with all mutants in it.
+// build builds the search program, or the tests of a package, with all mutants compiled in.
 func (h *hunter) build(ctx context.Context, pkgDir string) error {
 	args := []string{"test", "-c", "-vet=off"}
 	if pkgDir == searcher {
@@ -49,7 +49,7 @@ func (h *hunter) program(pkgDir string) string {
 	return filepath.Join(h.dir, strings.ReplaceAll(pkgDir, "/", "-")+".exe")
 }
 
-// trySimulation has the searcher look for a mutant. A searcher that a mutant has ended is started anew.
+// trySimulation has the search process look for a mutant. The process is restarted if a mutant has ended it.
 func (h *hunter) trySimulation(ctx context.Context, m mutant) (outcome, error) {
 	if h.search == nil {
 		if err := h.start(ctx); err != nil {
@@ -113,7 +113,7 @@ func (h *hunter) stop() error {
 	return err
 }
 
-// tryTests runs the tests of the package of a mutant, then those of the whole core, until one fails.
+// tryTests runs the tests of the mutant's package, then those of the whole core, until one fails.
 func (h *hunter) tryTests(ctx context.Context, m mutant) (outcome, error) {
 	for i, suite := range h.suites {
 		if suite.dir != path.Dir(m.file) && i < len(h.suites)-1 {

@@ -1,12 +1,15 @@
-// Command mutants changes the core by rule, one small change at a time, and looks whether anybody notices: simulated runs of all
-// scenarios first, then the tests of the core. It runs at the root of the module; "make mutants" is the short form.
+// Command mutants does mutation testing of the core. It makes one small edit at a time and checks whether it is
+// detected, first by simulated runs of all scenarios, then by the core's tests. Run it at the module root, or use
+// "make mutants".
 //
-// A mutant leaves out a statement or a part of a condition, turns a condition round, moves a bound by one, or swaps two values of
-// one kind. What nobody notices is listed: a hole in the simulator, or a change that changes nothing, which harmless.txt says why.
+// A mutant drops a statement or part of a condition, negates a condition, shifts a bound by one, or swaps two values
+// of the same type. Surviving mutants are listed. Each is either a gap in the simulator, or an equivalent mutant that
+// should be explained in harmless.txt.
 //
-// What is known stays in a file, so that the next run goes on with the others. Lines that have changed since a commit come first.
+// Results are saved in a file, so that the next run continues with the remaining mutants. Lines changed since a given
+// commit come first.
 //
-// Exit codes: 0 all were looked for that were to be, or the time is over; 2 bad usage, or the tree cannot be built.
+// Exit codes: 0 all requested mutants were tried, or the time ran out; 2 bad usage, or the tree cannot be built.
 package main
 
 import (
@@ -92,8 +95,8 @@ func run(ctx context.Context, o options) error {
 	return nil
 }
 
-// order has the mutants of young lines first, and mixes them, so that a part of them tells of the whole. Those that are explained are
-// not looked for.
+// order puts the mutants of recently changed lines first, and shuffles them deterministically so that any prefix is a
+// fair sample. It omits harmless mutants.
 func order(mutants []mutant, recent planted.Lines, explained harmlessList, only string) []mutant {
 	mutants = slices.DeleteFunc(slices.Clone(mutants), func(m mutant) bool {
 		return !strings.Contains(m.name, only) || explained.contains(m.name)
@@ -115,7 +118,7 @@ func order(mutants []mutant, recent planted.Lines, explained harmlessList, only 
 	return mutants
 }
 
-// hunt looks for mutants whose fates are not known, until the time is over.
+// hunt tries the mutants that have no recorded outcome, until the time runs out.
 func hunt(ctx context.Context, root string, c *mutatedTree, mutants []mutant, known *record, o options) error {
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
@@ -134,7 +137,7 @@ func hunt(ctx context.Context, root string, c *mutatedTree, mutants []mutant, kn
 		mutants = mutants[:o.count]
 	}
 	end := time.Now().Add(o.duration)
-	// Runs are quick; tests are only for what they do not find.
+	// Simulation is fast, so tests run only for the mutants that it misses.
 	for _, step := range []struct {
 		with func(context.Context, mutant) (outcome, error)
 		open func(f outcome, known bool) bool

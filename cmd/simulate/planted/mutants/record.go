@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// outcome is what became of a mutant.
+// outcome is the result of trying to detect a mutant.
 type outcome struct {
-	by      string // one of those below; "" if runs do not find it, and tests were not tried
-	how     string // the rule or the test that is violated, or why runs find nothing
+	by      string // one of the constants below; "" if simulation missed it and tests have not run
+	how     string // the rule or test that failed, or why simulation missed it
 	seconds float64
 }
 
@@ -24,8 +24,8 @@ const (
 	survived = "nobody"
 )
 
-// record is a file that has the fates of mutants by their names, so that a later run goes on where this one stops. The last
-// line about a mutant counts.
+// record is an append-only file of outcomes by mutant name, from which a later run resumes. The last line about a
+// mutant wins.
 type record struct {
 	file     *os.File
 	outcomes map[string]outcome
@@ -61,10 +61,11 @@ func (r *record) add(m mutant, f outcome) error {
 	return err
 }
 
-// harmlessList say by the names of mutants, or by how names begin, why nobody can see these.
+// harmlessList holds the names, or name prefixes, of mutants that cannot be detected, with the reasons.
 type harmlessList []struct{ name, why string }
 
-// readHarmless reads them: a name in a line, which ends in * if it is the beginning of many, and the reason indented in the next.
+// readHarmless parses a list of harmless mutants. Each entry is a line with a name, or a prefix followed by *, and
+// then the reason on indented lines.
 func readHarmless(name string) (harmlessList, error) {
 	file, err := os.Open(name)
 	if err != nil {
@@ -92,7 +93,7 @@ func readHarmless(name string) (harmlessList, error) {
 	return all, nil
 }
 
-// contains tells whether a mutant is one of them.
+// contains reports whether the list matches a mutant.
 func (r harmlessList) contains(mutant string) bool {
 	for i := range r {
 		if begin, many := strings.CutSuffix(r[i].name, "*"); many && strings.HasPrefix(mutant, begin) || r[i].name == mutant {

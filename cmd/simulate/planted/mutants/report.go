@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 )
 
-// tally counts the fates of mutants.
+// tally counts the outcomes of mutants.
 type tally struct{ known, runs, tests, harmless int }
 
 func (t *tally) add(f outcome, explained bool) {
@@ -26,7 +26,7 @@ func (t *tally) add(f outcome, explained bool) {
 	}
 }
 
-// report prints who finds how many, by folder and by age, and what nobody finds.
+// report prints the surviving mutants, and the detection rates by package and by age of the code.
 func report(out io.Writer, mutants []mutant, recent planted.Lines, fates map[string]outcome, explained harmlessList) {
 	var all, changed tally
 	folders, names := make(map[string]*tally), []string(nil)

@@ -13,13 +13,13 @@ type mutant struct {
 	number int    // from 1 on
 	file   string // from the root
 	line   int
-	name   string // file, function and what is changed: stays the same while others come and go
+	name   string // file, function and edit; stable when other mutants are added or removed
 }
 
-// maxExprLen is the longest text that a rule says twice.
+// maxExprLen is the length of the longest expression that a mutation may duplicate, or a mutant's name may quote.
 const maxExprLen = 120
 
-// mutator puts the mutants into the code of a file.
+// mutator instruments a file with mutants.
 type mutator struct {
 	set        *token.FileSet
 	info       *types.Info
@@ -32,7 +32,7 @@ type mutator struct {
 	stack      []ast.Node
 }
 
-// mutateFunc walks through a function.
+// mutateFunc adds the mutants of a function.
 func (c *mutator) mutateFunc(f *ast.FuncDecl) {
 	c.function = f.Name.Name
 	ast.Inspect(f.Body, func(n ast.Node) bool {
@@ -49,8 +49,8 @@ func (c *mutator) mutateFunc(f *ast.FuncDecl) {
 	})
 }
 
-// isUnobservable tells whether a call changes nothing of what a node does: it puts something into words for people, tells the simulator what
-// was met, or lets memory go that nobody looks at any more.
+// isUnobservable reports whether n is a call that does not affect a node's behavior: formatting, logging, a probe, or
+// clearing a slice to release memory.
 func (c *mutator) isUnobservable(n ast.Node) bool {
 	if statement, ok := n.(*ast.ExprStmt); ok {
 		n = statement.X
@@ -76,7 +76,7 @@ func (c *mutator) parent() ast.Node {
 	return c.stack[len(c.stack)-1]
 }
 
-// mutateNode applies the rules to one node.
+// mutateNode applies the mutation rules to one syntax node.
 func (c *mutator) mutateNode(n ast.Node) {
 	if condition, ok := n.(ast.Expr); ok && c.isCondition(condition) {
 		c.wrap(n, fmt.Sprintf("(mutants0.Is(%d) != (", c.add(n, "not ")), "))")
@@ -99,7 +99,7 @@ func (c *mutator) mutateNode(n ast.Node) {
 	}
 }
 
-// dropStatement leaves out a statement that stands in a block, where the rest compiles without it.
+// dropStatement adds a mutant that skips a statement in a block, if the code still compiles without it.
 func (c *mutator) dropStatement(n ast.Stmt) {
 	switch c.parent().(type) {
 	case *ast.BlockStmt, *ast.CaseClause:
@@ -126,10 +126,10 @@ func (c *mutator) dropStatement(n ast.Stmt) {
 	c.wrap(n, fmt.Sprintf("if !mutants0.Is(%d) { ", c.add(n, "without ")), " }")
 }
 
-// isCondition tells whether an expression decides alone what is done next.
+// isCondition reports whether n is the whole condition of an if, for or case, and is not an && or || expression.
 func (c *mutator) isCondition(n ast.Expr) bool {
 	if b, ok := n.(*ast.BinaryExpr); ok && (b.Op == token.LAND || b.Op == token.LOR) {
-		return false // its parts are looked at
+		return false // its operands are mutated instead
 	}
 	switch p := c.parent().(type) {
 	case *ast.IfStmt:
@@ -171,7 +171,7 @@ func (c *mutator) binary(n *ast.BinaryExpr) {
 	case token.ADD, token.SUB:
 		if one, ok := n.Y.(*ast.BasicLit); ok && one.Value == "1" && c.info.Types[n.X].Value == nil && c.isShort(n.X) {
 			kind := ""
-			if basic, ok := c.info.TypeOf(n).(*types.Basic); ok { // which a shift cannot tell by itself
+			if basic, ok := c.info.TypeOf(n).(*types.Basic); ok { // the type of a shift cannot be inferred
 				kind = "[" + basic.Name() + "]"
 			}
 			c.wrap(n, fmt.Sprintf("mutants0.Or%s(%d, ", kind, c.add(n, "without 1: ")), ", "+c.source(n.X)+")")
@@ -185,7 +185,7 @@ func (c *mutator) wrapPart(part ast.Expr, with string) {
 	c.wrap(part, fmt.Sprintf(with+"(", c.add(part, "without part ")), "))")
 }
 
-// equality is the comparison of both sides for being equal.
+// equality returns an equality comparison of n's operands, and whether they are short enough to duplicate.
 func (c *mutator) equality(n *ast.BinaryExpr) (string, bool) {
 	return "(" + c.source(n.X) + ") == (" + c.source(n.Y) + ")", c.isShort(n.X) && c.isShort(n.Y)
 }
@@ -194,7 +194,7 @@ func (c *mutator) isShort(n ast.Expr) bool {
 	return n.End()-n.Pos() <= maxExprLen && !strings.Contains(c.source(n), "func(")
 }
 
-// call swaps the first two arguments of one type, and the least for the greatest.
+// call adds a mutant that swaps min and max, or the first two adjacent arguments of the same type.
 func (c *mutator) call(n *ast.CallExpr) {
 	if c.info.Types[n].Value != nil || c.info.Types[n.Fun].IsType() {
 		return
@@ -219,7 +219,7 @@ func (c *mutator) call(n *ast.CallExpr) {
 	}
 }
 
-// isVariable tells whether an argument is a variable or a field, which costs nothing to look at.
+// isVariable reports whether n is a variable or field, which can be evaluated twice at no cost.
 func (c *mutator) isVariable(n ast.Expr) bool {
 	switch n := n.(type) {
 	case *ast.Ident:

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// TestRules: each rule makes the changes that it says, and leaves alone what would not compile without it.
+// TestRules checks the mutants that each rule generates, and that the instrumented code type-checks.
 func TestRules(t *testing.T) {
 	for name, c := range map[string]struct {
 		body string
@@ -74,7 +74,7 @@ func changeBody(t *testing.T, body string) (string, []mutant) {
 	set, file, info := checkTypes(t, text)
 	c := &mutator{set: set, info: info, path: "x.go", text: text, first: 1, seen: make(map[string]int)}
 	c.mutateFunc(file.Decls[len(file.Decls)-1].(*ast.FuncDecl))
-	// What the changed code uses stands in the file itself here.
+	// Stub the helpers of package on in the file itself.
 	helpers := "type on struct{}\nvar mutants0 on\nfunc (on) Is(int) bool { return false }\n"
 	changed := strings.NewReplacer("mutants0.Or", "or", "mutants0.Max", "greatest").Replace(c.edits.apply(text))
 	return changed + helpers + "func or[T any](_ int, a, _ T) T { return a }\nfunc greatest(_, a, _ int) int { return a }\n", c.found
@@ -94,7 +94,7 @@ func checkTypes(t *testing.T, text string) (*token.FileSet, *ast.File, *types.In
 	return set, file, info
 }
 
-// TestHarmlessMutantsExist: harmless.txt follows the code when files and functions get other names.
+// TestHarmlessMutantsExist checks that harmless.txt is updated when files and functions are renamed.
 func TestHarmlessMutantsExist(t *testing.T) {
 	root, err := filepath.Abs("../../../..")
 	if err != nil {

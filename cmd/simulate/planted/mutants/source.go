@@ -16,17 +16,17 @@ import (
 // suite is the tests of a package.
 type suite struct {
 	dir       string // from the root
-	usesRapid bool   // its tests draw their input, and keep what fails unless they are told not to
+	usesRapid bool   // its tests use rapid, which by default saves failures to files
 }
 
-// mutatedTree is the code with all mutants in it.
+// mutatedTree is the source code instrumented with all mutants.
 type mutatedTree struct {
 	mutants []mutant          // by their numbers, from 1 on
 	files   map[string]string // texts by absolute paths
-	suites  []suite           // tests of packages, each after those of what it needs
+	suites  []suite           // in dependency order
 }
 
-// plant puts mutants into all packages at and below a folder of the module at root.
+// plant instruments all packages in and under a directory of the module at root.
 func plant(ctx context.Context, root, below string) (*mutatedTree, error) {
 	packages, err := gosource.Check(ctx, root, runtime.GOARCH, "./"+below+"/...")
 	if err != nil {
@@ -77,7 +77,7 @@ func (c *mutatedTree) plantPackage(at string, p *gosource.Checked) error {
 	return nil
 }
 
-// isCheckOrString tells whether a function only looks whether the others are right, or puts something into words.
+// isCheckOrString reports whether f is a consistency check or a String method. These are not mutated.
 func isCheckOrString(f *ast.FuncDecl) bool {
 	if f.Type.Results == nil || len(f.Type.Results.List) != 1 {
 		return false

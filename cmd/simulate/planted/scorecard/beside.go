@@ -20,12 +20,12 @@ type side struct {
 	bugs    []planted.Bug
 	builder *planted.Builder
 	seconds []float64 // processor time until a bug is found
-	seeds   []float64 // until then
+	seeds   []float64 // seeds until a bug is found
 	missed  int
 }
 
-// compareWithCommit measures how much processor time it takes to find the bugs that this tree and another commit have both. They are looked
-// for in turns, on one core.
+// compareWithCommit measures the processor time needed to find the bugs that this tree and another commit have in
+// common. The two trees alternate, on one core.
 func compareWithCommit(ctx context.Context, out io.Writer, base string, names []string) (err error) {
 	dir, err := os.MkdirTemp("", "scorecard")
 	if err != nil {
@@ -35,7 +35,7 @@ func compareWithCommit(ctx context.Context, out io.Writer, base string, names []
 	return earlier.Tree(ctx, base, func(tree string) error { return compare(ctx, out, dir, tree, base, names) })
 }
 
-// compare looks for the bugs in this tree and in that of another commit.
+// compare searches for the bugs in this tree and in a checkout of another commit.
 func compare(ctx context.Context, out io.Writer, dir, tree, base string, names []string) (err error) {
 	here, there := &side{name: "this tree"}, &side{name: base}
 	if err := here.prepare(".", filepath.Join(dir, "here")); err != nil {
@@ -89,7 +89,7 @@ func (s *side) prepare(root, dir string) (err error) {
 	return err
 }
 
-// find looks for a bug with one process, and returns what that has used.
+// find searches for a bug with one process and returns its processor time in seconds.
 func (s *side) find(ctx context.Context, bug *planted.Bug) (float64, error) {
 	command, err := s.builder.Simulate(ctx, bug, "sweep", "--json", "--workers", "1", "--first-failure", "--capsules", "",
 		"--scenario", bug.Scenario, "--seeds", fmt.Sprintf("1..%d", maxSeeds))
@@ -97,7 +97,7 @@ func (s *side) find(ctx context.Context, bug *planted.Bug) (float64, error) {
 		return 0, err
 	}
 	command.Env = append(command.Env, "GOMAXPROCS=1")
-	output, _ := command.Output() // what it finds is no error
+	output, _ := command.Output() // finding the bug gives a nonzero exit code
 	var sweep struct{ Failures []struct{ Seed uint64 } }
 	if err := json.Unmarshal(output, &sweep); err != nil {
 		return 0, fmt.Errorf("%s, %s: %w", s.name, bug.Name, err)

@@ -10,8 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
 )
 
-// searchBlind looks for each bug in the swarm, as one does who knows nothing of it: whatever its
-// file names as the scenario, script or test.
+// searchBlind searches for each bug with the swarm, ignoring the scenario, script or test that its file names.
 func searchBlind(ctx context.Context, out io.Writer, builder *planted.Builder, bugs []planted.Bug, most uint64, dir string) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "seeds\t  bug, and what found it in the swarm")

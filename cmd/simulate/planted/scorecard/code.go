@@ -15,10 +15,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// share is how many bugs of some code simulated runs find.
+// share counts the bugs in some part of the code, and how many of them simulation finds.
 type share struct{ bugs, found int }
 
-// reportByCode prints how many bugs runs find, by the age of the code that they are in and by its part: where few are found, nobody looks.
+// reportByCode prints the detection rates by age and by part of the code. A low rate indicates poor coverage.
 func reportByCode(ctx context.Context, out io.Writer, scores []score) error {
 	releases := release.Earlier()
 	slices.Reverse(releases)

@@ -1,7 +1,7 @@
-// Command scorecard plants one bug after the other and measures how soon the simulator finds it and how
-// small it makes the failure. It runs at the root of the module; "make scorecard" is the short form.
+// Command scorecard plants each bug in turn, and measures how quickly the simulator finds it and how far it shrinks
+// the failure. Run it at the module root, or use "make scorecard".
 //
-// Exit codes: 0 all bars are met; 1 one is missed; 2 bad usage, or the tree cannot be built.
+// Exit codes: 0 all thresholds are met; 1 one is missed; 2 bad usage, or the tree cannot be built.
 package main
 
 import (
@@ -23,20 +23,20 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 )
 
-// The bars.
+// The thresholds.
 const (
-	maxSeeds       = 2000 // a bug that takes longer is not found
-	maxMissedOneIn = 15   // at most one of so many is not found, in each layer
+	maxSeeds       = 2000 // a bug that takes longer counts as missed
+	maxMissedOneIn = 15   // at most one in this many bugs of a layer may be missed
 	medianSeeds    = 50
 	medianElements = 15 // faults and operations after shrinking
 	medianSeconds  = 10.0
 )
 
-// score is what became of one bug.
+// score is the result for one bug.
 type score struct {
 	bug        planted.Bug
 	found      bool
-	by         string // rule, or script
+	by         string // the rule or script that detected it
 	seeds      uint64
 	seconds    float64
 	faults     int
@@ -68,13 +68,13 @@ func main() {
 	}
 }
 
-// mode is what the flags ask for.
+// mode holds the flags that select the measurement.
 type mode struct {
 	write, rows bool
 	blind       uint64
 }
 
-// progress tells of a bug at once: a whole scorecard takes long.
+// progress prints a line right away, because a whole scorecard takes long.
 func progress(line string) { fmt.Fprint(os.Stderr, line) }
 
 // run measures the named bugs, or all.
@@ -161,11 +161,12 @@ func measure(ctx context.Context, builder *planted.Builder, bug planted.Bug, wri
 	return s, os.WriteFile(bug.Capsule(), text, 0o644)
 }
 
-// firstStage is after how many seeds a search first looks at the effort; each further stage has four times as many.
+// firstStage is the number of seeds after which a search first checks the effort. Each later stage ends at four times
+// as many.
 const firstStage = 100
 
-// search finds the first seed that fails with the bug and holds without it, and returns its capsule. A bug that only
-// costs effort is found at the end of a stage, and has no capsule.
+// search finds the first seed that fails with the bug and passes without it, and returns its capsule. A bug that only
+// increases effort is found at the end of a stage, and has no capsule.
 func (s *score) search(ctx context.Context, builder *planted.Builder, dir string, most uint64) (capsule string, err error) {
 	for first, last := uint64(1), min(firstStage, most); first <= most; {
 		var sweep struct {
@@ -205,7 +206,7 @@ func (s *score) search(ctx context.Context, builder *planted.Builder, dir string
 	return "", nil
 }
 
-// simulate runs a simulator and reads its JSON; what it finds is no error.
+// simulate runs the simulator and decodes its JSON output. A nonzero exit code is not an error.
 func simulate(ctx context.Context, builder *planted.Builder, bug *planted.Bug, into any, args ...string) error {
 	command, err := builder.Simulate(ctx, bug, append(args, "--json")...)
 	if err != nil {
@@ -226,7 +227,7 @@ func simulate(ctx context.Context, builder *planted.Builder, bug *planted.Bug, i
 	return nil
 }
 
-// report prints a table for each layer and tells whether the bars are met.
+// report prints a table for each layer and reports whether the thresholds are met.
 func report(out io.Writer, scores []score) bool {
 	var data, configuration []score
 	for _, s := range scores {
@@ -273,11 +274,11 @@ func table(out io.Writer, layer string, scores []score) {
 	_ = w.Flush()
 }
 
-// sums is what the bars are about.
+// sums holds the totals that are compared with the thresholds.
 type sums struct {
 	searched, found             int       // by simulated runs
-	aimed, silent               int       // by scripts and tests, and those of them that do not notice
-	seeds, elements, shrinkings []float64 // of what was searched; of what was found
+	aimed, silent               int       // bugs with a script or test; those that it misses
+	seeds, elements, shrinkings []float64 // seeds of all searched bugs; the others of found bugs only
 }
 
 func add(scores []score) (total sums) {
@@ -302,8 +303,8 @@ func add(scores []score) (total sums) {
 	return total
 }
 
-// checkDataPlane wants bugs of the data plane found by simulated runs, soon and small. What only a script
-// finds is no merit of theirs, and no fault.
+// checkDataPlane requires that simulation finds data-plane bugs quickly and shrinks them well. Bugs with a script or
+// test do not count toward those thresholds, but must be detected.
 func checkDataPlane(out io.Writer, scores []score) bool {
 	t := add(scores)
 	ok := (t.searched-t.found)*maxMissedOneIn <= t.searched && median(t.seeds) <= medianSeeds && median(t.elements) <= medianElements &&
@@ -313,8 +314,8 @@ func checkDataPlane(out io.Writer, scores []score) bool {
 	return ok
 }
 
-// checkConfiguration wants bugs of the configuration found, by whatever the file of the bug names: many
-// need a chain of events that only a script arranges.
+// checkConfiguration requires only that configuration bugs are detected, by the means that their files name. Many
+// need a sequence of events that only a script can arrange.
 func checkConfiguration(out io.Writer, scores []score) bool {
 	t := add(scores)
 	missed := t.searched - t.found + t.silent
@@ -331,7 +332,7 @@ func verdict(ok bool) string {
 	return "A BAR IS MISSED"
 }
 
-// median is the middle, of an even number the greater of the two.
+// median returns the median. For an even count it returns the greater of the two middle values.
 func median(values []float64) float64 {
 	if len(values) == 0 {
 		return 0

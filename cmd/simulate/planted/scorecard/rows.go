@@ -14,11 +14,11 @@ type row struct {
 	Name  string
 	Seeds int
 
-	bugs []*planted.Bug // that it has to find, unless another row does
-	only string         // one that no other row finds
+	bugs []*planted.Bug // bugs that it must find, unless another row does
+	only string         // a bug that no other row finds
 }
 
-// finder tells whether the seeds of a row show a bug.
+// finder reports whether the seeds of a row detect a bug.
 type finder func(r *row, bug *planted.Bug) (bool, error)
 
 // reportRedundantRows prints which rows find a planted bug that no other row finds.
@@ -35,8 +35,9 @@ func reportRedundantRows(ctx context.Context, out io.Writer, builder *planted.Bu
 	})
 }
 
-// pruneRows goes through the rows from the last to the second; the first one is the base of all, and stays. A row
-// has the bugs that name it. If other rows find all of those, it is left out, and these rows inherit the bugs.
+// pruneRows examines the rows from the last to the second; the first is the base of all others and always stays. Each
+// row starts with the bugs that name it. If other rows find all of those, the row is dropped and the other rows
+// inherit its bugs.
 func pruneRows(out io.Writer, rows []*row, bugs []planted.Bug, finds finder) error {
 	for i := range bugs {
 		_, aimed := bugs[i].Aimed()
@@ -46,7 +47,7 @@ func pruneRows(out io.Writer, rows []*row, bugs []planted.Bug, finds finder) err
 	}
 	for i := len(rows) - 1; i > 0; i-- {
 		r := rows[i]
-		others := slices.Concat(rows[:1], rows[i+1:], rows[1:i]) // first those that stay anyway
+		others := slices.Concat(rows[:1], rows[i+1:], rows[1:i]) // try the rows that are already kept first
 		heirs, err := r.findHeirs(others, finds)
 		if err != nil {
 			return err
@@ -68,8 +69,8 @@ func pruneRows(out io.Writer, rows []*row, bugs []planted.Bug, finds finder) err
 	return nil
 }
 
-// findHeirs looks for a bug that only this row finds. heirs are, by bug, the other rows that find them; nil where the row
-// does not find it itself.
+// findHeirs returns, for each of r's bugs, another row that finds it, or nil if r does not find it either. If only r
+// finds a bug, it sets r.only and stops.
 func (r *row) findHeirs(others []*row, finds finder) (heirs []*row, err error) {
 	heirs = make([]*row, len(r.bugs))
 	for i, bug := range r.bugs {

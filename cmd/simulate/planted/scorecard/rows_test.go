@@ -7,7 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 )
 
-// TestWeigh: of two rows that find the same bug one stays, and a bug that its row does not find keeps none.
+// TestWeigh checks that one of two rows that find the same bug stays, and that a row is not kept for a bug that it
+// does not find.
 func TestWeigh(t *testing.T) {
 	var rows []*row
 	for name := range strings.FieldsSeq("base twin blind other alone covered") {

@@ -1,4 +1,5 @@
-// Package on tells which mutant is on. The code of the tree does not use it: only the copy does that has all mutants in it.
+// Package on selects the active mutant. It is imported only by the instrumented copy of the code and by the mutation
+// tools.
 package on
 
 import (
@@ -7,10 +8,10 @@ import (
 	"strconv"
 )
 
-// Variable is the variable of the environment that has the number of the mutant that is on from the start.
+// Variable is the environment variable that holds the number of the initially active mutant.
 const Variable = "PLANTED_MUTANT"
 
-// Watching is in the place of a number while all are off and Reached notes those that are met.
+// Watching replaces the number of the active mutant while none is active and coverage is recorded for Reached.
 const Watching = -1
 
 var (
@@ -21,13 +22,13 @@ var (
 // Set turns a mutant on, and all others off.
 func Set(mutant int) { active = mutant }
 
-// Watch turns all off and notes which of so many are met.
+// Watch turns all mutants off and starts recording which of them are reached.
 func Watch(mutants int) { active, reached = Watching, make([]bool, mutants+1) }
 
-// Reached has by mutant whether it was met since Watch.
+// Reached reports, for each mutant, whether its code has run since Watch.
 func Reached() []bool { return reached }
 
-// Is tells whether a mutant is on.
+// Is reports whether a mutant is on.
 func Is(mutant int) bool { return active == mutant || active < 0 && note(mutant) }
 
 func note(mutant int) bool {
@@ -35,7 +36,7 @@ func note(mutant int) bool {
 	return false
 }
 
-// Or is a value, or the one that it has with a mutant.
+// Or returns wrong if the mutant is on, and right otherwise.
 func Or[T any](mutant int, right, wrong T) T {
 	if Is(mutant) {
 		return wrong
@@ -43,8 +44,8 @@ func Or[T any](mutant int, right, wrong T) T {
 	return right
 }
 
-// Min is the least of two values, with a mutant the greatest.
+// Min returns the minimum, or the maximum if the mutant is on.
 func Min[T cmp.Ordered](mutant int, a, b T) T { return Or(mutant, min(a, b), max(a, b)) }
 
-// Max is the greatest of two values, with a mutant the least.
+// Max returns the maximum, or the minimum if the mutant is on.
 func Max[T cmp.Ordered](mutant int, a, b T) T { return Or(mutant, max(a, b), min(a, b)) }

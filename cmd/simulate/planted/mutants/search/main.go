@@ -1,8 +1,8 @@
-// Command search looks for mutants with simulated runs. It is built with all of them in it. Standard input names one after the
-// other by its number; for each there is a line of JSON on standard output.
+// Command search tries to detect mutants with simulated runs. It is built with all mutants compiled in. It reads
+// mutant numbers from standard input, one per line, and writes a line of JSON for each.
 //
-// Usage: search MUTANTS SECONDS FILE. MUTANTS is how many there are, SECONDS how much processor time each one gets, and FILE keeps
-// which runs meet which mutants; it is made if it is not there.
+// Usage: search MUTANTS SECONDS FILE. MUTANTS is the number of mutants, and SECONDS the processor time for each. FILE
+// caches which runs cover which mutants, and is created if it does not exist.
 package main
 
 import (
@@ -27,22 +27,22 @@ import (
 )
 
 const (
-	baselineSeeds = 8       // seeds of each row that are run to see which mutants they meet
+	baselineSeeds = 8       // seeds per scenario that are run to measure coverage
 	mixes         = 150     // of the swarm, each with its own seed
-	reviewSeeds   = 40      // seeds of a sweep whose effort is judged
+	reviewSeeds   = 40      // seeds in a sweep whose effort is checked
 	maxSeconds    = 10      // of processor time for a run: the longest one without any mutant takes one
 	maxMemory     = 3 << 30 // bytes
 )
 
-// Found is what became of the search for a mutant.
+// Found is the result of the search for a mutant.
 type Found struct {
 	Mutant   int
-	Met      bool   // some run comes to its code
-	Changes  bool   // some run is another one with it
-	Rule     string // that it violates; "" if none was found
+	Met      bool   // some run reaches its code
+	Changes  bool   // it changes the digest of some run
+	Rule     string // the violated rule; "" if none was found
 	Scenario string
 	Seed     uint64
-	Seeds    int // of all scenarios, until then
+	Seeds    int // runs so far, over all scenarios
 	Seconds  float64
 }
 
@@ -81,20 +81,20 @@ func run(args []string) error {
 	return nil
 }
 
-// searcher has the scenarios: all rows, and mixes of the swarm.
+// searcher holds the scenarios to run: all named scenarios, and mixes from the swarm.
 type searcher struct {
 	scenarios []scenario
 
 	mu    sync.Mutex
 	now   Found
-	begun time.Duration // when the run that goes on began, in processor time; zero: none does
+	begun time.Duration // processor time at the start of the current run; zero if none
 }
 
 type scenario struct {
 	system lab.System
 	runner lab.Runner
 	first  uint64 // seed
-	bounds bool   // its effort is judged
+	bounds bool   // it has bounds on its effort
 	Plain  []baseline
 }
 
@@ -140,22 +140,22 @@ func newSearcher(mutants int, file string) (*searcher, error) {
 	return s, os.WriteFile(file, text, 0o600)
 }
 
-// candidate is what a search knows of a scenario whose runs meet the mutant.
+// candidate is the search state of a scenario whose runs cover the mutant.
 type candidate struct {
 	*scenario
 	runs    int
-	cost    float64 // the time that it has had; less where the mutant changes runs, more where it does not
+	cost    float64 // time spent on it, discounted if the mutant changes its runs
 	changed bool
-	growth  float64 // of the events of a run, at most
+	growth  float64 // largest ratio of events to the baseline
 }
 
-// search runs seeds of the scenarios that meet a mutant, and most of those in which it changes anything.
+// search runs seeds of the scenarios that cover a mutant, favoring those whose runs it changes.
 func (s *searcher) search(mutant int, seconds float64) Found {
 	found := Found{Mutant: mutant}
 	var leads []*candidate
 	for i := range s.scenarios {
 		if sc := &s.scenarios[i]; slices.ContainsFunc(sc.Plain, func(p baseline) bool { return p.covers(mutant) }) {
-			// Rows come first. Mixes join one by one, so that a short search also goes deep.
+			// Named scenarios come first. Mixes join gradually, so that even a short search runs many seeds of each.
 			leads = append(leads, &candidate{scenario: sc, cost: float64(i*i) / 3e5})
 		}
 	}
@@ -185,7 +185,7 @@ func (s *searcher) search(mutant int, seconds float64) Found {
 	return found
 }
 
-// review runs a short sweep, and judges its effort.
+// review runs a short sweep and checks its effort against the bounds.
 func (s *searcher) review(found *Found, sc *scenario) {
 	var tally lab.Tally
 	for seed := uint64(1); seed <= reviewSeeds && found.Rule == ""; seed++ {
@@ -198,7 +198,7 @@ func (s *searcher) review(found *Found, sc *scenario) {
 	}
 }
 
-// try runs one seed with the mutant. A failure counts if the seed holds without.
+// try runs one seed with the mutant. A failure counts only if the seed passes without it.
 func (s *searcher) try(found *Found, sc *scenario, seed uint64) lab.Result {
 	begin := processorTime()
 	s.mu.Lock()
@@ -217,7 +217,7 @@ func (s *searcher) try(found *Found, sc *scenario, seed uint64) lab.Result {
 	return result
 }
 
-// watchdog ends this process when a run never ends, or takes all memory. Whoever asked starts another one.
+// watchdog ends the process if a run hangs or uses too much memory. The parent process then starts a new one.
 func (s *searcher) watchdog() {
 	memory := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	for range time.Tick(100 * time.Millisecond) {
@@ -241,7 +241,7 @@ func (*searcher) report(found Found) {
 	}
 }
 
-// processorTime is what this process has used.
+// processorTime returns the user and system time of this process.
 func processorTime() time.Duration {
 	var usage syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
