@@ -28,17 +28,17 @@ type request struct {
 
 	// Of a write.
 	condition   [2]string // a header that makes it depend on the value of the key, and what it says; "" for none
-	copies      string    // the parameter w; "" for none
-	repeat      bool      // it does no harm to be done twice
+	replicas    string    // the parameter w; "" for none
+	repeatable  bool      // it does no harm to be done twice
 	needsQuorum bool      // even without an id
-	naming      naming
-	id          string // if naming is ownID
+	idMode      idMode
+	id          string // if naming is callerID
 }
 
 func (r *request) writes() bool { return r.method != http.MethodGet }
 
-// answer is what a node said.
-type answer struct {
+// nodeResponse is what a node said.
+type nodeResponse struct {
 	Value   json.RawMessage
 	Exists  bool   `json:"doesExist"`
 	Shard   string `json:"shard-id"`
@@ -58,18 +58,18 @@ type answer struct {
 		Expires time.Time
 	}
 
-	status int
-	again  bool // it says when to ask again
+	status     int
+	retryAfter bool // it says when to ask again
 }
 
 // outcome is how it went with one node.
 type outcome struct {
 	attempt
-	node   *node
-	seen   []string // what this request was sent with: its answer covers no more
-	sent   time.Time
-	answer *answer // nil: none came
-	err    *Error  // nil: the request was answered
+	node     *node
+	seen     []string // what this request was sent with: its answer covers no more
+	sent     time.Time
+	response *nodeResponse // nil: none came
+	err      *Error        // nil: the request was answered
 }
 
 // Codes that callers do not get to see.
@@ -98,8 +98,8 @@ func (s *Store) send(ctx context.Context, method, url string, body []byte, seen 
 	return s.http.Do(r)
 }
 
-// try asks one node.
-func (s *Store) try(ctx context.Context, n *node, r *request, seen []string, how attempt) outcome {
+// tryNode asks one node.
+func (s *Store) tryNode(ctx context.Context, n *node, r *request, seen []string, plan attempt) outcome {
 	if !r.writes() {
 		// Merging with the read itself needs no other shard and no other permission.
 		folded, failed := s.fold(ctx, n, r, seen, maxHeader)
@@ -108,51 +108,51 @@ func (s *Store) try(ctx context.Context, n *node, r *request, seen []string, how
 		}
 		return s.exchange(ctx, n, r, r.path, folded)
 	}
-	if fit(seen, maxHeader) < len(seen) {
+	if countFitting(seen, maxHeader) < len(seen) {
 		r, seen = r.withTokens(seen), nil
 	}
-	ctx, giveUp := context.WithCancelCause(ctx)
-	defer giveUp(nil)
-	if !s.nodes.isMet(n) { // its clock and its release have to be known, and the connection serves the write, too
-		if _, err := s.status(ctx, n, nodesPath); err != nil {
-			return outcome{node: n, err: noAnswer(ctx, n, r.key, err)}
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	if !s.nodes.isKnown(n) { // its clock and its release have to be known, and the connection serves the write, too
+		if _, err := s.fetchStatus(ctx, n, nodesPath); err != nil {
+			return outcome{node: n, err: noResponseError(ctx, n, r.key, err)}
 		}
 	}
-	window, earlier := s.nodes.windowOf(n)
-	if why := how.fit(r, window, earlier); why != "" {
-		return outcome{node: n, answer: &answer{Reason: why}, err: &Error{Code: Unavailable, Key: r.key, Node: n.base, Reason: why}}
+	window, oldRelease := s.nodes.windowOf(n)
+	if reason := plan.adapt(r, window, oldRelease); reason != "" {
+		return outcome{node: n, response: &nodeResponse{Reason: reason}, err: &Error{Code: Unavailable, Key: r.key, Node: n.base, Reason: reason}}
 	}
 	if err := ctx.Err(); err != nil {
-		return outcome{node: n, err: noAnswer(ctx, n, r.key, err)}
+		return outcome{node: n, err: noResponseError(ctx, n, r.key, err)}
 	}
 	var query []string
-	if how.alone {
+	if plan.singleReplica {
 		query = append(query, "w=1")
-	} else if r.copies != "" {
-		query = append(query, "w="+r.copies)
+	} else if r.replicas != "" {
+		query = append(query, "w="+r.replicas)
 	}
-	if until := s.nodes.until(n); until != "" {
+	if until := s.nodes.writeDeadline(n); until != "" {
 		query = append(query, "until="+until)
 	}
 	headers := make([][2]string, 0, 2)
 	if r.condition[0] != "" {
 		headers = append(headers, r.condition)
 	}
-	if how.id != "" {
-		headers = append(headers, [2]string{idHeader, how.id})
+	if plan.id != "" {
+		headers = append(headers, [2]string{idHeader, plan.id})
 	}
-	defer time.AfterFunc(attendAfter, func() { s.attend(ctx, n, giveUp) }).Stop()
+	defer time.AfterFunc(healthCheckAfter, func() { s.monitorHealth(ctx, n, abort) }).Stop()
 	o := s.exchange(ctx, n, r, strings.TrimSuffix(r.path+"?"+strings.Join(query, "&"), "?"), seen, headers...)
-	o.attempt = how
+	o.attempt = plan
 	return o
 }
 
 // exchange sends a request, and reads its answer.
 func (s *Store) exchange(ctx context.Context, n *node, r *request, path string, seen []string, headers ...[2]string) outcome {
-	var dials atomic.Bool // and nothing of the request is on its way
+	var dialing atomic.Bool // and nothing of the request is on its way
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { dials.Store(true) },
-		GotConn: func(httptrace.GotConnInfo) { dials.Store(false) },
+		GetConn: func(string) { dialing.Store(true) },
+		GotConn: func(httptrace.GotConnInfo) { dialing.Store(false) },
 	})
 	begin := time.Now()
 	response, err := s.send(traced, r.method, n.base+path, r.body, seen, headers...)
@@ -162,30 +162,30 @@ func (s *Store) exchange(ctx context.Context, n *node, r *request, path string, 
 		response.Body.Close()
 	}
 	if err != nil {
-		failure := noAnswer(ctx, n, r.key, err)
-		if !dials.Load() && r.writes() {
+		failure := noResponseError(ctx, n, r.key, err)
+		if !dialing.Load() && r.writes() {
 			failure.Code = Unknown
 		}
 		return outcome{node: n, sent: begin, err: failure}
 	}
-	s.nodes.heard(n, response.Header)
-	a := &answer{status: response.StatusCode, again: response.Header.Get("Retry-After") != ""}
-	if broken := json.Unmarshal(text, a); broken != nil && a.status < http.StatusBadRequest {
-		return outcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.base, Reason: "the answer is none of a store: " + broken.Error()}}
+	s.nodes.recordContact(n, response.Header)
+	a := &nodeResponse{status: response.StatusCode, retryAfter: response.Header.Get("Retry-After") != ""}
+	if parseErr := json.Unmarshal(text, a); parseErr != nil && a.status < http.StatusBadRequest {
+		return outcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.base, Reason: "the answer is none of a store: " + parseErr.Error()}}
 	}
-	s.nodes.answered(r.slot, a.Shard, time.Since(begin))
+	s.nodes.recordResponse(r.slot, a.Shard, time.Since(begin))
 	code := a.code(r)
 	if code == "" || code == notFound && r.key != "" {
-		return outcome{node: n, answer: a}
+		return outcome{node: n, response: a}
 	}
-	return outcome{node: n, sent: begin, answer: a, err: &Error{Code: code, Key: cmp.Or(r.key, string(a.Key)), Node: n.base, Reason: a.reason()}}
+	return outcome{node: n, sent: begin, response: a, err: &Error{Code: code, Key: cmp.Or(r.key, string(a.Key)), Node: n.base, Reason: a.reason()}}
 }
 
-// noAnswer says why the answer of a node has not come.
-func noAnswer(ctx context.Context, n *node, key string, err error) *Error {
+// noResponseError says why the answer of a node has not come.
+func noResponseError(ctx context.Context, n *node, key string, err error) *Error {
 	failure := &Error{Code: Unavailable, Key: key, Node: n.base, Cause: err}
-	if whole := (*url.Error)(nil); errors.As(err, &whole) {
-		err = whole.Err // the node and the key are named already
+	if urlErr := (*url.Error)(nil); errors.As(err, &urlErr) {
+		err = urlErr.Err // the node and the key are named already
 	}
 	failure.Reason = "it does not answer: " + err.Error()
 	if cause := context.Cause(ctx); cause != nil {
@@ -194,7 +194,7 @@ func noAnswer(ctx context.Context, n *node, key string, err error) *Error {
 	return failure
 }
 
-func (a *answer) reason() string {
+func (a *nodeResponse) reason() string {
 	if a.Reason == "" {
 		return "it answers with status " + http.StatusText(a.status)
 	}
@@ -202,7 +202,7 @@ func (a *answer) reason() string {
 }
 
 // code is that of a failure, "" for a success. Nodes of the first release and what stands before a node say none.
-func (a *answer) code(r *request) Code {
+func (a *nodeResponse) code(r *request) Code {
 	switch {
 	case a.status < http.StatusMultipleChoices:
 		return ""
@@ -220,7 +220,7 @@ func (a *answer) code(r *request) Code {
 		return Invalid
 	case a.Token != "":
 		return TookEffect
-	case r.writes() && !a.again:
+	case r.writes() && !a.retryAfter:
 		return Unknown
 	default:
 		return Unavailable
@@ -229,25 +229,25 @@ func (a *answer) code(r *request) Code {
 
 // A node that holds a write or a stream up is asked now and then whether it lives. If not, its answer may never come.
 const (
-	attendAfter = time.Second
-	attendTime  = time.Second
+	healthCheckAfter   = time.Second
+	healthCheckTimeout = time.Second
 )
 
-type silentError struct{}
+type unresponsiveError struct{}
 
-func (silentError) Error() string { return "it has stopped answering" }
+func (unresponsiveError) Error() string { return "it has stopped answering" }
 
-func (s *Store) attend(ctx context.Context, n *node, giveUp context.CancelCauseFunc) {
+func (s *Store) monitorHealth(ctx context.Context, n *node, abort context.CancelCauseFunc) {
 	for ctx.Err() == nil {
-		asked, cancel := context.WithTimeout(ctx, attendTime)
-		response, err := s.send(asked, http.MethodGet, n.base+"/healthz", nil, nil)
+		checkCtx, cancel := context.WithTimeout(ctx, healthCheckTimeout)
+		response, err := s.send(checkCtx, http.MethodGet, n.base+"/healthz", nil, nil)
 		if err == nil {
 			response.Body.Close()
-			<-asked.Done() // it lives: the next question comes when this one's time is over
+			<-checkCtx.Done() // it lives: the next question comes when this one's time is over
 		}
 		cancel()
 		if err != nil && ctx.Err() == nil {
-			giveUp(silentError{})
+			abort(unresponsiveError{})
 			return
 		}
 	}

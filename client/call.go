@@ -10,34 +10,34 @@ import (
 
 // Between rounds in which nobody could answer.
 const (
-	firstPause = 50 * time.Millisecond
-	lastPause  = time.Second
+	minBackoff = 50 * time.Millisecond
+	maxBackoff = time.Second
 )
 
 // call has a request answered by the best node, or by the next ones. A write is with one node at a time, and goes on to another one
 // only if it was not made, has an id, or may be made twice. A read asks another node also while it waits.
-func (s *Store) call(ctx context.Context, r *request) (*answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.patience)
+func (s *Store) call(ctx context.Context, r *request) (*nodeResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel() // the other nodes of a read
-	if why := s.nodes.wrong(); why != "" {
-		return nil, &Error{Code: Invalid, Key: r.key, Reason: why}
+	if reason := s.nodes.configError(); reason != "" {
+		return nil, &Error{Code: Invalid, Key: r.key, Reason: reason}
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, &Error{Code: Unavailable, Key: r.key, Reason: "the call was over before it began: " + err.Error(), Cause: err}
 	}
-	c := &calling{
-		store: s, request: r, session: s.sessionOf(ctx), patience: s.nodes.patience(), pause: firstPause,
-		ended: make(chan outcome), over: make(chan struct{}), once: s.newOnce(r),
+	c := &callState{
+		store: s, request: r, session: s.sessionOf(ctx), hedgeDelay: s.nodes.hedgeDelay(), backoff: minBackoff,
+		outcomes: make(chan outcome), done: make(chan struct{}), retryState: s.newRetryState(r),
 	}
 	c.session.enter(s, r.scope)
 	defer c.session.leave(ctx)
-	defer close(c.over)
-	c.begin()
+	defer close(c.done)
+	c.startRound()
 	for {
-		if why := c.hopeless(ctx); why != "" {
-			return nil, c.unknown(ctx, why)
+		if reason := c.giveUpReason(ctx); reason != "" {
+			return nil, c.unknownError(ctx, reason)
 		}
-		c.next(ctx)
+		c.sendNext(ctx)
 		if answer, done, err := c.wait(ctx); done {
 			return answer, err
 		}
@@ -45,48 +45,48 @@ func (s *Store) call(ctx context.Context, r *request) (*answer, error) {
 }
 
 func (s *Store) sessionOf(ctx context.Context) *session {
-	if own, ok := ctx.Value(sessionKey{}).(*session); ok {
-		return own
+	if sess, ok := ctx.Value(sessionKey{}).(*session); ok {
+		return sess
 	}
-	return s.own
+	return s.defaultSession
 }
 
-// calling is a request on its way to an answer.
-type calling struct {
-	once
-	store    *Store
-	request  *request
-	session  *session
-	seen     []string // what the request is sent with
-	blind    bool     // that is nothing: the store cannot read some of it, and is not known well enough to say which
-	nodes    []*node  // to ask, in this round
-	asked    int      // of these
-	flying   []*node  // whose answers are still to come, in the order in which they were asked
-	ended    chan outcome
-	over     chan struct{} // closed when nobody waits any more
-	patience time.Duration // before a read asks one more node
-	pause    time.Duration // before the next round
-	last     *Error
+// callState is a request on its way to an answer.
+type callState struct {
+	retryState
+	store      *Store
+	request    *request
+	session    *session
+	seen       []string // what the request is sent with
+	omitTokens bool     // that is nothing: the store cannot read some of it, and is not known well enough to say which
+	nodes      []*node  // to ask, in this round
+	tried      int      // of these
+	inFlight   []*node  // whose answers are still to come, in the order in which they were asked
+	outcomes   chan outcome
+	done       chan struct{} // closed when nobody waits any more
+	hedgeDelay time.Duration // before a read asks one more node
+	backoff    time.Duration // before the next round
+	lastErr    *Error
 }
 
-// begin begins a round.
-func (c *calling) begin() {
-	c.store.keepLooking()
-	c.beginRound()
-	c.nodes, c.asked, c.seen = c.store.nodes.order(c.request.slot), 0, nil
-	if !c.blind {
-		c.seen = c.store.brand.of(c.session.seen())
+// startRound begins a round.
+func (c *callState) startRound() {
+	c.store.discoverIfDue()
+	c.resetRound()
+	c.nodes, c.tried, c.seen = c.store.nodes.order(c.request.slot), 0, nil
+	if !c.omitTokens {
+		c.seen = c.store.prefix.filter(c.session.seen())
 	}
 }
 
-// next asks one more node, if there is one.
-func (c *calling) next(ctx context.Context) {
-	if c.asked == len(c.nodes) {
+// sendNext asks one more node, if there is one.
+func (c *callState) sendNext(ctx context.Context) {
+	if c.tried == len(c.nodes) {
 		return
 	}
-	n, r, seen, how, limit := c.nodes[c.asked], c.request, c.seen, c.plan(), c.limit
-	c.asked++
-	c.flying = append(c.flying, n)
+	n, r, seen, plan, limit := c.nodes[c.tried], c.request, c.seen, c.nextAttempt(), c.retryDeadline
+	c.tried++
+	c.inFlight = append(c.inFlight, n)
 	go func() {
 		ctx := ctx
 		if !limit.IsZero() {
@@ -94,100 +94,100 @@ func (c *calling) next(ctx context.Context) {
 			ctx, cancel = context.WithDeadline(ctx, limit)
 			defer cancel()
 		}
-		o := c.store.try(ctx, n, r, seen, how)
+		o := c.store.tryNode(ctx, n, r, seen, plan)
 		o.seen = seen
 		select {
-		case c.ended <- o:
-		case <-c.over:
+		case c.outcomes <- o:
+		case <-c.done:
 		}
 	}()
 }
 
 // wait waits until there is an answer, or another node has to be asked.
-func (c *calling) wait(ctx context.Context) (a *answer, done bool, err error) {
+func (c *callState) wait(ctx context.Context) (a *nodeResponse, done bool, err error) {
 	var timer <-chan time.Time
 	switch {
-	case len(c.flying) == 0:
-		timer = time.After(c.pause)
-	case !c.request.writes() && c.asked < len(c.nodes):
-		timer = time.After(c.patience)
+	case len(c.inFlight) == 0:
+		timer = time.After(c.backoff)
+	case !c.request.writes() && c.tried < len(c.nodes):
+		timer = time.After(c.hedgeDelay)
 	case len(c.nodes) == 1 && c.request.key != "" && !c.request.writes(): // a balancer may choose another node
-		timer = time.After(lastPause << (len(c.flying) - 1))
+		timer = time.After(maxBackoff << (len(c.inFlight) - 1))
 	}
 	var over <-chan struct{}
-	if len(c.flying) == 0 || !c.request.writes() { // what has become of a write, its node or its connection says
+	if len(c.inFlight) == 0 || !c.request.writes() { // what has become of a write, its node or its connection says
 		over = ctx.Done()
 	}
 	select {
-	case o := <-c.ended:
-		i := slices.Index(c.flying, o.node)
+	case o := <-c.outcomes:
+		i := slices.Index(c.inFlight, o.node)
 		if o.err == nil {
-			c.tooSlow(c.flying[:i])
+			c.markSlow(c.inFlight[:i])
 		}
-		c.flying = slices.Delete(c.flying, i, i+1)
-		return c.judge(ctx, &o)
+		c.inFlight = slices.Delete(c.inFlight, i, i+1)
+		return c.handleOutcome(ctx, &o)
 	case <-timer:
-		if len(c.flying) == 0 {
-			c.pause = min(2*c.pause, lastPause)
+		if len(c.inFlight) == 0 {
+			c.backoff = min(2*c.backoff, maxBackoff)
 		}
-		if len(c.flying) == 0 || c.asked == len(c.nodes) {
-			c.begin()
+		if len(c.inFlight) == 0 || c.tried == len(c.nodes) {
+			c.startRound()
 		}
-		c.patience *= 2
+		c.hedgeDelay *= 2
 		return nil, false, nil
 	case <-over:
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			c.tooSlow(c.flying)
+			c.markSlow(c.inFlight)
 		}
-		return nil, true, c.outOfTime(ctx)
+		return nil, true, c.timeoutError(ctx)
 	}
 }
 
-// tooSlow has other nodes asked first than those that have kept a read waiting.
-func (c *calling) tooSlow(nodes []*node) {
+// markSlow has other nodes asked first than those that have kept a read waiting.
+func (c *callState) markSlow(nodes []*node) {
 	for _, n := range nodes {
-		c.store.nodes.failed(n, true)
+		c.store.nodes.recordFailure(n, true)
 	}
 }
 
-// judge decides whether an outcome is the answer.
-func (c *calling) judge(ctx context.Context, o *outcome) (a *answer, done bool, err error) {
+// handleOutcome decides whether an outcome is the answer.
+func (c *callState) handleOutcome(ctx context.Context, o *outcome) (a *nodeResponse, done bool, err error) {
 	withheld := false // the request lacked tokens of this store
-	if o.answer != nil && o.answer.Token != "" {
-		c.store.brand.learn(o.answer.Token)
-		withheld = c.blind && slices.ContainsFunc(c.store.brand.of(c.session.seen()), func(token string) bool { return token != o.answer.Token })
-		c.session.replace(o.seen, o.answer.Token)
+	if o.response != nil && o.response.Token != "" {
+		c.store.prefix.learn(o.response.Token)
+		withheld = c.omitTokens && slices.ContainsFunc(c.store.prefix.filter(c.session.seen()), func(token string) bool { return token != o.response.Token })
+		c.session.replace(o.seen, o.response.Token)
 	}
 	if o.err == nil {
 		if withheld && !c.request.writes() {
-			c.blind = false // now it is known what to send
-			c.begin()
+			c.omitTokens = false // now it is known what to send
+			c.startRound()
 			return nil, false, nil
 		}
-		return o.answer, true, nil
+		return o.response, true, nil
 	}
-	if !c.doubt { // a write that may have been made stays one
-		c.last = o.err
+	if !c.maybeApplied { // a write that may have been made stays one
+		c.lastErr = o.err
 	}
-	if c.dropsID(ctx, o) {
-		c.asked--
+	if c.retryWithoutID(ctx, o) {
+		c.tried--
 		return nil, false, nil
 	}
 	if (o.err.Code == Unavailable || o.err.Code == Unknown) && !errors.Is(ctx.Err(), context.Canceled) {
-		c.store.nodes.failed(o.node, o.isSilence())
+		c.store.nodes.recordFailure(o.node, o.isUnresponsive())
 	}
 	switch o.err.Code {
 	case dropMetadata:
-		if c.store.brand.forget() { // it was replaced, or its token was changed on its way: a session begins anew
+		if c.store.prefix.forget() { // it was replaced, or its token was changed on its way: a session begins anew
 			c.session.replace(o.seen)
 		}
-		c.blind = true
-		c.begin()
+		c.omitTokens = true
+		c.startRound()
 		return nil, false, nil
 	case Unavailable:
 	case Unknown:
-		if c.request.writes() && !c.repeats(ctx, o) {
-			return nil, true, c.unknown(ctx, "")
+		if c.request.writes() && !c.recordUnknown(ctx, o) {
+			return nil, true, c.unknownError(ctx, "")
 		}
 	case notFound, conflict: // of something else than a key
 		o.err.Code = Invalid
@@ -195,31 +195,31 @@ func (c *calling) judge(ctx context.Context, o *outcome) (a *answer, done bool, 
 	default:
 		return c.fail(ctx, o)
 	}
-	if distrusted := new(tls.CertificateVerificationError); errors.As(o.err.Cause, &distrusted) && c.asked == len(c.nodes) && len(c.flying) == 0 {
+	if distrusted := new(tls.CertificateVerificationError); errors.As(o.err.Cause, &distrusted) && c.tried == len(c.nodes) && len(c.inFlight) == 0 {
 		return c.fail(ctx, o) // of the last node, too: waiting does not help
 	}
 	if c.request.writes() && ctx.Err() != nil {
-		return nil, true, c.outOfTime(ctx)
+		return nil, true, c.timeoutError(ctx)
 	}
 	return nil, false, nil
 }
 
 // fail ends a call with a failure. The answer says what a key has whose condition is not met.
-func (c *calling) fail(ctx context.Context, o *outcome) (a *answer, done bool, err error) {
-	if !c.decides(o) {
-		return nil, true, c.unknown(ctx, "its repetition was refused: "+o.err.Reason)
+func (c *callState) fail(ctx context.Context, o *outcome) (a *nodeResponse, done bool, err error) {
+	if !c.isFinal(o) {
+		return nil, true, c.unknownError(ctx, "its repetition was refused: "+o.err.Reason)
 	}
-	return o.answer, true, o.err
+	return o.response, true, o.err
 }
 
-// isSilence tells of a failure whether the node has said nothing: at most a proxy has.
-func (o *outcome) isSilence() bool { return o.answer == nil || o.answer.Reason == "" }
+// isUnresponsive tells of a failure whether the node has said nothing: at most a proxy has.
+func (o *outcome) isUnresponsive() bool { return o.response == nil || o.response.Reason == "" }
 
-// outOfTime says why there is no answer.
-func (c *calling) outOfTime(ctx context.Context) error {
+// timeoutError says why there is no answer.
+func (c *callState) timeoutError(ctx context.Context) error {
 	err := Error{Code: Unavailable, Key: c.request.key, Reason: "no node has answered in time; if others are, what the session has seen may be with a node that is away"}
-	if c.last != nil {
-		err = *c.last
+	if c.lastErr != nil {
+		err = *c.lastErr
 	}
 	err.Cause = ctx.Err()
 	return &err

@@ -21,32 +21,32 @@ const (
 )
 
 // mergeRequest returns a read that only merges tokens. It needs permission to read scope, which is a key or a prefix.
-func mergeRequest(scope string) *request { return onKey(http.MethodGet, scope+mergeSuffix) }
+func mergeRequest(scope string) *request { return keyRequest(http.MethodGet, scope+mergeSuffix) }
 
 // fold shortens a list of tokens to limit bytes, or to one token, by sending the read r to n with one batch of tokens at a time.
 // The result covers all of tokens. If a read fails, fold returns its outcome instead.
 func (s *Store) fold(ctx context.Context, n *node, r *request, tokens []string, limit int) ([]string, *outcome) {
 	tokens = slices.Clip(tokens) // the caller keeps its slice
 	for exceeds(tokens, limit) {
-		batch := max(2, fit(tokens, maxHeader))
+		batch := max(2, countFitting(tokens, maxHeader))
 		o := s.exchange(ctx, n, r, r.path, tokens[:batch])
-		if o.err == nil && o.answer.Token == "" {
+		if o.err == nil && o.response.Token == "" {
 			o.err = &Error{Code: Unavailable, Key: r.key, Node: n.base, Reason: "the response has no causal-metadata"}
 		}
 		if o.err != nil {
-			if o.answer != nil {
-				o.answer.Token = "" // it covers only this batch
+			if o.response != nil {
+				o.response.Token = "" // it covers only this batch
 			}
 			return nil, &o
 		}
-		tokens = append(tokens[batch:], o.answer.Token)
+		tokens = append(tokens[batch:], o.response.Token)
 	}
 	return tokens, nil
 }
 
 // compact has a node merge the session's tokens if they exceed limit. On failure the session is unchanged.
-func (s *Store) compact(ctx context.Context, own *session, scope string, limit int) {
-	tokens := s.brand.of(own.seen())
+func (s *Store) compact(ctx context.Context, sess *session, scope string, limit int) {
+	tokens := s.prefix.filter(sess.seen())
 	if !exceeds(tokens, limit) {
 		return
 	}
@@ -54,7 +54,7 @@ func (s *Store) compact(ctx context.Context, own *session, scope string, limit i
 	defer cancel()
 	r := mergeRequest(scope)
 	if merged, failed := s.fold(ctx, s.nodes.order(r.slot)[0], r, tokens, limit); failed == nil {
-		own.replace(tokens, merged...)
+		sess.replace(tokens, merged...)
 	}
 }
 

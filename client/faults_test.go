@@ -17,13 +17,13 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// hanging is a network in which the node that gets the first request about x never answers again.
-type hanging struct {
+// hangingTransport is a network in which the node that gets the first request about x never answers again.
+type hangingTransport struct {
 	mu   sync.Mutex
 	node string
 }
 
-func (h *hanging) RoundTrip(r *http.Request) (*http.Response, error) {
+func (h *hangingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	h.mu.Lock()
 	if strings.Contains(r.URL.RequestURI(), "x") && h.node == "" {
 		h.node = r.URL.Host
@@ -41,8 +41,8 @@ func (h *hanging) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(body))}, nil
 }
 
-// TestEachCallLearns wants a node that hangs to hold up one call, of whatever kind and patience.
-func TestEachCallLearns(t *testing.T) {
+// TestHungNodeDelaysOneCall wants a node that hangs to hold up one call, of whatever kind and patience.
+func TestHungNodeDelaysOneCall(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *client.Store){
 		"Put":      func(ctx context.Context, s *client.Store) { _ = s.Put(ctx, "x", 1) },
 		"IfAbsent": func(ctx context.Context, s *client.Store) { _ = s.Put(ctx, "x", 1, client.IfAbsent()) },
@@ -53,21 +53,21 @@ func TestEachCallLearns(t *testing.T) {
 			s.Watch(ctx, "x")(func(client.Step, error) bool { return false })
 		},
 	} {
-		for _, patience := range []time.Duration{10 * time.Millisecond, time.Minute} {
+		for _, timeout := range []time.Duration{10 * time.Millisecond, time.Minute} {
 			synctest.Test(t, func(t *testing.T) {
-				h := new(hanging)
+				h := new(hangingTransport)
 				store := open(t, client.Config{Nodes: []string{"a", "b", "c"}, Transport: h})
 				if err := store.Put(t.Context(), "y", 1); err != nil {
 					t.Fatal(err)
 				}
 				synctest.Wait() // it has met all nodes, and they were well
 				for i := range 100 {
-					ctx, cancel := context.WithTimeout(t.Context(), patience)
+					ctx, cancel := context.WithTimeout(t.Context(), timeout)
 					begin := time.Now()
 					call(ctx, store)
 					cancel()
 					if took := time.Since(begin); took > 3*time.Second || i > 0 && took > 0 {
-						t.Fatalf("%s within %v: call %d takes %v", name, patience, i, took)
+						t.Fatalf("%s within %v: call %d takes %v", name, timeout, i, took)
 					}
 					time.Sleep(time.Second)
 				}
@@ -137,20 +137,20 @@ func TestStreamAheadOfNode(t *testing.T) {
 	}{{client.Seen(ctx), 503}, {"", 200}} {
 		r, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+store.Nodes[1].Address+"/key-value-store-keys", http.NoBody)
 		r.Header = http.Header{"Accept": {"text/event-stream"}, "Last-Event-Id": {test.last}}
-		answer, err := http.DefaultClient.Do(r)
+		response, err := http.DefaultClient.Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if answer.Body.Close(); answer.StatusCode != test.status {
-			t.Errorf("after %q: %s, want %d", test.last, answer.Status, test.status)
+		if response.Body.Close(); response.StatusCode != test.status {
+			t.Errorf("after %q: %s, want %d", test.last, response.Status, test.status)
 		}
 	}
 }
 
-// answering is a network whose nodes answer with a status and a body.
-type answering func(*http.Request) (int, string)
+// handlerTransport is a network whose nodes answer with a status and a body.
+type handlerTransport func(*http.Request) (int, string)
 
-func (a answering) RoundTrip(r *http.Request) (*http.Response, error) {
+func (a handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	status, body := a(r)
 	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body))}, nil
 }
@@ -158,7 +158,7 @@ func (a answering) RoundTrip(r *http.Request) (*http.Response, error) {
 // TestAgeOfSlowLoop has events wait in a buffer: they are as old as they are, not as they were.
 func TestAgeOfSlowLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(*http.Request) (int, string) {
+		w := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(*http.Request) (int, string) {
 			time.Sleep(900 * time.Millisecond) // a slow beginning makes nothing older
 			return 200, strings.Repeat(`data: {"all":true,"age-ms":500,"elapsed-ms":0}`+"\n\n", 3)
 		})}).Watcher("")
@@ -178,7 +178,7 @@ func TestAgeOfSlowLoop(t *testing.T) {
 // TestSnapshotOfEarlierRelease meets a torn page, and a node that knows no pulse.
 func TestSnapshotOfEarlierRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(r *http.Request) (int, string) {
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
 			switch query := r.URL.Query(); {
 			case r.Header.Get("Accept") == "":
 				return 200, `{"torn":true,"entries":[{"key":"reply"}]}`
@@ -199,11 +199,11 @@ func TestSnapshotOfEarlierRelease(t *testing.T) {
 	})
 }
 
-// TestLateAnswerKeepsSession has a session write while a read of it waits, and is sent again. The answer
+// TestLateResponseKeepsSession has a session write while a read of it waits, and is sent again. The answer
 // to the first request knows nothing of that write.
-func TestLateAnswerKeepsSession(t *testing.T) {
+func TestLateResponseKeepsSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(r *http.Request) (int, string) {
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
 			if strings.HasSuffix(r.URL.Path, "/slow") {
 				time.Sleep(1500 * time.Millisecond)
 			}

@@ -24,11 +24,11 @@ func (s *Store) Get(ctx context.Context, key string, into any) (exists bool, err
 	return true, decode(key, a.Value, into)
 }
 
-func (s *Store) get(ctx context.Context, key string) (*answer, error) {
+func (s *Store) get(ctx context.Context, key string) (*nodeResponse, error) {
 	if key == "" {
 		return nil, &Error{Code: Invalid, Reason: emptyKey}
 	}
-	return s.call(ctx, onKey(http.MethodGet, key))
+	return s.call(ctx, keyRequest(http.MethodGet, key))
 }
 
 func decode(key string, value json.RawMessage, into any) error {
@@ -49,13 +49,13 @@ func (s *Store) GetEntry(ctx context.Context, key string) (entry Entry, exists b
 
 // Put writes a value, which encoding/json makes a text of.
 func (s *Store) Put(ctx context.Context, key string, value any, options ...Option) error {
-	_, err := s.write(ctx, writeOn(putting(key, value), options))
+	_, err := s.write(ctx, newKeyWrite(putChange(key, value), options))
 	return err
 }
 
 // Delete deletes a key, and tells whether it existed.
 func (s *Store) Delete(ctx context.Context, key string, options ...Option) (existed bool, err error) {
-	a, err := s.write(ctx, writeOn(deleting(key), options))
+	a, err := s.write(ctx, newKeyWrite(deleteChange(key), options))
 	return err == nil && a.Exists, err
 }
 

@@ -26,7 +26,7 @@ type Lease struct {
 	number   int64
 	ttl      time.Duration
 	ctx      context.Context
-	end      context.CancelCauseFunc
+	cancel   context.CancelCauseFunc
 	released atomic.Bool // the store has said so
 }
 
@@ -38,9 +38,9 @@ type Lease struct {
 func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {
 	take := change{key: key}.with([]Option{TTL(ttl)})
 	take.Holder = take.encode(json.Marshal, holder)
-	w := writeOf(append([]Part{take}, parts...))
-	if w.refuseOwnID("a lease"); ttl <= 0 {
-		w.refuse(key, "a lease needs a time to live")
+	w := newWrite(append([]Part{take}, parts...))
+	if w.rejectCallerID("a lease"); ttl <= 0 {
+		w.reject(key, "a lease needs a time to live")
 	}
 	begin := time.Now() // the store counts from a later moment
 	a, err := s.write(ctx, w)
@@ -52,14 +52,14 @@ func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time
 		return nil, err
 	}
 	l := &Lease{store: s, key: key, value: a.Value, number: taken.Number, ttl: (ttl + time.Second - 1).Truncate(time.Second)}
-	l.ctx, l.end = context.WithCancelCause(context.WithValue(ctx, l, true))
+	l.ctx, l.cancel = context.WithCancelCause(context.WithValue(ctx, l, true))
 	if time.Since(begin) > l.ttl/2 { // the answer was late, and little or nothing is left of the time
 		begin = l.renew(begin)
 	}
 	if time.Since(begin) >= l.ttl {
-		l.end(ErrLeaseLost)
+		l.cancel(ErrLeaseLost)
 	}
-	go l.keep(begin)
+	go l.keepAlive(begin)
 	return l, nil
 }
 
@@ -73,19 +73,19 @@ func (s *Store) Acquire(ctx context.Context, key string, holder any, ttl time.Du
 		if !again || ctx.Err() != nil {
 			return l, err
 		}
-		for pause, held := firstPause, true; held; pause = min(2*pause, lastPause/2) {
+		for pause, held := minBackoff, true; held; pause = min(2*pause, maxBackoff/2) {
 			sleep(ctx, pause/2+rand.N(pause/2))
 			held, _ = s.Get(WithSession(ctx), key, nil) // a read is cheap; its failure is left to the next attempt
 		}
 	}
 }
 
-// keep renews the lease after each third of its time, which counts from since.
-func (l *Lease) keep(since time.Time) {
-	defer context.AfterFunc(l.store.ctx, func() { l.end(ErrLeaseLost) })()
-	expiry := time.AfterFunc(time.Until(since.Add(l.ttl)), func() { l.end(ErrLeaseLost) })
+// keepAlive renews the lease after each third of its time, which counts from since.
+func (l *Lease) keepAlive(since time.Time) {
+	defer context.AfterFunc(l.store.ctx, func() { l.cancel(ErrLeaseLost) })()
+	expiry := time.AfterFunc(time.Until(since.Add(l.ttl)), func() { l.cancel(ErrLeaseLost) })
 	defer expiry.Stop()
-	for sleep(l.ctx, max(time.Until(since.Add(l.ttl/3)), firstPause)) {
+	for sleep(l.ctx, max(time.Until(since.Add(l.ttl/3)), minBackoff)) {
 		since = l.renew(since)
 		expiry.Reset(time.Until(since.Add(l.ttl)))
 	}
@@ -101,7 +101,7 @@ func (l *Lease) renew(since time.Time) time.Time {
 	case err == nil:
 		return begin
 	case errors.Is(err, NotMet):
-		l.end(ErrLeaseLost)
+		l.cancel(ErrLeaseLost)
 	}
 	return since
 }
@@ -117,7 +117,7 @@ func (l *Lease) Number() int64 { return l.number }
 //
 // Do not make that write with the lease's Context if you need its answer: the context may end while the write is under way.
 func Holding(l *Lease) Option {
-	return Option{ofWrite: change{key: l.key, lease: l}.addTo}
+	return Option{applyWrite: change{key: l.key, lease: l}.addTo}
 }
 
 // Release ends the lease's Context, and gives the lease up. The parts are written together with that, and only if the store still has
@@ -137,8 +137,8 @@ func (l *Lease) Release(ctx context.Context, parts ...Part) error {
 			defer cancel()
 		}
 	}
-	l.end(ErrLeaseReleased)
-	_, err := l.store.write(ctx, writeOf(append([]Part{change{key: l.key, Delete: true, lease: l}}, parts...)))
+	l.cancel(ErrLeaseReleased)
+	_, err := l.store.write(ctx, newWrite(append([]Part{change{key: l.key, Delete: true, lease: l}}, parts...)))
 	failed, unmet := unmetKey(err)
 	switch {
 	case err == nil, failed == l.key:

@@ -15,20 +15,20 @@ import (
 func TestLease(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.Start(t, 4, 2).Client(), t.Context()
-	unmetAt(t, second(store.Acquire(ctx, "taken", "ada", time.Hour, client.Check("job", client.IfExists()))), "job")
-	is(t, store.Put(ctx, "job", 1), nil)
+	wantNotMet(t, errOf(store.Acquire(ctx, "taken", "ada", time.Hour, client.Check("job", client.IfExists()))), "job")
+	wantErr(t, store.Put(ctx, "job", 1), nil)
 	first, err := store.TryAcquire(ctx, "taken", "<ada>", time.Hour, client.Check("job", client.IfExists()))
-	is(t, err, nil)
-	unmetAt(t, second(store.TryAcquire(ctx, "taken", "bo", time.Hour)), "taken")
+	wantErr(t, err, nil)
+	wantNotMet(t, errOf(store.TryAcquire(ctx, "taken", "bo", time.Hour)), "taken")
 
 	count := func(n int, _ bool) (int, error) { return n + 1, nil }
-	is(t, store.Put(ctx, "put", 1, client.Holding(first)), nil)
-	is(t, second(client.Update(ctx, store, "put", count, client.Holding(first))), nil)
+	wantErr(t, store.Put(ctx, "put", 1, client.Holding(first)), nil)
+	wantErr(t, errOf(client.Update(ctx, store, "put", count, client.Holding(first))), nil)
 	if sum, err := store.Add(ctx, "sum", 3, client.Holding(first)); sum != 3 || err != nil {
 		t.Errorf("0 + 3 = %d: %v", sum, err)
 	}
-	unmetAt(t, store.Put(ctx, "put", 9, client.Holding(first), client.IfAbsent()), "put")
-	is(t, first.Context().Err(), nil)
+	wantNotMet(t, store.Put(ctx, "put", 9, client.Holding(first), client.IfAbsent()), "put")
+	wantErr(t, first.Context().Err(), nil)
 
 	waiting := make(chan *client.Lease)
 	go func() {
@@ -38,43 +38,43 @@ func TestLease(t *testing.T) {
 		}
 		waiting <- next
 	}()
-	is(t, first.Release(first.Context(), client.Delete("job")), nil)
-	is(t, context.Cause(first.Context()), client.ErrLeaseReleased)
+	wantErr(t, first.Release(first.Context(), client.Delete("job")), nil)
+	wantErr(t, context.Cause(first.Context()), client.ErrLeaseReleased)
 	next := <-waiting
 	if next.Number() <= first.Number() {
 		t.Errorf("number %d follows %d", next.Number(), first.Number())
 	}
-	is(t, first.Release(ctx), nil)
-	unmetAt(t, first.Release(ctx, client.Delete("put")), "taken")
-	unmetAt(t, store.Put(ctx, "put", 9, client.Holding(first)), "taken")
-	unmetAt(t, second(client.Update(ctx, store, "put", count, client.Holding(first))), "taken")
+	wantErr(t, first.Release(ctx), nil)
+	wantNotMet(t, first.Release(ctx, client.Delete("put")), "taken")
+	wantNotMet(t, store.Put(ctx, "put", 9, client.Holding(first)), "taken")
+	wantNotMet(t, errOf(client.Update(ctx, store, "put", count, client.Holding(first))), "taken")
 
-	unmetAt(t, next.Release(ctx, client.Delete("job", client.IfExists()), client.Delete("put")), "job")
-	has(ctx, t, store, map[string]string{"taken": "", "job": "", "put": "2"})
+	wantNotMet(t, next.Release(ctx, client.Delete("job", client.IfExists()), client.Delete("put")), "job")
+	wantValues(ctx, t, store, map[string]string{"taken": "", "job": "", "put": "2"})
 }
 
-// TestLeaseIsKept wants a lease to be renewed while its holder lives, and to pass on afterwards.
-func TestLeaseIsKept(t *testing.T) {
+// TestLeaseIsRenewed wants a lease to be renewed while its holder lives, and to pass on afterwards.
+func TestLeaseIsRenewed(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t).Client(), t.Context()
 	life, die := context.WithCancel(ctx)
 	defer die()
 	first, err := store.Acquire(life, "leader", map[string]string{"name": "<ada>"}, 4*time.Second)
-	is(t, err, nil)
+	wantErr(t, err, nil)
 	taken, _, err := store.GetEntry(ctx, "leader")
-	is(t, err, nil)
+	wantErr(t, err, nil)
 	eventually(t, "a renewal", func() bool {
 		now, _, _ := store.GetEntry(ctx, "leader")
 		return now.Expires.After(taken.Expires) && now.Tag() == taken.Tag()
 	})
 	die()
 	next, err := store.Acquire(ctx, "leader", "bo", time.Hour)
-	is(t, err, nil)
-	unmetAt(t, store.Put(ctx, "x", 1, client.Holding(first)), "leader")
+	wantErr(t, err, nil)
+	wantNotMet(t, store.Put(ctx, "x", 1, client.Holding(first)), "leader")
 
-	is(t, second(store.Delete(ctx, "leader", client.IfExists())), nil)
-	unmetAt(t, store.Put(ctx, "x", 1, client.Holding(next)), "leader")
-	is(t, context.Cause(next.Context()), client.ErrLeaseLost)
+	wantErr(t, errOf(store.Delete(ctx, "leader", client.IfExists())), nil)
+	wantNotMet(t, store.Put(ctx, "x", 1, client.Holding(next)), "leader")
+	wantErr(t, context.Cause(next.Context()), client.ErrLeaseLost)
 }
 
 // TestLeaseEndsInTime has each answer take a while. The time of a lease of 12 s counts from before the last request that succeeded.
@@ -97,7 +97,7 @@ func TestLeaseEndsInTime(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var renewals atomic.Int64
-				store := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(r *http.Request) (int, string) {
+				store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
 					switch {
 					case r.Method == http.MethodGet:
 						return 200, "{}"
@@ -115,11 +115,11 @@ func TestLeaseEndsInTime(t *testing.T) {
 				})})
 				begin := time.Now()
 				lease, err := store.TryAcquire(t.Context(), "x", 1, 12*time.Second)
-				if is(t, err, nil); test.closes {
+				if wantErr(t, err, nil); test.closes {
 					store.Close()
 				}
 				<-lease.Context().Done()
-				if is(t, context.Cause(lease.Context()), client.ErrLeaseLost); time.Since(begin) != test.ends {
+				if wantErr(t, context.Cause(lease.Context()), client.ErrLeaseLost); time.Since(begin) != test.ends {
 					t.Errorf("it ends after %v, want %v", time.Since(begin), test.ends)
 				}
 			})

@@ -110,19 +110,19 @@ func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
 		}
 		return a.Entries, nil
 	}
-	w := &watch{Watcher: s.Watcher(prefix), until: time.Now().Add(s.patience)} // its first step has all keys, however many they are
+	w := &watch{Watcher: s.Watcher(prefix), deadline: time.Now().Add(s.timeout)} // its first step has all keys, however many they are
 	for step, err := range w.steps(ctx) {
 		return step.entries(), err
 	}
-	return nil, &Error{Code: Unavailable, Reason: "no node has told all keys of one moment in time" + w.trouble, Cause: ctx.Err()}
+	return nil, &Error{Code: Unavailable, Reason: "no node has told all keys of one moment in time" + w.lastFailure, Cause: ctx.Err()}
 }
 
-func (s *Store) pages(ctx context.Context, prefix string, values bool) iter.Seq2[*answer, error] {
+func (s *Store) pages(ctx context.Context, prefix string, values bool) iter.Seq2[*nodeResponse, error] {
 	query := url.Values{"prefix": {prefix}}
 	if values {
 		query.Set("values", "true")
 	}
-	return func(yield func(*answer, error) bool) {
+	return func(yield func(*nodeResponse, error) bool) {
 		for path := listPath + "?" + query.Encode(); path != ""; {
 			a, err := s.call(ctx, &request{method: http.MethodGet, path: path, scope: prefix, slot: -1})
 			if !yield(a, err) || err != nil {

@@ -28,18 +28,18 @@ type member struct {
 	Up      bool
 }
 
-// keepLooking has the members looked at, if it is time for that.
-func (s *Store) keepLooking() {
-	if s.nodes.isDue() {
-		s.looking.Go(s.look)
+// discoverIfDue has the members looked at, if it is time for that.
+func (s *Store) discoverIfDue() {
+	if s.nodes.claimDiscovery() {
+		s.discovery.Go(s.discover)
 	}
 }
 
-// look learns the members, and how near they are. A node that does not tell stays in use if the Config gave it.
-func (s *Store) look() {
+// discover learns the members, and how near they are. A node that does not tell stays in use if the Config gave it.
+func (s *Store) discover() {
 	known := s.nodes.order(-1)
-	found := s.visit(known)
-	var cluster, by string
+	found := s.fetchStatuses(known)
+	var cluster, firstNode string
 	members, reached := map[string]string{}, map[string]bool{} // shards, by address
 	var others []*node
 	for i, n := range known {
@@ -48,9 +48,9 @@ func (s *Store) look() {
 		case st == nil:
 			continue
 		case cluster == "":
-			cluster, by = st.Cluster, n.base
+			cluster, firstNode = st.Cluster, n.base
 		case st.Cluster != cluster:
-			s.nodes.refuse(fmt.Sprintf("%s and %s belong to different stores; give the nodes of one", by, n.base))
+			s.nodes.setConfigError(fmt.Sprintf("%s and %s belong to different stores; give the nodes of one", firstNode, n.base))
 			return
 		}
 		reached[st.Address] = true
@@ -67,43 +67,43 @@ func (s *Store) look() {
 			members[m.Address] = m.Shard
 		}
 	}
-	for i, st := range s.visit(others) {
+	for i, st := range s.fetchStatuses(others) {
 		if st != nil && st.Cluster == cluster { // what answers there may be another store
 			known, found = append(known, others[i]), append(found, st)
 		}
 	}
-	s.nodes.learn(known, found, members)
+	s.nodes.update(known, found, members)
 }
 
-// visit asks some nodes at once; nil stands for one that does not tell.
-func (s *Store) visit(nodes []*node) []*status {
+// fetchStatuses asks some nodes at once; nil stands for one that does not tell.
+func (s *Store) fetchStatuses(nodes []*node) []*status {
 	found := make([]*status, len(nodes))
-	var asked sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, n := range nodes {
-		asked.Go(func() {
+		wg.Go(func() {
 			begin := time.Now()
-			st, err := s.status(s.ctx, n, nodesPath)
+			st, err := s.fetchStatus(s.ctx, n, nodesPath)
 			if st == nil && err == nil {
-				st, err = s.status(s.ctx, n, "/sequitur/status")
+				st, err = s.fetchStatus(s.ctx, n, "/sequitur/status")
 			}
 			found[i] = st
-			s.nodes.measured(n, err == nil, time.Since(begin))
+			s.nodes.recordLatency(n, err == nil, time.Since(begin))
 		})
 	}
-	asked.Wait()
+	wg.Wait()
 	return found
 }
 
-// status returns nil if a node answers, and does not tell.
-func (s *Store) status(ctx context.Context, n *node, path string) (st *status, err error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTime)
+// fetchStatus returns nil if a node answers, and does not tell.
+func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *status, err error) {
+	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 	defer cancel()
 	response, err := s.send(ctx, http.MethodGet, n.base+path, nil, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
-	s.nodes.heard(n, response.Header)
+	s.nodes.recordContact(n, response.Header)
 	st = new(status)
 	if response.StatusCode == http.StatusOK {
 		if err := json.NewDecoder(response.Body).Decode(st); err != nil && ctx.Err() != nil {
@@ -113,7 +113,7 @@ func (s *Store) status(ctx context.Context, n *node, path string) (st *status, e
 		}
 	}
 	if path == nodesPath && response.StatusCode < http.StatusInternalServerError {
-		s.nodes.told(n, time.Duration(st.Window*float64(time.Second)), st.Cluster != "" && st.Window == 0)
+		s.nodes.recordWindow(n, time.Duration(st.Window*float64(time.Second)), st.Cluster != "" && st.Window == 0)
 	}
 	if st.Cluster == "" {
 		return nil, nil

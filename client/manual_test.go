@@ -75,14 +75,14 @@ func doJob(ctx context.Context, store *client.Store) error {
 func TestManual(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t).Client(), t.Context()
-	is(t, store.PutAll(ctx, map[string]any{"stock/tea": 5, "account/ada": 50, "draft": "hello", "job/7": 1}), nil)
-	for refusal, call := range map[string]call{"only 2 are left": buy, "account/ada forbids": transfer, "no draft": publish, `key "job/7"`: doJob} {
-		is(t, call(ctx, store), nil)
-		if err := call(ctx, store); err == nil || !strings.Contains(err.Error(), refusal) {
-			t.Errorf("%v, want %q", err, refusal)
+	wantErr(t, store.PutAll(ctx, map[string]any{"stock/tea": 5, "account/ada": 50, "draft": "hello", "job/7": 1}), nil)
+	for wantText, call := range map[string]call{"only 2 are left": buy, "account/ada forbids": transfer, "no draft": publish, `key "job/7"`: doJob} {
+		wantErr(t, call(ctx, store), nil)
+		if err := call(ctx, store); err == nil || !strings.Contains(err.Error(), wantText) {
+			t.Errorf("%v, want %q", err, wantText)
 		}
 	}
-	has(ctx, t, store, map[string]string{
+	wantValues(ctx, t, store, map[string]string{
 		"stock/tea": "2", "cart/ada": `["tea"]`, "left": "20", "account/bo": "30", "record": "17", "post": `"hello"`, "result/7": "true", "taken/7": "",
 	})
 }
@@ -90,9 +90,9 @@ func TestManual(t *testing.T) {
 // TestManualIsRun wants every line of that code to be in this file.
 func TestManualIsRun(t *testing.T) {
 	manual, err := os.ReadFile("../docs/applications.md")
-	is(t, err, nil)
+	wantErr(t, err, nil)
 	own, err := os.ReadFile("manual_test.go")
-	is(t, err, nil)
+	wantErr(t, err, nil)
 	_, sections, _ := strings.Cut(string(manual), "### Counters and sets")
 	sections, _, _ = strings.Cut(sections, "### A cache")
 	blocks := strings.Split(sections, "```go\n")[1:]

@@ -10,7 +10,7 @@ import (
 // With AtLeast, AtMost or a condition the addition needs a quorum. If it is NotMet, Add returns the number that the key has.
 // Other additions go on without a quorum: both sides of a partition add, each side returns its own sum, and no addition is lost.
 func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option) (sum int64, err error) {
-	a, err := s.write(ctx, writeOn(change{key: key, Add: &n}, options))
+	a, err := s.write(ctx, newKeyWrite(change{key: key, Add: &n}, options))
 	if failed, _ := unmetKey(err); err == nil || failed == key && a != nil {
 		sum = countOf(a.Value)
 	}
@@ -25,12 +25,12 @@ func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option)
 //
 // Each change stores the whole set, so keep sets to some thousand elements. Write changes many elements at once.
 func (s *Store) Insert(ctx context.Context, key string, element any, options ...Option) error {
-	_, err := s.write(ctx, writeOn(inserting(key, element), options))
+	_, err := s.write(ctx, newKeyWrite(insertChange(key, element), options))
 	return err
 }
 
 // Remove removes an element from a set, if it is there. A concurrent insertion of the element stays.
 func (s *Store) Remove(ctx context.Context, key string, element any, options ...Option) error {
-	_, err := s.write(ctx, writeOn(removing(key, element), options))
+	_, err := s.write(ctx, newKeyWrite(removeChange(key, element), options))
 	return err
 }

@@ -14,160 +14,160 @@ import (
 const idHeader = "idempotency-key"
 
 const (
-	aloneWindow  = time.Minute      // the longest time for which the id of a write without a quorum is kept
-	quorumIsGone = 10 * time.Second // nodes have missed a quorum for so long: it is no change of leaders or shards
-	releaseTime  = 5 * time.Second  // writes go without ids after a member was of an earlier release
+	singleReplicaWindow = time.Minute      // the longest time for which the id of a write without a quorum is kept
+	quorumLossTimeout   = 10 * time.Second // nodes have missed a quorum for so long: it is no change of leaders or shards
+	mixedVersionPeriod  = 5 * time.Second  // writes go without ids after a member was of an earlier release
 )
 
-// naming says where the id of a write comes from.
-type naming uint8
+// idMode says where the id of a write comes from.
+type idMode uint8
 
 const (
-	randomID naming = iota
-	ownID
+	randomID idMode = iota
+	callerID
 	noID
 )
 
 // attempt is how a write is sent to one node.
 type attempt struct {
-	id     string        // "" for none
-	must   bool          // a node that would ignore the id is not asked
-	alone  bool          // with the id, one replica makes the write
-	window time.Duration // for which the id is kept, once the node is known
+	id            string        // "" for none
+	requireID     bool          // a node that would ignore the id is not asked
+	singleReplica bool          // with the id, one replica makes the write
+	window        time.Duration // for which the id is kept, once the node is known
 }
 
-// once is what a call knows of the attempts of its write.
-type once struct {
-	id      string    // of the next attempt; "" for none
-	doubt   bool      // an attempt may have been made
-	settled time.Time // from when on no attempt so far can be made any more
-	limit   time.Time // of repetitions with the id; zero: none
+// retryState is what a call knows of the attempts of its write.
+type retryState struct {
+	id            string    // of the next attempt; "" for none
+	maybeApplied  bool      // an attempt may have been made
+	settledAt     time.Time // from when on no attempt so far can be made any more
+	retryDeadline time.Time // of repetitions with the id; zero: none
 
-	noQuorum time.Time // since when each round of repetitions has missed a quorum; zero: the last one has not
-	missed   bool      // this round has
+	noQuorumSince time.Time // since when each round of repetitions has missed a quorum; zero: the last one has not
+	missedQuorum  bool      // this round has
 }
 
-func (s *Store) newOnce(r *request) once {
-	if r.writes() && r.naming == randomID && (r.isNew() || !s.nodes.isMixed()) {
-		return once{id: rand.Text()}
+func (s *Store) newRetryState(r *request) retryState {
+	if r.writes() && r.idMode == randomID && (r.needsRelease040() || !s.nodes.hasMixedVersions()) {
+		return retryState{id: rand.Text()}
 	}
-	return once{id: r.id}
+	return retryState{id: r.id}
 }
 
-// isNew tells whether releases before 0.4.0 lack the request.
-func (r *request) isNew() bool { return r.method == http.MethodPost }
+// needsRelease040 tells whether releases before 0.4.0 lack the request.
+func (r *request) needsRelease040() bool { return r.method == http.MethodPost }
 
-// plan says how the next attempt is sent. A plain write needs no quorum until it has to be repeated. An id of the caller may be a
+// nextAttempt says how the next attempt is sent. A plain write needs no quorum until it has to be repeated. An id of the caller may be a
 // repetition from the start.
-func (c *calling) plan() attempt {
+func (c *callState) nextAttempt() attempt {
 	r := c.request
 	return attempt{
-		id: c.id, must: r.naming == ownID || c.doubt && !r.repeat,
-		alone: !r.isNew() && !r.needsQuorum && r.copies == "" && r.naming == randomID && !c.doubt,
+		id: c.id, requireID: r.idMode == callerID || c.maybeApplied && !r.repeatable,
+		singleReplica: !r.needsRelease040() && !r.needsQuorum && r.replicas == "" && r.idMode == randomID && !c.maybeApplied,
 	}
 }
 
-// fit adapts an attempt to what its node has told. It says why the node must not be asked, "" if it may.
-func (a *attempt) fit(r *request, window time.Duration, earlier bool) string {
+// adapt adapts an attempt to what its node has told. It says why the node must not be asked, "" if it may.
+func (a *attempt) adapt(r *request, window time.Duration, oldRelease bool) string {
 	switch {
-	case earlier && (a.must || r.isNew()):
+	case oldRelease && (a.requireID || r.needsRelease040()):
 		return "it runs a release before 0.4.0, which knows no such write; update it"
-	case window == 0 && a.must:
+	case window == 0 && a.requireID:
 		return "it does not tell at /sequitur/nodes for how long it keeps the id of a write"
 	case window == 0 || a.id == "":
 		*a = attempt{}
-	case a.alone:
-		a.window = min(window, aloneWindow)
+	case a.singleReplica:
+		a.window = min(window, singleReplicaWindow)
 	default:
 		a.window = window
 	}
 	return ""
 }
 
-// repeats notes an attempt whose outcome is unknown, and tells whether the write goes on.
-func (c *calling) repeats(ctx context.Context, o *outcome) bool {
+// recordUnknown notes an attempt whose outcome is unknown, and tells whether the write goes on.
+func (c *callState) recordUnknown(ctx context.Context, o *outcome) bool {
 	settled := time.Now().Add(time.Second) // as nodes promise
-	if o.isSilence() {                     // it may be on its way still
-		settled = o.sent.Add(lateAfter + time.Second)
+	if o.isUnresponsive() {                // it may be on its way still
+		settled = o.sent.Add(maxWriteDelay + time.Second)
 	}
-	if settled.After(c.settled) {
-		c.settled = settled
+	if settled.After(c.settledAt) {
+		c.settledAt = settled
 	}
-	if limit := o.sent.Add(o.window / 2); o.id != "" && (c.limit.IsZero() || limit.Before(c.limit)) {
-		c.limit = limit // the other half is for a repetition that waits in the store, and for clocks that differ
+	if limit := o.sent.Add(o.window / 2); o.id != "" && (c.retryDeadline.IsZero() || limit.Before(c.retryDeadline)) {
+		c.retryDeadline = limit // the other half is for a repetition that waits in the store, and for clocks that differ
 	}
-	if c.doubt = true; o.id == "" {
-		c.id, c.limit = "", time.Time{}
+	if c.maybeApplied = true; o.id == "" {
+		c.id, c.retryDeadline = "", time.Time{}
 	}
-	if o.id == "" || o.alone { // it would not learn of its repetition in time
-		c.settle(ctx)
+	if o.id == "" || o.singleReplica { // it would not learn of its repetition in time
+		c.waitSettled(ctx)
 	}
-	return o.id != "" || c.request.repeat
+	return o.id != "" || c.request.repeatable
 }
 
-// settle waits until each attempt has been made, or never will be: then none can undo what comes after it.
-func (c *calling) settle(ctx context.Context) { sleep(ctx, time.Until(c.settled)) }
+// waitSettled waits until each attempt has been made, or never will be: then none can undo what comes after it.
+func (c *callState) waitSettled(ctx context.Context) { sleep(ctx, time.Until(c.settledAt)) }
 
-// dropsID tells whether a write that was refused goes to the same node again without its id, since only the id is in its way.
-func (c *calling) dropsID(ctx context.Context, o *outcome) bool {
-	if o.id == "" || o.answer == nil || o.err.Code != Unavailable {
+// retryWithoutID tells whether a write that was refused goes to the same node again without its id, since only the id is in its way.
+func (c *callState) retryWithoutID(ctx context.Context, o *outcome) bool {
+	if o.id == "" || o.response == nil || o.err.Code != Unavailable {
 		return false
 	}
-	r, needs := c.request, o.answer.Needs
+	r, needs := c.request, o.response.Needs
 	if needs == "release" {
-		c.store.nodes.mixed()
+		c.store.nodes.recordMixedVersions()
 	}
-	if needs == "quorum" && c.doubt {
-		if c.missed = true; c.noQuorum.IsZero() {
-			c.noQuorum = time.Now()
+	if needs == "quorum" && c.maybeApplied {
+		if c.missedQuorum = true; c.noQuorumSince.IsZero() {
+			c.noQuorumSince = time.Now()
 		}
 	}
-	return (needs == "quorum" && !r.needsQuorum || needs == "release" && !r.isNew()) && c.goesWithoutID(ctx)
+	return (needs == "quorum" && !r.needsQuorum || needs == "release" && !r.needsRelease040()) && c.tryDropID(ctx)
 }
 
-// goesWithoutID drops the id if the write may go without it.
-func (c *calling) goesWithoutID(ctx context.Context) bool {
-	if c.request.naming == ownID || c.doubt && !c.request.repeat {
+// tryDropID drops the id if the write may go without it.
+func (c *callState) tryDropID(ctx context.Context) bool {
+	if c.request.idMode == callerID || c.maybeApplied && !c.request.repeatable {
 		return false
 	}
-	c.id, c.limit = "", time.Time{}
-	c.settle(ctx)
+	c.id, c.retryDeadline = "", time.Time{}
+	c.waitSettled(ctx)
 	return true
 }
 
-// beginRound forgets that the quorum was missed, unless the last round has missed it too.
-func (o *once) beginRound() {
-	if !o.missed {
-		o.noQuorum = time.Time{}
+// resetRound forgets that the quorum was missed, unless the last round has missed it too.
+func (o *retryState) resetRound() {
+	if !o.missedQuorum {
+		o.noQuorumSince = time.Time{}
 	}
-	o.missed = false
+	o.missedQuorum = false
 }
 
-// hopeless says why a write that may have been made is repeated no more, "" if it is.
-func (c *calling) hopeless(ctx context.Context) string {
+// giveUpReason says why a write that may have been made is repeated no more, "" if it is.
+func (c *callState) giveUpReason(ctx context.Context) string {
 	switch {
-	case !c.limit.IsZero() && !time.Now().Before(c.limit) && !c.goesWithoutID(ctx):
+	case !c.retryDeadline.IsZero() && !time.Now().Before(c.retryDeadline) && !c.tryDropID(ctx):
 		return "the store may have forgotten its id by now"
-	case c.missed && c.asked == len(c.nodes) && time.Since(c.noQuorum) >= quorumIsGone && !c.request.repeat:
+	case c.missedQuorum && c.tried == len(c.nodes) && time.Since(c.noQuorumSince) >= quorumLossTimeout && !c.request.repeatable:
 		return "no quorum is up that could tell"
 	}
 	return ""
 }
 
-// decides tells whether a failure is the answer to the write, and not only to one attempt.
-func (c *calling) decides(o *outcome) bool {
-	if !c.doubt || o.err.Code == TookEffect {
+// isFinal tells whether a failure is the answer to the write, and not only to one attempt.
+func (c *callState) isFinal(o *outcome) bool {
+	if !c.maybeApplied || o.err.Code == TookEffect {
 		return true
 	}
-	return o.id != "" && o.answer != nil && (o.err.Code == NotMet || o.answer.status == http.StatusConflict)
+	return o.id != "" && o.response != nil && (o.err.Code == NotMet || o.response.status == http.StatusConflict)
 }
 
-// unknown ends a write that may have been made.
-func (c *calling) unknown(ctx context.Context, why string) error {
-	c.settle(ctx)
-	err := *c.last
-	if why != "" {
-		err.Reason += "; " + why
+// unknownError ends a write that may have been made.
+func (c *callState) unknownError(ctx context.Context, reason string) error {
+	c.waitSettled(ctx)
+	err := *c.lastErr
+	if reason != "" {
+		err.Reason += "; " + reason
 	}
 	return &err
 }

@@ -25,27 +25,27 @@ import (
 
 // Further answers of nodes.
 const (
-	noQuorum  = `503 {"error":"No quorum","code":"unavailable","needs":"quorum"}`
-	noRelease = `503 {"error":"An earlier release","code":"unavailable","needs":"release"}`
-	unfit     = `409 {"error":"No number","code":"invalid","doesExist":true,"value":"a"}`
-	reused    = `422 {"error":"The id is that of another write","code":"invalid"}`
-	written   = `200 {"results":[{},{}]}`
+	noQuorum     = `503 {"error":"No quorum","code":"unavailable","needs":"quorum"}`
+	noRelease    = `503 {"error":"An earlier release","code":"unavailable","needs":"release"}`
+	typeConflict = `409 {"error":"No number","code":"invalid","doesExist":true,"value":"a"}`
+	reused       = `422 {"error":"The id is that of another write","code":"invalid"}`
+	written      = `200 {"results":[{},{}]}`
 
-	keepsIDs = `200 {"cluster":"c","repeat-window-seconds":300}`
-	earlier  = `200 {"cluster":"c"}`
+	keepsIDs   = `200 {"cluster":"c","repeat-window-seconds":300}`
+	oldRelease = `200 {"cluster":"c"}`
 )
 
-// ledger is a network whose nodes answer writes with the next of some lines, and with the last one for ever.
-type ledger struct {
-	mu    sync.Mutex
-	tells []string // answers at /sequitur/nodes: before the first write, and afterwards
-	lines []string
-	ids   []string
-	asked []string // "id1 w=1 0s": the first id, w, and the time since the first write
-	begin time.Time
+// writeRecorder is a network whose nodes answer writes with the next of some lines, and with the last one for ever.
+type writeRecorder struct {
+	mu       sync.Mutex
+	statuses []string // answers at /sequitur/nodes: before the first write, and afterwards
+	lines    []string
+	ids      []string
+	requests []string // "id1 w=1 0s": the first id, w, and the time since the first write
+	begin    time.Time
 }
 
-func (l *ledger) RoundTrip(r *http.Request) (*http.Response, error) {
+func (l *writeRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 	line := l.line(r)
 	if line == "broken" {
 		return nil, io.ErrUnexpectedEOF
@@ -55,11 +55,11 @@ func (l *ledger) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body))}, err
 }
 
-func (l *ledger) line(r *http.Request) string {
+func (l *writeRecorder) line(r *http.Request) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if r.Method == http.MethodGet {
-		return l.tells[min(len(l.asked), len(l.tells)-1)]
+		return l.statuses[min(len(l.requests), len(l.statuses)-1)]
 	}
 	var words []string
 	for name, values := range r.Header {
@@ -74,8 +74,8 @@ func (l *ledger) line(r *http.Request) string {
 		words = append(words, "w="+w)
 	}
 	l.begin = cmp.Or(l.begin, time.Now())
-	l.asked = append(l.asked, strings.Join(append(words, time.Since(l.begin).String()), " "))
-	return l.lines[min(len(l.asked), len(l.lines))-1]
+	l.requests = append(l.requests, strings.Join(append(words, time.Since(l.begin).String()), " "))
+	return l.lines[min(len(l.requests), len(l.lines))-1]
 }
 
 type call func(context.Context, *client.Store) error
@@ -85,17 +85,17 @@ func put(options ...client.Option) call {
 }
 
 func add(options ...client.Option) call {
-	return func(ctx context.Context, s *client.Store) error { return second(s.Add(ctx, "x", 1, options...)) }
+	return func(ctx context.Context, s *client.Store) error { return errOf(s.Add(ctx, "x", 1, options...)) }
 }
 
 func write(parts ...client.Part) call {
-	return func(ctx context.Context, s *client.Store) error { return second(s.Write(ctx, parts...)) }
+	return func(ctx context.Context, s *client.Store) error { return errOf(s.Write(ctx, parts...)) }
 }
 
-func second[T any](_ T, err error) error { return err }
+func errOf[T any](_ T, err error) error { return err }
 
-// TestRepetitions has one write meet one answer after the other, and looks at each attempt.
-func TestRepetitions(t *testing.T) {
+// TestWriteRetries has one write meet one answer after the other, and looks at each attempt.
+func TestWriteRetries(t *testing.T) {
 	absent, own, repeatable := client.IfAbsent(), client.ID("own"), client.Repeatable()
 	batch := func(ctx context.Context, s *client.Store) error { return s.PutAll(ctx, map[string]any{"x": 1}) }
 	for _, test := range []struct {
@@ -109,68 +109,68 @@ func TestRepetitions(t *testing.T) {
 	}{
 		{"a plain write needs no quorum", put(), nil, []string{busy, done}, "id1 w=1 0s, id1 w=1 0s", nil, 0},
 		{"its repetition waits for until", put(), nil, []string{"broken", done}, "id1 w=1 0s, id1 3s", nil, 3 * time.Second},
-		{"or for the node's second", put(), nil, []string{perhaps, perhaps, done}, "id1 w=1 0s, id1 1s, id1 1.05s", nil, 1050 * time.Millisecond},
+		{"or for the node's second", put(), nil, []string{outcomeUnknown, outcomeUnknown, done}, "id1 w=1 0s, id1 1s, id1 1.05s", nil, 1050 * time.Millisecond},
 		{"a conditional one is repeated at once", put(absent), nil, []string{"broken", done}, "id1 0s, id1 0s", nil, 0},
-		{"so is one with copies", put(client.OnAll()), nil, []string{"502 <html>", fewer}, "id1 w=all 0s, id1 w=all 0s", client.TookEffect, 0},
-		{"the first answer was 412", put(absent), nil, []string{perhaps, unmet}, "id1 0s, id1 0s", client.NotMet, 0},
-		{"the first answer was 409", add(), nil, []string{perhaps, unfit}, "id1 0s, id1 0s", client.Invalid, 0},
-		{"a refusal is no first answer", put(absent), nil, []string{"broken", wrong}, "id1 0s, id1 0s", client.Unknown, 3 * time.Second},
-		{"nor is a 503", put(absent), nil, []string{perhaps, busy}, "id1 0s, id1 …", client.Unknown, 30 * time.Second},
-		{"the quorum is gone", add(), nil, []string{perhaps, noQuorum}, "id1 0s, id1 …", client.Unknown, 10550 * time.Millisecond},
-		{"it returns", add(), nil, []string{perhaps, noQuorum, noQuorum, done}, "id1 0s, id1 …", nil, 50 * time.Millisecond},
-		{"the window ends", add(), []string{`200 {"cluster":"c","repeat-window-seconds":4}`}, []string{perhaps, busy}, "id1 0s, id1 …", client.Unknown, 2550 * time.Millisecond},
+		{"so is one with copies", put(client.OnAll()), nil, []string{"502 <html>", tookEffect}, "id1 w=all 0s, id1 w=all 0s", client.TookEffect, 0},
+		{"the first answer was 412", put(absent), nil, []string{outcomeUnknown, unmet}, "id1 0s, id1 0s", client.NotMet, 0},
+		{"the first answer was 409", add(), nil, []string{outcomeUnknown, typeConflict}, "id1 0s, id1 0s", client.Invalid, 0},
+		{"a refusal is no first answer", put(absent), nil, []string{"broken", invalid}, "id1 0s, id1 0s", client.Unknown, 3 * time.Second},
+		{"nor is a 503", put(absent), nil, []string{outcomeUnknown, busy}, "id1 0s, id1 …", client.Unknown, 30 * time.Second},
+		{"the quorum is gone", add(), nil, []string{outcomeUnknown, noQuorum}, "id1 0s, id1 …", client.Unknown, 10550 * time.Millisecond},
+		{"it returns", add(), nil, []string{outcomeUnknown, noQuorum, noQuorum, done}, "id1 0s, id1 …", nil, 50 * time.Millisecond},
+		{"the window ends", add(), []string{`200 {"cluster":"c","repeat-window-seconds":4}`}, []string{outcomeUnknown, busy}, "id1 0s, id1 …", client.Unknown, 2550 * time.Millisecond},
 
 		{"an addition goes on without a quorum", add(), nil, []string{noQuorum, done}, "id1 0s, 0s", nil, 0},
-		{"and is not repeated then", add(), nil, []string{noQuorum, perhaps, done}, "id1 0s, 0s", client.Unknown, time.Second},
+		{"and is not repeated then", add(), nil, []string{noQuorum, outcomeUnknown, done}, "id1 0s, 0s", client.Unknown, time.Second},
 		{"one with a bound does not", add(client.AtLeast(0)), nil, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
 		{"values go on", write(client.Put("a", 1), client.Delete("b")), nil, []string{noQuorum, written}, "id1 0s, 0s", nil, 0},
 		{"a counter beside them does not", write(client.Put("a", 1), client.Add("b", 1)), nil, []string{noQuorum, written}, "id1 0s, id1 0s", nil, 0},
-		{"copies go on", put(client.OnMajority()), nil, []string{noQuorum, fewer}, "id1 w=majority 0s, w=majority 0s", client.TookEffect, 0},
+		{"copies go on", put(client.OnMajority()), nil, []string{noQuorum, tookEffect}, "id1 w=majority 0s, w=majority 0s", client.TookEffect, 0},
 		{"a repeatable write goes on after a doubt", put(repeatable), nil, []string{"broken", noQuorum, done}, "id1 w=1 0s, id1 3s, 3s", nil, 3 * time.Second},
 		{"once the doubt is settled", add(repeatable), nil, []string{"broken", noQuorum, done}, "id1 0s, id1 0s, 3s", nil, 3 * time.Second},
 
 		{"an own id may be a repetition", put(own), nil, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
 		{"it may be used up", put(own), nil, []string{reused}, "id1 0s", client.Invalid, 0},
-		{"it is not ignored", put(own), []string{earlier}, []string{done}, "", client.Unavailable, 30 * time.Second},
-		{"no id", put(client.WithoutID()), nil, []string{perhaps, done}, "0s", client.Unknown, time.Second},
+		{"it is not ignored", put(own), []string{oldRelease}, []string{done}, "", client.Unavailable, 30 * time.Second},
+		{"no id", put(client.WithoutID()), nil, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
 		{"a batch has none", batch, nil, []string{done}, "0s", nil, 0},
 
-		{"an earlier release", put(), []string{earlier}, []string{perhaps, done}, "0s", client.Unknown, time.Second},
-		{"it gets no addition", add(), []string{earlier}, []string{done}, "", client.Unavailable, 30 * time.Second},
-		{"a proxy hides the window", add(), []string{"403 <html>"}, []string{perhaps, done}, "0s", client.Unknown, time.Second},
+		{"an earlier release", put(), []string{oldRelease}, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
+		{"it gets no addition", add(), []string{oldRelease}, []string{done}, "", client.Unavailable, 30 * time.Second},
+		{"a proxy hides the window", add(), []string{"403 <html>"}, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
 		{"a member is of an earlier release", put(absent), nil, []string{noRelease, done}, "id1 0s, 0s", nil, 0},
-		{"and a repetition meets it", put(absent), nil, []string{perhaps, noRelease}, "id1 0s, id1 …", client.Unknown, 30 * time.Second},
+		{"and a repetition meets it", put(absent), nil, []string{outcomeUnknown, noRelease}, "id1 0s, id1 …", client.Unknown, 30 * time.Second},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := &ledger{tells: test.tells, lines: test.lines}
-				if l.tells == nil {
-					l.tells = []string{keepsIDs}
+				l := &writeRecorder{statuses: test.tells, lines: test.lines}
+				if l.statuses == nil {
+					l.statuses = []string{keepsIDs}
 				}
 				begin := time.Now()
 				err := test.call(t.Context(), open(t, client.Config{Nodes: []string{"a", "b"}, Transport: l}))
 				if took := time.Since(begin); !errors.Is(err, test.want) || took != test.after {
 					t.Errorf("after %v: %v\nwant after %v: %v", took, err, test.after, test.want)
 				}
-				asked := strings.Join(l.asked, ", ")
-				if head, more := strings.CutSuffix(test.asked, "…"); more && strings.HasPrefix(asked, head) && strings.Count(asked, "id1 ") == len(l.asked) {
-					asked = test.asked
+				requests := strings.Join(l.requests, ", ")
+				if head, more := strings.CutSuffix(test.asked, "…"); more && strings.HasPrefix(requests, head) && strings.Count(requests, "id1 ") == len(l.requests) {
+					requests = test.asked
 				}
-				if asked != test.asked {
-					t.Errorf("asked %s\nwant  %s", asked, test.asked)
+				if requests != test.asked {
+					t.Errorf("asked %s\nwant  %s", requests, test.asked)
 				}
 			})
 		})
 	}
 }
 
-// TestNoRepetitionAtEarlierRelease has the only URL lead to an earlier release after the first attempt.
-func TestNoRepetitionAtEarlierRelease(t *testing.T) {
+// TestNoRetryAtOldRelease has the only URL lead to an earlier release after the first attempt.
+func TestNoRetryAtOldRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &ledger{tells: []string{keepsIDs, earlier}, lines: []string{"broken", done}}
+		l := &writeRecorder{statuses: []string{keepsIDs, oldRelease}, lines: []string{"broken", done}}
 		err := open(t, client.Config{Nodes: []string{"a"}, Transport: l}).Put(t.Context(), "x", 1)
-		if !errors.Is(err, client.Unknown) || len(l.asked) != 1 {
-			t.Errorf("%q: %v", l.asked, err)
+		if !errors.Is(err, client.Unknown) || len(l.requests) != 1 {
+			t.Errorf("%q: %v", l.requests, err)
 		}
 	})
 }
@@ -178,7 +178,7 @@ func TestNoRepetitionAtEarlierRelease(t *testing.T) {
 // TestEarlierMemberIsRemembered wants writes to go without ids for some seconds, and each write to have an id of its own.
 func TestEarlierMemberIsRemembered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &ledger{tells: []string{keepsIDs}, lines: []string{noRelease, done}}
+		l := &writeRecorder{statuses: []string{keepsIDs}, lines: []string{noRelease, done}}
 		store := open(t, client.Config{Nodes: []string{"a"}, Transport: l})
 		for range 4 {
 			if err := store.Put(t.Context(), "x", 1); err != nil {
@@ -186,15 +186,15 @@ func TestEarlierMemberIsRemembered(t *testing.T) {
 			}
 			time.Sleep(3 * time.Second)
 		}
-		if want := []string{"id1 w=1 0s", "0s", "3s", "id2 w=1 6s", "id3 w=1 9s"}; !slices.Equal(l.asked, want) {
-			t.Errorf("%q, want %q", l.asked, want)
+		if want := []string{"id1 w=1 0s", "0s", "3s", "id2 w=1 6s", "id3 w=1 9s"}; !slices.Equal(l.requests, want) {
+			t.Errorf("%q, want %q", l.requests, want)
 		}
 	})
 }
 
-// TestTransportRepeatsNothing has a node take a write on a used connection, and end. If net/http repeated the request, the client
+// TestTransportDoesNotRetry has a node take a write on a used connection, and end. If net/http repeated the request, the client
 // would see only a connection that is refused, and say that nothing was written.
-func TestTransportRepeatsNothing(t *testing.T) {
+func TestTransportDoesNotRetry(t *testing.T) {
 	t.Parallel()
 	node := httptest.NewUnstartedServer(nil)
 	node.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -215,8 +215,8 @@ func TestTransportRepeatsNothing(t *testing.T) {
 	}
 }
 
-// TestLostAnswers reaches real nodes through a balancer that loses the first answer to each write.
-func TestLostAnswers(t *testing.T) {
+// TestLostResponses reaches real nodes through a balancer that loses the first answer to each write.
+func TestLostResponses(t *testing.T) {
 	t.Parallel()
 	nodes := storetest.Start(t, 4, 2)
 	var turn, writes atomic.Int64
@@ -241,24 +241,24 @@ func TestLostAnswers(t *testing.T) {
 	}
 	store, ctx := open(t, client.Config{Nodes: []string{balancer.URL}, Transport: &http.Transport{Proxy: only}}), t.Context()
 
-	is(t, store.Put(ctx, "lock", "me", client.IfAbsent()), nil)
-	is(t, store.Put(ctx, "lock", "you", client.IfAbsent()), client.NotMet)
+	wantErr(t, store.Put(ctx, "lock", "me", client.IfAbsent()), nil)
+	wantErr(t, store.Put(ctx, "lock", "you", client.IfAbsent()), client.NotMet)
 	if existed, err := store.Delete(ctx, "lock"); !existed || err != nil {
 		t.Errorf("the key existed: %t, %v", existed, err)
 	}
 	if sum, err := store.Add(ctx, "a", 5); sum != 5 || err != nil {
 		t.Errorf("0 + 5 = %d: %v", sum, err)
 	}
-	is(t, second(client.Update(ctx, store, "b", func(n int, _ bool) (int, error) { return n + 1, nil })), nil)
-	is(t, second(store.Write(ctx, client.Add("a", -5, client.AtLeast(0)), client.Add("b", 5))), nil)
-	has(ctx, t, store, map[string]string{"a": "0", "b": "6", "lock": ""})
+	wantErr(t, errOf(client.Update(ctx, store, "b", func(n int, _ bool) (int, error) { return n + 1, nil })), nil)
+	wantErr(t, errOf(store.Write(ctx, client.Add("a", -5, client.AtLeast(0)), client.Add("b", 5))), nil)
+	wantValues(ctx, t, store, map[string]string{"a": "0", "b": "6", "lock": ""})
 	if writes.Load() < 12 {
 		t.Errorf("only %d requests for 6 writes", writes.Load())
 	}
 }
 
-// TestOwnID has a second client repeat the write of a first one.
-func TestOwnID(t *testing.T) {
+// TestCallerID has a second client repeat the write of a first one.
+func TestCallerID(t *testing.T) {
 	t.Parallel()
 	nodes, ctx := storetest.New(t), t.Context()
 	for _, node := range nodes.Nodes {
@@ -266,5 +266,5 @@ func TestOwnID(t *testing.T) {
 			t.Errorf("%d are paid: %v", sum, err)
 		}
 	}
-	is(t, second(nodes.Client().Add(ctx, "paid", 31, client.ID("order 7"))), client.Invalid)
+	wantErr(t, errOf(nodes.Client().Add(ctx, "paid", 31, client.ID("order 7"))), client.Invalid)
 }

@@ -14,10 +14,10 @@ import (
 type Part interface{ addTo(*write) }
 
 // Put is the part of a Write that gives a key a value.
-func Put(key string, value any, options ...Option) Part { return putting(key, value).with(options) }
+func Put(key string, value any, options ...Option) Part { return putChange(key, value).with(options) }
 
 // Delete is the part of a Write that deletes a key, if it exists.
-func Delete(key string, options ...Option) Part { return deleting(key).with(options) }
+func Delete(key string, options ...Option) Part { return deleteChange(key).with(options) }
 
 // Add is the part of a Write that adds to a counter, as Store.Add does.
 func Add(key string, n int64, options ...Option) Part { return change{key: key, Add: &n}.with(options) }
@@ -25,12 +25,12 @@ func Add(key string, n int64, options ...Option) Part { return change{key: key, 
 // Insert is the part of a Write that inserts an element into a set. A write may have many insertions and removals for one key. It
 // removes first.
 func Insert(key string, element any, options ...Option) Part {
-	return inserting(key, element).with(options)
+	return insertChange(key, element).with(options)
 }
 
 // Remove is the part of a Write that removes an element from a set.
 func Remove(key string, element any, options ...Option) Part {
-	return removing(key, element).with(options)
+	return removeChange(key, element).with(options)
 }
 
 // Check is the part of a Write that demands a condition of a key, such as IfExists, and leaves the key as it is.
@@ -51,24 +51,24 @@ type change struct {
 	key       string
 	condition [2]string // a header and what it says; "" for none
 	lease     *Lease    // that the key has to be; nil: none
-	wrong     *Error    // why the change cannot be asked for
+	err       *Error    // why the change cannot be asked for
 }
 
-func putting(key string, value any) change {
+func putChange(key string, value any) change {
 	c := change{key: key}
 	c.Value = c.encode(json.Marshal, value)
 	return c
 }
 
-func deleting(key string) change { return change{key: key, Delete: true} }
+func deleteChange(key string) change { return change{key: key, Delete: true} }
 
-func inserting(key string, element any) change {
+func insertChange(key string, element any) change {
 	c := change{key: key}
 	c.Insert = []json.RawMessage{c.encode(marshalElement, element)}
 	return c
 }
 
-func removing(key string, element any) change {
+func removeChange(key string, element any) change {
 	c := change{key: key}
 	c.Remove = []json.RawMessage{c.encode(marshalElement, element)}
 	if asPut := c.encode(json.Marshal, element); !bytes.Equal(asPut, c.Remove[0]) { // a Put may have begun the set
@@ -80,7 +80,7 @@ func removing(key string, element any) change {
 func (c *change) encode(marshal func(any) ([]byte, error), value any) json.RawMessage {
 	text, err := marshal(value)
 	if err != nil {
-		c.wrong = &Error{Code: Invalid, Key: c.key, Reason: "its value is no JSON: " + err.Error(), Cause: err}
+		c.err = &Error{Code: Invalid, Key: c.key, Reason: "its value is no JSON: " + err.Error(), Cause: err}
 	}
 	return text
 }
@@ -104,32 +104,34 @@ func marshalElement(element any) ([]byte, error) {
 // with applies the options of a part.
 func (c change) with(options []Option) change {
 	for _, o := range options {
-		if o.ofWrite != nil {
-			c.wrong = &Error{Code: Invalid, Key: c.key, Reason: "one of its options concerns the whole write; give that one to Write"}
+		if o.applyWrite != nil {
+			c.err = &Error{Code: Invalid, Key: c.key, Reason: "one of its options concerns the whole write; give that one to Write"}
 		}
-		if o.ofKey != nil {
-			o.ofKey(&c)
+		if o.applyKey != nil {
+			o.applyKey(&c)
 		}
 	}
 	return c
 }
 
-func (c *change) amends() bool  { return len(c.Insert)+len(c.Remove) > 0 }
-func (c *change) bounded() bool { return c.Min != nil || c.Max != nil }
+func (c *change) changesSet() bool { return len(c.Insert)+len(c.Remove) > 0 }
+func (c *change) bounded() bool    { return c.Min != nil || c.Max != nil }
 
 // overwrites tells whether the change is a Put or a Delete.
 func (c *change) overwrites() bool { return c.Value != nil || c.Delete }
 
-// acts tells whether the change does more than to check its key.
-func (c *change) acts() bool { return c.overwrites() || c.Add != nil || c.amends() || c.Holder != nil }
+// mutates tells whether the change does more than to check its key.
+func (c *change) mutates() bool {
+	return c.overwrites() || c.Add != nil || c.changesSet() || c.Holder != nil
+}
 
-// depends tells whether the change depends on the value of its key.
-func (c *change) depends() bool {
+// isConditional tells whether the change depends on the value of its key.
+func (c *change) isConditional() bool {
 	return c.condition[0] != "" || c.lease != nil || c.bounded() || c.Holder != nil
 }
 
-// problem says why the change cannot be asked for, "" if it can.
-func (c *change) problem() string {
+// validate says why the change cannot be asked for, "" if it can.
+func (c *change) validate() string {
 	switch {
 	case c.key == "":
 		return emptyKey
@@ -139,7 +141,7 @@ func (c *change) problem() string {
 		return "AtLeast and AtMost are for Add"
 	case c.TTL != "" && !c.overwrites() && c.Holder == nil:
 		return "TTL is for Put; counters and sets do not expire"
-	case !c.acts() && !c.depends():
+	case !c.mutates() && !c.isConditional():
 		return "Check needs a condition"
 	}
 	return ""
@@ -147,8 +149,8 @@ func (c *change) problem() string {
 
 // addTo joins the change with the one that the write has for the same key, since the store takes one change for each key.
 func (c change) addTo(w *write) {
-	if w.wrong = cmp.Or(w.wrong, c.wrong); c.problem() != "" {
-		w.refuse(c.key, c.problem())
+	if w.err = cmp.Or(w.err, c.err); c.validate() != "" {
+		w.reject(c.key, c.validate())
 	}
 	if c.Delete {
 		c.TTL = "" // the options of an Update are those of its deletion, too
@@ -158,23 +160,23 @@ func (c change) addTo(w *write) {
 	case other == nil:
 		w.changes = append(w.changes, c)
 		return
-	case c.acts() && other.acts() && !(c.amends() && other.amends()):
-		w.refuse(c.key, "the write changes it twice")
+	case c.mutates() && other.mutates() && !(c.changesSet() && other.changesSet()):
+		w.reject(c.key, "the write changes it twice")
 	case c.condition[0] != "" && other.condition[0] != "" && c.condition != other.condition,
 		c.lease != nil && other.lease != nil && c.lease != other.lease:
-		w.refuse(c.key, "the write has two conditions for it")
+		w.reject(c.key, "the write has two conditions for it")
 	}
 	condition, lease := cmp.Or(c.condition, other.condition), cmp.Or(c.lease, other.lease)
-	if other.acts() {
-		other.Insert, other.Remove = joined(other.Insert, c.Insert), joined(other.Remove, c.Remove)
+	if other.mutates() {
+		other.Insert, other.Remove = concatElements(other.Insert, c.Insert), concatElements(other.Remove, c.Remove)
 	} else {
 		*other = c
 	}
 	other.condition, other.lease = condition, lease
 }
 
-// joined leaves both lists as they are: a Part may be used again.
-func joined(a, b []json.RawMessage) []json.RawMessage { return append(a[:len(a):len(a)], b...) }
+// concatElements leaves both lists as they are: a Part may be used again.
+func concatElements(a, b []json.RawMessage) []json.RawMessage { return append(a[:len(a):len(a)], b...) }
 
 // listedChange is a change as a write of several keys has it.
 type listedChange struct {

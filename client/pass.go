@@ -11,21 +11,21 @@ import (
 // Handler gives each request a session in its context, which has seen what its sender has, and tells the sender what the session has
 // seen up to the first byte of the answer. So next takes part in the session by using that context. The sender is another service,
 // with a Transport.
-func Handler(next http.Handler) http.Handler { return pass(next, false) }
+func Handler(next http.Handler) http.Handler { return sessionHandler(next, false) }
 
 // CookieHandler is Handler for senders that keep cookies, such as browsers. They need nothing else.
-func CookieHandler(next http.Handler) http.Handler { return pass(next, true) }
+func CookieHandler(next http.Handler) http.Handler { return sessionHandler(next, true) }
 
-func pass(next http.Handler, cookies bool) http.Handler {
+func sessionHandler(next http.Handler, cookies bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		kept := jar.Sent(r)
 		ctx := r.Context()
 		if _, within := ctx.Value(sessionKey{}).(*session); !within { // of another Handler around this one
 			ctx = WithSession(ctx, slices.Concat(r.Header[tokenHeader], kept)...)
 		}
-		p := &passing{ResponseWriter: w, tell: func() {
-			if own, ok := ctx.Value(sessionKey{}).(*session); ok {
-				own.compact(ctx, maxIdle)
+		p := &sessionWriter{ResponseWriter: w, setHeaders: func() {
+			if sess, ok := ctx.Value(sessionKey{}).(*session); ok {
+				sess.compact(ctx, maxIdle)
 			}
 			if seen := Seen(ctx); seen != "" {
 				w.Header().Set(tokenHeader, seen)
@@ -33,47 +33,47 @@ func pass(next http.Handler, cookies bool) http.Handler {
 			w.Header().Add("Vary", tokenHeader) // an answer that a cache has kept is for this state of a session alone
 			if cookies {
 				w.Header().Add("Vary", "Cookie")
-				jar.Keep(w.Header(), r, split(Seen(ctx)), kept)
+				jar.Keep(w.Header(), r, splitTokens(Seen(ctx)), kept)
 			}
 		}}
-		defer p.once()
+		defer p.setHeadersOnce()
 		next.ServeHTTP(p, r.WithContext(ctx))
 	})
 }
 
-// passing tells the sender of a request what was seen, before the answer begins.
-type passing struct {
+// sessionWriter tells the sender of a request what was seen, before the answer begins.
+type sessionWriter struct {
 	http.ResponseWriter
-	tell func()
+	setHeaders func()
 }
 
-func (p *passing) once() {
-	if p.tell != nil {
-		p.tell()
-		p.tell = nil
+func (p *sessionWriter) setHeadersOnce() {
+	if p.setHeaders != nil {
+		p.setHeaders()
+		p.setHeaders = nil
 	}
 }
 
-func (p *passing) WriteHeader(status int) {
+func (p *sessionWriter) WriteHeader(status int) {
 	if status >= http.StatusOK { // others announce an answer
-		p.once()
+		p.setHeadersOnce()
 	}
 	p.ResponseWriter.WriteHeader(status)
 }
 
-func (p *passing) Write(text []byte) (int, error) {
-	p.once()
+func (p *sessionWriter) Write(text []byte) (int, error) {
+	p.setHeadersOnce()
 	return p.ResponseWriter.Write(text)
 }
 
 // Flush sends what was written, for handlers that look for an http.Flusher.
-func (p *passing) Flush() {
-	p.once()
+func (p *sessionWriter) Flush() {
+	p.setHeadersOnce()
 	_ = http.NewResponseController(p.ResponseWriter).Flush() // an http.Flusher says no errors
 }
 
 // Unwrap lets http.ResponseController reach the connection.
-func (p *passing) Unwrap() http.ResponseWriter { return p.ResponseWriter }
+func (p *sessionWriter) Unwrap() http.ResponseWriter { return p.ResponseWriter }
 
 // Transport takes the session of a request's context along to another service, and back: that one wraps its handler in Handler.
 type Transport struct {
@@ -86,20 +86,20 @@ func (t Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if base == nil {
 		base = http.DefaultTransport
 	}
-	own, ok := r.Context().Value(sessionKey{}).(*session)
+	sess, ok := r.Context().Value(sessionKey{}).(*session)
 	if !ok {
 		return base.RoundTrip(r)
 	}
-	own.compact(r.Context(), maxHeader)
-	sent := own.seen()
+	sess.compact(r.Context(), maxHeader)
+	sent := sess.seen()
 	if len(sent) > 0 {
 		r = r.Clone(r.Context())
 		r.Header.Set(tokenHeader, strings.Join(sent, ","))
 	}
 	response, err := base.RoundTrip(r)
 	if err == nil {
-		if seen := split(response.Header.Get(tokenHeader)); len(seen) > 0 {
-			own.replace(sent, seen...)
+		if seen := splitTokens(response.Header.Get(tokenHeader)); len(seen) > 0 {
+			sess.replace(sent, seen...)
 		}
 	}
 	return response, err

@@ -78,7 +78,7 @@ func TestServices(t *testing.T) {
 
 // TestHandler has handlers that say their status in several ways: what was seen is told with each of them.
 func TestHandler(t *testing.T) {
-	s := &script{lines: map[string][]string{"a": {`200 {"doesExist":true,"value":7,"causal-metadata":"store-one-xy-2"}`}}}
+	s := &scriptedTransport{lines: map[string][]string{"a": {`200 {"doesExist":true,"value":7,"causal-metadata":"store-one-xy-2"}`}}}
 	store := open(t, client.Config{Nodes: []string{"a"}, Transport: s})
 	for name, end := range map[string]func(http.ResponseWriter){
 		"nothing": func(http.ResponseWriter) {},
@@ -110,8 +110,8 @@ func TestHandler(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer got.Body.Close()
-			if told := got.Header.Get("X-Causal-Metadata"); told != "store-one-xy-2" {
-				t.Errorf("%s: told %q", name, told)
+			if header := got.Header.Get("X-Causal-Metadata"); header != "store-one-xy-2" {
+				t.Errorf("%s: told %q", name, header)
 			}
 			if set := strings.Contains(got.Header.Get("Set-Cookie"), "store-one-xy-2"); set != cookies {
 				t.Errorf("%s: a cookie: %t, want %t", name, set, cookies)

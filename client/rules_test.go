@@ -15,16 +15,16 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// script is a network in which each node answers with the next of its lines, "STATUS BODY", and the last one for ever. "silence" is no
+// scriptedTransport is a network in which each node answers with the next of its lines, "STATUS BODY", and the last one for ever. "silence" is no
 // answer, "broken" the end of a connection.
-type script struct {
-	mu    sync.Mutex
-	lines map[string][]string
-	asked []string // nodes, in order, with what the request had seen
-	dead  map[string]bool
+type scriptedTransport struct {
+	mu       sync.Mutex
+	lines    map[string][]string
+	requests []string // nodes, in order, with what the request had seen
+	dead     map[string]bool
 }
 
-func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
+func (s *scriptedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	line := s.line(r)
 	switch line {
 	case "silence":
@@ -34,11 +34,11 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, io.ErrUnexpectedEOF
 	}
 	status, body, _ := strings.Cut(line, " ")
-	answer := &http.Response{StatusCode: map[string]int{"200": 200, "400": 400, "404": 404, "412": 412, "502": 502, "503": 503}[status], Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body))}
-	return answer, nil
+	response := &http.Response{StatusCode: map[string]int{"200": 200, "400": 400, "404": 404, "412": 412, "502": 502, "503": 503}[status], Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body))}
+	return response, nil
 }
 
-func (s *script) line(r *http.Request) string {
+func (s *scriptedTransport) line(r *http.Request) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	node := r.URL.Hostname()
@@ -51,7 +51,7 @@ func (s *script) line(r *http.Request) string {
 		}
 		return "200 {}"
 	}
-	s.asked = append(s.asked, strings.TrimSuffix(node+" "+r.Header.Get("X-Causal-Metadata"), " "))
+	s.requests = append(s.requests, strings.TrimSuffix(node+" "+r.Header.Get("X-Causal-Metadata"), " "))
 	lines := s.lines[node]
 	if len(lines) > 1 {
 		s.lines[node] = lines[1:]
@@ -61,15 +61,15 @@ func (s *script) line(r *http.Request) string {
 
 // Answers of nodes.
 const (
-	done        = `200 {"message":"Updated successfully","causal-metadata":"store-one-xy-2"}`
-	busy        = `503 {"error":"Shard is down","code":"unavailable"}`
-	perhaps     = `503 {"error":"Outcome unknown","code":"unknown"}`
-	fewer       = `503 {"error":"The write took effect","code":"took-effect","causal-metadata":"store-one-xy-2"}`
-	wrong       = `400 {"error":"Key is too long","code":"invalid"}`
-	unmet       = `412 {"error":"The condition is not met","code":"not-met","doesExist":true,"value":1}`
-	stranger    = `400 {"error":"causal-metadata comes from another store; drop it","code":"drop-metadata"}`
-	oldPerhaps  = `503 {"error":"Outcome unknown"}`
-	oldStranger = `400 {"error":"causal-metadata comes from another store; drop it"}`
+	done              = `200 {"message":"Updated successfully","causal-metadata":"store-one-xy-2"}`
+	busy              = `503 {"error":"Shard is down","code":"unavailable"}`
+	outcomeUnknown    = `503 {"error":"Outcome unknown","code":"unknown"}`
+	tookEffect        = `503 {"error":"The write took effect","code":"took-effect","causal-metadata":"store-one-xy-2"}`
+	invalid           = `400 {"error":"Key is too long","code":"invalid"}`
+	unmet             = `412 {"error":"The condition is not met","code":"not-met","doesExist":true,"value":1}`
+	foreignToken      = `400 {"error":"causal-metadata comes from another store; drop it","code":"drop-metadata"}`
+	oldOutcomeUnknown = `503 {"error":"Outcome unknown"}`
+	oldForeignToken   = `400 {"error":"causal-metadata comes from another store; drop it"}`
 )
 
 // TestWrites has one write meet one answer after the other.
@@ -85,28 +85,28 @@ func TestWrites(t *testing.T) {
 	}{
 		{"made", []string{done}, false, nil, 1, "", 0},
 		{"not made at first", []string{busy, busy, done}, false, nil, 3, "", 50 * time.Millisecond},
-		{"nobody knows", []string{perhaps, done}, false, nil, 1, client.Unknown, time.Second},
-		{"nobody knows, of the first release", []string{oldPerhaps, done}, false, nil, 1, client.Unknown, time.Second},
-		{"nobody knows, and it may be repeated", []string{perhaps, done}, false, []client.Option{client.Repeatable()}, 2, "", time.Second},
+		{"nobody knows", []string{outcomeUnknown, done}, false, nil, 1, client.Unknown, time.Second},
+		{"nobody knows, of the first release", []string{oldOutcomeUnknown, done}, false, nil, 1, client.Unknown, time.Second},
+		{"nobody knows, and it may be repeated", []string{outcomeUnknown, done}, false, []client.Option{client.Repeatable()}, 2, "", time.Second},
 		{"a proxy has no answer", []string{"502 <html>", done}, false, nil, 1, client.Unknown, 3 * time.Second},
 		{"no tag", []string{done}, false, []client.Option{client.IfMatch("\n")}, 0, client.Invalid, 0},
 		{"broken off", []string{"broken", done}, false, nil, 1, client.Unknown, 3 * time.Second},
-		{"made, with fewer replicas", []string{fewer, done}, false, []client.Option{client.OnAll()}, 1, client.TookEffect, 0},
-		{"wrong", []string{wrong, done}, false, nil, 1, client.Invalid, 0},
+		{"made, with fewer replicas", []string{tookEffect, done}, false, []client.Option{client.OnAll()}, 1, client.TookEffect, 0},
+		{"wrong", []string{invalid, done}, false, nil, 1, client.Invalid, 0},
 		{"no HTML of a proxy is a success", []string{"200 <html>"}, false, nil, 1, client.Unknown, 3 * time.Second},
 		{"a node that is paused", []string{"silence", done}, true, nil, 1, client.Unknown, 3 * time.Second},
 		{"a node that is paused, and it may be repeated", []string{"silence", done}, true, []client.Option{client.Repeatable()}, 2, "", 3 * time.Second},
 		{"a node that is slow", []string{"silence"}, false, nil, 1, client.Unknown, 30 * time.Second},
-		{"nobody knows, and then nobody can", []string{perhaps, busy}, false, []client.Option{client.Repeatable()}, 0, client.Unknown, 30 * time.Second},
+		{"nobody knows, and then nobody can", []string{outcomeUnknown, busy}, false, []client.Option{client.Repeatable()}, 0, client.Unknown, 30 * time.Second},
 		{"a condition is not met", []string{unmet}, false, []client.Option{client.IfAbsent(), client.Repeatable()}, 1, client.NotMet, 0},
-		{"the repetition meets the write itself", []string{perhaps, unmet}, false, []client.Option{client.IfAbsent(), client.Repeatable()}, 2, client.Unknown, time.Second},
-		{"the repetition is refused", []string{perhaps, wrong}, false, []client.Option{client.Repeatable()}, 2, client.Unknown, time.Second},
+		{"the repetition meets the write itself", []string{outcomeUnknown, unmet}, false, []client.Option{client.IfAbsent(), client.Repeatable()}, 2, client.Unknown, time.Second},
+		{"the repetition is refused", []string{outcomeUnknown, invalid}, false, []client.Option{client.Repeatable()}, 2, client.Unknown, time.Second},
 		{"nobody can", []string{busy}, false, nil, 0, client.Unavailable, 30 * time.Second},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				// Both names lead to the same script.
-				s := &script{lines: map[string][]string{"a": test.lines}, dead: map[string]bool{"a": test.dead}}
+				s := &scriptedTransport{lines: map[string][]string{"a": test.lines}, dead: map[string]bool{"a": test.dead}}
 				store, err := client.New(client.Config{Nodes: []string{"a:1", "a:2"}, Transport: s})
 				if err != nil {
 					t.Fatal(err)
@@ -120,19 +120,19 @@ func TestWrites(t *testing.T) {
 				if took := time.Since(begin); took != test.after {
 					t.Errorf("it took %v, want %v", took, test.after)
 				}
-				if test.asked > 0 && len(s.asked) != test.asked {
-					t.Errorf("%d requests, want %d", len(s.asked), test.asked)
+				if test.asked > 0 && len(s.requests) != test.asked {
+					t.Errorf("%d requests, want %d", len(s.requests), test.asked)
 				}
 			})
 		})
 	}
 }
 
-// TestReadAsksOthers has the first node of a read pause: another one answers soon.
-func TestReadAsksOthers(t *testing.T) {
+// TestHedgedRead has the first node of a read pause: another one answers soon.
+func TestHedgedRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const found = `200 {"doesExist":true,"value":7,"causal-metadata":"store-one-xy-1"}`
-		s := &script{lines: map[string][]string{"a": {"silence"}, "b": {found}}}
+		s := &scriptedTransport{lines: map[string][]string{"a": {"silence"}, "b": {found}}}
 		store, err := client.New(client.Config{Nodes: []string{"a", "b"}, Transport: s})
 		if err != nil {
 			t.Fatal(err)
@@ -147,10 +147,10 @@ func TestReadAsksOthers(t *testing.T) {
 	})
 }
 
-// TestReadAsksBalancerAgain has the only URL lead to a node that hangs, and then to another one.
-func TestReadAsksBalancerAgain(t *testing.T) {
+// TestHedgedReadThroughBalancer has the only URL lead to a node that hangs, and then to another one.
+func TestHedgedReadThroughBalancer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, begin := open(t, client.Config{Nodes: []string{"a"}, Transport: &script{lines: map[string][]string{"a": {"silence", done}}}}), time.Now()
+		store, begin := open(t, client.Config{Nodes: []string{"a"}, Transport: &scriptedTransport{lines: map[string][]string{"a": {"silence", done}}}}), time.Now()
 		if _, err := store.Get(t.Context(), "x", nil); err != nil || time.Since(begin) != time.Second {
 			t.Errorf("%v after %v", err, time.Since(begin))
 		}
@@ -167,14 +167,14 @@ func TestOtherStores(t *testing.T) {
 		asked []string // by two reads
 		after string
 	}{
-		{"another store", []string{stranger, found, found, found}, "store-two-xy-1,store-one-xy-1",
+		{"another store", []string{foreignToken, found, found, found}, "store-two-xy-1,store-one-xy-1",
 			[]string{"a store-two-xy-1,store-one-xy-1", "a", "a store-one-xy-1,store-one-xy-2", "a store-one-xy-2"}, "store-two-xy-1,store-one-xy-2"},
-		{"another store alone", []string{oldStranger, found}, "store-two-xy-1", []string{"a store-two-xy-1", "a", "a store-one-xy-2"}, "store-two-xy-1,store-one-xy-2"},
-		{"replaced", []string{`200 {"doesExist":true,"value":7,"causal-metadata":"store-two-xy-2"}`, stranger, found}, "store-two-xy-1",
+		{"another store alone", []string{oldForeignToken, found}, "store-two-xy-1", []string{"a store-two-xy-1", "a", "a store-one-xy-2"}, "store-two-xy-1,store-one-xy-2"},
+		{"replaced", []string{`200 {"doesExist":true,"value":7,"causal-metadata":"store-two-xy-2"}`, foreignToken, found}, "store-two-xy-1",
 			[]string{"a store-two-xy-1", "a store-two-xy-2", "a"}, "store-one-xy-2"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			s := &script{lines: map[string][]string{"a": test.lines}}
+			s := &scriptedTransport{lines: map[string][]string{"a": test.lines}}
 			store, err := client.New(client.Config{Nodes: []string{"a"}, Transport: s})
 			if err != nil {
 				t.Fatal(err)
@@ -186,8 +186,8 @@ func TestOtherStores(t *testing.T) {
 					t.Error(err)
 				}
 			}
-			if !slices.Equal(s.asked, test.asked) || client.Seen(ctx) != test.after {
-				t.Errorf("asked %q\nwant  %q\nseen %q, want %q", s.asked, test.asked, client.Seen(ctx), test.after)
+			if !slices.Equal(s.requests, test.asked) || client.Seen(ctx) != test.after {
+				t.Errorf("asked %q\nwant  %q\nseen %q, want %q", s.requests, test.asked, client.Seen(ctx), test.after)
 			}
 		})
 	}

@@ -23,7 +23,7 @@ type sessionKey struct{}
 // and read before. It has already seen what seen stands for: what Seen returned elsewhere, or the causal-metadata of an answer.
 func WithSession(ctx context.Context, seen ...string) context.Context {
 	s := new(session)
-	s.replace(nil, split(strings.Join(seen, ","))...)
+	s.replace(nil, splitTokens(strings.Join(seen, ","))...)
 	return context.WithValue(ctx, sessionKey{}, s)
 }
 

@@ -19,18 +19,20 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// mint makes and merges the tokens of one store, with the code that nodes use.
-type mint struct{ token.Codec }
+// tokenIssuer makes and merges the tokens of one store, with the code that nodes use.
+type tokenIssuer struct{ token.Codec }
 
-func newMint(cluster token.ClusterID) mint { return mint{token.NewCodec(cluster, token.Secret{1})} }
+func newTokenIssuer(cluster token.ClusterID) tokenIssuer {
+	return tokenIssuer{token.NewCodec(cluster, token.Secret{1})}
+}
 
-func (m mint) token(c causal.Context) string {
+func (m tokenIssuer) token(c causal.Context) string {
 	text, _ := m.Append(nil, nil, c)
 	return string(text)
 }
 
 // union merges those of tokens that belong to the store into one.
-func (m mint) union(tokens ...string) string {
+func (m tokenIssuer) union(tokens ...string) string {
 	var all causal.Context
 	for _, text := range strings.Split(strings.Join(tokens, ","), ",") {
 		_, _, _ = m.Merge(&all, text, nil, nil) // it fails for a token of another store
@@ -39,7 +41,7 @@ func (m mint) union(tokens ...string) string {
 }
 
 // write returns the token of the nth of many concurrent writes, in a cluster whose replicas have all been read before.
-func (m mint) write(n, replicas int) string {
+func (m tokenIssuer) write(n, replicas int) string {
 	c := causal.Context{Epoch: 1, Clock: hlc.Time(1<<60 + n)}
 	for replica := range replicas {
 		c.Vector = c.Vector.Raise(causal.Dot{Replica: causal.ReplicaID(replica + 1), Seq: 1000})
@@ -51,7 +53,7 @@ func (m mint) write(n, replicas int) string {
 // TestPruning checks that a session keeps the union of the tokens of each store, and no token that the union can do without.
 func TestPruning(t *testing.T) {
 	const opaque = "a-token-in-another-format"
-	stores := []mint{newMint(1), newMint(2)}
+	stores := []tokenIssuer{newTokenIssuer(1), newTokenIssuer(2)}
 	rapid.Check(t, func(t *rapid.T) {
 		tokens := []string{opaque}
 		for range rapid.IntRange(0, 30).Draw(t, "tokens") {
@@ -81,8 +83,8 @@ func TestPruning(t *testing.T) {
 func TestTransportBurst(t *testing.T) {
 	const calls = 1000
 	for _, replicas := range []int{6, 100} {
-		m := newMint(1)
-		store := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(r *http.Request) (int, string) {
+		m := newTokenIssuer(1)
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
 			return 200, fmt.Sprintf(`{"causal-metadata":%q}`, m.union(m.write(0, replicas), r.Header.Get("X-Causal-Metadata")))
 		})})
 		ctx := client.WithSession(t.Context())
@@ -130,13 +132,13 @@ func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) {
 // TestReadAfterForeignToken has a first read rejected for a token of another store. The read without tokens returns an old version,
 // whose token the session covers. The client must read again with the session's token.
 func TestReadAfterForeignToken(t *testing.T) {
-	m := newMint(1)
+	m := newTokenIssuer(1)
 	old, current := m.write(0, 1), m.write(1, 1)
 	found := func(value int, token string) string {
 		return fmt.Sprintf(`200 {"doesExist":true,"value":%d,"causal-metadata":%q}`, value, token)
 	}
-	s := &script{lines: map[string][]string{"a": {stranger, found(1, old), found(2, current)}}}
-	ctx := client.WithSession(t.Context(), newMint(2).write(0, 1), current)
+	s := &scriptedTransport{lines: map[string][]string{"a": {foreignToken, found(1, old), found(2, current)}}}
+	ctx := client.WithSession(t.Context(), newTokenIssuer(2).write(0, 1), current)
 	var got int
 	if _, err := open(t, client.Config{Nodes: []string{"a"}, Transport: s}).Get(ctx, "x", &got); err != nil || got != 2 {
 		t.Errorf("Get returned %d, %v; want 2", got, err)
@@ -145,7 +147,7 @@ func TestReadAfterForeignToken(t *testing.T) {
 
 // BenchmarkImport imports the session that release 0.4.0 saved after 10,000 concurrent writes.
 func BenchmarkImport(b *testing.B) {
-	m, tokens := newMint(1), make([]string, 10000)
+	m, tokens := newTokenIssuer(1), make([]string, 10000)
 	for n := range tokens {
 		tokens[n] = m.write(n, 6)
 	}

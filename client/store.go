@@ -27,22 +27,22 @@ type Config struct {
 
 // Store is a client of a store, for any number of goroutines.
 type Store struct {
-	http     http.Client
-	header   http.Header // of each request
-	patience time.Duration
-	own      *session // of those whose context has none
-	nodes    nodes
-	brand    brand
+	http           http.Client
+	header         http.Header // of each request
+	timeout        time.Duration
+	defaultSession *session // of those whose context has none
+	nodes          nodeSet
+	prefix         clusterPrefix
 
-	ctx     context.Context // ends with Close
-	cancel  context.CancelFunc
-	looking sync.WaitGroup
+	ctx       context.Context // ends with Close
+	cancel    context.CancelFunc
+	discovery sync.WaitGroup
 }
 
 // New makes a client, without asking anybody yet.
 func New(config Config) (*Store, error) {
 	s := &Store{
-		header: http.Header{"Content-Type": {"application/json"}}, patience: cmp.Or(config.Patience, 30*time.Second), own: new(session),
+		header: http.Header{"Content-Type": {"application/json"}}, timeout: cmp.Or(config.Patience, 30*time.Second), defaultSession: new(session),
 		http: http.Client{
 			Transport:     config.Transport,
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -52,7 +52,7 @@ func New(config Config) (*Store, error) {
 		protocols := new(http.Protocols)
 		protocols.SetHTTP1(true) // a request that is given up takes its connection along; with HTTP/2 a dead one would stay in use
 		s.http.Transport = &http.Transport{
-			Protocols: protocols, TLSClientConfig: config.TLS, MaxIdleConnsPerHost: parallel, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment,
+			Protocols: protocols, TLSClientConfig: config.TLS, MaxIdleConnsPerHost: batchConcurrency, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment,
 		}
 	}
 	if secret := strings.TrimSpace(config.Secret); strings.ContainsFunc(secret, unicode.IsControl) {
@@ -71,7 +71,7 @@ func New(config Config) (*Store, error) {
 		scheme = "https"
 	}
 	for _, text := range config.Nodes {
-		base, err := baseOf(text, scheme)
+		base, err := parseNodeURL(text, scheme)
 		if err != nil {
 			return nil, err
 		}
@@ -81,8 +81,8 @@ func New(config Config) (*Store, error) {
 	return s, nil
 }
 
-// baseOf is what the URLs of a node begin with.
-func baseOf(text, scheme string) (string, error) {
+// parseNodeURL is what the URLs of a node begin with.
+func parseNodeURL(text, scheme string) (string, error) {
 	if !strings.Contains(text, "://") {
 		text = scheme + "://" + text
 	}
@@ -101,6 +101,6 @@ func baseOf(text, scheme string) (string, error) {
 // Close closes connections that rest. Calls that are under way end as they would have. Leases are renewed no more.
 func (s *Store) Close() {
 	s.cancel()
-	s.looking.Wait()
+	s.discovery.Wait()
 	s.http.CloseIdleConnections()
 }

@@ -13,19 +13,19 @@ import (
 
 // How long a stream may be silent before another node is asked.
 const (
-	pulseSilence = 2500 * time.Millisecond // once it has a pulse, of a second
-	firstSilence = 15 * time.Second        // before that: a node lets a client wait for its turn
-	oldSilence   = 40 * time.Second        // of earlier releases, which give a sign every 15 s
+	heartbeatTimeout  = 2500 * time.Millisecond // once it has a pulse, of a second
+	firstEventTimeout = 15 * time.Second        // before that: a node lets a client wait for its turn
+	oldReleaseTimeout = 40 * time.Second        // of earlier releases, which give a sign every 15 s
 )
 
 // listen takes what one node tells. It returns why that has ended; nil: the loop over the steps has.
-func (w *watch) listen(ctx context.Context, n *node, pulse bool) *Error {
-	ctx, giveUp := context.WithCancelCause(ctx)
-	defer giveUp(nil)
-	query, in := url.Values{"prefix": {w.prefix}}, &stream{patience: oldSilence}
-	if pulse {
+func (w *watch) listen(ctx context.Context, n *node, heartbeat bool) *Error {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	query, in := url.Values{"prefix": {w.prefix}}, &stream{idleTimeout: oldReleaseTimeout}
+	if heartbeat {
 		query.Set("pulse", "1")
-		in.patience = firstSilence
+		in.idleTimeout = firstEventTimeout
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.base+listPath+"?"+query.Encode(), http.NoBody)
 	if err != nil {
@@ -33,8 +33,8 @@ func (w *watch) listen(ctx context.Context, n *node, pulse bool) *Error {
 	}
 	r.Header = w.store.header.Clone()
 	r.Header.Set("Accept", "text/event-stream")
-	if w.last != "" {
-		r.Header.Set("Last-Event-ID", w.last)
+	if w.lastEventID != "" {
+		r.Header.Set("Last-Event-ID", w.lastEventID)
 	} else {
 		seen, err := w.tokens(ctx, n)
 		if err != nil {
@@ -45,31 +45,31 @@ func (w *watch) listen(ctx context.Context, n *node, pulse bool) *Error {
 		}
 	}
 
-	in.silence = time.AfterFunc(in.patience, func() { giveUp(silentError{}) })
-	defer in.silence.Stop()
-	pulseless, pulses := context.WithCancel(ctx)
-	defer pulses()
-	defer time.AfterFunc(attendAfter, func() { w.store.attend(pulseless, n, giveUp) }).Stop()
+	in.idleTimer = time.AfterFunc(in.idleTimeout, func() { abort(unresponsiveError{}) })
+	defer in.idleTimer.Stop()
+	healthCtx, stopHealthChecks := context.WithCancel(ctx)
+	defer stopHealthChecks()
+	defer time.AfterFunc(healthCheckAfter, func() { w.store.monitorHealth(healthCtx, n, abort) }).Stop()
 	response, err := w.store.http.Do(r)
 	if err != nil {
-		return noAnswer(ctx, n, "", err)
+		return noResponseError(ctx, n, "", err)
 	}
 	defer response.Body.Close()
-	w.store.nodes.heard(n, response.Header)
-	if in.body, in.pulses = response.Body, pulses; response.StatusCode != http.StatusOK {
-		a := &answer{status: response.StatusCode}
+	w.store.nodes.recordContact(n, response.Header)
+	if in.body, in.stopHealthChecks = response.Body, stopHealthChecks; response.StatusCode != http.StatusOK {
+		a := &nodeResponse{status: response.StatusCode}
 		_ = json.NewDecoder(io.LimitReader(in, 64<<10)).Decode(a) // else it has no words
 		return &Error{Code: a.code(&request{method: http.MethodGet}), Node: n.base, Reason: a.reason()}
 	}
 	if err := w.read(ctx, in); err != nil {
-		return noAnswer(ctx, n, "", err)
+		return noResponseError(ctx, n, "", err)
 	}
 	return nil
 }
 
 // tokens returns the session's tokens in a form that fits a request header.
 func (w *watch) tokens(ctx context.Context, n *node) ([]string, *Error) {
-	ctx, cancel := context.WithTimeout(ctx, firstSilence)
+	ctx, cancel := context.WithTimeout(ctx, firstEventTimeout)
 	defer cancel()
 	seen, failed := w.store.fold(ctx, n, mergeRequest(w.prefix), w.store.sessionOf(ctx).seen(), maxHeader)
 	if failed != nil {
@@ -91,7 +91,7 @@ type event struct {
 func (w *watch) read(ctx context.Context, in *stream) error {
 	lines := bufio.NewReader(in)
 	var step Step
-	for id := ""; !w.over; {
+	for id := ""; !w.done; {
 		line, err := lines.ReadString('\n')
 		if err != nil {
 			return err
@@ -123,18 +123,18 @@ func (w *watch) read(ctx context.Context, in *stream) error {
 
 // stream is an answer that must not fall silent.
 type stream struct {
-	body     io.Reader
-	silence  *time.Timer // runs while somebody waits for the node, and not while the loop over the steps works
-	patience time.Duration
-	pulses   func() // says that the stream itself shows from now on whether its node lives
+	body             io.Reader
+	idleTimer        *time.Timer // runs while somebody waits for the node, and not while the loop over the steps works
+	idleTimeout      time.Duration
+	stopHealthChecks func() // says that the stream itself shows from now on whether its node lives
 
 	began   time.Time     // by the clock of this process; zero before the first event
 	elapsed time.Duration // at the node, until its last event
 }
 
 func (s *stream) Read(p []byte) (int, error) {
-	s.silence.Reset(s.patience)
-	defer s.silence.Stop()
+	s.idleTimer.Reset(s.idleTimeout)
+	defer s.idleTimer.Stop()
 	return s.body.Read(p)
 }
 
@@ -144,9 +144,9 @@ func (s *stream) asOf(e *event) time.Time {
 	if e.Age == nil {
 		return now
 	}
-	if s.patience == firstSilence {
-		s.pulses()
-		s.patience = pulseSilence
+	if s.idleTimeout == firstEventTimeout {
+		s.stopHealthChecks()
+		s.idleTimeout = heartbeatTimeout
 	}
 	const drift = 1000 // two clocks differ by less than one part in so many
 	elapsed := time.Duration(e.Elapsed) * time.Millisecond

@@ -9,11 +9,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// split parses a comma-separated list of tokens. It skips text that cannot be a token.
-func split(text string) []string {
+// splitTokens parses a comma-separated list of tokens. It skips text that cannot be a token.
+func splitTokens(text string) []string {
 	tokens := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' })
 	return slices.DeleteFunc(tokens, func(token string) bool {
-		return len(token) <= branded || strings.ContainsFunc(token, func(r rune) bool {
+		return len(token) <= clusterPrefixLen || strings.ContainsFunc(token, func(r rune) bool {
 			return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '-' && r != '_'
 		})
 	})
@@ -72,7 +72,7 @@ func prune(tokens []string) []string {
 		}
 		distinct, decoded[token] = append(distinct, token), decodeToken(token)
 		for _, c := range decoded[token] {
-			k := key{token[:branded], c.id}
+			k := key{token[:clusterPrefixLen], c.id}
 			if m := maxima[k]; c.value > m.value {
 				maxima[k] = maximum{c.value, 1}
 			} else if c.value == m.value {
@@ -83,12 +83,12 @@ func prune(tokens []string) []string {
 	kept := distinct[:0]
 	for _, token := range distinct {
 		components := decoded[token]
-		if components == nil || slices.ContainsFunc(components, func(c component) bool { return maxima[key{token[:branded], c.id}] == maximum{c.value, 1} }) {
+		if components == nil || slices.ContainsFunc(components, func(c component) bool { return maxima[key{token[:clusterPrefixLen], c.id}] == maximum{c.value, 1} }) {
 			kept = append(kept, token)
 			continue
 		}
 		for _, c := range components {
-			k := key{token[:branded], c.id}
+			k := key{token[:clusterPrefixLen], c.id}
 			if m := maxima[k]; c.value == m.value {
 				maxima[k] = maximum{m.value, m.holders - 1}
 			}
@@ -97,8 +97,8 @@ func prune(tokens []string) []string {
 	return kept
 }
 
-// fit returns how many leading tokens fit into a list of at most limit bytes.
-func fit(tokens []string, limit int) int {
+// countFitting returns how many leading tokens fit into a list of at most limit bytes.
+func countFitting(tokens []string, limit int) int {
 	for i, token := range tokens {
 		if limit -= len(token); limit < 0 {
 			return i
@@ -110,5 +110,5 @@ func fit(tokens []string, limit int) int {
 
 // exceeds reports whether a list of tokens is longer than limit, and merging could shorten it.
 func exceeds(tokens []string, limit int) bool {
-	return len(tokens) > 1 && fit(tokens, limit) < len(tokens)
+	return len(tokens) > 1 && countFitting(tokens, limit) < len(tokens)
 }

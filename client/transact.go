@@ -45,7 +45,7 @@ func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, err
 //
 // The parts may change other keys too, and have conditions on those. If such a condition or a bound fails, the error is NotMet.
 func (s *Store) Transact(ctx context.Context, keys []string, decide func(read map[string]Entry) ([]Part, error)) (map[string]Result, error) {
-	for pause := time.Millisecond; ; pause = min(2*pause, firstPause) {
+	for pause := time.Millisecond; ; pause = min(2*pause, minBackoff) {
 		read, err := s.Read(ctx, keys...)
 		if err != nil {
 			return nil, err
@@ -53,31 +53,31 @@ func (s *Store) Transact(ctx context.Context, keys []string, decide func(read ma
 		unchanged := make(map[string]change, len(keys)) // before decide gets the values, which it may write to
 		for _, key := range keys {
 			entry, exists := read[key]
-			unchanged[key] = change{key: key}.with([]Option{ifStill(entry.Value, exists)})
+			unchanged[key] = change{key: key}.with([]Option{ifUnchanged(entry.Value, exists)})
 		}
 		parts, err := decide(read)
 		if err != nil {
 			return nil, err
 		}
-		w := writeOf(parts)
+		w := newWrite(parts)
 		for _, key := range keys {
 			unchanged[key].addTo(w)
 		}
-		w.refuseOwnID("Transact")
+		w.rejectCallerID("Transact")
 		w.listed = true
 		a, err := s.write(ctx, w)
 		if err == nil {
 			return w.results(a), nil
 		}
-		if key, failed := unmetKey(err); !failed || !slices.Contains(keys, key) || !w.changeOf(key).isOvertaken(a) {
+		if key, failed := unmetKey(err); !failed || !slices.Contains(keys, key) || !w.changeOf(key).failedOnCondition(a) {
 			return nil, err
 		}
 		sleep(ctx, rand.N(pause)) // so that two callers do not collide for ever
 	}
 }
 
-// isOvertaken tells of a change that has failed whether its condition is the cause, and not its bounds or its lease.
-func (c *change) isOvertaken(a *answer) bool {
-	now := change{}.with([]Option{ifStill(a.Value, a.Exists)})
+// failedOnCondition tells of a change that has failed whether its condition is the cause, and not its bounds or its lease.
+func (c *change) failedOnCondition(a *nodeResponse) bool {
+	now := change{}.with([]Option{ifUnchanged(a.Value, a.Exists)})
 	return now.condition != c.condition || !c.bounded() && c.lease == nil
 }

@@ -20,51 +20,51 @@ import (
 //
 // If the error is Unknown, a Get may show the update though it does not hold. Another Update that changes nothing finds that out.
 func (s *Store) Update(ctx context.Context, key string, change func(old json.RawMessage) (any, error), options ...Option) error {
-	asked := writeOn(putting(key, nil), options)
-	if asked.refuseOwnID("an update"); asked.changes[0].condition[0] != "" {
-		asked.refuse(key, "an update has a condition of its own; IfAbsent and IfMatch are for Put and Delete")
+	template := newKeyWrite(putChange(key, nil), options)
+	if template.rejectCallerID("an update"); template.changes[0].condition[0] != "" {
+		template.reject(key, "an update has a condition of its own; IfAbsent and IfMatch are for Put and Delete")
 	}
-	if asked.wrong != nil {
-		return asked.wrong
+	if template.err != nil {
+		return template.err
 	}
 	options = slices.Clip(options)
 	a, err := s.get(ctx, key)
 	for err == nil {
-		old, when := a.Value, ifStill(a.Value, a.Exists)
-		value, wrong := change(bytes.Clone(old))
-		if wrong != nil {
-			return wrong
+		old, when := a.Value, ifUnchanged(a.Value, a.Exists)
+		value, changeErr := change(bytes.Clone(old))
+		if changeErr != nil {
+			return changeErr
 		}
-		next, looks := putting(key, value), false
+		next, readOnly := putChange(key, value), false
 		switch raw, isRaw := value.(json.RawMessage); {
 		case value == nil, isRaw && raw == nil:
-			next = deleting(key)
-		case asked.changes[0].TTL == "" && !a.Expires.IsZero() && isSame(value, old):
+			next = deleteChange(key)
+		case template.changes[0].TTL == "" && !a.Expires.IsZero() && equalJSON(value, old):
 			// A condition that never holds writes nothing, and its answer has the value that does hold.
-			when, looks = IfMatch(tagOf(nil)), true
+			when, readOnly = IfMatch(tagOf(nil)), true
 		}
-		w := writeOn(next, append(options, when))
+		w := newKeyWrite(next, append(options, when))
 		a, err = s.write(ctx, w)
-		if failed, _ := unmetKey(err); failed != key || !w.changes[0].isOvertaken(a) {
+		if failed, _ := unmetKey(err); failed != key || !w.changes[0].failedOnCondition(a) {
 			return err
 		}
-		if err = nil; looks && bytes.Equal(a.Value, old) {
+		if err = nil; readOnly && bytes.Equal(a.Value, old) {
 			break
 		}
 	}
 	return err
 }
 
-// ifStill is the condition that a key is as it was read.
-func ifStill(value json.RawMessage, exists bool) Option {
+// ifUnchanged is the condition that a key is as it was read.
+func ifUnchanged(value json.RawMessage, exists bool) Option {
 	if exists {
 		return IfMatch(tagOf(value))
 	}
 	return IfAbsent()
 }
 
-// isSame tells whether two values are the same JSON, whatever the order of their fields.
-func isSame(a, b any) bool {
+// equalJSON tells whether two values are the same JSON, whatever the order of their fields.
+func equalJSON(a, b any) bool {
 	var trees [2]any
 	for i, value := range []any{a, b} {
 		text, err := json.Marshal(value)
@@ -95,7 +95,7 @@ func Update[T any](ctx context.Context, s *Store, key string, change func(old T,
 		case errors.Is(err, ErrDelete):
 			result = none
 			return nil, nil
-		case isSame(&result, &before):
+		case equalJSON(&result, &before):
 			return text, err // absent, or with the fields that T does not have
 		default:
 			return &result, err

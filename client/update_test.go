@@ -19,14 +19,14 @@ func TestUpdate(t *testing.T) {
 	nodes := storetest.Start(t, 4, 2).Nodes
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	var under sync.WaitGroup
+	var wg sync.WaitGroup
 	var mu sync.Mutex
 	taken := map[int]string{}
 	inside := 0
 	for i := range clients {
 		store := open(t, client.Config{Nodes: []string{nodes[i%len(nodes)].Address}})
 		ctx, name := client.WithSession(ctx), fmt.Sprint("client ", i)
-		under.Go(func() {
+		wg.Go(func() {
 			for round := range rounds {
 				err := store.Update(ctx, "count", func(old json.RawMessage) (any, error) {
 					n := 0
@@ -48,7 +48,7 @@ func TestUpdate(t *testing.T) {
 					t.Errorf("%s takes job %d: %v", name, round, err)
 				}
 				mu.Unlock()
-				if !hold(ctx, store, name) {
+				if !tryLock(ctx, store, name) {
 					continue
 				}
 				mu.Lock()
@@ -66,7 +66,7 @@ func TestUpdate(t *testing.T) {
 			}
 		})
 	}
-	under.Wait()
+	wg.Wait()
 	var count int
 	store := open(t, client.Config{Nodes: []string{nodes[0].Address}})
 	if err := store.Update(ctx, "count", func(old json.RawMessage) (any, error) { return old, json.Unmarshal(old, &count) }); err != nil {
@@ -81,12 +81,12 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
-func hold(ctx context.Context, store *client.Store, name string) bool {
+func tryLock(ctx context.Context, store *client.Store, name string) bool {
 	return store.Put(ctx, "lock", name, client.IfAbsent()) == nil
 }
 
-// TestLookAtLease wants an update that changes nothing to leave a key as it is: with its expiry, or absent.
-func TestLookAtLease(t *testing.T) {
+// TestNoOpUpdate wants an update that changes nothing to leave a key as it is: with its expiry, or absent.
+func TestNoOpUpdate(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t).Client(), t.Context()
 	look := func(old json.RawMessage) (any, error) { return old, nil }

@@ -21,11 +21,11 @@ type Change struct {
 
 // UnmarshalJSON reads a change of a stream.
 func (c *Change) UnmarshalJSON(text []byte) error {
-	var told struct{ Deleted bool }
-	if err := json.Unmarshal(text, &told); err != nil {
+	var fields struct{ Deleted bool }
+	if err := json.Unmarshal(text, &fields); err != nil {
 		return err
 	}
-	c.Deleted = told.Deleted
+	c.Deleted = fields.Deleted
 	return c.Entry.UnmarshalJSON(text)
 }
 
@@ -84,65 +84,65 @@ func (w *Watcher) Age() time.Duration {
 // watch is where one loop over the steps stands.
 type watch struct {
 	*Watcher
-	yield   func(Step, error) bool
-	until   time.Time // after which no node is asked any more; zero: never
-	last    string    // id of the event that was applied
-	seen    string    // the token that the session has of this watch
-	pause   time.Duration
-	trouble string // with the last node, as the end of a sentence
-	over    bool
+	yield       func(Step, error) bool
+	deadline    time.Time // after which no node is asked any more; zero: never
+	lastEventID string    // id of the event that was applied
+	seen        string    // the token that the session has of this watch
+	backoff     time.Duration
+	lastFailure string // with the last node, as the end of a sentence
+	done        bool
 }
 
 // steps goes from node to node.
 func (w *watch) steps(ctx context.Context) iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
 		for w.yield = yield; ; {
-			w.store.keepLooking()
-			if why := w.store.nodes.wrong(); why != "" {
-				w.fail(&Error{Code: Invalid, Reason: why})
+			w.store.discoverIfDue()
+			if reason := w.store.nodes.configError(); reason != "" {
+				w.fail(&Error{Code: Invalid, Reason: reason})
 			}
 			for _, n := range w.store.nodes.order(-1) {
-				if w.over || ctx.Err() != nil || !w.until.IsZero() && time.Now().After(w.until) {
+				if w.done || ctx.Err() != nil || !w.deadline.IsZero() && time.Now().After(w.deadline) {
 					return
 				}
-				if w.visit(ctx, n) {
+				if w.watchNode(ctx, n) {
 					break // other nodes may be known by now
 				}
 			}
-			if w.over {
+			if w.done {
 				return
 			}
-			w.pause = min(max(firstPause, 2*w.pause), lastPause)
+			w.backoff = min(max(minBackoff, 2*w.backoff), maxBackoff)
 			select {
 			case <-ctx.Done():
-			case <-time.After(w.pause):
+			case <-time.After(w.backoff):
 			}
 		}
 	}
 }
 
-// visit takes what one node tells, and learns from how that ends. It tells whether the node told anything.
-func (w *watch) visit(ctx context.Context, n *node) (told bool) {
+// watchNode takes what one node tells, and learns from how that ends. It tells whether the node told anything.
+func (w *watch) watchNode(ctx context.Context, n *node) (progressed bool) {
 	before := w.asOf.Load()
 	err := w.listen(ctx, n, true)
 	if err != nil && err.Code == Invalid { // a node of an earlier release knows no pulse
 		err = w.listen(ctx, n, false)
 	}
-	switch told = w.asOf.Load() != before; {
-	case err == nil, told && ctx.Err() != nil, errors.Is(ctx.Err(), context.Canceled):
+	switch progressed = w.asOf.Load() != before; {
+	case err == nil, progressed && ctx.Err() != nil, errors.Is(ctx.Err(), context.Canceled):
 	case err.Code == Invalid, err.Code == Denied:
 		w.fail(err)
 	case err.Code == dropMetadata: // the store is another one
-		w.last = ""
+		w.lastEventID = ""
 	default:
-		w.trouble = ": " + n.base + ": " + err.Reason
-		w.store.nodes.failed(n, err.Cause != nil)
+		w.lastFailure = ": " + n.base + ": " + err.Reason
+		w.store.nodes.recordFailure(n, err.Cause != nil)
 	}
-	return told
+	return progressed
 }
 
 func (w *watch) fail(err *Error) {
-	w.over = true
+	w.done = true
 	w.yield(Step{}, err)
 }
 
@@ -150,9 +150,9 @@ func (w *watch) fail(err *Error) {
 func (w *watch) apply(ctx context.Context, step Step, token string, asOf time.Time) {
 	if step.All || len(step.Changes) > 0 {
 		w.store.sessionOf(ctx).replace([]string{w.seen}, token) // which covers the last one
-		w.seen, w.over = token, !w.yield(step, nil)
+		w.seen, w.done = token, !w.yield(step, nil)
 	}
-	w.last, w.pause = token, 0
+	w.lastEventID, w.backoff = token, 0
 	w.asOf.Store(&asOf)
-	w.store.keepLooking()
+	w.store.discoverIfDue()
 }

@@ -27,7 +27,7 @@ type Result struct {
 // If a condition or a bound fails, the error is NotMet, and its Key is the one that failed. A write with a condition, a counter or a set
 // needs a quorum in the shard of each key. Other writes go on without one.
 func (s *Store) Write(ctx context.Context, parts ...Part) (map[string]Result, error) {
-	w := writeOf(parts)
+	w := newWrite(parts)
 	w.listed = true
 	a, err := s.write(ctx, w)
 	if err != nil {
@@ -36,13 +36,13 @@ func (s *Store) Write(ctx context.Context, parts ...Part) (map[string]Result, er
 	return w.results(a), nil
 }
 
-func (w *write) results(a *answer) map[string]Result {
+func (w *write) results(a *nodeResponse) map[string]Result {
 	results := make(map[string]Result, len(w.changes))
-	for i, told := range a.Results {
-		c, result := &w.changes[i], Result{Existed: told.Existed, Expires: told.Expires}
+	for i, got := range a.Results {
+		c, result := &w.changes[i], Result{Existed: got.Existed, Expires: got.Expires}
 		switch {
 		case c.Add != nil:
-			result.Count, result.Tag = countOf(told.Value), tagOf(told.Value)
+			result.Count, result.Tag = countOf(got.Value), tagOf(got.Value)
 		case c.Value != nil:
 			result.Tag = tagOf(c.Value)
 		}
@@ -59,16 +59,16 @@ func countOf(value json.RawMessage) int64 {
 
 // write is all that a caller has asked of one write.
 type write struct {
-	changes []change
-	listed  bool   // it is sent as a write of several keys, even if it has only one
-	copies  string // the parameter w; "" for none
-	repeat  bool
-	naming  naming
-	id      string // if naming is ownID
-	wrong   *Error // why it cannot be asked for
+	changes    []change
+	listed     bool   // it is sent as a write of several keys, even if it has only one
+	replicas   string // the parameter w; "" for none
+	repeatable bool
+	idMode     idMode
+	id         string // if naming is callerID
+	err        *Error // why it cannot be asked for
 }
 
-func writeOf(parts []Part) *write {
+func newWrite(parts []Part) *write {
 	w := new(write)
 	for _, part := range parts {
 		if part != nil {
@@ -78,33 +78,33 @@ func writeOf(parts []Part) *write {
 	return w
 }
 
-// writeOn is the write of one change, whose options are of both kinds.
-func writeOn(c change, options []Option) *write {
+// newKeyWrite is the write of one change, whose options are of both kinds.
+func newKeyWrite(c change, options []Option) *write {
 	for _, o := range options {
-		if o.ofKey != nil {
-			o.ofKey(&c)
+		if o.applyKey != nil {
+			o.applyKey(&c)
 		}
 	}
 	w := new(write)
 	c.addTo(w)
 	for _, o := range options {
-		if o.ofWrite != nil {
-			o.ofWrite(w)
+		if o.applyWrite != nil {
+			o.applyWrite(w)
 		}
 	}
 	return w
 }
 
-func (w *write) refuse(key, why string) {
-	if w.wrong == nil {
-		w.wrong = &Error{Code: Invalid, Key: key, Reason: why}
+func (w *write) reject(key, reason string) {
+	if w.err == nil {
+		w.err = &Error{Code: Invalid, Key: key, Reason: reason}
 	}
 }
 
-// refuseOwnID is for calls that make several writes, or cannot use an old answer.
-func (w *write) refuseOwnID(call string) {
-	if w.naming == ownID {
-		w.refuse("", call+" chooses its ids itself; ID is for single writes")
+// rejectCallerID is for calls that make several writes, or cannot use an old answer.
+func (w *write) rejectCallerID(call string) {
+	if w.idMode == callerID {
+		w.reject("", call+" chooses its ids itself; ID is for single writes")
 	}
 }
 
@@ -117,21 +117,21 @@ func (w *write) changeOf(key string) *change {
 }
 
 // write has a write made. The answer tells of the first key, or of the key that failed.
-func (s *Store) write(ctx context.Context, w *write) (*answer, error) {
+func (s *Store) write(ctx context.Context, w *write) (*nodeResponse, error) {
 	if len(w.changes) == 0 {
-		w.refuse("", "the write has no key")
+		w.reject("", "the write has no key")
 	}
-	if w.naming == ownID && !isID(w.id) {
-		w.refuse("", "an id has 1 to 255 printable ASCII characters, and neither a space nor a quote at its ends")
+	if w.idMode == callerID && !isValidID(w.id) {
+		w.reject("", "an id has 1 to 255 printable ASCII characters, and neither a space nor a quote at its ends")
 	}
-	if w.wrong != nil {
-		return nil, w.wrong
+	if w.err != nil {
+		return nil, w.err
 	}
 	r := w.request()
 	a, err := s.call(ctx, r)
 	if key, failed := unmetKey(err); failed {
 		if c := w.changeOf(key); c != nil && c.lease != nil && (!a.Exists || tagOf(a.Value) != tagOf(c.lease.value)) {
-			c.lease.end(ErrLeaseLost)
+			c.lease.cancel(ErrLeaseLost)
 		}
 	}
 	if err != nil || r.path != listPath {
@@ -144,7 +144,7 @@ func (s *Store) write(ctx context.Context, w *write) (*answer, error) {
 	return a, nil
 }
 
-func isID(id string) bool {
+func isValidID(id string) bool {
 	return id != "" && len(id) <= 255 && strings.Trim(id, ` "`) == id && !strings.ContainsFunc(id, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
@@ -159,9 +159,9 @@ func unmetKey(err error) (key string, failed bool) {
 // request takes the route of one key where that can say it all.
 func (w *write) request() *request {
 	first := &w.changes[0]
-	r := onKey(http.MethodPost, first.key)
-	r.copies, r.repeat, r.naming, r.id = w.copies, w.repeat, w.naming, w.id
-	r.needsQuorum = slices.ContainsFunc(w.changes, func(c change) bool { return c.depends() || len(w.changes) > 1 && !c.overwrites() })
+	r := keyRequest(http.MethodPost, first.key)
+	r.replicas, r.repeatable, r.idMode, r.id = w.replicas, w.repeatable, w.idMode, w.id
+	r.needsQuorum = slices.ContainsFunc(w.changes, func(c change) bool { return c.isConditional() || len(w.changes) > 1 && !c.overwrites() })
 	if w.listed || len(w.changes) > 1 || first.lease != nil {
 		changes := make([]listedChange, len(w.changes))
 		for i := range changes {
@@ -185,6 +185,6 @@ func (w *write) request() *request {
 	return r
 }
 
-func onKey(method, key string) *request {
+func keyRequest(method, key string) *request {
 	return &request{method: method, path: keyPath + escape(key), key: key, scope: key, slot: int(shard.SlotOf(key))}
 }

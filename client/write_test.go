@@ -15,26 +15,26 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-func is(t *testing.T, err, want error) {
+func wantErr(t *testing.T, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
 		t.Fatalf("%v, want %v", err, want)
 	}
 }
 
-// unmetAt wants the condition of a key to have failed.
-func unmetAt(t *testing.T, err error, key string) {
+// wantNotMet wants the condition of a key to have failed.
+func wantNotMet(t *testing.T, err error, key string) {
 	t.Helper()
 	if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.NotMet || e.Key != key {
 		t.Fatalf("%v, want a condition of %q to fail", err, key)
 	}
 }
 
-// has wants keys to have values; "" stands for none.
-func has(ctx context.Context, t *testing.T, store *client.Store, want map[string]string) {
+// wantValues wants keys to have values; "" stands for none.
+func wantValues(ctx context.Context, t *testing.T, store *client.Store, want map[string]string) {
 	t.Helper()
 	read, err := store.Read(ctx, slices.Collect(maps.Keys(want))...)
-	is(t, err, nil)
+	wantErr(t, err, nil)
 	for key, value := range want {
 		if got := string(read[key].Value); got != value {
 			t.Errorf("%q is %s, want %s", key, got, value)
@@ -57,11 +57,11 @@ func TestCountersAndSets(t *testing.T) {
 			t.Errorf("adding %d gives %d, %v; want %d, %v", step.n, sum, err, step.sum, step.err)
 		}
 	}
-	is(t, errors.Join(store.Insert(ctx, "cart", "tea"), store.Insert(ctx, "cart", "milk"), store.Remove(ctx, "cart", "tea")), nil)
-	is(t, second(store.Write(ctx, client.Insert("cart", 1), client.Remove("cart", "milk"), client.Insert("cart", "<b>"))), nil)
-	is(t, second(store.Add(ctx, "cart", 1)), client.Invalid)
-	is(t, store.Insert(ctx, "none", 1, client.IfExists()), client.NotMet)
-	has(ctx, t, store, map[string]string{"stock": "4", "cart": `["<b>",1]`, "none": ""})
+	wantErr(t, errors.Join(store.Insert(ctx, "cart", "tea"), store.Insert(ctx, "cart", "milk"), store.Remove(ctx, "cart", "tea")), nil)
+	wantErr(t, errOf(store.Write(ctx, client.Insert("cart", 1), client.Remove("cart", "milk"), client.Insert("cart", "<b>"))), nil)
+	wantErr(t, errOf(store.Add(ctx, "cart", 1)), client.Invalid)
+	wantErr(t, store.Insert(ctx, "none", 1, client.IfExists()), client.NotMet)
+	wantValues(ctx, t, store, map[string]string{"stock": "4", "cart": `["<b>",1]`, "none": ""})
 }
 
 // TestBothSidesWrite cuts one node off. Its client adds, inserts and writes several keys all the same.
@@ -72,13 +72,13 @@ func TestBothSidesWrite(t *testing.T) {
 	var seen []string
 	for i, name := range []string{"few", "many"} {
 		store, ctx := nodes.Nodes[i].Client(), client.WithSession(t.Context())
-		is(t, second(store.Add(ctx, "count", 1)), nil)
-		is(t, store.Insert(ctx, "set", name), nil)
-		is(t, second(store.Write(ctx, client.Put(name+"/1", 1), client.Put(name+"/2", 2))), nil)
+		wantErr(t, errOf(store.Add(ctx, "count", 1)), nil)
+		wantErr(t, store.Insert(ctx, "set", name), nil)
+		wantErr(t, errOf(store.Write(ctx, client.Put(name+"/1", 1), client.Put(name+"/2", 2))), nil)
 		seen = append(seen, client.Seen(ctx))
 	}
 	nodes.Heal()
-	has(client.WithSession(t.Context(), seen...), t, nodes.Client(), map[string]string{"count": "2", "set": `["few","many"]`, "few/2": "2", "many/2": "2"})
+	wantValues(client.WithSession(t.Context(), seen...), t, nodes.Client(), map[string]string{"count": "2", "set": `["few","many"]`, "few/2": "2", "many/2": "2"})
 }
 
 func TestWrite(t *testing.T) {
@@ -86,27 +86,27 @@ func TestWrite(t *testing.T) {
 	store, ctx := storetest.Start(t, 4, 2).Client(), t.Context()
 	const odd = "\xff/a b"
 	results, err := store.Write(ctx, client.Put("a", "<1>", client.TTL(time.Hour)), client.Add("b", 7), client.Put(odd, nil), client.Delete("c"), client.OnAll())
-	is(t, err, nil)
+	wantErr(t, err, nil)
 	if a, b := results["a"], results["b"]; len(results) != 4 || a.Existed || a.Expires.IsZero() || b.Count != 7 || !b.Expires.IsZero() {
 		t.Errorf("%+v", results)
 	}
-	unmetAt(t, second(store.Write(ctx, client.Delete("a"), client.Add("b", -8, client.AtLeast(0)))), "b")
-	unmetAt(t, second(store.Write(ctx, client.Delete("a"), client.Check(odd, client.IfAbsent()))), odd)
-	unmetAt(t, second(store.Write(ctx, client.Check("a", client.IfMatch(results["b"].Tag)), client.Delete("a"))), "a")
-	is(t, second(store.Write(ctx, client.Delete("a"), client.Insert("b", 1))), client.Invalid)
-	has(ctx, t, store, map[string]string{"a": `"\u003c1\u003e"`, "b": "7", odd: "null", "c": ""})
+	wantNotMet(t, errOf(store.Write(ctx, client.Delete("a"), client.Add("b", -8, client.AtLeast(0)))), "b")
+	wantNotMet(t, errOf(store.Write(ctx, client.Delete("a"), client.Check(odd, client.IfAbsent()))), odd)
+	wantNotMet(t, errOf(store.Write(ctx, client.Check("a", client.IfMatch(results["b"].Tag)), client.Delete("a"))), "a")
+	wantErr(t, errOf(store.Write(ctx, client.Delete("a"), client.Insert("b", 1))), client.Invalid)
+	wantValues(ctx, t, store, map[string]string{"a": `"\u003c1\u003e"`, "b": "7", odd: "null", "c": ""})
 
 	either := client.IfMatch(results["a"].Tag + ", " + results["b"].Tag)
 	results, err = store.Write(ctx, client.Delete("a", either), client.Put("b", 0, either), client.Check(odd, client.IfExists()))
 	if err != nil || !results["a"].Existed || !results[odd].Existed {
 		t.Errorf("%+v, %v", results, err)
 	}
-	has(ctx, t, store, map[string]string{"a": "", "b": "0", odd: "null"})
+	wantValues(ctx, t, store, map[string]string{"a": "", "b": "0", odd: "null"})
 }
 
-// TestWrongWrites wants them refused before a node is asked.
-func TestWrongWrites(t *testing.T) {
-	store := open(t, client.Config{Nodes: []string{"a"}, Transport: answering(func(r *http.Request) (int, string) {
+// TestInvalidWrites wants them refused before a node is asked.
+func TestInvalidWrites(t *testing.T) {
+	store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
 		t.Errorf("%s %s was sent", r.Method, r.URL)
 		return 400, "{}"
 	})})
@@ -123,9 +123,9 @@ func TestWrongWrites(t *testing.T) {
 		"TTL is for Put":     add(client.TTL(time.Second)),
 		"an id has 1 to 255": put(client.ID("")),
 		"printable":          put(client.ID("a\nb")),
-		"needs a time":       func(ctx context.Context, s *client.Store) error { return second(s.Acquire(ctx, "a", 1, 0)) },
+		"needs a time":       func(ctx context.Context, s *client.Store) error { return errOf(s.Acquire(ctx, "a", 1, 0)) },
 		"a lease chooses": func(ctx context.Context, s *client.Store) error {
-			return second(s.Acquire(ctx, "a", 1, 1, client.ID("x")))
+			return errOf(s.Acquire(ctx, "a", 1, 1, client.ID("x")))
 		},
 		"an update chooses":   func(ctx context.Context, s *client.Store) error { return s.Update(ctx, "a", nil, client.ID("x")) },
 		"condition of its ow": func(ctx context.Context, s *client.Store) error { return s.Update(ctx, "a", nil, client.IfAbsent()) },
@@ -142,7 +142,7 @@ func TestTransact(t *testing.T) {
 	t.Parallel()
 	nodes, ctx := storetest.Start(t, 4, 2), client.WithSession(t.Context())
 	store, keys, errEmpty := nodes.Client(), []string{"a", "b"}, errors.New("empty")
-	is(t, second(store.Write(ctx, client.Put("a", 10), client.Put("b", 10))), nil)
+	wantErr(t, errOf(store.Write(ctx, client.Put("a", 10), client.Put("b", 10))), nil)
 	var clients sync.WaitGroup
 	for i, node := range nodes.Nodes {
 		store := node.Client()
@@ -163,20 +163,20 @@ func TestTransact(t *testing.T) {
 		})
 	}
 	clients.Wait()
-	has(ctx, t, store, map[string]string{"taken": "20"})
+	wantValues(ctx, t, store, map[string]string{"taken": "20"})
 
 	// A key that is only read changes meanwhile. Then the caller's own conditions fail, which is no reason to try again.
 	calls := 0
 	_, err := store.Transact(ctx, []string{"new"}, func(read map[string]client.Entry) ([]client.Part, error) {
 		if calls++; calls == 1 {
-			is(t, store.Put(ctx, "new", 1), nil)
+			wantErr(t, store.Put(ctx, "new", 1), nil)
 		}
 		return []client.Part{client.Put("found", len(read))}, nil
 	})
-	is(t, err, nil)
-	has(ctx, t, store, map[string]string{"found": "1"})
+	wantErr(t, err, nil)
+	wantValues(ctx, t, store, map[string]string{"found": "1"})
 	for key, part := range map[string]client.Part{"new": client.Add("new", -2, client.AtLeast(0)), "found": client.Check("found", client.IfAbsent())} {
-		unmetAt(t, second(store.Transact(ctx, []string{"new"}, func(map[string]client.Entry) ([]client.Part, error) { return []client.Part{part}, nil })), key)
+		wantNotMet(t, errOf(store.Transact(ctx, []string{"new"}, func(map[string]client.Entry) ([]client.Part, error) { return []client.Part{part}, nil })), key)
 	}
 }
 
@@ -184,14 +184,14 @@ func TestElementsAreSpelledAsOtherClientsDo(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t).Client(), t.Context()
 	const element, text = "<R&D>\u2028\u2029\\u2028", `["<R&D>` + "\u2028\u2029" + `\\u2028"]`
-	is(t, store.Insert(ctx, "one", element), nil)
+	wantErr(t, store.Insert(ctx, "one", element), nil)
 	_, err := store.Write(ctx, client.Insert("listed", element), client.Put("put", []string{"R&D"}))
-	is(t, err, nil)
-	has(ctx, t, store, map[string]string{"one": text, "listed": text, "put": `["R\u0026D"]`})
-	is(t, store.Remove(ctx, "one", element), nil)
+	wantErr(t, err, nil)
+	wantValues(ctx, t, store, map[string]string{"one": text, "listed": text, "put": `["R\u0026D"]`})
+	wantErr(t, store.Remove(ctx, "one", element), nil)
 	_, err = store.Write(ctx, client.Remove("listed", element), client.Remove("put", "R&D"))
-	is(t, err, nil)
-	has(ctx, t, store, map[string]string{"one": "[]", "listed": "[]", "put": "[]"})
+	wantErr(t, err, nil)
+	wantValues(ctx, t, store, map[string]string{"one": "[]", "listed": "[]", "put": "[]"})
 }
 
 func TestReadNamesTheLimitOfItsKeys(t *testing.T) {
@@ -201,7 +201,7 @@ func TestReadNamesTheLimitOfItsKeys(t *testing.T) {
 	for i := range keys {
 		keys[i] = string(rune(0x100+i)) + strings.Repeat("ü", 83) + "key" // 512 bytes in a URL
 	}
-	is(t, store.Put(ctx, keys[0], 1), nil)
+	wantErr(t, store.Put(ctx, keys[0], 1), nil)
 	if read, err := store.Read(ctx, keys[:64]...); err != nil || len(read) != 1 {
 		t.Fatalf("a read at the limit gives %d entries, %v", len(read), err)
 	}

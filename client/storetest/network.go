@@ -39,8 +39,8 @@ func (n *network) change(do func()) {
 	n.changed = make(chan struct{})
 }
 
-// pass waits until bytes can move between a node and a peer, "" for whoever has dialled the node.
-func (n *network) pass(open context.Context, node, peer string) error {
+// waitConnected waits until bytes can move between a node and a peer, "" for whoever has dialled the node.
+func (n *network) waitConnected(open context.Context, node, peer string) error {
 	for {
 		n.mu.Lock()
 		held, changed := n.hangs[node] || peer != "" && n.side[node] != n.side[peer], n.changed
@@ -98,26 +98,26 @@ func (p *port) wrap(c net.Conn, peer string) net.Conn {
 	open, cancel := context.WithCancel(p.plugged)
 	context.AfterFunc(open, func() { c.Close() })
 	node := p.Addr().String()
-	return &conn{Conn: c, cancel: cancel, pass: func() error { return p.network.pass(open, node, peer) }}
+	return &conn{Conn: c, cancel: cancel, waitConnected: func() error { return p.network.waitConnected(open, node, peer) }}
 }
 
 // conn is a connection of a node.
 type conn struct {
 	net.Conn
-	pass   func() error
-	cancel context.CancelFunc
+	waitConnected func() error
+	cancel        context.CancelFunc
 }
 
 func (c *conn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if closed := c.pass(); closed != nil {
+	if closed := c.waitConnected(); closed != nil {
 		return 0, closed
 	}
 	return n, err
 }
 
 func (c *conn) Write(p []byte) (int, error) {
-	if err := c.pass(); err != nil {
+	if err := c.waitConnected(); err != nil {
 		return 0, err
 	}
 	return c.Conn.Write(p)

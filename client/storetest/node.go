@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
-// patience is how long a node may take to become ready.
-const patience = time.Minute
+// readyTimeout is how long a node may take to become ready.
+const readyTimeout = time.Minute
 
 // Node is a member of a store. Any goroutine may call its methods.
 type Node struct {
@@ -141,14 +141,14 @@ func (n *Node) run(listener net.Listener) {
 }
 
 // await waits until the node is as it should be, or down.
-func (n *Node) await(otherwise string, is func(httpnode.Status) bool) {
+func (n *Node) await(failure string, condition func(httpnode.Status) bool) {
 	for begin, tick := time.Now(), time.Tick(5*time.Millisecond); ; <-tick {
 		p := n.running()
-		if p == nil || is(p.node.Status()) {
+		if p == nil || condition(p.node.Status()) {
 			return
 		}
-		if time.Since(begin) > patience {
-			n.store.t.Errorf("storetest: %s %s after %v. %s", n.Address, otherwise, patience, p.node.Status().Unready)
+		if time.Since(begin) > readyTimeout {
+			n.store.t.Errorf("storetest: %s %s after %v. %s", n.Address, failure, readyTimeout, p.node.Status().Unready)
 			return
 		}
 	}

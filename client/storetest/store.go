@@ -105,9 +105,9 @@ func (s *Store) Cut(nodes ...*Node) {
 // Reshard divides keys and nodes among so many shards, and waits until these serve. All nodes should be up.
 func (s *Store) Reshard(shards int) {
 	var err error
-	for begin := time.Now(); time.Since(begin) < patience; time.Sleep(100 * time.Millisecond) {
+	for begin := time.Now(); time.Since(begin) < readyTimeout; time.Sleep(100 * time.Millisecond) {
 		var again bool
-		if again, err = s.askReshard(shards); !again {
+		if again, err = s.requestReshard(shards); !again {
 			break
 		}
 	}
@@ -116,26 +116,26 @@ func (s *Store) Reshard(shards int) {
 	}
 }
 
-func (s *Store) askReshard(shards int) (again bool, err error) {
+func (s *Store) requestReshard(shards int) (retry bool, err error) {
 	at := s.Nodes[max(0, slices.IndexFunc(s.Nodes, func(n *Node) bool { return n.running() != nil }))]
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 	defer cancel()
 	body := strings.NewReader(fmt.Sprintf(`{"shard-count":%d}`, shards))
 	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+at.Address+"/key-value-store-shard/reshard", body)
 	if err != nil {
 		return false, err
 	}
-	answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
+	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
 	if err != nil {
 		return false, err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode == http.StatusOK {
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusOK {
 		return false, nil
 	}
-	text, _ := io.ReadAll(answer.Body)
+	text, _ := io.ReadAll(response.Body)
 	// A busy machine can make a node count as down for a moment, and the store then has too few nodes.
-	return shards >= 1 && 2*shards <= len(s.Nodes), fmt.Errorf("%s: %s", answer.Status, text)
+	return shards >= 1 && 2*shards <= len(s.Nodes), fmt.Errorf("%s: %s", response.Status, text)
 }
 
 // Heal ends all faults: the network is whole, and each node is ready and hears the others.

@@ -16,15 +16,15 @@ func result(key string, existed bool, value any) object {
 
 func testCountersAndSets(t *testing.T, d *driver) {
 	c := d.open("a", object{}, storetest.New(t).Addresses()...)
-	c.do("add", "n", 0).gives(0)
-	c.do("add", "n", -1, object{"min": 0}).fails("not-met").shows(entry("n", 0, false))
+	c.do("add", "n", 0).returns(0)
+	c.do("add", "n", -1, object{"min": 0}).fails("not-met").wantResult(entry("n", 0, false))
 	c.do("add", "n", 1, object{"max": 0}).fails("not-met")
 	adds := list{"together"}
 	for range 16 {
 		adds = append(adds, list{"add", "n", 1})
 	}
 	c.do(adds...).succeeds()
-	c.do("add", "n", 1<<53-17, object{"min": 0, "max": 1<<53 - 1}).gives(1<<53 - 1)
+	c.do("add", "n", 1<<53-17, object{"min": 0, "max": 1<<53 - 1}).returns(1<<53 - 1)
 	c.do("add", "n", 1).fails("invalid")
 
 	for _, element := range (list{"tea", nil, list{1}, "tea", object{"é": 0}}) {
@@ -32,34 +32,34 @@ func testCountersAndSets(t *testing.T, d *driver) {
 	}
 	c.do("remove", "s", list{1}).succeeds()
 	c.do("write", list{object{"key": "s", "insert": list{1, 2}, "remove": list{nil}}}).succeeds()
-	c.do("get", "s").gives(list{"tea", 1, 2, object{"é": 0}})
+	c.do("get", "s").returns(list{"tea", 1, 2, object{"é": 0}})
 	c.do("add", "s", 1).fails("invalid")
 }
 
-func testSeveralKeys(t *testing.T, d *driver) {
+func testTransactions(t *testing.T, d *driver) {
 	c := d.open("a", object{}, storetest.Start(t, 4, 2).Addresses()...)
 	c.do("write", list{
 		object{"key": "a&b", "value": nil, "ifAbsent": true}, object{"key": "ключ", "add": 5},
 		object{"key": "t", "value": 1, "ttl": 599.5}, object{"key": "gone", "delete": true},
-	}).gives(list{result("a&b", false, nil), result("ключ", false, 5), result("t", false, nil), result("gone", false, nil)})
-	c.do("entry", "t").gives(entry("t", 1, true))
-	c.do("read", list{"a&b", "ключ", "gone", "a&b"}).gives(object{"a&b": nil, "ключ": 5})
-	c.do("read", list{}).gives(object{})
+	}).returns(list{result("a&b", false, nil), result("ключ", false, 5), result("t", false, nil), result("gone", false, nil)})
+	c.do("entry", "t").returns(entry("t", 1, true))
+	c.do("read", list{"a&b", "ключ", "gone", "a&b"}).returns(object{"a&b": nil, "ключ": 5})
+	c.do("read", list{}).returns(object{})
 
 	deletion := object{"key": "t", "delete": true}
 	for _, failing := range []object{
 		{"ifAbsent": true}, {"ifValue": nil}, {"ifMatch": c.do("tag", "t").text()}, {"ifLease": 1}, {"add": -6, "min": 0},
 	} {
 		failing["key"] = "ключ"
-		c.do("write", list{deletion, failing}).fails("not-met").shows(entry("ключ", 5, false))
+		c.do("write", list{deletion, failing}).fails("not-met").wantResult(entry("ключ", 5, false))
 	}
 	c.do("write", list{deletion, object{"key": "a&b", "ifValue": nil}, object{"key": "ключ", "ifMatch": c.do("tag", "ключ").text()}}).
-		gives(list{result("t", true, nil), result("a&b", true, nil), result("ключ", true, nil)})
-	c.do("get", "t").gives("absent")
+		returns(list{result("t", true, nil), result("a&b", true, nil), result("ключ", true, nil)})
+	c.do("get", "t").returns("absent")
 
 	bytes := json.RawMessage(`"b/\udcff"`) // no UTF-8
 	c.do("write", list{object{"key": bytes, "value": 7}, deletion}).succeeds()
-	c.do("get", bytes).gives(7)
+	c.do("get", bytes).returns(7)
 	if got := string(c.do("read", list{bytes}).Result); !strings.Contains(got, string(bytes)) {
 		t.Errorf("the read gives %s", got)
 	}
@@ -70,24 +70,24 @@ func testMissingTag(t *testing.T, d *driver) {
 	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
 	c.do("put", "k", 1).succeeds()
 	for _, how := range []string{"write", "put", "delete"} {
-		c.do("as read", "k", how).fails("invalid").says("give no tags")
+		c.do("as read", "k", how).fails("invalid").wantMessage("give no tags")
 	}
 	for _, empty := range []string{"", " "} {
-		c.do("write", list{object{"key": "k", "value": 2, "ifMatch": empty}}).fails("invalid").says("is empty")
-		c.do("put", "k", 2, object{"ifMatch": empty}).fails("invalid").says("is empty")
+		c.do("write", list{object{"key": "k", "value": 2, "ifMatch": empty}}).fails("invalid").wantMessage("is empty")
+		c.do("put", "k", 2, object{"ifMatch": empty}).fails("invalid").wantMessage("is empty")
 	}
-	c.do("get", "k").gives(1)
+	c.do("get", "k").returns(1)
 }
 
-func testNoJSON(t *testing.T, d *driver) {
+func testNonJSONValues(t *testing.T, d *driver) {
 	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
 	c.do("put", "k", list{nil}).succeeds()
 	for _, kind := range []string{"nothing", "function"} {
 		for _, field := range []string{"value", "ifValue", "insert", "remove"} {
-			c.do("write no JSON", "k", field, kind).fails("invalid").says("no JSON")
+			c.do("write no JSON", "k", field, kind).fails("invalid").wantMessage("no JSON")
 		}
 	}
-	c.do("get", "k").gives(list{nil})
+	c.do("get", "k").returns(list{nil})
 }
 
 func testElementsOfGo(t *testing.T, d *driver) {
@@ -96,21 +96,21 @@ func testElementsOfGo(t *testing.T, d *driver) {
 	const element = "<R&D> \u2028\u2029 \\u2028 é\b\f\x01\x7f"
 	must(t, other.Insert(t.Context(), "s", element))
 	c.do("remove", "s", element).succeeds()
-	c.do("get", "s").gives(list{})
+	c.do("get", "s").returns(list{})
 	c.do("insert", "s", element).succeeds()
 	must(t, other.Remove(t.Context(), "s", element))
-	c.do("get", "s").gives(list{})
+	c.do("get", "s").returns(list{})
 }
 
 // testLongLease has a lease whose renewal is further away than one timer of JavaScript reaches.
 func testLongLease(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
-	f := newFront(t, node)
-	c, direct := d.only("a", 20, f.url), d.only("b", 20, node.Address)
+	f := newFaultProxy(t, node)
+	c, direct := d.openPinned("a", 20, f.url), d.openPinned("b", 20, node.Address)
 	c.do("try acquire", "lease", "ada", 365*24*3600).succeeds()
 	direct.do("put", "clock", 0, object{"ttl": 1}).succeeds()
 	await(t, "a second is over", func() bool { return direct.do("get", "clock").is("absent") })
-	c.do("ended").gives(false)
+	c.do("ended").returns(false)
 	f.wantAttempts(t, "id1")
 }
 
@@ -121,13 +121,13 @@ func testLease(t *testing.T, d *driver) {
 	held := object{"number": first, "holder": object{"name": "é <ada>"}}
 	ada.do("put", "clock", 0, object{"ttl": 5}).succeeds()
 	await(t, "the first time to live is over", func() bool { return ada.do("get", "clock").is("absent") })
-	ada.do("ended").gives(false)
-	bo.do("try acquire", "lease", "bo", 4).fails("not-met").shows(entry("lease", held, true))
+	ada.do("ended").returns(false)
+	bo.do("try acquire", "lease", "bo", 4).fails("not-met").wantResult(entry("lease", held, true))
 	bo.do("acquire", "lease", "bo", 4, 0.5).fails("not-met")
 	ada.do("write holding", list{object{"key": "k", "value": "ada"}}).succeeds()
 
 	ada.do("release").succeeds()
-	ada.do("ended").gives(true)
+	ada.do("ended").returns(true)
 	if second := bo.do("try acquire", "lease", "bo", 30).number(); second <= first {
 		t.Errorf("the number %d follows on %d", second, first)
 	}
@@ -138,18 +138,18 @@ func testLease(t *testing.T, d *driver) {
 	// Its next renewal tells it, 10 s after the start; its time would last for 28 s.
 	must(t, store.Client().Put(t.Context(), "lease", "taken away", client.IfMatch("*")))
 	await(t, "the lease ends", func() bool { return bo.do("ended").is(true) })
-	bo.do("get", "lease").gives("taken away")
+	bo.do("get", "lease").returns("taken away")
 }
 
 // testLeaseCutOff wants a lease to end for its holder before another one has it.
 func testLeaseCutOff(t *testing.T, d *driver) {
 	store := storetest.New(t)
-	ada, bo := d.only("a", 600, store.Nodes[0].Address), d.only("b", 30, store.Nodes[1].Address)
+	ada, bo := d.openPinned("a", 600, store.Nodes[0].Address), d.openPinned("b", 30, store.Nodes[1].Address)
 	ada.do("try acquire", "lease", "ada", 8).succeeds()
 	store.Cut(store.Nodes[0])
-	ada.do("ended").gives(false)
+	ada.do("ended").returns(false)
 	bo.do("acquire", "lease", "bo", 8, 40).succeeds()
-	ada.do("ended").gives(true)
+	ada.do("ended").returns(true)
 	store.Heal()
 	ada.do("write holding", list{object{"key": "k", "value": 1}}).fails("not-met")
 	bo.do("write holding", list{object{"key": "k", "value": 2}}).succeeds()

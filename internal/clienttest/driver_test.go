@@ -17,16 +17,16 @@ import (
 // cases are what each client has to do.
 var cases = map[string]func(*testing.T, *driver){
 	"keys and values": testKeysAndValues, "conditions": testConditions, "listing": testListing,
-	"bad input": testBadInput, "closed store": testClosedStore,
+	"bad input": testBadInput, "closed store": testSecuredCluster,
 	"read your writes": testReadYourWrites, "concurrent calls": testConcurrentCalls, "foreign tokens": testForeignTokens,
-	"node dies": testNodeDies, "node hangs": testNodeHangs, "answer cut off": testAnswerCutOff,
-	"late write": testLateWrite, "refusals": testRefusals, "took effect": testTookEffect,
-	"lost answers": testLostAnswers, "plain write": testPlainWrite, "own id": testOwnID, "hang after a write": testHangAfterWrite,
+	"node dies": testNodeDies, "node hangs": testNodeHangs, "answer cut off": testTruncatedResponse,
+	"late write": testLateWrite, "refusals": testRejectedWrites, "took effect": testTookEffect,
+	"lost answers": testLostResponses, "plain write": testPlainWrite, "own id": testCallerID, "hang after a write": testHangAfterWrite,
 	"stays unknown": testStaysUnknown, "majority gone": testMajorityGone, "window": testWindow,
 	"earlier release": testEarlierRelease, "partition": testPartition,
-	"counters and sets": testCountersAndSets, "several keys": testSeveralKeys, "lease": testLease, "lease cut off": testLeaseCutOff,
-	"watch": testWatch, "watch fails over": testWatchFailsOver, "half a step": testHalfAStep,
-	"missing tag": testMissingTag, "no JSON": testNoJSON, "elements of Go": testElementsOfGo, "long lease": testLongLease,
+	"counters and sets": testCountersAndSets, "several keys": testTransactions, "lease": testLease, "lease cut off": testLeaseCutOff,
+	"watch": testWatch, "watch fails over": testWatchFailsOver, "half a step": testPartialStep,
+	"missing tag": testMissingTag, "no JSON": testNonJSONValues, "elements of Go": testElementsOfGo, "long lease": testLongLease,
 	"earlier node": testEarlierNode, "corrupt token": testCorruptToken,
 }
 
@@ -84,19 +84,19 @@ func runCases(t *testing.T, command ...string) {
 
 // driver is a process with clients. It starts with its first command.
 type driver struct {
-	t         *testing.T
-	command   []string
-	authority string // a file with a certificate to trust, "" for none
-	gated     bool   // the command burst itself holds the calls until all have started
-	in        io.Writer
-	out       *json.Decoder
+	t       *testing.T
+	command []string
+	caFile  string // a file with a certificate to trust, "" for none
+	gated   bool   // the command burst itself holds the calls until all have started
+	in      io.Writer
+	out     *json.Decoder
 }
 
 func (d *driver) start() {
 	d.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // it ends a client that hangs
 	process := exec.CommandContext(ctx, d.command[0], d.command[1:]...)
-	process.Env = append(os.Environ(), "PYTHONPATH=../../client/python", "NODE_EXTRA_CA_CERTS="+d.authority)
+	process.Env = append(os.Environ(), "PYTHONPATH=../../client/python", "NODE_EXTRA_CA_CERTS="+d.caFile)
 	process.Stderr = d.t.Output()
 	in, errIn := process.StdinPipe()
 	out, errOut := process.StdoutPipe()
@@ -130,8 +130,8 @@ func (d *driver) open(name string, config object, nodes ...string) remote {
 	return c
 }
 
-// only makes a client that asks no other nodes, and gives a call so many seconds.
-func (d *driver) only(name string, seconds float64, nodes ...string) remote {
+// openPinned makes a client that asks no other nodes, and gives a call so many seconds.
+func (d *driver) openPinned(name string, seconds float64, nodes ...string) remote {
 	d.t.Helper()
 	return d.open(name, object{"discover": false, "timeout": seconds}, nodes...)
 }
@@ -189,8 +189,8 @@ func (o outcome) succeeds() outcome {
 	return o.fails("")
 }
 
-// says wants words in the text of an error.
-func (o outcome) says(words string) {
+// wantMessage wants words in the text of an error.
+func (o outcome) wantMessage(words string) {
 	o.t.Helper()
 	if !strings.Contains(o.Text, words) {
 		o.t.Fatalf("%.200s: %s; want %q", o.command, o.Text, words)
@@ -205,16 +205,16 @@ func (o outcome) is(want any) bool {
 	return reflect.DeepEqual(got, wanted)
 }
 
-func (o outcome) shows(want any) {
+func (o outcome) wantResult(want any) {
 	o.t.Helper()
 	if !o.is(want) {
 		o.t.Fatalf("%.200s: %.300s, want %.300s", o.command, o.Result, encode(o.t, want))
 	}
 }
 
-func (o outcome) gives(want any) {
+func (o outcome) returns(want any) {
 	o.t.Helper()
-	o.succeeds().shows(want)
+	o.succeeds().wantResult(want)
 }
 
 func (o outcome) text() (text string) {

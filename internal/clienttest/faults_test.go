@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// learned is a client that was given the first node, and has learned the others.
-func learned(d *driver, store *storetest.Store) remote {
+// openAndDiscover is a client that was given the first node, and has learned the others.
+func openAndDiscover(d *driver, store *storetest.Store) remote {
 	d.t.Helper()
 	c := d.open("a", object{}, store.Nodes[0].Address)
 	c.do("put", "k", 0, object{"replicas": "all"}).succeeds()
@@ -22,54 +22,54 @@ func learned(d *driver, store *storetest.Store) remote {
 // testNodeDies kills each node in turn, so also the one that the client prefers.
 func testNodeDies(t *testing.T, d *driver) {
 	store := storetest.New(t)
-	c := learned(d, store)
+	c := openAndDiscover(d, store)
 	for i, node := range store.Nodes {
 		node.Kill()
 		c.do("put", "k", i+1, object{"replicas": "majority"}).succeeds()
-		c.do("get", "k").gives(i + 1)
+		c.do("get", "k").returns(i + 1)
 		node.Start()
 	}
 	for _, node := range store.Nodes {
 		node.Kill()
 	}
-	d.only("b", 0.5, store.Addresses()...).do("put", "k", 0).fails("unavailable")
+	d.openPinned("b", 0.5, store.Addresses()...).do("put", "k", 0).fails("unavailable")
 }
 
 func testNodeHangs(t *testing.T, d *driver) {
 	store := storetest.New(t)
-	c := learned(d, store)
-	pinned := d.only("b", 600, store.Nodes[0].Address) // it must not wait for its time-out
+	c := openAndDiscover(d, store)
+	pinned := d.openPinned("b", 600, store.Nodes[0].Address) // it must not wait for its time-out
 	pinned.do("put", "k", 0, object{"replicas": "all"}).succeeds()
 	store.Nodes[0].Hang()
 	store.Nodes[1].Hang()
-	c.do("get", "k").gives(0)
+	c.do("get", "k").returns(0)
 	pinned.do("put", "k", 1).fails("unknown")
 	store.Nodes[1].Resume()
 	store.Nodes[2].Hang()
-	c.do("get", "k").gives(0)
+	c.do("get", "k").returns(0)
 }
 
-func testAnswerCutOff(t *testing.T, d *driver) {
+func testTruncatedResponse(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
-	f := newFront(t, node)
-	c := d.only("a", 6, f.url)
+	f := newFaultProxy(t, node)
+	c := d.openPinned("a", 6, f.url)
 	for _, share := range []float64{-1, 0.5} {
-		f.first(node, cutOff(node, share))
+		f.interceptNext(node, cutOff(node, share))
 		c.do("put", "k", share, object{"id": false}).fails("unknown")
-		f.wantAsked(t, 1, 1)
-		f.first(node, cutOff(node, share))
-		c.do("get", "k").gives(share)
-		f.wantAsked(t, 2, 3)
+		f.wantRequests(t, 1, 1)
+		f.interceptNext(node, cutOff(node, share))
+		c.do("get", "k").returns(share)
+		f.wantRequests(t, 2, 3)
 	}
 }
 
 // testLateWrite delivers a write after its client was told that the outcome is unknown.
 func testLateWrite(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
-	f := newFront(t, node)
-	c := d.only("a", 20, f.url)
+	f := newFaultProxy(t, node)
+	c := d.openPinned("a", 20, f.url)
 	held := make(chan *http.Request, 1)
-	f.first(node, func(w http.ResponseWriter, r *http.Request) {
+	f.interceptNext(node, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		late := r.Clone(context.WithoutCancel(r.Context()))
 		late.Body = io.NopCloser(bytes.NewReader(body))
@@ -77,32 +77,32 @@ func testLateWrite(t *testing.T, d *driver) {
 		w.WriteHeader(http.StatusGatewayTimeout)
 	})
 	c.do("put", "k", "late", object{"id": false}).fails("unknown")
-	if answer := recorded(node, (<-held).WithContext(t.Context())); answer.Code != http.StatusServiceUnavailable {
-		t.Errorf("the late write gets %d %s", answer.Code, answer.Body)
+	if response := recordResponse(node, (<-held).WithContext(t.Context())); response.Code != http.StatusServiceUnavailable {
+		t.Errorf("the late write gets %d %s", response.Code, response.Body)
 	}
-	c.do("get", "k").gives("absent")
+	c.do("get", "k").returns("absent")
 }
 
-// testRefusals has the node itself refuse writes, as too late. Nothing was done, so they are repeated.
-func testRefusals(t *testing.T, d *driver) {
+// testRejectedWrites has the node itself refuse writes, as too late. Nothing was done, so they are repeated.
+func testRejectedWrites(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
-	f := newFront(t, node)
-	refuse := func(w http.ResponseWriter, r *http.Request) {
+	f := newFaultProxy(t, node)
+	reject := func(w http.ResponseWriter, r *http.Request) {
 		r.URL.RawQuery = "until=2000-01-01T00:00:00Z"
-		pass(node, w, r)
+		proxyTo(node, w, r)
 	}
-	f.first(node, refuse)
-	d.only("a", 20, f.url).do("put", "k", 1).succeeds()
-	f.wantAsked(t, 2, 2)
-	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) { refuse(w, r) })
-	d.only("b", 2.5, f.url).do("put", "k", 2).fails("unavailable")
-	f.wantAsked(t, 3, 6) // the pauses double from 50 ms
+	f.interceptNext(node, reject)
+	d.openPinned("a", 20, f.url).do("put", "k", 1).succeeds()
+	f.wantRequests(t, 2, 2)
+	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) { reject(w, r) })
+	d.openPinned("b", 2.5, f.url).do("put", "k", 2).fails("unavailable")
+	f.wantRequests(t, 3, 6) // the pauses double from 50 ms
 }
 
 func testTookEffect(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	store.Nodes[2].Kill()
-	c := d.only("a", 20, store.Nodes[0].Address)
+	c := d.openPinned("a", 20, store.Nodes[0].Address)
 	c.do("put", "k", 1, object{"replicas": "all"}).fails("took-effect") // after 5 s, at a node that lives
 	if c.do("seen").text() == "" {
 		t.Error("the session has not seen its write")

@@ -19,45 +19,45 @@ import (
 
 const idHeader = "Idempotency-Key"
 
-// front is a proxy. A case decides what becomes of each request about keys.
-type front struct {
+// faultProxy is a proxy. A case decides what becomes of each request about keys.
+type faultProxy struct {
 	url    string
-	handle atomic.Pointer[disturbance]
+	handle atomic.Pointer[interceptor]
 	window atomic.Pointer[string] // which it tells in place of the node's
 
-	mu    sync.Mutex
-	asked []request // about keys, since the last call of set
+	mu       sync.Mutex
+	requests []request // about keys, since the last call of set
 }
 
 // request is what a case wants to know of one.
 type request struct{ id, w string }
 
-// disturbance handles a request about keys; n counts them from 1.
-type disturbance func(n int64, w http.ResponseWriter, r *http.Request)
+// interceptor handles a request about keys; n counts them from 1.
+type interceptor func(n int64, w http.ResponseWriter, r *http.Request)
 
-func newFront(t *testing.T, node *storetest.Node) *front {
+func newFaultProxy(t *testing.T, node *storetest.Node) *faultProxy {
 	t.Helper()
-	f := new(front)
-	f.leadTo(node)
+	f := new(faultProxy)
+	f.routeTo(node)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch window := f.window.Load(); {
 		case strings.HasPrefix(r.URL.Path, "/key-value-store"):
 			f.mu.Lock()
-			f.asked = append(f.asked, request{r.Header.Get(idHeader), r.URL.Query().Get("w")})
-			n := len(f.asked)
+			f.requests = append(f.requests, request{r.Header.Get(idHeader), r.URL.Query().Get("w")})
+			n := len(f.requests)
 			f.mu.Unlock()
 			(*f.handle.Load())(int64(n), w, r)
 		case r.URL.Path == "/sequitur/nodes" && window != nil:
-			var told object
-			if json.Unmarshal(recorded(node, r).Body.Bytes(), &told) != nil {
+			var status object
+			if json.Unmarshal(recordResponse(node, r).Body.Bytes(), &status) != nil {
 				panic(http.ErrAbortHandler)
 			}
-			if told["repeat-window-seconds"] = json.Number(*window); *window == "" {
-				delete(told, "repeat-window-seconds")
+			if status["repeat-window-seconds"] = json.Number(*window); *window == "" {
+				delete(status, "repeat-window-seconds")
 			}
-			_ = json.NewEncoder(w).Encode(told) // the client may be gone
+			_ = json.NewEncoder(w).Encode(status) // the client may be gone
 		default:
-			pass(node, w, r)
+			proxyTo(node, w, r)
 		}
 	}))
 	t.Cleanup(func() {
@@ -68,37 +68,37 @@ func newFront(t *testing.T, node *storetest.Node) *front {
 	return f
 }
 
-func (f *front) set(d disturbance) {
+func (f *faultProxy) set(d interceptor) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.asked = nil
+	f.requests = nil
 	f.handle.Store(&d)
 }
 
-// tellWindow sets for how many seconds the node seems to keep ids; "": it does not tell.
-func (f *front) tellWindow(seconds string) { f.window.Store(&seconds) }
+// setWindow sets for how many seconds the node seems to keep ids; "": it does not tell.
+func (f *faultProxy) setWindow(seconds string) { f.window.Store(&seconds) }
 
-func (f *front) leadTo(node *storetest.Node) {
-	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) { pass(node, w, r) })
+func (f *faultProxy) routeTo(node *storetest.Node) {
+	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) { proxyTo(node, w, r) })
 }
 
-// first disturbs the next request alone.
-func (f *front) first(node *storetest.Node, disturb http.HandlerFunc) {
+// interceptNext disturbs the next request alone.
+func (f *faultProxy) interceptNext(node *storetest.Node, disturb http.HandlerFunc) {
 	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
 		if n == 1 {
 			disturb(w, r)
 		} else {
-			pass(node, w, r)
+			proxyTo(node, w, r)
 		}
 	})
 }
 
 // attempts describes the requests so far: "none" has no id, and "id2 w=1" has the second id and that w.
-func (f *front) attempts() (all []string) {
+func (f *faultProxy) attempts() (all []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	names := map[string]string{"": "none"}
-	for _, r := range f.asked {
+	for _, r := range f.requests {
 		if names[r.id] == "" {
 			names[r.id] = fmt.Sprint("id", len(names))
 		}
@@ -107,45 +107,45 @@ func (f *front) attempts() (all []string) {
 	return all
 }
 
-func (f *front) wantAttempts(t *testing.T, want ...string) {
+func (f *faultProxy) wantAttempts(t *testing.T, want ...string) {
 	t.Helper()
 	if got := f.attempts(); !slices.Equal(got, want) {
 		t.Fatalf("the client has sent %q, want %q", got, want)
 	}
 }
 
-func (f *front) wantAsked(t *testing.T, least, most int) {
+func (f *faultProxy) wantRequests(t *testing.T, least, most int) {
 	t.Helper()
 	if n := len(f.attempts()); n < least || n > most {
 		t.Fatalf("the client has sent %d requests, want %d to %d", n, least, most)
 	}
 }
 
-func pass(node *storetest.Node, w http.ResponseWriter, r *http.Request) {
+func proxyTo(node *storetest.Node, w http.ResponseWriter, r *http.Request) {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: node.Address})
 	proxy.Transport = &http.Transport{DisableKeepAlives: true}
 	proxy.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	proxy.ServeHTTP(w, r)
 }
 
-// recorded is the answer of a node.
-func recorded(node *storetest.Node, r *http.Request) *httptest.ResponseRecorder {
-	answer := httptest.NewRecorder()
-	pass(node, answer, r)
-	return answer
+// recordResponse is the answer of a node.
+func recordResponse(node *storetest.Node, r *http.Request) *httptest.ResponseRecorder {
+	response := httptest.NewRecorder()
+	proxyTo(node, response, r)
+	return response
 }
 
 // awaitAlone waits until a node counts all others as down.
 func awaitAlone(t *testing.T, node *storetest.Node) {
 	t.Helper()
 	await(t, "the node is alone", func() bool {
-		view := recorded(node, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+node.Address+"/key-value-store-view", nil))
+		view := recordResponse(node, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+node.Address+"/key-value-store-view", nil))
 		return strings.Contains(view.Body.String(), fmt.Sprintf(`"view":%q`, node.Address))
 	})
 }
 
-// refusal answers as a node does that has done nothing.
-func refusal(status int, code, needs string) http.HandlerFunc {
+// rejection answers as a node does that has done nothing.
+func rejection(status int, code, needs string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(status)
 		fmt.Fprintf(w, `{"error":"refused","code":%q,"needs":%q,"message":"Error in %s"}`, code, needs, r.Method)
@@ -155,7 +155,7 @@ func refusal(status int, code, needs string) http.HandlerFunc {
 // cutOff has a node answer, and breaks the connection after a share of the body; below 0, before the status.
 func cutOff(node *storetest.Node, share float64) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		whole := recorded(node, r)
+		whole := recordResponse(node, r)
 		if share >= 0 {
 			for name, values := range whole.Header() {
 				w.Header()[name] = values

@@ -26,26 +26,26 @@ func testKeysAndValues(t *testing.T, d *driver) {
 		got := outcome{t: t, command: []byte(key)}
 		_, err := witness.Get(client.WithSession(t.Context(), c.do("seen").text()), key, &got.Result)
 		must(t, err)
-		got.shows(want)
+		got.wantResult(want)
 	}
 	for i, key := range []string{
 		"a", "a/b", "/", "a//b", "x/", ".", "..", "../..", "a/./b", "../key-value-store-view", "%2e%2e",
 		"a b", "a+b", "%", "%41", "a?w=2#c", "a&b=c;d", `\"'`, "\x00\t\r\n", "ключ😀\u2028", "__proto__",
 	} {
-		c.do("get", key).gives("absent")
+		c.do("get", key).returns("absent")
 		c.do("put", key, i).succeeds()
 		stored(key, i)
-		c.do("entry", key).gives(entry(key, i, false))
-		c.do("keys", key).gives(list{key})
-		c.do("delete", key).gives(true)
-		c.do("delete", key).gives(false)
+		c.do("entry", key).returns(entry(key, i, false))
+		c.do("keys", key).returns(list{key})
+		c.do("delete", key).returns(true)
+		c.do("delete", key).returns(false)
 	}
 	for _, value := range (list{
 		nil, false, 0, -1.5e300, "", "\x00\"\\\n\u2028é😀", list{}, object{"a": list{1, nil}}, strings.Repeat("é", 400_000),
 	}) {
 		c.do("put", "v", value).succeeds()
 		stored("v", value)
-		c.do("get", "v").gives(value)
+		c.do("get", "v").returns(value)
 	}
 
 	const bytes = `"b/\udcff\udce2\udc82-\udced\udca0\udc80"` // no UTF-8, and neither is the value
@@ -58,24 +58,24 @@ func testKeysAndValues(t *testing.T, d *driver) {
 
 func testConditions(t *testing.T, d *driver) {
 	c := d.open("a", object{}, storetest.New(t).Addresses()...)
-	c.do("put", "k", 1, object{"ifAbsent": true}).gives(true)
-	c.do("put", "k", 2, object{"ifAbsent": true}).fails("not-met").shows(entry("k", 1, false))
+	c.do("put", "k", 1, object{"ifAbsent": true}).returns(true)
+	c.do("put", "k", 2, object{"ifAbsent": true}).fails("not-met").wantResult(entry("k", 1, false))
 	one := object{"ifMatch": c.do("tag", "k").text()}
 	c.do("put", "k", 2, one).succeeds()
-	c.do("put", "k", 3, one).fails("not-met").shows(entry("k", 2, false))
+	c.do("put", "k", 3, one).fails("not-met").wantResult(entry("k", 2, false))
 	c.do("delete", "k", one).fails("not-met")
-	c.do("delete", "k", object{"ifMatch": c.do("tag", "k").text()}).gives(true)
-	c.do("put", "k", 3, one).fails("not-met").shows(nil)
+	c.do("delete", "k", object{"ifMatch": c.do("tag", "k").text()}).returns(true)
+	c.do("put", "k", 3, one).fails("not-met").wantResult(nil)
 	c.do("put", "k", 3, object{"ifMatch": ""}).fails("invalid") // and not a write without a condition
 
 	c.do("put", "k", 5, object{"ttl": 599.5}).succeeds()
-	c.do("update", "k", 0).gives(5)
-	c.do("entries", "k").gives(list{entry("k", 5, true)})
-	c.do("update", "k", 1).gives(6)
-	c.do("entry", "k").gives(entry("k", 6, false))
+	c.do("update", "k", 0).returns(5)
+	c.do("entries", "k").returns(list{entry("k", 5, true)})
+	c.do("update", "k", 1).returns(6)
+	c.do("entry", "k").returns(entry("k", 6, false))
 	for range 2 {
-		c.do("update away", "k").gives(true)
-		c.do("get", "k").gives("absent")
+		c.do("update away", "k").returns(true)
+		c.do("get", "k").returns("absent")
 	}
 }
 
@@ -90,10 +90,10 @@ func testListing(t *testing.T, d *driver) {
 	}
 	must(t, witness.Put(ctx, "q", 0))
 	c := d.open("a", object{}, store.Addresses()...).session("b", client.Seen(ctx))
-	c.do("keys", "p+ &/").gives(keys)
-	c.do("entries", "p+ &/").gives(entries)
-	c.do("keys", "").gives(append(keys, "q"))
-	c.do("keys", "r").gives(list{})
+	c.do("keys", "p+ &/").returns(keys)
+	c.do("entries", "p+ &/").returns(entries)
+	c.do("keys", "").returns(append(keys, "q"))
+	c.do("keys", "r").returns(list{})
 }
 
 func testBadInput(t *testing.T, d *driver) {
@@ -116,20 +116,20 @@ func testBadInput(t *testing.T, d *driver) {
 	} {
 		c.do(command...).fails("invalid")
 	}
-	c.do("keys", "").gives(list{})
+	c.do("keys", "").returns(list{})
 }
 
-func testClosedStore(t *testing.T, d *driver) {
+func testSecuredCluster(t *testing.T, d *driver) {
 	dir, secret := t.TempDir(), door.NewSecret()
 	file := func(text []byte) string {
 		path := filepath.Join(dir, door.Hash(string(text))[10:20])
 		must(t, os.WriteFile(path, text, 0o600))
 		return path
 	}
-	start := func() (url, authorityFile string) {
-		authority, err := door.NewAuthority()
+	start := func() (url, caFile string) {
+		ca, err := door.NewAuthority()
 		must(t, err)
-		cert, key, err := authority.Issue("127.0.0.1")
+		cert, key, err := ca.Issue("127.0.0.1")
 		must(t, err)
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		must(t, err)
@@ -147,21 +147,21 @@ func testClosedStore(t *testing.T, d *driver) {
 			must(t, <-ended)
 		})
 		<-node.Ready()
-		return "https://" + node.Address(), file(authority.PEM)
+		return "https://" + node.Address(), file(ca.PEM)
 	}
 	stranger, _ := start()
 	var url string
-	url, d.authority = start()
+	url, d.caFile = start()
 	// A client that waited for its time-out would outlast its driver.
-	config := func(secret string) object { return object{"secret": secret, "authority": d.authority, "timeout": 600} }
+	config := func(secret string) object { return object{"secret": secret, "authority": d.caFile, "timeout": 600} }
 
 	c := d.open("a", config(secret+"\n"), url)
 	c.do("put", "app/k", 1).succeeds()
-	c.do("get", "app/k").gives(1)
+	c.do("get", "app/k").returns(1)
 	c.do("put", "other", 1).fails("denied")
 	c.do("write", list{object{"key": "app/k", "value": 2}, object{"key": "other", "value": 2}}).fails("denied")
 	c.do("watch", "app/").succeeds()
-	c.do("step").gives(step(true, object{"app/k": 1}))
+	c.do("step").returns(step(true, object{"app/k": 1}))
 	for code, c := range map[string]remote{
 		"denied": d.open("b", config(door.NewSecret()), url), "unavailable": d.open("c", config(secret), stranger),
 	} {

@@ -11,35 +11,35 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// testLostAnswers loses the first answer to each kind of write. A second execution would give another result.
-func testLostAnswers(t *testing.T, d *driver) {
+// testLostResponses loses the first answer to each kind of write. A second execution would give another result.
+func testLostResponses(t *testing.T, d *driver) {
 	node := storetest.Start(t, 4, 2).Nodes[0]
-	f := newFront(t, node)
-	c := d.only("a", 20, f.url)
+	f := newFaultProxy(t, node)
+	c := d.openPinned("a", 20, f.url)
 	lost := func(command ...any) outcome {
 		t.Helper()
-		f.first(node, cutOff(node, 0.5))
+		f.interceptNext(node, cutOff(node, 0.5))
 		defer f.wantAttempts(t, "id1", "id1")
 		return c.do(command...)
 	}
-	lost("add", "n", 5).gives(5)
-	lost("add", "n", -5, object{"min": 0}).gives(0)
-	lost("add", "n", -1, object{"min": 0}).fails("not-met").shows(entry("n", 0, false))
+	lost("add", "n", 5).returns(5)
+	lost("add", "n", -5, object{"min": 0}).returns(0)
+	lost("add", "n", -1, object{"min": 0}).fails("not-met").wantResult(entry("n", 0, false))
 	lost("insert", "n", "tea").fails("invalid")
 	lost("put", "k", 1, object{"ifAbsent": true}).succeeds()
-	lost("delete", "k", object{"ifMatch": "*"}).gives(true)
+	lost("delete", "k", object{"ifMatch": "*"}).returns(true)
 	lost("write", list{object{"key": "n", "add": 1}, object{"key": "m", "add": 2}}).
-		gives(list{result("n", true, 1), result("m", false, 2)})
+		returns(list{result("n", true, 1), result("m", false, 2)})
 	lost("try acquire", "lease", "ada", 600).succeeds()
 	lost("release").succeeds()
-	c.do("entries", "").gives(list{entry("m", 2, false), entry("n", 1, false)})
+	c.do("entries", "").returns(list{entry("m", 2, false), entry("n", 1, false)})
 }
 
 // testPlainWrite has another client write between a lost answer and the repetition, which must not undo that.
 func testPlainWrite(t *testing.T, d *driver) {
 	node := storetest.New(t).Nodes[0]
-	f := newFront(t, node)
-	c := d.only("a", 20, f.url)
+	f := newFaultProxy(t, node)
+	c := d.openPinned("a", 20, f.url)
 	var until atomic.Value
 	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
 		if n == 1 {
@@ -52,28 +52,28 @@ func testPlainWrite(t *testing.T, d *driver) {
 		if err := node.Client().Put(r.Context(), "k", "later", client.OnAll()); err != nil {
 			t.Error(err)
 		}
-		pass(node, w, r)
+		proxyTo(node, w, r)
 	})
 	c.do("put", "k", "first").succeeds()
 	f.wantAttempts(t, "id1 w=1", "id1")
-	c.do("get", "k").gives("later")
+	c.do("get", "k").returns("later")
 
-	f.leadTo(node)
+	f.routeTo(node)
 	c.do("put", "k", 1, object{"replicas": "all"}).succeeds()
 	c.do("put", "k", 2, object{"id": false}).succeeds()
 	c.do("put", "k", 3, object{"id": "own"}).succeeds()
-	c.do("delete", "k").gives(true)
+	c.do("delete", "k").returns(true)
 	f.wantAttempts(t, "id1 w=all", "none", "id2", "id3 w=1")
 }
 
-func testOwnID(t *testing.T, d *driver) {
+func testCallerID(t *testing.T, d *driver) {
 	store, own := storetest.New(t), object{"id": "order 7"}
 	for i, node := range store.Nodes {
-		d.only(fmt.Sprint(i), 20, node.Address).do("add", "n", 1, own).gives(1)
+		d.openPinned(fmt.Sprint(i), 20, node.Address).do("add", "n", 1, own).returns(1)
 	}
 	c := d.open("a", object{}, store.Addresses()...)
 	c.do("add", "n", 2, own).fails("invalid")
-	c.do("add", "n", 1).gives(2)
+	c.do("add", "n", 1).returns(2)
 }
 
 // testHangAfterWrite has the node that the client prefers make a write, and hang before its answer.
@@ -82,34 +82,34 @@ func testHangAfterWrite(t *testing.T, d *driver) {
 	var hung atomic.Bool
 	var urls []string
 	for _, node := range store.Nodes {
-		f := newFront(t, node)
+		f := newFaultProxy(t, node)
 		f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
 			if hung.Swap(true) {
-				pass(node, w, r)
+				proxyTo(node, w, r)
 				return
 			}
-			if answer := recorded(node, r); answer.Code != http.StatusOK {
-				t.Errorf("the first attempt gets %d %s", answer.Code, answer.Body)
+			if response := recordResponse(node, r); response.Code != http.StatusOK {
+				t.Errorf("the first attempt gets %d %s", response.Code, response.Body)
 			}
 			node.Hang()
 			<-r.Context().Done()
 		})
 		urls = append(urls, f.url)
 	}
-	c := d.only("a", 600, urls...)
+	c := d.openPinned("a", 600, urls...)
 	c.do("write", list{object{"key": "x", "add": 1}, object{"key": "y", "add": -1}}).
-		gives(list{result("x", false, 1), result("y", false, -1)})
-	c.do("read", list{"x", "y"}).gives(object{"x": 1, "y": -1})
+		returns(list{result("x", false, 1), result("y", false, -1)})
+	c.do("read", list{"x", "y"}).returns(object{"x": 1, "y": -1})
 }
 
 // testStaysUnknown refuses the repetitions of a write that was made.
 func testStaysUnknown(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
-	f := newFront(t, node)
-	c := d.only("a", 2, f.url)
-	for _, refuse := range []http.HandlerFunc{
-		refusal(http.StatusForbidden, "denied", ""), refusal(http.StatusServiceUnavailable, "unavailable", "release"),
-		refusal(http.StatusServiceUnavailable, "unavailable", "quorum"),
+	f := newFaultProxy(t, node)
+	c := d.openPinned("a", 2, f.url)
+	for _, reject := range []http.HandlerFunc{
+		rejection(http.StatusForbidden, "denied", ""), rejection(http.StatusServiceUnavailable, "unavailable", "release"),
+		rejection(http.StatusServiceUnavailable, "unavailable", "quorum"),
 	} {
 		f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
 			if n == 1 {
@@ -118,10 +118,10 @@ func testStaysUnknown(t *testing.T, d *driver) {
 			if r.Header.Get(idHeader) == "" {
 				t.Error("a repetition has no id")
 			}
-			refuse(w, r)
+			reject(w, r)
 		})
 		c.do("put", "k", 1, object{"replicas": "all"}).fails("unknown")
-		f.wantAsked(t, 2, 10)
+		f.wantRequests(t, 2, 10)
 	}
 }
 
@@ -129,31 +129,31 @@ func testStaysUnknown(t *testing.T, d *driver) {
 func testMajorityGone(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	node := store.Nodes[0]
-	f := newFront(t, node)
-	f.first(node, func(_ http.ResponseWriter, r *http.Request) {
-		recorded(node, r)
+	f := newFaultProxy(t, node)
+	f.interceptNext(node, func(_ http.ResponseWriter, r *http.Request) {
+		recordResponse(node, r)
 		store.Nodes[1].Kill()
 		store.Nodes[2].Kill()
 		awaitAlone(t, node)
 		panic(http.ErrAbortHandler)
 	})
-	c := d.only("a", 600, f.url)
+	c := d.openPinned("a", 600, f.url)
 	c.do("add", "n", 1).fails("unknown")
-	c.do("get", "n").gives(1)
+	c.do("get", "n").returns(1)
 }
 
 func testWindow(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
-	f := newFront(t, node)
-	f.tellWindow("")
-	f.first(node, cutOff(node, -1))
-	c := d.only("a", 2, f.url)
+	f := newFaultProxy(t, node)
+	f.setWindow("")
+	f.interceptNext(node, cutOff(node, -1))
+	c := d.openPinned("a", 2, f.url)
 	c.do("put", "k", 1).fails("unknown")
 	c.do("put", "k", 2, object{"id": "own"}).fails("unavailable")
 	f.wantAttempts(t, "none")
 
 	const window = 4 * time.Second
-	f.tellWindow(fmt.Sprint(window.Seconds()))
+	f.setWindow(fmt.Sprint(window.Seconds()))
 	var first atomic.Pointer[time.Time]
 	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
 		now := time.Now()
@@ -162,26 +162,26 @@ func testWindow(t *testing.T, d *driver) {
 		}
 		cutOff(node, -1)(w, r)
 	})
-	d.only("b", 600, f.url).do("add", "n", 1).fails("unknown")
-	f.wantAsked(t, 2, 10)
+	d.openPinned("b", 600, f.url).do("add", "n", 1).fails("unknown")
+	f.wantRequests(t, 2, 10)
 }
 
 // testEarlierRelease refuses ids, as a store does during an update.
 func testEarlierRelease(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
-	f := newFront(t, node)
-	c, tooOld := d.only("a", 20, f.url), refusal(http.StatusServiceUnavailable, "unavailable", "release")
-	f.first(node, tooOld)
+	f := newFaultProxy(t, node)
+	c, tooOld := d.openPinned("a", 20, f.url), rejection(http.StatusServiceUnavailable, "unavailable", "release")
+	f.interceptNext(node, tooOld)
 	c.do("put", "k", 1).succeeds()
-	c.do("delete", "k").gives(true)
+	c.do("delete", "k").returns(true)
 	f.wantAttempts(t, "id1 w=1", "none", "none")
 	for _, command := range []list{{"add", "n", 1}, {"put", "k", 1, object{"id": "own"}}} {
-		f.first(node, tooOld)
+		f.interceptNext(node, tooOld)
 		c.do(command...).succeeds()
 		f.wantAttempts(t, "id1", "id1")
 	}
 	await(t, "writes have ids again", func() bool {
-		f.leadTo(node)
+		f.routeTo(node)
 		c.do("put", "k", 2).succeeds()
 		return f.attempts()[0] != "none"
 	})
@@ -190,41 +190,41 @@ func testEarlierRelease(t *testing.T, d *driver) {
 // testEarlierNode has a node that tells of no window, as releases before 0.4.0 do. It must get no POST.
 func testEarlierNode(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
-	earlier, updated := newFront(t, node), newFront(t, node)
-	earlier.tellWindow("")
-	c := d.only("a", 2.5, earlier.url)
+	earlier, updated := newFaultProxy(t, node), newFaultProxy(t, node)
+	earlier.setWindow("")
+	c := d.openPinned("a", 2.5, earlier.url)
 	c.do("put", "k", 1).succeeds()
-	c.do("add", "n", 1).fails("unavailable").says("update it")
-	updated.first(node, refusal(http.StatusServiceUnavailable, "unavailable", "")) // so that both nodes have their turn
-	d.only("b", 20, earlier.url, updated.url).do("add", "n", 1).gives(1)
+	c.do("add", "n", 1).fails("unavailable").wantMessage("update it")
+	updated.interceptNext(node, rejection(http.StatusServiceUnavailable, "unavailable", "")) // so that both nodes have their turn
+	d.openPinned("b", 20, earlier.url, updated.url).do("add", "n", 1).returns(1)
 	earlier.wantAttempts(t, "none")
 
-	earlier.tellWindow("300")
-	c.do("add", "n", 1).gives(2)
+	earlier.setWindow("300")
+	c.do("add", "n", 1).returns(2)
 }
 
 // testPartition writes on both sides. The smaller one makes all that needs no quorum by nature.
 func testPartition(t *testing.T, d *driver) {
 	store := storetest.New(t)
-	f := newFront(t, store.Nodes[0])
-	small, large := d.only("a", 20, f.url), d.only("b", 30, store.Nodes[1].Address)
-	small.do("add", "n", 1, object{"replicas": "all"}).gives(1)
+	f := newFaultProxy(t, store.Nodes[0])
+	small, large := d.openPinned("a", 20, f.url), d.openPinned("b", 30, store.Nodes[1].Address)
+	small.do("add", "n", 1, object{"replicas": "all"}).returns(1)
 	store.Cut(store.Nodes[0])
 	awaitAlone(t, store.Nodes[0])
 
-	f.leadTo(store.Nodes[0])
+	f.routeTo(store.Nodes[0])
 	small.do("put", "k", 1).succeeds()
-	small.do("add", "n", 10).gives(11)
+	small.do("add", "n", 10).returns(11)
 	small.do("insert", "s", "tea").succeeds()
 	small.do("write", list{object{"key": "x", "value": 1}, object{"key": "k", "delete": true}}).succeeds()
 	f.wantAttempts(t, "id1 w=1", "id2", "none", "id3", "none", "id4", "none")
 
-	hasty := d.only("c", 2, f.url)
+	hasty := d.openPinned("c", 2, f.url)
 	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get(idHeader) == "" {
 			t.Error("a write that needs a quorum has dropped its id")
 		}
-		pass(store.Nodes[0], w, r)
+		proxyTo(store.Nodes[0], w, r)
 	})
 	for _, command := range []list{
 		{"add", "n", 1, object{"max": 100}}, {"add", "n", 1, object{"id": "own"}}, {"put", "y", 1, object{"ifAbsent": true}},
@@ -235,9 +235,9 @@ func testPartition(t *testing.T, d *driver) {
 		}
 	}
 
-	large.do("add", "n", 100).gives(101)
+	large.do("add", "n", 100).returns(101)
 	large.do("insert", "s", "milk").succeeds()
 	store.Heal()
 	large.do("merge", small.do("seen").text()).succeeds()
-	large.do("read", list{"k", "n", "s", "x", "y"}).gives(object{"n": 111, "s": list{"milk", "tea"}, "x": 1})
+	large.do("read", list{"k", "n", "s", "x", "y"}).returns(object{"n": 111, "s": list{"milk", "tea"}, "x": 1})
 }

@@ -14,42 +14,42 @@ import (
 // testReadYourWrites reads at a node that cannot have the write. Only a token keeps it from answering.
 func testReadYourWrites(t *testing.T, d *driver) {
 	store := storetest.New(t)
-	f := newFront(t, store.Nodes[0])
-	writer := d.only("a", 2, f.url)
-	d.only("first", 20, f.url).do("put", "other", 0).succeeds() // the first id of a store waits for the releases of its members
+	f := newFaultProxy(t, store.Nodes[0])
+	writer := d.openPinned("a", 2, f.url)
+	d.openPinned("first", 20, f.url).do("put", "other", 0).succeeds() // the first id of a store waits for the releases of its members
 	store.Cut(store.Nodes[2])
 	writer.do("put", "k", 1).succeeds()
 	seen := writer.do("seen").text()
-	f.leadTo(store.Nodes[2])
+	f.routeTo(store.Nodes[2])
 
 	stranger := writer.session("b", "")
-	stranger.do("get", "k").gives("absent")
+	stranger.do("get", "k").returns("absent")
 	writer.do("get", "k").fails("unavailable")
 	writer.session("c", seen).do("keys", "").fails("unavailable")
 	stranger.do("merge", seen).succeeds()
 	stranger.do("get", "k").fails("unavailable")
 	store.Heal()
-	d.only("d", 20, f.url).session("e", seen).do("get", "k").gives(1)
+	d.openPinned("d", 20, f.url).session("e", seen).do("get", "k").returns(1)
 }
 
 // testConcurrentCalls has two writes of a session under way at once, on either side of a cut.
 func testConcurrentCalls(t *testing.T, d *driver) {
 	store := storetest.New(t)
-	f := newFront(t, store.Nodes[0])
-	c := d.only("a", 20, f.url)
+	f := newFaultProxy(t, store.Nodes[0])
+	c := d.openPinned("a", 20, f.url)
 	store.Cut(store.Nodes[2])
 	var both sync.WaitGroup
 	both.Add(2)
 	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
 		both.Done()
 		both.Wait()
-		pass(store.Nodes[n], w, r)
+		proxyTo(store.Nodes[n], w, r)
 	})
 	c.do("together", list{"put", "x", 1}, list{"put", "y", 2}).succeeds()
 	wantTokens(t, c, 2)
 	store.Heal()
-	f.leadTo(store.Nodes[0])
-	c.do("entries", "").gives(list{entry("x", 1, false), entry("y", 2, false)})
+	f.routeTo(store.Nodes[0])
+	c.do("entries", "").returns(list{entry("x", 1, false), entry("y", 2, false)})
 	wantTokens(t, c, 1)
 
 	c, adds := d.open("b", object{}, store.Addresses()...), list{"together"}
@@ -57,7 +57,7 @@ func testConcurrentCalls(t *testing.T, d *driver) {
 		adds = append(adds, list{"update", "n", 1})
 	}
 	c.do(adds...).succeeds()
-	c.do("get", "n").gives(16)
+	c.do("get", "n").returns(16)
 	wantTokens(t, c, 1)
 }
 
@@ -80,11 +80,11 @@ func testCorruptToken(t *testing.T, d *driver) {
 	raw[len(raw)-1]++
 	corrupt := base64.RawURLEncoding.EncodeToString(raw)
 
-	p := newStrict(t, store, "")
-	c := d.only("a", 20, p.url).session("a", good)
+	p := newStrictProxy(t, store, "")
+	c := d.openPinned("a", 20, p.url).session("a", good)
 	c.do("merge", corrupt).succeeds()
 	for range 2 { // the first call learns which store this is, and the second removes the corrupt token
-		c.do("get", "app/other").gives("absent")
+		c.do("get", "app/other").returns("absent")
 		p.wantCovers("the last request", p.lastSent(), good)
 	}
 	wantTokens(t, c, 1)
@@ -103,11 +103,11 @@ func testForeignTokens(t *testing.T, d *driver) {
 	good, foreign := tokenOf(store.Nodes[0]), tokenOf(storetest.Start(t, 1, 1).Nodes[0])
 	bad := foreign + ", no\ntoken é," + good[:len(good)-4]
 
-	d.only("a", 2, store.Nodes[2].Address).session("a", bad+","+good).do("get", "k").fails("unavailable")
-	d.only("c", 20, store.Nodes[0].Address).session("c", bad+","+good).do("add", "k", 1).gives(2)
-	c := d.only("b", 20, store.Nodes[0].Address).session("b", bad+","+good)
+	d.openPinned("a", 2, store.Nodes[2].Address).session("a", bad+","+good).do("get", "k").fails("unavailable")
+	d.openPinned("c", 20, store.Nodes[0].Address).session("c", bad+","+good).do("add", "k", 1).returns(2)
+	c := d.openPinned("b", 20, store.Nodes[0].Address).session("b", bad+","+good)
 	c.do("put", "k", 2).succeeds()
-	c.do("get", "k").gives(2)
+	c.do("get", "k").returns(2)
 	wantTokens(t, c, 2)
 	if !strings.Contains(c.do("seen").text(), foreign) {
 		t.Error("the session has lost what it has seen of another store")

@@ -54,8 +54,8 @@ const (
 // Unless the driver ensures that, the proxy delivers no response before all writes have been made.
 func testBurst(t *testing.T, d *driver, padding string) {
 	const calls = 1000
-	p := newStrict(t, storetest.Start(t, 6, 3), padding)
-	c := d.only("a", 50, p.url)
+	p := newStrictProxy(t, storetest.Start(t, 6, 3), padding)
+	c := d.openPinned("a", 50, p.url)
 	c.do("put", "app/first", 0).succeeds()
 
 	var mu sync.Mutex
@@ -83,13 +83,13 @@ func testBurst(t *testing.T, d *driver, padding string) {
 	want := strings.Join(slices.Collect(maps.Values(written)), ",")
 	mu.Unlock()
 	wantSmall(p, c, want)
-	c.do("get", "app/999").gives(999)
+	c.do("get", "app/999").returns(999)
 	p.wantCovers("the next request", p.lastSent(), want)
 	wantTokens(t, c, 1)
 }
 
 // wantSmall checks that the exported session is small and covers a list of tokens.
-func wantSmall(p *strict, c remote, want string) {
+func wantSmall(p *strictProxy, c remote, want string) {
 	p.t.Helper()
 	seen := c.do("seen").text()
 	if len(seen) > maxExported {
@@ -118,8 +118,8 @@ func oversized(t *testing.T, store *storetest.Store, padding string) string {
 // testOversized starts each kind of request from an oversized session.
 func testOversized(t *testing.T, d *driver, padding string) {
 	store := storetest.Start(t, 4, 2)
-	p, saved := newStrict(t, store, padding), oversized(t, store, padding)
-	root := d.only("root", 20, p.url)
+	p, saved := newStrictProxy(t, store, padding), oversized(t, store, padding)
+	root := d.openPinned("root", 20, p.url)
 	for _, command := range []list{
 		{"get", "app/7"}, {"get", "app/absent"}, {"keys", "app/29"}, {"read", list{"app/1", "app/2"}},
 		{"put", "app/1", 1}, {"delete", "app/2"}, {"add", "app/3", 1},
@@ -132,7 +132,7 @@ func testOversized(t *testing.T, d *driver, padding string) {
 
 	c := root.session("watcher", saved)
 	c.do("watch", "app/299").succeeds()
-	c.do("step").gives(step(true, object{"app/299": 299}))
+	c.do("step").returns(step(true, object{"app/299": 299}))
 	p.wantCovers("the request of the watch", p.lastSent(), saved)
 
 	writeOnly := func(r *http.Request) int {
@@ -151,7 +151,7 @@ func testOversized(t *testing.T, d *driver, padding string) {
 // testMergingFails lets only the first batch of tokens reach a node. The session must lose nothing, and recover.
 func testMergingFails(t *testing.T, d *driver) {
 	store := storetest.New(t)
-	p, saved := newStrict(t, store, padding), oversized(t, store, padding)
+	p, saved := newStrictProxy(t, store, padding), oversized(t, store, padding)
 	var requests atomic.Int64
 	reject := func(*http.Request) int {
 		if requests.Add(1) > 1 {
@@ -160,23 +160,23 @@ func testMergingFails(t *testing.T, d *driver) {
 		return 0
 	}
 	p.reject.Store(&reject)
-	c := d.only("a", 20, p.url).session("a", saved)
+	c := d.openPinned("a", 20, p.url).session("a", saved)
 	c.do("get", "app/7").fails("denied")
 	p.wantCovers("the session", c.do("seen").text(), saved)
 	p.reject.Store(nil)
-	c.do("get", "app/7").gives(7)
+	c.do("get", "app/7").returns(7)
 	wantSmall(p, c, saved)
 }
 
 // testMergingInPartition uses an oversized session at a node that is cut off. All keys of its shard must stay available.
 func testMergingInPartition(t *testing.T, d *driver) {
 	store := storetest.Start(t, 4, 2)
-	p, saved := newStrict(t, store, padding), oversized(t, store, padding)
+	p, saved := newStrictProxy(t, store, padding), oversized(t, store, padding)
 	node := store.Nodes[0]
 	local := localKeys(t, node, saved)
 	store.Cut(node)
-	p.leadTo(node)
-	root := d.only("root", 20, p.url)
+	p.routeTo(node)
+	root := d.openPinned("root", 20, p.url)
 	for _, key := range local {
 		root.session("a", saved).do("get", key).succeeds()
 		p.wantCovers("the read", p.lastSent(), saved)
@@ -194,7 +194,7 @@ func localKeys(t *testing.T, node *storetest.Node, seen string) (keys []string) 
 		var fields struct {
 			Shard string `json:"shard-id"`
 		}
-		must(t, json.Unmarshal(recorded(node, r).Body.Bytes(), &fields))
+		must(t, json.Unmarshal(recordResponse(node, r).Body.Bytes(), &fields))
 		return fields.Shard
 	}
 	own := shardOf("/key-value-store-shard/node-shard-id")

@@ -21,8 +21,8 @@ import (
 
 const tokenHeader = "X-Causal-Metadata"
 
-// strict is a load balancer that rejects lines over 8 KiB, as nginx does by default. It permits only the keys under app/.
-type strict struct {
+// strictProxy is a load balancer that rejects lines over 8 KiB, as nginx does by default. It permits only the keys under app/.
+type strictProxy struct {
 	t   *testing.T
 	url string
 	// padding is appended to every token that a client receives, and removed from requests. A client cannot prune padded tokens,
@@ -38,9 +38,9 @@ type strict struct {
 	hold   atomic.Pointer[func(r *http.Request, tok string)] // is called with the token of each successful PUT, before the response
 }
 
-func newStrict(t *testing.T, store *storetest.Store, padding string) *strict {
+func newStrictProxy(t *testing.T, store *storetest.Store, padding string) *strictProxy {
 	t.Helper()
-	p := &strict{t: t, padding: padding, nodes: store.Nodes}
+	p := &strictProxy{t: t, padding: padding, nodes: store.Nodes}
 	upstream := &http.Transport{MaxConnsPerHost: 8, MaxIdleConnsPerHost: 8}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if status := p.check(r); status != 0 {
@@ -65,7 +65,7 @@ func newStrict(t *testing.T, store *storetest.Store, padding string) *strict {
 }
 
 // check returns the status with which the proxy itself responds, or 0.
-func (p *strict) check(r *http.Request) int {
+func (p *strictProxy) check(r *http.Request) int {
 	const maxLine = 8 << 10
 	if n := max(len(r.RequestURI), len(strings.Join(r.Header[tokenHeader], ",")), len(r.Header.Get("Last-Event-ID"))); n > maxLine {
 		p.t.Errorf("%s %.40s has a line of %d bytes", r.Method, r.RequestURI, n)
@@ -85,7 +85,7 @@ func (p *strict) check(r *http.Request) int {
 }
 
 // forward returns the request for the next node, and records its tokens.
-func (p *strict) forward(r *http.Request) *http.Request {
+func (p *strictProxy) forward(r *http.Request) *http.Request {
 	body, _ := io.ReadAll(r.Body) // the node rejects a truncated body
 	var fields struct {
 		Tokens string `json:"causal-metadata"`
@@ -111,7 +111,7 @@ func (p *strict) forward(r *http.Request) *http.Request {
 	return out
 }
 
-func (p *strict) respond(w http.ResponseWriter, r *http.Request, response *http.Response) {
+func (p *strictProxy) respond(w http.ResponseWriter, r *http.Request, response *http.Response) {
 	maps.Copy(w.Header(), response.Header)
 	w.Header().Del("Content-Length")
 	if r.Header.Get("Accept") == "text/event-stream" {
@@ -140,23 +140,23 @@ func (f flushing) Write(text []byte) (int, error) {
 	return f.ResponseWriter.Write(text)
 }
 
-func (p *strict) unpad(text string) string { return strings.ReplaceAll(text, p.padding, "") }
+func (p *strictProxy) unpad(text string) string { return strings.ReplaceAll(text, p.padding, "") }
 
-// leadTo sends all later requests to one node.
-func (p *strict) leadTo(node *storetest.Node) {
+// routeTo sends all later requests to one node.
+func (p *strictProxy) routeTo(node *storetest.Node) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.nodes = []*storetest.Node{node}
 }
 
-func (p *strict) lastSent() string {
+func (p *strictProxy) lastSent() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.sent
 }
 
 // union decodes a list of tokens, and merges them as a node does.
-func (p *strict) union(tokens string) (all causal.Context) {
+func (p *strictProxy) union(tokens string) (all causal.Context) {
 	p.t.Helper()
 	for token := range strings.FieldsFuncSeq(p.unpad(tokens), func(r rune) bool { return r == ',' }) {
 		raw, err := base64.RawURLEncoding.DecodeString(token)
@@ -169,7 +169,7 @@ func (p *strict) union(tokens string) (all causal.Context) {
 }
 
 // wantCovers fails the test unless the list of tokens got covers the list want.
-func (p *strict) wantCovers(what, got, want string) {
+func (p *strictProxy) wantCovers(what, got, want string) {
 	p.t.Helper()
 	if g, w := p.union(got), p.union(want); g.Epoch < w.Epoch || g.Clock < w.Clock || !g.Vector.CoversAll(w.Vector) {
 		p.t.Fatalf("%s covers %+v, want at least %+v", what, g, w)

@@ -20,51 +20,51 @@ func testWatch(t *testing.T, d *driver) {
 	writer.do("put", "w/\n1", large, object{"replicas": "all"}).succeeds()
 	c := writer.session("b", "")
 	c.do("watch", "w/").succeeds()
-	c.do("fresh").gives(false)
-	c.do("step").gives(step(true, object{"w/\n1": large}))
+	c.do("fresh").returns(false)
+	c.do("step").returns(step(true, object{"w/\n1": large}))
 	writer.do("put", "other", 1).succeeds()
 	writer.do("put", "w/2", nil, object{"ttl": 3}).succeeds()
 	before := c.do("seen").text()
-	c.do("step").gives(step(false, object{"w/2": nil}))
+	c.do("step").returns(step(false, object{"w/2": nil}))
 	if c.do("seen").text() == before {
 		t.Error("the session has not seen the step")
 	}
-	c.do("step").gives(step(false, object{"w/2": "deleted"}))
-	c.do("fresh").gives(true)
+	c.do("step").returns(step(false, object{"w/2": "deleted"}))
+	c.do("fresh").returns(true)
 	wantTokens(t, c, 1) // for all steps
 	c.do("unwatch").succeeds()
-	c.do("step").gives(nil)
+	c.do("step").returns(nil)
 }
 
 // testWatchFailsOver wants what was written while no node told of it, and not all keys again.
 func testWatchFailsOver(t *testing.T, d *driver) {
 	store := storetest.New(t)
-	f := newFront(t, store.Nodes[0])
-	c, witness := d.only("a", 20, f.url), store.Nodes[2].Client()
+	f := newFaultProxy(t, store.Nodes[0])
+	c, witness := d.openPinned("a", 20, f.url), store.Nodes[2].Client()
 	must(t, witness.Put(t.Context(), "old", 0, client.OnAll()))
 	c.do("watch", "").succeeds()
-	c.do("step").gives(step(true, object{"old": 0}))
+	c.do("step").returns(step(true, object{"old": 0}))
 
-	f.leadTo(store.Nodes[1])
+	f.routeTo(store.Nodes[1])
 	store.Nodes[0].Kill()
 	must(t, witness.Put(t.Context(), "new", 1))
-	c.do("step").gives(step(false, object{"new": 1}))
+	c.do("step").returns(step(false, object{"new": 1}))
 
-	f.leadTo(store.Nodes[2])
+	f.routeTo(store.Nodes[2])
 	store.Nodes[1].Hang()
 	store.Nodes[0].Start()
 	must(t, witness.Put(t.Context(), "new", 2))
 	await(t, "the watch is stale", func() bool { return c.do("fresh").is(false) })
-	c.do("step").gives(step(false, object{"new": 2}))
+	c.do("step").returns(step(false, object{"new": 2}))
 }
 
-// testHalfAStep has a stream with a step of two events, which ends within the next step.
-func testHalfAStep(t *testing.T, d *driver) {
+// testPartialStep has a stream with a step of two events, which ends within the next step.
+func testPartialStep(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	must(t, node.Client().Put(t.Context(), "real", 1))
-	f := newFront(t, node)
+	f := newFaultProxy(t, node)
 	const seen = "what-the-session-has-seen"
-	f.first(node, func(w http.ResponseWriter, r *http.Request) {
+	f.interceptNext(node, func(w http.ResponseWriter, r *http.Request) {
 		if sent := r.Header.Get("X-Causal-Metadata"); sent != seen {
 			t.Errorf("the watch begins with the token %q", sent)
 		}
@@ -74,8 +74,8 @@ func testHalfAStep(t *testing.T, d *driver) {
 			"id: of-another-store\n"+`data: {"entries":[{"key":"b","value":2}],`+end+"\n\n"+
 			`data: {"entries":[{"key":"half","value":3}],"more":true}`+"\n\n"+`data: {"entries":[`)
 	})
-	c := d.only("a", 20, f.url).session("a", seen)
+	c := d.openPinned("a", 20, f.url).session("a", seen)
 	c.do("watch", "").succeeds()
-	c.do("step").gives(step(true, object{"a": 1, "b": 2}))
-	c.do("step").gives(step(true, object{"real": 1}))
+	c.do("step").returns(step(true, object{"a": 1, "b": 2}))
+	c.do("step").returns(step(true, object{"real": 1}))
 }

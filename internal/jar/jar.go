@@ -14,8 +14,8 @@ import (
 
 const (
 	prefix = "sequitur-"
-	// named is how many characters of a token name its cookie: its last ones, which have its MAC.
-	named = 11
+	// nameSuffixLen is how many characters of a token name its cookie: its last ones, which have its MAC.
+	nameSuffixLen = 11
 	// MaxToken is the longest token that fits: browsers keep up to 4,096 bytes of a cookie, its attributes included.
 	MaxToken = 4000
 	// maxDeleted limits the cookies that one response deletes, at 54 bytes each. By default nginx fails with 502 if the headers of a
@@ -36,8 +36,8 @@ func Sent(r *http.Request) (tokens []string) {
 	return tokens
 }
 
-// begun is the cookie of a client that has seen nothing yet, and wants to be told.
-const begun = prefix + "session"
+// optInCookie is the cookie of a client that has seen nothing yet, and wants to be told.
+const optInCookie = prefix + "session"
 
 // Wants tells whether a client keeps its session in cookies, be they good or bad ones.
 func Wants(r *http.Request) bool {
@@ -46,7 +46,7 @@ func Wants(r *http.Request) bool {
 
 // Begin has the client keep its session in cookies from now on.
 func Begin(header http.Header, r *http.Request) {
-	header.Add("Set-Cookie", begun+"=cookie"+attributes(r))
+	header.Add("Set-Cookie", optInCookie+"=cookie"+attributes(r))
 }
 
 // attributes are those of a cookie for the sender of a request. A client that speaks TLS sends it back
@@ -82,4 +82,4 @@ func Keep(header http.Header, r *http.Request, tokens, sent []string) {
 	}
 }
 
-func name(token string) string { return prefix + token[max(0, len(token)-named):] }
+func name(token string) string { return prefix + token[max(0, len(token)-nameSuffixLen):] }

@@ -23,20 +23,20 @@ func TestNothingIsForgotten(t *testing.T) {
 			t.Fatal(err)
 		}
 		at := &url.URL{Scheme: "http", Host: "store", Path: "/key-value-store/x"}
-		told := map[string]bool{}
-		var flying [][]string // what was sent with each request
+		received := map[string]bool{}
+		var inFlight [][]string // what was sent with each request
 		for n := range rapid.IntRange(1, 40).Draw(t, "steps") {
-			if len(flying) == 0 || len(flying) < 6 && rapid.Bool().Draw(t, "ask") {
+			if len(inFlight) == 0 || len(inFlight) < 6 && rapid.Bool().Draw(t, "ask") {
 				r := &http.Request{Header: http.Header{}}
 				for _, cookie := range kept.Cookies(at) {
 					r.AddCookie(cookie)
 				}
-				flying = append(flying, Sent(r))
+				inFlight = append(inFlight, Sent(r))
 				continue
 			}
-			i := rapid.IntRange(0, len(flying)-1).Draw(t, "which")
-			covered := flying[i]
-			flying = slices.Delete(flying, i, i+1)
+			i := rapid.IntRange(0, len(inFlight)-1).Draw(t, "which")
+			covered := inFlight[i]
+			inFlight = slices.Delete(inFlight, i, i+1)
 			seen := map[string]bool{}
 			if rapid.Bool().Draw(t, "more") {
 				seen[string(rune('a'+n%16))] = true
@@ -50,7 +50,7 @@ func TestNothingIsForgotten(t *testing.T) {
 			Keep(header, new(http.Request), tokensOf(seen), covered)
 			kept.SetCookies(at, (&http.Response{Header: header}).Cookies())
 			for c := range seen {
-				told[c] = true
+				received[c] = true
 			}
 			has := map[string]bool{}
 			for _, cookie := range kept.Cookies(at) {
@@ -58,8 +58,8 @@ func TestNothingIsForgotten(t *testing.T) {
 					has[string(c)] = true
 				}
 			}
-			if len(has) != len(told) {
-				t.Fatalf("the cookies stand for %v, the answers told %v", has, told)
+			if len(has) != len(received) {
+				t.Fatalf("the cookies stand for %v, the answers told %v", has, received)
 			}
 		}
 	})
