@@ -17,27 +17,27 @@ import (
 
 const tokenHeader = "X-Causal-Metadata"
 
-// request is what a call asks for, of whichever node.
+// request describes the HTTP request of a call, independently of the node that it is sent to.
 type request struct {
 	method string
-	path   string // of a read: with its query
+	path   string // for a read, includes the query
 	body   []byte
-	key    string // "" for none, or several
+	key    string // "" if the request has no key or several
 	scope  string // a key or prefix that the request needs permission for
-	slot   int    // of the first key, -1 for none
+	slot   int    // slot of the first key; -1 if there is no key
 
-	// Of a write.
-	condition   [2]string // a header that makes it depend on the value of the key, and what it says; "" for none
-	replicas    string    // the parameter w; "" for none
-	repeatable  bool      // it does no harm to be done twice
-	needsQuorum bool      // even without an id
+	// The remaining fields apply to writes only.
+	condition   [2]string // name and value of a conditional header; empty if unconditional
+	replicas    string    // the query parameter w; "" if unset
+	repeatable  bool      // applying the write twice is harmless
+	needsQuorum bool      // the write needs a quorum even without an idempotency key
 	idMode      idMode
-	id          string // if naming is callerID
+	id          string // the idempotency key, if idMode is callerID
 }
 
 func (r *request) writes() bool { return r.method != http.MethodGet }
 
-// nodeResponse is what a node said.
+// nodeResponse is the decoded response of a node.
 type nodeResponse struct {
 	Value   json.RawMessage
 	Exists  bool   `json:"doesExist"`
@@ -50,8 +50,8 @@ type nodeResponse struct {
 	Entries []Entry
 	Reason  string `json:"error"`
 	Code    Code
-	Needs   string    // what the store lacks for a write
-	Key     listedKey // of the change that has failed
+	Needs   string    // what the cluster lacks for the write: "quorum" or "release"
+	Key     listedKey // the key of the change that failed
 	Results []struct {
 		Existed bool
 		Value   json.RawMessage
@@ -59,27 +59,27 @@ type nodeResponse struct {
 	}
 
 	status     int
-	retryAfter bool // it says when to ask again
+	retryAfter bool // the response has a Retry-After header
 }
 
-// outcome is how it went with one node.
+// outcome is the result of sending a request to one node.
 type outcome struct {
 	attempt
 	node     *node
-	seen     []string // what this request was sent with: its answer covers no more
+	seen     []string // the session tokens at the time of sending; the response covers no later ones
 	sent     time.Time
-	response *nodeResponse // nil: none came
-	err      *Error        // nil: the request was answered
+	response *nodeResponse // nil if no response arrived
+	err      *Error        // nil on success
 }
 
-// Codes that callers do not get to see.
+// Error codes that the client handles itself and does not return to callers.
 const (
-	notFound     Code = "not-found"     // an answer like others
-	conflict     Code = "conflict"      // with something that no call of this package does
-	dropMetadata Code = "drop-metadata" // the store cannot read what the session has seen
+	notFound     Code = "not-found"     // a missing key, which is a normal result
+	conflict     Code = "conflict"      // caused only by operations that this package does not perform
+	dropMetadata Code = "drop-metadata" // the cluster rejects one of the session's tokens
 )
 
-// send sends a request to a node.
+// send sends an HTTP request with the given session tokens and extra headers.
 func (s *Store) send(ctx context.Context, method, url string, body []byte, seen []string, headers ...[2]string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
@@ -98,7 +98,7 @@ func (s *Store) send(ctx context.Context, method, url string, body []byte, seen 
 	return s.http.Do(r)
 }
 
-// tryNode asks one node.
+// tryNode makes one attempt of r at node n.
 func (s *Store) tryNode(ctx context.Context, n *node, r *request, seen []string, plan attempt) outcome {
 	if !r.writes() {
 		// Merging with the read itself needs no other shard and no other permission.
@@ -113,7 +113,7 @@ func (s *Store) tryNode(ctx context.Context, n *node, r *request, seen []string,
 	}
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	if !s.nodes.isKnown(n) { // its clock and its release have to be known, and the connection serves the write, too
+	if !s.nodes.isKnown(n) { // a write needs the node's clock and release; it then reuses the connection
 		if _, err := s.fetchStatus(ctx, n, nodesPath); err != nil {
 			return outcome{node: n, err: noResponseError(ctx, n, r.key, err)}
 		}
@@ -147,9 +147,9 @@ func (s *Store) tryNode(ctx context.Context, n *node, r *request, seen []string,
 	return o
 }
 
-// exchange sends a request, and reads its answer.
+// exchange sends a request to n and decodes the response.
 func (s *Store) exchange(ctx context.Context, n *node, r *request, path string, seen []string, headers ...[2]string) outcome {
-	var dialing atomic.Bool // and nothing of the request is on its way
+	var dialing atomic.Bool // while it is set, no byte of the request has been sent
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { dialing.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { dialing.Store(false) },
@@ -181,11 +181,11 @@ func (s *Store) exchange(ctx context.Context, n *node, r *request, path string, 
 	return outcome{node: n, sent: begin, response: a, err: &Error{Code: code, Key: cmp.Or(r.key, string(a.Key)), Node: n.base, Reason: a.reason()}}
 }
 
-// noResponseError says why the answer of a node has not come.
+// noResponseError returns the error for a request that n did not respond to.
 func noResponseError(ctx context.Context, n *node, key string, err error) *Error {
 	failure := &Error{Code: Unavailable, Key: key, Node: n.base, Cause: err}
 	if urlErr := (*url.Error)(nil); errors.As(err, &urlErr) {
-		err = urlErr.Err // the node and the key are named already
+		err = urlErr.Err // the Error already names the node and the key
 	}
 	failure.Reason = "it does not answer: " + err.Error()
 	if cause := context.Cause(ctx); cause != nil {
@@ -201,7 +201,8 @@ func (a *nodeResponse) reason() string {
 	return a.Reason
 }
 
-// code is that of a failure, "" for a success. Nodes of the first release and what stands before a node say none.
+// code returns the error code of the response, or "" on success. Proxies and nodes of the first release send no code,
+// so it is then derived from the status.
 func (a *nodeResponse) code(r *request) Code {
 	switch {
 	case a.status < http.StatusMultipleChoices:
@@ -227,7 +228,8 @@ func (a *nodeResponse) code(r *request) Code {
 	}
 }
 
-// A node that holds a write or a stream up is asked now and then whether it lives. If not, its answer may never come.
+// While a write or a stream is waiting for a node, the client checks the node's health periodically. If a check
+// fails, the response may never arrive, and the request is aborted.
 const (
 	healthCheckAfter   = time.Second
 	healthCheckTimeout = time.Second
@@ -243,7 +245,7 @@ func (s *Store) monitorHealth(ctx context.Context, n *node, abort context.Cancel
 		response, err := s.send(checkCtx, http.MethodGet, n.base+"/healthz", nil, nil)
 		if err == nil {
 			response.Body.Close()
-			<-checkCtx.Done() // it lives: the next question comes when this one's time is over
+			<-checkCtx.Done() // the node is healthy; wait out the interval before the next check
 		}
 		cancel()
 		if err != nil && ctx.Err() == nil {

@@ -9,18 +9,21 @@ import (
 	"sync"
 )
 
-// batchConcurrency is how many requests of a batch are under way at a time.
+// batchConcurrency is the maximum number of requests that a batch has in flight.
 const batchConcurrency = 16
 
-// PutAll writes several keys at a time. Each is a write of its own: others may see some of them before the rest. What fails is joined
-// in the error, as one *Error for each key. The writes go WithoutID, since a store keeps each id in memory. Write changes several keys as one.
+// PutAll writes several keys concurrently. It is not atomic: each key is a separate write, and readers may see some
+// before others. Use [Store.Write] for a transaction.
+//
+// The returned error joins one [*Error] for each key that failed. The writes are sent [WithoutID], because the
+// cluster keeps every idempotency key in memory.
 func (s *Store) PutAll(ctx context.Context, values map[string]any, options ...Option) error {
 	options = append([]Option{WithoutID()}, options...)
 	return forEachKey(slices.Collect(maps.Keys(values)), func(key string) error { return s.Put(ctx, key, values[key], options...) })
 }
 
-// GetAll reads several keys at a time. Those that do not exist are not in the result. Each is a read of its own; Read has
-// keys of one moment.
+// GetAll reads several keys concurrently, and omits missing keys from the result. Each key is a separate read. Use
+// [Store.Read] for a consistent snapshot.
 func (s *Store) GetAll(ctx context.Context, keys ...string) (map[string]json.RawMessage, error) {
 	var mu sync.Mutex
 	values := make(map[string]json.RawMessage, len(keys))
@@ -37,7 +40,7 @@ func (s *Store) GetAll(ctx context.Context, keys ...string) (map[string]json.Raw
 	return values, err
 }
 
-// forEachKey does something with each key, with some at a time.
+// forEachKey calls do for each key, at most batchConcurrency at a time, and joins the errors.
 func forEachKey(keys []string, do func(key string) error) error {
 	errs := make([]error, len(keys))
 	var wg sync.WaitGroup

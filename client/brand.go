@@ -6,14 +6,14 @@ import (
 	"sync"
 )
 
-// clusterPrefix is how the tokens of a store begin. A session that passes through several services may have seen several stores, and each of
-// them refuses the tokens of others.
+// clusterPrefix holds the prefix that all tokens of a cluster share. A session that passes through several services
+// may hold tokens of several clusters, and each cluster rejects the tokens of the others.
 type clusterPrefix struct {
 	mu   sync.Mutex
-	text string // "" as long as the store has given no token
+	text string // "" until the cluster has returned a token
 }
 
-// clusterPrefixLen is how many characters tell stores apart: those of the version and the id of the store.
+// clusterPrefixLen is the number of leading characters that encode a token's format version and cluster id.
 const clusterPrefixLen = 12
 
 func (b *clusterPrefix) learn(token string) {
@@ -22,7 +22,7 @@ func (b *clusterPrefix) learn(token string) {
 	b.text = token[:min(clusterPrefixLen, len(token))]
 }
 
-// forget tells whether there was one.
+// forget clears the prefix and reports whether it was known.
 func (b *clusterPrefix) forget() (known bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -30,7 +30,7 @@ func (b *clusterPrefix) forget() (known bool) {
 	return known
 }
 
-// filter returns the tokens that the store may know.
+// filter returns the tokens that may belong to the cluster. It modifies its argument.
 func (b *clusterPrefix) filter(tokens []string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -8,17 +8,19 @@ import (
 	"time"
 )
 
-// Between rounds in which nobody could answer.
+// Bounds of the backoff between rounds of attempts in which every node failed.
 const (
 	minBackoff = 50 * time.Millisecond
 	maxBackoff = time.Second
 )
 
-// call has a request answered by the best node, or by the next ones. A write is with one node at a time, and goes on to another one
-// only if it was not made, has an id, or may be made twice. A read asks another node also while it waits.
+// call sends r to the preferred node and fails over to the others until it has a result.
+//
+// A write is in flight at only one node at a time. It moves to another node only if it was not applied, has an
+// idempotency key, or is repeatable. A read is hedged: while one node is slow, the request is also sent to the next.
 func (s *Store) call(ctx context.Context, r *request) (*nodeResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
-	defer cancel() // the other nodes of a read
+	defer cancel() // cancels the hedged requests of a read
 	if reason := s.nodes.configError(); reason != "" {
 		return nil, &Error{Code: Invalid, Key: r.key, Reason: reason}
 	}
@@ -51,25 +53,25 @@ func (s *Store) sessionOf(ctx context.Context) *session {
 	return s.defaultSession
 }
 
-// callState is a request on its way to an answer.
+// callState is the state of one call across its attempts. A round tries each known node once.
 type callState struct {
 	retryState
 	store      *Store
 	request    *request
 	session    *session
-	seen       []string // what the request is sent with
-	omitTokens bool     // that is nothing: the store cannot read some of it, and is not known well enough to say which
-	nodes      []*node  // to ask, in this round
-	tried      int      // of these
-	inFlight   []*node  // whose answers are still to come, in the order in which they were asked
+	seen       []string // the session tokens to send
+	omitTokens bool     // send no tokens: the cluster rejected one, and its token prefix is unknown
+	nodes      []*node  // the nodes of this round, in order of preference
+	tried      int      // the number of nodes tried in this round
+	inFlight   []*node  // nodes whose response is pending, in the order of sending
 	outcomes   chan outcome
-	done       chan struct{} // closed when nobody waits any more
-	hedgeDelay time.Duration // before a read asks one more node
-	backoff    time.Duration // before the next round
+	done       chan struct{} // closed when the call returns
+	hedgeDelay time.Duration // how long a read waits before it also tries the next node
+	backoff    time.Duration // the delay before the next round
 	lastErr    *Error
 }
 
-// startRound begins a round.
+// startRound starts a new round of attempts.
 func (c *callState) startRound() {
 	c.store.discoverIfDue()
 	c.resetRound()
@@ -79,7 +81,7 @@ func (c *callState) startRound() {
 	}
 }
 
-// sendNext asks one more node, if there is one.
+// sendNext sends the request to the next node of the round, if there is one.
 func (c *callState) sendNext(ctx context.Context) {
 	if c.tried == len(c.nodes) {
 		return
@@ -103,7 +105,7 @@ func (c *callState) sendNext(ctx context.Context) {
 	}()
 }
 
-// wait waits until there is an answer, or another node has to be asked.
+// wait blocks until the call is done or it is time to try another node.
 func (c *callState) wait(ctx context.Context) (a *nodeResponse, done bool, err error) {
 	var timer <-chan time.Time
 	switch {
@@ -111,11 +113,11 @@ func (c *callState) wait(ctx context.Context) (a *nodeResponse, done bool, err e
 		timer = time.After(c.backoff)
 	case !c.request.writes() && c.tried < len(c.nodes):
 		timer = time.After(c.hedgeDelay)
-	case len(c.nodes) == 1 && c.request.key != "" && !c.request.writes(): // a balancer may choose another node
+	case len(c.nodes) == 1 && c.request.key != "" && !c.request.writes(): // a load balancer may choose another node
 		timer = time.After(maxBackoff << (len(c.inFlight) - 1))
 	}
 	var over <-chan struct{}
-	if len(c.inFlight) == 0 || !c.request.writes() { // what has become of a write, its node or its connection says
+	if len(c.inFlight) == 0 || !c.request.writes() { // a write in flight waits for its outcome, which shows whether it was sent
 		over = ctx.Done()
 	}
 	select {
@@ -143,16 +145,16 @@ func (c *callState) wait(ctx context.Context) (a *nodeResponse, done bool, err e
 	}
 }
 
-// markSlow has other nodes asked first than those that have kept a read waiting.
+// markSlow moves nodes that kept a read waiting to the end of the order of preference.
 func (c *callState) markSlow(nodes []*node) {
 	for _, n := range nodes {
 		c.store.nodes.recordFailure(n, true)
 	}
 }
 
-// handleOutcome decides whether an outcome is the answer.
+// handleOutcome processes the outcome of an attempt and reports whether the call is done.
 func (c *callState) handleOutcome(ctx context.Context, o *outcome) (a *nodeResponse, done bool, err error) {
-	withheld := false // the request lacked tokens of this store
+	withheld := false // the request omitted tokens that belong to this cluster
 	if o.response != nil && o.response.Token != "" {
 		c.store.prefix.learn(o.response.Token)
 		withheld = c.omitTokens && slices.ContainsFunc(c.store.prefix.filter(c.session.seen()), func(token string) bool { return token != o.response.Token })
@@ -160,13 +162,13 @@ func (c *callState) handleOutcome(ctx context.Context, o *outcome) (a *nodeRespo
 	}
 	if o.err == nil {
 		if withheld && !c.request.writes() {
-			c.omitTokens = false // now it is known what to send
+			c.omitTokens = false // the prefix is now known, so read again with the right tokens
 			c.startRound()
 			return nil, false, nil
 		}
 		return o.response, true, nil
 	}
-	if !c.maybeApplied { // a write that may have been made stays one
+	if !c.maybeApplied { // once a write may have been applied, its error stays Unknown
 		c.lastErr = o.err
 	}
 	if c.retryWithoutID(ctx, o) {
@@ -178,7 +180,7 @@ func (c *callState) handleOutcome(ctx context.Context, o *outcome) (a *nodeRespo
 	}
 	switch o.err.Code {
 	case dropMetadata:
-		if c.store.prefix.forget() { // it was replaced, or its token was changed on its way: a session begins anew
+		if c.store.prefix.forget() { // the cluster was replaced or a token is corrupt, so reset the session
 			c.session.replace(o.seen)
 		}
 		c.omitTokens = true
@@ -189,14 +191,14 @@ func (c *callState) handleOutcome(ctx context.Context, o *outcome) (a *nodeRespo
 		if c.request.writes() && !c.recordUnknown(ctx, o) {
 			return nil, true, c.unknownError(ctx, "")
 		}
-	case notFound, conflict: // of something else than a key
+	case notFound, conflict: // the error does not refer to a key
 		o.err.Code = Invalid
 		return c.fail(ctx, o)
 	default:
 		return c.fail(ctx, o)
 	}
 	if distrusted := new(tls.CertificateVerificationError); errors.As(o.err.Cause, &distrusted) && c.tried == len(c.nodes) && len(c.inFlight) == 0 {
-		return c.fail(ctx, o) // of the last node, too: waiting does not help
+		return c.fail(ctx, o) // the last node is untrusted too, so retrying cannot help
 	}
 	if c.request.writes() && ctx.Err() != nil {
 		return nil, true, c.timeoutError(ctx)
@@ -204,7 +206,8 @@ func (c *callState) handleOutcome(ctx context.Context, o *outcome) (a *nodeRespo
 	return nil, false, nil
 }
 
-// fail ends a call with a failure. The answer says what a key has whose condition is not met.
+// fail ends the call with the error of o. If a condition failed, the returned response holds the current value of the
+// key.
 func (c *callState) fail(ctx context.Context, o *outcome) (a *nodeResponse, done bool, err error) {
 	if !c.isFinal(o) {
 		return nil, true, c.unknownError(ctx, "its repetition was refused: "+o.err.Reason)
@@ -212,10 +215,11 @@ func (c *callState) fail(ctx context.Context, o *outcome) (a *nodeResponse, done
 	return o.response, true, o.err
 }
 
-// isUnresponsive tells of a failure whether the node has said nothing: at most a proxy has.
+// isUnresponsive reports whether a failed attempt got no response from the node itself, although a proxy may have
+// responded.
 func (o *outcome) isUnresponsive() bool { return o.response == nil || o.response.Reason == "" }
 
-// timeoutError says why there is no answer.
+// timeoutError returns the error for a call whose context has ended.
 func (c *callState) timeoutError(ctx context.Context) error {
 	err := Error{Code: Unavailable, Key: c.request.key, Reason: "no node has answered in time; if others are, what the session has seen may be with a node that is away"}
 	if c.lastErr != nil {

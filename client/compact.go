@@ -44,7 +44,7 @@ func (s *Store) fold(ctx context.Context, n *node, r *request, tokens []string, 
 	return tokens, nil
 }
 
-// compact has a node merge the session's tokens if they exceed limit. On failure the session is unchanged.
+// compact asks a node to merge the session's tokens if they exceed limit. On failure the session is unchanged.
 func (s *Store) compact(ctx context.Context, sess *session, scope string, limit int) {
 	tokens := s.prefix.filter(sess.seen())
 	if !exceeds(tokens, limit) {

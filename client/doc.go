@@ -1,58 +1,75 @@
-// Package client reads and writes the keys of a store.
+// Package client is the Go client for Sequitur, a sharded, causally consistent key-value store.
 //
 //	store, err := client.New(client.Config{Nodes: []string{"127.0.0.1:8081"}})
 //	ctx := client.WithSession(context.Background())
 //	err = store.Put(ctx, "greeting", "hello")
 //	exists, err := store.Get(ctx, "greeting", &text)
 //
+// Values are encoded with encoding/json. A [Store] is safe for concurrent use. A failed call returns an [*Error],
+// whose [Code] indicates whether a write was applied.
+//
 // # Sessions
 //
-// Calls of one session see what it has written and read before. The session is in the context: WithSession begins one. Calls whose
-// context has none share one, that of their Store, so a program that does not care about sessions sees its own writes, too.
+// A session is the unit of causal consistency: each call observes everything that the session has written or read
+// before. [WithSession] starts a session and stores it in a context. Calls whose context has no session share the
+// default session of their Store, so a program that ignores sessions still reads its own writes.
 //
-// Between services a session travels by itself: Transport takes it along with a request, and Handler receives it. CookieHandler gives
-// it to browsers. With news by another way, such as a queue, send Seen, and let the receiver begin its session WithSession of that.
+// To propagate a session between HTTP services, use [Transport] in the caller and [Handler] in the callee.
+// [CookieHandler] keeps the session in a browser's cookies. For other channels, such as a message queue, send the
+// result of [Seen] with the message, and pass it to WithSession in the receiver.
 //
-// A session stays small however many calls run concurrently: the client drops tokens that others cover, and has a node merge the rest.
+// A session stays small however many calls run concurrently: the client drops tokens that others cover, and asks a
+// node to merge the rest.
 //
-// # Nodes
+// # Discovery and failover
 //
-// A client learns the other nodes from those it is given. It asks the nearest one that has a key, and the next one if that fails. A read
-// whose node is slow is sent to another one as well. A node that has fallen silent is asked last until it answers again.
-// Only nodes that it reaches by the address that members know are learned: behind a
-// balancer, or if ports are mapped, give all URLs that there are.
+// The client discovers the members of the cluster from the nodes in [Config]. It sends each request to the nearest
+// replica of the key, and fails over to the next node on an error. A slow read is hedged: it is also sent to another
+// node. An unresponsive node is tried last until it responds again.
 //
-// # Exactly once
+// Discovery finds only nodes that are reachable at the address by which the other members know them. Behind a load
+// balancer, or if ports are mapped, list all URLs in the Config.
 //
-// Each write carries a random id. If its answer does not come, the client sends it again, to any node, and the store gives the first
-// answer. So a write is made once, and its caller learns the outcome, while nodes fail or shards change.
+// # Retries and idempotency keys
 //
-// The error Unknown remains if the context or the Patience ends first, if no quorum has been up for 10 s, or if the write had no id.
-// A write has none with WithoutID, in PutAll, while a node is of a release before 0.4.0, and where it goes on without a quorum. Then
-// read the key, and decide; as long as the node that took the write is away, a read may miss it. A write that may well be made twice
-// says so by Repeatable. ID lets a repetition come from another process.
+// Each write carries a random idempotency key. If the response is lost, the client retries at any node, and the
+// cluster replays the original response. A write is therefore applied exactly once, and the caller learns its
+// outcome, even during node failures and resharding.
 //
-// # Several keys, counters, sets and leases
+// A write still fails with [Unknown] if the context or Config.Patience expires first, if there has been no quorum for
+// 10 s, or if it had no idempotency key. A write has no idempotency key with [WithoutID], in [Store.PutAll], while a
+// node runs a release before 0.4.0, and if it proceeds without a quorum. After Unknown, read the key and decide
+// whether to write again. The read may miss the write for as long as the node that accepted it is down.
 //
-// Store.Write changes several keys as one, and Store.Transact does so depending on their values. Store.Add counts; Store.Insert and
-// Store.Remove change a set. Store.Acquire takes a Lease, and Holding lets a write demand it.
+// [Repeatable] marks a write that is safe to apply twice. [ID] sets your own idempotency key, so that another process
+// can retry the write.
 //
-// Package storetest has a store for tests, whose nodes can hang, be killed and be cut off.
+// # Transactions, counters, sets and leases
+//
+// [Store.Write] changes several keys atomically. [Update] and [Store.Transact] perform an optimistic
+// read-modify-write of one key and of several keys. [Store.Add] adds to a counter, and [Store.Insert] and
+// [Store.Remove] change a set. [Store.Acquire] acquires a [Lease], which is a lock with a time to live and a fencing
+// token. [Holding] makes a write conditional on a lease. [Store.Watch] streams the changes under a prefix.
+//
+// # Testing
+//
+// Package storetest runs a real cluster inside a test, and can hang, kill and partition its nodes.
 //
 // # Reading order
 //
-//	store.go, errors.go     Config and New; Error and its codes
-//	keys.go, option.go      Get, Put and Delete; the options of writes
-//	merge.go                Add, Insert and Remove
-//	part.go, write.go       the change of one key; Write, and the request that any write becomes
-//	update.go, transact.go  the retries of Update; Read, and the retries of Transact
-//	lease.go                taking, renewing, demanding and releasing a lease
-//	list.go, batch.go       Keys, Entries, Snapshot and the tag of a value; PutAll and GetAll
-//	call.go, ask.go         retries, and a second node for a slow read; one HTTP request
-//	once.go                 the id of a write: when it is sent, repeated or dropped
-//	nodes.go, look.go       which node is asked first, its patience, the until= of a write; how members are learned
-//	session.go, brand.go    the tokens of a session; dropping the tokens of another store
-//	token.go, compact.go    dropping tokens that others cover; having a node merge the rest
-//	pass.go                 Handler, Transport, CookieHandler: sessions between services, and in cookies
-//	watch.go, stream.go     Watch, its Age, and going on at another node; parsing the event stream, and its silence
+//	store.go, errors.go        Config and New; Error and its codes
+//	keys.go, option.go         Get, Put and Delete; write options
+//	counter_set.go             Add, Insert and Remove
+//	part.go, write.go          the change to one key; Write, and the encoding of all writes
+//	update.go, transact.go     Update; Read and Transact
+//	lease.go                   acquiring, renewing and releasing leases
+//	list.go, batch.go          Keys, Entries, Snapshot and ETags; PutAll and GetAll
+//	call.go, request.go        retries, failover and hedged reads; a single HTTP request
+//	idempotency.go             when an idempotency key is sent, reused or dropped
+//	nodes.go, discovery.go     node preference, hedging delay and write deadlines; member discovery
+//	session.go, token.go       the tokens of a session; pruning redundant tokens
+//	compact.go                 merging the remaining tokens on a node
+//	cluster_prefix.go          filtering out the tokens of other clusters
+//	middleware.go              Handler, CookieHandler and Transport
+//	watch.go, stream.go        Watch, its age and failover; parsing the event stream, and its timeouts
 package client

@@ -5,28 +5,29 @@ import (
 	"strings"
 )
 
-// Code tells what has become of a request that failed. errors.Is(err, client.Unknown) asks for it.
+// Code classifies a failed call, and indicates whether a write was applied. A Code is itself an error, so test for
+// one with errors.Is(err, client.Unknown).
 type Code string
 
-// The codes. Released ones keep their meaning.
+// Error codes. The meaning of a released code never changes.
 const (
-	Invalid     Code = "invalid"     // nothing was done, nor will it be: the request is wrong
-	Denied      Code = "denied"      // nothing was done: this client has no right to it
-	NotMet      Code = "not-met"     // nothing was done: a condition, a bound or a lease does not hold
-	Unavailable Code = "unavailable" // nothing was done: nobody could, as long as the call had time
-	TookEffect  Code = "took-effect" // the write was made, and fewer replicas are known to have it than were asked for
-	Unknown     Code = "unknown"     // the write may have been made, and no repetition could tell: read the key before you write it again
+	Invalid     Code = "invalid"     // not applied: the request is invalid, and retrying cannot help
+	Denied      Code = "denied"      // not applied: the client lacks permission
+	NotMet      Code = "not-met"     // not applied: a condition, a bound or a lease does not hold
+	Unavailable Code = "unavailable" // not applied: no node could serve the request in time
+	TookEffect  Code = "took-effect" // applied, but confirmed by fewer replicas than requested
+	Unknown     Code = "unknown"     // possibly applied, and retries could not find out: read the key before writing again
 )
 
 func (c Code) Error() string { return string(c) }
 
-// Error is why a call failed. A batch joins several.
+// Error describes a failed call. [Store.PutAll] and [Store.GetAll] return several, joined with errors.Join.
 type Error struct {
 	Code   Code
-	Key    string // "" for none; of a Write, the key whose change has failed
-	Node   string // its URL; "" if nobody was asked
-	Reason string // in words
-	Cause  error  // such as that of a context; may be nil
+	Key    string // the key, if any; in a transaction, the key whose change failed
+	Node   string // the URL of the node; "" if no node was contacted
+	Reason string // a human-readable description
+	Cause  error  // the underlying error, such as that of a context; may be nil
 }
 
 func (e *Error) Error() string {
@@ -45,7 +46,7 @@ func (e *Error) Error() string {
 	return b.String()
 }
 
-// Unwrap leads to the code and the cause.
+// Unwrap returns the code and the cause, so that errors.Is matches either.
 func (e *Error) Unwrap() []error {
 	if e.Cause == nil {
 		return []error{e.Code}

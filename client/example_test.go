@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// A session sees what it has written, whichever node answers.
+// A session reads its own writes, whichever node serves the request.
 func Example() {
 	store, err := client.New(client.Config{Nodes: []string{"127.0.0.1:8081"}})
 	if err != nil {
@@ -28,13 +28,13 @@ func Example() {
 	fmt.Println(greeting, exists, err)
 }
 
-// The examples below take a store and a context as given.
+// The examples below assume an existing store and context.
 var (
 	shop       *client.Store
 	background = context.Background()
 )
 
-// The id of the order makes the sale safe to repeat, even after the program has restarted.
+// Using the order number as the idempotency key makes the sale safe to retry, even after the program restarts.
 func ExampleStore_Add() {
 	switch left, err := shop.Add(background, "stock/tea", -3, client.AtLeast(0), client.ID("order 7")); {
 	case errors.Is(err, client.NotMet):
@@ -46,7 +46,7 @@ func ExampleStore_Add() {
 	}
 }
 
-// A name is taken together with its user, or not at all.
+// A transaction reserves a name and creates its user atomically.
 func ExampleStore_Write() {
 	_, err := shop.Write(background,
 		client.Put("name/ada", 7, client.IfAbsent()),
@@ -57,7 +57,7 @@ func ExampleStore_Write() {
 	}
 }
 
-// One of two doctors may leave, as long as the other one is on call.
+// A doctor may go off call only while the other doctor is still on call.
 func ExampleStore_Transact() {
 	_, err := shop.Transact(background, []string{"on-call/ada", "on-call/bo"}, func(read map[string]client.Entry) ([]client.Part, error) {
 		if len(read) < 2 {
@@ -68,7 +68,7 @@ func ExampleStore_Transact() {
 	fmt.Println(err)
 }
 
-// A leader writes until it loses its lease. The store refuses a write that comes later.
+// A leader writes until it loses its lease. The cluster rejects any later write.
 func ExampleStore_Acquire() {
 	lease, err := shop.Acquire(background, "leader", "ada", 15*time.Second)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// hangingTransport is a network in which the node that gets the first request about x never answers again.
+// hangingTransport simulates a cluster in which the node that receives the first request for x never responds again.
 type hangingTransport struct {
 	mu   sync.Mutex
 	node string
@@ -41,7 +41,7 @@ func (h *hangingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(body))}, nil
 }
 
-// TestHungNodeDelaysOneCall wants a node that hangs to hold up one call, of whatever kind and patience.
+// TestHungNodeDelaysOneCall checks that a hung node delays only the first call, for every kind of call and timeout.
 func TestHungNodeDelaysOneCall(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *client.Store){
 		"Put":      func(ctx context.Context, s *client.Store) { _ = s.Put(ctx, "x", 1) },
@@ -60,7 +60,7 @@ func TestHungNodeDelaysOneCall(t *testing.T) {
 				if err := store.Put(t.Context(), "y", 1); err != nil {
 					t.Fatal(err)
 				}
-				synctest.Wait() // it has met all nodes, and they were well
+				synctest.Wait() // the client has now found all nodes healthy
 				for i := range 100 {
 					ctx, cancel := context.WithTimeout(t.Context(), timeout)
 					begin := time.Now()
@@ -85,7 +85,7 @@ func eventually(t *testing.T, what string, is func() bool) {
 	}
 }
 
-// TestAge wants the age of a watch to grow while its node is cut off, and while a shard is down.
+// TestAge checks that the age of a watch grows while its node is partitioned and while a shard is down.
 func TestAge(t *testing.T) {
 	for name, fault := range map[string]func(t *testing.T) (*storetest.Store, func()){
 		"cut": func(t *testing.T) (*storetest.Store, func()) {
@@ -122,8 +122,8 @@ func TestAge(t *testing.T) {
 	}
 }
 
-// TestStreamAheadOfNode has a stream go on at a node that lacks a write which the stream has told. That
-// one is refused, and keeps nobody else from watching there.
+// TestStreamAheadOfNode resumes a stream at a node that lacks a write which the stream has already delivered. The
+// node must reject that stream and still serve other watchers.
 func TestStreamAheadOfNode(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t), client.WithSession(t.Context())
@@ -147,7 +147,7 @@ func TestStreamAheadOfNode(t *testing.T) {
 	}
 }
 
-// handlerTransport is a network whose nodes answer with a status and a body.
+// handlerTransport is a RoundTripper that gets the status and body of each response from a function.
 type handlerTransport func(*http.Request) (int, string)
 
 func (a handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -155,11 +155,11 @@ func (a handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body))}, nil
 }
 
-// TestAgeOfSlowLoop has events wait in a buffer: they are as old as they are, not as they were.
+// TestAgeOfSlowLoop checks that the age includes the time that events wait in a buffer.
 func TestAgeOfSlowLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(*http.Request) (int, string) {
-			time.Sleep(900 * time.Millisecond) // a slow beginning makes nothing older
+			time.Sleep(900 * time.Millisecond) // a slow start does not add to the age
 			return 200, strings.Repeat(`data: {"all":true,"age-ms":500,"elapsed-ms":0}`+"\n\n", 3)
 		})}).Watcher("")
 		var ages []time.Duration
@@ -175,7 +175,7 @@ func TestAgeOfSlowLoop(t *testing.T) {
 	})
 }
 
-// TestSnapshotOfEarlierRelease meets a torn page, and a node that knows no pulse.
+// TestSnapshotOfEarlierRelease takes a snapshot from a node that returns a torn page and does not support heartbeats.
 func TestSnapshotOfEarlierRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
@@ -199,8 +199,8 @@ func TestSnapshotOfEarlierRelease(t *testing.T) {
 	})
 }
 
-// TestLateResponseKeepsSession has a session write while a read of it waits, and is sent again. The answer
-// to the first request knows nothing of that write.
+// TestLateResponseKeepsSession writes while a slow read of the same session is in flight and gets hedged. The
+// response to the first read request does not cover the write, so it must not replace the write's token.
 func TestLateResponseKeepsSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {

@@ -14,8 +14,8 @@ const (
 	emptyKey = "the key is empty"
 )
 
-// Get reads a key into what into points to, as encoding/json does: a *json.RawMessage takes any value as it is, and nil none. It
-// tells whether the key exists.
+// Get reads a key and reports whether it exists. If it does, Get decodes the value into the pointer into, as
+// json.Unmarshal does. Pass a *json.RawMessage to receive the value undecoded, or nil to test only for existence.
 func (s *Store) Get(ctx context.Context, key string, into any) (exists bool, err error) {
 	a, err := s.get(ctx, key)
 	if err != nil || !a.Exists || into == nil {
@@ -38,7 +38,8 @@ func decode(key string, value json.RawMessage, into any) error {
 	return nil
 }
 
-// GetEntry is Get with the time at which the key expires, and with the tag of its value.
+// GetEntry is like [Store.Get], but returns an [Entry], which also provides the key's expiry time and the ETag of its
+// value.
 func (s *Store) GetEntry(ctx context.Context, key string) (entry Entry, exists bool, err error) {
 	a, err := s.get(ctx, key)
 	if err != nil || !a.Exists {
@@ -47,20 +48,20 @@ func (s *Store) GetEntry(ctx context.Context, key string) (entry Entry, exists b
 	return Entry{Key: key, Value: a.Value, Expires: a.Expires}, true, nil
 }
 
-// Put writes a value, which encoding/json makes a text of.
+// Put sets a key to the JSON encoding of value.
 func (s *Store) Put(ctx context.Context, key string, value any, options ...Option) error {
 	_, err := s.write(ctx, newKeyWrite(putChange(key, value), options))
 	return err
 }
 
-// Delete deletes a key, and tells whether it existed.
+// Delete deletes a key and reports whether it existed.
 func (s *Store) Delete(ctx context.Context, key string, options ...Option) (existed bool, err error) {
 	a, err := s.write(ctx, newKeyWrite(deleteChange(key), options))
 	return err == nil && a.Exists, err
 }
 
-// escape writes a key as a path. Slashes stay, since Apache refuses %2F by default, unless a proxy would
-// tidy them up.
+// escape encodes a key as a URL path. Slashes are left unescaped, because Apache rejects %2F by default, unless a
+// proxy would normalize the resulting path.
 func escape(key string) string {
 	if path.Clean("/"+key) != "/"+key {
 		return url.PathEscape(key)

@@ -9,16 +9,19 @@ import (
 	"time"
 )
 
-// The causes for which the context of a lease ends, beside that of its parent.
+// Errors that context.Cause returns for the context of a [Lease] that has ended. If the parent context ends first,
+// the cause is that of the parent.
 var (
 	ErrLeaseLost     = errors.New("client: the lease has expired, or could not be renewed in time")
 	ErrLeaseReleased = errors.New("client: the lease is released")
 )
 
-// Lease is a key that has one holder at a time. The client renews it in the background, until Release, the end of the context that it
-// was acquired with, or Store.Close. A lease that is not renewed expires. Any goroutine may call its methods.
+// A Lease is a distributed lock with a time to live, stored as a key. The client renews it in the background until
+// [Lease.Release] or [Store.Close] is called, or the context that it was acquired with ends. A lease that is not
+// renewed expires. Its methods are safe for concurrent use.
 //
-// A holder that is paused may still believe in a lease that has expired. So give Holding to its writes, and Number to other systems.
+// A paused process may resume without having noticed that its lease has expired. To be safe, pass [Holding] to its
+// writes, and pass the fencing token [Lease.Number] to other systems.
 type Lease struct {
 	store    *Store
 	key      string
@@ -27,14 +30,17 @@ type Lease struct {
 	ttl      time.Duration
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
-	released atomic.Bool // the store has said so
+	released atomic.Bool // the cluster has confirmed that the lease is no longer held
 }
 
-// TryAcquire takes a lease, or fails with NotMet if the key exists. The holder is any value that tells others who has the lease. The
-// lease outlasts a holder that dies by up to ttl, which is rounded up to seconds. The store takes some seconds to replace a node that
-// fails, so a ttl below 10 s may not outlast that.
+// TryAcquire acquires the lease stored at key, or fails with [NotMet] if the key exists. holder is any JSON value
+// that identifies the holder to other clients.
 //
-// The parts are written together with the lease: with Check(job, IfExists()) the lease is taken only if the job is still there.
+// If the holder crashes, the lease expires within ttl, which is rounded up to whole seconds. The cluster needs a few
+// seconds to fail over, so a lease with a ttl below 10 s may be lost when a node fails.
+//
+// The parts are written in the same transaction as the lease. For example, with Check(job, IfExists()) the lease is
+// acquired only if the job still exists.
 func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {
 	take := change{key: key}.with([]Option{TTL(ttl)})
 	take.Holder = take.encode(json.Marshal, holder)
@@ -42,7 +48,7 @@ func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time
 	if w.rejectCallerID("a lease"); ttl <= 0 {
 		w.reject(key, "a lease needs a time to live")
 	}
-	begin := time.Now() // the store counts from a later moment
+	begin := time.Now() // the cluster starts the ttl later, so this is conservative
 	a, err := s.write(ctx, w)
 	if err != nil {
 		return nil, err
@@ -53,7 +59,7 @@ func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time
 	}
 	l := &Lease{store: s, key: key, value: a.Value, number: taken.Number, ttl: (ttl + time.Second - 1).Truncate(time.Second)}
 	l.ctx, l.cancel = context.WithCancelCause(context.WithValue(ctx, l, true))
-	if time.Since(begin) > l.ttl/2 { // the answer was late, and little or nothing is left of the time
+	if time.Since(begin) > l.ttl/2 { // the response was slow, and little or none of the ttl remains
 		begin = l.renew(begin)
 	}
 	if time.Since(begin) >= l.ttl {
@@ -63,24 +69,25 @@ func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time
 	return l, nil
 }
 
-// Acquire is TryAcquire that waits while another one has the lease, or the store is unavailable, until the context ends.
+// Acquire is like [Store.TryAcquire], but waits while another client holds the lease or the cluster is unavailable,
+// until ctx ends.
 func (s *Store) Acquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {
 	for {
 		l, err := s.TryAcquire(ctx, key, holder, ttl, parts...)
 		failed, _ := unmetKey(err)
 		again := errors.Is(err, NotMet) && failed == key || errors.Is(err, Unavailable) ||
-			errors.Is(err, Unknown) && len(parts) == 0 // a lease that nobody knows of expires
+			errors.Is(err, Unknown) && len(parts) == 0 // a lease acquired unknowingly just expires
 		if !again || ctx.Err() != nil {
 			return l, err
 		}
 		for pause, held := minBackoff, true; held; pause = min(2*pause, maxBackoff/2) {
 			sleep(ctx, pause/2+rand.N(pause/2))
-			held, _ = s.Get(WithSession(ctx), key, nil) // a read is cheap; its failure is left to the next attempt
+			held, _ = s.Get(WithSession(ctx), key, nil) // polling is cheap; the next attempt reports any error
 		}
 	}
 }
 
-// keepAlive renews the lease after each third of its time, which counts from since.
+// keepAlive renews the lease whenever a third of its ttl has elapsed. The current ttl started at since.
 func (l *Lease) keepAlive(since time.Time) {
 	defer context.AfterFunc(l.store.ctx, func() { l.cancel(ErrLeaseLost) })()
 	expiry := time.AfterFunc(time.Until(since.Add(l.ttl)), func() { l.cancel(ErrLeaseLost) })
@@ -91,8 +98,9 @@ func (l *Lease) keepAlive(since time.Time) {
 	}
 }
 
-// renew tries to renew the lease, and returns the moment from which its time counts afterwards. It leaves time for another try, since
-// a node that is cut off holds a write for long. Its session is new: it must not wait for what the holder has seen.
+// renew makes one attempt to renew the lease. It returns the start of the new ttl, or since on failure. Its timeout
+// leaves room for another attempt, because a partitioned node can block a write for a long time. It uses a new
+// session so that it does not wait for the holder's causal dependencies.
 func (l *Lease) renew(since time.Time) time.Time {
 	ctx, cancel := context.WithTimeout(WithSession(l.ctx), max(l.ttl/4, time.Second))
 	defer cancel()
@@ -106,30 +114,36 @@ func (l *Lease) renew(since time.Time) time.Time {
 	return since
 }
 
-// Context ends with the lease, and no later than the store lets it expire, unless a node's clock jumps ahead. context.Cause tells why.
-// It has the values of the context that the lease was acquired with, such as the session.
+// Context returns a context that is canceled when the lease ends. That happens no later than the lease expires in the
+// cluster, unless a node's clock jumps ahead. context.Cause returns the reason, such as [ErrLeaseLost] or
+// [ErrLeaseReleased]. The context carries the values of the one that the lease was acquired with, including its
+// session.
 func (l *Lease) Context() context.Context { return l.ctx }
 
-// Number is greater than the number of each earlier holder of the key.
+// Number returns the fencing token of the lease, which is greater than that of every earlier holder of the key.
 func (l *Lease) Number() int64 { return l.number }
 
-// Holding has a write made only while the store has the lease. Else the error is NotMet, with the key of the lease.
+// Holding makes a write conditional on l still being held. Otherwise the write fails with [NotMet], and the error's
+// Key is the key of the lease.
 //
-// Do not make that write with the lease's Context if you need its answer: the context may end while the write is under way.
+// If you need to know the outcome of the write, do not use [Lease.Context] for it: that context may be canceled while
+// the write is in flight.
 func Holding(l *Lease) Option {
 	return Option{applyWrite: change{key: l.key, lease: l}.addTo}
 }
 
-// Release ends the lease's Context, and gives the lease up. The parts are written together with that, and only if the store still has
-// the lease: so a job ends with its lease. Else the error is NotMet, with the key of the lease. If a part fails, the lease is given up
-// all the same.
+// Release cancels the lease's context and releases the lease.
 //
-// After a Release, another one without parts does nothing, so it can be deferred.
+// The parts are written in the same transaction, and only if the lease is still held, so a job can be completed
+// atomically with the release. If the lease is no longer held, Release fails with [NotMet], and the error's Key is
+// the key of the lease. If a part fails, the lease is released anyway.
+//
+// Once the lease is released, a further call without parts does nothing, so Release can be deferred.
 func (l *Lease) Release(ctx context.Context, parts ...Part) error {
 	if len(parts) == 0 && l.released.Load() {
 		return nil
 	}
-	if ctx.Value(l) != nil { // it is about to end with the lease
+	if ctx.Value(l) != nil { // ctx derives from the lease's context, which is about to be canceled
 		deadline, limited := ctx.Deadline()
 		if ctx = context.WithoutCancel(ctx); limited {
 			var cancel context.CancelFunc
@@ -144,7 +158,7 @@ func (l *Lease) Release(ctx context.Context, parts ...Part) error {
 	case err == nil, failed == l.key:
 		l.released.Store(true)
 	case len(parts) > 0 && (unmet || errors.Is(err, Invalid) || errors.Is(err, Denied)):
-		_ = l.Release(ctx) // else the lease expires
+		_ = l.Release(ctx) // if this fails, the lease expires
 	}
 	return err
 }

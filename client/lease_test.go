@@ -53,7 +53,8 @@ func TestLease(t *testing.T) {
 	wantValues(ctx, t, store, map[string]string{"taken": "", "job": "", "put": "2"})
 }
 
-// TestLeaseIsRenewed wants a lease to be renewed while its holder lives, and to pass on afterwards.
+// TestLeaseIsRenewed checks that a lease is renewed while its holder is alive, and can be acquired by another client
+// afterwards.
 func TestLeaseIsRenewed(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t).Client(), t.Context()
@@ -77,12 +78,12 @@ func TestLeaseIsRenewed(t *testing.T) {
 	wantErr(t, context.Cause(next.Context()), client.ErrLeaseLost)
 }
 
-// TestLeaseEndsInTime has each answer take a while. The time of a lease of 12 s counts from before the last request that succeeded.
+// TestLeaseEndsInTime delays each response. The ttl of 12 s must count from the start of the last successful request.
 func TestLeaseEndsInTime(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		taking   time.Duration
-		renewals int64 // that succeed, in a second each
+		renewals int64 // successful renewals, each taking a second
 		then     int
 		closes   bool
 		ends     time.Duration

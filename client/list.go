@@ -13,29 +13,31 @@ import (
 
 const listPath = "/key-value-store-keys"
 
-// Entry is a key with its value.
+// An Entry is a key with its value and expiry time.
 type Entry struct {
 	Key     string
 	Value   json.RawMessage
-	Expires time.Time // zero: never
+	Expires time.Time // zero if the key does not expire
 }
 
-// Decode reads the value into what into points to, as encoding/json does.
+// Decode decodes the value into the pointer into, as json.Unmarshal does.
 func (e *Entry) Decode(into any) error { return json.Unmarshal(e.Value, into) }
 
-// Tag names the value, for IfMatch. It is the ETag of the HTTP API, with its quotes.
+// Tag returns the ETag of the value, including its quotes, for use with [IfMatch].
 func (e *Entry) Tag() string { return tagOf(e.Value) }
 
-// tagOf computes a tag as SPEC §34 has it. Proxies change the header that tells it, or drop it.
+// tagOf computes an ETag as specified in SPEC §34. The client does not rely on the ETag header, because proxies may
+// change or drop it.
 func tagOf(value json.RawMessage) string {
 	sum := sha256.Sum256(value)
 	return `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
 }
 
-// listedKey is a key as a listing has it: a text, or how a URL has it if it is none.
+// listedKey is a key as it is encoded in a listing: a JSON string, or an object with the URL-escaped key if the key
+// is not valid UTF-8.
 type listedKey string
 
-// UnmarshalJSON reads both.
+// UnmarshalJSON decodes either form.
 func (k *listedKey) UnmarshalJSON(text []byte) error {
 	if len(text) > 0 && text[0] == '"' {
 		return json.Unmarshal(text, (*string)(k))
@@ -49,7 +51,7 @@ func (k *listedKey) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// UnmarshalJSON reads an entry of a listing.
+// UnmarshalJSON decodes an entry of a listing.
 func (e *Entry) UnmarshalJSON(text []byte) error {
 	var listed struct {
 		Key     listedKey
@@ -61,10 +63,12 @@ func (e *Entry) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// Keys goes through the keys that begin with a prefix, in the order of their bytes. An error is the last thing that it yields.
+// Keys returns an iterator over the keys that start with prefix, in byte order. The iteration stops after it yields
+// an error.
 //
-// The keys come in pages of up to 1,000 keys or 1 MiB, and pages are of different moments: a reply may be listed without its post.
-// Snapshot has all keys of one moment.
+// Keys are fetched in pages of up to 1,000 keys or 1 MiB, and each page is read at a different time. The listing as a
+// whole is therefore not causally consistent: it may contain a reply but not the post that it replies to. Use
+// [Store.Snapshot] for a consistent listing.
 func (s *Store) Keys(ctx context.Context, prefix string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		for a, err := range s.pages(ctx, prefix, false) {
@@ -81,7 +85,7 @@ func (s *Store) Keys(ctx context.Context, prefix string) iter.Seq2[string, error
 	}
 }
 
-// Entries is Keys with their values.
+// Entries is like [Store.Keys], but also yields the values.
 func (s *Store) Entries(ctx context.Context, prefix string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		for a, err := range s.pages(ctx, prefix, true) {
@@ -98,8 +102,9 @@ func (s *Store) Entries(ctx context.Context, prefix string) iter.Seq2[Entry, err
 	}
 }
 
-// Snapshot returns all keys that begin with a prefix as of one moment, in the order of their bytes: no
-// value is there without what it follows. If the store cannot tell that in time, the error is Unavailable.
+// Snapshot returns all entries whose key starts with prefix, in byte order. The result is a causally consistent
+// snapshot: it contains no value without the writes that the value depends on. If the cluster cannot produce a
+// snapshot in time, Snapshot fails with [Unavailable].
 func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
 	for a, err := range s.pages(ctx, prefix, true) {
 		if err != nil {
@@ -110,7 +115,7 @@ func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
 		}
 		return a.Entries, nil
 	}
-	w := &watch{Watcher: s.Watcher(prefix), deadline: time.Now().Add(s.timeout)} // its first step has all keys, however many they are
+	w := &watch{Watcher: s.Watcher(prefix), deadline: time.Now().Add(s.timeout)} // the first step of a watch is a snapshot of any size
 	for step, err := range w.steps(ctx) {
 		return step.entries(), err
 	}

@@ -13,13 +13,14 @@ import (
 
 const nodesPath = "/sequitur/nodes"
 
-// status is what a node tells of the store. Nodes of the first release have Members, and tell who may observe alone.
+// status is a node's description of its cluster. Nodes of the first release report Members instead of Nodes, and only
+// to clients with the observe permission.
 type status struct {
 	Address string
 	Cluster string
 	Nodes   []member
 	Members []member
-	Window  float64 `json:"repeat-window-seconds"` // 0: the node ignores the ids of writes
+	Window  float64 `json:"repeat-window-seconds"` // 0 if the node ignores idempotency keys
 }
 
 type member struct {
@@ -28,19 +29,20 @@ type member struct {
 	Up      bool
 }
 
-// discoverIfDue has the members looked at, if it is time for that.
+// discoverIfDue starts member discovery in the background if it is due.
 func (s *Store) discoverIfDue() {
 	if s.nodes.claimDiscovery() {
 		s.discovery.Go(s.discover)
 	}
 }
 
-// discover learns the members, and how near they are. A node that does not tell stays in use if the Config gave it.
+// discover finds the members of the cluster and measures their latency. A node from the Config stays in use even if
+// it returns no status.
 func (s *Store) discover() {
 	known := s.nodes.order(-1)
 	found := s.fetchStatuses(known)
 	var cluster, firstNode string
-	members, reached := map[string]string{}, map[string]bool{} // shards, by address
+	members, reached := map[string]string{}, map[string]bool{} // members maps an address to its shard
 	var others []*node
 	for i, n := range known {
 		st := found[i]
@@ -68,14 +70,14 @@ func (s *Store) discover() {
 		}
 	}
 	for i, st := range s.fetchStatuses(others) {
-		if st != nil && st.Cluster == cluster { // what answers there may be another store
+		if st != nil && st.Cluster == cluster { // the address may lead to another cluster
 			known, found = append(known, others[i]), append(found, st)
 		}
 	}
 	s.nodes.update(known, found, members)
 }
 
-// fetchStatuses asks some nodes at once; nil stands for one that does not tell.
+// fetchStatuses fetches the status of all nodes concurrently. The element for a node that returns no status is nil.
 func (s *Store) fetchStatuses(nodes []*node) []*status {
 	found := make([]*status, len(nodes))
 	var wg sync.WaitGroup
@@ -94,7 +96,7 @@ func (s *Store) fetchStatuses(nodes []*node) []*status {
 	return found
 }
 
-// fetchStatus returns nil if a node answers, and does not tell.
+// fetchStatus fetches the status of n from path. It returns nil, nil if n responds without a status.
 func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *status, err error) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 	defer cancel()

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// These functions are what docs/applications.md shows of counters, several keys and leases, line by line.
+// These functions contain, line by line, the examples of counters, transactions and leases in docs/applications.md.
 
 func buy(ctx context.Context, store *client.Store) error {
 	left, err := store.Add(ctx, "stock/tea", -3, client.AtLeast(0))
@@ -71,7 +71,7 @@ func doJob(ctx context.Context, store *client.Store) error {
 	return lease.Release(ctx, client.Delete("job/7"), client.Put("result/7", result))
 }
 
-// TestManual runs each function twice. The second call finds nothing to do.
+// TestManual runs each example twice. The second call must fail, because the first has used up its precondition.
 func TestManual(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t).Client(), t.Context()
@@ -87,7 +87,7 @@ func TestManual(t *testing.T) {
 	})
 }
 
-// TestManualIsRun wants every line of that code to be in this file.
+// TestManualIsRun checks that every line of those examples appears in this file.
 func TestManualIsRun(t *testing.T) {
 	manual, err := os.ReadFile("../docs/applications.md")
 	wantErr(t, err, nil)

@@ -4,11 +4,12 @@ import (
 	"context"
 )
 
-// Add adds n to a counter, and returns the sum. A counter is a key whose value is a whole number; a missing key counts as 0. A key with
-// another value or with a time to live makes the call Invalid.
+// Add adds n to a counter and returns the new value. A counter is a key whose value is an integer, and a missing key
+// counts as 0. Add fails with [Invalid] if the key has any other value or a time to live.
 //
-// With AtLeast, AtMost or a condition the addition needs a quorum. If it is NotMet, Add returns the number that the key has.
-// Other additions go on without a quorum: both sides of a partition add, each side returns its own sum, and no addition is lost.
+// With [AtLeast], [AtMost] or a condition, the addition needs a quorum. If it fails with [NotMet], Add returns the
+// current value of the counter. Other additions proceed without a quorum: during a partition both sides accept them,
+// each side returns its own sum, and no addition is lost.
 func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option) (sum int64, err error) {
 	a, err := s.write(ctx, newKeyWrite(change{key: key, Add: &n}, options))
 	if failed, _ := unmetKey(err); err == nil || failed == key && a != nil {
@@ -17,19 +18,22 @@ func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option)
 	return sum, err
 }
 
-// Insert inserts an element into a set. A set is a key whose value is an array, and Get reads it into a slice; a missing key counts as
-// empty. Changes on both sides of a partition merge.
+// Insert adds an element to a set. A set is a key whose value is a JSON array, so [Store.Get] can read it into a
+// slice. A missing key counts as an empty set. Changes made on both sides of a partition are merged.
 //
-// Elements are equal if their JSON text is. Insert leaves <, >, &, U+2028 and U+2029 unescaped, as the clients for Python and
-// TypeScript do. Put escapes them, so Insert takes such an element of a Put for another one. Remove removes both.
+// Two elements are equal if their JSON text is equal. Insert does not escape <, >, &, U+2028 and U+2029, which
+// matches the Python and TypeScript clients. Put does escape them, so Insert treats an element that contains them as
+// distinct from the same element written by Put. [Store.Remove] removes both encodings.
 //
-// Each change stores the whole set, so keep sets to some thousand elements. Write changes many elements at once.
+// Every change stores the whole set, so limit sets to a few thousand elements. Use [Store.Write] to change many
+// elements at once.
 func (s *Store) Insert(ctx context.Context, key string, element any, options ...Option) error {
 	_, err := s.write(ctx, newKeyWrite(insertChange(key, element), options))
 	return err
 }
 
-// Remove removes an element from a set, if it is there. A concurrent insertion of the element stays.
+// Remove removes an element from a set, if it is present. A concurrent insertion of the same element wins over the
+// removal.
 func (s *Store) Remove(ctx context.Context, key string, element any, options ...Option) error {
 	_, err := s.write(ctx, newKeyWrite(removeChange(key, element), options))
 	return err

@@ -11,49 +11,50 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Times with nodes.
+// Timing of discovery and failover.
 const (
-	discoveryInterval      = 30 * time.Second // at the members, as long as there are calls
-	discoveryRetryInterval = time.Second      // likewise, after a failure
-	discoveryTimeout       = 2 * time.Second  // for one node
-	failurePenalty         = 2 * time.Second  // after a failure, others are asked first
-	maxWriteDelay          = 2 * time.Second  // a write that is so long on its way must not be made
+	discoveryInterval      = 30 * time.Second // between discoveries, while there are calls
+	discoveryRetryInterval = time.Second      // between discoveries after a failure
+	discoveryTimeout       = 2 * time.Second  // for the status request to one node
+	failurePenalty         = 2 * time.Second  // how long other nodes are preferred after a failure
+	maxWriteDelay          = 2 * time.Second  // a write that is in transit for longer must not be applied
 )
 
-// node is a member of the store, or what a Config gives for one.
+// node is a member of the cluster, or an address from the Config.
 type node struct {
-	base         string        // of its URLs
-	configured   bool          // by the Config
-	shard        string        // whose keys it has; "" for none, or not known
-	latency      time.Duration // of its answer to the last look
-	avoidUntil   time.Time     // others are asked first until then
-	unresponsive bool          // its last answer has not come: others are asked first until one does
-	clockOffset  time.Duration // by which its clock is ahead, at least: an answer tells the second
-	clockKnown   bool          // it has answered
-	windowKnown  bool          // it has answered the question for its window, if only with a refusal
-	window       time.Duration // for which it keeps the id of a write; 0: it has not told
-	oldRelease   bool          // it has told of the store, and of no window
-	rank         uint32        // drawn, so that clients divide themselves among nodes that are equally near
+	base         string        // scheme and host of its URLs
+	configured   bool          // it is listed in the Config
+	shard        string        // its shard; "" if none or unknown
+	latency      time.Duration // measured in the last discovery; 0 if unknown
+	avoidUntil   time.Time     // other nodes are preferred until then
+	unresponsive bool          // its last response did not arrive; it is tried last until one does
+	clockOffset  time.Duration // a lower bound on how far its clock is ahead; Date has whole seconds
+	clockKnown   bool          // clockOffset is set
+	windowKnown  bool          // it has responded to the request for its window, if only with a rejection
+	window       time.Duration // how long it keeps idempotency keys; 0 if it did not report that
+	oldRelease   bool          // it reported a cluster but no window, so it predates 0.4.0
+	rank         uint32        // a random tie-breaker that spreads clients over equally near nodes
 }
 
-// nodeSet are those that a client knows. Each call asks the best one first: it answers, has the key, and is near. That is the same one
-// for all calls on a key, so it has what the client has written.
+// nodeSet holds the nodes that a client knows. Each call first tries the preferred node, which is responsive,
+// replicates the key, and is near. All calls on a key prefer the same node, so that node already has the client's
+// writes.
 type nodeSet struct {
 	mu            sync.Mutex
 	all           []*node
-	shards        [shard.Slots]string // by the slot of a key, as answers say
-	avgLatency    time.Duration       // smoothed time of answers
+	shards        [shard.Slots]string // the shard of each slot, learned from responses
+	avgLatency    time.Duration       // moving average of the response time
 	lastDiscovery time.Time
 	discovering   bool
-	mixedUntil    time.Time // until then a member counts as one of an earlier release
-	configErr     string    // with the nodes that were given
+	mixedUntil    time.Time // until then, some member is assumed to predate 0.4.0
+	configErr     string    // why the configured nodes are unusable; "" if they are usable
 }
 
 func (s *nodeSet) add(base string) {
 	s.all = append(s.all, &node{base: base, configured: true, rank: rand.Uint32()})
 }
 
-// order returns the nodes, the best one for a slot first; -1 is none.
+// order returns the nodes in order of preference for a slot. A slot of -1 stands for a request without a key.
 func (s *nodeSet) order(slot int) []*node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,7 +87,7 @@ func (s *nodeSet) order(slot int) []*node {
 	return ordered
 }
 
-// recordResponse notes what an answer tells beside its content.
+// recordResponse records the shard that owns a slot, and the response time.
 func (s *nodeSet) recordResponse(slot int, owner string, took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,7 +97,8 @@ func (s *nodeSet) recordResponse(slot int, owner string, took time.Duration) {
 	s.avgLatency += (took - s.avgLatency) / 8
 }
 
-// writeDeadline is when a write that is sent to a node now is too late, "" if its clock is not known.
+// writeDeadline returns the until parameter for a write sent to n now: the time on n's clock after which the write
+// must not be applied. It returns "" if n's clock is unknown.
 func (s *nodeSet) writeDeadline(n *node) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -106,7 +108,7 @@ func (s *nodeSet) writeDeadline(n *node) string {
 	return time.Now().Add(n.clockOffset + time.Second + maxWriteDelay).UTC().Format(time.RFC3339Nano)
 }
 
-// recordContact notes that a node has answered, and takes the time from the header.
+// recordContact marks n as responsive and estimates its clock offset from the Date header.
 func (s *nodeSet) recordContact(n *node, header http.Header) {
 	date, err := http.ParseTime(header.Get("Date"))
 	s.mu.Lock()
@@ -116,28 +118,28 @@ func (s *nodeSet) recordContact(n *node, header http.Header) {
 	}
 }
 
-// recordFailure has others asked first for a while. A node that has not even answered stays last until it does.
+// recordFailure makes calls prefer other nodes for a while. An unresponsive node stays last until it responds.
 func (s *nodeSet) recordFailure(n *node, unresponsive bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n.avoidUntil, n.unresponsive = time.Now().Add(failurePenalty), unresponsive
 }
 
-// hedgeDelay is how long a read waits for its first node before it asks another one, too.
+// hedgeDelay returns how long a read waits for its first node before it also tries another.
 func (s *nodeSet) hedgeDelay() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return 4*s.avgLatency + 30*time.Millisecond
 }
 
-// isKnown tells whether a node has answered, the last time too.
+// isKnown reports whether n has responded to a status request and is currently responsive.
 func (s *nodeSet) isKnown(n *node) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return n.windowKnown && !n.unresponsive
 }
 
-// recordWindow notes what a node says of the ids of writes.
+// recordWindow records how long n keeps idempotency keys, and whether it predates 0.4.0.
 func (s *nodeSet) recordWindow(n *node, window time.Duration, oldRelease bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,21 +152,22 @@ func (s *nodeSet) windowOf(n *node) (window time.Duration, oldRelease bool) {
 	return n.window, n.oldRelease
 }
 
-// recordMixedVersions notes that a node has refused an id, since another member is of an earlier release.
+// recordMixedVersions records that a node rejected an idempotency key because another member runs an older release.
 func (s *nodeSet) recordMixedVersions() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mixedUntil = time.Now().Add(mixedVersionPeriod)
 }
 
-// hasMixedVersions tells whether the store would refuse an id.
+// hasMixedVersions reports whether the cluster would reject an idempotency key because a member runs an older
+// release.
 func (s *nodeSet) hasMixedVersions() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return time.Now().Before(s.mixedUntil) || slices.ContainsFunc(s.all, func(n *node) bool { return n.oldRelease && !n.unresponsive })
 }
 
-// recordLatency notes how long a node took to say where the others are.
+// recordLatency records the duration of a status request to n.
 func (s *nodeSet) recordLatency(n *node, responded bool, took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -174,8 +177,9 @@ func (s *nodeSet) recordLatency(n *node, responded bool, took time.Duration) {
 	}
 }
 
-// update takes over what a look has found: nodes, what they tell, and the shards of members by address. What was learned before and does
-// not answer any more is dropped, unless no node names members: then any of them may be the one that returns.
+// update applies the result of a discovery: the nodes, their statuses, and the shard of each member by address. It
+// drops discovered nodes that no longer respond, unless no node reported any members. In that case any of them may be
+// the first to come back.
 func (s *nodeSet) update(all []*node, found []*status, members map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -191,21 +195,22 @@ func (s *nodeSet) update(all []*node, found []*status, members map[string]string
 	s.lastDiscovery, s.discovering = time.Now(), false
 }
 
-// setConfigError has every call fail from now on.
+// setConfigError makes every later call fail with the given reason.
 func (s *nodeSet) setConfigError(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.configErr, s.lastDiscovery, s.discovering = reason, time.Now(), false
 }
 
-// configError is why there is no use in asking, "" for nothing.
+// configError returns why the configured nodes are unusable, or "" if they are usable.
 func (s *nodeSet) configError() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.configErr
 }
 
-// claimDiscovery tells whether somebody should look at the members, and takes that on.
+// claimDiscovery reports whether a discovery is due. If so, it marks the discovery as running, and the caller must
+// perform it.
 func (s *nodeSet) claimDiscovery() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

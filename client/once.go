@@ -7,19 +7,21 @@ import (
 	"time"
 )
 
-// A write carries an id, and the store gives each repetition the first answer. So a write whose outcome is unknown is sent again, but
-// only to nodes that have told for how long they keep ids: earlier releases ignore the header.
+// A write carries an idempotency key, and the cluster replays the original response to every retry. A write with an
+// unknown outcome can therefore be retried, but only at nodes that have reported how long they keep idempotency keys.
+// Older releases ignore the header.
 
-// idHeader is not in canonical form. Else net/http would repeat the request by itself, and hide that an attempt may have been made.
+// idHeader is deliberately not in canonical form. Otherwise net/http would retry the request itself, and hide that an
+// attempt may have been applied.
 const idHeader = "idempotency-key"
 
 const (
-	singleReplicaWindow = time.Minute      // the longest time for which the id of a write without a quorum is kept
-	quorumLossTimeout   = 10 * time.Second // nodes have missed a quorum for so long: it is no change of leaders or shards
-	mixedVersionPeriod  = 5 * time.Second  // writes go without ids after a member was of an earlier release
+	singleReplicaWindow = time.Minute      // the longest that the idempotency key of a write with w=1 is kept
+	quorumLossTimeout   = 10 * time.Second // a quorum missing for this long is not just an election or a reshard
+	mixedVersionPeriod  = 5 * time.Second  // how long writes omit idempotency keys after an old member was reported
 )
 
-// idMode says where the id of a write comes from.
+// idMode is the source of a write's idempotency key.
 type idMode uint8
 
 const (
@@ -28,23 +30,23 @@ const (
 	noID
 )
 
-// attempt is how a write is sent to one node.
+// attempt describes how a write is sent to one node.
 type attempt struct {
-	id            string        // "" for none
-	requireID     bool          // a node that would ignore the id is not asked
-	singleReplica bool          // with the id, one replica makes the write
-	window        time.Duration // for which the id is kept, once the node is known
+	id            string        // the idempotency key; "" if none
+	requireID     bool          // skip nodes that would ignore the idempotency key
+	singleReplica bool          // send w=1, so that the write needs no quorum despite its idempotency key
+	window        time.Duration // how long the idempotency key is kept; set by adapt
 }
 
-// retryState is what a call knows of the attempts of its write.
+// retryState tracks the attempts of one write.
 type retryState struct {
-	id            string    // of the next attempt; "" for none
-	maybeApplied  bool      // an attempt may have been made
-	settledAt     time.Time // from when on no attempt so far can be made any more
-	retryDeadline time.Time // of repetitions with the id; zero: none
+	id            string    // the idempotency key of the next attempt; "" if none
+	maybeApplied  bool      // an earlier attempt may have been applied
+	settledAt     time.Time // after this time, no earlier attempt can still be applied
+	retryDeadline time.Time // the end of retries with the idempotency key; zero if unlimited
 
-	noQuorumSince time.Time // since when each round of repetitions has missed a quorum; zero: the last one has not
-	missedQuorum  bool      // this round has
+	noQuorumSince time.Time // since when every round of retries has found no quorum; zero if the last one did not
+	missedQuorum  bool      // the current round has found no quorum
 }
 
 func (s *Store) newRetryState(r *request) retryState {
@@ -54,11 +56,11 @@ func (s *Store) newRetryState(r *request) retryState {
 	return retryState{id: r.id}
 }
 
-// needsRelease040 tells whether releases before 0.4.0 lack the request.
+// needsRelease040 reports whether r is a kind of request that releases before 0.4.0 do not support.
 func (r *request) needsRelease040() bool { return r.method == http.MethodPost }
 
-// nextAttempt says how the next attempt is sent. A plain write needs no quorum until it has to be repeated. An id of the caller may be a
-// repetition from the start.
+// nextAttempt returns how to send the next attempt. A plain write needs no quorum until it has to be retried. A write
+// with the caller's idempotency key may be a retry from its first attempt on.
 func (c *callState) nextAttempt() attempt {
 	r := c.request
 	return attempt{
@@ -67,7 +69,8 @@ func (c *callState) nextAttempt() attempt {
 	}
 }
 
-// adapt adapts an attempt to what its node has told. It says why the node must not be asked, "" if it may.
+// adapt adjusts the attempt to the window and release that its node has reported. It returns the reason why the node
+// must be skipped, or "" if the node can be used.
 func (a *attempt) adapt(r *request, window time.Duration, oldRelease bool) string {
 	switch {
 	case oldRelease && (a.requireID || r.needsRelease040()):
@@ -84,31 +87,33 @@ func (a *attempt) adapt(r *request, window time.Duration, oldRelease bool) strin
 	return ""
 }
 
-// recordUnknown notes an attempt whose outcome is unknown, and tells whether the write goes on.
+// recordUnknown records an attempt with an unknown outcome and reports whether the write may be retried.
 func (c *callState) recordUnknown(ctx context.Context, o *outcome) bool {
-	settled := time.Now().Add(time.Second) // as nodes promise
-	if o.isUnresponsive() {                // it may be on its way still
+	settled := time.Now().Add(time.Second) // a node applies a write within a second of its response, or never
+	if o.isUnresponsive() {                // the request may still be in transit
 		settled = o.sent.Add(maxWriteDelay + time.Second)
 	}
 	if settled.After(c.settledAt) {
 		c.settledAt = settled
 	}
 	if limit := o.sent.Add(o.window / 2); o.id != "" && (c.retryDeadline.IsZero() || limit.Before(c.retryDeadline)) {
-		c.retryDeadline = limit // the other half is for a repetition that waits in the store, and for clocks that differ
+		c.retryDeadline = limit // the other half allows for clock skew and for a retry that waits in the cluster
 	}
 	if c.maybeApplied = true; o.id == "" {
 		c.id, c.retryDeadline = "", time.Time{}
 	}
-	if o.id == "" || o.singleReplica { // it would not learn of its repetition in time
+	if o.id == "" || o.singleReplica { // the cluster could not detect the duplicate in time
 		c.waitSettled(ctx)
 	}
 	return o.id != "" || c.request.repeatable
 }
 
-// waitSettled waits until each attempt has been made, or never will be: then none can undo what comes after it.
+// waitSettled waits until every attempt so far has been applied or can no longer be, so that none can overwrite a
+// later write.
 func (c *callState) waitSettled(ctx context.Context) { sleep(ctx, time.Until(c.settledAt)) }
 
-// retryWithoutID tells whether a write that was refused goes to the same node again without its id, since only the id is in its way.
+// retryWithoutID reports whether a rejected write should be resent to the same node without its idempotency key,
+// because the idempotency key was the only obstacle.
 func (c *callState) retryWithoutID(ctx context.Context, o *outcome) bool {
 	if o.id == "" || o.response == nil || o.err.Code != Unavailable {
 		return false
@@ -125,7 +130,7 @@ func (c *callState) retryWithoutID(ctx context.Context, o *outcome) bool {
 	return (needs == "quorum" && !r.needsQuorum || needs == "release" && !r.needsRelease040()) && c.tryDropID(ctx)
 }
 
-// tryDropID drops the id if the write may go without it.
+// tryDropID drops the idempotency key if that is safe, and reports whether it did.
 func (c *callState) tryDropID(ctx context.Context) bool {
 	if c.request.idMode == callerID || c.maybeApplied && !c.request.repeatable {
 		return false
@@ -135,7 +140,7 @@ func (c *callState) tryDropID(ctx context.Context) bool {
 	return true
 }
 
-// resetRound forgets that the quorum was missed, unless the last round has missed it too.
+// resetRound prepares for a new round. It clears noQuorumSince unless the previous round also found no quorum.
 func (o *retryState) resetRound() {
 	if !o.missedQuorum {
 		o.noQuorumSince = time.Time{}
@@ -143,7 +148,7 @@ func (o *retryState) resetRound() {
 	o.missedQuorum = false
 }
 
-// giveUpReason says why a write that may have been made is repeated no more, "" if it is.
+// giveUpReason returns why a write that may have been applied cannot be retried any longer, or "" if it can.
 func (c *callState) giveUpReason(ctx context.Context) string {
 	switch {
 	case !c.retryDeadline.IsZero() && !time.Now().Before(c.retryDeadline) && !c.tryDropID(ctx):
@@ -154,7 +159,7 @@ func (c *callState) giveUpReason(ctx context.Context) string {
 	return ""
 }
 
-// isFinal tells whether a failure is the answer to the write, and not only to one attempt.
+// isFinal reports whether a failure is the result of the whole write rather than of one attempt.
 func (c *callState) isFinal(o *outcome) bool {
 	if !c.maybeApplied || o.err.Code == TookEffect {
 		return true
@@ -162,7 +167,7 @@ func (c *callState) isFinal(o *outcome) bool {
 	return o.id != "" && o.response != nil && (o.err.Code == NotMet || o.response.status == http.StatusConflict)
 }
 
-// unknownError ends a write that may have been made.
+// unknownError waits for the attempts to settle and returns the error of a write that may have been applied.
 func (c *callState) unknownError(ctx context.Context, reason string) error {
 	c.waitSettled(ctx)
 	err := *c.lastErr
@@ -172,7 +177,7 @@ func (c *callState) unknownError(ctx context.Context, reason string) error {
 	return &err
 }
 
-// sleep tells whether the time has passed before the context has ended.
+// sleep waits for d or until ctx ends, and reports whether ctx is still active.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -23,7 +23,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// Further answers of nodes.
+// More canned responses.
 const (
 	noQuorum     = `503 {"error":"No quorum","code":"unavailable","needs":"quorum"}`
 	noRelease    = `503 {"error":"An earlier release","code":"unavailable","needs":"release"}`
@@ -35,13 +35,14 @@ const (
 	oldRelease = `200 {"cluster":"c"}`
 )
 
-// writeRecorder is a network whose nodes answer writes with the next of some lines, and with the last one for ever.
+// writeRecorder is a RoundTripper that records writes and responds to each with the next of its lines. The last line
+// repeats forever.
 type writeRecorder struct {
 	mu       sync.Mutex
-	statuses []string // answers at /sequitur/nodes: before the first write, and afterwards
+	statuses []string // responses of /sequitur/nodes, before and after the first write
 	lines    []string
 	ids      []string
-	requests []string // "id1 w=1 0s": the first id, w, and the time since the first write
+	requests []string // such as "id1 w=1 0s": which idempotency key, w, and the time since the first write
 	begin    time.Time
 }
 
@@ -94,14 +95,14 @@ func write(parts ...client.Part) call {
 
 func errOf[T any](_ T, err error) error { return err }
 
-// TestWriteRetries has one write meet one answer after the other, and looks at each attempt.
+// TestWriteRetries gives one write a sequence of responses and checks each attempt.
 func TestWriteRetries(t *testing.T) {
 	absent, own, repeatable := client.IfAbsent(), client.ID("own"), client.Repeatable()
 	batch := func(ctx context.Context, s *client.Store) error { return s.PutAll(ctx, map[string]any{"x": 1}) }
 	for _, test := range []struct {
 		name  string
 		call  call
-		tells []string // nil: the nodes keep ids
+		tells []string // nil: the nodes support idempotency keys
 		lines []string
 		asked string // "…" stands for further attempts like the last one
 		want  error
@@ -164,7 +165,8 @@ func TestWriteRetries(t *testing.T) {
 	}
 }
 
-// TestNoRetryAtOldRelease has the only URL lead to an earlier release after the first attempt.
+// TestNoRetryAtOldRelease checks that a write is not retried if the only URL leads to an older release after the
+// first attempt.
 func TestNoRetryAtOldRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &writeRecorder{statuses: []string{keepsIDs, oldRelease}, lines: []string{"broken", done}}
@@ -175,7 +177,8 @@ func TestNoRetryAtOldRelease(t *testing.T) {
 	})
 }
 
-// TestEarlierMemberIsRemembered wants writes to go without ids for some seconds, and each write to have an id of its own.
+// TestEarlierMemberIsRemembered checks that writes omit idempotency keys for a few seconds after an old member is
+// reported, and that each write has a different idempotency key.
 func TestEarlierMemberIsRemembered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &writeRecorder{statuses: []string{keepsIDs}, lines: []string{noRelease, done}}
@@ -192,8 +195,8 @@ func TestEarlierMemberIsRemembered(t *testing.T) {
 	})
 }
 
-// TestTransportDoesNotRetry has a node take a write on a used connection, and end. If net/http repeated the request, the client
-// would see only a connection that is refused, and say that nothing was written.
+// TestTransportDoesNotRetry makes a node receive a write on a reused connection and then exit. If net/http retried
+// the request, the client would see only a refused connection and wrongly report that nothing was written.
 func TestTransportDoesNotRetry(t *testing.T) {
 	t.Parallel()
 	node := httptest.NewUnstartedServer(nil)
@@ -215,7 +218,7 @@ func TestTransportDoesNotRetry(t *testing.T) {
 	}
 }
 
-// TestLostResponses reaches real nodes through a balancer that loses the first answer to each write.
+// TestLostResponses reaches real nodes through a load balancer that drops the first response to each write.
 func TestLostResponses(t *testing.T) {
 	t.Parallel()
 	nodes := storetest.Start(t, 4, 2)
@@ -257,7 +260,7 @@ func TestLostResponses(t *testing.T) {
 	}
 }
 
-// TestCallerID has a second client repeat the write of a first one.
+// TestCallerID checks that other clients can retry a write with the same idempotency key.
 func TestCallerID(t *testing.T) {
 	t.Parallel()
 	nodes, ctx := storetest.New(t), t.Context()

@@ -6,9 +6,11 @@ import (
 	"time"
 )
 
-// Option is what a write is to have. The zero value is nothing.
+// An Option configures a write. The zero Option has no effect.
 //
-// TTL, AtLeast, AtMost and the conditions concern one key. The other options concern a write as a whole.
+// [TTL], [AtLeast], [AtMost] and the conditions [IfAbsent], [IfExists] and [IfMatch] apply to one key. All other
+// options apply to the write as a whole. In [Store.Write], pass the first kind to a part such as [Put], and the
+// second kind to Write itself.
 type Option struct {
 	applyKey   func(*change)
 	applyWrite func(*write)
@@ -23,51 +25,57 @@ func (o Option) addTo(w *write) {
 	}
 }
 
-// TTL has a key deleted after a time, which is rounded up to seconds, unless it is written again.
+// TTL makes the key expire after the given duration, rounded up to whole seconds, unless it is written again before
+// then.
 func TTL(after time.Duration) Option {
 	return Option{applyKey: func(c *change) { c.TTL = json.Number(strconv.FormatInt(int64((after-1)/time.Second+1), 10)) }}
 }
 
-// AtLeast has an addition made only if the sum is n or more. Else the error is NotMet.
+// AtLeast makes an addition fail with [NotMet] if the sum would be less than n.
 func AtLeast(n int64) Option { return Option{applyKey: func(c *change) { c.Min = &n }} }
 
-// AtMost has an addition made only if the sum is n or less. Else the error is NotMet.
+// AtMost makes an addition fail with [NotMet] if the sum would be greater than n.
 func AtMost(n int64) Option { return Option{applyKey: func(c *change) { c.Max = &n }} }
 
-// IfAbsent has a write made only if the key has no value. Else the error is NotMet.
+// IfAbsent makes a write fail with [NotMet] if the key exists.
 func IfAbsent() Option { return condition("If-None-Match", "*") }
 
-// IfExists has a write made only if the key has a value. Else the error is NotMet.
+// IfExists makes a write fail with [NotMet] if the key does not exist.
 func IfExists() Option { return IfMatch("*") }
 
-// IfMatch has a write made only if the key's value has a tag: that of an Entry. Else the error is NotMet.
+// IfMatch makes a write fail with [NotMet] unless the key's value has the given ETag, as returned by [Entry.Tag].
 func IfMatch(tag string) Option { return condition("If-Match", tag) }
 
 func condition(header, value string) Option {
 	return Option{applyKey: func(c *change) { c.condition = [2]string{header, value} }}
 }
 
-// OnMajority has the answer wait until more than half of the replicas have a write.
+// OnMajority makes a write wait until a majority of the replicas have it.
 func OnMajority() Option { return waitForReplicas("majority") }
 
-// OnAll has the answer wait until all replicas have a write, also those that are down.
+// OnAll makes a write wait until all replicas have it, including replicas that are currently down.
 func OnAll() Option { return waitForReplicas("all") }
 
 func waitForReplicas(n string) Option { return Option{applyWrite: func(w *write) { w.replicas = n }} }
 
-// Repeatable says that a write may be made twice, and some time apart: nobody else writes this key, or all write the same. Then it
-// goes to another node if nobody knows what has become of it, even where no id protects it.
+// Repeatable declares that it is safe to apply the write twice, even some time apart, for example because the key has
+// a single writer or all writers write the same value. If the outcome of an attempt is unknown, the client then
+// retries at another node even without an idempotency key.
 func Repeatable() Option { return Option{applyWrite: func(w *write) { w.repeatable = true }} }
 
-// ID gives a write an id of the caller's in place of a random one: 1 to 255 printable ASCII characters. A later call with the same
-// id and changes gets the first answer, also in another process, within the store's repeat window of 5 minutes by default. The
-// same id with other changes of the key is Invalid.
+// ID sets the idempotency key of a write, in place of a random one. It must have 1 to 255 printable ASCII characters.
 //
-// Such a write always needs a quorum. Unavailable then says only that this call did nothing.
+// A later call with the same id and the same changes receives the original response, even in another process, within
+// the cluster's repeat window (5 minutes by default). Reusing the id for different changes to the key fails with
+// [Invalid].
+//
+// A write with an ID always needs a quorum. [Unavailable] then means only that this call applied nothing; an earlier
+// call with the same id may have.
 func ID(id string) Option {
 	return Option{applyWrite: func(w *write) { w.id, w.idMode = id, callerID }}
 }
 
-// WithoutID has a write sent without an id. It is not repeated if its outcome is Unknown. In return the nodes keep no id in memory,
-// and an addition without bounds waits for no quorum. A Put or Delete then leaves the nodes' records readable for releases before 0.4.0.
+// WithoutID sends a write without an idempotency key, so the client does not retry it if its outcome is [Unknown]. In
+// return, the nodes keep no idempotency record in memory, and an addition without bounds does not wait for a quorum.
+// A Put or Delete without an idempotency key also keeps the nodes' data readable by releases before 0.4.0.
 func WithoutID() Option { return Option{applyWrite: func(w *write) { w.id, w.idMode = "", noID }} }

@@ -10,33 +10,34 @@ import (
 	"unicode/utf8"
 )
 
-// Part is a part of a Write: the change of a key, or an Option for the whole write.
+// A Part is an argument of [Store.Write]: either a change to one key, created by [Put], [Delete], [Add], [Insert],
+// [Remove] or [Check], or an [Option] for the whole write.
 type Part interface{ addTo(*write) }
 
-// Put is the part of a Write that gives a key a value.
+// Put returns a [Part] that sets a key to the JSON encoding of value.
 func Put(key string, value any, options ...Option) Part { return putChange(key, value).with(options) }
 
-// Delete is the part of a Write that deletes a key, if it exists.
+// Delete returns a [Part] that deletes a key, if it exists.
 func Delete(key string, options ...Option) Part { return deleteChange(key).with(options) }
 
-// Add is the part of a Write that adds to a counter, as Store.Add does.
+// Add returns a [Part] that adds n to a counter, like [Store.Add].
 func Add(key string, n int64, options ...Option) Part { return change{key: key, Add: &n}.with(options) }
 
-// Insert is the part of a Write that inserts an element into a set. A write may have many insertions and removals for one key. It
-// removes first.
+// Insert returns a [Part] that adds an element to a set. A write may contain many insertions and removals for the
+// same key. Removals are applied first.
 func Insert(key string, element any, options ...Option) Part {
 	return insertChange(key, element).with(options)
 }
 
-// Remove is the part of a Write that removes an element from a set.
+// Remove returns a [Part] that removes an element from a set.
 func Remove(key string, element any, options ...Option) Part {
 	return removeChange(key, element).with(options)
 }
 
-// Check is the part of a Write that demands a condition of a key, such as IfExists, and leaves the key as it is.
+// Check returns a [Part] that requires a key to meet a condition, such as [IfExists], without changing the key.
 func Check(key string, condition Option) Part { return change{key: key}.with([]Option{condition}) }
 
-// change is what a write does to one key. Its exported fields are the body of a request on that key.
+// change is the effect of a write on one key. Its exported fields form the body of a single-key request.
 type change struct {
 	Value  json.RawMessage   `json:"value,omitempty"`
 	Delete bool              `json:"delete,omitempty"`
@@ -49,9 +50,9 @@ type change struct {
 	TTL    json.Number       `json:"ttl,omitempty"`
 
 	key       string
-	condition [2]string // a header and what it says; "" for none
-	lease     *Lease    // that the key has to be; nil: none
-	err       *Error    // why the change cannot be asked for
+	condition [2]string // name and value of a conditional header; empty if unconditional
+	lease     *Lease    // the lease that the key must hold; nil if none
+	err       *Error    // set if the change is invalid
 }
 
 func putChange(key string, value any) change {
@@ -71,7 +72,7 @@ func insertChange(key string, element any) change {
 func removeChange(key string, element any) change {
 	c := change{key: key}
 	c.Remove = []json.RawMessage{c.encode(marshalElement, element)}
-	if asPut := c.encode(json.Marshal, element); !bytes.Equal(asPut, c.Remove[0]) { // a Put may have begun the set
+	if asPut := c.encode(json.Marshal, element); !bytes.Equal(asPut, c.Remove[0]) { // the set may have been created by a Put
 		c.Remove = append(c.Remove, asPut)
 	}
 	return c
@@ -85,7 +86,8 @@ func (c *change) encode(marshal func(any) ([]byte, error), value any) json.RawMe
 	return text
 }
 
-// marshalPlain is json.Marshal without escapes for HTML. It keeps the text of a json.RawMessage.
+// marshalPlain is like json.Marshal, but does not escape HTML characters, so it preserves the text of a
+// json.RawMessage.
 func marshalPlain(value any) ([]byte, error) {
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
@@ -94,14 +96,15 @@ func marshalPlain(value any) ([]byte, error) {
 	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), err
 }
 
-// marshalElement spells strings as the clients for Python and TypeScript do, since the store compares the text of elements.
+// marshalElement encodes a set element with the same string escapes as the Python and TypeScript clients, because the
+// cluster compares elements by their text.
 func marshalElement(element any) ([]byte, error) {
 	text, err := marshalPlain(element)
-	// The first pair passes over an escaped backslash, which begins no escape.
+	// The first pair skips an escaped backslash, which does not start an escape sequence.
 	return []byte(strings.NewReplacer(`\\`, `\\`, `\u2028`, "\u2028", `\u2029`, "\u2029").Replace(string(text))), err
 }
 
-// with applies the options of a part.
+// with returns c with the given per-key options applied.
 func (c change) with(options []Option) change {
 	for _, o := range options {
 		if o.applyWrite != nil {
@@ -117,20 +120,20 @@ func (c change) with(options []Option) change {
 func (c *change) changesSet() bool { return len(c.Insert)+len(c.Remove) > 0 }
 func (c *change) bounded() bool    { return c.Min != nil || c.Max != nil }
 
-// overwrites tells whether the change is a Put or a Delete.
+// overwrites reports whether the change is a Put or a Delete.
 func (c *change) overwrites() bool { return c.Value != nil || c.Delete }
 
-// mutates tells whether the change does more than to check its key.
+// mutates reports whether the change modifies its key, as opposed to only checking it.
 func (c *change) mutates() bool {
 	return c.overwrites() || c.Add != nil || c.changesSet() || c.Holder != nil
 }
 
-// isConditional tells whether the change depends on the value of its key.
+// isConditional reports whether the change depends on the current value of its key.
 func (c *change) isConditional() bool {
 	return c.condition[0] != "" || c.lease != nil || c.bounded() || c.Holder != nil
 }
 
-// validate says why the change cannot be asked for, "" if it can.
+// validate returns why the change is invalid, or "" if it is valid.
 func (c *change) validate() string {
 	switch {
 	case c.key == "":
@@ -147,13 +150,13 @@ func (c *change) validate() string {
 	return ""
 }
 
-// addTo joins the change with the one that the write has for the same key, since the store takes one change for each key.
+// addTo adds the change to w. It merges changes to the same key, because the cluster accepts only one change per key.
 func (c change) addTo(w *write) {
 	if w.err = cmp.Or(w.err, c.err); c.validate() != "" {
 		w.reject(c.key, c.validate())
 	}
 	if c.Delete {
-		c.TTL = "" // the options of an Update are those of its deletion, too
+		c.TTL = "" // Update also passes its options to a deletion
 	}
 	other := w.changeOf(c.key)
 	switch {
@@ -175,10 +178,10 @@ func (c change) addTo(w *write) {
 	other.condition, other.lease = condition, lease
 }
 
-// concatElements leaves both lists as they are: a Part may be used again.
+// concatElements concatenates a and b without modifying either, because a Part may be reused.
 func concatElements(a, b []json.RawMessage) []json.RawMessage { return append(a[:len(a):len(a)], b...) }
 
-// listedChange is a change as a write of several keys has it.
+// listedChange is the JSON form of a change within a transaction.
 type listedChange struct {
 	Key any `json:"key"`
 	*change

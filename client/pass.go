@@ -8,19 +8,22 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/jar"
 )
 
-// Handler gives each request a session in its context, which has seen what its sender has, and tells the sender what the session has
-// seen up to the first byte of the answer. So next takes part in the session by using that context. The sender is another service,
-// with a Transport.
+// Handler returns middleware that continues the session of a calling service, which sends it with a [Transport].
+//
+// The context of each request carries a session that has seen everything the caller has seen, so next only needs to
+// pass that context to the [Store]. The response returns the session to the caller. It covers everything that next
+// read or wrote before it began to write the response.
 func Handler(next http.Handler) http.Handler { return sessionHandler(next, false) }
 
-// CookieHandler is Handler for senders that keep cookies, such as browsers. They need nothing else.
+// CookieHandler is like [Handler], but also keeps the session in cookies. Browsers and other clients that store
+// cookies need no further support.
 func CookieHandler(next http.Handler) http.Handler { return sessionHandler(next, true) }
 
 func sessionHandler(next http.Handler, cookies bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		kept := jar.Sent(r)
 		ctx := r.Context()
-		if _, within := ctx.Value(sessionKey{}).(*session); !within { // of another Handler around this one
+		if _, within := ctx.Value(sessionKey{}).(*session); !within { // an outer Handler may have added a session
 			ctx = WithSession(ctx, slices.Concat(r.Header[tokenHeader], kept)...)
 		}
 		p := &sessionWriter{ResponseWriter: w, setHeaders: func() {
@@ -30,7 +33,7 @@ func sessionHandler(next http.Handler, cookies bool) http.Handler {
 			if seen := Seen(ctx); seen != "" {
 				w.Header().Set(tokenHeader, seen)
 			}
-			w.Header().Add("Vary", tokenHeader) // an answer that a cache has kept is for this state of a session alone
+			w.Header().Add("Vary", tokenHeader) // a cached response is valid only for this session state
 			if cookies {
 				w.Header().Add("Vary", "Cookie")
 				jar.Keep(w.Header(), r, splitTokens(Seen(ctx)), kept)
@@ -41,7 +44,7 @@ func sessionHandler(next http.Handler, cookies bool) http.Handler {
 	})
 }
 
-// sessionWriter tells the sender of a request what was seen, before the answer begins.
+// sessionWriter is a ResponseWriter that adds the session's headers just before the response begins.
 type sessionWriter struct {
 	http.ResponseWriter
 	setHeaders func()
@@ -55,7 +58,7 @@ func (p *sessionWriter) setHeadersOnce() {
 }
 
 func (p *sessionWriter) WriteHeader(status int) {
-	if status >= http.StatusOK { // others announce an answer
+	if status >= http.StatusOK { // a 1xx status is not the final response
 		p.setHeadersOnce()
 	}
 	p.ResponseWriter.WriteHeader(status)
@@ -66,21 +69,22 @@ func (p *sessionWriter) Write(text []byte) (int, error) {
 	return p.ResponseWriter.Write(text)
 }
 
-// Flush sends what was written, for handlers that look for an http.Flusher.
+// Flush implements http.Flusher.
 func (p *sessionWriter) Flush() {
 	p.setHeadersOnce()
-	_ = http.NewResponseController(p.ResponseWriter).Flush() // an http.Flusher says no errors
+	_ = http.NewResponseController(p.ResponseWriter).Flush() // http.Flusher cannot return an error
 }
 
 // Unwrap lets http.ResponseController reach the connection.
 func (p *sessionWriter) Unwrap() http.ResponseWriter { return p.ResponseWriter }
 
-// Transport takes the session of a request's context along to another service, and back: that one wraps its handler in Handler.
+// Transport is an http.RoundTripper that propagates sessions. It sends the session in a request's context to the
+// service, and merges the session in the response back into it. The service must wrap its handler in [Handler].
 type Transport struct {
-	Base http.RoundTripper // nil: http.DefaultTransport
+	Base http.RoundTripper // if nil, http.DefaultTransport is used
 }
 
-// RoundTrip sends the request.
+// RoundTrip implements http.RoundTripper.
 func (t Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	base := t.Base
 	if base == nil {

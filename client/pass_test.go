@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// TestServices has a browser talk to a front service, which has another one write, and reads itself. Each has a client of its own, at
-// other nodes, and none knows of tokens.
+// TestServices sends a browser's requests to a frontend, which writes through a backend service and reads directly.
+// The two services have separate clients at different nodes, and neither handles tokens itself.
 func TestServices(t *testing.T) {
 	nodes := storetest.Start(t, 6, 1).Nodes
 	writes, reads := open(t, client.Config{Nodes: []string{nodes[0].Address}}), open(t, client.Config{Nodes: []string{nodes[5].Address}})
@@ -76,7 +76,7 @@ func TestServices(t *testing.T) {
 	}
 }
 
-// TestHandler has handlers that say their status in several ways: what was seen is told with each of them.
+// TestHandler checks that the response carries the session however the handler starts its response.
 func TestHandler(t *testing.T) {
 	s := &scriptedTransport{lines: map[string][]string{"a": {`200 {"doesExist":true,"value":7,"causal-metadata":"store-one-xy-2"}`}}}
 	store := open(t, client.Config{Nodes: []string{"a"}, Transport: s})

@@ -15,12 +15,12 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// scriptedTransport is a network in which each node answers with the next of its lines, "STATUS BODY", and the last one for ever. "silence" is no
-// answer, "broken" the end of a connection.
+// scriptedTransport simulates nodes that respond with the next of their lines, "STATUS BODY". The last line repeats
+// forever. The line "silence" sends no response, and "broken" breaks the connection.
 type scriptedTransport struct {
 	mu       sync.Mutex
 	lines    map[string][]string
-	requests []string // nodes, in order, with what the request had seen
+	requests []string // the node and the tokens of each request, in order
 	dead     map[string]bool
 }
 
@@ -59,7 +59,7 @@ func (s *scriptedTransport) line(r *http.Request) string {
 	return lines[0]
 }
 
-// Answers of nodes.
+// Canned responses.
 const (
 	done              = `200 {"message":"Updated successfully","causal-metadata":"store-one-xy-2"}`
 	busy              = `503 {"error":"Shard is down","code":"unavailable"}`
@@ -72,15 +72,15 @@ const (
 	oldForeignToken   = `400 {"error":"causal-metadata comes from another store; drop it"}`
 )
 
-// TestWrites has one write meet one answer after the other.
+// TestWrites gives one write a sequence of responses and checks the result.
 func TestWrites(t *testing.T) {
 	for _, test := range []struct {
 		name    string
-		lines   []string // of any node
-		dead    bool     // it does not even say that it is healthy
+		lines   []string // shared by all nodes
+		dead    bool     // the node also ignores health checks
 		options []client.Option
 		asked   int
-		code    client.Code // "" for none
+		code    client.Code // "" for success
 		after   time.Duration
 	}{
 		{"made", []string{done}, false, nil, 1, "", 0},
@@ -128,7 +128,7 @@ func TestWrites(t *testing.T) {
 	}
 }
 
-// TestHedgedRead has the first node of a read pause: another one answers soon.
+// TestHedgedRead checks that another node serves a read promptly if the first one hangs.
 func TestHedgedRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const found = `200 {"doesExist":true,"value":7,"causal-metadata":"store-one-xy-1"}`
@@ -147,7 +147,7 @@ func TestHedgedRead(t *testing.T) {
 	})
 }
 
-// TestHedgedReadThroughBalancer has the only URL lead to a node that hangs, and then to another one.
+// TestHedgedReadThroughBalancer uses a single URL that leads first to a hung node and then to a healthy one.
 func TestHedgedReadThroughBalancer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, begin := open(t, client.Config{Nodes: []string{"a"}, Transport: &scriptedTransport{lines: map[string][]string{"a": {"silence", done}}}}), time.Now()
@@ -157,14 +157,14 @@ func TestHedgedReadThroughBalancer(t *testing.T) {
 	})
 }
 
-// TestOtherStores has a session that has seen another store, too, and one whose store was replaced.
+// TestOtherStores covers sessions that hold tokens of another cluster, and a session whose cluster was replaced.
 func TestOtherStores(t *testing.T) {
 	const found = `200 {"doesExist":true,"value":7,"causal-metadata":"store-one-xy-2"}`
 	for _, test := range []struct {
 		name  string
 		lines []string
 		seen  string
-		asked []string // by two reads
+		asked []string // the requests of two reads
 		after string
 	}{
 		{"another store", []string{foreignToken, found, found, found}, "store-two-xy-1,store-one-xy-1",

@@ -13,21 +13,26 @@ type session struct {
 	mu     sync.Mutex
 	tokens []string
 	calls  int    // in flight
-	store  *Store // of the latest call; nil before the first
+	store  *Store // the Store of the latest call; nil before the first
 	scope  string // the key or prefix of the latest call
 }
 
 type sessionKey struct{}
 
-// WithSession begins a session: calls with this context, or with one made from it, see what others of the same session have written
-// and read before. It has already seen what seen stands for: what Seen returned elsewhere, or the causal-metadata of an answer.
+// WithSession returns a copy of ctx that carries a new session. A call that uses this context, or one derived from
+// it, observes everything that the session has written or read before.
+//
+// To continue another session, pass its state as seen: a result of [Seen], or the causal-metadata of an HTTP
+// response.
 func WithSession(ctx context.Context, seen ...string) context.Context {
 	s := new(session)
 	s.replace(nil, splitTokens(strings.Join(seen, ","))...)
 	return context.WithValue(ctx, sessionKey{}, s)
 }
 
-// Seen stands for what the session of a context has seen, "" for nothing. It can be kept, and sent to others with news of a change.
+// Seen returns the state of the session in ctx as an opaque string that covers everything the session has read and
+// written. It returns "" if ctx has no session or the session is empty. Save the string or send it to another
+// process, and pass it to [WithSession] to continue the session.
 func Seen(ctx context.Context) string {
 	if s, ok := ctx.Value(sessionKey{}).(*session); ok {
 		return strings.Join(s.seen(), ",")

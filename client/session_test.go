@@ -19,7 +19,7 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/seeded"
 )
 
-// tokenIssuer makes and merges the tokens of one store, with the code that nodes use.
+// tokenIssuer creates and merges the tokens of one cluster, with the code that nodes use.
 type tokenIssuer struct{ token.Codec }
 
 func newTokenIssuer(cluster token.ClusterID) tokenIssuer {
@@ -31,11 +31,11 @@ func (m tokenIssuer) token(c causal.Context) string {
 	return string(text)
 }
 
-// union merges those of tokens that belong to the store into one.
+// union merges the tokens that belong to the cluster into one.
 func (m tokenIssuer) union(tokens ...string) string {
 	var all causal.Context
 	for _, text := range strings.Split(strings.Join(tokens, ","), ",") {
-		_, _, _ = m.Merge(&all, text, nil, nil) // it fails for a token of another store
+		_, _, _ = m.Merge(&all, text, nil, nil) // fails for a token of another cluster
 	}
 	return m.token(all)
 }
@@ -50,7 +50,7 @@ func (m tokenIssuer) write(n, replicas int) string {
 	return m.token(c)
 }
 
-// TestPruning checks that a session keeps the union of the tokens of each store, and no token that the union can do without.
+// TestPruning checks that a session preserves the union of each cluster's tokens and keeps no redundant token.
 func TestPruning(t *testing.T) {
 	const opaque = "a-token-in-another-format"
 	stores := []tokenIssuer{newTokenIssuer(1), newTokenIssuer(2)}

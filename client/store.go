@@ -16,30 +16,31 @@ import (
 	"unicode"
 )
 
-// Config says where a store is and how to get in. Only Nodes has to be set.
+// Config configures a [Store]. Only Nodes is required.
 type Config struct {
-	Nodes     []string          // some of them, as host:port or as URLs; the others are learned from these
-	Secret    string            // of this client, if the store is closed; white space around it does not count
-	TLS       *tls.Config       // whom to trust, if not the authorities of the system; with it, host:port means https
-	Transport http.RoundTripper // in place of an own one with TLS
-	Patience  time.Duration     // how long a call goes on while nobody can answer it; 0: 30 s. Its context may end it before
+	Nodes     []string          // one or more nodes, as host:port or URLs; the others are discovered
+	Secret    string            // the client's secret for a secured cluster; surrounding white space is ignored
+	TLS       *tls.Config       // sets the trusted CAs (default: the system's); if set, host:port implies https
+	Transport http.RoundTripper // if set, replaces the client's own transport, to which TLS applies
+	Patience  time.Duration     // timeout of a call, including retries (default 30 s); its context may end it sooner
 }
 
-// Store is a client of a store, for any number of goroutines.
+// Store is a client for one cluster. It is safe for concurrent use.
 type Store struct {
 	http           http.Client
-	header         http.Header // of each request
+	header         http.Header // sent with every request
 	timeout        time.Duration
-	defaultSession *session // of those whose context has none
+	defaultSession *session // used by calls whose context has no session
 	nodes          nodeSet
 	prefix         clusterPrefix
 
-	ctx       context.Context // ends with Close
+	ctx       context.Context // canceled by Close
 	cancel    context.CancelFunc
 	discovery sync.WaitGroup
 }
 
-// New makes a client, without asking anybody yet.
+// New returns a client for the cluster in config. It does not contact any node, so it fails only if config is
+// invalid.
 func New(config Config) (*Store, error) {
 	s := &Store{
 		header: http.Header{"Content-Type": {"application/json"}}, timeout: cmp.Or(config.Patience, 30*time.Second), defaultSession: new(session),
@@ -50,7 +51,7 @@ func New(config Config) (*Store, error) {
 	}
 	if config.Transport == nil {
 		protocols := new(http.Protocols)
-		protocols.SetHTTP1(true) // a request that is given up takes its connection along; with HTTP/2 a dead one would stay in use
+		protocols.SetHTTP1(true) // canceling a request closes its connection; HTTP/2 would keep using a dead one
 		s.http.Transport = &http.Transport{
 			Protocols: protocols, TLSClientConfig: config.TLS, MaxIdleConnsPerHost: batchConcurrency, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment,
 		}
@@ -81,7 +82,7 @@ func New(config Config) (*Store, error) {
 	return s, nil
 }
 
-// parseNodeURL is what the URLs of a node begin with.
+// parseNodeURL returns the base URL of a node given as host:port or as a URL. scheme is the default scheme.
 func parseNodeURL(text, scheme string) (string, error) {
 	if !strings.Contains(text, "://") {
 		text = scheme + "://" + text
@@ -98,7 +99,7 @@ func parseNodeURL(text, scheme string) (string, error) {
 	return u.Scheme + "://" + u.Host, nil
 }
 
-// Close closes connections that rest. Calls that are under way end as they would have. Leases are renewed no more.
+// Close closes idle connections and stops renewing leases. It does not interrupt calls in flight.
 func (s *Store) Close() {
 	s.cancel()
 	s.discovery.Wait()

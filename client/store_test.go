@@ -81,8 +81,8 @@ func TestStore(t *testing.T) {
 	}
 }
 
-// TestSessions has a value written by one client and read by another one at once, at other nodes: without a word between them it may
-// be missed, and with one never.
+// TestSessions writes a value with one client and immediately reads it with another, at a different node. The reader
+// continues the writer's session, so it must never miss the value.
 func TestSessions(t *testing.T) {
 	nodes := storetest.Start(t, 6, 2).Nodes
 	writer, reader := open(t, client.Config{Nodes: []string{nodes[0].Address}}), open(t, client.Config{Nodes: []string{nodes[5].Address}})
@@ -99,7 +99,7 @@ func TestSessions(t *testing.T) {
 	}
 }
 
-// TestTwoStores gives nodes of two stores, by mistake.
+// TestTwoStores checks the error for a Config that lists nodes of two different clusters.
 func TestTwoStores(t *testing.T) {
 	one, other := storetest.Start(t, 1, 1).Nodes, storetest.Start(t, 1, 1).Nodes
 	store := open(t, client.Config{Nodes: []string{one[0].Address, other[0].Address}})
@@ -114,7 +114,7 @@ func TestTwoStores(t *testing.T) {
 	}
 }
 
-// TestNodesStop stops nodes one after the other under load. No call may fail, and what was written stays.
+// TestNodesStop stops nodes one after another under load. No call may fail, and no write may be lost.
 func TestNodesStop(t *testing.T) {
 	nodes := storetest.Start(t, 6, 2).Nodes
 	store := open(t, client.Config{Nodes: []string{nodes[0].Address, nodes[1].Address}})
@@ -155,7 +155,8 @@ func TestNodesStop(t *testing.T) {
 	}
 }
 
-// TestSnapshot lists more than a page while a client writes the first key, and then the last one.
+// TestSnapshot takes snapshots larger than a page while another client repeatedly writes the first key and then the
+// last.
 func TestSnapshot(t *testing.T) {
 	t.Parallel()
 	nodes := storetest.Start(t, 4, 2)

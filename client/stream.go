@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// How long a stream may be silent before another node is asked.
+// How long a stream may be idle before the watch fails over to another node.
 const (
-	heartbeatTimeout  = 2500 * time.Millisecond // once it has a pulse, of a second
-	firstEventTimeout = 15 * time.Second        // before that: a node lets a client wait for its turn
-	oldReleaseTimeout = 40 * time.Second        // of earlier releases, which give a sign every 15 s
+	heartbeatTimeout  = 2500 * time.Millisecond // once heartbeats arrive, one per second
+	firstEventTimeout = 15 * time.Second        // before that: a node may queue a new watcher
+	oldReleaseTimeout = 40 * time.Second        // for older releases, which send a keepalive every 15 s
 )
 
-// listen takes what one node tells. It returns why that has ended; nil: the loop over the steps has.
+// listen streams events from n. It returns the error that ended the stream, or nil if the caller stopped iterating.
 func (w *watch) listen(ctx context.Context, n *node, heartbeat bool) *Error {
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
@@ -58,7 +58,7 @@ func (w *watch) listen(ctx context.Context, n *node, heartbeat bool) *Error {
 	w.store.nodes.recordContact(n, response.Header)
 	if in.body, in.stopHealthChecks = response.Body, stopHealthChecks; response.StatusCode != http.StatusOK {
 		a := &nodeResponse{status: response.StatusCode}
-		_ = json.NewDecoder(io.LimitReader(in, 64<<10)).Decode(a) // else it has no words
+		_ = json.NewDecoder(io.LimitReader(in, 64<<10)).Decode(a) // on failure, the status serves as the reason
 		return &Error{Code: a.code(&request{method: http.MethodGet}), Node: n.base, Reason: a.reason()}
 	}
 	if err := w.read(ctx, in); err != nil {
@@ -78,16 +78,17 @@ func (w *watch) tokens(ctx context.Context, n *node) ([]string, *Error) {
 	return seen, nil
 }
 
-// event is what a node tells of changes.
+// event is the data of one server-sent watch event.
 type event struct {
 	All, More bool
 	Entries   []Change
 	Token     string `json:"causal-metadata"`
-	Age       *int64 `json:"age-ms"` // nil: the node is of an earlier release
+	Age       *int64 `json:"age-ms"` // nil if the node runs an older release
 	Elapsed   int64  `json:"elapsed-ms"`
 }
 
-// read takes events until the stream ends. What an event with More tells counts once the last one of its step is there.
+// read processes events until the stream ends. An event with More set is buffered until the last event of its step
+// arrives.
 func (w *watch) read(ctx context.Context, in *stream) error {
 	lines := bufio.NewReader(in)
 	var step Step
@@ -112,7 +113,7 @@ func (w *watch) read(ctx context.Context, in *stream) error {
 				step, id = Step{}, ""
 			}
 		case "":
-			if id != "" { // an id without data: nothing more has changed up to there
+			if id != "" { // an id without data advances the position; nothing else has changed
 				w.apply(ctx, step, id, time.Now())
 				step, id = Step{}, ""
 			}
@@ -121,15 +122,15 @@ func (w *watch) read(ctx context.Context, in *stream) error {
 	return nil
 }
 
-// stream is an answer that must not fall silent.
+// stream is the body of a watch response, with an idle timeout.
 type stream struct {
 	body             io.Reader
-	idleTimer        *time.Timer // runs while somebody waits for the node, and not while the loop over the steps works
+	idleTimer        *time.Timer // runs only during Read, not while the caller processes a step
 	idleTimeout      time.Duration
-	stopHealthChecks func() // says that the stream itself shows from now on whether its node lives
+	stopHealthChecks func() // called once heartbeats show whether the node is alive
 
-	began   time.Time     // by the clock of this process; zero before the first event
-	elapsed time.Duration // at the node, until its last event
+	began   time.Time     // when the stream started, on the local clock; zero before the first event
+	elapsed time.Duration // from the start to the last event, on the node's clock
 }
 
 func (s *stream) Read(p []byte) (int, error) {
@@ -138,7 +139,8 @@ func (s *stream) Read(p []byte) (int, error) {
 	return s.body.Read(p)
 }
 
-// asOf is the time up to which an event has all changes. It counts what the event has spent on its way and in buffers.
+// asOf returns the local time up to which e includes all changes. It accounts for the time that e spent in transit
+// and in buffers.
 func (s *stream) asOf(e *event) time.Time {
 	now := time.Now()
 	if e.Age == nil {
@@ -148,7 +150,7 @@ func (s *stream) asOf(e *event) time.Time {
 		s.stopHealthChecks()
 		s.idleTimeout = heartbeatTimeout
 	}
-	const drift = 1000 // two clocks differ by less than one part in so many
+	const drift = 1000 // clock rates differ by less than one part in drift
 	elapsed := time.Duration(e.Elapsed) * time.Millisecond
 	if s.began.IsZero() {
 		s.began = now.Add(-elapsed)

@@ -10,13 +10,16 @@ import (
 	"time"
 )
 
-// maxQuery is what a node takes as the line and the headers of a request. Its slack of 4 KiB is left for the headers.
+// maxQuery is a node's limit on the request line and headers. The node allows another 4 KiB, which is left for the
+// headers.
 const maxQuery = 32 << 10
 
-// Read reads several keys as of one moment: it has all of a Write or none of it. Keys that do not exist are not in the result.
+// Read reads several keys from one consistent snapshot, which contains either all or none of the changes of any
+// [Store.Write]. Missing keys are omitted from the result.
 //
-// The keys travel in a URL, and may take 32 KiB there; else the call is Invalid. A key takes 5 bytes more than its length, and a byte
-// other than a letter or digit of ASCII up to 3. A proxy may allow less.
+// The keys are sent in the URL, where they may occupy at most 32 KiB; beyond that, Read fails with [Invalid]. Each
+// key needs 5 bytes plus its length, and a byte that is not an ASCII letter or digit may count as 3. A proxy may
+// impose a lower limit.
 func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, error) {
 	entries := make(map[string]Entry, len(keys))
 	if len(keys) == 0 {
@@ -39,18 +42,22 @@ func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, err
 	return entries, nil
 }
 
-// Transact is Update for several keys. It reads the keys as one, and gives those that exist to decide. Then it writes the parts that
-// decide returns, if none of the keys has changed meanwhile. Else it reads again, and calls decide again. An error of decide ends the
-// call, and nothing is written. The limits of Read and Write apply: 128 keys, which take at most 32 KiB in a URL.
+// Transact runs an optimistic read-modify-write transaction; it is [Store.Update] for several keys.
 //
-// The parts may change other keys too, and have conditions on those. If such a condition or a bound fails, the error is NotMet.
+// It reads the keys from one snapshot and passes those that exist to decide. It then writes the parts that decide
+// returns, provided that none of the keys has changed since. Otherwise it reads the keys and calls decide again, so
+// decide must be safe to call repeatedly. If decide returns an error, Transact returns that error and writes nothing.
+// The limits of [Store.Read] and [Store.Write] apply: at most 128 keys, and at most 32 KiB of keys in the URL.
+//
+// The parts may also change other keys and place conditions on them. If such a condition or a bound fails, Transact
+// fails with [NotMet].
 func (s *Store) Transact(ctx context.Context, keys []string, decide func(read map[string]Entry) ([]Part, error)) (map[string]Result, error) {
 	for pause := time.Millisecond; ; pause = min(2*pause, minBackoff) {
 		read, err := s.Read(ctx, keys...)
 		if err != nil {
 			return nil, err
 		}
-		unchanged := make(map[string]change, len(keys)) // before decide gets the values, which it may write to
+		unchanged := make(map[string]change, len(keys)) // built first, because decide may modify read
 		for _, key := range keys {
 			entry, exists := read[key]
 			unchanged[key] = change{key: key}.with([]Option{ifUnchanged(entry.Value, exists)})
@@ -72,11 +79,12 @@ func (s *Store) Transact(ctx context.Context, keys []string, decide func(read ma
 		if key, failed := unmetKey(err); !failed || !slices.Contains(keys, key) || !w.changeOf(key).failedOnCondition(a) {
 			return nil, err
 		}
-		sleep(ctx, rand.N(pause)) // so that two callers do not collide for ever
+		sleep(ctx, rand.N(pause)) // jitter keeps two callers from conflicting forever
 	}
 }
 
-// failedOnCondition tells of a change that has failed whether its condition is the cause, and not its bounds or its lease.
+// failedOnCondition reports whether a failed change was rejected because of its condition, rather than its bounds or
+// its lease.
 func (c *change) failedOnCondition(a *nodeResponse) bool {
 	now := change{}.with([]Option{ifUnchanged(a.Value, a.Exists)})
 	return now.condition != c.condition || !c.bounded() && c.lease == nil

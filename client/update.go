@@ -10,15 +10,20 @@ import (
 	"slices"
 )
 
-// Update changes a key, if nobody else does at the same time: change gets the value that it has, nil for none, and returns the one that
-// it is to have, nil for none. If somebody else was faster it is called again, with what that one wrote. An error of change ends the
-// update, and nothing is written. It takes more than half of the replicas.
+// Update atomically replaces the value of a key, using compare-and-swap. It needs a quorum.
 //
-// Clients that keep colliding on a key get turns from the store. A turn lasts for 50 ms, so change should be quick.
+// change receives the current value, or nil if the key does not exist. It returns the new value, or nil to delete the
+// key. If another client writes the key first, change is called again with that client's value. If change returns an
+// error, Update returns that error and writes nothing.
 //
-// Options are for the new value: without TTL it stays for good. A value that is returned unchanged, without TTL, keeps its expiry.
+// When clients keep conflicting on a key, the cluster queues them and gives each a turn of 50 ms, so change should be
+// fast.
 //
-// If the error is Unknown, a Get may show the update though it does not hold. Another Update that changes nothing finds that out.
+// The options apply to the new value. Without [TTL] the new value does not expire, except that an unchanged value
+// keeps its expiry time.
+//
+// After an [Unknown] error, Get may return the new value even though it is later rolled back. To learn the committed
+// value, call Update again with a function that returns its input.
 func (s *Store) Update(ctx context.Context, key string, change func(old json.RawMessage) (any, error), options ...Option) error {
 	template := newKeyWrite(putChange(key, nil), options)
 	if template.rejectCallerID("an update"); template.changes[0].condition[0] != "" {
@@ -40,7 +45,7 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 		case value == nil, isRaw && raw == nil:
 			next = deleteChange(key)
 		case template.changes[0].TTL == "" && !a.Expires.IsZero() && equalJSON(value, old):
-			// A condition that never holds writes nothing, and its answer has the value that does hold.
+			// A condition that never holds writes nothing, and the response contains the committed value.
 			when, readOnly = IfMatch(tagOf(nil)), true
 		}
 		w := newKeyWrite(next, append(options, when))
@@ -55,7 +60,7 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 	return err
 }
 
-// ifUnchanged is the condition that a key is as it was read.
+// ifUnchanged returns the condition that a key is still as it was read.
 func ifUnchanged(value json.RawMessage, exists bool) Option {
 	if exists {
 		return IfMatch(tagOf(value))
@@ -63,7 +68,7 @@ func ifUnchanged(value json.RawMessage, exists bool) Option {
 	return IfAbsent()
 }
 
-// equalJSON tells whether two values are the same JSON, whatever the order of their fields.
+// equalJSON reports whether a and b encode to the same JSON, ignoring the order of object fields.
 func equalJSON(a, b any) bool {
 	var trees [2]any
 	for i, value := range []any{a, b} {
@@ -76,16 +81,17 @@ func equalJSON(a, b any) bool {
 	return reflect.DeepEqual(trees[0], trees[1])
 }
 
-// ErrDelete has the key deleted, if the function of a typed Update returns it.
+// ErrDelete can be returned by the function passed to the generic [Update] to delete the key.
 var ErrDelete = errors.New("client: delete the key")
 
-// Update is Store.Update for values of one type. change gets the zero value for a key that does not
-// exist. If it returns what it gets, the key stays as it is, also an absent one. If it returns ErrDelete,
-// the key has no value afterwards. The result is the value that holds.
+// Update is a typed version of [Store.Update]. It returns the committed value.
+//
+// If the key does not exist, change receives the zero value and false. If change returns its input unchanged, the key
+// is left as it is, and a missing key stays missing. If change returns [ErrDelete], the key is deleted.
 func Update[T any](ctx context.Context, s *Store, key string, change func(old T, exists bool) (T, error), options ...Option) (T, error) {
 	var result, none T
 	err := s.Update(ctx, key, func(text json.RawMessage) (value any, err error) {
-		var old, before T // change may write to the one that it gets
+		var old, before T // two copies, because change may modify its argument
 		if text != nil {
 			if err := cmp.Or(decode(key, text, &old), decode(key, text, &before)); err != nil {
 				return nil, err
@@ -96,7 +102,7 @@ func Update[T any](ctx context.Context, s *Store, key string, change func(old T,
 			result = none
 			return nil, nil
 		case equalJSON(&result, &before):
-			return text, err // absent, or with the fields that T does not have
+			return text, err // keeps a missing key missing, and preserves fields that T lacks
 		default:
 			return &result, err
 		}

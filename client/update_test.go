@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// TestUpdate has several clients count, take jobs, and hold a lock, each at a node of its own.
+// TestUpdate runs several clients at different nodes that increment a counter, claim jobs and take a lock.
 func TestUpdate(t *testing.T) {
 	const clients, rounds = 6, 12
 	nodes := storetest.Start(t, 4, 2).Nodes
@@ -85,7 +85,8 @@ func tryLock(ctx context.Context, store *client.Store, name string) bool {
 	return store.Put(ctx, "lock", name, client.IfAbsent()) == nil
 }
 
-// TestNoOpUpdate wants an update that changes nothing to leave a key as it is: with its expiry, or absent.
+// TestNoOpUpdate checks that an update that returns its input preserves the key's expiry time, and does not create a
+// missing key.
 func TestNoOpUpdate(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t).Client(), t.Context()

@@ -13,13 +13,13 @@ import (
 	"time"
 )
 
-// Change is a key that has another value, or none any more.
+// A Change is a watch event: a key has a new value, or was deleted.
 type Change struct {
 	Entry
 	Deleted bool
 }
 
-// UnmarshalJSON reads a change of a stream.
+// UnmarshalJSON decodes a change from a watch stream.
 func (c *Change) UnmarshalJSON(text []byte) error {
 	var fields struct{ Deleted bool }
 	if err := json.Unmarshal(text, &fields); err != nil {
@@ -29,13 +29,14 @@ func (c *Change) UnmarshalJSON(text []byte) error {
 	return c.Entry.UnmarshalJSON(text)
 }
 
-// Step leads from what was known to what holds at a later moment. Whoever applies whole steps has no value without what that follows.
+// A Step is a batch of changes that leads from one causally consistent state to the next. Apply each step as a whole,
+// and your copy never contains a value without the writes that it depends on.
 type Step struct {
-	All     bool // begin anew: the changes are all keys that there are
+	All     bool // discard the previous state: Changes lists every existing key
 	Changes []Change
 }
 
-// entries are the keys that the changes leave, in order.
+// entries returns the entries that remain after the changes are applied, sorted by key.
 func (s Step) entries() []Entry {
 	left := make(map[string]Entry, len(s.Changes))
 	for _, c := range s.Changes {
@@ -46,34 +47,39 @@ func (s Step) entries() []Entry {
 	return slices.SortedFunc(maps.Values(left), func(a, b Entry) int { return strings.Compare(a.Key, b.Key) })
 }
 
-// Watch tells of the keys that begin with a prefix: first of all that there are, then of each change as it happens. Where a connection ends
-// or a node falls silent it goes on at another node, and nothing is missed. It ends with the context, or with an error that says that it is
-// of no use. It begins with what the session of the context has seen, and the session sees what it tells.
+// Watch returns an iterator over the changes to the keys that start with prefix. The first step contains all existing
+// keys, and later steps contain the changes as they happen.
 //
-// No node goes on that lacks a write, of whatever key, which the last one had: then the watch waits for that write.
-// A Watcher also tells how old all that is.
+// If the connection breaks or the node stops responding, the watch resumes at another node without missing a change.
+// The iteration ends when ctx ends, or after it yields an error that retrying cannot fix. The watch starts from a
+// state that includes everything the session in ctx has seen, and each step is added to that session.
+//
+// A watch resumes only at a node that has all the writes, to any key, that the previous node had. Until there is such
+// a node, it waits. Use a [Watcher] to find out how stale the watch is.
 func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq2[Step, error] {
 	return s.Watcher(prefix).Steps(ctx)
 }
 
-// Watcher is a Watch with an age.
+// A Watcher is a watch that also reports its staleness. See [Store.Watch].
 type Watcher struct {
 	store  *Store
 	prefix string
-	asOf   atomic.Pointer[time.Time] // nil: nothing was told
+	asOf   atomic.Pointer[time.Time] // nil before the first event
 }
 
-// Watcher returns a watcher of the keys that begin with a prefix. It asks nobody before Steps does.
+// Watcher returns a [Watcher] for the keys that start with prefix. It contacts no node until [Watcher.Steps] is
+// iterated.
 func (s *Store) Watcher(prefix string) *Watcher { return &Watcher{store: s, prefix: prefix} }
 
-// Steps is Store.Watch.
+// Steps returns an iterator over the changes, as [Store.Watch] does.
 func (w *Watcher) Steps(ctx context.Context) iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) { (&watch{Watcher: w}).steps(ctx)(yield) }
 }
 
-// Age is how far the steps that were taken may be behind the store: about 2 s at most while all is well,
-// also if nothing changes. It grows while no node answers, the node is cut off, a shard is down, or the
-// loop over the steps falls behind. Before the first step it is the longest duration. Any goroutine may ask.
+// Age returns how far the steps consumed so far may lag behind the cluster. In a healthy cluster it is at most about
+// 2 s, even if nothing changes. It grows while no node responds, the node is partitioned, a shard is down, or the
+// loop over the steps falls behind. Before the first step, Age returns the maximum Duration. It is safe to call from
+// any goroutine.
 func (w *Watcher) Age() time.Duration {
 	if asOf := w.asOf.Load(); asOf != nil {
 		return time.Since(*asOf)
@@ -81,19 +87,19 @@ func (w *Watcher) Age() time.Duration {
 	return math.MaxInt64
 }
 
-// watch is where one loop over the steps stands.
+// watch is the state of one iteration over the steps of a Watcher.
 type watch struct {
 	*Watcher
 	yield       func(Step, error) bool
-	deadline    time.Time // after which no node is asked any more; zero: never
-	lastEventID string    // id of the event that was applied
-	seen        string    // the token that the session has of this watch
+	deadline    time.Time // no further node is tried after this time; zero if unlimited
+	lastEventID string    // the id of the last applied event
+	seen        string    // the last token that this watch added to the session
 	backoff     time.Duration
-	lastFailure string // with the last node, as the end of a sentence
+	lastFailure string // the error of the last node, as a suffix for an error message
 	done        bool
 }
 
-// steps goes from node to node.
+// steps returns an iterator that streams from one node at a time, and fails over when a stream ends.
 func (w *watch) steps(ctx context.Context) iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
 		for w.yield = yield; ; {
@@ -106,7 +112,7 @@ func (w *watch) steps(ctx context.Context) iter.Seq2[Step, error] {
 					return
 				}
 				if w.watchNode(ctx, n) {
-					break // other nodes may be known by now
+					break // more nodes may have been discovered by now
 				}
 			}
 			if w.done {
@@ -121,18 +127,18 @@ func (w *watch) steps(ctx context.Context) iter.Seq2[Step, error] {
 	}
 }
 
-// watchNode takes what one node tells, and learns from how that ends. It tells whether the node told anything.
+// watchNode streams from n and handles the error that ends the stream. It reports whether any event arrived.
 func (w *watch) watchNode(ctx context.Context, n *node) (progressed bool) {
 	before := w.asOf.Load()
 	err := w.listen(ctx, n, true)
-	if err != nil && err.Code == Invalid { // a node of an earlier release knows no pulse
+	if err != nil && err.Code == Invalid { // older releases reject the heartbeat parameter
 		err = w.listen(ctx, n, false)
 	}
 	switch progressed = w.asOf.Load() != before; {
 	case err == nil, progressed && ctx.Err() != nil, errors.Is(ctx.Err(), context.Canceled):
 	case err.Code == Invalid, err.Code == Denied:
 		w.fail(err)
-	case err.Code == dropMetadata: // the store is another one
+	case err.Code == dropMetadata: // the cluster was replaced, so start over
 		w.lastEventID = ""
 	default:
 		w.lastFailure = ": " + n.base + ": " + err.Reason
@@ -146,10 +152,10 @@ func (w *watch) fail(err *Error) {
 	w.yield(Step{}, err)
 }
 
-// apply hands a step on, unless it is only a sign of life.
+// apply records the position of the watch and yields the step, unless the step is only a heartbeat.
 func (w *watch) apply(ctx context.Context, step Step, token string, asOf time.Time) {
 	if step.All || len(step.Changes) > 0 {
-		w.store.sessionOf(ctx).replace([]string{w.seen}, token) // which covers the last one
+		w.store.sessionOf(ctx).replace([]string{w.seen}, token) // the new token covers the previous one
 		w.seen, w.done = token, !w.yield(step, nil)
 	}
 	w.lastEventID, w.backoff = token, 0

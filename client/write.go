@@ -13,19 +13,20 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Result is what a Write has done to a key.
+// A Result describes the effect of [Store.Write] on one key.
 type Result struct {
-	Existed bool      // before the write
-	Count   int64     // the sum after Add
-	Tag     string    // of the value after Put or Add, for IfMatch
-	Expires time.Time // zero: never
+	Existed bool      // whether the key existed before the write
+	Count   int64     // after Add, the new value of the counter
+	Tag     string    // after Put or Add, the ETag of the new value, for IfMatch
+	Expires time.Time // zero if the key does not expire
 }
 
-// Write changes up to 128 keys of any shards as one: all changes are made, or none, and readers see all of them or none. It returns a
-// result for each key.
+// Write runs a transaction that changes up to 128 keys in any shards, and returns a result for each key. It is
+// atomic: either all changes are applied or none, and readers see either all of them or none.
 //
-// If a condition or a bound fails, the error is NotMet, and its Key is the one that failed. A write with a condition, a counter or a set
-// needs a quorum in the shard of each key. Other writes go on without one.
+// If a condition or a bound fails, Write fails with [NotMet], and the error's Key identifies the change. A
+// transaction with a condition, a counter or a set needs a quorum in the shard of every key. Other transactions
+// proceed without a quorum.
 func (s *Store) Write(ctx context.Context, parts ...Part) (map[string]Result, error) {
 	w := newWrite(parts)
 	w.listed = true
@@ -51,21 +52,21 @@ func (w *write) results(a *nodeResponse) map[string]Result {
 	return results
 }
 
-// countOf is the value of a counter, 0 for none.
+// countOf returns the value of a counter, or 0 if there is none.
 func countOf(value json.RawMessage) int64 {
 	n, _ := strconv.ParseInt(string(value), 10, 64)
 	return n
 }
 
-// write is all that a caller has asked of one write.
+// write collects the changes and options of one write.
 type write struct {
 	changes    []change
-	listed     bool   // it is sent as a write of several keys, even if it has only one
-	replicas   string // the parameter w; "" for none
+	listed     bool   // send it as a transaction, even if it has only one key
+	replicas   string // the query parameter w; "" if unset
 	repeatable bool
 	idMode     idMode
-	id         string // if naming is callerID
-	err        *Error // why it cannot be asked for
+	id         string // the idempotency key, if idMode is callerID
+	err        *Error // set if the write is invalid
 }
 
 func newWrite(parts []Part) *write {
@@ -78,7 +79,7 @@ func newWrite(parts []Part) *write {
 	return w
 }
 
-// newKeyWrite is the write of one change, whose options are of both kinds.
+// newKeyWrite returns a write of a single change. The options may apply to the key or to the whole write.
 func newKeyWrite(c change, options []Option) *write {
 	for _, o := range options {
 		if o.applyKey != nil {
@@ -101,14 +102,15 @@ func (w *write) reject(key, reason string) {
 	}
 }
 
-// rejectCallerID is for calls that make several writes, or cannot use an old answer.
+// rejectCallerID marks the write as invalid if it has the option ID. It is for calls that make several writes or
+// cannot use a replayed response.
 func (w *write) rejectCallerID(call string) {
 	if w.idMode == callerID {
 		w.reject("", call+" chooses its ids itself; ID is for single writes")
 	}
 }
 
-// changeOf returns nil if the write does not name the key.
+// changeOf returns the change to key, or nil if the write has none.
 func (w *write) changeOf(key string) *change {
 	if i := slices.IndexFunc(w.changes, func(c change) bool { return c.key == key }); i >= 0 {
 		return &w.changes[i]
@@ -116,7 +118,7 @@ func (w *write) changeOf(key string) *change {
 	return nil
 }
 
-// write has a write made. The answer tells of the first key, or of the key that failed.
+// write validates and sends w. The response describes the first key, or the key whose change failed.
 func (s *Store) write(ctx context.Context, w *write) (*nodeResponse, error) {
 	if len(w.changes) == 0 {
 		w.reject("", "the write has no key")
@@ -148,7 +150,7 @@ func isValidID(id string) bool {
 	return id != "" && len(id) <= 255 && strings.Trim(id, ` "`) == id && !strings.ContainsFunc(id, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
-// unmetKey is the key whose condition has failed, if that is the error.
+// unmetKey reports whether err is a NotMet error, and returns the key whose condition failed.
 func unmetKey(err error) (key string, failed bool) {
 	if e, ok := errors.AsType[*Error](err); ok && e.Code == NotMet {
 		return e.Key, true
@@ -156,7 +158,8 @@ func unmetKey(err error) (key string, failed bool) {
 	return "", false
 }
 
-// request takes the route of one key where that can say it all.
+// request encodes the write. It uses the single-key endpoint if that can express the write, and a transaction
+// otherwise.
 func (w *write) request() *request {
 	first := &w.changes[0]
 	r := keyRequest(http.MethodPost, first.key)
@@ -168,19 +171,19 @@ func (w *write) request() *request {
 			changes[i] = w.changes[i].listed()
 		}
 		r.path, r.key = listPath, ""
-		r.body, _ = marshalPlain(map[string]any{"changes": changes}) // its values are JSON already
+		r.body, _ = marshalPlain(map[string]any{"changes": changes}) // cannot fail: the values are already JSON
 		return r
 	}
 	switch r.condition = first.condition; {
 	case first.Delete:
 		r.method = http.MethodDelete
-	case first.Value != nil && first.TTL == "": // the most frequent write spares the encoder a second pass over its value
+	case first.Value != nil && first.TTL == "": // fast path for the most common write: skip re-encoding the value
 		r.method, r.body = http.MethodPut, slices.Concat([]byte(`{"value":`), first.Value, []byte("}"))
 	case first.Value != nil:
 		r.method = http.MethodPut
 		fallthrough
 	default:
-		r.body, _ = marshalPlain(first) // likewise
+		r.body, _ = marshalPlain(first) // cannot fail: the values are already JSON
 	}
 	return r
 }

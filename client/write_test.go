@@ -22,7 +22,7 @@ func wantErr(t *testing.T, err, want error) {
 	}
 }
 
-// wantNotMet wants the condition of a key to have failed.
+// wantNotMet fails the test unless err is a NotMet error for key.
 func wantNotMet(t *testing.T, err error, key string) {
 	t.Helper()
 	if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.NotMet || e.Key != key {
@@ -30,7 +30,7 @@ func wantNotMet(t *testing.T, err error, key string) {
 	}
 }
 
-// wantValues wants keys to have values; "" stands for none.
+// wantValues checks the values of keys; "" stands for a missing key.
 func wantValues(ctx context.Context, t *testing.T, store *client.Store, want map[string]string) {
 	t.Helper()
 	read, err := store.Read(ctx, slices.Collect(maps.Keys(want))...)
@@ -64,7 +64,7 @@ func TestCountersAndSets(t *testing.T) {
 	wantValues(ctx, t, store, map[string]string{"stock": "4", "cart": `["<b>",1]`, "none": ""})
 }
 
-// TestBothSidesWrite cuts one node off. Its client adds, inserts and writes several keys all the same.
+// TestBothSidesWrite partitions one node, and checks that both sides accept additions, insertions and transactions.
 func TestBothSidesWrite(t *testing.T) {
 	t.Parallel()
 	nodes := storetest.New(t)
@@ -104,7 +104,7 @@ func TestWrite(t *testing.T) {
 	wantValues(ctx, t, store, map[string]string{"a": "", "b": "0", odd: "null"})
 }
 
-// TestInvalidWrites wants them refused before a node is asked.
+// TestInvalidWrites checks that invalid writes are rejected before any request is sent.
 func TestInvalidWrites(t *testing.T) {
 	store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
 		t.Errorf("%s %s was sent", r.Method, r.URL)
@@ -136,8 +136,8 @@ func TestInvalidWrites(t *testing.T) {
 	}
 }
 
-// TestTransact has clients take from either of two keys while their sum is positive. Without a condition on the key that is only
-// read, two clients would take the last one.
+// TestTransact makes clients decrement one of two keys while their sum is positive. Without a condition on the key
+// that is only read, two clients could both take the last unit (write skew).
 func TestTransact(t *testing.T) {
 	t.Parallel()
 	nodes, ctx := storetest.Start(t, 4, 2), client.WithSession(t.Context())
@@ -165,7 +165,8 @@ func TestTransact(t *testing.T) {
 	clients.Wait()
 	wantValues(ctx, t, store, map[string]string{"taken": "20"})
 
-	// A key that is only read changes meanwhile. Then the caller's own conditions fail, which is no reason to try again.
+	// First a key that is only read changes concurrently, which causes a retry. Then the caller's own conditions
+	// fail, which must not.
 	calls := 0
 	_, err := store.Transact(ctx, []string{"new"}, func(read map[string]client.Entry) ([]client.Part, error) {
 		if calls++; calls == 1 {

@@ -10,12 +10,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// disk is an httpnode.Log in memory that outlives its node.
+// disk is an in-memory httpnode.Log that survives restarts of its node.
 type disk struct {
 	mu       sync.Mutex
 	records  map[string][]byte
 	position core.Position
-	advanced func(core.Position, error) // nil: no node uses the disk
+	advanced func(core.Position, error) // nil while no node uses the disk
 }
 
 func (d *disk) Restore() (records []core.Record, position core.Position, err error) {
@@ -55,7 +55,7 @@ func (d *disk) Close() error {
 	return nil
 }
 
-// fail halts the node that uses the disk.
+// fail reports a disk error, which halts the node that uses the disk.
 func (d *disk) fail() {
 	d.mu.Lock()
 	advanced := d.advanced

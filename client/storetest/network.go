@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// listen opens a port below those that systems hand out by themselves, so that it stays free while its node is down.
+// listen opens a port below the ephemeral range, so that the port stays free while its node is down.
 func listen() (listener net.Listener, err error) {
 	for range 100 {
 		if listener, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 12_000+rand.IntN(20_000))); err == nil {
@@ -18,12 +18,12 @@ func listen() (listener net.Listener, err error) {
 	return listener, err
 }
 
-// network holds back the bytes of nodes that hang, and those between the sides of a cut.
+// network blocks the traffic of hung nodes, and traffic across a partition.
 type network struct {
 	mu      sync.Mutex
-	changed chan struct{}   // closed by the next change
-	hangs   map[string]bool // by address
-	side    map[string]int  // by address: the number of the last cut that named it
+	changed chan struct{}   // closed on the next change
+	hangs   map[string]bool // keyed by address
+	side    map[string]int  // maps an address to the number of the last Cut that included it
 	cuts    int
 }
 
@@ -39,7 +39,7 @@ func (n *network) change(do func()) {
 	n.changed = make(chan struct{})
 }
 
-// waitConnected waits until bytes can move between a node and a peer, "" for whoever has dialled the node.
+// waitConnected blocks until traffic can flow between node and peer. peer is "" for an incoming connection.
 func (n *network) waitConnected(open context.Context, node, peer string) error {
 	for {
 		n.mu.Lock()
@@ -58,7 +58,7 @@ func (n *network) waitConnected(open context.Context, node, peer string) error {
 	}
 }
 
-// port is where the process of a node meets the network.
+// port is the listener and dialer of one run of a node.
 type port struct {
 	net.Listener
 	network *network
@@ -101,7 +101,7 @@ func (p *port) wrap(c net.Conn, peer string) net.Conn {
 	return &conn{Conn: c, cancel: cancel, waitConnected: func() error { return p.network.waitConnected(open, node, peer) }}
 }
 
-// conn is a connection of a node.
+// conn is a node's connection. It blocks while the network holds back its traffic.
 type conn struct {
 	net.Conn
 	waitConnected func() error

@@ -17,7 +17,7 @@ import (
 // readyTimeout is how long a node may take to become ready.
 const readyTimeout = time.Minute
 
-// Node is a member of a store. Any goroutine may call its methods.
+// A Node is a member of a test cluster. Its methods are safe for concurrent use.
 type Node struct {
 	Address string // host:port
 
@@ -28,16 +28,16 @@ type Node struct {
 	process *process // nil while the node is down
 }
 
-// process is a node from one start to its end.
+// process is one run of a node, from start to exit.
 type process struct {
 	node  *httpnode.Node
 	port  *port
 	stop  context.CancelFunc
 	ended chan struct{}
-	err   error // why it has ended
+	err   error // the result of Run
 }
 
-// Client returns a new client that reaches this node alone, and is closed with the test.
+// Client returns a new client that can reach only this node. It is closed when the test ends.
 func (n *Node) Client() *client.Store {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address != n.Address {
@@ -48,10 +48,10 @@ func (n *Node) Client() *client.Store {
 	return n.store.client(client.Config{Nodes: []string{n.Address}, Transport: &http.Transport{DialContext: dial}})
 }
 
-// Shard is the number of the shard whose keys the node has, from 1 on; 0 while the node is down.
+// Shard returns the number of the node's shard, starting at 1. It returns 0 while the node is down.
 func (n *Node) Shard() (number int) {
 	if p := n.running(); p != nil {
-		number, _ = strconv.Atoi(p.node.Status().Shard) // else it has none
+		number, _ = strconv.Atoi(p.node.Status().Shard) // 0 if the node has no shard
 	}
 	return number
 }
@@ -62,29 +62,30 @@ func (n *Node) running() *process {
 	return n.process
 }
 
-// Hang has the node take connections, and neither read nor say anything, until Resume.
+// Hang makes the node unresponsive until [Node.Resume]: it accepts connections, but neither reads nor writes.
 func (n *Node) Hang() { n.store.net.change(func() { n.store.net.hangs[n.Address] = true }) }
 
-// Resume lets a node go on that hangs. It gets all that was sent to it meanwhile.
+// Resume undoes [Node.Hang]. The node then receives everything that was sent to it in the meantime.
 func (n *Node) Resume() { n.store.net.change(func() { delete(n.store.net.hangs, n.Address) }) }
 
-// Kill ends the node at once, as kill -9 does. Its disk stays.
+// Kill stops the node immediately, like kill -9. Its disk is preserved.
 func (n *Node) Kill() {
 	n.end(func(p *process) {
 		p.port.unplug()
 		n.disk.fail()
 		p.stop()
-		<-p.ended // it complains of its disk or its port
+		<-p.ended // its error, about the disk or the port, is expected
 	})
 }
 
-// LoseDisk kills the node, and empties its disk. After Start it joins again, and copies its shard from the others.
+// LoseDisk kills the node and erases its disk. After [Node.Start], the node rejoins the cluster and receives its
+// shard from the other replicas.
 func (n *Node) LoseDisk() {
 	n.Kill()
 	n.disk.Append(true, nil, 0)
 }
 
-// Stop ends the node in order, as SIGTERM does, and waits for that.
+// Stop shuts the node down gracefully, like SIGTERM, and waits until it has exited.
 func (n *Node) Stop() {
 	n.Resume()
 	n.end(func(p *process) {
@@ -106,7 +107,7 @@ func (n *Node) end(how func(*process)) {
 	n.Resume()
 }
 
-// Start starts the node with its disk if it is down, and waits until it is ready.
+// Start restarts the node from its disk if it is down, and waits until it is ready.
 func (n *Node) Start() {
 	n.mu.Lock()
 	if n.process == nil {
@@ -140,7 +141,8 @@ func (n *Node) run(listener net.Listener) {
 	n.process = p
 }
 
-// await waits until the node is as it should be, or down.
+// await waits until the node's status meets condition or the node is down. On timeout it fails the test with the text
+// failure.
 func (n *Node) await(failure string, condition func(httpnode.Status) bool) {
 	for begin, tick := time.Now(), time.Tick(5*time.Millisecond); ; <-tick {
 		p := n.running()

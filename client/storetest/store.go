@@ -1,12 +1,13 @@
-// Package storetest runs a real store inside the process of a test, and lets the test disturb it.
+// Package storetest runs a real Sequitur cluster inside a test process, and lets the test inject faults.
 //
 //	store := storetest.New(t)
 //	app := NewApp(store.Client())
 //	store.Nodes[0].Hang()
 //
-// The nodes are those of kvnode. They speak HTTP on 127.0.0.1, and their disks are in memory. A client
-// chooses its node by itself; Node.Client gives one that meets a certain node. Time is real: nodes
-// count each other as down after 2 s, and a node that hangs holds a write up for 3 s.
+// The nodes run the same code as kvnode. They serve HTTP on 127.0.0.1 and keep their disks in memory. [Store.Client]
+// returns a client that chooses nodes itself, and [Node.Client] returns one that is pinned to a node.
+//
+// The cluster runs in real time: nodes consider a silent peer down after 2 s, and a hung node delays a write by 3 s.
 package storetest
 
 import (
@@ -25,7 +26,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
-// Store is a store that runs until the end of its test.
+// Store is a cluster that runs until its test ends.
 type Store struct {
 	Nodes []*Node
 
@@ -34,13 +35,14 @@ type Store struct {
 	net    *network
 }
 
-// New starts three nodes that each have all keys, and waits until they are ready.
+// New starts a cluster of three nodes and one shard, and waits until it is ready.
 func New(t testing.TB) *Store {
 	t.Helper()
 	return Start(t, 3, 1)
 }
 
-// Start is New with so many nodes and shards. Each of several shards needs two nodes.
+// Start is like [New], with the given numbers of nodes and shards. With more than one shard, there must be at least
+// two nodes per shard.
 func Start(t testing.TB, nodes, shards int) *Store {
 	t.Helper()
 	if nodes < 1 || shards < 1 || shards > 1 && nodes < 2*shards {
@@ -63,7 +65,7 @@ func Start(t testing.TB, nodes, shards int) *Store {
 	return s
 }
 
-// each does something to all nodes at once.
+// each calls do for all nodes concurrently, and waits for the calls to return.
 func (s *Store) each(do func(*Node)) {
 	var all sync.WaitGroup
 	for _, n := range s.Nodes {
@@ -72,7 +74,7 @@ func (s *Store) each(do func(*Node)) {
 	all.Wait()
 }
 
-// Addresses are those of all nodes, as host:port.
+// Addresses returns the host:port addresses of all nodes.
 func (s *Store) Addresses() (all []string) {
 	for _, n := range s.Nodes {
 		all = append(all, n.Address)
@@ -80,7 +82,7 @@ func (s *Store) Addresses() (all []string) {
 	return all
 }
 
-// Client returns a new client of the store, which is closed with the test.
+// Client returns a new client for the cluster. It is closed when the test ends.
 func (s *Store) Client() *client.Store { return s.client(client.Config{Nodes: s.Addresses()}) }
 
 func (s *Store) client(config client.Config) *client.Store {
@@ -92,7 +94,7 @@ func (s *Store) client(config client.Config) *client.Store {
 	return c
 }
 
-// Cut cuts the network between some nodes and all others, until Heal. Clients reach both sides.
+// Cut partitions the given nodes from all others until [Store.Heal]. Clients can still reach both sides.
 func (s *Store) Cut(nodes ...*Node) {
 	s.net.change(func() {
 		s.net.cuts++
@@ -102,7 +104,8 @@ func (s *Store) Cut(nodes ...*Node) {
 	})
 }
 
-// Reshard divides keys and nodes among so many shards, and waits until these serve. All nodes should be up.
+// Reshard redistributes the keys and nodes over the given number of shards, and waits until the new shards are
+// serving. All nodes should be up.
 func (s *Store) Reshard(shards int) {
 	var err error
 	for begin := time.Now(); time.Since(begin) < readyTimeout; time.Sleep(100 * time.Millisecond) {
@@ -134,11 +137,13 @@ func (s *Store) requestReshard(shards int) (retry bool, err error) {
 		return false, nil
 	}
 	text, _ := io.ReadAll(response.Body)
-	// A busy machine can make a node count as down for a moment, and the store then has too few nodes.
+	// On a busy machine a node can briefly appear to be down, which leaves too few nodes. Retry if the cluster is
+	// large enough.
 	return shards >= 1 && 2*shards <= len(s.Nodes), fmt.Errorf("%s: %s", response.Status, text)
 }
 
-// Heal ends all faults: the network is whole, and each node is ready and hears the others.
+// Heal undoes all faults: it removes partitions, resumes hung nodes and restarts stopped ones. It waits until every
+// node is ready and sees all others as up.
 func (s *Store) Heal() {
 	s.net.change(func() {
 		clear(s.net.side)

@@ -61,7 +61,7 @@ func TestCut(t *testing.T) {
 	has(t.Context(), t, store.Nodes[0], false)
 	store.Heal()
 	has(ctx, t, store.Nodes[0], true)
-	store.Cut(store.Nodes[1:]...) // a test may end so
+	store.Cut(store.Nodes[1:]...) // a test may end during a partition
 }
 
 func TestHang(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// result is how drivers show one.
+// result returns a transaction result in the drivers' output format.
 func result(key string, existed bool, value any) object {
 	return object{"key": key, "existed": existed, "value": value}
 }
@@ -57,7 +57,7 @@ func testTransactions(t *testing.T, d *driver) {
 		returns(list{result("t", true, nil), result("a&b", true, nil), result("ключ", true, nil)})
 	c.do("get", "t").returns("absent")
 
-	bytes := json.RawMessage(`"b/\udcff"`) // no UTF-8
+	bytes := json.RawMessage(`"b/\udcff"`) // invalid UTF-8
 	c.do("write", list{object{"key": bytes, "value": 7}, deletion}).succeeds()
 	c.do("get", bytes).returns(7)
 	if got := string(c.do("read", list{bytes}).Result); !strings.Contains(got, string(bytes)) {
@@ -65,7 +65,7 @@ func testTransactions(t *testing.T, d *driver) {
 	}
 }
 
-// testMissingTag names a condition without a tag. No such write may be made.
+// testMissingTag sends conditional writes with a missing ETag. None of them may be applied.
 func testMissingTag(t *testing.T, d *driver) {
 	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
 	c.do("put", "k", 1).succeeds()
@@ -102,7 +102,7 @@ func testElementsOfGo(t *testing.T, d *driver) {
 	c.do("get", "s").returns(list{})
 }
 
-// testLongLease has a lease whose renewal is further away than one timer of JavaScript reaches.
+// testLongLease uses a lease whose renewal is further away than the longest JavaScript timer.
 func testLongLease(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
@@ -135,13 +135,13 @@ func testLease(t *testing.T, d *driver) {
 	ada.do("release").succeeds()
 	bo.do("write holding", list{object{"key": "k", "ifValue": "ada"}}).succeeds()
 
-	// Its next renewal tells it, 10 s after the start; its time would last for 28 s.
+	// The next renewal, 10 s after the start, detects the loss. The lease would otherwise last for 28 s.
 	must(t, store.Client().Put(t.Context(), "lease", "taken away", client.IfMatch("*")))
 	await(t, "the lease ends", func() bool { return bo.do("ended").is(true) })
 	bo.do("get", "lease").returns("taken away")
 }
 
-// testLeaseCutOff wants a lease to end for its holder before another one has it.
+// testLeaseCutOff checks that a partitioned holder sees its lease end before another client acquires it.
 func testLeaseCutOff(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	ada, bo := d.openPinned("a", 600, store.Nodes[0].Address), d.openPinned("b", 30, store.Nodes[1].Address)

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// cases are what each client has to do.
+// cases are the tests that every client must pass.
 var cases = map[string]func(*testing.T, *driver){
 	"keys and values": testKeysAndValues, "conditions": testConditions, "listing": testListing,
 	"bad input": testBadInput, "closed store": testSecuredCluster,
@@ -82,19 +82,19 @@ func runCases(t *testing.T, command ...string) {
 	}
 }
 
-// driver is a process with clients. It starts with its first command.
+// driver is a subprocess that hosts clients. It is started by its first command.
 type driver struct {
 	t       *testing.T
 	command []string
-	caFile  string // a file with a certificate to trust, "" for none
-	gated   bool   // the command burst itself holds the calls until all have started
+	caFile  string // the file of a CA certificate to trust; "" if none
+	gated   bool   // the burst command itself holds back the calls until all have started
 	in      io.Writer
 	out     *json.Decoder
 }
 
 func (d *driver) start() {
 	d.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // it ends a client that hangs
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // kills a driver that hangs
 	process := exec.CommandContext(ctx, d.command[0], d.command[1:]...)
 	process.Env = append(os.Environ(), "PYTHONPATH=../../client/python", "NODE_EXTRA_CA_CERTS="+d.caFile)
 	process.Stderr = d.t.Output()
@@ -116,13 +116,13 @@ type (
 	list   = []any
 )
 
-// remote is a client with one session, inside a driver.
+// remote is a handle for a client session inside a driver.
 type remote struct {
 	*driver
 	name string
 }
 
-// open makes a client.
+// open creates a client in the driver.
 func (d *driver) open(name string, config object, nodes ...string) remote {
 	d.t.Helper()
 	c := remote{d, name}
@@ -130,20 +130,20 @@ func (d *driver) open(name string, config object, nodes ...string) remote {
 	return c
 }
 
-// openPinned makes a client that asks no other nodes, and gives a call so many seconds.
+// openPinned creates a client that uses only the given nodes, with a call timeout in seconds.
 func (d *driver) openPinned(name string, seconds float64, nodes ...string) remote {
 	d.t.Helper()
 	return d.open(name, object{"discover": false, "timeout": seconds}, nodes...)
 }
 
-// session makes a new session of the client.
+// session creates a new session of the client, starting from the tokens in seen.
 func (c remote) session(name, seen string) remote {
 	c.t.Helper()
 	c.do("session", name, seen).succeeds()
 	return remote{c.driver, name}
 }
 
-// outcome is how a command has ended.
+// outcome is the result or error of a command.
 type outcome struct {
 	Result      json.RawMessage
 	Error, Text string
@@ -189,7 +189,7 @@ func (o outcome) succeeds() outcome {
 	return o.fails("")
 }
 
-// wantMessage wants words in the text of an error.
+// wantMessage checks that the error message contains words.
 func (o outcome) wantMessage(words string) {
 	o.t.Helper()
 	if !strings.Contains(o.Text, words) {
@@ -197,7 +197,7 @@ func (o outcome) wantMessage(words string) {
 	}
 }
 
-// is compares the result, or what a failed condition has found.
+// is reports whether the result equals want. After a failed condition, the result is the current entry.
 func (o outcome) is(want any) bool {
 	o.t.Helper()
 	var got, wanted any
@@ -247,7 +247,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// entry is how drivers show one.
+// entry returns an entry in the drivers' output format.
 func entry(key string, value any, expires bool) object {
 	return object{"key": key, "value": value, "expires": expires}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// openAndDiscover is a client that was given the first node, and has learned the others.
+// openAndDiscover creates a client configured with the first node, and waits until it has discovered the others.
 func openAndDiscover(d *driver, store *storetest.Store) remote {
 	d.t.Helper()
 	c := d.open("a", object{}, store.Nodes[0].Address)
@@ -19,7 +19,7 @@ func openAndDiscover(d *driver, store *storetest.Store) remote {
 	return c
 }
 
-// testNodeDies kills each node in turn, so also the one that the client prefers.
+// testNodeDies kills each node in turn, which includes the client's preferred node.
 func testNodeDies(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	c := openAndDiscover(d, store)
@@ -38,7 +38,7 @@ func testNodeDies(t *testing.T, d *driver) {
 func testNodeHangs(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	c := openAndDiscover(d, store)
-	pinned := d.openPinned("b", 600, store.Nodes[0].Address) // it must not wait for its time-out
+	pinned := d.openPinned("b", 600, store.Nodes[0].Address) // it must not wait for its timeout
 	pinned.do("put", "k", 0, object{"replicas": "all"}).succeeds()
 	store.Nodes[0].Hang()
 	store.Nodes[1].Hang()
@@ -63,7 +63,7 @@ func testTruncatedResponse(t *testing.T, d *driver) {
 	}
 }
 
-// testLateWrite delivers a write after its client was told that the outcome is unknown.
+// testLateWrite delivers a write after the client has reported an unknown outcome. The node must reject it.
 func testLateWrite(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
@@ -83,7 +83,7 @@ func testLateWrite(t *testing.T, d *driver) {
 	c.do("get", "k").returns("absent")
 }
 
-// testRejectedWrites has the node itself refuse writes, as too late. Nothing was done, so they are repeated.
+// testRejectedWrites makes the node reject writes as too late. They were not applied, so the client retries them.
 func testRejectedWrites(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
@@ -96,14 +96,14 @@ func testRejectedWrites(t *testing.T, d *driver) {
 	f.wantRequests(t, 2, 2)
 	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) { reject(w, r) })
 	d.openPinned("b", 2.5, f.url).do("put", "k", 2).fails("unavailable")
-	f.wantRequests(t, 3, 6) // the pauses double from 50 ms
+	f.wantRequests(t, 3, 6) // the backoff doubles from 50 ms
 }
 
 func testTookEffect(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	store.Nodes[2].Kill()
 	c := d.openPinned("a", 20, store.Nodes[0].Address)
-	c.do("put", "k", 1, object{"replicas": "all"}).fails("took-effect") // after 5 s, at a node that lives
+	c.do("put", "k", 1, object{"replicas": "all"}).fails("took-effect") // after 5 s, at a healthy node
 	if c.do("seen").text() == "" {
 		t.Error("the session has not seen its write")
 	}

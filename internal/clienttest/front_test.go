@@ -19,20 +19,20 @@ import (
 
 const idHeader = "Idempotency-Key"
 
-// faultProxy is a proxy. A case decides what becomes of each request about keys.
+// faultProxy is a reverse proxy that lets a test case intercept the requests on keys.
 type faultProxy struct {
 	url    string
 	handle atomic.Pointer[interceptor]
-	window atomic.Pointer[string] // which it tells in place of the node's
+	window atomic.Pointer[string] // if set, replaces the repeat window that the node reports
 
 	mu       sync.Mutex
-	requests []request // about keys, since the last call of set
+	requests []request // the requests on keys since the last call of set
 }
 
-// request is what a case wants to know of one.
+// request holds the idempotency key and the parameter w of a recorded request.
 type request struct{ id, w string }
 
-// interceptor handles a request about keys; n counts them from 1.
+// interceptor handles a request on keys. n numbers the requests from 1.
 type interceptor func(n int64, w http.ResponseWriter, r *http.Request)
 
 func newFaultProxy(t *testing.T, node *storetest.Node) *faultProxy {
@@ -75,14 +75,14 @@ func (f *faultProxy) set(d interceptor) {
 	f.handle.Store(&d)
 }
 
-// setWindow sets for how many seconds the node seems to keep ids; "": it does not tell.
+// setWindow overrides how many seconds the node claims to keep idempotency keys. "" removes the field.
 func (f *faultProxy) setWindow(seconds string) { f.window.Store(&seconds) }
 
 func (f *faultProxy) routeTo(node *storetest.Node) {
 	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) { proxyTo(node, w, r) })
 }
 
-// interceptNext disturbs the next request alone.
+// interceptNext intercepts the next request only, and forwards later ones to node.
 func (f *faultProxy) interceptNext(node *storetest.Node, disturb http.HandlerFunc) {
 	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
 		if n == 1 {
@@ -93,7 +93,8 @@ func (f *faultProxy) interceptNext(node *storetest.Node, disturb http.HandlerFun
 	})
 }
 
-// attempts describes the requests so far: "none" has no id, and "id2 w=1" has the second id and that w.
+// attempts describes the requests so far. "none" is a request without an idempotency key, and "id2 w=1" is one with
+// the second distinct idempotency key and w=1.
 func (f *faultProxy) attempts() (all []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -128,14 +129,14 @@ func proxyTo(node *storetest.Node, w http.ResponseWriter, r *http.Request) {
 	proxy.ServeHTTP(w, r)
 }
 
-// recordResponse is the answer of a node.
+// recordResponse forwards r to node and returns the response.
 func recordResponse(node *storetest.Node, r *http.Request) *httptest.ResponseRecorder {
 	response := httptest.NewRecorder()
 	proxyTo(node, response, r)
 	return response
 }
 
-// awaitAlone waits until a node counts all others as down.
+// awaitAlone waits until node considers all other nodes down.
 func awaitAlone(t *testing.T, node *storetest.Node) {
 	t.Helper()
 	await(t, "the node is alone", func() bool {
@@ -144,7 +145,7 @@ func awaitAlone(t *testing.T, node *storetest.Node) {
 	})
 }
 
-// rejection answers as a node does that has done nothing.
+// rejection returns a handler that responds like a node that rejects a request without applying it.
 func rejection(status int, code, needs string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(status)
@@ -152,7 +153,8 @@ func rejection(status int, code, needs string) http.HandlerFunc {
 	}
 }
 
-// cutOff has a node answer, and breaks the connection after a share of the body; below 0, before the status.
+// cutOff returns a handler that forwards a request to node and breaks the connection after the given fraction of the
+// response body. With a negative fraction, it breaks the connection before the status.
 func cutOff(node *storetest.Node, share float64) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		whole := recordResponse(node, r)

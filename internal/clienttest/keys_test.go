@@ -17,7 +17,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// testKeysAndValues has the Go client look, too: a mistake in both directions would go unseen otherwise.
+// testKeysAndValues also reads each key with the Go client, which catches encoding errors that a round trip would
+// cancel out.
 func testKeysAndValues(t *testing.T, d *driver) {
 	store := storetest.Start(t, 4, 2)
 	c, witness := d.open("a", object{}, store.Nodes[0].Address), store.Client()
@@ -48,7 +49,7 @@ func testKeysAndValues(t *testing.T, d *driver) {
 		c.do("get", "v").returns(value)
 	}
 
-	const bytes = `"b/\udcff\udce2\udc82-\udced\udca0\udc80"` // no UTF-8, and neither is the value
+	const bytes = `"b/\udcff\udce2\udc82-\udced\udca0\udc80"` // neither this key nor its value is valid UTF-8
 	c.do("put", json.RawMessage(bytes), json.RawMessage(`"\ud800"`)).succeeds()
 	stored("b/\xff\xe2\x82-\xed\xa0\x80", "\ufffd")
 	if got := string(c.do("entries", "b/").Result); !strings.Contains(got, bytes) || !strings.Contains(got, `"\ud800"`) {
@@ -66,7 +67,7 @@ func testConditions(t *testing.T, d *driver) {
 	c.do("delete", "k", one).fails("not-met")
 	c.do("delete", "k", object{"ifMatch": c.do("tag", "k").text()}).returns(true)
 	c.do("put", "k", 3, one).fails("not-met").wantResult(nil)
-	c.do("put", "k", 3, object{"ifMatch": ""}).fails("invalid") // and not a write without a condition
+	c.do("put", "k", 3, object{"ifMatch": ""}).fails("invalid") // must not become an unconditional write
 
 	c.do("put", "k", 5, object{"ttl": 599.5}).succeeds()
 	c.do("update", "k", 0).returns(5)
@@ -152,7 +153,7 @@ func testSecuredCluster(t *testing.T, d *driver) {
 	stranger, _ := start()
 	var url string
 	url, d.caFile = start()
-	// A client that waited for its time-out would outlast its driver.
+	// A client that waited for this timeout would outlive its driver.
 	config := func(secret string) object { return object{"secret": secret, "authority": d.caFile, "timeout": 600} }
 
 	c := d.open("a", config(secret+"\n"), url)

@@ -11,7 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// testLostResponses loses the first answer to each kind of write. A second execution would give another result.
+// testLostResponses drops the first response to each kind of write. Applying the write twice would give a different
+// result.
 func testLostResponses(t *testing.T, d *driver) {
 	node := storetest.Start(t, 4, 2).Nodes[0]
 	f := newFaultProxy(t, node)
@@ -35,7 +36,8 @@ func testLostResponses(t *testing.T, d *driver) {
 	c.do("entries", "").returns(list{entry("m", 2, false), entry("n", 1, false)})
 }
 
-// testPlainWrite has another client write between a lost answer and the repetition, which must not undo that.
+// testPlainWrite lets another client write between a lost response and the retry. The retry must not overwrite that
+// write.
 func testPlainWrite(t *testing.T, d *driver) {
 	node := storetest.New(t).Nodes[0]
 	f := newFaultProxy(t, node)
@@ -76,7 +78,7 @@ func testCallerID(t *testing.T, d *driver) {
 	c.do("add", "n", 1).returns(2)
 }
 
-// testHangAfterWrite has the node that the client prefers make a write, and hang before its answer.
+// testHangAfterWrite makes the client's preferred node apply a write and hang before it responds.
 func testHangAfterWrite(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	var hung atomic.Bool
@@ -102,7 +104,7 @@ func testHangAfterWrite(t *testing.T, d *driver) {
 	c.do("read", list{"x", "y"}).returns(object{"x": 1, "y": -1})
 }
 
-// testStaysUnknown refuses the repetitions of a write that was made.
+// testStaysUnknown rejects the retries of a write that was applied. The outcome must remain unknown.
 func testStaysUnknown(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
@@ -125,7 +127,8 @@ func testStaysUnknown(t *testing.T, d *driver) {
 	}
 }
 
-// testMajorityGone has a client that would outlast its driver, if it waited for its time-out.
+// testMajorityGone checks that a client gives up when the quorum is lost. If it waited for its timeout, it would
+// outlive its driver.
 func testMajorityGone(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	node := store.Nodes[0]
@@ -166,7 +169,7 @@ func testWindow(t *testing.T, d *driver) {
 	f.wantRequests(t, 2, 10)
 }
 
-// testEarlierRelease refuses ids, as a store does during an update.
+// testEarlierRelease rejects idempotency keys, as a cluster does during a rolling upgrade.
 func testEarlierRelease(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
@@ -187,7 +190,8 @@ func testEarlierRelease(t *testing.T, d *driver) {
 	})
 }
 
-// testEarlierNode has a node that tells of no window, as releases before 0.4.0 do. It must get no POST.
+// testEarlierNode simulates a release before 0.4.0, which reports no repeat window. That node must not receive a
+// POST.
 func testEarlierNode(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	earlier, updated := newFaultProxy(t, node), newFaultProxy(t, node)
@@ -195,7 +199,7 @@ func testEarlierNode(t *testing.T, d *driver) {
 	c := d.openPinned("a", 2.5, earlier.url)
 	c.do("put", "k", 1).succeeds()
 	c.do("add", "n", 1).fails("unavailable").wantMessage("update it")
-	updated.interceptNext(node, rejection(http.StatusServiceUnavailable, "unavailable", "")) // so that both nodes have their turn
+	updated.interceptNext(node, rejection(http.StatusServiceUnavailable, "unavailable", "")) // so that both nodes are tried
 	d.openPinned("b", 20, earlier.url, updated.url).do("add", "n", 1).returns(1)
 	earlier.wantAttempts(t, "none")
 
@@ -203,7 +207,8 @@ func testEarlierNode(t *testing.T, d *driver) {
 	c.do("add", "n", 1).returns(2)
 }
 
-// testPartition writes on both sides. The smaller one makes all that needs no quorum by nature.
+// testPartition writes on both sides of a partition. The minority side must accept every write that does not
+// inherently need a quorum.
 func testPartition(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	f := newFaultProxy(t, store.Nodes[0])
@@ -230,7 +235,7 @@ func testPartition(t *testing.T, d *driver) {
 		{"add", "n", 1, object{"max": 100}}, {"add", "n", 1, object{"id": "own"}}, {"put", "y", 1, object{"ifAbsent": true}},
 		{"write", list{object{"key": "n", "add": 1}, object{"key": "y", "value": 1}}},
 	} {
-		if o := hasty.do(command...); o.Error != "unknown" { // its time may end during an attempt
+		if o := hasty.do(command...); o.Error != "unknown" { // the timeout may expire during an attempt
 			o.fails("unavailable")
 		}
 	}

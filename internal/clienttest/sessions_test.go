@@ -11,12 +11,12 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// testReadYourWrites reads at a node that cannot have the write. Only a token keeps it from answering.
+// testReadYourWrites reads at a node that cannot have the write. Only the session's token prevents a stale response.
 func testReadYourWrites(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	f := newFaultProxy(t, store.Nodes[0])
 	writer := d.openPinned("a", 2, f.url)
-	d.openPinned("first", 20, f.url).do("put", "other", 0).succeeds() // the first id of a store waits for the releases of its members
+	d.openPinned("first", 20, f.url).do("put", "other", 0).succeeds() // the first idempotent write waits until the members' releases are known
 	store.Cut(store.Nodes[2])
 	writer.do("put", "k", 1).succeeds()
 	seen := writer.do("seen").text()
@@ -32,7 +32,7 @@ func testReadYourWrites(t *testing.T, d *driver) {
 	d.openPinned("d", 20, f.url).session("e", seen).do("get", "k").returns(1)
 }
 
-// testConcurrentCalls has two writes of a session under way at once, on either side of a cut.
+// testConcurrentCalls has two writes of one session in flight at once, on opposite sides of a partition.
 func testConcurrentCalls(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	f := newFaultProxy(t, store.Nodes[0])
@@ -83,7 +83,7 @@ func testCorruptToken(t *testing.T, d *driver) {
 	p := newStrictProxy(t, store, "")
 	c := d.openPinned("a", 20, p.url).session("a", good)
 	c.do("merge", corrupt).succeeds()
-	for range 2 { // the first call learns which store this is, and the second removes the corrupt token
+	for range 2 { // the first call identifies the cluster, and the second removes the corrupt token
 		c.do("get", "app/other").returns("absent")
 		p.wantCovers("the last request", p.lastSent(), good)
 	}

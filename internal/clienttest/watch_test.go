@@ -10,13 +10,13 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// step is how drivers show one.
+// step returns a watch step in the drivers' output format.
 func step(all bool, changes object) object { return object{"all": all, "changes": changes} }
 
 func testWatch(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	writer := d.open("a", object{}, store.Addresses()...)
-	large := strings.Repeat("é😀", 100_000) // several reads, which end inside characters
+	large := strings.Repeat("é😀", 100_000) // needs several reads, which split characters
 	writer.do("put", "w/\n1", large, object{"replicas": "all"}).succeeds()
 	c := writer.session("b", "")
 	c.do("watch", "w/").succeeds()
@@ -31,12 +31,12 @@ func testWatch(t *testing.T, d *driver) {
 	}
 	c.do("step").returns(step(false, object{"w/2": "deleted"}))
 	c.do("fresh").returns(true)
-	wantTokens(t, c, 1) // for all steps
+	wantTokens(t, c, 1) // one token covers all steps
 	c.do("unwatch").succeeds()
 	c.do("step").returns(nil)
 }
 
-// testWatchFailsOver wants what was written while no node told of it, and not all keys again.
+// testWatchFailsOver checks that a resumed watch delivers the changes that it missed, and not all keys again.
 func testWatchFailsOver(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	f := newFaultProxy(t, store.Nodes[0])
@@ -58,7 +58,7 @@ func testWatchFailsOver(t *testing.T, d *driver) {
 	c.do("step").returns(step(false, object{"new": 2}))
 }
 
-// testPartialStep has a stream with a step of two events, which ends within the next step.
+// testPartialStep serves a stream with one step of two events, and ends it in the middle of the next step.
 func testPartialStep(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	must(t, node.Client().Put(t.Context(), "real", 1))

@@ -1,8 +1,9 @@
-// Package jar keeps what a client has seen in cookies, for clients that keep cookies and know nothing of causal-metadata.
+// Package jar stores a session's tokens in cookies, for HTTP clients that support cookies but not causal-metadata.
 //
-// A cookie is never changed: its name is made from the token in it. An answer adds a cookie for what it covers, and removes those
-// that came with its request, which it covers too. So answers may arrive in any order, and what one of them told is not lost to
-// another one that was under way at the same time: the next request sends the cookies of both.
+// A cookie is never overwritten, because its name is derived from its token. A response adds a cookie for its own
+// token and deletes the cookies that came with the request, which that token covers. Responses may therefore arrive
+// in any order. Concurrent responses cannot overwrite each other's tokens, and the next request sends the cookies of
+// both.
 package jar
 
 import (
@@ -14,7 +15,7 @@ import (
 
 const (
 	prefix = "sequitur-"
-	// nameSuffixLen is how many characters of a token name its cookie: its last ones, which have its MAC.
+	// nameSuffixLen is the number of trailing token characters, which encode the MAC, that go into the cookie's name.
 	nameSuffixLen = 11
 	// MaxToken is the longest token that fits: browsers keep up to 4,096 bytes of a cookie, its attributes included.
 	MaxToken = 4000
@@ -36,21 +37,21 @@ func Sent(r *http.Request) (tokens []string) {
 	return tokens
 }
 
-// optInCookie is the cookie of a client that has seen nothing yet, and wants to be told.
+// optInCookie is the name of the cookie that marks a client that uses cookie sessions but may have no token yet.
 const optInCookie = prefix + "session"
 
-// Wants tells whether a client keeps its session in cookies, be they good or bad ones.
+// Wants reports whether the client keeps its session in cookies, whether or not they are valid.
 func Wants(r *http.Request) bool {
 	return len(r.Header["Cookie"]) > 0 && slices.ContainsFunc(r.Cookies(), func(c *http.Cookie) bool { return strings.HasPrefix(c.Name, prefix) })
 }
 
-// Begin has the client keep its session in cookies from now on.
+// Begin sets the cookie that makes the client keep its session in cookies from now on.
 func Begin(header http.Header, r *http.Request) {
 	header.Add("Set-Cookie", optInCookie+"=cookie"+attributes(r))
 }
 
-// attributes are those of a cookie for the sender of a request. A client that speaks TLS sends it back
-// by TLS alone. Behind a proxy, the proxy knows what the client speaks.
+// attributes returns the cookie attributes for the client that sent r. If the client uses TLS, the cookie is Secure.
+// Behind a proxy, X-Forwarded-Proto indicates whether it does.
 func attributes(r *http.Request) string {
 	const always = "; Path=/; HttpOnly; SameSite=Lax"
 	scheme, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Proto"), ",")
@@ -60,8 +61,8 @@ func attributes(r *http.Request) string {
 	return always
 }
 
-// Keep has the client keep some tokens, in place of those that came with its request, which they cover. If one does not fit, the
-// client keeps what it has.
+// Keep sets cookies for tokens and deletes those for sent, the tokens of the request, which tokens must cover. If a
+// token is too long for a cookie, Keep leaves all cookies unchanged.
 func Keep(header http.Header, r *http.Request, tokens, sent []string) {
 	if slices.ContainsFunc(tokens, func(token string) bool { return len(token) > MaxToken }) {
 		return

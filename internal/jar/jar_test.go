@@ -14,8 +14,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestNothingIsForgotten sends requests one beside the other, and lets answers come in any order. A token stands for a set of
-// letters; at any time the cookies stand for all that the answers told.
+// TestNothingIsForgotten sends concurrent requests and delivers the responses in any order. Each token represents a
+// set of letters. At all times, the cookies must cover every letter that a response has returned.
 func TestNothingIsForgotten(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		kept, err := cookiejar.New(nil)
@@ -24,7 +24,7 @@ func TestNothingIsForgotten(t *testing.T) {
 		}
 		at := &url.URL{Scheme: "http", Host: "store", Path: "/key-value-store/x"}
 		received := map[string]bool{}
-		var inFlight [][]string // what was sent with each request
+		var inFlight [][]string // the tokens sent with each request
 		for n := range rapid.IntRange(1, 40).Draw(t, "steps") {
 			if len(inFlight) == 0 || len(inFlight) < 6 && rapid.Bool().Draw(t, "ask") {
 				r := &http.Request{Header: http.Header{}}
@@ -65,7 +65,7 @@ func TestNothingIsForgotten(t *testing.T) {
 	})
 }
 
-// tokensOf is a token for a set of letters, whose end names it; none for the empty set.
+// tokensOf returns a token that encodes a set of letters and ends in their checksum, or no token for the empty set.
 func tokensOf(seen map[string]bool) []string {
 	if len(seen) == 0 {
 		return nil
@@ -84,7 +84,7 @@ func lettersOf(token string) string {
 	return letters
 }
 
-// TestKeep wants a token that is there already to cost nothing, and one that no browser keeps to be left out.
+// TestKeep checks that an existing token is not set again, and that a token too long for a browser is not set at all.
 func TestKeep(t *testing.T) {
 	const one, two = "a-token-of-this-store", "another-token-of-it"
 	for _, test := range []struct {
@@ -144,7 +144,7 @@ func TestBurst(t *testing.T) {
 	}
 }
 
-// TestSent wants foreign cookies to be left alone.
+// TestSent checks that unrelated and damaged cookies are ignored.
 func TestSent(t *testing.T) {
 	r := &http.Request{Header: http.Header{"Cookie": {`id=3; sequitur--this-store=a-token-of-this-store; sequitur-x=y`, "sequitur--this-store=changed"}}}
 	if got := Sent(r); !slices.Equal(got, []string{"a-token-of-this-store"}) {
@@ -152,7 +152,7 @@ func TestSent(t *testing.T) {
 	}
 }
 
-// TestSecure wants a cookie to be for TLS alone if its client speaks TLS, whatever a proxy speaks.
+// TestSecure checks that a cookie is Secure exactly if the client uses TLS, regardless of the proxy's own connection.
 func TestSecure(t *testing.T) {
 	for _, test := range []struct {
 		url, forwarded string
