@@ -16,7 +16,7 @@ var (
 	ErrLeaseReleased = errors.New("client: the lease is released")
 )
 
-// A Lease is a distributed lock with a time to live, stored as a key. The client renews it in the background until
+// Lease is a distributed lock with a time to live, stored as a key. The client renews it in the background until
 // [Lease.Release] or [Store.Close] is called, or the context that it was acquired with ends. A lease that is not
 // renewed expires. Its methods are safe for concurrent use.
 //

@@ -13,7 +13,7 @@ import (
 
 const listPath = "/key-value-store-keys"
 
-// An Entry is a key with its value and expiry time.
+// Entry is a key with its value and expiry time.
 type Entry struct {
 	Key     string
 	Value   json.RawMessage

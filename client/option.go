@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// An Option configures a write. The zero Option has no effect.
+// Option configures a write. The zero Option has no effect.
 //
 // [TTL], [AtLeast], [AtMost] and the conditions [IfAbsent], [IfExists] and [IfMatch] apply to one key. All other
 // options apply to the write as a whole. In [Store.Write], pass the first kind to a part such as [Put], and the

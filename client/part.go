@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// A Part is an argument of [Store.Write]: either a change to one key, created by [Put], [Delete], [Add], [Insert],
+// Part is an argument of [Store.Write]: either a change to one key, created by [Put], [Delete], [Add], [Insert],
 // [Remove] or [Check], or an [Option] for the whole write.
 type Part interface{ addTo(*write) }
 

@@ -21,7 +21,7 @@ type Config struct {
 	Nodes     []string          // one or more nodes, as host:port or URLs; the others are discovered
 	Secret    string            // the client's secret for a secured cluster; surrounding white space is ignored
 	TLS       *tls.Config       // sets the trusted CAs (default: the system's); if set, host:port implies https
-	Transport http.RoundTripper // if set, replaces the client's own transport, to which TLS applies
+	Transport http.RoundTripper // if set, replaces the built-in transport, and TLS only selects https
 	Patience  time.Duration     // timeout of a call, including retries (default 30 s); its context may end it sooner
 }
 

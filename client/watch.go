@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// A Change is a watch event: a key has a new value, or was deleted.
+// Change is a watch event: a key has a new value, or was deleted.
 type Change struct {
 	Entry
 	Deleted bool
@@ -29,7 +29,7 @@ func (c *Change) UnmarshalJSON(text []byte) error {
 	return c.Entry.UnmarshalJSON(text)
 }
 
-// A Step is a batch of changes that leads from one causally consistent state to the next. Apply each step as a whole,
+// Step is a batch of changes that leads from one causally consistent state to the next. Apply each step as a whole,
 // and your copy never contains a value without the writes that it depends on.
 type Step struct {
 	All     bool // discard the previous state: Changes lists every existing key
@@ -60,7 +60,7 @@ func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq2[Step, error]
 	return s.Watcher(prefix).Steps(ctx)
 }
 
-// A Watcher is a watch that also reports its staleness. See [Store.Watch].
+// Watcher is a watch that also reports its staleness. See [Store.Watch].
 type Watcher struct {
 	store  *Store
 	prefix string

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// A Result describes the effect of [Store.Write] on one key.
+// Result describes the effect of [Store.Write] on one key.
 type Result struct {
 	Existed bool      // whether the key existed before the write
 	Count   int64     // after Add, the new value of the counter

@@ -17,7 +17,7 @@ import (
 // readyTimeout is how long a node may take to become ready.
 const readyTimeout = time.Minute
 
-// A Node is a member of a test cluster. Its methods are safe for concurrent use.
+// Node is a member of a test cluster. Its methods are safe for concurrent use.
 type Node struct {
 	Address string // host:port
 
