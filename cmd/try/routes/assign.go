@@ -17,13 +17,13 @@ func (w *walker) assignment(s *ast.AssignStmt) {
 		w.assign(s.Lhs[0], v)
 		return
 	}
-	for i, v := range w.spread(s.Rhs, len(s.Lhs)) {
+	for i, v := range w.evalRHS(s.Rhs, len(s.Lhs)) {
 		w.assign(s.Lhs[i], v)
 	}
 }
 
-// spread returns n values for the right side of an assignment.
-func (w *walker) spread(right []ast.Expr, n int) []value {
+// evalRHS returns n values for the right side of an assignment.
+func (w *walker) evalRHS(right []ast.Expr, n int) []value {
 	values := make([]value, n)
 	for i, e := range right[:min(n, len(right))] {
 		if index, ok := e.(*ast.IndexExpr); ok && n == 2 && len(right) == 1 {
@@ -47,7 +47,7 @@ func (w *walker) declaration(s *ast.DeclStmt) {
 	}
 	for _, spec := range d.Specs {
 		if spec, ok := spec.(*ast.ValueSpec); ok {
-			for i, v := range w.spread(spec.Values, len(spec.Names)) {
+			for i, v := range w.evalRHS(spec.Values, len(spec.Names)) {
 				o := w.info.Defs[spec.Names[i]]
 				if o != nil && len(spec.Values) == 0 {
 					v = w.zero(o.Type())
@@ -60,13 +60,13 @@ func (w *walker) declaration(s *ast.DeclStmt) {
 
 func (w *walker) declare(o types.Object, v value) {
 	if o != nil {
-		w.scope.cells[o] = &cell{value: v, doubt: w.doubt}
+		w.scope.cells[o] = &cell{value: v, branchDepth: w.branchDepth}
 	}
 }
 
-// actual replaces a type parameter by its argument.
-func (w *walker) actual(t types.Type) types.Type {
-	if p, ok := bare(t).(*types.TypeParam); ok {
+// resolveTypeParam replaces a type parameter by its argument.
+func (w *walker) resolveTypeParam(t types.Type) types.Type {
+	if p, ok := baseType(t).(*types.TypeParam); ok {
 		if c := w.scope.find(p.Obj()); c != nil {
 			t, _ = c.value.(types.Type)
 		}
@@ -76,14 +76,14 @@ func (w *walker) actual(t types.Type) types.Type {
 
 // zero is a new variable of a type.
 func (w *walker) zero(t types.Type) value {
-	t = w.actual(t)
-	switch under(t).(type) {
+	t = w.resolveTypeParam(t)
+	switch underlying(t).(type) {
 	case *types.Struct:
 		return &object{typ: t}
 	case *types.Slice, *types.Map:
 		return &list{typ: t, open: true}
 	}
-	if among(nameOfType(t), "gin.H", "echo.Map", "fiber.Map", "bson.M") {
+	if isOneOf(nameOfType(t), "gin.H", "echo.Map", "fiber.Map", "bson.M") {
 		return &list{typ: types.NewMap(types.Typ[types.String], types.NewInterfaceType(nil, nil)), open: true}
 	}
 	return nil
@@ -100,7 +100,7 @@ func (w *walker) variable(o types.Object) *cell {
 	}
 	w.packages.cells[o] = c
 	outer, visit := w.scope, w.visit
-	w.scope, w.visit = w.packages.child(), &visitation{}
+	w.scope, w.visit = w.packages.child(), &requestWalk{}
 	w.frame = &frame{name: o.Name(), caller: w.frame, depth: w.frame.depth}
 	if e := w.globals[o]; e != nil {
 		c.value = first(w.eval(e))
@@ -109,7 +109,7 @@ func (w *walker) variable(o types.Object) *cell {
 	}
 	if _, ok := o.(*types.Var); ok {
 		if s, _ := textOf(c.value); !isPath(s) {
-			c.value = soften(c.value)
+			c.value = asGuess(c.value)
 		}
 	}
 	w.scope, w.visit, w.frame = outer, visit, w.frame.caller
@@ -124,8 +124,8 @@ func (w *walker) assign(target ast.Expr, v value) {
 			return
 		}
 		c := w.variable(w.info.Uses[e])
-		if w.doubt > c.doubt || v == nil && !isScalar(c.value) {
-			v = either(c.value, v)
+		if w.branchDepth > c.branchDepth || v == nil && !isScalar(c.value) {
+			v = merge(c.value, v)
 		}
 		c.value = v
 	case *ast.StarExpr:
@@ -139,13 +139,13 @@ func (w *walker) assign(target ast.Expr, v value) {
 		}
 		owner := w.eval(e.X)
 		if _, isInput := v.(*input); isInput && owner == nil && isStruct(w.info.TypeOf(e.X)) { // a record that is being changed
-			owner = &object{typ: w.info.TypeOf(e.X), vague: true}
+			owner = &object{typ: w.info.TypeOf(e.X), typeOnly: true}
 			w.assign(e.X, owner)
 		}
 		w.setField(owner, e.Sel, v)
 	case *ast.IndexExpr:
 		key := w.eval(e.Index)
-		w.visit.keyed(key)
+		w.visit.usedAsKey(key)
 		if l, ok := w.eval(e.X).(*list); ok && !w.serving() && v != nil && len(l.keys) == len(l.items) {
 			l.open = true
 			if i := slices.IndexFunc(l.keys, func(k value) bool { return sameScalar(k, key) }); i >= 0 {
@@ -170,39 +170,39 @@ func (w *walker) setField(owner value, name *ast.Ident, v value) {
 			w.visit.path = s
 		}
 		return
-	case *foreign:
+	case *external:
 		w.configure(name.Name, v)
 		return
 	case *object:
 		if _, isInput := v.(*input); !w.serving() || isInput || o.fields[name.Name] == nil {
-			o.set(name.Name, either(o.fields[name.Name], v))
+			o.set(name.Name, merge(o.fields[name.Name], v))
 		}
 	}
-	w.remember(w.info.Uses[name], v)
+	w.rememberField(w.info.Uses[name], v)
 }
 
-// remember keeps the value of a field for the objects of its type whose making was not seen.
-func (w *walker) remember(field types.Object, v value) {
+// rememberField keeps the value of a field for the objects of its type whose making was not seen.
+func (w *walker) rememberField(field types.Object, v value) {
 	if field != nil && v != nil && !w.serving() {
-		w.fields[field] = either(w.fields[field], v)
+		w.fields[field] = merge(w.fields[field], v)
 	}
 }
 
 // unsetField is the value of a field that the walk did not see set in this object.
 func (w *walker) unsetField(owner value, t types.Type, field *types.Var) value {
 	o, known := owner.(*object)
-	known = known && !o.vague
+	known = known && !o.typeOnly
 	if v := w.fields[field]; v != nil && !known {
 		return v
 	}
-	if s, ok := under(t).(*types.Struct); ok {
+	if s, ok := underlying(t).(*types.Struct); ok {
 		for i := range s.NumFields() {
 			if s.Field(i) != field {
 				continue
 			}
 			for _, key := range []string{"default", "envDefault", "env-default"} {
 				if d, ok := reflect.StructTag(s.Tag(i)).Lookup(key); ok {
-					return scalar{is: d, soft: true}
+					return scalar{is: d, guess: true}
 				}
 			}
 		}

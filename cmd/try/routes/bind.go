@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// bindBy is a method of a framework that fills a struct from the request.
-func (w *walker) bindBy(name string, args []value) {
+// bindByMethod is a method of a framework that fills a struct from the request.
+func (w *walker) bindByMethod(name string, args []value) {
 	target := at(args, 0)
-	if how, ok := at(args, 1).(*foreign); ok {
+	if how, ok := at(args, 1).(*external); ok {
 		name += how.name
 	}
 	switch {
@@ -19,7 +19,7 @@ func (w *walker) bindBy(name string, args []value) {
 		for _, in := range w.inputsOf(typeOfValue(target), "header", nil) {
 			w.visit.header(in.Name)
 		}
-	case strings.Contains(name, "Query"), !writes(w.visit.method) && w.visit.method != "OTHER" && among(name, "Bind", "ShouldBind"):
+	case strings.Contains(name, "Query"), !writes(w.visit.method) && w.visit.method != "OTHER" && isOneOf(name, "Bind", "ShouldBind"):
 		w.bindQuery(target)
 	case strings.Contains(name, "Form"), !strings.Contains(name, "JSON") && isForm(typeOfValue(target)):
 		w.bind(target, Form)
@@ -84,10 +84,10 @@ func (w *walker) bind(target value, as Encoding) {
 	}
 }
 
-// described reads the input struct of a huma operation.
-func (w *walker) described(t types.Type) value {
+// bindHumaInput reads the input struct of a huma operation.
+func (w *walker) bindHumaInput(t types.Type) value {
 	o := &object{typ: t}
-	s, ok := under(t).(*types.Struct)
+	s, ok := underlying(t).(*types.Struct)
 	for i := 0; ok && i < s.NumFields(); i++ {
 		switch f := s.Field(i); {
 		case f.Name() == "Body":
@@ -110,27 +110,27 @@ func (w *walker) described(t types.Type) value {
 }
 
 // libraryInHandler is a call into another package while a request is served.
-func (w *walker) libraryInHandler(f *foreign, recv value, args []value, e *ast.CallExpr) value {
+func (w *walker) libraryInHandler(f *external, recv value, args []value, e *ast.CallExpr) value {
 	v := w.visit
 	has := func(p part) bool { return slices.ContainsFunc(args, p.is) }
 	w.followBody(f, recv, args, e)
-	if f.pkg == "os" || among(f.name, "Get", "Put", "Set", "Load", "Store", "Delete") {
-		v.keyed(at(args, 0))
+	if f.pkg == "os" || isOneOf(f.name, "Get", "Put", "Set", "Load", "Store", "Delete") {
+		v.usedAsKey(at(args, 0))
 	}
 	if p, ok := recv.(part); ok {
 		return w.partCall(p, f.name, args)
 	}
-	if among(f.name, "ServeHTTP", "HandleContext", "") && has(request) {
+	if isOneOf(f.name, "ServeHTTP", "HandleContext", "") && has(request) {
 		if recv == nil {
 			v.escaped = true
 		}
 		w.handle(recv, 1)
 		return nil
 	}
-	v.answers = v.answers || has(response)
+	v.responded = v.responded || has(response)
 	switch {
 	case f.name == "NotFound" && has(response):
-		v.refused = v.refused || v.routed
+		v.rejected = v.rejected || v.routed
 	case has(stream):
 		return w.readBody(f, args)
 	case has(query) && strings.HasPrefix(f.name, "BindQueryParameter"): // of oapi-codegen
@@ -147,10 +147,10 @@ func (w *walker) libraryInHandler(f *foreign, recv value, args []value, e *ast.C
 			w.bind(target, Form)
 		}
 	case has(request) && containsAny(f.name, "Decode", "Bind", "Parse", "Read", "Unmarshal") && typeOfValue(at(args, len(args)-1)) != nil:
-		w.bindBy(strings.TrimPrefix(f.name, "Parse"), args[len(args)-1:])
+		w.bindByMethod(strings.TrimPrefix(f.name, "Parse"), args[len(args)-1:])
 	case has(request) && containsAny(strings.ToLower(f.pkg+f.name), "jwt", "fromrequest", "tokenfromheader"):
 		v.header("Authorization")
-	case among(f.name, "CanonicalHeaderKey", "HandlerFunc"):
+	case isOneOf(f.name, "CanonicalHeaderKey", "HandlerFunc"):
 		return at(args, 0)
 	default:
 		return w.otherCall(f, recv, args)
@@ -158,27 +158,27 @@ func (w *walker) libraryInHandler(f *foreign, recv value, args []value, e *ast.C
 	return nil
 }
 
-func (w *walker) otherCall(f *foreign, recv value, args []value) value {
-	if v, ok := inspect(f, recv, args); ok {
+func (w *walker) otherCall(f *external, recv value, args []value) value {
+	if v, ok := inferFromCall(f, recv, args); ok {
 		return v
 	}
-	if slices.ContainsFunc(args, w.isHandler) || among(f.name, "StripPrefix", "FileServer", "FileServerFS") || among(f.pkg, "validation", "is") {
+	if slices.ContainsFunc(args, w.isHandler) || isOneOf(f.name, "StripPrefix", "FileServer", "FileServerFS") || isOneOf(f.pkg, "validation", "is") {
 		return w.wrap(f.pkg, f.name, args)
 	}
 	for _, a := range args {
 		if c, ok := a.(*closure); ok { // a transaction, for instance
-			w.perhaps(func() flow { w.invoke(c, nil); return onward })
+			w.maybe(func() flow { w.invoke(c, nil); return fallsThrough })
 		}
 	}
 	return nil
 }
 
 // readBody is a call that gets the body, its bytes or a reader of it.
-func (w *walker) readBody(f *foreign, args []value) value {
+func (w *walker) readBody(f *external, args []value) value {
 	switch {
-	case f.name == "NewDecoder" && !among(f.pkg, "xml", "gob", "yaml", "base64"):
+	case f.name == "NewDecoder" && !isOneOf(f.pkg, "xml", "gob", "yaml", "base64"):
 		return decoder
-	case containsAny(f.name, "Unmarshal", "Decode") && !among(f.pkg, "xml", "yaml", "proto", "image") && len(args) >= 2:
+	case containsAny(f.name, "Unmarshal", "Decode") && !isOneOf(f.pkg, "xml", "yaml", "proto", "image") && len(args) >= 2:
 		w.bind(args[len(args)-1], JSON)
 		return nil
 	case f.name == "ParseQuery":
@@ -193,12 +193,12 @@ func (w *walker) readBody(f *foreign, args []value) value {
 }
 
 func isDiscard(v value) bool {
-	f, ok := v.(*foreign)
+	f, ok := v.(*external)
 	return ok && f.name == "Discard"
 }
 
 // followBody notes the buffer that a call copies the body into.
-func (w *walker) followBody(f *foreign, recv value, args []value, e *ast.CallExpr) {
+func (w *walker) followBody(f *external, recv value, args []value, e *ast.CallExpr) {
 	method, ok := e.Fun.(*ast.SelectorExpr)
 	switch {
 	case len(e.Args) != len(args):

@@ -18,8 +18,8 @@ type frame struct {
 	result  value
 }
 
-// effort is what the calls of a function have taken so far.
-type effort struct {
+// callStats is what the calls of a function have taken so far.
+type callStats struct {
 	calls, steps int
 	registers    bool
 }
@@ -39,19 +39,19 @@ func (w *walker) call(e *ast.CallExpr) value {
 	}
 	callee := w.eval(e.Fun)
 	args := w.arguments(e)
-	w.visit.answer(args)
+	w.visit.checkStatus(args)
 	switch f := callee.(type) {
 	case *closure:
 		if w.serving() {
 			indirect := w.indirect(e.Fun)
-			if indirect && len(args) <= 2 && w.isHandler(f) && !slices.ContainsFunc(args, isScalar) && w.visit.again(f) {
+			if indirect && len(args) <= 2 && w.isHandler(f) && !slices.ContainsFunc(args, isScalar) && w.visit.alreadyEntered(f) {
 				return nil
 			}
 			w.enter(f, args, indirect)
 			return w.invoke(f, args)
 		}
 		return w.invokeInSetup(f, args, e)
-	case *foreign:
+	case *external:
 		return w.library(f, args, e)
 	case scalar, part, *input: // a field of a request in one framework is a method in another
 		if p, ok := f.(part); ok {
@@ -59,7 +59,7 @@ func (w *walker) call(e *ast.CallExpr) value {
 		}
 		return f
 	}
-	return w.library(&foreign{}, args, e)
+	return w.library(&external{}, args, e)
 }
 
 // conversion returns the type that a call converts to, or nil.
@@ -102,7 +102,7 @@ func (w *walker) arguments(e *ast.CallExpr) (args []value) {
 				v = w.zero(w.info.TypeOf(u.X))
 				w.assign(u.X, v)
 			} else if t, ok := w.info.TypeOf(a).(*types.Pointer); ok && isStruct(t) {
-				v = &object{typ: t, vague: true}
+				v = &object{typ: t, typeOnly: true}
 			}
 		}
 		args = append(args, first(v))
@@ -111,14 +111,14 @@ func (w *walker) arguments(e *ast.CallExpr) (args []value) {
 }
 
 func isStruct(t types.Type) bool {
-	_, ok := under(t).(*types.Struct)
+	_, ok := underlying(t).(*types.Struct)
 	return ok
 }
 
 func (w *walker) builtin(name string, e *ast.CallExpr) value {
 	if (name == "new" || name == "make") && len(e.Args) > 0 {
 		if t := w.info.TypeOf(e.Args[0]); name == "new" && opaque(t) {
-			return &foreign{name: nameOfType(t)}
+			return &external{name: nameOfType(t)}
 		}
 		return w.zero(w.info.TypeOf(e.Args[0]))
 	}
@@ -155,7 +155,7 @@ func (w *walker) function(f *types.Func, recv value) *closure {
 	}
 	c := &closure{name: f.Name(), syntax: d.Type, body: d.Body, sig: f.Origin().Signature(), recv: recv, scope: w.packages}
 	if r := f.Signature().Recv(); r != nil && d.Recv != nil && len(d.Recv.List) > 0 {
-		if n, ok := bare(r.Type()).(*types.Named); ok {
+		if n, ok := baseType(r.Type()).(*types.Named); ok {
 			c.name = n.Obj().Name() + "." + c.name
 			w.bindTypes(c, c.sig.RecvTypeParams(), n.TypeArgs().Len(), n.TypeArgs().At)
 		}
@@ -169,7 +169,7 @@ func (w *walker) function(f *types.Func, recv value) *closure {
 func (w *walker) bindTypes(c *closure, parameters *types.TypeParamList, n int, argument func(int) types.Type) {
 	for i := range min(n, parameters.Len()) {
 		c.scope = c.scope.child()
-		c.scope.cells[parameters.At(i).Obj()] = &cell{value: w.actual(argument(i))}
+		c.scope.cells[parameters.At(i).Obj()] = &cell{value: w.resolveTypeParam(argument(i))}
 	}
 }
 
@@ -186,7 +186,7 @@ func (w *walker) methodOf(t types.Type, name string, recv value) *closure {
 	if t == nil {
 		return nil
 	}
-	found, _, _ := types.LookupFieldOrMethod(bare(t), true, packageOfType(t), name)
+	found, _, _ := types.LookupFieldOrMethod(baseType(t), true, packageOfType(t), name)
 	if f, ok := found.(*types.Func); ok {
 		return w.function(f, recv)
 	}
@@ -195,7 +195,7 @@ func (w *walker) methodOf(t types.Type, name string, recv value) *closure {
 
 // method resolves a method. For an interface whose value is not known, it is that of the first type that has all its methods.
 func (w *walker) method(f *types.Func, owner value, t types.Type) *closure {
-	face, ok := under(t).(*types.Interface)
+	face, ok := underlying(t).(*types.Interface)
 	if !ok {
 		return w.function(f, owner)
 	}
@@ -230,8 +230,8 @@ func (w *walker) implementers(face *types.Interface) []*types.Named {
 	return all
 }
 
-// worthwhile bounds the walk: it leaves out recursion, and further calls of long functions that led nowhere.
-func (w *walker) worthwhile(c *closure, args []value) bool {
+// shouldInvoke bounds the walk: it leaves out recursion, and further calls of long functions that led nowhere.
+func (w *walker) shouldInvoke(c *closure, args []value) bool {
 	again := 0
 	for f := w.frame; f != nil; f = f.caller {
 		if f.body == c.body {
@@ -242,7 +242,7 @@ func (w *walker) worthwhile(c *closure, args []value) bool {
 	if w.frame.depth > 60 || again > 0 && !carries && !slices.ContainsFunc(args, isFunction) || again > 3 {
 		return false
 	}
-	e := w.efforts[c.body]
+	e := w.stats[c.body]
 	if w.serving() {
 		return carries || c.scope.parent != nil && c.recvName == nil || len(c.body.List) <= 3 && w.frame.depth < 8
 	}
@@ -260,7 +260,7 @@ func isFunction(v value) bool {
 }
 
 func (w *walker) invoke(c *closure, args []value) value {
-	if !w.worthwhile(c, args) {
+	if !w.shouldInvoke(c, args) {
 		return nil
 	}
 	outer, steps, registered := w.scope, w.steps, len(w.registrations)
@@ -291,11 +291,11 @@ func (w *walker) invoke(c *closure, args []value) value {
 			}
 		}
 	}
-	if w.efforts[c.body] == nil {
-		w.efforts[c.body] = &effort{}
+	if w.stats[c.body] == nil {
+		w.stats[c.body] = &callStats{}
 	}
 	w.block(c.body.List)
-	e := w.efforts[c.body]
+	e := w.stats[c.body]
 	e.calls, e.steps, e.registers = e.calls+1, e.steps+w.steps-steps, e.registers || len(w.registrations) > registered
 	result := w.frame.result
 	w.scope, w.frame = outer, w.frame.caller

@@ -10,8 +10,8 @@ import (
 // length is the length of a field of the request.
 type length struct{ of *input }
 
-// test is a condition on fields of the request. It is true if any of its comparisons is, or if all are.
-type test struct {
+// fieldCondition is a condition on fields of the request. It is true if any of its comparisons is, or if all are.
+type fieldCondition struct {
 	comparisons []comparison
 	all         bool
 }
@@ -27,40 +27,40 @@ var opposite = map[token.Token]token.Token{
 	token.EQL: token.NEQ, token.NEQ: token.EQL, token.LSS: token.GEQ, token.GEQ: token.LSS, token.GTR: token.LEQ, token.LEQ: token.GTR,
 }
 
-func (t test) negated() test {
-	n := test{comparisons: slices.Clone(t.comparisons), all: !t.all && len(t.comparisons) > 1}
+func (t fieldCondition) negated() fieldCondition {
+	n := fieldCondition{comparisons: slices.Clone(t.comparisons), all: !t.all && len(t.comparisons) > 1}
 	for i := range n.comparisons {
 		n.comparisons[i].op = opposite[n.comparisons[i].op]
 	}
 	return n
 }
 
-// check is a comparison whose left side may be a field of the request.
-func check(op token.Token, x, y value) value {
+// compareField is a comparison whose left side may be a field of the request.
+func compareField(op token.Token, x, y value) value {
 	switch x := x.(type) {
 	case length:
-		return test{comparisons: []comparison{{x.of, true, op, y}}}
+		return fieldCondition{comparisons: []comparison{{x.of, true, op, y}}}
 	case *input:
 		if op == token.EQL || op == token.NEQ {
 			x.oneOf(y)
 		}
-		return test{comparisons: []comparison{{x, false, op, y}}}
+		return fieldCondition{comparisons: []comparison{{x, false, op, y}}}
 	}
 	return nil
 }
 
 // combine keeps of two conditions the comparisons that are enough to make the whole true.
 func combine(op token.Token, x, y value) value {
-	a, left := x.(test)
-	b, right := y.(test)
+	a, left := x.(fieldCondition)
+	b, right := y.(fieldCondition)
 	if op == token.LAND {
 		if !left || !right {
 			return nil
 		}
-		return test{comparisons: slices.Concat(a.comparisons, b.comparisons), all: true}
+		return fieldCondition{comparisons: slices.Concat(a.comparisons, b.comparisons), all: true}
 	}
-	var t test
-	for _, side := range []test{a, b} {
+	var t fieldCondition
+	for _, side := range []fieldCondition{a, b} {
 		if !side.all {
 			t.comparisons = append(t.comparisons, side.comparisons...)
 		}
@@ -68,15 +68,15 @@ func combine(op token.Token, x, y value) value {
 	return t
 }
 
-// demand notes what a field must be like, if the statements under a condition reject the request.
-func (w *walker) demand(condition value, statements []ast.Stmt) {
-	t, ok := condition.(test)
+// inferConstraints notes what a field must be like, if the statements under a condition reject the request.
+func (w *walker) inferConstraints(condition value, statements []ast.Stmt) {
+	t, ok := condition.(fieldCondition)
 	if !ok || !rejects(statements) {
 		return
 	}
 	for _, c := range t.comparisons {
 		if s, _ := textOf(c.with); s != "" && c.op == token.NEQ && len(c.in.OneOf) == 1 && c.in.OneOf[0] == s && !t.all {
-			c.in.insisted, c.in.Required = true, !c.in.pointer
+			c.in.enforced, c.in.Required = true, !c.in.pointer
 		} else if s != "" && c.op == token.EQL && !t.all { // a reserved word
 			c.in.OneOf = slices.DeleteFunc(c.in.OneOf, func(o string) bool { return o == s })
 		}
@@ -137,9 +137,9 @@ func rejects(statements []ast.Stmt) (found bool) {
 // oneOf notes literals that the code compares a field with.
 func (in *input) oneOf(literals ...value) {
 	for _, v := range literals {
-		if s, _ := v.(scalar); !in.closed && !s.soft && s.from == 0 {
+		if s, _ := v.(scalar); !in.exhaustive && !s.guess && s.from == 0 {
 			if text, _ := s.is.(string); strings.Trim(text, "./-*") != "" {
-				in.OneOf = with(in.OneOf, text)
+				in.OneOf = appendUnique(in.OneOf, text)
 			}
 		}
 	}
@@ -160,8 +160,8 @@ func (in *input) convert(function string) {
 	}
 }
 
-// inspect notes what a call into another package says about a field. It reports whether the call got one.
-func inspect(f *foreign, recv value, args []value) (value, bool) {
+// inferFromCall notes what a call into another package says about a field. It reports whether the call got one.
+func inferFromCall(f *external, recv value, args []value) (value, bool) {
 	in := firstOf[*input](args)
 	if in == nil {
 		in, _ = recv.(*input)
@@ -169,7 +169,7 @@ func inspect(f *foreign, recv value, args []value) (value, bool) {
 	}
 	other, _ := textOf(at(args, 1))
 	switch name := f.pkg + "." + f.name; {
-	case among(name, "strings.TrimSpace", "strings.ToLower", "strings.ToUpper", "strings.Trim", "html.EscapeString"):
+	case isOneOf(name, "strings.TrimSpace", "strings.ToLower", "strings.ToUpper", "strings.Trim", "html.EscapeString"):
 		return in, true
 	case name == "validation.Field", name == "validation.Validate":
 		for _, rule := range args[1:] {
@@ -181,11 +181,11 @@ func inspect(f *foreign, recv value, args []value) (value, bool) {
 		in.convert(f.name)
 		return in, true
 	case in.Kind != Text || in.Format != "":
-	case among(name, "time.Parse", "time.ParseInLocation"):
+	case isOneOf(name, "time.Parse", "time.ParseInLocation"):
 		in.Format, _ = textOf(args[0])
 	case name == "mail.ParseAddress", name == "strings.Contains" && other == "@", f.name == "IsEmail":
 		in.Format = "email"
-	case among(name, "url.Parse", "url.ParseRequestURI"), f.name == "IsURL", name == "strings.HasPrefix" && strings.HasPrefix(other, "http"):
+	case isOneOf(name, "url.Parse", "url.ParseRequestURI"), f.name == "IsURL", name == "strings.HasPrefix" && strings.HasPrefix(other, "http"):
 		in.Format = "url"
 	case f.pkg == "uuid":
 		in.Format = "uuid"
@@ -195,7 +195,7 @@ func inspect(f *foreign, recv value, args []value) (value, bool) {
 
 // ozzo applies a rule of ozzo-validation.
 func (in *input) ozzo(v value) {
-	rule, ok := v.(*foreign)
+	rule, ok := v.(*external)
 	if !ok {
 		return
 	}
@@ -209,7 +209,7 @@ func (in *input) ozzo(v value) {
 		in.Max = n
 	case "In":
 		in.oneOf(rule.args...)
-		in.closed = true
+		in.exhaustive = true
 	case "Alphanumeric":
 		in.Format = "alphanum"
 	default:

@@ -10,34 +10,34 @@ import (
 
 // mount is a place where one router passes requests to another.
 type mount struct {
-	on      *foreign
+	on      *external
 	prefix  string // what the inner router does not see
 	headers []string
 }
 
 type finding struct {
 	*registration
-	*visitation
+	*requestWalk
 }
 
 // collect walks the handlers of all registrations, and returns their routes.
 func (w *walker) collect() (routes []Route) {
 	var found []finding
 	rows := map[token.Pos]bool{} // the handlers in tables
-	for _, r := range w.counted() {
+	for _, r := range w.effectiveRegistrations() {
 		if w.ctx.Err() != nil {
 			return nil
 		}
-		base := join(r.router.whole(), r.pattern)
-		if r.pattern == "/" && r.router.whole() != "" && among(r.router.root().pkg, "chi", "fiber") {
-			base = r.router.whole() // these take it with and without the slash
+		base := join(r.router.fullPrefix(), r.pattern)
+		if r.pattern == "/" && r.router.fullPrefix() != "" && isOneOf(r.router.root().pkg, "chi", "fiber") {
+			base = r.router.fullPrefix() // these take it with and without the slash
 		}
 		for _, v := range w.probe(r, cmp.Or(base, "/")) {
 			if v.delegate != nil {
 				v.delegate.mountAt(r, v, base)
 			} else if !v.static && (v.handler != "" || !r.listens && !r.mount) {
 				found = append(found, finding{r, v})
-				if r.tabled {
+				if r.fromTable {
 					rows[v.where] = true
 				}
 			}
@@ -45,11 +45,11 @@ func (w *walker) collect() (routes []Route) {
 	}
 	seen := map[string]bool{}
 	for _, f := range found {
-		searchesTable := f.indirect && rows[f.visitation.where] || len(rows) > 0 && strings.HasSuffix(f.handler, "ServeHTTP")
-		if f.listens && (searchesTable || f.trace == "" && !f.cut && len(found) > 1) {
+		searchesTable := f.indirect && rows[f.requestWalk.where] || len(rows) > 0 && strings.HasSuffix(f.handler, "ServeHTTP")
+		if f.listens && (searchesTable || f.trace == "" && !f.slicedPath && len(found) > 1) {
 			continue
 		}
-		for _, m := range f.router.root().places(0) {
+		for _, m := range f.router.root().mountPoints(0) {
 			route := w.route(f, m)
 			key := route.Method + parameter.ReplaceAllString(route.Path, "{}")
 			if !seen[key] && !containsAny(route.Path, "/debug/pprof", "/swagger") {
@@ -60,13 +60,13 @@ func (w *walker) collect() (routes []Route) {
 	return routes
 }
 
-// counted returns the registrations without the rows of tables that calls register.
-func (w *walker) counted() []*registration {
+// effectiveRegistrations returns the registrations without the rows of tables that calls register.
+func (w *walker) effectiveRegistrations() []*registration {
 	called := map[*ast.BlockStmt]bool{}
 	var patterns []string
 	for _, r := range w.registrations {
-		if !r.tabled && !r.listens {
-			patterns = append(patterns, join(r.router.whole(), r.pattern))
+		if !r.fromTable && !r.listens {
+			patterns = append(patterns, join(r.router.fullPrefix(), r.pattern))
 			if c, ok := r.handlers[len(r.handlers)-1].(*closure); ok {
 				called[c.body] = true
 			}
@@ -74,17 +74,17 @@ func (w *walker) counted() []*registration {
 	}
 	return slices.DeleteFunc(slices.Clone(w.registrations), func(r *registration) bool {
 		c, ok := r.handlers[len(r.handlers)-1].(*closure)
-		return r.tabled && (ok && called[c.body] || slices.ContainsFunc(patterns, func(p string) bool {
+		return r.fromTable && (ok && called[c.body] || slices.ContainsFunc(patterns, func(p string) bool {
 			return strings.HasSuffix(canonical(p), canonical(r.pattern))
 		}))
 	})
 }
 
-func (f *foreign) mountAt(r *registration, v *visitation, base string) {
+func (f *external) mountAt(r *registration, v *requestWalk, base string) {
 	m := mount{on: r.router.root(), headers: v.headers}
 	if r.mount || f.pkg == "chi" && r.router.root().pkg == "chi" {
 		m.prefix = strings.TrimSuffix(base, "*")
-	} else if asked := strings.TrimSuffix(v.asked, hole); v.path != v.asked {
+	} else if asked := strings.TrimSuffix(v.requestPath, hole); v.path != v.requestPath {
 		m.prefix = strings.TrimSuffix(asked, strings.TrimSuffix(v.path, hole))
 	}
 	m.prefix = strings.TrimSuffix(m.prefix, "/")
@@ -93,27 +93,27 @@ func (f *foreign) mountAt(r *registration, v *visitation, base string) {
 	}
 }
 
-// places returns the whole prefixes under which a router is reached, with the headers that are read on the way.
-func (f *foreign) places(depth int) (all []mount) {
+// mountPoints returns the whole prefixes under which a router is reached, with the headers that are read on the way.
+func (f *external) mountPoints(depth int) (all []mount) {
 	if len(f.mounts) == 0 || depth > 5 {
 		return []mount{{}}
 	}
 	for _, m := range f.mounts {
-		for _, outer := range m.on.places(depth + 1) {
-			all = append(all, mount{prefix: join(outer.prefix, m.prefix), headers: with(outer.headers, m.headers...)})
+		for _, outer := range m.on.mountPoints(depth + 1) {
+			all = append(all, mount{prefix: join(outer.prefix, m.prefix), headers: appendUnique(outer.headers, m.headers...)})
 		}
 	}
 	return all
 }
 
 func (w *walker) route(f finding, m mount) Route {
-	v := f.visitation
+	v := f.requestWalk
 	r := Route{
-		Method: v.method, Path: canonical(join(m.prefix, v.asked)), Body: v.body, List: v.list,
-		Fields: fieldsOf(v.fields), Query: fieldsOf(v.query), Headers: with(m.headers, v.headers...),
+		Method: v.method, Path: canonical(join(m.prefix, v.requestPath)), Body: v.body, List: v.list,
+		Fields: fieldsOf(v.fields), Query: fieldsOf(v.query), Headers: appendUnique(m.headers, v.headers...),
 		Handler: v.handler, Place: w.place(v.where),
 	}
-	if v.asked == "/" && m.prefix != "" && among(f.router.root().pkg, "chi", "fiber") {
+	if v.requestPath == "/" && m.prefix != "" && isOneOf(f.router.root().pkg, "chi", "fiber") {
 		r.Path = canonical(m.prefix)
 	}
 	for _, name := range f.queries {

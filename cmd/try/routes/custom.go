@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// spelling is what the methods that decode and encode a type say about its text.
-type spelling struct {
+// textFormat is what the methods that decode and encode a type say about its text.
+type textFormat struct {
 	layout   string   // of time.Parse
 	literals []string // that the text, or a piece of it, is compared with
 	format   string   // of Sprintf
@@ -17,9 +17,9 @@ type spelling struct {
 	split    bool
 }
 
-// custom describes a type with an UnmarshalJSON or UnmarshalText of its own. It reports whether it understood the method.
-func (w *walker) custom(in *input, t types.Type) bool {
-	var s spelling
+// describeUnmarshaler describes a type with an UnmarshalJSON or UnmarshalText of its own. It reports whether it understood the method.
+func (w *walker) describeUnmarshaler(in *input, t types.Type) bool {
+	var s textFormat
 	decode := w.methodOf(t, "UnmarshalJSON", nil)
 	if decode == nil {
 		decode, s.quoted = w.methodOf(t, "UnmarshalText", nil), true
@@ -27,9 +27,9 @@ func (w *walker) custom(in *input, t types.Type) bool {
 	if decode == nil {
 		return false
 	}
-	ast.Inspect(decode.body, func(n ast.Node) bool { w.spelled(&s, n); return true })
-	basic, _ := under(t).(*types.Basic)
-	if fields, ok := under(t).(*types.Struct); ok && fields.NumFields() > 2 {
+	ast.Inspect(decode.body, func(n ast.Node) bool { w.scanTextFormat(&s, n); return true })
+	basic, _ := underlying(t).(*types.Basic)
+	if fields, ok := underlying(t).(*types.Struct); ok && fields.NumFields() > 2 {
 		return false
 	}
 	switch {
@@ -40,27 +40,27 @@ func (w *walker) custom(in *input, t types.Type) bool {
 	case basic == nil || !s.quoted || basic.Info()&types.IsInteger == 0 && !opaque(t):
 		return false
 	case s.split && len(s.literals) > 0: // a number with a unit
-		in.Kind, in.OneOf, in.closed = Text, []string{"100 " + s.literals[0]}, true
+		in.Kind, in.OneOf, in.exhaustive = Text, []string{"100 " + s.literals[0]}, true
 	case len(s.literals) > 0:
-		in.Kind, in.OneOf, in.closed = Text, s.literals, true
+		in.Kind, in.OneOf, in.exhaustive = Text, s.literals, true
 	default:
 		in.Kind = Text
 		if encode := w.methodOf(t, "MarshalJSON", nil); encode != nil {
-			ast.Inspect(encode.body, func(n ast.Node) bool { w.spelled(&s, n); return true })
+			ast.Inspect(encode.body, func(n ast.Node) bool { w.scanTextFormat(&s, n); return true })
 		}
 		if strings.Count(s.format, "%") == 1 && strings.Contains(s.format, "%d") {
-			in.OneOf, in.closed = []string{strings.Trim(strings.Replace(s.format, "%d", "100", 1), `"`)}, true
+			in.OneOf, in.exhaustive = []string{strings.Trim(strings.Replace(s.format, "%d", "100", 1), `"`)}, true
 		}
 	}
 	return true
 }
 
-func (w *walker) spelled(s *spelling, n ast.Node) {
+func (w *walker) scanTextFormat(s *textFormat, n ast.Node) {
 	literals := func(all ...ast.Expr) {
 		for _, e := range all {
 			if c := w.info.Types[e].Value; c != nil {
-				if text, _ := textOf(constantOf(c)); !among(strings.Trim(text, `"`), "", "null") {
-					s.literals, s.quoted = with(s.literals, strings.Trim(text, `"`)), true
+				if text, _ := textOf(constantOf(c)); !isOneOf(strings.Trim(text, `"`), "", "null") {
+					s.literals, s.quoted = appendUnique(s.literals, strings.Trim(text, `"`)), true
 				}
 			}
 		}

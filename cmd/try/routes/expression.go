@@ -10,7 +10,7 @@ import (
 )
 
 func (w *walker) eval(e ast.Expr) value {
-	if e == nil || w.spent() {
+	if e == nil || w.outOfSteps() {
 		return nil
 	}
 	known := w.info.Types[e]
@@ -139,20 +139,20 @@ func (w *walker) member(owner value, t types.Type, name string) value {
 		if o.typ != nil {
 			t = o.typ
 		}
-	case *foreign:
-		if t != nil && types.IsInterface(t) && o.name != "" && !o.handed() {
+	case *external:
+		if t != nil && types.IsInterface(t) && o.name != "" && !o.isUnknownField() {
 			t = nil
 		}
 	}
 	if t == nil || opaque(t) {
-		return &foreign{name: name, recv: bound{owner}}
+		return &external{name: name, recv: bound{owner}}
 	}
-	t = w.actual(t)
-	found, path, _ := types.LookupFieldOrMethod(bare(t), true, packageOfType(t), name)
+	t = w.resolveTypeParam(t)
+	found, path, _ := types.LookupFieldOrMethod(baseType(t), true, packageOfType(t), name)
 	if found == nil {
 		return w.promoted(owner, t, name)
 	}
-	if s, ok := under(t).(*types.Struct); ok && len(path) > 1 {
+	if s, ok := underlying(t).(*types.Struct); ok && len(path) > 1 {
 		embedded := s.Field(path[0])
 		return w.member(w.member(owner, t, embedded.Name()), embedded.Type(), name)
 	}
@@ -162,14 +162,14 @@ func (w *walker) member(owner value, t types.Type, name string) value {
 	if c := w.method(found.(*types.Func), owner, t); c != nil {
 		return c
 	}
-	return &foreign{name: name, recv: bound{owner}}
+	return &external{name: name, recv: bound{owner}}
 }
 
 // bound is the receiver of a method of another package.
 type bound struct{ to value }
 
-// handed reports whether f is a field of something foreign, of which nothing is known.
-func (f *foreign) handed() bool { return f.recv != nil }
+// isUnknownField reports whether f is a field of something foreign, of which nothing is known.
+func (f *external) isUnknownField() bool { return f.recv != nil }
 
 func (o *object) member(name string) value {
 	if in := inputNamed(o.inputs, name); in != nil {
@@ -179,10 +179,10 @@ func (o *object) member(name string) value {
 }
 
 func packageOfType(t types.Type) *types.Package {
-	if n, ok := bare(t).(*types.Named); ok {
+	if n, ok := baseType(t).(*types.Named); ok {
 		return n.Obj().Pkg()
 	}
-	if s, ok := under(t).(*types.Struct); ok && s.NumFields() > 0 {
+	if s, ok := underlying(t).(*types.Struct); ok && s.NumFields() > 0 {
 		return s.Field(0).Pkg()
 	}
 	return nil
@@ -190,7 +190,7 @@ func packageOfType(t types.Type) *types.Package {
 
 // promoted is a member that a struct has from an embedded type of another package, such as *gin.Engine.
 func (w *walker) promoted(owner value, t types.Type, name string) value {
-	if s, ok := under(t).(*types.Struct); ok {
+	if s, ok := underlying(t).(*types.Struct); ok {
 		for field := range s.Fields() {
 			if !field.Embedded() || !opaque(field.Type()) || strings.HasPrefix(nameOfType(field.Type()), "sync.") {
 				continue
@@ -202,15 +202,15 @@ func (w *walker) promoted(owner value, t types.Type, name string) value {
 			return w.member(inner, nil, name)
 		}
 	}
-	return &foreign{name: name, recv: bound{owner}}
+	return &external{name: name, recv: bound{owner}}
 }
 
 func (w *walker) literal(e *ast.CompositeLit, t types.Type) value {
 	if t == nil {
 		t = w.info.TypeOf(e.Type)
 	}
-	t = w.actual(t)
-	s, isStruct := under(t).(*types.Struct)
+	t = w.resolveTypeParam(t)
+	s, isStruct := underlying(t).(*types.Struct)
 	if !isStruct && (t == nil || opaque(t)) && len(e.Elts) > 0 {
 		if pair, ok := e.Elts[0].(*ast.KeyValueExpr); ok {
 			_, isStruct = pair.Key.(*ast.Ident)
@@ -224,15 +224,15 @@ func (w *walker) literal(e *ast.CompositeLit, t types.Type) value {
 		if pair, ok := element.(*ast.KeyValueExpr); ok {
 			if key, ok := pair.Key.(*ast.Ident); ok {
 				o.set(key.Name, first(w.eval(pair.Value)))
-				w.remember(w.info.Uses[key], o.fields[key.Name])
+				w.rememberField(w.info.Uses[key], o.fields[key.Name])
 			}
 		} else if s != nil && i < s.NumFields() {
 			o.set(s.Field(i).Name(), first(w.eval(element)))
-			w.remember(s.Field(i), o.fields[s.Field(i).Name()])
+			w.rememberField(s.Field(i), o.fields[s.Field(i).Name()])
 		}
 	}
 	if !w.serving() {
-		w.made(o, e.Pos())
+		w.inspectStruct(o, e.Pos())
 	}
 	return o
 }
@@ -242,7 +242,7 @@ func (w *walker) listLiteral(e *ast.CompositeLit, t types.Type) value {
 		if v := w.zero(t); v != nil || !opaque(t) {
 			return v
 		}
-		return &foreign{name: nameOfType(t)}
+		return &external{name: nameOfType(t)}
 	}
 	l := &list{typ: t}
 	for _, element := range e.Elts[:min(len(e.Elts), 2000)] {
@@ -252,14 +252,14 @@ func (w *walker) listLiteral(e *ast.CompositeLit, t types.Type) value {
 		l.items = append(l.items, first(w.eval(element)))
 	}
 	if !w.serving() {
-		w.madeMap(l, e.Pos())
+		w.inspectMap(l, e.Pos())
 	}
 	return l
 }
 
 // lookUp is an index expression, with the second result that a map gives.
 func (w *walker) lookUp(x, key value) (item, found value) {
-	w.visit.keyed(key)
+	w.visit.usedAsKey(key)
 	switch x := x.(type) {
 	case part:
 		return w.partItem(x, key), nil
@@ -276,7 +276,7 @@ func (w *walker) lookUp(x, key value) (item, found value) {
 		if name, isText := k.is.(string); isText && x.element != nil {
 			return w.visit.bodyKey(name), nil
 		}
-		if !ok || k.soft || w.serving() && !x.steers() {
+		if !ok || k.guess || w.serving() && !x.affectsRouting() {
 			return elementOf(x), nil
 		}
 		if i, ok := k.is.(int); ok && x.keys == nil {
@@ -309,7 +309,7 @@ func (w *walker) slice(e *ast.SliceExpr) value {
 	switch x := x.(type) {
 	case scalar:
 		s, _ := x.is.(string)
-		w.visit.cut = w.visit.cut || x.from&fromPath != 0
+		w.visit.slicedPath = w.visit.slicedPath || x.from&fromPath != 0
 		if low, high, ok := limits(len(s)); ok {
 			x.is = s[low:high]
 			return x
@@ -323,8 +323,8 @@ func (w *walker) slice(e *ast.SliceExpr) value {
 	return x
 }
 
-// spell is a scalar as fmt prints it, and a gap for anything else.
-func spell(v value) string {
+// formatValue is a scalar as fmt prints it, and a gap for anything else.
+func formatValue(v value) string {
 	if n, ok := scalarOf[int](v); ok {
 		return strconv.Itoa(n)
 	}

@@ -11,19 +11,19 @@ import (
 // input is a field of the request while the handler is walked.
 type input struct {
 	Field
-	goName   string
-	members  []*input
-	tagged   bool // its name is from a tag
-	optional bool // its tag says omitempty
-	pointer  bool // it may be absent whatever the code demands of its value
-	insisted bool // the code rejects what is not in OneOf
-	closed   bool // OneOf has all that it may be
+	goName     string
+	members    []*input
+	tagged     bool // its name is from a tag
+	optional   bool // its tag says omitempty
+	pointer    bool // it may be absent whatever the code demands of its value
+	enforced   bool // the code rejects what is not in OneOf
+	exhaustive bool // OneOf has all that it may be
 }
 
 func fieldsOf(inputs []*input) (fields []Field) {
 	for _, in := range inputs {
 		f := in.Field
-		if !in.closed && !in.insisted && len(f.OneOf) < 2 && !among(strings.Join(f.OneOf, ""), "true", "1", "on") {
+		if !in.exhaustive && !in.enforced && len(f.OneOf) < 2 && !isOneOf(strings.Join(f.OneOf, ""), "true", "1", "on") {
 			f.OneOf = nil // one special value says nothing about the usual ones
 		}
 		f.Fields = fieldsOf(in.members)
@@ -74,7 +74,7 @@ func (w *walker) inputOf(t types.Type, tag string, outer []types.Type) *input {
 	if t == nil {
 		return in
 	}
-	t = bare(w.actual(t))
+	t = baseType(w.resolveTypeParam(t))
 	name := nameOfType(t)
 	if kind, ok := kindsOfLibraries[name]; ok && opaque(t) {
 		in.Kind, in.Format = kind, map[string]string{"types.Email": "email", "types.Date": layouts["DateOnly"]}[name]
@@ -83,15 +83,15 @@ func (w *walker) inputOf(t types.Type, tag string, outer []types.Type) *input {
 	if name == "pq.StringArray" {
 		t = types.NewSlice(types.Typ[types.String])
 	}
-	if w.custom(in, t) {
+	if w.describeUnmarshaler(in, t) {
 		return in
 	}
-	switch u := under(t).(type) {
+	switch u := underlying(t).(type) {
 	case *types.Basic:
 		in.Kind = kindOfBasic(u)
 		w.enumerate(in, t)
 	case *types.Struct:
-		if in.Kind = Object; !slices.Contains(outer, t) && (len(outer) < 2 || len(outer) < 5 && !w.spent()) {
+		if in.Kind = Object; !slices.Contains(outer, t) && (len(outer) < 2 || len(outer) < 5 && !w.outOfSteps()) {
 			in.members = w.inputsOf(t, tag, outer)
 		}
 		if u.NumFields() == 1 && nameOfType(u.Field(0).Type()) == "time.Time" && u.Field(0).Embedded() {
@@ -135,30 +135,30 @@ func (w *walker) enumerate(in *input, t types.Type) {
 	}
 	for _, c := range w.enums[t] {
 		if s := c.Val().ExactString(); c.Val().Kind() == constant.Int {
-			in.OneOf = with(in.OneOf, s)
+			in.OneOf = appendUnique(in.OneOf, s)
 		} else if s, _ := textOf(constantOf(c.Val())); s != "" {
-			in.OneOf = with(in.OneOf, s)
+			in.OneOf = appendUnique(in.OneOf, s)
 		}
 	}
-	in.closed = len(in.OneOf) > 0
+	in.exhaustive = len(in.OneOf) > 0
 }
 
-// spellings are the tags that may name a field, by where the field is.
-var spellings = map[string][]string{
+// nameTags are the tags that may name a field, by where the field is.
+var nameTags = map[string][]string{
 	"json": {"json"}, "form": {"form", "schema", "formam"}, "query": {"query", "form", "schema", "url"}, "header": {"header", "reqHeader"},
 }
 
 // inputsOf lists the fields of a struct, with those of the structs that it embeds.
 func (w *walker) inputsOf(t types.Type, tag string, outer []types.Type) (all []*input) {
-	s, ok := under(t).(*types.Struct)
-	if !ok || slices.Contains(outer, bare(t)) {
+	s, ok := underlying(t).(*types.Struct)
+	if !ok || slices.Contains(outer, baseType(t)) {
 		return nil
 	}
-	outer = append(slices.Clip(outer), bare(t))
+	outer = append(slices.Clip(outer), baseType(t))
 	var promoted []*input
 	for i := range s.NumFields() {
 		f, tags := s.Field(i), reflect.StructTag(s.Tag(i))
-		name, options := nameInTags(tags, spellings[tag])
+		name, options := nameInTags(tags, nameTags[tag])
 		if f.Embedded() && name == "" {
 			promoted = append(promoted, w.inputsOf(f.Type(), tag, outer)...)
 			continue

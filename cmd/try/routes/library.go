@@ -27,13 +27,13 @@ func (w *walker) libraryName(pkg, name string) value {
 	if layout, ok := layouts[name]; ok && pkg == "time" {
 		return scalar{is: layout}
 	}
-	if header, ok := strings.CutPrefix(name, "Header"); ok && header != "" && among(pkg, "echo", "fiber", "fasthttp") {
+	if header, ok := strings.CutPrefix(name, "Header"); ok && header != "" && isOneOf(pkg, "echo", "fiber", "fasthttp") {
 		return scalar{is: dashed(header)}
 	}
 	if name == "DefaultServeMux" {
 		return w.defaultMux
 	}
-	return &foreign{pkg: pkg, name: name}
+	return &external{pkg: pkg, name: name}
 }
 
 // dashed turns XRequestID into X-Request-ID.
@@ -50,12 +50,12 @@ func dashed(name string) string {
 }
 
 // library is a call of something that is not the program's own.
-func (w *walker) library(f *foreign, args []value, e *ast.CallExpr) value {
+func (w *walker) library(f *external, args []value, e *ast.CallExpr) value {
 	var recv value
 	if b, ok := f.recv.(bound); ok {
 		recv = b.to
 	} else if f.pkg == "" || f.args != nil { // a function that another call returned
-		recv, f = f, &foreign{}
+		recv, f = f, &external{}
 	}
 	if v, ok := w.text(f, recv, args); ok {
 		return v
@@ -63,10 +63,10 @@ func (w *walker) library(f *foreign, args []value, e *ast.CallExpr) value {
 	if w.serving() {
 		return w.libraryInHandler(f, recv, args, e)
 	}
-	if v, ok := w.setting(f, recv, args, e); ok {
+	if v, ok := w.configDefault(f, recv, args, e); ok {
 		return v
 	}
-	router, _ := recv.(*foreign)
+	router, _ := recv.(*external)
 	if router != nil {
 		router = router.owner()
 	}
@@ -78,25 +78,25 @@ func (w *walker) library(f *foreign, args []value, e *ast.CallExpr) value {
 		case *closure:
 			w.callBack(a)
 		case *object:
-			a.soften(3)
+			a.markGuessed(3)
 		}
 	}
-	if among(f.pkg, "os", "errors", "fmt", "time", "context", "strconv", "strings") {
+	if isOneOf(f.pkg, "os", "errors", "fmt", "time", "context", "strconv", "strings") {
 		return nil
 	}
 	made := w.wrap(f.pkg, f.name, args)
 	if router != nil {
 		made.pkg, made.parent = router.pkg, router
 	} else if strings.Contains(f.pkg, "huma") {
-		made.parent = firstOf[*foreign](args)
+		made.parent = firstOf[*external](args)
 	}
 	return made
 }
 
 // owner returns the router that a field such as Engine.RouterGroup belongs to.
-func (f *foreign) owner() *foreign {
+func (f *external) owner() *external {
 	if b, ok := f.recv.(bound); ok {
-		if outer, ok := b.to.(*foreign); ok {
+		if outer, ok := b.to.(*external); ok {
 			return outer.owner()
 		}
 	}
@@ -112,32 +112,32 @@ func firstOf[T any](values []value) (found T) {
 	return found
 }
 
-// soften makes guesses of the fields of an object that a library may fill, as with a configuration.
-func (o *object) soften(depth int) {
+// markGuessed makes guesses of the fields of an object that a library may fill, as with a configuration.
+func (o *object) markGuessed(depth int) {
 	for _, name := range o.names {
 		if inner, ok := o.fields[name].(*object); ok && depth > 0 {
-			inner.soften(depth - 1)
+			inner.markGuessed(depth - 1)
 		}
-		o.fields[name] = soften(o.fields[name])
+		o.fields[name] = asGuess(o.fields[name])
 	}
 }
 
-// setting gives a flag or a key of a configuration its default.
-func (w *walker) setting(f *foreign, recv value, args []value, e *ast.CallExpr) (value, bool) {
+// configDefault gives a flag or a key of a configuration its default.
+func (w *walker) configDefault(f *external, recv value, args []value, e *ast.CallExpr) (value, bool) {
 	key, _ := textOf(at(args, 0))
 	switch {
-	case among(f.name, "StringVar", "StringVarP") && len(args) >= 4 && len(e.Args) >= 4:
-		w.assign(e.Args[0], soften(args[len(args)-2]))
-	case among(f.name, "String", "StringP") && len(args) >= 3:
-		w.settings[key] = soften(args[len(args)-2])
+	case isOneOf(f.name, "StringVar", "StringVarP") && len(args) >= 4 && len(e.Args) >= 4:
+		w.assign(e.Args[0], asGuess(args[len(args)-2]))
+	case isOneOf(f.name, "String", "StringP") && len(args) >= 3:
+		w.settings[key] = asGuess(args[len(args)-2])
 		return w.settings[key], true
 	case f.name == "SetDefault" && len(args) == 2:
-		w.settings[key] = soften(args[1])
+		w.settings[key] = asGuess(args[1])
 	case f.name == "GetString", f.name == "String" && recv != nil && len(args) == 1:
 		return w.settings[key], true
 	case f.pkg == "cmp" && f.name == "Or":
 		if i := slices.IndexFunc(args, func(v value) bool { s, _ := textOf(v); return s != "" }); i >= 0 {
-			return soften(args[i]), true
+			return asGuess(args[i]), true
 		}
 	default:
 		return nil, false

@@ -88,7 +88,7 @@ func (l *loader) parse(dir string) (files []*ast.File, err error) {
 			err = why
 			continue
 		}
-		files = append(files, lighten(f))
+		files = append(files, dropLargeBodies(f))
 	}
 	if len(files) > 0 {
 		return files, nil
@@ -101,9 +101,9 @@ func (l *loader) parse(dir string) (files []*ast.File, err error) {
 
 var servesHTTP = regexp.MustCompile(`http|gin|echo|fiber|chi|mux|huma`)
 
-// lighten drops the function bodies of a very large file that has nothing to do with HTTP. Such a file is generated as a rule,
+// dropLargeBodies drops the function bodies of a very large file that has nothing to do with HTTP. Such a file is generated as a rule,
 // and checking its types would take most of the time.
-func lighten(f *ast.File) *ast.File {
+func dropLargeBodies(f *ast.File) *ast.File {
 	if f.FileEnd-f.FileStart < 150_000 || slices.ContainsFunc(f.Imports, func(i *ast.ImportSpec) bool { return servesHTTP.MatchString(i.Path.Value) }) {
 		return f
 	}
@@ -130,10 +130,10 @@ func (l *loader) Import(path string) (*types.Package, error) {
 	return l.packages[path], nil
 }
 
-var aroundName = regexp.MustCompile(`[/.]v\d+$|[-.]go$`)
+var importSuffix = regexp.MustCompile(`[/.]v\d+$|[-.]go$`)
 
 func nameOfImport(path string) string {
-	path = aroundName.ReplaceAllString(aroundName.ReplaceAllString(path, ""), "")
+	path = importSuffix.ReplaceAllString(importSuffix.ReplaceAllString(path, ""), "")
 	return path[strings.LastIndexAny(path, "/-.")+1:]
 }
 
@@ -235,8 +235,8 @@ func (p *program) place(pos token.Pos) string {
 	return fmt.Sprintf("%s:%d", filepath.ToSlash(at.Filename), at.Line)
 }
 
-// bare is a type without aliases and pointers.
-func bare(t types.Type) types.Type {
+// baseType is a type without aliases and pointers.
+func baseType(t types.Type) types.Type {
 	for {
 		p, ok := types.Unalias(t).(*types.Pointer)
 		if !ok {
@@ -246,17 +246,17 @@ func bare(t types.Type) types.Type {
 	}
 }
 
-// under is the underlying type of what t is or points to, or nil.
-func under(t types.Type) types.Type {
+// underlying is the underlying type of what t is or points to, or nil.
+func underlying(t types.Type) types.Type {
 	if t == nil {
 		return nil
 	}
-	return bare(t).Underlying()
+	return baseType(t).Underlying()
 }
 
 // nameOfType is "gin.Context" for *gin.Context, and "" for a type without a name.
 func nameOfType(t types.Type) string {
-	if n, ok := bare(t).(*types.Named); ok && n.Obj().Pkg() != nil {
+	if n, ok := baseType(t).(*types.Named); ok && n.Obj().Pkg() != nil {
 		return n.Obj().Pkg().Name() + "." + n.Obj().Name()
 	}
 	return ""
@@ -264,6 +264,6 @@ func nameOfType(t types.Type) string {
 
 // opaque reports whether a type comes from a package that was not read.
 func opaque(t types.Type) bool {
-	u := under(t)
+	u := underlying(t)
 	return u == types.Typ[types.Invalid] || u == anyFunction
 }

@@ -46,7 +46,7 @@ var (
 // modulesAt returns the module of a directory, the directories that replace its requirements, and the rest of its workspace.
 func modulesAt(dir string) modules {
 	m := modules{}
-	if root, text := above(dir, "go.mod"); root != "" {
+	if root, text := findUpward(dir, "go.mod"); root != "" {
 		m.add(root)
 		for _, r := range localLine.FindAllStringSubmatch(text, -1) {
 			if m[r[1]] = r[2]; !filepath.IsAbs(r[2]) {
@@ -54,7 +54,7 @@ func modulesAt(dir string) modules {
 			}
 		}
 	}
-	if root, text := above(dir, "go.work"); root != "" && os.Getenv("GOWORK") != "off" {
+	if root, text := findUpward(dir, "go.work"); root != "" && os.Getenv("GOWORK") != "off" {
 		for _, u := range useLine.FindAllStringSubmatch(text, -1) {
 			m.add(filepath.Join(root, u[1]))
 		}
@@ -86,8 +86,8 @@ func (m modules) directory(path string) string {
 	}
 }
 
-// above finds the nearest file of that name in dir or above it.
-func above(dir, name string) (root, text string) {
+// findUpward finds the nearest file of that name in dir or above it.
+func findUpward(dir, name string) (root, text string) {
 	dir, err := filepath.Abs(dir)
 	for ; err == nil; dir = filepath.Dir(dir) {
 		if data, err := os.ReadFile(filepath.Join(dir, name)); err == nil {

@@ -16,7 +16,7 @@ func unary(op token.Token, v value) value {
 			s.is = s.is == false
 			return s
 		}
-		if t, ok := v.(test); ok {
+		if t, ok := v.(fieldCondition); ok {
 			return t.negated()
 		}
 	default:
@@ -86,7 +86,7 @@ func add(x, y value) value {
 	if !left && !right {
 		return nil
 	}
-	return derived(spell(x)+spell(y), x, y)
+	return derived(formatValue(x)+formatValue(y), x, y)
 }
 
 // derived is a scalar that follows from others.
@@ -94,13 +94,13 @@ func derived(is any, from ...value) value {
 	d := scalar{is: is}
 	for _, v := range from {
 		s, _ := v.(scalar)
-		d.soft, d.from = d.soft || s.soft, d.from|s.from
+		d.guess, d.from = d.guess || s.guess, d.from|s.from
 	}
 	s, isText := is.(string)
 	if len(s) > 1000 {
 		return nil
 	}
-	if d.soft = d.soft || strings.Contains(s, gap); d.soft && !isText {
+	if d.guess = d.guess || strings.Contains(s, gap); d.guess && !isText {
 		return nil
 	}
 	return d
@@ -117,9 +117,9 @@ func (w *walker) compare(op token.Token, x, y value) value {
 		x, y, a, b, left, right, op = y, x, b, a, right, left, mirrored[op]
 	}
 	if !left || !right {
-		return check(op, x, y)
+		return compareField(op, x, y)
 	}
-	if a.soft || b.soft {
+	if a.guess || b.guess {
 		return nil
 	}
 	order := 1

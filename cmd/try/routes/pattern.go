@@ -19,12 +19,12 @@ func join(prefix, pattern string) string {
 	return strings.TrimSuffix(prefix, "/") + "/" + strings.TrimLeft(pattern, "/")
 }
 
-// whole is the prefix of a group with those of the groups around it.
-func (f *foreign) whole() string {
+// fullPrefix is the prefix of a group with those of the groups around it.
+func (f *external) fullPrefix() string {
 	if f == nil {
 		return ""
 	}
-	return join(f.parent.whole(), f.prefix)
+	return join(f.parent.fullPrefix(), f.prefix)
 }
 
 var (
@@ -78,4 +78,4 @@ func pathOfExpression(re string) string {
 	return strings.NewReplacer("^", "", "$", "", `\`, "", "/?", "", "/*", "").Replace(re)
 }
 
-func withHoles(pattern string) string { return numbered(parameter.ReplaceAllString(pattern, hole)) }
+func withHoles(pattern string) string { return numberHoles(parameter.ReplaceAllString(pattern, hole)) }

@@ -14,32 +14,32 @@ import (
 const hole = "\x01"
 
 const (
-	mostHoles = 6
-	mostPaths = 150
+	maxHoles = 6
+	maxPaths = 150
 )
 
-func isHole(r rune) bool { return r >= 1 && r <= mostHoles }
+func isHole(r rune) bool { return r >= 1 && r <= maxHoles }
 
-// numbered gives each hole of a path a character of its own.
-func numbered(path string) string {
+// numberHoles gives each hole of a path a character of its own.
+func numberHoles(path string) string {
 	n := rune(0)
 	return strings.Map(func(r rune) rune {
 		if isHole(r) {
-			n = min(n+1, mostHoles)
+			n = min(n+1, maxHoles)
 			return n
 		}
 		return r
 	}, path)
 }
 
-func (v *visitation) propose(path string) {
+func (v *requestWalk) propose(path string) {
 	if strings.Count(path, "/") <= 8 && !strings.Contains(path, "//") && !strings.Contains(path, gap) {
-		v.proposals = with(v.proposals, numbered(path))
+		v.proposals = appendUnique(v.proposals, numberHoles(path))
 	}
 }
 
-// turn notes a branch that the method or the path decided.
-func (v *visitation) turn(where token.Pos, truth bool, from origin) {
+// recordBranch notes a branch that the method or the path decided.
+func (v *requestWalk) recordBranch(where token.Pos, truth bool, from origin) {
 	v.routed, v.dispatched, v.matched = true, true, truth
 	if from&fromPath != 0 {
 		v.trace += fmt.Sprint(where, truth)
@@ -47,12 +47,12 @@ func (v *visitation) turn(where token.Pos, truth bool, from origin) {
 }
 
 // compared notes that a piece of the request line is compared with a literal.
-func (v *visitation) compared(piece scalar, literal string) {
+func (v *requestWalk) compared(piece scalar, literal string) {
 	s, _ := piece.is.(string)
 	if piece.from&fromMethod != 0 {
 		method, rest, both := strings.Cut(literal, " ")
 		if method = strings.ToUpper(method); slices.Contains(methods, method) {
-			v.mentioned = with(v.mentioned, method)
+			v.mentioned = appendUnique(v.mentioned, method)
 		}
 		if _, s, _ = strings.Cut(s, " "); !both {
 			return
@@ -64,20 +64,20 @@ func (v *visitation) compared(piece scalar, literal string) {
 		return
 	}
 	if middle := strings.TrimSuffix(literal[i:], s[i+1:]); !strings.Contains(middle, "..") && middle != "." {
-		v.propose(strings.Replace(v.asked, s[i:i+1], middle, 1))
+		v.propose(strings.Replace(v.requestPath, s[i:i+1], middle, 1))
 	}
 }
 
 // lengthen proposes the path with n more segments.
-func (v *visitation) lengthen(n int) {
+func (v *requestWalk) lengthen(n int) {
 	if n > 0 && n <= 4 {
-		v.propose(strings.TrimSuffix(v.asked, "/") + strings.Repeat("/"+hole, n))
+		v.propose(strings.TrimSuffix(v.requestPath, "/") + strings.Repeat("/"+hole, n))
 	}
 }
 
 // searched notes that a function of package strings looks for a literal in a piece s of the path.
-func (v *visitation) searched(function, s, literal string) {
-	v.cut = v.cut || !among(function, "HasPrefix", "HasSuffix", "Contains", "EqualFold")
+func (v *requestWalk) searched(function, s, literal string) {
+	v.slicedPath = v.slicedPath || !isOneOf(function, "HasPrefix", "HasSuffix", "Contains", "EqualFold")
 	i := strings.IndexFunc(s, isHole)
 	if i < 0 || literal == "" || strings.Contains(literal, ".") {
 		return
@@ -85,8 +85,8 @@ func (v *visitation) searched(function, s, literal string) {
 	switch function {
 	case "HasPrefix", "CutPrefix", "TrimPrefix":
 		if more, ok := strings.CutPrefix(literal, s[:i]); ok && more != "" && more != "/" {
-			v.propose(strings.Replace(v.asked, s[i:i+1], strings.TrimSuffix(more, "/")+"/"+hole, 1))
-			v.propose(strings.Replace(v.asked, s[i:i+1], more, 1))
+			v.propose(strings.Replace(v.requestPath, s[i:i+1], strings.TrimSuffix(more, "/")+"/"+hole, 1))
+			v.propose(strings.Replace(v.requestPath, s[i:i+1], more, 1))
 		}
 	case "HasSuffix", "CutSuffix", "Contains", "Cut", "Index":
 		if strings.Contains(s, literal) || !strings.ContainsAny(literal[:1], "/:") || literal == "/" && strings.HasSuffix(function, "Suffix") {
@@ -95,22 +95,22 @@ func (v *visitation) searched(function, s, literal string) {
 		if strings.HasSuffix(literal, "/") {
 			literal += hole
 		}
-		v.propose(v.asked + literal)
+		v.propose(v.requestPath + literal)
 	}
 }
 
-// answer looks at the arguments of a call for a status that refuses the method or the path.
-func (v *visitation) answer(args []value) {
+// checkStatus looks at the arguments of a call for a status that refuses the method or the path.
+func (v *requestWalk) checkStatus(args []value) {
 	for _, a := range args {
 		status, _ := scalarOf[int](a)
 		if v.routed && slices.Contains([]int{301, 400, 404, 405, 500, 501}, status) {
-			v.refused = true
+			v.rejected = true
 		}
 	}
 }
 
 // probe returns the visits of a registration that its handler accepts, one for each method and path that it tells apart.
-func (w *walker) probe(r *registration, base string) (accepted []*visitation) {
+func (w *walker) probe(r *registration, base string) (accepted []*requestWalk) {
 	paths := []string{base}
 	open := r.subtree || strings.HasSuffix(base, "*")
 	if open {
@@ -118,27 +118,27 @@ func (w *walker) probe(r *registration, base string) (accepted []*visitation) {
 		paths = []string{strings.TrimSuffix(base, "/") + "/" + hole, base}
 	}
 	seen := map[string]bool{}
-	for i := 0; i < len(paths) && i < mostPaths; i++ {
+	for i := 0; i < len(paths) && i < maxPaths; i++ {
 		visits, proposals := w.probeMethods(r, paths[i])
 		for _, p := range proposals {
 			if open && strings.HasPrefix(p, base) {
-				paths = with(paths, p)
+				paths = appendUnique(paths, p)
 			}
 		}
 		for _, v := range visits {
 			key := v.method + " " + v.trace
-			if v.refused || seen[key] || v.trace != "" && !v.answers && !v.matched && v.body == None && v.delegate == nil {
+			if v.rejected || seen[key] || v.trace != "" && !v.responded && !v.matched && v.body == None && v.delegate == nil {
 				continue
 			}
 			seen[key] = true
-			if open && i == 0 && !v.cut && r.subtree { // the rest of the path means nothing to it
-				if v.asked = base; v.trace != "" && r.listens && v.delegate == nil {
+			if open && i == 0 && !v.slicedPath && r.subtree { // the rest of the path means nothing to it
+				if v.requestPath = base; v.trace != "" && r.listens && v.delegate == nil {
 					continue
 				}
 			}
 			accepted = append(accepted, v)
 		}
-		if i == 0 && len(visits) > 0 && visits[0].trace == "" && (!visits[0].cut || len(proposals) == 0) {
+		if i == 0 && len(visits) > 0 && visits[0].trace == "" && (!visits[0].slicedPath || len(proposals) == 0) {
 			break // the path decides nothing
 		}
 	}
@@ -153,10 +153,10 @@ func (w *walker) probe(r *registration, base string) (accepted []*visitation) {
 }
 
 // probeMethods visits a path with the methods of the registration, or with those that the handler names.
-func (w *walker) probeMethods(r *registration, path string) (visits []*visitation, proposals []string) {
-	serve := func(method string) *visitation {
+func (w *walker) probeMethods(r *registration, path string) (visits []*requestWalk, proposals []string) {
+	serve := func(method string) *requestWalk {
 		v := w.serve(r, method, path)
-		proposals = with(proposals, v.proposals...)
+		proposals = appendUnique(proposals, v.proposals...)
 		return v
 	}
 	if len(r.methods) > 0 {
@@ -171,14 +171,14 @@ func (w *walker) probeMethods(r *registration, path string) (visits []*visitatio
 	named := other.mentioned
 	if len(named) == 0 || other.delegate != nil {
 		other.method = ""
-		return []*visitation{other}, proposals
+		return []*requestWalk{other}, proposals
 	}
 	for i := 0; i < len(named); i++ {
 		v := serve(named[i])
-		named = with(named, v.mentioned...)
+		named = appendUnique(named, v.mentioned...)
 		visits = append(visits, v)
 	}
-	if !other.refused && other.answers { // the code after the named methods stands for the opposite one
+	if !other.rejected && other.responded { // the code after the named methods stands for the opposite one
 		if !slices.Contains(named, "GET") {
 			other.method = "GET"
 			visits = append(visits, other)
@@ -190,9 +190,9 @@ func (w *walker) probeMethods(r *registration, path string) (visits []*visitatio
 	return visits, proposals
 }
 
-// keyed notes that a value is used as a key or as the name of a file.
-func (v *visitation) keyed(key value) {
+// usedAsKey notes that a value is used as a key or as the name of a file.
+func (v *requestWalk) usedAsKey(key value) {
 	s, _ := key.(scalar)
 	text, _ := s.is.(string)
-	v.cut = v.cut || s.from&fromPath != 0 && strings.ContainsFunc(text, isHole)
+	v.slicedPath = v.slicedPath || s.from&fromPath != 0 && strings.ContainsFunc(text, isHole)
 }

@@ -10,28 +10,28 @@ import (
 
 // registration is a call that gives a router a handler.
 type registration struct {
-	router   *foreign
-	methods  []string
-	pattern  string
-	handlers []value // the last one answers; the others are middleware
-	uses     []value // the middleware that the router had at that time
-	queries  []string
-	where    token.Pos
-	subtree  bool // it gets all paths below its own
-	mount    bool // its handler sees only the rest of the path
-	listens  bool // its handler is that of a server
-	tabled   bool // it is a row of a table, which counts unless its handler is registered by a call
+	router     *external
+	methods    []string
+	pattern    string
+	handlers   []value // the last one answers; the others are middleware
+	middleware []value // the middleware that the router had at that time
+	queries    []string
+	where      token.Pos
+	subtree    bool // it gets all paths below its own
+	mount      bool // its handler sees only the rest of the path
+	listens    bool // its handler is that of a server
+	fromTable  bool // it is a row of a table, which counts unless its handler is registered by a call
 }
 
 // registers reports whether a function of that name may register a handler.
 func registers(name string) bool {
 	return isMethod(strings.ToUpper(name)) || strings.HasPrefix(strings.ToLower(name), "handle") ||
-		among(name, "Any", "All", "Add", "AddRoute", "Match", "Method", "MethodFunc", "Mount", "Del")
+		isOneOf(name, "Any", "All", "Add", "AddRoute", "Match", "Method", "MethodFunc", "Mount", "Del")
 }
 
-// shape reads arguments of the form [methods] path [methods] handlers. It returns nil for any others.
-func (w *walker) shape(name string, args []value, where token.Pos) *registration {
-	r := &registration{router: &foreign{}, where: where, mount: name == "Mount"}
+// parseRegistration reads arguments of the form [methods] path [methods] handlers. It returns nil for any others.
+func (w *walker) parseRegistration(name string, args []value, where token.Pos) *registration {
+	r := &registration{router: &external{}, where: where, mount: name == "Mount"}
 	if m := strings.ToUpper(name); isMethod(m) {
 		r.methods = []string{m}
 	} else if name == "Del" {
@@ -84,7 +84,7 @@ func methodsIn(v value) (found []string) {
 func (w *walker) register(r *registration) {
 	for f := r.router; f != nil; f = f.parent {
 		f.routes++
-		r.uses = slices.Concat(f.uses, r.uses)
+		r.middleware = slices.Concat(f.uses, r.middleware)
 		if len(r.methods) == 0 {
 			r.methods = f.methods
 		}
@@ -94,14 +94,14 @@ func (w *walker) register(r *registration) {
 
 func (w *walker) listen(handler value, where token.Pos) {
 	if handler != nil {
-		w.register(&registration{router: &foreign{}, pattern: "/", handlers: []value{handler}, where: where, subtree: true, listens: true})
+		w.register(&registration{router: &external{}, pattern: "/", handlers: []value{handler}, where: where, subtree: true, listens: true})
 	}
 }
 
 // configure is an assignment to a field of something foreign.
 func (w *walker) configure(name string, v value) {
 	if c, ok := v.(*closure); ok && !w.isHandler(c) {
-		w.later = append(w.later, c)
+		w.deferred = append(w.deferred, c)
 	} else if name == "Handler" && !w.serving() {
 		w.listen(v, token.NoPos)
 	}
@@ -114,7 +114,7 @@ func (w *walker) isHandler(v value) bool {
 		return slices.ContainsFunc(v.parameters(), takesRequest)
 	case *object:
 		return w.methodOf(v.typ, "ServeHTTP", v) != nil
-	case *foreign:
+	case *external:
 		return v.wraps
 	}
 	return false
@@ -122,7 +122,7 @@ func (w *walker) isHandler(v value) bool {
 
 // takesRequest reports whether a parameter is a request, or a struct with one.
 func takesRequest(t types.Type) bool {
-	if s, ok := under(t).(*types.Struct); ok {
+	if s, ok := underlying(t).(*types.Struct); ok {
 		for f := range s.Fields() {
 			if partOfType(f.Type()) == request {
 				return true
@@ -133,47 +133,47 @@ func takesRequest(t types.Type) bool {
 }
 
 // routerCall understands the calls of routers. The router is nil for a function, and for a receiver that is not known.
-func (w *walker) routerCall(f, router *foreign, args []value, e *ast.CallExpr) (value, bool) {
+func (w *walker) routerCall(f, router *external, args []value, e *ast.CallExpr) (value, bool) {
 	switch {
-	case f.pkg == "huma" && !among(f.name, "NewGroup", "DefaultConfig"):
+	case f.pkg == "huma" && !isOneOf(f.name, "NewGroup", "DefaultConfig"):
 		return w.operation(f.name, args, e)
-	case among(f.name, "ListenAndServe", "ListenAndServeTLS", "Serve") && f.pkg != "" && len(args) >= 2:
+	case isOneOf(f.name, "ListenAndServe", "ListenAndServeTLS", "Serve") && f.pkg != "" && len(args) >= 2:
 		w.listen(args[len(args)-1], e.Pos())
 		return nil, true
-	case f.pkg == "http" && among(f.name, "Handle", "HandleFunc"):
+	case f.pkg == "http" && isOneOf(f.name, "Handle", "HandleFunc"):
 		router = w.defaultMux
 	case f.pkg == "huma" && f.name == "NewGroup":
-		router = firstOf[*foreign](args)
+		router = firstOf[*external](args)
 	case f.pkg != "":
 		return nil, false
 	}
-	known := router != nil && !router.handed()
+	known := router != nil && !router.isUnknownField()
 	if router == nil {
-		router = &foreign{}
+		router = &external{}
 	}
 	if group := w.group(f.name, router, args); group != nil {
 		return group, true
 	}
-	if among(f.name, "Handler", "HandlerFunc", "To") && len(args) == 1 && router.partial {
+	if isOneOf(f.name, "Handler", "HandlerFunc", "To") && len(args) == 1 && router.partial {
 		args = []value{scalar{is: ""}, args[0]}
 	}
 	if _, ok := textOf(at(args, 0)); !ok && len(args) > 1 && isMethod(strings.ToUpper(f.name)) && known && w.isHandler(args[1]) {
 		args = append([]value{scalar{is: gap}}, args[1:]...)
 	}
-	r := w.shape(f.name, args, e.Pos())
+	r := w.parseRegistration(f.name, args, e.Pos())
 	if r == nil || !w.plausible(f.name, r, router) {
 		return nil, false
 	}
 	if r.router = router; router.partial && r.pattern == "" {
 		r.subtree = router.name == "PathPrefix" && !strings.HasSuffix(router.prefix, "}")
-	} else if !r.mount && among(router.root().pkg, "chi", "mux", "gin", "httprouter") {
+	} else if !r.mount && isOneOf(router.root().pkg, "chi", "mux", "gin", "httprouter") {
 		r.subtree = false
 	}
 	if router.root().pkg == "echo" || w.takesType(r.handlers[0], "echo.Context") { // its middleware follows the handler
 		r.handlers = append(slices.Clone(r.handlers[1:]), r.handlers[0])
 	}
 	w.register(r)
-	return &foreign{pkg: router.pkg, name: f.name, parent: router, last: r, args: []value{}}, true
+	return &external{pkg: router.pkg, name: f.name, parent: router, last: r, args: []value{}}, true
 }
 
 func (w *walker) takesType(v value, name string) bool {
@@ -182,7 +182,7 @@ func (w *walker) takesType(v value, name string) bool {
 }
 
 // plausible tells a registration from a call of a client or a cache that has the same shape.
-func (w *walker) plausible(name string, r *registration, router *foreign) bool {
+func (w *walker) plausible(name string, r *registration, router *external) bool {
 	if slices.ContainsFunc(r.handlers, w.isHandler) {
 		return registers(name) || name == "To" || isPath(r.pattern) && !strings.HasPrefix(name, "Static")
 	}
@@ -190,19 +190,19 @@ func (w *walker) plausible(name string, r *registration, router *foreign) bool {
 		return false
 	}
 	return r.mount || strings.HasPrefix(name, "Handle") || router.root().routes > 0 ||
-		among(router.root().pkg, "gin", "echo", "fiber", "chi", "mux", "httprouter") || slices.ContainsFunc(r.handlers, isFunction)
+		isOneOf(router.root().pkg, "gin", "echo", "fiber", "chi", "mux", "httprouter") || slices.ContainsFunc(r.handlers, isFunction)
 }
 
 // group understands the calls that make a group of routes or change one. It returns nil for any others.
-func (w *walker) group(name string, router *foreign, args []value) *foreign {
+func (w *walker) group(name string, router *external, args []value) *external {
 	prefix, hasPrefix := textOf(at(args, 0))
-	g := &foreign{pkg: router.pkg, name: name, parent: router, prefix: prefix, args: []value{}}
+	g := &external{pkg: router.pkg, name: name, parent: router, prefix: prefix, args: []value{}}
 	switch {
-	case among(name, "Use", "Pre", "UseFunc", "UseMiddleware"):
-		if sub, ok := at(args, 1).(*foreign); ok && hasPrefix && sub.pkg == "fiber" && sub.name == "New" {
+	case isOneOf(name, "Use", "Pre", "UseFunc", "UseMiddleware"):
+		if sub, ok := at(args, 1).(*external); ok && hasPrefix && sub.pkg == "fiber" && sub.name == "New" {
 			w.register(&registration{router: router, pattern: prefix, handlers: args[1:], subtree: true, mount: true})
 		} else if hasPrefix {
-			router.uses = slices.Concat(router.uses, []value{scoped{join(router.whole(), strings.TrimSuffix(prefix, "*")), args[1:]}})
+			router.uses = slices.Concat(router.uses, []value{scoped{join(router.fullPrefix(), strings.TrimSuffix(prefix, "*")), args[1:]}})
 		} else {
 			router.uses = slices.Concat(router.uses, args)
 		}
@@ -214,11 +214,11 @@ func (w *walker) group(name string, router *foreign, args []value) *foreign {
 	case name == "Path" && router.name == "restful.WebService":
 		router.prefix = prefix
 		return router
-	case among(name, "Path", "PathPrefix") && len(args) == 1:
+	case isOneOf(name, "Path", "PathPrefix") && len(args) == 1:
 		g.partial = true
 	case isMethod(name) && len(args) == 1 && hasPrefix:
 		g.partial, g.methods = true, []string{name}
-	case among(name, "Group", "Route", "With", "Party", "NewGroup", "PartyFunc", "Subrouter"):
+	case isOneOf(name, "Group", "Route", "With", "Party", "NewGroup", "PartyFunc", "Subrouter"):
 		if name == "NewGroup" && !hasPrefix {
 			g.prefix, _ = textOf(at(args, 1))
 		}
@@ -229,7 +229,7 @@ func (w *walker) group(name string, router *foreign, args []value) *foreign {
 				g.uses = append(g.uses, a)
 			}
 		}
-	case router.partial && !among(name, "Handler", "HandlerFunc", "To") && !registers(name):
+	case router.partial && !isOneOf(name, "Handler", "HandlerFunc", "To") && !registers(name):
 		return router
 	default:
 		return nil
@@ -238,12 +238,12 @@ func (w *walker) group(name string, router *foreign, args []value) *foreign {
 }
 
 // restrict is Methods or Queries of gorilla/mux, which come before or after the handler.
-func restrict(name string, router, g *foreign, args []value) *foreign {
+func restrict(name string, router, g *external, args []value) *external {
 	r := router.last
 	switch {
 	case name == "Queries":
 		for i := 0; r != nil && i < len(args); i += 2 {
-			r.queries = append(r.queries, spell(args[i]))
+			r.queries = append(r.queries, formatValue(args[i]))
 		}
 	case r != nil:
 		r.methods = methodsIn(&list{items: args})
@@ -262,11 +262,11 @@ func (w *walker) operation(name string, args []value, e *ast.CallExpr) (value, b
 	if o, ok := at(args, 1).(*object); ok && len(args) == 3 {
 		args = []value{args[0], o.fields["Method"], o.fields["Path"], args[2]}
 	}
-	r := w.shape(name, args, e.Pos())
+	r := w.parseRegistration(name, args, e.Pos())
 	if r == nil {
 		return nil, false
 	}
-	if api, ok := args[0].(*foreign); ok {
+	if api, ok := args[0].(*external); ok {
 		r.router = api
 	}
 	r.handlers = []value{typed{r.handlers[0]}}
@@ -284,6 +284,6 @@ type scoped struct {
 }
 
 // wrap is the result of a call that is not understood.
-func (w *walker) wrap(pkg, name string, args []value) *foreign {
-	return &foreign{pkg: pkg, name: name, args: append([]value{}, args...), wraps: slices.ContainsFunc(args, w.isHandler)}
+func (w *walker) wrap(pkg, name string, args []value) *external {
+	return &external{pkg: pkg, name: name, args: append([]value{}, args...), wraps: slices.ContainsFunc(args, w.isHandler)}
 }

@@ -55,7 +55,7 @@ func (w *walker) partField(p part, name string) value {
 	case p == response:
 	case p == request && name == "Method":
 		return scalar{is: v.method, from: fromMethod}
-	case (p == request || p == address) && among(name, "Path", "RequestURI", "EscapedPath", "RawPath"):
+	case (p == request || p == address) && isOneOf(name, "Path", "RequestURI", "EscapedPath", "RawPath"):
 		return scalar{is: v.path, from: fromPath}
 	case p == form && name == "File":
 		return files
@@ -64,7 +64,7 @@ func (w *walker) partField(p part, name string) value {
 	case p == request && parts[name] != "":
 		return parts[name]
 	}
-	return &foreign{name: name, recv: bound{p}}
+	return &external{name: name, recv: bound{p}}
 }
 
 func (w *walker) partItem(p part, key value) value {
@@ -78,7 +78,7 @@ func (w *walker) partCall(p part, name string, args []value) value {
 	named = named && key != "" && !strings.Contains(key, gap)
 	switch {
 	case p == response:
-		v.answers = v.answers || name != "Header"
+		v.responded = v.responded || name != "Header"
 	case name == "" && len(args) == 0:
 		return p
 	case p == address && name == "Query":
@@ -88,13 +88,13 @@ func (w *walker) partCall(p part, name string, args []value) value {
 	case p == binder && len(args) == 0:
 		return binder
 	case p == binder:
-		w.bindBy(name, args)
-	case p == stream && !among(name, "Close", "Len"):
+		w.bindByMethod(name, args)
+	case p == stream && !isOneOf(name, "Close", "Len"):
 		v.raw()
 		return stream
 	case p == request:
 		return w.requestCall(name, key, named, args)
-	case !named || !among(name, "", "Get", "Has", "Values", "Peek"):
+	case !named || !isOneOf(name, "", "Get", "Has", "Values", "Peek"):
 	case p == header && len(args) == 1: // with two it sets one of the answer
 		v.header(key)
 	case p == query:
@@ -110,19 +110,19 @@ func (w *walker) partCall(p part, name string, args []value) value {
 func (w *walker) requestCall(name, key string, named bool, args []value) value {
 	v := w.visit
 	switch {
-	case among(name, "WithContext", "Clone", "Status"):
-		v.answers = v.answers || name == "Status"
+	case isOneOf(name, "WithContext", "Clone", "Status"):
+		v.responded = v.responded || name == "Status"
 		return request
 	case name == "Bind" && len(args) == 0:
 		return binder
 	case name == "BasicAuth":
 		v.header("Authorization")
-	case among(name, "ParseMultipartForm", "MultipartReader") && v.body != JSON:
+	case isOneOf(name, "ParseMultipartForm", "MultipartReader") && v.body != JSON:
 		v.body = Multipart
-	case containsAny(name, "Bind", "Parser", "ReadJSON", "ReadEntity", "DecodeJson"), among(name, "Read", "Decode", "ReadBody", "ReadForm", "ReadQuery"):
-		w.bindBy(name, args)
+	case containsAny(name, "Bind", "Parser", "ReadJSON", "ReadEntity", "DecodeJson"), isOneOf(name, "Read", "Decode", "ReadBody", "ReadForm", "ReadQuery"):
+		w.bindByMethod(name, args)
 	case containsAny(name, "JSON", "String", "Send", "Redirect", "HTML", "Render", "NoContent", "Data", "Write"):
-		v.answers = true
+		v.responded = true
 	case !named:
 	case name == "GetHeader", name == "HeaderParameter", name == "Get" && isHeader(key):
 		v.header(key)
@@ -143,20 +143,20 @@ func isHeader(key string) bool {
 	return strings.EqualFold(key, "Authorization") || strings.Contains(key, "-") && (key[0] < 'a' || strings.HasPrefix(key, "x-"))
 }
 
-func (v *visitation) header(name string) {
+func (v *requestWalk) header(name string) {
 	if !slices.ContainsFunc(v.headers, func(h string) bool { return strings.EqualFold(h, name) }) {
-		v.headers = with(v.headers, name)
+		v.headers = appendUnique(v.headers, name)
 	}
 }
 
-func (v *visitation) raw() {
+func (v *requestWalk) raw() {
 	if v.body == None {
 		v.body = Raw
 	}
 }
 
 // formValue is a field of a form. FormValue also reads the query, which is all that a GET has.
-func (v *visitation) formValue(name string, posted bool) *input {
+func (v *requestWalk) formValue(name string, posted bool) *input {
 	if v.body == JSON || !writes(v.method) && (v.method != "OTHER" || !posted) {
 		return field(&v.query, name)
 	}
@@ -166,7 +166,7 @@ func (v *visitation) formValue(name string, posted bool) *input {
 	return field(&v.fields, name)
 }
 
-func (v *visitation) file(name string) {
+func (v *requestWalk) file(name string) {
 	if v.body != JSON {
 		v.body = Multipart
 		field(&v.fields, name).Kind = File
@@ -174,7 +174,7 @@ func (v *visitation) file(name string) {
 }
 
 // bodyKey is a member that the handler takes out of a body that it decoded into a map.
-func (v *visitation) bodyKey(name string) *input {
+func (v *requestWalk) bodyKey(name string) *input {
 	kind := Any
 	if len(v.fields) > 0 {
 		kind = v.fields[0].Kind

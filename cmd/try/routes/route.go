@@ -102,15 +102,15 @@ func Find(ctx context.Context, pkg, tags string) (found []Route, err error) {
 var methods = []string{"POST", "PUT", "PATCH", "GET", "DELETE"}
 
 func isMethod(s string) bool {
-	return slices.Contains(methods, s) || among(s, "HEAD", "OPTIONS", "TRACE", "CONNECT")
+	return slices.Contains(methods, s) || isOneOf(s, "HEAD", "OPTIONS", "TRACE", "CONNECT")
 }
 
-func writes(method string) bool { return among(method, "POST", "PUT", "PATCH") }
+func writes(method string) bool { return isOneOf(method, "POST", "PUT", "PATCH") }
 
-func among(s string, all ...string) bool { return slices.Contains(all, s) }
+func isOneOf(s string, all ...string) bool { return slices.Contains(all, s) }
 
-// with appends those of more that the list does not have.
-func with[T comparable](list []T, more ...T) []T {
+// appendUnique appends those of more that the list does not have.
+func appendUnique[T comparable](list []T, more ...T) []T {
 	for _, m := range more {
 		if !slices.Contains(list, m) {
 			list = append(slices.Clip(list), m)

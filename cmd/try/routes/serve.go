@@ -8,24 +8,24 @@ import (
 	"strings"
 )
 
-// visitation is the walk of one request through a handler and its middleware.
-type visitation struct {
-	method string
-	asked  string // the path of the request
-	path   string // the path that the handler sees, after StripPrefix
+// requestWalk is the walk of one request through a handler and its middleware.
+type requestWalk struct {
+	method      string
+	requestPath string // the path of the request
+	path        string // the path that the handler sees, after StripPrefix
 
 	// What the handler did with the method and the path.
 	mentioned  []string // methods
 	proposals  []string // paths
 	trace      string   // the branches that the path decided
-	cut        bool     // it took a piece out of the path
+	slicedPath bool     // it took a piece out of the path
 	routed     bool     // the method or the path decided the last branch
 	dispatched bool     // the next function that gets the request is its handler
-	refused    bool
-	matched    bool     // the last such branch was taken
-	answers    bool     // it wrote an answer
-	delegate   *foreign // the router that it passed the request to
-	static     bool     // it is a file server or the like
+	rejected   bool
+	matched    bool      // the last such branch was taken
+	responded  bool      // it wrote an answer
+	delegate   *external // the router that it passed the request to
+	static     bool      // it is a file server or the like
 
 	// What it read.
 	body    Encoding
@@ -43,10 +43,10 @@ type visitation struct {
 
 func (w *walker) serving() bool { return w.visit.method != "" }
 
-func (w *walker) serve(r *registration, method, path string) *visitation {
-	v := &visitation{method: method, asked: path, path: path}
-	w.visit, w.doubt = v, 0
-	all := slices.Concat(r.uses, r.handlers)
+func (w *walker) serve(r *registration, method, path string) *requestWalk {
+	v := &requestWalk{method: method, requestPath: path, path: path}
+	w.visit, w.branchDepth = v, 0
+	all := slices.Concat(r.middleware, r.handlers)
 	for f := r.router; f != nil; f = f.parent {
 		if f.pkg == "mux" || f.pkg == "echo" && f.parent == nil { // their middleware also covers earlier routes
 			all = slices.Concat(f.uses, all)
@@ -56,7 +56,7 @@ func (w *walker) serve(r *registration, method, path string) *visitation {
 		w.limit = w.steps + handlerSteps
 		w.handle(middleware, 0)
 	}
-	*v = visitation{method: method, asked: path, path: path, where: r.where, headers: v.headers, body: v.body, fields: v.fields}
+	*v = requestWalk{method: method, requestPath: path, path: path, where: r.where, headers: v.headers, body: v.body, fields: v.fields}
 	if v.body != JSON {
 		v.body, v.fields = None, nil
 	}
@@ -64,28 +64,28 @@ func (w *walker) serve(r *registration, method, path string) *visitation {
 		w.limit = w.steps + handlerSteps
 	}
 	w.handle(all[len(all)-1], 0)
-	w.visit = &visitation{}
+	w.visit = &requestWalk{}
 	return v
 }
 
 // handle gives the request to a handler or to middleware.
 func (w *walker) handle(h value, depth int) {
-	if depth > 12 || w.spent() {
+	if depth > 12 || w.outOfSteps() {
 		return
 	}
 	switch h := h.(type) {
 	case typed:
 		if c, ok := h.handler.(*closure); ok && len(c.parameters()) == 2 {
-			args := []value{nil, w.described(c.parameters()[1])}
-			w.visit.handler, w.visit.where, w.visit.answers = c.name, c.syntax.Pos(), true
+			args := []value{nil, w.bindHumaInput(c.parameters()[1])}
+			w.visit.handler, w.visit.where, w.visit.responded = c.name, c.syntax.Pos(), true
 			w.invoke(c, args)
 		}
 	case scoped:
-		if strings.HasPrefix(w.visit.asked, h.prefix) {
+		if strings.HasPrefix(w.visit.requestPath, h.prefix) {
 			w.handle(&list{items: h.uses}, depth+1)
 		}
 	case *closure:
-		if w.visit.again(h) {
+		if w.visit.alreadyEntered(h) {
 			return
 		}
 		var args []value
@@ -102,8 +102,8 @@ func (w *walker) handle(h value, depth int) {
 		for _, item := range h.items {
 			w.handle(item, depth+1)
 		}
-	case *foreign:
-		w.handleForeign(h, depth)
+	case *external:
+		w.handleExternal(h, depth)
 	}
 }
 
@@ -115,8 +115,8 @@ type entry struct {
 	path  string
 }
 
-// again reports whether a handler has had this request. Middleware may call the next handler in several branches.
-func (v *visitation) again(c *closure) bool {
+// alreadyEntered reports whether a handler has had this request. Middleware may call the next handler in several branches.
+func (v *requestWalk) alreadyEntered(c *closure) bool {
 	recv, _ := c.recv.(*object)
 	e := entry{c.body, c.scope, recv, v.path}
 	if _, isFunc := c.recv.(*closure); isFunc || v.entered[e] {
@@ -133,19 +133,19 @@ func (w *walker) argumentFor(t types.Type) value {
 	if p := partOfType(t); p != nil {
 		return p
 	}
-	if _, name, _ := strings.Cut(nameOfType(t), "."); opaque(t) && among(name, "Context", "Ctx", "Request") && nameOfType(t) != "context.Context" {
+	if _, name, _ := strings.Cut(nameOfType(t), "."); opaque(t) && isOneOf(name, "Context", "Ctx", "Request") && nameOfType(t) != "context.Context" {
 		return request // of a framework that is not known
 	}
 	if takesRequest(t) {
-		return &object{typ: t, vague: true}
+		return &object{typ: t, typeOnly: true}
 	}
 	return nil
 }
 
-func (w *walker) handleForeign(h *foreign, depth int) {
+func (w *walker) handleExternal(h *external, depth int) {
 	v := w.visit
 	if b, ok := h.recv.(bound); ok { // a method value, such as mux.ServeHTTP
-		if inner, ok := b.to.(*foreign); ok {
+		if inner, ok := b.to.(*external); ok {
 			w.handle(inner, depth+1)
 		}
 		return
@@ -162,7 +162,7 @@ func (w *walker) handleForeign(h *foreign, depth int) {
 		v.static = true
 		return
 	case containsAny(name, "jwt", "basicauth", "keyauth"):
-		v.headers = with(v.headers, "Authorization")
+		v.headers = appendUnique(v.headers, "Authorization")
 	}
 	if h.parent != nil && h.parent.routes == 0 { // a chain of middleware
 		w.handle(h.parent, depth+1)
@@ -184,7 +184,7 @@ func containsAny(s string, words ...string) bool {
 func (w *walker) enter(c *closure, args []value, indirect bool) {
 	v := w.visit
 	if v.routed && containsAny(strings.ToLower(c.name), "notfound", "notallowed", "404", "405") {
-		v.refused = true
+		v.rejected = true
 	}
 	if !w.isHandler(c) && v.handler != "" || !slices.ContainsFunc(args, carriesRequest) {
 		return
@@ -220,7 +220,7 @@ func carriesRequest(v value) bool {
 	case *list:
 		return v.element != nil || v.from != 0
 	case *object:
-		return v.inputs != nil || v.vague && takesRequest(v.typ) || slices.ContainsFunc(v.names, func(name string) bool {
+		return v.inputs != nil || v.typeOnly && takesRequest(v.typ) || slices.ContainsFunc(v.names, func(name string) bool {
 			switch v.fields[name].(type) {
 			case part, *input:
 				return true

@@ -15,20 +15,20 @@ type walker struct {
 	ctx          context.Context
 	steps, limit int
 
-	packages *scope // the variables of all packages
-	scope    *scope
-	frame    *frame
-	doubt    int         // how many undecided branches enclose the statement
-	visit    *visitation // the request that is being served; it is empty during the setup
+	packages    *scope // the variables of all packages
+	scope       *scope
+	frame       *frame
+	branchDepth int          // how many undecided branches enclose the statement
+	visit       *requestWalk // the request that is being served; it is empty during the setup
 
 	fields       map[types.Object]value // see remember
 	settings     map[string]value       // the defaults of flags and configuration keys
 	provided     map[string]value       // by type: the results of constructors that a library calls
-	efforts      map[*ast.BlockStmt]*effort
+	stats        map[*ast.BlockStmt]*callStats
 	implementing map[*types.Interface][]*types.Named
-	later        []*closure // functions in structs of libraries, such as the Run of a command
+	deferred     []*closure // functions in structs of libraries, such as the Run of a command
 
-	defaultMux    *foreign
+	defaultMux    *external
 	registrations []*registration
 }
 
@@ -40,17 +40,17 @@ const (
 
 func newWalker(ctx context.Context, p *program) *walker {
 	w := &walker{
-		program: p, ctx: ctx, packages: (*scope)(nil).child(), frame: &frame{}, visit: &visitation{},
+		program: p, ctx: ctx, packages: (*scope)(nil).child(), frame: &frame{}, visit: &requestWalk{},
 		fields: map[types.Object]value{}, settings: map[string]value{}, provided: map[string]value{},
-		efforts: map[*ast.BlockStmt]*effort{}, implementing: map[*types.Interface][]*types.Named{},
-		defaultMux: &foreign{pkg: "http", name: "NewServeMux", args: []value{}},
+		stats: map[*ast.BlockStmt]*callStats{}, implementing: map[*types.Interface][]*types.Named{},
+		defaultMux: &external{pkg: "http", name: "NewServeMux", args: []value{}},
 	}
 	w.scope = w.packages.child()
 	return w
 }
 
-// spent counts a step, and reports whether the walk has to end.
-func (w *walker) spent() bool {
+// outOfSteps counts a step, and reports whether the walk has to end.
+func (w *walker) outOfSteps() bool {
 	if w.steps++; w.steps%4096 == 0 && w.ctx.Err() != nil {
 		w.limit = 0
 	}
@@ -62,23 +62,23 @@ func (w *walker) setUp() {
 	w.limit = setupSteps
 	for _, d := range w.functions {
 		if f := w.info.Defs[d.Name].(*types.Func); d.Recv == nil && (f.Name() == "init" || f.Name() == "main" && f.Pkg() == w.main) {
-			w.later = append(w.later, w.function(f, nil))
+			w.deferred = append(w.deferred, w.function(f, nil))
 		}
 	}
-	slices.SortStableFunc(w.later, func(a, b *closure) int { return strings.Compare(a.name, b.name) }) // init before main
-	w.runLater()
+	slices.SortStableFunc(w.deferred, func(a, b *closure) int { return strings.Compare(a.name, b.name) }) // init before main
+	w.runDeferred()
 	for _, d := range w.unreached() {
-		if w.efforts[d.Body] == nil {
+		if w.stats[d.Body] == nil {
 			w.limit = w.steps + setupSteps/20
-			w.later = append(w.later, w.function(w.info.Defs[d.Name].(*types.Func), nil))
-			w.runLater()
+			w.deferred = append(w.deferred, w.function(w.info.Defs[d.Name].(*types.Func), nil))
+			w.runDeferred()
 		}
 	}
 }
 
-func (w *walker) runLater() {
-	for ; len(w.later) > 0; w.later = w.later[1:] {
-		if c := w.later[0]; w.efforts[c.body] == nil {
+func (w *walker) runDeferred() {
+	for ; len(w.deferred) > 0; w.deferred = w.deferred[1:] {
+		if c := w.deferred[0]; w.stats[c.body] == nil {
 			w.callBack(c)
 		}
 	}
@@ -110,18 +110,18 @@ func (w *walker) unreached() (order []*ast.FuncDecl) {
 		}
 	}
 	for _, d := range w.functions {
-		if w.efforts[d.Body] != nil {
+		if w.stats[d.Body] != nil {
 			continue
 		}
 		ast.Inspect(d.Body, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.Ident:
 				if _, ok := w.info.Uses[n].(*types.Func); ok {
-					users[n.Name] = with(users[n.Name], d)
+					users[n.Name] = appendUnique(users[n.Name], d)
 				}
 			case *ast.CallExpr:
 				if s, ok := n.Fun.(*ast.SelectorExpr); ok && len(n.Args) >= 2 && registers(s.Sel.Name) && w.mayBePath(n.Args[0]) {
-					registering = with(registering, d)
+					registering = appendUnique(registering, d)
 				}
 			}
 			return true
@@ -170,7 +170,7 @@ func (w *walker) invokeInSetup(c *closure, args []value, e *ast.CallExpr) value 
 	if len(w.registrations) > before || !registers(name) && !strings.Contains(strings.ToLower(name), "route") {
 		return v
 	}
-	if r := w.shape(name, args, e.Pos()); r != nil && slices.ContainsFunc(r.handlers, w.isHandler) {
+	if r := w.parseRegistration(name, args, e.Pos()); r != nil && slices.ContainsFunc(r.handlers, w.isHandler) {
 		if o, ok := c.recv.(*object); ok {
 			for _, field := range o.names {
 				if s, _ := textOf(o.fields[field]); strings.HasPrefix(s, "/") {
@@ -178,21 +178,21 @@ func (w *walker) invokeInSetup(c *closure, args []value, e *ast.CallExpr) value 
 				}
 			}
 		}
-		r.tabled = true
+		r.fromTable = true
 		w.register(r)
 	}
 	return v
 }
 
-// made looks at a new struct. It may be a server, a command, or a row in a table of routes.
-func (w *walker) made(o *object, where token.Pos) {
+// inspectStruct looks at a new struct. It may be a server, a command, or a row in a table of routes.
+func (w *walker) inspectStruct(o *object, where token.Pos) {
 	var row []value
 	var handlers []value
 	for _, name := range o.names {
 		v := o.fields[name]
 		s, isText := textOf(v)
 		c, isClosure := v.(*closure)
-		re, isExpression := v.(expression)
+		re, isExpression := v.(regexpValue)
 		switch {
 		case name == "Handler" && strings.HasSuffix(nameOfType(o.typ), ".Server") && opaque(o.typ):
 			w.listen(v, where)
@@ -205,25 +205,25 @@ func (w *walker) made(o *object, where token.Pos) {
 		case w.isHandler(v):
 			handlers = append(handlers, v)
 		case isClosure && (o.typ == nil || opaque(o.typ)):
-			w.later = append(w.later, c)
+			w.deferred = append(w.deferred, c)
 		case strings.HasPrefix(strings.ToLower(name), "method") && v != nil:
 			row = slices.Insert(row, 0, v)
 		}
 	}
 	if len(handlers) == 1 && len(o.names) <= 8 {
-		if r := w.shape("Handle", append(row, handlers...), where); r != nil {
-			r.tabled = true
+		if r := w.parseRegistration("Handle", append(row, handlers...), where); r != nil {
+			r.fromTable = true
 			w.register(r)
 		}
 	}
 }
 
-// madeMap looks at a new map. It may be a table of routes.
-func (w *walker) madeMap(l *list, where token.Pos) {
+// inspectMap looks at a new map. It may be a table of routes.
+func (w *walker) inspectMap(l *list, where token.Pos) {
 	for i, key := range l.keys {
 		if s, _ := textOf(key); isPath(s) && w.isHandler(at(l.items, i)) {
-			r := w.shape("Handle", []value{key, l.items[i]}, where)
-			r.tabled = true
+			r := w.parseRegistration("Handle", []value{key, l.items[i]}, where)
+			r.fromTable = true
 			w.register(r)
 		}
 	}

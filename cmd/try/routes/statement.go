@@ -9,7 +9,7 @@ import (
 type flow int
 
 const (
-	onward flow = iota
+	fallsThrough flow = iota
 	continued
 	broke
 	returned
@@ -17,15 +17,15 @@ const (
 
 func (w *walker) block(statements []ast.Stmt) flow {
 	for _, s := range statements {
-		if f := w.statement(s); f != onward {
+		if f := w.statement(s); f != fallsThrough {
 			return f
 		}
 	}
-	return onward
+	return fallsThrough
 }
 
 func (w *walker) statement(s ast.Stmt) flow {
-	if w.spent() {
+	if w.outOfSteps() {
 		return returned
 	}
 	switch s := s.(type) {
@@ -38,7 +38,7 @@ func (w *walker) statement(s ast.Stmt) flow {
 	case *ast.GoStmt:
 		w.eval(s.Call)
 	case *ast.DeferStmt:
-		w.perhaps(func() flow { w.eval(s.Call); return onward })
+		w.maybe(func() flow { w.eval(s.Call); return fallsThrough })
 	case *ast.SendStmt:
 		w.eval(s.Value)
 	case *ast.IncDecStmt:
@@ -66,25 +66,25 @@ func (w *walker) statement(s ast.Stmt) flow {
 	case *ast.SelectStmt:
 		for _, c := range s.Body.List {
 			if c, ok := c.(*ast.CommClause); ok {
-				w.perhaps(func() flow { w.statement(c.Comm); return w.block(c.Body) })
+				w.maybe(func() flow { w.statement(c.Comm); return w.block(c.Body) })
 			}
 		}
 	case *ast.ForStmt:
 		w.statement(s.Init)
-		w.perhaps(func() flow { w.statement(s.Post); w.eval(s.Cond); return w.block(s.Body.List) })
+		w.maybe(func() flow { w.statement(s.Post); w.eval(s.Cond); return w.block(s.Body.List) })
 	case *ast.RangeStmt:
 		return w.loop(s)
 	}
-	return onward
+	return fallsThrough
 }
 
-// perhaps walks code that may or may not run.
-func (w *walker) perhaps(walk func() flow) flow {
-	w.doubt++
+// maybe walks code that may or may not run.
+func (w *walker) maybe(walk func() flow) flow {
+	w.branchDepth++
 	w.visit.routed = false
 	f := walk()
 	w.visit.routed = false
-	w.doubt--
+	w.branchDepth--
 	return f
 }
 
@@ -93,7 +93,7 @@ func (w *walker) decide(v value, where token.Pos) (truth, known bool) {
 	s, _ := v.(scalar)
 	truth, known = s.is.(bool)
 	if known && s.from != 0 {
-		w.visit.turn(where, truth, s.from)
+		w.visit.recordBranch(where, truth, s.from)
 	}
 	return truth, known
 }
@@ -107,16 +107,16 @@ func (w *walker) branch(s *ast.IfStmt) flow {
 		}
 		return w.statement(s.Else)
 	}
-	w.demand(condition, s.Body.List)
-	then := w.perhaps(func() flow { return w.block(s.Body.List) })
+	w.inferConstraints(condition, s.Body.List)
+	then := w.maybe(func() flow { return w.block(s.Body.List) })
 	if s.Else == nil {
-		return onward
+		return fallsThrough
 	}
-	if then != onward { // the else is like the code after the if
+	if then != fallsThrough { // the else is like the code after the if
 		return min(then, w.statement(s.Else))
 	}
-	w.perhaps(func() flow { return w.statement(s.Else) })
-	return onward
+	w.maybe(func() flow { return w.statement(s.Else) })
+	return fallsThrough
 }
 
 func (w *walker) cases(s *ast.SwitchStmt) flow {
@@ -144,20 +144,20 @@ func (w *walker) cases(s *ast.SwitchStmt) flow {
 			break
 		}
 		if !known {
-			w.demand(condition, c.Body)
+			w.inferConstraints(condition, c.Body)
 			doubtful = append(doubtful, i)
 		}
 	}
 	routed := w.visit.routed && len(doubtful) == 0
 	for _, i := range doubtful {
-		w.perhaps(func() flow { return w.clause(s.Body.List[i:]) })
+		w.maybe(func() flow { return w.clause(s.Body.List[i:]) })
 	}
 	if chosen < 0 {
-		return onward
+		return fallsThrough
 	}
 	if len(doubtful) > 0 {
-		w.perhaps(func() flow { return w.clause(s.Body.List[chosen:]) })
-		return onward
+		w.maybe(func() flow { return w.clause(s.Body.List[chosen:]) })
+		return fallsThrough
 	}
 	w.visit.routed = routed
 	return w.clause(s.Body.List[chosen:])
@@ -168,9 +168,9 @@ func (w *walker) clause(clauses []ast.Stmt) flow {
 	body := clauses[0].(*ast.CaseClause).Body
 	f := w.block(body)
 	if f == broke {
-		return onward
+		return fallsThrough
 	}
-	if f == onward && len(body) > 0 && len(clauses) > 1 {
+	if f == fallsThrough && len(body) > 0 && len(clauses) > 1 {
 		if b, ok := body[len(body)-1].(*ast.BranchStmt); ok && b.Tok == token.FALLTHROUGH {
 			return w.clause(clauses[1:])
 		}
@@ -186,7 +186,7 @@ func (w *walker) typeCases(s *ast.TypeSwitchStmt) {
 	}
 	for _, c := range s.Body.List {
 		w.declare(w.info.Implicits[c], v)
-		w.perhaps(func() flow { return w.block(c.(*ast.CaseClause).Body) })
+		w.maybe(func() flow { return w.block(c.(*ast.CaseClause).Body) })
 	}
 }
 
@@ -202,9 +202,9 @@ func (w *walker) loop(s *ast.RangeStmt) flow {
 		return w.block(s.Body.List)
 	}
 	l, ok := over.(*list)
-	if !ok || len(l.items) == 0 || w.serving() && !l.steers() {
-		w.perhaps(func() flow { return turn(nil, elementOf(over)) })
-		return onward
+	if !ok || len(l.items) == 0 || w.serving() && !l.affectsRouting() {
+		w.maybe(func() flow { return turn(nil, elementOf(over)) })
+		return fallsThrough
 	}
 	for i, item := range l.items {
 		var key value = scalar{is: i}
@@ -219,16 +219,16 @@ func (w *walker) loop(s *ast.RangeStmt) flow {
 			break
 		}
 	}
-	return onward
+	return fallsThrough
 }
 
-// steers reports whether a list may decide what happens to a request. One that holds the data of the service does not.
-func (l *list) steers() bool {
+// affectsRouting reports whether a list may decide what happens to a request. One that holds the data of the service does not.
+func (l *list) affectsRouting() bool {
 	if l.from != 0 || len(l.items) == 0 {
 		return l.from != 0
 	}
 	switch item := l.items[0].(type) {
-	case *closure, *foreign, *input:
+	case *closure, *external, *input:
 		return true
 	case *list:
 		return len(item.items) > 0 && !isScalar(item.items[0])
@@ -260,7 +260,7 @@ func (w *walker) result(s *ast.ReturnStmt) {
 		v = at(all, 0)
 	}
 	if w.frame.returns++; w.frame.returns > 1 {
-		v = either(w.frame.result, v)
+		v = merge(w.frame.result, v)
 	}
 	w.frame.result = v
 }

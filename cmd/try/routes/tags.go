@@ -9,7 +9,7 @@ import (
 
 // isForm reports whether a struct is meant for a form: it has a file, or more names for a form than for JSON.
 func isForm(t types.Type) bool {
-	s, ok := under(t).(*types.Struct)
+	s, ok := underlying(t).(*types.Struct)
 	more := 0
 	for i := 0; ok && i < s.NumFields(); i++ {
 		if strings.Contains(s.Field(i).Type().String(), "multipart.FileHeader") {
@@ -81,7 +81,7 @@ func (in *input) rule(name, argument string) {
 	case "eqfield":
 		in.Same = argument
 	case "oneof", "eq":
-		in.OneOf, in.closed = nil, true
+		in.OneOf, in.exhaustive = nil, true
 		for i, piece := range strings.Split(argument, "'") {
 			if i%2 == 1 {
 				in.OneOf = append(in.OneOf, piece)

@@ -10,23 +10,23 @@ import (
 var verb = regexp.MustCompile(`%[-+# 0-9.]*[a-zA-Z]`)
 
 // text evaluates the functions of the standard library that paths are built and taken apart with.
-func (w *walker) text(f *foreign, recv value, args []value) (value, bool) {
-	if re, ok := recv.(expression); ok {
+func (w *walker) text(f *external, recv value, args []value) (value, bool) {
+	if re, ok := recv.(regexpValue); ok {
 		return w.match(re, f.name, at(args, 0)), true
 	}
 	s, known := textOf(at(args, 0))
 	switch name := f.pkg + "." + f.name; {
 	case name == "fmt.Sprintf" && known:
 		i := 0
-		return derived(verb.ReplaceAllStringFunc(s, func(string) string { i++; return spell(at(args, i)) }), args...), true
-	case among(name, "path.Join", "url.JoinPath", "filepath.Join"):
+		return derived(verb.ReplaceAllStringFunc(s, func(string) string { i++; return formatValue(at(args, i)) }), args...), true
+	case isOneOf(name, "path.Join", "url.JoinPath", "filepath.Join"):
 		var pieces []string
 		for _, a := range args {
-			pieces = append(pieces, spell(a))
+			pieces = append(pieces, formatValue(a))
 		}
 		return derived(path.Join(pieces...), args...), true
-	case among(name, "regexp.MustCompile", "regexp.Compile") && known:
-		return expression(s), true
+	case isOneOf(name, "regexp.MustCompile", "regexp.Compile") && known:
+		return regexpValue(s), true
 	case name == "slices.Contains" && len(args) == 2:
 		return w.contains(args[0], args[1]), true
 	case name == "strings.Join":
@@ -36,10 +36,10 @@ func (w *walker) text(f *foreign, recv value, args []value) (value, bool) {
 		}
 		var pieces []string
 		for _, item := range l.items {
-			pieces = append(pieces, spell(item))
+			pieces = append(pieces, formatValue(item))
 		}
-		return derived(strings.Join(pieces, spell(at(args, 1))), append(args, scalar{from: l.from})...), true
-	case known && (among(f.pkg, "strings", "path", "filepath") || among(name, "url.PathUnescape", "url.QueryUnescape")):
+		return derived(strings.Join(pieces, formatValue(at(args, 1))), append(args, scalar{from: l.from})...), true
+	case known && (isOneOf(f.pkg, "strings", "path", "filepath") || isOneOf(name, "url.PathUnescape", "url.QueryUnescape")):
 		return w.stringCall(f.name, s, args), true
 	}
 	return nil, false
@@ -76,7 +76,7 @@ func (w *walker) stringCall(name, s string, args []value) value {
 	case "Clean":
 		return of(path.Clean(s))
 	case "Base":
-		w.visit.cut = w.visit.cut || subject.from&fromPath != 0
+		w.visit.slicedPath = w.visit.slicedPath || subject.from&fromPath != 0
 		return of(path.Base(s))
 	case "Fields":
 		return pieces(strings.Fields(s), subject)
@@ -84,8 +84,8 @@ func (w *walker) stringCall(name, s string, args []value) value {
 	t, known := textOf(at(args, 1))
 	if !known {
 		if strings.HasPrefix(name, "Trim") {
-			w.visit.cut = w.visit.cut || subject.from&fromPath != 0
-			return soften(subject)
+			w.visit.slicedPath = w.visit.slicedPath || subject.from&fromPath != 0
+			return asGuess(subject)
 		}
 		return nil
 	}
@@ -102,7 +102,7 @@ func (w *walker) stringCall(name, s string, args []value) value {
 		}
 		return pieces(strings.SplitN(s, t, n), subject)
 	case "Replace", "ReplaceAll":
-		return of(strings.ReplaceAll(s, t, spell(at(args, 2))))
+		return of(strings.ReplaceAll(s, t, formatValue(at(args, 2))))
 	case "Cut":
 		before, after, found := strings.Cut(s, t)
 		return tuple{of(before), of(after), of(found)}
@@ -141,7 +141,7 @@ func pieces(all []string, of scalar) value {
 }
 
 // match is a method of a regular expression.
-func (w *walker) match(re expression, name string, subject value) value {
+func (w *walker) match(re regexpValue, name string, subject value) value {
 	if in, ok := subject.(*input); ok && strings.Contains(string(re), "@") {
 		in.Format = "email"
 	}
@@ -150,12 +150,12 @@ func (w *walker) match(re expression, name string, subject value) value {
 	if s.from&fromPath == 0 || name != "MatchString" || !strings.HasPrefix(strings.TrimPrefix(string(re), "^"), "/") {
 		if s.from&fromPath != 0 && strings.HasPrefix(string(re), "^/") {
 			w.visit.propose(withHoles(pathOfExpression(string(re))))
-			w.visit.cut = true
+			w.visit.slicedPath = true
 		}
 		return nil
 	}
 	wanted := withHoles(pathOfExpression(string(re)))
 	w.visit.propose(wanted)
-	w.visit.cut = true
+	w.visit.slicedPath = true
 	return scalar{is: text == wanted, from: fromPath}
 }

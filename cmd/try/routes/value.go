@@ -13,7 +13,7 @@ type value any
 // scalar is a string, an int or a bool.
 type scalar struct {
 	is     any
-	soft   bool // it may be another one at run time, as a default may; it decides no branch
+	guess  bool // it may be another one at run time, as a default may; it decides no branch
 	from   origin
 	counts bool // it is the number of segments of the path
 }
@@ -33,11 +33,11 @@ type tuple []value
 
 // object is a struct, or a variable of a type that may be decoded into.
 type object struct {
-	typ    types.Type
-	names  []string // of fields, in the order in which they were set
-	fields map[string]value
-	inputs []*input // what a request filled it with
-	vague  bool     // only its type is known
+	typ      types.Type
+	names    []string // of fields, in the order in which they were set
+	fields   map[string]value
+	inputs   []*input // what a request filled it with
+	typeOnly bool     // only its type is known
 }
 
 // list is a slice, an array or a map.
@@ -60,15 +60,15 @@ type closure struct {
 	scope    *scope
 }
 
-// foreign is a function of another package, or what such a function returned. Any of them may turn out to be a router.
-type foreign struct {
+// external is a function of another package, or what such a function returned. Any of them may turn out to be a router.
+type external struct {
 	pkg, name string
 	recv      value   // of a method that is not called yet
 	args      []value // that it was made from; a wrapper has its handler here
 
 	wraps bool // one of args is a handler
 
-	parent  *foreign // the router of a group
+	parent  *external // the router of a group
 	prefix  string
 	partial bool // it is a route that still lacks its handler
 	methods []string
@@ -78,8 +78,8 @@ type foreign struct {
 	mounts  []mount
 }
 
-// expression is a regular expression.
-type expression string
+// regexpValue is a regular expression.
+type regexpValue string
 
 // scope holds the variables of a call, or of one turn of a loop.
 type scope struct {
@@ -88,8 +88,8 @@ type scope struct {
 }
 
 type cell struct {
-	value value
-	doubt int // that of the walker at the declaration
+	value       value
+	branchDepth int // that of the walker at the declaration
 }
 
 func (s *scope) find(o types.Object) *cell {
@@ -113,7 +113,7 @@ func (o *object) set(name string, v value) {
 	o.fields[name] = v
 }
 
-func (f *foreign) root() *foreign {
+func (f *external) root() *external {
 	for f.parent != nil {
 		f = f.parent
 	}
@@ -144,8 +144,8 @@ func first(v value) value {
 	return v
 }
 
-// soften is v as a guess. Only a string is worth one.
-func soften(v value) value {
+// asGuess is v as a guess. Only a string is worth one.
+func asGuess(v value) value {
 	s, ok := v.(scalar)
 	if !ok {
 		return v
@@ -153,12 +153,12 @@ func soften(v value) value {
 	if _, ok := s.is.(string); !ok {
 		return nil
 	}
-	s.soft = true
+	s.guess = true
 	return s
 }
 
-// either is the more telling of two values that a variable or a result may have.
-func either(old, next value) value {
+// merge is the more telling of two values that a variable or a result may have.
+func merge(old, next value) value {
 	switch o := old.(type) {
 	case scalar:
 		if n, ok := next.(scalar); ok && o == n {
@@ -168,7 +168,7 @@ func either(old, next value) value {
 			return next
 		}
 		if s, _ := textOf(o); strings.Trim(s, gap+"/") != "" || next == nil {
-			return soften(old)
+			return asGuess(old)
 		}
 	case *input:
 		return old
@@ -176,7 +176,7 @@ func either(old, next value) value {
 		n, _ := next.(tuple)
 		both := make(tuple, len(o))
 		for i := range o {
-			both[i] = either(o[i], at(n, i))
+			both[i] = merge(o[i], at(n, i))
 		}
 		return both
 	case *object:
@@ -184,8 +184,8 @@ func either(old, next value) value {
 			return old
 		}
 	}
-	if f, ok := next.(*foreign); next == nil || ok && old != nil && among(f.pkg, "errors", "fmt") {
+	if f, ok := next.(*external); next == nil || ok && old != nil && isOneOf(f.pkg, "errors", "fmt") {
 		return old
 	}
-	return soften(next)
+	return asGuess(next)
 }
