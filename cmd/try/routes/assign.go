@@ -22,7 +22,7 @@ func (w *walker) assignment(s *ast.AssignStmt) {
 	}
 }
 
-// evalRHS returns n values for the right side of an assignment.
+// evalRHS evaluates the right-hand side of an assignment to n variables.
 func (w *walker) evalRHS(right []ast.Expr, n int) []value {
 	values := make([]value, n)
 	for i, e := range right[:min(n, len(right))] {
@@ -64,7 +64,7 @@ func (w *walker) declare(o types.Object, v value) {
 	}
 }
 
-// resolveTypeParam replaces a type parameter by its argument.
+// resolveTypeParam returns the type argument bound to t if t is a type parameter, and t otherwise.
 func (w *walker) resolveTypeParam(t types.Type) types.Type {
 	if p, ok := baseType(t).(*types.TypeParam); ok {
 		if c := w.scope.find(p.Obj()); c != nil {
@@ -74,7 +74,7 @@ func (w *walker) resolveTypeParam(t types.Type) types.Type {
 	return t
 }
 
-// zero is a new variable of a type.
+// zero returns the value of a newly declared variable of type t.
 func (w *walker) zero(t types.Type) value {
 	t = w.resolveTypeParam(t)
 	switch underlying(t).(type) {
@@ -89,7 +89,7 @@ func (w *walker) zero(t types.Type) value {
 	return nil
 }
 
-// variable finds the cell of a name. That of a package gets its initial value at its first use.
+// variable returns the cell of o. A package-level variable is initialized on first use.
 func (w *walker) variable(o types.Object) *cell {
 	if c := w.scope.find(o); c != nil {
 		return c
@@ -138,7 +138,7 @@ func (w *walker) assign(target ast.Expr, v value) {
 			return
 		}
 		owner := w.eval(e.X)
-		if _, isInput := v.(*input); isInput && owner == nil && isStruct(w.info.TypeOf(e.X)) { // a record that is being changed
+		if _, isInput := v.(*input); isInput && owner == nil && isStruct(w.info.TypeOf(e.X)) { // the handler is updating a record
 			owner = &object{typ: w.info.TypeOf(e.X), typeOnly: true}
 			w.assign(e.X, owner)
 		}
@@ -181,14 +181,15 @@ func (w *walker) setField(owner value, name *ast.Ident, v value) {
 	w.rememberField(w.info.Uses[name], v)
 }
 
-// rememberField keeps the value of a field for the objects of its type whose making was not seen.
+// rememberField saves the value of a field, as a fallback for objects of the same type whose construction the walker
+// did not see.
 func (w *walker) rememberField(field types.Object, v value) {
 	if field != nil && v != nil && !w.serving() {
 		w.fields[field] = merge(w.fields[field], v)
 	}
 }
 
-// unsetField is the value of a field that the walk did not see set in this object.
+// unsetField returns the value of a field that the walker has not seen assigned in this object.
 func (w *walker) unsetField(owner value, t types.Type, field *types.Var) value {
 	o, known := owner.(*object)
 	known = known && !o.typeOnly

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// bindByMethod is a method of a framework that fills a struct from the request.
+// bindByMethod interprets a call of a framework method that fills a struct from the request, such as ShouldBindJSON.
 func (w *walker) bindByMethod(name string, args []value) {
 	target := at(args, 0)
 	if how, ok := at(args, 1).(*external); ok {
@@ -52,7 +52,7 @@ func (w *walker) bindQuery(target value) {
 	}
 }
 
-// bind fills a variable from the body. The first body that has fields counts.
+// bind records that the body is decoded into target. The first JSON body with named fields wins.
 func (w *walker) bind(target value, as Encoding) {
 	v := w.visit
 	tag := "json"
@@ -84,7 +84,7 @@ func (w *walker) bind(target value, as Encoding) {
 	}
 }
 
-// bindHumaInput reads the input struct of a huma operation.
+// bindHumaInput records the body, headers and query parameters that the input struct of a huma operation declares.
 func (w *walker) bindHumaInput(t types.Type) value {
 	o := &object{typ: t}
 	s, ok := underlying(t).(*types.Struct)
@@ -109,7 +109,7 @@ func (w *walker) bindHumaInput(t types.Type) value {
 	return o
 }
 
-// libraryInHandler is a call into another package while a request is served.
+// libraryInHandler interprets a call into an external package from within a handler.
 func (w *walker) libraryInHandler(f *external, recv value, args []value, e *ast.CallExpr) value {
 	v := w.visit
 	has := func(p part) bool { return slices.ContainsFunc(args, p.is) }
@@ -133,7 +133,7 @@ func (w *walker) libraryInHandler(f *external, recv value, args []value, e *ast.
 		v.rejected = v.rejected || v.routed
 	case has(stream):
 		return w.readBody(f, args)
-	case has(query) && strings.HasPrefix(f.name, "BindQueryParameter"): // of oapi-codegen
+	case has(query) && strings.HasPrefix(f.name, "BindQueryParameter"): // oapi-codegen
 		if name, ok := textOf(at(args, 3)); ok && len(e.Args) > 5 {
 			in := field(&v.query, name)
 			*in = *w.inputOf(w.info.TypeOf(e.Args[5]), "query", nil)
@@ -166,14 +166,14 @@ func (w *walker) otherCall(f *external, recv value, args []value) value {
 		return w.wrap(f.pkg, f.name, args)
 	}
 	for _, a := range args {
-		if c, ok := a.(*closure); ok { // a transaction, for instance
+		if c, ok := a.(*closure); ok { // for example, a transaction body
 			w.maybe(func() flow { w.invoke(c, nil); return fallsThrough })
 		}
 	}
 	return nil
 }
 
-// readBody is a call that gets the body, its bytes or a reader of it.
+// readBody interprets a call that receives the request body, its bytes or a reader of it.
 func (w *walker) readBody(f *external, args []value) value {
 	switch {
 	case f.name == "NewDecoder" && !isOneOf(f.pkg, "xml", "gob", "yaml", "base64"):
@@ -197,7 +197,7 @@ func isDiscard(v value) bool {
 	return ok && f.name == "Discard"
 }
 
-// followBody notes the buffer that a call copies the body into.
+// followBody tracks the buffer into which a call copies the request body.
 func (w *walker) followBody(f *external, recv value, args []value, e *ast.CallExpr) {
 	method, ok := e.Fun.(*ast.SelectorExpr)
 	switch {

@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// frame is a call of one of the program's functions.
+// frame is an active call of one of the program's functions.
 type frame struct {
 	name    string
 	body    *ast.BlockStmt
 	caller  *frame
 	depth   int
-	named   []*ast.Ident // results
+	named   []*ast.Ident // named results
 	returns int
 	result  value
 }
 
-// callStats is what the calls of a function have taken so far.
+// callStats counts the calls of a function so far, the steps they took, and whether any registered a route.
 type callStats struct {
 	calls, steps int
 	registers    bool
@@ -53,7 +53,7 @@ func (w *walker) call(e *ast.CallExpr) value {
 		return w.invokeInSetup(f, args, e)
 	case *external:
 		return w.library(f, args, e)
-	case scalar, part, *input: // a field of a request in one framework is a method in another
+	case scalar, part, *input: // a request field in one framework is a method in another
 		if p, ok := f.(part); ok {
 			return w.partCall(p, "", args)
 		}
@@ -97,7 +97,7 @@ func (w *walker) arguments(e *ast.CallExpr) (args []value) {
 		if l, ok := v.(*list); ok && e.Ellipsis.IsValid() && i == len(e.Args)-1 {
 			return append(args, l.items...)
 		}
-		if v == nil && w.serving() { // what is decoded into must have a type
+		if v == nil && w.serving() { // a decoding target needs a type
 			if u, ok := a.(*ast.UnaryExpr); ok {
 				v = w.zero(w.info.TypeOf(u.X))
 				w.assign(u.X, v)
@@ -193,7 +193,8 @@ func (w *walker) methodOf(t types.Type, name string, recv value) *closure {
 	return nil
 }
 
-// method resolves a method. For an interface whose value is not known, it is that of the first type that has all its methods.
+// method resolves a method call. For an interface with an unknown dynamic type, it uses the first type that
+// implements the interface.
 func (w *walker) method(f *types.Func, owner value, t types.Type) *closure {
 	face, ok := underlying(t).(*types.Interface)
 	if !ok {
@@ -230,7 +231,8 @@ func (w *walker) implementers(face *types.Interface) []*types.Named {
 	return all
 }
 
-// shouldInvoke bounds the walk: it leaves out recursion, and further calls of long functions that led nowhere.
+// shouldInvoke reports whether the walker should enter c. It bounds the walk by skipping recursion, and repeated
+// calls of expensive functions that registered no route.
 func (w *walker) shouldInvoke(c *closure, args []value) bool {
 	again := 0
 	for f := w.frame; f != nil; f = f.caller {
@@ -302,7 +304,7 @@ func (w *walker) invoke(c *closure, args []value) value {
 	return result
 }
 
-// parameters are the types of the parameters of a function.
+// parameters returns the parameter types of c.
 func (c *closure) parameters() (all []types.Type) {
 	if c.sig != nil {
 		for p := range c.sig.Params().Variables() {

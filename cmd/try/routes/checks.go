@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// length is the length of a field of the request.
+// length is the result of calling len on a request field.
 type length struct{ of *input }
 
-// fieldCondition is a condition on fields of the request. It is true if any of its comparisons is, or if all are.
+// fieldCondition is a condition on request fields: a disjunction of its comparisons, or a conjunction if all is set.
 type fieldCondition struct {
 	comparisons []comparison
 	all         bool
@@ -35,7 +35,8 @@ func (t fieldCondition) negated() fieldCondition {
 	return n
 }
 
-// compareField is a comparison whose left side may be a field of the request.
+// compareField returns the condition for a comparison whose left operand is a request field or its length, and nil
+// otherwise.
 func compareField(op token.Token, x, y value) value {
 	switch x := x.(type) {
 	case length:
@@ -49,7 +50,7 @@ func compareField(op token.Token, x, y value) value {
 	return nil
 }
 
-// combine keeps of two conditions the comparisons that are enough to make the whole true.
+// combine joins two conditions with && or ||. It keeps only comparisons that are sufficient to make the result true.
 func combine(op token.Token, x, y value) value {
 	a, left := x.(fieldCondition)
 	b, right := y.(fieldCondition)
@@ -68,7 +69,8 @@ func combine(op token.Token, x, y value) value {
 	return t
 }
 
-// inferConstraints notes what a field must be like, if the statements under a condition reject the request.
+// inferConstraints derives constraints on request fields from a condition, if the statements that it guards reject
+// the request.
 func (w *walker) inferConstraints(condition value, statements []ast.Stmt) {
 	t, ok := condition.(fieldCondition)
 	if !ok || !rejects(statements) {
@@ -112,7 +114,7 @@ func (w *walker) inferConstraints(condition value, statements []ast.Stmt) {
 	}
 }
 
-// rejects reports whether statements speak of an error.
+// rejects reports whether the statements appear to reject the request, judging by their identifiers and literals.
 func rejects(statements []ast.Stmt) (found bool) {
 	for _, s := range statements {
 		ast.Inspect(s, func(n ast.Node) bool {
@@ -121,7 +123,7 @@ func rejects(statements []ast.Stmt) (found bool) {
 			case *ast.IfStmt:
 				return false
 			case *ast.Ident:
-				if n.Name != "err" { // that is the error of something else
+				if n.Name != "err" { // err comes from another operation
 					word = n.Name
 				}
 			case *ast.BasicLit:
@@ -134,7 +136,7 @@ func rejects(statements []ast.Stmt) (found bool) {
 	return found
 }
 
-// oneOf notes literals that the code compares a field with.
+// oneOf records the literals that the code compares the field with.
 func (in *input) oneOf(literals ...value) {
 	for _, v := range literals {
 		if s, _ := v.(scalar); !in.exhaustive && !s.guess && s.from == 0 {
@@ -145,7 +147,7 @@ func (in *input) oneOf(literals ...value) {
 	}
 }
 
-// convert notes the kind of a text by the name of the function that parses it.
+// convert infers the kind of a string field from the name of the function that parses it.
 func (in *input) convert(function string) {
 	switch {
 	case in.Kind != Text:
@@ -160,7 +162,8 @@ func (in *input) convert(function string) {
 	}
 }
 
-// inferFromCall notes what a call into another package says about a field. It reports whether the call got one.
+// inferFromCall infers the format or the constraints of a request field from a call into an external package. It
+// reports whether the call received a request field.
 func inferFromCall(f *external, recv value, args []value) (value, bool) {
 	in := firstOf[*input](args)
 	if in == nil {

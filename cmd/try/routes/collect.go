@@ -11,7 +11,7 @@ import (
 // mount is a place where one router passes requests to another.
 type mount struct {
 	on      *external
-	prefix  string // what the inner router does not see
+	prefix  string // stripped before the inner router sees the path
 	headers []string
 }
 
@@ -23,14 +23,14 @@ type finding struct {
 // collect walks the handlers of all registrations, and returns their routes.
 func (w *walker) collect() (routes []Route) {
 	var found []finding
-	rows := map[token.Pos]bool{} // the handlers in tables
+	rows := map[token.Pos]bool{} // handlers listed in route tables
 	for _, r := range w.effectiveRegistrations() {
 		if w.ctx.Err() != nil {
 			return nil
 		}
 		base := join(r.router.fullPrefix(), r.pattern)
 		if r.pattern == "/" && r.router.fullPrefix() != "" && isOneOf(r.router.root().pkg, "chi", "fiber") {
-			base = r.router.fullPrefix() // these take it with and without the slash
+			base = r.router.fullPrefix() // these routers accept the path with or without the slash
 		}
 		for _, v := range w.probe(r, cmp.Or(base, "/")) {
 			if v.delegate != nil {
@@ -60,7 +60,7 @@ func (w *walker) collect() (routes []Route) {
 	return routes
 }
 
-// effectiveRegistrations returns the registrations without the rows of tables that calls register.
+// effectiveRegistrations returns the registrations, without the route table rows that a call also registers.
 func (w *walker) effectiveRegistrations() []*registration {
 	called := map[*ast.BlockStmt]bool{}
 	var patterns []string
@@ -93,7 +93,8 @@ func (f *external) mountAt(r *registration, v *requestWalk, base string) {
 	}
 }
 
-// mountPoints returns the whole prefixes under which a router is reached, with the headers that are read on the way.
+// mountPoints returns the full prefixes under which the router is reachable, each with the headers that the outer
+// routers read.
 func (f *external) mountPoints(depth int) (all []mount) {
 	if len(f.mounts) == 0 || depth > 5 {
 		return []mount{{}}

@@ -8,16 +8,17 @@ import (
 	"strings"
 )
 
-// textFormat is what the methods that decode and encode a type say about its text.
+// textFormat describes the text encoding of a type, as inferred from its marshaling and unmarshaling methods.
 type textFormat struct {
-	layout   string   // of time.Parse
-	literals []string // that the text, or a piece of it, is compared with
-	format   string   // of Sprintf
+	layout   string   // layout passed to time.Parse
+	literals []string // literals compared with the text or a part of it
+	format   string   // format passed to Sprintf
 	quoted   bool     // the text is a JSON string
 	split    bool
 }
 
-// describeUnmarshaler describes a type with an UnmarshalJSON or UnmarshalText of its own. It reports whether it understood the method.
+// describeUnmarshaler fills in the description of a type that has an UnmarshalJSON or UnmarshalText method. It
+// reports whether it understood the method.
 func (w *walker) describeUnmarshaler(in *input, t types.Type) bool {
 	var s textFormat
 	decode := w.methodOf(t, "UnmarshalJSON", nil)

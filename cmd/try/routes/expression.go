@@ -119,7 +119,7 @@ func (w *walker) selector(e *ast.SelectorExpr) value {
 	return w.member(first(w.eval(e.X)), w.info.TypeOf(e.X), e.Sel.Name)
 }
 
-// member is a field or a method of a value whose static type is t.
+// member returns the named field or method of a value whose static type is t.
 func (w *walker) member(owner value, t types.Type, name string) value {
 	switch o := owner.(type) {
 	case part:
@@ -165,10 +165,10 @@ func (w *walker) member(owner value, t types.Type, name string) value {
 	return &external{name: name, recv: bound{owner}}
 }
 
-// bound is the receiver of a method of another package.
+// bound holds the receiver of a method from an external package.
 type bound struct{ to value }
 
-// isUnknownField reports whether f is a field of something foreign, of which nothing is known.
+// isUnknownField reports whether f is a field of an external value, so that nothing is known about it.
 func (f *external) isUnknownField() bool { return f.recv != nil }
 
 func (o *object) member(name string) value {
@@ -188,7 +188,7 @@ func packageOfType(t types.Type) *types.Package {
 	return nil
 }
 
-// promoted is a member that a struct has from an embedded type of another package, such as *gin.Engine.
+// promoted returns a member that a struct inherits from an embedded external type, such as *gin.Engine.
 func (w *walker) promoted(owner value, t types.Type, name string) value {
 	if s, ok := underlying(t).(*types.Struct); ok {
 		for field := range s.Fields() {
@@ -257,7 +257,7 @@ func (w *walker) listLiteral(e *ast.CompositeLit, t types.Type) value {
 	return l
 }
 
-// lookUp is an index expression, with the second result that a map gives.
+// lookUp evaluates an index expression. For a map, found is the second result.
 func (w *walker) lookUp(x, key value) (item, found value) {
 	w.visit.usedAsKey(key)
 	switch x := x.(type) {
@@ -323,7 +323,7 @@ func (w *walker) slice(e *ast.SliceExpr) value {
 	return x
 }
 
-// formatValue is a scalar as fmt prints it, and a gap for anything else.
+// formatValue formats an int or a string as fmt does, and returns gap for any other value.
 func formatValue(v value) string {
 	if n, ok := scalarOf[int](v); ok {
 		return strconv.Itoa(n)

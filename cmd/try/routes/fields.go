@@ -8,23 +8,23 @@ import (
 	"strings"
 )
 
-// input is a field of the request while the handler is walked.
+// input is a request field during the walk of a handler.
 type input struct {
 	Field
 	goName     string
 	members    []*input
-	tagged     bool // its name is from a tag
-	optional   bool // its tag says omitempty
-	pointer    bool // it may be absent whatever the code demands of its value
-	enforced   bool // the code rejects what is not in OneOf
-	exhaustive bool // OneOf has all that it may be
+	tagged     bool // the name comes from a struct tag
+	optional   bool // the tag has omitempty
+	pointer    bool // may be absent, regardless of constraints on its value
+	enforced   bool // the code rejects values outside OneOf
+	exhaustive bool // OneOf lists every valid value
 }
 
 func fieldsOf(inputs []*input) (fields []Field) {
 	for _, in := range inputs {
 		f := in.Field
 		if !in.exhaustive && !in.enforced && len(f.OneOf) < 2 && !isOneOf(strings.Join(f.OneOf, ""), "true", "1", "on") {
-			f.OneOf = nil // one special value says nothing about the usual ones
+			f.OneOf = nil // a single special value is no guide to the ordinary ones
 		}
 		f.Fields = fieldsOf(in.members)
 		fields = append(fields, f)
@@ -32,7 +32,7 @@ func fieldsOf(inputs []*input) (fields []Field) {
 	return fields
 }
 
-// field returns the input of that name, which it adds if need be.
+// field returns the input with the given name, adding it if necessary.
 func field(inputs *[]*input, name string) *input {
 	i := slices.IndexFunc(*inputs, func(in *input) bool { return in.Name == name })
 	if i < 0 {
@@ -48,7 +48,7 @@ func inputNamed(inputs []*input, goName string) *input {
 	return nil
 }
 
-// elementOf is any item of a list that came with the request.
+// elementOf returns a representative element of a list from the request, or nil.
 func elementOf(v value) value {
 	in, _ := v.(*input)
 	if l, ok := v.(*list); ok {
@@ -68,7 +68,8 @@ var kindsOfLibraries = map[string]Kind{
 	"pgtype.Timestamp": Time, "pgtype.Timestamptz": Time, "pgtype.Numeric": Float,
 }
 
-// inputOf describes a type. The tag names the fields of structs. Outer holds the types around it, so that recursion ends.
+// inputOf describes type t as a request field. tag selects the struct tags that name fields. outer holds the
+// enclosing types, to bound recursion.
 func (w *walker) inputOf(t types.Type, tag string, outer []types.Type) *input {
 	in := &input{Field: Field{Kind: Any}}
 	if t == nil {
@@ -128,7 +129,7 @@ func kindOfBasic(b *types.Basic) Kind {
 	return Any
 }
 
-// enumerate lists the constants of a named type.
+// enumerate sets in.OneOf to the constants of the named type t.
 func (w *walker) enumerate(in *input, t types.Type) {
 	if nameOfType(t) == "" {
 		return
@@ -143,7 +144,7 @@ func (w *walker) enumerate(in *input, t types.Type) {
 	in.exhaustive = len(in.OneOf) > 0
 }
 
-// nameTags are the tags that may name a field, by where the field is.
+// nameTags lists, for each part of a request, the struct tags that can name a field.
 var nameTags = map[string][]string{
 	"json": {"json"}, "form": {"form", "schema", "formam"}, "query": {"query", "form", "schema", "url"}, "header": {"header", "reqHeader"},
 }

@@ -16,7 +16,7 @@ var layouts = map[string]string{
 	"DateOnly": "2006-01-02", "DateTime": "2006-01-02 15:04:05", "TimeOnly": "15:04:05",
 }
 
-// libraryName is a name of another package.
+// libraryName returns the value of an identifier from an external package.
 func (w *walker) libraryName(pkg, name string) value {
 	if m := strings.ToUpper(strings.TrimPrefix(name, "Method")); isMethod(m) && (m == name && pkg == "echo" || strings.HasPrefix(name, "Method")) {
 		return scalar{is: m}
@@ -49,7 +49,7 @@ func dashed(name string) string {
 	return b.String()
 }
 
-// library is a call of something that is not the program's own.
+// library interprets a call of a function outside the program's own packages.
 func (w *walker) library(f *external, args []value, e *ast.CallExpr) value {
 	var recv value
 	if b, ok := f.recv.(bound); ok {
@@ -112,7 +112,8 @@ func firstOf[T any](values []value) (found T) {
 	return found
 }
 
-// markGuessed makes guesses of the fields of an object that a library may fill, as with a configuration.
+// markGuessed turns the fields of o into guesses, because a library may overwrite them, for example when it loads a
+// configuration.
 func (o *object) markGuessed(depth int) {
 	for _, name := range o.names {
 		if inner, ok := o.fields[name].(*object); ok && depth > 0 {
@@ -122,7 +123,8 @@ func (o *object) markGuessed(depth int) {
 	}
 }
 
-// configDefault gives a flag or a key of a configuration its default.
+// configDefault interprets calls that set or read the default of a flag or a configuration key. It reports whether f
+// is such a call.
 func (w *walker) configDefault(f *external, recv value, args []value, e *ast.CallExpr) (value, bool) {
 	key, _ := textOf(at(args, 0))
 	switch {

@@ -16,14 +16,15 @@ import (
 	"strings"
 )
 
-// program is the source of the program's own packages, with types as far as they follow from it.
+// program holds the source of the program's own packages, with the type information that can be derived without their
+// dependencies.
 type program struct {
 	fset      *token.FileSet
 	info      *types.Info
 	main      *types.Package
 	functions []*ast.FuncDecl // imported packages first
 	bodies    map[*types.Func]*ast.FuncDecl
-	globals   map[types.Object]ast.Expr // the initial values of constants and of the variables of packages
+	globals   map[types.Object]ast.Expr // initializers of constants and package-level variables
 	named     []*types.Named
 	enums     map[types.Type][]*types.Const
 	own       map[*types.Package]bool
@@ -66,7 +67,7 @@ func load(ctx context.Context, pkg, tags string) (*program, error) {
 	return l.program, ctx.Err()
 }
 
-// parse reads the files of a directory that belong to the build. A file with a syntax error counts as far as it parses.
+// parse parses the files in dir that belong to the build. A file with a syntax error is used as far as it parses.
 func (l *loader) parse(dir string) (files []*ast.File, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -101,8 +102,8 @@ func (l *loader) parse(dir string) (files []*ast.File, err error) {
 
 var servesHTTP = regexp.MustCompile(`http|gin|echo|fiber|chi|mux|huma`)
 
-// dropLargeBodies drops the function bodies of a very large file that has nothing to do with HTTP. Such a file is generated as a rule,
-// and checking its types would take most of the time.
+// dropLargeBodies drops the function bodies of a very large file that imports no HTTP package. Such a file is usually
+// generated, and type-checking it would dominate the running time.
 func dropLargeBodies(f *ast.File) *ast.File {
 	if f.FileEnd-f.FileStart < 150_000 || slices.ContainsFunc(f.Imports, func(i *ast.ImportSpec) bool { return servesHTTP.MatchString(i.Path.Value) }) {
 		return f
@@ -115,12 +116,12 @@ func dropLargeBodies(f *ast.File) *ast.File {
 	return f
 }
 
-// Import returns a package of the program, or an empty stand-in for any other.
+// Import returns one of the program's own packages, or an empty stub for any other package.
 func (l *loader) Import(path string) (*types.Package, error) {
 	if p := l.packages[path]; p != nil {
 		return p, nil
 	}
-	l.packages[path] = types.NewPackage(path, nameOfImport(path)) // it also ends an import cycle
+	l.packages[path] = types.NewPackage(path, nameOfImport(path)) // also breaks import cycles
 	l.packages[path].MarkComplete()
 	if dir := l.modules.directory(path); dir != "" {
 		if files, err := l.parse(dir); err == nil {
@@ -142,7 +143,7 @@ func (l *loader) check(path string, files []*ast.File) *types.Package {
 		l.declareImported(f)
 	}
 	config := types.Config{Importer: l, Error: func(error) {}, DisableUnusedImportCheck: true}
-	p, _ := config.Check(path, l.fset, files, l.info) // the stand-ins cause errors
+	p, _ := config.Check(path, l.fset, files, l.info) // errors are expected because of the stubs
 	l.own[p] = true
 	for _, f := range files {
 		for _, d := range f.Decls {
@@ -160,8 +161,8 @@ func (l *loader) check(path string, files []*ast.File) *types.Package {
 	return p
 }
 
-// declareImported declares each name that a file takes from a stand-in as an opaque type. So time.Time and gin.Context keep
-// their names in the types of the program.
+// declareImported declares every name that f uses from a stub package as an opaque type, so that types such as
+// time.Time and gin.Context keep their names.
 func (l *loader) declareImported(f *ast.File) {
 	others := map[string]*types.Package{}
 	for _, spec := range f.Imports {
@@ -186,14 +187,15 @@ func (l *loader) declareImported(f *ast.File) {
 	})
 }
 
-// anyFunction takes any arguments, and returns something unknown.
+// anyFunction is a signature that accepts any arguments and has a result of unknown type.
 var anyFunction = types.NewSignatureType(nil, nil, nil,
 	types.NewTuple(types.NewParam(token.NoPos, nil, "", types.NewSlice(types.Universe.Lookup("any").Type()))),
 	types.NewTuple(types.NewParam(token.NoPos, nil, "", types.Typ[types.Invalid])), true)
 
 var functionName = regexp.MustCompile(`(Func|Middleware|Option|Constructor|\.Handle|fiber\.Handler)$`)
 
-// underlyingOf is the underlying type of a stand-in. The type checker skips the arguments of a call of anything but a function.
+// underlyingOf returns the underlying type for a name in a stub package. Names that look like function types get a
+// signature, because the type checker skips the arguments of a call of anything else.
 func underlyingOf(name *types.TypeName) types.Type {
 	if functionName.MatchString(name.Pkg().Name() + "." + name.Name()) {
 		return anyFunction
@@ -224,7 +226,7 @@ func (p *program) index(d *ast.GenDecl) {
 	}
 }
 
-// place is file:line, with the file relative to the current directory.
+// place formats pos as file:line, with the file relative to the current directory.
 func (p *program) place(pos token.Pos) string {
 	at := p.fset.PositionFor(pos, false)
 	if here, err := os.Getwd(); err == nil {
@@ -235,7 +237,7 @@ func (p *program) place(pos token.Pos) string {
 	return fmt.Sprintf("%s:%d", filepath.ToSlash(at.Filename), at.Line)
 }
 
-// baseType is a type without aliases and pointers.
+// baseType returns t without aliases and pointers.
 func baseType(t types.Type) types.Type {
 	for {
 		p, ok := types.Unalias(t).(*types.Pointer)
@@ -246,7 +248,7 @@ func baseType(t types.Type) types.Type {
 	}
 }
 
-// underlying is the underlying type of what t is or points to, or nil.
+// underlying returns the underlying type of baseType(t), or nil if t is nil.
 func underlying(t types.Type) types.Type {
 	if t == nil {
 		return nil
@@ -254,7 +256,7 @@ func underlying(t types.Type) types.Type {
 	return baseType(t).Underlying()
 }
 
-// nameOfType is "gin.Context" for *gin.Context, and "" for a type without a name.
+// nameOfType returns "gin.Context" for *gin.Context, and "" for an unnamed type.
 func nameOfType(t types.Type) string {
 	if n, ok := baseType(t).(*types.Named); ok && n.Obj().Pkg() != nil {
 		return n.Obj().Pkg().Name() + "." + n.Obj().Name()
@@ -262,7 +264,7 @@ func nameOfType(t types.Type) string {
 	return ""
 }
 
-// opaque reports whether a type comes from a package that was not read.
+// opaque reports whether t comes from a package that was not loaded.
 func opaque(t types.Type) bool {
 	u := underlying(t)
 	return u == types.Typ[types.Invalid] || u == anyFunction

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// directoryOf finds the directory of a package. It asks the go command only about an import path.
+// directoryOf returns the directory of a package. It runs the go command only to resolve an import path.
 func directoryOf(ctx context.Context, pkg, tags string) (string, error) {
 	if info, err := os.Stat(pkg); err == nil {
 		if !info.IsDir() {
@@ -24,7 +24,7 @@ func directoryOf(ctx context.Context, pkg, tags string) (string, error) {
 	if !strings.HasPrefix(pkg, ".") && !filepath.IsAbs(pkg) {
 		arguments := []string{"list", "-e", "-find", "-tags=" + tags, "-f", "{{.Dir}}"}
 		if strings.Contains(os.Getenv("GOFLAGS"), "-mod=mod") {
-			arguments = append(arguments, "-mod=readonly") // go.mod stays as it is
+			arguments = append(arguments, "-mod=readonly") // do not modify go.mod
 		}
 		out, err := exec.CommandContext(ctx, "go", append(arguments, "--", pkg)...).Output()
 		if dir := strings.TrimSpace(string(out)); err == nil && dir != "" {
@@ -43,7 +43,7 @@ var (
 	useLine    = regexp.MustCompile(`(?m)^\s*(?:use[ \t]+)?"?(\.[^\s"]*)`)
 )
 
-// modulesAt returns the module of a directory, the directories that replace its requirements, and the rest of its workspace.
+// modulesAt returns the module that contains dir, its local replacements, and the other modules of its workspace.
 func modulesAt(dir string) modules {
 	m := modules{}
 	if root, text := findUpward(dir, "go.mod"); root != "" {
@@ -63,13 +63,13 @@ func modulesAt(dir string) modules {
 }
 
 func (m modules) add(root string) {
-	text, _ := os.ReadFile(filepath.Join(root, "go.mod")) // the build says what is wrong with it
+	text, _ := os.ReadFile(filepath.Join(root, "go.mod")) // the build reports any error
 	if name := moduleLine.FindSubmatch(text); name != nil {
 		m[string(name[1])] = root
 	}
 }
 
-// directory is that of an import path, or "" if the package is not the program's own.
+// directory returns the directory for an import path, or "" if the package is not the program's own.
 func (m modules) directory(path string) string {
 	for prefix := path; ; {
 		if root, ok := m[prefix]; ok {
@@ -86,7 +86,7 @@ func (m modules) directory(path string) string {
 	}
 }
 
-// findUpward finds the nearest file of that name in dir or above it.
+// findUpward returns the directory and the contents of the nearest file with the given name in dir or its ancestors.
 func findUpward(dir, name string) (root, text string) {
 	dir, err := filepath.Abs(dir)
 	for ; err == nil; dir = filepath.Dir(dir) {

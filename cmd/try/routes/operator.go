@@ -33,7 +33,7 @@ func (w *walker) binary(e *ast.BinaryExpr) value {
 		return logic(e.Op, x, w.eval(e.Y))
 	}
 	if _, isField := e.X.(*ast.SelectorExpr); isField && e.Op == token.EQL && w.info.Types[e.Y].IsNil() && !w.serving() {
-		if _, made := x.(*object); made { // what is made at its first use is made once
+		if _, made := x.(*object); made { // a lazily initialized field is created only once
 			return scalar{is: false}
 		}
 	}
@@ -53,7 +53,7 @@ func (w *walker) binary(e *ast.BinaryExpr) value {
 	return nil
 }
 
-// logic is && or || with three truth values.
+// logic evaluates && or || in three-valued logic.
 func logic(op token.Token, x, y value) value {
 	a, _ := x.(scalar)
 	b, _ := y.(scalar)
@@ -89,7 +89,7 @@ func add(x, y value) value {
 	return derived(formatValue(x)+formatValue(y), x, y)
 }
 
-// derived is a scalar that follows from others.
+// derived returns a scalar computed from other values. It inherits their origins, and is a guess if any of them is.
 func derived(is any, from ...value) value {
 	d := scalar{is: is}
 	for _, v := range from {

@@ -12,14 +12,14 @@ func isPath(s string) bool { return pathLike.MatchString(s) }
 
 // join puts a prefix before a pattern.
 func join(prefix, pattern string) string {
-	pattern = strings.TrimLeft(pattern, gap) // a prefix from a setting without a default is empty
+	pattern = strings.TrimLeft(pattern, gap) // a configurable prefix without a default is empty
 	if pattern == "" {
 		return prefix
 	}
 	return strings.TrimSuffix(prefix, "/") + "/" + strings.TrimLeft(pattern, "/")
 }
 
-// fullPrefix is the prefix of a group with those of the groups around it.
+// fullPrefix returns the prefix of a route group, including the prefixes of the enclosing groups.
 func (f *external) fullPrefix() string {
 	if f == nil {
 		return ""

@@ -7,10 +7,11 @@ import (
 	"strings"
 )
 
-// A handler that looks at the method or the path is a router itself. It is walked with a path whose unknown segments are holes.
-// A hole equals no literal. Each comparison with one proposes the path that would pass it, and that path is walked next.
+// A handler that inspects the method or the path acts as a router. The walker gives it a path whose unknown segments
+// are placeholders, called holes. A hole is unequal to every literal. Each comparison of a hole with a literal
+// proposes the path that would match, and that path is walked next.
 
-// hole is the first unknown segment of a path. The further ones are the next control characters.
+// hole marks the first unknown segment of a path. Later segments use the following control characters.
 const hole = "\x01"
 
 const (
@@ -20,7 +21,7 @@ const (
 
 func isHole(r rune) bool { return r >= 1 && r <= maxHoles }
 
-// numberHoles gives each hole of a path a character of its own.
+// numberHoles gives each hole in path a distinct character.
 func numberHoles(path string) string {
 	n := rune(0)
 	return strings.Map(func(r rune) rune {
@@ -38,7 +39,7 @@ func (v *requestWalk) propose(path string) {
 	}
 }
 
-// recordBranch notes a branch that the method or the path decided.
+// recordBranch records a branch that the method or the path decided.
 func (v *requestWalk) recordBranch(where token.Pos, truth bool, from origin) {
 	v.routed, v.dispatched, v.matched = true, true, truth
 	if from&fromPath != 0 {
@@ -46,7 +47,7 @@ func (v *requestWalk) recordBranch(where token.Pos, truth bool, from origin) {
 	}
 }
 
-// compared notes that a piece of the request line is compared with a literal.
+// compared records that a part of the request line is compared with a literal.
 func (v *requestWalk) compared(piece scalar, literal string) {
 	s, _ := piece.is.(string)
 	if piece.from&fromMethod != 0 {
@@ -75,7 +76,7 @@ func (v *requestWalk) lengthen(n int) {
 	}
 }
 
-// searched notes that a function of package strings looks for a literal in a piece s of the path.
+// searched records that a function of package strings searches for literal in s, a part of the path.
 func (v *requestWalk) searched(function, s, literal string) {
 	v.slicedPath = v.slicedPath || !isOneOf(function, "HasPrefix", "HasSuffix", "Contains", "EqualFold")
 	i := strings.IndexFunc(s, isHole)
@@ -99,7 +100,8 @@ func (v *requestWalk) searched(function, s, literal string) {
 	}
 }
 
-// checkStatus looks at the arguments of a call for a status that refuses the method or the path.
+// checkStatus marks the request as rejected if a call's arguments include a status code that rejects the method or
+// the path.
 func (v *requestWalk) checkStatus(args []value) {
 	for _, a := range args {
 		status, _ := scalarOf[int](a)
@@ -109,7 +111,8 @@ func (v *requestWalk) checkStatus(args []value) {
 	}
 }
 
-// probe returns the visits of a registration that its handler accepts, one for each method and path that it tells apart.
+// probe walks the handler of r and returns the walks that it accepts, one for each method and path that it
+// distinguishes.
 func (w *walker) probe(r *registration, base string) (accepted []*requestWalk) {
 	paths := []string{base}
 	open := r.subtree || strings.HasSuffix(base, "*")
@@ -131,7 +134,7 @@ func (w *walker) probe(r *registration, base string) (accepted []*requestWalk) {
 				continue
 			}
 			seen[key] = true
-			if open && i == 0 && !v.slicedPath && r.subtree { // the rest of the path means nothing to it
+			if open && i == 0 && !v.slicedPath && r.subtree { // the handler ignores the rest of the path
 				if v.requestPath = base; v.trace != "" && r.listens && v.delegate == nil {
 					continue
 				}
@@ -139,7 +142,7 @@ func (w *walker) probe(r *registration, base string) (accepted []*requestWalk) {
 			accepted = append(accepted, v)
 		}
 		if i == 0 && len(visits) > 0 && visits[0].trace == "" && (!visits[0].slicedPath || len(proposals) == 0) {
-			break // the path decides nothing
+			break // no branch depends on the path
 		}
 	}
 	if len(accepted) == 0 && !open {
@@ -152,7 +155,8 @@ func (w *walker) probe(r *registration, base string) (accepted []*requestWalk) {
 	return accepted
 }
 
-// probeMethods visits a path with the methods of the registration, or with those that the handler names.
+// probeMethods walks path with each method of the registration or, if it has none, with each method that the handler
+// mentions.
 func (w *walker) probeMethods(r *registration, path string) (visits []*requestWalk, proposals []string) {
 	serve := func(method string) *requestWalk {
 		v := w.serve(r, method, path)
@@ -178,7 +182,7 @@ func (w *walker) probeMethods(r *registration, path string) (visits []*requestWa
 		named = appendUnique(named, v.mentioned...)
 		visits = append(visits, v)
 	}
-	if !other.rejected && other.responded { // the code after the named methods stands for the opposite one
+	if !other.rejected && other.responded { // the default branch serves the complementary method
 		if !slices.Contains(named, "GET") {
 			other.method = "GET"
 			visits = append(visits, other)
@@ -190,7 +194,7 @@ func (w *walker) probeMethods(r *registration, path string) (visits []*requestWa
 	return visits, proposals
 }
 
-// usedAsKey notes that a value is used as a key or as the name of a file.
+// usedAsKey records that a value is used as a map key or a file name.
 func (v *requestWalk) usedAsKey(key value) {
 	s, _ := key.(scalar)
 	text, _ := s.is.(string)

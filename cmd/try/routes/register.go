@@ -8,19 +8,19 @@ import (
 	"strings"
 )
 
-// registration is a call that gives a router a handler.
+// registration is a call that adds a handler to a router.
 type registration struct {
 	router     *external
 	methods    []string
 	pattern    string
-	handlers   []value // the last one answers; the others are middleware
-	middleware []value // the middleware that the router had at that time
+	handlers   []value // the last is the handler; the others are middleware
+	middleware []value // the router's middleware at the time of the call
 	queries    []string
 	where      token.Pos
-	subtree    bool // it gets all paths below its own
-	mount      bool // its handler sees only the rest of the path
-	listens    bool // its handler is that of a server
-	fromTable  bool // it is a row of a table, which counts unless its handler is registered by a call
+	subtree    bool // matches all paths below the pattern
+	mount      bool // the handler sees only the rest of the path
+	listens    bool // the handler is a server's root handler
+	fromTable  bool // a row of a route table; ignored if a call registers the same handler
 }
 
 // registers reports whether a function of that name may register a handler.
@@ -29,7 +29,8 @@ func registers(name string) bool {
 		isOneOf(name, "Any", "All", "Add", "AddRoute", "Match", "Method", "MethodFunc", "Mount", "Del")
 }
 
-// parseRegistration reads arguments of the form [methods] path [methods] handlers. It returns nil for any others.
+// parseRegistration parses arguments of the form [methods] path [methods] handlers. It returns nil if they have
+// another form.
 func (w *walker) parseRegistration(name string, args []value, where token.Pos) *registration {
 	r := &registration{router: &external{}, where: where, mount: name == "Mount"}
 	if m := strings.ToUpper(name); isMethod(m) {
@@ -57,7 +58,7 @@ func (w *walker) parseRegistration(name string, args []value, where token.Pos) *
 	}
 	if method, rest, ok := strings.Cut(r.pattern, " "); ok {
 		r.methods, r.pattern = []string{method}, strings.TrimSpace(rest)
-		r.pattern = r.pattern[max(0, strings.Index(r.pattern, "/")):] // without a host
+		r.pattern = r.pattern[max(0, strings.Index(r.pattern, "/")):] // drop the host
 	}
 	r.subtree = r.mount || strings.HasPrefix(name, "Handle") && strings.HasSuffix(r.pattern, "/")
 	return r
@@ -98,7 +99,7 @@ func (w *walker) listen(handler value, where token.Pos) {
 	}
 }
 
-// configure is an assignment to a field of something foreign.
+// configure interprets an assignment to a field of an external value.
 func (w *walker) configure(name string, v value) {
 	if c, ok := v.(*closure); ok && !w.isHandler(c) {
 		w.deferred = append(w.deferred, c)
@@ -107,7 +108,7 @@ func (w *walker) configure(name string, v value) {
 	}
 }
 
-// isHandler reports whether v is known to answer requests.
+// isHandler reports whether v is known to be an HTTP handler.
 func (w *walker) isHandler(v value) bool {
 	switch v := v.(type) {
 	case *closure:
@@ -132,7 +133,8 @@ func takesRequest(t types.Type) bool {
 	return partOfType(t) == request
 }
 
-// routerCall understands the calls of routers. The router is nil for a function, and for a receiver that is not known.
+// routerCall interprets a call of a router's method or of a routing function. router is nil for a plain function and
+// for an unknown receiver.
 func (w *walker) routerCall(f, router *external, args []value, e *ast.CallExpr) (value, bool) {
 	switch {
 	case f.pkg == "huma" && !isOneOf(f.name, "NewGroup", "DefaultConfig"):
@@ -169,7 +171,7 @@ func (w *walker) routerCall(f, router *external, args []value, e *ast.CallExpr) 
 	} else if !r.mount && isOneOf(router.root().pkg, "chi", "mux", "gin", "httprouter") {
 		r.subtree = false
 	}
-	if router.root().pkg == "echo" || w.takesType(r.handlers[0], "echo.Context") { // its middleware follows the handler
+	if router.root().pkg == "echo" || w.takesType(r.handlers[0], "echo.Context") { // echo takes middleware after the handler
 		r.handlers = append(slices.Clone(r.handlers[1:]), r.handlers[0])
 	}
 	w.register(r)
@@ -181,7 +183,8 @@ func (w *walker) takesType(v value, name string) bool {
 	return ok && slices.ContainsFunc(c.parameters(), func(t types.Type) bool { return nameOfType(t) == name })
 }
 
-// plausible tells a registration from a call of a client or a cache that has the same shape.
+// plausible reports whether r is likely a route registration, rather than a call of an HTTP client or a cache with
+// similar arguments.
 func (w *walker) plausible(name string, r *registration, router *external) bool {
 	if slices.ContainsFunc(r.handlers, w.isHandler) {
 		return registers(name) || name == "To" || isPath(r.pattern) && !strings.HasPrefix(name, "Static")
@@ -193,7 +196,7 @@ func (w *walker) plausible(name string, r *registration, router *external) bool 
 		isOneOf(router.root().pkg, "gin", "echo", "fiber", "chi", "mux", "httprouter") || slices.ContainsFunc(r.handlers, isFunction)
 }
 
-// group understands the calls that make a group of routes or change one. It returns nil for any others.
+// group interprets a call that creates or modifies a route group. It returns nil for any other call.
 func (w *walker) group(name string, router *external, args []value) *external {
 	prefix, hasPrefix := textOf(at(args, 0))
 	g := &external{pkg: router.pkg, name: name, parent: router, prefix: prefix, args: []value{}}
@@ -237,7 +240,7 @@ func (w *walker) group(name string, router *external, args []value) *external {
 	return g
 }
 
-// restrict is Methods or Queries of gorilla/mux, which come before or after the handler.
+// restrict interprets Methods and Queries of gorilla/mux, which can be called before or after the handler is set.
 func restrict(name string, router, g *external, args []value) *external {
 	r := router.last
 	switch {
@@ -257,7 +260,7 @@ func restrict(name string, router, g *external, args []value) *external {
 	return router
 }
 
-// operation is huma.Register, huma.Post and the like.
+// operation interprets huma.Register, huma.Post and similar calls.
 func (w *walker) operation(name string, args []value, e *ast.CallExpr) (value, bool) {
 	if o, ok := at(args, 1).(*object); ok && len(args) == 3 {
 		args = []value{args[0], o.fields["Method"], o.fields["Path"], args[2]}
@@ -277,13 +280,13 @@ func (w *walker) operation(name string, args []value, e *ast.CallExpr) (value, b
 // typed is a handler whose second parameter is a struct that describes the request.
 type typed struct{ handler value }
 
-// scoped is middleware for the paths with a prefix.
+// scoped is middleware that applies only to paths with a prefix.
 type scoped struct {
 	prefix string
 	uses   []value
 }
 
-// wrap is the result of a call that is not understood.
+// wrap returns the result of a call that the walker does not understand.
 func (w *walker) wrap(pkg, name string, args []value) *external {
 	return &external{pkg: pkg, name: name, args: append([]value{}, args...), wraps: slices.ContainsFunc(args, w.isHandler)}
 }

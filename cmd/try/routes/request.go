@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// part is the request, or a part of it. The context of a framework counts as the request.
+// part is the request or a part of it. A framework's context counts as the request.
 type part string
 
 const (
@@ -22,7 +22,7 @@ const (
 	binder   part = "binder"
 )
 
-// is reports whether v is that part. A struct around the body counts as a reader of it.
+// is reports whether v is the part p. A struct that wraps the body counts as a reader of the body.
 func (p part) is(v value) bool {
 	if o, ok := v.(*object); ok && p == stream {
 		return slices.ContainsFunc(o.names, func(name string) bool { q, _ := o.fields[name].(part); return q == p })
@@ -48,7 +48,7 @@ var parts = map[string]part{
 	"QueryParams": query, "QueryArgs": query, "Queries": query, "FormParams": form, "PostArgs": form, "GetRawData": stream, "BodyRaw": stream,
 }
 
-// partField is a field of a part, or a method that is not called yet.
+// partField returns a field of p, or a method value.
 func (w *walker) partField(p part, name string) value {
 	v := w.visit
 	switch {
@@ -71,7 +71,7 @@ func (w *walker) partItem(p part, key value) value {
 	return w.partCall(p, "Get", []value{key})
 }
 
-// partCall is a call of a method of a part. The name is "" if the part itself is called, as in c.Request().
+// partCall interprets a method call on p. name is "" if the part itself is called, as in c.Request().
 func (w *walker) partCall(p part, name string, args []value) value {
 	v := w.visit
 	key, named := textOf(at(args, 0))
@@ -95,7 +95,7 @@ func (w *walker) partCall(p part, name string, args []value) value {
 	case p == request:
 		return w.requestCall(name, key, named, args)
 	case !named || !isOneOf(name, "", "Get", "Has", "Values", "Peek"):
-	case p == header && len(args) == 1: // with two it sets one of the answer
+	case p == header && len(args) == 1: // with two arguments it sets a response header
 		v.header(key)
 	case p == query:
 		return field(&v.query, key)
@@ -138,7 +138,7 @@ func (w *walker) requestCall(name, key string, named bool, args []value) value {
 	return nil
 }
 
-// isHeader tells a header from a key of a context, since Get reads either.
+// isHeader reports whether key looks like a header name rather than a context key. Get can read either.
 func isHeader(key string) bool {
 	return strings.EqualFold(key, "Authorization") || strings.Contains(key, "-") && (key[0] < 'a' || strings.HasPrefix(key, "x-"))
 }
@@ -155,7 +155,8 @@ func (v *requestWalk) raw() {
 	}
 }
 
-// formValue is a field of a form. FormValue also reads the query, which is all that a GET has.
+// formValue records and returns a form field. FormValue also reads the query, which is the only source in a GET
+// request.
 func (v *requestWalk) formValue(name string, posted bool) *input {
 	if v.body == JSON || !writes(v.method) && (v.method != "OTHER" || !posted) {
 		return field(&v.query, name)
@@ -173,7 +174,7 @@ func (v *requestWalk) file(name string) {
 	}
 }
 
-// bodyKey is a member that the handler takes out of a body that it decoded into a map.
+// bodyKey records and returns a key that the handler looks up in a body that it decoded into a map.
 func (v *requestWalk) bodyKey(name string) *input {
 	kind := Any
 	if len(v.fields) > 0 {

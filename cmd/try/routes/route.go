@@ -7,36 +7,36 @@ import (
 	"slices"
 )
 
-// Route is one request that a service takes.
+// Route describes one endpoint of a service.
 type Route struct {
-	Method string // POST, PUT, PATCH, GET or DELETE; "" if the code does not say
+	Method string // POST, PUT, PATCH, GET or DELETE; "" if the code does not specify one
 
-	// Path is whole, with the prefixes of its groups. Each parameter is written {name}: /api/v1/users/{id}.
-	// What a handler cuts out of the path by itself is {rest}, then {rest2}.
+	// Path is the full path, including group prefixes. Each parameter is written {name}, as in /api/v1/users/{id}.
+	// Segments that the handler extracts from the path itself are written {rest}, {rest2} and so on.
 	Path string
 
 	Body    Encoding
-	Fields  []Field  // of the body; a JSON map with keys of the client's choice is one Field with the Name ""
+	Fields  []Field  // body fields; a JSON map with arbitrary keys is one Field whose Name is ""
 	List    bool     // the JSON body is an array of such objects
 	Query   []Field  // the parameters that the handler reads
 	Headers []string // the request headers that the handler or its middleware reads
-	Handler string   // its name, as UserHandler.Login
+	Handler string   // the handler's name, such as UserHandler.Login
 	Place   string   // file:line of the handler, or of the registration if the handler is not in the source
 }
 
-// Field is a member of a body, or a parameter of a query.
+// Field is a field of a request body, or a query parameter.
 type Field struct {
 	Name     string
 	Kind     Kind
 	Required bool
 	Format   string   // email, url, uuid, e164, numeric, alpha, alphanum, or a layout of package time
-	Min, Max int      // length, or value; 0 is no limit
+	Min, Max int      // bounds on the length or the value; 0 means no limit
 	OneOf    []string // from oneof tags, the constants of its type, or the literals that the code compares it with
 	Same     string   // the Name of the field that it must equal
-	Fields   []Field  // of an Object; a List has one, its element
+	Fields   []Field  // the fields of an Object, or the single element type of a List
 }
 
-// Encoding is how a body is written.
+// Encoding is the encoding of a request body.
 type Encoding int
 
 // The encodings of a body.
@@ -46,7 +46,7 @@ const (
 	Form
 	Multipart
 	Raw     // the handler reads it as bytes
-	Unknown // the method writes, and the handler was not understood
+	Unknown // a write method whose handler could not be analyzed
 )
 
 func (e Encoding) String() string {
@@ -74,10 +74,10 @@ func (k Kind) String() string {
 	return [...]string{"text", "integer", "float", "bool", "time", "uuid", "list", "object", "file", "any"}[k]
 }
 
-// Find returns the routes of the main package pkg, which is a directory, a Go file or an import path, seen from the current
-// directory. The build tags are separated by commas or spaces. The routes are ordered by path, then by method.
+// Find returns the routes of the main package pkg, sorted by path and then by method. pkg is a directory, a Go file
+// or an import path, resolved from the current directory. tags are build tags, separated by commas or spaces.
 func Find(ctx context.Context, pkg, tags string) (found []Route, err error) {
-	defer func() { // neither go/types nor the walker is safe from all programs whose imports are missing
+	defer func() { // go/types and the walker can panic on a program with missing imports
 		if p := recover(); p != nil {
 			found, err = nil, fmt.Errorf("the routes of %s cannot be read: %v", pkg, p)
 		}
@@ -98,7 +98,7 @@ func Find(ctx context.Context, pkg, tags string) (found []Route, err error) {
 	return found, nil
 }
 
-// methods are those that routes are reported for.
+// methods lists the HTTP methods for which routes are reported.
 var methods = []string{"POST", "PUT", "PATCH", "GET", "DELETE"}
 
 func isMethod(s string) bool {
@@ -109,7 +109,7 @@ func writes(method string) bool { return isOneOf(method, "POST", "PUT", "PATCH")
 
 func isOneOf(s string, all ...string) bool { return slices.Contains(all, s) }
 
-// appendUnique appends those of more that the list does not have.
+// appendUnique appends the elements of more that list does not contain yet.
 func appendUnique[T comparable](list []T, more ...T) []T {
 	for _, m := range more {
 		if !slices.Contains(list, m) {

@@ -12,7 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// lines writes routes in short. A field is name:kind, then ! if it is required, ~format, [min,max], =one|of and ==same.
+// lines formats routes compactly. A field is name:kind, followed by ! if it is required, ~format, [min,max], =one|of
+// and ==same.
 func lines(routes []Route) string {
 	var b strings.Builder
 	for _, r := range routes {
@@ -131,7 +132,7 @@ POST /tagged <main> json(id:uuid email!~email password[8,72] again==password siz
 POST /upload <main> multipart(picture:file caption)`)
 }
 
-// inModule writes files into a new directory, and makes that the current one.
+// inModule changes to a new temporary directory and writes files into it.
 func inModule(t *testing.T, files map[string]string) {
 	t.Helper()
 	t.Chdir(t.TempDir())

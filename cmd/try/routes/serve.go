@@ -8,26 +8,26 @@ import (
 	"strings"
 )
 
-// requestWalk is the walk of one request through a handler and its middleware.
+// requestWalk is the state of the walk of one request through a handler and its middleware.
 type requestWalk struct {
 	method      string
 	requestPath string // the path of the request
 	path        string // the path that the handler sees, after StripPrefix
 
-	// What the handler did with the method and the path.
-	mentioned  []string // methods
-	proposals  []string // paths
+	// How the handler used the method and the path.
+	mentioned  []string // methods that it compared with
+	proposals  []string // paths to walk next
 	trace      string   // the branches that the path decided
-	slicedPath bool     // it took a piece out of the path
+	slicedPath bool     // it extracted a part of the path
 	routed     bool     // the method or the path decided the last branch
-	dispatched bool     // the next function that gets the request is its handler
+	dispatched bool     // the next function that receives the request is the handler
 	rejected   bool
 	matched    bool      // the last such branch was taken
-	responded  bool      // it wrote an answer
+	responded  bool      // it wrote a response
 	delegate   *external // the router that it passed the request to
 	static     bool      // it is a file server or the like
 
-	// What it read.
+	// The parts of the request that the handler read.
 	body    Encoding
 	list    bool
 	fields  []*input
@@ -38,7 +38,7 @@ type requestWalk struct {
 	handler  string
 	where    token.Pos
 	indirect bool // the handler was called through a variable
-	escaped  bool // the request went to code that is not known
+	escaped  bool // the request was passed to unknown code
 }
 
 func (w *walker) serving() bool { return w.visit.method != "" }
@@ -68,7 +68,7 @@ func (w *walker) serve(r *registration, method, path string) *requestWalk {
 	return v
 }
 
-// handle gives the request to a handler or to middleware.
+// handle passes the request to a handler or to middleware.
 func (w *walker) handle(h value, depth int) {
 	if depth > 12 || w.outOfSteps() {
 		return
@@ -115,7 +115,8 @@ type entry struct {
 	path  string
 }
 
-// alreadyEntered reports whether a handler has had this request. Middleware may call the next handler in several branches.
+// alreadyEntered records that c receives the request, and reports whether it has received it before. Middleware may
+// call the next handler in several branches.
 func (v *requestWalk) alreadyEntered(c *closure) bool {
 	recv, _ := c.recv.(*object)
 	e := entry{c.body, c.scope, recv, v.path}
@@ -134,7 +135,7 @@ func (w *walker) argumentFor(t types.Type) value {
 		return p
 	}
 	if _, name, _ := strings.Cut(nameOfType(t), "."); opaque(t) && isOneOf(name, "Context", "Ctx", "Request") && nameOfType(t) != "context.Context" {
-		return request // of a framework that is not known
+		return request // an unknown framework's request
 	}
 	if takesRequest(t) {
 		return &object{typ: t, typeOnly: true}
@@ -179,8 +180,8 @@ func containsAny(s string, words ...string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(s, word) })
 }
 
-// enter notes a call that passes the request on to the next handler: a call through a variable, one that the method or the path
-// chose, or that of a method of the same name, as in generated wrappers.
+// enter records a call that passes the request on to the next handler. That is a call through a variable, a call
+// selected by the method or the path, or a call of a method with the same name, as in generated wrappers.
 func (w *walker) enter(c *closure, args []value, indirect bool) {
 	v := w.visit
 	if v.routed && containsAny(strings.ToLower(c.name), "notfound", "notallowed", "404", "405") {
@@ -195,7 +196,7 @@ func (w *walker) enter(c *closure, args []value, indirect bool) {
 	if !chosen && !indirect && last(c.name) != last(v.handler) {
 		return
 	}
-	if indirect && v.trace == "" && !v.routed { // what came before was middleware
+	if indirect && v.trace == "" && !v.routed { // the caller was middleware
 		v.mentioned = nil
 	}
 	if v.body == Raw {
@@ -210,7 +211,7 @@ func (w *walker) enter(c *closure, args []value, indirect bool) {
 	v.dispatched, v.escaped, v.static = false, false, false
 }
 
-// carriesRequest reports whether a value has something of the request in it.
+// carriesRequest reports whether v contains any part of the request.
 func carriesRequest(v value) bool {
 	switch v := v.(type) {
 	case part, *input:

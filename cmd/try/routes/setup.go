@@ -15,24 +15,24 @@ type walker struct {
 	ctx          context.Context
 	steps, limit int
 
-	packages    *scope // the variables of all packages
+	packages    *scope // package-level variables
 	scope       *scope
 	frame       *frame
-	branchDepth int          // how many undecided branches enclose the statement
-	visit       *requestWalk // the request that is being served; it is empty during the setup
+	branchDepth int          // number of undecided branches around the statement
+	visit       *requestWalk // the request being served; empty during setup
 
-	fields       map[types.Object]value // see remember
+	fields       map[types.Object]value // see rememberField
 	settings     map[string]value       // the defaults of flags and configuration keys
-	provided     map[string]value       // by type: the results of constructors that a library calls
+	provided     map[string]value       // results of constructors that a library calls, by type
 	stats        map[*ast.BlockStmt]*callStats
 	implementing map[*types.Interface][]*types.Named
-	deferred     []*closure // functions in structs of libraries, such as the Run of a command
+	deferred     []*closure // callbacks in library structs, such as a command's Run
 
 	defaultMux    *external
 	registrations []*registration
 }
 
-// The steps that one walk may take. A step is a statement or an expression.
+// The step budgets of one walk. A step is a statement or an expression.
 const (
 	setupSteps   = 3_000_000
 	handlerSteps = 30_000
@@ -49,7 +49,7 @@ func newWalker(ctx context.Context, p *program) *walker {
 	return w
 }
 
-// outOfSteps counts a step, and reports whether the walk has to end.
+// outOfSteps counts a step and reports whether the walk must stop.
 func (w *walker) outOfSteps() bool {
 	if w.steps++; w.steps%4096 == 0 && w.ctx.Err() != nil {
 		w.limit = 0
@@ -57,7 +57,7 @@ func (w *walker) outOfSteps() bool {
 	return w.steps > w.limit
 }
 
-// setUp walks init and main. It then walks the functions with registrations that these did not reach.
+// setUp walks init and main, and then any function that registers routes and was not reached from them.
 func (w *walker) setUp() {
 	w.limit = setupSteps
 	for _, d := range w.functions {
@@ -84,7 +84,8 @@ func (w *walker) runDeferred() {
 	}
 }
 
-// callBack calls a function as a library would. Its arguments are what constructors have returned, as in dependency injection.
+// callBack calls c as a library would. The arguments are the results of earlier constructors, as in dependency
+// injection.
 func (w *walker) callBack(c *closure) {
 	if w.isHandler(c) {
 		return
@@ -98,8 +99,9 @@ func (w *walker) callBack(c *closure) {
 	}
 }
 
-// unreached returns the functions that lead to a registration that was not walked, callers first. It leaves out those that
-// nothing mentions, unless no route is known at all or they are methods that call others, as a library may call these.
+// unreached returns the functions that lead to a registration that has not been walked, callers first. It omits
+// unreferenced functions, unless no route is known yet or they are methods that call such a function, because a
+// library may call those.
 func (w *walker) unreached() (order []*ast.FuncDecl) {
 	users := map[string][]*ast.FuncDecl{}
 	mentioned := map[string]bool{}
@@ -158,8 +160,8 @@ func (w *walker) mayBePath(e ast.Expr) bool {
 	return false
 }
 
-// invokeInSetup calls a function of the program. If the call looks like a registration and leads to none, the function belongs
-// to a router of the program's own.
+// invokeInSetup calls one of the program's functions during setup. A call that looks like a registration but leads to
+// none is taken to be a registration with the program's own router.
 func (w *walker) invokeInSetup(c *closure, args []value, e *ast.CallExpr) value {
 	before := len(w.registrations)
 	v := w.invoke(c, args)
@@ -184,7 +186,7 @@ func (w *walker) invokeInSetup(c *closure, args []value, e *ast.CallExpr) value 
 	return v
 }
 
-// inspectStruct looks at a new struct. It may be a server, a command, or a row in a table of routes.
+// inspectStruct examines a new struct, which may be a server, a command, or a row of a route table.
 func (w *walker) inspectStruct(o *object, where token.Pos) {
 	var row []value
 	var handlers []value
@@ -218,7 +220,7 @@ func (w *walker) inspectStruct(o *object, where token.Pos) {
 	}
 }
 
-// inspectMap looks at a new map. It may be a table of routes.
+// inspectMap examines a new map, which may be a route table.
 func (w *walker) inspectMap(l *list, where token.Pos) {
 	for i, key := range l.keys {
 		if s, _ := textOf(key); isPath(s) && w.isHandler(at(l.items, i)) {

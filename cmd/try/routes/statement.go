@@ -5,7 +5,7 @@ import (
 	"go/token"
 )
 
-// flow is how a statement ends.
+// flow describes how control leaves a statement.
 type flow int
 
 const (
@@ -88,7 +88,7 @@ func (w *walker) maybe(walk func() flow) flow {
 	return f
 }
 
-// decide returns the truth of a condition, if that is known.
+// decide returns the value of a condition, and whether it is known.
 func (w *walker) decide(v value, where token.Pos) (truth, known bool) {
 	s, _ := v.(scalar)
 	truth, known = s.is.(bool)
@@ -112,7 +112,7 @@ func (w *walker) branch(s *ast.IfStmt) flow {
 	if s.Else == nil {
 		return fallsThrough
 	}
-	if then != fallsThrough { // the else is like the code after the if
+	if then != fallsThrough { // the else branch is equivalent to code after the if
 		return min(then, w.statement(s.Else))
 	}
 	w.maybe(func() flow { return w.statement(s.Else) })
@@ -190,7 +190,7 @@ func (w *walker) typeCases(s *ast.TypeSwitchStmt) {
 	}
 }
 
-// loop walks the body for each item of a known list, and once for any other.
+// loop walks the body of a range statement once per item of a known list, and once in total for any other operand.
 func (w *walker) loop(s *ast.RangeStmt) flow {
 	over := w.eval(s.X)
 	outer := w.scope
@@ -222,7 +222,7 @@ func (w *walker) loop(s *ast.RangeStmt) flow {
 	return fallsThrough
 }
 
-// affectsRouting reports whether a list may decide what happens to a request. One that holds the data of the service does not.
+// affectsRouting reports whether l may decide how a request is handled. A list of the service's data does not.
 func (l *list) affectsRouting() bool {
 	if l.from != 0 || len(l.items) == 0 {
 		return l.from != 0

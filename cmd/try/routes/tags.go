@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// isForm reports whether a struct is meant for a form: it has a file, or more names for a form than for JSON.
+// isForm reports whether a struct is meant to be filled from a form: it has a file field, or more form tags than json
+// tags.
 func isForm(t types.Type) bool {
 	s, ok := underlying(t).(*types.Struct)
 	more := 0
@@ -26,7 +27,7 @@ func isForm(t types.Type) bool {
 	return more > 0
 }
 
-// readTags applies the rules of validators.
+// readTags applies the validation rules in a field's tags.
 func (in *input) readTags(tags reflect.StructTag) {
 	for _, key := range []string{"binding", "validate", "valid"} {
 		target := in
@@ -92,7 +93,7 @@ func (in *input) rule(name, argument string) {
 	}
 }
 
-// requireAll follows huma, for which a field is required unless its tag says otherwise.
+// requireAll marks fields as required unless their tags make them optional, as huma does.
 func requireAll(inputs []*input) {
 	for _, in := range inputs {
 		in.Required = in.Required || !in.optional && in.goName != ""

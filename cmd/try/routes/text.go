@@ -9,7 +9,7 @@ import (
 
 var verb = regexp.MustCompile(`%[-+# 0-9.]*[a-zA-Z]`)
 
-// text evaluates the functions of the standard library that paths are built and taken apart with.
+// text evaluates the standard library functions that build and split paths. It reports whether f is one of them.
 func (w *walker) text(f *external, recv value, args []value) (value, bool) {
 	if re, ok := recv.(regexpValue); ok {
 		return w.match(re, f.name, at(args, 0)), true
@@ -140,7 +140,7 @@ func pieces(all []string, of scalar) value {
 	return l
 }
 
-// match is a method of a regular expression.
+// match interprets a method call on a regular expression.
 func (w *walker) match(re regexpValue, name string, subject value) value {
 	if in, ok := subject.(*input); ok && strings.Contains(string(re), "@") {
 		in.Format = "email"

@@ -6,19 +6,20 @@ import (
 	"strings"
 )
 
-// A value is what the walker knows about an expression. It is nil if nothing is known, or else a scalar, tuple, *object, *list,
-// *closure, *foreign, expression, part, *input or test. A pointer is the same value as what it points to.
+// A value is the abstract value of an expression. It is nil if unknown, and otherwise a scalar, tuple, *object,
+// *list, *closure, *external, regexpValue, part, *input or fieldCondition. A pointer has the same value as its
+// target.
 type value any
 
 // scalar is a string, an int or a bool.
 type scalar struct {
 	is     any
-	guess  bool // it may be another one at run time, as a default may; it decides no branch
+	guess  bool // may differ at run time, like a default; never decides a branch
 	from   origin
-	counts bool // it is the number of segments of the path
+	counts bool // the value is the number of path segments
 }
 
-// origin says which parts of the request line a value follows from.
+// origin is the set of request line parts that a value is derived from.
 type origin uint8
 
 const (
@@ -26,7 +27,7 @@ const (
 	fromPath
 )
 
-// gap stands in a string for a piece that is not known.
+// gap stands for an unknown part of a string.
 const gap = "\x00"
 
 type tuple []value
@@ -34,9 +35,9 @@ type tuple []value
 // object is a struct, or a variable of a type that may be decoded into.
 type object struct {
 	typ      types.Type
-	names    []string // of fields, in the order in which they were set
+	names    []string // field names, in order of assignment
 	fields   map[string]value
-	inputs   []*input // what a request filled it with
+	inputs   []*input // the request fields decoded into it
 	typeOnly bool     // only its type is known
 }
 
@@ -46,7 +47,7 @@ type list struct {
 	keys, items []value
 	open        bool // it may have more items
 	from        origin
-	element     *input // what a request filled it with
+	element     *input // the request field decoded into it
 }
 
 // closure is a function of the program.
@@ -60,28 +61,29 @@ type closure struct {
 	scope    *scope
 }
 
-// external is a function of another package, or what such a function returned. Any of them may turn out to be a router.
+// external is a function from a package that was not loaded, or the result of such a function. Any of them may turn
+// out to be a router.
 type external struct {
 	pkg, name string
-	recv      value   // of a method that is not called yet
-	args      []value // that it was made from; a wrapper has its handler here
+	recv      value   // the receiver of a method value
+	args      []value // the arguments of the call that returned it; a wrapper's handler is here
 
 	wraps bool // one of args is a handler
 
-	parent  *external // the router of a group
+	parent  *external // for a group, its router
 	prefix  string
-	partial bool // it is a route that still lacks its handler
+	partial bool // a route that has no handler yet
 	methods []string
 	uses    []value       // middleware
 	last    *registration // the registration that returned it
-	routes  int           // how many registrations are on it and its groups
+	routes  int           // number of registrations on it and its groups
 	mounts  []mount
 }
 
-// regexpValue is a regular expression.
+// regexpValue is a compiled regular expression, represented by its source.
 type regexpValue string
 
-// scope holds the variables of a call, or of one turn of a loop.
+// scope holds the variables of a call, or of one loop iteration.
 type scope struct {
 	parent *scope
 	cells  map[types.Object]*cell
@@ -89,7 +91,7 @@ type scope struct {
 
 type cell struct {
 	value       value
-	branchDepth int // that of the walker at the declaration
+	branchDepth int // the walker's branchDepth at the declaration
 }
 
 func (s *scope) find(o types.Object) *cell {
@@ -120,7 +122,7 @@ func (f *external) root() *external {
 	return f
 }
 
-// scalarOf returns the T that v is.
+// scalarOf returns the value of v, and whether v is a scalar of type T.
 func scalarOf[T any](v value) (T, bool) {
 	s, _ := v.(scalar)
 	t, ok := s.is.(T)
@@ -129,7 +131,7 @@ func scalarOf[T any](v value) (T, bool) {
 
 func textOf(v value) (string, bool) { return scalarOf[string](v) }
 
-// at is an item, or nil if there are too few.
+// at returns values[i], or nil if i is out of range.
 func at(values []value, i int) value {
 	if i < 0 || i >= len(values) {
 		return nil
@@ -144,7 +146,8 @@ func first(v value) value {
 	return v
 }
 
-// asGuess is v as a guess. Only a string is worth one.
+// asGuess marks a string as a guess. Other scalars become unknown, and values that are not scalars are returned
+// unchanged.
 func asGuess(v value) value {
 	s, ok := v.(scalar)
 	if !ok {
@@ -157,7 +160,7 @@ func asGuess(v value) value {
 	return s
 }
 
-// merge is the more telling of two values that a variable or a result may have.
+// merge returns the more informative of two values that a variable or a result may have.
 func merge(old, next value) value {
 	switch o := old.(type) {
 	case scalar:
