@@ -12,8 +12,8 @@ import (
 
 const maxArgs = 4
 
-// serving are the names of subcommands that serve, the likeliest first.
-var serving = []string{"serve", "server", "start", "api", "http", "rest", "web", "run", "listen", "daemon", "serve-api", "api-server", "http-server", "runserver"}
+// serveCommands are the names of subcommands that serve, the likeliest first.
+var serveCommands = []string{"serve", "server", "start", "api", "http", "rest", "web", "run", "listen", "daemon", "serve-api", "api-server", "http-server", "runserver"}
 
 // A flag is one that takes a value.
 type flag struct {
@@ -32,9 +32,9 @@ func findFlags(src *source, uses *uses) []flag {
 		var known bool
 		fl.name, _ = src.text(name)
 		fl.fallback, known = src.text(fallback)
-		fl.replaced = fl.fallback != "" && fl.fallback != "0" || !known && fallback != nil
+		fl.hasDefault = fl.fallback != "" && fl.fallback != "0" || !known && fallback != nil
 		u := uses.of(held)
-		fl.shape, fl.length, fl.required, fl.guarded = u.shape, u.length, u.required, u.guarded
+		fl.shape, fl.length, fl.required, fl.allowsEmpty = u.shape, u.length, u.required, u.allowsEmpty
 		if fl.name != "" && !slices.ContainsFunc(all, func(o flag) bool { return o.name == fl.name }) {
 			all = append(all, fl)
 		}
@@ -68,7 +68,7 @@ func findFlags(src *source, uses *uses) []flag {
 	})
 	for i, fl := range all {
 		if required[fl.name] {
-			all[i].required, all[i].guarded, all[i].replaced = true, false, false
+			all[i].required, all[i].allowsEmpty, all[i].hasDefault = true, false, false
 		}
 	}
 	return all
@@ -105,7 +105,7 @@ func (f *finder) findSubcommands() []string {
 			found[tagOf(n).Get("command")] = true
 		}
 	})
-	return slices.DeleteFunc(slices.Clone(serving), func(name string) bool { return !found[name] })
+	return slices.DeleteFunc(slices.Clone(serveCommands), func(name string) bool { return !found[name] })
 }
 
 // isRoot reports whether the command below the stack is held by a variable or function with "root" in its name.
@@ -146,12 +146,12 @@ func (f *finder) hasOtherCommands(file ast.Node) (found bool) {
 		case *ast.CallExpr:
 			if lastName(n.Fun) == "NewFlagSet" && len(n.Args) > 0 && len(f.subcommands) > 0 {
 				name, _ := f.src.text(n.Args[0])
-				found = found || !slices.Contains(serving, name)
+				found = found || !slices.Contains(serveCommands, name)
 			}
 		}
 		text, _ := f.src.text(use)
 		name, _, _ := strings.Cut(text, " ")
-		found = found || name != "" && !slices.Contains(serving, name)
+		found = found || name != "" && !slices.Contains(serveCommands, name)
 		return !found
 	})
 	return found
@@ -161,16 +161,16 @@ func (f *finder) hasOtherCommands(file ast.Node) (found bool) {
 func (f *finder) missingFlags() []string {
 	var args []string
 	for _, fl := range findFlags(f.src, f.uses) {
-		value := f.adapted(fl.name, fl.fallback)
+		value := f.adapt(fl.name, fl.fallback)
 		config := wordsOf(fl.name).has("CONFIG CONF CFG C F") && len(f.configs) > 0
 		switch {
 		case value != fl.fallback:
-		case config && (!fl.replaced || fl.fallback != "" && !exists(fl.fallback) && f.Files[path.Clean(fl.fallback)] == ""):
+		case config && (!fl.hasDefault || fl.fallback != "" && !exists(fl.fallback) && f.Files[path.Clean(fl.fallback)] == ""):
 			value = f.configs[0].path
-		case fl.replaced || config || !f.essential(fl.variable):
+		case fl.hasDefault || config || !f.essential(fl.variable):
 			continue
 		case f.kindByName(fl.name) != "" || (fl.dashes == "-" || fl.required) && !f.hasOtherCommands(fl.file):
-			value = f.madeUp(fl.variable)
+			value = f.generateValue(fl.variable)
 		default:
 			continue
 		}
@@ -184,9 +184,9 @@ var (
 	goRun         = regexp.MustCompile(`\bgo run (?:-\S+ )*(\S+)(.*)`)
 )
 
-// writtenArgs returns the arguments with which compose, a Dockerfile and a Makefile start the program.
-func (f *finder) writtenArgs() [][]string {
-	lines := [][]string{f.composed().command}
+// argsFromFiles returns the arguments with which compose, a Dockerfile and a Makefile start the program.
+func (f *finder) argsFromFiles() [][]string {
+	lines := [][]string{f.findComposeService().command}
 	for _, name := range f.tree.named(func(base string) bool { return base == "dockerfile" || base == "makefile" || base == "justfile" }) {
 		text, err := readText(name)
 		if err != nil || distance(name) > 1 {
@@ -210,19 +210,19 @@ func (f *finder) writtenArgs() [][]string {
 	}
 	var all [][]string
 	for _, line := range lines {
-		start := slices.IndexFunc(line, func(word string) bool { return strings.HasPrefix(word, "-") || slices.Contains(serving, word) })
+		start := slices.IndexFunc(line, func(word string) bool { return strings.HasPrefix(word, "-") || slices.Contains(serveCommands, word) })
 		if start < 0 || start > 1 || start == 1 && slices.Contains([]string{"sh", "bash", "air", "go", "npm", "nginx"}, path.Base(line[0])) {
 			continue
 		}
-		if args := f.usable(line[start:]); len(args) > 0 {
+		if args := f.expandArgs(line[start:]); len(args) > 0 {
 			all = append(all, args)
 		}
 	}
 	return all
 }
 
-// usable expands the references in written arguments. It returns nil unless they seem to be this program's and to serve.
-func (f *finder) usable(line []string) []string {
+// expandArgs expands the references in written arguments. It returns nil unless they seem to be this program's and to serve.
+func (f *finder) expandArgs(line []string) []string {
 	var args []string
 	for i, word := range line {
 		if strings.ContainsAny(word[:min(len(word), 1)], "&|;>#") {
@@ -234,15 +234,15 @@ func (f *finder) usable(line []string) []string {
 			return nil
 		}
 		word = expand(strings.NewReplacer(`"`, "", "'", "", "$$", "$").Replace(word), func(name, fallback string, _ bool) string {
-			if i := slices.IndexFunc(f.Env, func(s Setting) bool { return s.Name == name }); i >= 0 && !private(f.Env[i]) {
+			if i := slices.IndexFunc(f.Env, func(s Setting) bool { return s.Name == name }); i >= 0 && !isPrivate(f.Env[i]) {
 				return f.Env[i].Value // arguments are printed
 			}
-			return cmp.Or(fallback, f.madeUp(f.vars.get(name)))
+			return cmp.Or(fallback, f.generateValue(f.vars.get(name)))
 		})
 		if key, value, ok := strings.Cut(word, "="); ok && strings.HasPrefix(key, "-") {
-			word = key + "=" + f.adapted(key, value)
+			word = key + "=" + f.adapt(key, value)
 		} else if i > 0 {
-			word = f.adapted(line[i-1], word)
+			word = f.adapt(line[i-1], word)
 		}
 		args = append(args, word)
 	}
@@ -261,7 +261,7 @@ func (f *finder) findArgs() {
 	if len(all) == 0 {
 		all = append(all, flags)
 	}
-	for _, args := range slices.Insert(all, min(len(all), 2), f.writtenArgs()...) {
+	for _, args := range slices.Insert(all, min(len(all), 2), f.argsFromFiles()...) {
 		if len(args) > 0 && len(f.Args) < maxArgs && !slices.ContainsFunc(f.Args, func(o []string) bool { return slices.Equal(o, args) }) {
 			f.Args = append(f.Args, args)
 		}

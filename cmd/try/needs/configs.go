@@ -204,7 +204,7 @@ func (f *finder) configured(name string) bool {
 	k, r := f.kindByName(name), roleOf(name)
 	for _, c := range f.configs {
 		for _, e := range c.entries {
-			alike := k != "" && r != other && f.kindByName(e.name) == k && roleOf(e.name) == r || listens(name) && listens(e.name)
+			alike := k != "" && r != other && f.kindByName(e.name) == k && roleOf(e.name) == r || isListenSetting(name) && isListenSetting(e.name)
 			if e.value != "" && !f.vars.get(name).required && !strings.Contains(e.value, "${") && (alike || sameSetting(name, e.name)) {
 				return true
 			}
@@ -213,11 +213,11 @@ func (f *finder) configured(name string) bool {
 	return false
 }
 
-// mendConfigs gives the entries usable values, and adds the files that then differ to Files.
-func (f *finder) mendConfigs() {
+// fixConfigs gives the entries usable values, and adds the files that then differ to Files.
+func (f *finder) fixConfigs() {
 	for _, c := range f.configs {
 		for i, e := range c.entries {
-			value := f.mended(e)
+			value := f.fixedValue(e)
 			if value == e.value {
 				continue
 			}
@@ -241,7 +241,7 @@ func (f *finder) mendConfigs() {
 	}
 }
 
-func (f *finder) mended(e entry) string {
+func (f *finder) fixedValue(e entry) string {
 	for _, s := range f.Env {
 		if s.From == Given && sameSetting(s.Name, e.name) {
 			return s.Value
@@ -254,15 +254,15 @@ func (f *finder) mended(e entry) string {
 	w, r := wordsOf(e.name), roleOf(e.name)
 	v.use = f.vars.get(e.name).use
 	for field, u := range f.uses.direct {
-		if field.in == nil && u.length > 0 && r == secret && strings.HasSuffix(strings.Join(w, ""), strings.ToUpper(field.name)) && !common.MatchString(field.name) {
+		if field.in == nil && u.length > 0 && r == secret && strings.HasSuffix(strings.Join(w, ""), strings.ToUpper(field.name)) && !commonFieldName.MatchString(field.name) {
 			v.length = max(v.length, u.length)
 		}
 	}
 	s := f.server(f.kindByName(e.name))
-	needed := s != nil && !s.Optional && len(w) <= 3 && slices.Contains([]role{port, host, address, link, user, dbName}, r) ||
-		listens(e.name) && r == port || r == secret && w.has("JWT SESSION")
-	if value == "" && (needed || e.value != "") || value != "" && !f.fits(v, value) && (r != other || v.required) && !strings.Contains(value, "{{") {
-		return cmp.Or(v.fallback, f.madeUp(v))
+	needed := s != nil && !s.Optional && len(w) <= 3 && slices.Contains([]role{port, host, address, connURL, user, dbName}, r) ||
+		isListenSetting(e.name) && r == port || r == secret && w.has("JWT SESSION")
+	if value == "" && (needed || e.value != "") || value != "" && !f.isUsable(v, value) && (r != other || v.required) && !strings.Contains(value, "{{") {
+		return cmp.Or(v.fallback, f.generateValue(v))
 	}
-	return f.adapted(e.name, value)
+	return f.adapt(e.name, value)
 }

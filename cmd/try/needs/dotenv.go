@@ -79,8 +79,8 @@ var (
 	hidden      = regexp.MustCompile(`(^|/)\.\w`)
 )
 
-// composed returns the service of the nearest compose file that is most likely the program.
-func (f *finder) composed() service {
+// findComposeService returns the service of the nearest compose file that is most likely the program.
+func (f *finder) findComposeService() service {
 	var best service
 	bestScore := 0
 	for _, name := range f.tree.named(composeName.MatchString) {

@@ -26,7 +26,7 @@ var (
 // is known to use them. It also reads the named files, and such files in the named directories. It skips paths that
 // cannot be read as text.
 func SettingsFiles(root string, named ...string) (files []SettingsFile) {
-	const mostFiles, mostBytes = 200, 1 << 18
+	const maxFiles, maxBytes = 200, 1 << 18
 	var paths []string
 	for _, p := range slices.Concat(named, []string{root}) {
 		if p = filepath.ToSlash(p); isFile(p) {
@@ -36,10 +36,10 @@ func SettingsFiles(root string, named ...string) (files []SettingsFile) {
 		}
 	}
 	for _, p := range paths {
-		if len(files) == mostFiles || slices.ContainsFunc(files, func(f SettingsFile) bool { return f.Path == p }) {
+		if len(files) == maxFiles || slices.ContainsFunc(files, func(f SettingsFile) bool { return f.Path == p }) {
 			continue
 		}
-		if text, err := readText(p); err == nil && len(text) <= mostBytes {
+		if text, err := readText(p); err == nil && len(text) <= maxBytes {
 			files = append(files, parseSettingsFile(p, text))
 		}
 	}

@@ -41,9 +41,9 @@ func (f *finder) copyImageFiles() {
 	}
 }
 
-// makeFolders makes the missing folders of databases and logs, as a Dockerfile would. A program that makes folders itself
+// makeDirs makes the missing folders of databases and logs, as a Dockerfile would. A program that makes folders itself
 // gets none: whether they survive a crash is part of the test.
-func (f *finder) makeFolders() {
+func (f *finder) makeDirs() {
 	makes := false
 	f.src.calls(func(call *ast.CallExpr, _ []ast.Node) { makes = makes || strings.HasPrefix(callee(call), "os.Mkdir") })
 	if makes {

@@ -34,11 +34,11 @@ func migrates(src *source, switchedOn bool) bool {
 			}
 		case *ast.CompositeLit:
 			name, _ := src.text(field(n, "Use", "Name"))
-			return !aside(name) || field(n, "Run", "RunE", "Action") == nil
+			return !isMigrationCommand(name) || field(n, "Run", "RunE", "Action") == nil
 		case *ast.CaseClause:
 			if len(n.List) > 0 {
 				name, _ := src.text(n.List[0])
-				return !aside(name)
+				return !isMigrationCommand(name)
 			}
 		case *ast.IfStmt:
 			_, negated := n.Cond.(*ast.UnaryExpr)
@@ -68,8 +68,8 @@ func migrates(src *source, switchedOn bool) bool {
 	return found
 }
 
-// aside reports whether a subcommand is one that migrates and then ends.
-func aside(name string) bool {
+// isMigrationCommand reports whether a subcommand is one that migrates and then ends.
+func isMigrationCommand(name string) bool {
 	return strings.HasPrefix(name, "migrat") || name == "up" || name == "seed"
 }
 

@@ -15,8 +15,8 @@ import (
 
 type files = map[string]string
 
-// lay writes files into a new working directory.
-func lay(t *testing.T, tree files) {
+// writeFiles writes files into a new working directory.
+func writeFiles(t *testing.T, tree files) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	for name, text := range tree {
@@ -41,7 +41,7 @@ func program(imports, code string) string {
 func find(t *testing.T, tree files, given ...string) *Needs {
 	t.Helper()
 	tree["go.mod"] = "module example.com/app\n\ngo 1.22\n"
-	lay(t, tree)
+	writeFiles(t, tree)
 	n, err := Find(t.Context(), ".", "", given)
 	if err != nil {
 		t.Fatal(err)
@@ -278,7 +278,7 @@ func TestChoiceOfSchema(t *testing.T) {
 }
 
 func TestBadInput(t *testing.T) {
-	lay(t, files{
+	writeFiles(t, files{
 		"go.mod": "module example.com/app\n", "main.go": program("github.com/joho/godotenv", "func main() { godotenv.Load() }"),
 		".env": "KEY=hunter2\x00", "empty/1.down.sql": "DROP TABLE a;",
 	})

@@ -78,7 +78,7 @@ func findVariables(src *source, u *uses) *variables {
 	if r.computed {
 		for _, text := range src.texts {
 			if upperName.MatchString(text) && strings.Contains(text, "_") && r.vars.byName[text] == nil && roleOf(text) != other {
-				r.vars.add(text, use{guarded: true})
+				r.vars.add(text, use{allowsEmpty: true})
 			}
 		}
 	}
@@ -138,7 +138,7 @@ func (r *reads) findWrapper(call *ast.CallExpr, stack []ast.Node) {
 	}
 	w.add(inner.use)
 	w.add(r.uses.of(holder{in: call}))
-	w.guarded = w.guarded && signature.Results == nil // a setter leaves the default in place
+	w.allowsEmpty = w.allowsEmpty && signature.Results == nil // a setter leaves the default in place
 	r.wrappers[name] = w
 }
 
@@ -170,10 +170,10 @@ func (r *reads) findRead(call *ast.CallExpr, stack []ast.Node) {
 		case u.required && (known || len(call.Args) == 2 && strings.HasPrefix(strings.ToLower(lastName(call.Fun)), "must")):
 			u.required = text == "" || text == "true" || useByName(lastName(call.Fun)).required
 			if !u.required && text != "false" {
-				u.replaced, u.fallback = true, text
+				u.hasDefault, u.fallback = true, text
 			}
 		case !u.required && (!known || text != ""):
-			u.replaced, u.fallback = true, text
+			u.hasDefault, u.fallback = true, text
 		}
 	}
 	u.add(r.uses.of(holder{in: call}))
@@ -206,8 +206,8 @@ func (r *reads) findFlagVariable(n ast.Node, _ []ast.Node) {
 	u := useByName(lastName(lit.Type))
 	required, _ := r.src.text(field(lit, "Required"))
 	u.fallback, _ = r.src.text(field(lit, "Value"))
-	u.required, u.replaced = required == "true", field(lit, "Value") != nil
-	u.guarded = u.shape != anyText
+	u.required, u.hasDefault = required == "true", field(lit, "Value") != nil
+	u.allowsEmpty = u.shape != anyText
 	r.vars.add(name, u)
 }
 
@@ -263,7 +263,7 @@ func (r *reads) viper() (prefix string, automatic bool) {
 	})
 	flags := map[string]bool{}
 	for _, fl := range findFlags(r.src, r.uses) {
-		flags[fl.name] = fl.replaced || fl.guarded || !wordsOf(fl.name).has("DSN DB DATABASE")
+		flags[fl.name] = fl.hasDefault || fl.allowsEmpty || !wordsOf(fl.name).has("DSN DB DATABASE")
 	}
 	r.src.calls(func(call *ast.CallExpr, _ []ast.Node) {
 		key, known := r.src.text(call.Args[0])
@@ -279,10 +279,10 @@ func (r *reads) viper() (prefix string, automatic bool) {
 			r.vars.add(name, use{})
 		case method == "SetDefault":
 			_, constant := r.src.text(call.Args[len(call.Args)-1])
-			r.vars.add(name, use{replaced: last != "" || !constant, fallback: last})
+			r.vars.add(name, use{hasDefault: last != "" || !constant, fallback: last})
 		case automatic && viperReader.MatchString(callee(call)):
 			u := useByName(method)
-			u.guarded = u.shape != anyText && !listens(name) // viper gives the zero value
+			u.allowsEmpty = u.shape != anyText && !isListenSetting(name) // viper gives the zero value
 			u.add(r.uses.of(holder{in: call}))
 			r.vars.add(name, u)
 		}

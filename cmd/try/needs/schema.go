@@ -99,16 +99,16 @@ func readScripts(files []string) ([]Script, error) {
 	return append(first, last...), failures
 }
 
-// A folderOfSQL is a candidate for the schema.
-type folderOfSQL struct {
+// A sqlDir is a candidate for the schema.
+type sqlDir struct {
 	dir     string
 	scripts []Script
 	tables  []string
 	score   int
 }
 
-// sqlFolders returns the folders whose files make tables in the dialect of k, the likeliest first.
-func (f *finder) sqlFolders(k Kind) []folderOfSQL {
+// sqlDirs returns the folders whose files make tables in the dialect of k, the likeliest first.
+func (f *finder) sqlDirs(k Kind) []sqlDir {
 	var dirs []string
 	files := map[string][]string{}
 	for _, p := range f.tree.named(func(base string) bool { return path.Ext(base) == ".sql" && !downFile.MatchString(base) }) {
@@ -124,14 +124,14 @@ func (f *finder) sqlFolders(k Kind) []folderOfSQL {
 		}
 		files[dir] = append(files[dir], p)
 	}
-	var all []folderOfSQL
+	var all []sqlDir
 	for _, dir := range dirs {
 		sortNaturally(files[dir])
 		scripts, _ := readScripts(files[dir]) // a file that cannot be read is no candidate
-		c := folderOfSQL{dir: dir}
+		c := sqlDir{dir: dir}
 		c.add(scripts, k)
 		c.score = min(len(c.tables), 20)
-		for list, points := range map[string]int{"MIGRATIONS MIGRATION MIGRATE": 30, "SCHEMA": 15, k.facts().words: 40, strings.ToUpper(path.Base(f.src.main)): 5, "DOC DOCS BACKUP OLD": -40} {
+		for list, points := range map[string]int{"MIGRATIONS MIGRATION MIGRATE": 30, "SCHEMA": 15, k.info().words: 40, strings.ToUpper(path.Base(f.src.main)): 5, "DOC DOCS BACKUP OLD": -40} {
 			if wordsOf(dir).has(list) {
 				c.score += points
 			}
@@ -140,12 +140,12 @@ func (f *finder) sqlFolders(k Kind) []folderOfSQL {
 			all = append(all, c)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b folderOfSQL) int { return b.score - a.score })
+	slices.SortStableFunc(all, func(a, b sqlDir) int { return b.score - a.score })
 	return all
 }
 
 // add takes the scripts in the dialect of k. It leaves out one without a version whose tables an earlier one makes.
-func (c *folderOfSQL) add(scripts []Script, k Kind) {
+func (c *sqlDir) add(scripts []Script, k Kind) {
 	for _, s := range scripts {
 		var tables []string
 		for _, m := range createTable.FindAllStringSubmatch(s.SQL, -1) {
@@ -164,7 +164,7 @@ func overlap(a, b []string) bool {
 
 func otherDialect(s Script, k Kind) bool {
 	w := wordsOf(s.Path)
-	if w.has(k.facts().words) {
+	if w.has(k.info().words) {
 		return false
 	}
 	if w.has("POSTGRES POSTGRESQL MYSQL MARIADB SQLITE SQLITE3 MSSQL SQLSERVER CLICKHOUSE CASSANDRA ORACLE") {
@@ -186,7 +186,7 @@ func (f *finder) findSchema() {
 			continue
 		}
 		var tables []string
-		for _, c := range f.sqlFolders(k) {
+		for _, c := range f.sqlDirs(k) {
 			if len(tables) == 0 || c.score > 0 && !overlap(tables, c.tables) {
 				f.Schema[k], tables = append(f.Schema[k], c.scripts...), append(tables, c.tables...)
 			}
@@ -194,8 +194,8 @@ func (f *finder) findSchema() {
 	}
 }
 
-// migrationsFolder returns the value for a setting that asks for that folder.
-func (f *finder) migrationsFolder() string {
+// migrationsDir returns the value for a setting that asks for that folder.
+func (f *finder) migrationsDir() string {
 	for _, p := range f.tree.named(func(base string) bool { return path.Ext(base) == ".sql" && numbered.MatchString(base) }) {
 		return path.Dir(p)
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // A kind tells how a kind of server shows in imports, names and addresses.
-type kind struct {
+type serverInfo struct {
 	Kind
 	port    int
 	imports []string // parts of import paths
@@ -19,7 +19,7 @@ type kind struct {
 	nearby  string   // a pattern of the ports that people choose when the usual one is taken
 }
 
-var kinds = []kind{
+var kinds = []serverInfo{
 	{Postgres, 5432, []string{
 		"jackc/pgx", "lib/pq", "driver/postgres", "dialects/postgres", "go-pg/pg", "driver/pgdriver", "database/postgres", "database/pgx", "adapter/postgresql",
 	}, "POSTGRES POSTGRESQL PG PSQL PGSQL PGHOST PGPORT PGUSER PGPASSWORD PGDATABASE", "postgres postgresql pgx pgx5", `543[3-9]|[1-5]5432|6432|5432\d`},
@@ -52,8 +52,8 @@ var (
 	databases      = []Kind{Postgres, MySQL, "mongodb", "sqlserver"}
 )
 
-func (k Kind) facts() kind {
-	return kinds[slices.IndexFunc(kinds, func(known kind) bool { return known.Kind == k })]
+func (k Kind) info() serverInfo {
+	return kinds[slices.IndexFunc(kinds, func(known serverInfo) bool { return known.Kind == k })]
 }
 
 func (f *finder) findServers() {
@@ -205,7 +205,7 @@ func (f *finder) findPorts() {
 	}
 	nearby := map[Kind]*regexp.Regexp{}
 	for _, s := range f.Servers {
-		nearby[s.Kind] = regexp.MustCompile(`^"?(?:[\w.-]+:)?(` + s.Kind.facts().nearby + `)"?$`)
+		nearby[s.Kind] = regexp.MustCompile(`^"?(?:[\w.-]+:)?(` + s.Kind.info().nearby + `)"?$`)
 	}
 	f.src.inspect(func(n ast.Node, _ []ast.Node) {
 		if lit, ok := n.(*ast.BasicLit); ok && len(lit.Value) < 60 {
@@ -220,7 +220,7 @@ func (f *finder) findPorts() {
 
 func (f *finder) addPorts(name, value string) {
 	k, role := kindByValue(value), roleOf(name)
-	if k == "" && (role == port || role == address || role == link || role == host) {
+	if k == "" && (role == port || role == address || role == connURL || role == host) {
 		k = f.kindByName(name)
 	}
 	if role == port {

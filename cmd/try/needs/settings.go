@@ -43,8 +43,8 @@ func (f *finder) loadsDefault() (found bool) {
 	return found
 }
 
-// writtenSettings returns the variables of the repository's files. The first one of a name counts.
-func (f *finder) writtenSettings() ([]Setting, error) {
+// settingsFromFiles returns the variables of the repository's files. The first one of a name counts.
+func (f *finder) settingsFromFiles() ([]Setting, error) {
 	loaded := f.loadedDotenvs()
 	paths := append(slices.Clone(loaded), ".env", path.Join(f.src.main, ".env"), path.Join(f.src.root, ".env"))
 	for _, pattern := range []*regexp.Regexp{dotenvOther, dotenvExample} {
@@ -67,8 +67,8 @@ func (f *finder) writtenSettings() ([]Setting, error) {
 		}
 		all = append(all, parseDotenv(text, p)...)
 	}
-	for _, s := range f.composed().env {
-		if !f.vars.get(s.Name).replaced && !path.IsAbs(s.Value) { // a default suits a run outside of the container
+	for _, s := range f.findComposeService().env {
+		if !f.vars.get(s.Name).hasDefault && !path.IsAbs(s.Value) { // a default suits a run outside of the container
 			all = append(all, s)
 		}
 	}
@@ -84,8 +84,8 @@ func (f *finder) setting(name string) (string, bool) {
 	return f.Env[i].Value, true
 }
 
-// settle fills Env and Spare.
-func (f *finder) settle(settings []Setting) {
+// fillEnv fills Env and Spare.
+func (f *finder) fillEnv(settings []Setting) {
 	var unset []variable
 	for _, s := range settings {
 		if _, done := f.setting(s.Name); done {
@@ -100,10 +100,10 @@ func (f *finder) settle(settings []Setting) {
 		s.From = origin(s, settings)
 		switch {
 		case ambient.MatchString(s.Name) && s.Name != "TZ":
-		case value != "" && f.fits(v, value):
-			f.Env = append(f.Env, Setting{s.Name, f.adapted(s.Name, value), s.From})
-		case value != "" && (roleOf(s.Name) == secret && wordsOf(s.Name).has(signing) || !v.replaced && !v.guarded) && !wordsOf(s.Name).has("SENTRY"):
-			f.Env = append(f.Env, Setting{s.Name, f.madeUp(v), MadeUp})
+		case value != "" && f.isUsable(v, value):
+			f.Env = append(f.Env, Setting{s.Name, f.adapt(s.Name, value), s.From})
+		case value != "" && (roleOf(s.Name) == secret && wordsOf(s.Name).has(signing) || !v.hasDefault && !v.allowsEmpty) && !wordsOf(s.Name).has("SENTRY"):
+			f.Env = append(f.Env, Setting{s.Name, f.generateValue(v), MadeUp})
 		default:
 			unset = append(unset, v)
 		}
@@ -114,14 +114,14 @@ func (f *finder) settle(settings []Setting) {
 	for i, v := range unset {
 		_, done := f.setting(v.name)
 		if !done && !ambient.MatchString(v.name) && !slices.ContainsFunc(unset[:i], func(o variable) bool { return o.name == v.name }) {
-			f.makeUp(v)
+			f.addGenerated(v)
 		}
 	}
-	f.settleClients()
+	f.setClientEnv()
 }
 
-// private reports whether a setting is from a file that may hold the user's secrets.
-func private(s Setting) bool {
+// isPrivate reports whether a setting is from a file that may hold the user's secrets.
+func isPrivate(s Setting) bool {
 	base := strings.ToLower(path.Base(s.From))
 	return s.From != MadeUp && s.From != Given && !dotenvExample.MatchString(base) && !composeName.MatchString(base)
 }
@@ -129,7 +129,7 @@ func private(s Setting) bool {
 // origin is the file of a setting, or the private file from which it takes a part. The caller then knows not to print it.
 func origin(s Setting, settings []Setting) string {
 	for todo, i := []Setting{s}, 0; i < len(todo); i++ {
-		if private(todo[i]) {
+		if isPrivate(todo[i]) {
 			return todo[i].From
 		}
 		for _, m := range reference.FindAllStringSubmatch(todo[i].Value, -1) {
@@ -152,7 +152,7 @@ func (f *finder) resolve(value string, settings []Setting, depth int) string {
 				return s.Value
 			}
 			if s.Name == name && depth > 0 && s.Value != value {
-				if found := f.resolve(s.Value, settings, depth-1); found != "" && f.fits(v, found) {
+				if found := f.resolve(s.Value, settings, depth-1); found != "" && f.isUsable(v, found) {
 					return found
 				}
 			}
@@ -163,26 +163,26 @@ func (f *finder) resolve(value string, settings []Setting, depth int) string {
 		if reference.FindString(value) == value { // the variable is only passed on
 			return ""
 		}
-		return f.madeUp(v)
+		return f.generateValue(v)
 	})
 }
 
-// makeUp adds a variable that no file sets to Env or Spare.
-func (f *finder) makeUp(v variable) {
+// addGenerated adds a variable that no file sets to Env or Spare.
+func (f *finder) addGenerated(v variable) {
 	r, w := roleOf(v.name), wordsOf(v.name)
-	weak := v.replaced && r == secret && (len(v.fallback) < v.length || placeholder.MatchString(v.fallback))
-	switch plain := f.adapted(v.name, v.fallback); {
+	weak := v.hasDefault && r == secret && (len(v.fallback) < v.length || placeholder.MatchString(v.fallback))
+	switch plain := f.adapt(v.name, v.fallback); {
 	case plain != v.fallback:
 		f.Env = append(f.Env, Setting{v.name, plain, MadeUp})
-	case weak || !v.replaced && f.essential(v):
-		f.Env = append(f.Env, Setting{v.name, f.madeUp(v), MadeUp})
-	case v.replaced && r != secret:
+	case weak || !v.hasDefault && f.essential(v):
+		f.Env = append(f.Env, Setting{v.name, f.generateValue(v), MadeUp})
+	case v.hasDefault && r != secret:
 		if v.fallback != "" {
 			f.Spare = append(f.Spare, Setting{v.name, v.fallback, MadeUp})
 		}
 	case r != sslMode && r != toggle && (w.has("FILE CA SENTRY") || containsAny(v.name, "CERT", "TLS", "SSL")): // a wrong value is worse than none
 	default:
-		f.Spare = append(f.Spare, Setting{v.name, f.madeUp(v), MadeUp})
+		f.Spare = append(f.Spare, Setting{v.name, f.generateValue(v), MadeUp})
 	}
 }
 
@@ -200,41 +200,41 @@ func (f *finder) essential(v variable) bool {
 	case v.required:
 		return r != file || w.has("CONFIG CONF CFG DB DATABASE MIGRATION MIGRATIONS") || !w.has("FILE CERT KEY")
 	case s != nil && !s.Optional || k == sqlite && f.database == sqlite:
-		if r == link || v.shape == dsnText {
-			return !v.guarded || !f.hasAddress(k)
+		if r == connURL || v.shape == dsnText {
+			return !v.allowsEmpty || !f.hasAddress(k)
 		}
 		if slices.Contains([]role{port, host, address, user, dbName, sslMode, driver}, r) || r == password && k != Redis || k == S3 && r != toggle {
-			return !v.guarded
+			return !v.allowsEmpty
 		}
 	}
 	if r == secret && w.has("JWT") && !w.has("PUBLIC PRIVATE FILE PATH") {
 		return true
 	}
 	if w.has(migrationWords) && (r == toggle || v.shape == boolean) {
-		return f.madeUp(v) == "true"
+		return f.generateValue(v) == "true"
 	}
 	signs := r == secret && (w.has(signing) && (w.has("SECRET KEY") && !w.has("API CLIENT BOT AWS ID PUBLIC PRIVATE")) || w[0] == "SECRET")
 	parsed := v.shape == integer || v.shape == duration || v.shape == dsnText
-	return !v.guarded && (listens(v.name) || signs || parsed && !f.filledByLibrary(v))
+	return !v.allowsEmpty && (isListenSetting(v.name) || signs || parsed && !f.filledByLibrary(v))
 }
 
 // filledByLibrary reports whether v may keep the zero value of its field: no code of the program parses it.
 func (f *finder) filledByLibrary(v variable) bool {
-	return !slices.Contains(f.src.texts, v.name) && roleOf(v.name) != span
+	return !slices.Contains(f.src.texts, v.name) && roleOf(v.name) != timeSpan
 }
 
 // hasAddress reports whether Env or a default of the source says where a server is.
 func (f *finder) hasAddress(k Kind) bool {
 	locates := func(name string) bool {
 		r := roleOf(name)
-		return f.kindByName(name) == k && (r == host || r == address || r == link)
+		return f.kindByName(name) == k && (r == host || r == address || r == connURL)
 	}
 	return slices.ContainsFunc(f.Env, func(s Setting) bool { return locates(s.Name) }) ||
 		slices.ContainsFunc(f.vars.all, func(v *variable) bool { return v.fallback != "" && locates(v.name) })
 }
 
-// settleClients sets the variables that client libraries read.
-func (f *finder) settleClients() {
+// setClientEnv sets the variables that client libraries read.
+func (f *finder) setClientEnv() {
 	var pairs []string
 	if f.server(Postgres) != nil {
 		pairs = append(pairs, "PGSSLMODE=disable")

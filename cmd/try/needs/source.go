@@ -28,7 +28,7 @@ type source struct {
 }
 
 // A listed package is one of the output of go list.
-type listed struct {
+type listedPackage struct {
 	Dir, Name         string
 	GoFiles           []string
 	Standard, DepOnly bool
@@ -40,28 +40,28 @@ type listed struct {
 	}
 }
 
-func (p *listed) own() bool {
+func (p *listedPackage) own() bool {
 	m := p.Module
 	return !p.DepOnly || m != nil && (m.Main || m.Replace != nil && m.Replace.Version == "")
 }
 
 // list runs go list. It first tries without downloads, since only the module's own packages matter.
-func list(ctx context.Context, pkg, tags string) ([]listed, error) {
+func list(ctx context.Context, pkg, tags string) ([]listedPackage, error) {
 	var failure error
 	for _, try := range [][]string{{"GOPROXY=off"}, nil, {"GOFLAGS=-mod=readonly"}} {
 		cmd := exec.CommandContext(ctx, "go", "list", "-e", "-deps", "-tags", tags,
 			"-json=Dir,Name,GoFiles,Standard,DepOnly,Error,Module", "--", pkg)
 		cmd.Env = slices.Concat(os.Environ(), []string{"GOOS=linux", "CGO_ENABLED=0"}, try)
-		var said bytes.Buffer
-		cmd.Stderr = &said
+		var stderr bytes.Buffer
+		cmd.Stderr = &stderr
 		out, err := cmd.Output()
 		if err != nil {
-			failure = fmt.Errorf("needs: go list %s: %w: %s", pkg, err, bytes.TrimSpace(said.Bytes()))
+			failure = fmt.Errorf("needs: go list %s: %w: %s", pkg, err, bytes.TrimSpace(stderr.Bytes()))
 			continue
 		}
-		var all []listed
+		var all []listedPackage
 		for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
-			var p listed
+			var p listedPackage
 			if err := d.Decode(&p); err != nil {
 				return nil, fmt.Errorf("needs: go list %s: %w", pkg, err)
 			}

@@ -50,7 +50,7 @@ func runnable(text string) string {
 			statement = qualifier.ReplaceAllString(statement, "$1")
 		}
 		if m := copyStatement.FindStringSubmatch(statement); m != nil {
-			statement = s.copied(m[1])
+			statement = s.copyToInsert(m[1])
 		}
 		if statement != "" && !administrative.MatchString(statement) {
 			b.WriteString(strings.TrimSuffix(statement, ";") + ";\n")
@@ -123,8 +123,8 @@ func (s *splitter) quote(escapes bool) int {
 	return len(s.rest)
 }
 
-// copied turns the rows that follow COPY ... FROM stdin into an INSERT, or into "" if there are none.
-func (s *splitter) copied(table string) string {
+// copyToInsert turns the rows that follow COPY ... FROM stdin into an INSERT, or into "" if there are none.
+func (s *splitter) copyToInsert(table string) string {
 	n := s.through(0, "\n\\.")
 	_, data, _ := strings.Cut(strings.TrimSuffix(s.rest[:n], "\\."), "\n")
 	s.rest = s.rest[n:]

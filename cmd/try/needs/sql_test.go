@@ -25,7 +25,7 @@ func TestStatements(t *testing.T) {
 }
 
 func TestReadSchema(t *testing.T) {
-	lay(t, files{
+	writeFiles(t, files{
 		"flyway/V10__c.sql": "C", "flyway/V1__a.SQL": inUTF16("A;\r\n"), "flyway/V1_1__b.sql": "B", "flyway/U1__a.sql": "X", "flyway/R__view.sql": "D",
 		"prisma/20240102_f/migration.sql": "F", "prisma/20240101_e/migration.sql": "E", "prisma/20240101_e/down.sql": "X", "one.txt": "G",
 	})

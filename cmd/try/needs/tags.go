@@ -101,8 +101,8 @@ func (t *tags) tagged(s *ast.StructType, depth int) bool {
 }
 
 var (
-	leastLength = regexp.MustCompile(`\b(?:min|len)=(\d+)`)
-	oneOf       = regexp.MustCompile(`\boneof=([^,]+)`)
+	minLength = regexp.MustCompile(`\b(?:min|len)=(\d+)`)
+	oneOf     = regexp.MustCompile(`\boneof=([^,]+)`)
 )
 
 func (t *tags) read(s *ast.StructType, prefix string, depth int) {
@@ -148,11 +148,11 @@ func (t *tags) useOf(f *ast.Field, options string) use {
 	tag := tagOf(f)
 	u := use{shape: useByName(lastName(f.Type)).shape}
 	u.fallback = cmp.Or(tag.Get("envDefault"), tag.Get("env-default"), tag.Get("default"), option(options, "default"))
-	u.replaced = u.fallback != ""
+	u.hasDefault = u.fallback != ""
 	rules := tag.Get("validate")
 	u.required = containsAny(options, "required", "notEmpty") || tag.Get("required") == "true" || strings.Contains(string(tag), "env-required") ||
 		slices.Contains(strings.Split(rules, ","), "required")
-	if m := leastLength.FindStringSubmatch(rules); m != nil && u.shape == anyText && len(m[1]) < 4 {
+	if m := minLength.FindStringSubmatch(rules); m != nil && u.shape == anyText && len(m[1]) < 4 {
 		u.length, _ = strconv.Atoi(m[1])
 	}
 	if m := oneOf.FindStringSubmatch(rules); m != nil {

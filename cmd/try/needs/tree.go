@@ -22,8 +22,8 @@ const (
 	maxFileSize = 16 << 20
 )
 
-// foreign are folders whose files do not describe the program.
-var foreign = []string{".git", ".github", ".circleci", ".cache", ".venv", ".next", "node_modules", "vendor", "testdata", "third_party"}
+// ignoredDirs are folders whose files do not describe the program.
+var ignoredDirs = []string{".git", ".github", ".circleci", ".cache", ".venv", ".next", "node_modules", "vendor", "testdata", "third_party"}
 
 // walk lists the module at root. It adds the rest of its repository, but for other modules, if the top is at most two
 // folders up. Files near the working directory come first.
@@ -37,7 +37,7 @@ func walk(root string) *tree {
 			}
 			switch {
 			case err != nil || name == top:
-			case d.IsDir() && (slices.Contains(foreign, d.Name()) || exists(name+"/go.mod") || exists(name+"/package.json") && !exists(name+"/prisma")):
+			case d.IsDir() && (slices.Contains(ignoredDirs, d.Name()) || exists(name+"/go.mod") || exists(name+"/package.json") && !exists(name+"/prisma")):
 				return filepath.SkipDir
 			case !d.IsDir() && path.Ext(name) != ".go":
 				if strings.HasPrefix(name, "../") {

@@ -14,8 +14,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// makeUpConfig writes the missing configuration file from the struct that it fills.
-func (f *finder) makeUpConfig() {
+// generateConfig writes the missing configuration file from the struct that it fills.
+func (f *finder) generateConfig() {
 	format := strings.Replace(strings.TrimPrefix(path.Ext(f.missingConfig), "."), "yml", "yaml", 1)
 	if !slices.Contains([]string{"yaml", "json", "toml"}, format) {
 		return
@@ -102,8 +102,8 @@ func (f *finder) fieldValue(v variable, name, typ, format string) any {
 		return nil
 	case i >= 0:
 		text = f.Env[i].Value
-	case !v.replaced && (f.essential(v) || r == span || r == count || r == mode || wordsOf(v.name).has("LEVEL CHARSET")):
-		text = f.madeUp(v)
+	case !v.hasDefault && (f.essential(v) || r == timeSpan || r == count || r == mode || wordsOf(v.name).has("LEVEL CHARSET")):
+		text = f.generateValue(v)
 	default:
 		return nil
 	}

@@ -28,20 +28,20 @@ const (
 
 // A use is what the program does with a value.
 type use struct {
-	shape    shape
-	length   int      // the least that it accepts
-	exact    bool     // it accepts that length only
-	required bool     // it ends if the value is empty
-	guarded  bool     // it goes on if the value is empty
-	replaced bool     // it has a default
-	fallback string   // that default, if it is a constant
-	choices  []string // the cases of a switch on the value
+	shape       shape
+	length      int      // the least that it accepts
+	exact       bool     // it accepts that length only
+	required    bool     // it ends if the value is empty
+	allowsEmpty bool     // it goes on if the value is empty
+	hasDefault  bool     // it has a default
+	fallback    string   // that default, if it is a constant
+	choices     []string // the cases of a switch on the value
 }
 
 // add fills what u does not know from o.
 func (u *use) add(o use) {
 	u.shape, u.length, u.fallback = cmp.Or(u.shape, o.shape), max(u.length, o.length), cmp.Or(u.fallback, o.fallback)
-	u.required, u.guarded, u.replaced = u.required || o.required, u.guarded || o.guarded, u.replaced || o.replaced
+	u.required, u.allowsEmpty, u.hasDefault = u.required || o.required, u.allowsEmpty || o.allowsEmpty, u.hasDefault || o.hasDefault
 	u.exact = u.exact || o.exact
 	if u.choices == nil {
 		u.choices = o.choices
@@ -133,11 +133,11 @@ func (u *uses) call(call *ast.CallExpr, stack []ast.Node) {
 		u.note(last, stack, use{length: 32, exact: true})
 	case name == "cmp.Or":
 		text, _ := u.src.text(last)
-		u.note(call.Args[0], stack, use{replaced: true, fallback: text})
+		u.note(call.Args[0], stack, use{hasDefault: true, fallback: text})
 	case flagCall.MatchString(lastName(call.Fun)) && strings.HasSuffix(name, "Var") && len(call.Args) == 4:
 		u.flow(u.holder(call.Args[2], stack), u.holder(call.Args[0], stack))
 		if text, _ := u.src.text(call.Args[2]); text != "" {
-			u.note(call.Args[0], stack, use{replaced: true, fallback: text})
+			u.note(call.Args[0], stack, use{hasDefault: true, fallback: text})
 		}
 	case len(call.Args) == 1 && slices.Contains([]string{"Run", "Start", "Listen"}, lastName(call.Fun)):
 		u.note(last, stack, use{shape: hostPort})
@@ -188,7 +188,7 @@ func (u *uses) condition(cond ast.Expr, then *ast.BlockStmt, otherwise ast.Stmt,
 		u.empty(u.lookedUp(e.X, stack), then, stack)
 	case *ast.BinaryExpr:
 		if e.Op == token.LOR || e.Op == token.LAND {
-			if e.Op == token.LAND && ends(then) { // it ends only in some mode
+			if e.Op == token.LAND && fails(then) { // it ends only in some mode
 				then = nil
 			}
 			u.condition(e.X, then, otherwise, stack)
@@ -207,13 +207,13 @@ func (u *uses) condition(cond ast.Expr, then *ast.BlockStmt, otherwise ast.Stmt,
 		switch {
 		case !known:
 		case size > 1 && size <= 256 && (e.Op == token.LSS || e.Op == token.NEQ):
-			u.note(value, stack, use{length: size, exact: e.Op == token.NEQ, required: ends(then)})
+			u.note(value, stack, use{length: size, exact: e.Op == token.NEQ, required: fails(then)})
 		case e.Op == token.EQL && (text == "" || size == 0):
 			u.empty(value, then, stack)
 		case (e.Op == token.NEQ || e.Op == token.GTR) && (text == "" || size == 0):
 			u.empty(value, otherwise, stack)
 		case text == "true" && (e.Op == token.EQL || e.Op == token.NEQ):
-			u.note(value, stack, use{shape: boolean, guarded: true})
+			u.note(value, stack, use{shape: boolean, allowsEmpty: true})
 		}
 	}
 }
@@ -235,23 +235,23 @@ func (u *uses) lookedUp(ok ast.Expr, stack []ast.Node) (found ast.Expr) {
 // empty notes that the program runs body if the value is empty. body may be nil.
 func (u *uses) empty(value ast.Expr, body ast.Stmt, stack []ast.Node) {
 	block, _ := body.(*ast.BlockStmt)
-	if ends(block) {
+	if fails(block) {
 		u.note(value, stack, use{required: !conditional(stack)})
 		return
 	}
-	found := use{guarded: true}
+	found := use{allowsEmpty: true}
 	if block != nil {
 		for _, stmt := range block.List {
 			switch s := stmt.(type) {
 			case *ast.AssignStmt:
 				if lastName(s.Lhs[0]) == lastName(value) {
-					found.replaced = true
+					found.hasDefault = true
 					found.fallback, _ = u.src.text(s.Rhs[0])
 				}
 			case *ast.ReturnStmt:
 				if len(s.Results) > 0 {
 					found.fallback, _ = u.src.text(s.Results[0])
-					found.replaced = found.fallback != ""
+					found.hasDefault = found.fallback != ""
 				}
 			}
 		}
@@ -278,12 +278,12 @@ func conditional(stack []ast.Node) bool {
 }
 
 var (
-	ending  = regexp.MustCompile(`(?i)(^|\.)(fatal\w*|panic\w*|exit|die)$|^(fmt|errors)\.(Errorf|New)$`)
-	problem = regexp.MustCompile(`(?i)^err[A-Z]|missing|errs|errors|problems`)
+	failureCall = regexp.MustCompile(`(?i)(^|\.)(fatal\w*|panic\w*|exit|die)$|^(fmt|errors)\.(Errorf|New)$`)
+	errorName   = regexp.MustCompile(`(?i)^err[A-Z]|missing|errs|errors|problems`)
 )
 
-// ends reports whether a block ends the program, makes an error, or adds to a list of them.
-func ends(block *ast.BlockStmt) (found bool) {
+// fails reports whether a block ends the program, makes an error, or adds to a list of them.
+func fails(block *ast.BlockStmt) (found bool) {
 	if block == nil {
 		return false
 	}
@@ -293,9 +293,9 @@ func ends(block *ast.BlockStmt) (found bool) {
 			case *ast.IfStmt, *ast.FuncLit:
 				return false
 			case *ast.CallExpr:
-				found = found || ending.MatchString(callee(n)) || callee(n) == "append" && len(n.Args) > 0 && problem.MatchString(lastName(n.Args[0]))
+				found = found || failureCall.MatchString(callee(n)) || callee(n) == "append" && len(n.Args) > 0 && errorName.MatchString(lastName(n.Args[0]))
 			case *ast.ReturnStmt:
-				found = found || len(n.Results) > 0 && problem.MatchString(lastName(n.Results[len(n.Results)-1]))
+				found = found || len(n.Results) > 0 && errorName.MatchString(lastName(n.Results[len(n.Results)-1]))
 			}
 			return true
 		})
@@ -352,8 +352,8 @@ func (u *uses) note(e ast.Expr, stack []ast.Node, found use) {
 	u.direct[h].add(found)
 }
 
-// common are names of fields that unrelated structs share. A test of such a field says nothing about a setting.
-var common = regexp.MustCompile(`(?i)^(name|id|password|user|username|email|token|key|type|url|path|value|host|port|addr|address|status|title|mode)$`)
+// commonFieldName are names of fields that unrelated structs share. A test of such a field says nothing about a setting.
+var commonFieldName = regexp.MustCompile(`(?i)^(name|id|password|user|username|email|token|key|type|url|path|value|host|port|addr|address|status|title|mode)$`)
 
 // of sums up the uses of a value, the nearest first. It follows the value through five holders, and through one field.
 func (u *uses) of(start holder) use {
@@ -366,10 +366,10 @@ func (u *uses) of(start holder) use {
 	for range 5 {
 		var next []step
 		for _, s := range level {
-			shared := s.in == nil && common.MatchString(s.name)
+			shared := s.in == nil && commonFieldName.MatchString(s.name)
 			if d := u.direct[s.holder]; d != nil && !shared {
 				further := *d
-				further.required = d.required && !sum.guarded // an earlier test keeps an empty value away
+				further.required = d.required && !sum.allowsEmpty // an earlier test keeps an empty value away
 				sum.add(further)
 			} else if d != nil && d.shape >= hostPort {
 				sum.add(use{shape: d.shape})

@@ -38,39 +38,39 @@ const (
 	port
 	host
 	address // host:port
-	link    // a URL or a DSN
+	connURL // a URL or a DSN
 	user
 	password
 	secret
 	dbName
 	sslMode
 	toggle
-	span // of time
+	timeSpan // of time
 	count
 	file
-	folder
+	directory
 	driver
 	mode
 )
 
 // roles are by the last word of a name that has one.
 var roles = map[role]string{
-	port:     "PORT PGPORT DBPORT",
-	host:     "HOST HOSTNAME PGHOST DBHOST DOMAIN IP",
-	address:  "ADDR ADDRESS ADDRS ADDRESSES BROKER BROKERS SERVERS LISTEN BIND HOSTS",
-	link:     "URL URI DSN DBURL DBSTRING SOURCE DATASOURCE ENDPOINT CONN CONNECTION CONNSTR CONNECTIONSTRING ORIGIN ORIGINS URLS",
-	user:     "USER USERNAME PGUSER DBUSER",
-	password: "PASSWORD PASS PASSWD PWD PGPASSWORD DBPASS",
-	secret:   "SECRET KEY TOKEN SALT PEPPER APIKEY SECRETKEY SIGNATURE",
-	dbName:   "NAME DB DATABASE DBNAME PGDATABASE",
-	sslMode:  "SSLMODE PGSSLMODE",
-	toggle:   "ENABLED ENABLE DISABLED DISABLE DEBUG SSL TLS SECURE",
-	span:     "TIMEOUT TTL DURATION INTERVAL EXPIRY EXPIRES EXPIRE EXPIRATION LIFETIME TIME WINDOW DELAY AGE PERIOD",
-	count:    "SECONDS SECS SEC MS MINUTES MINS HOURS HOUR DAYS CONNS CONNECTIONS SIZE LIMIT COUNT RETRIES ATTEMPTS BURST RPS COST WORKERS BYTES MB MAX MIN LENGTH",
-	file:     "FILE PATH CONFIG CERT",
-	folder:   "DIR FOLDER DIRECTORY",
-	driver:   "DRIVER DIALECT",
-	mode:     "ENV ENVIRONMENT MODE STAGE",
+	port:      "PORT PGPORT DBPORT",
+	host:      "HOST HOSTNAME PGHOST DBHOST DOMAIN IP",
+	address:   "ADDR ADDRESS ADDRS ADDRESSES BROKER BROKERS SERVERS LISTEN BIND HOSTS",
+	connURL:   "URL URI DSN DBURL DBSTRING SOURCE DATASOURCE ENDPOINT CONN CONNECTION CONNSTR CONNECTIONSTRING ORIGIN ORIGINS URLS",
+	user:      "USER USERNAME PGUSER DBUSER",
+	password:  "PASSWORD PASS PASSWD PWD PGPASSWORD DBPASS",
+	secret:    "SECRET KEY TOKEN SALT PEPPER APIKEY SECRETKEY SIGNATURE",
+	dbName:    "NAME DB DATABASE DBNAME PGDATABASE",
+	sslMode:   "SSLMODE PGSSLMODE",
+	toggle:    "ENABLED ENABLE DISABLED DISABLE DEBUG SSL TLS SECURE",
+	timeSpan:  "TIMEOUT TTL DURATION INTERVAL EXPIRY EXPIRES EXPIRE EXPIRATION LIFETIME TIME WINDOW DELAY AGE PERIOD",
+	count:     "SECONDS SECS SEC MS MINUTES MINS HOURS HOUR DAYS CONNS CONNECTIONS SIZE LIMIT COUNT RETRIES ATTEMPTS BURST RPS COST WORKERS BYTES MB MAX MIN LENGTH",
+	file:      "FILE PATH CONFIG CERT",
+	directory: "DIR FOLDER DIRECTORY",
+	driver:    "DRIVER DIALECT",
+	mode:      "ENV ENVIRONMENT MODE STAGE",
 }
 
 func roleOf(name string) role {
@@ -79,7 +79,7 @@ func roleOf(name string) role {
 	case w.has("SSL") && w.has("MODE"):
 		return sslMode
 	case w.has("MAX MIN") && w.has("CONN CONNECTION"):
-		if !w.has(roles[span]) {
+		if !w.has(roles[timeSpan]) {
 			return count
 		}
 	case w.has("USE ENABLE DISABLE SKIP AUTO IS"):
@@ -95,17 +95,17 @@ func roleOf(name string) role {
 	return other
 }
 
-// listens reports whether a setting is the program's own port or address.
-func listens(name string) bool {
+// isListenSetting reports whether a setting is the program's own port or address.
+func isListenSetting(name string) bool {
 	w, r := wordsOf(name), roleOf(name)
 	return (r == port || r == address) && (len(w) == 1 || w[len(w)-2:].has("HTTP SERVER APP API LISTEN BIND WEB SERVICE REST RUN BACKEND SRV") && !w.has("SMTP MAIL EMAIL GRPC METRICS"))
 }
 
-// madeUp gives a value that the program is likely to accept.
-func (f *finder) madeUp(v variable) string {
+// generateValue gives a value that the program is likely to accept.
+func (f *finder) generateValue(v variable) string {
 	w, r, k := wordsOf(v.name), roleOf(v.name), f.kindByName(v.name)
 	if v.shape == dsnText && (k == "" || k == f.database) {
-		k, r = f.database, link
+		k, r = f.database, connURL
 	}
 	if r == address && k != "" && v.shape == anyText && f.hasPortVariable(k) {
 		r = host
@@ -116,7 +116,7 @@ func (f *finder) madeUp(v variable) string {
 	switch {
 	case v.shape == boolean || r == toggle && v.shape == anyText:
 		return strconv.FormatBool(w.has(migrationWords) && !w.has("SKIP DISABLE NO ONLY DOWN RESET"))
-	case v.shape == duration || r == span && v.shape == anyText && !w.has("ZONE"):
+	case v.shape == duration || r == timeSpan && v.shape == anyText && !w.has("ZONE"):
 		return map[bool]string{false: "1h", true: "30s"}[w.has("TIMEOUT INTERVAL DELAY")]
 	case r == port || v.shape == barePort && r != password:
 		return portValue(v)
@@ -127,16 +127,16 @@ func (f *finder) madeUp(v variable) string {
 	case len(v.choices) > 0:
 		i := slices.IndexFunc(v.choices, func(c string) bool { return strings.HasPrefix(c, "dev") || c == "local" })
 		return v.choices[max(i, 0)]
-	case r == address && listens(v.name):
+	case r == address && isListenSetting(v.name):
 		return ":8080"
 	case r == address || v.shape == hostPort:
 		return "localhost:" + portValue(variable{name: v.name})
-	case r == link || v.shape == urlText:
+	case r == connURL || v.shape == urlText:
 		return "http://localhost:3000"
 	case r == file && w.has("CONFIG CONF CFG") && len(f.configs) > 0:
 		return f.configs[0].path
-	case (r == file || r == folder) && w.has("MIGRATION MIGRATIONS"):
-		return f.migrationsFolder()
+	case (r == file || r == directory) && w.has("MIGRATION MIGRATIONS"):
+		return f.migrationsDir()
 	}
 	return plainValue(w, r)
 }
@@ -152,9 +152,9 @@ func serverValue(v variable, r role, k Kind) (string, bool) {
 		return "", false
 	}
 	if k == sqlite {
-		return map[bool]string{false: "app.db", true: "sqlite3"}[r == driver], r == link || r == file || r == dbName || r == driver
+		return map[bool]string{false: "app.db", true: "sqlite3"}[r == driver], r == connURL || r == file || r == dbName || r == driver
 	}
-	number := strconv.Itoa(k.facts().port)
+	number := strconv.Itoa(k.info().port)
 	at := "localhost:" + number
 	sql := k == Postgres || k == MySQL
 	switch {
@@ -163,9 +163,9 @@ func serverValue(v variable, r role, k Kind) (string, bool) {
 	case r == dbName && (k == Redis || v.shape == integer):
 		return "0", true
 	case v.shape == integer:
-	case v.shape == hostPort && !sql, r == address && v.shape != urlText && k != "rabbitmq" && k != NATS, k == Kafka && r == link:
+	case v.shape == hostPort && !sql, r == address && v.shape != urlText && k != "rabbitmq" && k != NATS, k == Kafka && r == connURL:
 		return at, true
-	case r == link || r == address:
+	case r == connURL || r == address:
 		return cmp.Or(map[Kind]string{
 			Postgres: "postgres://app:app@" + at + "/app?sslmode=disable", MySQL: "app:app@tcp(" + at + ")/app?parseTime=true",
 			Redis: "redis://" + at + "/0", NATS: "nats://" + at, "mongodb": "mongodb://" + at, "rabbitmq": "amqp://app:app@" + at + "/",
@@ -188,7 +188,7 @@ func portValue(v variable) string {
 	switch {
 	case w.has("SMTP MAIL EMAIL"):
 		number = 587
-	case listens(v.name):
+	case isListenSetting(v.name):
 		number = 8080
 	}
 	if v.shape == hostPort {
@@ -203,7 +203,7 @@ func numberValue(w words, r role) string {
 		return "1"
 	case w.has("SECONDS SECS SEC MS"):
 		return "3600"
-	case r == span || w.has("MINUTES MINS HOURS HOUR DAYS"):
+	case r == timeSpan || w.has("MINUTES MINS HOURS HOUR DAYS"):
 		return "60"
 	case w.has("CONN CONNS CONNECTIONS POOL COST WORKERS RETRIES ATTEMPTS"):
 		return "10"
@@ -252,7 +252,7 @@ func plainValue(w words, r role) string {
 	case r == other && w.has("EMAIL SENDER FROM MAIL"):
 		return "app@example.com"
 	}
-	return cmp.Or(map[role]string{host: "localhost", sslMode: "disable", mode: "development", folder: ".", file: "data"}[r], "app")
+	return cmp.Or(map[role]string{host: "localhost", sslMode: "disable", mode: "development", directory: ".", file: "data"}[r], "app")
 }
 
 var (
@@ -260,8 +260,8 @@ var (
 	wordForPort = regexp.MustCompile(`(@|@tcp\(|://)[\w.-]+:[A-Za-z_]+([/)]|$)|\bport=([A-Za-z_]|\s|$)|@:|://:?/|@tcp\(:?\)`)
 )
 
-// fits reports whether a value that a file has for v is more than a placeholder, and has the syntax that v needs.
-func (f *finder) fits(v variable, value string) bool {
+// isUsable reports whether a value that a file has for v is more than a placeholder, and has the syntax that v needs.
+func (f *finder) isUsable(v variable, value string) bool {
 	r := roleOf(v.name)
 	if placeholder.MatchString(value) && (r != other || !strings.Contains(value, "@")) {
 		return false
@@ -280,8 +280,8 @@ func (f *finder) fits(v variable, value string) bool {
 	case v.shape == base64Text && r == secret:
 		_, err = base64.StdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/").Replace(value))
 	case r == port && v.shape != boolean && !slices.Contains([]string{"true", "false", "yes", "no"}, value):
-		return strings.ContainsAny(value, "123456789") || value == "0" && !listens(v.name)
-	case r == link && (k == Postgres || k == MySQL):
+		return strings.ContainsAny(value, "123456789") || value == "0" && !isListenSetting(v.name)
+	case r == connURL && (k == Postgres || k == MySQL):
 		return !wordForPort.MatchString(value) && (strings.ContainsAny(value, ":=/") || !wordsOf(v.name).has("URL URI DSN"))
 	}
 	return err == nil
@@ -298,16 +298,16 @@ var tlsOptions = []struct {
 	{regexp.MustCompile(`^(redis|amqp)s://`), "$1://"},
 }
 
-// adapted changes a value for the simulated machine, which has no TLS and no folders of a container image.
-func (f *finder) adapted(name, value string) string {
+// adapt changes a value for the simulated machine, which has no TLS and no folders of a container image.
+func (f *finder) adapt(name, value string) string {
 	rest, scheme := strings.CutPrefix(value, "file://")
 	r := roleOf(name)
-	if !path.IsAbs(rest) || strings.ContainsAny(rest, " $") || r != file && r != folder && kindByValue(rest) != sqlite && !scheme {
+	if !path.IsAbs(rest) || strings.ContainsAny(rest, " $") || r != file && r != directory && kindByValue(rest) != sqlite && !scheme {
 		return f.withoutTLS(name, value)
 	}
 	for tail := rest; strings.Contains(tail, "/"); {
 		_, tail, _ = strings.Cut(tail, "/")
-		if tail != "" && (isFile(tail) && path.Ext(tail) != ".env" || exists(tail) && (r == folder || wordsOf(name).has("MIGRATION MIGRATIONS"))) {
+		if tail != "" && (isFile(tail) && path.Ext(tail) != ".env" || exists(tail) && (r == directory || wordsOf(name).has("MIGRATION MIGRATIONS"))) {
 			return value[:len(value)-len(rest)] + tail
 		}
 	}
@@ -325,7 +325,7 @@ func (f *finder) withoutTLS(name, value string) string {
 		return "disable"
 	case k != "" && r == toggle && w.has("SSL TLS SECURE") && !w.has("DISABLE DISABLED SKIP NO") && (lower == "true" || lower == "1"):
 		return map[string]string{"true": "false", "1": "0"}[lower]
-	case k == S3 && r == link && strings.HasPrefix(value, "https://") && w.has("ENDPOINT"):
+	case k == S3 && r == connURL && strings.HasPrefix(value, "https://") && w.has("ENDPOINT"):
 		return "http://localhost:9000"
 	case k == NATS && strings.HasPrefix(value, "tls://"):
 		return "nats" + value[len("tls"):]
