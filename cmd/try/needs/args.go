@@ -12,19 +12,19 @@ import (
 
 const maxArgs = 4
 
-// serveCommands are the names of subcommands that serve, the likeliest first.
+// serveCommands lists the usual names of a subcommand that starts the server, most likely first.
 var serveCommands = []string{"serve", "server", "start", "api", "http", "rest", "web", "run", "listen", "daemon", "serve-api", "api-server", "http-server", "runserver"}
 
-// A flag is one that takes a value.
+// A flag is a command-line flag that takes a value.
 type flag struct {
-	variable        // replaced says that its default is not empty
-	dashes   string // before its name
+	variable        // hasDefault means that the default is not empty
+	dashes   string // "-" or "--"
 	file     ast.Node
 }
 
 var flagCall = regexp.MustCompile(`^(String|Int|Uint)(Var)?(P)?$`)
 
-// findFlags returns those of the packages flag, pflag and urfave/cli.
+// findFlags returns the flags that the program declares with flag, pflag or urfave/cli.
 func findFlags(src *source, uses *uses) []flag {
 	var all []flag
 	required := map[string]bool{}
@@ -74,7 +74,7 @@ func findFlags(src *source, uses *uses) []flag {
 	return all
 }
 
-// findSubcommands returns those that seem to serve.
+// findSubcommands returns the program's subcommands that appear to start a server.
 func (f *finder) findSubcommands() []string {
 	found := map[string]bool{}
 	note := func(e ast.Expr) {
@@ -108,7 +108,8 @@ func (f *finder) findSubcommands() []string {
 	return slices.DeleteFunc(slices.Clone(serveCommands), func(name string) bool { return !found[name] })
 }
 
-// isRoot reports whether the command below the stack is held by a variable or function with "root" in its name.
+// isRoot reports whether the command literal enclosed by stack belongs to a variable or function with "root" in its
+// name.
 func isRoot(stack []ast.Node) bool {
 	for _, n := range slices.Backward(stack) {
 		switch n := n.(type) {
@@ -134,7 +135,8 @@ func mentions(n ast.Node, names ...string) (found bool) {
 	return found
 }
 
-// hasOtherCommands reports whether a file declares a subcommand that does not serve. Its flags may then be that one's.
+// hasOtherCommands reports whether file declares a subcommand that does not start a server. The flags in file may
+// then belong to that subcommand.
 func (f *finder) hasOtherCommands(file ast.Node) (found bool) {
 	ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
 		var use ast.Expr
@@ -157,7 +159,7 @@ func (f *finder) hasOtherCommands(file ast.Node) (found bool) {
 	return found
 }
 
-// missingFlags gives values to the flags that have no default and that the program seems to need.
+// missingFlags returns arguments for the flags that the program appears to need and that have no usable default.
 func (f *finder) missingFlags() []string {
 	var args []string
 	for _, fl := range findFlags(f.src, f.uses) {
@@ -184,7 +186,7 @@ var (
 	goRun         = regexp.MustCompile(`\bgo run (?:-\S+ )*(\S+)(.*)`)
 )
 
-// argsFromFiles returns the arguments with which compose, a Dockerfile and a Makefile start the program.
+// argsFromFiles returns the arguments with which the compose file, a Dockerfile or a Makefile starts the program.
 func (f *finder) argsFromFiles() [][]string {
 	lines := [][]string{f.findComposeService().command}
 	for _, name := range f.tree.named(func(base string) bool { return base == "dockerfile" || base == "makefile" || base == "justfile" }) {
@@ -221,7 +223,8 @@ func (f *finder) argsFromFiles() [][]string {
 	return all
 }
 
-// expandArgs expands the references in written arguments. It returns nil unless they seem to be this program's and to serve.
+// expandArgs expands the variable references in a command line from a file. It returns nil unless the arguments
+// appear to belong to this program and to start its server.
 func (f *finder) expandArgs(line []string) []string {
 	var args []string
 	for i, word := range line {
@@ -235,7 +238,7 @@ func (f *finder) expandArgs(line []string) []string {
 		}
 		word = expand(strings.NewReplacer(`"`, "", "'", "", "$$", "$").Replace(word), func(name, fallback string, _ bool) string {
 			if i := slices.IndexFunc(f.Env, func(s Setting) bool { return s.Name == name }); i >= 0 && !isPrivate(f.Env[i]) {
-				return f.Env[i].Value // arguments are printed
+				return f.Env[i].Value // never a private value: arguments are printed
 			}
 			return cmp.Or(fallback, f.generateValue(f.vars.get(name)))
 		})

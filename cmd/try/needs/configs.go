@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// A config is a configuration file. It is changed line by line, so that all formats are treated alike and the rest stays.
+// A config is a configuration file. It is edited line by line, which works for all formats and preserves the other
+// lines.
 type config struct {
 	path    string // where the program looks for it
 	lines   []string
@@ -20,8 +21,8 @@ type config struct {
 
 // An entry is a line with a key and a scalar.
 type entry struct {
-	name, value      string // the name joins the keys around it: DATABASE_HOST
-	line, start, end int    // where the value is, with its quotes
+	name, value      string // name includes the enclosing keys: DATABASE_HOST
+	line, start, end int    // position of the value, including its quotes
 	quoted           bool
 }
 
@@ -34,7 +35,7 @@ var (
 	keyLine     = regexp.MustCompile(`^(\s*(?:- )?)"?([\w.-]+)"?\s*[:=][ \t]*("(?:[^"\\]|\\.)*"|'[^']*'|(?:[^\s#](?:.*?\S)??)?)\s*,?\s*(?:\s#.*)?$`)
 )
 
-// viperFiles returns the paths at which viper looks for its file, the likeliest first.
+// viperFiles returns the paths at which viper looks for its file, most likely first.
 func (f *finder) viperFiles() []string {
 	var names, dirs, types, paths []string
 	f.src.calls(func(call *ast.CallExpr, _ []ast.Node) {
@@ -77,7 +78,7 @@ func (f *finder) findConfigs() {
 		}
 	})
 	wanted = append(wanted, f.src.texts...)
-	for _, p := range wanted { // the working directory is the root, and so its own parent
+	for _, p := range wanted { // the working directory is the root, so ".." leads back to it
 		if path.IsAbs(p) && imagePath.MatchString(p) || strings.HasPrefix(p, "../") {
 			wanted = append(wanted, path.Join("/", p)[1:])
 		}
@@ -106,7 +107,8 @@ func (f *finder) findConfigs() {
 
 func stem(p string) string { return strings.TrimSuffix(path.Base(p), path.Ext(p)) }
 
-// example returns the file to copy to p: its example, its variant for development, or one of its name in another folder.
+// example returns a file to copy to p: an example of it, its development variant, or a file with the same name in
+// another directory. It returns "" if there is none.
 func (f *finder) example(p string) string {
 	want := strings.Replace(strings.ToLower(path.Base(p)), ".yml", ".yaml", 1)
 	for _, mark := range []*regexp.Regexp{exampleMark, variantMark, nil} {
@@ -127,7 +129,8 @@ func (f *finder) example(p string) string {
 	return ""
 }
 
-// guessConfig takes the likeliest files of the repository, for a program that computes the path or is told it.
+// guessConfig picks the repository's most likely configuration files, for a program that computes the path or takes
+// it as an argument.
 func (f *finder) guessConfig() {
 	for _, p := range f.tree.paths {
 		plain := path.Join(path.Dir(p), exampleMark.ReplaceAllString(path.Base(p), ""))
@@ -192,14 +195,15 @@ func (c *config) opensBlock(e entry, indent int) bool {
 	return false
 }
 
-// sameSetting reports whether a variable, which may have a prefix, stands for an entry.
+// sameSetting reports whether an environment variable, possibly with a prefix, corresponds to a configuration entry.
 func sameSetting(variable, entry string) bool {
 	prefix, rest, _ := strings.Cut(variable, "_")
 	plain := strings.NewReplacer("_", "").Replace
 	return plain(variable) == plain(entry) || plain(rest) == plain(entry) && (strings.Contains(rest, "_") || prefix == "APP")
 }
 
-// configured reports whether a configuration file has a value for what a variable sets.
+// configured reports whether a configuration file already has a value for the setting that the named variable
+// controls.
 func (f *finder) configured(name string) bool {
 	k, r := f.kindByName(name), roleOf(name)
 	for _, c := range f.configs {
@@ -213,7 +217,7 @@ func (f *finder) configured(name string) bool {
 	return false
 }
 
-// fixConfigs gives the entries usable values, and adds the files that then differ to Files.
+// fixConfigs gives the entries usable values, and adds each file that then differs from the one on disk to Files.
 func (f *finder) fixConfigs() {
 	for _, c := range f.configs {
 		for i, e := range c.entries {

@@ -16,10 +16,11 @@ var (
 	bareValue  = regexp.MustCompile(`^[\w@%+=:,./?&()*-]*$`)
 )
 
-// literalDollar stands for a dollar sign that starts no reference, until expand has run. No text file has it.
+// literalDollar stands for a dollar sign that does not start a reference, until expand restores it. It cannot occur
+// in a text file.
 const literalDollar = "\x00"
 
-// parseDotenv reads lines of the form NAME=VALUE and leaves out all others. The last one of a name counts.
+// parseDotenv parses lines of the form NAME=VALUE and ignores all others. The last assignment to a name wins.
 func parseDotenv(text, from string) []Setting {
 	var all []Setting
 	index := map[string]int{}
@@ -42,7 +43,7 @@ func parseDotenv(text, from string) []Setting {
 	return all
 }
 
-// formatDotenv writes what godotenv, viper and cleanenv read alike.
+// formatDotenv formats settings so that godotenv, viper and cleanenv all parse them the same way.
 func formatDotenv(settings []Setting) string {
 	var b strings.Builder
 	for _, s := range settings {
@@ -59,7 +60,8 @@ func formatDotenv(settings []Setting) string {
 	return b.String()
 }
 
-// expand replaces ${NAME}, ${NAME:-default}, $(NAME) and $NAME. value gets the name and the default, if there is one.
+// expand replaces ${NAME}, ${NAME:-default}, $(NAME) and $NAME with the result of value, which receives the name and
+// the default, if any.
 func expand(text string, value func(name, fallback string, hasFallback bool) string) string {
 	text = reference.ReplaceAllStringFunc(text, func(ref string) string {
 		m := reference.FindStringSubmatch(ref)
@@ -79,7 +81,7 @@ var (
 	hidden      = regexp.MustCompile(`(^|/)\.\w`)
 )
 
-// findComposeService returns the service of the nearest compose file that is most likely the program.
+// findComposeService returns the service in the nearest compose file that is most likely to be the program.
 func (f *finder) findComposeService() service {
 	var best service
 	bestScore := 0
@@ -106,7 +108,7 @@ func (f *finder) findComposeService() service {
 
 var otherImage = regexp.MustCompile(`postgres|postgis|pgvector|mysql|maria|redis|valkey|mongo|kafka|minio|rabbit|nats|migrat|goose|admin|nginx|grafana`)
 
-// composeService reads one service. Its score grows with the signs that it is the program.
+// composeService parses one service. The higher the score, the more likely the service is the program.
 func (f *finder) composeService(from, name string, node *yaml.Node) (s service, score int) {
 	var entry struct {
 		Image                       string

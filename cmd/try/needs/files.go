@@ -11,7 +11,7 @@ import (
 // A SettingsFile is a file that may hold secrets.
 type SettingsFile struct {
 	Path     string
-	Private  bool // it is a .env file, and not an example of one
+	Private  bool // a real .env file, not an example
 	Settings []Setting
 	Text     string // without comments; empty for a .env file
 }
@@ -50,7 +50,7 @@ func isDotenv(base string) bool {
 	return anyDotenv.MatchString(base) || dotenvExample.MatchString(base)
 }
 
-// holdsSettings reports whether the path of a file suggests that it has settings or a key.
+// holdsSettings reports whether the path of a file suggests that it contains settings or a key.
 func holdsSettings(p string) bool {
 	const secretWords = "SECRET SECRETS CREDENTIALS PASSWORD"
 	base, w := strings.ToLower(path.Base(p)), wordsOf(p)
@@ -75,7 +75,7 @@ func parseSettingsFile(p, text string) SettingsFile {
 		return f
 	}
 	f.Text = commentLine.ReplaceAllString(text, "")
-	if words := strings.Fields(text); len(words) == 1 && !strings.ContainsAny(words[0], `{["`) { // the file is one key
+	if words := strings.Fields(text); len(words) == 1 && !strings.ContainsAny(words[0], `{["`) { // the whole file is one key
 		f.Settings = append(f.Settings, Setting{stem(p), words[0], p})
 	}
 	for _, e := range parseConfig(p, text).entries {

@@ -41,8 +41,8 @@ func (f *finder) copyImageFiles() {
 	}
 }
 
-// makeDirs makes the missing folders of databases and logs, as a Dockerfile would. A program that makes folders itself
-// gets none: whether they survive a crash is part of the test.
+// makeDirs adds missing directories for database and log files, as a Dockerfile would. It adds none if the program
+// creates directories itself, because whether those survive a crash is part of the test.
 func (f *finder) makeDirs() {
 	makes := false
 	f.src.calls(func(call *ast.CallExpr, _ []ast.Node) { makes = makes || strings.HasPrefix(callee(call), "os.Mkdir") })
@@ -59,7 +59,7 @@ func (f *finder) makeDirs() {
 	}
 }
 
-// values are those of the settings and the configuration files, and the string literals of the source.
+// values returns the string literals of the source and the values in Env and in the configuration files.
 func (f *finder) values() []string {
 	all := slices.Clone(f.src.texts)
 	for _, s := range f.Env {

@@ -13,9 +13,9 @@ var (
 	sqlFile       = regexp.MustCompile(`(?i)^[\w./*-]*(schema|init|migrat|\d_)[\w./*-]*\.sql$`)
 )
 
-// migrates reports whether main leads to code that makes tables, other than through a subcommand for migrations. A function
-// leads to all functions and package variables whose names it mentions. switchedOn says whether code behind a switch for
-// migrations runs.
+// migrates reports whether code that creates tables is reachable from main, other than through a migration
+// subcommand. A function is assumed to reach every function and package-level variable whose name it mentions. If
+// switchedOn is set, code guarded by a migration option counts as reachable.
 func migrates(src *source, switchedOn bool) bool {
 	bodies := map[string][]ast.Node{}
 	for _, file := range src.files {
@@ -68,14 +68,14 @@ func migrates(src *source, switchedOn bool) bool {
 	return found
 }
 
-// isMigrationCommand reports whether a subcommand is one that migrates and then ends.
+// isMigrationCommand reports whether name is a subcommand that migrates the database and exits.
 func isMigrationCommand(name string) bool {
 	return strings.HasPrefix(name, "migrat") || name == "up" || name == "seed"
 }
 
 const migrationWords = "MIGRATE MIGRATION MIGRATIONS AUTOMIGRATE"
 
-// migrationsOn reports whether a setting, or a default of one, switches migrations on.
+// migrationsOn reports whether a setting or its default enables migrations.
 func (f *finder) migrationsOn() bool {
 	on := func(name, value string) bool {
 		return wordsOf(name).has(migrationWords) && (strings.EqualFold(value, "true") || value == "1")

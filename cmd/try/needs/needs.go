@@ -9,7 +9,8 @@ import (
 // A Kind is a kind of server.
 type Kind string
 
-// The kinds whose settings Find can make up. It reports others too, such as "mongodb", "rabbitmq" and "elasticsearch".
+// The kinds for which Find can generate settings. It also reports others, such as "mongodb", "rabbitmq" and
+// "elasticsearch".
 const (
 	Postgres Kind = "postgres"
 	MySQL    Kind = "mysql"
@@ -19,14 +20,14 @@ const (
 	NATS     Kind = "nats"
 )
 
-// A Server is one that the program has a client for.
+// A Server is a server for which the program imports a client.
 type Server struct {
 	Kind   Kind
-	Import string // the import that shows it
-	Ports  []int  // the usual one first, then all that the settings and the source name for it
+	Import string // the import path of the client
+	Ports  []int  // the default port, then all that the settings and the source name for it
 
-	// Optional says that the program may start without it: it has an embedded store too and its settings do not choose
-	// this server, or they choose another database.
+	// Optional is set if the program may start without this server: either it also has an embedded store and its
+	// settings do not select this server, or its settings select another database.
 	Optional bool
 }
 
@@ -36,7 +37,7 @@ type Setting struct {
 	From        string // the path of a file, MadeUp or Given
 }
 
-// The origins of a Setting that are no file.
+// The values of Setting.From other than file paths: a value that Find generated, and a value that the caller passed.
 const (
 	MadeUp = "made up"
 	Given  = "--env"
@@ -45,35 +46,36 @@ const (
 // A Script is the SQL of one file. Each statement ends with a semicolon.
 type Script struct{ Path, SQL string }
 
-// Needs is what a program needs in order to start.
+// Needs lists the requirements for starting a program.
 type Needs struct {
 	Servers []Server
 
-	// Env has the given variables, those of the repository's files, and made-up values for those that the program cannot
-	// start without.
+	// Env holds the variables passed to Find, those from the repository's files, and generated values for those
+	// without which the program cannot start.
 	Env []Setting
 
-	// Spare has values for the other variables that the source reads. They are for a program that does not start with Env.
+	// Spare holds values for the other variables that the source reads, to be tried if the program does not start
+	// with Env.
 	Spare []Setting
 
-	// Files are missing or must differ. Their paths have slashes and start at the working directory, which is the root
-	// of a simulated disk.
+	// Files holds the contents of files that are missing or must be changed. The paths are slash-separated and
+	// relative to the working directory, which is the root of a simulated disk.
 	Files map[string]string
 
 	// Configs are the paths of the configuration files that the program seems to read, or of their examples.
 	Configs []string
 
-	// Args are for a program that does not serve without arguments. The likeliest come first.
+	// Args are argument lists to try, most likely first, if the program does not serve without arguments.
 	Args [][]string
 
-	// Schema makes the tables of Postgres and MySQL.
+	// Schema holds the scripts that create the tables for Postgres and MySQL.
 	Schema map[Kind][]Script
 
-	// Migrates says that the program seems to make its tables when it starts.
+	// Migrates is set if the program appears to create its tables at startup.
 	Migrates bool
 }
 
-// A finder holds what one call of Find knows.
+// A finder holds the state of one call of Find.
 type finder struct {
 	Needs
 	src           *source
@@ -81,14 +83,15 @@ type finder struct {
 	uses          *uses
 	vars          *variables
 	configs       []*config
-	missingConfig string   // the path of a configuration file that the source names and the repository has no example of
-	subcommands   []string // those that seem to serve
+	missingConfig string   // a configuration file that the source names and that has no example
+	subcommands   []string // subcommands that appear to start a server
 	embedded      bool     // the program imports an embedded store
-	database      Kind     // the one that the program will use, if any
+	database      Kind     // the database that the program will use, if any
 }
 
-// Find reads the main package pkg, as the go command names it in the current directory. tags are build tags, separated by
-// commas. given are variables of the form NAME=VALUE. They win over all others, in Files too.
+// Find analyzes the main package pkg, which is resolved as by the go command in the current directory. tags are
+// comma-separated build tags. given holds variables of the form NAME=VALUE, which override all other values,
+// including those in Files.
 func Find(ctx context.Context, pkg, tags string, given []string) (*Needs, error) {
 	var settings []Setting
 	for i, g := range given {
@@ -96,7 +99,7 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Needs, error)
 		if !ok || name == "" {
 			return nil, fmt.Errorf("needs: given variable %d is not of the form NAME=VALUE", i+1)
 		}
-		settings = append([]Setting{{name, value, Given}}, settings...) // the last one of a name counts
+		settings = append([]Setting{{name, value, Given}}, settings...) // the last value for a name wins
 	}
 	src, err := load(ctx, pkg, tags)
 	if err != nil {

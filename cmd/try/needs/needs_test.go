@@ -15,7 +15,7 @@ import (
 
 type files = map[string]string
 
-// writeFiles writes files into a new working directory.
+// writeFiles changes to a new temporary directory and writes tree into it.
 func writeFiles(t *testing.T, tree files) {
 	t.Helper()
 	t.Chdir(t.TempDir())

@@ -15,7 +15,7 @@ type variable struct {
 	use
 }
 
-// variables are in the order of the source.
+// variables is a set of variables, in source order.
 type variables struct {
 	all    []*variable
 	byName map[string]*variable
@@ -49,14 +49,14 @@ func (vs *variables) get(name string) variable {
 	return variable{name: name}
 }
 
-// A reader is a function that reads the variable that one of its arguments names.
+// A reader is a function that reads the environment variable named by one of its arguments.
 type reader struct {
-	key    int // that argument
+	key    int // the index of that argument
 	prefix string
 	use
 }
 
-// reads finds the variables of calls.
+// reads finds the environment variables that function calls read.
 type reads struct {
 	src      *source
 	uses     *uses
@@ -85,7 +85,8 @@ func findVariables(src *source, u *uses) *variables {
 	return r.vars
 }
 
-// reader tells how a call reads a variable. sure is false if the function is known only by its name.
+// reader returns how call reads a variable; ok is false if it reads none. sure is false if this was guessed from the
+// function's name alone.
 func (r *reads) reader(call *ast.CallExpr) (found reader, sure, ok bool) {
 	name := lastName(call.Fun)
 	if w, is := r.wrappers[name]; is && w.key < len(call.Args) && !strings.HasPrefix(callee(call), "os.") {
@@ -98,7 +99,7 @@ func (r *reads) reader(call *ast.CallExpr) (found reader, sure, ok bool) {
 	return reader{use: useByName(name)}, false, libraryReader.MatchString(callee(call))
 }
 
-// useByName tells what the name of a function, such as mustGetInt, or of a type says.
+// useByName infers a use from the name of a type or of a function, such as mustGetInt.
 func useByName(name string) use {
 	var u use
 	for _, word := range wordsOf(name) {
@@ -116,7 +117,8 @@ func useByName(name string) use {
 	return u
 }
 
-// findWrapper notes the function around a call, if it passes one of its parameters on as the name of a variable.
+// findWrapper records the function that encloses call as a reader, if it passes one of its parameters on as the
+// variable name.
 func (r *reads) findWrapper(call *ast.CallExpr, stack []ast.Node) {
 	inner, sure, ok := r.reader(call)
 	if !ok || !sure && !viperReader.MatchString(callee(call)) {
@@ -189,7 +191,7 @@ func (r *reads) findRead(call *ast.CallExpr, stack []ast.Node) {
 	}
 }
 
-// findFlagVariable notes the variable behind a flag of urfave/cli.
+// findFlagVariable records the environment variable that backs a urfave/cli flag.
 func (r *reads) findFlagVariable(n ast.Node, _ []ast.Node) {
 	lit, ok := n.(*ast.CompositeLit)
 	if !ok || !strings.HasSuffix(lastName(lit.Type), "Flag") {
@@ -211,7 +213,7 @@ func (r *reads) findFlagVariable(n ast.Node, _ []ast.Node) {
 	r.vars.add(name, u)
 }
 
-// names gives the values of an expression: a constant, or the variable of a loop over constants.
+// names returns the possible values of key, which is a constant or the variable of a loop over constants.
 func (r *reads) names(key ast.Expr, stack []ast.Node) []string {
 	for _, n := range stack {
 		loop, ok := n.(*ast.RangeStmt)
@@ -242,7 +244,8 @@ func (r *reads) names(key ast.Expr, stack []ast.Node) []string {
 	return nil
 }
 
-// viper finds the variables behind the keys of viper and koanf. It returns their prefix, and whether every key has one.
+// viper finds the environment variables that back viper and koanf keys. It returns their prefix, and whether every
+// key is bound to a variable automatically.
 func (r *reads) viper() (prefix string, automatic bool) {
 	if r.src.imported("spf13/viper", "knadh/koanf") == "" {
 		return "", false
@@ -272,7 +275,7 @@ func (r *reads) viper() (prefix string, automatic bool) {
 		switch method := lastName(call.Fun); {
 		case method == "BindEnv" && (!known || len(call.Args) > 1 && last == ""):
 			r.computed = true
-		case !known || flags[key]: // a flag has the default
+		case !known || flags[key]: // a flag provides the default
 		case method == "BindEnv" && len(call.Args) > 1:
 			r.vars.add(last, use{})
 		case method == "BindEnv":
@@ -282,7 +285,7 @@ func (r *reads) viper() (prefix string, automatic bool) {
 			r.vars.add(name, use{hasDefault: last != "" || !constant, fallback: last})
 		case automatic && viperReader.MatchString(callee(call)):
 			u := useByName(method)
-			u.allowsEmpty = u.shape != anyText && !isListenSetting(name) // viper gives the zero value
+			u.allowsEmpty = u.shape != anyText && !isListenSetting(name) // viper returns the zero value
 			u.add(r.uses.of(holder{in: call}))
 			r.vars.add(name, u)
 		}

@@ -18,7 +18,7 @@ var (
 	digits   = regexp.MustCompile(`\d+`)
 	numbered = regexp.MustCompile(`^[Vv]?\d`)
 
-	// dialects match what only one database accepts.
+	// dialects match syntax that only one database accepts.
 	dialects = map[Kind]*regexp.Regexp{
 		Postgres: regexp.MustCompile(`(?i)\b(bigserial|jsonb|timestamptz|bytea|plpgsql|create extension|with time zone|gen_random_uuid|as identity)\b`),
 		MySQL:    regexp.MustCompile(`(?i)\bauto_increment\b|\bengine\s*=\s*(innodb|myisam)|\bon update current_timestamp`),
@@ -27,8 +27,8 @@ var (
 	}
 )
 
-// ReadSchema reads SQL files, and those in and below folders in the order of their versions. It keeps the statements that
-// migrate up and that a server can run within one database.
+// ReadSchema reads the named SQL files, and those in and below the named directories in version order. It keeps the
+// statements that migrate up and that a server can run within one database.
 func ReadSchema(paths ...string) ([]Script, error) {
 	var all []Script
 	for _, p := range paths {
@@ -75,8 +75,8 @@ func sortNaturally(names []string) {
 	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(key(a), key(b)) })
 }
 
-// readScripts returns the files that could be read even if there is an error. Those without a version that make no table
-// come last, since they fill or change tables.
+// readScripts reads files. On error it still returns the scripts that it could read. Unversioned scripts that create
+// no table come last, because they fill or alter tables.
 func readScripts(files []string) ([]Script, error) {
 	var first, last []Script
 	var failures error
@@ -99,7 +99,7 @@ func readScripts(files []string) ([]Script, error) {
 	return append(first, last...), failures
 }
 
-// A sqlDir is a candidate for the schema.
+// An sqlDir is a directory of SQL files that may hold the schema.
 type sqlDir struct {
 	dir     string
 	scripts []Script
@@ -107,13 +107,13 @@ type sqlDir struct {
 	score   int
 }
 
-// sqlDirs returns the folders whose files make tables in the dialect of k, the likeliest first.
+// sqlDirs returns the directories whose files create tables in the dialect of k, most likely first.
 func (f *finder) sqlDirs(k Kind) []sqlDir {
 	var dirs []string
 	files := map[string][]string{}
 	for _, p := range f.tree.named(func(base string) bool { return path.Ext(base) == ".sql" && !downFile.MatchString(base) }) {
 		dir := path.Dir(p)
-		if numbered.MatchString(path.Base(dir)) && !numbered.MatchString(path.Base(p)) { // a folder for each migration
+		if numbered.MatchString(path.Base(dir)) && !numbered.MatchString(path.Base(p)) { // one directory per migration
 			dir = path.Dir(dir)
 		}
 		if downFile.MatchString(p) || wordsOf(dir).has("TEST TESTS FIXTURES EXAMPLE EXAMPLES") || wordsOf(stem(p)).has("DROP RESET TEARDOWN CLEANUP TEST") && !numbered.MatchString(path.Base(p)) {
@@ -127,7 +127,7 @@ func (f *finder) sqlDirs(k Kind) []sqlDir {
 	var all []sqlDir
 	for _, dir := range dirs {
 		sortNaturally(files[dir])
-		scripts, _ := readScripts(files[dir]) // a file that cannot be read is no candidate
+		scripts, _ := readScripts(files[dir]) // skip unreadable files
 		c := sqlDir{dir: dir}
 		c.add(scripts, k)
 		c.score = min(len(c.tables), 20)
@@ -144,7 +144,8 @@ func (f *finder) sqlDirs(k Kind) []sqlDir {
 	return all
 }
 
-// add takes the scripts in the dialect of k. It leaves out one without a version whose tables an earlier one makes.
+// add adds the scripts that are in the dialect of k. It skips an unversioned script if an earlier script creates one
+// of its tables.
 func (c *sqlDir) add(scripts []Script, k Kind) {
 	for _, s := range scripts {
 		var tables []string
@@ -178,7 +179,7 @@ func otherDialect(s Script, k Kind) bool {
 	return false
 }
 
-// findSchema takes the likeliest folder, and each further one that makes other tables only.
+// findSchema selects the most likely directory, and every further candidate that creates only new tables.
 func (f *finder) findSchema() {
 	f.Schema = map[Kind][]Script{}
 	for _, k := range []Kind{Postgres, MySQL} {
@@ -194,7 +195,7 @@ func (f *finder) findSchema() {
 	}
 }
 
-// migrationsDir returns the value for a setting that asks for that folder.
+// migrationsDir returns the value for a setting that names the migrations directory.
 func (f *finder) migrationsDir() string {
 	for _, p := range f.tree.named(func(base string) bool { return path.Ext(base) == ".sql" && numbered.MatchString(base) }) {
 		return path.Dir(p)

@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// A kind tells how a kind of server shows in imports, names and addresses.
+// A serverInfo describes how to recognize a kind of server in imports, setting names and addresses.
 type serverInfo struct {
 	Kind
 	port    int
 	imports []string // parts of import paths
-	words   string   // of the names of its settings
-	schemes string   // of its URLs
-	nearby  string   // a pattern of the ports that people choose when the usual one is taken
+	words   string   // words in the names of its settings
+	schemes string   // its URL schemes
+	nearby  string   // a pattern for common alternatives to the default port
 }
 
 var kinds = []serverInfo{
@@ -44,7 +44,7 @@ var kinds = []serverInfo{
 	{"dynamodb", 8000, []string{"/service/dynamodb"}, "DYNAMODB DYNAMO", "", `8001`},
 }
 
-// sqlite stands for every embedded store where a database is chosen.
+// sqlite represents any embedded store when the database is selected.
 const sqlite Kind = "sqlite"
 
 var (
@@ -75,7 +75,7 @@ func (f *finder) server(k Kind) *Server {
 	return nil
 }
 
-// kindByName tells which server a setting is for, or "".
+// kindByName returns the kind of server that the named setting is for, or "".
 func (f *finder) kindByName(name string) Kind {
 	words := wordsOf(name)
 	for _, k := range kinds {
@@ -102,7 +102,7 @@ var (
 	sqliteFile    = regexp.MustCompile(`^(file|sqlite3?):|\.(db|sqlite3?)(\?|$)|:memory:`)
 )
 
-// kindByValue tells which server an address is for, or "".
+// kindByValue returns the kind of server that an address refers to, or "".
 func kindByValue(value string) Kind {
 	scheme, _, isURL := strings.Cut(value, "://")
 	for _, k := range kinds {
@@ -121,7 +121,8 @@ func kindByValue(value string) Kind {
 	return ""
 }
 
-// chosenBy tells which database a setting chooses, by the name of a driver (sure) or by an address, or "".
+// chosenBy returns the database that a setting selects, or "". sure is true if the value is a driver name, and false
+// if it is an address.
 func chosenBy(name, value string) (k Kind, sure bool) {
 	words := wordsOf(name)
 	if words.has("TEST") {
@@ -234,7 +235,7 @@ func (f *finder) addPorts(name, value string) {
 	}
 }
 
-// addPort gives a port to a server, unless a server has it.
+// addPort assigns a port to the server of kind k, unless some server already has that port.
 func (f *finder) addPort(k Kind, text string) {
 	s := f.server(k)
 	n, err := strconv.Atoi(text)

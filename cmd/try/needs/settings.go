@@ -15,7 +15,7 @@ var (
 	dotenvExample = regexp.MustCompile(`^(\.?env|\w+\.env)([._-](local|dev|development))?[._-](example|sample|template|tmpl|dist|defaults?)$|^\.?(example|sample|template|default)[._-]env$`)
 	dotenvOther   = regexp.MustCompile(`^\.env[._-](local|dev|development|docker)$|^(app|dev|local|config)\.env$|^\.envrc$`)
 
-	// ambient matches the variables of the machine and of tools, for which no value is made up.
+	// ambient matches variables that belong to the system or to tools. No values are generated for them.
 	ambient = regexp.MustCompile(`(?i)^(HOME|PATH|PWD|USER|SHELL|TERM|LANG|TZ|TMPDIR|TEMP|EDITOR|CI|HOSTNAME|NO_COLOR|APPDATA|USERPROFILE|GO[A-Z]{2,8}|(XDG|LC|KUBERNETES|OTEL|LISTEN_(FD|PID))\w*|(HTTPS?|NO|ALL)_PROXY)$`)
 )
 
@@ -43,7 +43,8 @@ func (f *finder) loadsDefault() (found bool) {
 	return found
 }
 
-// settingsFromFiles returns the variables of the repository's files. The first one of a name counts.
+// settingsFromFiles returns the variables that the repository's files set. The first value for a name takes
+// precedence.
 func (f *finder) settingsFromFiles() ([]Setting, error) {
 	loaded := f.loadedDotenvs()
 	paths := append(slices.Clone(loaded), ".env", path.Join(f.src.main, ".env"), path.Join(f.src.root, ".env"))
@@ -68,7 +69,7 @@ func (f *finder) settingsFromFiles() ([]Setting, error) {
 		all = append(all, parseDotenv(text, p)...)
 	}
 	for _, s := range f.findComposeService().env {
-		if !f.vars.get(s.Name).hasDefault && !path.IsAbs(s.Value) { // a default suits a run outside of the container
+		if !f.vars.get(s.Name).hasDefault && !path.IsAbs(s.Value) { // a default is better suited to a run outside the container
 			all = append(all, s)
 		}
 	}
@@ -120,13 +121,14 @@ func (f *finder) fillEnv(settings []Setting) {
 	f.setClientEnv()
 }
 
-// isPrivate reports whether a setting is from a file that may hold the user's secrets.
+// isPrivate reports whether a setting comes from a file that may hold the user's secrets.
 func isPrivate(s Setting) bool {
 	base := strings.ToLower(path.Base(s.From))
 	return s.From != MadeUp && s.From != Given && !dotenvExample.MatchString(base) && !composeName.MatchString(base)
 }
 
-// origin is the file of a setting, or the private file from which it takes a part. The caller then knows not to print it.
+// origin returns the file that s comes from or, if s refers to a value from a private file, that file. The caller
+// then knows not to print the value.
 func origin(s Setting, settings []Setting) string {
 	for todo, i := []Setting{s}, 0; i < len(todo); i++ {
 		if isPrivate(todo[i]) {
@@ -143,7 +145,7 @@ func origin(s Setting, settings []Setting) string {
 	return s.From
 }
 
-// resolve expands the references of a value. One to a variable that has no usable value gets a made-up one.
+// resolve expands the variable references in value. A variable without a usable value gets a generated one.
 func (f *finder) resolve(value string, settings []Setting, depth int) string {
 	return expand(value, func(name, fallback string, hasFallback bool) string {
 		v := f.vars.get(name)
@@ -167,7 +169,7 @@ func (f *finder) resolve(value string, settings []Setting, depth int) string {
 	})
 }
 
-// addGenerated adds a variable that no file sets to Env or Spare.
+// addGenerated adds a value to Env or Spare for a variable that no file sets.
 func (f *finder) addGenerated(v variable) {
 	r, w := roleOf(v.name), wordsOf(v.name)
 	weak := v.hasDefault && r == secret && (len(v.fallback) < v.length || placeholder.MatchString(v.fallback))
@@ -186,7 +188,7 @@ func (f *finder) addGenerated(v variable) {
 	}
 }
 
-// signing are words of the secrets with which a program signs or encrypts for itself.
+// signing lists words in the names of secrets that a program uses for its own signing or encryption.
 const signing = "JWT SESSION COOKIE TOKEN SIGNING ENCRYPTION PASETO AUTH APP ACCESS REFRESH"
 
 // essential reports whether the program cannot serve without a value for v, which has no default.
@@ -223,7 +225,7 @@ func (f *finder) filledByLibrary(v variable) bool {
 	return !slices.Contains(f.src.texts, v.name) && roleOf(v.name) != timeSpan
 }
 
-// hasAddress reports whether Env or a default of the source says where a server is.
+// hasAddress reports whether Env or a default in the source has the address of the server of kind k.
 func (f *finder) hasAddress(k Kind) bool {
 	locates := func(name string) bool {
 		r := roleOf(name)
@@ -252,7 +254,7 @@ func (f *finder) setClientEnv() {
 	}
 }
 
-// writeDotenvs makes each .env file that the program loads say what Env says.
+// writeDotenvs replaces the contents of each .env file that the program loads with Env.
 func (f *finder) writeDotenvs() {
 	for _, p := range f.loadedDotenvs() {
 		raw, err := os.ReadFile(p)

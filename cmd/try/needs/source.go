@@ -17,17 +17,18 @@ import (
 	"strings"
 )
 
-// A source is the code of a program that is not a dependency's. Its paths have slashes and start at the working directory.
+// A source is the program's own code, without its dependencies. Its paths are slash-separated and relative to the
+// working directory.
 type source struct {
-	root, main string // the folders of the module and of the main package
+	root, main string // the directories of the module and of the main package
 	files      []*ast.File
 	imports    []string
-	texts      []string            // its string literals of one line, each once
+	texts      []string            // distinct single-line string literals
 	values     map[string]ast.Expr // constants and package variables, by name
 	structs    map[string][]*ast.StructType
 }
 
-// A listed package is one of the output of go list.
+// A listedPackage is a package in the output of go list.
 type listedPackage struct {
 	Dir, Name         string
 	GoFiles           []string
@@ -79,7 +80,8 @@ func list(ctx context.Context, pkg, tags string) ([]listedPackage, error) {
 	return nil, failure
 }
 
-// load parses the program. A file with a syntax error counts as far as it parses: the compiler will report it.
+// load parses the program. A file with a syntax error is used as far as it parses; the compiler will report the
+// error.
 func load(ctx context.Context, pkg, tags string) (*source, error) {
 	all, err := list(ctx, pkg, tags)
 	if err != nil {
@@ -108,7 +110,7 @@ func load(ctx context.Context, pkg, tags string) (*source, error) {
 	return s, nil
 }
 
-// relative gives the path of a folder from the working directory, or "." if there is none.
+// relative returns dir relative to the working directory, or "." if that is impossible.
 func relative(dir string) string {
 	here, _ := os.Getwd()
 	here, _ = filepath.EvalSymlinks(here)
@@ -120,7 +122,7 @@ func relative(dir string) string {
 	return filepath.ToSlash(rel)
 }
 
-// prune drops the functions that nothing leads to, such as those of a shared package that only another program calls.
+// prune drops unreachable functions, such as those in a shared package that only another program calls.
 func (s *source) prune() {
 	funcs := map[string][]ast.Node{}
 	var todo []ast.Node
@@ -185,7 +187,7 @@ func (s *source) index() {
 	s.imports = slices.Compact(s.imports)
 }
 
-// inspect visits every node. The stack has the nodes around it, the file first.
+// inspect visits every node. stack holds the enclosing nodes, starting with the file.
 func (s *source) inspect(visit func(n ast.Node, stack []ast.Node)) {
 	for _, file := range s.files {
 		ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
@@ -214,7 +216,7 @@ func (s *source) imported(parts ...string) string {
 	return ""
 }
 
-// text gives the value of a constant expression as one would write it in a variable.
+// text returns the value of a constant expression, as it would be written in an environment variable.
 func (s *source) text(e ast.Expr) (string, bool) { return s.textWithin(e, 8) }
 
 func (s *source) textWithin(e ast.Expr, depth int) (string, bool) {
@@ -256,7 +258,7 @@ func (s *source) textWithin(e ast.Expr, depth int) (string, bool) {
 	return "", false
 }
 
-// lastName gives c for c, a.b.c, *c, &c and c[T].
+// lastName returns "c" for c, a.b.c, *c, &c and c[T].
 func lastName(e ast.Expr) string {
 	switch e := e.(type) {
 	case *ast.Ident:
@@ -273,7 +275,8 @@ func lastName(e ast.Expr) string {
 	return ""
 }
 
-// callee gives the last two names of what is called, such as "os.Getenv", or the only one.
+// callee returns the last two components of the called function's name, such as "os.Getenv", or the name itself if it
+// is unqualified.
 func callee(call *ast.CallExpr) string {
 	if sel, ok := call.Fun.(*ast.SelectorExpr); ok {
 		return lastName(sel.X) + "." + sel.Sel.Name
@@ -281,7 +284,7 @@ func callee(call *ast.CallExpr) string {
 	return lastName(call.Fun)
 }
 
-// field returns the value that a composite literal gives to the first of the names that it has, or nil.
+// field returns the value of the first of the named fields that lit sets, or nil.
 func field(lit *ast.CompositeLit, names ...string) ast.Expr {
 	for _, name := range names {
 		for _, e := range lit.Elts {

@@ -16,7 +16,8 @@ var (
 	newDatabase   = regexp.MustCompile("(?i)^(?:create\\s+database\\s+(?:if\\s+not\\s+exists\\s+)?|use\\s+)`?(\\w+)")
 	mysqlMarks    = regexp.MustCompile("(?im)^delimiter |\\bauto_increment\\b|\\bengine\\s*=|table (if not exists )?`")
 
-	// administrative matches the statements about databases, users and rights, and those that change the session for good.
+	// administrative matches statements about databases, users and privileges, and those that change the session
+	// permanently.
 	administrative = regexp.MustCompile(`(?is)^(?:(?:create|drop|alter)\s+(?:database|user|role)\b|use\s|grant\s|revoke\s|flush\s|` +
 		`alter\s+default\s+privileges|alter\s+system\b|comment\s+on\s+(?:database|extension)\b|alter\s[^;]*\sowner\s+to\s+\S+$|set\s+(?:role|session\s+authorization)\b|` +
 		`set\s+transaction_timeout\b|select\s+pg_catalog\.set_config\('search_path'|select\s+'create\s+database)`)
@@ -36,7 +37,8 @@ func upPart(text string) string {
 	return b.String()
 }
 
-// runnable returns the statements of a script without comments, commands of psql and mysql, and administrative statements.
+// runnable returns the statements of a script without comments, psql and mysql client commands, and administrative
+// statements.
 func runnable(text string) string {
 	var b strings.Builder
 	s := &splitter{rest: text, delimiter: ";", mysql: mysqlMarks.MatchString(text)}
@@ -59,7 +61,7 @@ func runnable(text string) string {
 	return b.String()
 }
 
-// A splitter cuts a script into statements.
+// A splitter splits a script into statements.
 type splitter struct {
 	rest, delimiter string
 	mysql           bool // # starts a comment, and a backslash escapes in a string
@@ -77,7 +79,7 @@ func (s *splitter) next() string {
 		case !started && (c == 'd' || c == 'D') && delimiterLine.MatchString(s.rest):
 			m := delimiterLine.FindStringSubmatch(s.rest)
 			s.delimiter, n, keep = m[1], len(m[0]), false
-		case c == '\\': // a command of psql, which drops what came before it, as \gexec does
+		case c == '\\': // a psql command, such as \gexec; drop the pending statement too
 			s.rest = s.rest[s.through(1, "\n"):]
 			return ""
 		case strings.HasPrefix(s.rest, "--") || c == '#' && (s.mysql || !started):
@@ -102,7 +104,8 @@ func (s *splitter) next() string {
 	return strings.TrimSpace(b.String())
 }
 
-// through returns the length up to and with the first end after start, or of all the rest.
+// through returns the offset just past the first occurrence of end at or after start, or the length of s.rest if
+// there is none.
 func (s *splitter) through(start int, end string) int {
 	if i := strings.Index(s.rest[start:], end); i >= 0 {
 		return start + i + len(end)
@@ -110,7 +113,7 @@ func (s *splitter) through(start int, end string) int {
 	return len(s.rest)
 }
 
-// quote returns the length of the quoted text with which the rest starts.
+// quote returns the length of the quoted text at the start of s.rest.
 func (s *splitter) quote(escapes bool) int {
 	for i := 1; i < len(s.rest); i++ {
 		if s.rest[i] == s.rest[0] {
@@ -123,7 +126,8 @@ func (s *splitter) quote(escapes bool) int {
 	return len(s.rest)
 }
 
-// copyToInsert turns the rows that follow COPY ... FROM stdin into an INSERT, or into "" if there are none.
+// copyToInsert converts the rows that follow COPY ... FROM stdin to an INSERT statement. It returns "" if there are
+// no rows.
 func (s *splitter) copyToInsert(table string) string {
 	n := s.through(0, "\n\\.")
 	_, data, _ := strings.Cut(strings.TrimSuffix(s.rest[:n], "\\."), "\n")

@@ -20,7 +20,8 @@ type tags struct {
 	seen map[*ast.StructType]bool
 }
 
-// readTags starts at the structs that are no field of another. prefix and automatic are those of viper.
+// readTags adds the variables named in struct tags to vars, starting from the structs that are not a field of
+// another. prefix and automatic are viper's settings.
 func readTags(src *source, u *uses, vars *variables, prefix string, automatic bool) {
 	t := &tags{src: src, uses: u, vars: vars, keys: []string{"env", "envconfig"}, seen: map[*ast.StructType]bool{}}
 	if automatic || src.imported("spf13/viper") != "" && slices.ContainsFunc(src.texts, dotenvPath.MatchString) {
@@ -46,7 +47,7 @@ func readTags(src *source, u *uses, vars *variables, prefix string, automatic bo
 					inner[lastName(f.Type)] = inner[lastName(f.Type)] || f.Tag != nil
 					if list, ok := f.Type.(*ast.ArrayType); ok {
 						for _, element := range src.structs[lastName(list.Elt)] {
-							t.seen[element] = true // no variable reaches into a list
+							t.seen[element] = true // variables cannot set the fields of list elements
 						}
 					}
 				}

@@ -13,7 +13,7 @@ import (
 	"unicode/utf16"
 )
 
-// A tree is the files of a repository that are not Go. Its paths have slashes and start at the working directory.
+// A tree lists the non-Go files of a repository. Its paths are slash-separated and relative to the working directory.
 type tree struct{ paths []string }
 
 // Limits that keep Find quick in a large repository.
@@ -22,15 +22,15 @@ const (
 	maxFileSize = 16 << 20
 )
 
-// ignoredDirs are folders whose files do not describe the program.
+// ignoredDirs lists directories whose files do not describe the program.
 var ignoredDirs = []string{".git", ".github", ".circleci", ".cache", ".venv", ".next", "node_modules", "vendor", "testdata", "third_party"}
 
-// walk lists the module at root. It adds the rest of its repository, but for other modules, if the top is at most two
-// folders up. Files near the working directory come first.
+// walk lists the files of the module at root. If the repository root is at most two levels up, it adds the rest of
+// the repository, except for other modules. Files near the working directory come first.
 func walk(root string) *tree {
 	t, left := &tree{}, maxEntries
 	add := func(top string) {
-		_ = filepath.WalkDir(top, func(name string, d fs.DirEntry, err error) error { // what cannot be read is left out
+		_ = filepath.WalkDir(top, func(name string, d fs.DirEntry, err error) error { // skip unreadable entries
 			name = filepath.ToSlash(name)
 			if left--; left < 0 {
 				return filepath.SkipAll
@@ -62,7 +62,7 @@ func walk(root string) *tree {
 }
 
 func absolute(name string) string {
-	abs, _ := filepath.Abs(name) // it fails only without a working directory, where go list has failed
+	abs, _ := filepath.Abs(name) // fails only without a working directory, and then go list has already failed
 	return abs
 }
 

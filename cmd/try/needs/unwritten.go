@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// generateConfig writes the missing configuration file from the struct that it fills.
+// generateConfig generates the missing configuration file from the struct that it is decoded into.
 func (f *finder) generateConfig() {
 	format := strings.Replace(strings.TrimPrefix(path.Ext(f.missingConfig), "."), "yml", "yaml", 1)
 	if !slices.Contains([]string{"yaml", "json", "toml"}, format) {
@@ -36,10 +36,10 @@ func (f *finder) generateConfig() {
 		if len(f.viperFiles()) == 0 {
 			return
 		}
-		best = map[string]any{} // viper has defaults or variables for its keys, and may still insist on the file
+		best = map[string]any{} // viper has defaults or variables for its keys, but may still require the file
 	}
 	var text []byte
-	switch format { // maps of scalars have an encoding
+	switch format { // marshaling maps of scalars cannot fail
 	case "yaml":
 		text, _ = yaml.Marshal(best)
 	case "json":
@@ -61,7 +61,7 @@ func (f *finder) hasDefaults(name string) (found bool) {
 	return found
 }
 
-// document gives values to the fields of a struct that the program is likely to need, and counts them.
+// document returns values for the fields of s that the program is likely to need, and their number.
 func (f *finder) document(s *ast.StructType, format, prefix string, depth int) (doc map[string]any, filled int) {
 	doc = map[string]any{}
 	t := &tags{src: f.src, uses: f.uses}
@@ -92,7 +92,7 @@ func (f *finder) document(s *ast.StructType, format, prefix string, depth int) (
 	return doc, filled
 }
 
-// fieldValue returns nil for a field that can stay out of the file.
+// fieldValue returns the value for a field, or nil if the file can omit it.
 func (f *finder) fieldValue(v variable, name, typ, format string) any {
 	i := slices.IndexFunc(f.Env, func(s Setting) bool { return sameSetting(s.Name, name) })
 	r := roleOf(v.name)
@@ -128,7 +128,7 @@ func formatTOML(doc map[string]any, prefix string) string {
 			tables.WriteString("[" + prefix + key + "]\n" + formatTOML(inner, prefix+key+"."))
 			continue
 		}
-		value, _ := json.Marshal(doc[key]) // a scalar has an encoding, and TOML reads it alike
+		value, _ := json.Marshal(doc[key]) // cannot fail; a JSON scalar is also valid TOML
 		scalars.WriteString(key + " = " + string(value) + "\n")
 	}
 	return scalars.String() + tables.String()

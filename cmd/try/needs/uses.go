@@ -23,22 +23,22 @@ const (
 	urlText
 	hostPort // host:port, or :port
 	barePort // the program puts a colon before it
-	dsnText  // it opens the database
+	dsnText  // a data source name that opens the database
 )
 
-// A use is what the program does with a value.
+// A use describes how the program uses a value.
 type use struct {
 	shape       shape
-	length      int      // the least that it accepts
-	exact       bool     // it accepts that length only
-	required    bool     // it ends if the value is empty
-	allowsEmpty bool     // it goes on if the value is empty
-	hasDefault  bool     // it has a default
-	fallback    string   // that default, if it is a constant
+	length      int      // minimum length
+	exact       bool     // the length must match exactly
+	required    bool     // the program fails if the value is empty
+	allowsEmpty bool     // the program continues if the value is empty
+	hasDefault  bool     // there is a default
+	fallback    string   // the default, if it is a constant
 	choices     []string // the cases of a switch on the value
 }
 
-// add fills what u does not know from o.
+// add merges o into u. Where both have a shape, a default or choices, those of u are kept.
 func (u *use) add(o use) {
 	u.shape, u.length, u.fallback = cmp.Or(u.shape, o.shape), max(u.length, o.length), cmp.Or(u.fallback, o.fallback)
 	u.required, u.allowsEmpty, u.hasDefault = u.required || o.required, u.allowsEmpty || o.allowsEmpty, u.hasDefault || o.hasDefault
@@ -48,14 +48,15 @@ func (u *use) add(o use) {
 	}
 }
 
-// A holder holds a value: a variable of one function, a field or package variable of some name, or the result of one call.
+// A holder identifies where a value is held: a local variable of one function, all fields and package-level variables
+// of one name, or the result of one call.
 type holder struct {
 	in   ast.Node
 	name string
 	at   token.Pos // where a variable is declared, if a statement such as "if" limits its scope
 }
 
-// uses has the uses of all holders, and where their values go.
+// uses records the uses of all holders, and the data flow between them.
 type uses struct {
 	src    *source
 	direct map[holder]*use
@@ -179,7 +180,7 @@ func (u *uses) cases(n *ast.SwitchStmt, stack []ast.Node) {
 	u.note(n.Tag, stack, use{choices: choices})
 }
 
-// condition notes what a test for an empty or a short value leads to.
+// condition records how the program reacts when it finds that a value is empty or too short.
 func (u *uses) condition(cond ast.Expr, then *ast.BlockStmt, otherwise ast.Stmt, stack []ast.Node) {
 	switch e := ast.Unparen(cond).(type) {
 	case *ast.Ident: // the second result of LookupEnv
@@ -188,7 +189,7 @@ func (u *uses) condition(cond ast.Expr, then *ast.BlockStmt, otherwise ast.Stmt,
 		u.empty(u.lookedUp(e.X, stack), then, stack)
 	case *ast.BinaryExpr:
 		if e.Op == token.LOR || e.Op == token.LAND {
-			if e.Op == token.LAND && fails(then) { // it ends only in some mode
+			if e.Op == token.LAND && fails(then) { // it fails only in some mode
 				then = nil
 			}
 			u.condition(e.X, then, otherwise, stack)
@@ -232,7 +233,7 @@ func (u *uses) lookedUp(ok ast.Expr, stack []ast.Node) (found ast.Expr) {
 	return found
 }
 
-// empty notes that the program runs body if the value is empty. body may be nil.
+// empty records that the program runs body if value is empty. body may be nil.
 func (u *uses) empty(value ast.Expr, body ast.Stmt, stack []ast.Node) {
 	block, _ := body.(*ast.BlockStmt)
 	if fails(block) {
@@ -282,7 +283,7 @@ var (
 	errorName   = regexp.MustCompile(`(?i)^err[A-Z]|missing|errs|errors|problems`)
 )
 
-// fails reports whether a block ends the program, makes an error, or adds to a list of them.
+// fails reports whether block exits the program, creates an error, or appends to a list of errors.
 func fails(block *ast.BlockStmt) (found bool) {
 	if block == nil {
 		return false
@@ -303,7 +304,7 @@ func fails(block *ast.BlockStmt) (found bool) {
 	return found
 }
 
-// holder names what holds the value of e. It looks through conversions and through changes of space and letter case.
+// holder returns the holder of e's value. It looks through conversions, trimming and case changes.
 func (u *uses) holder(e ast.Expr, stack []ast.Node) holder {
 	switch e := e.(type) {
 	case *ast.Ident:
@@ -352,10 +353,11 @@ func (u *uses) note(e ast.Expr, stack []ast.Node, found use) {
 	u.direct[h].add(found)
 }
 
-// commonFieldName are names of fields that unrelated structs share. A test of such a field says nothing about a setting.
+// commonFieldName matches field names that unrelated structs share. A check of such a field is no evidence about a
+// setting.
 var commonFieldName = regexp.MustCompile(`(?i)^(name|id|password|user|username|email|token|key|type|url|path|value|host|port|addr|address|status|title|mode)$`)
 
-// of sums up the uses of a value, the nearest first. It follows the value through five holders, and through one field.
+// of merges the uses of a value, nearest first. It follows the value through at most five holders and one field.
 func (u *uses) of(start holder) use {
 	type step struct {
 		holder
@@ -369,7 +371,7 @@ func (u *uses) of(start holder) use {
 			shared := s.in == nil && commonFieldName.MatchString(s.name)
 			if d := u.direct[s.holder]; d != nil && !shared {
 				further := *d
-				further.required = d.required && !sum.allowsEmpty // an earlier test keeps an empty value away
+				further.required = d.required && !sum.allowsEmpty // an earlier check handles the empty value
 				sum.add(further)
 			} else if d != nil && d.shape >= hostPort {
 				sum.add(use{shape: d.shape})

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// words are those of a name, in upper case.
+// words holds the words of a name, in upper case.
 type words []string
 
 var (
@@ -25,12 +25,12 @@ func wordsOf(name string) words {
 	return wordText.FindAllString(strings.ToUpper(wordStart.ReplaceAllString(name, "$1$3 $2$4")), -1)
 }
 
-// has reports whether one of the words is in a list that is separated by spaces.
+// has reports whether any of the words is in the space-separated list.
 func (w words) has(list string) bool {
 	return slices.ContainsFunc(w, func(word string) bool { return strings.Contains(" "+list+" ", " "+word+" ") })
 }
 
-// A role is what the name of a setting says that its value is.
+// A role is the kind of value that a setting's name suggests.
 type role int
 
 const (
@@ -45,7 +45,7 @@ const (
 	dbName
 	sslMode
 	toggle
-	timeSpan // of time
+	timeSpan // a duration
 	count
 	file
 	directory
@@ -53,7 +53,7 @@ const (
 	mode
 )
 
-// roles are by the last word of a name that has one.
+// roles lists the words that indicate each role. The last such word in a name decides.
 var roles = map[role]string{
 	port:      "PORT PGPORT DBPORT",
 	host:      "HOST HOSTNAME PGHOST DBHOST DOMAIN IP",
@@ -95,13 +95,13 @@ func roleOf(name string) role {
 	return other
 }
 
-// isListenSetting reports whether a setting is the program's own port or address.
+// isListenSetting reports whether the named setting is the port or address on which the program listens.
 func isListenSetting(name string) bool {
 	w, r := wordsOf(name), roleOf(name)
 	return (r == port || r == address) && (len(w) == 1 || w[len(w)-2:].has("HTTP SERVER APP API LISTEN BIND WEB SERVICE REST RUN BACKEND SRV") && !w.has("SMTP MAIL EMAIL GRPC METRICS"))
 }
 
-// generateValue gives a value that the program is likely to accept.
+// generateValue returns a value for v that the program is likely to accept.
 func (f *finder) generateValue(v variable) string {
 	w, r, k := wordsOf(v.name), roleOf(v.name), f.kindByName(v.name)
 	if v.shape == dsnText && (k == "" || k == f.database) {
@@ -146,7 +146,7 @@ func (f *finder) hasPortVariable(k Kind) bool {
 	return slices.ContainsFunc(f.vars.all, func(v *variable) bool { return roleOf(v.name) == port && f.kindByName(v.name) == k })
 }
 
-// serverValue gives the part of a server's address that a setting is for.
+// serverValue returns the part of a server's address or credentials that v is for, and whether v is such a setting.
 func serverValue(v variable, r role, k Kind) (string, bool) {
 	if k == "" || v.shape == boolean || v.shape == duration {
 		return "", false
@@ -178,7 +178,8 @@ func serverValue(v variable, r role, k Kind) (string, bool) {
 	return "", false
 }
 
-// portValue gives different names different ports, since the program may listen on them all.
+// portValue returns a port derived from the name of v. Different names get different ports, because the program may
+// listen on all of them.
 func portValue(v variable) string {
 	w, number := wordsOf(v.name), 0
 	for _, c := range v.name {
@@ -215,7 +216,8 @@ func numberValue(w words, r role) string {
 	return "10"
 }
 
-// secretValue has 32 characters, or as many as the source asks for. Different names get different secrets.
+// secretValue returns a secret of 32 characters, or of the length that the source requires. Different names get
+// different secrets.
 func secretValue(v variable) string {
 	text := "Aa1" + strings.ToLower(strings.Join(wordsOf(v.name), ""))
 	length := 32
@@ -260,7 +262,7 @@ var (
 	wordForPort = regexp.MustCompile(`(@|@tcp\(|://)[\w.-]+:[A-Za-z_]+([/)]|$)|\bport=([A-Za-z_]|\s|$)|@:|://:?/|@tcp\(:?\)`)
 )
 
-// isUsable reports whether a value that a file has for v is more than a placeholder, and has the syntax that v needs.
+// isUsable reports whether a value from a file is not a placeholder and has the syntax that v requires.
 func (f *finder) isUsable(v variable, value string) bool {
 	r := roleOf(v.name)
 	if placeholder.MatchString(value) && (r != other || !strings.Contains(value, "@")) {
@@ -298,7 +300,7 @@ var tlsOptions = []struct {
 	{regexp.MustCompile(`^(redis|amqp)s://`), "$1://"},
 }
 
-// adapt changes a value for the simulated machine, which has no TLS and no folders of a container image.
+// adapt adjusts a value for the simulated machine, which has neither TLS nor the directories of a container image.
 func (f *finder) adapt(name, value string) string {
 	rest, scheme := strings.CutPrefix(value, "file://")
 	r := roleOf(name)
