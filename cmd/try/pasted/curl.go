@@ -21,22 +21,22 @@ var (
 		'T': "upload-file", 'r': "range", 'G': "get", 'I': "head", 'o': "output", 'w': "write-out", 'm': "max-time",
 		'c': "cookie-jar", 'D': "dump-header", 'E': "cert",
 	}
-	// telling options have a value, and say what is asked for.
-	telling = strings.Fields(`request url url-query header user oauth2-bearer cookie user-agent referer range
+	// requestOptions options have a value, and say what is asked for.
+	requestOptions = strings.Fields(`request url url-query header user oauth2-bearer cookie user-agent referer range
 		data data-ascii data-binary data-raw data-urlencode json form form-string upload-file`)
-	// mute options have a value, and change nothing here.
-	mute = strings.Fields(`output write-out max-time connect-timeout retry retry-delay retry-max-time max-redirs limit-rate
+	// ignoredValueOptions options have a value, and change nothing here.
+	ignoredValueOptions = strings.Fields(`output write-out max-time connect-timeout retry retry-delay retry-max-time max-redirs limit-rate
 		cacert capath cert key cookie-jar dump-header resolve noproxy trace trace-ascii`)
-	// silent options have no value, and change nothing here.
-	silent = strings.Fields(`silent show-error include show-headers insecure verbose location location-trusted fail fail-with-body
+	// ignoredFlags options have no value, and change nothing here.
+	ignoredFlags = strings.Fields(`silent show-error include show-headers insecure verbose location location-trusted fail fail-with-body
 		compressed globoff no-buffer no-progress-meter progress-bar http1.0 http1.1 http2 http2-prior-knowledge http3 ipv4 ipv6
 		path-as-is basic remote-name remote-header-name retry-connrefused retry-all-errors ssl-no-revoke tlsv1.2 tlsv1.3`)
 )
 
-const silentLetters = "sSikvLfgNOJq#046"
+const ignoredShortFlags = "sSikvLfgNOJq#046"
 
 // A reader gets the text of a file that a command names.
-type reader func(name string) (string, error)
+type fileReader func(name string) (string, error)
 
 func readFile(name string) (string, error) {
 	if name == "-" {
@@ -52,7 +52,7 @@ func readFile(name string) (string, error) {
 // curl is a call of curl, as far as it was read.
 type curl struct {
 	draft
-	read        reader
+	read        fileReader
 	url         string
 	data, query []string
 	fields      []field
@@ -63,7 +63,7 @@ type curl struct {
 }
 
 // parseCurl reads the command at the start of a text.
-func parseCurl(text string, read reader) (r web.Request, rest string, err error) {
+func parseCurl(text string, read fileReader) (r web.Request, rest string, err error) {
 	var words []string
 	if forCmd(text) {
 		words, rest, err = cmdWords(text)
@@ -90,7 +90,7 @@ func (c *curl) option(words []string) (others []string, err error) {
 	word, others := words[0], words[1:]
 	var name, value string
 	var given bool
-	switch letters := strings.TrimLeft(strings.TrimPrefix(word, "-"), silentLetters); {
+	switch letters := strings.TrimLeft(strings.TrimPrefix(word, "-"), ignoredShortFlags); {
 	case strings.IndexAny(word, "‘’“”–—") == 0:
 		return nil, errTypographic(word)
 	case !strings.HasPrefix(word, "-"):
@@ -110,8 +110,8 @@ func (c *curl) option(words []string) (others []string, err error) {
 		c.inQuery = true
 	case name == "head":
 		c.method = http.MethodHead
-	case slices.Contains(silent, name):
-	case !slices.Contains(telling, name) && !slices.Contains(mute, name):
+	case slices.Contains(ignoredFlags, name):
+	case !slices.Contains(requestOptions, name) && !slices.Contains(ignoredValueOptions, name):
 		return nil, fmt.Errorf("%s is an option of curl that is not known here; leave it out", firstLine(word))
 	case !given && len(others) == 0:
 		return nil, fmt.Errorf("%s needs a value", word)
@@ -157,7 +157,7 @@ func (c *curl) set(name, value string) (err error) {
 	case "range":
 		c.add("Range", "bytes="+value)
 	case "user":
-		c.add("Authorization", basic(value))
+		c.add("Authorization", basicAuth(value))
 	case "oauth2-bearer":
 		c.add("Authorization", "Bearer "+value)
 	default:
@@ -244,7 +244,7 @@ func (c *curl) finish() (r web.Request, err error) {
 		c.suggestType()
 	}
 	if c.recorded = strings.HasPrefix(c.get("User-Agent"), "Mozilla/") || c.find("Sec-Fetch-Mode") >= 0 || c.find("Sec-Ch-Ua") >= 0; c.recorded {
-		c.mendCopy()
+		c.fixBrowserEscapes()
 	}
 	return c.request(), nil
 }
@@ -253,17 +253,17 @@ func (c *curl) suggestType() {
 	switch {
 	case slices.Contains(c.removed, "content-type"):
 	case c.json:
-		c.suggest("Content-Type", jsonType)
-		c.suggest("Accept", jsonType)
+		c.setDefault("Content-Type", jsonType)
+		c.setDefault("Accept", jsonType)
 	case startOfJSON.MatchString(c.body):
-		c.suggest("Content-Type", jsonType)
+		c.setDefault("Content-Type", jsonType)
 	case strings.Contains(c.body, "="):
-		c.suggest("Content-Type", formType)
+		c.setDefault("Content-Type", formType)
 	}
 }
 
-// mendCopy undoes what Firefox and Safari get wrong when they write a command for a POSIX shell.
-func (c *curl) mendCopy() {
+// fixBrowserEscapes undoes what Firefox and Safari get wrong when they write a command for a POSIX shell.
+func (c *curl) fixBrowserEscapes() {
 	for _, text := range []*string{&c.path, &c.body} {
 		if strings.Count(*text, "^&") == strings.Count(*text, "&") { // Firefox 140 escapes as for Windows
 			*text = strings.ReplaceAll(*text, "^&", "&")

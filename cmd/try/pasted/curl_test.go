@@ -17,7 +17,7 @@ const note = `{"a":"It's 100%d & \"so\"!\n","b":["é😀","$5 ^ C:\\"]}`
 
 var posted = web.Request{Method: "POST", Path: "/n?f[0]=a%20b&c=d", Header: isJSON + "Cookie: s=1\n", Body: note}
 
-var understood = map[string]web.Request{
+var validLines = map[string]web.Request{
 	"/a":                               {Method: "GET", Path: "/a"},
 	"PUT /value hello you":             {Method: "PUT", Path: "/value", Body: "hello you"},
 	"PUT\thttp://x:1/value  a\nb":      {Method: "PUT", Path: "/value", Body: "a\nb"},
@@ -93,14 +93,14 @@ var understood = map[string]web.Request{
 }
 
 func TestRequests(t *testing.T) {
-	for line, want := range understood {
+	for line, want := range validLines {
 		if got, err := Request(line); err != nil || got != want {
 			t.Errorf("%s\ngot  %#v, %v\nwant %#v", line, got, err, want)
 		}
 	}
 }
 
-var refusedLines = map[string]string{
+var invalidLines = map[string]string{
 	"": "write it like", "hello": "write it like", "put /a b": "write it like",
 	"curl":                          "no address",
 	"curl ws://x":                   "ws://",
@@ -125,7 +125,7 @@ var refusedLines = map[string]string{
 }
 
 func TestRefusedLines(t *testing.T) {
-	for line, cause := range refusedLines {
+	for line, cause := range invalidLines {
 		if got, err := Request(line); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%q: %v, %v; want %q", line, got, err, cause)
 		}

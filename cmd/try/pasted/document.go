@@ -154,8 +154,8 @@ func asJSON(of any) string {
 
 // A document has references to its own parts.
 type document struct {
-	root    object
-	outside string // the first reference to another file that was needed
+	root        object
+	externalRef string // the first reference to another file that was needed
 }
 
 // object is a part of the document, wherever it stands. Members beside a reference replace those behind it.
@@ -179,8 +179,8 @@ func (d *document) object(of any) object {
 func (d *document) at(reference string) (part any) {
 	path, inside := strings.CutPrefix(reference, "#")
 	if !inside {
-		if d.outside == "" {
-			d.outside = reference
+		if d.externalRef == "" {
+			d.externalRef = reference
 		}
 		return nil
 	}

@@ -47,15 +47,15 @@ func (d *draft) get(name string) string {
 	return ""
 }
 
-// suggest adds a header unless it is there.
-func (d *draft) suggest(name, value string) {
+// setDefault adds a header unless it is there.
+func (d *draft) setDefault(name, value string) {
 	if value != "" && d.find(name) < 0 {
 		d.add(name, value)
 	}
 }
 
 func (d *draft) replace(name, value string) {
-	d.suggest(name, value)
+	d.setDefault(name, value)
 	d.headers[d.find(name)].value = value
 }
 
@@ -79,11 +79,11 @@ func (d *draft) addQuery(query string) {
 }
 
 var (
-	// spoiling headers are about a connection, or get an answer that does not show the value.
-	spoiling = strings.Fields(`accept-encoding connection content-length expect http2-settings if-modified-since if-none-match
+	// droppedHeaders headers are about a connection, or get an answer that does not show the value.
+	droppedHeaders = strings.Fields(`accept-encoding connection content-length expect http2-settings if-modified-since if-none-match
 		keep-alive proxy-authorization proxy-connection te transfer-encoding upgrade`)
-	// incidental headers are about a browser, the page that it showed, or what it had in its cache.
-	incidental = strings.Fields(`accept-language alt-used authority cache-control dnt host if-match if-range if-unmodified-since origin
+	// browserHeaders headers are about a browser, the page that it showed, or what it had in its cache.
+	browserHeaders = strings.Fields(`accept-language alt-used authority cache-control dnt host if-match if-range if-unmodified-since origin
 		postman-token pragma priority range referer referrer-policy upgrade-insecure-requests user-agent`)
 )
 
@@ -94,10 +94,10 @@ func (d *draft) keeps(h header) bool {
 		return false
 	case strings.HasPrefix(name, "if-") && h.value == "*": // it names no version
 		return true
-	case slices.Contains(spoiling, name), name == "host" && h.value == d.host:
+	case slices.Contains(droppedHeaders, name), name == "host" && h.value == d.host:
 		return false
 	default:
-		return !d.recorded || !slices.Contains(incidental, name) && !strings.HasPrefix(name, "sec-")
+		return !d.recorded || !slices.Contains(browserHeaders, name) && !strings.HasPrefix(name, "sec-")
 	}
 }
 
@@ -105,9 +105,9 @@ var oneLine = strings.NewReplacer("\r", " ", "\n", " ")
 
 func (d *draft) request() web.Request {
 	if d.user != "" {
-		d.suggest("Authorization", basic(d.user))
+		d.setDefault("Authorization", basicAuth(d.user))
 	}
-	r := web.Request{Method: d.method, Path: d.protect(escapePath(d.path), "%24", fieldName), Body: d.body}
+	r := web.Request{Method: d.method, Path: d.escapeDollars(escapePath(d.path), "%24", fieldName), Body: d.body}
 	for _, h := range d.headers {
 		if d.keeps(h) {
 			r.Header += oneLine.Replace(h.name+": "+h.value) + "\n"
@@ -115,9 +115,9 @@ func (d *draft) request() web.Request {
 	}
 	switch kind := strings.ToLower(d.get("Content-Type")); {
 	case startOfJSON.MatchString(r.Body):
-		r.Body = d.protect(r.Body, `\u0024`, memberName)
+		r.Body = d.escapeDollars(r.Body, `\u0024`, memberName)
 	case strings.HasPrefix(kind, formType):
-		r.Body = d.protect(r.Body, "%24", fieldName)
+		r.Body = d.escapeDollars(r.Body, "%24", fieldName)
 	}
 	return r
 }
@@ -131,9 +131,9 @@ var (
 // reserved words stand for values that package web makes up.
 var reserved = []string{"$value", "$number", "$newid", "$client"}
 
-// protect escapes each $ that is data, so that package web puts nothing in its place. Where a person may have
+// escapeDollars escapes each $ that is data, so that package web puts nothing in its place. Where a person may have
 // written $token or $id, only names such as "$set": and $filter= are data.
-func (d *draft) protect(text, escaped string, names *regexp.Regexp) string {
+func (d *draft) escapeDollars(text, escaped string, names *regexp.Regexp) string {
 	if d.literal {
 		names = placeholder
 	}
@@ -145,7 +145,7 @@ func (d *draft) protect(text, escaped string, names *regexp.Regexp) string {
 	})
 }
 
-func basic(user string) string {
+func basicAuth(user string) string {
 	if !strings.Contains(user, ":") {
 		user += ":"
 	}

@@ -50,7 +50,7 @@ var (
 )
 
 // parseField reads the value of --form: name=text, name=@file to upload it, or name=<file for its text.
-func parseField(text string, verbatim bool, read reader) (f field, err error) {
+func parseField(text string, verbatim bool, read fileReader) (f field, err error) {
 	var found bool
 	if f.name, f.value, found = strings.Cut(text, "="); !found {
 		return f, fmt.Errorf("%q is no field; write it like name=value", firstLine(text))
@@ -77,7 +77,7 @@ func parseField(text string, verbatim bool, read reader) (f field, err error) {
 }
 
 // urlencoded reads the value of --data-urlencode: text, name=text, @file or name@file. $value and its like stay.
-func urlencoded(text string, read reader) (encoded string, err error) {
+func urlencoded(text string, read fileReader) (encoded string, err error) {
 	name, value, found := strings.Cut(text, "=")
 	if !found {
 		if name, value, found = strings.Cut(text, "@"); !found {

@@ -19,8 +19,8 @@ import (
 // An entry of an HTTP archive is a request and what became of it.
 type entry struct {
 	draft
-	static bool   // it gets a part of a page: a script, a style, a picture
-	answer string // the body of the answer
+	static       bool   // it gets a part of a page: a script, a style, a picture
+	responseBody string // the body of the answer
 }
 
 // parseHAR reads the requests that went to the service, each once.
@@ -41,7 +41,7 @@ func parseHAR(recorded []any) (all web.Requests, err error) {
 	if len(entries) == 0 {
 		return nil, errors.New("all its requests get scripts, styles or pictures; record some that read and write data")
 	}
-	host, seen := service(entries, site), map[web.Request]bool{}
+	host, seen := serviceHost(entries, site), map[web.Request]bool{}
 	tokens := map[string]string{} // the names of what answers gave, by its text
 	for _, e := range entries {
 		if e.host != host {
@@ -51,7 +51,7 @@ func parseHAR(recorded []any) (all web.Requests, err error) {
 		if r := e.request(); !seen[r] {
 			all, seen[r] = append(all, r), true
 		}
-		e.noteTokens(tokens)
+		e.recordTokens(tokens)
 	}
 	return all, nil
 }
@@ -90,7 +90,7 @@ func parseEntry(of object) (e entry, ok bool) {
 	}
 	e.setBody(asObject(request["postData"]))
 	kind := asText(content["mimeType"])
-	e.answer = contentOf(content)
+	e.responseBody = contentOf(content)
 	e.static = !e.writes() && (slices.Contains(staticKinds, asText(of["_resourceType"])) || staticType.MatchString(kind) || staticPath.MatchString(e.path))
 	endless := asText(response["status"]) == "101" || strings.EqualFold(e.get("Upgrade"), "websocket") || strings.HasPrefix(kind, "text/event-stream")
 	return e, method.MatchString(e.method) && e.method != http.MethodOptions && e.method != http.MethodConnect && !endless
@@ -116,14 +116,14 @@ func contentOf(body object) string {
 }
 
 func (e *entry) setBody(data object) {
-	e.suggest("Content-Type", asText(data["mimeType"]))
+	e.setDefault("Content-Type", asText(data["mimeType"]))
 	switch fields := pairs(data["params"]); {
 	case contentOf(data) != "" || fields == nil:
 		e.body = contentOf(data)
 	case strings.HasPrefix(strings.ToLower(e.get("Content-Type")), multipartType):
 		e.setMultipart(fields)
 	default:
-		e.suggest("Content-Type", formType)
+		e.setDefault("Content-Type", formType)
 		e.body = encodeFields(fields)
 	}
 }
@@ -145,9 +145,9 @@ func encodeFields(fields []field) string {
 	return strings.Join(parts, "&")
 }
 
-// service is the host that the recording is about. One on the local network comes before one of the site that was
+// serviceHost is the host that the recording is about. One on the local network comes before one of the site that was
 // opened first, and that before all others. Among equals it is the one that gets most writes, and then most requests.
-func service(entries []entry, site string) string {
+func serviceHost(entries []entry, site string) string {
 	writes, requests := map[string]int{}, map[string]int{}
 	for _, e := range entries {
 		if requests[e.host]++; e.writes() {
@@ -178,12 +178,12 @@ func siteOf(host string) string {
 	return strings.Join(labels[max(len(labels)-2, 0):], ".")
 }
 
-// noteTokens remembers what a login may have given.
-func (e *entry) noteTokens(tokens map[string]string) {
+// recordTokens remembers what a login may have given.
+func (e *entry) recordTokens(tokens map[string]string) {
 	if !e.writes() {
 		return
 	}
-	members := web.Members(e.answer)
+	members := web.Members(e.responseBody)
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		if word := "$" + name; len(members[name]) >= 16 && placeholder.FindString(word) == word && !slices.Contains(reserved, word) {
 			tokens[members[name]] = word

@@ -14,15 +14,15 @@ var (
 	signUp    = regexp.MustCompile(`(?i)register|sign[-_]?up|/users/?$`)
 )
 
-// logIn lets the operations that need a token send the one that another operation answers, if there is such a one.
+// addAuthorization lets the operations that need a token send the one that another operation answers, if there is such a one.
 // Those that make an account come first, and after them those that log in.
-func logIn(operations []*operation) {
+func addAuthorization(operations []*operation) {
 	turn, token := map[*operation]int{}, ""
 	for _, o := range operations {
 		if o.method != http.MethodPost || o.needsToken() {
 			continue
 		}
-		name := o.answeredToken()
+		name := o.responseTokenField()
 		if token = cmp.Or(token, name); signUp.MatchString(o.route) {
 			turn[o] = -2
 		} else if name != "" {
@@ -39,8 +39,8 @@ func logIn(operations []*operation) {
 
 // needsToken tells whether the operation takes one in the header Authorization.
 func (o *operation) needsToken() bool {
-	schemes := asObject(either(asObject(o.root["components"])["securitySchemes"], o.root["securityDefinitions"]))
-	for _, requirement := range asList(either(o.own["security"], o.root["security"])) {
+	schemes := asObject(firstNonNil(asObject(o.root["components"])["securitySchemes"], o.root["securityDefinitions"]))
+	for _, requirement := range asList(firstNonNil(o.own["security"], o.root["security"])) {
 		for name := range asObject(requirement) {
 			s := o.object(schemes[name])
 			if s["type"] == "oauth2" || strings.EqualFold(asText(s["scheme"]), "bearer") || strings.EqualFold(asText(s["name"]), "Authorization") {
@@ -51,19 +51,19 @@ func (o *operation) needsToken() bool {
 	return false
 }
 
-// answeredToken is the name of the member of its answer that is a token, or "".
-func (o *operation) answeredToken() string {
+// responseTokenField is the name of the member of its answer that is a token, or "".
+func (o *operation) responseTokenField() string {
 	s := sampler{document: o.document}
 	var level []any
 	for _, status := range []string{"200", "201"} {
 		response := o.object(o.object(o.own["responses"])[status])
 		content := asObject(response["content"])
-		level = append(level, response["schema"], asObject(either(content[jsonType], content["*/*"]))["schema"])
+		level = append(level, response["schema"], asObject(firstNonNil(content[jsonType], content["*/*"]))["schema"])
 	}
 	for range 2 { // many wrap their answers, as in "data"
 		var next []any
 		for _, schema := range level {
-			properties := asObject(s.flat(schema, 0)["properties"])
+			properties := asObject(s.flatten(schema, 0)["properties"])
 			for _, name := range slices.Sorted(maps.Keys(properties)) {
 				if tokenName.MatchString(name) {
 					return name

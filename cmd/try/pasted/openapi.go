@@ -46,13 +46,13 @@ func parseOpenAPI(root object) (all web.Requests, err error) {
 			}
 		}
 	}
-	if d.outside != "" {
-		return nil, fmt.Errorf("it refers to another file, %s; bundle the description into one", d.outside)
+	if d.externalRef != "" {
+		return nil, fmt.Errorf("it refers to another file, %s; bundle the description into one", d.externalRef)
 	}
 	if len(operations) == 0 {
 		return nil, errors.New("there is no operation in it")
 	}
-	logIn(operations)
+	addAuthorization(operations)
 	for _, o := range operations {
 		all = append(all, WithType(o.request()))
 	}
@@ -142,7 +142,7 @@ var serverHost = regexp.MustCompile(`^(?:(?:[^/]*:)?//[^/]*|[^/.][^/]*[.:][^/]*|
 
 // value is the example of a parameter or a body, or else one that its schema allows.
 func (o *operation) value(of object) any {
-	if example := either(of["example"], of["x-example"]); example != nil {
+	if example := firstNonNil(of["example"], of["x-example"]); example != nil {
 		return example
 	}
 	named := asObject(of["examples"])
@@ -154,12 +154,12 @@ func (o *operation) value(of object) any {
 	if content := asObject(of["content"]); len(content) > 0 {
 		return asJSON(o.value(asObject(content[slices.Min(slices.Collect(maps.Keys(content)))])))
 	}
-	s := sampler{document: o.document, makes: o.method == http.MethodPost}
-	return s.sample(either(of["schema"], of), asText(of["name"]), 0) // OpenAPI 2 has the schema in the parameter
+	s := sampler{document: o.document, creates: o.method == http.MethodPost}
+	return s.sample(firstNonNil(of["schema"], of), asText(of["name"]), 0) // OpenAPI 2 has the schema in the parameter
 }
 
-// either is the first value that is not nil.
-func either(a, b any) any {
+// firstNonNil is the first value that is not nil.
+func firstNonNil(a, b any) any {
 	if a != nil {
 		return a
 	}
@@ -195,7 +195,7 @@ func addValue(query url.Values, name string, value any, explode bool) {
 // consumed is a body of OpenAPI 2 as OpenAPI 3 describes it, with the media types that contain a word.
 func (o *operation) consumed(body object, word, otherwise string) object {
 	content := object{}
-	for _, kind := range asList(either(o.own["consumes"], o.root["consumes"])) {
+	for _, kind := range asList(firstNonNil(o.own["consumes"], o.root["consumes"])) {
 		if strings.Contains(asText(kind), word) {
 			content[asText(kind)] = body
 		}
@@ -210,7 +210,7 @@ func (o *operation) consumed(body object, word, otherwise string) object {
 func asMembers(parameters []object) object {
 	properties := object{}
 	for _, p := range parameters {
-		properties[asText(p["name"])] = either(p["schema"], p)
+		properties[asText(p["name"])] = firstNonNil(p["schema"], p)
 	}
 	return object{"schema": object{"properties": properties}}
 }
@@ -248,18 +248,18 @@ func (o *operation) setContent(content object) {
 		text = asJSON(text)
 	}
 	if o.body = text; !strings.Contains(kind, "*") {
-		o.suggest("Content-Type", kind)
+		o.setDefault("Content-Type", kind)
 	}
 }
 
 // fields are the members of a form. Those that the schema calls binary are files.
 func (o *operation) fields(members object, schema any) (all []field) {
 	s := sampler{document: o.document}
-	properties := asObject(s.flat(schema, 0)["properties"])
+	properties := asObject(s.flatten(schema, 0)["properties"])
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		property := s.flat(properties[name], 0)
+		property := s.flatten(properties[name], 0)
 		if property["items"] != nil {
-			property = s.flat(property["items"], 0)
+			property = s.flatten(property["items"], 0)
 		}
 		f := field{name: name}
 		if property["type"] == "file" || property["format"] == "binary" || property["contentMediaType"] != nil {

@@ -18,9 +18,9 @@ import (
 func Request(line string) (web.Request, error) {
 	line = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff"))
 	if !command.MatchString(line) {
-		return plain(line)
+		return parsePlain(line)
 	}
-	r, rest, err := first(line, readFile)
+	r, rest, err := parseFirst(line, readFile)
 	if rest = skipBlank(rest); err == nil && rest != "" {
 		return r, fmt.Errorf("%q follows the request; give each one by itself, or end the line before with a backslash", firstLine(rest))
 	}
@@ -31,7 +31,7 @@ func Request(line string) (web.Request, error) {
 // It may be in UTF-8 or UTF-16.
 func File(data []byte) (web.Requests, error) { return parseFile(data, readFile) }
 
-func parseFile(data []byte, read reader) (all web.Requests, err error) {
+func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
 	text, err := decode(data)
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func parseFile(data []byte, read reader) (all web.Requests, err error) {
 		return parseDocument(text)
 	}
 	for rest := skipBlank(text); rest != ""; {
-		r, after, err := first(rest, read)
+		r, after, err := parseFirst(rest, read)
 		if err != nil {
 			return nil, fmt.Errorf("line %d, %q: %w", lineAt(text, len(text)-len(rest)), firstLine(rest), err)
 		}
@@ -100,12 +100,12 @@ func firstLine(text string) string {
 	return line
 }
 
-// first reads the request at the start of a text.
-func first(text string, read reader) (r web.Request, rest string, err error) {
+// parseFirst reads the request at the start of a text.
+func parseFirst(text string, read fileReader) (r web.Request, rest string, err error) {
 	switch at := command.FindStringSubmatchIndex(text); {
 	case at == nil:
 		line := continued.FindString(text)
-		r, err = plain(strings.ReplaceAll(line, "\\\n", " "))
+		r, err = parsePlain(strings.ReplaceAll(line, "\\\n", " "))
 		return r, text[len(line):], err
 	case at[2] >= 0:
 		return parseCurl(text[at[2]:], read)
@@ -115,8 +115,8 @@ func first(text string, read reader) (r web.Request, rest string, err error) {
 	return r, "", errPowerShell
 }
 
-// plain reads a method, a path and a body.
-func plain(line string) (r web.Request, err error) {
+// parsePlain reads a method, a path and a body.
+func parsePlain(line string) (r web.Request, err error) {
 	r.Method, line = cutWord(line)
 	r.Path, r.Body = cutWord(line)
 	if r.Path == "" {

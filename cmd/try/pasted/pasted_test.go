@@ -65,7 +65,7 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
-var refusedFiles = map[string]string{
+var invalidFiles = map[string]string{
 	"":                              "no request in it",
 	"GET /a\n\nhello":               `line 3, "hello": write it like`,
 	"{":                             "cut off",
@@ -85,7 +85,7 @@ var refusedFiles = map[string]string{
 }
 
 func TestRefusedFiles(t *testing.T) {
-	for text, cause := range refusedFiles {
+	for text, cause := range invalidFiles {
 		if all, err := File([]byte(text)); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%q: %v, %v; want %q", text, all, err, cause)
 		}
@@ -97,10 +97,10 @@ func FuzzFile(f *testing.F) {
 	for _, text := range []string{commands, archive, description, swagger, schemas} {
 		f.Add([]byte(text))
 	}
-	for line := range understood {
+	for line := range validLines {
 		f.Add([]byte(line))
 	}
-	for _, refused := range []map[string]string{refusedLines, refusedFiles} {
+	for _, refused := range []map[string]string{invalidLines, invalidFiles} {
 		for text := range refused {
 			f.Add([]byte(text))
 		}

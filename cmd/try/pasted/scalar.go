@@ -69,11 +69,11 @@ func sampleText(schema object, name string) string {
 		text = formats[cmp.Or(strings.ToLower(found[1]), "date-time")]
 	}
 	text = cmp.Or(text, anyText)
-	least, _ := bound(schema["minLength"])
-	least = min(max(least, 0), longest)
-	text += strings.Repeat("x", max(int(least)-len(text), 0))
-	if most, given := bound(schema["maxLength"]); given && most >= 0 && most < float64(len(text)) {
-		text = text[:int(most)]
+	minLen, _ := bound(schema["minLength"])
+	minLen = min(max(minLen, 0), maxLength)
+	text += strings.Repeat("x", max(int(minLen)-len(text), 0))
+	if maxLen, given := bound(schema["maxLength"]); given && maxLen >= 0 && maxLen < float64(len(text)) {
+		text = text[:int(maxLen)]
 	}
 	pattern := asText(schema["pattern"])
 	if matches, err := regexp.MatchString(pattern, text); matches || err != nil { // Go lacks some of the syntax of JavaScript
@@ -81,7 +81,7 @@ func sampleText(schema object, name string) string {
 	}
 	tree, err := syntax.Parse(pattern, syntax.Perl)
 	for more := 1; err == nil; more *= 2 {
-		if text = matching(tree, more); utf8.RuneCountInString(text) >= int(least) || more > longest {
+		if text = matching(tree, more); utf8.RuneCountInString(text) >= int(minLen) || more > maxLength {
 			break
 		}
 	}
@@ -106,7 +106,7 @@ func matching(e *syntax.Regexp, times int) string {
 				times = min(times, e.Max)
 			}
 		}
-		return strings.Repeat(part, min(times, longest/max(len(part), 1)))
+		return strings.Repeat(part, min(times, maxLength/max(len(part), 1)))
 	case syntax.OpConcat:
 		var b strings.Builder
 		for _, part := range e.Sub {

@@ -9,31 +9,31 @@ import (
 
 // Limits of one value. Schemas may have themselves as members, and hundreds of others.
 const (
-	deepest     = 8    // objects within objects
-	optional    = 2    // so deep, they get only the members that they need
-	mostSchemas = 5000 // that are looked at
-	longest     = 1000 // letters of a text
-	mostItems   = 20
+	maxDepth         = 8    // objects within objects
+	maxOptionalDepth = 2    // so deep, they get only the members that they need
+	maxSchemas       = 5000 // that are looked at
+	maxLength        = 1000 // letters of a text
+	maxItems         = 20
 )
 
 // A sampler makes one value.
 type sampler struct {
 	*document
-	makes  bool     // the value is for a new thing, whose id the service chooses
-	within []string // the references that lead to the current schema
-	seen   int
+	creates bool     // the value is for a new thing, whose id the service chooses
+	within  []string // the references that lead to the current schema
+	seen    int
 }
 
-// flat is a schema with its parts merged in: all of allOf, and one of oneOf and anyOf.
-func (s *sampler) flat(of any, depth int) object {
-	if s.seen++; s.seen > mostSchemas || depth > deepest {
+// flatten is a schema with its parts merged in: all of allOf, and one of oneOf and anyOf.
+func (s *sampler) flatten(of any, depth int) object {
+	if s.seen++; s.seen > maxSchemas || depth > maxDepth {
 		return nil
 	}
 	schema := s.object(of)
 	parts := slices.Clone(asList(schema["allOf"]))
 	choices := slices.Concat(asList(schema["oneOf"]), asList(schema["anyOf"]))
 	var choice any
-	if at := slices.IndexFunc(choices, func(c any) bool { return s.object(c)["type"] != "null" && !s.repeats(c) }); at >= 0 {
+	if at := slices.IndexFunc(choices, func(c any) bool { return s.object(c)["type"] != "null" && !s.isRecursive(c) }); at >= 0 {
 		choice = choices[at]
 		parts = append(parts, choice)
 	}
@@ -42,14 +42,14 @@ func (s *sampler) flat(of any, depth int) object {
 	fillIn(properties, asObject(schema["properties"]))
 	required := slices.Clone(asList(schema["required"]))
 	for _, part := range slices.Backward(parts) { // a later part refines an earlier one
-		flat := s.flat(part, depth+1)
+		flat := s.flatten(part, depth+1)
 		fillIn(whole, flat)
 		fillIn(properties, asObject(flat["properties"]))
 		required = append(required, asList(flat["required"])...)
 	}
 	if reference := asText(asObject(choice)["$ref"]); reference != "" && asObject(schema["discriminator"]) != nil {
 		discriminator := asObject(schema["discriminator"])
-		if name := asText(discriminator["propertyName"]); given(s.object(properties[name])) == nil {
+		if name := asText(discriminator["propertyName"]); explicitValue(s.object(properties[name])) == nil {
 			properties[name] = object{"const": kindOf(reference, asObject(discriminator["mapping"]))}
 		}
 	}
@@ -78,14 +78,14 @@ func references(of any) (all []string) {
 	return all
 }
 
-// repeats tells whether a schema is one of those that it is within.
-func (s *sampler) repeats(of any) bool {
+// isRecursive tells whether a schema is one of those that it is within.
+func (s *sampler) isRecursive(of any) bool {
 	all := references(of)
 	return len(all) == 1 && slices.Contains(s.within, all[0])
 }
 
-// given is the value that a schema names itself, or nil.
-func given(schema object) any {
+// explicitValue is the value that a schema names itself, or nil.
+func explicitValue(schema object) any {
 	candidates := slices.Concat([]any{schema["const"], schema["example"], schema["x-example"]}, asList(schema["examples"]), []any{schema["default"]}, asList(schema["enum"]))
 	for _, value := range candidates {
 		if value != nil && value != "" {
@@ -97,11 +97,11 @@ func given(schema object) any {
 
 // sample is a value that a schema allows for a member of that name. It is nil where the schema would repeat itself.
 func (s *sampler) sample(of any, name string, depth int) any {
-	if s.repeats(of) {
+	if s.isRecursive(of) {
 		return nil
 	}
-	schema := s.flat(of, depth)
-	if value := given(schema); value != nil || schema == nil {
+	schema := s.flatten(of, depth)
+	if value := explicitValue(schema); value != nil || schema == nil {
 		return value
 	}
 	if all := references(of); len(all) == 1 {
@@ -146,10 +146,10 @@ func (s *sampler) members(schema object, depth int) object {
 	required := texts(schema["required"])
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
 		needed := slices.Contains(required, name)
-		if !needed && (depth >= optional || s.makes && depth == 0 && strings.EqualFold(name, "id")) {
+		if !needed && (depth >= maxOptionalDepth || s.creates && depth == 0 && strings.EqualFold(name, "id")) {
 			continue
 		}
-		if s.flat(properties[name], depth+1)["readOnly"] == true {
+		if s.flatten(properties[name], depth+1)["readOnly"] == true {
 			continue
 		}
 		if value := s.sample(properties[name], name, depth+1); value != nil || needed {
@@ -169,8 +169,8 @@ func (s *sampler) items(schema object, name string, depth int) []any {
 	for _, of := range asList(schema["prefixItems"]) {
 		all = append(all, s.sample(of, name, depth+1))
 	}
-	least, _ := bound(schema["minItems"])
-	for float64(len(all)) < min(max(least, 1), mostItems) {
+	minItems, _ := bound(schema["minItems"])
+	for float64(len(all)) < min(max(minItems, 1), maxItems) {
 		// A list is not a level of its own: its elements get the members that one object in its place would.
 		value := s.sample(schema["items"], name, depth)
 		if value == nil {

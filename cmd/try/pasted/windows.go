@@ -6,19 +6,19 @@ import (
 )
 
 var (
-	signOfCmd   = regexp.MustCompile(`\s\^(?:"|\s|$)|\^\\\^"|\^%\^|"\[?\{""`)
-	signOfShell = regexp.MustCompile("\\s\\$?'|\\s[\\\\`]\\s*$")
+	cmdSyntax   = regexp.MustCompile(`\s\^(?:"|\s|$)|\^\\\^"|\^%\^|"\[?\{""`)
+	posixSyntax = regexp.MustCompile("\\s\\$?'|\\s[\\\\`]\\s*$")
 	// caretLines are a line and those that its carets add to it.
 	caretLines = regexp.MustCompile(`^(?:.*\^[ \t\r]*\n(?:\r?\n)?)*.*`)
-	// signOfBrowser: browsers put a caret before each sign, within quotes too.
-	signOfBrowser = regexp.MustCompile(`\^"|\^%\^|\^&`)
-	caretGap      = regexp.MustCompile(`^\^(?:[ \t\r]*\n|[ \t]+)`)
+	// browserEscapes: browsers put a caret before each sign, within quotes too.
+	browserEscapes = regexp.MustCompile(`\^"|\^%\^|\^&`)
+	caretGap       = regexp.MustCompile(`^\^(?:[ \t\r]*\n|[ \t]+)`)
 )
 
 // forCmd tells by its first line whether a command is written for cmd.exe.
 func forCmd(text string) bool {
 	line, _, _ := strings.Cut(text, "\n")
-	cmd, shell := signOfCmd.FindStringIndex(line), signOfShell.FindStringIndex(line)
+	cmd, shell := cmdSyntax.FindStringIndex(line), posixSyntax.FindStringIndex(line)
 	if cmd == nil {
 		return shell == nil && strings.HasPrefix(strings.ToLower(line), "curl.exe")
 	}
@@ -28,7 +28,7 @@ func forCmd(text string) bool {
 // cmdWords splits the first command of a text. On Windows cmd.exe removes the carets, and then the program splits the line.
 func cmdWords(text string) (words []string, rest string, err error) {
 	lines := caretLines.FindString(text)
-	copied := signOfBrowser.MatchString(lines)
+	copied := browserEscapes.MatchString(lines)
 	line := withoutCarets(strings.ReplaceAll(lines, "\r\n", "\n"), copied)
 	for {
 		line = strings.TrimLeft(line, " \t\r\n")
