@@ -15,19 +15,19 @@ import (
 )
 
 var (
-	// longNames are those of the short options.
+	// longNames maps short options to their long names.
 	longNames = map[byte]string{
 		'X': "request", 'd': "data", 'H': "header", 'u': "user", 'b': "cookie", 'A': "user-agent", 'e': "referer", 'F': "form",
 		'T': "upload-file", 'r': "range", 'G': "get", 'I': "head", 'o': "output", 'w': "write-out", 'm': "max-time",
 		'c': "cookie-jar", 'D': "dump-header", 'E': "cert",
 	}
-	// requestOptions options have a value, and say what is asked for.
+	// requestOptions take a value and affect the request.
 	requestOptions = strings.Fields(`request url url-query header user oauth2-bearer cookie user-agent referer range
 		data data-ascii data-binary data-raw data-urlencode json form form-string upload-file`)
-	// ignoredValueOptions options have a value, and change nothing here.
+	// ignoredValueOptions take a value and do not affect the request.
 	ignoredValueOptions = strings.Fields(`output write-out max-time connect-timeout retry retry-delay retry-max-time max-redirs limit-rate
 		cacert capath cert key cookie-jar dump-header resolve noproxy trace trace-ascii`)
-	// ignoredFlags options have no value, and change nothing here.
+	// ignoredFlags take no value and do not affect the request.
 	ignoredFlags = strings.Fields(`silent show-error include show-headers insecure verbose location location-trusted fail fail-with-body
 		compressed globoff no-buffer no-progress-meter progress-bar http1.0 http1.1 http2 http2-prior-knowledge http3 ipv4 ipv6
 		path-as-is basic remote-name remote-header-name retry-connrefused retry-all-errors ssl-no-revoke tlsv1.2 tlsv1.3`)
@@ -35,7 +35,7 @@ var (
 
 const ignoredShortFlags = "sSikvLfgNOJq#046"
 
-// A reader gets the text of a file that a command names.
+// A fileReader returns the contents of a file that a command names.
 type fileReader func(name string) (string, error)
 
 func readFile(name string) (string, error) {
@@ -49,20 +49,20 @@ func readFile(name string) (string, error) {
 	return string(text), err
 }
 
-// curl is a call of curl, as far as it was read.
+// curl is the state of parsing a curl command.
 type curl struct {
 	draft
 	read        fileReader
 	url         string
 	data, query []string
 	fields      []field
-	removed     []string // headers that curl is not to add
-	upload      string   // the name of the file that is the body
-	inQuery     bool     // the data go there
+	removed     []string // headers that curl must not add
+	upload      string   // the name of the file to send as the body
+	inQuery     bool     // --get: send the data in the query
 	json        bool
 }
 
-// parseCurl reads the command at the start of a text.
+// parseCurl parses the curl command at the start of text, and returns the text after it.
 func parseCurl(text string, read fileReader) (r web.Request, rest string, err error) {
 	var words []string
 	if forCmd(text) {
@@ -85,7 +85,7 @@ func parseCurl(text string, read fileReader) (r web.Request, rest string, err er
 	return r, rest, err
 }
 
-// option reads the first argument, and its value. It returns the others.
+// option parses the first argument and its value, and returns the remaining arguments.
 func (c *curl) option(words []string) (others []string, err error) {
 	word, others := words[0], words[1:]
 	var name, value string
@@ -130,7 +130,7 @@ func errTypographic(word string) error {
 	return fmt.Errorf("%s begins with a typographic quote or dash; write ' or \" or - in its place", firstLine(word))
 }
 
-// set takes an option that has a value.
+// set applies an option that has a value.
 func (c *curl) set(name, value string) (err error) {
 	if strings.HasPrefix(value, "‘") || strings.HasPrefix(value, "“") && name == "header" {
 		return errTypographic(value)
@@ -166,7 +166,8 @@ func (c *curl) set(name, value string) (err error) {
 	return nil
 }
 
-// setHeaders takes "Name: value", "Name;" for an empty one, "Name:" for none, or @FILE with such lines.
+// setHeaders applies the value of --header: "Name: value", "Name;" for an empty header, "Name:" to suppress a header,
+// or @FILE with such lines.
 func (c *curl) setHeaders(value string) (err error) {
 	lines := []string{value}
 	if name, found := strings.CutPrefix(value, "@"); found {
@@ -218,7 +219,7 @@ func (c *curl) setBody(name, value string) (err error) {
 	return err
 }
 
-// unglob undoes how browsers keep curl from reading brackets and braces in an address as ranges.
+// unglob removes the backslashes that browsers add to keep curl from treating brackets and braces in a URL as ranges.
 var unglob = strings.NewReplacer(`\[`, "[", `\]`, "]", `\{`, "{", `\}`, "}")
 
 func (c *curl) finish() (r web.Request, err error) {
@@ -262,7 +263,8 @@ func (c *curl) suggestType() {
 	}
 }
 
-// fixBrowserEscapes undoes what Firefox and Safari get wrong when they write a command for a POSIX shell.
+// fixBrowserEscapes corrects the escaping mistakes that Firefox and Safari make when they copy a command for a POSIX
+// shell.
 func (c *curl) fixBrowserEscapes() {
 	for _, text := range []*string{&c.path, &c.body} {
 		if strings.Count(*text, "^&") == strings.Count(*text, "&") { // Firefox 140 escapes as for Windows
@@ -273,7 +275,7 @@ func (c *curl) fixBrowserEscapes() {
 	for rest := c.body; rest != ""; {
 		letter, size := utf8.DecodeRuneInString(rest)
 		if size == 1 {
-			letter = rune(rest[0]) // they write é as \xe9, and sent it in UTF-8
+			letter = rune(rest[0]) // browsers write é as \xe9, but sent it as UTF-8
 		}
 		b.WriteRune(letter)
 		rest = rest[size:]

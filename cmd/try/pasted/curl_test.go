@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// note has what shells and browsers escape.
+// note is a body with characters that shells and browsers escape.
 const note = `{"a":"It's 100%d & \"so\"!\n","b":["é😀","$5 ^ C:\\"]}`
 
 var posted = web.Request{Method: "POST", Path: "/n?f[0]=a%20b&c=d", Header: isJSON + "Cookie: s=1\n", Body: note}
@@ -67,7 +67,7 @@ var validLines = map[string]web.Request{
   --data-raw ^"{\"a\":\"It^'s 100^%^d & \\\"so\\\"^!\\n\",\"b\":^[\"^é^😀\",\"\$5 ^^ C:\\\\\"^]}^"`: posted,
 	`curl "x" --data "{""a"":""b""}"`: {Method: "POST", Path: "/", Body: `{"a":"b"}`, Header: isJSON},
 
-	// Safari, Postman, and people on Windows.
+	// Safari, Postman, and commands typed on Windows.
 	`curl 'http://localhost:3000/n?f\[0\]=a%20b&c=d' \
 -X 'POST' \
 -H 'Content-Type: application/json' \
@@ -150,7 +150,7 @@ func TestFilesOfCurl(t *testing.T) {
 	}
 }
 
-// partsOf reads a form as a server does.
+// partsOf parses a multipart form as a server would.
 func partsOf(t *testing.T, r web.Request) (all []string) {
 	t.Helper()
 	_, about, err := mime.ParseMediaType(strings.TrimPrefix(r.Header, "Content-Type: "))

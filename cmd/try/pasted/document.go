@@ -14,12 +14,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// object is a part of a document. Its members are objects, []any, string, json.Number, bool or nil.
+// object is a JSON or YAML object. Its values are object, []any, string, json.Number, bool or nil.
 type object = map[string]any
 
 var (
 	versionLine = regexp.MustCompile(`(?m)^["']?(?:openapi|swagger)["']? *:`)
-	fence       = regexp.MustCompile("\\A```\\w*|\\n```\\s*\\z") // of Markdown, around the whole text
+	fence       = regexp.MustCompile("\\A```\\w*|\\n```\\s*\\z") // a Markdown fence around the whole text
 )
 
 func isDocument(text string) bool {
@@ -44,7 +44,8 @@ func parseDocument(text string) (web.Requests, error) {
 	return nil, errors.New(`it is neither an HTTP archive, which has "log", nor an OpenAPI description, which has "openapi" or "swagger"`)
 }
 
-// parseTree reads JSON, or else YAML. JSON goes first because the reader of YAML refuses some of it, as surrogate pairs.
+// parseTree parses text as JSON or, failing that, as YAML. JSON comes first because the YAML parser rejects some
+// valid JSON, such as surrogate pairs.
 func parseTree(text string) (tree any, err error) {
 	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.UseNumber()
@@ -69,7 +70,8 @@ func parseTree(text string) (tree any, err error) {
 	return nil, errors.New("its JSON is cut off, or more follows it")
 }
 
-// fromYAML gives what the same document in JSON would: dates and keys stay texts. left counts down the nodes.
+// fromYAML converts node to the values that the equivalent JSON would yield: dates and keys remain strings. left is
+// the remaining node budget.
 func fromYAML(node *yaml.Node, left *int, depth int) any {
 	if *left--; *left < 0 || depth > 1000 {
 		*left = -1
@@ -99,7 +101,7 @@ func fromYAML(node *yaml.Node, left *int, depth int) any {
 	return node.Value
 }
 
-// mapping joins keys and values, and what << merges in.
+// mapping builds an object from a YAML mapping, including << merges.
 func mapping(node *yaml.Node, parts []any) object {
 	o := object{}
 	for i := 0; i+1 < len(parts); i += 2 {
@@ -114,7 +116,7 @@ func mapping(node *yaml.Node, parts []any) object {
 	return o
 }
 
-// fillIn adds the members that an object lacks.
+// fillIn copies the members of from that o does not have.
 func fillIn(o, from object) {
 	for name, value := range from {
 		if _, has := o[name]; !has {
@@ -133,7 +135,7 @@ func asList(of any) []any {
 	return list
 }
 
-// asText is a text as it is, nothing as "", and all else as JSON.
+// asText returns a string unchanged, "" for nil, and the JSON encoding of anything else.
 func asText(of any) string {
 	switch of := of.(type) {
 	case nil:
@@ -148,17 +150,17 @@ func asJSON(of any) string {
 	var b strings.Builder
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(of) // a document has nothing that JSON lacks
+	_ = encoder.Encode(of) // cannot fail: documents hold only JSON values
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// A document has references to its own parts.
+// A document is a JSON or YAML document that may contain $ref references to its own parts.
 type document struct {
 	root        object
 	externalRef string // the first reference to another file that was needed
 }
 
-// object is a part of the document, wherever it stands. Members beside a reference replace those behind it.
+// object returns of as an object, following references. Members next to a $ref override those of its target.
 func (d *document) object(of any) object {
 	o := asObject(of)
 	for range 20 { // a reference may lead to another one, or to itself
@@ -175,7 +177,7 @@ func (d *document) object(of any) object {
 	return nil
 }
 
-// at follows a JSON pointer.
+// at returns the value that a JSON pointer refers to.
 func (d *document) at(reference string) (part any) {
 	path, inside := strings.CutPrefix(reference, "#")
 	if !inside {

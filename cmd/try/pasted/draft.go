@@ -18,15 +18,15 @@ const (
 	multipartType = "multipart/form-data"
 )
 
-// A draft is a request as a tool has written it.
+// A draft is a request as a tool wrote it, before it is cleaned up for replay.
 type draft struct {
 	method string
 	address
 	headers []header
 	body    string
-	// recorded: a browser or a proxy wrote it, and not a person who means each header.
+	// recorded is set if a browser or a proxy recorded the request, so that not every header is intentional.
 	recorded bool
-	// literal: no $ in it stands for a value.
+	// literal is set if every $ is data and none is a placeholder.
 	literal bool
 }
 
@@ -47,7 +47,7 @@ func (d *draft) get(name string) string {
 	return ""
 }
 
-// setDefault adds a header unless it is there.
+// setDefault adds a header unless it is already present or value is empty.
 func (d *draft) setDefault(name, value string) {
 	if value != "" && d.find(name) < 0 {
 		d.add(name, value)
@@ -59,7 +59,7 @@ func (d *draft) replace(name, value string) {
 	d.headers[d.find(name)].value = value
 }
 
-// addCookie keeps all cookies in one header, as HTTP/1.1 wants them.
+// addCookie keeps all cookies in one header, as HTTP/1.1 requires.
 func (d *draft) addCookie(cookie string) {
 	if at := d.find("Cookie"); at >= 0 {
 		d.headers[at].value += "; " + cookie
@@ -79,15 +79,15 @@ func (d *draft) addQuery(query string) {
 }
 
 var (
-	// droppedHeaders headers are about a connection, or get an answer that does not show the value.
+	// droppedHeaders are specific to a connection, or lead to a response that does not show the value.
 	droppedHeaders = strings.Fields(`accept-encoding connection content-length expect http2-settings if-modified-since if-none-match
 		keep-alive proxy-authorization proxy-connection te transfer-encoding upgrade`)
-	// browserHeaders headers are about a browser, the page that it showed, or what it had in its cache.
+	// browserHeaders describe the browser, the page that it showed, or the state of its cache.
 	browserHeaders = strings.Fields(`accept-language alt-used authority cache-control dnt host if-match if-range if-unmodified-since origin
 		postman-token pragma priority range referer referrer-policy upgrade-insecure-requests user-agent`)
 )
 
-// keeps tells whether a replay sends a header.
+// keeps reports whether h is sent when the request is replayed.
 func (d *draft) keeps(h header) bool {
 	switch name := strings.ToLower(h.name); {
 	case name == "" || name[0] == ':':
@@ -128,11 +128,11 @@ var (
 	fieldName   = regexp.MustCompile(`(?:^|[?&])\$[A-Za-z]\w*=`)
 )
 
-// reserved words stand for values that package web makes up.
+// reserved lists the placeholders for which package web generates values.
 var reserved = []string{"$value", "$number", "$newid", "$client"}
 
-// escapeDollars escapes each $ that is data, so that package web puts nothing in its place. Where a person may have
-// written $token or $id, only names such as "$set": and $filter= are data.
+// escapeDollars escapes each $ that is data, so that package web does not treat it as a placeholder. Unless d.literal
+// is set, the user may have written $token or $id, and only names such as "$set": and $filter= count as data.
 func (d *draft) escapeDollars(text, escaped string, names *regexp.Regexp) string {
 	if d.literal {
 		names = placeholder
@@ -159,7 +159,7 @@ type address struct {
 
 var scheme = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.-]*)://`)
 
-// parseAddress takes what net/url refuses, as $HOST/path and {{base}}/path.
+// parseAddress parses a URL. It also accepts forms that net/url rejects, such as $HOST/path and {{base}}/path.
 func parseAddress(text string) (a address, err error) {
 	if text = strings.TrimSpace(text); text == "" {
 		return a, errors.New("it has no address")
@@ -182,7 +182,7 @@ func parseAddress(text string) (a address, err error) {
 	return a, nil
 }
 
-// escapePath encodes what cannot stand in the first line of a request.
+// escapePath percent-encodes the bytes that are not allowed in a request line.
 func escapePath(path string) string {
 	var b strings.Builder
 	for _, c := range []byte(path) {

@@ -15,7 +15,7 @@ import (
 
 var errScript = errors.New(`this call of fetch is JavaScript that nobody runs here; its arguments have to be JSON, as "Copy as fetch" writes them`)
 
-// parseFetch reads the arguments of fetch, and the end of the call.
+// parseFetch parses the arguments and the closing parenthesis of a fetch call.
 func parseFetch(text string) (r web.Request, rest string, err error) {
 	var location string
 	var options struct {

@@ -15,10 +15,10 @@ type field struct {
 	file, kind  string // the name and the media type of a file
 }
 
-// boundary is the same in each run.
+// boundary is fixed so that runs are reproducible.
 const boundary = "------------------------sequitur"
 
-// setMultipart makes the body of the fields.
+// setMultipart encodes fields as a multipart body.
 func (d *draft) setMultipart(fields []field) {
 	quote := strings.NewReplacer(`"`, "%22", "\r", "%0D", "\n", "%0A")
 	var b strings.Builder
@@ -37,19 +37,21 @@ func (d *draft) setMultipart(fields []field) {
 	d.replace("Content-Type", multipartType+"; boundary="+boundary)
 }
 
-// fileTypes are those that curl knows. Those of package mime depend on the machine.
+// fileTypes lists the media types that curl knows. Package mime is not used, because its table depends on the
+// machine.
 var fileTypes = map[string]string{
 	".gif": "image/gif", ".jpg": "image/jpeg", ".jpeg": "image/jpeg", ".png": "image/png", ".svg": "image/svg+xml",
 	".txt": "text/plain", ".htm": "text/html", ".html": "text/html", ".pdf": "application/pdf", ".xml": "application/xml",
 }
 
 var (
-	// fieldContent is a text, in quotes or not, and then what is said about it.
+	// fieldContent matches a form value, quoted or not, followed by its attributes.
 	fieldContent = regexp.MustCompile(`(?s)^([@<]?)(?:"((?:[^"\\]|\\.)*)"|(.*?))((?:;\s*(?:type|filename)=[^;]*(?:;\s*charset=[^;]*)?)*)$`)
 	fieldDetail  = regexp.MustCompile(`;\s*(type|filename)=([^;]*)`)
 )
 
-// parseField reads the value of --form: name=text, name=@file to upload it, or name=<file for its text.
+// parseField parses the value of --form: name=text, name=@file to upload a file, or name=<file to send its contents
+// as text.
 func parseField(text string, verbatim bool, read fileReader) (f field, err error) {
 	var found bool
 	if f.name, f.value, found = strings.Cut(text, "="); !found {
@@ -76,7 +78,8 @@ func parseField(text string, verbatim bool, read fileReader) (f field, err error
 	return f, err
 }
 
-// urlencoded reads the value of --data-urlencode: text, name=text, @file or name@file. $value and its like stay.
+// urlencoded parses and encodes the value of --data-urlencode: text, name=text, @file or name@file. Placeholders such
+// as $value are preserved.
 func urlencoded(text string, read fileReader) (encoded string, err error) {
 	name, value, found := strings.Cut(text, "=")
 	if !found {

@@ -16,14 +16,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// An entry of an HTTP archive is a request and what became of it.
+// An entry is a request and its response in an HTTP archive.
 type entry struct {
 	draft
-	static       bool   // it gets a part of a page: a script, a style, a picture
-	responseBody string // the body of the answer
+	static       bool   // the request fetches a static asset: a script, a style sheet, an image
+	responseBody string // the response body
 }
 
-// parseHAR reads the requests that went to the service, each once.
+// parseHAR returns the distinct requests that were sent to the service.
 func parseHAR(recorded []any) (all web.Requests, err error) {
 	var entries []entry
 	written := map[string]bool{}
@@ -42,7 +42,7 @@ func parseHAR(recorded []any) (all web.Requests, err error) {
 		return nil, errors.New("all its requests get scripts, styles or pictures; record some that read and write data")
 	}
 	host, seen := serviceHost(entries, site), map[web.Request]bool{}
-	tokens := map[string]string{} // the names of what answers gave, by its text
+	tokens := map[string]string{} // maps a token from a response to its placeholder
 	for _, e := range entries {
 		if e.host != host {
 			continue
@@ -64,7 +64,8 @@ var (
 	staticPath  = regexp.MustCompile(`(?i)^[^?]*\.(?:m?js|css|map|ico|png|jpe?g|gif|svg|webp|avif|woff2?|ttf|otf|webmanifest)(?:\?|$)`)
 )
 
-// parseEntry leaves out what no client can ask again: preflights, tunnels, sockets, streams, and addresses such as data:.
+// parseEntry parses one entry. ok is false for requests that cannot be replayed: preflights, tunnels, WebSockets,
+// event streams, and URLs such as data:.
 func parseEntry(of object) (e entry, ok bool) {
 	request, response := asObject(of["request"]), asObject(of["response"])
 	content, location := asObject(response["content"]), asText(request["url"])
@@ -104,7 +105,7 @@ func pairs(list any) (all []field) {
 	return all
 }
 
-// contentOf is the text of a body. Proxies write one that is not UTF-8 in base64.
+// contentOf returns the text of a body. Proxies store a body that is not UTF-8 in base64.
 func contentOf(body object) string {
 	text := asText(body["text"])
 	if body["encoding"] == "base64" || body["_encoding"] == "base64" {
@@ -128,7 +129,7 @@ func (e *entry) setBody(data object) {
 	}
 }
 
-// encoded is a text with escapes and with nothing that needs one. Some tools decode the fields of a form, and some do not.
+// encoded matches text that is already percent-encoded. Some tools decode form fields, and some do not.
 var encoded = regexp.MustCompile(`^[\w.~*+-]*(?:%[[:xdigit:]]{2}[\w.~*+-]*)+$`)
 
 func encodeFields(fields []field) string {
@@ -145,8 +146,8 @@ func encodeFields(fields []field) string {
 	return strings.Join(parts, "&")
 }
 
-// serviceHost is the host that the recording is about. One on the local network comes before one of the site that was
-// opened first, and that before all others. Among equals it is the one that gets most writes, and then most requests.
+// serviceHost returns the host of the service under test. It prefers a host on the local network, and then one on the
+// site that was opened first. Ties go to the host with the most writes, and then the most requests.
 func serviceHost(entries []entry, site string) string {
 	writes, requests := map[string]int{}, map[string]int{}
 	for _, e := range entries {
@@ -172,13 +173,13 @@ func serviceHost(entries []entry, site string) string {
 
 func hostName(host string) string { return (&url.URL{Host: strings.ToLower(host)}).Hostname() }
 
-// siteOf is the last two labels of a name.
+// siteOf returns the last two labels of a host name.
 func siteOf(host string) string {
 	labels := strings.Split(hostName(host), ".")
 	return strings.Join(labels[max(len(labels)-2, 0):], ".")
 }
 
-// recordTokens remembers what a login may have given.
+// recordTokens records the values in the response that may be tokens issued by a login.
 func (e *entry) recordTokens(tokens map[string]string) {
 	if !e.writes() {
 		return
@@ -191,7 +192,8 @@ func (e *entry) recordTokens(tokens map[string]string) {
 	}
 }
 
-// useTokens puts $token and its like in the place of a recorded one, which a service with new data would refuse.
+// useTokens replaces recorded tokens in headers with placeholders such as $token, because a service with a fresh
+// database would reject them.
 func (e *entry) useTokens(tokens map[string]string) {
 	for i, h := range e.headers {
 		at := strings.LastIndexByte(h.value, ' ') + 1

@@ -14,8 +14,8 @@ var (
 	signUp    = regexp.MustCompile(`(?i)register|sign[-_]?up|/users/?$`)
 )
 
-// addAuthorization lets the operations that need a token send the one that another operation answers, if there is such a one.
-// Those that make an account come first, and after them those that log in.
+// addAuthorization makes the operations that need a token send the one that another operation returns, if there is
+// such an operation. It also sorts sign-ups first, followed by logins.
 func addAuthorization(operations []*operation) {
 	turn, token := map[*operation]int{}, ""
 	for _, o := range operations {
@@ -37,7 +37,7 @@ func addAuthorization(operations []*operation) {
 	}
 }
 
-// needsToken tells whether the operation takes one in the header Authorization.
+// needsToken reports whether the operation expects a token in the Authorization header.
 func (o *operation) needsToken() bool {
 	schemes := asObject(firstNonNil(asObject(o.root["components"])["securitySchemes"], o.root["securityDefinitions"]))
 	for _, requirement := range asList(firstNonNil(o.own["security"], o.root["security"])) {
@@ -51,7 +51,7 @@ func (o *operation) needsToken() bool {
 	return false
 }
 
-// responseTokenField is the name of the member of its answer that is a token, or "".
+// responseTokenField returns the name of the response field that holds a token, or "".
 func (o *operation) responseTokenField() string {
 	s := sampler{document: o.document}
 	var level []any
@@ -60,7 +60,7 @@ func (o *operation) responseTokenField() string {
 		content := asObject(response["content"])
 		level = append(level, response["schema"], asObject(firstNonNil(content[jsonType], content["*/*"]))["schema"])
 	}
-	for range 2 { // many wrap their answers, as in "data"
+	for range 2 { // many APIs wrap their responses, for example in "data"
 		var next []any
 		for _, schema := range level {
 			properties := asObject(s.flatten(schema, 0)["properties"])

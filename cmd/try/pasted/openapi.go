@@ -15,18 +15,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// methods are in the order in which they are tried: what is made first can then be changed.
+// methods lists the methods in the order in which they are tried, so that a resource is created before it is changed.
 var methods = []string{http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodGet}
 
-// An operation of a description becomes one request.
+// An operation is an OpenAPI operation. It becomes one request.
 type operation struct {
 	*document
 	draft
-	own, item object // the operation and its path, as they are described
+	own, item object // the Operation Object and its Path Item Object
 	route     string
 }
 
-// parseOpenAPI makes a request of each operation of OpenAPI 2 or 3, with the examples of the description or made-up values.
+// parseOpenAPI returns one request per operation of an OpenAPI 2 or 3 description, using its examples or generated
+// values.
 func parseOpenAPI(root object) (all web.Requests, err error) {
 	d := &document{root: root}
 	var operations []*operation
@@ -59,7 +60,7 @@ func parseOpenAPI(root object) (all web.Requests, err error) {
 	return all, nil
 }
 
-// variable stands in a path: {id}, or :id as some write it for swag.
+// variable matches a path parameter: {id}, or :id as some users of swag write it.
 var variable = regexp.MustCompile(`\{[^}]*\}|/:\w+`)
 
 func (o *operation) build() error {
@@ -102,7 +103,7 @@ func (o *operation) build() error {
 		o.setContent(o.consumed(asMembers(form), "form", formType))
 	case len(bodies) == 1:
 		o.setContent(o.consumed(bodies[0], "", "*/*"))
-	case bodies != nil: // swag lets people write a parameter for each member
+	case bodies != nil: // swag allows one body parameter per field
 		o.setContent(o.consumed(asMembers(bodies), "", "*/*"))
 	default:
 		o.setContent(o.object(o.object(o.own["requestBody"])["content"]))
@@ -110,7 +111,7 @@ func (o *operation) build() error {
 	return nil
 }
 
-// parameters are those of the operation, and those of its path that it does not replace.
+// parameters returns the parameters of the operation, and those of its path item that it does not override.
 func (o *operation) parameters() []object {
 	own := o.objects(o.own["parameters"])
 	inherited := slices.DeleteFunc(o.objects(o.item["parameters"]), func(p object) bool {
@@ -121,7 +122,7 @@ func (o *operation) parameters() []object {
 	return append(inherited, own...)
 }
 
-// base is the path before that of the operation.
+// base returns the base path that precedes the operation's path.
 func (o *operation) base() string {
 	text := strings.TrimPrefix(asText(o.root["basePath"]), "{{.BasePath}}") // old versions of swag leave their template there
 	if servers := slices.Concat(o.objects(o.own["servers"]), o.objects(o.item["servers"]), o.objects(o.root["servers"])); len(servers) > 0 {
@@ -137,10 +138,10 @@ func (o *operation) base() string {
 	return strings.TrimSuffix("/"+strings.Trim(strings.TrimPrefix(text, "."), "/"), "/")
 }
 
-// serverHost is the start of an address that is not relative. Some leave the scheme out.
+// serverHost matches the scheme and host of an absolute URL. Some descriptions omit the scheme.
 var serverHost = regexp.MustCompile(`^(?:(?:[^/]*:)?//[^/]*|[^/.][^/]*[.:][^/]*|localhost\b|\{[^/]*)`)
 
-// value is the example of a parameter or a body, or else one that its schema allows.
+// value returns the example of a parameter or a body or, if it has none, a value that satisfies its schema.
 func (o *operation) value(of object) any {
 	if example := firstNonNil(of["example"], of["x-example"]); example != nil {
 		return example
@@ -158,7 +159,7 @@ func (o *operation) value(of object) any {
 	return s.sample(firstNonNil(of["schema"], of), asText(of["name"]), 0) // OpenAPI 2 has the schema in the parameter
 }
 
-// firstNonNil is the first value that is not nil.
+// firstNonNil returns a, or b if a is nil.
 func firstNonNil(a, b any) any {
 	if a != nil {
 		return a
@@ -166,7 +167,7 @@ func firstNonNil(a, b any) any {
 	return b
 }
 
-// texts are the elements of a list, or the one value.
+// texts returns the elements of a list, or a single value, as strings.
 func texts(value any) (all []string) {
 	list, several := value.([]any)
 	if !several {
@@ -178,7 +179,8 @@ func texts(value any) (all []string) {
 	return all
 }
 
-// addValue adds a parameter to a query. Exploded, a list repeats its name, and an object gives its members.
+// addValue adds a parameter to query. With explode, a list repeats its name, and each member of an object becomes a
+// parameter.
 func addValue(query url.Values, name string, value any, explode bool) {
 	switch members := asObject(value); {
 	case !explode:
@@ -192,7 +194,8 @@ func addValue(query url.Values, name string, value any, explode bool) {
 	}
 }
 
-// consumed is a body of OpenAPI 2 as OpenAPI 3 describes it, with the media types that contain a word.
+// consumed converts an OpenAPI 2 body to an OpenAPI 3 content map. It uses the consumed media types that contain
+// word, or otherwise if there are none.
 func (o *operation) consumed(body object, word, otherwise string) object {
 	content := object{}
 	for _, kind := range asList(firstNonNil(o.own["consumes"], o.root["consumes"])) {
@@ -215,10 +218,10 @@ func asMembers(parameters []object) object {
 	return object{"schema": object{"properties": properties}}
 }
 
-// preferred are parts of the names of media types, the best first.
+// preferred lists substrings of media types, in order of preference.
 var preferred = []string{jsonType, "merge-patch", "json", "*/*", formType, multipartType, "text/", ""}
 
-// setContent makes the body, in the best of its media types.
+// setContent generates the body in the most preferred media type of content.
 func (o *operation) setContent(content object) {
 	if len(content) == 0 || o.method == http.MethodGet {
 		return
@@ -252,7 +255,7 @@ func (o *operation) setContent(content object) {
 	}
 }
 
-// fields are the members of a form. Those that the schema calls binary are files.
+// fields converts members to form fields. Those that the schema marks as binary become files.
 func (o *operation) fields(members object, schema any) (all []field) {
 	s := sampler{document: o.document}
 	properties := asObject(s.flatten(schema, 0)["properties"])

@@ -98,7 +98,7 @@ func TestServers(t *testing.T) {
 	}
 }
 
-// schemas lacks the schema of its body.
+// schemas is a description with a %s in place of the body's schema.
 const schemas = `openapi: 3.1.0
 S:
   Base: {properties: {id: {type: integer}, at: {type: string, format: date, readOnly: true}, kind: {type: string}}}
@@ -134,7 +134,7 @@ func TestSchemas(t *testing.T) {
 	}
 }
 
-// TestDenseSchemas has 30 schemas that each need all others.
+// TestDenseSchemas checks that the body stays small for 30 schemas that all require each other.
 func TestDenseSchemas(t *testing.T) {
 	var names, members []string
 	for i := range 30 {

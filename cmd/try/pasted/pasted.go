@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// Request reads "PUT /value hello", a command of curl, or a call of fetch. Files that curl names are read from the
-// current directory.
+// Request parses a line such as "PUT /value hello", a curl command, or a fetch call. Files that a curl command names
+// are read relative to the current directory.
 func Request(line string) (web.Request, error) {
 	line = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff"))
 	if !command.MatchString(line) {
@@ -27,8 +27,8 @@ func Request(line string) (web.Request, error) {
 	return r, err
 }
 
-// File reads an OpenAPI description, an HTTP archive, or requests as Request takes them, one after the other.
-// It may be in UTF-8 or UTF-16.
+// File parses an OpenAPI description, an HTTP archive, or a sequence of requests in the forms that Request accepts.
+// The data may be in UTF-8 or UTF-16.
 func File(data []byte) (web.Requests, error) { return parseFile(data, readFile) }
 
 func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
@@ -52,7 +52,7 @@ func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
 	return all, nil
 }
 
-// decode is the text of a file, with line feeds and without a byte order mark.
+// decode returns the text of a file in UTF-8, with LF line endings and without a byte order mark.
 func decode(data []byte) (string, error) {
 	var order binary.ByteOrder
 	switch {
@@ -76,11 +76,11 @@ func decode(data []byte) (string, error) {
 }
 
 var (
-	// command is a prompt, and the name of what asks.
+	// command matches an optional shell prompt and the name of the command that sends the request.
 	command = regexp.MustCompile(`^(?:[$%>][ \t]+)?(?i:(curl(?:\.exe)?)(?:[\s\x{a0}]|$)|(?:await\s+)?(fetch)\s*\(|(\$session\b|Invoke-(?:WebRequest|RestMethod)\b|iwr\s|irm\s))`)
-	// blank are empty lines, comments, and the fences of Markdown.
+	// blank matches empty lines, comments and Markdown fences.
 	blank = regexp.MustCompile("^(?:[\\s\\x{a0}\\x{feff}]+|(?:#|//[ \t]|```).*)*")
-	// continued is a line, and those that its backslashes add to it.
+	// continued matches a line and its backslash continuations.
 	continued = regexp.MustCompile(`^(?:.*\\\n)*.*`)
 	method    = regexp.MustCompile(`^[A-Z][A-Z_-]*$`)
 
@@ -91,7 +91,7 @@ func skipBlank(text string) string { return text[len(blank.FindString(text)):] }
 
 func lineAt(text string, offset int) int { return 1 + strings.Count(text[:offset], "\n") }
 
-// firstLine is as much of a text as a message quotes.
+// firstLine returns the first line of text, truncated for use in an error message.
 func firstLine(text string) string {
 	line, _, _ := strings.Cut(text, "\n")
 	if short := fmt.Sprintf("%.60s", line); short != line {
@@ -100,7 +100,7 @@ func firstLine(text string) string {
 	return line
 }
 
-// parseFirst reads the request at the start of a text.
+// parseFirst parses the request at the start of text, and returns the text after it.
 func parseFirst(text string, read fileReader) (r web.Request, rest string, err error) {
 	switch at := command.FindStringSubmatchIndex(text); {
 	case at == nil:
@@ -115,7 +115,7 @@ func parseFirst(text string, read fileReader) (r web.Request, rest string, err e
 	return r, "", errPowerShell
 }
 
-// parsePlain reads a method, a path and a body.
+// parsePlain parses a line that consists of a method, a path and a body.
 func parsePlain(line string) (r web.Request, err error) {
 	r.Method, line = cutWord(line)
 	r.Path, r.Body = cutWord(line)
@@ -132,7 +132,7 @@ func parsePlain(line string) (r web.Request, err error) {
 	if !method.MatchString(r.Method) || !strings.HasPrefix(r.Path, "/") {
 		return web.Request{}, errors.New("write it like PUT /value hello, or as a line of curl")
 	}
-	if r.Body == "HTTP/1.1" { // a line of a log
+	if r.Body == "HTTP/1.1" { // copied from an access log
 		r.Body = ""
 	}
 	return WithType(r), nil
@@ -151,7 +151,7 @@ var (
 	contentType = regexp.MustCompile(`(?im)^content-type:`)
 )
 
-// WithType adds that a body is JSON, if it is and nothing else is said.
+// WithType adds a JSON Content-Type header to r if the body looks like JSON and r has no such header.
 func WithType(r web.Request) web.Request {
 	if startOfJSON.MatchString(r.Body) && !contentType.MatchString(r.Header) {
 		r.Header += "Content-Type: " + jsonType + "\n"

@@ -92,7 +92,7 @@ func TestRefusedFiles(t *testing.T) {
 	}
 }
 
-// FuzzFile demands a cause or requests that can be sent, and the same ones each time.
+// FuzzFile checks that parsing is deterministic and yields either an error or well-formed requests.
 func FuzzFile(f *testing.F) {
 	for _, text := range []string{commands, archive, description, swagger, schemas} {
 		f.Add([]byte(text))

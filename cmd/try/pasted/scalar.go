@@ -17,7 +17,7 @@ func bound(of any) (n float64, given bool) {
 	return n, err == nil
 }
 
-// sampleNumber is 1, or the nearest number that the schema allows. unit is 1 for a whole number, and otherwise 0.
+// sampleNumber returns 1, or the nearest number that the schema allows. unit is 1 for an integer, and otherwise 0.
 func sampleNumber(schema object, unit float64) json.Number {
 	if multiple, _ := bound(schema["multipleOf"]); multiple > unit {
 		unit = multiple
@@ -37,7 +37,8 @@ func sampleNumber(schema object, unit float64) json.Number {
 	return json.Number(strconv.FormatFloat(n, 'f', -1, 64))
 }
 
-// limit reads a bound. Since OpenAPI 3.1 an exclusive one is a number, and before that a truth about the other one.
+// limit returns a bound and whether it is exclusive. Since OpenAPI 3.1 the exclusive keyword holds a number; before,
+// it was a boolean that modified the inclusive keyword.
 func limit(inclusive, exclusive any, none float64) (n float64, open bool) {
 	if n, given := bound(exclusive); given {
 		return n, true
@@ -48,10 +49,10 @@ func limit(inclusive, exclusive any, none float64) (n float64, open bool) {
 	return none, false
 }
 
-// anyText is the value of a text that nothing is known about.
+// anyText is the value for a string without constraints.
 const anyText = "text"
 
-// formats are texts that pass for what a format asks.
+// formats holds a valid example for each string format.
 var formats = map[string]string{
 	"date-time": "2026-01-02T15:04:05Z", "date": "2026-01-02", "time": "15:04:05Z", "duration": "PT1H",
 	"email": "a@example.com", "idn-email": "a@example.com", "hostname": "example.com", "ipv4": "192.0.2.1", "ipv6": "2001:db8::1",
@@ -60,7 +61,8 @@ var formats = map[string]string{
 	"byte": "dGV4dA==", "base64": "dGV4dA==", "password": "Secret-word-1", "int32": "1", "int64": "1", "uint64": "1", "decimal": "1",
 }
 
-// formatByName finds the format of a member whose schema has none, as those that swag writes.
+// formatByName infers the format from the name of a field whose schema has none, as is common in schemas that swag
+// generates.
 var formatByName = regexp.MustCompile(`(?i:(email|password|url|uuid))$|(?:_at|[a-z]At)$`)
 
 func sampleText(schema object, name string) string {
@@ -88,7 +90,7 @@ func sampleText(schema object, name string) string {
 	return text
 }
 
-// matching is a text that matches an expression, whose parts repeat so often where they may.
+// matching returns a string that matches e. Repetitions are expanded the given number of times, within their bounds.
 func matching(e *syntax.Regexp, times int) string {
 	switch e.Op {
 	case syntax.OpLiteral:
@@ -113,12 +115,13 @@ func matching(e *syntax.Regexp, times int) string {
 			b.WriteString(matching(part, times))
 		}
 		return b.String()
-	default: // an anchor, or what may be left out
+	default: // an anchor, or an optional part
 		return ""
 	}
 }
 
-// letterOf is a plain letter within ranges, which are pairs of the first and the last one.
+// letterOf returns a character from ranges, which holds inclusive pairs of bounds. It prefers an ASCII letter or
+// digit.
 func letterOf(ranges []rune) string {
 	for _, letter := range "aA1" {
 		for i := 0; i < len(ranges); i += 2 {

@@ -7,24 +7,24 @@ import (
 	"strings"
 )
 
-// Limits of one value. Schemas may have themselves as members, and hundreds of others.
+// Limits on one generated value. Schemas may be recursive, and may refer to hundreds of others.
 const (
-	maxDepth         = 8    // objects within objects
-	maxOptionalDepth = 2    // so deep, they get only the members that they need
-	maxSchemas       = 5000 // that are looked at
-	maxLength        = 1000 // letters of a text
+	maxDepth         = 8    // nesting of objects
+	maxOptionalDepth = 2    // from this depth on, only required members are generated
+	maxSchemas       = 5000 // schemas visited
+	maxLength        = 1000 // characters in a string
 	maxItems         = 20
 )
 
-// A sampler makes one value.
+// A sampler generates one value from a schema.
 type sampler struct {
 	*document
-	creates bool     // the value is for a new thing, whose id the service chooses
+	creates bool     // the value creates a resource, whose ID the service assigns
 	within  []string // the references that lead to the current schema
 	seen    int
 }
 
-// flatten is a schema with its parts merged in: all of allOf, and one of oneOf and anyOf.
+// flatten returns a schema with its subschemas merged in: all of allOf, and one alternative of oneOf and anyOf.
 func (s *sampler) flatten(of any, depth int) object {
 	if s.seen++; s.seen > maxSchemas || depth > maxDepth {
 		return nil
@@ -57,7 +57,7 @@ func (s *sampler) flatten(of any, depth int) object {
 	return whole
 }
 
-// kindOf is what a discriminator calls a schema.
+// kindOf returns the discriminator value for the referenced schema.
 func kindOf(reference string, mapping object) string {
 	for _, name := range slices.Sorted(maps.Keys(mapping)) {
 		if path.Base(asText(mapping[name])) == path.Base(reference) {
@@ -67,7 +67,7 @@ func kindOf(reference string, mapping object) string {
 	return path.Base(reference)
 }
 
-// references are those that a schema is, or wraps.
+// references returns the references that a schema consists of or directly wraps.
 func references(of any) (all []string) {
 	schema := asObject(of)
 	for _, part := range slices.Concat([]any{of}, asList(schema["allOf"]), asList(schema["anyOf"]), asList(schema["oneOf"])) {
@@ -78,13 +78,13 @@ func references(of any) (all []string) {
 	return all
 }
 
-// isRecursive tells whether a schema is one of those that it is within.
+// isRecursive reports whether a schema refers to one of the schemas that enclose it.
 func (s *sampler) isRecursive(of any) bool {
 	all := references(of)
 	return len(all) == 1 && slices.Contains(s.within, all[0])
 }
 
-// explicitValue is the value that a schema names itself, or nil.
+// explicitValue returns the constant, example, default or enum value that a schema specifies, or nil.
 func explicitValue(schema object) any {
 	candidates := slices.Concat([]any{schema["const"], schema["example"], schema["x-example"]}, asList(schema["examples"]), []any{schema["default"]}, asList(schema["enum"]))
 	for _, value := range candidates {
@@ -95,7 +95,8 @@ func explicitValue(schema object) any {
 	return nil
 }
 
-// sample is a value that a schema allows for a member of that name. It is nil where the schema would repeat itself.
+// sample returns a value that satisfies the schema, for a field with the given name. It returns nil where the schema
+// would recurse.
 func (s *sampler) sample(of any, name string, depth int) any {
 	if s.isRecursive(of) {
 		return nil
@@ -125,7 +126,7 @@ func (s *sampler) sample(of any, name string, depth int) any {
 	return sampleText(schema, name)
 }
 
-// typeOf is the first type that is not null, or the one that the other members imply.
+// typeOf returns the schema's first non-null type, or the type that its other keywords imply.
 func typeOf(schema object) string {
 	types := slices.DeleteFunc(texts(schema["type"]), func(kind string) bool { return kind == "" })
 	switch at := slices.IndexFunc(types, func(kind string) bool { return kind != "null" }); {
@@ -171,7 +172,7 @@ func (s *sampler) items(schema object, name string, depth int) []any {
 	}
 	minItems, _ := bound(schema["minItems"])
 	for float64(len(all)) < min(max(minItems, 1), maxItems) {
-		// A list is not a level of its own: its elements get the members that one object in its place would.
+		// A list does not add to the depth: its elements get the same members as a single object in its place.
 		value := s.sample(schema["items"], name, depth)
 		if value == nil {
 			break

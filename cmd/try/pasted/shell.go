@@ -8,25 +8,27 @@ import (
 	"unicode/utf16"
 )
 
-// Words splits a line as a POSIX shell does: with quotes, $'…' and backslashes, and nothing else of a shell.
+// Words splits a line into words as a POSIX shell does. It handles quotes, $'…' and backslashes, but no other shell
+// syntax.
 func Words(line string) ([]string, error) {
 	s := shell{rest: line}
 	return s.words()
 }
 
-// A shell reads words from the start of a text.
+// A shell splits the start of a text into words.
 type shell struct {
 	rest    string
-	command bool // it stops at the end of a command, and refuses what only a shell can evaluate
+	command bool // stop at the end of a command, and reject syntax that needs a real shell
 	word    strings.Builder
 }
 
 var (
 	errOpenQuote = errors.New("a quote is open at its end")
 
-	// gap is what stands between words. A backslash before blanks has lost its line break, or has blanks before it.
+	// gap matches the space between words. It includes a backslash followed by blanks, which is a line continuation
+	// that lost its newline or has trailing blanks.
 	gap = regexp.MustCompile(`^(?:[ \t\r\x{a0}]+|\\\r?\n|\\[ \t]+\r?\n?)*`)
-	// endOfCommand stands where a word could begin. What a pipe or a redirection does with the answer is left out.
+	// endOfCommand matches the end of a command at a word boundary. Pipes and output redirections are discarded.
 	endOfCommand = regexp.MustCompile(`^(?:\n|;|&&|&(?:\s|$)|#.*|(?:\||[12&]?>)(?:.*\\\r?\n)*.*)`)
 	endOfWord    = regexp.MustCompile(`^(?:[ \t\r\n\x{a0}]|$)`)
 	lastOfLine   = regexp.MustCompile(`^;[ \t\r]*(?:\n|$)`)
@@ -55,7 +57,7 @@ func (s *shell) words() (all []string, err error) {
 	}
 }
 
-// skip takes a prefix away, if it is there.
+// skip consumes prefix, and reports whether it was present.
 func (s *shell) skip(prefix string) (found bool) {
 	s.rest, found = strings.CutPrefix(s.rest, prefix)
 	return found
@@ -110,7 +112,7 @@ func (s *shell) doubleQuoted() error {
 	return s.unevaluated()
 }
 
-// unevaluated takes a byte, unless a shell would run a command there.
+// unevaluated consumes one byte, or fails if a shell would run a command at this point.
 func (s *shell) unevaluated() error {
 	switch {
 	case !s.command:
@@ -124,7 +126,7 @@ func (s *shell) unevaluated() error {
 
 var escape = regexp.MustCompile(`^\\(?:[0-7]{1,3}|x[[:xdigit:]]{1,2}|u[dD][89abAB][[:xdigit:]]{2}\\u[[:xdigit:]]{4}|u[[:xdigit:]]{1,4}|U[[:xdigit:]]{1,8}|[abeEfnrtv\\'"?])`)
 
-// escaped reads a byte or an escape within $'…'. Browsers write some letters as two halves of UTF-16.
+// escaped reads a byte or an escape sequence within $'…'. Browsers write some characters as UTF-16 surrogate pairs.
 func (s *shell) escaped() error {
 	found := escape.FindString(s.rest)
 	if found == "" {
@@ -132,7 +134,7 @@ func (s *shell) escaped() error {
 	}
 	s.rest = s.rest[len(found):]
 	number := func(digits string, base int) rune {
-		n, _ := strconv.ParseInt(digits, base, 32) // one that is too large is no letter either way
+		n, _ := strconv.ParseInt(digits, base, 32) // an out-of-range value is an invalid rune anyway
 		return rune(n)
 	}
 	switch kind, digits := found[1], found[2:]; {

@@ -1,6 +1,7 @@
 //go:build ignore
 
-// Command split prints the words of its argument, each with a zero byte after it. The GitHub Action reads its inputs so.
+// Command split prints the shell words of its argument, each followed by a zero byte. The GitHub Action uses it to
+// parse its inputs.
 package main
 
 import (

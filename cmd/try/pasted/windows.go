@@ -8,14 +8,15 @@ import (
 var (
 	cmdSyntax   = regexp.MustCompile(`\s\^(?:"|\s|$)|\^\\\^"|\^%\^|"\[?\{""`)
 	posixSyntax = regexp.MustCompile("\\s\\$?'|\\s[\\\\`]\\s*$")
-	// caretLines are a line and those that its carets add to it.
+	// caretLines matches a line and its caret continuations.
 	caretLines = regexp.MustCompile(`^(?:.*\^[ \t\r]*\n(?:\r?\n)?)*.*`)
-	// browserEscapes: browsers put a caret before each sign, within quotes too.
+	// browserEscapes matches commands copied from a browser, which puts a caret before every special character, even
+	// within quotes.
 	browserEscapes = regexp.MustCompile(`\^"|\^%\^|\^&`)
 	caretGap       = regexp.MustCompile(`^\^(?:[ \t\r]*\n|[ \t]+)`)
 )
 
-// forCmd tells by its first line whether a command is written for cmd.exe.
+// forCmd reports whether a command is written for cmd.exe, judging by its first line.
 func forCmd(text string) bool {
 	line, _, _ := strings.Cut(text, "\n")
 	cmd, shell := cmdSyntax.FindStringIndex(line), posixSyntax.FindStringIndex(line)
@@ -25,7 +26,8 @@ func forCmd(text string) bool {
 	return shell == nil || cmd[0] < shell[0]
 }
 
-// cmdWords splits the first command of a text. On Windows cmd.exe removes the carets, and then the program splits the line.
+// cmdWords splits the first command in text into words. On Windows, cmd.exe first removes the carets, and then the
+// program splits the line.
 func cmdWords(text string) (words []string, rest string, err error) {
 	lines := caretLines.FindString(text)
 	copied := browserEscapes.MatchString(lines)
@@ -68,8 +70,9 @@ func withoutCarets(line string, copied bool) string {
 	return b.String()
 }
 
-// cmdWord reads a word as the C runtime does: backslashes escape only before a quote. A browser doubles all of them,
-// and Firefox puts one before $ and `. Those are undone, since the request that it recorded did not have them.
+// cmdWord reads a word as the C runtime does: backslashes are escapes only before a quote. Browsers double all
+// backslashes, and Firefox adds one before $ and `. If copied is set, those are removed, because the recorded request
+// did not have them.
 func cmdWord(line string, copied bool) (word, rest string, err error) {
 	var b strings.Builder
 	quoted := false
