@@ -15,10 +15,10 @@ import (
 )
 
 var (
-	signsUp = regexp.MustCompile(`(?i)regist|sign.?up|setup|install|(users?|accounts?|customers?|members?)(/create|/new)?/?$`)
-	signsIn = regexp.MustCompile(`(?i)log.?in|sign.?in|session|token|authenticat|auth/?$`)
+	signUpPattern = regexp.MustCompile(`(?i)regist|sign.?up|setup|install|(users?|accounts?|customers?|members?)(/create|/new)?/?$`)
+	loginPattern  = regexp.MustCompile(`(?i)log.?in|sign.?in|session|token|authenticat|auth/?$`)
 	// Requests for these would end the session, or the service.
-	harmful = regexp.MustCompile(`(?i)log.?out|sign.?out|password|refresh|revoke|shutdown|restart|reset|2fa|mfa|totp|/(raft|cluster)/|^/(join|leave)$`)
+	harmfulPath = regexp.MustCompile(`(?i)log.?out|sign.?out|password|refresh|revoke|shutdown|restart|reset|2fa|mfa|totp|/(raft|cluster)/|^/(join|leave)$`)
 )
 
 // The names of the answers to the sign-up and to the login.
@@ -27,15 +27,15 @@ const (
 	signedIn = "login"
 )
 
-// ownName puts the name of a client's account in the place of values.
-var ownName = strings.NewReplacer("$value", "tester$client", "$number", "1000$client")
+// perClientValues puts the name of a client's account in the place of values.
+var perClientValues = strings.NewReplacer("$value", "tester$client", "$number", "1000$client")
 
 // withPassword are the routes that take a password and match a pattern, the shortest first.
 func (s *surveyor) withPassword(pattern *regexp.Regexp) (all []*routes.Route) {
 	for i := range s.Routes {
 		r := &s.Routes[i]
-		takes := slices.ContainsFunc(flat(r.Fields), func(f routes.Field) bool { return isPassword(f.Name) })
-		if takes && (r.Method == http.MethodPost || r.Method == "") && !harmful.MatchString(r.Path) && !strings.Contains(r.Path, "{") &&
+		takes := slices.ContainsFunc(flatten(r.Fields), func(f routes.Field) bool { return isPassword(f.Name) })
+		if takes && (r.Method == http.MethodPost || r.Method == "") && !harmfulPath.MatchString(r.Path) && !strings.Contains(r.Path, "{") &&
 			(pattern.MatchString(r.Path) || pattern.MatchString(r.Handler)) {
 			all = append(all, r)
 		}
@@ -47,28 +47,28 @@ func (s *surveyor) withPassword(pattern *regexp.Regexp) (all []*routes.Route) {
 // logIn looks for a way in: the login that is given, an account of its own, or a key from the settings.
 func (s *surveyor) logIn() {
 	s.progress("logging in", 0, 0)
-	s.opens = slices.Clone(s.Login)
-	if len(s.opens) == 0 {
-		s.opens = s.signUp()
+	s.loginRequests = slices.Clone(s.Login)
+	if len(s.loginRequests) == 0 {
+		s.loginRequests = s.signUp()
 	}
-	for i := range s.opens {
-		s.opens[i].Opens, s.opens[i].As, s.opens[i].Header = true, signedUp, s.opens[i].Header+s.Header
+	for i := range s.loginRequests {
+		s.loginRequests[i].Opens, s.loginRequests[i].As, s.loginRequests[i].Header = true, signedUp, s.loginRequests[i].Header+s.Header
 	}
 	var answer program.Message
-	if last := len(s.opens) - 1; last >= 0 {
-		s.opens[last].As = signedIn
-		for _, r := range s.opens {
+	if last := len(s.loginRequests) - 1; last >= 0 {
+		s.loginRequests[last].As = signedIn
+		for _, r := range s.loginRequests {
 			_, answer = s.put(r)
 		}
 	}
-	headers := s.headers(answer)
+	headers := s.authHeaders(answer)
 	if len(headers) == 0 {
-		s.opens = nil
+		s.loginRequests = nil
 		return
 	}
 	chosen, needed := s.accepted(headers)
 	if !needed {
-		s.opens = nil
+		s.loginRequests = nil
 		return
 	}
 	s.header += chosen
@@ -76,44 +76,44 @@ func (s *surveyor) logIn() {
 
 // signUp returns the requests that make an account and log in with it.
 func (s *surveyor) signUp() web.Requests {
-	logins := s.withPassword(signsIn)
-	for _, up := range s.withPassword(signsUp) {
-		if signsIn.MatchString(path.Base(up.Path)) {
+	logins := s.withPassword(loginPattern)
+	for _, up := range s.withPassword(signUpPattern) {
+		if loginPattern.MatchString(path.Base(up.Path)) {
 			continue
 		}
 		for _, d := range s.drafts(up, up.Path) {
-			made, value, answer := s.persist(d, 0)
-			if !done(answer.Status) {
+			made, value, answer := s.sendDraft(d, 0)
+			if !succeeded(answer.Status) {
 				continue
 			}
-			account, chosen := made, d.slots
-			account.Body = ownName.Replace(made.Body)
+			account, chosen := made, d.fields
+			account.Body = perClientValues.Replace(made.Body)
 			for _, in := range logins {
 				for _, d := range s.drafts(in, in.Path) {
-					d.agree(chosen)
-					if login, _, answer := s.persist(d, value); done(answer.Status) && in != up {
-						s.provable(made, login, answer.Status)
-						login.Body = ownName.Replace(login.Body)
+					d.copyValues(chosen)
+					if login, _, answer := s.sendDraft(d, value); succeeded(answer.Status) && in != up {
+						s.pairSignUpWithLogin(made, login, answer.Status)
+						login.Body = perClientValues.Replace(login.Body)
 						return web.Requests{account, login}
 					}
 				}
 			}
-			if len(s.headers(answer)) > 0 {
+			if len(s.authHeaders(answer)) > 0 {
 				return web.Requests{account}
 			}
 			break
 		}
 	}
-	return s.usualLogin(logins)
+	return s.defaultLogin(logins)
 }
 
-// usualLogin tries the account that many services make at their first start.
-func (s *surveyor) usualLogin(logins []*routes.Route) web.Requests {
+// defaultLogin tries the account that many services make at their first start.
+func (s *surveyor) defaultLogin(logins []*routes.Route) web.Requests {
 	for _, in := range logins {
 		for _, secret := range append([]string{"admin"}, s.Keys...) {
 			login := s.drafts(in, in.Path)[0].request()
 			login.Body = strings.NewReplacer("$value", "admin", password, secret).Replace(login.Body)
-			if answer := s.ask(login, s.value()); done(answer.Status) {
+			if answer := s.do(login, s.newValue()); succeeded(answer.Status) {
 				return web.Requests{login}
 			}
 		}
@@ -121,27 +121,27 @@ func (s *surveyor) usualLogin(logins []*routes.Route) web.Requests {
 	return nil
 }
 
-// provable notes that a login proves a sign-up, if the login of a stranger is refused.
-func (s *surveyor) provable(up, in web.Request, status int) {
+// pairSignUpWithLogin notes that a login proves a sign-up, if the login of a stranger is refused.
+func (s *surveyor) pairSignUpWithLogin(up, in web.Request, status int) {
 	in.Proves = true
 	unknown := []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusNotFound}
-	refusal := s.ask(in, s.value())
-	if in.Absent, in.Says = refusal.Status, web.Wording(refusal.Body); !up.Writes() || !strings.Contains(in.Body, "$value") || !slices.Contains(unknown, in.Absent) {
+	rejection := s.do(in, s.newValue())
+	if in.Absent, in.Says = rejection.Status, web.Wording(rejection.Body); !up.Writes() || !strings.Contains(in.Body, "$value") || !slices.Contains(unknown, in.Absent) {
 		return
 	}
 	up.As, up.Key = "signup", "the account $signup_sent"
 	in.Body, in.Key = strings.ReplaceAll(in.Body, "$value", "$signup_sent"), up.Key
-	s.pairs, s.status[name(&in)] = append(s.pairs, &pair{write: up, read: in}), status
+	s.pairs, s.status[requestKey(&in)] = append(s.pairs, &pair{write: up, read: in}), status
 }
 
 var tokenName = regexp.MustCompile(`(?i)^(\w*token|jwt|\w*session_?(id|key)?|api_?key|access|bearer|plaintext)$`)
 
-// headers are the ways in which a client may show who it is, the likeliest first.
-func (s *surveyor) headers(answer program.Message) (all []string) {
+// authHeaders are the ways in which a client may show who it is, the likeliest first.
+func (s *surveyor) authHeaders(answer program.Message) (all []string) {
 	var secrets []string
 	members := web.Members(answer.Body)
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		if (tokenName.MatchString(name) || isJWT(members[name])) && !strings.Contains(strings.ToLower(name), "refresh") && wordy.MatchString(name) {
+		if (tokenName.MatchString(name) || isJWT(members[name])) && !strings.Contains(strings.ToLower(name), "refresh") && identifierPattern.MatchString(name) {
 			secrets = append(secrets, "$"+signedIn+"_"+name)
 		}
 	}
@@ -155,7 +155,7 @@ func (s *surveyor) headers(answer program.Message) (all []string) {
 	if answer.Get("Authorization") != "" {
 		secrets = append(secrets, "$"+signedIn+"_authorization")
 	}
-	if !done(answer.Status) {
+	if !succeeded(answer.Status) {
 		secrets, cookie = nil, ""
 	}
 	if len(secrets) == 0 && cookie != "" {
@@ -164,7 +164,7 @@ func (s *surveyor) headers(answer program.Message) (all []string) {
 	places := []string{"Authorization: Bearer ", "Authorization: ", "Authorization: Token "}
 	for i := range s.Routes {
 		for _, name := range s.Routes[i].Headers {
-			if secretHeader.MatchString(name) && !repeatHeader.MatchString(name) && !slices.Contains(places, name+": ") {
+			if secretHeader.MatchString(name) && !idempotencyHeader.MatchString(name) && !slices.Contains(places, name+": ") {
 				places = append(places, name+": ")
 			}
 		}
@@ -188,7 +188,7 @@ func (s *surveyor) accepted(headers []string) (header string, needed bool) {
 	denied := 0
 	for i := 0; i < len(s.Routes) && denied < enough; i++ {
 		r := &s.Routes[i]
-		if r.Method == http.MethodDelete || harmful.MatchString(r.Path) || signsIn.MatchString(r.Path) {
+		if r.Method == http.MethodDelete || harmfulPath.MatchString(r.Path) || loginPattern.MatchString(r.Path) {
 			continue
 		}
 		probe := program.Message{Method: cmp.Or(r.Method, http.MethodGet), Path: parameter.ReplaceAllString(r.Path, example), Header: s.Header}
@@ -197,7 +197,7 @@ func (s *surveyor) accepted(headers []string) (header string, needed bool) {
 		}
 		denied++
 		for _, header := range headers {
-			if probe.Header = s.Header + header; !denies(s.send(s.as.told.Fill(probe))) {
+			if probe.Header = s.Header + header; !denies(s.send(s.client.vars.Fill(probe))) {
 				return header, true
 			}
 		}
@@ -206,5 +206,5 @@ func (s *surveyor) accepted(headers []string) (header string, needed bool) {
 }
 
 func denies(answer program.Message) bool {
-	return answer.Status == http.StatusUnauthorized || answer.Status == http.StatusForbidden || signsIn.MatchString(answer.Get("Location"))
+	return answer.Status == http.StatusUnauthorized || answer.Status == http.StatusForbidden || loginPattern.MatchString(answer.Get("Location"))
 }

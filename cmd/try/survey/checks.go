@@ -12,11 +12,11 @@ import (
 
 // check looks for all that would be a false alarm. Each check begins with a new world, since lists fill up.
 func (s *surveyor) check() {
-	checks := []func(){s.checkNeighbours, s.checkTime, s.checkPages}
+	checks := []func(){s.checkInterference, s.checkExpiry, s.checkPagination}
 	for i, check := range checks {
 		if len(s.pairs) > 0 {
 			s.progress("checks", i+1, len(checks))
-			s.anew()
+			s.reset()
 			check()
 		}
 	}
@@ -30,22 +30,22 @@ func (s *surveyor) drop(p *pair, why string) {
 	}
 }
 
-// checkNeighbours leaves out the writes that take away what others have written, or that replace only a part of it. An
+// checkInterference leaves out the writes that take away what others have written, or that replace only a part of it. An
 // item that is changed at its own URL is not in the list any more as it was added, and that is no loss.
-func (s *surveyor) checkNeighbours() {
+func (s *surveyor) checkInterference() {
 	var held []written
 	for range 2 {
 		for _, p := range s.pairs {
 			begin := s.world.Now()
-			w, carried := s.next(p)
+			w, ok := s.writeNext(p)
 			s.result.Slowest = max(s.result.Slowest, min(s.world.Now()-begin, netsim.Second))
-			if !carried || p.read.Takes {
+			if !ok || p.read.Takes {
 				continue
 			}
-			if !s.arrives(w) {
-				s.drop(p, s.doubt(p))
+			if !s.becomesVisible(w) {
+				s.drop(p, s.recordUnreliable(p))
 			}
-			held = slices.DeleteFunc(held, func(old written) bool { return s.disturbs(w, old) })
+			held = slices.DeleteFunc(held, func(old written) bool { return s.supersedes(w, old) })
 			held = append(held, w)
 		}
 		held = slices.DeleteFunc(held, func(old written) bool { return !slices.Contains(s.pairs, old.pair) })
@@ -53,12 +53,12 @@ func (s *surveyor) checkNeighbours() {
 	s.checkAccounts(held)
 }
 
-// disturbs tells whether an earlier value is gone after a write, or should be.
-func (s *surveyor) disturbs(w, old written) bool {
+// supersedes tells whether an earlier value is gone after a write, or should be.
+func (s *surveyor) supersedes(w, old written) bool {
 	if !slices.Contains(s.pairs, old.pair) {
 		return true
 	}
-	same, there := old.beside(w), s.there(old)
+	same, there := old.sameLocation(w), s.isVisible(old)
 	other := old.write.Method + " " + old.write.Path
 	switch {
 	case same && !w.write.Adds && !old.write.Adds:
@@ -84,25 +84,25 @@ func later(all []*pair, a, b *pair) *pair {
 
 // checkAccounts finds the keys that each account has for itself.
 func (s *surveyor) checkAccounts(held []written) {
-	if !slices.ContainsFunc(s.opens, func(r web.Request) bool { return strings.Contains(r.Body+r.Path, "$client") }) {
+	if !slices.ContainsFunc(s.loginRequests, func(r web.Request) bool { return strings.Contains(r.Body+r.Path, "$client") }) {
 		return
 	}
-	first := s.as
-	s.as = &account{number: first.number + 1}
-	s.open()
+	first := s.client
+	s.client = &account{number: first.number + 1}
+	s.runLogin()
 	for _, w := range held {
-		w.write.Private = w.write.Private || !s.there(w)
+		w.write.Private = w.write.Private || !s.isVisible(w)
 	}
-	s.as = first
+	s.client = first
 }
 
-// checkTime finds what expires within the length of a run, and what a new process shows only after a while.
-func (s *surveyor) checkTime() {
+// checkExpiry finds what expires within the length of a run, and what a new process shows only after a while.
+func (s *surveyor) checkExpiry() {
 	const longest = 160 * netsim.Second
 	write := func() (held []written) {
 		for _, p := range s.pairs {
-			if w, carried := s.next(p); carried && !p.read.Takes && s.arrives(w) {
-				held = append(slices.DeleteFunc(held, func(old written) bool { return old.beside(w) && !w.write.Adds }), w)
+			if w, ok := s.writeNext(p); ok && !p.read.Takes && s.becomesVisible(w) {
+				held = append(slices.DeleteFunc(held, func(old written) bool { return old.sameLocation(w) && !w.write.Adds }), w)
 			}
 		}
 		return held
@@ -110,28 +110,28 @@ func (s *surveyor) checkTime() {
 	held, begin := write(), s.world.Now()
 	for age, stayed := netsim.Second/2, netsim.Time(0); age < longest; age, stayed = 2*age, age {
 		s.wait(begin + age - s.world.Now())
-		held = slices.DeleteFunc(held, func(w written) bool { return !s.there(w) && s.expires(w.write.About(), stayed) })
+		held = slices.DeleteFunc(held, func(w written) bool { return !s.isVisible(w) && s.recordExpiry(w.write.About(), stayed) })
 		for _, p := range s.pairs {
 			if p.read.Takes && p.write.Lasts == 0 && s.staleAfter(p, age) {
-				s.expires(p.write.About(), stayed)
+				s.recordExpiry(p.write.About(), stayed)
 			}
 		}
 	}
 	if held = write(); s.err == nil && len(held) > 0 {
 		s.err = s.world.Restart()
-		s.checkWarming(held)
+		s.checkWarmUp(held)
 	}
 }
 
 // staleAfter tells whether what can be read once is gone after so long without a read.
 func (s *surveyor) staleAfter(p *pair, age netsim.Time) bool {
-	w, carried := s.next(p)
+	w, ok := s.writeNext(p)
 	s.wait(age)
-	return carried && !s.there(w)
+	return ok && !s.isVisible(w)
 }
 
-// expires notes that the values of a key are gone after they have stayed for so long.
-func (s *surveyor) expires(key string, stayed netsim.Time) bool {
+// recordExpiry notes that the values of a key are gone after they have stayed for so long.
+func (s *surveyor) recordExpiry(key string, stayed netsim.Time) bool {
 	for _, p := range s.pairs {
 		switch {
 		case p.write.About() != key:
@@ -144,17 +144,17 @@ func (s *surveyor) expires(key string, stayed netsim.Time) bool {
 	return true
 }
 
-// checkWarming asks a new process until it has all that was written. If that never comes, runs will tell.
-func (s *surveyor) checkWarming(held []written) {
+// checkWarmUp asks a new process until it has all that was written. If that never comes, runs will tell.
+func (s *surveyor) checkWarmUp(held []written) {
 	const longest = 30 * netsim.Second
-	s.open()
+	s.runLogin()
 	begin, lacked := s.world.Now(), false
 	for pause := 50 * netsim.Millisecond; s.err == nil && s.world.Now() < begin+longest; pause += pause / 2 {
 		before := len(held)
 		held = slices.DeleteFunc(held, func(w written) bool {
-			answer := s.ask(w.at, s.value())
-			there := done(answer.Status) && (w.at.Proves || w.write.Shown(answer, w.value))
-			lacked = lacked || !there && w.write.Late == 0 && (done(answer.Status) || answer.Status == http.StatusNotFound)
+			answer := s.do(w.at, s.newValue())
+			there := succeeded(answer.Status) && (w.at.Proves || w.write.Shown(answer, w.value))
+			lacked = lacked || !there && w.write.Late == 0 && (succeeded(answer.Status) || answer.Status == http.StatusNotFound)
 			return there
 		})
 		if lacked && len(held) < before && s.world.Now() > begin+pause {
@@ -167,8 +167,8 @@ func (s *surveyor) checkWarming(held []written) {
 	}
 }
 
-// checkPages fills each list as a run would. Clients write no more to one that shows only a page than it has room for.
-func (s *surveyor) checkPages() {
+// checkPagination fills each list as a run would. Clients write no more to one that shows only a page than it has room for.
+func (s *surveyor) checkPagination() {
 	const many = 90
 	checked := map[string]bool{}
 	for _, p := range s.pairs {
@@ -179,14 +179,14 @@ func (s *surveyor) checkPages() {
 		checked[key] = true
 		var all []written
 		for range many {
-			if w, carried := s.next(p); carried {
+			if w, ok := s.writeNext(p); ok {
 				all = append(all, w)
 			}
 		}
 		if p.write.Late > 0 {
 			s.wait(Late / 2)
 		}
-		answer, count := s.ask(p.read, s.value()), len(all)
+		answer, count := s.do(p.read, s.newValue()), len(all)
 		if room := len(slices.DeleteFunc(all, func(w written) bool { return !p.write.Shown(answer, w.value) })); room < count {
 			s.limit(key, room)
 		}

@@ -28,11 +28,11 @@ type draft struct {
 	base     web.Request
 	encoding routes.Encoding
 	list     bool
-	slots    []slot
+	fields   []draftField
 }
 
-// slot is a field, and the JSON that may be in it: the first one now. "" leaves the field out.
-type slot struct {
+// draftField is a field, and the JSON that may be in it: the first one now. "" leaves the field out.
+type draftField struct {
 	name    string
 	file    bool
 	query   bool
@@ -49,10 +49,10 @@ func (s *surveyor) drafts(r *routes.Route, path string) (all []*draft) {
 		}
 	}
 	for _, style := range []style{full, sparse, keyed, numbered} {
-		d := &draft{base: base, encoding: r.Body, list: r.List, slots: s.slots(r.Fields, style, base.Method != http.MethodPost)}
-		for _, query := range s.slots(r.Query, style, false) {
+		d := &draft{base: base, encoding: r.Body, list: r.List, fields: s.draftFields(r.Fields, style, base.Method != http.MethodPost)}
+		for _, query := range s.draftFields(r.Query, style, false) {
 			if query.query = true; len(r.Fields) == 0 || style == keyed {
-				d.slots = append(d.slots, query)
+				d.fields = append(d.fields, query)
 			}
 		}
 		if r.Body == routes.Raw || r.Body == routes.Unknown {
@@ -64,7 +64,7 @@ func (s *surveyor) drafts(r *routes.Route, path string) (all []*draft) {
 	}
 	if len(r.Fields) == 0 && r.Body != routes.None {
 		for _, encoding := range []routes.Encoding{routes.JSON, routes.Form} {
-			add(&draft{base: base, encoding: encoding, slots: []slot{{name: "value", choices: []string{`"$value"`}}}})
+			add(&draft{base: base, encoding: encoding, fields: []draftField{{name: "value", choices: []string{`"$value"`}}}})
 		}
 	}
 	return all
@@ -72,29 +72,29 @@ func (s *surveyor) drafts(r *routes.Route, path string) (all []*draft) {
 
 var (
 	// The service fills these in.
-	itsOwn = regexp.MustCompile(`^(created|updated|deleted|modified)(at|on|by)?$`)
+	serverAssigned = regexp.MustCompile(`^(created|updated|deleted|modified)(at|on|by)?$`)
 	// A change of these would end the session.
 	credential = regexp.MustCompile(`^(email|username|login)$`)
 )
 
-func (s *surveyor) slots(fields []routes.Field, style style, changes bool) (all []slot) {
+func (s *surveyor) draftFields(fields []routes.Field, style style, changes bool) (all []draftField) {
 	carries := false
 	for _, f := range fields {
 		choices := s.choices(f, style)
 		first := !carries && strings.Contains(choices[0], "$value")
-		name := plain(f.Name)
+		name := normalize(f.Name)
 		switch {
-		case changes && len(s.opens) > 0 && (credential.MatchString(name) || isPassword(name)):
+		case changes && len(s.loginRequests) > 0 && (credential.MatchString(name) || isPassword(name)):
 			continue
 		case f.Required || isPassword(name):
-		case itsOwn.MatchString(name), name == "id" && (changes || f.Kind == routes.Integer && style != keyed), style == sparse && !first,
+		case serverAssigned.MatchString(name), name == "id" && (changes || f.Kind == routes.Integer && style != keyed), style == sparse && !first,
 			isReference(f.Name) && s.idOf(f.Name) == "" && style == full:
 			choices = append([]string{""}, choices...)
 		default:
 			choices = append(choices, "")
 		}
 		carries = carries || strings.Contains(choices[0], "$value")
-		all = append(all, slot{name: cmp.Or(f.Name, example), file: f.Kind == routes.File, choices: choices})
+		all = append(all, draftField{name: cmp.Or(f.Name, example), file: f.Kind == routes.File, choices: choices})
 	}
 	return all
 }
@@ -103,9 +103,9 @@ func (s *surveyor) slots(fields []routes.Field, style style, changes bool) (all 
 func (d *draft) request() web.Request {
 	const boundary = "sequitur"
 	r := d.base
-	var body []slot
+	var body []draftField
 	var query, parts []string
-	for _, f := range d.slots {
+	for _, f := range d.fields {
 		switch {
 		case f.choices[0] == "":
 		case f.query:
@@ -142,7 +142,7 @@ func (d *draft) request() web.Request {
 	return r
 }
 
-func object(slots []slot) string {
+func object(slots []draftField) string {
 	var members []string
 	for _, f := range slots {
 		if f.choices[0] != "" {
@@ -166,26 +166,26 @@ var (
 	enumerated  = regexp.MustCompile(`[A-Za-z][\w-]*`)
 )
 
-// mend gives the fields that a refusal names their next values. False: there are none.
-func (d *draft) mend(refusal string) (changed bool) {
+// adjust gives the fields that a refusal names their next values. False: there are none.
+func (d *draft) adjust(rejection string) (changed bool) {
 	var words []string
-	for _, word := range enumerated.FindAllString(refusal, 200) {
-		words = append(words, plain(word))
+	for _, word := range enumerated.FindAllString(rejection, 200) {
+		words = append(words, normalize(word))
 	}
-	for i := range d.slots {
-		f := &d.slots[i]
-		name := plain(f.name)
-		if isPassword(name) && strings.Contains(strings.ToLower(refusal), "password") { // and its confirmation with it
+	for i := range d.fields {
+		f := &d.fields[i]
+		name := normalize(f.name)
+		if isPassword(name) && strings.Contains(strings.ToLower(rejection), "password") { // and its confirmation with it
 			words = append(words, name)
 		}
 		if !slices.Contains(words, name) && (len(name) < 5 || !strings.Contains(strings.Join(words, ""), name)) {
 			continue
 		}
-		if unwanted.MatchString(refusal) && f.choices[0] != "" {
+		if unwanted.MatchString(rejection) && f.choices[0] != "" {
 			f.choices, changed = []string{""}, true
 			continue
 		}
-		if m := enumeration.FindStringSubmatch(refusal); m != nil && !f.hinted && several.MatchString(m[1]) {
+		if m := enumeration.FindStringSubmatch(rejection); m != nil && !f.hinted && several.MatchString(m[1]) {
 			if first := enumerated.FindString(m[1]); first != "" {
 				f.choices, f.hinted = slices.Insert(f.choices, 1, strconv.Quote(first)), true
 			}
@@ -197,20 +197,20 @@ func (d *draft) mend(refusal string) (changed bool) {
 	return changed
 }
 
-// flat are fields, and those of their objects.
-func flat(fields []routes.Field) (all []routes.Field) {
+// flatten are fields, and those of their objects.
+func flatten(fields []routes.Field) (all []routes.Field) {
 	for _, f := range fields {
-		all = append(append(all, f), flat(f.Fields)...)
+		all = append(append(all, f), flatten(f.Fields)...)
 	}
 	return all
 }
 
-// agree gives fields the values that those with their names have in another draft.
-func (d *draft) agree(other []slot) {
-	for i := range d.slots {
+// copyValues gives fields the values that those with their names have in another draft.
+func (d *draft) copyValues(other []draftField) {
+	for i := range d.fields {
 		for _, f := range other {
-			if f.choices[0] != "" && (plain(f.name) == plain(d.slots[i].name) || isPassword(f.name) && isPassword(d.slots[i].name)) {
-				d.slots[i].choices = f.choices[:1]
+			if f.choices[0] != "" && (normalize(f.name) == normalize(d.fields[i].name) || isPassword(f.name) && isPassword(d.fields[i].name)) {
+				d.fields[i].choices = f.choices[:1]
 			}
 		}
 	}

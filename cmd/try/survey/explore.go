@@ -12,14 +12,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// mostPairs is how many writes are enough for a run, in which each has to come some times.
-const mostPairs = 12
+// maxPairs is how many writes are enough for a run, in which each has to come some times.
+const maxPairs = 12
 
 // explore tries the routes that write: those that make things first, and once more when there are the things that they may need.
 func (s *surveyor) explore() {
-	left, found := s.writing(), map[string]bool{}
-	for made := -1; made < len(s.makers) && len(left) > 0; {
-		made = len(s.makers)
+	left, found := s.writeRoutes(), map[string]bool{}
+	for made := -1; made < len(s.successfulWrites) && len(left) > 0; {
+		made = len(s.successfulWrites)
 		all, tried := len(left), 0
 		left = slices.DeleteFunc(left, func(r routes.Route) bool {
 			tried++
@@ -28,9 +28,9 @@ func (s *surveyor) explore() {
 				return true
 			}
 			before := len(s.pairs)
-			carried := before < mostPairs && s.write(&r)
+			ok := before < maxPairs && s.exploreWrite(&r)
 			found[r.Path] = found[r.Path] || len(s.pairs) > before
-			return carried
+			return ok
 		})
 	}
 	for _, r := range left {
@@ -40,7 +40,7 @@ func (s *surveyor) explore() {
 	}
 	for i := range s.Routes {
 		if r := &s.Routes[i]; r.Method == http.MethodDelete {
-			s.removal(web.Request{Method: r.Method, Path: s.resolved(r.Path, ""), Header: s.headerOf(r)})
+			s.pairDelete(web.Request{Method: r.Method, Path: s.resolved(r.Path, ""), Header: s.headerOf(r)})
 		}
 	}
 }
@@ -50,11 +50,11 @@ func (s *surveyor) anyMethod(path string) bool {
 	return slices.ContainsFunc(s.Routes, func(r routes.Route) bool { return r.Path == path && r.Method == "" })
 }
 
-// writing are the routes that may write, each with a method.
-func (s *surveyor) writing() (all []routes.Route) {
+// writeRoutes are the routes that may write, each with a method.
+func (s *surveyor) writeRoutes() (all []routes.Route) {
 	methods := []string{http.MethodPost, http.MethodPut, http.MethodPatch}
 	for _, r := range s.Routes {
-		if harmful.MatchString(r.Path) || signsIn.MatchString(r.Path[strings.LastIndex(r.Path, "/")+1:]) && slices.ContainsFunc(r.Fields, func(f routes.Field) bool { return isPassword(f.Name) }) {
+		if harmfulPath.MatchString(r.Path) || loginPattern.MatchString(r.Path[strings.LastIndex(r.Path, "/")+1:]) && slices.ContainsFunc(r.Fields, func(f routes.Field) bool { return isPassword(f.Name) }) {
 			continue
 		}
 		known := r.Method
@@ -73,41 +73,41 @@ func (s *surveyor) writing() (all []routes.Route) {
 	return all
 }
 
-// write looks for a request that a route carries out, and for the reads that show it. False: there is none.
-func (s *surveyor) write(r *routes.Route) (carried bool) {
+// exploreWrite looks for a request that a route carries out, and for the reads that show it. False: there is none.
+func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
 	var unseen web.Request
 	var made []string
 	as := s.newName(r.Path)
 	for _, path := range s.writePaths(r) {
 		for _, d := range s.drafts(r, path) {
 			d.base.As = as
-			request, value, answer := s.persist(d, 0)
+			request, value, answer := s.sendDraft(d, 0)
 			if route := r.Method + " " + r.Path; s.status[route] == 0 {
 				s.status[route] = answer.Status
 			}
 			if answer.Status == http.StatusMethodNotAllowed || answer.Status == http.StatusUnauthorized {
 				return false
 			}
-			if !done(answer.Status) {
+			if !succeeded(answer.Status) {
 				continue
 			}
 			ids := s.ids(&request, answer)
 			if request.Writes() && s.pairUp(request, value, answer, s.readers(r, &request, ids)) {
-				s.made(r, request, ids)
+				s.recordCreated(r, request, ids)
 				return true
 			}
-			if !carried {
-				unseen, made, carried = request, ids, true
+			if !ok {
+				unseen, made, ok = request, ids, true
 			}
 		}
 	}
-	if carried && r.Method == http.MethodPost {
-		s.made(r, unseen, made)
+	if ok && r.Method == http.MethodPost {
+		s.recordCreated(r, unseen, made)
 	}
-	if carried && (r.Method == http.MethodPost || !s.anyMethod(r.Path)) && !slices.ContainsFunc(s.pairs, func(p *pair) bool { return p.write.Path == unseen.Path }) {
+	if ok && (r.Method == http.MethodPost || !s.anyMethod(r.Path)) && !slices.ContainsFunc(s.pairs, func(p *pair) bool { return p.write.Path == unseen.Path }) {
 		s.leaveOut(&unseen, "nothing that can be read shows it")
 	}
-	return carried
+	return ok
 }
 
 // writePaths are the paths of a route: about what there is, and with the value in its last parameter.
@@ -119,22 +119,22 @@ func (s *surveyor) writePaths(r *routes.Route) []string {
 	return paths
 }
 
-// made notes a write that is carried out, and the thing that it makes.
-func (s *surveyor) made(r *routes.Route, request web.Request, ids []string) {
-	s.makers = append(s.makers, request)
+// recordCreated notes a write that is carried out, and the thing that it makes.
+func (s *surveyor) recordCreated(r *routes.Route, request web.Request, ids []string) {
+	s.successfulWrites = append(s.successfulWrites, request)
 	if r.Method != http.MethodPost || len(ids) == 0 {
 		return
 	}
-	t := thing{name: request.As, below: shape(r.Path), id: ids[0]}
+	t := resource{name: request.As, below: shape(r.Path), id: ids[0]}
 	for _, id := range ids {
 		if last := len(s.pairs) - 1; last >= 0 && strings.HasSuffix(s.pairs[last].read.Path, id) {
 			t.id = id
-			s.things = append(s.things, t)
+			s.resources = append(s.resources, t)
 			return
 		}
 	}
 	if !strings.HasSuffix(t.id, "_sent") && !strings.HasSuffix(t.id, "_location") { // any request has these
-		s.things = append(s.things, t)
+		s.resources = append(s.resources, t)
 	}
 }
 
@@ -146,10 +146,10 @@ var (
 
 // readers are the requests that may show what a write has done, the likeliest first: those about the one thing before lists.
 func (s *surveyor) readers(w *routes.Route, write *web.Request, ids []string) web.Requests {
-	const most = 8 // routes
+	const maxRoutes = 8 // routes
 	var gets []*routes.Route
 	for i := range s.Routes {
-		if r := &s.Routes[i]; (r.Method == http.MethodGet || r.Method == "") && !harmful.MatchString(r.Path) {
+		if r := &s.Routes[i]; (r.Method == http.MethodGet || r.Method == "") && !harmfulPath.MatchString(r.Path) {
 			gets = append(gets, r)
 		}
 	}
@@ -159,16 +159,16 @@ func (s *surveyor) readers(w *routes.Route, write *web.Request, ids []string) we
 	}
 	var ones, lists web.Requests
 	add := func(to *web.Requests, r *routes.Route, path string) {
-		read := web.Request{Method: http.MethodGet, Path: path, Header: authorization(s.headerOf(r)) + foreign(s.header)}
+		read := web.Request{Method: http.MethodGet, Path: path, Header: authorization(s.headerOf(r)) + nonAuthHeaders(s.header)}
 		if !slices.Contains(*to, read) {
 			*to = append(*to, read)
 		}
 	}
-	for _, r := range gets[:min(most, len(gets))] {
+	for _, r := range gets[:min(maxRoutes, len(gets))] {
 		for _, id := range ids {
 			if strings.Contains(r.Path, "{") {
 				add(&ones, r, s.resolved(r.Path, id))
-			} else if i := slices.IndexFunc(r.Query, func(f routes.Field) bool { return names.MatchString(plain(f.Name)) }); i >= 0 {
+			} else if i := slices.IndexFunc(r.Query, func(f routes.Field) bool { return names.MatchString(normalize(f.Name)) }); i >= 0 {
 				add(&ones, r, r.Path+"?"+r.Query[i].Name+"="+id)
 			}
 		}
@@ -187,8 +187,8 @@ func (s *surveyor) readers(w *routes.Route, write *web.Request, ids []string) we
 	return append(ones, lists...)
 }
 
-// foreign are the lines of a header that authorization leaves out.
-func foreign(header string) string {
+// nonAuthHeaders are the lines of a header that authorization leaves out.
+func nonAuthHeaders(header string) string {
 	var b strings.Builder
 	for line := range strings.Lines(header) {
 		if authorization(line) == "" {
@@ -203,7 +203,7 @@ func (s *surveyor) queries(r *routes.Route) (all []string) {
 	for _, size := range []string{"100", "10"} {
 		var parts []string
 		for _, f := range r.Query {
-			switch name := plain(f.Name); {
+			switch name := normalize(f.Name); {
 			case pageSize.MatchString(name):
 				parts = append(parts, f.Name+"="+size)
 			case pageNumber.MatchString(name):
@@ -221,32 +221,32 @@ func (s *surveyor) queries(r *routes.Route) (all []string) {
 	return append(all, "")
 }
 
-var identifies = regexp.MustCompile(`(?i)^x-(user|tenant|account|customer|owner|org\w*)(-?id)?$`)
+var identityHeader = regexp.MustCompile(`(?i)^x-(user|tenant|account|customer|owner|org\w*)(-?id)?$`)
 
 // headerOf are the lines that a request to a route has, beside the type of its body.
 func (s *surveyor) headerOf(r *routes.Route) string {
 	own := ""
 	for _, name := range r.Headers {
 		switch {
-		case repeatHeader.MatchString(name) && r.Method != http.MethodGet && r.Method != http.MethodDelete:
+		case idempotencyHeader.MatchString(name) && r.Method != http.MethodGet && r.Method != http.MethodDelete:
 			own += name + ": $newid\n"
-		case identifies.MatchString(name):
+		case identityHeader.MatchString(name):
 			own += name + ": " + constantUUID + "\n"
 		}
 	}
 	return merged(own, s.header)
 }
 
-// persist asks a draft, and changes it by each refusal. The value is a new one each time, unless one is given.
-func (s *surveyor) persist(d *draft, given int) (r web.Request, value int, answer program.Message) {
+// sendDraft asks a draft, and changes it by each refusal. The value is a new one each time, unless one is given.
+func (s *surveyor) sendDraft(d *draft, given int) (r web.Request, value int, answer program.Message) {
 	const rounds = 8
 	for range rounds {
 		if r, value = d.request(), given; given == 0 {
 			value, answer = s.put(r)
 		} else {
-			answer = s.ask(r, given)
+			answer = s.do(r, given)
 		}
-		if done(answer.Status) || answer.Status == 0 || !d.mend(answer.Body) {
+		if succeeded(answer.Status) || answer.Status == 0 || !d.adjust(answer.Body) {
 			break
 		}
 	}

@@ -16,30 +16,30 @@ var (
 )
 
 var (
-	// repeatHeader and repeatField name the id by which a service knows a request that comes again.
-	repeatHeader = regexp.MustCompile(`(?i)^(x-)?idempoten(cy|t)[-_]?(key|token|id)$`)
-	repeatField  = regexp.MustCompile(`(?i)"(id|uuid|(?:request|event|message|transaction|operation|client|external)_?id|idempotency_?key)"\s*:\s*"[^"]*"`)
+	// idempotencyHeader and idempotencyField name the id by which a service knows a request that comes again.
+	idempotencyHeader = regexp.MustCompile(`(?i)^(x-)?idempoten(cy|t)[-_]?(key|token|id)$`)
+	idempotencyField  = regexp.MustCompile(`(?i)"(id|uuid|(?:request|event|message|transaction|operation|client|external)_?id|idempotency_?key)"\s*:\s*"[^"]*"`)
 )
 
 // withNewIDs has a request carry another id each time, where it carries the same one.
 func withNewIDs(r web.Request) *web.Request {
 	var header strings.Builder
 	for line := range strings.Lines(r.Header) {
-		if name, id, _ := strings.Cut(line, ":"); repeatHeader.MatchString(name) && !strings.Contains(id, "$") {
+		if name, id, _ := strings.Cut(line, ":"); idempotencyHeader.MatchString(name) && !strings.Contains(id, "$") {
 			line = name + ": $newid\n"
 		}
 		header.WriteString(line)
 	}
 	r.Header = header.String()
 	if r.Method == http.MethodPost {
-		r.Body = repeatField.ReplaceAllStringFunc(r.Body, func(member string) string { return someUUID.ReplaceAllLiteralString(member, "$newid") })
+		r.Body = idempotencyField.ReplaceAllStringFunc(r.Body, func(member string) string { return someUUID.ReplaceAllLiteralString(member, "$newid") })
 	}
 	return &r
 }
 
-// forms are the ways in which a request may carry a value that nobody else writes: as it says itself, or in place of one
+// variants are the ways in which a request may carry a value that nobody else writes: as it says itself, or in place of one
 // of its texts or numbers.
-func forms(r *web.Request) (all []web.Request) {
+func variants(r *web.Request) (all []web.Request) {
 	r = withNewIDs(*r)
 	if r.Writes() {
 		return []web.Request{*r}

@@ -16,7 +16,7 @@ func TestForms(t *testing.T) {
 		"x $value":            {"x $value"},
 	} {
 		var got []string
-		for _, f := range forms(&web.Request{Method: "PUT", Path: "/", Body: body}) {
+		for _, f := range variants(&web.Request{Method: "PUT", Path: "/", Body: body}) {
 			got = append(got, f.Body)
 		}
 		if !slices.Equal(got, want) {

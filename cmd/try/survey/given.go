@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// given finds out what the requests do that a person has named. Clients ask all of them that raise no false alarm.
-func (s *surveyor) given() {
+// exploreGiven finds out what the requests do that a person has named. Clients ask all of them that raise no false alarm.
+func (s *surveyor) exploreGiven() {
 	if len(s.Login) > 0 {
 		s.logIn()
 	}
@@ -35,11 +35,11 @@ func (s *surveyor) given() {
 	}
 	for _, r := range all {
 		if r.Method == http.MethodDelete {
-			s.removal(r)
+			s.pairDelete(r)
 		}
 	}
 	for _, r := range reads {
-		s.ask(r, s.value())
+		s.do(r, s.newValue())
 		s.others = append(s.others, r)
 	}
 }
@@ -57,18 +57,18 @@ func merged(header, more string) string {
 
 // withoutLogin takes the first requests for a login if they bring the word that a header needs.
 func (s *surveyor) withoutLogin(all web.Requests) web.Requests {
-	first := slices.IndexFunc(all, func(r web.Request) bool { return s.as.told.Lacks(r.Header) != "" })
+	first := slices.IndexFunc(all, func(r web.Request) bool { return s.client.vars.Lacks(r.Header) != "" })
 	for i := 0; i < first; i++ {
 		if all[i].Writes() || all[i].Reads() {
 			continue
 		}
-		if s.put(all[i]); s.as.told.Lacks(all[first].Header) != "" {
+		if s.put(all[i]); s.client.vars.Lacks(all[first].Header) != "" {
 			continue
 		}
 		var rest web.Requests
 		for j, r := range all {
 			if r.Opens = j <= i && !r.Writes() && !r.Reads(); r.Opens {
-				s.opens = append(s.opens, r)
+				s.loginRequests = append(s.loginRequests, r)
 			} else {
 				rest = append(rest, r)
 			}
@@ -80,22 +80,22 @@ func (s *surveyor) withoutLogin(all web.Requests) web.Requests {
 
 // givenWrite looks for the part of a request that can carry a value, and for the read that shows it.
 func (s *surveyor) givenWrite(r web.Request, reads web.Requests) {
-	kept, carried := r, false
-	for _, form := range forms(&r) {
+	kept, ok := r, false
+	for _, form := range variants(&r) {
 		value, answer := s.put(form)
-		if !done(answer.Status) {
+		if !succeeded(answer.Status) {
 			continue
 		}
 		if form.Writes() && s.pairUp(form, value, answer, readersOf(&form, reads)) {
-			s.makers = append(s.makers, form)
+			s.successfulWrites = append(s.successfulWrites, form)
 			return
 		}
-		if !carried {
-			kept, carried = form, true
+		if !ok {
+			kept, ok = form, true
 		}
 	}
-	if carried {
-		s.makers = append(s.makers, kept)
+	if ok {
+		s.successfulWrites = append(s.successfulWrites, kept)
 	}
 	kept.Key = kept.Method + " " + kept.Path // what is read there comes from others
 	s.others = append(s.others, kept)
@@ -122,7 +122,7 @@ func authorization(header string) string {
 	var b strings.Builder
 	for line := range strings.Lines(header) {
 		name, _, _ := strings.Cut(strings.ToLower(line), ":")
-		if (name == "authorization" || name == "cookie" || strings.HasPrefix(name, "x-")) && !repeatHeader.MatchString(name) && !strings.Contains(line, "$value") {
+		if (name == "authorization" || name == "cookie" || strings.HasPrefix(name, "x-")) && !idempotencyHeader.MatchString(name) && !strings.Contains(line, "$value") {
 			b.WriteString(line)
 		}
 	}

@@ -27,31 +27,31 @@ type written struct {
 	at    web.Request // the read, about this one thing
 }
 
-// beside tells whether two values are read at the same place.
-func (w written) beside(other written) bool {
+// sameLocation tells whether two values are read at the same place.
+func (w written) sameLocation(other written) bool {
 	return w.at.Path == other.at.Path && w.at.Body == other.at.Body
 }
 
-// fixed is a read about what was made last, whatever is made later.
-func (s *surveyor) fixed(read web.Request) web.Request {
-	m := s.as.told.Fill(read.With(s.value()))
+// pinned is a read about what was made last, whatever is made later.
+func (s *surveyor) pinned(read web.Request) web.Request {
+	m := s.client.vars.Fill(read.With(s.newValue()))
 	read.Path, read.Body = m.Path, m.Body
 	return read
 }
 
 // shows asks a read, and tells whether it has the value of a write.
 func (s *surveyor) shows(read web.Request, write *web.Request, value int) bool {
-	answer := s.ask(read, s.value())
-	return done(answer.Status) && (read.Proves || write.Shown(answer, value))
+	answer := s.do(read, s.newValue())
+	return succeeded(answer.Status) && (read.Proves || write.Shown(answer, value))
 }
 
-// there tells whether what was written can be read.
-func (s *surveyor) there(w written) bool { return s.shows(w.at, &w.write, w.value) }
+// isVisible tells whether what was written can be read.
+func (s *surveyor) isVisible(w written) bool { return s.shows(w.at, &w.write, w.value) }
 
-// arrives is there for a write that may be late: it asks again for some seconds.
-func (s *surveyor) arrives(w written) bool {
+// becomesVisible is there for a write that may be late: it asks again for some seconds.
+func (s *surveyor) becomesVisible(w written) bool {
 	const longest = 20 * netsim.Second
-	for pause := 20 * netsim.Millisecond; !s.there(w); pause *= 4 {
+	for pause := 20 * netsim.Millisecond; !s.isVisible(w); pause *= 4 {
 		if w.write.Late == 0 || pause > longest {
 			return false
 		}
@@ -60,30 +60,30 @@ func (s *surveyor) arrives(w written) bool {
 	return true
 }
 
-// next writes a new value. False: that is refused.
-func (s *surveyor) next(p *pair) (written, bool) {
+// writeNext writes a new value. False: that is refused.
+func (s *surveyor) writeNext(p *pair) (written, bool) {
 	value, answer := s.put(p.write)
-	return written{p, value, s.fixed(p.read)}, done(answer.Status)
+	return written{p, value, s.pinned(p.read)}, succeeded(answer.Status)
 }
 
 // pairUp looks for the first read that shows a value which was written just now, and notes the pair.
 func (s *surveyor) pairUp(write web.Request, value int, answer program.Message, readers web.Requests) bool {
-	const patient = 6 // readers
+	const maxRetried = 6 // readers
 	if answer.Status == http.StatusAccepted || s.Queued {
 		write.Late = Late
 	}
 	for round := range 2 {
 		if round > 0 {
-			write.Late, readers = Late, readers[:min(len(readers), patient+countWords(readers))]
+			write.Late, readers = Late, readers[:min(len(readers), maxRetried+countItemReads(readers))]
 			s.wait(5 * netsim.Second)
 		}
 		for i, read := range readers {
-			w := written{&pair{write: write, read: read}, value, s.fixed(read)}
-			if s.as.told.Lacks(read.Path) != "" || !s.there(w) || s.echoes(w) {
+			w := written{&pair{write: write, read: read}, value, s.pinned(read)}
+			if s.client.vars.Lacks(read.Path) != "" || !s.isVisible(w) || s.echoes(w) {
 				continue
 			}
-			s.status[name(&read)] = s.status[name(&w.at)]
-			if why := s.describe(w, readers[i:]); why != "" {
+			s.status[requestKey(&read)] = s.status[requestKey(&w.at)]
+			if why := s.classify(w, readers[i:]); why != "" {
 				s.leaveOut(&write, why)
 			} else {
 				s.pairs = append(s.pairs, w.pair)
@@ -94,8 +94,8 @@ func (s *surveyor) pairUp(write web.Request, value int, answer program.Message, 
 	return false
 }
 
-// countWords counts the reads that are about one thing.
-func countWords(reads web.Requests) (count int) {
+// countItemReads counts the reads that are about one thing.
+func countItemReads(reads web.Requests) (count int) {
 	for _, r := range reads {
 		count += min(1, strings.Count(r.Path, "$"))
 	}
@@ -108,33 +108,33 @@ func (s *surveyor) echoes(w written) bool {
 	if !strings.Contains(w.at.Path, sent(w.value).Path) {
 		return false
 	}
-	never := s.value()
+	never := s.newValue()
 	w.at.Path, w.value = strings.ReplaceAll(w.at.Path, sent(w.value).Path, sent(never).Path), never
-	return s.there(w)
+	return s.isVisible(w)
 }
 
-// describe finds out how a pair behaves, or says why it cannot be judged.
-func (s *surveyor) describe(first written, readers web.Requests) (why string) {
+// classify finds out how a pair behaves, or says why it cannot be judged.
+func (s *surveyor) classify(first written, readers web.Requests) (why string) {
 	p := first.pair
 	key, query, _ := strings.Cut(p.read.Path, "?")
 	if strings.Contains(query, "$") || len(s.Given) > 0 && query != "" {
 		key = p.read.Path
 	}
 	p.write.Key, p.read.Key, p.first = key, key, first.at
-	p.read.Takes = !s.there(first)
-	second, carried := s.next(p)
+	p.read.Takes = !s.isVisible(first)
+	second, ok := s.writeNext(p)
 	switch {
-	case !carried:
+	case !ok:
 		return "it is carried out once, and refused with another value"
-	case p.read.Takes && second.beside(first):
+	case p.read.Takes && second.sameLocation(first):
 		return "a read takes away what it shows"
-	case !s.arrives(second):
-		if second.write.Late = Late; !s.arrives(second) {
-			return s.doubt(p)
+	case !s.becomesVisible(second):
+		if second.write.Late = Late; !s.becomesVisible(second) {
+			return s.recordUnreliable(p)
 		}
 	}
-	p.write.Adds = second.beside(first) && s.there(first)
-	p.write.Distinct = !second.beside(first) && p.write.Method == http.MethodPost
+	p.write.Adds = second.sameLocation(first) && s.isVisible(first)
+	p.write.Distinct = !second.sameLocation(first) && p.write.Method == http.MethodPost
 	if p.read.Takes {
 		return ""
 	}
@@ -143,7 +143,7 @@ func (s *surveyor) describe(first written, readers web.Requests) (why string) {
 		if strings.Contains(list.Path, "$"+p.write.As+"_") || p.write.Method != http.MethodPost && !p.write.Adds {
 			continue
 		}
-		body := s.ask(list, s.value()).Body
+		body := s.do(list, s.newValue()).Body
 		items := max(p.write.Items(body, first.value), p.write.Items(body, second.value))
 		if items == 1 && p.write.Items(body, first.value) == p.write.Items(body, second.value) {
 			list.Lists, p.list = p.write.As, &list
@@ -156,52 +156,52 @@ func (s *surveyor) describe(first written, readers web.Requests) (why string) {
 	if p.list == nil && doubled != "" {
 		s.result.Warnings = append(s.result.Warnings, doubled)
 	}
-	s.repeat(second)
+	s.checkIdempotency(second)
 	return ""
 }
 
-// doubt notes a write that is acknowledged, and not always there. It returns why that is left out.
-func (s *surveyor) doubt(p *pair) string {
+// recordUnreliable notes a write that is acknowledged, and not always there. It returns why that is left out.
+func (s *surveyor) recordUnreliable(p *pair) string {
 	s.result.Doubts = append(s.result.Doubts, fmt.Sprintf("%s lacks what %s %s wrote, now and then", p.read, p.write.Method, p.write.Path))
 	return "a read does not show it each time"
 }
 
-// repeat finds out whether clients may ask a write again. A header for that is a promise if a person has named it. Else
+// checkIdempotency finds out whether clients may ask a write again. A header for that is a promise if a person has named it. Else
 // the service has to show that it knows the id.
-func (s *surveyor) repeat(w written) {
+func (s *surveyor) checkIdempotency(w written) {
 	header := ""
 	for line := range strings.Lines(w.write.Header) {
-		if name, _, _ := strings.Cut(line, ":"); repeatHeader.MatchString(name) {
+		if name, _, _ := strings.Cut(line, ":"); idempotencyHeader.MatchString(name) {
 			header = name
 		}
 	}
 	w.write.Repeats = header != "" && len(s.Given) > 0
-	if w.write.Repeats || w.list == nil || header == "" && !strings.Contains(repeatField.FindString(w.write.Body), "$") {
+	if w.write.Repeats || w.list == nil || header == "" && !strings.Contains(idempotencyField.FindString(w.write.Body), "$") {
 		return
 	}
-	status := s.ask(w.write, w.value).Status
+	status := s.do(w.write, w.value).Status
 	if w.write.Late > 0 {
 		s.wait(5 * netsim.Second)
 	}
-	w.write.Repeats = (done(status) || status == http.StatusConflict) && w.write.Items(s.ask(*w.list, s.value()).Body, w.value) == 1
+	w.write.Repeats = (succeeded(status) || status == http.StatusConflict) && w.write.Items(s.do(*w.list, s.newValue()).Body, w.value) == 1
 	if !w.write.Repeats && header != "" {
 		s.result.Warnings = append(s.result.Warnings, fmt.Sprintf("%s %s reads %s, and does not know a request that comes again with the same one", w.write.Method, w.write.Path, header))
 	}
 }
 
-// removal adds a DELETE to the pair whose value it removes. A thing that others belong to, or that another write
+// pairDelete adds a DELETE to the pair whose value it removes. A thing that others belong to, or that another write
 // changes, is not removed: that would take their values, too.
-func (s *surveyor) removal(r web.Request) {
+func (s *surveyor) pairDelete(r web.Request) {
 	for _, p := range s.pairs {
 		if p.write.Adds || p.removal != nil || p.write.Late > 0 || p.read.Takes || r.Path != p.write.Path && r.Path != p.read.Path {
 			continue
 		}
-		if word := r.Path[max(0, strings.LastIndex(r.Path, "$")):]; word[0] == '$' && slices.ContainsFunc(s.makers, func(other web.Request) bool {
+		if word := r.Path[max(0, strings.LastIndex(r.Path, "$")):]; word[0] == '$' && slices.ContainsFunc(s.successfulWrites, func(other web.Request) bool {
 			return other.As != p.write.As && strings.Contains(other.Path+other.Body, word)
 		}) {
 			break
 		}
-		if w, carried := s.next(p); carried && done(s.ask(r, s.value()).Status) && !s.there(w) {
+		if w, ok := s.writeNext(p); ok && succeeded(s.do(r, s.newValue()).Status) && !s.isVisible(w) {
 			r.Key, p.removal = cmp.Or(p.write.Key, r.Key), &r
 			return
 		}

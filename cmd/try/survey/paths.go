@@ -16,21 +16,21 @@ import (
 const example = "1"
 
 var (
-	parameter = regexp.MustCompile(`\{[^}]*\}`)
-	wordy     = regexp.MustCompile(`^[A-Za-z]\w*$`)
-	noLetter  = regexp.MustCompile(`[^a-z0-9]`)
-	verb      = regexp.MustCompile(`^(create|add|new|save|submit|register|upload)`)
+	parameter         = regexp.MustCompile(`\{[^}]*\}`)
+	identifierPattern = regexp.MustCompile(`^[A-Za-z]\w*$`)
+	noLetter          = regexp.MustCompile(`[^a-z0-9]`)
+	verb              = regexp.MustCompile(`^(create|add|new|save|submit|register|upload)`)
 )
 
-// thing is a kind of things that a request makes.
-type thing struct {
+// resource is a kind of things that a request makes.
+type resource struct {
 	name  string // as Request.As
 	below string // the path before the parameter for its id, without the names of parameters
 	id    string // the word that stands for that: $note_id
 }
 
-// plain is a name in lower case, without what separates its words.
-func plain(name string) string { return noLetter.ReplaceAllString(strings.ToLower(name), "") }
+// normalize is a name in lower case, without what separates its words.
+func normalize(name string) string { return noLetter.ReplaceAllString(strings.ToLower(name), "") }
 
 // singular is that of most English nouns.
 func singular(name string) string {
@@ -45,7 +45,7 @@ func singular(name string) string {
 // noun is what a path is about: note for /api/notes/{id}, and for /notes/create.
 func noun(path string) string {
 	for _, part := range slices.Backward(strings.Split(parameter.ReplaceAllString(path, ""), "/")) {
-		if name := singular(verb.ReplaceAllString(plain(part), "")); wordy.MatchString(name) {
+		if name := singular(verb.ReplaceAllString(normalize(part), "")); identifierPattern.MatchString(name) {
 			return name
 		}
 	}
@@ -59,7 +59,7 @@ func (s *surveyor) newName(path string) string {
 		name = "the" + name
 	}
 	taken := func(name string) bool {
-		return name == signedIn || name == signedUp || name == "signup" || slices.ContainsFunc(s.makers, func(r web.Request) bool { return r.As == name })
+		return name == signedIn || name == signedUp || name == "signup" || slices.ContainsFunc(s.successfulWrites, func(r web.Request) bool { return r.As == name })
 	}
 	free := name
 	for n := 2; taken(free); n++ {
@@ -74,18 +74,18 @@ func shape(path string) string {
 
 // idOf is the word for the id that a name such as category_id asks for; "" if no request makes such a thing.
 func (s *surveyor) idOf(name string) string {
-	stem := plain(name)
+	stem := normalize(name)
 	for _, ending := range []string{"uuid", "ids", "id"} {
 		stem = strings.TrimSuffix(stem, ending)
 	}
 	if slices.Contains([]string{"user", "owner", "author", "creator"}, stem) {
 		for _, word := range []string{"$login_user_id", "$login_userId", "$login_id", "$account_id", "$account_user_id", "$account_ID"} {
-			if len(s.opens) > 0 && s.as.told.Lacks(word) == "" {
+			if len(s.loginRequests) > 0 && s.client.vars.Lacks(word) == "" {
 				return word
 			}
 		}
 	}
-	for _, t := range s.things {
+	for _, t := range s.resources {
 		if stem != "" && (strings.HasSuffix(stem, t.name) || strings.HasSuffix(t.name, stem)) {
 			return t.id
 		}
@@ -101,7 +101,7 @@ func (s *surveyor) resolved(path, last string) string {
 		if i == len(places)-1 {
 			word = last
 		}
-		for _, t := range s.things {
+		for _, t := range s.resources {
 			if t.below == shape(path[:at[0]]) {
 				word = cmp.Or(word, t.id)
 			}
@@ -116,10 +116,10 @@ var idName = regexp.MustCompile(`(?i)(^|_)(id|uuid)$|[a-z](ID|Id)$|slug|code|key
 // ids are the words that may stand for the id of what a request has made, the likeliest first.
 func (s *surveyor) ids(r *web.Request, answer program.Message) (all []string) {
 	rank := func(name string) int {
-		return slices.Index([]string{"name", "key", "code", "slug", "uuid", r.As + "id", "id"}, plain(name))
+		return slices.Index([]string{"name", "key", "code", "slug", "uuid", r.As + "id", "id"}, normalize(name))
 	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(web.Members(answer.Body))), func(name string) bool {
-		return !wordy.MatchString(name) || !idName.MatchString(name)
+		return !identifierPattern.MatchString(name) || !idName.MatchString(name)
 	})
 	slices.SortStableFunc(names, func(a, b string) int { return rank(b) - rank(a) })
 	names = append(names[:min(4, len(names))], "location")
@@ -127,7 +127,7 @@ func (s *surveyor) ids(r *web.Request, answer program.Message) (all []string) {
 		names = append(names, "sentid")
 	}
 	for _, name := range append(names, "sent") {
-		if word := "$" + r.As + "_" + name; s.as.told.Lacks(word) == "" {
+		if word := "$" + r.As + "_" + name; s.client.vars.Lacks(word) == "" {
 			all = append(all, word)
 		}
 	}

@@ -69,30 +69,30 @@ type surveyor struct {
 	world World
 	err   error
 
-	values int
-	as     *account
-	opens  web.Requests // that log in
-	header string       // that shows it
-	things []thing
-	makers web.Requests // all writes that were carried out, in that order
-	pairs  []*pair
-	others web.Requests // given ones that belong to no pair
-	status map[string]int
-	result Result
+	values           int
+	client           *account
+	loginRequests    web.Requests // that log in
+	header           string       // that shows it
+	resources        []resource
+	successfulWrites web.Requests // all writes that were carried out, in that order
+	pairs            []*pair
+	others           web.Requests // given ones that belong to no pair
+	status           map[string]int
+	result           Result
 }
 
 // account is a client of the survey.
 type account struct {
-	number int // as $client
-	told   web.Told
-	opened netsim.Time
+	number     int // as $client
+	vars       web.Told
+	loggedInAt netsim.Time
 }
 
 // Run surveys a service.
 func Run(world World, options Options) (*Result, error) {
-	s := &surveyor{Options: options, world: world, as: &account{number: 6}, header: options.Header, status: map[string]int{}}
+	s := &surveyor{Options: options, world: world, client: &account{number: 6}, header: options.Header, status: map[string]int{}}
 	if len(s.Given) > 0 {
-		s.given()
+		s.exploreGiven()
 	} else {
 		s.logIn()
 		s.explore()
@@ -108,13 +108,13 @@ func (s *surveyor) progress(what string, done, all int) {
 	}
 }
 
-// value is one that was not written before.
-func (s *surveyor) value() int {
+// newValue is one that was not written before.
+func (s *surveyor) newValue() int {
 	const each = 10_000
 	if s.values++; s.values == each {
 		s.err = cmp.Or(s.err, errors.New("it has too many routes to try them all; name some by --request"))
 	}
-	return s.as.number*each + s.values
+	return s.client.number*each + s.values
 }
 
 // send asks a message. It waits for a limit on the rate of requests.
@@ -136,28 +136,28 @@ func (s *surveyor) wait(long netsim.Time) {
 	}
 }
 
-// ask asks a request with a value, after a new login if the last one has expired.
-func (s *surveyor) ask(r web.Request, value int) program.Message {
+// do asks a request with a value, after a new login if the last one has expired.
+func (s *surveyor) do(r web.Request, value int) program.Message {
 	const recent = 5 * netsim.Second
-	answer := s.send(s.as.told.Fill(r.With(value)))
-	if answer.Status == http.StatusUnauthorized && len(s.opens) > 0 && !r.Opens && !r.Proves && s.world.Now() > s.as.opened+recent {
-		s.open()
-		answer = s.send(s.as.told.Fill(r.With(value)))
+	answer := s.send(s.client.vars.Fill(r.With(value)))
+	if answer.Status == http.StatusUnauthorized && len(s.loginRequests) > 0 && !r.Opens && !r.Proves && s.world.Now() > s.client.loggedInAt+recent {
+		s.runLogin()
+		answer = s.send(s.client.vars.Fill(r.With(value)))
 	}
-	s.as.told.Note(&r, value, answer)
-	if done(answer.Status) || s.status[name(&r)] == 0 {
-		s.status[name(&r)] = answer.Status
+	s.client.vars.Note(&r, value, answer)
+	if succeeded(answer.Status) || s.status[requestKey(&r)] == 0 {
+		s.status[requestKey(&r)] = answer.Status
 	}
 	return answer
 }
 
-func name(r *web.Request) string { return r.String() + "\n" + r.Header }
+func requestKey(r *web.Request) string { return r.String() + "\n" + r.Header }
 
 // put asks a write with a new value, and notes why if it is refused.
 func (s *surveyor) put(r web.Request) (value int, answer program.Message) {
-	value = s.value()
-	asked := s.as.told.Fill(r.With(value))
-	if answer = s.ask(r, value); !done(answer.Status) && weight(answer.Status) > weight(s.result.Refusal.Status) {
+	value = s.newValue()
+	asked := s.client.vars.Fill(r.With(value))
+	if answer = s.do(r, value); !succeeded(answer.Status) && weight(answer.Status) > weight(s.result.Refusal.Status) {
 		asked.Header = ""
 		s.result.Refusal = Refusal{answer.Status, asked.String(), answer.String()}
 	}
@@ -179,30 +179,30 @@ func weight(status int) int {
 	return 2
 }
 
-// open logs in.
-func (s *surveyor) open() {
-	s.as.opened = s.world.Now()
-	for _, r := range s.opens {
-		s.ask(r, s.value())
+// runLogin logs in.
+func (s *surveyor) runLogin() {
+	s.client.loggedInAt = s.world.Now()
+	for _, r := range s.loginRequests {
+		s.do(r, s.newValue())
 	}
 }
 
-// usual are the statuses that mean the same everywhere.
-var usual = []int{http.StatusUnauthorized, http.StatusNotFound, http.StatusGone, http.StatusTooManyRequests}
+// standardStatuses are the statuses that mean the same everywhere.
+var standardStatuses = []int{http.StatusUnauthorized, http.StatusNotFound, http.StatusGone, http.StatusTooManyRequests}
 
-// anew begins with a service that has one of each thing. Before that it learns how reads say that there is nothing.
-func (s *surveyor) anew() {
+// reset begins with a service that has one of each thing. Before that it learns how reads say that there is nothing.
+func (s *surveyor) reset() {
 	if s.err == nil {
 		s.err = s.world.Reset()
 	}
-	s.as = &account{number: s.as.number}
-	s.open()
+	s.client = &account{number: s.client.number}
+	s.runLogin()
 	for _, p := range s.pairs { // nothing is written yet
 		if p.read.Proves {
 			continue
 		}
-		answer := s.ask(p.first, s.value())
-		if answer.Status < http.StatusBadRequest || slices.Contains(usual, answer.Status) {
+		answer := s.do(p.first, s.newValue())
+		if answer.Status < http.StatusBadRequest || slices.Contains(standardStatuses, answer.Status) {
 			continue
 		}
 		p.read.Absent, p.read.Says = answer.Status, web.Wording(answer.Body)
@@ -210,10 +210,10 @@ func (s *surveyor) anew() {
 			p.read.Says = ""
 		}
 	}
-	for _, r := range s.makers {
+	for _, r := range s.successfulWrites {
 		s.put(r)
 	}
 }
 
-// done tells whether a status says that a request was carried out.
-func done(status int) bool { return status != 0 && status < http.StatusBadRequest }
+// succeeded tells whether a status says that a request was carried out.
+func succeeded(status int) bool { return status != 0 && status < http.StatusBadRequest }

@@ -17,8 +17,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// shelf is a service of notes with one oddity, and its world.
-type shelf struct {
+// notesService is a service of notes with one oddity, and its world.
+type notesService struct {
 	oddity       string
 	now, started netsim.Time
 	notes        []note
@@ -33,12 +33,15 @@ type note struct {
 	written netsim.Time
 }
 
-func (s *shelf) Now() netsim.Time            { return s.now }
-func (s *shelf) Wait(long netsim.Time) error { s.now += long; return nil }
-func (s *shelf) Restart() error              { s.started = s.now; return nil }
-func (s *shelf) Reset() error                { *s = shelf{oddity: s.oddity, accounts: map[string]bool{}}; return nil }
+func (s *notesService) Now() netsim.Time            { return s.now }
+func (s *notesService) Wait(long netsim.Time) error { s.now += long; return nil }
+func (s *notesService) Restart() error              { s.started = s.now; return nil }
+func (s *notesService) Reset() error {
+	*s = notesService{oddity: s.oddity, accounts: map[string]bool{}}
+	return nil
+}
 
-func (s *shelf) Ask(m program.Message) (program.Message, error) {
+func (s *notesService) Ask(m program.Message) (program.Message, error) {
 	s.now += 2 * netsim.Millisecond
 	r, w := httptest.NewRequest(m.Method, m.Path, strings.NewReader(m.Body)), httptest.NewRecorder()
 	_, owner, _ := strings.Cut(m.Get("Authorization"), "Token ")
@@ -47,7 +50,7 @@ func (s *shelf) Ask(m program.Message) (program.Message, error) {
 	return program.Message{Status: status, Body: w.Body.String()}, nil
 }
 
-func (s *shelf) serve(r *http.Request, owner string) (int, any) {
+func (s *notesService) serve(r *http.Request, owner string) (int, any) {
 	var in struct{ Text, Kind, Email string }
 	body, _ := io.ReadAll(r.Body)
 	_ = json.Unmarshal(body, &in)
@@ -113,7 +116,7 @@ func TestOddities(t *testing.T) {
 		if oddity == "closed" {
 			known = all
 		}
-		r, err := Run(&shelf{oddity: oddity, accounts: map[string]bool{}}, Options{Routes: known, Clients: 3})
+		r, err := Run(&notesService{oddity: oddity, accounts: map[string]bool{}}, Options{Routes: known, Clients: 3})
 		find := func(method string) int {
 			return slices.IndexFunc(r.Requests, func(r web.Request) bool { return r.Method == method && strings.HasPrefix(r.Path, "/notes") })
 		}
@@ -126,7 +129,7 @@ func TestOddities(t *testing.T) {
 // TestGivenAsItIs keeps a request that is carried out as it was given, and refused with a value.
 func TestGivenAsItIs(t *testing.T) {
 	given := web.Requests{{Method: "POST", Path: "/notes", Body: `{"kind":"memo"}`}}
-	r, err := Run(&shelf{oddity: "picky"}, Options{Given: given})
+	r, err := Run(&notesService{oddity: "picky"}, Options{Given: given})
 	if err != nil || len(r.Requests) != 1 || r.Requests[0].Body != given[0].Body || r.Traits[0].Status != http.StatusCreated {
 		t.Errorf("%v, %+v", err, r)
 	}

@@ -20,14 +20,14 @@ type Trait struct {
 const LeftOut = "left out: "
 
 func (s *surveyor) leaveOut(r *web.Request, why string) {
-	s.result.Traits = append(s.result.Traits, Trait{r.String(), s.status[name(r)], LeftOut + why})
+	s.result.Traits = append(s.result.Traits, Trait{r.String(), s.status[requestKey(r)], LeftOut + why})
 }
 
 // conclude lists what clients ask, and what each request means.
 func (s *surveyor) conclude() {
 	left := s.result.Traits
 	s.result.Traits = nil
-	for _, r := range s.opens {
+	for _, r := range s.loginRequests {
 		s.add(r, "logs in")
 	}
 	for _, p := range s.pairs {
@@ -55,7 +55,7 @@ func (s *surveyor) conclude() {
 			s.add(*p.list, "shows each item once")
 		}
 	}
-	s.addMakers()
+	s.addPrerequisites()
 	for _, r := range s.others {
 		if r.Reads() {
 			r.Key = "the read " + r.Path
@@ -72,9 +72,9 @@ func (s *surveyor) conclude() {
 	}
 }
 
-// addMakers adds the writes that make what others need, although no read shows them.
-func (s *surveyor) addMakers() {
-	for _, maker := range slices.Backward(s.makers) {
+// addPrerequisites adds the writes that make what others need, although no read shows them.
+func (s *surveyor) addPrerequisites() {
+	for _, maker := range slices.Backward(s.successfulWrites) {
 		needs := func(r web.Request) bool {
 			path, _, _ := strings.Cut(maker.Path, "?")
 			return strings.Contains(r.Path+r.Body, "$"+maker.As+"_") || len(path) > 1 && r.Writes() && strings.HasPrefix(r.Path, strings.TrimSuffix(path, "/")+"/")
@@ -89,7 +89,7 @@ func (s *surveyor) addMakers() {
 // add has clients ask a request, unless they do.
 func (s *surveyor) add(r web.Request, meaning string) {
 	for i := range s.result.Requests {
-		if known := &s.result.Requests[i]; name(known) == name(&r) && known.Opens == r.Opens {
+		if known := &s.result.Requests[i]; requestKey(known) == requestKey(&r) && known.Opens == r.Opens {
 			if known.Lists == "" {
 				known.Lists = r.Lists
 			}
@@ -97,7 +97,7 @@ func (s *surveyor) add(r web.Request, meaning string) {
 		}
 	}
 	s.result.Requests = append(s.result.Requests, r)
-	s.result.Traits = append(s.result.Traits, Trait{r.String(), s.status[name(&r)], meaning})
+	s.result.Traits = append(s.result.Traits, Trait{r.String(), s.status[requestKey(&r)], meaning})
 }
 
 // nameByHeaders adds its header to a request that differs from another one in nothing else.

@@ -18,19 +18,19 @@ const (
 )
 
 var (
-	passwordName  = regexp.MustCompile(`pass(word|wd|phrase)|^pass$|^pwd$`)
-	referenceName = regexp.MustCompile(`(?i:[_-](id|ids|uuid))$|[a-z](ID|Id|IDs|Ids|UUID)$`)
-	keyName       = regexp.MustCompile(`^(key|name|id|slug|path)$`)
-	timeName      = regexp.MustCompile(`date|time$|deadline|birth|^dob$|^(created|updated|expires|due|starts?|ends?|scheduled|published)(at|on)$|^due$`)
-	gives         = regexp.MustCompile(`admin|active|enabled|public|published|accept|agree|visible`) // more can be done, or seen, if it is true
-	loginName     = regexp.MustCompile(`^(login|identifier|identity|user|account|emailorusername|usernameoremail)$`)
+	passwordName   = regexp.MustCompile(`pass(word|wd|phrase)|^pass$|^pwd$`)
+	referenceName  = regexp.MustCompile(`(?i:[_-](id|ids|uuid))$|[a-z](ID|Id|IDs|Ids|UUID)$`)
+	keyName        = regexp.MustCompile(`^(key|name|id|slug|path)$`)
+	timeName       = regexp.MustCompile(`date|time$|deadline|birth|^dob$|^(created|updated|expires|due|starts?|ends?|scheduled|published)(at|on)$|^due$`)
+	permissiveName = regexp.MustCompile(`admin|active|enabled|public|published|accept|agree|visible`) // more can be done, or seen, if it is true
+	loginName      = regexp.MustCompile(`^(login|identifier|identity|user|account|emailorusername|usernameoremail)$`)
 )
 
-func isPassword(name string) bool { return passwordName.MatchString(plain(name)) }
+func isPassword(name string) bool { return passwordName.MatchString(normalize(name)) }
 
 // isReference tells whether a field has the id of another thing.
 func isReference(name string) bool {
-	return referenceName.MatchString(name) && !repeatField.MatchString(`"`+name+`":""`)
+	return referenceName.MatchString(name) && !idempotencyField.MatchString(`"`+name+`":""`)
 }
 
 // choices are the values that a field may take, as JSON, the likeliest first.
@@ -39,7 +39,7 @@ func (s *surveyor) choices(f routes.Field, style style) []string {
 	var all []string
 	switch {
 	case f.Kind == routes.Object && len(f.Fields) > 0:
-		return []string{object(s.slots(f.Fields, style, false)), object(s.slots(f.Fields, sparse, false))}
+		return []string{object(s.draftFields(f.Fields, style, false)), object(s.draftFields(f.Fields, sparse, false))}
 	case f.Kind == routes.Object:
 		return []string{`{"note":"$value"}`, "{}"}
 	case f.Kind == routes.List:
@@ -49,17 +49,17 @@ func (s *surveyor) choices(f routes.Field, style style) []string {
 		}
 		element.Name = f.Name
 		return []string{"[" + s.choices(element, style)[0] + "]", "[]"}
-	case f.Kind == routes.Bool && gives.MatchString(plain(f.Name)):
+	case f.Kind == routes.Bool && permissiveName.MatchString(normalize(f.Name)):
 		return []string{"true", "false"}
 	case f.Kind == routes.Bool:
 		return []string{"false", "true"}
 	case len(f.OneOf) > 0:
 		all = slices.DeleteFunc(slices.Clone(f.OneOf), func(one string) bool { return one == "" })
-		slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(rights(b), rights(a)) })
+		slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(privilegeRank(b), privilegeRank(a)) })
 		all = append(all[:min(3, len(all))], "$value")
 	case isReference(f.Name):
 		all = slices.DeleteFunc([]string{s.idOf(f.Name), constantUUID, example}, func(id string) bool { return id == "" || number && id == constantUUID })
-	case style == keyed && keyName.MatchString(plain(f.Name)):
+	case style == keyed && keyName.MatchString(normalize(f.Name)):
 		all = []string{example}
 	case number:
 		all = numbers(f, style)
@@ -74,11 +74,11 @@ func (s *surveyor) choices(f routes.Field, style style) []string {
 	return all
 }
 
-// rights orders roles: an account that may do everything reaches most routes.
-func rights(role string) int { return strings.Count(strings.ToLower(role), "admin") }
+// privilegeRank orders roles: an account that may do everything reaches most routes.
+func privilegeRank(role string) int { return strings.Count(strings.ToLower(role), "admin") }
 
 func numbers(f routes.Field, style style) []string {
-	name, usual := plain(f.Name), 10
+	name, usual := normalize(f.Name), 10
 	switch {
 	case style == numbered && f.Max == 0:
 		return []string{"$number", "10"}
@@ -99,8 +99,8 @@ func numbers(f routes.Field, style style) []string {
 	return []string{strconv.Itoa(usual), "1", "1000"}
 }
 
-// looks are texts for the fields whose names, or formats, have a word.
-var looks = []struct {
+// textsByName are texts for the fields whose names, or formats, have a word.
+var textsByName = []struct {
 	name  *regexp.Regexp
 	texts []string
 }{
@@ -120,7 +120,7 @@ var looks = []struct {
 }
 
 func texts(f routes.Field) []string {
-	name := plain(f.Name)
+	name := normalize(f.Name)
 	switch {
 	case isPassword(name) || isPassword(f.Same):
 		return []string{password, "Tr7quietSq", password + "-and-longer"}
@@ -133,8 +133,8 @@ func texts(f routes.Field) []string {
 	case loginName.MatchString(name):
 		return []string{"$value", "$value@example.com"}
 	}
-	for _, word := range []string{plain(f.Format), name} {
-		for _, look := range looks {
+	for _, word := range []string{normalize(f.Format), name} {
+		for _, look := range textsByName {
 			if look.name.MatchString(word) {
 				return slices.Clone(look.texts)
 			}
