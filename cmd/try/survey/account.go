@@ -17,20 +17,20 @@ import (
 var (
 	signUpPattern = regexp.MustCompile(`(?i)regist|sign.?up|setup|install|(users?|accounts?|customers?|members?)(/create|/new)?/?$`)
 	loginPattern  = regexp.MustCompile(`(?i)log.?in|sign.?in|session|token|authenticat|auth/?$`)
-	// Requests for these would end the session, or the service.
+	// harmfulPath matches routes that would end the session or stop the service.
 	harmfulPath = regexp.MustCompile(`(?i)log.?out|sign.?out|password|refresh|revoke|shutdown|restart|reset|2fa|mfa|totp|/(raft|cluster)/|^/(join|leave)$`)
 )
 
-// The names of the answers to the sign-up and to the login.
+// The names under which the sign-up and login responses are saved (see web.Request.As).
 const (
 	signedUp = "account"
 	signedIn = "login"
 )
 
-// perClientValues puts the name of a client's account in the place of values.
+// perClientValues replaces the value placeholders with an account name or number that is fixed for each client.
 var perClientValues = strings.NewReplacer("$value", "tester$client", "$number", "1000$client")
 
-// withPassword are the routes that take a password and match a pattern, the shortest first.
+// withPassword returns the routes that take a password and match pattern, shortest path first.
 func (s *surveyor) withPassword(pattern *regexp.Regexp) (all []*routes.Route) {
 	for i := range s.Routes {
 		r := &s.Routes[i]
@@ -44,7 +44,7 @@ func (s *surveyor) withPassword(pattern *regexp.Regexp) (all []*routes.Route) {
 	return all
 }
 
-// logIn looks for a way in: the login that is given, an account of its own, or a key from the settings.
+// logIn looks for a way to authenticate: the user's login requests, a new account, or a key from the settings.
 func (s *surveyor) logIn() {
 	s.progress("logging in", 0, 0)
 	s.loginRequests = slices.Clone(s.Login)
@@ -74,7 +74,7 @@ func (s *surveyor) logIn() {
 	s.header += chosen
 }
 
-// signUp returns the requests that make an account and log in with it.
+// signUp returns the requests that create an account and log in with it.
 func (s *surveyor) signUp() web.Requests {
 	logins := s.withPassword(loginPattern)
 	for _, up := range s.withPassword(signUpPattern) {
@@ -107,7 +107,7 @@ func (s *surveyor) signUp() web.Requests {
 	return s.defaultLogin(logins)
 }
 
-// defaultLogin tries the account that many services make at their first start.
+// defaultLogin tries the admin account that many services create at their first start.
 func (s *surveyor) defaultLogin(logins []*routes.Route) web.Requests {
 	for _, in := range logins {
 		for _, secret := range append([]string{"admin"}, s.Keys...) {
@@ -121,7 +121,8 @@ func (s *surveyor) defaultLogin(logins []*routes.Route) web.Requests {
 	return nil
 }
 
-// pairSignUpWithLogin notes that a login proves a sign-up, if the login of a stranger is refused.
+// pairSignUpWithLogin adds a pair in which the sign-up is the write and a successful login is the read, provided that
+// the service rejects the login of an unknown user.
 func (s *surveyor) pairSignUpWithLogin(up, in web.Request, status int) {
 	in.Proves = true
 	unknown := []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusNotFound}
@@ -136,7 +137,7 @@ func (s *surveyor) pairSignUpWithLogin(up, in web.Request, status int) {
 
 var tokenName = regexp.MustCompile(`(?i)^(\w*token|jwt|\w*session_?(id|key)?|api_?key|access|bearer|plaintext)$`)
 
-// authHeaders are the ways in which a client may show who it is, the likeliest first.
+// authHeaders returns candidate headers for authenticating a client, most likely first.
 func (s *surveyor) authHeaders(answer program.Message) (all []string) {
 	var secrets []string
 	members := web.Members(answer.Body)
@@ -182,7 +183,8 @@ var secretHeader = regexp.MustCompile(`(?i)key|token|auth|secret|session`)
 
 func isJWT(text string) bool { return strings.HasPrefix(text, "eyJ") && strings.Count(text, ".") == 2 }
 
-// accepted is the header with which a route lets a client in that is denied without it. It is not needed if there is no such route.
+// accepted returns the first of headers with which a route accepts a request that it denies without one. If there is
+// no such route, it returns the first header, which counts as needed only if it comes from a login.
 func (s *surveyor) accepted(headers []string) (header string, needed bool) {
 	const enough = 6 // routes; some are for administrators only
 	denied := 0
@@ -202,7 +204,7 @@ func (s *surveyor) accepted(headers []string) (header string, needed bool) {
 			}
 		}
 	}
-	return headers[0], strings.Contains(headers[0], "$"+signedIn) // a service may deny by any status
+	return headers[0], strings.Contains(headers[0], "$"+signedIn) // a service may deny access with any status
 }
 
 func denies(answer program.Message) bool {

@@ -10,7 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// check looks for all that would be a false alarm. Each check begins with a new world, since lists fill up.
+// check looks for behavior that would cause false positives. Each check starts from a fresh world, because lists fill
+// up.
 func (s *surveyor) check() {
 	checks := []func(){s.checkInterference, s.checkExpiry, s.checkPagination}
 	for i, check := range checks {
@@ -22,7 +23,7 @@ func (s *surveyor) check() {
 	}
 }
 
-// drop leaves a pair out.
+// drop excludes a pair from the runs.
 func (s *surveyor) drop(p *pair, why string) {
 	if slices.Contains(s.pairs, p) {
 		s.pairs = slices.DeleteFunc(slices.Clone(s.pairs), func(other *pair) bool { return other == p })
@@ -30,8 +31,9 @@ func (s *surveyor) drop(p *pair, why string) {
 	}
 }
 
-// checkInterference leaves out the writes that take away what others have written, or that replace only a part of it. An
-// item that is changed at its own URL is not in the list any more as it was added, and that is no loss.
+// checkInterference excludes writes that remove the values of other writes, or replace them only in part. For
+// example, an item that is updated at its own URL no longer appears in the list as it was added, which is not data
+// loss.
 func (s *surveyor) checkInterference() {
 	var held []written
 	for range 2 {
@@ -53,7 +55,8 @@ func (s *surveyor) checkInterference() {
 	s.checkAccounts(held)
 }
 
-// supersedes tells whether an earlier value is gone after a write, or should be.
+// supersedes reports whether the earlier value old is gone after the write w, or is expected to be. It drops a pair
+// that interferes with the other.
 func (s *surveyor) supersedes(w, old written) bool {
 	if !slices.Contains(s.pairs, old.pair) {
 		return true
@@ -74,7 +77,7 @@ func (s *surveyor) supersedes(w, old written) bool {
 	return !there
 }
 
-// later is the one of two pairs that was found later.
+// later returns the pair that was found later.
 func later(all []*pair, a, b *pair) *pair {
 	if slices.Index(all, a) > slices.Index(all, b) {
 		return a
@@ -82,7 +85,7 @@ func later(all []*pair, a, b *pair) *pair {
 	return b
 }
 
-// checkAccounts finds the keys that each account has for itself.
+// checkAccounts finds the keys that are private to each account.
 func (s *surveyor) checkAccounts(held []written) {
 	if !slices.ContainsFunc(s.loginRequests, func(r web.Request) bool { return strings.Contains(r.Body+r.Path, "$client") }) {
 		return
@@ -96,7 +99,8 @@ func (s *surveyor) checkAccounts(held []written) {
 	s.client = first
 }
 
-// checkExpiry finds what expires within the length of a run, and what a new process shows only after a while.
+// checkExpiry finds values that expire within the length of a run, and values that a restarted process serves only
+// after a delay.
 func (s *surveyor) checkExpiry() {
 	const longest = 160 * netsim.Second
 	write := func() (held []written) {
@@ -123,14 +127,14 @@ func (s *surveyor) checkExpiry() {
 	}
 }
 
-// staleAfter tells whether what can be read once is gone after so long without a read.
+// staleAfter reports whether a read-once value is gone after it has been left unread for age.
 func (s *surveyor) staleAfter(p *pair, age netsim.Time) bool {
 	w, ok := s.writeNext(p)
 	s.wait(age)
 	return ok && !s.isVisible(w)
 }
 
-// recordExpiry notes that the values of a key are gone after they have stayed for so long.
+// recordExpiry records that the values of key expire some time after stayed. It always returns true.
 func (s *surveyor) recordExpiry(key string, stayed netsim.Time) bool {
 	for _, p := range s.pairs {
 		switch {
@@ -144,7 +148,8 @@ func (s *surveyor) recordExpiry(key string, stayed netsim.Time) bool {
 	return true
 }
 
-// checkWarmUp asks a new process until it has all that was written. If that never comes, runs will tell.
+// checkWarmUp polls a restarted process until it serves all written values, and records how long that took. If it
+// never does, the runs with faults will report the loss.
 func (s *surveyor) checkWarmUp(held []written) {
 	const longest = 30 * netsim.Second
 	s.runLogin()
@@ -167,7 +172,8 @@ func (s *surveyor) checkWarmUp(held []written) {
 	}
 }
 
-// checkPagination fills each list as a run would. Clients write no more to one that shows only a page than it has room for.
+// checkPagination fills each list as a run would. If the list is paginated, clients are limited to the writes that
+// fit on its first page.
 func (s *surveyor) checkPagination() {
 	const many = 90
 	checked := map[string]bool{}
@@ -193,7 +199,7 @@ func (s *surveyor) checkPagination() {
 	}
 }
 
-// limit shares the room of a list among its writes and the clients.
+// limit divides the capacity of a list among its writes and the clients.
 func (s *surveyor) limit(key string, room int) {
 	sharing := slices.DeleteFunc(slices.Clone(s.pairs), func(p *pair) bool { return p.write.About() != key })
 	for _, p := range sharing {

@@ -1,15 +1,18 @@
-// Package survey learns what the requests of a service do, by asking them one after the other in a world without faults.
-// The result is what clients ask in runs with faults, and what may be demanded of the answers.
+// Package survey discovers how the requests of a service behave, by sending them one at a time in a simulation
+// without faults. The result is the workload for the runs with faults, and the guarantees against which the responses
+// can be checked.
 //
 // # Reading order
 //
-//	survey.go   Run, its result, and how a request is asked
-//	account.go  sign-up and login, and the header that shows them
-//	given.go    requests that people name; forms.go says where they can carry a value
-//	explore.go  requests for the routes in the source: writes, and the reads that show them
-//	paths.go    what stands for the parameters of a path
-//	draft.go    a body, and how a refusal changes it; values.go has the values for a field
-//	pairs.go    a write and its read: does it add or replace, is it late, is it known a second time?
-//	checks.go   what would be a false alarm: other writes, accounts, expiry, warming up, pages
-//	traits.go   all that in words
+//	survey.go    Run, its result, and sending a request
+//	account.go   sign-up, login and the authentication header
+//	given.go     requests that the user specifies
+//	variants.go  where in such a request a unique value can go
+//	explore.go   generating requests for the routes in the source: writes, and reads that return their values
+//	paths.go     filling in path parameters
+//	draft.go     building a body, and adjusting it after an error response
+//	values.go    candidate values for a field
+//	pairs.go     classifying a write and its read: appending or replacing, asynchronous, idempotent
+//	checks.go    ruling out false positives: interfering writes, accounts, expiry, warm-up, pagination
+//	traits.go    assembling the result, with a description of each request
 package survey

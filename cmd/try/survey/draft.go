@@ -13,14 +13,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// style says which fields a body has.
+// style selects which fields a body has.
 type style int
 
 const (
-	full     style = iota // all that a client may send
-	sparse                // the required ones, and one for the value
-	keyed                 // all, and always the same name: the path of a read can have that
-	numbered              // all, with the value in the numbers
+	full     style = iota // all fields that a client may send
+	sparse                // the required fields, and one for the value
+	keyed                 // all fields, with a fixed key that a read's path can use
+	numbered              // all fields, with the value in the numeric ones
 )
 
 // draft is a request whose fields can still change.
@@ -31,16 +31,16 @@ type draft struct {
 	fields   []draftField
 }
 
-// draftField is a field, and the JSON that may be in it: the first one now. "" leaves the field out.
+// draftField is a field with its candidate JSON values. The first is the current one, and "" omits the field.
 type draftField struct {
 	name    string
 	file    bool
 	query   bool
 	choices []string
-	hinted  bool // a refusal has named values
+	hinted  bool // an error response has listed valid values
 }
 
-// drafts are the requests that a route may take, the likeliest first.
+// drafts returns candidate requests for a route, most likely first.
 func (s *surveyor) drafts(r *routes.Route, path string) (all []*draft) {
 	base := web.Request{Method: cmp.Or(r.Method, http.MethodPost), Path: path, Header: s.headerOf(r)}
 	add := func(d *draft) {
@@ -71,9 +71,9 @@ func (s *surveyor) drafts(r *routes.Route, path string) (all []*draft) {
 }
 
 var (
-	// The service fills these in.
+	// serverAssigned matches fields that the service fills in.
 	serverAssigned = regexp.MustCompile(`^(created|updated|deleted|modified)(at|on|by)?$`)
-	// A change of these would end the session.
+	// credential matches fields whose change would end the session.
 	credential = regexp.MustCompile(`^(email|username|login)$`)
 )
 
@@ -99,7 +99,7 @@ func (s *surveyor) draftFields(fields []routes.Field, style style, changes bool)
 	return all
 }
 
-// request is the draft as it is now.
+// request returns the request with the current value of each field.
 func (d *draft) request() web.Request {
 	const boundary = "sequitur"
 	r := d.base
@@ -152,7 +152,7 @@ func object(slots []draftField) string {
 	return "{" + strings.Join(members, ",") + "}"
 }
 
-// bare is JSON as a form has it.
+// bare strips the brackets and quotes from a JSON value, for use in a form.
 func bare(value string) string { return strings.Trim(value, `[]"`) }
 
 func inForm(value string) string {
@@ -166,7 +166,8 @@ var (
 	enumerated  = regexp.MustCompile(`[A-Za-z][\w-]*`)
 )
 
-// adjust gives the fields that a refusal names their next values. False: there are none.
+// adjust advances each field that an error response mentions to its next candidate value. It reports whether any
+// field changed.
 func (d *draft) adjust(rejection string) (changed bool) {
 	var words []string
 	for _, word := range enumerated.FindAllString(rejection, 200) {
@@ -175,7 +176,7 @@ func (d *draft) adjust(rejection string) (changed bool) {
 	for i := range d.fields {
 		f := &d.fields[i]
 		name := normalize(f.name)
-		if isPassword(name) && strings.Contains(strings.ToLower(rejection), "password") { // and its confirmation with it
+		if isPassword(name) && strings.Contains(strings.ToLower(rejection), "password") { // the confirmation field must change too
 			words = append(words, name)
 		}
 		if !slices.Contains(words, name) && (len(name) < 5 || !strings.Contains(strings.Join(words, ""), name)) {
@@ -197,7 +198,7 @@ func (d *draft) adjust(rejection string) (changed bool) {
 	return changed
 }
 
-// flatten are fields, and those of their objects.
+// flatten returns fields and, recursively, their nested fields.
 func flatten(fields []routes.Field) (all []routes.Field) {
 	for _, f := range fields {
 		all = append(append(all, f), flatten(f.Fields)...)
@@ -205,7 +206,7 @@ func flatten(fields []routes.Field) (all []routes.Field) {
 	return all
 }
 
-// copyValues gives fields the values that those with their names have in another draft.
+// copyValues gives each field the current value of the field with the same name in other.
 func (d *draft) copyValues(other []draftField) {
 	for i := range d.fields {
 		for _, f := range other {

@@ -12,10 +12,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// maxPairs is how many writes are enough for a run, in which each has to come some times.
+// maxPairs limits the number of distinct writes, because each has to occur several times in a run.
 const maxPairs = 12
 
-// explore tries the routes that write: those that make things first, and once more when there are the things that they may need.
+// explore tries the write routes, starting with those that create resources. It retries the rejected ones as long as
+// new resources appear, because they may depend on them.
 func (s *surveyor) explore() {
 	left, found := s.writeRoutes(), map[string]bool{}
 	for made := -1; made < len(s.successfulWrites) && len(left) > 0; {
@@ -45,12 +46,12 @@ func (s *surveyor) explore() {
 	}
 }
 
-// anyMethod tells whether the source has a path without a method.
+// anyMethod reports whether path is registered without a method.
 func (s *surveyor) anyMethod(path string) bool {
 	return slices.ContainsFunc(s.Routes, func(r routes.Route) bool { return r.Path == path && r.Method == "" })
 }
 
-// writeRoutes are the routes that may write, each with a method.
+// writeRoutes returns the routes that may write, each with a concrete method.
 func (s *surveyor) writeRoutes() (all []routes.Route) {
 	methods := []string{http.MethodPost, http.MethodPut, http.MethodPatch}
 	for _, r := range s.Routes {
@@ -59,7 +60,7 @@ func (s *surveyor) writeRoutes() (all []routes.Route) {
 		}
 		known := r.Method
 		if known == "" && r.Body == routes.None && len(r.Query) == 0 && !strings.Contains(r.Path, "{") {
-			continue // it takes nothing
+			continue // it has no input
 		}
 		for _, r.Method = range methods {
 			if known == "" || known == r.Method {
@@ -73,7 +74,8 @@ func (s *surveyor) writeRoutes() (all []routes.Route) {
 	return all
 }
 
-// exploreWrite looks for a request that a route carries out, and for the reads that show it. False: there is none.
+// exploreWrite looks for a request that the route accepts, and for reads that return its value. It reports whether
+// any request succeeded.
 func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
 	var unseen web.Request
 	var made []string
@@ -110,7 +112,8 @@ func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
 	return ok
 }
 
-// writePaths are the paths of a route: about what there is, and with the value in its last parameter.
+// writePaths returns the paths to try for a route: one that refers to existing resources, and possibly one with the
+// value as its last parameter.
 func (s *surveyor) writePaths(r *routes.Route) []string {
 	paths := []string{s.resolved(r.Path, "")}
 	if strings.HasSuffix(r.Path, "}") && len(r.Fields) == 0 {
@@ -119,7 +122,7 @@ func (s *surveyor) writePaths(r *routes.Route) []string {
 	return paths
 }
 
-// recordCreated notes a write that is carried out, and the thing that it makes.
+// recordCreated records a successful write, and the resource that it creates.
 func (s *surveyor) recordCreated(r *routes.Route, request web.Request, ids []string) {
 	s.successfulWrites = append(s.successfulWrites, request)
 	if r.Method != http.MethodPost || len(ids) == 0 {
@@ -133,7 +136,7 @@ func (s *surveyor) recordCreated(r *routes.Route, request web.Request, ids []str
 			return
 		}
 	}
-	if !strings.HasSuffix(t.id, "_sent") && !strings.HasSuffix(t.id, "_location") { // any request has these
+	if !strings.HasSuffix(t.id, "_sent") && !strings.HasSuffix(t.id, "_location") { // every request has these
 		s.resources = append(s.resources, t)
 	}
 }
@@ -144,7 +147,8 @@ var (
 	pageNumber = regexp.MustCompile(`^(page|pageid|pagenumber|pagenum)$`)
 )
 
-// readers are the requests that may show what a write has done, the likeliest first: those about the one thing before lists.
+// readers returns the requests that may return the value of a write, most likely first. Reads of a single item come
+// before lists.
 func (s *surveyor) readers(w *routes.Route, write *web.Request, ids []string) web.Requests {
 	const maxRoutes = 8 // routes
 	var gets []*routes.Route
@@ -182,12 +186,12 @@ func (s *surveyor) readers(w *routes.Route, write *web.Request, ids []string) we
 	}
 	if !strings.Contains(write.Path, "$value") {
 		path, _, _ := strings.Cut(write.Path, "?")
-		add(&lists, w, path) // the source may hide that it can be read there
+		add(&lists, w, path) // the path may be readable even if no such route was found
 	}
 	return append(ones, lists...)
 }
 
-// nonAuthHeaders are the lines of a header that authorization leaves out.
+// nonAuthHeaders returns the lines of header that authorization omits.
 func nonAuthHeaders(header string) string {
 	var b strings.Builder
 	for line := range strings.Lines(header) {
@@ -198,7 +202,7 @@ func nonAuthHeaders(header string) string {
 	return b.String()
 }
 
-// queries are those with which a list may be whole, and none.
+// queries returns query strings that may make a list return all its items, followed by the empty query.
 func (s *surveyor) queries(r *routes.Route) (all []string) {
 	for _, size := range []string{"100", "10"} {
 		var parts []string
@@ -223,7 +227,7 @@ func (s *surveyor) queries(r *routes.Route) (all []string) {
 
 var identityHeader = regexp.MustCompile(`(?i)^x-(user|tenant|account|customer|owner|org\w*)(-?id)?$`)
 
-// headerOf are the lines that a request to a route has, beside the type of its body.
+// headerOf returns the header lines for a request to r, other than Content-Type.
 func (s *surveyor) headerOf(r *routes.Route) string {
 	own := ""
 	for _, name := range r.Headers {
@@ -237,7 +241,8 @@ func (s *surveyor) headerOf(r *routes.Route) string {
 	return merged(own, s.header)
 }
 
-// sendDraft asks a draft, and changes it by each refusal. The value is a new one each time, unless one is given.
+// sendDraft sends a draft, and adjusts and resends it after each error response. Each attempt uses a new value,
+// unless given is not 0.
 func (s *surveyor) sendDraft(d *draft, given int) (r web.Request, value int, answer program.Message) {
 	const rounds = 8
 	for range rounds {

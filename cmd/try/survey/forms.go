@@ -16,12 +16,12 @@ var (
 )
 
 var (
-	// idempotencyHeader and idempotencyField name the id by which a service knows a request that comes again.
+	// idempotencyHeader and idempotencyField match the idempotency key by which a service recognizes a retry.
 	idempotencyHeader = regexp.MustCompile(`(?i)^(x-)?idempoten(cy|t)[-_]?(key|token|id)$`)
 	idempotencyField  = regexp.MustCompile(`(?i)"(id|uuid|(?:request|event|message|transaction|operation|client|external)_?id|idempotency_?key)"\s*:\s*"[^"]*"`)
 )
 
-// withNewIDs has a request carry another id each time, where it carries the same one.
+// withNewIDs replaces the fixed idempotency keys in r with $newid, so that each request gets its own.
 func withNewIDs(r web.Request) *web.Request {
 	var header strings.Builder
 	for line := range strings.Lines(r.Header) {
@@ -37,8 +37,8 @@ func withNewIDs(r web.Request) *web.Request {
 	return &r
 }
 
-// variants are the ways in which a request may carry a value that nobody else writes: as it says itself, or in place of one
-// of its texts or numbers.
+// variants returns the ways in which r can carry a unique value: r itself if it already has a placeholder, and
+// otherwise copies with a placeholder in place of one of its strings or numbers.
 func variants(r *web.Request) (all []web.Request) {
 	r = withNewIDs(*r)
 	if r.Writes() {
@@ -59,7 +59,7 @@ func variants(r *web.Request) (all []web.Request) {
 	} {
 		for _, at := range part.find.FindAllStringIndex(r.Body, -1) {
 			if strings.HasPrefix(strings.TrimSpace(r.Body[at[1]:]), ":") || strings.Contains(r.Body[at[0]:at[1]], "$") {
-				continue // the name of a member, or a word that stands for something
+				continue // a field name, or a placeholder
 			}
 			form.Body = r.Body[:at[0]] + part.find.ReplaceAllString(r.Body[at[0]:at[1]], part.replace) + r.Body[at[1]:]
 			all = append(all, form)

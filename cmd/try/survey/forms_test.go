@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// TestForms finds where a request can carry a value.
+// TestForms checks where variants places the value in a body.
 func TestForms(t *testing.T) {
 	for body, want := range map[string][]string{
 		"hello":               {"$value"},

@@ -10,7 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// exploreGiven finds out what the requests do that a person has named. Clients ask all of them that raise no false alarm.
+// exploreGiven classifies the requests that the user specified. Clients send all of them that cannot cause a false
+// positive.
 func (s *surveyor) exploreGiven() {
 	if len(s.Login) > 0 {
 		s.logIn()
@@ -44,7 +45,7 @@ func (s *surveyor) exploreGiven() {
 	}
 }
 
-// merged is a header with more lines, which take the place of those with their names.
+// merged returns header with the lines of more added. They replace lines with the same name.
 func merged(header, more string) string {
 	var b strings.Builder
 	for line := range strings.Lines(header) {
@@ -55,7 +56,8 @@ func merged(header, more string) string {
 	return b.String() + more
 }
 
-// withoutLogin takes the first requests for a login if they bring the word that a header needs.
+// withoutLogin treats the leading requests as a login if their responses define a placeholder that a later header
+// needs. It moves them to s.loginRequests and returns the others.
 func (s *surveyor) withoutLogin(all web.Requests) web.Requests {
 	first := slices.IndexFunc(all, func(r web.Request) bool { return s.client.vars.Lacks(r.Header) != "" })
 	for i := 0; i < first; i++ {
@@ -78,7 +80,7 @@ func (s *surveyor) withoutLogin(all web.Requests) web.Requests {
 	return all
 }
 
-// givenWrite looks for the part of a request that can carry a value, and for the read that shows it.
+// givenWrite looks for the part of r that can carry a value, and for a read that returns it.
 func (s *surveyor) givenWrite(r web.Request, reads web.Requests) {
 	kept, ok := r, false
 	for _, form := range variants(&r) {
@@ -97,11 +99,11 @@ func (s *surveyor) givenWrite(r web.Request, reads web.Requests) {
 	if ok {
 		s.successfulWrites = append(s.successfulWrites, kept)
 	}
-	kept.Key = kept.Method + " " + kept.Path // what is read there comes from others
+	kept.Key = kept.Method + " " + kept.Path // reads of this path return the values of other writes
 	s.others = append(s.others, kept)
 }
 
-// readersOf are the requests that may show what another one wrote, the likeliest first.
+// readersOf returns the requests that may return the value that r wrote, most likely first.
 func readersOf(r *web.Request, reads web.Requests) web.Requests {
 	path, _, _ := strings.Cut(r.Path, "?")
 	all := web.Requests{{Method: http.MethodGet, Path: strings.ReplaceAll(path, "$value", "$"+r.As+"_sent"), Header: authorization(r.Header)}}
@@ -112,12 +114,12 @@ func readersOf(r *web.Request, reads web.Requests) web.Requests {
 			all = append(all, other)
 		}
 	}
-	// What was made is rather looked at by itself than in a list, from which it goes when it is changed.
+	// Prefer reading a new item directly, because its original value disappears from a list when it is updated.
 	slices.SortStableFunc(all, func(a, b web.Request) int { return strings.Count(b.Path, "$") - strings.Count(a.Path, "$") })
 	return all
 }
 
-// authorization are the lines of a header that say who asks.
+// authorization returns the lines of header that identify the client.
 func authorization(header string) string {
 	var b strings.Builder
 	for line := range strings.Lines(header) {

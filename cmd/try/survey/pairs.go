@@ -12,43 +12,44 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// pair is a write and the read that shows it. They have the same key.
+// pair is a write and the read that returns its value. They have the same key.
 type pair struct {
 	write, read web.Request
-	list        *web.Request // shows each of its values in one item; it may be the read
+	list        *web.Request // returns each written value as one item; may equal read
 	removal     *web.Request
-	first       web.Request // the read, about the first thing that was written
+	first       web.Request // read, pinned to the first item that was written
 }
 
-// written is a value, and where it can be read.
+// written is a written value and the place where it can be read.
 type written struct {
 	*pair
 	value int
-	at    web.Request // the read, about this one thing
+	at    web.Request // the read, pinned to this item
 }
 
-// sameLocation tells whether two values are read at the same place.
+// sameLocation reports whether two values are read by the same request.
 func (w written) sameLocation(other written) bool {
 	return w.at.Path == other.at.Path && w.at.Body == other.at.Body
 }
 
-// pinned is a read about what was made last, whatever is made later.
+// pinned expands the placeholders in read, so that it keeps referring to the most recently created resource even
+// after others are created.
 func (s *surveyor) pinned(read web.Request) web.Request {
 	m := s.client.vars.Fill(read.With(s.newValue()))
 	read.Path, read.Body = m.Path, m.Body
 	return read
 }
 
-// shows asks a read, and tells whether it has the value of a write.
+// shows sends read and reports whether the response contains the value of write.
 func (s *surveyor) shows(read web.Request, write *web.Request, value int) bool {
 	answer := s.do(read, s.newValue())
 	return succeeded(answer.Status) && (read.Proves || write.Shown(answer, value))
 }
 
-// isVisible tells whether what was written can be read.
+// isVisible reports whether w can be read back.
 func (s *surveyor) isVisible(w written) bool { return s.shows(w.at, &w.write, w.value) }
 
-// becomesVisible is there for a write that may be late: it asks again for some seconds.
+// becomesVisible is like isVisible, but retries for some seconds if the write is asynchronous.
 func (s *surveyor) becomesVisible(w written) bool {
 	const longest = 20 * netsim.Second
 	for pause := 20 * netsim.Millisecond; !s.isVisible(w); pause *= 4 {
@@ -60,13 +61,14 @@ func (s *surveyor) becomesVisible(w written) bool {
 	return true
 }
 
-// writeNext writes a new value. False: that is refused.
+// writeNext writes a new value and reports whether the write succeeded.
 func (s *surveyor) writeNext(p *pair) (written, bool) {
 	value, answer := s.put(p.write)
 	return written{p, value, s.pinned(p.read)}, succeeded(answer.Status)
 }
 
-// pairUp looks for the first read that shows a value which was written just now, and notes the pair.
+// pairUp looks for the first of readers that returns the value just written, and records the pair. It reports whether
+// it found one.
 func (s *surveyor) pairUp(write web.Request, value int, answer program.Message, readers web.Requests) bool {
 	const maxRetried = 6 // readers
 	if answer.Status == http.StatusAccepted || s.Queued {
@@ -94,7 +96,7 @@ func (s *surveyor) pairUp(write web.Request, value int, answer program.Message, 
 	return false
 }
 
-// countItemReads counts the reads that are about one thing.
+// countItemReads counts the reads that refer to a single item.
 func countItemReads(reads web.Requests) (count int) {
 	for _, r := range reads {
 		count += min(1, strings.Count(r.Path, "$"))
@@ -102,7 +104,7 @@ func countItemReads(reads web.Requests) (count int) {
 	return count
 }
 
-// echoes tells whether a read has the value in its path, and shows any value that it has there.
+// echoes reports whether the read has the value in its path and echoes whatever value is there.
 func (s *surveyor) echoes(w written) bool {
 	sent := (&web.Request{Path: "$value"}).With
 	if !strings.Contains(w.at.Path, sent(w.value).Path) {
@@ -113,7 +115,7 @@ func (s *surveyor) echoes(w written) bool {
 	return s.isVisible(w)
 }
 
-// classify finds out how a pair behaves, or says why it cannot be judged.
+// classify determines how a pair behaves. It returns the reason why the pair cannot be checked, or "".
 func (s *surveyor) classify(first written, readers web.Requests) (why string) {
 	p := first.pair
 	key, query, _ := strings.Cut(p.read.Path, "?")
@@ -160,14 +162,15 @@ func (s *surveyor) classify(first written, readers web.Requests) (why string) {
 	return ""
 }
 
-// recordUnreliable notes a write that is acknowledged, and not always there. It returns why that is left out.
+// recordUnreliable records that an acknowledged write cannot always be read back. It returns the reason for excluding
+// the write.
 func (s *surveyor) recordUnreliable(p *pair) string {
 	s.result.Doubts = append(s.result.Doubts, fmt.Sprintf("%s lacks what %s %s wrote, now and then", p.read, p.write.Method, p.write.Path))
 	return "a read does not show it each time"
 }
 
-// checkIdempotency finds out whether clients may ask a write again. A header for that is a promise if a person has named it. Else
-// the service has to show that it knows the id.
+// checkIdempotency determines whether clients may retry a write. An idempotency header that the user specified is
+// taken as a guarantee. Otherwise the service must demonstrate that it deduplicates a retry.
 func (s *surveyor) checkIdempotency(w written) {
 	header := ""
 	for line := range strings.Lines(w.write.Header) {
@@ -189,8 +192,8 @@ func (s *surveyor) checkIdempotency(w written) {
 	}
 }
 
-// pairDelete adds a DELETE to the pair whose value it removes. A thing that others belong to, or that another write
-// changes, is not removed: that would take their values, too.
+// pairDelete adds a DELETE request to the pair whose value it removes. It skips a resource that others belong to or
+// that another write updates, because deleting it would remove their values too.
 func (s *surveyor) pairDelete(r web.Request) {
 	for _, p := range s.pairs {
 		if p.write.Adds || p.removal != nil || p.write.Late > 0 || p.read.Takes || r.Path != p.write.Path && r.Path != p.read.Path {

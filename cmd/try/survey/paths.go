@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// example stands for a parameter that nothing else explains.
+// example is the value for a parameter about which nothing is known.
 const example = "1"
 
 var (
@@ -22,17 +22,17 @@ var (
 	verb              = regexp.MustCompile(`^(create|add|new|save|submit|register|upload)`)
 )
 
-// resource is a kind of things that a request makes.
+// resource is a type of resource that a request creates.
 type resource struct {
-	name  string // as Request.As
-	below string // the path before the parameter for its id, without the names of parameters
-	id    string // the word that stands for that: $note_id
+	name  string // the request's As
+	below string // the path before the ID parameter, without parameter names
+	id    string // the placeholder for the ID, such as $note_id
 }
 
-// normalize is a name in lower case, without what separates its words.
+// normalize returns name in lower case, without word separators.
 func normalize(name string) string { return noLetter.ReplaceAllString(strings.ToLower(name), "") }
 
-// singular is that of most English nouns.
+// singular returns the singular form of most English nouns.
 func singular(name string) string {
 	for _, ending := range [][2]string{{"vies", "vie"}, {"kies", "kie"}, {"ies", "y"}, {"sses", "ss"}, {"xes", "x"}, {"ches", "ch"}, {"ss", "ss"}, {"us", "us"}, {"s", ""}} {
 		if stem, found := strings.CutSuffix(name, ending[0]); found {
@@ -42,7 +42,7 @@ func singular(name string) string {
 	return name
 }
 
-// noun is what a path is about: note for /api/notes/{id}, and for /notes/create.
+// noun returns the resource name of a path: "note" for /api/notes/{id} and for /notes/create.
 func noun(path string) string {
 	for _, part := range slices.Backward(strings.Split(parameter.ReplaceAllString(path, ""), "/")) {
 		if name := singular(verb.ReplaceAllString(normalize(part), "")); identifierPattern.MatchString(name) {
@@ -52,10 +52,10 @@ func noun(path string) string {
 	return "item"
 }
 
-// newName is a name for the answers of a route that no other route has.
+// newName returns an unused name under which to save the responses of a route.
 func (s *surveyor) newName(path string) string {
 	name := noun(path)
-	if strings.HasPrefix(name, "value") || strings.HasPrefix(name, "number") { // $value_id would be $value
+	if strings.HasPrefix(name, "value") || strings.HasPrefix(name, "number") { // $value_id would be parsed as $value
 		name = "the" + name
 	}
 	taken := func(name string) bool {
@@ -72,7 +72,8 @@ func shape(path string) string {
 	return strings.TrimSuffix(parameter.ReplaceAllString(path, "{}"), "/")
 }
 
-// idOf is the word for the id that a name such as category_id asks for; "" if no request makes such a thing.
+// idOf returns the placeholder for the ID that a name such as category_id refers to, or "" if no request creates such
+// a resource.
 func (s *surveyor) idOf(name string) string {
 	stem := normalize(name)
 	for _, ending := range []string{"uuid", "ids", "id"} {
@@ -93,7 +94,8 @@ func (s *surveyor) idOf(name string) string {
 	return ""
 }
 
-// resolved is a path with the ids of what was made in the place of its parameters. The last one is the given word, unless that is "".
+// resolved replaces the parameters of path with placeholders for the IDs of created resources. If last is not empty,
+// it replaces the last parameter.
 func (s *surveyor) resolved(path, last string) string {
 	places := parameter.FindAllStringIndex(path, -1)
 	for i, at := range slices.Backward(places) {
@@ -113,7 +115,7 @@ func (s *surveyor) resolved(path, last string) string {
 
 var idName = regexp.MustCompile(`(?i)(^|_)(id|uuid)$|[a-z](ID|Id)$|slug|code|key|short|hash|name`)
 
-// ids are the words that may stand for the id of what a request has made, the likeliest first.
+// ids returns the placeholders that may hold the ID of the resource that r created, most likely first.
 func (s *surveyor) ids(r *web.Request, answer program.Message) (all []string) {
 	rank := func(name string) int {
 		return slices.Index([]string{"name", "key", "code", "slug", "uuid", r.As + "id", "id"}, normalize(name))
@@ -134,7 +136,7 @@ func (s *surveyor) ids(r *web.Request, answer program.Message) (all []string) {
 	return all
 }
 
-// closeness says how likely two paths are about the same things.
+// closeness scores how likely two paths are to refer to the same resources.
 func closeness(a, b string) (score int) {
 	if noun(a) == noun(b) {
 		score += 10

@@ -14,56 +14,57 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// World has the service in it, and no faults.
+// World is a simulation that runs the service without faults.
 type World interface {
-	// Ask returns the answer to a request; without one the status is 0.
+	// Ask sends a request and returns the response. The status is 0 if there is none.
 	Ask(m program.Message) (program.Message, error)
 	Wait(long netsim.Time) error
 	Now() netsim.Time
-	// Restart ends the process, and returns when the next one answers.
+	// Restart stops the process, and returns when the next one accepts requests.
 	Restart() error
-	// Reset begins anew, with nothing written.
+	// Reset starts over with no data.
 	Reset() error
 }
 
-// Options say what is known of the service.
+// Options holds the prior knowledge about the service.
 type Options struct {
-	Given   web.Requests   // by a person; without them the routes count
-	Routes  []routes.Route // of its source
-	Login   web.Requests   // by a person
-	Header  string         // lines for every request
-	Keys    []string       // settings of the service that may let a client in
-	Queued  bool           // there is a queue behind it
-	Clients int            // in a run
-	// Progress gets what is done now, and how far that is.
+	Given   web.Requests   // requests from the user; if empty, Routes is used
+	Routes  []routes.Route // routes found in the source
+	Login   web.Requests   // login requests from the user
+	Header  string         // header lines for every request
+	Keys    []string       // values from the settings that may authenticate a client
+	Queued  bool           // the service uses a message queue
+	Clients int            // number of clients in a run
+	// Progress, if not nil, is called with the current activity and its progress.
 	Progress func(what string, done, all int)
 }
 
-// Result is what a survey has found.
+// Result holds the findings of a survey.
 type Result struct {
 	Requests web.Requests
 	Traits   []Trait
-	Skipped  []Trait     // routes that write, and that no request fitted
-	Warms    netsim.Time // how long after its start the service answers without what it has
-	Slowest  netsim.Time // of the answers to Requests
-	// Doubts are writes that were acknowledged, and that a read did not show, for a reason that nobody knows.
+	Skipped  []Trait     // write routes for which no valid request was found
+	Warms    netsim.Time // warm-up: how long after a start the service responds without its data
+	Slowest  netsim.Time // the highest latency among Requests
+	// Doubts describes acknowledged writes that a read did not return, for an unknown reason.
 	Doubts   []string
 	Warnings []string
-	Limited  bool // it limits the rate of requests
-	// Refusal is an answer that says why nothing could be written, with its request.
+	Limited  bool // the service limits the request rate
+	// Refusal is the error response that best explains why nothing could be written, with its request.
 	Refusal Refusal
 }
 
-// Refusal is a request that was not carried out.
+// Refusal is a rejected request and its response.
 type Refusal struct {
 	Status          int
 	Request, Answer string
 }
 
-// Late is how long a write behind a queue may take after the faults: groups of consumers wait 45 s for a lost member.
+// Late is how long a write that goes through a queue may take to appear after the faults end. Consumer groups wait 45
+// s for a lost member.
 const Late = 60 * netsim.Second
 
-// surveyor is one survey. After its first error no request is asked any more.
+// surveyor is the state of one survey. After the first error it sends no more requests.
 type surveyor struct {
 	Options
 	world World
@@ -71,19 +72,19 @@ type surveyor struct {
 
 	values           int
 	client           *account
-	loginRequests    web.Requests // that log in
-	header           string       // that shows it
+	loginRequests    web.Requests // the requests that log in
+	header           string       // header lines for every request, including authentication
 	resources        []resource
-	successfulWrites web.Requests // all writes that were carried out, in that order
+	successfulWrites web.Requests // in the order in which they succeeded
 	pairs            []*pair
-	others           web.Requests // given ones that belong to no pair
+	others           web.Requests // requests from the user that belong to no pair
 	status           map[string]int
 	result           Result
 }
 
 // account is a client of the survey.
 type account struct {
-	number     int // as $client
+	number     int // the value of $client
 	vars       web.Told
 	loggedInAt netsim.Time
 }
@@ -108,7 +109,7 @@ func (s *surveyor) progress(what string, done, all int) {
 	}
 }
 
-// newValue is one that was not written before.
+// newValue returns a value that has not been written before.
 func (s *surveyor) newValue() int {
 	const each = 10_000
 	if s.values++; s.values == each {
@@ -117,7 +118,7 @@ func (s *surveyor) newValue() int {
 	return s.client.number*each + s.values
 }
 
-// send asks a message. It waits for a limit on the rate of requests.
+// send sends a message. If the service limits the rate, it backs off and retries.
 func (s *surveyor) send(m program.Message) (answer program.Message) {
 	for pause := netsim.Second; s.err == nil; pause *= 4 {
 		answer, s.err = s.world.Ask(m)
@@ -136,7 +137,7 @@ func (s *surveyor) wait(long netsim.Time) {
 	}
 }
 
-// do asks a request with a value, after a new login if the last one has expired.
+// do sends r with the given value. If the session has expired, it logs in again and retries.
 func (s *surveyor) do(r web.Request, value int) program.Message {
 	const recent = 5 * netsim.Second
 	answer := s.send(s.client.vars.Fill(r.With(value)))
@@ -153,7 +154,7 @@ func (s *surveyor) do(r web.Request, value int) program.Message {
 
 func requestKey(r *web.Request) string { return r.String() + "\n" + r.Header }
 
-// put asks a write with a new value, and notes why if it is refused.
+// put sends a write with a new value. If the write is rejected, it keeps the most informative error response.
 func (s *surveyor) put(r web.Request) (value int, answer program.Message) {
 	value = s.newValue()
 	asked := s.client.vars.Fill(r.With(value))
@@ -164,7 +165,7 @@ func (s *surveyor) put(r web.Request) (value int, answer program.Message) {
 	return value, answer
 }
 
-// weight says how much a refusal tells about what the service lacks.
+// weight ranks error statuses by how much they reveal about the cause.
 func weight(status int) int {
 	switch {
 	case status == 0:
@@ -179,7 +180,7 @@ func weight(status int) int {
 	return 2
 }
 
-// runLogin logs in.
+// runLogin sends the login requests.
 func (s *surveyor) runLogin() {
 	s.client.loggedInAt = s.world.Now()
 	for _, r := range s.loginRequests {
@@ -187,10 +188,11 @@ func (s *surveyor) runLogin() {
 	}
 }
 
-// standardStatuses are the statuses that mean the same everywhere.
+// standardStatuses lists the statuses that have the same meaning in every service.
 var standardStatuses = []int{http.StatusUnauthorized, http.StatusNotFound, http.StatusGone, http.StatusTooManyRequests}
 
-// reset begins with a service that has one of each thing. Before that it learns how reads say that there is nothing.
+// reset restarts from an empty service, learns how reads report a missing item, and then creates one resource of each
+// type.
 func (s *surveyor) reset() {
 	if s.err == nil {
 		s.err = s.world.Reset()
@@ -206,7 +208,7 @@ func (s *surveyor) reset() {
 			continue
 		}
 		p.read.Absent, p.read.Says = answer.Status, web.Wording(answer.Body)
-		if id := path.Base(p.first.Path); strings.Contains(p.read.Path, "$") && slices.Contains(strings.Fields(p.read.Says), id) { // it differs for each thing
+		if id := path.Base(p.first.Path); strings.Contains(p.read.Path, "$") && slices.Contains(strings.Fields(p.read.Says), id) { // the message differs for each item
 			p.read.Says = ""
 		}
 	}
@@ -215,5 +217,5 @@ func (s *surveyor) reset() {
 	}
 }
 
-// succeeded tells whether a status says that a request was carried out.
+// succeeded reports whether status indicates success.
 func succeeded(status int) bool { return status != 0 && status < http.StatusBadRequest }

@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// notesService is a service of notes with one oddity, and its world.
+// notesService is a fake service with one configurable oddity. It implements World.
 type notesService struct {
 	oddity       string
 	now, started netsim.Time
@@ -126,7 +126,8 @@ func TestOddities(t *testing.T) {
 	}
 }
 
-// TestGivenAsItIs keeps a request that is carried out as it was given, and refused with a value.
+// TestGivenAsItIs checks that a user's request is kept unchanged if it succeeds as given but is rejected with a
+// generated value.
 func TestGivenAsItIs(t *testing.T) {
 	given := web.Requests{{Method: "POST", Path: "/notes", Body: `{"kind":"memo"}`}}
 	r, err := Run(&notesService{oddity: "picky"}, Options{Given: given})

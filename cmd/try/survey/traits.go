@@ -9,21 +9,21 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// Trait is what a request turned out to be.
+// Trait describes the observed behavior of a request.
 type Trait struct {
 	Request string `json:"request"`
 	Status  int    `json:"status"`
 	Meaning string `json:"meaning,omitempty"`
 }
 
-// LeftOut begins the meaning of a request that clients do not ask.
+// LeftOut is the prefix of Trait.Meaning for a request that is excluded from the runs.
 const LeftOut = "left out: "
 
 func (s *surveyor) leaveOut(r *web.Request, why string) {
 	s.result.Traits = append(s.result.Traits, Trait{r.String(), s.status[requestKey(r)], LeftOut + why})
 }
 
-// conclude lists what clients ask, and what each request means.
+// conclude fills in the requests that clients send, and the description of each.
 func (s *surveyor) conclude() {
 	left := s.result.Traits
 	s.result.Traits = nil
@@ -34,7 +34,7 @@ func (s *surveyor) conclude() {
 		private := slices.ContainsFunc(s.pairs, func(other *pair) bool { return other.write.About() == p.write.About() && other.write.Private })
 		p.write.Private, p.read.Private = private, private
 		text := meaning(&p.write)
-		if p.read.Proves && len(s.pairs) > 1 { // hashes of passwords would take most of a run
+		if p.read.Proves && len(s.pairs) > 1 { // password hashing would dominate a run
 			p.write.Most = 2
 		}
 		s.add(p.write, text)
@@ -72,7 +72,8 @@ func (s *surveyor) conclude() {
 	}
 }
 
-// addPrerequisites adds the writes that make what others need, although no read shows them.
+// addPrerequisites adds the writes that create resources on which other requests depend, even though no read returns
+// their values.
 func (s *surveyor) addPrerequisites() {
 	for _, maker := range slices.Backward(s.successfulWrites) {
 		needs := func(r web.Request) bool {
@@ -86,7 +87,7 @@ func (s *surveyor) addPrerequisites() {
 	}
 }
 
-// add has clients ask a request, unless they do.
+// add adds r to the requests that clients send, unless it is already there.
 func (s *surveyor) add(r web.Request, meaning string) {
 	for i := range s.result.Requests {
 		if known := &s.result.Requests[i]; requestKey(known) == requestKey(&r) && known.Opens == r.Opens {
@@ -100,7 +101,7 @@ func (s *surveyor) add(r web.Request, meaning string) {
 	s.result.Traits = append(s.result.Traits, Trait{r.String(), s.status[requestKey(&r)], meaning})
 }
 
-// nameByHeaders adds its header to a request that differs from another one in nothing else.
+// nameByHeaders appends the header to the description of requests that differ only in their headers.
 func (s *surveyor) nameByHeaders() {
 	for i, r := range s.result.Requests {
 		if slices.ContainsFunc(s.result.Requests, func(other web.Request) bool { return other.String() == r.String() && other.Header != r.Header }) {
@@ -109,7 +110,7 @@ func (s *surveyor) nameByHeaders() {
 	}
 }
 
-// meaning is what a write does, in words.
+// meaning describes the behavior of a write.
 func meaning(r *web.Request) string {
 	text := "writes"
 	if r.Adds {

@@ -22,18 +22,18 @@ var (
 	referenceName  = regexp.MustCompile(`(?i:[_-](id|ids|uuid))$|[a-z](ID|Id|IDs|Ids|UUID)$`)
 	keyName        = regexp.MustCompile(`^(key|name|id|slug|path)$`)
 	timeName       = regexp.MustCompile(`date|time$|deadline|birth|^dob$|^(created|updated|expires|due|starts?|ends?|scheduled|published)(at|on)$|^due$`)
-	permissiveName = regexp.MustCompile(`admin|active|enabled|public|published|accept|agree|visible`) // more can be done, or seen, if it is true
+	permissiveName = regexp.MustCompile(`admin|active|enabled|public|published|accept|agree|visible`) // true allows more actions or shows more data
 	loginName      = regexp.MustCompile(`^(login|identifier|identity|user|account|emailorusername|usernameoremail)$`)
 )
 
 func isPassword(name string) bool { return passwordName.MatchString(normalize(name)) }
 
-// isReference tells whether a field has the id of another thing.
+// isReference reports whether the named field holds the ID of another resource.
 func isReference(name string) bool {
 	return referenceName.MatchString(name) && !idempotencyField.MatchString(`"`+name+`":""`)
 }
 
-// choices are the values that a field may take, as JSON, the likeliest first.
+// choices returns the candidate JSON values for a field, most likely first.
 func (s *surveyor) choices(f routes.Field, style style) []string {
 	number := f.Kind == routes.Integer || f.Kind == routes.Float
 	var all []string
@@ -74,7 +74,7 @@ func (s *surveyor) choices(f routes.Field, style style) []string {
 	return all
 }
 
-// privilegeRank orders roles: an account that may do everything reaches most routes.
+// privilegeRank ranks admin roles first, because such an account can reach the most routes.
 func privilegeRank(role string) int { return strings.Count(strings.ToLower(role), "admin") }
 
 func numbers(f routes.Field, style style) []string {
@@ -99,7 +99,7 @@ func numbers(f routes.Field, style style) []string {
 	return []string{strconv.Itoa(usual), "1", "1000"}
 }
 
-// textsByName are texts for the fields whose names, or formats, have a word.
+// textsByName lists candidate strings for fields whose name or format matches a pattern.
 var textsByName = []struct {
 	name  *regexp.Regexp
 	texts []string
@@ -150,7 +150,8 @@ func texts(f routes.Field) []string {
 	return []string{strings.Repeat("a", max(0, f.Min-length)) + "$value", "a text that is long enough for most $value"}
 }
 
-// times are one in the future of a simulated world and one at its beginning, or a birthday. An end is after its start.
+// times returns two candidate times: one in the simulation's future, or decades ago for a birthday, and one at the
+// start of the simulation. End times come after start times.
 func times(name, layout string) []string {
 	begin := time.Unix(0, netsim.DefaultEpoch).UTC()
 	later := begin.AddDate(0, 0, 14)
