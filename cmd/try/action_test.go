@@ -54,8 +54,8 @@ func runAction(t *testing.T, temp, try, test string, env ...string) (code int, o
 	if cmd.ProcessState == nil {
 		t.Fatal(err)
 	}
-	told, _ := os.ReadFile(summaryFile) // a step that ends early writes none
-	return cmd.ProcessState.ExitCode(), string(printed), string(told)
+	summaryText, _ := os.ReadFile(summaryFile) // a step that ends early writes none
+	return cmd.ProcessState.ExitCode(), string(printed), string(summaryText)
 }
 
 func TestAction(t *testing.T) {

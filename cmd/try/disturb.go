@@ -27,26 +27,26 @@ func (t *trial) workers() int {
 	return runtime.GOMAXPROCS(0)
 }
 
-// leastRead is how many writes the runs have to read back on average. Faults would hardly meet fewer.
-const leastRead = 2
+// minReadBack is how many writes the runs have to read back on average. Faults would hardly meet fewer.
+const minReadBack = 2
 
-// disturb looks for a seed that fails with a kind of faults.
-func (t *trial) disturb(ctx context.Context, g group) {
+// runFaults looks for a seed that fails with a kind of faults.
+func (t *trial) runFaults(ctx context.Context, g faultGroup) {
 	step := t.step("faults: " + g.name)
 	defer step.end()
 	plan := t.plan(g, clients)
 	var acknowledged, shown atomic.Int64
 	counting := plan
-	if !t.quiet {
+	if !t.noHTTP {
 		counting.History = func(h *lab.History) *lab.Failure {
-			a, s := t.asked.ReadBack(h)
+			a, s := t.workload.ReadBack(h)
 			acknowledged.Add(int64(a))
 			shown.Add(int64(s))
 			return plan.History(h)
 		}
 	}
 	swept, worst := t.sweep(ctx, step, system(counting), len(g.kinds) == 0)
-	about := tried{Faults: g.name, Runs: swept, ReadBack: int(shown.Load()), Verdict: lab.Undecided.String(), Seconds: time.Since(step.begin).Seconds()}
+	about := faultResult{Faults: g.name, Runs: swept, ReadBack: int(shown.Load()), Verdict: lab.Undecided.String(), Seconds: time.Since(step.begin).Seconds()}
 	t.report.Acknowledged += int(acknowledged.Load())
 	t.report.ReadBack += about.ReadBack
 	switch {
@@ -55,9 +55,9 @@ func (t *trial) disturb(ctx context.Context, g group) {
 	case worst != nil:
 		about.Verdict, about.Failure = lab.Violated.String(), t.explain(step, system(plan), worst)
 		about.Failure.focus(plan.Begins)
-	case about.ReadBack >= leastRead*int(swept) || t.report.Reached[keep.Checked] > 0:
+	case about.ReadBack >= minReadBack*int(swept) || t.report.Reached[keep.Checked] > 0:
 		about.Verdict = lab.Holds.String()
-	case t.quiet:
+	case t.noHTTP:
 		about.Why = "it starts again, and nothing says what it has to keep"
 	case acknowledged.Load() == 0:
 		about.Why = "no write was carried out"
@@ -71,15 +71,15 @@ func (t *trial) disturb(ctx context.Context, g group) {
 	}
 	step.end()
 	t.report.Tried = append(t.report.Tried, about)
-	t.tell(&about)
+	t.printFaultResult(&about)
 }
 
 // sweep runs seeds until one fails, and returns how many, and that one. It goes on after a wrong answer, which may hide a loss.
-func (t *trial) sweep(ctx context.Context, step *step, system lab.System, calm bool) (runs uint64, worst *lab.Result) {
+func (t *trial) sweep(ctx context.Context, step *step, system lab.System, noFaults bool) (runs uint64, worst *lab.Result) {
 	limit, cancel := context.WithTimeout(ctx, t.limit)
 	defer cancel()
 	options := lab.SweepOptions{First: 1, Last: uint64(t.seeds), Workers: t.workers(), FirstFailure: true}
-	if calm { // such runs differ by little
+	if noFaults { // such runs differ by little
 		options.Last = min(options.Last, 10)
 	}
 	if t.seed != 0 {
@@ -106,31 +106,31 @@ func (t *trial) sweep(ctx context.Context, step *step, system lab.System, calm b
 // explain makes a failure small and tells it.
 func (t *trial) explain(step *step, system lab.System, r *lab.Result) *failure {
 	runs, end := uint64(120), time.Now().Add(t.limit+t.limit/2) // what a person waits for
-	keepsNothing := groupOf(system.Name()).ends && r.Failure.Kind == lab.KindHistory && !t.writes() && len(t.servers) == 0
-	if keepsNothing || t.isKnown(system.Name(), r.Failure.Rule()) {
+	keepsNothing := groupOf(system.Name()).killsProcess && r.Failure.Kind == lab.KindHistory && !t.writes() && len(t.servers) == 0
+	if keepsNothing || t.alreadyExplained(system.Name(), r.Failure.Rule()) {
 		runs = 1
 	}
 	capsule := lab.Record(system, r)
-	told := *r
+	result := *r
 	options := lab.ShrinkOptions{Workers: t.workers(), Events: runs * max(1, r.Events), Progress: func(p lab.ShrinkProgress) {
 		step.next("seed %d fails; making it small: %s and %s left", r.Seed, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "request"))
 	}}
 	options.Enough = func() bool { return time.Now().After(end) }
 	if shrunk, err := lab.Shrink(capsule, options); err == nil {
-		told = shrunk.Result
+		result = shrunk.Result
 	} else {
-		told = system.Runner().Replay(&capsule.Case, lab.Options{Tell: true})
+		result = system.Runner().Replay(&capsule.Case, lab.Options{Tell: true})
 	}
-	if told.Failure == nil { // a real server has answered otherwise
-		told.Failure = r.Failure
+	if result.Failure == nil { // a real server has answered otherwise
+		result.Failure = r.Failure
 	}
-	headline, rest, _ := strings.Cut(unadvised(told.Failure.Headline())+"\n"+details(told.Failure), "\n")
-	f := &failure{Rule: told.Failure.Rule(), Text: headline, Details: strings.TrimSpace(rest), Seed: r.Seed, Conditions: told.Conditions, KeepsNothing: keepsNothing}
-	for _, s := range told.Story {
-		f.Story = append(f.Story, sentence{Seconds: s.At.Duration().Seconds(), Text: s.Text, Wrong: s.Mark != ""})
+	headline, rest, _ := strings.Cut(stripAPIAdvice(result.Failure.Headline())+"\n"+details(result.Failure), "\n")
+	f := &failure{Rule: result.Failure.Rule(), Text: headline, Details: strings.TrimSpace(rest), Seed: r.Seed, Conditions: result.Conditions, KeepsNothing: keepsNothing}
+	for _, s := range result.Story {
+		f.Story = append(f.Story, traceEvent{Seconds: s.At.Duration().Seconds(), Text: s.Text, Wrong: s.Mark != ""})
 	}
 	f.Details = cmp.Or(f.Details, f.cause())
-	f.Reproduce = t.again(system.Name(), r.Seed)
+	f.Reproduce = t.reproCommand(system.Name(), r.Seed)
 	if keepsNothing {
 		f.Text = "it keeps nothing on its disk: whenever it starts again, all that it answered is lost"
 	}
@@ -139,7 +139,7 @@ func (t *trial) explain(step *step, system lab.System, r *lab.Result) *failure {
 
 // keepsNothing tells whether that was found out.
 func (t *trial) keepsNothing() bool {
-	return slices.ContainsFunc(t.report.Tried, func(before tried) bool { return before.Failure != nil && before.Failure.KeepsNothing })
+	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool { return before.Failure != nil && before.Failure.KeepsNothing })
 }
 
 // writes tells whether any of the programs has written a file.
@@ -147,20 +147,20 @@ func (t *trial) writes() bool {
 	return slices.ContainsFunc(t.machines, func(m machines) bool { return m.program.Writes() })
 }
 
-// isKnown tells whether a failure of the rule was explained before, with faults that are alike.
-func (t *trial) isKnown(faults, rule string) bool {
-	return slices.ContainsFunc(t.report.Tried, func(before tried) bool {
-		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && alike(groupOf(before.Faults), groupOf(faults))
+// alreadyExplained tells whether a failure of the rule was explained before, with faults that are alike.
+func (t *trial) alreadyExplained(faults, rule string) bool {
+	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool {
+		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && subsumes(groupOf(before.Faults), groupOf(faults))
 	})
 }
 
-// alike tells whether earlier faults explain later ones: all that end processes do, and all between a program and its servers.
-func alike(before, later group) bool {
-	return before.name == "none" || before.ends && later.ends || before.hits != thePrograms && later.hits != thePrograms
+// subsumes tells whether earlier faults explain later ones: all that end processes do, and all between a program and its servers.
+func subsumes(before, later faultGroup) bool {
+	return before.name == "none" || before.killsProcess && later.killsProcess || before.targets != programNodes && later.targets != programNodes
 }
 
-// unadvised is a text without the advice that is for who writes a test.
-func unadvised(text string) string {
+// stripAPIAdvice is a text without the advice that is for who writes a test.
+func stripAPIAdvice(text string) string {
 	return strings.Replace(text, "; Program.Restart would start it again", "", 1)
 }
 

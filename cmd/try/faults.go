@@ -13,42 +13,42 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// group is a kind of trouble that people tell apart.
-type group struct {
-	name    string
-	trouble string // in words
-	kinds   []netsim.FaultKind
-	hits    target
-	ends    bool // processes, so that what they kept shows at their next start
+// faultGroup is a kind of trouble that people tell apart.
+type faultGroup struct {
+	name         string
+	description  string // in words
+	kinds        []netsim.FaultKind
+	targets      target
+	killsProcess bool // processes, so that what they kept shows at their next start
 }
 
 // target says which machines faults hit.
 type target int
 
 const (
-	thePrograms target = iota
-	theServers
-	theRealServers
-	everybody
+	programNodes target = iota
+	serverNodes
+	realServerNodes
+	allNodes
 )
 
 // groups are tried in this order: what fails early explains what fails later.
-var groups = []group{
-	{name: "none", trouble: "no faults", kinds: []netsim.FaultKind{}},
-	{name: "connections", trouble: "broken connections", kinds: []netsim.FaultKind{netsim.Break}, hits: theRealServers},
-	{name: "servers", trouble: "servers that go away", kinds: []netsim.FaultKind{netsim.Stop, netsim.Crash, netsim.Pause}, hits: theServers},
-	{name: "network", trouble: "a bad network", hits: everybody, kinds: []netsim.FaultKind{
+var groups = []faultGroup{
+	{name: "none", description: "no faults", kinds: []netsim.FaultKind{}},
+	{name: "connections", description: "broken connections", kinds: []netsim.FaultKind{netsim.Break}, targets: realServerNodes},
+	{name: "servers", description: "servers that go away", kinds: []netsim.FaultKind{netsim.Stop, netsim.Crash, netsim.Pause}, targets: serverNodes},
+	{name: "network", description: "a bad network", targets: allNodes, kinds: []netsim.FaultKind{
 		netsim.Partition, netsim.Block, netsim.Isolate, netsim.Loss, netsim.Duplicate, netsim.Reorder, netsim.Delay, netsim.Clog,
 	}},
-	{name: "time", trouble: "pauses and wrong clocks", kinds: []netsim.FaultKind{netsim.Pause, netsim.Slow, netsim.Skew, netsim.Jump, netsim.Freeze}},
-	{name: "restart", trouble: "processes that end", kinds: []netsim.FaultKind{netsim.Stop}, ends: true},
-	{name: "power", trouble: "losses of power", kinds: []netsim.FaultKind{netsim.Crash, netsim.Tear}, ends: true},
-	{name: "disk", trouble: "slow and full disks", kinds: []netsim.FaultKind{netsim.SlowSync, netsim.FillDisk}},
-	{name: "goroutines", trouble: "interrupted goroutines", kinds: []netsim.FaultKind{netsim.Interrupt}},
+	{name: "time", description: "pauses and wrong clocks", kinds: []netsim.FaultKind{netsim.Pause, netsim.Slow, netsim.Skew, netsim.Jump, netsim.Freeze}},
+	{name: "restart", description: "processes that end", kinds: []netsim.FaultKind{netsim.Stop}, killsProcess: true},
+	{name: "power", description: "losses of power", kinds: []netsim.FaultKind{netsim.Crash, netsim.Tear}, killsProcess: true},
+	{name: "disk", description: "slow and full disks", kinds: []netsim.FaultKind{netsim.SlowSync, netsim.FillDisk}},
+	{name: "goroutines", description: "interrupted goroutines", kinds: []netsim.FaultKind{netsim.Interrupt}},
 }
 
 // groupOf is the group of a name that exists.
-func groupOf(name string) group { return groups[slices.Index(groupNames(), name)] }
+func groupOf(name string) faultGroup { return groups[slices.Index(groupNames(), name)] }
 
 func groupNames() (names []string) {
 	for _, g := range groups {
@@ -71,27 +71,27 @@ func (t *trial) checkGroups() error {
 }
 
 // groups are those that the flags ask for; without flags, those that can hit something.
-func (t *trial) groups() (all []group) {
+func (t *trial) groups() (all []faultGroup) {
 	for _, g := range groups {
-		idle := g.name == "network" && t.hit(everybody).Len() < 2 || g.name == "disk" && len(t.servers) > 0 && !t.writes()
+		idle := g.name == "network" && t.targetNodes(allNodes).Len() < 2 || g.name == "disk" && len(t.servers) > 0 && !t.writes()
 		switch asked := slices.Contains(t.only, g.name); {
-		case asked && t.hit(g.hits) == 0:
+		case asked && t.targetNodes(g.targets) == 0:
 			t.warn("--faults " + g.name + " was left out: the program has no such server")
-		case asked, len(t.only) == 0 && !idle && t.hit(g.hits) != 0:
+		case asked, len(t.only) == 0 && !idle && t.targetNodes(g.targets) != 0:
 			all = append(all, g)
 		}
 	}
 	return all
 }
 
-// hit are the machines of a target.
-func (t *trial) hit(which target) (set netsim.NodeSet) {
+// targetNodes are the machines of a target.
+func (t *trial) targetNodes(which target) (set netsim.NodeSet) {
 	first := t.count + len(t.machines) - 1 // server
-	if which == thePrograms || which == everybody {
+	if which == programNodes || which == allNodes {
 		set = netsim.FirstNodes(first)
 	}
 	for i, s := range t.servers {
-		if which != thePrograms && (which != theRealServers || s.real != nil) {
+		if which != programNodes && (which != realServerNodes || s.real != nil) {
 			set |= netsim.Nodes(netsim.NodeID(first + i))
 		}
 	}
@@ -100,35 +100,35 @@ func (t *trial) hit(which target) (set netsim.NodeSet) {
 
 const clients = 3
 
-// rest is how long clients wait after the faults before they read once more; zero: they do not.
-func (t *trial) rest() netsim.Time {
-	if len(t.servers) > 0 || slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Late > 0 || r.Absent >= http.StatusInternalServerError }) {
+// settleTime is how long clients wait after the faults before they read once more; zero: they do not.
+func (t *trial) settleTime() netsim.Time {
+	if len(t.servers) > 0 || slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Late > 0 || r.Absent >= http.StatusInternalServerError }) {
 		return survey.Late + 5*netsim.Second
 	}
 	return 0
 }
 
 // plan is what so many clients ask while faults of a kind happen.
-func (t *trial) plan(g group, count int) lab.Plan[program.Message] {
+func (t *trial) plan(g faultGroup, count int) lab.Plan[program.Message] {
 	starts := t.report.StartsWithin + t.machines[0].program.Warms
-	plan := lab.Plan[program.Message]{Name: g.name, Nodes: t.nodes(), Faults: netsim.Swarm{Kinds: g.kinds}, Hit: t.hit(g.hits), Heals: 4*netsim.Second + 2*starts}
-	if t.quiet { // an exit status other than 0 is the failure
+	plan := lab.Plan[program.Message]{Name: g.name, Nodes: t.nodes(), Faults: netsim.Swarm{Kinds: g.kinds}, Hit: t.targetNodes(g.targets), Heals: 4*netsim.Second + 2*starts}
+	if t.noHTTP { // an exit status other than 0 is the failure
 		plan.Ends = plan.Heals + 2*netsim.Second
 		return plan
 	}
-	if t.limited { // the same requests in more time
+	if t.rateLimited { // the same requests in more time
 		plan.Heals *= 6
 	}
-	asked := t.askedWith(g)
+	asked := t.workloadFor(g)
 	plan.Describe = t.describe
 	plan.Clients, plan.History, plan.Ends = asked.Clients(count), asked.Judge, 2*plan.Heals+4*starts
-	if audit := (web.Audit{Requests: asked, Rest: t.rest()}); audit.Rest > 0 {
+	if audit := (web.Audit{Requests: asked, Rest: t.settleTime()}); audit.Rest > 0 {
 		plan.Clients, plan.History = audit.Clients(count), audit.Judge
 		plan.Ends += 2 * audit.Rest
 	}
-	judge := plan.History
+	check := plan.History
 	plan.History = func(h *lab.History) *lab.Failure {
-		failure := judge(h)
+		failure := check(h)
 		if failure != nil { // it quotes requests
 			t.collectHistory(h)
 		}
@@ -142,10 +142,10 @@ func (t *trial) plan(g group, count int) lab.Plan[program.Message] {
 	return plan
 }
 
-// askedWith are the requests under faults of a kind. What expires may do so earlier if a clock jumps.
-func (t *trial) askedWith(g group) web.Requests {
+// workloadFor are the requests under faults of a kind. What expires may do so earlier if a clock jumps.
+func (t *trial) workloadFor(g faultGroup) web.Requests {
 	const jump = 30 * netsim.Second // several of them can add up
-	asked := slices.Clone(t.asked)
+	asked := slices.Clone(t.workload)
 	for i := range asked {
 		if r := &asked[i]; r.Lasts > 0 && slices.Contains(g.kinds, netsim.Jump) {
 			r.Lasts = max(1, r.Lasts-jump)

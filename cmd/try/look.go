@@ -19,8 +19,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// read reads the source of the program: its routes, and what it needs. If it cannot be read, the build says why.
-func (t *trial) read(ctx context.Context) error {
+// analyzeSource reads the source of the program: its routes, and what it needs. If it cannot be read, the build says why.
+func (t *trial) analyzeSource(ctx context.Context) error {
 	step := t.step("reading " + t.pkg)
 	defer step.end()
 	var both sync.WaitGroup
@@ -41,25 +41,25 @@ func (t *trial) read(ctx context.Context) error {
 	for _, w := range t.needs.Servers {
 		kinds = append(kinds, string(w.Kind))
 		if !w.Optional && outsideKind(string(w.Kind)) || slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(w.Kind) }) {
-			t.want(w) // the others come when the program dials them
+			t.addServer(w) // the others come when the program dials them
 		}
 	}
 	if len(kinds) > 0 {
 		text += ", and a client of " + words.List(kinds)
 	}
 	step.end()
-	t.say("has", "%s", text)
+	t.printLine("has", "%s", text)
 	return nil
 }
 
 func outsideKind(kind string) bool { return realKinds[kind] != "" }
 
-// look has the program serve, and finds out what it answers.
-func (t *trial) look(ctx context.Context) error {
-	if err := t.provide(ctx); err != nil {
+// discover has the program serve, and finds out what it answers.
+func (t *trial) discover(ctx context.Context) error {
+	if err := t.startServers(ctx); err != nil {
 		return err
 	}
-	if err := t.loadAll(ctx); err != nil {
+	if err := t.loadSchemas(ctx); err != nil {
 		return err
 	}
 	step := t.step("starting " + t.pkg)
@@ -68,8 +68,8 @@ func (t *trial) look(ctx context.Context) error {
 		s, port, err := t.start(ctx)
 		if err != nil {
 			step.end()
-			t.tellSettings()
-			t.tellServers()
+			t.printSettings()
+			t.printServers()
 			return err
 		}
 		found, again, err := t.survey(ctx, step, s, port)
@@ -77,33 +77,33 @@ func (t *trial) look(ctx context.Context) error {
 			continue
 		}
 		step.end()
-		t.closeServers(func(one *server) bool { return one.real != nil && !s.reached[one] && one.where != really })
-		t.tellSettings()
-		t.tellServers()
+		t.closeServers(func(one *server) bool { return one.real != nil && !s.reached[one] && one.where != placeReal })
+		t.printSettings()
+		t.printServers()
 		if port == 0 {
-			return t.silent(s)
+			return t.handleNonHTTP(s)
 		}
-		t.say("answers", "at port %d, %.1f s after its start", port, t.report.StartsWithin.Duration().Seconds())
+		t.printLine("answers", "at port %d, %.1f s after its start", port, t.report.StartsWithin.Duration().Seconds())
 		if err != nil {
 			return err
 		}
-		return t.adopt(ctx, found)
+		return t.applySurvey(ctx, found)
 	}
 }
 
 // survey finds out what the requests do. It has to be done again if the program has dialed one more server for them.
-func (t *trial) survey(ctx context.Context, step *step, s *scout, port int) (found *survey.Result, again bool, err error) {
+func (t *trial) survey(ctx context.Context, step *step, s *surveyWorld, port int) (found *survey.Result, again bool, err error) {
 	if port == 0 {
 		return nil, false, nil
 	}
 	t.machines[0].program.Port, t.report.Port = port, port
-	if err := t.samePort(ctx, port); err != nil {
+	if err := t.checkStablePort(ctx, port); err != nil {
 		return nil, false, err
 	}
 	for i := range t.machines {
 		t.machines[i].program.Restart = netsim.Second // as a supervisor would
 	}
-	options := survey.Options{Given: t.asked, Routes: t.routes, Login: t.login, Keys: t.keys(), Clients: clients, Queued: t.queued(),
+	options := survey.Options{Given: t.workload, Routes: t.routes, Login: t.login, Keys: t.keys(), Clients: clients, Queued: t.queued(),
 		Progress: func(what string, done, all int) {
 			if step.next("trying its %s, %d of %d", what, done, all); all == 0 {
 				step.next("%s", what)
@@ -119,7 +119,7 @@ func (t *trial) survey(ctx context.Context, step *step, s *scout, port int) (fou
 		found, err = survey.Run(s, options)
 	}
 	if err == nil {
-		again, err = t.dialed(ctx, s)
+		again, err = t.addDialedServers(ctx, s)
 	}
 	return found, again, err
 }
@@ -141,15 +141,15 @@ func (t *trial) keys() (all []string) {
 	return all
 }
 
-// adopt has clients ask what a survey has found.
-func (t *trial) adopt(ctx context.Context, found *survey.Result) error {
-	given := len(t.asked) > 0
-	t.asked, t.slowest, t.limited = found.Requests, found.Slowest, found.Limited
+// applySurvey has clients ask what a survey has found.
+func (t *trial) applySurvey(ctx context.Context, found *survey.Result) error {
+	given := len(t.workload) > 0
+	t.workload, t.slowest, t.rateLimited = found.Requests, found.Slowest, found.Limited
 	t.report.Requests, t.skipped = append([]survey.Trait{}, found.Traits...), found.Skipped
 	for _, route := range found.Skipped {
 		t.report.Skipped = append(t.report.Skipped, route.Request)
 	}
-	t.doubts = found.Doubts
+	t.missedWrites = found.Doubts
 	for _, text := range found.Warnings {
 		t.warn(text)
 	}
@@ -158,22 +158,22 @@ func (t *trial) adopt(ctx context.Context, found *survey.Result) error {
 		t.warn(fmt.Sprintf("what it has is not there until %.1f s after a start, and it answers meanwhile; nothing is lost, and clients wait for that",
 			found.Warms.Duration().Seconds()))
 	}
-	t.rehearse(ctx, given)
+	t.dryRun(ctx, given)
 	for _, r := range t.report.Requests {
 		if strings.HasPrefix(r.Meaning, survey.LeftOut) {
-			t.say("", "%s   %s", inALine(r.Request), r.Meaning)
+			t.printLine("", "%s   %s", truncateRequest(r.Request), r.Meaning)
 		} else {
-			t.say("", "%s   %s", inALine(r.Request), strings.TrimSpace(fmt.Sprint(r.Status, "   ", r.Meaning)))
+			t.printLine("", "%s   %s", truncateRequest(r.Request), strings.TrimSpace(fmt.Sprint(r.Status, "   ", r.Meaning)))
 		}
 	}
-	if len(t.asked) == 0 || !given && !slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Writes() }) {
-		return t.useless(found.Refusal)
+	if len(t.workload) == 0 || !given && !slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() }) {
+		return t.noWorkloadError(found.Refusal)
 	}
 	return nil
 }
 
-// inALine is a request in a line that leaves room for its meaning.
-func inALine(request string) string {
+// truncateRequest is a request in a line that leaves room for its meaning.
+func truncateRequest(request string) string {
 	const longest = 90
 	if request = oneLine(request); len(request) > longest {
 		return strings.ToValidUTF8(request[:longest], "") + "…"
@@ -181,20 +181,20 @@ func inALine(request string) string {
 	return request
 }
 
-// useless is the error for a program of which nothing can be written and read back.
-func (t *trial) useless(r survey.Refusal) error {
+// noWorkloadError is the error for a program of which nothing can be written and read back.
+func (t *trial) noWorkloadError(r survey.Refusal) error {
 	const how = `Say what clients ask: --request "PUT /path hello" --request "GET /path", or a line of curl` + "\n" +
 		"--requests FILE has one a line, or is an OpenAPI description or an HTTP archive; --verbose shows what was tried; --help lists all flags"
 	instance := "\n  " + oneLine(r.Request) + "\n  answer: " + oneLine(r.Answer)
 	switch {
-	case len(t.doubts) > 0:
-		return errors.New(t.doubt())
+	case len(t.missedWrites) > 0:
+		return errors.New(t.missedWriteMessage())
 	case r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden:
 		return fmt.Errorf("it lets nobody in; for instance%s\n"+
 			`Say how clients log in: --login 'POST /login {"user":"x","password":"y"}', or what they show: --header 'Authorization: Bearer KEY'`, instance)
 	case r.Status >= http.StatusInternalServerError && r.Status != http.StatusNotImplemented:
-		if t.complaint != "" {
-			instance += "\n  it has printed: " + t.complaint
+		if t.firstErrorLine != "" {
+			instance += "\n  it has printed: " + t.firstErrorLine
 		}
 		return fmt.Errorf("it carries out no write that can be read back; for instance%s\n"+
 			"If it lacks tables: --schema PATH; a server: --real or --with\n%s", instance, how)
@@ -206,8 +206,8 @@ func (t *trial) useless(r survey.Refusal) error {
 	return errors.New("its source has no route that writes, so nothing could be lost\n" + how)
 }
 
-// silent is for a program that speaks no HTTP. It is judged by how it starts, and by what it says itself.
-func (t *trial) silent(s *scout) error {
+// handleNonHTTP is for a program that speaks no HTTP. It is judged by how it starts, and by what it says itself.
+func (t *trial) handleNonHTTP(s *surveyWorld) error {
 	kept := s.world.Met(keep.Committed)
 	if said := s.first.Output(); kept == 0 && len(s.first.Ports()) == 0 && len(t.routes) > 0 {
 		return errors.New(strings.Join(append([]string{"it listens at no port a minute after its start"}, said[max(0, len(said)-3):]...), "\n"))
@@ -217,10 +217,10 @@ func (t *trial) silent(s *scout) error {
 	if ports := s.first.Ports(); len(ports) > 0 {
 		text = "at port " + strings.Trim(fmt.Sprint(ports), "[]") + ", but no HTTP there"
 	}
-	t.quiet = true
-	t.say("answers", "%s", text)
+	t.noHTTP = true
+	t.printLine("answers", "%s", text)
 	if kept > 0 {
-		t.say("", "package keep committed %s", words.Counted(kept, "value"))
+		t.printLine("", "package keep committed %s", words.Counted(kept, "value"))
 		return nil
 	}
 	t.warn("nothing says what it has to keep, so it was only tested whether it starts again; package netsim/program/keep judges a store in ten lines")

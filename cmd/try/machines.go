@@ -31,8 +31,8 @@ type machines struct {
 
 var plainName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
 
-// cast says which machines there are. The program that clients ask is first.
-func (t *trial) cast() ([]machines, error) {
+// parseMachines says which machines there are. The program that clients ask is first.
+func (t *trial) parseMachines() ([]machines, error) {
 	all := []machines{{name: t.name, count: t.count, pkg: t.pkg, arguments: t.arguments}}
 	for _, text := range t.others {
 		if _, ok := servers.Named(text); ok {
@@ -43,7 +43,7 @@ func (t *trial) cast() ([]machines, error) {
 			return nil, fmt.Errorf("--with %q: %w", text, err)
 		}
 		if len(fields) < 2 {
-			return nil, fmt.Errorf("--with %q: write a name, a package and its arguments, like: \"back ./cmd/store -v\"; or one of %s", text, insideNames())
+			return nil, fmt.Errorf("--with %q: write a name, a package and its arguments, like: \"back ./cmd/store -v\"; or one of %s", text, simulatedServerNames())
 		}
 		all = append(all, machines{name: fields[0], count: 1, pkg: fields[1], arguments: fields[2:]})
 	}
@@ -75,11 +75,11 @@ func (t *trial) build(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--file: %w", err)
 	}
-	tree, err := program.ReadTree(".", t.alias(ctx))
+	tree, err := program.ReadTree(".", t.dirImportPath(ctx))
 	if err != nil {
 		return fmt.Errorf("the current folder: %w", err)
 	}
-	tree = tree.With(t.ownFiles())
+	tree = tree.With(t.overlayFiles())
 	for i := range t.machines {
 		m := &t.machines[i]
 		if built[m.pkg] == nil {
@@ -110,16 +110,16 @@ func (t *trial) build(ctx context.Context) error {
 // cheapHashes has bcrypt take its lowest cost: logins would take most of the time.
 const cheapHashes = compile.CheapHashes + "=1"
 
-// ownFiles are those that the program gets in place of what the folder has. A file of --file stays as it is.
-func (t *trial) ownFiles() map[string]string {
+// overlayFiles are those that the program gets in place of what the folder has. A file of --file stays as it is.
+func (t *trial) overlayFiles() map[string]string {
 	for _, path := range t.files {
 		delete(t.needs.Files, filepath.ToSlash(filepath.Clean(path)))
 	}
 	return t.needs.Files
 }
 
-// alias is the import path of the current folder: a program finds files beside its source by that.
-func (t *trial) alias(ctx context.Context) string {
+// dirImportPath is the import path of the current folder: a program finds files beside its source by that.
+func (t *trial) dirImportPath(ctx context.Context) string {
 	out, _ := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output() // none without a module
 	here, _ := filepath.Abs(".")
 	for line := range strings.Lines(string(out)) {
@@ -131,7 +131,7 @@ func (t *trial) alias(ctx context.Context) string {
 	return ""
 }
 
-func insideNames() string {
+func simulatedServerNames() string {
 	var names []string
 	for _, s := range servers.All() {
 		names = append(names, s.Name)
@@ -166,7 +166,7 @@ func (t *trial) compile(ctx context.Context, pkg string) (*program.Program, erro
 		}
 		return nil, err
 	}
-	t.say("builds", "%s, in %s", pkg, step.took())
+	t.printLine("builds", "%s, in %s", pkg, step.took())
 	return p, nil
 }
 

@@ -33,16 +33,16 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	context.AfterFunc(ctx, stop)                            // the second Ctrl-C kills
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // servers are cleaned up after "try | head", too
-	os.Exit(run(ctx, os.Args[1:], piped{os.Stdout, stop}, os.Stderr))
+	os.Exit(run(ctx, os.Args[1:], pipeWriter{os.Stdout, stop}, os.Stderr))
 }
 
-// piped is an output that says when nobody reads it any more.
-type piped struct {
+// pipeWriter is an output that says when nobody reads it any more.
+type pipeWriter struct {
 	io.Writer
 	closed func()
 }
 
-func (p piped) Write(data []byte) (int, error) {
+func (p pipeWriter) Write(data []byte) (int, error) {
 	n, err := p.Writer.Write(data)
 	if err != nil {
 		p.closed()
@@ -50,12 +50,12 @@ func (p piped) Write(data []byte) (int, error) {
 	return n, err
 }
 
-// exit is the error of a command that has printed why it ends with a code.
-type exit int
+// exitError is the error of a command that has printed why it ends with a code.
+type exitError int
 
-func (e exit) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
+func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
-const long = `try compiles a Go program, runs it in a simulated world, and looks at what it answers. Then it lets
+const longHelp = `try compiles a Go program, runs it in a simulated world, and looks at what it answers. Then it lets
 clients ask while machines lose their power, processes end, disks fill up and networks fail. Every
 URL that is written is a register: what was answered has to stay, and nobody may go back in time.
 
@@ -99,7 +99,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 	command := &cobra.Command{
 		Use:           "try [flags] PACKAGE [ARGUMENTS]",
 		Short:         "Run a Go program in a simulated world",
-		Long:          long,
+		Long:          longHelp,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		RunE: func(command *cobra.Command, args []string) error {
@@ -107,7 +107,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 				if found := programs(command.Context()); len(found) > 0 {
 					return errors.New("which program? There " + found.String())
 				}
-				if said := listFails(command.Context()); said != "" {
+				if said := goListError(command.Context()); said != "" {
 					return errors.New("the go command lists no packages here:\n" + said)
 				}
 				return errors.New("which program? name its package, like: try ./cmd/server")
@@ -118,13 +118,13 @@ func (c console) execute(ctx context.Context, args []string) error {
 	}
 	flags := command.Flags()
 	flags.SetInterspersed(false) // what follows the package is for the program
-	flags.StringArrayVarP(&t.asks, "request", "r", nil, "a `REQUEST` of clients, as \"PUT /value hello\" or as a line of curl; can be repeated")
+	flags.StringArrayVarP(&t.requestFlags, "request", "r", nil, "a `REQUEST` of clients, as \"PUT /value hello\" or as a line of curl; can be repeated")
 	flags.StringVar(&t.file, "requests", "", "a `FILE` with such lines, an HTTP archive (.har) as browsers save it, or an OpenAPI description")
 	flags.StringArrayVar(&t.logins, "login", nil, "a `REQUEST` that logs in; the others show its token or cookie; can be repeated, with a sign-up first")
 	flags.StringArrayVar(&t.headers, "header", nil, "a `\"NAME: VALUE\"` that all requests have; can be repeated")
 	flags.StringVar(&t.name, "name", "s", "the machines of the program are called `NAME`1, NAME2 and so on")
 	flags.IntVar(&t.count, "machines", 1, "how many machines run the program")
-	flags.StringArrayVar(&t.others, "with", nil, "another program beside it: its `\"NAME PACKAGE ARGUMENTS\"`; its machine is called NAME1. Or a server: "+insideNames()+"; can be repeated")
+	flags.StringArrayVar(&t.others, "with", nil, "another program beside it: its `\"NAME PACKAGE ARGUMENTS\"`; its machine is called NAME1. Or a server: "+simulatedServerNames()+"; can be repeated")
 	flags.StringArrayVar(&t.reals, "real", nil, "a real `SERVER`: postgres, mysql or redis to start one, db=localhost:5432 or a URL for one that runs; can be repeated")
 	flags.StringArrayVar(&t.schemas, "schema", nil, "the `PATH` of SQL that makes the tables, a file or a folder (default: the migrations of the repository)")
 	flags.StringArrayVar(&t.env, "env", nil, "a `NAME=VALUE` of the environment of all programs; can be repeated")
@@ -147,7 +147,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 
 // exitCode returns the exit code for the error of a command, and prints the error unless the command has done so.
 func (c console) exitCode(err error) int {
-	var end exit
+	var end exitError
 	switch {
 	case err == nil:
 		return exitHolds

@@ -259,18 +259,18 @@ func TestActions(t *testing.T) {
 }
 
 func TestStoryWithoutRepeats(t *testing.T) {
-	story := []sentence{{Text: "s1 crashed"}}
+	story := []traceEvent{{Text: "s1 crashed"}}
 	for i := range 9 {
-		story = append(story, sentence{Text: fmt.Sprintf("s1 ended with exit status 2 after the words \"line %d\"", i)})
+		story = append(story, traceEvent{Text: fmt.Sprintf("s1 ended with exit status 2 after the words \"line %d\"", i)})
 	}
-	story = append(story, sentence{Text: "GET /", Wrong: true})
+	story = append(story, traceEvent{Text: "GET /", Wrong: true})
 	short := withoutRepeats(story)
 	if len(short) != 6 || short[4].Text != "(6 lines like those above)" || !short[5].Wrong {
 		t.Errorf("%v", short)
 	}
 	story = nil
 	for i := range 9 { // any of these can be the one that is lost
-		story = append(story, sentence{Text: fmt.Sprintf("c1 asks s1: PUT /value v%d; answer: 200", i)})
+		story = append(story, traceEvent{Text: fmt.Sprintf("c1 asks s1: PUT /value v%d; answer: 200", i)})
 	}
 	if short := withoutRepeats(story); len(short) != len(story) {
 		t.Errorf("%v", short)
@@ -279,7 +279,7 @@ func TestStoryWithoutRepeats(t *testing.T) {
 
 // TestQueue judges what passes a queue: nothing is lost, and nothing comes twice.
 func TestQueue(t *testing.T) {
-	only(t, "NETSIM_INSIDE", "make test-programs WHAT=queue")
+	skipUnless(t, "NETSIM_INSIDE", "make test-programs WHAT=queue")
 	t.Chdir("testdata/queued")
 	for variant, want := range map[string]string{"early": "answered and then lost", "twice": "carried out twice", "once": "losses of power          holds"} {
 		_, out, _ := try(t, "--faults", "none,power", "--seeds", "20", "--for", "5m", "--with", "kafka", ".", variant)
@@ -296,12 +296,12 @@ func TestStoryOfOneValue(t *testing.T) {
 		"c1 asks s1: POST / v30003; answer: 201", "db1: INSERT → committed", "+s1 crashed", "+c2 asks s1: GET /; answer: 200 v30002 v30002",
 	} {
 		text, stays := strings.CutPrefix(text, "+")
-		if f.Story = append(f.Story, sentence{Seconds: float64(i) / 100, Text: text, Wrong: i == 10}); stays {
+		if f.Story = append(f.Story, traceEvent{Seconds: float64(i) / 100, Text: text, Wrong: i == 10}); stays {
 			want = append(want, text)
 		}
 	}
 	f.focus(1)
-	if !slices.EqualFunc(f.Story, want, func(s sentence, text string) bool { return s.Text == text }) || f.Omitted != 5 {
+	if !slices.EqualFunc(f.Story, want, func(s traceEvent, text string) bool { return s.Text == text }) || f.Omitted != 5 {
 		t.Errorf("%+v", f)
 	}
 }

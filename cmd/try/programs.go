@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// folders are those of programs, as one names them on a command line: ./cmd/server.
-type folders []string
+// programDirs are those of programs, as one names them on a command line: ./cmd/server.
+type programDirs []string
 
 // programs are all below the current folder.
-func programs(ctx context.Context) (all folders) {
+func programs(ctx context.Context) (all programDirs) {
 	here, err := filepath.Abs(".")
 	if err != nil {
 		return nil
@@ -19,7 +19,7 @@ func programs(ctx context.Context) (all folders) {
 	if resolved, err := filepath.EvalSymlinks(here); err == nil {
 		here = resolved
 	}
-	for _, dir := range mains(ctx, "./...") {
+	for _, dir := range mainPackageDirs(ctx, "./...") {
 		if path, err := filepath.Rel(here, dir); err == nil {
 			if path != "." {
 				path = "./" + filepath.ToSlash(path)
@@ -31,32 +31,32 @@ func programs(ctx context.Context) (all folders) {
 }
 
 // isProgram tells whether there is a package main at a path.
-func isProgram(ctx context.Context, pkg string) bool { return len(mains(ctx, pkg)) > 0 }
+func isProgram(ctx context.Context, pkg string) bool { return len(mainPackageDirs(ctx, pkg)) > 0 }
 
-// mains are the folders of those packages of a pattern that are programs.
-func mains(ctx context.Context, pattern string) []string {
+// mainPackageDirs are the folders of those packages of a pattern that are programs.
+func mainPackageDirs(ctx context.Context, pattern string) []string {
 	out, _ := exec.CommandContext(ctx, "go", "list", "-e", "-f", `{{if eq .Name "main"}}{{.Dir}}{{end}}`, pattern).Output() // none without a module
 	return strings.FieldsFunc(string(out), func(c rune) bool { return c == '\n' || c == '\r' })
 }
 
 // String says what to type: "is one here: try ./cmd/server".
-func (f folders) String() string {
-	const most = 8
+func (f programDirs) String() string {
+	const limit = 8
 	if len(f) == 1 {
 		return "is one here: try " + f[0]
 	}
 	text := "are these here:"
-	for _, path := range f[:min(most, len(f))] {
+	for _, path := range f[:min(limit, len(f))] {
 		text += "\n  try " + path
 	}
-	if len(f) > most {
+	if len(f) > limit {
 		text += "\n  …"
 	}
 	return text
 }
 
-// listFails is why the go command cannot list the packages here; "" if it can.
-func listFails(ctx context.Context) string {
+// goListError is why the go command cannot list the packages here; "" if it can.
+func goListError(ctx context.Context) string {
 	list := exec.CommandContext(ctx, "go", "list", "-e", "./...")
 	var said strings.Builder
 	if list.Stderr = &said; list.Run() == nil {

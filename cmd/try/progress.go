@@ -14,24 +14,24 @@ type step struct {
 	out   *output.Writer
 	begin time.Time
 	stop  chan struct{}
-	over  sync.WaitGroup
+	wg    sync.WaitGroup
 
 	mutex sync.Mutex
 	text  string
 }
 
 const (
-	redraws  = 200 * time.Millisecond
-	reminder = 4 * time.Second // nobody waits for longer without a word
+	redrawInterval   = 200 * time.Millisecond
+	reminderInterval = 4 * time.Second // nobody waits for longer without a word
 )
 
 func (t *trial) step(text string) *step {
 	s := &step{out: t.progress, begin: time.Now(), stop: make(chan struct{}), text: text}
-	every := reminder
+	every := reminderInterval
 	if s.out.IsTerminal() {
-		every = redraws
+		every = redrawInterval
 	}
-	s.over.Go(func() {
+	s.wg.Go(func() {
 		tick := time.NewTicker(every)
 		defer tick.Stop()
 		for {
@@ -69,6 +69,6 @@ func (s *step) end() {
 	default:
 	}
 	close(s.stop)
-	s.over.Wait()
+	s.wg.Wait()
 	s.out.Status("")
 }

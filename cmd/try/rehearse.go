@@ -11,16 +11,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// rehearse lets one client ask without faults. A rule that fails then does not fit the service: the writes of that key are
+// dryRun lets one client ask without faults. A rule that fails then does not fit the service: the writes of that key are
 // late, or they are left out, and the verdict is in doubt. Those that a person has named stay, and fail.
-func (t *trial) rehearse(ctx context.Context, given bool) {
-	if !slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Writes() }) {
+func (t *trial) dryRun(ctx context.Context, given bool) {
+	if !slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() }) {
 		return
 	}
 	step := t.step("a run with one client")
 	defer step.end()
-	for range len(t.asked) {
-		result, history := t.alone()
+	for range len(t.workload) {
+		result, history := t.runOneClient()
 		if result.Failure == nil {
 			t.compareRuns(&result, history)
 			return
@@ -29,31 +29,31 @@ func (t *trial) rehearse(ctx context.Context, given bool) {
 		if i < 0 || ctx.Err() != nil {
 			return
 		}
-		read := t.asked.Of(history.Calls[i].Request.(program.Message))
-		if read == nil || !t.refit(*read, result.Failure, given) {
+		read := t.workload.Of(history.Calls[i].Request.(program.Message))
+		if read == nil || !t.relaxWorkload(*read, result.Failure, given) {
 			return
 		}
 	}
 }
 
-// alone runs the first seed with one client.
-func (t *trial) alone() (lab.Result, *lab.History) {
+// runOneClient runs the first seed with one client.
+func (t *trial) runOneClient() (lab.Result, *lab.History) {
 	plan := t.plan(groupOf("none"), 1)
-	judge, history := plan.History, &lab.History{}
+	check, history := plan.History, &lab.History{}
 	plan.History = func(h *lab.History) *lab.Failure {
 		history = h
 		t.collectHistory(h)
-		return judge(h)
+		return check(h)
 	}
 	result := system(plan).Runner().Run(1)
 	return result, history
 }
 
-// refit changes the requests about the key of a read that has failed. False: they stay.
-func (t *trial) refit(read web.Request, f *lab.Failure, given bool) (changed bool) {
+// relaxWorkload changes the requests about the key of a read that has failed. False: they stay.
+func (t *trial) relaxWorkload(read web.Request, f *lab.Failure, given bool) (changed bool) {
 	about := func(r web.Request) bool { return r.About() == read.About() && !r.Opens }
-	for i := range t.asked {
-		r := &t.asked[i]
+	for i := range t.workload {
+		r := &t.workload[i]
 		switch {
 		case f.Name == web.Twice && r.As == read.Lists && r.Repeats:
 			return false // it has promised that
@@ -61,26 +61,26 @@ func (t *trial) refit(read web.Request, f *lab.Failure, given bool) (changed boo
 			r.Lists, changed = "", true
 		case f.Name == web.WrongAnswer && about(*r) && r.Writes() && r.Late == 0:
 			r.Late, changed = survey.Late, true
-			t.mean(r, func(old string) string { return old + ", later" })
+			t.updateMeaning(r, func(old string) string { return old + ", later" })
 		}
 	}
 	if changed || given {
 		return changed
 	}
-	for i := range t.asked {
-		if about(t.asked[i]) {
-			t.mean(&t.asked[i], func(string) string {
+	for i := range t.workload {
+		if about(t.workload[i]) {
+			t.updateMeaning(&t.workload[i], func(string) string {
 				return survey.LeftOut + "one client without faults does not find there what it wrote"
 			})
 		}
 	}
-	t.doubts = append(t.doubts, f.Headline())
-	t.asked = slices.DeleteFunc(t.asked, about)
-	return slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Writes() })
+	t.missedWrites = append(t.missedWrites, f.Headline())
+	t.workload = slices.DeleteFunc(t.workload, about)
+	return slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() })
 }
 
-// mean changes what the report says of a request.
-func (t *trial) mean(r *web.Request, by func(old string) string) {
+// updateMeaning changes what the report says of a request.
+func (t *trial) updateMeaning(r *web.Request, by func(old string) string) {
 	for i := range t.report.Requests {
 		if about := &t.report.Requests[i]; about.Request == r.String() {
 			about.Meaning = by(about.Meaning)
@@ -93,7 +93,7 @@ func (t *trial) compareRuns(first *lab.Result, before *lab.History) {
 	if !slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil }) {
 		return
 	}
-	second, after := t.alone()
+	second, after := t.runOneClient()
 	if second.Digest == first.Digest {
 		return
 	}

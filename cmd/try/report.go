@@ -24,15 +24,15 @@ type report struct {
 	Requests     []survey.Trait `json:"requests"`
 	Acknowledged int            `json:"acknowledged"` // writes, in all runs
 	ReadBack     int            `json:"read_back"`    // those that a later read has shown
-	Tried        []tried        `json:"tried"`
+	Tried        []faultResult  `json:"tried"`
 	Answers      map[string]int `json:"answers"`           // by status
 	Reached      map[string]int `json:"reached,omitempty"` // situations that programs reported, by package sim
 	Skipped      []string       `json:"skipped,omitempty"` // routes in the source that no request fitted
 	Warnings     []string       `json:"warnings,omitempty"`
 }
 
-// tried is what a kind of faults came to.
-type tried struct {
+// faultResult is what a kind of faults came to.
+type faultResult struct {
 	Faults   string   `json:"faults"`
 	Runs     uint64   `json:"runs"`
 	Verdict  string   `json:"verdict"`
@@ -43,19 +43,19 @@ type tried struct {
 }
 
 type failure struct {
-	Rule       string     `json:"rule"`
-	Text       string     `json:"text"`
-	Details    string     `json:"details,omitempty"`
-	Seed       uint64     `json:"seed"`
-	Story      []sentence `json:"story"`
-	Omitted    int        `json:"omitted,omitempty"` // events that the story leaves out, since they are about other values
-	Conditions []string   `json:"conditions,omitempty"`
-	Reproduce  string     `json:"reproduce"`
+	Rule       string       `json:"rule"`
+	Text       string       `json:"text"`
+	Details    string       `json:"details,omitempty"`
+	Seed       uint64       `json:"seed"`
+	Story      []traceEvent `json:"story"`
+	Omitted    int          `json:"omitted,omitempty"` // events that the story leaves out, since they are about other values
+	Conditions []string     `json:"conditions,omitempty"`
+	Reproduce  string       `json:"reproduce"`
 	// KeepsNothing: no program has written a file, so what is lost is all there was.
 	KeepsNothing bool `json:"keeps_nothing,omitempty"`
 }
 
-type sentence struct {
+type traceEvent struct {
 	Seconds float64 `json:"seconds"`
 	Text    string  `json:"text"`
 	Wrong   bool    `json:"wrong,omitempty"`
@@ -80,24 +80,24 @@ var (
 	bad    = output.Bad.Paint
 )
 
-// tell prints what a kind of faults came to. The story of a rule that was broken before is not told again.
-func (t *trial) tell(about *tried) {
+// printFaultResult prints what a kind of faults came to. The story of a rule that was broken before is not told again.
+func (t *trial) printFaultResult(about *faultResult) {
 	f := about.Failure
 	if about.Verdict == lab.Undecided.String() {
-		t.say("", "%-24s %s: %s", groupOf(about.Faults).trouble, unsure("undecided"), about.Why)
+		t.printLine("", "%-24s %s: %s", groupOf(about.Faults).description, unsure("undecided"), about.Why)
 		return
 	}
 	if f == nil {
-		t.say("", "%-24s %s, %s", groupOf(about.Faults).trouble, good("holds"), words.Counted(about.Runs, "run"))
+		t.printLine("", "%-24s %s, %s", groupOf(about.Faults).description, good("holds"), words.Counted(about.Runs, "run"))
 		return
 	}
-	t.say("", "%-24s %s", groupOf(about.Faults).trouble, bad(oneLine(f.Text)))
+	t.printLine("", "%-24s %s", groupOf(about.Faults).description, bad(oneLine(f.Text)))
 	if f.KeepsNothing {
-		t.say("", "%-24s if that is meant, --faults none,network,time,goroutines leaves it out", "")
+		t.printLine("", "%-24s if that is meant, --faults none,network,time,goroutines leaves it out", "")
 		return
 	}
-	if t.isKnown(about.Faults, f.Rule) {
-		t.say("", "%-24s as above; its story: %s", "", f.Reproduce)
+	if t.alreadyExplained(about.Faults, f.Rule) {
+		t.printLine("", "%-24s as above; its story: %s", "", f.Reproduce)
 		return
 	}
 	if t.json {
@@ -118,25 +118,25 @@ func (t *trial) tell(about *tried) {
 	}
 	for _, text := range append(f.Conditions, f.Details) {
 		if text != "" {
-			fmt.Fprintf(&b, "    %s\n", shorter(text, "      "))
+			fmt.Fprintf(&b, "    %s\n", firstLines(text, "      "))
 		}
 	}
 	fmt.Fprintf(&b, "\n    again: %s\n\n", f.Reproduce)
 	_, _ = fmt.Fprint(t.out, b.String())
 }
 
-// shorter is the beginning of a text of many lines, which is where a panic says why.
-func shorter(text, indent string) string {
-	const most = 16
+// firstLines is the beginning of a text of many lines, which is where a panic says why.
+func firstLines(text, indent string) string {
+	const limit = 16
 	lines := strings.Split(text, "\n")
-	if len(lines) > most {
-		lines = append(lines[:most], "…")
+	if len(lines) > limit {
+		lines = append(lines[:limit], "…")
 	}
 	return strings.Join(lines, "\n"+indent)
 }
 
-// again is the command that shows a failure again.
-func (t *trial) again(faults string, seed uint64) string {
+// reproCommand is the command that shows a failure again.
+func (t *trial) reproCommand(faults string, seed uint64) string {
 	line := []string{"go run github.com/sequitur-kv/sequitur/cmd/try@latest"}
 	add := func(name, usual string, values ...string) {
 		for _, value := range values {
@@ -145,7 +145,7 @@ func (t *trial) again(faults string, seed uint64) string {
 			}
 		}
 	}
-	add("--request", "", t.asks...)
+	add("--request", "", t.requestFlags...)
 	add("--requests", "", t.file)
 	add("--login", "", t.logins...)
 	add("--header", "", t.headers...)
@@ -178,7 +178,7 @@ func counts(all map[string]int) string {
 	return b.String()
 }
 
-func (t *trial) print(code int) error { return t.encode(&t.report, code) }
+func (t *trial) printJSON(code int) error { return t.encode(&t.report, code) }
 
 // encode prints a report as JSON, and returns the error for an exit code.
 func (t *trial) encode(report any, code int) error {
@@ -188,5 +188,5 @@ func (t *trial) encode(report any, code int) error {
 	if code == exitHolds {
 		return nil
 	}
-	return exit(code)
+	return exitError(code)
 }

@@ -12,7 +12,7 @@ import (
 
 // requests are those of --request and --requests.
 func (t *trial) requests() (all web.Requests, err error) {
-	for _, line := range t.asks {
+	for _, line := range t.requestFlags {
 		r, err := pasted.Request(line)
 		if err != nil {
 			return nil, fmt.Errorf("--request %q: %w", line, err)

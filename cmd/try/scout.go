@@ -13,31 +13,31 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// scout is a world without faults, in which one request after the other is asked. It implements survey.World.
-type scout struct {
+// surveyWorld is a world without faults, in which one request after the other is asked. It implements survey.World.
+type surveyWorld struct {
 	trial   *trial
 	ctx     context.Context
 	seed    netsim.Seed
 	world   *netsim.World[program.Message]
 	first   *program.Node // that is asked
-	asker   *asker
+	client  *surveyClient
 	reached map[*server]bool // in any of its worlds
 }
 
-// asker is the node that asks.
-type asker struct {
-	next   *program.Message // to be sent
-	answer *program.Message // to the last one
-	number int
+// surveyClient is the node that asks.
+type surveyClient struct {
+	next     *program.Message // to be sent
+	response *program.Message // to the last one
+	lastID   int
 }
 
 const tick = netsim.Millisecond
 
 // Start implements netsim.Node.
-func (a *asker) Start(now netsim.Clock, out *netsim.Outbox[program.Message]) { a.Wake(now, out) }
+func (a *surveyClient) Start(now netsim.Clock, out *netsim.Outbox[program.Message]) { a.Wake(now, out) }
 
 // Wake implements netsim.Node.
-func (a *asker) Wake(now netsim.Clock, out *netsim.Outbox[program.Message]) {
+func (a *surveyClient) Wake(now netsim.Clock, out *netsim.Outbox[program.Message]) {
 	if a.next != nil {
 		out.Send(0, *a.next, 0)
 		a.next = nil
@@ -46,20 +46,20 @@ func (a *asker) Wake(now netsim.Clock, out *netsim.Outbox[program.Message]) {
 }
 
 // Receive implements netsim.Node.
-func (a *asker) Receive(now netsim.Clock, _ netsim.NodeID, m program.Message, out *netsim.Outbox[program.Message]) {
-	if m.ID == a.number {
-		a.answer = &m
+func (a *surveyClient) Receive(now netsim.Clock, _ netsim.NodeID, m program.Message, out *netsim.Outbox[program.Message]) {
+	if m.ID == a.lastID {
+		a.response = &m
 	}
 	out.WakeAt(now.Mono + tick)
 }
 
-func (t *trial) newScout(ctx context.Context, seed netsim.Seed) (*scout, error) {
-	s := &scout{trial: t, ctx: ctx, seed: seed, reached: map[*server]bool{}}
+func (t *trial) newSurveyWorld(ctx context.Context, seed netsim.Seed) (*surveyWorld, error) {
+	s := &surveyWorld{trial: t, ctx: ctx, seed: seed, reached: map[*server]bool{}}
 	return s, s.begin()
 }
 
 // begin makes a new world.
-func (s *scout) begin() (err error) {
+func (s *surveyWorld) begin() (err error) {
 	const long = 1000 * 3600 * netsim.Second
 	var names []string
 	var boots []func(netsim.Boot[program.Message]) netsim.Node[program.Message]
@@ -68,14 +68,14 @@ func (s *scout) begin() (err error) {
 			names, boots = append(names, fmt.Sprint(m.Prefix, i+1)), append(boots, m.Boot)
 		}
 	}
-	s.asker = &asker{}
+	s.client = &surveyClient{}
 	s.world, err = netsim.New(netsim.Config[program.Message]{
 		Seed: s.seed, Names: append(names, "scout"), ChaosEnd: long, End: 2 * long,
 		Network: netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond, Max: netsim.Millisecond}},
 		Disk:    netsim.DiskModel{Sync: netsim.Range{Min: netsim.Millisecond, Max: netsim.Millisecond}},
 		Boot: func(b netsim.Boot[program.Message]) netsim.Node[program.Message] {
 			if int(b.ID) == len(names) {
-				return s.asker
+				return s.client
 			}
 			n := boots[b.ID](b)
 			if b.ID == 0 {
@@ -87,7 +87,7 @@ func (s *scout) begin() (err error) {
 	return err
 }
 
-func (s *scout) close() {
+func (s *surveyWorld) close() {
 	for _, server := range s.trial.servers {
 		s.reached[server] = s.reached[server] || s.session(server) != nil
 	}
@@ -95,7 +95,7 @@ func (s *scout) close() {
 }
 
 // session is what this world has of a real server; nil if nobody has connected.
-func (s *scout) session(server *server) program.Session {
+func (s *surveyWorld) session(server *server) program.Session {
 	if id := slices.Index(s.world.Names(), server.name+"1"); id >= 0 {
 		if gateway, ok := s.world.Node(netsim.NodeID(id)).(*program.Gateway); ok {
 			return gateway.Session()
@@ -104,12 +104,12 @@ func (s *scout) session(server *server) program.Session {
 	return nil
 }
 
-// said is what the program has printed last.
-func (s *scout) said() string { return strings.Join(s.first.Output(), "\n") }
+// output is what the program has printed last.
+func (s *surveyWorld) output() string { return strings.Join(s.first.Output(), "\n") }
 
-// pass lets the world go on for so long, or until something is so.
-func (s *scout) pass(most netsim.Time, done func() bool) error {
-	for end := s.world.Now() + most; !done() && s.world.Now() < end; {
+// runUntil lets the world go on for so long, or until something is so.
+func (s *surveyWorld) runUntil(limit netsim.Time, done func() bool) error {
+	for end := s.world.Now() + limit; !done() && s.world.Now() < end; {
 		if !s.world.Step() {
 			break
 		}
@@ -124,54 +124,56 @@ func (s *scout) pass(most netsim.Time, done func() bool) error {
 	return nil
 }
 
-func (s *scout) ask(m program.Message, patience netsim.Time) (answer program.Message, err error) {
-	s.asker.number++
-	m.ID = s.asker.number
-	s.asker.next, s.asker.answer = &m, nil
-	if err = s.pass(patience, func() bool { return s.asker.answer != nil }); err == nil && s.asker.answer != nil {
-		answer = *s.asker.answer
+func (s *surveyWorld) roundTrip(m program.Message, timeout netsim.Time) (answer program.Message, err error) {
+	s.client.lastID++
+	m.ID = s.client.lastID
+	s.client.next, s.client.response = &m, nil
+	if err = s.runUntil(timeout, func() bool { return s.client.response != nil }); err == nil && s.client.response != nil {
+		answer = *s.client.response
 	}
 	s.trial.collectMessage(m)
 	s.trial.collectMessage(answer)
 	if s.trial.verbose {
-		fmt.Fprintf(s.trial.progress, "    %8.3f s  %s; answer: %s\n", s.Now().Duration().Seconds(), oneLine(m.String()), said(answer))
+		fmt.Fprintf(s.trial.progress, "    %8.3f s  %s; answer: %s\n", s.Now().Duration().Seconds(), oneLine(m.String()), formatResponse(answer))
 	}
 	return answer, err
 }
 
 // Ask implements survey.World.
-func (s *scout) Ask(m program.Message) (program.Message, error) {
-	answer, err := s.ask(m, 10*netsim.Second)
-	if said := s.first.Output(); answer.Status >= http.StatusInternalServerError && s.trial.complaint == "" {
-		if i := slices.IndexFunc(said[max(0, len(said)-4):], complains.MatchString); i >= 0 {
-			s.trial.complaint = oneLine(said[max(0, len(said)-4)+i])
+func (s *surveyWorld) Ask(m program.Message) (program.Message, error) {
+	answer, err := s.roundTrip(m, 10*netsim.Second)
+	if said := s.first.Output(); answer.Status >= http.StatusInternalServerError && s.trial.firstErrorLine == "" {
+		if i := slices.IndexFunc(said[max(0, len(said)-4):], errorLine.MatchString); i >= 0 {
+			s.trial.firstErrorLine = oneLine(said[max(0, len(said)-4)+i])
 		}
 	}
 	return answer, err
 }
 
-var complains = regexp.MustCompile(`(?i)error|fail|panic`)
+var errorLine = regexp.MustCompile(`(?i)error|fail|panic`)
 
 // Now implements survey.World.
-func (s *scout) Now() netsim.Time { return s.world.Now() }
+func (s *surveyWorld) Now() netsim.Time { return s.world.Now() }
 
 // Wait implements survey.World.
-func (s *scout) Wait(long netsim.Time) error { return s.pass(long, func() bool { return false }) }
+func (s *surveyWorld) Wait(long netsim.Time) error {
+	return s.runUntil(long, func() bool { return false })
+}
 
 // Restart implements survey.World.
-func (s *scout) Restart() error {
+func (s *surveyWorld) Restart() error {
 	before := s.first
 	if err := s.world.Disturb(netsim.Fault{Kind: netsim.Stop, For: tick, Nodes: netsim.Nodes(0)}); err != nil {
 		return err
 	}
-	return s.pass(netsim.Second+2*s.trial.report.StartsWithin, func() bool { return s.first != before && slices.Contains(s.ports(), s.trial.report.Port) })
+	return s.runUntil(netsim.Second+2*s.trial.report.StartsWithin, func() bool { return s.first != before && slices.Contains(s.ports(), s.trial.report.Port) })
 }
 
 // warmUp is how long a program gets after its first start before it is surveyed, as for an election.
 const warmUp = 3 * netsim.Second
 
 // Reset implements survey.World.
-func (s *scout) Reset() error {
+func (s *surveyWorld) Reset() error {
 	s.close()
 	if err := s.begin(); err != nil {
 		return err
@@ -180,7 +182,7 @@ func (s *scout) Reset() error {
 }
 
 // ports are those at which the program listens, the usual one first.
-func (s *scout) ports() []int {
+func (s *surveyWorld) ports() []int {
 	ports := s.first.Ports()
 	if i := slices.Index(ports, 8080); i > 0 {
 		ports = slices.Concat([]int{8080}, ports[:i], ports[i+1:])
@@ -188,8 +190,8 @@ func (s *scout) ports() []int {
 	return ports
 }
 
-// said is an answer in one line.
-func said(answer program.Message) string {
+// formatResponse is an answer in one line.
+func formatResponse(answer program.Message) string {
 	if answer.Status == 0 {
 		return "none"
 	}

@@ -45,7 +45,7 @@ func (t *trial) collectFlags() {
 		}
 		t.secrets.Arguments("--with", words)
 	}
-	for _, line := range slices.Concat(t.asks, t.logins, t.others) {
+	for _, line := range slices.Concat(t.requestFlags, t.logins, t.others) {
 		t.secrets.Text("the command line", line)
 	}
 }

@@ -24,29 +24,29 @@ type server struct {
 	where   placement
 	ports   []int // that lead to it
 
-	real   *outside.Server
-	inside *program.Program
-	schema []needs.Script // that each run begins with
+	real      *outside.Server
+	simulated *program.Program
+	schema    []needs.Script // that each run begins with
 }
 
 // placement says where a server is to run.
 type placement int
 
 const (
-	anywhere placement = iota // a real one, if it is installed
-	really
-	simulated
+	placeAny placement = iota // a real one, if it is installed
+	placeReal
+	placeSimulated
 )
 
 func (s *server) boot(b netsim.Boot[program.Message]) netsim.Node[program.Message] {
 	if s.real != nil {
 		return s.real.Boot(b)
 	}
-	return s.inside.Boot(b)
+	return s.simulated.Boot(b)
 }
 
-// usualPort is that of a kind of servers that can be had; else 0.
-func usualPort(kind string) int {
+// defaultPort is that of a kind of servers that can be had; else 0.
+func defaultPort(kind string) int {
 	if inside, ok := servers.Named(kind); ok {
 		return inside.Port
 	}
@@ -83,11 +83,11 @@ func parseReal(text string) (*server, error) {
 	if name == "" || !named {
 		name = string(kind)
 	}
-	return &server{kind: string(kind), name: name, address: address, where: really}, nil
+	return &server{kind: string(kind), name: name, address: address, where: placeReal}, nil
 }
 
-// named are the servers that flags ask for.
-func (t *trial) named() (all []*server, err error) {
+// serversFromFlags are the servers that flags ask for.
+func (t *trial) serversFromFlags() (all []*server, err error) {
 	for _, text := range t.reals {
 		s, err := parseReal(text)
 		if err != nil {
@@ -97,22 +97,22 @@ func (t *trial) named() (all []*server, err error) {
 	}
 	for _, text := range t.others {
 		if inside, ok := servers.Named(text); ok {
-			all = append(all, &server{kind: inside.Name, name: inside.Name, where: simulated})
+			all = append(all, &server{kind: inside.Name, name: inside.Name, where: placeSimulated})
 		}
 	}
 	for i, s := range all {
 		if slices.ContainsFunc(all[:i], func(other *server) bool { return other.kind == s.kind }) {
 			return nil, fmt.Errorf("--real and --with name %s twice; a program gets one server of a kind", s.kind)
 		}
-		s.ports = []int{usualPort(s.kind)}
+		s.ports = []int{defaultPort(s.kind)}
 	}
 	return all, nil
 }
 
-// want adds a server that the source asks for, unless there is one of its kind. It is nil for one that cannot be had.
-func (t *trial) want(w needs.Server) *server {
+// addServer adds a server that the source asks for, unless there is one of its kind. It is nil for one that cannot be had.
+func (t *trial) addServer(w needs.Server) *server {
 	kind := string(w.Kind)
-	if usualPort(kind) == 0 {
+	if defaultPort(kind) == 0 {
 		return nil
 	}
 	i := slices.IndexFunc(t.servers, func(s *server) bool { return s.kind == kind })
@@ -120,7 +120,7 @@ func (t *trial) want(w needs.Server) *server {
 		if slices.ContainsFunc(t.machines, func(m machines) bool { return m.name == kind }) {
 			return nil // a program of --with plays it
 		}
-		i, t.servers = len(t.servers), append(t.servers, &server{kind: kind, name: kind, ports: []int{usualPort(kind)}})
+		i, t.servers = len(t.servers), append(t.servers, &server{kind: kind, name: kind, ports: []int{defaultPort(kind)}})
 	}
 	s := t.servers[i]
 	for _, port := range w.Ports {
@@ -136,7 +136,7 @@ func (t *trial) startReal(ctx context.Context) error {
 	var all sync.WaitGroup
 	errs := make([]error, len(t.servers))
 	for i, s := range t.servers {
-		if s.real != nil || s.inside != nil || s.where == simulated || outside.Kind(s.kind).Port() == 0 {
+		if s.real != nil || s.simulated != nil || s.where == placeSimulated || outside.Kind(s.kind).Port() == 0 {
 			continue
 		}
 		all.Go(func() {
@@ -148,9 +148,9 @@ func (t *trial) startReal(ctx context.Context) error {
 			}
 			_, replaced := servers.Named(s.kind)
 			switch missing := errors.Is(err, outside.ErrNotInstalled); {
-			case missing && (!replaced || s.where == really):
+			case missing && (!replaced || s.where == placeReal):
 				errs[i] = fmt.Errorf("it needs %s, and %w\nInstall it (Debian: apt-get install %s), or name one that runs: --real %[1]s://USER:PASSWORD@localhost:%[4]d",
-					s.kind, err, map[string]string{"postgres": "postgresql", "mysql": "mariadb-server", "redis": "redis-server"}[s.kind], usualPort(s.kind))
+					s.kind, err, map[string]string{"postgres": "postgresql", "mysql": "mariadb-server", "redis": "redis-server"}[s.kind], defaultPort(s.kind))
 			case errors.Is(err, outside.ErrUnsafe):
 				errs[i] = fmt.Errorf("%s %s: %w\nOr let try start a temporary server: --real %[1]s", s.kind, masked(s.address), err)
 			case !missing && err != nil:
@@ -162,8 +162,8 @@ func (t *trial) startReal(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// provide has all servers run, and the programs reach them.
-func (t *trial) provide(ctx context.Context) error {
+// startServers has all servers run, and the programs reach them.
+func (t *trial) startServers(ctx context.Context) error {
 	if err := t.startReal(ctx); err != nil {
 		return err
 	}
@@ -172,18 +172,18 @@ func (t *trial) provide(ctx context.Context) error {
 		forward[0] = "" // names have addresses, so the program tells which ports it dials
 	}
 	for _, s := range t.servers {
-		if inside, _ := servers.Named(s.kind); s.real == nil && s.inside == nil {
+		if inside, _ := servers.Named(s.kind); s.real == nil && s.simulated == nil {
 			step := t.step("compiling " + inside.Is)
 			var err error
-			s.inside, err = inside.Build(ctx)
+			s.simulated, err = inside.Build(ctx)
 			if step.end(); err != nil {
 				return err
 			}
-			s.inside.Restart = netsim.Second
+			s.simulated.Restart = netsim.Second
 		}
 		for _, port := range s.ports {
-			if forward[port] == "" || port == usualPort(s.kind) {
-				forward[port] = fmt.Sprintf("%s1:%d", s.name, usualPort(s.kind))
+			if forward[port] == "" || port == defaultPort(s.kind) {
+				forward[port] = fmt.Sprintf("%s1:%d", s.name, defaultPort(s.kind))
 			}
 		}
 	}
@@ -193,15 +193,15 @@ func (t *trial) provide(ctx context.Context) error {
 	return nil
 }
 
-// load has each run begin with the tables of scripts. One that fails is named, and the others count.
-func (t *trial) load(ctx context.Context, s *server, scripts []needs.Script) error {
+// loadSchema has each run begin with the tables of scripts. One that fails is named, and the others count.
+func (t *trial) loadSchema(ctx context.Context, s *server, scripts []needs.Script) error {
 	s.schema, t.badScript = scripts, ""
 	texts := make([]string, len(scripts))
 	for i, script := range scripts {
 		texts[i] = script.SQL
 	}
 	if s.real == nil {
-		s.inside.Args, s.inside.Files = []string{"schema.sql"}, map[string]string{"schema.sql": strings.Join(texts, "\n")}
+		s.simulated.Args, s.simulated.Files = []string{"schema.sql"}, map[string]string{"schema.sql": strings.Join(texts, "\n")}
 		return nil
 	}
 	err := s.real.Load(ctx, texts...)
@@ -225,8 +225,8 @@ func (t *trial) scripts(s *server) []needs.Script {
 	return t.needs.Schema[needs.Kind(s.kind)]
 }
 
-// tellServers says what each server is.
-func (t *trial) tellServers() {
+// printServers says what each server is.
+func (t *trial) printServers() {
 	for _, s := range t.servers {
 		inside, _ := servers.Named(s.kind)
 		text := inside.Is + " in the simulation; a crash keeps " + inside.Keeps
@@ -243,7 +243,7 @@ func (t *trial) tellServers() {
 			text += fmt.Sprintf(" and %d more", len(s.schema)-1)
 		}
 		t.report.Servers = append(t.report.Servers, s.name+"1: "+text)
-		t.say("gets", "%s1: %s", s.name, text)
+		t.printLine("gets", "%s1: %s", s.name, text)
 	}
 	if t.badScript != "" {
 		t.warn(t.badScript)

@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// only skips a test unless a variable of the environment asks for it.
-func only(t *testing.T, variable, command string) {
+// skipUnless skips a test unless a variable of the environment asks for it.
+func skipUnless(t *testing.T, variable, command string) {
 	t.Helper()
 	if os.Getenv(variable) == "" {
 		t.Skipf("%s runs it", command)
@@ -22,7 +22,7 @@ func only(t *testing.T, variable, command string) {
 
 func withServers(t *testing.T) {
 	t.Helper()
-	only(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
+	skipUnless(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
 	t.Chdir("testdata/notes")
 }
 
@@ -62,7 +62,7 @@ func TestVariants(t *testing.T) {
 
 // TestWrittenTest runs the test that try writes for a service with a database.
 func TestWrittenTest(t *testing.T) {
-	only(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
+	skipUnless(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
 	root, err := filepath.Abs("../..")
 	dir := t.TempDir()
 	if err := cmp.Or(err, os.CopyFS(dir, os.DirFS("testdata/notes"))); err != nil {

@@ -23,18 +23,18 @@ import (
 // starter gives a program what it asks for, until it serves.
 type starter struct {
 	*trial
-	spare     []needs.Setting  // not given yet
-	arguments [][]string       // not tried yet
-	makes     map[*server]bool // its tables itself
+	spare        []needs.Setting  // not given yet
+	arguments    [][]string       // not tried yet
+	selfMigrates map[*server]bool // its tables itself
 }
 
 // start returns a world in which the program runs, and the port at which it answers; 0 if there is none.
-func (t *trial) start(ctx context.Context) (s *scout, port int, err error) {
+func (t *trial) start(ctx context.Context) (s *surveyWorld, port int, err error) {
 	const attempts = 40
-	st := starter{trial: t, spare: t.needs.Spare, arguments: t.otherArguments(), makes: map[*server]bool{}}
+	st := starter{trial: t, spare: t.needs.Spare, arguments: t.otherArguments(), selfMigrates: map[*server]bool{}}
 	var first error // without guessed arguments
 	for range attempts {
-		if s, err = t.newScout(ctx, 1); err != nil {
+		if s, err = t.newSurveyWorld(ctx, 1); err != nil {
 			return nil, 0, err
 		}
 		port, err = t.findPort(s)
@@ -44,9 +44,9 @@ func (t *trial) start(ctx context.Context) (s *scout, port int, err error) {
 		if len(t.machines[0].program.Args) == len(t.arguments) {
 			first = err
 		}
-		again, failed := st.serve(ctx, s, port != 0)
+		again, failed := st.supplyServers(ctx, s, port != 0)
 		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.world.Met(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.impossible(first) {
-			again = st.folder(s) || st.settle(s)
+			again = st.addMissingDir(s) || st.nextSettings(s)
 		}
 		if !again && failed == nil && err == nil {
 			return s, port, nil
@@ -61,7 +61,7 @@ func (t *trial) start(ctx context.Context) (s *scout, port int, err error) {
 // impossible tells whether the program needs what no setting gives it. Guessed settings would make it another program.
 func (t *trial) impossible(err error) bool {
 	var failure program.Failure
-	return len(t.lacking) > 0 || errors.As(err, &failure) && failure.Rule() == unsupported
+	return len(t.unavailable) > 0 || errors.As(err, &failure) && failure.Rule() == unsupported
 }
 
 // unsupported is the rule of a program that lacks a call of the system.
@@ -78,66 +78,66 @@ func (t *trial) otherArguments() [][]string {
 // What a database says of a table that is missing, and of one that is made a second time.
 var (
 	tableMissing = regexp.MustCompile(`(?i)does not exist|doesn't exist`)
-	tableThere   = regexp.MustCompile(`(?i)already exists|duplicate (column|key)`)
+	tableExists  = regexp.MustCompile(`(?i)already exists|duplicate (column|key)`)
 )
 
-// serve gives the program the servers that it has dialed, and the tables that it lacks. It tells whether anything has changed.
-func (st *starter) serve(ctx context.Context, s *scout, answers bool) (bool, error) {
-	if changed, err := st.dialed(ctx, s); changed || err != nil {
+// supplyServers gives the program the servers that it has dialed, and the tables that it lacks. It tells whether anything has changed.
+func (st *starter) supplyServers(ctx context.Context, s *surveyWorld, answers bool) (bool, error) {
+	if changed, err := st.addDialedServers(ctx, s); changed || err != nil {
 		return changed, err
 	}
 	for _, server := range st.servers {
 		scripts := st.scripts(server)
 		switch {
-		case len(scripts) == 0 || st.makes[server]:
+		case len(scripts) == 0 || st.selfMigrates[server]:
 		case len(server.schema) > 0:
-			if !answers && tableThere.MatchString(s.said()) {
-				st.makes[server] = true
-				return true, st.load(ctx, server, nil)
+			if !answers && tableExists.MatchString(s.output()) {
+				st.selfMigrates[server] = true
+				return true, st.loadSchema(ctx, server, nil)
 			}
 		case answers:
 			if count, err := outside.Tables(ctx, s.session(server)); count == 0 && err == nil && server.real != nil {
-				return true, st.load(ctx, server, scripts)
+				return true, st.loadSchema(ctx, server, scripts)
 			}
-		case tableMissing.MatchString(s.said()):
-			return true, st.load(ctx, server, scripts)
+		case tableMissing.MatchString(s.output()):
+			return true, st.loadSchema(ctx, server, scripts)
 		}
 	}
 	return false, nil
 }
 
-// dialed provides the servers whose ports the program has dialed in vain. An unknown port is that of a server that nobody has reached.
-func (t *trial) dialed(ctx context.Context, s *scout) (bool, error) {
+// addDialedServers provides the servers whose ports the program has dialed in vain. An unknown port is that of a server that nobody has reached.
+func (t *trial) addDialedServers(ctx context.Context, s *surveyWorld) (bool, error) {
 	for _, port := range s.first.Missed() {
 		var found *server
 		for _, w := range t.needs.Servers {
 			if found == nil && slices.Contains(w.Ports, port) {
-				if found = t.want(w); found == nil && !slices.Contains(t.lacking, string(w.Kind)) {
-					t.lacking = append(t.lacking, string(w.Kind))
+				if found = t.addServer(w); found == nil && !slices.Contains(t.unavailable, string(w.Kind)) {
+					t.unavailable = append(t.unavailable, string(w.Kind))
 				}
 			}
 		}
 		for _, other := range t.servers {
-			if near := port - usualPort(other.kind); found == nil && other.real != nil && s.session(other) == nil && (near%1000 == 0 || near > -10 && near < 10) {
+			if near := port - defaultPort(other.kind); found == nil && other.real != nil && s.session(other) == nil && (near%1000 == 0 || near > -10 && near < 10) {
 				found, other.ports = other, append(other.ports, port)
 			}
 		}
 		if found == nil || t.machines[0].program.Forward[port] != "" {
 			continue
 		}
-		if err := t.provide(ctx); err != nil {
+		if err := t.startServers(ctx); err != nil {
 			return false, err
 		}
-		return true, t.loadAll(ctx)
+		return true, t.loadSchemas(ctx)
 	}
 	return false, nil
 }
 
-// loadAll gives each database its tables, unless the program makes them.
-func (t *trial) loadAll(ctx context.Context) error {
+// loadSchemas gives each database its tables, unless the program makes them.
+func (t *trial) loadSchemas(ctx context.Context) error {
 	for _, s := range t.servers {
 		if scripts := t.scripts(s); len(scripts) > 0 && s.schema == nil && (!t.needs.Migrates || len(t.schema) > 0) {
-			if err := t.load(ctx, s, scripts); err != nil {
+			if err := t.loadSchema(ctx, s, scripts); err != nil {
 				return err
 			}
 		}
@@ -147,9 +147,9 @@ func (t *trial) loadAll(ctx context.Context) error {
 
 var missingPath = regexp.MustCompile(`\b(?:open|mkdir|stat|lstat|chdir) ([\w./-]+): no such file or directory`)
 
-// folder makes one that the program has missed, as its installation would: that of a file, or the path itself.
-func (st *starter) folder(s *scout) bool {
-	for _, m := range missingPath.FindAllStringSubmatch(s.said(), -1) {
+// addMissingDir makes one that the program has missed, as its installation would: that of a file, or the path itself.
+func (st *starter) addMissingDir(s *surveyWorld) bool {
+	for _, m := range missingPath.FindAllStringSubmatch(s.output(), -1) {
 		dir := path.Clean("/" + m[1])
 		if path.Ext(dir) != "" {
 			dir = path.Dir(dir)
@@ -165,9 +165,9 @@ func (st *starter) folder(s *scout) bool {
 	return false
 }
 
-// settle gives the program the variables that it has named, else other arguments, else all variables. False: there is nothing more.
-func (st *starter) settle(s *scout) bool {
-	said := strings.ToLower(s.said())
+// nextSettings gives the program the variables that it has named, else other arguments, else all variables. False: there is nothing more.
+func (st *starter) nextSettings(s *surveyWorld) bool {
+	said := strings.ToLower(s.output())
 	named := func(v needs.Setting) bool {
 		return regexp.MustCompile(`\b` + regexp.QuoteMeta(strings.ToLower(v.Name)) + `\b`).MatchString(said)
 	}
@@ -191,9 +191,9 @@ func (st *starter) settle(s *scout) bool {
 	return true
 }
 
-// tellSettings prints the settings, files and arguments that try added.
-func (t *trial) tellSettings() {
-	const most = 4 // names of an origin
+// printSettings prints the settings, files and arguments that try added.
+func (t *trial) printSettings() {
+	const limit = 4 // names of an origin
 	var parts []string
 	names := map[string][]string{}
 	for _, v := range t.needs.Env {
@@ -203,7 +203,7 @@ func (t *trial) tellSettings() {
 	}
 	for _, from := range slices.Sorted(maps.Keys(names)) {
 		list := strings.Join(names[from], ", ")
-		if len(names[from]) > most {
+		if len(names[from]) > limit {
 			list = words.Counted(len(names[from]), "variable")
 		}
 		if from != needs.MadeUp {
@@ -213,8 +213,8 @@ func (t *trial) tellSettings() {
 	}
 	if len(t.needs.Files) > 0 {
 		files := slices.Sorted(maps.Keys(t.needs.Files))
-		if len(files) > most {
-			files = append(files[:most-1], words.Counted(len(files)-most+1, "more file"))
+		if len(files) > limit {
+			files = append(files[:limit-1], words.Counted(len(files)-limit+1, "more file"))
 		}
 		parts = append(parts, "its own "+strings.ReplaceAll(words.List(files), "/.keep", "/"))
 	}
@@ -222,18 +222,18 @@ func (t *trial) tellSettings() {
 		parts = append(parts, "the arguments "+strings.Join(guessed, " "))
 	}
 	if t.report.Settings = strings.Join(parts, "; "); len(parts) > 0 {
-		t.say("gets", "%s", t.report.Settings)
+		t.printLine("gets", "%s", t.report.Settings)
 	}
 }
 
 // findPort waits until the program answers at some port, and a moment for more of them. The one with most of its routes wins.
-func (t *trial) findPort(s *scout) (best int, err error) {
+func (t *trial) findPort(s *surveyWorld) (best int, err error) {
 	const longest, pause, more = 60 * netsim.Second, 100 * netsim.Millisecond, netsim.Second
 	opened, knows := map[int]netsim.Time{}, map[int]int{}
-	patience := 2 * pause
+	timeout := 2 * pause
 	for end := longest; s.Now() < end && !s.first.Ended() && err == nil; {
 		before := len(s.first.Ports())
-		err = s.pass(pause, func() bool { return len(s.first.Ports()) > before })
+		err = s.runUntil(pause, func() bool { return len(s.first.Ports()) > before })
 		for _, port := range s.ports() {
 			opened[port] = cmp.Or(opened[port], s.Now())
 		}
@@ -241,8 +241,8 @@ func (t *trial) findPort(s *scout) (best int, err error) {
 			if knows[port] > 0 || t.port != 0 && port != t.port || err != nil {
 				continue
 			}
-			if knows[port], err = t.routesAt(s, port, patience); knows[port] == 0 {
-				opened[port], patience = 0, min(2*patience, longest/6)
+			if knows[port], err = t.routesAt(s, port, timeout); knows[port] == 0 {
+				opened[port], timeout = 0, min(2*timeout, longest/6)
 			} else if knows[port] > knows[best] {
 				best, t.report.StartsWithin, end = port, opened[port], min(end, s.Now()+more)
 			}
@@ -255,16 +255,16 @@ func (t *trial) findPort(s *scout) (best int, err error) {
 }
 
 // routesAt is one more than the number of routes that a port knows, of the first ones; 0 if it answers no HTTP.
-func (t *trial) routesAt(s *scout, port int, patience netsim.Time) (count int, err error) {
+func (t *trial) routesAt(s *surveyWorld, port int, timeout netsim.Time) (count int, err error) {
 	const enough = 8
 	t.machines[0].program.Port = port
-	answer, err := s.ask(program.Message{Path: "/no/such/route"}, patience)
+	answer, err := s.roundTrip(program.Message{Path: "/no/such/route"}, timeout)
 	unknown := answer.Status
 	if unknown == 0 {
 		return 0, err
 	}
 	var paths []string
-	for _, r := range t.asked {
+	for _, r := range t.workload {
 		paths = append(paths, r.Path)
 	}
 	for i := range t.routes {
@@ -272,7 +272,7 @@ func (t *trial) routesAt(s *scout, port int, patience netsim.Time) (count int, e
 	}
 	for _, path := range paths[:min(enough, len(paths))] {
 		if err == nil {
-			answer, err = s.ask(program.Message{Path: strings.NewReplacer("{", "", "}", "").Replace(path)}, patience)
+			answer, err = s.roundTrip(program.Message{Path: strings.NewReplacer("{", "", "}", "").Replace(path)}, timeout)
 		}
 		if answer.Status != 0 && answer.Status != unknown {
 			count++
@@ -281,18 +281,18 @@ func (t *trial) routesAt(s *scout, port int, patience netsim.Time) (count int, e
 	return count + 1, err
 }
 
-// samePort is an error for a program that lets the system choose its port, so that clients would not find it again.
-func (t *trial) samePort(ctx context.Context, port int) error {
+// checkStablePort is an error for a program that lets the system choose its port, so that clients would not find it again.
+func (t *trial) checkStablePort(ctx context.Context, port int) error {
 	const firstChosen = 32768 // on Linux
 	if port < firstChosen {
 		return nil
 	}
-	s, err := t.newScout(ctx, 2)
+	s, err := t.newSurveyWorld(ctx, 2)
 	if err != nil {
 		return err
 	}
 	defer s.close()
-	err = s.pass(t.report.StartsWithin+netsim.Second, func() bool { return slices.Contains(s.ports(), port) })
+	err = s.runUntil(t.report.StartsWithin+netsim.Second, func() bool { return slices.Contains(s.ports(), port) })
 	if err != nil || slices.Contains(s.ports(), port) {
 		return err
 	}

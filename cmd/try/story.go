@@ -13,23 +13,23 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// routine matches the header lines that explain nothing in a story.
-var routine = regexp.MustCompile(`(?im)^(content-type|accept[\w-]*|user-agent|origin|referer|sec-[\w-]+|authorization|cookie):.*\n?`)
+// routineHeaders matches the header lines that explain nothing in a story.
+var routineHeaders = regexp.MustCompile(`(?im)^(content-type|accept[\w-]*|user-agent|origin|referer|sec-[\w-]+|authorization|cookie):.*\n?`)
 
 // describe is a message in a story.
 func (t *trial) describe(m program.Message) string {
 	t.collectMessage(m)
-	m.Header = routine.ReplaceAllString(m.Header, "")
+	m.Header = routineHeaders.ReplaceAllString(m.Header, "")
 	return m.String()
 }
 
 var (
-	writtenValue = regexp.MustCompile(`\bv\d{5}\b`)
-	calmRead     = regexp.MustCompile(`^c\d+ asks \S+: GET .*; answer: (200|404)`)
-	call         = regexp.MustCompile(`^c\d+ asks `)
-	deed         = regexp.MustCompile(`^\S+: `) // of a machine
-	lasting      = regexp.MustCompile(`^\S+: (finds its|ended with|interrupted|.*had no room)`)
-	breaks       = regexp.MustCompile(`^connections to `)
+	writtenValue   = regexp.MustCompile(`\bv\d{5}\b`)
+	uneventfulRead = regexp.MustCompile(`^c\d+ asks \S+: GET .*; answer: (200|404)`)
+	clientRequest  = regexp.MustCompile(`^c\d+ asks `)
+	machineEvent   = regexp.MustCompile(`^\S+: `) // of a machine
+	lastingEvent   = regexp.MustCompile(`^\S+: (finds its|ended with|interrupted|.*had no room)`)
+	breaks         = regexp.MustCompile(`^connections to `)
 )
 
 // focus leaves out of a story what happened before the clients began, and what has nothing to do with its value. Shrinking
@@ -37,19 +37,19 @@ var (
 func (f *failure) focus(begins netsim.Time) {
 	const short = 6 // lines
 	value, asking := writtenValue.FindString(f.Text), false
-	f.Story = slices.DeleteFunc(f.Story, func(s sentence) bool {
-		idle := value != "" && calmRead.MatchString(s.Text) && !strings.Contains(s.Text, value)
-		asking = asking || !deed.MatchString(s.Text)
+	f.Story = slices.DeleteFunc(f.Story, func(s traceEvent) bool {
+		idle := value != "" && uneventfulRead.MatchString(s.Text) && !strings.Contains(s.Text, value)
+		asking = asking || !machineEvent.MatchString(s.Text)
 		return !s.Wrong && (idle || !asking && s.Seconds < begins.Duration().Seconds())
 	})
 	if value == "" || len(f.Story) <= short {
 		return
 	}
-	var kept []sentence
+	var kept []traceEvent
 	wrote := "" // the client whose request with the value is under way
 	for i, s := range f.Story {
 		keep := false
-		switch client := call.FindString(s.Text); {
+		switch client := clientRequest.FindString(s.Text); {
 		case client != "":
 			request, _, _ := strings.Cut(s.Text, "; ")
 			if keep = strings.Contains(request, value) || f.Rule != web.Twice && f.Rule != web.Lost && f.Rule != web.WrongAnswer; keep {
@@ -57,9 +57,9 @@ func (f *failure) focus(begins netsim.Time) {
 			} else if client == wrote {
 				wrote = ""
 			}
-		case deed.MatchString(s.Text):
+		case machineEvent.MatchString(s.Text):
 			near := len(kept) > 0 && s.Seconds-kept[len(kept)-1].Seconds < 1
-			keep = wrote != "" && near || lasting.MatchString(s.Text) || f.Rule == web.WrongAnswer && i+1 < len(f.Story) && f.Story[i+1].Wrong
+			keep = wrote != "" && near || lastingEvent.MatchString(s.Text) || f.Rule == web.WrongAnswer && i+1 < len(f.Story) && f.Story[i+1].Wrong
 		default:
 			keep = !breaks.MatchString(s.Text) // the server tells each of them
 		}
@@ -87,7 +87,7 @@ func (f *failure) cause() string {
 }
 
 // withoutRepeats leaves out most ends of a program that does not start, and says the same each time but for numbers.
-func withoutRepeats(story []sentence) (short []sentence) {
+func withoutRepeats(story []traceEvent) (short []traceEvent) {
 	seen := map[string]int{}
 	for i, s := range story {
 		about := strings.Map(func(r rune) rune {
@@ -103,7 +103,7 @@ func withoutRepeats(story []sentence) (short []sentence) {
 	}
 	if left := len(story) - len(short); left > 0 {
 		last := len(short) - 1
-		short = append(short[:last:last], sentence{Seconds: short[last].Seconds, Text: fmt.Sprintf("(%s like those above)", words.Counted(left, "line"))}, short[last])
+		short = append(short[:last:last], traceEvent{Seconds: short[last].Seconds, Text: fmt.Sprintf("(%s like those above)", words.Counted(left, "line"))}, short[last])
 	}
 	return short
 }

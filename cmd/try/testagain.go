@@ -13,11 +13,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
-// again is the flag of a run: "SEED", "SEED,POINT:DELAY", "SEED,2026-12-31T23:59:59Z".
-type again struct{ run *gotest.Run }
+// runFlag is the flag of a run: "SEED", "SEED,POINT:DELAY", "SEED,2026-12-31T23:59:59Z".
+type runFlag struct{ run *gotest.Run }
 
 // String implements flag.Value.
-func (a *again) String() string {
+func (a *runFlag) String() string {
 	if a.run == nil {
 		return ""
 	}
@@ -32,7 +32,7 @@ func (a *again) String() string {
 }
 
 // Set implements flag.Value.
-func (a *again) Set(text string) error {
+func (a *runFlag) Set(text string) error {
 	wrong := errors.New("write it as it was printed, like 1,60:940µs")
 	parts := strings.Split(text, ",")
 	run := &gotest.Run{}
@@ -57,17 +57,17 @@ func (a *again) Set(text string) error {
 	return nil
 }
 
-// repeat is the command that shows a failure again.
-func (t *tests) repeat(test, pkg string, run *gotest.Run) string {
+// reproCommand is the command that shows a failure again.
+func (t *testCommand) reproCommand(test, pkg string, run *gotest.Run) string {
 	line := "go run github.com/sequitur-kv/sequitur/cmd/try@latest test -run " + words.ForShell("^"+test+"$")
 	if _, below, more := strings.Cut(t.run, "/"); more {
 		line = strings.TrimSuffix(line, "'") + "/" + below + "'"
 	}
-	return line + t.flags() + " -again " + (&again{run}).String() + " " + pkg
+	return line + t.flags() + " -again " + (&runFlag{run}).String() + " " + pkg
 }
 
-// native is the command of Go that shows a failure which depends on the order of tests.
-func (t *tests) native(test, pkg string, order *gotest.Order) string {
+// goTestCommand is the command of Go that shows a failure which depends on the order of tests.
+func (t *testCommand) goTestCommand(test, pkg string, order *gotest.Order) string {
 	line := "go test -run " + words.ForShell("^("+strings.Join(append(slices.Clone(order.After), test), "|")+")$")
 	switch order.Shuffle {
 	case 0:
@@ -80,7 +80,7 @@ func (t *tests) native(test, pkg string, order *gotest.Order) string {
 }
 
 // flags are those of go test that were given, for commands that are printed.
-func (t *tests) flags() (line string) {
+func (t *testCommand) flags() (line string) {
 	for _, f := range []struct {
 		name string
 		set  bool

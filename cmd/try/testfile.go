@@ -45,29 +45,29 @@ func (t *trial) writeTest() error {
 	if err != nil {
 		return fmt.Errorf("--write-test: %w", err)
 	}
-	t.say("wrote", "%s; run it with: go get github.com/sequitur-kv/sequitur && go mod tidy && go test %s", name, map[bool]string{true: ".", false: "./" + filepath.ToSlash(dir)}[dir == "."])
+	t.printLine("wrote", "%s; run it with: go get github.com/sequitur-kv/sequitur && go mod tidy && go test %s", name, map[bool]string{true: ".", false: "./" + filepath.ToSlash(dir)}[dir == "."])
 	if len(secrets.used) > 0 {
-		t.say("", "the test contains no secrets; it reads them from the environment variables %s", strings.Join(secrets.variables(), ", "))
+		t.printLine("", "the test contains no secrets; it reads them from the environment variables %s", strings.Join(secrets.variables(), ", "))
 	}
 	return nil
 }
 
 // planLiteral has the test make its plan, of nodes of which there may be several kinds.
 func (t *trial) planLiteral(b *bytes.Buffer, secrets *testSecrets, nodes string, several bool) {
-	if t.quiet {
+	if t.noHTTP {
 		fmt.Fprintf(b, "plan := lab.Plan[program.Message]{\nNodes: %s,\nFaults: netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Crash, netsim.Stop}},\n}\n", nodes)
 		return
 	}
 	t.requestLiterals(b, secrets)
-	judge, more := "requests", ""
-	if plan := t.plan(groupOf("none"), clients); t.rest() > 0 {
-		judge, more = "audit", fmt.Sprintf("Begins: %s,\nHeals: %s,\nEnds: %s,\n", timeLiteral(plan.Begins), timeLiteral(plan.Heals), timeLiteral(plan.Ends))
-		fmt.Fprintf(b, "audit := web.Audit{Requests: requests, Rest: %s}\n", timeLiteral(t.rest()))
+	check, more := "requests", ""
+	if plan := t.plan(groupOf("none"), clients); t.settleTime() > 0 {
+		check, more = "audit", fmt.Sprintf("Begins: %s,\nHeals: %s,\nEnds: %s,\n", timeLiteral(plan.Begins), timeLiteral(plan.Heals), timeLiteral(plan.Ends))
+		fmt.Fprintf(b, "audit := web.Audit{Requests: requests, Rest: %s}\n", timeLiteral(t.settleTime()))
 	}
-	if t.hit(theRealServers) != 0 {
+	if t.targetNodes(realServerNodes) != 0 {
 		more += "Faults: netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Break, netsim.Partition, netsim.Pause, netsim.Crash, netsim.Stop}},\n"
 	}
-	fmt.Fprintf(b, "plan := lab.Plan[program.Message]{\nNodes: %s,\nClients: %s.Clients(%d),\nHistory: %[2]s.Judge,\n%[4]s}\n", nodes, judge, clients, more)
+	fmt.Fprintf(b, "plan := lab.Plan[program.Message]{\nNodes: %s,\nClients: %s.Clients(%d),\nHistory: %[2]s.Judge,\n%[4]s}\n", nodes, check, clients, more)
 	if several {
 		fmt.Fprintf(b, "plan.Clients.Ask = %d // the others are behind them\n", t.count)
 	}
@@ -89,7 +89,7 @@ func (t *trial) serverCalls(b *bytes.Buffer) (nodes []string) {
 			scripts[i] = script.SQL
 		}
 		if s.real == nil {
-			fmt.Fprintf(b, "%s, err := servers.Server{Name: %q, Port: %d}.Build(t.Context())\n%s", name, s.kind, usualPort(s.kind), fatal)
+			fmt.Fprintf(b, "%s, err := servers.Server{Name: %q, Port: %d}.Build(t.Context())\n%s", name, s.kind, defaultPort(s.kind), fatal)
 		} else {
 			fmt.Fprintf(b, "%s, err := outside.Start(t.Context(), %q) // or outside.Connect\n%sdefer %[1]s.Close()\n", name, s.kind, fatal)
 		}
@@ -105,8 +105,8 @@ func (t *trial) serverCalls(b *bytes.Buffer) (nodes []string) {
 	return nodes
 }
 
-// surroundings has the test give a program its environment, its folder and its servers.
-func (t *trial) surroundings(b *bytes.Buffer, m *machines, dir string) {
+// environmentCalls has the test give a program its environment, its folder and its servers.
+func (t *trial) environmentCalls(b *bytes.Buffer, m *machines, dir string) {
 	name, files := variable(m.name), maps.Clone(t.needs.Files)
 	maps.DeleteFunc(files, func(path, _ string) bool { _, err := os.Stat(path); return err == nil }) // changed copies of the user's own
 	fmt.Fprintf(b, "%s.Env = []string{%s}\n", name, literals(m.program.Env))
@@ -159,14 +159,14 @@ func (t *trial) buildCalls(b *bytes.Buffer, dir string) (nodes []string) {
 			fmt.Fprintf(b, ".With(%s)", literals(m.program.Args))
 		}
 		b.WriteByte('\n')
-		t.surroundings(b, m, dir)
+		t.environmentCalls(b, m, dir)
 		if len(t.files) > 0 {
 			fmt.Fprintf(b, "%s.Files = programtest.Files(t, %s)\n", variable(m.name), literals(t.files))
 		}
-		if i == 0 && !t.quiet && t.report.Port != 8080 {
+		if i == 0 && !t.noHTTP && t.report.Port != 8080 {
 			fmt.Fprintf(b, "%s.Port = %d\n", variable(m.name), t.report.Port)
 		}
-		if !t.quiet {
+		if !t.noHTTP {
 			fmt.Fprintf(b, "%s.Restart = netsim.Second // as a supervisor would\n", variable(m.name))
 		}
 		nodes = append(nodes, fmt.Sprintf("lab.Nodes(%q, %d, %s.Boot)", m.name, m.count, variable(m.name)))
@@ -179,7 +179,7 @@ func variable(machine string) string { return strings.ReplaceAll(machine, "-", "
 
 func (t *trial) requestLiterals(b *bytes.Buffer, secrets *testSecrets) {
 	b.WriteString("requests := web.Requests{\n")
-	for _, r := range t.asked {
+	for _, r := range t.workload {
 		for _, text := range []*string{&r.Path, &r.Header, &r.Body, &r.Key} {
 			*text = secrets.template(*text) // Secrets.Protect expands it
 		}
@@ -206,8 +206,8 @@ func (t *trial) requestLiterals(b *bytes.Buffer, secrets *testSecrets) {
 	b.WriteString("}\n")
 }
 
-// testable refuses a name for the test before anything is done.
-func (t *trial) testable() error {
+// checkTestFile refuses a name for the test before anything is done.
+func (t *trial) checkTestFile() error {
 	if t.test == "" {
 		return nil
 	}

@@ -27,8 +27,8 @@ const (
 `
 )
 
-// kept reads the runs that are kept in the folder of a package, by their tests.
-func kept(dir string) (map[string]*gotest.Run, error) {
+// readKeptRuns reads the runs that are kept in the folder of a package, by their tests.
+func readKeptRuns(dir string) (map[string]*gotest.Run, error) {
 	text, err := os.ReadFile(filepath.Join(dir, filepath.FromSlash(keptRuns)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -41,7 +41,7 @@ func kept(dir string) (map[string]*gotest.Run, error) {
 		if len(fields) == 0 || fields[0][0] == '#' {
 			continue
 		}
-		var run again
+		var run runFlag
 		if len(fields) != 2 {
 			err = errors.New("a line has a test and a run")
 		} else {
@@ -56,19 +56,19 @@ func kept(dir string) (map[string]*gotest.Run, error) {
 }
 
 // keep adds the failures of a package to those that are kept there.
-func (t *tests) keep(p *gotest.Package, results []gotest.Result) error {
+func (t *testCommand) keep(p *gotest.Package, results []gotest.Result) error {
 	dir := p.Dir
-	runs, err := kept(dir)
+	runs, err := readKeptRuns(dir)
 	if err != nil {
 		return err
 	}
 	lines := map[string]string{}
 	for test, run := range runs {
-		lines[test] = (&again{run}).String()
+		lines[test] = (&runFlag{run}).String()
 	}
 	for i := range results {
 		if f := results[i].Finding; f != nil && f.Order == nil {
-			lines[results[i].Test] = (&again{&f.Run}).String()
+			lines[results[i].Test] = (&runFlag{&f.Run}).String()
 		}
 	}
 	if len(lines) == 0 {
@@ -88,7 +88,7 @@ func (t *tests) keep(p *gotest.Package, results []gotest.Result) error {
 	if err := output.ReplaceFile(file, b.String(), t.secrets); err != nil {
 		return err
 	}
-	t.say("kept", "%s, which go test repeats from now on: %s", keptRuns, keptTest)
+	t.printLine("kept", "%s, which go test repeats from now on: %s", keptRuns, keptTest)
 	beside, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, p.Files[0]), nil, parser.PackageClauseOnly)
 	if err != nil {
 		return err

@@ -48,13 +48,13 @@ func (r *packageReport) sort() {
 	})
 }
 
-// tellPackage prints what the tests of a package came to.
-func (t *tests) tellPackage(r *packageReport) {
+// printPackage prints what the tests of a package came to.
+func (t *testCommand) printPackage(r *packageReport) {
 	if t.json {
 		return
 	}
 	if r.Error != "" {
-		_, _ = fmt.Fprintf(t.out, "%s  %s\n    %s\n", bad("error"), r.Package, shorter(r.Error, "    "))
+		_, _ = fmt.Fprintf(t.out, "%s  %s\n    %s\n", bad("error"), r.Package, firstLines(r.Error, "    "))
 		return
 	}
 	runs, broken, unable, untried := 0, 0, 0, 0
@@ -80,7 +80,7 @@ func (t *tests) tellPackage(r *packageReport) {
 	}
 	_, _ = fmt.Fprintf(t.out, "%s  %s  %s, %s in %.0f s, compiled in %.0f s\n", word, r.Package, words.Counted(len(r.Tests), "test"), words.Counted(runs, "run"), r.Seconds, r.Compiled)
 	for i := range r.Tests {
-		t.tellTest(&r.Tests[i], r.Package)
+		t.printTest(&r.Tests[i], r.Package)
 	}
 	if untried > 0 {
 		_, _ = fmt.Fprintf(t.out, "    %s had no turn: -for 5m gives a package more time\n", words.Counted(untried, "test"))
@@ -90,8 +90,8 @@ func (t *tests) tellPackage(r *packageReport) {
 	}
 }
 
-// tellTest prints what became of a test.
-func (t *tests) tellTest(x *gotest.Result, pkg string) {
+// printTest prints what became of a test.
+func (t *testCommand) printTest(x *gotest.Result, pkg string) {
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(t.out, "      "+format+"\n", args...) }
 	head := func(what string) { _, _ = fmt.Fprintf(t.out, "\n    %s  %s\n", x.Test, what) }
 	switch f := x.Finding; {
@@ -111,37 +111,37 @@ func (t *tests) tellTest(x *gotest.Result, pkg string) {
 		default:
 			head(bad("fails once it is over") + ", if other tests go on")
 		}
-		t.tellFailure(&x.First, x.Test, line)
-		line("again: %s", t.repeat(x.Test, pkg, &gotest.Run{Seed: 1}))
+		t.printFailure(&x.First, x.Test, line)
+		line("again: %s", t.reproCommand(x.Test, pkg, &gotest.Run{Seed: 1}))
 	case f == nil:
 		head(bad("fails in each run") + ", though nobody is late. If go test passes, it needs what simulated machines lack")
-		t.tellFailure(&x.First, x.Test, line)
+		t.printFailure(&x.First, x.Test, line)
 	default:
 		head(bad(howOften(f)))
 		if f.Outcome.Race { // it says who and where
 			f.Late, f.Waits = nil, nil
 		}
 		for _, late := range f.Late {
-			text := fmt.Sprintf("%-22s %s is %s late here", late.Place, late.Function, brief(late.For))
+			text := fmt.Sprintf("%-22s %s is %s late here", late.Place, late.Function, roundDuration(late.For))
 			if late.Started != "" {
 				text += ", in the goroutine that " + late.Started + " started"
 			}
 			line("%s", text)
 		}
 		if w := f.Waits; w != nil {
-			line("%-22s %s", w.Place, waited(w.For))
+			line("%-22s %s", w.Place, describeWait(w.For))
 		}
-		t.tellFailure(&f.Outcome, x.Test, line)
+		t.printFailure(&f.Outcome, x.Test, line)
 		if f.Order != nil {
-			line("see it with: %s", t.native(x.Test, pkg, f.Order))
+			line("see it with: %s", t.goTestCommand(x.Test, pkg, f.Order))
 			return
 		}
-		line("again: %s", t.repeat(x.Test, pkg, &f.Run))
+		line("again: %s", t.reproCommand(x.Test, pkg, &f.Run))
 	}
 }
 
-// tellFailure prints what a test says of its failure.
-func (t *tests) tellFailure(o *gotest.Outcome, test string, line func(string, ...any)) {
+// printFailure prints what a test says of its failure.
+func (t *testCommand) printFailure(o *gotest.Outcome, test string, line func(string, ...any)) {
 	if below, is := strings.CutPrefix(o.Test, test+"/"); is {
 		line("in %s", below)
 	}
@@ -149,7 +149,7 @@ func (t *tests) tellFailure(o *gotest.Outcome, test string, line func(string, ..
 		line("%s", strings.ReplaceAll(o.Message, "\n", "\n      "))
 		return
 	}
-	line("%s", shorter(o.Message, "      "))
+	line("%s", firstLines(o.Message, "      "))
 	for _, waits := range o.Waiting {
 		line("%s", waits)
 	}
@@ -174,7 +174,7 @@ func howOften(f *gotest.Finding) string {
 		if f.Order.Beside {
 			where = " beside "
 		}
-		return what + where + among(f.Order.After) + ", and passes alone"
+		return what + where + listTests(f.Order.After) + ", and passes alone"
 	case f.Outcome.Race:
 		return "has a data race"
 	case f.Run.SecondEnds():
@@ -192,28 +192,28 @@ func howOften(f *gotest.Finding) string {
 	default:
 		what += " if a goroutine is %s late: seldom"
 	}
-	return fmt.Sprintf(what, brief(least))
+	return fmt.Sprintf(what, roundDuration(least))
 }
 
-// among names tests, the last ones if they are many.
-func among(tests []string) string {
-	const most = 3
-	if more := len(tests) - most; more > 0 {
+// listTests names tests, the last ones if they are many.
+func listTests(tests []string) string {
+	const limit = 3
+	if more := len(tests) - limit; more > 0 {
 		return words.Counted(more, "other test") + " and " + strings.Join(tests[more:], ", ")
 	}
 	return strings.Join(tests, ", ")
 }
 
-// waited is what the test did meanwhile, in the words of Go: "sleep".
-func waited(state string) string {
+// describeWait is what the test did meanwhile, in the words of Go: "sleep".
+func describeWait(state string) string {
 	if state == "sleep" {
 		return "the test only sleeps meanwhile, and does not wait for it"
 	}
 	return "the test waits here meanwhile: " + state
 }
 
-// brief is a time with two digits or three.
-func brief(at netsim.Time) string {
+// roundDuration is a time with two digits or three.
+func roundDuration(at netsim.Time) string {
 	d := at.Duration()
 	unit := time.Nanosecond
 	for d/unit >= 1000 {

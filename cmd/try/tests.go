@@ -29,8 +29,8 @@ Exit codes: 0 all held; 1 a test fails, now and then or always; 2 bad usage, or 
 
 `
 
-// tests is one call of "try test".
-type tests struct {
+// testCommand is one call of "try test".
+type testCommand struct {
 	trial    // for what it prints
 	patterns []string
 
@@ -40,7 +40,7 @@ type tests struct {
 	runs            int
 	limit           time.Duration
 	late, simulated time.Duration
-	again           again
+	again           runFlag
 	keeps, kept     bool
 	since           string
 
@@ -48,7 +48,7 @@ type tests struct {
 }
 
 // parse reads the flags, which are those of go test and may stand anywhere.
-func (t *tests) parse(args []string, stderr io.Writer) error {
+func (t *testCommand) parse(args []string, stderr io.Writer) error {
 	flags := flag.NewFlagSet("try test", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.StringVar(&t.run, "run", "", "only the tests that this `REGEXP` names")
@@ -71,7 +71,7 @@ func (t *tests) parse(args []string, stderr io.Writer) error {
 			_, _ = io.WriteString(stderr, testUsage)
 			flags.SetOutput(stderr)
 			flags.PrintDefaults()
-			return exit(exitHolds)
+			return exitError(exitHolds)
 		case err != nil:
 			return fmt.Errorf("test: %w; try test -h lists the flags", err)
 		}
@@ -93,7 +93,7 @@ func (t *tests) parse(args []string, stderr io.Writer) error {
 
 // runTests is the command.
 func runTests(ctx context.Context, args []string, c console) error {
-	t := tests{trial: trial{console: c}}
+	t := testCommand{trial: trial{console: c}}
 	if err := t.parse(args, t.progress); err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func runTests(ctx context.Context, args []string, c console) error {
 		r := t.test(ctx, p, c)
 		r.sort()
 		t.result.Packages = append(t.result.Packages, r)
-		t.tellPackage(&r)
+		t.printPackage(&r)
 		if t.keeps {
 			if err := t.keep(p, r.Tests); err != nil {
 				return fmt.Errorf("-keep: %w", err)
@@ -133,29 +133,29 @@ func runTests(ctx context.Context, args []string, c console) error {
 	return t.conclude()
 }
 
-// choice is which tests of a package are run: those of the map alone unless that is nil. The run of one comes first.
-type choice struct{ only map[string]*gotest.Run }
+// testSelection is which tests of a package are run: those of the map alone unless that is nil. The run of one comes first.
+type testSelection struct{ only map[string]*gotest.Run }
 
 // choose returns nil for a package of which no test is wanted.
-func (t *tests) choose(p *gotest.Package, since changes) (*choice, error) {
+func (t *testCommand) choose(p *gotest.Package, since changes) (*testSelection, error) {
 	if t.kept {
-		runs, err := kept(p.Dir)
+		runs, err := readKeptRuns(p.Dir)
 		if err != nil || len(runs) == 0 {
 			return nil, err
 		}
-		return &choice{runs}, nil
+		return &testSelection{runs}, nil
 	}
 	if since == nil {
-		return &choice{}, nil
+		return &testSelection{}, nil
 	}
 	names, all := since.tests(p)
 	if all {
-		return &choice{}, nil
+		return &testSelection{}, nil
 	}
 	if len(names) == 0 {
 		return nil, nil
 	}
-	c := choice{map[string]*gotest.Run{}}
+	c := testSelection{map[string]*gotest.Run{}}
 	for _, name := range names {
 		c.only[name] = nil
 	}
@@ -163,7 +163,7 @@ func (t *tests) choose(p *gotest.Package, since changes) (*choice, error) {
 }
 
 // test builds a package and searches its tests.
-func (t *tests) test(ctx context.Context, p *gotest.Package, c *choice) (r packageReport) {
+func (t *testCommand) test(ctx context.Context, p *gotest.Package, c *testSelection) (r packageReport) {
 	begin := time.Now()
 	r.Package = p.ImportPath
 	step := t.step("compiling the tests of " + p.ImportPath)
@@ -180,7 +180,7 @@ func (t *tests) test(ctx context.Context, p *gotest.Package, c *choice) (r packa
 		r.Tests, err = t.search(ctx, suite, c, step)
 	}
 	if err != nil {
-		r.Error = strings.TrimSpace(strings.TrimPrefix(unadvised(err.Error()), "compile: "))
+		r.Error = strings.TrimSpace(strings.TrimPrefix(stripAPIAdvice(err.Error()), "compile: "))
 	}
 	r.Seconds = time.Since(begin).Seconds()
 	return r
@@ -190,7 +190,7 @@ func (t *tests) test(ctx context.Context, p *gotest.Package, c *choice) (r packa
 const orderShare = 5
 
 // search has the tests of a package take turns, on all processors, until nothing is left to try or the time is over.
-func (t *tests) search(ctx context.Context, suite *gotest.Suite, c *choice, step *step) ([]gotest.Result, error) {
+func (t *testCommand) search(ctx context.Context, suite *gotest.Suite, c *testSelection, step *step) ([]gotest.Result, error) {
 	names, err := suite.Tests(t.run)
 	if c.only != nil {
 		names = slices.DeleteFunc(names, func(name string) bool { _, wanted := c.only[name]; return !wanted })
@@ -246,11 +246,11 @@ func (t *tests) search(ctx context.Context, suite *gotest.Suite, c *choice, step
 		return results, nil
 	}
 	step.next("%s: the tests in other orders", suite.Package.ImportPath)
-	return results, t.together(parent, suite, results)
+	return results, t.runTogether(parent, suite, results)
 }
 
-// together runs the tests that hold in one process, and adds to the results which of them fail then.
-func (t *tests) together(ctx context.Context, suite *gotest.Suite, results []gotest.Result) error {
+// runTogether runs the tests that hold in one process, and adds to the results which of them fail then.
+func (t *testCommand) runTogether(ctx context.Context, suite *gotest.Suite, results []gotest.Result) error {
 	ctx, cancel := context.WithTimeout(ctx, t.limit/orderShare)
 	defer cancel()
 	var hold, broken []string
@@ -277,23 +277,23 @@ func (t *tests) together(ctx context.Context, suite *gotest.Suite, results []got
 }
 
 // conclude prints the verdict.
-func (t *tests) conclude() error {
+func (t *testCommand) conclude() error {
 	code := t.result.conclude()
 	if t.since != "" && len(t.result.Packages) == 0 {
 		t.result.Verdict = lab.Holds.String()
-		t.say("holds", "no test has changed since %s", t.since)
+		t.printLine("holds", "no test has changed since %s", t.since)
 		code = exitHolds
 	}
 	if t.json {
 		return t.encode(&t.result, code)
 	}
 	if code == exitUndecided {
-		t.say("warning", "no test ran in %s", strings.Join(t.patterns, " "))
+		t.printLine("warning", "no test ran in %s", strings.Join(t.patterns, " "))
 	}
 	if code == exitHolds {
 		return nil
 	}
-	return exit(code)
+	return exitError(code)
 }
 
 // conclude sets the verdict, and returns the exit code for it.

@@ -15,20 +15,20 @@ import (
 
 func TestAgain(t *testing.T) {
 	for _, text := range []string{"7", "1,56:1.02ms", "2,2026-12-31T23:59:59.99Z", "3,5:1s,9:2µs"} {
-		var a again
+		var a runFlag
 		if err := a.Set(text); err != nil || a.String() != text {
 			t.Errorf("%q is read as %q, %v", text, a.String(), err)
 		}
 	}
 	for _, text := range []string{"", "x", "1,", "1,5", "1,0:1s", "1,5:-1s", "1,5:1"} {
-		if err := (&again{}).Set(text); err == nil {
+		if err := (&runFlag{}).Set(text); err == nil {
 			t.Errorf("%q passes", text)
 		}
 	}
 }
 
 func TestFlagsOfTests(t *testing.T) {
-	var x tests
+	var x testCommand
 	if err := x.parse([]string{"./a", "-run", "TestX", "-short", "./b", "-for=5s"}, &bytes.Buffer{}); err != nil || !x.short || x.run != "TestX" || !slices.Equal(x.patterns, []string{"./a", "./b"}) {
 		t.Errorf("%v, %+v", err, x)
 	}
@@ -113,8 +113,8 @@ func TestFailureIsKept(t *testing.T) {
 	if out, err := exec.Command("go", "vet", ".").CombinedOutput(); err != nil {
 		t.Errorf("%s: %v\n%s", keptTest, err, out)
 	}
-	mended := strings.Replace(late, "\tselect {\n\tcase <-done:\n\tdefault:\n\t\tt.Error(\"not done\")\n\t}\n", "\t<-done\n", 1)
-	if err := os.WriteFile("some_test.go", []byte(mended), 0o600); err != nil {
+	fixed := strings.Replace(late, "\tselect {\n\tcase <-done:\n\tdefault:\n\t\tt.Error(\"not done\")\n\t}\n", "\t<-done\n", 1)
+	if err := os.WriteFile("some_test.go", []byte(fixed), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	contains(t, call(exitHolds, "-kept"), "holds  late  1 test")

@@ -21,7 +21,7 @@ type trial struct {
 
 	pkg             string
 	arguments       []string
-	asks            []string
+	requestFlags    []string
 	file            string
 	logins, headers []string
 	name            string
@@ -38,32 +38,32 @@ type trial struct {
 	test            string
 	json, verbose   bool
 
-	needs     *needs.Needs
-	routes    []routes.Route
-	machines  []machines
-	servers   []*server
-	schema    []needs.Script // of --schema
-	badScript string         // one that a server has refused, and why
-	complaint string         // what the program has printed at its first error
-	lacking   []string       // servers that the program has dialed, and that cannot be had
-	login     web.Requests
-	asked     web.Requests
-	doubts    []string       // what was missing for one client without faults
-	skipped   []survey.Trait // routes that write, and that clients do not ask
-	slowest   netsim.Time    // of their answers
-	limited   bool           // it limits their rate
-	quiet     bool           // the program answers no HTTP
-	report    report
+	needs          *needs.Needs
+	routes         []routes.Route
+	machines       []machines
+	servers        []*server
+	schema         []needs.Script // of --schema
+	badScript      string         // one that a server has refused, and why
+	firstErrorLine string         // what the program has printed at its first error
+	unavailable    []string       // servers that the program has dialed, and that cannot be had
+	login          web.Requests
+	workload       web.Requests
+	missedWrites   []string       // what was missing for one client without faults
+	skipped        []survey.Trait // routes that write, and that clients do not ask
+	slowest        netsim.Time    // of their answers
+	rateLimited    bool           // it limits their rate
+	noHTTP         bool           // the program answers no HTTP
+	report         report
 }
 
 var errInterrupted = errors.New("interrupted")
 
 // run is the command: it builds the program, looks at it, and then disturbs it.
 func (t *trial) run(ctx context.Context) error {
-	if err := t.understand(); err != nil {
+	if err := t.parseFlags(); err != nil {
 		return err
 	}
-	if err := t.read(ctx); err != nil {
+	if err := t.analyzeSource(ctx); err != nil {
 		return err
 	}
 	t.collectSettings()
@@ -84,12 +84,12 @@ func (t *trial) run(ctx context.Context) error {
 	if built != nil {
 		return built
 	}
-	if err := t.look(ctx); err != nil {
-		return t.hopeless(err)
+	if err := t.discover(ctx); err != nil {
+		return t.giveUp(err)
 	}
 	for _, g := range t.groups() {
-		if ctx.Err() == nil && (!t.quiet || g.ends) && !(t.keepsNothing() && g.ends) {
-			t.disturb(ctx, g)
+		if ctx.Err() == nil && (!t.noHTTP || g.killsProcess) && !(t.keepsNothing() && g.killsProcess) {
+			t.runFaults(ctx, g)
 		}
 	}
 	if t.test != "" {
@@ -100,16 +100,16 @@ func (t *trial) run(ctx context.Context) error {
 	return t.conclude(ctx.Err() != nil)
 }
 
-// understand reads the flags, before anything takes time.
-func (t *trial) understand() (err error) {
+// parseFlags reads the flags, before anything takes time.
+func (t *trial) parseFlags() (err error) {
 	t.collectFlags()
-	if t.asked, err = t.requests(); err != nil {
+	if t.workload, err = t.requests(); err != nil {
 		return err
 	}
 	if t.login, err = t.loginRequests(); err != nil {
 		return err
 	}
-	if err := errors.Join(t.testable(), t.checkGroups()); err != nil {
+	if err := errors.Join(t.checkTestFile(), t.checkGroups()); err != nil {
 		return err
 	}
 	if t.schema, err = needs.ReadSchema(t.schemas...); err != nil {
@@ -120,10 +120,10 @@ func (t *trial) understand() (err error) {
 			return fmt.Errorf("--env number %d: write NAME=VALUE", i+1) // without a name, nothing shows whether it is a secret
 		}
 	}
-	if t.servers, err = t.named(); err != nil {
+	if t.servers, err = t.serversFromFlags(); err != nil {
 		return err
 	}
-	t.machines, err = t.cast()
+	t.machines, err = t.parseMachines()
 	return err
 }
 
@@ -134,8 +134,8 @@ func (t *trial) warn(text string) {
 	}
 }
 
-// say prints a line of the report, unless the report is for a program.
-func (t *trial) say(what, format string, args ...any) {
+// printLine prints a line of the report, unless the report is for a program.
+func (t *trial) printLine(what, format string, args ...any) {
 	if !t.json {
 		_, _ = fmt.Fprintf(t.out, "  %-10s %s\n", what, fmt.Sprintf(format, args...))
 	}

@@ -14,27 +14,27 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// hopeless is the end of a trial that has nothing to ask.
-func (t *trial) hopeless(err error) error {
-	why := unadvised(err.Error())
+// giveUp is the end of a trial that has nothing to ask.
+func (t *trial) giveUp(err error) error {
+	why := stripAPIAdvice(err.Error())
 	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
-	if len(t.lacking) > 0 {
-		t.warn("it has dialed " + words.List(t.lacking) + ", which try cannot give it; --with \"NAME PACKAGE\" runs a program in Go that can stand in")
+	if len(t.unavailable) > 0 {
+		t.warn("it has dialed " + words.List(t.unavailable) + ", which try cannot give it; --with \"NAME PACKAGE\" runs a program in Go that can stand in")
 	}
 	if t.json {
-		return t.print(exitUndecided)
+		return t.printJSON(exitUndecided)
 	}
-	t.say("undecided", "%s", shorter(why, strings.Repeat(" ", 13)))
+	t.printLine("undecided", "%s", firstLines(why, strings.Repeat(" ", 13)))
 	if t.report.Port == 0 {
-		t.say("", "what it may need: arguments, after %s; settings, by --env NAME=VALUE; a file, by --file PATH; a server, by --real or --with", t.pkg)
+		t.printLine("", "what it may need: arguments, after %s; settings, by --env NAME=VALUE; a file, by --file PATH; a server, by --real or --with", t.pkg)
 	}
-	t.tellWarnings()
-	return exit(exitUndecided)
+	t.printWarnings()
+	return exitError(exitUndecided)
 }
 
-func (t *trial) tellWarnings() {
+func (t *trial) printWarnings() {
 	for _, w := range t.report.Warnings {
-		t.say("warning", "%s", oneLine(w))
+		t.printLine("warning", "%s", oneLine(w))
 	}
 }
 
@@ -45,7 +45,7 @@ func (t *trial) conclude(interrupted bool) error {
 	if untested := t.untested(); untested > 0 {
 		text += fmt.Sprintf("; not tested: %s", words.Counted(untested, "other write"))
 	}
-	if t.quiet {
+	if t.noHTTP {
 		text = "each start found what was committed"
 	}
 	t.report.Verdict = lab.Holds.String()
@@ -53,7 +53,7 @@ func (t *trial) conclude(interrupted bool) error {
 	for i := range t.report.Tried {
 		switch tried := &t.report.Tried[i]; tried.Verdict {
 		case lab.Violated.String():
-			failed = append(failed, groupOf(tried.Faults).trouble)
+			failed = append(failed, groupOf(tried.Faults).description)
 		case lab.Undecided.String():
 			t.report.Why = cmp.Or(t.report.Why, tried.Why)
 		}
@@ -63,8 +63,8 @@ func (t *trial) conclude(interrupted bool) error {
 		code, t.report.Verdict, t.report.Why, text = exitViolated, lab.Violated.String(), "", "with "+strings.Join(failed, "; with ")
 	case interrupted:
 		t.report.Why = "it was interrupted"
-	case len(t.doubts) > 0:
-		t.report.Why = t.doubt()
+	case len(t.missedWrites) > 0:
+		t.report.Why = t.missedWriteMessage()
 	case len(t.report.Tried) == 0:
 		t.report.Why = "none of these faults can hit this program"
 	}
@@ -72,25 +72,25 @@ func (t *trial) conclude(interrupted bool) error {
 		code, t.report.Verdict, text = exitUndecided, lab.Undecided.String(), t.report.Why+t.advice()
 	}
 	if t.json {
-		return t.print(code)
+		return t.printJSON(code)
 	}
 	if asked > 0 {
-		t.say("asked", "%s: %s", words.Counted(asked, "request"), counts(t.report.Answers))
+		t.printLine("asked", "%s: %s", words.Counted(asked, "request"), counts(t.report.Answers))
 	}
 	if len(t.report.Reached) > 0 {
-		t.say("reached", "%s", counts(t.report.Reached))
+		t.printLine("reached", "%s", counts(t.report.Reached))
 	}
-	t.tellWarnings()
-	t.say(map[int]string{exitHolds: "holds", exitViolated: "fails", exitUndecided: "undecided"}[code], "%s", text)
+	t.printWarnings()
+	t.printLine(map[int]string{exitHolds: "holds", exitViolated: "fails", exitUndecided: "undecided"}[code], "%s", text)
 	if code == exitHolds {
 		return nil
 	}
-	return exit(code)
+	return exitError(code)
 }
 
-// doubt says what was missing without faults. Only a person knows whether that is a loss.
-func (t *trial) doubt() string {
-	return oneLine(t.doubts[0]) + ", for one client without faults. That is a bug, or a route that is not meant to keep what is written; --request names those that are"
+// missedWriteMessage says what was missing without faults. Only a person knows whether that is a loss.
+func (t *trial) missedWriteMessage() string {
+	return oneLine(t.missedWrites[0]) + ", for one client without faults. That is a bug, or a route that is not meant to keep what is written; --request names those that are"
 }
 
 // untested counts the routes and requests that write, and of which nothing is known.
@@ -107,9 +107,9 @@ func (t *trial) untested() int {
 // advice says what would let a trial test something.
 func (t *trial) advice() string {
 	switch {
-	case t.quiet || len(t.doubts) > 0 || t.report.ReadBack > 0 || len(t.report.Tried) == 0:
+	case t.noHTTP || len(t.missedWrites) > 0 || t.report.ReadBack > 0 || len(t.report.Tried) == 0:
 		return ""
-	case !slices.ContainsFunc(t.asked, func(r web.Request) bool { return r.Writes() }):
+	case !slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() }):
 		return "; no request writes anything, so nothing could be lost; --request 'PUT /path $value' names one that does"
 	case t.report.Acknowledged == 0:
 		return "; --request says what clients may ask, --login how they get in, and --verbose shows the answers"
@@ -119,7 +119,7 @@ func (t *trial) advice() string {
 
 // warnOfGaps says what was not tested, and returns the number of requests.
 func (t *trial) warnOfGaps() (asked int) {
-	const most = 8 // routes
+	const limit = 8 // routes
 	answered := 0
 	for outcome, n := range t.report.Answers {
 		asked += n
@@ -130,18 +130,18 @@ func (t *trial) warnOfGaps() (asked int) {
 	if answered*2 < asked {
 		t.warn(fmt.Sprintf("only %d %% of the requests were answered, so much was not tested", answered*100/asked))
 	}
-	if refused := t.refused(); refused*2 > asked {
+	if refused := t.countRejected(); refused*2 > asked {
 		t.warn(fmt.Sprintf("%d %% of the requests were refused, so much was not tested; --request says what clients may ask", refused*100/asked))
 	}
-	if few := t.cut(); few != "" {
+	if few := t.groupsCutShort(); few != "" {
 		t.warn("there was no time for all " + words.Counted(t.seeds, "run") + " with " + few + "; --for 1m gives each kind of faults more")
 	}
 	var routes []string
-	for _, route := range t.skipped[:min(most, len(t.skipped))] {
+	for _, route := range t.skipped[:min(limit, len(t.skipped))] {
 		routes = append(routes, strings.TrimSuffix(fmt.Sprintf("%s (%d)", route.Request, route.Status), " (0)"))
 	}
-	if len(t.skipped) > most {
-		routes = append(routes, fmt.Sprint(len(t.skipped)-most, " more"))
+	if len(t.skipped) > limit {
+		routes = append(routes, fmt.Sprint(len(t.skipped)-limit, " more"))
 	}
 	if len(routes) > 0 {
 		t.warn("not asked: " + words.List(routes) + "; --request says how, --login who may")
@@ -149,8 +149,8 @@ func (t *trial) warnOfGaps() (asked int) {
 	return asked
 }
 
-// refused counts the requests that the program did not want: not those that met something else than they expected.
-func (t *trial) refused() (sum int) {
+// countRejected counts the requests that the program did not want: not those that met something else than they expected.
+func (t *trial) countRejected() (sum int) {
 	for answer, n := range t.report.Answers {
 		switch status, _ := strconv.Atoi(answer); status {
 		case http.StatusNotFound, http.StatusConflict, http.StatusGone, http.StatusPreconditionFailed:
@@ -163,13 +163,13 @@ func (t *trial) refused() (sum int) {
 	return sum
 }
 
-// cut names the faults that held, and had the time for a few runs only.
-func (t *trial) cut() string {
+// groupsCutShort names the faults that held, and had the time for a few runs only.
+func (t *trial) groupsCutShort() string {
 	const few = 10
 	var names []string
 	for i := range t.report.Tried {
 		if tried := &t.report.Tried[i]; tried.Failure == nil && tried.Runs < uint64(min(few, t.seeds)) && t.seed == 0 {
-			names = append(names, groupOf(tried.Faults).trouble)
+			names = append(names, groupOf(tried.Faults).description)
 		}
 	}
 	if len(names) > 3 {
