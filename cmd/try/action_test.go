@@ -11,8 +11,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// runAction runs the script of the GitHub Action as GitHub does. ACTION_BASH names another Bash for it, as that of macOS.
-// Calls with the same temporary directory share the commands that the action builds there.
+// runAction runs the script of the GitHub Action as GitHub does. ACTION_BASH selects another Bash, such as that of
+// macOS. Calls with the same temporary directory share the commands that the action builds there.
 func runAction(t *testing.T, temp, try, test string, env ...string) (code int, out, summary string) {
 	t.Helper()
 	if testing.Short() {
@@ -66,7 +66,8 @@ func TestAction(t *testing.T) {
 	contains(t, summary, "answered and then lost", "s1 crashed")
 }
 
-// otherGo claims a version, and builds a try that prints its arguments and the Go that it would use.
+// otherGo is a fake go command that reports a given version. The try that it builds prints its arguments and the
+// toolchain that it would use.
 const otherGo = `#!/bin/sh
 case "$*" in
 "env GOVERSION") echo "$CLAIMED" ;;

@@ -16,21 +16,22 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// workers is how many runs there can be at a time.
+// workers returns how many runs may execute concurrently.
 func (t *trial) workers() int {
 	if slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil && s.real.Shared }) {
 		return 1
 	}
 	if len(t.servers) > 0 {
-		return min(runtime.GOMAXPROCS(0), 4) // each has a pool of connections
+		return min(runtime.GOMAXPROCS(0), 4) // each run has a connection pool
 	}
 	return runtime.GOMAXPROCS(0)
 }
 
-// minReadBack is how many writes the runs have to read back on average. Faults would hardly meet fewer.
+// minReadBack is the minimum average number of writes that a run must read back for the verdict "holds". With fewer,
+// faults would rarely coincide with a write.
 const minReadBack = 2
 
-// runFaults looks for a seed that fails with a kind of faults.
+// runFaults searches for a seed that fails under the faults of g, and adds the result to the report.
 func (t *trial) runFaults(ctx context.Context, g faultGroup) {
 	step := t.step("faults: " + g.name)
 	defer step.end()
@@ -74,12 +75,13 @@ func (t *trial) runFaults(ctx context.Context, g faultGroup) {
 	t.printFaultResult(&about)
 }
 
-// sweep runs seeds until one fails, and returns how many, and that one. It goes on after a wrong answer, which may hide a loss.
+// sweep runs seeds until one fails, and returns the number of runs and the failure, if any. It continues after a
+// web.WrongAnswer failure, which may hide data loss.
 func (t *trial) sweep(ctx context.Context, step *step, system lab.System, noFaults bool) (runs uint64, worst *lab.Result) {
 	limit, cancel := context.WithTimeout(ctx, t.limit)
 	defer cancel()
 	options := lab.SweepOptions{First: 1, Last: uint64(t.seeds), Workers: t.workers(), FirstFailure: true}
-	if noFaults { // such runs differ by little
+	if noFaults { // runs without faults differ little
 		options.Last = min(options.Last, 10)
 	}
 	if t.seed != 0 {
@@ -103,9 +105,9 @@ func (t *trial) sweep(ctx context.Context, step *step, system lab.System, noFaul
 	}
 }
 
-// explain makes a failure small and tells it.
+// explain shrinks a failure and builds its report, including the trace.
 func (t *trial) explain(step *step, system lab.System, r *lab.Result) *failure {
-	runs, end := uint64(120), time.Now().Add(t.limit+t.limit/2) // what a person waits for
+	runs, end := uint64(120), time.Now().Add(t.limit+t.limit/2) // as long as a user will wait
 	keepsNothing := groupOf(system.Name()).killsProcess && r.Failure.Kind == lab.KindHistory && !t.writes() && len(t.servers) == 0
 	if keepsNothing || t.alreadyExplained(system.Name(), r.Failure.Rule()) {
 		runs = 1
@@ -121,7 +123,7 @@ func (t *trial) explain(step *step, system lab.System, r *lab.Result) *failure {
 	} else {
 		result = system.Runner().Replay(&capsule.Case, lab.Options{Tell: true})
 	}
-	if result.Failure == nil { // a real server has answered otherwise
+	if result.Failure == nil { // a real server responded differently this time
 		result.Failure = r.Failure
 	}
 	headline, rest, _ := strings.Cut(stripAPIAdvice(result.Failure.Headline())+"\n"+details(result.Failure), "\n")
@@ -137,37 +139,38 @@ func (t *trial) explain(step *step, system lab.System, r *lab.Result) *failure {
 	return f
 }
 
-// keepsNothing tells whether that was found out.
+// keepsNothing reports whether an earlier failure showed that the program persists nothing.
 func (t *trial) keepsNothing() bool {
 	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool { return before.Failure != nil && before.Failure.KeepsNothing })
 }
 
-// writes tells whether any of the programs has written a file.
+// writes reports whether any of the programs has written a file.
 func (t *trial) writes() bool {
 	return slices.ContainsFunc(t.machines, func(m machines) bool { return m.program.Writes() })
 }
 
-// alreadyExplained tells whether a failure of the rule was explained before, with faults that are alike.
+// alreadyExplained reports whether a failure of rule has already been explained under a similar fault group.
 func (t *trial) alreadyExplained(faults, rule string) bool {
 	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool {
 		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && subsumes(groupOf(before.Faults), groupOf(faults))
 	})
 }
 
-// subsumes tells whether earlier faults explain later ones: all that end processes do, and all between a program and its servers.
+// subsumes reports whether a failure under before also explains one under later. That is so if before has no faults,
+// if both kill processes, or if both affect the path between a program and its servers.
 func subsumes(before, later faultGroup) bool {
 	return before.name == "none" || before.killsProcess && later.killsProcess || before.targets != programNodes && later.targets != programNodes
 }
 
-// stripAPIAdvice is a text without the advice that is for who writes a test.
+// stripAPIAdvice removes advice that applies only to users of the Go API.
 func stripAPIAdvice(text string) string {
 	return strings.Replace(text, "; Program.Restart would start it again", "", 1)
 }
 
-// details are what a program printed last, or the stack of a panic.
+// details returns the program's last output, or the stack of a panic.
 func details(f *lab.Failure) string {
 	if f.Kind == lab.KindLinearizability {
-		return "" // the story says it
+		return "" // the trace shows it
 	}
 	_, rest, _ := strings.Cut(f.Explanation, "\n")
 	return rest

@@ -1,27 +1,31 @@
-// Command try runs a Go program in a simulated world and says whether it keeps what it answered.
-// "try test" runs the tests of packages there, and says why one is flaky.
+// Command try runs a Go service in a simulation with injected faults, and checks that it loses no acknowledged write.
+// "try test" runs the tests of packages in the simulation, and explains why one is flaky.
 //
 //	go run github.com/sequitur-kv/sequitur/cmd/try@latest ./cmd/server
 //	go run github.com/sequitur-kv/sequitur/cmd/try@latest test ./...
 //
 // # Reading order
 //
-//	main.go, trial.go         flags and exit codes; the steps of one trial
-//	requests.go               --request, --requests and --login; package pasted reads them
-//	look.go                   before the faults: reading the source (packages routes, needs), and the survey (package survey)
-//	programs.go, machines.go  finding the main packages; compiling them, and what their machines have
-//	servers.go                --real, --with and --schema: the servers that a program gets
-//	start.go, scout.go        attempts until the program serves, and its port; the world without faults
-//	rehearse.go               a run with one client: rules that do not fit, and answers that do not repeat
-//	faults.go, disturb.go     the kinds of faults and their plans; the runs under each, and shrinking a failure
-//	verdict.go                holds, fails or undecided, and what was not tested
-//	report.go, story.go       --json, a failure in words and the command that repeats it; the lines of its story
-//	progress.go, testfile.go  the progress line; --write-test, with testsecrets.go for the secrets that the test needs
-//	secrets.go                collecting secrets; package internal/output masks them in the output
+//	main.go, trial.go          flags and exit codes; the phases of one trial
+//	requests.go                --request, --requests and --login, which package pasted parses
+//	discover.go                before the faults: source analysis (packages routes, needs) and the survey (package survey)
+//	programs.go, machines.go   finding the main packages; compiling them and setting up their machines
+//	servers.go                 --real, --with and --schema: the servers that a program depends on
+//	start.go, surveyworld.go   starting the program until it serves, and finding its port; the simulation without faults
+//	dryrun.go                  a run with one client, to detect inapplicable rules and nondeterministic responses
+//	faults.go, sweep.go        the fault groups and their plans; the runs for each, and shrinking a failure
+//	verdict.go                 holds, fails or undecided, and the gaps in coverage
+//	report.go, trace.go        --json, printing a failure and the command that reproduces it; trimming its trace
+//	progress.go                the progress line
+//	writetest.go               --write-test
+//	writetest_secrets.go       keeping secrets out of the generated test
+//	secrets.go                 collecting secrets; package internal/output masks them in the output
 //
 // The files of "try test":
 //
-//	tests.go, testsince.go     flags, the search and its exit code; the tests that have changed since a commit
-//	testreport.go              what is printed: who was late, and how often the test fails
-//	testagain.go, testkept.go  the flag and command that repeat one run; failures that are kept as a test
+//	flaky.go          flags, the search and its exit code
+//	flaky_since.go    -since: the tests that have changed since a commit
+//	flaky_report.go   the report: which goroutine was delayed, and how likely the failure is
+//	flaky_replay.go   -again, and the commands that reproduce a run
+//	flaky_keep.go     -keep and -kept: saving failures as a regression test
 package main

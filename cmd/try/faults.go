@@ -13,16 +13,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// faultGroup is a kind of trouble that people tell apart.
+// faultGroup is a set of related fault kinds that --faults selects by name.
 type faultGroup struct {
 	name         string
-	description  string // in words
+	description  string // for the report
 	kinds        []netsim.FaultKind
 	targets      target
-	killsProcess bool // processes, so that what they kept shows at their next start
+	killsProcess bool // a restart then shows which data was persisted
 }
 
-// target says which machines faults hit.
+// target selects the machines that faults affect.
 type target int
 
 const (
@@ -32,7 +32,8 @@ const (
 	allNodes
 )
 
-// groups are tried in this order: what fails early explains what fails later.
+// groups lists the fault groups in the order in which they are tried. A failure in an early group explains failures
+// in later ones.
 var groups = []faultGroup{
 	{name: "none", description: "no faults", kinds: []netsim.FaultKind{}},
 	{name: "connections", description: "broken connections", kinds: []netsim.FaultKind{netsim.Break}, targets: realServerNodes},
@@ -47,7 +48,7 @@ var groups = []faultGroup{
 	{name: "goroutines", description: "interrupted goroutines", kinds: []netsim.FaultKind{netsim.Interrupt}},
 }
 
-// groupOf is the group of a name that exists.
+// groupOf returns the group with the given name, which must exist.
 func groupOf(name string) faultGroup { return groups[slices.Index(groupNames(), name)] }
 
 func groupNames() (names []string) {
@@ -57,7 +58,7 @@ func groupNames() (names []string) {
 	return names
 }
 
-// checkGroups refuses flags that would test nothing.
+// checkGroups rejects values of --faults and --seeds that would test nothing.
 func (t *trial) checkGroups() error {
 	for _, name := range t.only {
 		if !slices.Contains(groupNames(), name) {
@@ -70,7 +71,7 @@ func (t *trial) checkGroups() error {
 	return nil
 }
 
-// groups are those that the flags ask for; without flags, those that can hit something.
+// groups returns the groups that --faults selects or, by default, all that can affect this program.
 func (t *trial) groups() (all []faultGroup) {
 	for _, g := range groups {
 		idle := g.name == "network" && t.targetNodes(allNodes).Len() < 2 || g.name == "disk" && len(t.servers) > 0 && !t.writes()
@@ -84,9 +85,9 @@ func (t *trial) groups() (all []faultGroup) {
 	return all
 }
 
-// targetNodes are the machines of a target.
+// targetNodes returns the machines that a target selects.
 func (t *trial) targetNodes(which target) (set netsim.NodeSet) {
-	first := t.count + len(t.machines) - 1 // server
+	first := t.count + len(t.machines) - 1 // the ID of the first server
 	if which == programNodes || which == allNodes {
 		set = netsim.FirstNodes(first)
 	}
@@ -100,7 +101,8 @@ func (t *trial) targetNodes(which target) (set netsim.NodeSet) {
 
 const clients = 3
 
-// settleTime is how long clients wait after the faults before they read once more; zero: they do not.
+// settleTime returns how long clients wait after the faults before their final reads. Zero means that there are no
+// final reads.
 func (t *trial) settleTime() netsim.Time {
 	if len(t.servers) > 0 || slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Late > 0 || r.Absent >= http.StatusInternalServerError }) {
 		return survey.Late + 5*netsim.Second
@@ -108,15 +110,15 @@ func (t *trial) settleTime() netsim.Time {
 	return 0
 }
 
-// plan is what so many clients ask while faults of a kind happen.
+// plan returns the plan for runs with count clients under the faults of g.
 func (t *trial) plan(g faultGroup, count int) lab.Plan[program.Message] {
 	starts := t.report.StartsWithin + t.machines[0].program.Warms
 	plan := lab.Plan[program.Message]{Name: g.name, Nodes: t.nodes(), Faults: netsim.Swarm{Kinds: g.kinds}, Hit: t.targetNodes(g.targets), Heals: 4*netsim.Second + 2*starts}
-	if t.noHTTP { // an exit status other than 0 is the failure
+	if t.noHTTP { // the only failure is a nonzero exit status
 		plan.Ends = plan.Heals + 2*netsim.Second
 		return plan
 	}
-	if t.rateLimited { // the same requests in more time
+	if t.rateLimited { // spread the same requests over more time
 		plan.Heals *= 6
 	}
 	asked := t.workloadFor(g)
@@ -129,12 +131,12 @@ func (t *trial) plan(g faultGroup, count int) lab.Plan[program.Message] {
 	check := plan.History
 	plan.History = func(h *lab.History) *lab.Failure {
 		failure := check(h)
-		if failure != nil { // it quotes requests
+		if failure != nil { // the failure quotes requests
 			t.collectHistory(h)
 		}
 		return failure
 	}
-	if len(t.servers) > 0 { // they are near, and the first migration is not disturbed
+	if len(t.servers) > 0 { // servers are nearby, and faults begin after the first migration
 		plan.Network = netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond / 4, Max: netsim.Millisecond}}
 		plan.Begins = starts + netsim.Second/10
 	}
@@ -142,9 +144,9 @@ func (t *trial) plan(g faultGroup, count int) lab.Plan[program.Message] {
 	return plan
 }
 
-// workloadFor are the requests under faults of a kind. What expires may do so earlier if a clock jumps.
+// workloadFor returns the requests for runs under the faults of g. Values may expire earlier if a clock jumps.
 func (t *trial) workloadFor(g faultGroup) web.Requests {
-	const jump = 30 * netsim.Second // several of them can add up
+	const jump = 30 * netsim.Second // several jumps can add up
 	asked := slices.Clone(t.workload)
 	for i := range asked {
 		if r := &asked[i]; r.Lasts > 0 && slices.Contains(g.kinds, netsim.Jump) {
@@ -157,7 +159,7 @@ func (t *trial) workloadFor(g faultGroup) web.Requests {
 func system(plan lab.Plan[program.Message]) lab.System {
 	s, err := lab.New(plan)
 	if err != nil {
-		panic(err) // the plan is made here
+		panic(err) // a bug: this package builds the plan
 	}
 	return s
 }

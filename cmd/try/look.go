@@ -19,7 +19,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// analyzeSource reads the source of the program: its routes, and what it needs. If it cannot be read, the build says why.
+// analyzeSource finds the program's routes and requirements in its source. Errors in the source are left for the
+// build to report.
 func (t *trial) analyzeSource(ctx context.Context) error {
 	step := t.step("reading " + t.pkg)
 	defer step.end()
@@ -41,7 +42,7 @@ func (t *trial) analyzeSource(ctx context.Context) error {
 	for _, w := range t.needs.Servers {
 		kinds = append(kinds, string(w.Kind))
 		if !w.Optional && outsideKind(string(w.Kind)) || slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(w.Kind) }) {
-			t.addServer(w) // the others come when the program dials them
+			t.addServer(w) // the others are added when the program dials them
 		}
 	}
 	if len(kinds) > 0 {
@@ -54,7 +55,7 @@ func (t *trial) analyzeSource(ctx context.Context) error {
 
 func outsideKind(kind string) bool { return realKinds[kind] != "" }
 
-// discover has the program serve, and finds out what it answers.
+// discover starts the program and surveys its requests.
 func (t *trial) discover(ctx context.Context) error {
 	if err := t.startServers(ctx); err != nil {
 		return err
@@ -91,7 +92,8 @@ func (t *trial) discover(ctx context.Context) error {
 	}
 }
 
-// survey finds out what the requests do. It has to be done again if the program has dialed one more server for them.
+// survey determines how the program's requests behave. again is true if the program dialed a new server meanwhile, so
+// that the survey must be repeated.
 func (t *trial) survey(ctx context.Context, step *step, s *surveyWorld, port int) (found *survey.Result, again bool, err error) {
 	if port == 0 {
 		return nil, false, nil
@@ -112,7 +114,7 @@ func (t *trial) survey(ctx context.Context, step *step, s *surveyWorld, port int
 	for _, line := range t.headers {
 		options.Header += line + "\n"
 	}
-	if len(t.routes) == 0 { // every program is asked that
+	if len(t.routes) == 0 { // fall back to catch-all routes
 		options.Routes = []routes.Route{{Path: "/", Body: routes.Unknown}, {Path: "/{rest}", Body: routes.Unknown}}
 	}
 	if err = s.Wait(warmUp); err == nil {
@@ -124,14 +126,14 @@ func (t *trial) survey(ctx context.Context, step *step, s *surveyWorld, port int
 	return found, again, err
 }
 
-// queued tells whether there is a queue among the servers.
+// queued reports whether one of the servers is a message queue.
 func (t *trial) queued() bool {
 	return slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(needs.Kafka) || s.kind == string(needs.NATS) })
 }
 
 var keyName = regexp.MustCompile(`(?i)api_?keys?$|(auth|admin|access|api|bearer)_?token$|admin_?(password|pass|key)$`)
 
-// keys are the settings that may let a client in.
+// keys returns the values of settings that may authenticate a client.
 func (t *trial) keys() (all []string) {
 	for _, v := range t.needs.Env {
 		if keyName.MatchString(v.Name) && v.Value != "" && len(all) < 4 {
@@ -141,7 +143,7 @@ func (t *trial) keys() (all []string) {
 	return all
 }
 
-// applySurvey has clients ask what a survey has found.
+// applySurvey makes the result of a survey the workload of the clients, and prints it.
 func (t *trial) applySurvey(ctx context.Context, found *survey.Result) error {
 	given := len(t.workload) > 0
 	t.workload, t.slowest, t.rateLimited = found.Requests, found.Slowest, found.Limited
@@ -172,7 +174,7 @@ func (t *trial) applySurvey(ctx context.Context, found *survey.Result) error {
 	return nil
 }
 
-// truncateRequest is a request in a line that leaves room for its meaning.
+// truncateRequest formats a request on one line, leaving room for its description.
 func truncateRequest(request string) string {
 	const longest = 90
 	if request = oneLine(request); len(request) > longest {
@@ -181,7 +183,7 @@ func truncateRequest(request string) string {
 	return request
 }
 
-// noWorkloadError is the error for a program of which nothing can be written and read back.
+// noWorkloadError returns the error for a program for which no write can be read back.
 func (t *trial) noWorkloadError(r survey.Refusal) error {
 	const how = `Say what clients ask: --request "PUT /path hello" --request "GET /path", or a line of curl` + "\n" +
 		"--requests FILE has one a line, or is an OpenAPI description or an HTTP archive; --verbose shows what was tried; --help lists all flags"
@@ -206,7 +208,8 @@ func (t *trial) noWorkloadError(r survey.Refusal) error {
 	return errors.New("its source has no route that writes, so nothing could be lost\n" + how)
 }
 
-// handleNonHTTP is for a program that speaks no HTTP. It is judged by how it starts, and by what it says itself.
+// handleNonHTTP handles a program that does not serve HTTP. Such a program is checked only for whether it restarts,
+// and by its own use of package keep.
 func (t *trial) handleNonHTTP(s *surveyWorld) error {
 	kept := s.world.Met(keep.Committed)
 	if said := s.first.Output(); kept == 0 && len(s.first.Ports()) == 0 && len(t.routes) > 0 {

@@ -20,7 +20,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/servers"
 )
 
-// machines are those that run one program.
+// machines describes the machines that run one program.
 type machines struct {
 	name      string
 	count     int
@@ -31,7 +31,7 @@ type machines struct {
 
 var plainName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
 
-// parseMachines says which machines there are. The program that clients ask is first.
+// parseMachines returns the machines that the flags specify. The program that clients talk to comes first.
 func (t *trial) parseMachines() ([]machines, error) {
 	all := []machines{{name: t.name, count: t.count, pkg: t.pkg, arguments: t.arguments}}
 	for _, text := range t.others {
@@ -107,10 +107,11 @@ func (t *trial) build(ctx context.Context) error {
 	return nil
 }
 
-// cheapHashes has bcrypt take its lowest cost: logins would take most of the time.
+// cheapHashes makes bcrypt use its lowest cost. Otherwise logins would take most of the time.
 const cheapHashes = compile.CheapHashes + "=1"
 
-// overlayFiles are those that the program gets in place of what the folder has. A file of --file stays as it is.
+// overlayFiles returns the generated files that are added to or replace those in the current directory. A file named
+// by --file is never replaced.
 func (t *trial) overlayFiles() map[string]string {
 	for _, path := range t.files {
 		delete(t.needs.Files, filepath.ToSlash(filepath.Clean(path)))
@@ -118,13 +119,14 @@ func (t *trial) overlayFiles() map[string]string {
 	return t.needs.Files
 }
 
-// dirImportPath is the import path of the current folder: a program finds files beside its source by that.
+// dirImportPath returns the import path of the current directory, or "". A program may use it to find files next to
+// its source.
 func (t *trial) dirImportPath(ctx context.Context) string {
-	out, _ := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output() // none without a module
+	out, _ := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output() // no output outside a module
 	here, _ := filepath.Abs(".")
 	for line := range strings.Lines(string(out)) {
 		path, dir, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if below, err := filepath.Rel(dir, here); err == nil && filepath.IsLocal(below) && strings.Contains(path, "/") { // a plain name may be that of a folder
+		if below, err := filepath.Rel(dir, here); err == nil && filepath.IsLocal(below) && strings.Contains(path, "/") { // a path without a slash may clash with a directory name
 			return filepath.ToSlash(filepath.Join(path, below))
 		}
 	}
@@ -170,7 +172,7 @@ func (t *trial) compile(ctx context.Context, pkg string) (*program.Program, erro
 	return p, nil
 }
 
-// nodes are the machines of a plan.
+// nodes returns the machines for a plan.
 func (t *trial) nodes() (all []lab.Machines[program.Message]) {
 	for i := range t.machines {
 		m := &t.machines[i]
@@ -182,7 +184,7 @@ func (t *trial) nodes() (all []lab.Machines[program.Message]) {
 	return all
 }
 
-// title is a name for the test of a package: cmd/key-value is KeyValue.
+// title returns a test name for a package: KeyValue for cmd/key-value.
 func title(pkg string) string {
 	base := filepath.Base(pkg)
 	if base == "." || base == ".." {

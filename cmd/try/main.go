@@ -23,12 +23,12 @@ const (
 	exitHolds     = 0
 	exitViolated  = 1 // a failure was found
 	exitUsage     = 2 // bad usage, or a program that does not build
-	exitUndecided = 3 // it tested nothing, or too little
+	exitUndecided = 3 // nothing, or too little, was tested
 )
 
 func main() {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(400) // a run leaves much behind, and needs little
+		debug.SetGCPercent(400) // runs make much garbage but have a small live heap
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	context.AfterFunc(ctx, stop)                            // the second Ctrl-C kills
@@ -36,7 +36,7 @@ func main() {
 	os.Exit(run(ctx, os.Args[1:], pipeWriter{os.Stdout, stop}, os.Stderr))
 }
 
-// pipeWriter is an output that says when nobody reads it any more.
+// pipeWriter is a writer that calls closed when a write fails, as it does once the reader has exited.
 type pipeWriter struct {
 	io.Writer
 	closed func()
@@ -50,7 +50,7 @@ func (p pipeWriter) Write(data []byte) (int, error) {
 	return n, err
 }
 
-// exitError is the error of a command that has printed why it ends with a code.
+// exitError is the exit code of a command that has already printed the reason.
 type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
@@ -81,7 +81,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 	}()
 	c.secrets.Environment(os.Environ())
 	err := c.execute(ctx, args)
-	if err != nil { // it may quote an argument that was not understood
+	if err != nil { // the error may quote an invalid argument
 		c.secrets.Arguments("the command line", args)
 	}
 	return c.exitCode(cmp.Or(err, c.out.Flush(), c.progress.Flush()))
@@ -117,7 +117,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 		},
 	}
 	flags := command.Flags()
-	flags.SetInterspersed(false) // what follows the package is for the program
+	flags.SetInterspersed(false) // arguments after the package belong to the program
 	flags.StringArrayVarP(&t.requestFlags, "request", "r", nil, "a `REQUEST` of clients, as \"PUT /value hello\" or as a line of curl; can be repeated")
 	flags.StringVar(&t.file, "requests", "", "a `FILE` with such lines, an HTTP archive (.har) as browsers save it, or an OpenAPI description")
 	flags.StringArrayVar(&t.logins, "login", nil, "a `REQUEST` that logs in; the others show its token or cookie; can be repeated, with a sign-up first")

@@ -49,7 +49,7 @@ func contains(t *testing.T, text string, want ...string) {
 	}
 }
 
-// TestLossy finds the missing sync of a service of which nothing is said.
+// TestLossy checks that try finds a missing sync without being given any requests.
 func TestLossy(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lossy_test.go")
 	code, out, _ := try(t, "--seeds", "10", "--faults", "none,power", "--write-test", file, "./testdata/lossy")
@@ -65,7 +65,7 @@ func TestLossy(t *testing.T) {
 	contains(t, string(test), "func TestLossy(t *testing.T)", `Build(t, "github.com/sequitur-kv/sequitur/cmd/try/testdata/lossy")`, `{Method: "PUT", Path: "/value", Body: "$value", Key: "/value"`)
 }
 
-// TestKept finds nothing in a service that keeps its promise, and says so in JSON.
+// TestKept checks that a correct service passes, and checks the JSON report.
 func TestKept(t *testing.T) {
 	code, out, _ := try(t, "--json", "--seeds", "5", "--faults", "power", "./testdata/kept", "-listen", ":3000")
 	if code != exitHolds {
@@ -83,7 +83,8 @@ func TestKept(t *testing.T) {
 	}
 }
 
-// TestTodo finds nothing in a service whose items are changed at URLs of their own, and asks below a path that serves many.
+// TestTodo checks that there is no false positive for items that are updated at their own URLs, and that try explores
+// the paths below a subtree route.
 func TestTodo(t *testing.T) {
 	code, out, _ := try(t, "--seeds", "5", "--faults", "none", "./testdata/todo")
 	if code != exitHolds {
@@ -97,7 +98,7 @@ func TestTodo(t *testing.T) {
 	}
 }
 
-// TestOrders follows what clients have made by the ids in its answers, and has them log in.
+// TestOrders checks that clients follow the IDs in responses, and that they log in.
 func TestOrders(t *testing.T) {
 	code, out, _ := try(t, "--seeds", "5", "--faults", "none", "./testdata/orders")
 	if code != exitHolds {
@@ -127,7 +128,7 @@ func TestOrders(t *testing.T) {
 	contains(t, out, "no faults                holds", "processes that end       it keeps nothing on its disk")
 }
 
-// TestDown says what a service answers that refuses everything, and what to do about it.
+// TestDown checks the quoted response and the advice for a service that rejects every request.
 func TestDown(t *testing.T) {
 	for status, want := range map[string][]string{
 		"503": {"503 Service Unavailable no database", "--request", "--with"},
@@ -147,7 +148,7 @@ func TestDown(t *testing.T) {
 	contains(t, out, "100 % of the requests were refused, so much was not tested; --request says what clients may ask")
 }
 
-// TestMemory says of a service that writes no file that it keeps nothing, once, and not how that got lost.
+// TestMemory checks that a service that writes no file is reported once as persisting nothing, without a trace.
 func TestMemory(t *testing.T) {
 	code, out, _ := try(t, "--seeds", "5", "--faults", "restart,power,disk", "-r", "PUT /notes/1 $value", "-r", "GET /notes/1", "./testdata/todo")
 	if code != exitViolated {
@@ -161,7 +162,7 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestStart says what a program may need that ends at once, and what one that listens at any port.
+// TestStart checks the advice for a program that exits at once, and for one that listens on a random port.
 func TestStart(t *testing.T) {
 	_, out, _ := try(t, "./testdata/start")
 	contains(t, out, "the arguments -listen=:8080", "at port 8080")
@@ -177,7 +178,7 @@ func TestStart(t *testing.T) {
 	contains(t, out, "at another one after its next start", "--env PORT=8080")
 }
 
-// TestForgetful judges a store without a server.
+// TestForgetful checks a storage program that does not serve HTTP.
 func TestForgetful(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "x_test.go")
 	code, out, _ := try(t, "--seeds", "10", "--write-test", file, "./testdata/forgetful")
@@ -219,7 +220,7 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
-// TestFiles gives a program the configuration without which it does not start.
+// TestFiles checks that a program gets the configuration file that it needs to start.
 func TestFiles(t *testing.T) {
 	const config = "testdata/configured/app.json"
 	code, out, _ := try(t, "--seeds", "5", "--faults", "none", "./testdata/configured", config)
@@ -238,7 +239,8 @@ func TestFiles(t *testing.T) {
 	contains(t, out, "no such file or directory", "--file PATH")
 }
 
-// TestActions asks all that is given, though it is the same URL, and says so if that tests nothing.
+// TestActions checks that all given requests are sent even if they share a URL, and that try reports when they test
+// nothing.
 func TestActions(t *testing.T) {
 	const a, b = `curl -H "X-Action: a" -d '$value' localhost/`, `curl -H "X-Action: b" -d '$value' localhost/`
 	code, out, _ := try(t, "--seeds", "5", "--faults", "none,time,restart,power", "-r", a, "-r", b, "-r", "GET /a", "-r", "GET /b", "./testdata/actions", "log")
@@ -277,7 +279,7 @@ func TestStoryWithoutRepeats(t *testing.T) {
 	}
 }
 
-// TestQueue judges what passes a queue: nothing is lost, and nothing comes twice.
+// TestQueue checks that try detects lost and duplicated writes in a service that uses a queue.
 func TestQueue(t *testing.T) {
 	skipUnless(t, "NETSIM_INSIDE", "make test-programs WHAT=queue")
 	t.Chdir("testdata/queued")

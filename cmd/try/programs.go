@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// programDirs are those of programs, as one names them on a command line: ./cmd/server.
+// programDirs lists directories of main packages, as they are written on a command line: ./cmd/server.
 type programDirs []string
 
-// programs are all below the current folder.
+// programs returns the main packages in and below the current directory.
 func programs(ctx context.Context) (all programDirs) {
 	here, err := filepath.Abs(".")
 	if err != nil {
@@ -30,16 +30,16 @@ func programs(ctx context.Context) (all programDirs) {
 	return all
 }
 
-// isProgram tells whether there is a package main at a path.
+// isProgram reports whether pkg is a main package.
 func isProgram(ctx context.Context, pkg string) bool { return len(mainPackageDirs(ctx, pkg)) > 0 }
 
-// mainPackageDirs are the folders of those packages of a pattern that are programs.
+// mainPackageDirs returns the directories of the main packages that match pattern.
 func mainPackageDirs(ctx context.Context, pattern string) []string {
-	out, _ := exec.CommandContext(ctx, "go", "list", "-e", "-f", `{{if eq .Name "main"}}{{.Dir}}{{end}}`, pattern).Output() // none without a module
+	out, _ := exec.CommandContext(ctx, "go", "list", "-e", "-f", `{{if eq .Name "main"}}{{.Dir}}{{end}}`, pattern).Output() // no output outside a module
 	return strings.FieldsFunc(string(out), func(c rune) bool { return c == '\n' || c == '\r' })
 }
 
-// String says what to type: "is one here: try ./cmd/server".
+// String completes a sentence that begins with "There" and suggests commands: "is one here: try ./cmd/server".
 func (f programDirs) String() string {
 	const limit = 8
 	if len(f) == 1 {
@@ -55,7 +55,7 @@ func (f programDirs) String() string {
 	return text
 }
 
-// goListError is why the go command cannot list the packages here; "" if it can.
+// goListError returns the error output of go list for the current directory, or "" if it succeeds.
 func goListError(ctx context.Context) string {
 	list := exec.CommandContext(ctx, "go", "list", "-e", "./...")
 	var said strings.Builder

@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/try/internal/output"
 )
 
-// step is something that takes a while. Somebody who waits sees what it is, and that it goes on: a line that
-// changes on a terminal, a line every few seconds elsewhere.
+// step displays the progress of a slow activity: as a line that is updated in place on a terminal, and as a new line
+// every few seconds otherwise.
 type step struct {
 	out   *output.Writer
 	begin time.Time
@@ -22,7 +22,7 @@ type step struct {
 
 const (
 	redrawInterval   = 200 * time.Millisecond
-	reminderInterval = 4 * time.Second // nobody waits for longer without a word
+	reminderInterval = 4 * time.Second // the longest time without output
 )
 
 func (t *trial) step(text string) *step {
@@ -52,7 +52,7 @@ func (s *step) show() {
 	s.out.Status(fmt.Sprintf("  … %s, %s", s.text, s.took()))
 }
 
-// next says what is done now.
+// next sets the description of the current activity.
 func (s *step) next(format string, args ...any) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -61,7 +61,7 @@ func (s *step) next(format string, args ...any) {
 
 func (s *step) took() time.Duration { return time.Since(s.begin).Round(time.Second) }
 
-// end takes the line away. It may be called twice.
+// end clears the progress line. It may be called more than once.
 func (s *step) end() {
 	select {
 	case <-s.stop:

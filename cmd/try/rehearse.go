@@ -11,8 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// dryRun lets one client ask without faults. A rule that fails then does not fit the service: the writes of that key are
-// late, or they are left out, and the verdict is in doubt. Those that a person has named stay, and fail.
+// dryRun runs the workload with one client and no faults. A rule that fails then does not apply to the service, so
+// the writes of that key are either marked as asynchronous, or excluded, which makes the verdict undecided. If given
+// is set, the user specified the requests, and they are never excluded.
 func (t *trial) dryRun(ctx context.Context, given bool) {
 	if !slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() }) {
 		return
@@ -36,7 +37,7 @@ func (t *trial) dryRun(ctx context.Context, given bool) {
 	}
 }
 
-// runOneClient runs the first seed with one client.
+// runOneClient runs seed 1 with one client and no faults.
 func (t *trial) runOneClient() (lab.Result, *lab.History) {
 	plan := t.plan(groupOf("none"), 1)
 	check, history := plan.History, &lab.History{}
@@ -49,14 +50,15 @@ func (t *trial) runOneClient() (lab.Result, *lab.History) {
 	return result, history
 }
 
-// relaxWorkload changes the requests about the key of a read that has failed. False: they stay.
+// relaxWorkload adjusts or removes the requests for the key of a failed read. It reports whether another dry run
+// should follow.
 func (t *trial) relaxWorkload(read web.Request, f *lab.Failure, given bool) (changed bool) {
 	about := func(r web.Request) bool { return r.About() == read.About() && !r.Opens }
 	for i := range t.workload {
 		r := &t.workload[i]
 		switch {
 		case f.Name == web.Twice && r.As == read.Lists && r.Repeats:
-			return false // it has promised that
+			return false // the service guarantees idempotency
 		case f.Name == web.Twice && !given && *r == read:
 			r.Lists, changed = "", true
 		case f.Name == web.WrongAnswer && about(*r) && r.Writes() && r.Late == 0:
@@ -79,7 +81,7 @@ func (t *trial) relaxWorkload(read web.Request, f *lab.Failure, given bool) (cha
 	return slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() })
 }
 
-// updateMeaning changes what the report says of a request.
+// updateMeaning changes the description of r in the report.
 func (t *trial) updateMeaning(r *web.Request, by func(old string) string) {
 	for i := range t.report.Requests {
 		if about := &t.report.Requests[i]; about.Request == r.String() {
@@ -88,7 +90,8 @@ func (t *trial) updateMeaning(r *web.Request, by func(old string) string) {
 	}
 }
 
-// compareRuns runs a seed again, and says what differs: real servers are not of the simulation.
+// compareRuns runs the seed again and warns about the first response that differs. Real servers run outside the
+// simulation and may be nondeterministic.
 func (t *trial) compareRuns(first *lab.Result, before *lab.History) {
 	if !slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil }) {
 		return
@@ -110,7 +113,7 @@ func (t *trial) compareRuns(first *lab.Result, before *lab.History) {
 	}
 }
 
-// difference shows where two texts begin to differ.
+// difference quotes a and b around the first byte at which they differ.
 func difference(a, b string) string {
 	const around = 30
 	at := 0

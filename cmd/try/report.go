@@ -13,31 +13,31 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// report is all that a trial found out, as --json prints it.
+// report is the result of a trial, as --json prints it.
 type report struct {
 	Verdict      string         `json:"verdict"` // holds, violated or undecided
 	Why          string         `json:"why,omitempty"`
 	Port         int            `json:"port,omitempty"`
 	StartsWithin netsim.Time    `json:"starts_within_ns"`
-	Settings     string         `json:"settings,omitempty"` // what the program has got beside its flags
+	Settings     string         `json:"settings,omitempty"` // the settings, files and arguments that try added
 	Servers      []string       `json:"servers,omitempty"`
 	Requests     []survey.Trait `json:"requests"`
 	Acknowledged int            `json:"acknowledged"` // writes, in all runs
-	ReadBack     int            `json:"read_back"`    // those that a later read has shown
+	ReadBack     int            `json:"read_back"`    // writes that a later read returned
 	Tried        []faultResult  `json:"tried"`
-	Answers      map[string]int `json:"answers"`           // by status
-	Reached      map[string]int `json:"reached,omitempty"` // situations that programs reported, by package sim
-	Skipped      []string       `json:"skipped,omitempty"` // routes in the source that no request fitted
+	Answers      map[string]int `json:"answers"`           // response counts, by status
+	Reached      map[string]int `json:"reached,omitempty"` // counts of the probes that programs reported through package sim
+	Skipped      []string       `json:"skipped,omitempty"` // routes for which no valid request was found
 	Warnings     []string       `json:"warnings,omitempty"`
 }
 
-// faultResult is what a kind of faults came to.
+// faultResult is the result of the runs for one fault group.
 type faultResult struct {
 	Faults   string   `json:"faults"`
 	Runs     uint64   `json:"runs"`
 	Verdict  string   `json:"verdict"`
 	Seconds  float64  `json:"seconds"`
-	Why      string   `json:"why,omitempty"` // it is undecided
+	Why      string   `json:"why,omitempty"` // why the verdict is undecided
 	ReadBack int      `json:"read_back"`
 	Failure  *failure `json:"failure,omitempty"`
 }
@@ -48,10 +48,10 @@ type failure struct {
 	Details    string       `json:"details,omitempty"`
 	Seed       uint64       `json:"seed"`
 	Story      []traceEvent `json:"story"`
-	Omitted    int          `json:"omitted,omitempty"` // events that the story leaves out, since they are about other values
+	Omitted    int          `json:"omitted,omitempty"` // number of events omitted from Story because they concern other values
 	Conditions []string     `json:"conditions,omitempty"`
 	Reproduce  string       `json:"reproduce"`
-	// KeepsNothing: no program has written a file, so what is lost is all there was.
+	// KeepsNothing is set if no program has written a file, so that a restart loses all data.
 	KeepsNothing bool `json:"keeps_nothing,omitempty"`
 }
 
@@ -61,7 +61,7 @@ type traceEvent struct {
 	Wrong   bool    `json:"wrong,omitempty"`
 }
 
-// count adds up how requests were answered.
+// count adds the response and probe counts of a sweep to r.
 func (r *report) count(s *lab.Swept) {
 	if r.Answers == nil {
 		r.Answers, r.Reached = map[string]int{}, map[string]int{}
@@ -80,7 +80,8 @@ var (
 	bad    = output.Bad.Paint
 )
 
-// printFaultResult prints what a kind of faults came to. The story of a rule that was broken before is not told again.
+// printFaultResult prints the result for one fault group. It omits the trace if a failure of the same rule has
+// already been explained.
 func (t *trial) printFaultResult(about *faultResult) {
 	f := about.Failure
 	if about.Verdict == lab.Undecided.String() {
@@ -125,7 +126,7 @@ func (t *trial) printFaultResult(about *faultResult) {
 	_, _ = fmt.Fprint(t.out, b.String())
 }
 
-// firstLines is the beginning of a text of many lines, which is where a panic says why.
+// firstLines returns the first lines of text, indented. A panic has its message at the top.
 func firstLines(text, indent string) string {
 	const limit = 16
 	lines := strings.Split(text, "\n")
@@ -135,7 +136,7 @@ func firstLines(text, indent string) string {
 	return strings.Join(lines, "\n"+indent)
 }
 
-// reproCommand is the command that shows a failure again.
+// reproCommand returns the command that reproduces a failure.
 func (t *trial) reproCommand(faults string, seed uint64) string {
 	line := []string{"go run github.com/sequitur-kv/sequitur/cmd/try@latest"}
 	add := func(name, usual string, values ...string) {
@@ -166,7 +167,7 @@ func (t *trial) reproCommand(faults string, seed uint64) string {
 	return strings.Join(line, " ")
 }
 
-// counts are figures by their names.
+// counts formats counters, sorted by name.
 func counts(all map[string]int) string {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(all)) {

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// requests are those of --request and --requests.
+// requests parses --request and --requests.
 func (t *trial) requests() (all web.Requests, err error) {
 	for _, line := range t.requestFlags {
 		r, err := pasted.Request(line)
@@ -36,7 +36,7 @@ func (t *trial) requests() (all web.Requests, err error) {
 	return append(all, more...), nil
 }
 
-// loginRequests are those of --login. It checks --header, too.
+// loginRequests parses --login, and validates --header.
 func (t *trial) loginRequests() (all web.Requests, err error) {
 	for _, line := range t.headers {
 		if name, _, found := strings.Cut(line, ":"); !found || strings.ContainsAny(name, " \t") || name == "" || strings.ContainsAny(line, "\r\n") {

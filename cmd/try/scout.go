@@ -13,21 +13,21 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// surveyWorld is a world without faults, in which one request after the other is asked. It implements survey.World.
+// surveyWorld is a simulation without faults, in which requests are sent one at a time. It implements survey.World.
 type surveyWorld struct {
 	trial   *trial
 	ctx     context.Context
 	seed    netsim.Seed
 	world   *netsim.World[program.Message]
-	first   *program.Node // that is asked
+	first   *program.Node // the node that receives the requests
 	client  *surveyClient
-	reached map[*server]bool // in any of its worlds
+	reached map[*server]bool // servers that the program connected to, across resets
 }
 
-// surveyClient is the node that asks.
+// surveyClient is the simulated node that sends the requests.
 type surveyClient struct {
-	next     *program.Message // to be sent
-	response *program.Message // to the last one
+	next     *program.Message // the request to send
+	response *program.Message // the response to the last request
 	lastID   int
 }
 
@@ -58,7 +58,7 @@ func (t *trial) newSurveyWorld(ctx context.Context, seed netsim.Seed) (*surveyWo
 	return s, s.begin()
 }
 
-// begin makes a new world.
+// begin starts a new simulation.
 func (s *surveyWorld) begin() (err error) {
 	const long = 1000 * 3600 * netsim.Second
 	var names []string
@@ -94,7 +94,7 @@ func (s *surveyWorld) close() {
 	s.world.Close()
 }
 
-// session is what this world has of a real server; nil if nobody has connected.
+// session returns this simulation's session with a real server, or nil if nothing has connected to it.
 func (s *surveyWorld) session(server *server) program.Session {
 	if id := slices.Index(s.world.Names(), server.name+"1"); id >= 0 {
 		if gateway, ok := s.world.Node(netsim.NodeID(id)).(*program.Gateway); ok {
@@ -104,10 +104,10 @@ func (s *surveyWorld) session(server *server) program.Session {
 	return nil
 }
 
-// output is what the program has printed last.
+// output returns the program's most recent output.
 func (s *surveyWorld) output() string { return strings.Join(s.first.Output(), "\n") }
 
-// runUntil lets the world go on for so long, or until something is so.
+// runUntil advances the simulation until done returns true, but for no longer than limit.
 func (s *surveyWorld) runUntil(limit netsim.Time, done func() bool) error {
 	for end := s.world.Now() + limit; !done() && s.world.Now() < end; {
 		if !s.world.Step() {
@@ -169,7 +169,7 @@ func (s *surveyWorld) Restart() error {
 	return s.runUntil(netsim.Second+2*s.trial.report.StartsWithin, func() bool { return s.first != before && slices.Contains(s.ports(), s.trial.report.Port) })
 }
 
-// warmUp is how long a program gets after its first start before it is surveyed, as for an election.
+// warmUp is the time between a program's first start and the survey, which allows for a leader election, for example.
 const warmUp = 3 * netsim.Second
 
 // Reset implements survey.World.
@@ -181,7 +181,7 @@ func (s *surveyWorld) Reset() error {
 	return s.Wait(s.trial.report.StartsWithin + warmUp)
 }
 
-// ports are those at which the program listens, the usual one first.
+// ports returns the ports on which the program listens, with 8080 first.
 func (s *surveyWorld) ports() []int {
 	ports := s.first.Ports()
 	if i := slices.Index(ports, 8080); i > 0 {
@@ -190,7 +190,7 @@ func (s *surveyWorld) ports() []int {
 	return ports
 }
 
-// formatResponse is an answer in one line.
+// formatResponse formats a response on one line.
 func formatResponse(answer program.Message) string {
 	if answer.Status == 0 {
 		return "none"

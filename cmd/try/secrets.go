@@ -40,7 +40,7 @@ func (t *trial) collectFlags() {
 	t.secrets.Arguments("the arguments", t.arguments)
 	for _, text := range t.others {
 		words, err := pasted.Words(text)
-		if err != nil { // cast will quote the text in its error
+		if err != nil { // parseMachines will quote the text in its error
 			words = strings.Fields(text)
 		}
 		t.secrets.Arguments("--with", words)

@@ -16,24 +16,24 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/servers"
 )
 
-// server is one that the program depends on: a real one, or one inside of the simulation.
+// server is a server that the program depends on. It is either real or simulated.
 type server struct {
 	kind    string
 	name    string // its machine is NAME1
-	address string // of a real one that runs; "": it is started
+	address string // address of an existing real server; "" to start one
 	where   placement
-	ports   []int // that lead to it
+	ports   []int // ports that are forwarded to it
 
 	real      *outside.Server
 	simulated *program.Program
-	schema    []needs.Script // that each run begins with
+	schema    []needs.Script // scripts that initialize each run's database
 }
 
-// placement says where a server is to run.
+// placement selects whether a server is real or simulated.
 type placement int
 
 const (
-	placeAny placement = iota // a real one, if it is installed
+	placeAny placement = iota // real if it is installed, and otherwise simulated
 	placeReal
 	placeSimulated
 )
@@ -45,7 +45,7 @@ func (s *server) boot(b netsim.Boot[program.Message]) netsim.Node[program.Messag
 	return s.simulated.Boot(b)
 }
 
-// defaultPort is that of a kind of servers that can be had; else 0.
+// defaultPort returns the default port for a kind of server, or 0 if try cannot provide that kind.
 func defaultPort(kind string) int {
 	if inside, ok := servers.Named(kind); ok {
 		return inside.Port
@@ -53,7 +53,7 @@ func defaultPort(kind string) int {
 	return outside.Kind(kind).Port()
 }
 
-// realKinds are the names that people have for real servers.
+// realKinds maps the common names of real servers to their kinds.
 var realKinds = map[string]outside.Kind{
 	"postgres": outside.Postgres, "postgresql": outside.Postgres, "pg": outside.Postgres,
 	"mysql": outside.MySQL, "mariadb": outside.MySQL, "redis": outside.Redis, "valkey": outside.Redis,
@@ -86,7 +86,7 @@ func parseReal(text string) (*server, error) {
 	return &server{kind: string(kind), name: name, address: address, where: placeReal}, nil
 }
 
-// serversFromFlags are the servers that flags ask for.
+// serversFromFlags returns the servers that --real and --with specify.
 func (t *trial) serversFromFlags() (all []*server, err error) {
 	for _, text := range t.reals {
 		s, err := parseReal(text)
@@ -109,7 +109,8 @@ func (t *trial) serversFromFlags() (all []*server, err error) {
 	return all, nil
 }
 
-// addServer adds a server that the source asks for, unless there is one of its kind. It is nil for one that cannot be had.
+// addServer adds a server that the source requires, unless there already is one of its kind, and returns it. It
+// returns nil if try cannot provide the server.
 func (t *trial) addServer(w needs.Server) *server {
 	kind := string(w.Kind)
 	if defaultPort(kind) == 0 {
@@ -118,7 +119,7 @@ func (t *trial) addServer(w needs.Server) *server {
 	i := slices.IndexFunc(t.servers, func(s *server) bool { return s.kind == kind })
 	if i < 0 {
 		if slices.ContainsFunc(t.machines, func(m machines) bool { return m.name == kind }) {
-			return nil // a program of --with plays it
+			return nil // a program from --with stands in for it
 		}
 		i, t.servers = len(t.servers), append(t.servers, &server{kind: kind, name: kind, ports: []int{defaultPort(kind)}})
 	}
@@ -131,7 +132,8 @@ func (t *trial) addServer(w needs.Server) *server {
 	return s
 }
 
-// startReal starts the real servers that do not run yet, all at once. One that is not installed is left to provide.
+// startReal concurrently starts or connects to the real servers that are not running yet. If one is not installed,
+// startServers may substitute a simulated one.
 func (t *trial) startReal(ctx context.Context) error {
 	var all sync.WaitGroup
 	errs := make([]error, len(t.servers))
@@ -162,14 +164,14 @@ func (t *trial) startReal(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// startServers has all servers run, and the programs reach them.
+// startServers starts all servers and forwards the programs' connections to them.
 func (t *trial) startServers(ctx context.Context) error {
 	if err := t.startReal(ctx); err != nil {
 		return err
 	}
 	forward := map[int]string{}
 	if len(t.needs.Servers) > 0 {
-		forward[0] = "" // names have addresses, so the program tells which ports it dials
+		forward[0] = "" // resolve all host names, to learn which ports the program dials
 	}
 	for _, s := range t.servers {
 		if inside, _ := servers.Named(s.kind); s.real == nil && s.simulated == nil {
@@ -193,7 +195,8 @@ func (t *trial) startServers(ctx context.Context) error {
 	return nil
 }
 
-// loadSchema has each run begin with the tables of scripts. One that fails is named, and the others count.
+// loadSchema makes each run start with the tables that scripts create. A failing script is recorded in t.badScript,
+// and the others still apply.
 func (t *trial) loadSchema(ctx context.Context, s *server, scripts []needs.Script) error {
 	s.schema, t.badScript = scripts, ""
 	texts := make([]string, len(scripts))
@@ -217,7 +220,7 @@ func (t *trial) loadSchema(ctx context.Context, s *server, scripts []needs.Scrip
 	return err
 }
 
-// scripts are those that can make the tables of a server.
+// scripts returns the SQL scripts that can create the tables for s.
 func (t *trial) scripts(s *server) []needs.Script {
 	if len(t.schema) > 0 && (s.kind == string(outside.Postgres) || s.kind == string(outside.MySQL)) {
 		return t.schema
@@ -225,7 +228,7 @@ func (t *trial) scripts(s *server) []needs.Script {
 	return t.needs.Schema[needs.Kind(s.kind)]
 }
 
-// printServers says what each server is.
+// printServers prints a description of each server.
 func (t *trial) printServers() {
 	for _, s := range t.servers {
 		inside, _ := servers.Named(s.kind)
@@ -250,7 +253,7 @@ func (t *trial) printServers() {
 	}
 }
 
-// closeServers ends those that were started, and cleans up the others.
+// closeServers removes the selected servers. It stops those that try started, and cleans up existing ones.
 func (t *trial) closeServers(those func(s *server) bool) {
 	t.servers = slices.DeleteFunc(t.servers, func(s *server) bool {
 		if those(s) && s.real != nil {

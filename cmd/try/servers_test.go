@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// skipUnless skips a test unless a variable of the environment asks for it.
+// skipUnless skips the test unless the environment variable is set.
 func skipUnless(t *testing.T, variable, command string) {
 	t.Helper()
 	if os.Getenv(variable) == "" {
@@ -26,7 +26,7 @@ func withServers(t *testing.T) {
 	t.Chdir("testdata/notes")
 }
 
-// TestRetriedInsert finds the second note of a service that inserts again, with nothing but its package given.
+// TestRetriedInsert checks that try, given only the package, finds the duplicate that a retried insert causes.
 func TestRetriedInsert(t *testing.T) {
 	withServers(t)
 	code, out, _ := try(t, "--faults", "connections", "--seeds", "20", "--for", "5m", ".")
@@ -37,7 +37,8 @@ func TestRetriedInsert(t *testing.T) {
 	}
 }
 
-// TestVariants tells right services from wrong ones. NETSIM_SEEDS gives the right ones more runs.
+// TestVariants checks that correct services pass and buggy ones fail. NETSIM_SEEDS sets the number of runs for the
+// correct ones.
 func TestVariants(t *testing.T) {
 	withServers(t)
 	seeds := cmp.Or(os.Getenv("NETSIM_SEEDS"), "10")
@@ -76,11 +77,11 @@ func TestWrittenTest(t *testing.T) {
 		out, _ = exec.Command("go", strings.SplitN(line, " ", 4)...).CombinedOutput()
 	}
 	contains(t, string(out), "ok  \texample.com/notes")
-	written, _ := os.ReadFile("notes_test.go") // without it all is missing
+	written, _ := os.ReadFile("notes_test.go") // on error, the check below fails
 	contains(t, string(written), `outside.Start(t.Context(), "postgres")`, "create table notes", `Lists: "note"`, "netsim.Break", "audit.Judge")
 }
 
-// TestUnsafeServer checks the exit code and the advice for a server that is refused.
+// TestUnsafeServer checks the exit code and the advice for a server that try rejects as unsafe.
 func TestUnsafeServer(t *testing.T) {
 	withServers(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

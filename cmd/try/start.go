@@ -20,19 +20,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 )
 
-// starter gives a program what it asks for, until it serves.
+// starter supplies a program with missing servers, tables and settings until it serves.
 type starter struct {
 	*trial
-	spare        []needs.Setting  // not given yet
+	spare        []needs.Setting  // settings not yet supplied
 	arguments    [][]string       // not tried yet
-	selfMigrates map[*server]bool // its tables itself
+	selfMigrates map[*server]bool // servers on which the program creates its own tables
 }
 
-// start returns a world in which the program runs, and the port at which it answers; 0 if there is none.
+// start returns a simulation in which the program is running, and the port on which it serves HTTP, or 0 if there is
+// none.
 func (t *trial) start(ctx context.Context) (s *surveyWorld, port int, err error) {
 	const attempts = 40
 	st := starter{trial: t, spare: t.needs.Spare, arguments: t.otherArguments(), selfMigrates: map[*server]bool{}}
-	var first error // without guessed arguments
+	var first error // the error without guessed arguments
 	for range attempts {
 		if s, err = t.newSurveyWorld(ctx, 1); err != nil {
 			return nil, 0, err
@@ -58,16 +59,17 @@ func (t *trial) start(ctx context.Context) (s *surveyWorld, port int, err error)
 	return nil, 0, cmp.Or(first, err, errors.New("it does not start"))
 }
 
-// impossible tells whether the program needs what no setting gives it. Guessed settings would make it another program.
+// impossible reports whether the program needs something that no setting can provide. Guessing settings could then
+// turn it into a different program.
 func (t *trial) impossible(err error) bool {
 	var failure program.Failure
 	return len(t.unavailable) > 0 || errors.As(err, &failure) && failure.Rule() == unsupported
 }
 
-// unsupported is the rule of a program that lacks a call of the system.
+// unsupported is the rule that fails when a program needs an unsupported system call.
 const unsupported = "unsupported"
 
-// otherArguments are those that may make the program serve, unless it has been given some.
+// otherArguments returns the argument lists to try, or nil if the user gave arguments.
 func (t *trial) otherArguments() [][]string {
 	if len(t.arguments) > 0 {
 		return nil
@@ -75,13 +77,14 @@ func (t *trial) otherArguments() [][]string {
 	return t.needs.Args
 }
 
-// What a database says of a table that is missing, and of one that is made a second time.
+// Database errors for a missing table, and for one that is created twice.
 var (
 	tableMissing = regexp.MustCompile(`(?i)does not exist|doesn't exist`)
 	tableExists  = regexp.MustCompile(`(?i)already exists|duplicate (column|key)`)
 )
 
-// supplyServers gives the program the servers that it has dialed, and the tables that it lacks. It tells whether anything has changed.
+// supplyServers provides the servers that the program has dialed and the tables that it lacks. It reports whether
+// anything changed.
 func (st *starter) supplyServers(ctx context.Context, s *surveyWorld, answers bool) (bool, error) {
 	if changed, err := st.addDialedServers(ctx, s); changed || err != nil {
 		return changed, err
@@ -106,7 +109,8 @@ func (st *starter) supplyServers(ctx context.Context, s *surveyWorld, answers bo
 	return false, nil
 }
 
-// addDialedServers provides the servers whose ports the program has dialed in vain. An unknown port is that of a server that nobody has reached.
+// addDialedServers provides a server for a port that the program failed to dial, and reports whether it did. An
+// unknown port is attributed to a real server that has a similar default port and no connection yet.
 func (t *trial) addDialedServers(ctx context.Context, s *surveyWorld) (bool, error) {
 	for _, port := range s.first.Missed() {
 		var found *server
@@ -133,7 +137,7 @@ func (t *trial) addDialedServers(ctx context.Context, s *surveyWorld) (bool, err
 	return false, nil
 }
 
-// loadSchemas gives each database its tables, unless the program makes them.
+// loadSchemas loads the tables into each database, unless the program creates them itself.
 func (t *trial) loadSchemas(ctx context.Context) error {
 	for _, s := range t.servers {
 		if scripts := t.scripts(s); len(scripts) > 0 && s.schema == nil && (!t.needs.Migrates || len(t.schema) > 0) {
@@ -147,7 +151,8 @@ func (t *trial) loadSchemas(ctx context.Context) error {
 
 var missingPath = regexp.MustCompile(`\b(?:open|mkdir|stat|lstat|chdir) ([\w./-]+): no such file or directory`)
 
-// addMissingDir makes one that the program has missed, as its installation would: that of a file, or the path itself.
+// addMissingDir creates a directory that the program failed to find, as its installation would: the parent of a file,
+// or else the path itself. It reports whether it created one.
 func (st *starter) addMissingDir(s *surveyWorld) bool {
 	for _, m := range missingPath.FindAllStringSubmatch(s.output(), -1) {
 		dir := path.Clean("/" + m[1])
@@ -165,7 +170,9 @@ func (st *starter) addMissingDir(s *surveyWorld) bool {
 	return false
 }
 
-// nextSettings gives the program the variables that it has named, else other arguments, else all variables. False: there is nothing more.
+// nextSettings prepares the next attempt to start the program. It supplies the variables that the program's output
+// mentions, or else the next argument list, or else all remaining variables. It returns false if there is nothing
+// left to try.
 func (st *starter) nextSettings(s *surveyWorld) bool {
 	said := strings.ToLower(s.output())
 	named := func(v needs.Setting) bool {
@@ -173,7 +180,7 @@ func (st *starter) nextSettings(s *surveyWorld) bool {
 	}
 	p := st.machines[0].program
 	switch {
-	case slices.ContainsFunc(st.spare, named) && len(said) < 2000: // a longer text is its help, and names them all
+	case slices.ContainsFunc(st.spare, named) && len(said) < 2000: // longer output is a help text that names them all
 	case len(st.arguments) > 0:
 		p.Args, st.arguments = st.arguments[0], st.arguments[1:]
 		return true
@@ -193,7 +200,7 @@ func (st *starter) nextSettings(s *surveyWorld) bool {
 
 // printSettings prints the settings, files and arguments that try added.
 func (t *trial) printSettings() {
-	const limit = 4 // names of an origin
+	const limit = 4 // names per origin
 	var parts []string
 	names := map[string][]string{}
 	for _, v := range t.needs.Env {
@@ -226,7 +233,8 @@ func (t *trial) printSettings() {
 	}
 }
 
-// findPort waits until the program answers at some port, and a moment for more of them. The one with most of its routes wins.
+// findPort waits until the program serves HTTP on some port, and then briefly for more ports. It returns the port
+// that serves the most routes.
 func (t *trial) findPort(s *surveyWorld) (best int, err error) {
 	const longest, pause, more = 60 * netsim.Second, 100 * netsim.Millisecond, netsim.Second
 	opened, knows := map[int]netsim.Time{}, map[int]int{}
@@ -254,7 +262,8 @@ func (t *trial) findPort(s *surveyWorld) (best int, err error) {
 	return best, nil
 }
 
-// routesAt is one more than the number of routes that a port knows, of the first ones; 0 if it answers no HTTP.
+// routesAt probes the first few routes on a port, and returns the number that it serves plus one, or 0 if the port
+// does not serve HTTP.
 func (t *trial) routesAt(s *surveyWorld, port int, timeout netsim.Time) (count int, err error) {
 	const enough = 8
 	t.machines[0].program.Port = port
@@ -281,9 +290,10 @@ func (t *trial) routesAt(s *surveyWorld, port int, timeout netsim.Time) (count i
 	return count + 1, err
 }
 
-// checkStablePort is an error for a program that lets the system choose its port, so that clients would not find it again.
+// checkStablePort returns an error if the program listens on an ephemeral port, where clients would not find it after
+// a restart.
 func (t *trial) checkStablePort(ctx context.Context, port int) error {
-	const firstChosen = 32768 // on Linux
+	const firstChosen = 32768 // the first ephemeral port on Linux
 	if port < firstChosen {
 		return nil
 	}

@@ -13,10 +13,10 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// routineHeaders matches the header lines that explain nothing in a story.
+// routineHeaders matches header lines that add nothing to a failure trace.
 var routineHeaders = regexp.MustCompile(`(?im)^(content-type|accept[\w-]*|user-agent|origin|referer|sec-[\w-]+|authorization|cookie):.*\n?`)
 
-// describe is a message in a story.
+// describe formats a message for a failure trace.
 func (t *trial) describe(m program.Message) string {
 	t.collectMessage(m)
 	m.Header = routineHeaders.ReplaceAllString(m.Header, "")
@@ -32,8 +32,8 @@ var (
 	breaks         = regexp.MustCompile(`^connections to `)
 )
 
-// focus leaves out of a story what happened before the clients began, and what has nothing to do with its value. Shrinking
-// keeps much of that if it has little time, or if a request needs earlier ones.
+// focus removes the events before the clients started, and those unrelated to the failing value, from the trace.
+// Shrinking keeps many of them if it runs out of time, or if a request depends on earlier ones.
 func (f *failure) focus(begins netsim.Time) {
 	const short = 6 // lines
 	value, asking := writtenValue.FindString(f.Text), false
@@ -46,7 +46,7 @@ func (f *failure) focus(begins netsim.Time) {
 		return
 	}
 	var kept []traceEvent
-	wrote := "" // the client whose request with the value is under way
+	wrote := "" // the client whose request with the value is in flight
 	for i, s := range f.Story {
 		keep := false
 		switch client := clientRequest.FindString(s.Text); {
@@ -61,7 +61,7 @@ func (f *failure) focus(begins netsim.Time) {
 			near := len(kept) > 0 && s.Seconds-kept[len(kept)-1].Seconds < 1
 			keep = wrote != "" && near || lastingEvent.MatchString(s.Text) || f.Rule == web.WrongAnswer && i+1 < len(f.Story) && f.Story[i+1].Wrong
 		default:
-			keep = !breaks.MatchString(s.Text) // the server tells each of them
+			keep = !breaks.MatchString(s.Text) // the server's own events show each break
 		}
 		if keep || s.Wrong {
 			kept = append(kept, s)
@@ -75,7 +75,7 @@ func (f *failure) focus(begins netsim.Time) {
 
 var sqliteFiles = regexp.MustCompile(`Lost: .*?\S-(wal|journal)\b`)
 
-// cause is the known reason of a loss, by its story; "" if there is none.
+// cause returns the explanation for a data loss whose trace matches a known pattern, or "".
 func (f *failure) cause() string {
 	for _, s := range f.Story {
 		if m := sqliteFiles.FindStringSubmatch(s.Text); m != nil && f.Rule == web.Lost {
@@ -86,7 +86,7 @@ func (f *failure) cause() string {
 	return ""
 }
 
-// withoutRepeats leaves out most ends of a program that does not start, and says the same each time but for numbers.
+// withoutRepeats omits most exit events of a program in a crash loop, if they differ only in their numbers.
 func withoutRepeats(story []traceEvent) (short []traceEvent) {
 	seen := map[string]int{}
 	for i, s := range story {

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
-// runFlag is the flag of a run: "SEED", "SEED,POINT:DELAY", "SEED,2026-12-31T23:59:59Z".
+// runFlag is the value of -again, which identifies a run: "SEED", "SEED,POINT:DELAY" or "SEED,2026-12-31T23:59:59Z".
 type runFlag struct{ run *gotest.Run }
 
 // String implements flag.Value.
@@ -57,7 +57,7 @@ func (a *runFlag) Set(text string) error {
 	return nil
 }
 
-// reproCommand is the command that shows a failure again.
+// reproCommand returns the command that reproduces a failure.
 func (t *testCommand) reproCommand(test, pkg string, run *gotest.Run) string {
 	line := "go run github.com/sequitur-kv/sequitur/cmd/try@latest test -run " + words.ForShell("^"+test+"$")
 	if _, below, more := strings.Cut(t.run, "/"); more {
@@ -66,7 +66,7 @@ func (t *testCommand) reproCommand(test, pkg string, run *gotest.Run) string {
 	return line + t.flags() + " -again " + (&runFlag{run}).String() + " " + pkg
 }
 
-// goTestCommand is the command of Go that shows a failure which depends on the order of tests.
+// goTestCommand returns a go test command that reproduces a failure that depends on the order of tests.
 func (t *testCommand) goTestCommand(test, pkg string, order *gotest.Order) string {
 	line := "go test -run " + words.ForShell("^("+strings.Join(append(slices.Clone(order.After), test), "|")+")$")
 	switch order.Shuffle {
@@ -79,7 +79,7 @@ func (t *testCommand) goTestCommand(test, pkg string, order *gotest.Order) strin
 	return line + t.flags() + " " + pkg
 }
 
-// flags are those of go test that were given, for commands that are printed.
+// flags returns the go test flags that the user gave, for use in printed commands.
 func (t *testCommand) flags() (line string) {
 	for _, f := range []struct {
 		name string

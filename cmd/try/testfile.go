@@ -19,7 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// writeTest writes a test that does what this trial has done, for a person to go on with.
+// writeTest generates a Go test that repeats this trial, as a starting point for the user.
 func (t *trial) writeTest() error {
 	dir, name := filepath.Split(t.test)
 	dir = filepath.Clean(dir)
@@ -52,7 +52,7 @@ func (t *trial) writeTest() error {
 	return nil
 }
 
-// planLiteral has the test make its plan, of nodes of which there may be several kinds.
+// planLiteral emits the code that builds the plan. several is true if there is more than one kind of node.
 func (t *trial) planLiteral(b *bytes.Buffer, secrets *testSecrets, nodes string, several bool) {
 	if t.noHTTP {
 		fmt.Fprintf(b, "plan := lab.Plan[program.Message]{\nNodes: %s,\nFaults: netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Crash, netsim.Stop}},\n}\n", nodes)
@@ -80,7 +80,7 @@ func timeLiteral(long netsim.Time) string {
 	return fmt.Sprintf("%d * netsim.Millisecond", long/netsim.Millisecond)
 }
 
-// serverCalls has the test start its servers, and returns the nodes that stand for them.
+// serverCalls emits the code that starts the servers, and returns the expressions for their nodes.
 func (t *trial) serverCalls(b *bytes.Buffer) (nodes []string) {
 	const fatal = "if err != nil {\nt.Fatal(err)\n}\n"
 	for _, s := range t.servers {
@@ -105,12 +105,12 @@ func (t *trial) serverCalls(b *bytes.Buffer) (nodes []string) {
 	return nodes
 }
 
-// environmentCalls has the test give a program its environment, its folder and its servers.
+// environmentCalls emits the code that sets a program's environment, directory and port forwarding.
 func (t *trial) environmentCalls(b *bytes.Buffer, m *machines, dir string) {
 	name, files := variable(m.name), maps.Clone(t.needs.Files)
-	maps.DeleteFunc(files, func(path, _ string) bool { _, err := os.Stat(path); return err == nil }) // changed copies of the user's own
+	maps.DeleteFunc(files, func(path, _ string) bool { _, err := os.Stat(path); return err == nil }) // omit modified copies of the user's files
 	fmt.Fprintf(b, "%s.Env = []string{%s}\n", name, literals(m.program.Env))
-	here, _ := filepath.Abs(".") // without it the path is wrong, and the test says so
+	here, _ := filepath.Abs(".") // on error the path is wrong, and the test reports that
 	from, _ := filepath.Abs(dir)
 	folder, _ := filepath.Rel(from, here)
 	more := "nil"
@@ -128,7 +128,7 @@ func (t *trial) environmentCalls(b *bytes.Buffer, m *machines, dir string) {
 	}
 }
 
-// imports are the packages that a test uses.
+// imports returns the import declaration for the packages that text uses.
 func imports(text string) string {
 	const module = "github.com/sequitur-kv/sequitur/"
 	list := "import (\n"
@@ -146,7 +146,7 @@ func imports(text string) string {
 	return list + ")\n\n"
 }
 
-// buildCalls has the test build its programs, and returns the nodes that run them.
+// buildCalls emits the code that builds the programs, and returns the expressions for their nodes.
 func (t *trial) buildCalls(b *bytes.Buffer, dir string) (nodes []string) {
 	for i := range t.machines {
 		m := &t.machines[i]
@@ -174,7 +174,7 @@ func (t *trial) buildCalls(b *bytes.Buffer, dir string) (nodes []string) {
 	return nodes
 }
 
-// variable is the name of a program in the test.
+// variable returns the name of a program's variable in the test.
 func variable(machine string) string { return strings.ReplaceAll(machine, "-", "") + "Program" }
 
 func (t *trial) requestLiterals(b *bytes.Buffer, secrets *testSecrets) {
@@ -206,7 +206,7 @@ func (t *trial) requestLiterals(b *bytes.Buffer, secrets *testSecrets) {
 	b.WriteString("}\n")
 }
 
-// checkTestFile refuses a name for the test before anything is done.
+// checkTestFile validates the file name of --write-test before any work is done.
 func (t *trial) checkTestFile() error {
 	if t.test == "" {
 		return nil
@@ -223,7 +223,7 @@ func (t *trial) checkTestFile() error {
 	return nil
 }
 
-// packageOf is the name of the package in a folder.
+// packageOf returns the name of the package in dir.
 func packageOf(dir string) string {
 	list := exec.Command("go", "list", "-f", "{{.Name}}", ".")
 	list.Dir = dir
@@ -233,7 +233,7 @@ func packageOf(dir string) string {
 	return "main"
 }
 
-// importPath is a package as a test in a folder names it.
+// importPath returns the path by which a test in dir refers to pkg.
 func importPath(dir, pkg string) string {
 	if a, err := filepath.Abs(pkg); err == nil {
 		if b, err := filepath.Abs(dir); err == nil && a == b {
@@ -254,7 +254,7 @@ func literals(all []string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// literal is a text as people write it in Go.
+// literal returns text as a Go string literal, in backquotes if that avoids escaping quotes.
 func literal(text string) string {
 	if strings.Contains(text, `"`) && strconv.CanBackquote(text) {
 		return "`" + text + "`"

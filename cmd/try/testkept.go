@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
-// Failures that are kept: a list of runs, and a test that repeats them.
+// The files that -keep writes: a list of failed runs, and a test that replays them.
 const (
 	keptRuns = "testdata/late.txt"
 	keptTest = "late_runs_test.go"
@@ -27,7 +27,7 @@ const (
 `
 )
 
-// readKeptRuns reads the runs that are kept in the folder of a package, by their tests.
+// readKeptRuns returns the runs that are saved in a package's directory, by test name.
 func readKeptRuns(dir string) (map[string]*gotest.Run, error) {
 	text, err := os.ReadFile(filepath.Join(dir, filepath.FromSlash(keptRuns)))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -55,7 +55,7 @@ func readKeptRuns(dir string) (map[string]*gotest.Run, error) {
 	return runs, err
 }
 
-// keep adds the failures of a package to those that are kept there.
+// keep adds the failures of a package to its saved runs.
 func (t *testCommand) keep(p *gotest.Package, results []gotest.Result) error {
 	dir := p.Dir
 	runs, err := readKeptRuns(dir)
@@ -121,7 +121,7 @@ func TestLateRuns(t *testing.T) {
 }
 `
 
-// moduleVersion is the version by which "go run" finds this command again.
+// moduleVersion returns the version with which "go run" gets this same command.
 func moduleVersion() string {
 	if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Main.Version, "v") && !strings.Contains(info.Main.Version, "+") {
 		return info.Main.Version

@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
-// testReport is what "try test" found out, as -json prints it.
+// testReport is the result of "try test", as -json prints it.
 type testReport struct {
 	Verdict  string          `json:"verdict"` // holds, violated or undecided
 	Packages []packageReport `json:"packages"`
@@ -26,7 +26,8 @@ type packageReport struct {
 	Tests    []gotest.Result `json:"tests,omitempty"`
 }
 
-// sort puts first what fails always, then what happens most often, and last what holds.
+// sort orders the tests: those that always fail, then the flaky ones with the most likely failure first, then those
+// that did not run, and last those that pass.
 func (r *packageReport) sort() {
 	rank := func(x *gotest.Result) int {
 		switch f := x.Finding; {
@@ -48,7 +49,7 @@ func (r *packageReport) sort() {
 	})
 }
 
-// printPackage prints what the tests of a package came to.
+// printPackage prints the results of a package's tests.
 func (t *testCommand) printPackage(r *packageReport) {
 	if t.json {
 		return
@@ -90,7 +91,7 @@ func (t *testCommand) printPackage(r *packageReport) {
 	}
 }
 
-// printTest prints what became of a test.
+// printTest prints the result of one test.
 func (t *testCommand) printTest(x *gotest.Result, pkg string) {
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(t.out, "      "+format+"\n", args...) }
 	head := func(what string) { _, _ = fmt.Fprintf(t.out, "\n    %s  %s\n", x.Test, what) }
@@ -118,7 +119,7 @@ func (t *testCommand) printTest(x *gotest.Result, pkg string) {
 		t.printFailure(&x.First, x.Test, line)
 	default:
 		head(bad(howOften(f)))
-		if f.Outcome.Race { // it says who and where
+		if f.Outcome.Race { // the race report names the goroutines and lines
 			f.Late, f.Waits = nil, nil
 		}
 		for _, late := range f.Late {
@@ -140,7 +141,7 @@ func (t *testCommand) printTest(x *gotest.Result, pkg string) {
 	}
 }
 
-// printFailure prints what a test says of its failure.
+// printFailure prints a test's failure message.
 func (t *testCommand) printFailure(o *gotest.Outcome, test string, line func(string, ...any)) {
 	if below, is := strings.CutPrefix(o.Test, test+"/"); is {
 		line("in %s", below)
@@ -155,7 +156,7 @@ func (t *testCommand) printFailure(o *gotest.Outcome, test string, line func(str
 	}
 }
 
-// howOften says what has to happen, and how likely that is.
+// howOften describes the condition under which a test fails, and how likely it is.
 func howOften(f *gotest.Finding) string {
 	what := "fails"
 	if f.Outcome.Verdict == gotest.Hangs {
@@ -195,7 +196,7 @@ func howOften(f *gotest.Finding) string {
 	return fmt.Sprintf(what, roundDuration(least))
 }
 
-// listTests names tests, the last ones if they are many.
+// listTests formats test names. If there are many, it names only the last few.
 func listTests(tests []string) string {
 	const limit = 3
 	if more := len(tests) - limit; more > 0 {
@@ -204,7 +205,7 @@ func listTests(tests []string) string {
 	return strings.Join(tests, ", ")
 }
 
-// describeWait is what the test did meanwhile, in the words of Go: "sleep".
+// describeWait describes the test's activity during the delay. state is a Go runtime wait reason, such as "sleep".
 func describeWait(state string) string {
 	if state == "sleep" {
 		return "the test only sleeps meanwhile, and does not wait for it"
@@ -212,7 +213,7 @@ func describeWait(state string) string {
 	return "the test waits here meanwhile: " + state
 }
 
-// roundDuration is a time with two digits or three.
+// roundDuration formats a duration with at most three significant digits.
 func roundDuration(at netsim.Time) string {
 	d := at.Duration()
 	unit := time.Nanosecond

@@ -29,9 +29,9 @@ Exit codes: 0 all held; 1 a test fails, now and then or always; 2 bad usage, or 
 
 `
 
-// testCommand is one call of "try test".
+// testCommand is one invocation of "try test".
 type testCommand struct {
-	trial    // for what it prints
+	trial    // used only for output
 	patterns []string
 
 	run, tags       string
@@ -47,7 +47,7 @@ type testCommand struct {
 	result testReport
 }
 
-// parse reads the flags, which are those of go test and may stand anywhere.
+// parse parses the flags. They resemble those of go test, and may appear before or after packages.
 func (t *testCommand) parse(args []string, stderr io.Writer) error {
 	flags := flag.NewFlagSet("try test", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
@@ -91,7 +91,7 @@ func (t *testCommand) parse(args []string, stderr io.Writer) error {
 	return nil
 }
 
-// runTests is the command.
+// runTests implements "try test".
 func runTests(ctx context.Context, args []string, c console) error {
 	t := testCommand{trial: trial{console: c}}
 	if err := t.parse(args, t.progress); err != nil {
@@ -133,10 +133,11 @@ func runTests(ctx context.Context, args []string, c console) error {
 	return t.conclude()
 }
 
-// testSelection is which tests of a package are run: those of the map alone unless that is nil. The run of one comes first.
+// testSelection selects the tests of a package: the keys of only, or all tests if it is nil. A non-nil run is tried
+// first for its test.
 type testSelection struct{ only map[string]*gotest.Run }
 
-// choose returns nil for a package of which no test is wanted.
+// choose returns the tests of p to run, or nil if there are none.
 func (t *testCommand) choose(p *gotest.Package, since changes) (*testSelection, error) {
 	if t.kept {
 		runs, err := readKeptRuns(p.Dir)
@@ -162,7 +163,7 @@ func (t *testCommand) choose(p *gotest.Package, since changes) (*testSelection, 
 	return &c, nil
 }
 
-// test builds a package and searches its tests.
+// test builds a package and searches its tests for failures.
 func (t *testCommand) test(ctx context.Context, p *gotest.Package, c *testSelection) (r packageReport) {
 	begin := time.Now()
 	r.Package = p.ImportPath
@@ -186,10 +187,10 @@ func (t *testCommand) test(ctx context.Context, p *gotest.Package, c *testSelect
 	return r
 }
 
-// orderShare is which part of its time a package has for tests that run together.
+// orderShare reserves 1/orderShare of a package's time for running its tests together.
 const orderShare = 5
 
-// search has the tests of a package take turns, on all processors, until nothing is left to try or the time is over.
+// search runs the tests of a package round-robin on all processors, until nothing is left to try or the time is up.
 func (t *testCommand) search(ctx context.Context, suite *gotest.Suite, c *testSelection, step *step) ([]gotest.Result, error) {
 	names, err := suite.Tests(t.run)
 	if c.only != nil {
@@ -203,7 +204,7 @@ func (t *testCommand) search(ctx context.Context, suite *gotest.Suite, c *testSe
 	defer cancel()
 	options := gotest.Options{Runs: t.runs, Latest: netsim.Time(t.late), Again: t.again.run, Races: t.race}
 	step.next("%s: %s with late goroutines", suite.Package.ImportPath, words.Counted(len(names), "test"))
-	turns := make(chan *gotest.Search, len(names)) // all of them fit
+	turns := make(chan *gotest.Search, len(names)) // sends never block
 	all := make([]*gotest.Search, len(names))
 	for i, name := range names {
 		own := options
@@ -249,7 +250,7 @@ func (t *testCommand) search(ctx context.Context, suite *gotest.Suite, c *testSe
 	return results, t.runTogether(parent, suite, results)
 }
 
-// runTogether runs the tests that hold in one process, and adds to the results which of them fail then.
+// runTogether runs the passing tests in one process, and adds any failures that depend on their order to results.
 func (t *testCommand) runTogether(ctx context.Context, suite *gotest.Suite, results []gotest.Result) error {
 	ctx, cancel := context.WithTimeout(ctx, t.limit/orderShare)
 	defer cancel()

@@ -40,7 +40,7 @@ func TestFlagsOfTests(t *testing.T) {
 	}
 }
 
-// TestSince: tests that have changed are found, and all of a package if something else in it has.
+// TestSince checks that changed tests are selected, and that any other change selects the whole package.
 func TestSince(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
@@ -88,7 +88,7 @@ func TestSince(t *testing.T) {
 	}
 }
 
-// TestFailureIsKept: a failure is kept, fails again, and holds once it is mended.
+// TestFailureIsKept checks that a saved failure fails again, and passes once it is fixed.
 func TestFailureIsKept(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it compiles tests")

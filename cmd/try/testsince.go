@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
-// changes are the lines of files that have changed since a commit, by the path of the file.
+// changes maps file paths to the line ranges that have changed since a commit.
 type changes map[string][][2]int
 
 var (
@@ -25,7 +25,7 @@ var (
 	changedLines = regexp.MustCompile(`^@@ -\S+ \+(\d+)(?:,(\d+))? @@`)
 )
 
-// changedSince asks git, in the current directory. What is not committed counts, too.
+// changedSince runs git diff in the current directory. Uncommitted changes are included.
 func changedSince(ctx context.Context, commit string) (changes, error) {
 	if strings.HasPrefix(commit, "-") {
 		return nil, fmt.Errorf("-since: %q is no commit", commit)
@@ -61,7 +61,8 @@ func changedSince(ctx context.Context, commit string) (changes, error) {
 	return found, nil
 }
 
-// tests are those of a package that have changed; all of them if anything else in the package has, nil for none.
+// tests returns the names of the tests in p that have changed. all is true if anything else in the package has
+// changed.
 func (c changes) tests(p *gotest.Package) (names []string, all bool) {
 	for file, lines := range c {
 		if strings.HasPrefix(file, filepath.Join(p.Dir, "testdata")+string(filepath.Separator)) {
@@ -76,7 +77,7 @@ func (c changes) tests(p *gotest.Package) (names []string, all bool) {
 		set := token.NewFileSet()
 		source, err := parser.ParseFile(set, file, nil, parser.SkipObjectResolution)
 		if err != nil {
-			return nil, true // the build says what is wrong
+			return nil, true // the build will report the error
 		}
 		for _, at := range lines {
 			name := testAt(set, source, at)
@@ -90,7 +91,7 @@ func (c changes) tests(p *gotest.Package) (names []string, all bool) {
 	return slices.Compact(names), false
 }
 
-// testAt is the test that has all of these lines; "" if none has.
+// testAt returns the name of the test that contains the whole line range, or "".
 func testAt(set *token.FileSet, source *ast.File, lines [2]int) string {
 	for _, d := range source.Decls {
 		f, is := d.(*ast.FuncDecl)

@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// trial is one call of the command.
+// trial is one invocation of the command.
 type trial struct {
 	console
 
@@ -42,23 +42,23 @@ type trial struct {
 	routes         []routes.Route
 	machines       []machines
 	servers        []*server
-	schema         []needs.Script // of --schema
-	badScript      string         // one that a server has refused, and why
-	firstErrorLine string         // what the program has printed at its first error
-	unavailable    []string       // servers that the program has dialed, and that cannot be had
+	schema         []needs.Script // from --schema
+	badScript      string         // a script that a server rejected, and why
+	firstErrorLine string         // the program's error output at its first 5xx response
+	unavailable    []string       // servers that the program dialed and that try cannot provide
 	login          web.Requests
 	workload       web.Requests
-	missedWrites   []string       // what was missing for one client without faults
-	skipped        []survey.Trait // routes that write, and that clients do not ask
-	slowest        netsim.Time    // of their answers
-	rateLimited    bool           // it limits their rate
-	noHTTP         bool           // the program answers no HTTP
+	missedWrites   []string       // writes that a single client could not read back without faults
+	skipped        []survey.Trait // write routes that are not in the workload
+	slowest        netsim.Time    // the highest response latency in the survey
+	rateLimited    bool           // the program limits the request rate
+	noHTTP         bool           // the program does not serve HTTP
 	report         report
 }
 
 var errInterrupted = errors.New("interrupted")
 
-// run is the command: it builds the program, looks at it, and then disturbs it.
+// run implements the command: it builds the program, surveys it, and then injects faults.
 func (t *trial) run(ctx context.Context) error {
 	if err := t.parseFlags(); err != nil {
 		return err
@@ -100,7 +100,7 @@ func (t *trial) run(ctx context.Context) error {
 	return t.conclude(ctx.Err() != nil)
 }
 
-// parseFlags reads the flags, before anything takes time.
+// parseFlags parses and validates the flag values before any slow work starts.
 func (t *trial) parseFlags() (err error) {
 	t.collectFlags()
 	if t.workload, err = t.requests(); err != nil {
@@ -117,7 +117,7 @@ func (t *trial) parseFlags() (err error) {
 	}
 	for i, v := range t.env {
 		if name, _, found := strings.Cut(v, "="); !found || name == "" {
-			return fmt.Errorf("--env number %d: write NAME=VALUE", i+1) // without a name, nothing shows whether it is a secret
+			return fmt.Errorf("--env number %d: write NAME=VALUE", i+1) // not quoted: a value without a name may be a secret
 		}
 	}
 	if t.servers, err = t.serversFromFlags(); err != nil {
@@ -127,14 +127,14 @@ func (t *trial) parseFlags() (err error) {
 	return err
 }
 
-// warn adds something that whoever reads the verdict should know.
+// warn adds a warning to the report, unless it is already there.
 func (t *trial) warn(text string) {
 	if !slices.Contains(t.report.Warnings, text) {
 		t.report.Warnings = append(t.report.Warnings, text)
 	}
 }
 
-// printLine prints a line of the report, unless the report is for a program.
+// printLine prints a labeled line of the report, unless --json is set.
 func (t *trial) printLine(what, format string, args ...any) {
 	if !t.json {
 		_, _ = fmt.Fprintf(t.out, "  %-10s %s\n", what, fmt.Sprintf(format, args...))

@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// giveUp is the end of a trial that has nothing to ask.
+// giveUp ends a trial that has no workload, with the verdict "undecided".
 func (t *trial) giveUp(err error) error {
 	why := stripAPIAdvice(err.Error())
 	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
@@ -38,7 +38,7 @@ func (t *trial) printWarnings() {
 	}
 }
 
-// conclude prints the verdict. It holds only if each kind of faults has met writes that were read back.
+// conclude prints the verdict. It is "holds" only if writes were read back under every fault group.
 func (t *trial) conclude(interrupted bool) error {
 	asked := t.warnOfGaps()
 	code, text := exitHolds, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))
@@ -88,12 +88,13 @@ func (t *trial) conclude(interrupted bool) error {
 	return exitError(code)
 }
 
-// missedWriteMessage says what was missing without faults. Only a person knows whether that is a loss.
+// missedWriteMessage describes the first write that could not be read back without faults. Only the user can decide
+// whether that is data loss.
 func (t *trial) missedWriteMessage() string {
 	return oneLine(t.missedWrites[0]) + ", for one client without faults. That is a bug, or a route that is not meant to keep what is written; --request names those that are"
 }
 
-// untested counts the routes and requests that write, and of which nothing is known.
+// untested counts the write routes and requests that were skipped or excluded.
 func (t *trial) untested() int {
 	count := len(t.skipped)
 	for _, r := range t.report.Requests {
@@ -104,7 +105,7 @@ func (t *trial) untested() int {
 	return count
 }
 
-// advice says what would let a trial test something.
+// advice suggests the flags that would let a trial test something.
 func (t *trial) advice() string {
 	switch {
 	case t.noHTTP || len(t.missedWrites) > 0 || t.report.ReadBack > 0 || len(t.report.Tried) == 0:
@@ -117,7 +118,7 @@ func (t *trial) advice() string {
 	return "; --request 'GET /path' names a read that shows what is written"
 }
 
-// warnOfGaps says what was not tested, and returns the number of requests.
+// warnOfGaps adds warnings about gaps in coverage, and returns the total number of requests.
 func (t *trial) warnOfGaps() (asked int) {
 	const limit = 8 // routes
 	answered := 0
@@ -149,7 +150,8 @@ func (t *trial) warnOfGaps() (asked int) {
 	return asked
 }
 
-// countRejected counts the requests that the program did not want: not those that met something else than they expected.
+// countRejected counts the requests that the program rejected as invalid or unauthorized. It ignores statuses such as
+// 404 and 409, which depend on the state of the data.
 func (t *trial) countRejected() (sum int) {
 	for answer, n := range t.report.Answers {
 		switch status, _ := strconv.Atoi(answer); status {
@@ -163,7 +165,7 @@ func (t *trial) countRejected() (sum int) {
 	return sum
 }
 
-// groupsCutShort names the faults that held, and had the time for a few runs only.
+// groupsCutShort names the fault groups that found no failure but had time for only a few runs.
 func (t *trial) groupsCutShort() string {
 	const few = 10
 	var names []string
