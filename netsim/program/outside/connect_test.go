@@ -50,7 +50,7 @@ func (u usersServer) unchanged(t *testing.T, name string, test func(t *testing.T
 }
 
 // open connects and returns a client of a new run. It leaves closing the session to Server.Close.
-func (u usersServer) open(t *testing.T) (*Server, *talker) {
+func (u usersServer) open(t *testing.T) (*Server, *testClient) {
 	t.Helper()
 	server, err := Connect(t.Context(), u.kind, u.address)
 	if err != nil {
@@ -62,8 +62,8 @@ func (u usersServer) open(t *testing.T) (*Server, *talker) {
 	return server, connected(u.kind, s)
 }
 
-// refused checks that Connect refuses the server with an error that contains want, and returns the error's text.
-func (u usersServer) refused(t *testing.T, want string) (text string) {
+// wantUnsafe checks that Connect refuses the server with an error that contains want, and returns the error's text.
+func (u usersServer) wantUnsafe(t *testing.T, want string) (text string) {
 	t.Helper()
 	u.unchanged(t, "refused", func(t *testing.T) {
 		server, err := Connect(t.Context(), u.kind, u.address)
@@ -119,9 +119,9 @@ func TestConnectMySQL(t *testing.T) {
 		for _, statement := range harmful {
 			c.ask(statement)
 		}
-		wantIn(t, c.says("truncate test_shop.orders"), "denied")
+		wantIn(t, c.replyText("truncate test_shop.orders"), "denied")
 		c.send(packet(0, append([]byte{comChangeUser}, "root\x00\x00test_shop\x00"...)))
-		wantIn(t, c.says("select current_user()"), shownName)
+		wantIn(t, c.replyText("select current_user()"), visibleName)
 		if r, _ := c.send(packet(1, append([]byte{comChangeUser}, "root\x00\x00test_shop\x00"...))); len(r.Data) > 4 && r.Data[4] != packetError {
 			t.Errorf("a command with a wrong sequence number got %q", r.Data)
 		}
@@ -130,18 +130,18 @@ func TestConnectMySQL(t *testing.T) {
 		}
 		dump := "-- dump\nCREATE DATABASE app; /* a */ create table t(a int); /* b */\n# c\nUSE app; insert into t values(41)"
 		must(0, server.Load(t.Context(), dump))
-		wantIn(t, connected(MySQL, must(server.Open(1))).says("select concat('a=', a) from t"), "a=41")
+		wantIn(t, connected(MySQL, must(server.Open(1))).replyText("select concat('a=', a) from t"), "a=41")
 	})
 	u.unchanged(t, "similar name", func(t *testing.T) {
 		_, c := u.open(t)
 		similar := strings.Replace(c.session.(*session).database.(*mysqlDatabase).name, "_", "x", 1)
 		exec("create database " + similar)
 		defer exec("drop database " + similar)
-		wantIn(t, c.says("create table "+similar+".t(a int)"), "denied")
+		wantIn(t, c.replyText("create table "+similar+".t(a int)"), "denied")
 	})
 	u.unchanged(t, "old login", func(t *testing.T) {
 		_, c := u.open(t)
-		old := &talker{c.session, must(c.session.Dial()), MySQL}
+		old := &testClient{c.session, must(c.session.Dial()), MySQL}
 		must(c.session.Settle())
 		old.link.Take()
 		if r, _ := old.send(packet(1, []byte("\x05\x00\x00\x00\x01root\x00\x00"))); len(r.Data) > 4 && r.Data[4] == packetOK {
@@ -162,7 +162,7 @@ func TestConnectMySQL(t *testing.T) {
 		"insert into mysql.db(host, db, user, drop_priv) values('%', 'test\\\\_%', '', 'Y'); flush privileges": `user = '' AND db = 'test\\_%'`,
 	} {
 		exec(grant)
-		_, remedies, _ := strings.Cut(u.refused(t, want), "\n")
+		_, remedies, _ := strings.Cut(u.wantUnsafe(t, want), "\n")
 		exec(remedies)
 		u.unchanged(t, "after the remedy", func(t *testing.T) { u.open(t) })
 	}
@@ -179,12 +179,12 @@ func TestConnectMySQL(t *testing.T) {
 	exec("create user ''@localhost; grant delete on test_shop.orders to ''@localhost; grant execute on procedure test_shop.wipe to ''@localhost")
 	u.unchanged(t, "table grants of the anonymous user are not inherited", func(t *testing.T) {
 		_, c := u.open(t)
-		wantIn(t, c.says("delete from test_shop.orders"), "denied")
-		wantIn(t, c.says("call test_shop.wipe()"), "denied")
+		wantIn(t, c.replyText("delete from test_shop.orders"), "denied")
+		wantIn(t, c.replyText("call test_shop.wipe()"), "denied")
 	})
 	xa := must(own.admin.Conn(t.Context()))
 	must(xa.ExecContext(t.Context(), "xa start 'order7'; insert into test_shop.orders values(7); xa end 'order7'; xa prepare 'order7'"))
-	u.refused(t, "order7")
+	u.wantUnsafe(t, "order7")
 	must(xa.ExecContext(t.Context(), "xa rollback 'order7'"))
 	must(0, xa.Close())
 	exec("create user helper@localhost; grant create, drop on *.* to helper@localhost")
@@ -221,10 +221,10 @@ func TestConnectPostgres(t *testing.T) {
 	u.unchanged(t, "statements", func(t *testing.T) {
 		server, c := u.open(t)
 		for _, statement := range harmful[1:] {
-			wantIn(t, c.says(statement), "ERROR")
+			wantIn(t, c.replyText(statement), "ERROR")
 		}
-		wantIn(t, c.says(harmful[0]), "DO")
-		wantIn(t, c.says("create table t(made timestamptz default now())"), "CREATE TABLE")
+		wantIn(t, c.replyText(harmful[0]), "DO")
+		wantIn(t, c.replyText("create table t(made timestamptz default now())"), "CREATE TABLE")
 		if err := server.Load(t.Context(), harmful...); !errors.As(err, new(*ScriptError)) {
 			t.Errorf("Load returned %v, want a ScriptError", err)
 		}
@@ -242,7 +242,7 @@ func TestConnectPostgres(t *testing.T) {
 		create view everyone as select 1; grant update on everyone to public;
 		 create extension postgres_fdw; grant usage on foreign data wrapper postgres_fdw to public;
 		grant alter system on parameter fsync to public`)
-	text := u.refused(t, "mighty()")
+	text := u.wantUnsafe(t, "mighty()")
 	for _, want := range []string{"lo_export", "everyone", "WRAPPER postgres_fdw", "PARAMETER fsync"} {
 		wantIn(t, text, want)
 	}

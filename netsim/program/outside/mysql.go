@@ -31,12 +31,12 @@ type mariadb struct {
 
 func startMySQL(ctx context.Context) (server *Server, err error) {
 	places := []string{"/opt/homebrew/opt/mariadb*/bin", "/usr/local/opt/mariadb*/bin"}
-	daemon, err1 := installed("mariadbd", places...)
-	install, err2 := installed("mariadb-install-db", places...)
+	daemon, err1 := findExecutable("mariadbd", places...)
+	install, err2 := findExecutable("mariadb-install-db", places...)
 	if errors.Join(err1, err2) != nil {
 		return nil, fmt.Errorf("MariaDB is %w", ErrNotInstalled)
 	}
-	h, err := newHome()
+	h, err := newServerProcess()
 	if err != nil {
 		return nil, err
 	}
@@ -140,11 +140,11 @@ func (m *mariadb) close() { _ = m.admin.Close() } // nothing more can be done
 
 // mysqlDatabase is that of a run.
 type mysqlDatabase struct {
-	server *mariadb
-	name   string
-	alias  string // what the program calls it
-	words  *rewriter
-	undo   []string // statements that remove what was created, oldest first
+	server   *mariadb
+	name     string
+	alias    string // what the program calls it
+	rewriter *rewriter
+	undo     []string // statements that remove what was created, oldest first
 }
 
 // run runs scripts as the user of the run.
@@ -156,7 +156,7 @@ func (d *mysqlDatabase) run(ctx context.Context, scripts []string) error {
 	defer func() { _ = db.Close() }()
 	var first error
 	for i, script := range scripts {
-		_, err := db.ExecContext(ctx, fmt.Sprintf("set timestamp = %d; %s", netsim.DefaultEpoch/1e9, d.inSimulation(script)))
+		_, err := db.ExecContext(ctx, fmt.Sprintf("set timestamp = %d; %s", netsim.DefaultEpoch/1e9, d.rewriteSQL(script)))
 		if err != nil && first == nil {
 			first = &ScriptError{i, err}
 		}
@@ -164,26 +164,26 @@ func (d *mysqlDatabase) run(ctx context.Context, scripts []string) error {
 	return first
 }
 
-// call notes the name by which the program knows its database.
-func (d *mysqlDatabase) call(alias string) {
+// setAlias notes the name by which the program knows its database.
+func (d *mysqlDatabase) setAlias(alias string) {
 	if alias != "" && alias != d.alias {
-		d.alias, d.words = alias, nil
+		d.alias, d.rewriter = alias, nil
 	}
 }
 
 // mysqlGap matches white space and comments, except the /*! comments that the server executes.
 const mysqlGap = `(?:\s|(?:--|#)[^\n]*\n|/\*(?:[^*!][^*]*)?\*+(?:[^/*][^*]*\*+)*/)*`
 
-// inSimulation rewrites a statement to use the database of the run, whichever one it names. This is a convenience:
+// rewriteSQL rewrites a statement to use the database of the run, whichever one it names. This is a convenience:
 // the privileges of the account protect the other databases.
-func (d *mysqlDatabase) inSimulation(sql string) string {
-	if d.words == nil {
-		alias := regexp.QuoteMeta(cmp.Or(d.alias, shownName))
+func (d *mysqlDatabase) rewriteSQL(sql string) string {
+	if d.rewriter == nil {
+		alias := regexp.QuoteMeta(cmp.Or(d.alias, visibleName))
 		words := newRewriter(mysqlLiterals, `(?:^|;)`+mysqlGap+`(?:(?:create|drop)\s+(?:database|schema)\b|use\s)[^;]*|`+
 			"(?:\\b(?:from|into|update|join|table|exists|references)\\s+)(?:`"+alias+"`|"+alias+`)\.`)
-		d.words = &words
+		d.rewriter = &words
 	}
-	return d.words.replace(sql, func(word string) string {
+	return d.rewriter.replace(sql, func(word string) string {
 		switch {
 		case word[0] == ';':
 			return "; do 0"
@@ -197,7 +197,7 @@ func (d *mysqlDatabase) inSimulation(sql string) string {
 func (d *mysqlDatabase) dial(ctx context.Context, l *link) (dialect, error) {
 	var err error
 	l.conn, err = new(net.Dialer).DialContext(ctx, d.server.config.Net, d.server.config.Addr)
-	return &mysqlLink{transaction: transaction{link: l}, database: d, prepared: map[uint32]string{}, open: []command{{kind: greeting}}}, err
+	return &mysqlLink{transaction: transaction{link: l}, database: d, prepared: map[uint32]string{}, pending: []command{{kind: greeting}}}, err
 }
 
 func (d *mysqlDatabase) tables(ctx context.Context) (count int, err error) {
@@ -205,8 +205,8 @@ func (d *mysqlDatabase) tables(ctx context.Context) (count int, err error) {
 	return count, err
 }
 
-// waits tells whether a connection waits for a lock. The tables of information_schema about InnoDB can be 0.1 s old.
-func (d *mysqlDatabase) waits(ctx context.Context, thread uint32) (bool, error) {
+// isBlocked tells whether a connection waits for a lock. The tables of information_schema about InnoDB can be 0.1 s old.
+func (d *mysqlDatabase) isBlocked(ctx context.Context, thread uint32) (bool, error) {
 	var state, status sql.NullString
 	err := d.server.admin.QueryRowContext(ctx, fmt.Sprint("select state from information_schema.processlist where id = ", thread)).Scan(&state)
 	if errors.Is(err, sql.ErrNoRows) {

@@ -13,14 +13,14 @@ import (
 // mysqlLink speaks the protocol of MySQL 4.1. It hides the later capabilities, so each result ends with an EOF packet.
 type mysqlLink struct {
 	transaction
-	database *mysqlDatabase
-	thread   uint32
-	loggedIn bool
-	clock    int64             // the second that the connection was told last
-	prepared map[uint32]string // statements by their ids
-	open     []command         // without a complete answer, the oldest first
-	ends     int               // the EOF packets that the answer still has
-	long     bool              // the next packet goes on with the last one
+	database    *mysqlDatabase
+	thread      uint32
+	loggedIn    bool
+	clock       int64             // the second that the connection was told last
+	prepared    map[uint32]string // statements by their ids
+	pending     []command         // without a complete answer, the oldest first
+	pendingEOFs int               // the EOF packets that the answer still has
+	continues   bool              // the next packet goes on with the last one
 }
 
 // command is one that the server answers.
@@ -35,14 +35,14 @@ const (
 	comChangeUser                                      = 0x11
 	comPrepare, comExecute, comLongData, comClose      = 0x16, 0x17, 0x18, 0x19
 	comFetch, comReset                                 = 0x1c, 0x1f
-	greeting, login, ownQuery                     byte = 0xf0, 0xf1, 0xf2
+	greeting, login, internalQuery                byte = 0xf0, 0xf1, 0xf2
 )
 
 // Capabilities.
 const (
 	withDatabase, protocol41, withPlugin, withLongAuth = 1 << 3, 1 << 9, 1 << 19, 1 << 21
 	// Compression, local files, TLS, attributes, tracking of sessions, results without EOF, and all that is later.
-	hidden = 1<<5 | 1<<7 | 1<<11 | 1<<20 | 0x1ff<<23
+	hiddenCapabilities = 1<<5 | 1<<7 | 1<<11 | 1<<20 | 0x1ff<<23
 )
 
 // First bytes of packets, and flags of the server's status.
@@ -51,16 +51,16 @@ const (
 	inTransaction, moreResults, withCursor = 0x01, 0x08, 0x40
 )
 
-const longestPacket = 1<<24 - 1
+const maxPacketSize = 1<<24 - 1
 
 var le = binary.LittleEndian
 
 // mysqlPacket cuts the first packet off.
 func mysqlPacket(data []byte) (number byte, body, rest []byte, whole bool) {
-	if len(data) < 4 || len(data) < 4+int(le.Uint32(data)&longestPacket) {
+	if len(data) < 4 || len(data) < 4+int(le.Uint32(data)&maxPacketSize) {
 		return 0, nil, data, false
 	}
-	end := 4 + le.Uint32(data)&longestPacket
+	end := 4 + le.Uint32(data)&maxPacketSize
 	return data[3], data[4:end], data[end:], true
 }
 
@@ -70,35 +70,35 @@ func packet(number byte, body []byte) []byte {
 
 func (c *mysqlLink) send(context.Context) error {
 	for l := c.link; ; {
-		number, body, rest, whole := mysqlPacket(l.asked)
+		number, body, rest, whole := mysqlPacket(l.fromClient)
 		if !whole {
 			return nil
 		}
-		l.asked = rest
+		l.fromClient = rest
 		switch {
 		case !c.loggedIn:
-			c.loggedIn, body = true, c.logIn(body)
-			c.open = append(c.open, command{kind: login})
+			c.loggedIn, body = true, c.rewriteLogin(body)
+			c.pending = append(c.pending, command{kind: login})
 		case number == 0 && len(body) > 0:
-			body = c.request(bytes.ReplaceAll(body, []byte(shownName), []byte(c.database.name)))
+			body = c.request(bytes.ReplaceAll(body, []byte(visibleName), []byte(c.database.name)))
 		}
 		l.write(packet(number, body))
 	}
 }
 
-// logIn is the client's answer to the greeting, as the user of the run.
-func (c *mysqlLink) logIn(body []byte) []byte {
+// rewriteLogin is the client's answer to the greeting, as the user of the run.
+func (c *mysqlLink) rewriteLogin(body []byte) []byte {
 	const fixed = 32
 	if len(body) <= fixed || le.Uint32(body)&protocol41 == 0 {
 		return nil // the server rejects this; an older form of login could name another user
 	}
-	can := le.Uint32(body)
+	capabilities := le.Uint32(body)
 	_, rest, _ := bytes.Cut(body[fixed:], []byte{0})
-	if len(rest) > 0 && can&withDatabase != 0 && 1+int(rest[0]) < len(rest) { // the proof of the password comes first
+	if len(rest) > 0 && capabilities&withDatabase != 0 && 1+int(rest[0]) < len(rest) { // the proof of the password comes first
 		alias, _, _ := bytes.Cut(rest[1+int(rest[0]):], []byte{0})
-		c.database.call(string(alias))
+		c.database.setAlias(string(alias))
 	}
-	own := append(le.AppendUint32(nil, can&^(hidden|withLongAuth)|withDatabase|withPlugin), body[4:9]...)
+	own := append(le.AppendUint32(nil, capabilities&^(hiddenCapabilities|withLongAuth)|withDatabase|withPlugin), body[4:9]...)
 	own = append(own, make([]byte, fixed-len(own))...)
 	return fmt.Appendf(own, "%s\x00\x00%[1]s\x00mysql_native_password\x00", c.database.name)
 }
@@ -115,11 +115,11 @@ func (c *mysqlLink) request(body []byte) []byte {
 	case comReset:
 		c.clock = 0
 	case comInitDB:
-		c.database.call(string(body[1:]))
+		c.database.setAlias(string(body[1:]))
 		body = append([]byte{comInitDB}, c.database.name...)
 	case comQuery, comPrepare:
-		if asked.sql = string(body[1:]); len(body) < longestPacket/2 {
-			body = append([]byte{asked.kind}, c.database.inSimulation(asked.sql)...)
+		if asked.sql = string(body[1:]); len(body) < maxPacketSize/2 {
+			body = append([]byte{asked.kind}, c.database.rewriteSQL(asked.sql)...)
 		}
 	case comExecute:
 		if len(body) >= 5 {
@@ -129,7 +129,7 @@ func (c *mysqlLink) request(body []byte) []byte {
 	if asked.sql != "" {
 		c.setClock()
 	}
-	c.open = append(c.open, asked)
+	c.pending = append(c.pending, asked)
 	return body
 }
 
@@ -143,28 +143,28 @@ func (c *mysqlLink) setClock() {
 	if c.clock == 0 {
 		sql += fmt.Sprintf(", rand_seed1 = %d, rand_seed2 = %d", c.link.seed(), c.link.seed()/3)
 	}
-	c.clock, c.open = second, append(c.open, command{kind: ownQuery})
+	c.clock, c.pending = second, append(c.pending, command{kind: internalQuery})
 	c.link.write(packet(0, append([]byte{comQuery}, sql...)))
 }
 
-func (c *mysqlLink) owes() bool { return len(c.open) > 0 }
+func (c *mysqlLink) hasPending() bool { return len(c.pending) > 0 }
 
 func (c *mysqlLink) receive() {
 	for l := c.link; ; {
-		number, body, rest, whole := mysqlPacket(l.heard)
+		number, body, rest, whole := mysqlPacket(l.fromServer)
 		if !whole {
 			return
 		}
-		l.heard = rest
-		continued := c.long
-		c.long = len(body) == longestPacket
-		if !continued && len(c.open) > 0 && len(body) > 0 {
-			switch c.open[0].kind {
-			case ownQuery:
-				c.open = c.open[1:]
+		l.fromServer = rest
+		continued := c.continues
+		c.continues = len(body) == maxPacketSize
+		if !continued && len(c.pending) > 0 && len(body) > 0 {
+			switch c.pending[0].kind {
+			case internalQuery:
+				c.pending = c.pending[1:]
 				continue
 			case greeting:
-				c.greet(body)
+				c.rewriteGreeting(body)
 			case login:
 				if body[0] != packetOK && body[0] != packetError { // it asks for another proof of the empty password
 					if body[0] == packetEOF {
@@ -172,18 +172,18 @@ func (c *mysqlLink) receive() {
 					}
 					continue
 				}
-				number, c.open = 2, c.open[1:]
+				number, c.pending = 2, c.pending[1:]
 			default:
 				c.response(body)
 			}
 		}
-		l.answer(packet(number, bytes.ReplaceAll(body, []byte(c.database.name), []byte(shownName))))
+		l.toClient(packet(number, bytes.ReplaceAll(body, []byte(c.database.name), []byte(visibleName))))
 	}
 }
 
-// greet takes out of the server's first packet what differs each time, and the hidden capabilities.
-func (c *mysqlLink) greet(body []byte) {
-	c.open = c.open[1:]
+// rewriteGreeting takes out of the server's first packet what differs each time, and the hidden capabilities.
+func (c *mysqlLink) rewriteGreeting(body []byte) {
+	c.pending = c.pending[1:]
 	_, rest, _ := bytes.Cut(body, []byte{0}) // after the version
 	if body[0] == packetError || len(rest) < 43 {
 		return
@@ -192,51 +192,51 @@ func (c *mysqlLink) greet(body []byte) {
 	le.PutUint32(rest, uint32(c.link.number))
 	copy(rest[4:12], "sequitur") // the salt is in two parts
 	copy(rest[31:43], "simulatedrun")
-	le.PutUint16(rest[13:], le.Uint16(rest[13:])&^(hidden&0xffff))
-	le.PutUint16(rest[18:], le.Uint16(rest[18:])&^(hidden>>16))
+	le.PutUint16(rest[13:], le.Uint16(rest[13:])&^(hiddenCapabilities&0xffff))
+	le.PutUint16(rest[18:], le.Uint16(rest[18:])&^(hiddenCapabilities>>16))
 	clear(rest[21:31]) // the capabilities of MariaDB
 }
 
 // response notes what a packet of an answer ends.
 func (c *mysqlLink) response(body []byte) {
-	asked := &c.open[0]
+	asked := &c.pending[0]
 	if asked.kind == comFetch {
-		c.ends = 1
+		c.pendingEOFs = 1
 	}
 	switch {
 	case body[0] == packetError:
 		const head, deadlock = 9, 1213
 		c.failed(string(body[min(head, len(body)):]))
 		if len(body) > 2 && le.Uint16(body[1:]) == deadlock {
-			c.undone()
+			c.rolledBack()
 		}
-		c.ends, c.open = 0, c.open[1:]
-	case c.ends > 0:
+		c.pendingEOFs, c.pending = 0, c.pending[1:]
+	case c.pendingEOFs > 0:
 		if body[0] != packetEOF || len(body) != 5 {
 			return
 		}
 		status := le.Uint16(body[3:])
-		if c.ends--; asked.kind == comPrepare && c.ends == 0 {
-			c.open = c.open[1:]
-		} else if asked.kind != comPrepare && (c.ends == 0 || status&withCursor != 0) {
+		if c.pendingEOFs--; asked.kind == comPrepare && c.pendingEOFs == 0 {
+			c.pending = c.pending[1:]
+		} else if asked.kind != comPrepare && (c.pendingEOFs == 0 || status&withCursor != 0) {
 			c.result(status)
 		}
 	case asked.kind == comPrepare && len(body) >= 9:
 		c.prepared[le.Uint32(body[1:])] = asked.sql
-		if c.ends = int(min(1, le.Uint16(body[5:])) + min(1, le.Uint16(body[7:]))); c.ends == 0 { // columns, parameters
-			c.open = c.open[1:]
+		if c.pendingEOFs = int(min(1, le.Uint16(body[5:])) + min(1, le.Uint16(body[7:]))); c.pendingEOFs == 0 { // columns, parameters
+			c.pending = c.pending[1:]
 		}
 	case body[0] == packetOK:
-		c.result(le.Uint16(append(slices.Clone(afterNumber(afterNumber(body[1:]))), 0, 0)))
+		c.result(le.Uint16(append(slices.Clone(skipLengthEncoded(skipLengthEncoded(body[1:]))), 0, 0)))
 	case asked.kind == comQuery || asked.kind == comExecute:
-		c.ends = 2 // after the columns, and after the rows
+		c.pendingEOFs = 2 // after the columns, and after the rows
 	default:
-		c.open = c.open[1:]
+		c.pending = c.pending[1:]
 	}
 }
 
-// afterNumber skips a number of variable length.
-func afterNumber(data []byte) []byte {
+// skipLengthEncoded skips a number of variable length.
+func skipLengthEncoded(data []byte) []byte {
 	if len(data) == 0 {
 		return nil
 	}
@@ -245,22 +245,22 @@ func afterNumber(data []byte) []byte {
 
 // result notes the end of a statement.
 func (c *mysqlLink) result(status uint16) {
-	c.ran(c.open[0].sql)
-	if c.ends, c.open[0].sql = 0, ""; status&inTransaction == 0 {
+	c.ran(c.pending[0].sql)
+	if c.pendingEOFs, c.pending[0].sql = 0, ""; status&inTransaction == 0 {
 		c.idle()
 	}
 	if status&moreResults == 0 {
-		c.open = c.open[1:]
+		c.pending = c.pending[1:]
 	}
 }
 
-func (c *mysqlLink) waits(ctx context.Context) (bool, error) {
-	return c.database.waits(ctx, c.thread)
+func (c *mysqlLink) isBlocked(ctx context.Context) (bool, error) {
+	return c.database.isBlocked(ctx, c.thread)
 }
 
-func (c *mysqlLink) sound() {}
+func (c *mysqlLink) pollPushes() {}
 
-// leave resets the connection first: the server would close it before it rolls back.
-func (c *mysqlLink) leave() {
-	c.link.bid(append(packet(0, []byte{comReset}), packet(0, []byte{comQuit})...))
+// disconnect resets the connection first: the server would close it before it rolls back.
+func (c *mysqlLink) disconnect() {
+	c.link.quit(append(packet(0, []byte{comReset}), packet(0, []byte{comQuit})...))
 }

@@ -33,15 +33,15 @@ func started(t *testing.T, kind Kind) *Server {
 	return server
 }
 
-// talker is a client that sends one thing at a time, and never waits.
-type talker struct {
+// testClient is a client that sends one thing at a time, and never waits.
+type testClient struct {
 	session program.Session
 	link    program.Link
 	kind    Kind
 }
 
-func connected(kind Kind, s program.Session) *talker {
-	c := &talker{s, must(s.Dial()), kind}
+func connected(kind Kind, s program.Session) *testClient {
+	c := &testClient{s, must(s.Dial()), kind}
 	must(s.Settle())
 	switch kind {
 	case Postgres:
@@ -55,12 +55,12 @@ func connected(kind Kind, s program.Session) *talker {
 	return c
 }
 
-func (c *talker) send(data []byte) (r program.Reply, waits bool) {
+func (c *testClient) send(data []byte) (r program.Reply, waits bool) {
 	waits = must(true, c.link.Send(data)) && must(c.session.Settle())
 	return c.link.Take(), waits
 }
 
-func (c *talker) ask(text string) (r program.Reply, waits bool) {
+func (c *testClient) ask(text string) (r program.Reply, waits bool) {
 	switch c.kind {
 	case Postgres:
 		return c.send(must((&pgproto3.Query{String: text}).Encode(nil)))
@@ -71,7 +71,7 @@ func (c *talker) ask(text string) (r program.Reply, waits bool) {
 	}
 }
 
-func (c *talker) says(text string) string {
+func (c *testClient) replyText(text string) string {
 	r, _ := c.ask(text)
 	return string(r.Data)
 }
@@ -96,7 +96,7 @@ func TestSQL(t *testing.T) {
 			for _, seed := range []uint64{1, 1, 2} {
 				s := must(server.Open(seed))
 				s.Pass(netsim.DefaultEpoch + int64(36*time.Hour))
-				answers = append(answers, connected(kind, s).says(moment))
+				answers = append(answers, connected(kind, s).replyText(moment))
 				locks(t, kind, s)
 				s.Close()
 			}
@@ -111,7 +111,7 @@ func TestSQL(t *testing.T) {
 // locks lets transactions wait for each other. It fails if an earlier run has left something.
 func locks(t *testing.T, kind Kind, s program.Session) {
 	a, b := connected(kind, s), connected(kind, s)
-	wantIn(t, a.says("select concat('sum ', sum(sum)) from accounts"), "sum 0")
+	wantIn(t, a.replyText("select concat('sum ', sum(sum)) from accounts"), "sum 0")
 	a.ask("begin")
 	if r, _ := a.ask("update accounts set sum = 100 where id = 1"); r.Committed || len(r.Steps) != 1 {
 		t.Errorf("within a transaction: %+v", r)
@@ -124,7 +124,7 @@ func locks(t *testing.T, kind Kind, s program.Session) {
 		t.Fatal("a connection that has ended keeps its lock")
 	}
 	a = connected(kind, s)
-	for i, c := range []*talker{a, b} {
+	for i, c := range []*testClient{a, b} {
 		c.ask("begin")
 		c.ask(fmt.Sprint("update accounts set sum = sum + 1 where id = ", i+1))
 	}
@@ -140,7 +140,7 @@ func locks(t *testing.T, kind Kind, s program.Session) {
 	if r, _ := a.ask("commit"); !r.Committed {
 		t.Errorf("a commit: %+v", r)
 	}
-	wantIn(t, a.says("select concat('sum ', sum(sum)) from accounts"), "sum 9")
+	wantIn(t, a.replyText("select concat('sum ', sum(sum)) from accounts"), "sum 9")
 	slow := map[Kind]string{Postgres: "select 'late', pg_sleep(0.05)", MySQL: "select 'late', sleep(0.05)"}[kind]
 	if r, waits := a.ask(slow); waits || !strings.Contains(string(r.Data), "late") {
 		t.Errorf("a slow statement is taken for one that waits: %+v", r)
@@ -159,10 +159,10 @@ func TestOwnName(t *testing.T) {
 	s := must(server.Open(1))
 	defer s.Close()
 	c := connected(MySQL, s)
-	wantIn(t, c.says("select database()"), shownName)
+	wantIn(t, c.replyText("select database()"), visibleName)
 	prepared, _ := c.send(packet(0, append([]byte{comPrepare}, "select table_name from information_schema.tables where table_schema = ?"...)))
 	const text = 0xfe // the type of the parameter
-	r, _ := c.send(packet(0, slices.Concat([]byte{comExecute}, prepared.Data[5:9], []byte{0, 1, 0, 0, 0, 0, 1, text, 0, byte(len(shownName))}, []byte(shownName))))
+	r, _ := c.send(packet(0, slices.Concat([]byte{comExecute}, prepared.Data[5:9], []byte{0, 1, 0, 0, 0, 0, 1, text, 0, byte(len(visibleName))}, []byte(visibleName))))
 	wantIn(t, string(r.Data), "accounts")
 }
 
@@ -175,7 +175,7 @@ func TestRedis(t *testing.T) {
 	if r, _ := a.ask("SET lock 1 EX 100"); !r.Committed {
 		t.Errorf("a write: %+v", r)
 	}
-	wantIn(t, connected(Redis, other).says("EXISTS lock"), ":0")
+	wantIn(t, connected(Redis, other).replyText("EXISTS lock"), ":0")
 	if _, waits := b.ask("BLPOP jobs 0"); !waits {
 		t.Error("an empty list has an item")
 	}
@@ -183,10 +183,10 @@ func TestRedis(t *testing.T) {
 	wantIn(t, string(b.link.Take().Data), "first")
 	b.ask("BLPOP jobs 50")
 	s.Pass(netsim.DefaultEpoch + int64(60*time.Second))
-	wantIn(t, a.says("EXISTS lock"), ":1")
+	wantIn(t, a.replyText("EXISTS lock"), ":1")
 	wantIn(t, string(b.link.Take().Data), "*-1")
 	s.Pass(netsim.DefaultEpoch + int64(130*time.Second))
-	wantIn(t, a.says("EXISTS lock"), ":0")
+	wantIn(t, a.replyText("EXISTS lock"), ":0")
 	b.ask("SUBSCRIBE news")
 	a.ask("PUBLISH news today")
 	if got := string(b.link.Take().Data); !strings.Contains(got, "today") || strings.Contains(got, marker) {
@@ -201,7 +201,7 @@ func TestInSimulation(t *testing.T) {
 		`select E'it\'s now()', current_date`:                  `select E'it\'s now()', cast(netsim.now() as date)`,
 		"CREATE DATABASE shop; select 1":                       "do 'begin end'; select 1",
 	} {
-		if got, _ := inSimulation(sql); got != want {
+		if got, _ := rewritePostgres(sql); got != want {
 			t.Errorf("%s becomes %s", sql, got)
 		}
 	}

@@ -20,16 +20,16 @@ import (
 
 // postgres has a role for programs, and a template from which each run's database is copied.
 type postgres struct {
-	mutex sync.Mutex
-	admin *pgconn.PgConn
-	login *pgconn.Config // of admin
-	own   bool           // this package started the server
-	role  *pgconn.Config // its name is that of the template, too
-	timed bool           // the template reads the clock
+	mutex     sync.Mutex
+	admin     *pgconn.PgConn
+	login     *pgconn.Config // of admin
+	own       bool           // this package started the server
+	role      *pgconn.Config // its name is that of the template, too
+	usesClock bool           // the template reads the clock
 }
 
 func startPostgres(ctx context.Context) (server *Server, err error) {
-	initdb, err := installed("initdb", "/usr/lib/postgresql/*/bin", "/usr/pgsql-*/bin", "/opt/homebrew/opt/postgresql*/bin",
+	initdb, err := findExecutable("initdb", "/usr/lib/postgresql/*/bin", "/usr/pgsql-*/bin", "/opt/homebrew/opt/postgresql*/bin",
 		"/usr/local/opt/postgresql*/bin", "/Applications/Postgres.app/Contents/Versions/*/bin")
 	if err == nil {
 		initdb, err = filepath.EvalSymlinks(initdb) // the server is beside it
@@ -37,7 +37,7 @@ func startPostgres(ctx context.Context) (server *Server, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("PostgreSQL is %w", ErrNotInstalled)
 	}
-	h, err := newHome()
+	h, err := newServerProcess()
 	if err != nil {
 		return nil, err
 	}
@@ -83,11 +83,11 @@ func connectPostgres(ctx context.Context, address string, own bool) (*Server, er
 		return nil, err
 	}
 	p.role.User, p.role.Password = newName(), rand.Text()
-	rights := ""
+	privileges := ""
 	if own {
-		rights = " superuser"
+		privileges = " superuser"
 	}
-	if err := p.exec(ctx, fmt.Sprintf("create role %s login password '%s'%s", p.role.User, p.role.Password, rights)); err != nil {
+	if err := p.exec(ctx, fmt.Sprintf("create role %s login password '%s'%s", p.role.User, p.role.Password, privileges)); err != nil {
 		_ = p.admin.Close(ctx)
 		return nil, fmt.Errorf("%s cannot create the role that programs run as: %w", config.User, err)
 	}
@@ -125,9 +125,9 @@ func (p *postgres) connect(ctx context.Context, name string, parameters map[stri
 	return pgconn.ConnectConfig(ctx, config)
 }
 
-// simulated are the functions that take the place of the server's clock and of its random UUIDs. A sequence
+// simulatedFunctions are the functions that take the place of the server's clock and of its random UUIDs. A sequence
 // holds the time because no transaction hides its changes.
-const simulated = `create schema netsim;
+const simulatedFunctions = `create schema netsim;
 create sequence netsim.clock start 1767225600000000;
 create function netsim.now() returns timestamptz stable language sql
 	as 'select to_timestamp(0) + last_value * interval ''1 microsecond'' from netsim.clock';
@@ -138,8 +138,8 @@ grant all on schema netsim to public; grant all on sequence netsim.clock to publ
 var postgresWords = newRewriter(postgresLiterals, `\b(?:pg_catalog\.|public\.)?(?:now|(?:transaction|statement|clock)_timestamp|gen_random_uuid|uuid_generate_v4)\s*\(\s*\)|`+
 	`\b(?:current_timestamp|localtimestamp)\b(?:\s*\(\s*\d\s*\))?|\bcurrent_date\b|\b(?:create|drop)\s+database\b[^;]*`)
 
-// inSimulation is a statement with the simulated clock and UUIDs. The database that it creates or drops is left alone.
-func inSimulation(sql string) (changed string, timed bool) {
+// rewritePostgres is a statement with the simulated clock and UUIDs. The database that it creates or drops is left alone.
+func rewritePostgres(sql string) (changed string, timed bool) {
 	changed = postgresWords.replace(sql, func(word string) string {
 		switch {
 		case strings.Contains(word, "database"):
@@ -170,16 +170,16 @@ func (p *postgres) load(ctx context.Context, scripts []string) error {
 		}
 	}
 	var first error
-	for i, script := range append([]string{simulated}, scripts...) {
+	for i, script := range append([]string{simulatedFunctions}, scripts...) {
 		conn, err := p.connect(ctx, name, nil) // a script may change the settings of its connection
 		if err != nil {
 			return err
 		}
-		script, timed := inSimulation(concurrently.replace(script, func(string) string { return "" }))
+		script, timed := rewritePostgres(concurrently.replace(script, func(string) string { return "" }))
 		if i == 0 {
-			script, timed, p.timed = simulated, false, false
+			script, timed, p.usesClock = simulatedFunctions, false, false
 		}
-		p.timed = p.timed || timed
+		p.usesClock = p.usesClock || timed
 		err = runScript(ctx, conn, "select setseed(0.0"+strconv.Itoa(i)+"1);"+script)
 		if err != nil { // what does not depend on the failure may be enough
 			for _, statement := range append([]string{"rollback"}, statements(script)...) {
@@ -219,37 +219,37 @@ func (p *postgres) drop(ctx context.Context, name string) error {
 }
 
 func (p *postgres) open(ctx context.Context, s *session) (database, error) {
-	d := &postgresDatabase{server: p, session: s, name: newName(), timed: p.timed}
+	d := &postgresDatabase{server: p, session: s, name: newName(), usesClock: p.usesClock}
 	if err := p.exec(ctx, "create database "+d.name+" template "+p.role.User+" owner "+p.role.User); err != nil {
 		return nil, err
 	}
 	var err error
-	if d.watch, err = p.connect(ctx, d.name, nil); err != nil {
+	if d.control, err = p.connect(ctx, d.name, nil); err != nil {
 		return nil, errors.Join(err, p.drop(ctx, d.name))
 	}
 	return d, nil
 }
 
 func (p *postgres) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	_ = errors.Join(p.drop(ctx, p.role.User), p.exec(ctx, "drop role "+p.role.User), p.admin.Close(ctx)) // nothing more can be done
 }
 
 // postgresDatabase is that of a run.
 type postgresDatabase struct {
-	server  *postgres
-	session *session
-	name    string
-	watch   *pgconn.PgConn // sets the clock, and asks who waits
-	idle    []*backend
-	timed   bool  // some statement reads the clock
-	wall    int64 // what it shows
+	server    *postgres
+	session   *session
+	name      string
+	control   *pgconn.PgConn // sets the clock, and asks who waits
+	idle      []*backend
+	usesClock bool  // some statement reads the clock
+	wall      int64 // what it shows
 }
 
-// ask returns the one value of a query.
-func (d *postgresDatabase) ask(ctx context.Context, format string, args ...any) (string, error) {
-	results, err := d.watch.Exec(ctx, fmt.Sprintf(format, args...)).ReadAll()
+// queryValue returns the one value of a query.
+func (d *postgresDatabase) queryValue(ctx context.Context, format string, args ...any) (string, error) {
+	results, err := d.control.Exec(ctx, fmt.Sprintf(format, args...)).ReadAll()
 	if err != nil {
 		return "", err
 	}
@@ -257,9 +257,9 @@ func (d *postgresDatabase) ask(ctx context.Context, format string, args ...any) 
 }
 
 func (d *postgresDatabase) setClock(ctx context.Context) (err error) {
-	if d.timed && d.wall != d.session.wall {
+	if d.usesClock && d.wall != d.session.wall {
 		d.wall = d.session.wall
-		_, err = d.ask(ctx, "select setval('netsim.clock', %d)", d.wall/1000)
+		_, err = d.queryValue(ctx, "select setval('netsim.clock', %d)", d.wall/1000)
 	}
 	return err
 }
@@ -269,7 +269,7 @@ func (d *postgresDatabase) dial(_ context.Context, l *link) (dialect, error) {
 }
 
 func (d *postgresDatabase) tables(ctx context.Context) (int, error) {
-	count, err := d.ask(ctx, "select count(*) from pg_stat_user_tables")
+	count, err := d.queryValue(ctx, "select count(*) from pg_stat_user_tables")
 	if err != nil {
 		return 0, err
 	}
@@ -280,5 +280,5 @@ func (d *postgresDatabase) close(ctx context.Context) {
 	for _, b := range d.idle {
 		_ = b.conn.Close()
 	}
-	_ = errors.Join(d.watch.Close(ctx), d.server.drop(ctx, d.name)) // nothing more can be done
+	_ = errors.Join(d.control.Close(ctx), d.server.drop(ctx, d.name)) // nothing more can be done
 }

@@ -21,20 +21,20 @@ type postgresLink struct {
 	*backend
 	prepared map[string]string // statements by their names
 	bound    string            // the statement that is executed next
-	open     []owed            // messages without a complete answer, the oldest first
+	pending  []pendingMessage  // messages without a complete answer, the oldest first
 	copying  bool              // the server waits for rows of COPY
 	skipping bool              // after an error the server ignores all up to the next Sync
 	listens  bool
 	blocked  time.Time // since when it is known to wait; zero: it is not
 }
 
-// owed is a message that the server answers.
-type owed struct {
+// pendingMessage is a message that the server answers.
+type pendingMessage struct {
 	kind byte // as in the protocol; sounding is a Sync of this package
 	sql  string
 }
 
-const sounding = 0
+const internalSync = 0
 
 // deadlockTimeout is how long a statement waits before the server looks for a deadlock. The world goes on only after
 // that, so the statement that closes a cycle is the one that fails.
@@ -44,30 +44,30 @@ var be = binary.BigEndian
 
 func (c *postgresLink) send(ctx context.Context) error {
 	l := c.link
-	for l.conn == nil && !l.reply.Ended && len(l.asked) >= 8 {
-		length := int(be.Uint32(l.asked))
+	for l.conn == nil && !l.reply.Ended && len(l.fromClient) >= 8 {
+		length := int(be.Uint32(l.fromClient))
 		if length < 8 || length > 10_000 {
 			l.end()
 		}
-		if l.reply.Ended || length > len(l.asked) {
+		if l.reply.Ended || length > len(l.fromClient) {
 			return nil
 		}
-		message := l.asked[4:length]
-		l.asked = l.asked[length:]
-		if err := c.greet(ctx, message); err != nil {
+		message := l.fromClient[4:length]
+		l.fromClient = l.fromClient[length:]
+		if err := c.handleStartup(ctx, message); err != nil {
 			return err
 		}
 	}
 	var out []byte
 	for l.conn != nil {
-		kind, body, rest, whole := postgresMessage(l.asked)
+		kind, body, rest, whole := postgresMessage(l.fromClient)
 		if !whole {
 			break
 		}
-		if l.asked = rest; kind == 'X' { // the client closes the connection next
+		if l.fromClient = rest; kind == 'X' { // the client closes the connection next
 			continue
 		}
-		body = c.request(kind, bytes.ReplaceAll(body, []byte(shownName), []byte(c.database.name)))
+		body = c.request(kind, bytes.ReplaceAll(body, []byte(visibleName), []byte(c.database.name)))
 		out = append(be.AppendUint32(append(out, kind), uint32(len(body)+4)), body...)
 	}
 	err := c.database.setClock(ctx)
@@ -94,8 +94,8 @@ func (c *postgresLink) request(kind byte, body []byte) []byte {
 	first, rest, _ := bytes.Cut(body, []byte{0})
 	second, more, _ := bytes.Cut(rest, []byte{0})
 	rewritten := func(sql []byte) []byte {
-		changed, timed := inSimulation(string(sql))
-		c.database.timed, c.listens = c.database.timed || timed, c.listens || listens.Match(sql)
+		changed, timed := rewritePostgres(string(sql))
+		c.database.usesClock, c.listens = c.database.usesClock || timed, c.listens || listens.Match(sql)
 		return append([]byte(changed), 0)
 	}
 	sql := ""
@@ -116,36 +116,36 @@ func (c *postgresLink) request(kind byte, body []byte) []byte {
 		c.skipping = false
 	}
 	if strings.IndexByte("QPBDECSFH", kind) >= 0 && !c.skipping && !c.copying {
-		c.open = append(c.open, owed{kind, sql})
+		c.pending = append(c.pending, pendingMessage{kind, sql})
 	}
 	return body
 }
 
-// owes is false for messages that no Sync or Flush follows: the server holds their answers back.
-func (c *postgresLink) owes() bool {
-	for len(c.open) > 0 && c.open[0].kind == 'H' {
-		c.open = c.open[1:]
+// hasPending is false for messages that no Sync or Flush follows: the server holds their answers back.
+func (c *postgresLink) hasPending() bool {
+	for len(c.pending) > 0 && c.pending[0].kind == 'H' {
+		c.pending = c.pending[1:]
 	}
-	return !c.copying && slices.ContainsFunc(c.open, func(o owed) bool { return o.ready() || o.kind == 'H' })
+	return !c.copying && slices.ContainsFunc(c.pending, func(o pendingMessage) bool { return o.ready() || o.kind == 'H' })
 }
 
 // ready tells whether the answer to the message ends with ReadyForQuery.
-func (o owed) ready() bool {
-	return o.kind == 'Q' || o.kind == 'S' || o.kind == 'F' || o.kind == sounding
+func (o pendingMessage) ready() bool {
+	return o.kind == 'Q' || o.kind == 'S' || o.kind == 'F' || o.kind == internalSync
 }
 
 func (c *postgresLink) receive() {
 	for l := c.link; ; {
-		kind, body, rest, whole := postgresMessage(l.heard)
+		kind, body, rest, whole := postgresMessage(l.fromServer)
 		if !whole {
 			return
 		}
 		c.blocked = time.Time{}
-		c.owes() // drops the Flush before it
+		c.hasPending() // drops the Flush before it
 		if c.response(kind, body) {
-			l.answer(bytes.ReplaceAll(l.heard[:len(l.heard)-len(rest)], []byte(c.database.name), []byte(shownName)))
+			l.toClient(bytes.ReplaceAll(l.fromServer[:len(l.fromServer)-len(rest)], []byte(c.database.name), []byte(visibleName)))
 		}
-		l.heard = rest
+		l.fromServer = rest
 	}
 }
 
@@ -155,46 +155,46 @@ func (c *postgresLink) response(kind byte, body []byte) bool {
 		clear(body[:4]) // the process that has sent the notification
 	}
 	if kind == 'T' {
-		withoutTables(body)
+		clearTableOIDs(body)
 	}
-	if len(c.open) == 0 {
+	if len(c.pending) == 0 {
 		return true
 	}
-	first := c.open[0]
+	first := c.pending[0]
 	switch kind {
 	case 'Z':
 		if string(body) == "I" {
 			c.idle()
 		}
-		c.open = c.open[slices.IndexFunc(c.open, owed.ready)+1:]
-		return first.kind != sounding
+		c.pending = c.pending[slices.IndexFunc(c.pending, pendingMessage.ready)+1:]
+		return first.kind != internalSync
 	case 'E':
-		var refusal pgproto3.ErrorResponse
-		_ = refusal.Decode(body) // the client will say so
-		c.failed(refusal.Message)
-		c.undone()
-		next := slices.IndexFunc(c.open, owed.ready)
+		var pgErr pgproto3.ErrorResponse
+		_ = pgErr.Decode(body) // the client will say so
+		c.failed(pgErr.Message)
+		c.rolledBack()
+		next := slices.IndexFunc(c.pending, pendingMessage.ready)
 		if c.copying, c.skipping = false, next < 0; c.skipping {
-			next = len(c.open)
+			next = len(c.pending)
 		}
-		c.open = c.open[next:]
+		c.pending = c.pending[next:]
 	case 'G':
 		c.copying, c.changed = true, true
-		c.open = c.open[:1] // the server ignores a Sync until the rows are there
+		c.pending = c.pending[:1] // the server ignores a Sync until the rows are there
 	case 'C', '1', '2', '3', 'T', 'n', 'I', 's':
 		if kind == 'C' {
 			c.ran(first.sql)
-			c.open[0].sql = "" // of several statements in one query the first is told
+			c.pending[0].sql = "" // of several statements in one query the first is told
 		}
 		if !first.ready() {
-			c.open = c.open[1:]
+			c.pending = c.pending[1:]
 		}
 	}
 	return true
 }
 
-// withoutTables clears the numbers of tables in a RowDescription: each database has other ones.
-func withoutTables(body []byte) {
+// clearTableOIDs clears the numbers of tables in a RowDescription: each database has other ones.
+func clearTableOIDs(body []byte) {
 	const head, fixed = 2, 18
 	for rest := body[min(head, len(body)):]; ; rest = rest[fixed:] {
 		if _, rest, _ = bytes.Cut(rest, []byte{0}); len(rest) < fixed {
@@ -204,9 +204,9 @@ func withoutTables(body []byte) {
 	}
 }
 
-// waits asks for the locks that the statement waits for. It is no wait if the server will end it as a deadlock.
-func (c *postgresLink) waits(ctx context.Context) (bool, error) {
-	answer, err := c.database.ask(ctx, `with recursive holders(pid) as (
+// isBlocked asks for the locks that the statement waits for. It is no wait if the server will end it as a deadlock.
+func (c *postgresLink) isBlocked(ctx context.Context) (bool, error) {
+	answer, err := c.database.queryValue(ctx, `with recursive holders(pid) as (
 		select unnest(pg_blocking_pids(%d)) union select unnest(pg_blocking_pids(pid)) from holders)
 		select count(*) > 0 and count(*) filter (where pid = %[1]d) = 0 from holders`, c.pid)
 	switch {
@@ -219,9 +219,9 @@ func (c *postgresLink) waits(ctx context.Context) (bool, error) {
 	return time.Since(c.blocked) > 3*deadlockTimeout, nil
 }
 
-func (c *postgresLink) sound() {
-	if c.listens && len(c.open) == 0 && !c.skipping {
-		c.open = append(c.open, owed{kind: sounding})
+func (c *postgresLink) pollPushes() {
+	if c.listens && len(c.pending) == 0 && !c.skipping {
+		c.pending = append(c.pending, pendingMessage{kind: internalSync})
 		c.link.write([]byte{'S', 0, 0, 0, 4})
 	}
 }

@@ -41,43 +41,43 @@ func (d *postgresDatabase) backend(ctx context.Context, parameters map[string]st
 	if err != nil {
 		return nil, err
 	}
-	taken.ParameterStatuses["session_authorization"] = shownName
+	taken.ParameterStatuses["session_authorization"] = visibleName
 	return &backend{taken.Conn, taken.PID, parameters, taken.ParameterStatuses}, nil
 }
 
-// own runs statements of which the client hears nothing. False: the connection is of no more use.
-func (c *postgresLink) own(statements ...string) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+// execInternal runs statements of which the client hears nothing. False: the connection is of no more use.
+func (c *postgresLink) execInternal(statements ...string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	l, before := c.link, c.link.reply
 	var out []byte
 	for _, sql := range statements {
 		out, _ = (&pgproto3.Query{String: sql}).Encode(out) // only a message of gigabytes fails
-		c.open = append(c.open, owed{kind: 'Q'})
+		c.pending = append(c.pending, pendingMessage{kind: 'Q'})
 	}
 	l.write(out)
 	_, err := l.await(ctx)
 	before.Ended = l.reply.Ended
 	l.reply = before
-	return err == nil && l.conn != nil && len(c.open) == 0
+	return err == nil && l.conn != nil && len(c.pending) == 0
 }
 
-func (c *postgresLink) leave() {
+func (c *postgresLink) disconnect() {
 	l := c.link
-	if len(c.open) > 0 || c.skipping || c.copying || !c.own("rollback", "discard all") || len(l.heard) > 0 {
-		l.bid([]byte{'X', 0, 0, 0, 4})
+	if len(c.pending) > 0 || c.skipping || c.copying || !c.execInternal("rollback", "discard all") || len(l.fromServer) > 0 {
+		l.quit([]byte{'X', 0, 0, 0, 4})
 		return
 	}
 	c.database.idle, l.conn = append(c.database.idle, c.backend), nil
 	l.end()
 }
 
-// greet answers a message that comes before the login.
-func (c *postgresLink) greet(ctx context.Context, message []byte) error {
+// handleStartup answers a message that comes before the login.
+func (c *postgresLink) handleStartup(ctx context.Context, message []byte) error {
 	const cancel, tls, gss = 80877102, 80877103, 80877104
 	switch code := be.Uint32(message); {
 	case code == tls || code == gss:
-		c.link.answer([]byte("N"))
+		c.link.toClient([]byte("N"))
 		return nil
 	case code == cancel && len(message) >= 8:
 		c.link.end()
@@ -90,8 +90,8 @@ func (c *postgresLink) greet(ctx context.Context, message []byte) error {
 		}
 	}
 	b, err := c.database.backend(ctx, parameters)
-	if refusal := (*pgconn.PgError)(nil); errors.As(err, &refusal) {
-		c.say(&pgproto3.ErrorResponse{Severity: refusal.Severity, Code: refusal.Code, Message: refusal.Message})
+	if pgErr := (*pgconn.PgError)(nil); errors.As(err, &pgErr) {
+		c.sendToClient(&pgproto3.ErrorResponse{Severity: pgErr.Severity, Code: pgErr.Code, Message: pgErr.Message})
 		c.link.end()
 		return nil
 	}
@@ -99,21 +99,21 @@ func (c *postgresLink) greet(ctx context.Context, message []byte) error {
 		return err
 	}
 	c.backend, c.link.conn = b, b.conn
-	if !c.own(fmt.Sprintf("select setseed(0.%d)", c.link.seed())) {
+	if !c.execInternal(fmt.Sprintf("select setseed(0.%d)", c.link.seed())) {
 		return errors.New("the server has closed a new connection")
 	}
-	c.say(&pgproto3.AuthenticationOk{})
+	c.sendToClient(&pgproto3.AuthenticationOk{})
 	for _, name := range slices.Sorted(maps.Keys(b.statuses)) {
-		c.say(&pgproto3.ParameterStatus{Name: name, Value: b.statuses[name]})
+		c.sendToClient(&pgproto3.ParameterStatus{Name: name, Value: b.statuses[name]})
 	}
-	c.say(&pgproto3.BackendKeyData{ProcessID: uint32(c.link.number), SecretKey: make([]byte, 4)})
-	c.say(&pgproto3.ReadyForQuery{TxStatus: 'I'})
+	c.sendToClient(&pgproto3.BackendKeyData{ProcessID: uint32(c.link.number), SecretKey: make([]byte, 4)})
+	c.sendToClient(&pgproto3.ReadyForQuery{TxStatus: 'I'})
 	return nil
 }
 
-func (c *postgresLink) say(m pgproto3.BackendMessage) {
+func (c *postgresLink) sendToClient(m pgproto3.BackendMessage) {
 	data, _ := m.Encode(nil) // only a message of gigabytes fails
-	c.link.answer(data)
+	c.link.toClient(data)
 }
 
 // cancel ends the statement of the link with a number, if that still runs.
@@ -122,7 +122,7 @@ func (c *postgresLink) cancel(ctx context.Context, number int) error {
 		if l.number != number || !l.busy() {
 			continue
 		}
-		if _, err := c.database.ask(ctx, "select pg_cancel_backend(%d)", l.dialect.(*postgresLink).pid); err != nil {
+		if _, err := c.database.queryValue(ctx, "select pg_cancel_backend(%d)", l.dialect.(*postgresLink).pid); err != nil {
 			return err
 		}
 		l.waiting = false // so its error has the time to come

@@ -17,8 +17,8 @@ import (
 // ErrNotInstalled is the error of Start on a computer without such a server.
 var ErrNotInstalled = errors.New("not installed")
 
-// installed finds a program in PATH, or else in folders that match a pattern: there the latest version.
-func installed(name string, patterns ...string) (string, error) {
+// findExecutable finds a program in PATH, or else in folders that match a pattern: there the latest version.
+func findExecutable(name string, patterns ...string) (string, error) {
 	if path, err := exec.LookPath(name); err == nil {
 		return path, nil
 	}
@@ -30,15 +30,15 @@ func installed(name string, patterns ...string) (string, error) {
 	return "", fmt.Errorf("%s is %w", name, ErrNotInstalled)
 }
 
-// home is the temporary folder of a server, and its process.
-type home struct {
+// serverProcess is the temporary folder of a server, and its process.
+type serverProcess struct {
 	dir     string
 	server  *exec.Cmd
 	ended   chan struct{}
 	unguard func()
 }
 
-func newHome() (*home, error) {
+func newServerProcess() (*serverProcess, error) {
 	const longest = 60 // the path of a socket has some 100 bytes
 	parent := os.TempDir()
 	if len(parent) > longest || os.Geteuid() == 0 { // another user has to get there
@@ -48,7 +48,7 @@ func newHome() (*home, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &home{dir: dir}
+	h := &serverProcess{dir: dir}
 	if err := handOver(dir); err != nil {
 		h.close()
 		return nil, err
@@ -56,9 +56,9 @@ func newHome() (*home, error) {
 	return h, nil
 }
 
-func (h *home) path(name string) string { return filepath.Join(h.dir, name) }
+func (h *serverProcess) path(name string) string { return filepath.Join(h.dir, name) }
 
-func (h *home) command(ctx context.Context, path string, arguments ...string) *exec.Cmd {
+func (h *serverProcess) command(ctx context.Context, path string, arguments ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, path, arguments...)
 	cmd.Dir, cmd.Env = h.dir, []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C", "TZ=UTC", "TMPDIR=" + h.dir}
 	detach(cmd)
@@ -66,7 +66,7 @@ func (h *home) command(ctx context.Context, path string, arguments ...string) *e
 }
 
 // prepare runs a program that makes the files of the server.
-func (h *home) prepare(ctx context.Context, path string, arguments ...string) error {
+func (h *serverProcess) prepare(ctx context.Context, path string, arguments ...string) error {
 	if out, err := h.command(ctx, path, arguments...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w: %s", filepath.Base(path), err, lastLines(out))
 	}
@@ -74,7 +74,7 @@ func (h *home) prepare(ctx context.Context, path string, arguments ...string) er
 }
 
 // start starts the server, and waits until ready succeeds.
-func (h *home) start(ctx context.Context, ready func() error, path string, arguments ...string) error {
+func (h *serverProcess) start(ctx context.Context, ready func() error, path string, arguments ...string) error {
 	log, err := os.Create(h.path("log"))
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func (h *home) start(ctx context.Context, ready func() error, path string, argum
 		_ = server.Wait() // its log says why
 		close(h.ended)
 	}()
-	for limit := time.After(patience); ready() != nil; {
+	for limit := time.After(timeout); ready() != nil; {
 		select {
 		case <-time.After(20 * time.Millisecond):
 			continue
@@ -99,13 +99,13 @@ func (h *home) start(ctx context.Context, ready func() error, path string, argum
 		case <-h.ended:
 		case <-limit:
 		}
-		said, _ := os.ReadFile(h.path("log")) // without it less is known
-		return fmt.Errorf("%s does not start: %s", filepath.Base(path), lastLines(said))
+		logText, _ := os.ReadFile(h.path("log")) // without it less is known
+		return fmt.Errorf("%s does not start: %s", filepath.Base(path), lastLines(logText))
 	}
 	return nil
 }
 
-func (h *home) close() {
+func (h *serverProcess) close() {
 	if h.server != nil {
 		h.unguard()
 		end(h.server.Process, h.ended)

@@ -15,33 +15,33 @@ import (
 // redis starts a server process for each concurrent run, because channels, scripts and functions belong to no
 // database. A run may do anything to its process.
 type redis struct {
-	mutex sync.Mutex
-	free  []place
-	homes []*home
-	path  string // of redis-server
+	mutex     sync.Mutex
+	free      []redisEndpoint
+	processes []*serverProcess
+	path      string // of redis-server
 }
 
-// place is a database of a Redis.
-type place struct {
+// redisEndpoint is a database of a Redis.
+type redisEndpoint struct {
 	network, address string
 	login            []string // the arguments of AUTH
 	number           int
 }
 
 func startRedis(ctx context.Context) (*Server, error) {
-	path, err := installed("redis-server")
+	path, err := findExecutable("redis-server")
 	if err != nil {
-		if path, err = installed("valkey-server"); err != nil {
+		if path, err = findExecutable("valkey-server"); err != nil {
 			return nil, fmt.Errorf("a server of Redis is %w", ErrNotInstalled)
 		}
 	}
 	r := &redis{path: path}
-	first, err := r.take(ctx)
+	first, err := r.acquire(ctx)
 	if err != nil {
 		r.close()
 		return nil, err
 	}
-	r.give(first)
+	r.release(first)
 	c, err := first.dial(ctx)
 	if err != nil {
 		r.close()
@@ -64,7 +64,7 @@ func redisInfo(c net.Conn) (map[string]string, error) {
 }
 
 // dial connects to the database.
-func (p place) dial(ctx context.Context) (net.Conn, error) {
+func (p redisEndpoint) dial(ctx context.Context) (net.Conn, error) {
 	c, err := new(net.Dialer).DialContext(ctx, p.network, p.address)
 	if err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func (p place) dial(ctx context.Context) (net.Conn, error) {
 	return c, nil
 }
 
-func (r *redis) take(ctx context.Context) (place, error) {
+func (r *redis) acquire(ctx context.Context) (redisEndpoint, error) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	if last := len(r.free) - 1; last >= 0 {
@@ -90,12 +90,12 @@ func (r *redis) take(ctx context.Context) (place, error) {
 		r.free = r.free[:last]
 		return p, nil
 	}
-	h, err := newHome()
+	h, err := newServerProcess()
 	if err != nil {
-		return place{}, err
+		return redisEndpoint{}, err
 	}
-	r.homes = append(r.homes, h)
-	p := place{network: "unix", address: h.path("socket")}
+	r.processes = append(r.processes, h)
+	p := redisEndpoint{network: "unix", address: h.path("socket")}
 	return p, h.start(ctx, func() error {
 		c, err := p.dial(ctx)
 		if err == nil {
@@ -105,7 +105,7 @@ func (r *redis) take(ctx context.Context) (place, error) {
 	}, r.path, "--port", "0", "--unixsocket", p.address, "--save", "", "--appendonly", "no")
 }
 
-func (r *redis) give(p place) {
+func (r *redis) release(p redisEndpoint) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	r.free = append(r.free, p)
@@ -121,7 +121,7 @@ func rejectSQL(scripts []string) error {
 }
 
 func (r *redis) open(ctx context.Context, s *session) (database, error) {
-	p, err := r.take(ctx)
+	p, err := r.acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -129,17 +129,17 @@ func (r *redis) open(ctx context.Context, s *session) (database, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &redisDatabase{session: s, place: p, watch: watch, scripts: scriptCache{}, release: func(context.Context) {
+	return &redisDatabase{session: s, endpoint: p, control: watch, scripts: scriptCache{}, release: func(context.Context) {
 		_, _ = do(watch, "FUNCTION", "FLUSH") // fails before Redis 7, which has no functions
 		if _, err := do(watch, "FLUSHALL"); err == nil {
-			r.give(p)
+			r.release(p)
 		}
 	}}, nil
 }
 
 func (r *redis) close() {
 	var all sync.WaitGroup
-	for _, h := range r.homes {
+	for _, h := range r.processes {
 		all.Go(func() {
 			if h.server != nil {
 				_ = h.server.Process.Kill() // SIGQUIT would dump its core
@@ -152,13 +152,13 @@ func (r *redis) close() {
 
 // redisDatabase is the state of one run.
 type redisDatabase struct {
-	session *session
-	place   place
-	watch   net.Conn      // the administrator's connection; it runs nothing that comes from the program
-	account *redisAccount // nil on a server that this package started
-	scripts scriptCache
-	clock   redisClock
-	release func(context.Context) // removes the data of the run
+	session  *session
+	endpoint redisEndpoint
+	control  net.Conn      // the administrator's connection; it runs nothing that comes from the program
+	account  *redisAccount // nil on a server that this package started
+	scripts  scriptCache
+	clock    redisClock
+	release  func(context.Context) // removes the data of the run
 }
 
 // prefix returns the prefix of all keys of the run.
@@ -170,7 +170,7 @@ func (d *redisDatabase) prefix() string {
 }
 
 func (d *redisDatabase) dial(ctx context.Context, l *link) (dialect, error) {
-	connect := d.place.dial
+	connect := d.endpoint.dial
 	if d.account != nil {
 		connect = d.account.dial
 	}
@@ -191,5 +191,5 @@ func (d *redisDatabase) tables(context.Context) (int, error) { return 0, nil }
 
 func (d *redisDatabase) close(ctx context.Context) {
 	d.release(ctx)
-	_ = d.watch.Close()
+	_ = d.control.Close()
 }

@@ -17,7 +17,7 @@ import (
 // programs may write to any database at any time. So each run gets a random prefix for its keys and channels, and an
 // ACL user that can reach only that prefix. The server enforces this, also in scripts and transactions.
 type sharedRedis struct {
-	admin    place
+	admin    redisEndpoint
 	commands commandTable
 }
 
@@ -38,7 +38,7 @@ func connectRedis(ctx context.Context, address string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &sharedRedis{admin: place{network: "tcp", address: u.Host}}
+	r := &sharedRedis{admin: redisEndpoint{network: "tcp", address: u.Host}}
 	if password, given := u.User.Password(); given {
 		r.admin.login = slices.DeleteFunc([]string{u.User.Username(), password}, func(s string) bool { return s == "" })
 	}
@@ -95,7 +95,7 @@ func (r *sharedRedis) open(ctx context.Context, s *session) (database, error) {
 		return nil, err
 	}
 	a := &redisAccount{server: r, name: newName(), password: rand.Text()}
-	d := &redisDatabase{session: s, place: r.admin, watch: watch, account: a, scripts: scriptCache{}, release: a.remove}
+	d := &redisDatabase{session: s, endpoint: r.admin, control: watch, account: a, scripts: scriptCache{}, release: a.remove}
 	if err = a.create(watch); err == nil {
 		err = a.verify(ctx)
 	}

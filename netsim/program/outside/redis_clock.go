@@ -49,7 +49,7 @@ func (d *redisDatabase) age() (err error) {
 		if !due || slices.ContainsFunc(d.session.links, pinsClock) {
 			return nil
 		}
-		_, err = do(d.watch, "EVAL", moveDeadlines, "0", d.prefix()+"*", fmt.Sprint(now.offset()-before.offset()))
+		_, err = do(d.control, "EVAL", moveDeadlines, "0", d.prefix()+"*", fmt.Sprint(now.offset()-before.offset()))
 	}
 	d.clock = now
 	return err
@@ -59,7 +59,7 @@ func (d *redisDatabase) age() (err error) {
 // command that is queued or in flight carries the current offset.
 func pinsClock(l *link) bool {
 	c := l.dialect.(*redisLink)
-	return l.conn != nil && (c.watches || c.inMulti || c.owes() && !l.waiting)
+	return l.conn != nil && (c.watches || c.inMulti || c.hasPending() && !l.waiting)
 }
 
 // simulatedRedis shadows the redis object of a script with one whose absolute times are simulated. It takes the last
@@ -114,7 +114,7 @@ end)(redis, tonumber(table.remove(ARGV)), tonumber(table.remove(ARGV)));`), " ")
 
 var (
 	timeCommand  = regexp.MustCompile(`^(?:H?P?EXPIRE(?:AT|TIME)|TIME)$`)
-	takesOption  = among(`SET GETEX HGETEX HSETEX MSETEX RESTORE`)
+	takesOption  = wordSet(`SET GETEX HGETEX HSETEX MSETEX RESTORE`)
 	timeOption   = regexp.MustCompile(`(?i)^(?:[EP]XAT|ABSTTL)$`)
 	mentionsTime = regexp.MustCompile(`(?i)\b(?:H?P?EXPIRE(?:AT|TIME)|TIME|[EP]XAT|ABSTTL)\b`)
 )

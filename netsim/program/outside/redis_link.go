@@ -18,7 +18,7 @@ type redisLink struct {
 	link       *link
 	database   *redisDatabase
 	id         string
-	open       []order // commands without a reply, the oldest first
+	pending    []pendingCommand // commands without a reply, the oldest first
 	subscribed bool
 	watches    bool
 	inMulti    bool // MULTI was sent, and EXEC was not
@@ -26,8 +26,8 @@ type redisLink struct {
 	changed    bool // a queued command writes
 }
 
-// order is a command that the server answers.
-type order struct {
+// pendingCommand is a command that the server answers.
+type pendingCommand struct {
 	words []string // the first one in upper case; none for a PING of this package
 	until int64    // the simulated time at which it stops waiting; 0: never
 }
@@ -35,7 +35,7 @@ type order struct {
 // marker is in the reply to a PING of this package.
 const marker = "netsim:sounding"
 
-func among(list string) map[string]bool {
+func wordSet(list string) map[string]bool {
 	set := map[string]bool{}
 	for word := range strings.FieldsSeq(list) {
 		set[word] = true
@@ -44,22 +44,22 @@ func among(list string) map[string]bool {
 }
 
 var (
-	redisWrites = among(`SET SETNX SETEX PSETEX MSET GETSET GETDEL APPEND DEL UNLINK INCR INCRBY INCRBYFLOAT DECR DECRBY HSET HSETNX HMSET HDEL HINCRBY
+	redisWrites = wordSet(`SET SETNX SETEX PSETEX MSET GETSET GETDEL APPEND DEL UNLINK INCR INCRBY INCRBYFLOAT DECR DECRBY HSET HSETNX HMSET HDEL HINCRBY
 		LPUSH RPUSH LPOP RPOP BLPOP BRPOP LMOVE BLMOVE RPOPLPUSH BRPOPLPUSH LREM LSET LTRIM SADD SREM SPOP ZADD ZREM ZINCRBY ZPOPMIN ZPOPMAX
 		XADD XACK XDEL XREADGROUP PUBLISH RENAME EVAL EVALSHA FCALL`)
 	// Their last argument is how many seconds they wait.
-	redisBlocking = among(`BLPOP BRPOP BLMOVE BRPOPLPUSH BZPOPMIN BZPOPMAX`)
+	redisBlocking = wordSet(`BLPOP BRPOP BLMOVE BRPOPLPUSH BZPOPMIN BZPOPMAX`)
 )
 
 func (c *redisLink) send(context.Context) error {
 	err := c.database.age()
 	var out []byte
 	l := c.link
-	for length := valueLength(l.asked); length > 0; length = valueLength(l.asked) {
-		if words := wordsOf(l.asked[:length]); len(words) > 0 {
+	for length := valueLength(l.fromClient); length > 0; length = valueLength(l.fromClient) {
+		if words := wordsOf(l.fromClient[:length]); len(words) > 0 {
 			out = append(out, c.request(words)...)
 		}
-		l.asked = l.asked[length:]
+		l.fromClient = l.fromClient[length:]
 	}
 	l.write(out)
 	return err
@@ -68,7 +68,7 @@ func (c *redisLink) send(context.Context) error {
 // request notes what the server owes for a command, and returns it as the server gets it.
 func (c *redisLink) request(words []string) []byte {
 	words[0] = strings.ToUpper(words[0])
-	asked := order{words: slices.Clone(words)}
+	asked := pendingCommand{words: slices.Clone(words)}
 	at := func(option string) int {
 		return slices.IndexFunc(words, func(word string) bool { return strings.EqualFold(word, option) })
 	}
@@ -98,52 +98,52 @@ func (c *redisLink) request(words []string) []byte {
 	d := c.database
 	words = d.scripts.resolve(words)
 	if d.account != nil {
-		words = d.account.confine(words, d.watch)
+		words = d.account.confine(words, d.control)
 	}
 	out := redisCommand(d.clock.translate(words, d.session.wall))
 	if strings.HasSuffix(words[0], "SUBSCRIBE") { // it has any number of replies
-		c.subscribed, c.open = true, append(c.open, order{})
+		c.subscribed, c.pending = true, append(c.pending, pendingCommand{})
 		return append(out, redisCommand([]string{"PING", marker})...)
 	}
-	c.open = append(c.open, asked)
+	c.pending = append(c.pending, asked)
 	return out
 }
 
 // unsupported returns a command that the server rejects as unknown.
 func unsupported(name string) []string { return []string{"NOT-IN-A-SIMULATION", name} }
 
-func (c *redisLink) owes() bool { return len(c.open) > 0 }
+func (c *redisLink) hasPending() bool { return len(c.pending) > 0 }
 
 var clientID = regexp.MustCompile(`\r\nid\r\n:\d+`)
 
 func (c *redisLink) receive() {
 	l := c.link
-	for length := valueLength(l.heard); length > 0; length = valueLength(l.heard) {
-		value := l.heard[:length]
-		l.heard = l.heard[length:]
+	for length := valueLength(l.fromServer); length > 0; length = valueLength(l.fromServer) {
+		value := l.fromServer[:length]
+		l.fromServer = l.fromServer[length:]
 		if account := c.database.account; account != nil {
 			value = account.hide(value)
 		}
 		switch {
-		case len(c.open) == 0 || c.published(value):
-		case c.open[0].words == nil:
+		case len(c.pending) == 0 || c.isPush(value):
+		case c.pending[0].words == nil:
 			if bytes.Contains(value, []byte(marker)) {
-				c.open = c.open[1:]
+				c.pending = c.pending[1:]
 				continue
 			}
 		default:
-			if c.open[0].words[0] == "HELLO" {
+			if c.pending[0].words[0] == "HELLO" {
 				value = clientID.ReplaceAll(value, fmt.Appendf(nil, "\r\nid\r\n:%d", l.number))
 			}
-			c.ran(c.open[0].words, value)
-			c.open = c.open[1:]
+			c.ran(c.pending[0].words, value)
+			c.pending = c.pending[1:]
 		}
-		l.answer(value)
+		l.toClient(value)
 	}
 }
 
-// published tells whether a value is a message of a channel, and no reply.
-func (c *redisLink) published(value []byte) bool {
+// isPush tells whether a value is a message of a channel, and no reply.
+func (c *redisLink) isPush(value []byte) bool {
 	if value[0] != '*' || !c.subscribed {
 		return value[0] == '>'
 	}
@@ -157,40 +157,40 @@ func (c *redisLink) ran(words []string, reply []byte) {
 	switch name := words[0]; {
 	case name == "CLIENT" || name == "HELLO": // clients try what later servers know
 	case reply[0] == '-':
-		c.link.tell("error: " + string(reply[1:]))
+		c.link.addStep("error: " + string(reply[1:]))
 	case name == "MULTI":
 		c.queues = true
 	case name == "EXEC" || name == "DISCARD":
 		if c.changed && name == "EXEC" && !nothing {
-			c.link.tell("committed")
+			c.link.addStep("committed")
 			c.link.reply.Committed = true
 		}
 		c.queues, c.changed = false, false
 	case redisWrites[name] && !nothing:
-		c.link.tell(strings.Join(words[:min(len(words), 8)], " "))
+		c.link.addStep(strings.Join(words[:min(len(words), 8)], " "))
 		c.changed, c.link.reply.Committed = c.queues, c.link.reply.Committed || !c.queues
 	}
 }
 
 var blocked = regexp.MustCompile(`flags=\w*b`)
 
-func (c *redisLink) waits(context.Context) (bool, error) {
-	about, err := do(c.database.watch, "CLIENT", "LIST", "ID", c.id)
+func (c *redisLink) isBlocked(context.Context) (bool, error) {
+	about, err := do(c.database.control, "CLIENT", "LIST", "ID", c.id)
 	if !blocked.MatchString(about) {
 		return false, err
 	}
-	if until := c.open[0].until; c.link.left || until > 0 && until <= c.link.session.wall { // Redis notices at once that a client is gone
-		_, err = do(c.database.watch, "CLIENT", "UNBLOCK", c.id, "TIMEOUT")
+	if until := c.pending[0].until; c.link.clientClosed || until > 0 && until <= c.link.session.wall { // Redis notices at once that a client is gone
+		_, err = do(c.database.control, "CLIENT", "UNBLOCK", c.id, "TIMEOUT")
 		return false, err
 	}
 	return true, nil
 }
 
-func (c *redisLink) sound() {
+func (c *redisLink) pollPushes() {
 	if c.subscribed && !c.queues {
-		c.open = append(c.open, order{})
+		c.pending = append(c.pending, pendingCommand{})
 		c.link.write(redisCommand([]string{"PING", marker}))
 	}
 }
 
-func (c *redisLink) leave() { c.link.bid(redisCommand([]string{"QUIT"})) }
+func (c *redisLink) disconnect() { c.link.quit(redisCommand([]string{"QUIT"})) }

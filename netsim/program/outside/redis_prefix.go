@@ -134,7 +134,7 @@ func (a *redisAccount) hide(reply []byte) []byte {
 	if !bytes.Contains(reply, []byte(a.name)) {
 		return reply
 	}
-	replacer := strings.NewReplacer(a.prefix(), "", a.name, shownName)
+	replacer := strings.NewReplacer(a.prefix(), "", a.name, visibleName)
 	var walk func(v *resp)
 	walk = func(v *resp) {
 		v.text = replacer.Replace(v.text)

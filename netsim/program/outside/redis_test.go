@@ -37,7 +37,7 @@ func usersRedis(t *testing.T) (usersServer, net.Conn) {
 }
 
 // call sends a command whose words are separated by spaces, or by "|" if it has one. It returns the scalars of the reply.
-func (c *talker) call(command string) string {
+func (c *testClient) call(command string) string {
 	words := strings.Fields(command)
 	if strings.Contains(command, "|") {
 		words = strings.Split(command, "|")
@@ -62,7 +62,7 @@ func scalars(reply []byte) string {
 }
 
 // expect runs lines of the form "COMMAND => REPLY". A reply that ends in "..." is a prefix.
-func (c *talker) expect(t *testing.T, lines string) {
+func (c *testClient) expect(t *testing.T, lines string) {
 	t.Helper()
 	for line := range strings.Lines(strings.TrimSpace(lines)) {
 		command, want, _ := strings.Cut(strings.TrimSpace(line), " => ")
@@ -115,11 +115,11 @@ func TestConnectRedis(t *testing.T) {
 	})
 
 	must(do(admin, "CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru"))
-	u.refused(t, "maxmemory-policy allkeys-lru")
+	u.wantUnsafe(t, "maxmemory-policy allkeys-lru")
 	must(do(admin, "CONFIG", "SET", "maxmemory", "0"))
 	must(do(admin, "ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "-acl"))
 	u.address = "app:secret@" + u.address
-	u.refused(t, "ACL SETUSER")
+	u.wantUnsafe(t, "ACL SETUSER")
 }
 
 func TestRedisWithoutACLs(t *testing.T) {
@@ -131,7 +131,7 @@ func TestRedisWithoutACLs(t *testing.T) {
 }
 
 // onBothRedis runs a test with a client of a started server, and with one of the user's server.
-func onBothRedis(t *testing.T, test func(t *testing.T, c *talker)) {
+func onBothRedis(t *testing.T, test func(t *testing.T, c *testClient)) {
 	t.Run("started", func(t *testing.T) { test(t, connected(Redis, must(started(t, Redis).Open(1)))) })
 	t.Run("connected", func(t *testing.T) {
 		u, _ := usersRedis(t)
@@ -146,7 +146,7 @@ func onBothRedis(t *testing.T, test func(t *testing.T, c *talker)) {
 func TestRedisCommands(t *testing.T) {
 	const script = "return redis.call('INCR', KEYS[1])"
 	hash := scriptCache{}.add(script)
-	onBothRedis(t, func(t *testing.T, c *talker) {
+	onBothRedis(t, func(t *testing.T, c *testClient) {
 		c.expect(t, strings.NewReplacer("SOURCE", script, "HASH", hash).Replace(`
 			SELECT 3 => OK
 			mset a 1 b 2 => OK
@@ -193,7 +193,7 @@ func TestRedisCommands(t *testing.T) {
 func TestRedisAbsoluteTimes(t *testing.T) {
 	deadline := netsim.DefaultEpoch/1e9 + 3600
 	times := strings.NewReplacer("NOW", fmt.Sprint(deadline-3600), "SECONDS", fmt.Sprint(deadline), "MILLIS", fmt.Sprint(deadline*1000))
-	onBothRedis(t, func(t *testing.T, c *talker) {
+	onBothRedis(t, func(t *testing.T, c *testClient) {
 		c.expect(t, times.Replace(`
 			TIME => NOW 0
 			MSET c 1 d 1 e 1 f 1 g 1 past 1 => OK

@@ -66,7 +66,7 @@ func wordsOf(value []byte) (words []string) {
 
 // do runs a command and returns its raw reply.
 func do(c net.Conn, words ...string) (string, error) {
-	_ = c.SetDeadline(time.Now().Add(patience / 4)) // Write reports the same error
+	_ = c.SetDeadline(time.Now().Add(timeout / 4)) // Write reports the same error
 	_, err := c.Write(redisCommand(words))
 	var reply []byte
 	for buffer := make([]byte, 32<<10); err == nil && valueLength(reply) == 0; {

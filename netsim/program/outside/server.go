@@ -55,13 +55,13 @@ type driver interface {
 	close()
 }
 
-// patience is how long a server may take for anything.
-const patience = time.Minute
+// timeout is how long a server may take for anything.
+const timeout = time.Minute
 
 // uninterrupted returns the context for creating or removing something on a server. It ignores the cancellation of
 // ctx, which would leave a database or an account behind.
 func uninterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), patience)
+	return context.WithTimeout(context.WithoutCancel(ctx), timeout)
 }
 
 // Start starts a server that is installed on this computer, with its data in a temporary folder. It listens at
@@ -82,7 +82,7 @@ func Start(ctx context.Context, kind Kind) (*Server, error) {
 // allowed to create databases and accounts. Programs and scripts run under a new account, and Connect returns
 // ErrUnsafe if that account could change existing data.
 func Connect(ctx context.Context, kind Kind, address string) (*Server, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience/4)
+	ctx, cancel := context.WithTimeout(ctx, timeout/4)
 	defer cancel()
 	if !strings.Contains(address, "://") {
 		address = string(kind) + "://" + address
@@ -125,7 +125,7 @@ func (s *Server) Boot(boot netsim.Boot[program.Message]) *program.Gateway {
 
 // Open makes the database of a run. Its random numbers follow from the given one.
 func (s *Server) Open(random uint64) (program.Session, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	opened := &session{server: s, random: random, wall: netsim.DefaultEpoch}
 	var err error
@@ -148,10 +148,10 @@ func (s *Server) Close() {
 	}
 }
 
-// shownName is what programs see in place of the name of their database. Both are equally long.
-const shownName = "sequitur_try_service"
+// visibleName is what programs see in place of the name of their database. Both are equally long.
+const visibleName = "sequitur_try_service"
 
 // newName is one for a database or a user that nobody else has.
 func newName() string {
-	return "sequitur_" + strings.ToLower(rand.Text())[:len(shownName)-len("sequitur_")]
+	return "sequitur_" + strings.ToLower(rand.Text())[:len(visibleName)-len("sequitur_")]
 }

@@ -40,27 +40,27 @@ type dialect interface {
 	send(ctx context.Context) error
 	// receive takes the whole messages out of link.heard, and adds them to link.reply.
 	receive()
-	// owes tells whether the server has not answered everything yet.
-	owes() bool
-	// waits tells whether the request goes on only after another connection has done something.
-	waits(ctx context.Context) (bool, error)
-	// sound has a link that owes nothing bring what others have sent to it, if it listens to them.
-	sound()
-	// leave ends the connection, and returns when the server has released what that held.
-	leave()
+	// hasPending tells whether the server has not answered everything yet.
+	hasPending() bool
+	// isBlocked tells whether the request goes on only after another connection has done something.
+	isBlocked(ctx context.Context) (bool, error)
+	// pollPushes has a link that owes nothing bring what others have sent to it, if it listens to them.
+	pollPushes()
+	// disconnect ends the connection, and returns when the server has released what that held.
+	disconnect()
 }
 
 // link implements program.Link.
 type link struct {
 	dialect
-	session *session
-	number  int      // in the session, from 1
-	conn    net.Conn // nil while the client has not logged in, and after the end
-	asked   []byte   // by the client, not handed on
-	heard   []byte   // of the server, not understood yet
-	reply   program.Reply
-	waiting bool // as waits has said last
-	left    bool // by its client
+	session      *session
+	number       int      // in the session, from 1
+	conn         net.Conn // nil while the client has not logged in, and after the end
+	fromClient   []byte   // by the client, not handed on
+	fromServer   []byte   // of the server, not understood yet
+	reply        program.Reply
+	waiting      bool // as waits has said last
+	clientClosed bool // by its client
 }
 
 // Tables counts the tables that a session of this package has; it is 0 for Redis.
@@ -73,7 +73,7 @@ func Tables(ctx context.Context, s program.Session) (int, error) {
 }
 
 func (s *session) Dial() (program.Link, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	s.dialed++
 	l := &link{session: s, number: s.dialed}
@@ -88,7 +88,7 @@ func (s *session) Dial() (program.Link, error) {
 func (s *session) Pass(wall int64) { s.wall = wall }
 
 func (s *session) Settle() (waits bool, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	if err := s.drain(ctx); err != nil {
 		return false, err
@@ -97,8 +97,8 @@ func (s *session) Settle() (waits bool, err error) {
 		waits = waits || l.busy()
 	}
 	for _, l := range s.links {
-		if l.conn != nil && !l.owes() {
-			if l.sound(); l.owes() {
+		if l.conn != nil && !l.hasPending() {
+			if l.pollPushes(); l.hasPending() {
 				if _, err := l.await(ctx); err != nil {
 					return false, err
 				}
@@ -122,13 +122,13 @@ func (s *session) drain(ctx context.Context) error {
 					return err
 				}
 				again = again || moved && waited
-				if l.left && !l.busy() {
+				if l.clientClosed && !l.busy() {
 					l.hangUp()
 				}
 			}
 		}
 	}
-	s.links = slices.DeleteFunc(s.links, func(l *link) bool { return l.left && l.conn == nil })
+	s.links = slices.DeleteFunc(s.links, func(l *link) bool { return l.clientClosed && l.conn == nil })
 	return nil
 }
 
@@ -136,7 +136,7 @@ func (s *session) Close() {
 	if _, open := s.server.sessions.LoadAndDelete(s); !open {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	for _, l := range s.links {
 		l.end()
@@ -149,15 +149,15 @@ func (l *link) seed() uint32 {
 	return uint32((l.session.random + uint64(l.number)) * 0x9e3779b97f4a7c15 >> 34)
 }
 
-func (l *link) busy() bool { return l.conn != nil && l.owes() }
+func (l *link) busy() bool { return l.conn != nil && l.hasPending() }
 
 func (l *link) Send(data []byte) error {
 	if l.reply.Ended {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	l.asked = append(l.asked, data...)
+	l.fromClient = append(l.fromClient, data...)
 	return l.send(ctx)
 }
 
@@ -169,20 +169,20 @@ func (l *link) Take() program.Reply {
 
 // Close lets a request that waits go on, as a server does that has not noticed yet.
 func (l *link) Close() {
-	if l.left = true; !l.busy() {
+	if l.clientClosed = true; !l.busy() {
 		l.hangUp()
 	}
 }
 
 func (l *link) hangUp() {
 	if l.conn != nil {
-		l.leave()
+		l.disconnect()
 	}
 }
 
-// bid sends the last message, and waits until the server has closed the connection.
-func (l *link) bid(farewell []byte) {
-	if l.write(farewell); l.conn != nil {
+// quit sends the last message, and waits until the server has closed the connection.
+func (l *link) quit(message []byte) {
+	if l.write(message); l.conn != nil {
 		_, _ = io.Copy(io.Discard, l.conn) // any end will do
 	}
 	l.end()
@@ -200,14 +200,14 @@ func (l *link) write(data []byte) {
 	if l.conn == nil || len(data) == 0 {
 		return
 	}
-	_ = l.conn.SetDeadline(time.Now().Add(patience)) // Write says the same
+	_ = l.conn.SetDeadline(time.Now().Add(timeout)) // Write says the same
 	if _, err := l.conn.Write(data); err != nil {
 		l.end()
 	}
 }
 
-// answer sends to the client.
-func (l *link) answer(data []byte) { l.reply.Data = append(l.reply.Data, data...) }
+// toClient sends to the client.
+func (l *link) toClient(data []byte) { l.reply.Data = append(l.reply.Data, data...) }
 
 // await reads until the link owes nothing, or waits. It tells whether anything has come.
 func (l *link) await(ctx context.Context) (moved bool, err error) {
@@ -219,7 +219,7 @@ func (l *link) await(ctx context.Context) (moved bool, err error) {
 		_ = l.conn.SetReadDeadline(time.Now().Add(pause)) // Read says the same
 		n, err := l.conn.Read(l.session.buffer[:])
 		if n > 0 {
-			l.heard, l.waiting, moved = append(l.heard, l.session.buffer[:n]...), false, true
+			l.fromServer, l.waiting, moved = append(l.fromServer, l.session.buffer[:n]...), false, true
 			l.receive()
 			continue
 		}
@@ -228,9 +228,9 @@ func (l *link) await(ctx context.Context) (moved bool, err error) {
 			return true, nil
 		}
 		if ctx.Err() != nil {
-			return moved, fmt.Errorf("no answer for %v", patience)
+			return moved, fmt.Errorf("no answer for %v", timeout)
 		}
-		waits, err := l.waits(ctx)
+		waits, err := l.isBlocked(ctx)
 		if l.waiting = waits; waits || err != nil {
 			return moved, err
 		}

@@ -35,14 +35,14 @@ func (r rewriter) replace(sql string, by func(word string) string) string {
 }
 
 var (
-	borders  = newRewriter(postgresLiterals, `;|\$\w*\$`)
-	controls = regexp.MustCompile(`(?i)^\s*(begin|commit|start transaction|end)\s*;`)
+	delimiters         = newRewriter(postgresLiterals, `;|\$\w*\$`)
+	transactionControl = regexp.MustCompile(`(?i)^\s*(begin|commit|start transaction|end)\s*;`)
 )
 
 // statements are those of a script for Postgres, without those that begin or end a transaction.
 func statements(script string) (all []string) {
 	begin, quote := 0, ""
-	for _, at := range borders.find.FindAllStringSubmatchIndex(script, -1) {
+	for _, at := range delimiters.find.FindAllStringSubmatchIndex(script, -1) {
 		if at[2] < 0 {
 			continue
 		}
@@ -53,7 +53,7 @@ func statements(script string) (all []string) {
 		case border != ";":
 			quote = border
 		default:
-			if statement := script[begin:at[3]]; !controls.MatchString(statement) {
+			if statement := script[begin:at[3]]; !transactionControl.MatchString(statement) {
 				all = append(all, statement)
 			}
 			begin = at[3]

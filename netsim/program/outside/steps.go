@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// changes finds the statements that change rows.
-var changes = regexp.MustCompile(`(?is)^\s*(?:(?:--[^\n]*\n|/\*.*?\*/)\s*)*((?:insert|update|delete|merge|replace|call)\b.*|with\b.*\b(?:insert\s+into|update\s+\S+\s+set|delete\s+from)\b.*)`)
+// writeStatement finds the statements that change rows.
+var writeStatement = regexp.MustCompile(`(?is)^\s*(?:(?:--[^\n]*\n|/\*.*?\*/)\s*)*((?:insert|update|delete|merge|replace|call)\b.*|with\b.*\b(?:insert\s+into|update\s+\S+\s+set|delete\s+from)\b.*)`)
 
 // transaction follows the statements of a connection, and tells those that change rows.
 type transaction struct {
@@ -18,21 +18,21 @@ type transaction struct {
 
 // ran notes a statement that the server has carried out.
 func (t *transaction) ran(sql string) {
-	if m := changes.FindStringSubmatch(sql); m != nil {
+	if m := writeStatement.FindStringSubmatch(sql); m != nil {
 		t.changed = true
-		t.link.tell(m[1])
+		t.link.addStep(m[1])
 	} else if t.changed && strings.EqualFold(strings.Trim(sql, " \t\r\n;"), "rollback") {
-		t.undone()
+		t.rolledBack()
 	}
 }
 
 // failed notes an error.
-func (t *transaction) failed(why string) { t.link.tell("error: " + why) }
+func (t *transaction) failed(why string) { t.link.addStep("error: " + why) }
 
-// undone notes that the changes are gone.
-func (t *transaction) undone() {
+// rolledBack notes that the changes are gone.
+func (t *transaction) rolledBack() {
 	if t.changed {
-		t.link.tell("rolled back")
+		t.link.addStep("rolled back")
 	}
 	t.changed = false
 }
@@ -40,14 +40,14 @@ func (t *transaction) undone() {
 // idle notes that no transaction is open.
 func (t *transaction) idle() {
 	if t.changed {
-		t.link.tell("committed")
+		t.link.addStep("committed")
 		t.link.reply.Committed = true
 	}
 	t.changed = false
 }
 
-// tell adds a step, short and in one line.
-func (l *link) tell(step string) {
+// addStep adds a step, short and in one line.
+func (l *link) addStep(step string) {
 	const longest = 70
 	if step = strings.Join(strings.Fields(step[:min(len(step), 8*longest)]), " "); len(step) > longest {
 		step = strings.ToValidUTF8(step[:longest], "") + "…"
