@@ -32,11 +32,11 @@ func overTCP(t *testing.T, socket string) string {
 	return listener.Addr().String()
 }
 
-// usersServer is a server that a test has started to play the user's server.
+// usersServer is a server that a test has started to stand in for the user's existing server.
 type usersServer struct {
 	kind    Kind
 	address string
-	state   func() string // its data, databases and accounts
+	state   func() string // a snapshot of its data, databases and accounts
 }
 
 // unchanged runs a subtest and checks that it leaves the server as it was.
@@ -62,7 +62,7 @@ func (u usersServer) open(t *testing.T) (*Server, *testClient) {
 	return server, connected(u.kind, s)
 }
 
-// wantUnsafe checks that Connect refuses the server with an error that contains want, and returns the error's text.
+// wantUnsafe checks that Connect rejects the server with an error that contains want, and returns the error's text.
 func (u usersServer) wantUnsafe(t *testing.T, want string) (text string) {
 	t.Helper()
 	u.unchanged(t, "refused", func(t *testing.T) {

@@ -20,7 +20,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// mariadb is a MySQL or a MariaDB. Each run has a database, and a user of the same name with a right to it alone.
+// mariadb is the driver for MySQL and MariaDB. Each run has a database, and a user of the same name with access to
+// that database only.
 type mariadb struct {
 	config  *mysql.Config
 	admin   *sql.DB
@@ -61,7 +62,7 @@ func startMySQL(ctx context.Context) (server *Server, err error) {
 	return server, nil
 }
 
-// parseAddress reads a URL, and gives its host the usual port if it has none.
+// parseAddress parses a URL, and adds the default port if it has none.
 func parseAddress(address string, kind Kind) (*url.URL, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Hostname() == "" {
@@ -108,7 +109,8 @@ func newMySQL(ctx context.Context, config *mysql.Config, own bool) (*Server, err
 	return &Server{Version: name + version, driver: m}, nil
 }
 
-// load tries the scripts once. Each run has them run again: MySQL cannot copy a database.
+// load runs the scripts once to check them, and saves them. Every run executes them again, because MySQL cannot copy
+// a database.
 func (m *mariadb) load(ctx context.Context, scripts []string) error {
 	d, err := m.create(ctx)
 	if err != nil {
@@ -129,7 +131,7 @@ func (m *mariadb) open(ctx context.Context, _ *session) (database, error) {
 	m.mutex.Lock()
 	scripts := m.scripts
 	m.mutex.Unlock()
-	if err := d.run(ctx, scripts); err != nil && !errors.As(err, new(*ScriptError)) { // Load has told of that
+	if err := d.run(ctx, scripts); err != nil && !errors.As(err, new(*ScriptError)) { // Load has already reported script errors
 		d.close(ctx)
 		return nil, err
 	}
@@ -138,11 +140,11 @@ func (m *mariadb) open(ctx context.Context, _ *session) (database, error) {
 
 func (m *mariadb) close() { _ = m.admin.Close() } // nothing more can be done
 
-// mysqlDatabase is that of a run.
+// mysqlDatabase is the database of one run.
 type mysqlDatabase struct {
 	server   *mariadb
 	name     string
-	alias    string // what the program calls it
+	alias    string // the program's name for it
 	rewriter *rewriter
 	undo     []string // statements that remove what was created, oldest first
 }
@@ -164,7 +166,7 @@ func (d *mysqlDatabase) run(ctx context.Context, scripts []string) error {
 	return first
 }
 
-// setAlias notes the name by which the program knows its database.
+// setAlias records the name that the program uses for its database.
 func (d *mysqlDatabase) setAlias(alias string) {
 	if alias != "" && alias != d.alias {
 		d.alias, d.rewriter = alias, nil
@@ -174,7 +176,7 @@ func (d *mysqlDatabase) setAlias(alias string) {
 // mysqlGap matches white space and comments, except the /*! comments that the server executes.
 const mysqlGap = `(?:\s|(?:--|#)[^\n]*\n|/\*(?:[^*!][^*]*)?\*+(?:[^/*][^*]*\*+)*/)*`
 
-// rewriteSQL rewrites a statement to use the database of the run, whichever one it names. This is a convenience:
+// rewriteSQL rewrites a statement to use the run's database, whichever database it names. This is only a convenience:
 // the privileges of the account protect the other databases.
 func (d *mysqlDatabase) rewriteSQL(sql string) string {
 	if d.rewriter == nil {
@@ -205,7 +207,8 @@ func (d *mysqlDatabase) tables(ctx context.Context) (count int, err error) {
 	return count, err
 }
 
-// isBlocked tells whether a connection waits for a lock. The tables of information_schema about InnoDB can be 0.1 s old.
+// isBlocked reports whether a connection is waiting for a lock. It parses the InnoDB status, because the InnoDB
+// tables in information_schema can be 0.1 s out of date.
 func (d *mysqlDatabase) isBlocked(ctx context.Context, thread uint32) (bool, error) {
 	var state, status sql.NullString
 	err := d.server.admin.QueryRowContext(ctx, fmt.Sprint("select state from information_schema.processlist where id = ", thread)).Scan(&state)

@@ -14,8 +14,8 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// create creates the database and the account of a run. On a server that belongs to someone else, it verifies the
-// account before anything runs under it.
+// create creates the database and the account of a run. On a server from Connect, it verifies the account before
+// anything runs under it.
 func (m *mariadb) create(ctx context.Context) (*mysqlDatabase, error) {
 	ctx, cancel := uninterrupted(ctx)
 	defer cancel()
@@ -47,7 +47,7 @@ func (m *mariadb) create(ctx context.Context) (*mysqlDatabase, error) {
 // scope returns the object of the account's grant. An unescaped underscore would match any character.
 func (d *mysqlDatabase) scope() string { return "`" + strings.ReplaceAll(d.name, "_", `\_`) + "`.*" }
 
-// connect returns connections of the account.
+// connect returns a connection pool that logs in with the account.
 func (d *mysqlDatabase) connect() (*sql.DB, error) {
 	config := d.server.config.Clone()
 	config.User, config.Passwd, config.DBName = d.name, "", d.name
@@ -65,8 +65,9 @@ var mysqlGrant = regexp.MustCompile(`(?s)^GRANT (.+?)(?: ON (.+))? TO (\S+)`)
 var plainQuoting = strings.NewReplacer(`\\`, `\`, `"`, "`")
 
 // verify returns ErrUnsafe if the account has any privilege outside its database. No privilege counts as harmless:
-// even SELECT on a view can call a function that writes with the rights of its definer. Nor does it matter whether a
-// grant covers data today, because a pattern such as test\_% also covers databases that are created during a run.
+// even SELECT on a view can call a function that writes with the privileges of its definer. Nor does it matter
+// whether a grant covers data today, because a pattern such as test\_% also covers databases that are created during
+// a run.
 func (d *mysqlDatabase) verify(ctx context.Context) error {
 	db, err := d.connect()
 	if err != nil {

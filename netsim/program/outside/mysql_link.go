@@ -10,26 +10,26 @@ import (
 	"slices"
 )
 
-// mysqlLink speaks the protocol of MySQL 4.1. It hides the later capabilities, so each result ends with an EOF packet.
+// mysqlLink proxies the MySQL 4.1 protocol. It hides later capabilities, so every result set ends with an EOF packet.
 type mysqlLink struct {
 	transaction
 	database    *mysqlDatabase
 	thread      uint32
 	loggedIn    bool
-	clock       int64             // the second that the connection was told last
-	prepared    map[uint32]string // statements by their ids
-	pending     []command         // without a complete answer, the oldest first
-	pendingEOFs int               // the EOF packets that the answer still has
-	continues   bool              // the next packet goes on with the last one
+	clock       int64             // the timestamp last set on the connection, in seconds
+	prepared    map[uint32]string // prepared statements, by ID
+	pending     []command         // commands without a complete response, oldest first
+	pendingEOFs int               // EOF packets still expected in the current response
+	continues   bool              // the next packet continues the previous one
 }
 
-// command is one that the server answers.
+// command is a command to which the server responds.
 type command struct {
 	kind byte
 	sql  string
 }
 
-// Commands, and in the last line what this package asks or expects by itself.
+// Command codes. The last line has pseudo-commands for the handshake and for this package's own queries.
 const (
 	comQuit, comInitDB, comQuery                       = 0x01, 0x02, 0x03
 	comChangeUser                                      = 0x11
@@ -38,14 +38,15 @@ const (
 	greeting, login, internalQuery                byte = 0xf0, 0xf1, 0xf2
 )
 
-// Capabilities.
+// Capability flags.
 const (
 	withDatabase, protocol41, withPlugin, withLongAuth = 1 << 3, 1 << 9, 1 << 19, 1 << 21
-	// Compression, local files, TLS, attributes, tracking of sessions, results without EOF, and all that is later.
+	// Compression, local files, TLS, connection attributes, session tracking, results without EOF, and all later
+	// flags.
 	hiddenCapabilities = 1<<5 | 1<<7 | 1<<11 | 1<<20 | 0x1ff<<23
 )
 
-// First bytes of packets, and flags of the server's status.
+// Packet headers, and server status flags.
 const (
 	packetOK, packetEOF, packetError       = 0x00, 0xfe, 0xff
 	inTransaction, moreResults, withCursor = 0x01, 0x08, 0x40
@@ -55,7 +56,7 @@ const maxPacketSize = 1<<24 - 1
 
 var le = binary.LittleEndian
 
-// mysqlPacket cuts the first packet off.
+// mysqlPacket splits the first packet off data. whole is false if it is incomplete.
 func mysqlPacket(data []byte) (number byte, body, rest []byte, whole bool) {
 	if len(data) < 4 || len(data) < 4+int(le.Uint32(data)&maxPacketSize) {
 		return 0, nil, data, false
@@ -86,7 +87,7 @@ func (c *mysqlLink) send(context.Context) error {
 	}
 }
 
-// rewriteLogin is the client's answer to the greeting, as the user of the run.
+// rewriteLogin rewrites the client's handshake response so that it logs in as the run's user.
 func (c *mysqlLink) rewriteLogin(body []byte) []byte {
 	const fixed = 32
 	if len(body) <= fixed || le.Uint32(body)&protocol41 == 0 {
@@ -94,7 +95,7 @@ func (c *mysqlLink) rewriteLogin(body []byte) []byte {
 	}
 	capabilities := le.Uint32(body)
 	_, rest, _ := bytes.Cut(body[fixed:], []byte{0})
-	if len(rest) > 0 && capabilities&withDatabase != 0 && 1+int(rest[0]) < len(rest) { // the proof of the password comes first
+	if len(rest) > 0 && capabilities&withDatabase != 0 && 1+int(rest[0]) < len(rest) { // the auth response precedes the database name
 		alias, _, _ := bytes.Cut(rest[1+int(rest[0]):], []byte{0})
 		c.database.setAlias(string(alias))
 	}
@@ -103,7 +104,7 @@ func (c *mysqlLink) rewriteLogin(body []byte) []byte {
 	return fmt.Appendf(own, "%s\x00\x00%[1]s\x00mysql_native_password\x00", c.database.name)
 }
 
-// request notes what the server owes for a command, and returns it as the server gets it.
+// request records a command as pending if it has a response, and returns the body to send to the server.
 func (c *mysqlLink) request(body []byte) []byte {
 	asked := command{kind: body[0]}
 	switch asked.kind {
@@ -133,7 +134,7 @@ func (c *mysqlLink) request(body []byte) []byte {
 	return body
 }
 
-// setClock has NOW() show the simulated second, and RAND() follow the seed.
+// setClock makes NOW() return the simulated time, to the second, and seeds RAND() from the run's seed.
 func (c *mysqlLink) setClock() {
 	second := c.link.session.wall / 1e9
 	if second == c.clock {
@@ -166,7 +167,7 @@ func (c *mysqlLink) receive() {
 			case greeting:
 				c.rewriteGreeting(body)
 			case login:
-				if body[0] != packetOK && body[0] != packetError { // it asks for another proof of the empty password
+				if body[0] != packetOK && body[0] != packetError { // more authentication steps for the empty password
 					if body[0] == packetEOF {
 						l.write(packet(number+1, nil))
 					}
@@ -181,7 +182,7 @@ func (c *mysqlLink) receive() {
 	}
 }
 
-// rewriteGreeting takes out of the server's first packet what differs each time, and the hidden capabilities.
+// rewriteGreeting removes the nondeterministic fields and the hidden capabilities from the server's handshake packet.
 func (c *mysqlLink) rewriteGreeting(body []byte) {
 	c.pending = c.pending[1:]
 	_, rest, _ := bytes.Cut(body, []byte{0}) // after the version
@@ -194,10 +195,10 @@ func (c *mysqlLink) rewriteGreeting(body []byte) {
 	copy(rest[31:43], "simulatedrun")
 	le.PutUint16(rest[13:], le.Uint16(rest[13:])&^(hiddenCapabilities&0xffff))
 	le.PutUint16(rest[18:], le.Uint16(rest[18:])&^(hiddenCapabilities>>16))
-	clear(rest[21:31]) // the capabilities of MariaDB
+	clear(rest[21:31]) // MariaDB's extended capabilities
 }
 
-// response notes what a packet of an answer ends.
+// response processes one packet of a response, and completes the pending command at its last packet.
 func (c *mysqlLink) response(body []byte) {
 	asked := &c.pending[0]
 	if asked.kind == comFetch {
@@ -235,7 +236,7 @@ func (c *mysqlLink) response(body []byte) {
 	}
 }
 
-// skipLengthEncoded skips a number of variable length.
+// skipLengthEncoded skips a length-encoded integer.
 func skipLengthEncoded(data []byte) []byte {
 	if len(data) == 0 {
 		return nil
@@ -243,7 +244,7 @@ func skipLengthEncoded(data []byte) []byte {
 	return data[min(len(data), 1+map[byte]int{0xfc: 2, 0xfd: 3, 0xfe: 8}[data[0]]):]
 }
 
-// result notes the end of a statement.
+// result records the end of a statement.
 func (c *mysqlLink) result(status uint16) {
 	c.ran(c.pending[0].sql)
 	if c.pendingEOFs, c.pending[0].sql = 0, ""; status&inTransaction == 0 {
@@ -260,7 +261,7 @@ func (c *mysqlLink) isBlocked(ctx context.Context) (bool, error) {
 
 func (c *mysqlLink) pollPushes() {}
 
-// disconnect resets the connection first: the server would close it before it rolls back.
+// disconnect resets the connection before quitting. Otherwise the server would close it before it has rolled back.
 func (c *mysqlLink) disconnect() {
 	c.link.quit(append(packet(0, []byte{comReset}), packet(0, []byte{comQuit})...))
 }

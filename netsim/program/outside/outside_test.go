@@ -33,7 +33,7 @@ func started(t *testing.T, kind Kind) *Server {
 	return server
 }
 
-// testClient is a client that sends one thing at a time, and never waits.
+// testClient is a client that sends one request at a time and never blocks.
 type testClient struct {
 	session program.Session
 	link    program.Link
@@ -108,7 +108,7 @@ func TestSQL(t *testing.T) {
 	}
 }
 
-// locks lets transactions wait for each other. It fails if an earlier run has left something.
+// locks checks lock waits and deadlocks between transactions. It also fails if an earlier run has left data behind.
 func locks(t *testing.T, kind Kind, s program.Session) {
 	a, b := connected(kind, s), connected(kind, s)
 	wantIn(t, a.replyText("select concat('sum ', sum(sum)) from accounts"), "sum 0")
@@ -131,7 +131,7 @@ func locks(t *testing.T, kind Kind, s program.Session) {
 	a.ask("update accounts set sum = sum + 1 where id = 2")
 	r, waits := b.ask("update accounts set sum = sum + 1 where id = 1")
 	other := a.link.Take()
-	if strings.Contains(strings.ToLower(string(other.Data)), "deadlock") { // a server that gets no processor looks for it late
+	if strings.Contains(strings.ToLower(string(other.Data)), "deadlock") { // a server that is short of CPU time detects the deadlock late
 		a, r, other = b, other, r
 	}
 	if wantIn(t, strings.ToLower(string(r.Data)), "deadlock"); waits || len(other.Data) == 0 {
@@ -152,7 +152,7 @@ func locks(t *testing.T, kind Kind, s program.Session) {
 	}
 }
 
-// TestOwnName finds a table by the name that the database has told, as GORM does before it creates one.
+// TestOwnName looks up a table by the database name that the server reported, as GORM does before it creates a table.
 func TestOwnName(t *testing.T) {
 	server := started(t, MySQL)
 	must(0, server.Load(t.Context(), accounts))

@@ -18,13 +18,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// postgres has a role for programs, and a template from which each run's database is copied.
+// postgres is the driver for PostgreSQL. It has one role for programs, and a template from which each run's database
+// is copied.
 type postgres struct {
 	mutex     sync.Mutex
 	admin     *pgconn.PgConn
-	login     *pgconn.Config // of admin
+	login     *pgconn.Config // the administrator's credentials
 	own       bool           // this package started the server
-	role      *pgconn.Config // its name is that of the template, too
+	role      *pgconn.Config // the role's name is also the template's name
 	usesClock bool           // the template reads the clock
 }
 
@@ -32,7 +33,7 @@ func startPostgres(ctx context.Context) (server *Server, err error) {
 	initdb, err := findExecutable("initdb", "/usr/lib/postgresql/*/bin", "/usr/pgsql-*/bin", "/opt/homebrew/opt/postgresql*/bin",
 		"/usr/local/opt/postgresql*/bin", "/Applications/Postgres.app/Contents/Versions/*/bin")
 	if err == nil {
-		initdb, err = filepath.EvalSymlinks(initdb) // the server is beside it
+		initdb, err = filepath.EvalSymlinks(initdb) // the server binary is in the same directory
 	}
 	if err != nil {
 		return nil, fmt.Errorf("PostgreSQL is %w", ErrNotInstalled)
@@ -62,7 +63,8 @@ func startPostgres(ctx context.Context) (server *Server, err error) {
 	return server, nil
 }
 
-// connectPostgres makes the role and the template. The role is a superuser only on a server that nobody else has.
+// connectPostgres creates the role and the template. The role is a superuser only on a server that this package
+// started.
 func connectPostgres(ctx context.Context, address string, own bool) (*Server, error) {
 	config, err := pgconn.ParseConfig(address)
 	if err != nil {
@@ -73,7 +75,7 @@ func connectPostgres(ctx context.Context, address string, own bool) (*Server, er
 	}
 	if u, err := url.Parse(address); err == nil && u.User == nil && os.Getenv("PGUSER") == "" {
 		if conn, err := pgconn.ConnectConfig(ctx, config); err == nil {
-			_ = conn.Close(ctx) // the user of this computer has a role
+			_ = conn.Close(ctx) // the operating system user has a role
 		} else {
 			config.User = "postgres"
 		}
@@ -91,7 +93,7 @@ func connectPostgres(ctx context.Context, address string, own bool) (*Server, er
 		_ = p.admin.Close(ctx)
 		return nil, fmt.Errorf("%s cannot create the role that programs run as: %w", config.User, err)
 	}
-	_ = p.exec(ctx, "grant "+p.role.User+" to current_user") // a superuser has its rights anyway
+	_ = p.exec(ctx, "grant "+p.role.User+" to current_user") // a superuser has the role's privileges anyway
 	_ = p.exec(ctx, "alter role "+p.role.User+" set deadlock_timeout = "+strconv.Itoa(int(deadlockTimeout.Milliseconds())))
 	if err := p.load(ctx, nil); err != nil {
 		p.close()
@@ -125,8 +127,8 @@ func (p *postgres) connect(ctx context.Context, name string, parameters map[stri
 	return pgconn.ConnectConfig(ctx, config)
 }
 
-// simulatedFunctions are the functions that take the place of the server's clock and of its random UUIDs. A sequence
-// holds the time because no transaction hides its changes.
+// simulatedFunctions defines the functions that replace the server's clock and its random UUIDs. The time is kept in
+// a sequence, because changes to a sequence are visible to all transactions at once.
 const simulatedFunctions = `create schema netsim;
 create sequence netsim.clock start 1767225600000000;
 create function netsim.now() returns timestamptz stable language sql
@@ -138,7 +140,8 @@ grant all on schema netsim to public; grant all on sequence netsim.clock to publ
 var postgresWords = newRewriter(postgresLiterals, `\b(?:pg_catalog\.|public\.)?(?:now|(?:transaction|statement|clock)_timestamp|gen_random_uuid|uuid_generate_v4)\s*\(\s*\)|`+
 	`\b(?:current_timestamp|localtimestamp)\b(?:\s*\(\s*\d\s*\))?|\bcurrent_date\b|\b(?:create|drop)\s+database\b[^;]*`)
 
-// rewritePostgres is a statement with the simulated clock and UUIDs. The database that it creates or drops is left alone.
+// rewritePostgres rewrites sql to use the simulated clock and UUIDs, and turns CREATE DATABASE and DROP DATABASE into
+// no-ops. timed reports whether it reads the clock.
 func rewritePostgres(sql string) (changed string, timed bool) {
 	changed = postgresWords.replace(sql, func(word string) string {
 		switch {
@@ -181,12 +184,12 @@ func (p *postgres) load(ctx context.Context, scripts []string) error {
 		}
 		p.usesClock = p.usesClock || timed
 		err = runScript(ctx, conn, "select setseed(0.0"+strconv.Itoa(i)+"1);"+script)
-		if err != nil { // what does not depend on the failure may be enough
+		if err != nil { // the statements that do not depend on the failed one may suffice
 			for _, statement := range append([]string{"rollback"}, statements(script)...) {
 				_ = runScript(ctx, conn, statement)
 			}
 		}
-		_ = conn.Close(ctx) // the server waits for its end before it copies the template
+		_ = conn.Close(ctx) // the server waits for the disconnect before it copies the template
 		if err != nil && first == nil {
 			first = &ScriptError{i - 1, err}
 		}
@@ -194,13 +197,13 @@ func (p *postgres) load(ctx context.Context, scripts []string) error {
 	return first
 }
 
-// extensions come with Postgres, by what a server without them misses.
+// extensions maps a part of an error message to the bundled extension that is missing.
 var extensions = [][2]string{
 	{`type "citext"`, "citext"}, {`type "hstore"`, "hstore"}, {`type "ltree"`, "ltree"}, {"_trgm_ops", "pg_trgm"},
 	{"function gen_salt", "pgcrypto"}, {"function gen_random_bytes", "pgcrypto"}, {"function uuid_", `"uuid-ossp"`},
 }
 
-// runScript runs a script, with the extensions that it takes for granted.
+// runScript runs a script, and installs the extensions that it uses without creating them.
 func runScript(ctx context.Context, conn *pgconn.PgConn, script string) error {
 	for {
 		err := conn.Exec(ctx, script).Close()
@@ -211,7 +214,7 @@ func runScript(ctx context.Context, conn *pgconn.PgConn, script string) error {
 	}
 }
 
-// concurrently is the word that keeps a statement from being part of a script.
+// concurrently finds the keyword CONCURRENTLY, which is not allowed in a multi-statement script.
 var concurrently = newRewriter(postgresLiterals, `\bconcurrently\b`)
 
 func (p *postgres) drop(ctx context.Context, name string) error {
@@ -236,18 +239,18 @@ func (p *postgres) close() {
 	_ = errors.Join(p.drop(ctx, p.role.User), p.exec(ctx, "drop role "+p.role.User), p.admin.Close(ctx)) // nothing more can be done
 }
 
-// postgresDatabase is that of a run.
+// postgresDatabase is the database of one run.
 type postgresDatabase struct {
 	server    *postgres
 	session   *session
 	name      string
-	control   *pgconn.PgConn // sets the clock, and asks who waits
+	control   *pgconn.PgConn // sets the clock and checks for blocked statements
 	idle      []*backend
 	usesClock bool  // some statement reads the clock
-	wall      int64 // what it shows
+	wall      int64 // the time to which the clock was last set
 }
 
-// queryValue returns the one value of a query.
+// queryValue runs a query and returns its single value.
 func (d *postgresDatabase) queryValue(ctx context.Context, format string, args ...any) (string, error) {
 	results, err := d.control.Exec(ctx, fmt.Sprintf(format, args...)).ReadAll()
 	if err != nil {

@@ -14,30 +14,30 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// postgresLink speaks version 3 of the protocol of Postgres.
+// postgresLink proxies version 3 of the Postgres protocol.
 type postgresLink struct {
 	transaction
 	database *postgresDatabase
 	*backend
-	prepared map[string]string // statements by their names
+	prepared map[string]string // prepared statements, by name
 	bound    string            // the statement that is executed next
-	pending  []pendingMessage  // messages without a complete answer, the oldest first
-	copying  bool              // the server waits for rows of COPY
-	skipping bool              // after an error the server ignores all up to the next Sync
+	pending  []pendingMessage  // messages without a complete response, oldest first
+	copying  bool              // the server is waiting for COPY data
+	skipping bool              // after an error, the server ignores messages until the next Sync
 	listens  bool
-	blocked  time.Time // since when it is known to wait; zero: it is not
+	blocked  time.Time // when the statement was first seen blocked; zero if it is not
 }
 
-// pendingMessage is a message that the server answers.
+// pendingMessage is a message to which the server has yet to respond.
 type pendingMessage struct {
-	kind byte // as in the protocol; sounding is a Sync of this package
+	kind byte // the message type, or internalSync for a Sync from this package
 	sql  string
 }
 
 const internalSync = 0
 
-// deadlockTimeout is how long a statement waits before the server looks for a deadlock. The world goes on only after
-// that, so the statement that closes a cycle is the one that fails.
+// deadlockTimeout is how long a statement waits before the server checks for a deadlock. The simulation resumes only
+// after that check, so the statement that completes a cycle is the one that fails.
 const deadlockTimeout = 5 * time.Millisecond
 
 var be = binary.BigEndian
@@ -75,7 +75,7 @@ func (c *postgresLink) send(ctx context.Context) error {
 	return err
 }
 
-// postgresMessage cuts the first message off.
+// postgresMessage splits the first message off data. whole is false if it is incomplete.
 func postgresMessage(data []byte) (kind byte, body, rest []byte, whole bool) {
 	if len(data) < 5 {
 		return 0, nil, data, false
@@ -89,7 +89,7 @@ func postgresMessage(data []byte) (kind byte, body, rest []byte, whole bool) {
 
 var listens = regexp.MustCompile(`(?i)^\s*listen\b`)
 
-// request notes what the server owes for a message, and returns its body as the server gets it.
+// request records a message as pending if it has a response, and returns the body to send to the server.
 func (c *postgresLink) request(kind byte, body []byte) []byte {
 	first, rest, _ := bytes.Cut(body, []byte{0})
 	second, more, _ := bytes.Cut(rest, []byte{0})
@@ -121,7 +121,7 @@ func (c *postgresLink) request(kind byte, body []byte) []byte {
 	return body
 }
 
-// hasPending is false for messages that no Sync or Flush follows: the server holds their answers back.
+// hasPending ignores messages that no Sync or Flush follows, because the server buffers their responses.
 func (c *postgresLink) hasPending() bool {
 	for len(c.pending) > 0 && c.pending[0].kind == 'H' {
 		c.pending = c.pending[1:]
@@ -129,7 +129,7 @@ func (c *postgresLink) hasPending() bool {
 	return !c.copying && slices.ContainsFunc(c.pending, func(o pendingMessage) bool { return o.ready() || o.kind == 'H' })
 }
 
-// ready tells whether the answer to the message ends with ReadyForQuery.
+// ready reports whether the response to the message ends with ReadyForQuery.
 func (o pendingMessage) ready() bool {
 	return o.kind == 'Q' || o.kind == 'S' || o.kind == 'F' || o.kind == internalSync
 }
@@ -141,7 +141,7 @@ func (c *postgresLink) receive() {
 			return
 		}
 		c.blocked = time.Time{}
-		c.hasPending() // drops the Flush before it
+		c.hasPending() // drops leading Flush messages
 		if c.response(kind, body) {
 			l.toClient(bytes.ReplaceAll(l.fromServer[:len(l.fromServer)-len(rest)], []byte(c.database.name), []byte(visibleName)))
 		}
@@ -149,10 +149,11 @@ func (c *postgresLink) receive() {
 	}
 }
 
-// response notes what a message of the server ends, and tells whether the client gets it.
+// response processes a message from the server, completes the pending messages that it ends, and reports whether to
+// forward it to the client.
 func (c *postgresLink) response(kind byte, body []byte) bool {
 	if kind == 'A' && len(body) >= 4 {
-		clear(body[:4]) // the process that has sent the notification
+		clear(body[:4]) // the sender's process ID is nondeterministic
 	}
 	if kind == 'T' {
 		clearTableOIDs(body)
@@ -170,7 +171,7 @@ func (c *postgresLink) response(kind byte, body []byte) bool {
 		return first.kind != internalSync
 	case 'E':
 		var pgErr pgproto3.ErrorResponse
-		_ = pgErr.Decode(body) // the client will say so
+		_ = pgErr.Decode(body) // the client will report a malformed message
 		c.failed(pgErr.Message)
 		c.rolledBack()
 		next := slices.IndexFunc(c.pending, pendingMessage.ready)
@@ -180,11 +181,11 @@ func (c *postgresLink) response(kind byte, body []byte) bool {
 		c.pending = c.pending[next:]
 	case 'G':
 		c.copying, c.changed = true, true
-		c.pending = c.pending[:1] // the server ignores a Sync until the rows are there
+		c.pending = c.pending[:1] // the server ignores Sync until the COPY data is complete
 	case 'C', '1', '2', '3', 'T', 'n', 'I', 's':
 		if kind == 'C' {
 			c.ran(first.sql)
-			c.pending[0].sql = "" // of several statements in one query the first is told
+			c.pending[0].sql = "" // trace only the first result of a multi-statement query
 		}
 		if !first.ready() {
 			c.pending = c.pending[1:]
@@ -193,7 +194,7 @@ func (c *postgresLink) response(kind byte, body []byte) bool {
 	return true
 }
 
-// clearTableOIDs clears the numbers of tables in a RowDescription: each database has other ones.
+// clearTableOIDs clears the table OIDs in a RowDescription, because they differ between databases.
 func clearTableOIDs(body []byte) {
 	const head, fixed = 2, 18
 	for rest := body[min(head, len(body)):]; ; rest = rest[fixed:] {
@@ -204,7 +205,8 @@ func clearTableOIDs(body []byte) {
 	}
 }
 
-// isBlocked asks for the locks that the statement waits for. It is no wait if the server will end it as a deadlock.
+// isBlocked reports whether the statement is waiting for a lock. A wait that the server will end as a deadlock does
+// not count.
 func (c *postgresLink) isBlocked(ctx context.Context) (bool, error) {
 	answer, err := c.database.queryValue(ctx, `with recursive holders(pid) as (
 		select unnest(pg_blocking_pids(%d)) union select unnest(pg_blocking_pids(pid)) from holders)

@@ -15,15 +15,15 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// backend is a process of the server. It serves one link after the other, since its start costs more than most runs.
+// backend is a server process. It is reused for successive links, because starting one takes longer than most runs.
 type backend struct {
 	conn       net.Conn
 	pid        uint32
-	parameters map[string]string // of the client
-	statuses   map[string]string // of the server
+	parameters map[string]string // the client's startup parameters
+	statuses   map[string]string // the server's parameter statuses
 }
 
-// backend is an idle one with these parameters, or a new one.
+// backend returns an idle backend with these parameters, or starts a new one.
 func (d *postgresDatabase) backend(ctx context.Context, parameters map[string]string) (*backend, error) {
 	if i := slices.IndexFunc(d.idle, func(b *backend) bool { return maps.Equal(b.parameters, parameters) }); i >= 0 {
 		b := d.idle[i]
@@ -45,7 +45,8 @@ func (d *postgresDatabase) backend(ctx context.Context, parameters map[string]st
 	return &backend{taken.Conn, taken.PID, parameters, taken.ParameterStatuses}, nil
 }
 
-// execInternal runs statements of which the client hears nothing. False: the connection is of no more use.
+// execInternal runs statements and hides their responses from the client. It reports whether the connection is still
+// usable.
 func (c *postgresLink) execInternal(statements ...string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -72,7 +73,8 @@ func (c *postgresLink) disconnect() {
 	l.end()
 }
 
-// handleStartup answers a message that comes before the login.
+// handleStartup responds to a message that precedes the login: a TLS or GSS request, a cancel request, or the startup
+// message.
 func (c *postgresLink) handleStartup(ctx context.Context, message []byte) error {
 	const cancel, tls, gss = 80877102, 80877103, 80877104
 	switch code := be.Uint32(message); {
@@ -116,7 +118,7 @@ func (c *postgresLink) sendToClient(m pgproto3.BackendMessage) {
 	c.link.toClient(data)
 }
 
-// cancel ends the statement of the link with a number, if that still runs.
+// cancel cancels the running statement, if any, of the link with the given number.
 func (c *postgresLink) cancel(ctx context.Context, number int) error {
 	for _, l := range c.link.session.links {
 		if l.number != number || !l.busy() {
@@ -125,7 +127,7 @@ func (c *postgresLink) cancel(ctx context.Context, number int) error {
 		if _, err := c.database.queryValue(ctx, "select pg_cancel_backend(%d)", l.dialect.(*postgresLink).pid); err != nil {
 			return err
 		}
-		l.waiting = false // so its error has the time to come
+		l.waiting = false // allow time for its error to arrive
 	}
 	return nil
 }

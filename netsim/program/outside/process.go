@@ -14,10 +14,11 @@ import (
 	"time"
 )
 
-// ErrNotInstalled is the error of Start on a computer without such a server.
+// ErrNotInstalled is wrapped by the error of Start if the server is not installed.
 var ErrNotInstalled = errors.New("not installed")
 
-// findExecutable finds a program in PATH, or else in folders that match a pattern: there the latest version.
+// findExecutable looks for a program in PATH, and then in the directories that match patterns, where it picks the
+// latest version.
 func findExecutable(name string, patterns ...string) (string, error) {
 	if path, err := exec.LookPath(name); err == nil {
 		return path, nil
@@ -30,7 +31,7 @@ func findExecutable(name string, patterns ...string) (string, error) {
 	return "", fmt.Errorf("%s is %w", name, ErrNotInstalled)
 }
 
-// serverProcess is the temporary folder of a server, and its process.
+// serverProcess is a server's process and its temporary directory.
 type serverProcess struct {
 	dir     string
 	server  *exec.Cmd
@@ -39,9 +40,9 @@ type serverProcess struct {
 }
 
 func newServerProcess() (*serverProcess, error) {
-	const longest = 60 // the path of a socket has some 100 bytes
+	const longest = 60 // a socket path is limited to about 100 bytes
 	parent := os.TempDir()
-	if len(parent) > longest || os.Geteuid() == 0 { // another user has to get there
+	if len(parent) > longest || os.Geteuid() == 0 { // the directory must be accessible to another user
 		parent = "/tmp"
 	}
 	dir, err := os.MkdirTemp(parent, "sequitur-server-")
@@ -65,7 +66,7 @@ func (h *serverProcess) command(ctx context.Context, path string, arguments ...s
 	return cmd
 }
 
-// prepare runs a program that makes the files of the server.
+// prepare runs a program that initializes the server's files.
 func (h *serverProcess) prepare(ctx context.Context, path string, arguments ...string) error {
 	if out, err := h.command(ctx, path, arguments...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w: %s", filepath.Base(path), err, lastLines(out))
@@ -87,7 +88,7 @@ func (h *serverProcess) start(ctx context.Context, ready func() error, path stri
 	}
 	h.server, h.ended, h.unguard = server, make(chan struct{}), guard(server.Process, h.dir)
 	go func() {
-		_ = server.Wait() // its log says why
+		_ = server.Wait() // the log has the reason
 		close(h.ended)
 	}()
 	for limit := time.After(timeout); ready() != nil; {
@@ -99,7 +100,7 @@ func (h *serverProcess) start(ctx context.Context, ready func() error, path stri
 		case <-h.ended:
 		case <-limit:
 		}
-		logText, _ := os.ReadFile(h.path("log")) // without it less is known
+		logText, _ := os.ReadFile(h.path("log")) // best effort
 		return fmt.Errorf("%s does not start: %s", filepath.Base(path), lastLines(logText))
 	}
 	return nil
@@ -110,7 +111,7 @@ func (h *serverProcess) close() {
 		h.unguard()
 		end(h.server.Process, h.ended)
 	}
-	_ = os.RemoveAll(h.dir) // it is in the temporary folder
+	_ = os.RemoveAll(h.dir) // best effort: it is a temporary directory
 }
 
 func lastLines(out []byte) string {

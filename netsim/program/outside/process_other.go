@@ -17,6 +17,6 @@ func detach(*exec.Cmd) {}
 func guard(*os.Process, string) func() { return func() {} }
 
 func end(server *os.Process, ended <-chan struct{}) {
-	_ = server.Kill() // it may have ended
+	_ = server.Kill() // it may have exited already
 	<-ended
 }

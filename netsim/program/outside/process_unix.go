@@ -10,10 +10,11 @@ import (
 	"time"
 )
 
-// nobody runs the servers that root starts. Postgres refuses to run as root, and no program should get that far.
+// nobody is the user ID for servers that root starts. Postgres does not run as root, and no simulated program should
+// gain root's access through a server.
 const nobody = 65534
 
-// handOver gives a folder to the user of the servers.
+// handOver makes the user that runs the servers the owner of dir.
 func handOver(dir string) error {
 	if os.Geteuid() != 0 {
 		return nil
@@ -21,7 +22,7 @@ func handOver(dir string) error {
 	return os.Chown(dir, nobody, nobody)
 }
 
-// detach gives a server its user, and a process group that Ctrl-C does not reach.
+// detach makes cmd run as the server's user, in its own process group so that Ctrl-C does not reach it.
 func detach(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if os.Geteuid() == 0 {
@@ -29,7 +30,8 @@ func detach(cmd *exec.Cmd) {
 	}
 }
 
-// guard has a server end, and its folder go, if this process is killed. The result calls that off.
+// guard starts a watchdog that stops the server and removes dir if this process is killed. The returned function
+// cancels the watchdog.
 func guard(server *os.Process, dir string) func() {
 	cmd := exec.Command("sh", "-c", `read -r line || { kill -QUIT "$0"; sleep 1; kill -KILL "$0"; rm -rf "$1"; }`, strconv.Itoa(server.Pid), dir)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -38,14 +40,14 @@ func guard(server *os.Process, dir string) func() {
 		return func() {}
 	}
 	return func() {
-		_, _ = pipe.Write([]byte("\n")) // a guard that has ended needs no word
+		_, _ = pipe.Write([]byte("\n")) // fails only if the watchdog has exited
 		_ = cmd.Wait()
 	}
 }
 
-// end ends a server whose data nobody needs. Postgres gives back its shared memory at SIGQUIT.
+// end stops a server without preserving its data. On SIGQUIT, Postgres releases its shared memory.
 func end(server *os.Process, ended <-chan struct{}) {
-	_ = server.Signal(syscall.SIGQUIT) // it may have ended
+	_ = server.Signal(syscall.SIGQUIT) // it may have exited already
 	select {
 	case <-ended:
 	case <-time.After(time.Second):

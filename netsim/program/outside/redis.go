@@ -21,7 +21,7 @@ type redis struct {
 	path      string // of redis-server
 }
 
-// redisEndpoint is a database of a Redis.
+// redisEndpoint identifies a database on a Redis server.
 type redisEndpoint struct {
 	network, address string
 	login            []string // the arguments of AUTH
@@ -48,7 +48,7 @@ func startRedis(ctx context.Context) (*Server, error) {
 		return nil, err
 	}
 	defer c.Close()
-	info, _ := redisInfo(c) // only the version is missing after an error
+	info, _ := redisInfo(c) // an error loses only the version
 	return &Server{Version: strings.TrimSpace("Redis " + info["redis_version"]), driver: r}, nil
 }
 
@@ -142,7 +142,7 @@ func (r *redis) close() {
 	for _, h := range r.processes {
 		all.Go(func() {
 			if h.server != nil {
-				_ = h.server.Process.Kill() // SIGQUIT would dump its core
+				_ = h.server.Process.Kill() // SIGQUIT would cause a core dump
 			}
 			h.close()
 		})

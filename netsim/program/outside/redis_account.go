@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// sharedRedis is a server that belongs to someone else. An ACL cannot restrict a user to one database, and other
+// sharedRedis is the driver for a server from Connect. An ACL cannot restrict a user to one database, and other
 // programs may write to any database at any time. So each run gets a random prefix for its keys and channels, and an
 // ACL user that can reach only that prefix. The server enforces this, also in scripts and transactions.
 type sharedRedis struct {

@@ -55,8 +55,8 @@ func (d *redisDatabase) age() (err error) {
 	return err
 }
 
-// pinsClock reports whether deadlines must stay as they are for now: WATCH would take a move for a write, and a
-// command that is queued or in flight carries the current offset.
+// pinsClock reports whether deadlines must not move yet: WATCH would treat a move as a write, and a command that is
+// queued or in flight carries the current offset.
 func pinsClock(l *link) bool {
 	c := l.dialect.(*redisLink)
 	return l.conn != nil && (c.watches || c.inMulti || c.hasPending() && !l.waiting)

@@ -13,12 +13,12 @@ import (
 	"time"
 )
 
-// redisLink speaks RESP 2 and 3.
+// redisLink proxies RESP 2 and 3.
 type redisLink struct {
 	link       *link
 	database   *redisDatabase
 	id         string
-	pending    []pendingCommand // commands without a reply, the oldest first
+	pending    []pendingCommand // commands without a reply, oldest first
 	subscribed bool
 	watches    bool
 	inMulti    bool // MULTI was sent, and EXEC was not
@@ -26,13 +26,13 @@ type redisLink struct {
 	changed    bool // a queued command writes
 }
 
-// pendingCommand is a command that the server answers.
+// pendingCommand is a command to which the server has yet to reply.
 type pendingCommand struct {
-	words []string // the first one in upper case; none for a PING of this package
-	until int64    // the simulated time at which it stops waiting; 0: never
+	words []string // the first is in upper case; nil for a PING from this package
+	until int64    // the simulated time at which a blocking command times out; 0 for never
 }
 
-// marker is in the reply to a PING of this package.
+// marker identifies the reply to a PING from this package.
 const marker = "netsim:sounding"
 
 func wordSet(list string) map[string]bool {
@@ -47,7 +47,7 @@ var (
 	redisWrites = wordSet(`SET SETNX SETEX PSETEX MSET GETSET GETDEL APPEND DEL UNLINK INCR INCRBY INCRBYFLOAT DECR DECRBY HSET HSETNX HMSET HDEL HINCRBY
 		LPUSH RPUSH LPOP RPOP BLPOP BRPOP LMOVE BLMOVE RPOPLPUSH BRPOPLPUSH LREM LSET LTRIM SADD SREM SPOP ZADD ZREM ZINCRBY ZPOPMIN ZPOPMAX
 		XADD XACK XDEL XREADGROUP PUBLISH RENAME EVAL EVALSHA FCALL`)
-	// Their last argument is how many seconds they wait.
+	// The last argument of these commands is a timeout in seconds.
 	redisBlocking = wordSet(`BLPOP BRPOP BLMOVE BRPOPLPUSH BZPOPMIN BZPOPMAX`)
 )
 
@@ -65,14 +65,14 @@ func (c *redisLink) send(context.Context) error {
 	return err
 }
 
-// request notes what the server owes for a command, and returns it as the server gets it.
+// request records a command as pending, and returns the bytes to send to the server.
 func (c *redisLink) request(words []string) []byte {
 	words[0] = strings.ToUpper(words[0])
 	asked := pendingCommand{words: slices.Clone(words)}
 	at := func(option string) int {
 		return slices.IndexFunc(words, func(word string) bool { return strings.EqualFold(word, option) })
 	}
-	waits := func(i int, unit time.Duration) { // the simulated clock ends the wait
+	waits := func(i int, unit time.Duration) { // the timeout follows the simulated clock
 		if length, err := strconv.ParseFloat(words[i], 64); err == nil && length > 0 {
 			asked.until, words[i] = c.link.session.wall+int64(length*float64(unit)), "0"
 		}
@@ -101,7 +101,7 @@ func (c *redisLink) request(words []string) []byte {
 		words = d.account.confine(words, d.control)
 	}
 	out := redisCommand(d.clock.translate(words, d.session.wall))
-	if strings.HasSuffix(words[0], "SUBSCRIBE") { // it has any number of replies
+	if strings.HasSuffix(words[0], "SUBSCRIBE") { // the number of replies varies, so a PING marks their end
 		c.subscribed, c.pending = true, append(c.pending, pendingCommand{})
 		return append(out, redisCommand([]string{"PING", marker})...)
 	}
@@ -142,7 +142,7 @@ func (c *redisLink) receive() {
 	}
 }
 
-// isPush tells whether a value is a message of a channel, and no reply.
+// isPush reports whether value is a pushed message, such as one from a channel, rather than a reply.
 func (c *redisLink) isPush(value []byte) bool {
 	if value[0] != '*' || !c.subscribed {
 		return value[0] == '>'
@@ -151,11 +151,11 @@ func (c *redisLink) isPush(value []byte) bool {
 	return len(words) > 2 && strings.HasSuffix(words[0], "message")
 }
 
-// ran tells a command that has changed something.
+// ran adds a completed command to the trace if it changed data or failed.
 func (c *redisLink) ran(words []string, reply []byte) {
 	nothing := bytes.HasSuffix(reply[:min(5, len(reply))], []byte("-1\r\n")) || reply[0] == '_'
 	switch name := words[0]; {
-	case name == "CLIENT" || name == "HELLO": // clients try what later servers know
+	case name == "CLIENT" || name == "HELLO": // clients probe for features of newer servers
 	case reply[0] == '-':
 		c.link.addStep("error: " + string(reply[1:]))
 	case name == "MULTI":

@@ -15,25 +15,25 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// Kind is a protocol of servers.
+// Kind is a kind of server, identified by its protocol.
 type Kind string
 
-// The kinds. MariaDB is a MySQL.
+// The supported kinds. MySQL includes MariaDB.
 const (
 	Postgres Kind = "postgres"
 	MySQL    Kind = "mysql"
 	Redis    Kind = "redis"
 )
 
-// Kinds are all of them.
+// Kinds returns all supported kinds.
 func Kinds() []Kind { return []Kind{Postgres, MySQL, Redis} }
 
-// Port is the usual one of the kind; 0 for an unknown kind.
+// Port returns the default port for k, or 0 if k is unknown.
 func (k Kind) Port() int { return map[Kind]int{Postgres: 5432, MySQL: 3306, Redis: 6379}[k] }
 
-// Server is a real server that runs use, also at the same time.
+// Server is a real server for simulated runs, which may use it concurrently.
 type Server struct {
-	// Version is its name and release, as "PostgreSQL 15.18".
+	// Version is the product name and version, such as "PostgreSQL 15.18".
 	Version string
 	// Shared reports that concurrent runs would delay each other, so there should be one at a time.
 	Shared bool
@@ -47,15 +47,15 @@ type Server struct {
 // existing data. The error names the cause and the remedy.
 var ErrUnsafe = errors.New("a run could change existing data on this server")
 
-// driver makes the databases of a server.
+// driver creates the databases of runs on a server.
 type driver interface {
-	// load has each new database begin with the tables of the scripts.
+	// load makes each new database start with the tables that the scripts create.
 	load(ctx context.Context, scripts []string) error
 	open(ctx context.Context, s *session) (database, error)
 	close()
 }
 
-// timeout is how long a server may take for anything.
+// timeout limits every operation on a server.
 const timeout = time.Minute
 
 // uninterrupted returns the context for creating or removing something on a server. It ignores the cancellation of
@@ -64,8 +64,8 @@ func uninterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), timeout)
 }
 
-// Start starts a server that is installed on this computer, with its data in a temporary folder. It listens at
-// a socket in that folder only.
+// Start starts a locally installed server, with its data in a temporary directory. The server listens only on a Unix
+// socket in that directory.
 func Start(ctx context.Context, kind Kind) (*Server, error) {
 	switch kind {
 	case Postgres:
@@ -102,28 +102,28 @@ func unknown(kind Kind) error {
 	return fmt.Errorf("%q is no kind of real servers: there are postgres, mysql and redis", kind)
 }
 
-// Load has the database of each later run begin with what these SQL scripts make, in place of earlier ones. A
-// ScriptError names the first script that failed; the others are loaded all the same, and by Postgres also
-// the other statements of that one.
+// Load sets the SQL scripts that initialize the database of each later run, replacing any earlier scripts. A
+// ScriptError identifies the first script that failed. The other scripts are still loaded, and on Postgres so are the
+// other statements of the failed script.
 func (s *Server) Load(ctx context.Context, scripts ...string) error {
 	return s.driver.load(ctx, scripts)
 }
 
-// ScriptError is the failure of a script of Load.
+// ScriptError reports that a script passed to Load failed.
 type ScriptError struct {
 	Index int
 	Err   error
 }
 
-// Error says what the server has answered.
+// Error returns the server's error message.
 func (e *ScriptError) Error() string { return e.Err.Error() }
 
-// Boot switches on a machine that stands for the server: lab.Nodes("db", 1, server.Boot).
+// Boot boots a simulated machine that represents the server, as in lab.Nodes("db", 1, server.Boot).
 func (s *Server) Boot(boot netsim.Boot[program.Message]) *program.Gateway {
 	return program.NewGateway(boot, s.Open)
 }
 
-// Open makes the database of a run. Its random numbers follow from the given one.
+// Open creates the database for a run. random seeds the server's random numbers.
 func (s *Server) Open(random uint64) (program.Session, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -148,10 +148,11 @@ func (s *Server) Close() {
 	}
 }
 
-// visibleName is what programs see in place of the name of their database. Both are equally long.
+// visibleName is the name that programs see in place of the real name of their database. The two have the same
+// length.
 const visibleName = "sequitur_try_service"
 
-// newName is one for a database or a user that nobody else has.
+// newName returns a unique random name for a database or a user.
 func newName() string {
 	return "sequitur_" + strings.ToLower(rand.Text())[:len(visibleName)-len("sequitur_")]
 }

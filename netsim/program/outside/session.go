@@ -29,24 +29,25 @@ type session struct {
 // database is the part of a session that depends on the kind of the server.
 type database interface {
 	dial(ctx context.Context, l *link) (dialect, error)
-	// tables counts them.
+	// tables returns the number of tables.
 	tables(ctx context.Context) (int, error)
 	close(ctx context.Context)
 }
 
-// dialect speaks a protocol on a link.
+// dialect implements a wire protocol on a link.
 type dialect interface {
-	// send takes the whole messages out of link.asked, and hands them on.
+	// send removes the complete messages from link.fromClient and forwards them to the server.
 	send(ctx context.Context) error
-	// receive takes the whole messages out of link.heard, and adds them to link.reply.
+	// receive removes the complete messages from link.fromServer and adds them to link.reply.
 	receive()
-	// hasPending tells whether the server has not answered everything yet.
+	// hasPending reports whether a response from the server is outstanding.
 	hasPending() bool
-	// isBlocked tells whether the request goes on only after another connection has done something.
+	// isBlocked reports whether the pending request cannot proceed until another connection acts.
 	isBlocked(ctx context.Context) (bool, error)
-	// pollPushes has a link that owes nothing bring what others have sent to it, if it listens to them.
+	// pollPushes sends a no-op request on an idle link that has subscriptions, to flush the notifications that other
+	// connections have sent to it.
 	pollPushes()
-	// disconnect ends the connection, and returns when the server has released what that held.
+	// disconnect closes the connection, and returns once the server has released its resources, such as locks.
 	disconnect()
 }
 
@@ -54,16 +55,17 @@ type dialect interface {
 type link struct {
 	dialect
 	session      *session
-	number       int      // in the session, from 1
-	conn         net.Conn // nil while the client has not logged in, and after the end
-	fromClient   []byte   // by the client, not handed on
-	fromServer   []byte   // of the server, not understood yet
+	number       int      // within the session, starting at 1
+	conn         net.Conn // nil before the client has logged in, and after the link has ended
+	fromClient   []byte   // not yet forwarded
+	fromServer   []byte   // not yet parsed
 	reply        program.Reply
-	waiting      bool // as waits has said last
-	clientClosed bool // by its client
+	waiting      bool // the last result of isBlocked
+	clientClosed bool // the client has called Close
 }
 
-// Tables counts the tables that a session of this package has; it is 0 for Redis.
+// Tables returns the number of tables in the database of s. It returns 0 for Redis, and for a session that is not
+// from this package.
 func Tables(ctx context.Context, s program.Session) (int, error) {
 	own, ok := s.(*session)
 	if !ok {
@@ -108,7 +110,7 @@ func (s *session) Settle() (waits bool, err error) {
 	return waits, nil
 }
 
-// drain reads until each link has its answers or waits. Each answer may let another link go on.
+// drain reads until every link has its responses or is blocked. Each response may unblock another link.
 func (s *session) drain(ctx context.Context) error {
 	for again := true; again; {
 		again = false
@@ -144,7 +146,7 @@ func (s *session) Close() {
 	s.database.close(ctx)
 }
 
-// seed is a number for the random generator of a connection.
+// seed returns the seed for the connection's random number generator.
 func (l *link) seed() uint32 {
 	return uint32((l.session.random + uint64(l.number)) * 0x9e3779b97f4a7c15 >> 34)
 }
@@ -167,7 +169,7 @@ func (l *link) Take() program.Reply {
 	return r
 }
 
-// Close lets a request that waits go on, as a server does that has not noticed yet.
+// Close lets a blocked request continue, as a server does until it notices that the client is gone.
 func (l *link) Close() {
 	if l.clientClosed = true; !l.busy() {
 		l.hangUp()
@@ -180,10 +182,10 @@ func (l *link) hangUp() {
 	}
 }
 
-// quit sends the last message, and waits until the server has closed the connection.
+// quit sends a final message, and waits until the server has closed the connection.
 func (l *link) quit(message []byte) {
 	if l.write(message); l.conn != nil {
-		_, _ = io.Copy(io.Discard, l.conn) // any end will do
+		_, _ = io.Copy(io.Discard, l.conn) // EOF or an error: either means closed
 	}
 	l.end()
 }
@@ -195,28 +197,28 @@ func (l *link) end() {
 	l.conn, l.reply.Ended = nil, true
 }
 
-// write sends to the server. One that has closed the connection ends the link.
+// write sends data to the server. If the server has closed the connection, the link ends.
 func (l *link) write(data []byte) {
 	if l.conn == nil || len(data) == 0 {
 		return
 	}
-	_ = l.conn.SetDeadline(time.Now().Add(timeout)) // Write says the same
+	_ = l.conn.SetDeadline(time.Now().Add(timeout)) // Write reports the same error
 	if _, err := l.conn.Write(data); err != nil {
 		l.end()
 	}
 }
 
-// toClient sends to the client.
+// toClient queues data for the client.
 func (l *link) toClient(data []byte) { l.reply.Data = append(l.reply.Data, data...) }
 
-// await reads until the link owes nothing, or waits. It tells whether anything has come.
+// await reads until the link has no pending request or is blocked. It reports whether it made progress.
 func (l *link) await(ctx context.Context) (moved bool, err error) {
 	pause := 4 * time.Millisecond
 	if l.waiting {
 		pause = 100 * time.Microsecond
 	}
 	for l.busy() {
-		_ = l.conn.SetReadDeadline(time.Now().Add(pause)) // Read says the same
+		_ = l.conn.SetReadDeadline(time.Now().Add(pause)) // Read reports the same error
 		n, err := l.conn.Read(l.session.buffer[:])
 		if n > 0 {
 			l.fromServer, l.waiting, moved = append(l.fromServer, l.session.buffer[:n]...), false, true

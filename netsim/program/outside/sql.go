@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// rewriter replaces words of SQL, but not in literals, quoted names and comments.
+// rewriter replaces words in SQL, except within literals, quoted names and comments.
 type rewriter struct{ find *regexp.Regexp }
 
-// The literals of Postgres, and those of MySQL, in which a backslash escapes.
+// Patterns for the literals of Postgres, and for those of MySQL, in which a backslash is an escape character.
 const (
 	postgresLiterals = `\bE'(?:[^'\\]|\\.)*'|'[^']*'|"[^"]*"`
 	mysqlLiterals    = `'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"`
@@ -20,7 +20,7 @@ func newRewriter(literals, words string) rewriter {
 	return rewriter{regexp.MustCompile(`(?is)(` + words + `)|` + literals + `|--[^\n]*|/\*.*?\*/`)}
 }
 
-// replace puts in the place of each word what by returns for it in lower case.
+// replace replaces each matching word with the result of by, which receives the word in lower case.
 func (r rewriter) replace(sql string, by func(word string) string) string {
 	var b strings.Builder
 	done := 0
@@ -39,7 +39,7 @@ var (
 	transactionControl = regexp.MustCompile(`(?i)^\s*(begin|commit|start transaction|end)\s*;`)
 )
 
-// statements are those of a script for Postgres, without those that begin or end a transaction.
+// statements splits a Postgres script into statements, omitting those that begin or end a transaction.
 func statements(script string) (all []string) {
 	begin, quote := 0, ""
 	for _, at := range delimiters.find.FindAllStringSubmatchIndex(script, -1) {

@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// writeStatement finds the statements that change rows.
+// writeStatement matches statements that change rows.
 var writeStatement = regexp.MustCompile(`(?is)^\s*(?:(?:--[^\n]*\n|/\*.*?\*/)\s*)*((?:insert|update|delete|merge|replace|call)\b.*|with\b.*\b(?:insert\s+into|update\s+\S+\s+set|delete\s+from)\b.*)`)
 
-// transaction follows the statements of a connection, and tells those that change rows.
+// transaction tracks the statements of a connection, and adds those that change rows to the trace.
 type transaction struct {
 	link    *link
-	changed bool // something is neither committed nor rolled back
+	changed bool // there are uncommitted changes
 }
 
-// ran notes a statement that the server has carried out.
+// ran records a statement that the server has executed.
 func (t *transaction) ran(sql string) {
 	if m := writeStatement.FindStringSubmatch(sql); m != nil {
 		t.changed = true
@@ -26,10 +26,10 @@ func (t *transaction) ran(sql string) {
 	}
 }
 
-// failed notes an error.
+// failed records an error.
 func (t *transaction) failed(why string) { t.link.addStep("error: " + why) }
 
-// rolledBack notes that the changes are gone.
+// rolledBack records that the uncommitted changes were discarded.
 func (t *transaction) rolledBack() {
 	if t.changed {
 		t.link.addStep("rolled back")
@@ -37,7 +37,7 @@ func (t *transaction) rolledBack() {
 	t.changed = false
 }
 
-// idle notes that no transaction is open.
+// idle records that no transaction is open, so any pending changes have been committed.
 func (t *transaction) idle() {
 	if t.changed {
 		t.link.addStep("committed")
@@ -46,7 +46,7 @@ func (t *transaction) idle() {
 	t.changed = false
 }
 
-// addStep adds a step, short and in one line.
+// addStep adds a step to the reply, truncated to one short line.
 func (l *link) addStep(step string) {
 	const longest = 70
 	if step = strings.Join(strings.Fields(step[:min(len(step), 8*longest)]), " "); len(step) > longest {
