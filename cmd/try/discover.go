@@ -212,8 +212,8 @@ func (t *trial) noWorkloadError(r survey.Refusal) error {
 // and by its own use of package keep.
 func (t *trial) handleNonHTTP(s *surveyWorld) error {
 	kept := s.world.Met(keep.Committed)
-	if said := s.first.Output(); kept == 0 && len(s.first.Ports()) == 0 && len(t.routes) > 0 {
-		return errors.New(strings.Join(append([]string{"it listens at no port a minute after its start"}, said[max(0, len(said)-3):]...), "\n"))
+	if text := s.first.Output(); kept == 0 && len(s.first.Ports()) == 0 && len(t.routes) > 0 {
+		return errors.New(strings.Join(append([]string{"it listens at no port a minute after its start"}, text[max(0, len(text)-3):]...), "\n"))
 	}
 	t.report.StartsWithin = 0
 	text := "at no port"

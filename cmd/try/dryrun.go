@@ -104,10 +104,10 @@ func (t *trial) compareRuns(first *lab.Result, before *lab.History) {
 		a, _ := before.Calls[i].Answer.(program.Message)
 		b, _ := after.Calls[i].Answer.(program.Message)
 		if a.Status != b.Status || a.Body != b.Body {
-			asked := before.Calls[i].Request.(program.Message)
+			request := before.Calls[i].Request.(program.Message)
 			a.Body, b.Body = t.secrets.Mask(a.Body), t.secrets.Mask(b.Body) // an excerpt may start inside a secret
 			t.warn(fmt.Sprintf("the real server answers otherwise in each run, so a seed may not repeat a failure: %s %s got %s",
-				asked.Method, asked.Path, difference(fmt.Sprint(a.Status, " ", a.Body), fmt.Sprint(b.Status, " ", b.Body))))
+				request.Method, request.Path, difference(fmt.Sprint(a.Status, " ", a.Body), fmt.Sprint(b.Status, " ", b.Body))))
 			return
 		}
 	}

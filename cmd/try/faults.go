@@ -75,10 +75,10 @@ func (t *trial) checkGroups() error {
 func (t *trial) groups() (all []faultGroup) {
 	for _, g := range groups {
 		idle := g.name == "network" && t.targetNodes(allNodes).Len() < 2 || g.name == "disk" && len(t.servers) > 0 && !t.writes()
-		switch asked := slices.Contains(t.only, g.name); {
-		case asked && t.targetNodes(g.targets) == 0:
+		switch selected := slices.Contains(t.only, g.name); {
+		case selected && t.targetNodes(g.targets) == 0:
 			t.warn("--faults " + g.name + " was left out: the program has no such server")
-		case asked, len(t.only) == 0 && !idle && t.targetNodes(g.targets) != 0:
+		case selected, len(t.only) == 0 && !idle && t.targetNodes(g.targets) != 0:
 			all = append(all, g)
 		}
 	}
@@ -121,10 +121,10 @@ func (t *trial) plan(g faultGroup, count int) lab.Plan[program.Message] {
 	if t.rateLimited { // spread the same requests over more time
 		plan.Heals *= 6
 	}
-	asked := t.workloadFor(g)
+	workload := t.workloadFor(g)
 	plan.Describe = t.describe
-	plan.Clients, plan.History, plan.Ends = asked.Clients(count), asked.Judge, 2*plan.Heals+4*starts
-	if audit := (web.Audit{Requests: asked, Rest: t.settleTime()}); audit.Rest > 0 {
+	plan.Clients, plan.History, plan.Ends = workload.Clients(count), workload.Judge, 2*plan.Heals+4*starts
+	if audit := (web.Audit{Requests: workload, Rest: t.settleTime()}); audit.Rest > 0 {
 		plan.Clients, plan.History = audit.Clients(count), audit.Judge
 		plan.Ends += 2 * audit.Rest
 	}
@@ -147,13 +147,13 @@ func (t *trial) plan(g faultGroup, count int) lab.Plan[program.Message] {
 // workloadFor returns the requests for runs under the faults of g. Values may expire earlier if a clock jumps.
 func (t *trial) workloadFor(g faultGroup) web.Requests {
 	const jump = 30 * netsim.Second // several jumps can add up
-	asked := slices.Clone(t.workload)
-	for i := range asked {
-		if r := &asked[i]; r.Lasts > 0 && slices.Contains(g.kinds, netsim.Jump) {
+	workload := slices.Clone(t.workload)
+	for i := range workload {
+		if r := &workload[i]; r.Lasts > 0 && slices.Contains(g.kinds, netsim.Jump) {
 			r.Lasts = max(1, r.Lasts-jump)
 		}
 	}
-	return asked
+	return workload
 }
 
 func system(plan lab.Plan[program.Message]) lab.System {

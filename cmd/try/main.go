@@ -39,13 +39,13 @@ func main() {
 // pipeWriter is a writer that calls closed when a write fails, as it does once the reader has exited.
 type pipeWriter struct {
 	io.Writer
-	closed func()
+	onError func()
 }
 
 func (p pipeWriter) Write(data []byte) (int, error) {
 	n, err := p.Writer.Write(data)
 	if err != nil {
-		p.closed()
+		p.onError()
 	}
 	return n, err
 }
@@ -107,8 +107,8 @@ func (c console) execute(ctx context.Context, args []string) error {
 				if found := programs(command.Context()); len(found) > 0 {
 					return errors.New("which program? There " + found.String())
 				}
-				if said := goListError(command.Context()); said != "" {
-					return errors.New("the go command lists no packages here:\n" + said)
+				if text := goListError(command.Context()); text != "" {
+					return errors.New("the go command lists no packages here:\n" + text)
 				}
 				return errors.New("which program? name its package, like: try ./cmd/server")
 			}

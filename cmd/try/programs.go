@@ -58,9 +58,9 @@ func (f programDirs) String() string {
 // goListError returns the error output of go list for the current directory, or "" if it succeeds.
 func goListError(ctx context.Context) string {
 	list := exec.CommandContext(ctx, "go", "list", "-e", "./...")
-	var said strings.Builder
-	if list.Stderr = &said; list.Run() == nil {
+	var text strings.Builder
+	if list.Stderr = &text; list.Run() == nil {
 		return ""
 	}
-	return strings.TrimSpace(said.String())
+	return strings.TrimSpace(text.String())
 }

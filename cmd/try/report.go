@@ -82,22 +82,22 @@ var (
 
 // printFaultResult prints the result for one fault group. It omits the trace if a failure of the same rule has
 // already been explained.
-func (t *trial) printFaultResult(about *faultResult) {
-	f := about.Failure
-	if about.Verdict == lab.Undecided.String() {
-		t.printLine("", "%-24s %s: %s", groupOf(about.Faults).description, unsure("undecided"), about.Why)
+func (t *trial) printFaultResult(result *faultResult) {
+	f := result.Failure
+	if result.Verdict == lab.Undecided.String() {
+		t.printLine("", "%-24s %s: %s", groupOf(result.Faults).description, unsure("undecided"), result.Why)
 		return
 	}
 	if f == nil {
-		t.printLine("", "%-24s %s, %s", groupOf(about.Faults).description, good("holds"), words.Counted(about.Runs, "run"))
+		t.printLine("", "%-24s %s, %s", groupOf(result.Faults).description, good("holds"), words.Counted(result.Runs, "run"))
 		return
 	}
-	t.printLine("", "%-24s %s", groupOf(about.Faults).description, bad(oneLine(f.Text)))
+	t.printLine("", "%-24s %s", groupOf(result.Faults).description, bad(oneLine(f.Text)))
 	if f.KeepsNothing {
 		t.printLine("", "%-24s if that is meant, --faults none,network,time,goroutines leaves it out", "")
 		return
 	}
-	if t.alreadyExplained(about.Faults, f.Rule) {
+	if t.alreadyExplained(result.Faults, f.Rule) {
 		t.printLine("", "%-24s as above; its story: %s", "", f.Reproduce)
 		return
 	}

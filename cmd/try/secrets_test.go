@@ -74,20 +74,20 @@ func TestSecrets(t *testing.T) {
 	noCanary(t, "the output", out+progress)
 	noCanary(t, "the written test", readFile(t, "leaky_test.go"))
 
-	if said, err := exec.Command("go", "test", "-vet=off", "-c", "-o", "leaky.test", "-ldflags=-s -w").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s\n%s", err, said, readFile(t, "leaky_test.go"))
+	if text, err := exec.Command("go", "test", "-vet=off", "-c", "-o", "leaky.test", "-ldflags=-s -w").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s\n%s", err, text, readFile(t, "leaky_test.go"))
 	}
 	runTest := func(env ...string) string {
 		test := exec.Command("./leaky.test")
 		test.Env = append(os.Environ(), env...)
-		said, _ := test.CombinedOutput() // it is expected to fail
-		return string(said)
+		text, _ := test.CombinedOutput() // it is expected to fail
+		return string(text)
 	}
 	env := []string{"ADMIN_PASS=CANARY'pass", "BASIC_AUTH=admin:CANARY'pass", "BROKER_URL_PASSWORD=CANARYenv", "K=CANARYquery", "API_KEY=CANARYbody12345", "X_TENANT="}
 	contains(t, runTest(env...), "environment variables; set X_TENANT\n")
-	said := runTest(append(env, "X_TENANT=CANARYheader")...)
-	contains(t, said, "answered and then lost") // so the login has worked
-	noCanary(t, "the output of the written test", said)
+	text := runTest(append(env, "X_TENANT=CANARYheader")...)
+	contains(t, text, "answered and then lost") // so the login has worked
+	noCanary(t, "the output of the written test", text)
 	capsules, _ := filepath.Glob("testdata/netsim/*") // the pattern is valid
 	if len(capsules) != 1 {
 		t.Fatalf("capsules: %q", capsules)

@@ -174,13 +174,13 @@ func (st *starter) addMissingDir(s *surveyWorld) bool {
 // mentions, or else the next argument list, or else all remaining variables. It returns false if there is nothing
 // left to try.
 func (st *starter) nextSettings(s *surveyWorld) bool {
-	said := strings.ToLower(s.output())
+	text := strings.ToLower(s.output())
 	named := func(v needs.Setting) bool {
-		return regexp.MustCompile(`\b` + regexp.QuoteMeta(strings.ToLower(v.Name)) + `\b`).MatchString(said)
+		return regexp.MustCompile(`\b` + regexp.QuoteMeta(strings.ToLower(v.Name)) + `\b`).MatchString(text)
 	}
 	p := st.machines[0].program
 	switch {
-	case slices.ContainsFunc(st.spare, named) && len(said) < 2000: // longer output is a help text that names them all
+	case slices.ContainsFunc(st.spare, named) && len(text) < 2000: // longer output is a help text that names them all
 	case len(st.arguments) > 0:
 		p.Args, st.arguments = st.arguments[0], st.arguments[1:]
 		return true

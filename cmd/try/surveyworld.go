@@ -142,9 +142,9 @@ func (s *surveyWorld) roundTrip(m program.Message, timeout netsim.Time) (answer 
 // Ask implements survey.World.
 func (s *surveyWorld) Ask(m program.Message) (program.Message, error) {
 	answer, err := s.roundTrip(m, 10*netsim.Second)
-	if said := s.first.Output(); answer.Status >= http.StatusInternalServerError && s.trial.firstErrorLine == "" {
-		if i := slices.IndexFunc(said[max(0, len(said)-4):], errorLine.MatchString); i >= 0 {
-			s.trial.firstErrorLine = oneLine(said[max(0, len(said)-4)+i])
+	if text := s.first.Output(); answer.Status >= http.StatusInternalServerError && s.trial.firstErrorLine == "" {
+		if i := slices.IndexFunc(text[max(0, len(text)-4):], errorLine.MatchString); i >= 0 {
+			s.trial.firstErrorLine = oneLine(text[max(0, len(text)-4)+i])
 		}
 	}
 	return answer, err
@@ -156,8 +156,8 @@ var errorLine = regexp.MustCompile(`(?i)error|fail|panic`)
 func (s *surveyWorld) Now() netsim.Time { return s.world.Now() }
 
 // Wait implements survey.World.
-func (s *surveyWorld) Wait(long netsim.Time) error {
-	return s.runUntil(long, func() bool { return false })
+func (s *surveyWorld) Wait(d netsim.Time) error {
+	return s.runUntil(d, func() bool { return false })
 }
 
 // Restart implements survey.World.

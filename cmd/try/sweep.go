@@ -36,43 +36,43 @@ func (t *trial) runFaults(ctx context.Context, g faultGroup) {
 	step := t.step("faults: " + g.name)
 	defer step.end()
 	plan := t.plan(g, clients)
-	var acknowledged, shown atomic.Int64
+	var acknowledged, readBack atomic.Int64
 	counting := plan
 	if !t.noHTTP {
 		counting.History = func(h *lab.History) *lab.Failure {
 			a, s := t.workload.ReadBack(h)
 			acknowledged.Add(int64(a))
-			shown.Add(int64(s))
+			readBack.Add(int64(s))
 			return plan.History(h)
 		}
 	}
 	swept, worst := t.sweep(ctx, step, system(counting), len(g.kinds) == 0)
-	about := faultResult{Faults: g.name, Runs: swept, ReadBack: int(shown.Load()), Verdict: lab.Undecided.String(), Seconds: time.Since(step.begin).Seconds()}
+	result := faultResult{Faults: g.name, Runs: swept, ReadBack: int(readBack.Load()), Verdict: lab.Undecided.String(), Seconds: time.Since(step.begin).Seconds()}
 	t.report.Acknowledged += int(acknowledged.Load())
-	t.report.ReadBack += about.ReadBack
+	t.report.ReadBack += result.ReadBack
 	switch {
 	case worst != nil && (worst.Verdict == lab.Undecided || slices.Contains([]string{program.OutsideRule, unsupported}, worst.Failure.Rule())):
-		about.Why = oneLine(worst.Failure.Headline())
+		result.Why = oneLine(worst.Failure.Headline())
 	case worst != nil:
-		about.Verdict, about.Failure = lab.Violated.String(), t.explain(step, system(plan), worst)
-		about.Failure.focus(plan.Begins)
-	case about.ReadBack >= minReadBack*int(swept) || t.report.Reached[keep.Checked] > 0:
-		about.Verdict = lab.Holds.String()
+		result.Verdict, result.Failure = lab.Violated.String(), t.explain(step, system(plan), worst)
+		result.Failure.focus(plan.Begins)
+	case result.ReadBack >= minReadBack*int(swept) || t.report.Reached[keep.Checked] > 0:
+		result.Verdict = lab.Holds.String()
 	case t.noHTTP:
-		about.Why = "it starts again, and nothing says what it has to keep"
+		result.Why = "it starts again, and nothing says what it has to keep"
 	case acknowledged.Load() == 0:
-		about.Why = "no write was carried out"
-	case about.ReadBack == 0:
-		about.Why = "no write was read back"
+		result.Why = "no write was carried out"
+	case result.ReadBack == 0:
+		result.Why = "no write was read back"
 	default:
-		about.Why = "only " + words.Counted(about.ReadBack, "write") + " could be read back in " + words.Counted(swept, "run")
+		result.Why = "only " + words.Counted(result.ReadBack, "write") + " could be read back in " + words.Counted(swept, "run")
 	}
-	if len(g.kinds) == 0 && about.Failure != nil {
+	if len(g.kinds) == 0 && result.Failure != nil {
 		t.warn("it fails without any fault: a bug, or a URL that is not meant to keep what is written. --request names those that are")
 	}
 	step.end()
-	t.report.Tried = append(t.report.Tried, about)
-	t.printFaultResult(&about)
+	t.report.Tried = append(t.report.Tried, result)
+	t.printFaultResult(&result)
 }
 
 // sweep runs seeds until one fails, and returns the number of runs and the failure, if any. It continues after a

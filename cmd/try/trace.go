@@ -36,11 +36,11 @@ var (
 // Shrinking keeps many of them if it runs out of time, or if a request depends on earlier ones.
 func (f *failure) focus(begins netsim.Time) {
 	const short = 6 // lines
-	value, asking := writtenValue.FindString(f.Text), false
+	value, clientsStarted := writtenValue.FindString(f.Text), false
 	f.Story = slices.DeleteFunc(f.Story, func(s traceEvent) bool {
 		idle := value != "" && uneventfulRead.MatchString(s.Text) && !strings.Contains(s.Text, value)
-		asking = asking || !machineEvent.MatchString(s.Text)
-		return !s.Wrong && (idle || !asking && s.Seconds < begins.Duration().Seconds())
+		clientsStarted = clientsStarted || !machineEvent.MatchString(s.Text)
+		return !s.Wrong && (idle || !clientsStarted && s.Seconds < begins.Duration().Seconds())
 	})
 	if value == "" || len(f.Story) <= short {
 		return

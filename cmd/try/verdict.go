@@ -40,7 +40,7 @@ func (t *trial) printWarnings() {
 
 // conclude prints the verdict. It is "holds" only if writes were read back under every fault group.
 func (t *trial) conclude(interrupted bool) error {
-	asked := t.warnOfGaps()
+	total := t.warnOfGaps()
 	code, text := exitHolds, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))
 	if untested := t.untested(); untested > 0 {
 		text += fmt.Sprintf("; not tested: %s", words.Counted(untested, "other write"))
@@ -74,8 +74,8 @@ func (t *trial) conclude(interrupted bool) error {
 	if t.json {
 		return t.printJSON(code)
 	}
-	if asked > 0 {
-		t.printLine("asked", "%s: %s", words.Counted(asked, "request"), counts(t.report.Answers))
+	if total > 0 {
+		t.printLine("asked", "%s: %s", words.Counted(total, "request"), counts(t.report.Answers))
 	}
 	if len(t.report.Reached) > 0 {
 		t.printLine("reached", "%s", counts(t.report.Reached))
@@ -119,20 +119,20 @@ func (t *trial) advice() string {
 }
 
 // warnOfGaps adds warnings about gaps in coverage, and returns the total number of requests.
-func (t *trial) warnOfGaps() (asked int) {
+func (t *trial) warnOfGaps() (total int) {
 	const limit = 8 // routes
 	answered := 0
 	for outcome, n := range t.report.Answers {
-		asked += n
+		total += n
 		if outcome != lab.Unanswered && (outcome < "500" || outcome == "501") {
 			answered += n
 		}
 	}
-	if answered*2 < asked {
-		t.warn(fmt.Sprintf("only %d %% of the requests were answered, so much was not tested", answered*100/asked))
+	if answered*2 < total {
+		t.warn(fmt.Sprintf("only %d %% of the requests were answered, so much was not tested", answered*100/total))
 	}
-	if refused := t.countRejected(); refused*2 > asked {
-		t.warn(fmt.Sprintf("%d %% of the requests were refused, so much was not tested; --request says what clients may ask", refused*100/asked))
+	if refused := t.countRejected(); refused*2 > total {
+		t.warn(fmt.Sprintf("%d %% of the requests were refused, so much was not tested; --request says what clients may ask", refused*100/total))
 	}
 	if few := t.groupsCutShort(); few != "" {
 		t.warn("there was no time for all " + words.Counted(t.seeds, "run") + " with " + few + "; --for 1m gives each kind of faults more")
@@ -147,7 +147,7 @@ func (t *trial) warnOfGaps() (asked int) {
 	if len(routes) > 0 {
 		t.warn("not asked: " + words.List(routes) + "; --request says how, --login who may")
 	}
-	return asked
+	return total
 }
 
 // countRejected counts the requests that the program rejected as invalid or unauthorized. It ignores statuses such as

@@ -73,11 +73,11 @@ func (t *trial) planLiteral(b *bytes.Buffer, secrets *testSecrets, nodes string,
 	}
 }
 
-func timeLiteral(long netsim.Time) string {
-	if long%netsim.Second == 0 {
-		return fmt.Sprintf("%d * netsim.Second", long/netsim.Second)
+func timeLiteral(d netsim.Time) string {
+	if d%netsim.Second == 0 {
+		return fmt.Sprintf("%d * netsim.Second", d/netsim.Second)
 	}
-	return fmt.Sprintf("%d * netsim.Millisecond", long/netsim.Millisecond)
+	return fmt.Sprintf("%d * netsim.Millisecond", d/netsim.Millisecond)
 }
 
 // serverCalls emits the code that starts the servers, and returns the expressions for their nodes.
@@ -112,12 +112,12 @@ func (t *trial) environmentCalls(b *bytes.Buffer, m *machines, dir string) {
 	fmt.Fprintf(b, "%s.Env = []string{%s}\n", name, literals(m.program.Env))
 	here, _ := filepath.Abs(".") // on error the path is wrong, and the test reports that
 	from, _ := filepath.Abs(dir)
-	folder, _ := filepath.Rel(from, here)
+	relDir, _ := filepath.Rel(from, here)
 	more := "nil"
 	if len(files) > 0 {
 		more = fmt.Sprintf("%#v", files)
 	}
-	fmt.Fprintf(b, "%s.Tree = programtest.Folder(t, %q, %s)\n", name, filepath.ToSlash(folder), more)
+	fmt.Fprintf(b, "%s.Tree = programtest.Folder(t, %q, %s)\n", name, filepath.ToSlash(relDir), more)
 	if len(t.servers) > 0 {
 		forward := maps.Clone(m.program.Forward)
 		delete(forward, 0)

@@ -54,14 +54,14 @@ func (s *surveyor) logIn() {
 	for i := range s.loginRequests {
 		s.loginRequests[i].Opens, s.loginRequests[i].As, s.loginRequests[i].Header = true, signedUp, s.loginRequests[i].Header+s.Header
 	}
-	var answer program.Message
+	var resp program.Message
 	if last := len(s.loginRequests) - 1; last >= 0 {
 		s.loginRequests[last].As = signedIn
 		for _, r := range s.loginRequests {
-			_, answer = s.put(r)
+			_, resp = s.put(r)
 		}
 	}
-	headers := s.authHeaders(answer)
+	headers := s.authHeaders(resp)
 	if len(headers) == 0 {
 		s.loginRequests = nil
 		return
@@ -82,8 +82,8 @@ func (s *surveyor) signUp() web.Requests {
 			continue
 		}
 		for _, d := range s.drafts(up, up.Path) {
-			made, value, answer := s.sendDraft(d, 0)
-			if !succeeded(answer.Status) {
+			made, value, resp := s.sendDraft(d, 0)
+			if !succeeded(resp.Status) {
 				continue
 			}
 			account, chosen := made, d.fields
@@ -91,14 +91,14 @@ func (s *surveyor) signUp() web.Requests {
 			for _, in := range logins {
 				for _, d := range s.drafts(in, in.Path) {
 					d.copyValues(chosen)
-					if login, _, answer := s.sendDraft(d, value); succeeded(answer.Status) && in != up {
-						s.pairSignUpWithLogin(made, login, answer.Status)
+					if login, _, resp := s.sendDraft(d, value); succeeded(resp.Status) && in != up {
+						s.pairSignUpWithLogin(made, login, resp.Status)
 						login.Body = perClientValues.Replace(login.Body)
 						return web.Requests{account, login}
 					}
 				}
 			}
-			if len(s.authHeaders(answer)) > 0 {
+			if len(s.authHeaders(resp)) > 0 {
 				return web.Requests{account}
 			}
 			break
@@ -113,7 +113,7 @@ func (s *surveyor) defaultLogin(logins []*routes.Route) web.Requests {
 		for _, secret := range append([]string{"admin"}, s.Keys...) {
 			login := s.drafts(in, in.Path)[0].request()
 			login.Body = strings.NewReplacer("$value", "admin", password, secret).Replace(login.Body)
-			if answer := s.do(login, s.newValue()); succeeded(answer.Status) {
+			if resp := s.do(login, s.newValue()); succeeded(resp.Status) {
 				return web.Requests{login}
 			}
 		}
@@ -138,25 +138,25 @@ func (s *surveyor) pairSignUpWithLogin(up, in web.Request, status int) {
 var tokenName = regexp.MustCompile(`(?i)^(\w*token|jwt|\w*session_?(id|key)?|api_?key|access|bearer|plaintext)$`)
 
 // authHeaders returns candidate headers for authenticating a client, most likely first.
-func (s *surveyor) authHeaders(answer program.Message) (all []string) {
+func (s *surveyor) authHeaders(resp program.Message) (all []string) {
 	var secrets []string
-	members := web.Members(answer.Body)
+	members := web.Members(resp.Body)
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		if (tokenName.MatchString(name) || isJWT(members[name])) && !strings.Contains(strings.ToLower(name), "refresh") && identifierPattern.MatchString(name) {
 			secrets = append(secrets, "$"+signedIn+"_"+name)
 		}
 	}
-	if isJWT(strings.Trim(answer.Body, "\" \r\n")) {
+	if isJWT(strings.Trim(resp.Body, "\" \r\n")) {
 		secrets = append(secrets, "$"+signedIn+"_location")
 	}
 	cookie := ""
-	if answer.Get("Set-Cookie") != "" {
+	if resp.Get("Set-Cookie") != "" {
 		cookie = "Cookie: $" + signedIn + "_cookie\n"
 	}
-	if answer.Get("Authorization") != "" {
+	if resp.Get("Authorization") != "" {
 		secrets = append(secrets, "$"+signedIn+"_authorization")
 	}
-	if !succeeded(answer.Status) {
+	if !succeeded(resp.Status) {
 		secrets, cookie = nil, ""
 	}
 	if len(secrets) == 0 && cookie != "" {
@@ -207,6 +207,6 @@ func (s *surveyor) accepted(headers []string) (header string, needed bool) {
 	return headers[0], strings.Contains(headers[0], "$"+signedIn) // a service may deny access with any status
 }
 
-func denies(answer program.Message) bool {
-	return answer.Status == http.StatusUnauthorized || answer.Status == http.StatusForbidden || loginPattern.MatchString(answer.Get("Location"))
+func denies(resp program.Message) bool {
+	return resp.Status == http.StatusUnauthorized || resp.Status == http.StatusForbidden || loginPattern.MatchString(resp.Get("Location"))
 }

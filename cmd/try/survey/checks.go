@@ -35,7 +35,7 @@ func (s *surveyor) drop(p *pair, why string) {
 // example, an item that is updated at its own URL no longer appears in the list as it was added, which is not data
 // loss.
 func (s *surveyor) checkInterference() {
-	var held []written
+	var values []written
 	for range 2 {
 		for _, p := range s.pairs {
 			begin := s.world.Now()
@@ -47,12 +47,12 @@ func (s *surveyor) checkInterference() {
 			if !s.becomesVisible(w) {
 				s.drop(p, s.recordUnreliable(p))
 			}
-			held = slices.DeleteFunc(held, func(old written) bool { return s.supersedes(w, old) })
-			held = append(held, w)
+			values = slices.DeleteFunc(values, func(old written) bool { return s.supersedes(w, old) })
+			values = append(values, w)
 		}
-		held = slices.DeleteFunc(held, func(old written) bool { return !slices.Contains(s.pairs, old.pair) })
+		values = slices.DeleteFunc(values, func(old written) bool { return !slices.Contains(s.pairs, old.pair) })
 	}
-	s.checkAccounts(held)
+	s.checkAccounts(values)
 }
 
 // supersedes reports whether the earlier value old is gone after the write w, or is expected to be. It drops a pair
@@ -61,20 +61,20 @@ func (s *surveyor) supersedes(w, old written) bool {
 	if !slices.Contains(s.pairs, old.pair) {
 		return true
 	}
-	same, there := old.sameLocation(w), s.isVisible(old)
+	same, visible := old.sameLocation(w), s.isVisible(old)
 	other := old.write.Method + " " + old.write.Path
 	switch {
 	case same && !w.write.Adds && !old.write.Adds:
-		if there {
+		if visible {
 			s.drop(later(s.pairs, w.pair, old.pair), "it replaces only a part of what another request writes")
 		}
 		return true
-	case !there, same && !w.write.Adds:
+	case !visible, same && !w.write.Adds:
 		s.drop(w.pair, "it changes what "+other+" writes")
 	case same && !old.write.Adds:
 		s.drop(old.pair, "it changes what "+w.write.Method+" "+w.write.Path+" writes")
 	}
-	return !there
+	return !visible
 }
 
 // later returns the pair that was found later.
@@ -86,14 +86,14 @@ func later(all []*pair, a, b *pair) *pair {
 }
 
 // checkAccounts finds the keys that are private to each account.
-func (s *surveyor) checkAccounts(held []written) {
+func (s *surveyor) checkAccounts(values []written) {
 	if !slices.ContainsFunc(s.loginRequests, func(r web.Request) bool { return strings.Contains(r.Body+r.Path, "$client") }) {
 		return
 	}
 	first := s.client
 	s.client = &account{number: first.number + 1}
 	s.runLogin()
-	for _, w := range held {
+	for _, w := range values {
 		w.write.Private = w.write.Private || !s.isVisible(w)
 	}
 	s.client = first
@@ -103,27 +103,27 @@ func (s *surveyor) checkAccounts(held []written) {
 // after a delay.
 func (s *surveyor) checkExpiry() {
 	const longest = 160 * netsim.Second
-	write := func() (held []written) {
+	write := func() (values []written) {
 		for _, p := range s.pairs {
 			if w, ok := s.writeNext(p); ok && !p.read.Takes && s.becomesVisible(w) {
-				held = append(slices.DeleteFunc(held, func(old written) bool { return old.sameLocation(w) && !w.write.Adds }), w)
+				values = append(slices.DeleteFunc(values, func(old written) bool { return old.sameLocation(w) && !w.write.Adds }), w)
 			}
 		}
-		return held
+		return values
 	}
-	held, begin := write(), s.world.Now()
+	values, begin := write(), s.world.Now()
 	for age, stayed := netsim.Second/2, netsim.Time(0); age < longest; age, stayed = 2*age, age {
 		s.wait(begin + age - s.world.Now())
-		held = slices.DeleteFunc(held, func(w written) bool { return !s.isVisible(w) && s.recordExpiry(w.write.About(), stayed) })
+		values = slices.DeleteFunc(values, func(w written) bool { return !s.isVisible(w) && s.recordExpiry(w.write.About(), stayed) })
 		for _, p := range s.pairs {
 			if p.read.Takes && p.write.Lasts == 0 && s.staleAfter(p, age) {
 				s.recordExpiry(p.write.About(), stayed)
 			}
 		}
 	}
-	if held = write(); s.err == nil && len(held) > 0 {
+	if values = write(); s.err == nil && len(values) > 0 {
 		s.err = s.world.Restart()
-		s.checkWarmUp(held)
+		s.checkWarmUp(values)
 	}
 }
 
@@ -150,22 +150,22 @@ func (s *surveyor) recordExpiry(key string, stayed netsim.Time) bool {
 
 // checkWarmUp polls a restarted process until it serves all written values, and records how long that took. If it
 // never does, the runs with faults will report the loss.
-func (s *surveyor) checkWarmUp(held []written) {
+func (s *surveyor) checkWarmUp(values []written) {
 	const longest = 30 * netsim.Second
 	s.runLogin()
 	begin, lacked := s.world.Now(), false
 	for pause := 50 * netsim.Millisecond; s.err == nil && s.world.Now() < begin+longest; pause += pause / 2 {
-		before := len(held)
-		held = slices.DeleteFunc(held, func(w written) bool {
-			answer := s.do(w.at, s.newValue())
-			there := succeeded(answer.Status) && (w.at.Proves || w.write.Shown(answer, w.value))
-			lacked = lacked || !there && w.write.Late == 0 && (succeeded(answer.Status) || answer.Status == http.StatusNotFound)
-			return there
+		before := len(values)
+		values = slices.DeleteFunc(values, func(w written) bool {
+			resp := s.do(w.at, s.newValue())
+			visible := succeeded(resp.Status) && (w.at.Proves || w.write.Shown(resp, w.value))
+			lacked = lacked || !visible && w.write.Late == 0 && (succeeded(resp.Status) || resp.Status == http.StatusNotFound)
+			return visible
 		})
-		if lacked && len(held) < before && s.world.Now() > begin+pause {
+		if lacked && len(values) < before && s.world.Now() > begin+pause {
 			s.result.Warms = s.world.Now() - begin
 		}
-		if len(held) == 0 {
+		if len(values) == 0 {
 			return
 		}
 		s.wait(pause)
@@ -192,8 +192,8 @@ func (s *surveyor) checkPagination() {
 		if p.write.Late > 0 {
 			s.wait(Late / 2)
 		}
-		answer, count := s.do(p.read, s.newValue()), len(all)
-		if room := len(slices.DeleteFunc(all, func(w written) bool { return !p.write.Shown(answer, w.value) })); room < count {
+		resp, count := s.do(p.read, s.newValue()), len(all)
+		if room := len(slices.DeleteFunc(all, func(w written) bool { return !p.write.Shown(resp, w.value) })); room < count {
 			s.limit(key, room)
 		}
 	}

@@ -83,18 +83,18 @@ func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
 	for _, path := range s.writePaths(r) {
 		for _, d := range s.drafts(r, path) {
 			d.base.As = as
-			request, value, answer := s.sendDraft(d, 0)
+			request, value, resp := s.sendDraft(d, 0)
 			if route := r.Method + " " + r.Path; s.status[route] == 0 {
-				s.status[route] = answer.Status
+				s.status[route] = resp.Status
 			}
-			if answer.Status == http.StatusMethodNotAllowed || answer.Status == http.StatusUnauthorized {
+			if resp.Status == http.StatusMethodNotAllowed || resp.Status == http.StatusUnauthorized {
 				return false
 			}
-			if !succeeded(answer.Status) {
+			if !succeeded(resp.Status) {
 				continue
 			}
-			ids := s.ids(&request, answer)
-			if request.Writes() && s.pairUp(request, value, answer, s.readers(r, &request, ids)) {
+			ids := s.ids(&request, resp)
+			if request.Writes() && s.pairUp(request, value, resp, s.readers(r, &request, ids)) {
 				s.recordCreated(r, request, ids)
 				return true
 			}
@@ -243,17 +243,17 @@ func (s *surveyor) headerOf(r *routes.Route) string {
 
 // sendDraft sends a draft, and adjusts and resends it after each error response. Each attempt uses a new value,
 // unless given is not 0.
-func (s *surveyor) sendDraft(d *draft, given int) (r web.Request, value int, answer program.Message) {
+func (s *surveyor) sendDraft(d *draft, given int) (r web.Request, value int, resp program.Message) {
 	const rounds = 8
 	for range rounds {
 		if r, value = d.request(), given; given == 0 {
-			value, answer = s.put(r)
+			value, resp = s.put(r)
 		} else {
-			answer = s.do(r, given)
+			resp = s.do(r, given)
 		}
-		if succeeded(answer.Status) || answer.Status == 0 || !d.adjust(answer.Body) {
+		if succeeded(resp.Status) || resp.Status == 0 || !d.adjust(resp.Body) {
 			break
 		}
 	}
-	return r, value, answer
+	return r, value, resp
 }

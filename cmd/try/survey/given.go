@@ -84,11 +84,11 @@ func (s *surveyor) withoutLogin(all web.Requests) web.Requests {
 func (s *surveyor) givenWrite(r web.Request, reads web.Requests) {
 	kept, ok := r, false
 	for _, form := range variants(&r) {
-		value, answer := s.put(form)
-		if !succeeded(answer.Status) {
+		value, resp := s.put(form)
+		if !succeeded(resp.Status) {
 			continue
 		}
-		if form.Writes() && s.pairUp(form, value, answer, readersOf(&form, reads)) {
+		if form.Writes() && s.pairUp(form, value, resp, readersOf(&form, reads)) {
 			s.successfulWrites = append(s.successfulWrites, form)
 			return
 		}

@@ -42,8 +42,8 @@ func (s *surveyor) pinned(read web.Request) web.Request {
 
 // shows sends read and reports whether the response contains the value of write.
 func (s *surveyor) shows(read web.Request, write *web.Request, value int) bool {
-	answer := s.do(read, s.newValue())
-	return succeeded(answer.Status) && (read.Proves || write.Shown(answer, value))
+	resp := s.do(read, s.newValue())
+	return succeeded(resp.Status) && (read.Proves || write.Shown(resp, value))
 }
 
 // isVisible reports whether w can be read back.
@@ -63,15 +63,15 @@ func (s *surveyor) becomesVisible(w written) bool {
 
 // writeNext writes a new value and reports whether the write succeeded.
 func (s *surveyor) writeNext(p *pair) (written, bool) {
-	value, answer := s.put(p.write)
-	return written{p, value, s.pinned(p.read)}, succeeded(answer.Status)
+	value, resp := s.put(p.write)
+	return written{p, value, s.pinned(p.read)}, succeeded(resp.Status)
 }
 
 // pairUp looks for the first of readers that returns the value just written, and records the pair. It reports whether
 // it found one.
-func (s *surveyor) pairUp(write web.Request, value int, answer program.Message, readers web.Requests) bool {
+func (s *surveyor) pairUp(write web.Request, value int, resp program.Message, readers web.Requests) bool {
 	const maxRetried = 6 // readers
-	if answer.Status == http.StatusAccepted || s.Queued {
+	if resp.Status == http.StatusAccepted || s.Queued {
 		write.Late = Late
 	}
 	for round := range 2 {

@@ -116,11 +116,11 @@ func (s *surveyor) resolved(path, last string) string {
 var idName = regexp.MustCompile(`(?i)(^|_)(id|uuid)$|[a-z](ID|Id)$|slug|code|key|short|hash|name`)
 
 // ids returns the placeholders that may hold the ID of the resource that r created, most likely first.
-func (s *surveyor) ids(r *web.Request, answer program.Message) (all []string) {
+func (s *surveyor) ids(r *web.Request, resp program.Message) (all []string) {
 	rank := func(name string) int {
 		return slices.Index([]string{"name", "key", "code", "slug", "uuid", r.As + "id", "id"}, normalize(name))
 	}
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(web.Members(answer.Body))), func(name string) bool {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(web.Members(resp.Body))), func(name string) bool {
 		return !identifierPattern.MatchString(name) || !idName.MatchString(name)
 	})
 	slices.SortStableFunc(names, func(a, b string) int { return rank(b) - rank(a) })

@@ -18,7 +18,7 @@ import (
 type World interface {
 	// Ask sends a request and returns the response. The status is 0 if there is none.
 	Ask(m program.Message) (program.Message, error)
-	Wait(long netsim.Time) error
+	Wait(d netsim.Time) error
 	Now() netsim.Time
 	// Restart stops the process, and returns when the next one accepts requests.
 	Restart() error
@@ -119,50 +119,50 @@ func (s *surveyor) newValue() int {
 }
 
 // send sends a message. If the service limits the rate, it backs off and retries.
-func (s *surveyor) send(m program.Message) (answer program.Message) {
+func (s *surveyor) send(m program.Message) (resp program.Message) {
 	for pause := netsim.Second; s.err == nil; pause *= 4 {
-		answer, s.err = s.world.Ask(m)
-		if answer.Status = web.Status(answer); answer.Status != http.StatusTooManyRequests || pause > Late*2 {
+		resp, s.err = s.world.Ask(m)
+		if resp.Status = web.Status(resp); resp.Status != http.StatusTooManyRequests || pause > Late*2 {
 			break
 		}
 		s.result.Limited = true
 		s.wait(pause)
 	}
-	return answer
+	return resp
 }
 
-func (s *surveyor) wait(long netsim.Time) {
-	if s.err == nil && long > 0 {
-		s.err = s.world.Wait(long)
+func (s *surveyor) wait(d netsim.Time) {
+	if s.err == nil && d > 0 {
+		s.err = s.world.Wait(d)
 	}
 }
 
 // do sends r with the given value. If the session has expired, it logs in again and retries.
 func (s *surveyor) do(r web.Request, value int) program.Message {
 	const recent = 5 * netsim.Second
-	answer := s.send(s.client.vars.Fill(r.With(value)))
-	if answer.Status == http.StatusUnauthorized && len(s.loginRequests) > 0 && !r.Opens && !r.Proves && s.world.Now() > s.client.loggedInAt+recent {
+	resp := s.send(s.client.vars.Fill(r.With(value)))
+	if resp.Status == http.StatusUnauthorized && len(s.loginRequests) > 0 && !r.Opens && !r.Proves && s.world.Now() > s.client.loggedInAt+recent {
 		s.runLogin()
-		answer = s.send(s.client.vars.Fill(r.With(value)))
+		resp = s.send(s.client.vars.Fill(r.With(value)))
 	}
-	s.client.vars.Note(&r, value, answer)
-	if succeeded(answer.Status) || s.status[requestKey(&r)] == 0 {
-		s.status[requestKey(&r)] = answer.Status
+	s.client.vars.Note(&r, value, resp)
+	if succeeded(resp.Status) || s.status[requestKey(&r)] == 0 {
+		s.status[requestKey(&r)] = resp.Status
 	}
-	return answer
+	return resp
 }
 
 func requestKey(r *web.Request) string { return r.String() + "\n" + r.Header }
 
 // put sends a write with a new value. If the write is rejected, it keeps the most informative error response.
-func (s *surveyor) put(r web.Request) (value int, answer program.Message) {
+func (s *surveyor) put(r web.Request) (value int, resp program.Message) {
 	value = s.newValue()
-	asked := s.client.vars.Fill(r.With(value))
-	if answer = s.do(r, value); !succeeded(answer.Status) && weight(answer.Status) > weight(s.result.Refusal.Status) {
-		asked.Header = ""
-		s.result.Refusal = Refusal{answer.Status, asked.String(), answer.String()}
+	sent := s.client.vars.Fill(r.With(value))
+	if resp = s.do(r, value); !succeeded(resp.Status) && weight(resp.Status) > weight(s.result.Refusal.Status) {
+		sent.Header = ""
+		s.result.Refusal = Refusal{resp.Status, sent.String(), resp.String()}
 	}
-	return value, answer
+	return value, resp
 }
 
 // weight ranks error statuses by how much they reveal about the cause.
@@ -203,11 +203,11 @@ func (s *surveyor) reset() {
 		if p.read.Proves {
 			continue
 		}
-		answer := s.do(p.first, s.newValue())
-		if answer.Status < http.StatusBadRequest || slices.Contains(standardStatuses, answer.Status) {
+		resp := s.do(p.first, s.newValue())
+		if resp.Status < http.StatusBadRequest || slices.Contains(standardStatuses, resp.Status) {
 			continue
 		}
-		p.read.Absent, p.read.Says = answer.Status, web.Wording(answer.Body)
+		p.read.Absent, p.read.Says = resp.Status, web.Wording(resp.Body)
 		if id := path.Base(p.first.Path); strings.Contains(p.read.Path, "$") && slices.Contains(strings.Fields(p.read.Says), id) { // the message differs for each item
 			p.read.Says = ""
 		}

@@ -33,9 +33,9 @@ type note struct {
 	written netsim.Time
 }
 
-func (s *notesService) Now() netsim.Time            { return s.now }
-func (s *notesService) Wait(long netsim.Time) error { s.now += long; return nil }
-func (s *notesService) Restart() error              { s.started = s.now; return nil }
+func (s *notesService) Now() netsim.Time         { return s.now }
+func (s *notesService) Wait(d netsim.Time) error { s.now += d; return nil }
+func (s *notesService) Restart() error           { s.started = s.now; return nil }
 func (s *notesService) Reset() error {
 	*s = notesService{oddity: s.oddity, accounts: map[string]bool{}}
 	return nil
@@ -45,8 +45,8 @@ func (s *notesService) Ask(m program.Message) (program.Message, error) {
 	s.now += 2 * netsim.Millisecond
 	r, w := httptest.NewRequest(m.Method, m.Path, strings.NewReader(m.Body)), httptest.NewRecorder()
 	_, owner, _ := strings.Cut(m.Get("Authorization"), "Token ")
-	status, answer := s.serve(r, owner)
-	_ = json.NewEncoder(w).Encode(answer)
+	status, resp := s.serve(r, owner)
+	_ = json.NewEncoder(w).Encode(resp)
 	return program.Message{Status: status, Body: w.Body.String()}, nil
 }
 

@@ -117,7 +117,7 @@ func TestConnectMySQL(t *testing.T) {
 	u.unchanged(t, "statements", func(t *testing.T) {
 		server, c := u.open(t)
 		for _, statement := range harmful {
-			c.ask(statement)
+			c.query(statement)
 		}
 		wantIn(t, c.replyText("truncate test_shop.orders"), "denied")
 		c.send(packet(0, append([]byte{comChangeUser}, "root\x00\x00test_shop\x00"...)))

@@ -56,8 +56,8 @@ const maxPacketSize = 1<<24 - 1
 
 var le = binary.LittleEndian
 
-// mysqlPacket splits the first packet off data. whole is false if it is incomplete.
-func mysqlPacket(data []byte) (number byte, body, rest []byte, whole bool) {
+// mysqlPacket splits the first packet off data. complete is false if data holds only a part of it.
+func mysqlPacket(data []byte) (number byte, body, rest []byte, complete bool) {
 	if len(data) < 4 || len(data) < 4+int(le.Uint32(data)&maxPacketSize) {
 		return 0, nil, data, false
 	}
@@ -71,8 +71,8 @@ func packet(number byte, body []byte) []byte {
 
 func (c *mysqlLink) send(context.Context) error {
 	for l := c.link; ; {
-		number, body, rest, whole := mysqlPacket(l.fromClient)
-		if !whole {
+		number, body, rest, complete := mysqlPacket(l.fromClient)
+		if !complete {
 			return nil
 		}
 		l.fromClient = rest
@@ -106,12 +106,12 @@ func (c *mysqlLink) rewriteLogin(body []byte) []byte {
 
 // request records a command as pending if it has a response, and returns the body to send to the server.
 func (c *mysqlLink) request(body []byte) []byte {
-	asked := command{kind: body[0]}
-	switch asked.kind {
+	cmd := command{kind: body[0]}
+	switch cmd.kind {
 	case comQuit, comLongData, comClose:
 		return body
 	case comChangeUser: // the connection keeps the account of the run
-		asked.kind, body = comReset, []byte{comReset}
+		cmd.kind, body = comReset, []byte{comReset}
 		fallthrough
 	case comReset:
 		c.clock = 0
@@ -119,18 +119,18 @@ func (c *mysqlLink) request(body []byte) []byte {
 		c.database.setAlias(string(body[1:]))
 		body = append([]byte{comInitDB}, c.database.name...)
 	case comQuery, comPrepare:
-		if asked.sql = string(body[1:]); len(body) < maxPacketSize/2 {
-			body = append([]byte{asked.kind}, c.database.rewriteSQL(asked.sql)...)
+		if cmd.sql = string(body[1:]); len(body) < maxPacketSize/2 {
+			body = append([]byte{cmd.kind}, c.database.rewriteSQL(cmd.sql)...)
 		}
 	case comExecute:
 		if len(body) >= 5 {
-			asked.sql = c.prepared[le.Uint32(body[1:])]
+			cmd.sql = c.prepared[le.Uint32(body[1:])]
 		}
 	}
-	if asked.sql != "" {
+	if cmd.sql != "" {
 		c.setClock()
 	}
-	c.pending = append(c.pending, asked)
+	c.pending = append(c.pending, cmd)
 	return body
 }
 
@@ -152,8 +152,8 @@ func (c *mysqlLink) hasPending() bool { return len(c.pending) > 0 }
 
 func (c *mysqlLink) receive() {
 	for l := c.link; ; {
-		number, body, rest, whole := mysqlPacket(l.fromServer)
-		if !whole {
+		number, body, rest, complete := mysqlPacket(l.fromServer)
+		if !complete {
 			return
 		}
 		l.fromServer = rest
@@ -200,8 +200,8 @@ func (c *mysqlLink) rewriteGreeting(body []byte) {
 
 // response processes one packet of a response, and completes the pending command at its last packet.
 func (c *mysqlLink) response(body []byte) {
-	asked := &c.pending[0]
-	if asked.kind == comFetch {
+	cmd := &c.pending[0]
+	if cmd.kind == comFetch {
 		c.pendingEOFs = 1
 	}
 	switch {
@@ -217,19 +217,19 @@ func (c *mysqlLink) response(body []byte) {
 			return
 		}
 		status := le.Uint16(body[3:])
-		if c.pendingEOFs--; asked.kind == comPrepare && c.pendingEOFs == 0 {
+		if c.pendingEOFs--; cmd.kind == comPrepare && c.pendingEOFs == 0 {
 			c.pending = c.pending[1:]
-		} else if asked.kind != comPrepare && (c.pendingEOFs == 0 || status&withCursor != 0) {
+		} else if cmd.kind != comPrepare && (c.pendingEOFs == 0 || status&withCursor != 0) {
 			c.result(status)
 		}
-	case asked.kind == comPrepare && len(body) >= 9:
-		c.prepared[le.Uint32(body[1:])] = asked.sql
+	case cmd.kind == comPrepare && len(body) >= 9:
+		c.prepared[le.Uint32(body[1:])] = cmd.sql
 		if c.pendingEOFs = int(min(1, le.Uint16(body[5:])) + min(1, le.Uint16(body[7:]))); c.pendingEOFs == 0 { // columns, parameters
 			c.pending = c.pending[1:]
 		}
 	case body[0] == packetOK:
 		c.result(le.Uint16(append(slices.Clone(skipLengthEncoded(skipLengthEncoded(body[1:]))), 0, 0)))
-	case asked.kind == comQuery || asked.kind == comExecute:
+	case cmd.kind == comQuery || cmd.kind == comExecute:
 		c.pendingEOFs = 2 // after the columns, and after the rows
 	default:
 		c.pending = c.pending[1:]

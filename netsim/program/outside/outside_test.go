@@ -50,7 +50,7 @@ func connected(kind Kind, s program.Session) *testClient {
 		const secure = 1 << 15
 		c.send(packet(1, slices.Concat(le.AppendUint32(nil, protocol41|secure|withDatabase), []byte{0, 0, 0, 1, 45}, make([]byte, 23), []byte("any\x00\x03abcshop\x00"))))
 	case Redis:
-		c.ask("AUTH any")
+		c.query("AUTH any")
 	}
 	return c
 }
@@ -60,7 +60,7 @@ func (c *testClient) send(data []byte) (r program.Reply, waits bool) {
 	return c.link.Take(), waits
 }
 
-func (c *testClient) ask(text string) (r program.Reply, waits bool) {
+func (c *testClient) query(text string) (r program.Reply, waits bool) {
 	switch c.kind {
 	case Postgres:
 		return c.send(must((&pgproto3.Query{String: text}).Encode(nil)))
@@ -72,7 +72,7 @@ func (c *testClient) ask(text string) (r program.Reply, waits bool) {
 }
 
 func (c *testClient) replyText(text string) string {
-	r, _ := c.ask(text)
+	r, _ := c.query(text)
 	return string(r.Data)
 }
 
@@ -112,11 +112,11 @@ func TestSQL(t *testing.T) {
 func locks(t *testing.T, kind Kind, s program.Session) {
 	a, b := connected(kind, s), connected(kind, s)
 	wantIn(t, a.replyText("select concat('sum ', sum(sum)) from accounts"), "sum 0")
-	a.ask("begin")
-	if r, _ := a.ask("update accounts set sum = 100 where id = 1"); r.Committed || len(r.Steps) != 1 {
+	a.query("begin")
+	if r, _ := a.query("update accounts set sum = 100 where id = 1"); r.Committed || len(r.Steps) != 1 {
 		t.Errorf("within a transaction: %+v", r)
 	}
-	if r, waits := b.ask("update accounts set sum = sum + 7 where id = 1"); !waits || len(r.Data) > 0 {
+	if r, waits := b.query("update accounts set sum = sum + 7 where id = 1"); !waits || len(r.Data) > 0 {
 		t.Fatalf("it does not wait for the lock: %+v", r)
 	}
 	a.link.Close()
@@ -125,11 +125,11 @@ func locks(t *testing.T, kind Kind, s program.Session) {
 	}
 	a = connected(kind, s)
 	for i, c := range []*testClient{a, b} {
-		c.ask("begin")
-		c.ask(fmt.Sprint("update accounts set sum = sum + 1 where id = ", i+1))
+		c.query("begin")
+		c.query(fmt.Sprint("update accounts set sum = sum + 1 where id = ", i+1))
 	}
-	a.ask("update accounts set sum = sum + 1 where id = 2")
-	r, waits := b.ask("update accounts set sum = sum + 1 where id = 1")
+	a.query("update accounts set sum = sum + 1 where id = 2")
+	r, waits := b.query("update accounts set sum = sum + 1 where id = 1")
 	other := a.link.Take()
 	if strings.Contains(strings.ToLower(string(other.Data)), "deadlock") { // a server that is short of CPU time detects the deadlock late
 		a, r, other = b, other, r
@@ -137,17 +137,17 @@ func locks(t *testing.T, kind Kind, s program.Session) {
 	if wantIn(t, strings.ToLower(string(r.Data)), "deadlock"); waits || len(other.Data) == 0 {
 		t.Error("the other transaction does not go on after a deadlock")
 	}
-	if r, _ := a.ask("commit"); !r.Committed {
+	if r, _ := a.query("commit"); !r.Committed {
 		t.Errorf("a commit: %+v", r)
 	}
 	wantIn(t, a.replyText("select concat('sum ', sum(sum)) from accounts"), "sum 9")
 	slow := map[Kind]string{Postgres: "select 'late', pg_sleep(0.05)", MySQL: "select 'late', sleep(0.05)"}[kind]
-	if r, waits := a.ask(slow); waits || !strings.Contains(string(r.Data), "late") {
+	if r, waits := a.query(slow); waits || !strings.Contains(string(r.Data), "late") {
 		t.Errorf("a slow statement is taken for one that waits: %+v", r)
 	}
 	if kind == Postgres {
-		a.ask("listen news")
-		connected(kind, s).ask("notify news, 'today'")
+		a.query("listen news")
+		connected(kind, s).query("notify news, 'today'")
 		wantIn(t, string(a.link.Take().Data), "today")
 	}
 }
@@ -172,23 +172,23 @@ func TestRedis(t *testing.T) {
 	defer s.Close()
 	defer other.Close()
 	a, b := connected(Redis, s), connected(Redis, s)
-	if r, _ := a.ask("SET lock 1 EX 100"); !r.Committed {
+	if r, _ := a.query("SET lock 1 EX 100"); !r.Committed {
 		t.Errorf("a write: %+v", r)
 	}
 	wantIn(t, connected(Redis, other).replyText("EXISTS lock"), ":0")
-	if _, waits := b.ask("BLPOP jobs 0"); !waits {
+	if _, waits := b.query("BLPOP jobs 0"); !waits {
 		t.Error("an empty list has an item")
 	}
-	a.ask("RPUSH jobs first")
+	a.query("RPUSH jobs first")
 	wantIn(t, string(b.link.Take().Data), "first")
-	b.ask("BLPOP jobs 50")
+	b.query("BLPOP jobs 50")
 	s.Pass(netsim.DefaultEpoch + int64(60*time.Second))
 	wantIn(t, a.replyText("EXISTS lock"), ":1")
 	wantIn(t, string(b.link.Take().Data), "*-1")
 	s.Pass(netsim.DefaultEpoch + int64(130*time.Second))
 	wantIn(t, a.replyText("EXISTS lock"), ":0")
-	b.ask("SUBSCRIBE news")
-	a.ask("PUBLISH news today")
+	b.query("SUBSCRIBE news")
+	a.query("PUBLISH news today")
 	if got := string(b.link.Take().Data); !strings.Contains(got, "today") || strings.Contains(got, marker) {
 		t.Errorf("a subscriber gets %q", got)
 	}

@@ -60,8 +60,8 @@ func (c *postgresLink) send(ctx context.Context) error {
 	}
 	var out []byte
 	for l.conn != nil {
-		kind, body, rest, whole := postgresMessage(l.fromClient)
-		if !whole {
+		kind, body, rest, complete := postgresMessage(l.fromClient)
+		if !complete {
 			break
 		}
 		if l.fromClient = rest; kind == 'X' { // the client closes the connection next
@@ -75,8 +75,8 @@ func (c *postgresLink) send(ctx context.Context) error {
 	return err
 }
 
-// postgresMessage splits the first message off data. whole is false if it is incomplete.
-func postgresMessage(data []byte) (kind byte, body, rest []byte, whole bool) {
+// postgresMessage splits the first message off data. complete is false if data holds only a part of it.
+func postgresMessage(data []byte) (kind byte, body, rest []byte, complete bool) {
 	if len(data) < 5 {
 		return 0, nil, data, false
 	}
@@ -136,8 +136,8 @@ func (o pendingMessage) ready() bool {
 
 func (c *postgresLink) receive() {
 	for l := c.link; ; {
-		kind, body, rest, whole := postgresMessage(l.fromServer)
-		if !whole {
+		kind, body, rest, complete := postgresMessage(l.fromServer)
+		if !complete {
 			return
 		}
 		c.blocked = time.Time{}

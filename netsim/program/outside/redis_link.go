@@ -68,13 +68,13 @@ func (c *redisLink) send(context.Context) error {
 // request records a command as pending, and returns the bytes to send to the server.
 func (c *redisLink) request(words []string) []byte {
 	words[0] = strings.ToUpper(words[0])
-	asked := pendingCommand{words: slices.Clone(words)}
+	cmd := pendingCommand{words: slices.Clone(words)}
 	at := func(option string) int {
 		return slices.IndexFunc(words, func(word string) bool { return strings.EqualFold(word, option) })
 	}
 	waits := func(i int, unit time.Duration) { // the timeout follows the simulated clock
 		if length, err := strconv.ParseFloat(words[i], 64); err == nil && length > 0 {
-			asked.until, words[i] = c.link.session.wall+int64(length*float64(unit)), "0"
+			cmd.until, words[i] = c.link.session.wall+int64(length*float64(unit)), "0"
 		}
 	}
 	switch name := words[0]; {
@@ -105,7 +105,7 @@ func (c *redisLink) request(words []string) []byte {
 		c.subscribed, c.pending = true, append(c.pending, pendingCommand{})
 		return append(out, redisCommand([]string{"PING", marker})...)
 	}
-	c.pending = append(c.pending, asked)
+	c.pending = append(c.pending, cmd)
 	return out
 }
 

@@ -22,8 +22,8 @@ func redisCommand(words []string) []byte {
 
 // valueLength returns the length of the first value in data, or 0 if it is incomplete.
 func valueLength(data []byte) int {
-	line, _, whole := bytes.Cut(data, []byte("\r\n"))
-	if !whole {
+	line, _, complete := bytes.Cut(data, []byte("\r\n"))
+	if !complete {
 		return 0
 	}
 	length := len(line) + 2
