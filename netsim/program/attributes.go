@@ -17,30 +17,30 @@ type attributes struct {
 
 // The modes of what no program has made.
 const (
-	everybody = 0o777
-	temporary = 0o1777
-	private   = 0o700
-	readable  = 0o644
-	device    = 0o666
-	usualMask = 0o022
+	modeAll      = 0o777
+	modeTempDir  = 0o1777
+	modeHomeDir  = 0o700
+	modeFile     = 0o644
+	modeDevice   = 0o666
+	defaultUmask = 0o022
 )
 
-// modeOf has the type of a file where Linux has it, beside the mode.
-var modeOf = map[byte]uint32{typeCharacters: 0o020000, typeDirectory: 0o040000, typeFile: 0o100000, typeStream: 0o140000, typeLink: 0o120000}
+// typeBits has the type of a file where Linux has it, beside the mode.
+var typeBits = map[byte]uint32{typeCharDevice: 0o020000, typeDirectory: 0o040000, typeFile: 0o100000, typeStream: 0o140000, typeLink: 0o120000}
 
-// fresh are the attributes of what a process makes now.
-func (p *process) fresh() attributes { return attributes{mode: p.mode &^ p.umask} }
+// newAttributes are the attributes of what a process makes now.
+func (p *process) newAttributes() attributes { return attributes{mode: p.mode &^ p.umask} }
 
 // setAttributes changes those of a file. The journal has that like a change of its length.
 func (d *disk) setAttributes(i *inode, to attributes) {
 	if i.attributes == to {
 		return
 	}
-	c := change{record: encodeAttributes(i.number, to), file: i, what: "the new mode or owner of " + i.path(), outside: true}
+	c := journalEntry{record: encodeAttributes(i.number, to), file: i, what: "the new mode or owner of " + i.path(), attrsOnly: true}
 	if i.dir() {
 		c.directories[0] = i
 	}
-	d.note(c)
+	d.addToJournal(c)
 	i.attributes = to
 }
 
@@ -52,11 +52,11 @@ var attributeCalls = []call{
 	}},
 	{"umask", "i", func(p *process, _ api.Memory, a []uint64) errno {
 		before := p.umask
-		p.umask = uint32(a[0]) & everybody
+		p.umask = uint32(a[0]) & modeAll
 		return errno(before)
 	}},
 	{"attributes", "iiiiiii", func(p *process, m api.Memory, a []uint64) errno {
-		i, err := p.named(m, a)
+		i, err := p.targetInode(m, a)
 		if err != ok {
 			return err
 		}
@@ -67,7 +67,7 @@ var attributeCalls = []call{
 			}
 		}
 		if to.mode &= 0o7777; to.mode != i.mode {
-			p.node.did("gave", i, fmt.Sprintf("the mode %04o", to.mode))
+			p.node.traceFile("gave", i, fmt.Sprintf("the mode %04o", to.mode))
 		}
 		p.node.disk.setAttributes(i, to)
 		i.changed = p.wall()
@@ -75,8 +75,8 @@ var attributeCalls = []call{
 	}},
 }
 
-// named is the file at a path in a directory, or the open one itself for no path.
-func (p *process) named(m api.Memory, a []uint64) (*inode, errno) {
+// targetInode is the file at a path in a directory, or the open one itself for no path.
+func (p *process) targetInode(m api.Memory, a []uint64) (*inode, errno) {
 	if a[2] == 0 {
 		if f := p.file(a[0]); f != nil {
 			return f.inode, ok

@@ -19,18 +19,18 @@ type call struct {
 	do     func(p *process, m api.Memory, a []uint64) errno
 }
 
-// looks are the calls that change nothing: what time it is, and what has come.
-var looks = map[string]bool{"clock_time_get": true, "sched_yield": true, "poll_oneoff": true, "flock": true, "fcntl": true}
+// pollingCalls are the calls that change nothing: what time it is, and what has come.
+var pollingCalls = map[string]bool{"clock_time_get": true, "sched_yield": true, "poll_oneoff": true, "flock": true, "fcntl": true}
 
-// failed is an error where the result is a descriptor.
-func failed(e errno) errno { return -e }
+// negErrno is an error where the result is a descriptor.
+func negErrno(e errno) errno { return -e }
 
 // exportCalls offers the calls to the modules of a runtime: those of WASI, and those that
 // package compile adds.
 func exportCalls(ctx context.Context, r wazero.Runtime) error {
 	for module, tables := range map[string][][]call{
 		"wasi_snapshot_preview1": {processCalls, descriptorCalls, fileCalls},
-		"netsim":                 {worldCalls, mapCalls, attributeCalls},
+		"netsim":                 {netsimCalls, mapCalls, attributeCalls},
 	} {
 		builder := r.NewHostModuleBuilder(module)
 		for _, table := range tables {
@@ -63,7 +63,7 @@ func export(builder wazero.HostModuleBuilder, c *call, results ...api.ValueType)
 			params[i] = api.ValueTypeI64
 		}
 	}
-	looks, clock := looks[c.name], c.name == "clock_time_get"
+	looks, clock := pollingCalls[c.name], c.name == "clock_time_get"
 	do := func(ctx context.Context, mod api.Module, a []uint64) {
 		p := ctx.Value(processKey{}).(*process)
 		for i, t := range params {
@@ -71,8 +71,8 @@ func export(builder wazero.HostModuleBuilder, c *call, results ...api.ValueType)
 				a[i] = uint64(uint32(a[i])) // the upper half is rubbish, another one in each run
 			}
 		}
-		p.trail = netsim.Seed(p.trail.At(a[:len(params)]...))
-		p.pass(looks, !clock || a[0] != 0)
+		p.callHash = netsim.Seed(p.callHash.At(a[:len(params)]...))
+		p.chargeCall(looks, !clock || a[0] != 0)
 		result := c.do(p, mod.Memory(), a)
 		if len(results) > 0 {
 			a[0] = uint64(result)
@@ -82,32 +82,32 @@ func export(builder wazero.HostModuleBuilder, c *call, results ...api.ValueType)
 }
 
 func exit(p *process, _ api.Memory, a []uint64) errno {
-	p.node.take(nil)
+	p.node.flushMappings(nil)
 	panic(sys.NewExitError(uint32(a[0])))
 }
 
 func reached(p *process, m api.Memory, a []uint64) errno {
-	p.node.out.Probe(text(m, a[0], a[1]))
+	p.node.out.Probe(readString(m, a[0], a[1]))
 	return ok
 }
 
 func violated(p *process, m api.Memory, a []uint64) errno {
-	p.broken = &Failure{text(m, a[0], a[1]), p.node.names[p.node.id] + ": " + text(m, a[2], a[3])}
+	p.violation = &Failure{readString(m, a[0], a[1]), p.node.names[p.node.id] + ": " + readString(m, a[2], a[3])}
 	panic(sys.NewExitError(1))
 }
 
-// text copies a text out of the memory of a process.
-func text(m api.Memory, at, length uint64) string {
+// readString copies a text out of the memory of a process.
+func readString(m api.Memory, at, length uint64) string {
 	b, _ := m.Read(uint32(at), uint32(length))
 	return string(b)
 }
 
 // processCalls are about the process itself.
 var processCalls = []call{
-	{"args_sizes_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return sizes(m, a, p.arguments()) }},
-	{"args_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return texts(m, a, p.arguments()) }},
-	{"environ_sizes_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return sizes(m, a, p.environment()) }},
-	{"environ_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return texts(m, a, p.environment()) }},
+	{"args_sizes_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return writeListSizes(m, a, p.arguments()) }},
+	{"args_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return writeList(m, a, p.arguments()) }},
+	{"environ_sizes_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return writeListSizes(m, a, p.environment()) }},
+	{"environ_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return writeList(m, a, p.environment()) }},
 	{"clock_time_get", "ili", func(p *process, m api.Memory, a []uint64) errno {
 		now := uint64(p.clock) + 1 // Go takes zero for no time
 		if a[0] == 0 {
@@ -129,8 +129,8 @@ func (p *process) arguments() []string {
 	return append([]string{p.node.names[p.node.id]}, p.node.program.Args...)
 }
 
-// sizes and texts pass a list of texts: how many and how long, then where they are.
-func sizes(m api.Memory, a []uint64, list []string) errno {
+// writeListSizes and texts pass a list of texts: how many and how long, then where they are.
+func writeListSizes(m api.Memory, a []uint64, list []string) errno {
 	length := 0
 	for _, s := range list {
 		length += len(s) + 1
@@ -140,7 +140,7 @@ func sizes(m api.Memory, a []uint64, list []string) errno {
 	return ok
 }
 
-func texts(m api.Memory, a []uint64, list []string) errno {
+func writeList(m api.Memory, a []uint64, list []string) errno {
 	at := uint32(a[1])
 	for i, s := range list {
 		m.WriteUint32Le(uint32(a[0])+4*uint32(i), at)
@@ -150,19 +150,19 @@ func texts(m api.Memory, a []uint64, list []string) errno {
 	return ok
 }
 
-// worldCalls are those that package compile adds to the standard library.
-var worldCalls = []call{
+// netsimCalls are those that package compile adds to the standard library.
+var netsimCalls = []call{
 	{"listen", "ii", func(p *process, _ api.Memory, a []uint64) errno {
 		l, err := p.node.stack.listen(uint32(a[0]), uint16(a[1]))
 		if err != ok {
-			return failed(err)
+			return negErrno(err)
 		}
 		return errno(p.open(l))
 	}},
 	{"dial", "ii", func(p *process, _ api.Memory, a []uint64) errno {
 		c, err := p.node.stack.dial(address{uint32(a[0]), uint16(a[1])})
 		if err != ok {
-			return failed(err)
+			return negErrno(err)
 		}
 		return errno(p.open(c))
 	}},
@@ -173,7 +173,7 @@ var worldCalls = []call{
 		return eBadf
 	}},
 	{"datagram", "iiiii", func(p *process, m api.Memory, a []uint64) errno {
-		return p.node.stack.send(uint16(a[0]), address{uint32(a[1]), uint16(a[2])}, text(m, a[3], a[4]))
+		return p.node.stack.send(uint16(a[0]), address{uint32(a[1]), uint16(a[2])}, readString(m, a[3], a[4]))
 	}},
 	{"datagrams", "", func(p *process, _ api.Memory, _ []uint64) errno {
 		p.node.stack.datagrams = &datagrams{}
@@ -187,20 +187,20 @@ var worldCalls = []call{
 	}},
 	{"fcntl", "iii", onFile(fcntl)},
 	{"lacks", "ii", func(p *process, m api.Memory, a []uint64) errno {
-		p.lacks = text(m, a[0], a[1])
+		p.unsupportedCall = readString(m, a[0], a[1])
 		return ok
 	}},
-	{"pid", "", func(p *process, _ api.Memory, _ []uint64) errno { return errno(p.number) }},
+	{"pid", "", func(p *process, _ api.Memory, _ []uint64) errno { return errno(p.pid) }},
 	{"self", "", func(p *process, _ api.Memory, _ []uint64) errno { return errno(p.node.stack.ip()) }},
 	{"linger", "ii", func(p *process, _ api.Memory, a []uint64) errno {
 		if c, found := p.descriptor(a[0]).(*conn); found {
-			c.abrupt = a[1] == 0
+			c.resetOnClose = a[1] == 0
 		}
 		return ok
 	}},
 	{"keep", "iii", func(p *process, _ api.Memory, a []uint64) errno {
 		if c, found := p.descriptor(a[0]).(*conn); found {
-			if c.keep[a[1]] = int(a[2]); !c.owed() && c.status == ok {
+			if c.keepAlive[a[1]] = int(a[2]); !c.hasUnacked() && c.status == ok {
 				c.due = 0
 			}
 		}
@@ -208,17 +208,17 @@ var worldCalls = []call{
 	}},
 	{"ip", "ii", func(p *process, _ api.Memory, a []uint64) errno { return errno(p.address(a).ip) }},
 	{"port", "ii", func(p *process, _ api.Memory, a []uint64) errno { return errno(p.address(a).port) }},
-	{"silence", "", func(p *process, _ api.Memory, _ []uint64) errno { return errno(p.open(silence{})) }},
+	{"silence", "", func(p *process, _ api.Memory, _ []uint64) errno { return errno(p.open(idleDescriptor{})) }},
 	{"sync", "i", func(p *process, _ api.Memory, a []uint64) errno {
 		f := p.file(a[0])
 		if f == nil {
-			return failed(eBadf)
+			return negErrno(eBadf)
 		}
 		over, err := f.sync()
 		if err != ok {
-			return failed(err)
+			return negErrno(err)
 		}
-		return errno(p.open(&syncing{durable: over}))
+		return errno(p.open(&pendingSync{durable: over}))
 	}},
 }
 

@@ -10,7 +10,7 @@ import (
 
 // The types of descriptors.
 const (
-	typeCharacters = 2
+	typeCharDevice = 2
 	typeDirectory  = 3
 	typeFile       = 4
 	typeStream     = 6 // a socket
@@ -24,7 +24,7 @@ const nonBlocking = 4
 const allRights = 1<<30 - 1
 
 // The flags of a shutdown, for the receiving and the sending side.
-const readingEnds, writingEnds = 1, 2
+const shutRead, shutWrite = 1, 2
 
 // rootDirectory is the descriptor that a process finds open.
 const rootDirectory = 3
@@ -33,7 +33,7 @@ const rootDirectory = 3
 var descriptorCalls = []call{
 	{"fd_read", "iiii", func(p *process, m api.Memory, a []uint64) errno {
 		if d := p.descriptor(a[0]); d != nil {
-			return each(m, a[1], a[2], a[3], d.read)
+			return forEachIovec(m, a[1], a[2], a[3], d.read)
 		}
 		return eBadf
 	}},
@@ -42,7 +42,7 @@ var descriptorCalls = []call{
 		if d == nil {
 			return eBadf
 		}
-		err := each(m, a[1], a[2], a[3], d.write)
+		err := forEachIovec(m, a[1], a[2], a[3], d.write)
 		if f, found := d.(*openFile); found && f.synced && err == ok {
 			return p.syncNow(f)
 		}
@@ -64,7 +64,7 @@ var descriptorCalls = []call{
 		case nil:
 			return eBadf
 		case *output:
-			buf[0] = typeCharacters
+			buf[0] = typeCharDevice
 		case *openFile:
 			buf[0] = d.inode.kind()
 		default:
@@ -104,15 +104,15 @@ var descriptorCalls = []call{
 		if !found {
 			return eInval
 		}
-		c.deaf = c.deaf || a[1]&readingEnds != 0
-		c.fin = c.fin || a[1]&writingEnds != 0
+		c.readShutdown = c.readShutdown || a[1]&shutRead != 0
+		c.fin = c.fin || a[1]&shutWrite != 0
 		return ok
 	}},
 }
 
-// each reads or writes one buffer of a list after the other, until one is not done with,
+// forEachIovec reads or writes one buffer of a list after the other, until one is not done with,
 // and writes down how many bytes it was in all.
-func each(m api.Memory, list, length, total uint64, do func(buf []byte) (int, errno)) errno {
+func forEachIovec(m api.Memory, list, length, total uint64, do func(buf []byte) (int, errno)) errno {
 	sum := 0
 	for i := range uint32(length) {
 		at, _ := m.ReadUint32Le(uint32(list) + 8*i)

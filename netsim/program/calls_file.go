@@ -29,7 +29,7 @@ var fileCalls = []call{
 	{"fd_sync", "i", onFile(func(p *process, _ api.Memory, f *openFile, _ []uint64) errno { return p.syncNow(f) })},
 	{"fd_pread", "iiili", onFile(func(_ *process, m api.Memory, f *openFile, a []uint64) errno {
 		at := int(a[3])
-		return each(m, a[1], a[2], a[4], func(buf []byte) (int, errno) {
+		return forEachIovec(m, a[1], a[2], a[4], func(buf []byte) (int, errno) {
 			count, err := f.readAt(buf, at)
 			at += count
 			return count, err
@@ -37,7 +37,7 @@ var fileCalls = []call{
 	})},
 	{"fd_pwrite", "iiili", onFile(func(p *process, m api.Memory, f *openFile, a []uint64) errno {
 		at := int(a[3])
-		err := each(m, a[1], a[2], a[4], func(buf []byte) (int, errno) {
+		err := forEachIovec(m, a[1], a[2], a[4], func(buf []byte) (int, errno) {
 			count, err := f.writeAt(buf, at)
 			at += count
 			return count, err
@@ -51,14 +51,14 @@ var fileCalls = []call{
 		at := int(int64(a[1]))
 		switch a[2] {
 		case 1:
-			at += f.at
+			at += f.offset
 		case 2:
 			at += f.inode.length
 		}
 		if at < 0 || a[2] > 2 {
 			return eInval
 		}
-		f.at = at
+		f.offset = at
 		m.WriteUint64Le(uint32(a[3]), uint64(at))
 		return ok
 	})},
@@ -69,16 +69,16 @@ var fileCalls = []call{
 		case *openFile:
 			return d.inode.stat(m, a[1])
 		}
-		return (&inode{attributes: attributes{mode: device}}).stat(m, a[1])
+		return (&inode{attributes: attributes{mode: modeDevice}}).stat(m, a[1])
 	}},
 	{"fd_filestat_set_size", "il", onFile(func(p *process, _ api.Memory, f *openFile, a []uint64) errno {
 		if int64(a[1]) < 0 || !f.writes {
 			return eInval
 		}
-		p.node.take(f.inode)
+		p.node.flushMappings(f.inode)
 		p.node.disk.resize(f.inode, int(a[1]))
-		p.node.did("cut", f.inode, fmt.Sprintf("to %d bytes", a[1]))
-		p.node.cut(f.inode)
+		p.node.traceFile("cut", f.inode, fmt.Sprintf("to %d bytes", a[1]))
+		p.node.truncateMappings(f.inode)
 		p.touch(f.inode)
 		return ok
 	})},
@@ -86,7 +86,7 @@ var fileCalls = []call{
 	{"path_filestat_get", "iiiii", func(p *process, m api.Memory, a []uint64) errno {
 		at, err := p.find(m, a[0], a[2], a[3], a[1]&followLinks != 0)
 		if at.inode == nil {
-			at.inode = p.given(text(m, a[2], a[3]))
+			at.inode = p.builtinFile(readString(m, a[2], a[3]))
 		}
 		switch {
 		case at.inode != nil:
@@ -96,31 +96,31 @@ var fileCalls = []call{
 		}
 		return eNoEnt
 	}},
-	{"path_create_directory", "iii", onPath(1, func(p *process, _ api.Memory, at place, _ []uint64) errno {
+	{"path_create_directory", "iii", onPath(1, func(p *process, _ api.Memory, at location, _ []uint64) errno {
 		if at.inode != nil {
 			return eExist
 		}
 		if p.node.out.DiskFull() { // an empty file needs no room, a directory does
 			return eNoSpace
 		}
-		made := p.node.disk.create(at.in, at.name, true, p.fresh().mode)
-		p.node.did("made", made, "")
-		p.touch(made, at.in)
+		made := p.node.disk.create(at.parent, at.name, true, p.newAttributes().mode)
+		p.node.traceFile("made", made, "")
+		p.touch(made, at.parent)
 		return ok
 	})},
-	{"path_unlink_file", "iii", onPath(1, func(p *process, _ api.Memory, at place, _ []uint64) errno {
+	{"path_unlink_file", "iii", onPath(1, func(p *process, _ api.Memory, at location, _ []uint64) errno {
 		switch {
 		case at.inode == nil:
 			return eNoEnt
 		case at.inode.dir():
 			return eIsDir
 		}
-		p.touch(at.in)
-		p.node.did("removed", at.inode, "")
+		p.touch(at.parent)
+		p.node.traceFile("removed", at.inode, "")
 		p.node.disk.remove(at)
 		return ok
 	})},
-	{"path_remove_directory", "iii", onPath(1, func(p *process, _ api.Memory, at place, _ []uint64) errno {
+	{"path_remove_directory", "iii", onPath(1, func(p *process, _ api.Memory, at location, _ []uint64) errno {
 		switch {
 		case at.inode == nil:
 			return eNoEnt
@@ -128,15 +128,15 @@ var fileCalls = []call{
 			return eNotDir
 		case len(at.inode.entries) > 0:
 			return eNotEmpty
-		case at.in == nil:
+		case at.parent == nil:
 			return eInval
 		}
-		p.touch(at.in)
-		p.node.did("removed", at.inode, "")
+		p.touch(at.parent)
+		p.node.traceFile("removed", at.inode, "")
 		p.node.disk.remove(at)
 		return ok
 	})},
-	{"path_rename", "iiiiii", onPath(1, func(p *process, m api.Memory, from place, a []uint64) errno {
+	{"path_rename", "iiiiii", onPath(1, func(p *process, m api.Memory, from location, a []uint64) errno {
 		to, err := p.find(m, a[3], a[4], a[5], false)
 		switch {
 		case err != ok:
@@ -145,7 +145,7 @@ var fileCalls = []call{
 			return eNoEnt
 		case from.inode == to.inode:
 			return ok
-		case from.inode.contains(to.in):
+		case from.inode.contains(to.parent):
 			return eInval
 		case to.inode != nil && to.inode.dir() && !from.inode.dir():
 			return eIsDir
@@ -154,13 +154,13 @@ var fileCalls = []call{
 		case to.inode != nil && len(to.inode.entries) > 0:
 			return eNotEmpty
 		}
-		p.touch(from.in, to.in)
-		p.node.did("renamed", from.inode, "to "+to.path())
+		p.touch(from.parent, to.parent)
+		p.node.traceFile("renamed", from.inode, "to "+to.path())
 		p.node.disk.rename(from, to)
 		from.inode.changed = p.wall()
 		return ok
 	})},
-	{"path_filestat_set_times", "iiiilli", onPath(2, func(p *process, _ api.Memory, at place, a []uint64) errno {
+	{"path_filestat_set_times", "iiiilli", onPath(2, func(p *process, _ api.Memory, at location, a []uint64) errno {
 		const given, now = 4, 8
 		switch {
 		case at.inode == nil:
@@ -172,7 +172,7 @@ var fileCalls = []call{
 		}
 		return ok
 	})},
-	{"path_link", "iiiiiii", onPath(2, func(p *process, m api.Memory, from place, a []uint64) errno {
+	{"path_link", "iiiiiii", onPath(2, func(p *process, m api.Memory, from location, a []uint64) errno {
 		to, err := p.find(m, a[4], a[5], a[6], false)
 		switch {
 		case err != ok:
@@ -184,8 +184,8 @@ var fileCalls = []call{
 		case from.inode.dir():
 			return ePerm
 		}
-		p.touch(to.in)
-		p.node.did("linked", from.inode, "to "+to.path())
+		p.touch(to.parent)
+		p.node.traceFile("linked", from.inode, "to "+to.path())
 		p.node.disk.link(from.inode, to)
 		return ok
 	})},
@@ -199,12 +199,12 @@ var fileCalls = []call{
 		case a[1] == 0:
 			return eNoEnt
 		}
-		made := p.node.disk.symlink(at, text(m, a[0], a[1]))
-		p.node.did("made", made, "lead to "+printable(made.target))
-		p.touch(made, at.in)
+		made := p.node.disk.symlink(at, readString(m, a[0], a[1]))
+		p.node.traceFile("made", made, "lead to "+printable(made.target))
+		p.touch(made, at.parent)
 		return ok
 	}},
-	{"path_readlink", "iiiiii", onPath(1, func(_ *process, m api.Memory, at place, a []uint64) errno {
+	{"path_readlink", "iiiiii", onPath(1, func(_ *process, m api.Memory, at location, a []uint64) errno {
 		switch {
 		case at.inode == nil:
 			return eNoEnt
@@ -228,7 +228,7 @@ func onFile(do func(p *process, m api.Memory, f *openFile, a []uint64) errno) fu
 
 // onPath is for calls about a path in a directory, which is the first argument. The path
 // is the argument with that index, and the next one.
-func onPath(path int, do func(p *process, m api.Memory, at place, a []uint64) errno) func(*process, api.Memory, []uint64) errno {
+func onPath(path int, do func(p *process, m api.Memory, at location, a []uint64) errno) func(*process, api.Memory, []uint64) errno {
 	return func(p *process, m api.Memory, a []uint64) errno {
 		at, err := p.find(m, a[0], a[path], a[path+1], false)
 		if err != ok {
@@ -239,11 +239,11 @@ func onPath(path int, do func(p *process, m api.Memory, at place, a []uint64) er
 }
 
 func openPath(p *process, m api.Memory, a []uint64) errno {
-	path, flags, disk := text(m, a[2], a[3]), a[4], p.node.disk
+	path, flags, disk := readString(m, a[2], a[3]), a[4], p.node.disk
 	at, err := p.find(m, a[0], a[2], a[3], a[1]&followLinks != 0)
 	i := at.inode
 	if i == nil {
-		if i = p.given(path); i != nil {
+		if i = p.builtinFile(path); i != nil {
 			err = ok
 		}
 	}
@@ -252,7 +252,7 @@ func openPath(p *process, m api.Memory, a []uint64) errno {
 		m.WriteUint32Le(uint32(a[8]), p.open(i.device))
 		return ok
 	case p.node.out.DiskFails(netsim.FailFiles):
-		p.node.told("could not open " + printable(path))
+		p.node.traceText("could not open " + printable(path))
 		return eIO
 	case err != ok:
 		return err
@@ -261,8 +261,8 @@ func openPath(p *process, m api.Memory, a []uint64) errno {
 	case i == nil && strings.HasSuffix(path, "/"):
 		return eIsDir
 	case i == nil:
-		i = disk.create(at.in, at.name, false, p.fresh().mode)
-		p.touch(i, at.in)
+		i = disk.create(at.parent, at.name, false, p.newAttributes().mode)
+		p.touch(i, at.parent)
 	case flags&openExclusive != 0 && flags&openCreate != 0:
 		return eExist
 	case !i.dir() && flags&openDirectory != 0:
@@ -275,11 +275,11 @@ func openPath(p *process, m api.Memory, a []uint64) errno {
 	}
 	if flags&openTruncate != 0 && !i.dir() {
 		disk.resize(i, 0)
-		p.node.cut(i)
+		p.node.truncateMappings(i)
 		p.touch(i)
 	}
 	f := &openFile{
-		node: p.node, inode: i, add: a[7]&flagAppend != 0, synced: a[7]&(flagDataSync|flagSync) != 0,
+		node: p.node, inode: i, appends: a[7]&flagAppend != 0, synced: a[7]&(flagDataSync|flagSync) != 0,
 		reads: a[5]&rightRead != 0, writes: a[5]&rightWrite != 0,
 	}
 	if f.writes {
@@ -297,7 +297,7 @@ func (i *inode) kind() byte {
 	case i.target != "":
 		return typeLink
 	case i.device != nil:
-		return typeCharacters
+		return typeCharDevice
 	}
 	return typeFile
 }
@@ -322,7 +322,7 @@ func (i *inode) stat(m api.Memory, at uint64) errno {
 	for at, when := range map[int]int64{40: i.modified, 48: i.modified, 56: i.changed} {
 		binary.LittleEndian.PutUint64(buf[at:], uint64(when))
 	}
-	binary.LittleEndian.PutUint64(buf[64:], uint64(modeOf[i.kind()]|i.mode))
+	binary.LittleEndian.PutUint64(buf[64:], uint64(typeBits[i.kind()]|i.mode))
 	binary.LittleEndian.PutUint32(buf[72:], i.uid)
 	binary.LittleEndian.PutUint32(buf[76:], i.gid)
 	return ok
@@ -332,13 +332,13 @@ func (i *inode) stat(m api.Memory, at uint64) errno {
 // syncs before it, too: they may have what this one would write.
 func (f *openFile) sync() (over func() bool, err errno) {
 	n := f.node
-	n.take(f.inode)
+	n.flushMappings(f.inode)
 	if n.out.DiskFails(netsim.FailSync) {
 		f.inode.dirty = nil // Linux takes it for written, and the next sync knows nothing of it
-		n.did("could not sync", f.inode, "")
+		n.traceFile("could not sync", f.inode, "")
 		return nil, eIO
 	}
-	n.did("synced", f.inode, "")
+	n.traceFile("synced", f.inode, "")
 	n.log(n.disk.sync(f.inode), false)
 	end := n.logged
 	return func() bool { return n.durable >= end }, ok

@@ -33,7 +33,7 @@ func (n *Node) Condition() string {
 }
 
 // Ended tells whether the program has ended by itself, and nothing starts it again.
-func (n *Node) Ended() bool { return n.process != nil && n.process.over && n.again == 0 }
+func (n *Node) Ended() bool { return n.process != nil && n.process.over && n.restartAt == 0 }
 
 // Ports are those at which the program listens, lowest first.
 func (n *Node) Ports() []int {

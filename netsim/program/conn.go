@@ -6,13 +6,13 @@ import "github.com/sequitur-kv/sequitur/netsim"
 
 // The figures of TCP, as Linux has them by default (tcp(7)).
 const (
-	window     = 64 << 10                 // bytes that wait at either side before a writer has to
-	firstRetry = 200 * netsim.Millisecond // of what was not acknowledged; doubles
-	firstDial  = 1 * netsim.Second        // of a connection that nobody answered; doubles after evenDials
-	evenDials  = 4                        // net.ipv4.tcp_syn_linear_timeouts, of Linux 6.5 and later
-	lastRetry  = 120 * netsim.Second      // the longest of them
-	dialTries  = 6 + evenDials            // then the connection timed out
-	dataTries  = 15                       // the same; by then it is a quarter of an hour
+	window           = 64 << 10                 // bytes that wait at either side before a writer has to
+	initialRTO       = 200 * netsim.Millisecond // of what was not acknowledged; doubles
+	initialSynRTO    = 1 * netsim.Second        // of a connection that nobody answered; doubles after linearSynRetries
+	linearSynRetries = 4                        // net.ipv4.tcp_syn_linear_timeouts, of Linux 6.5 and later
+	maxRTO           = 120 * netsim.Second      // the longest of them
+	synRetries       = 6 + linearSynRetries     // then the connection timed out
+	dataRetries      = 15                       // the same; by then it is a quarter of an hour
 )
 
 // address is a port of a machine.
@@ -24,7 +24,7 @@ type address struct {
 // What keep has: how long a connection is at rest before it asks, how long it waits for an answer, in
 // seconds, and how often it asks. Go sets all of them.
 const (
-	keepOn = iota
+	keepAliveOn = iota
 	keepIdle
 	keepInterval
 	keepCount
@@ -39,39 +39,39 @@ type conn struct {
 	dialer        bool
 	local, remote address
 	status        errno // eInProgress while dialing, ok, or why it broke
-	mate          *conn // the other side, if it is on the same machine
+	localPeer     *conn // the other side, if it is on the same machine
 
-	in         []byte // arrived, not read
-	got, taken uint64 // bytes that arrived in order, and how many of them were read; the end counts as one
-	eof        bool   // nothing more will arrive
+	in                 []byte // arrived, not read
+	received, consumed uint64 // bytes that arrived in order, and how many of them were read; the end counts as one
+	eof                bool   // nothing more will arrive
 
-	out      []byte // written, not acknowledged
-	base     uint64 // the place of its first byte
-	sent     uint64 // how far it was sent; one more when the end was
-	allowed  uint64 // how far the other side has room
-	fin      bool   // nothing more will be written
-	finished bool   // and the other side knows it
-	closed   bool   // the process is done with it
-	deaf     bool   // it reads no more than what is there
-	told     bool   // it has heard why the connection broke
-	abrupt   bool   // to close it resets it
-	keep     [4]int // whether and how it asks at rest if the other side is still there
+	out          []byte // written, not acknowledged
+	base         uint64 // the place of its first byte
+	sent         uint64 // how far it was sent; one more when the end was
+	sendLimit    uint64 // how far the other side has room
+	fin          bool   // nothing more will be written
+	finAcked     bool   // and the other side knows it
+	closed       bool   // the process is done with it
+	readShutdown bool   // it reads no more than what is there
+	errReported  bool   // it has heard why the connection broke
+	resetOnClose bool   // to close it resets it
+	keepAlive    [4]int // whether and how it asks at rest if the other side is still there
 
-	owes  bool // an acknowledgement
-	probe bool // asks for one
-	due   netsim.Time
-	wait  netsim.Time // what due was set to last
-	tries int
+	needsAck bool // an acknowledgement
+	probe    bool // asks for one
+	due      netsim.Time
+	backoff  netsim.Time // what due was set to last
+	tries    int
 }
 
 // send sends a segment to the other side.
 func (c *conn) send(s Segment) {
-	s.Conn, s.Dialer, s.From, s.To, s.Ack, s.Read = c.number, c.dialer, c.local.port, c.remote.port, c.got, c.taken
+	s.Conn, s.Dialer, s.From, s.To, s.Ack, s.Read = c.number, c.dialer, c.local.port, c.remote.port, c.received, c.consumed
 	c.stack.node.out.Send(c.peer, Message{Segment: s}, 0)
 }
 
-// owed tells whether the other side has still to hear of something.
-func (c *conn) owed() bool { return len(c.out) > 0 || c.fin && !c.finished }
+// hasUnacked tells whether the other side has still to hear of something.
+func (c *conn) hasUnacked() bool { return len(c.out) > 0 || c.fin && !c.finAcked }
 
 // flush sends what there is to say, and again what was not acknowledged in time. False:
 // the connection broke.
@@ -83,19 +83,19 @@ func (c *conn) flush(now netsim.Time) bool {
 	case eInProgress:
 		if c.due == 0 {
 			c.send(Segment{Kind: Dial})
-			c.due = now + c.wait
+			c.due = now + c.backoff
 		}
 	case ok:
 		c.sendData()
 		switch {
 		case c.due != 0:
-		case c.owed():
-			c.due = now + c.wait
-		case c.keep[keepOn] == 0:
+		case c.hasUnacked():
+			c.due = now + c.backoff
+		case c.keepAlive[keepAliveOn] == 0:
 		case c.tries == 0:
-			c.due = now + netsim.Time(c.keep[keepIdle])*netsim.Second
+			c.due = now + netsim.Time(c.keepAlive[keepIdle])*netsim.Second
 		default:
-			c.due = now + netsim.Time(c.keep[keepInterval])*netsim.Second
+			c.due = now + netsim.Time(c.keepAlive[keepInterval])*netsim.Second
 		}
 	default: // it is broken, and has said so
 	}
@@ -104,19 +104,19 @@ func (c *conn) flush(now netsim.Time) bool {
 
 // retry is for an answer that did not come in time. False: the connection broke.
 func (c *conn) retry() bool {
-	limit, rests := dataTries, false
+	limit, rests := dataRetries, false
 	switch {
 	case c.status == eInProgress:
-		limit = dialTries
-	case !c.owed():
-		limit, rests = c.keep[keepCount], true
+		limit = synRetries
+	case !c.hasUnacked():
+		limit, rests = c.keepAlive[keepCount], true
 	}
 	if c.tries++; c.tries > limit {
 		c.fail(eTimedOut)
 		return false
 	}
-	if !rests && (c.status != eInProgress || c.tries > evenDials) {
-		c.wait = min(2*c.wait, lastRetry)
+	if !rests && (c.status != eInProgress || c.tries > linearSynRetries) {
+		c.backoff = min(2*c.backoff, maxRTO)
 	}
 	c.sent, c.due, c.probe = c.base, 0, true
 	return true
@@ -125,13 +125,13 @@ func (c *conn) retry() bool {
 func (c *conn) sendData() {
 	total := c.base + uint64(len(c.out))
 	from := min(c.sent, total)
-	to := max(from, min(total, c.allowed))
-	fin := c.fin && to == total && c.sent <= total && !c.finished
-	if from == to && !fin && !c.owes && !c.probe {
+	to := max(from, min(total, c.sendLimit))
+	fin := c.fin && to == total && c.sent <= total && !c.finAcked
+	if from == to && !fin && !c.needsAck && !c.probe {
 		return
 	}
 	c.send(Segment{Kind: Data, Seq: from, Data: string(c.out[from-c.base : to-c.base]), Fin: fin, Probe: c.probe})
-	c.owes, c.probe = false, false
+	c.needsAck, c.probe = false, false
 	if from == c.base && (to > from || fin) { // all before it was acknowledged
 		c.due = 0
 	}
@@ -154,7 +154,7 @@ func (c *conn) receive(s *Segment) {
 	case s.Kind == Reset:
 		c.fail(eReset)
 		return
-	case c.closed && s.Data != "" && s.Seq+uint64(len(s.Data)) > c.got: // nobody will read it
+	case c.closed && s.Data != "" && s.Seq+uint64(len(s.Data)) > c.received: // nobody will read it
 		c.send(Segment{Kind: Reset})
 		c.fail(eReset)
 		return
@@ -162,39 +162,39 @@ func (c *conn) receive(s *Segment) {
 		c.send(Segment{Kind: Accept})
 		return
 	case c.status == eInProgress:
-		c.status, c.wait, c.due = ok, firstRetry, 0
+		c.status, c.backoff, c.due = ok, initialRTO, 0
 	}
-	if !c.owed() {
+	if !c.hasUnacked() {
 		c.due, c.tries = 0, 0
 	}
-	c.allowed = max(c.allowed, s.Read+window)
+	c.sendLimit = max(c.sendLimit, s.Read+window)
 	if s.Ack > c.base {
-		c.wait, c.due, c.tries = firstRetry, 0, 0
+		c.backoff, c.due, c.tries = initialRTO, 0, 0
 		length := s.Ack - c.base
 		if length > uint64(len(c.out)) {
-			length, c.finished = uint64(len(c.out)), true
+			length, c.finAcked = uint64(len(c.out)), true
 		}
 		c.out = c.out[length:]
 		c.base += length
 		c.sent = max(c.sent, c.base)
 	}
 	if s.Kind == Data && !s.empty() {
-		c.owes = true
-		c.take(s)
+		c.needsAck = true
+		c.appendData(s)
 	}
 }
 
-// take reads data that comes next, if some of it does.
-func (c *conn) take(s *Segment) {
-	known := c.got - s.Seq
-	if s.Seq > c.got || known > uint64(len(s.Data)) || c.eof {
+// appendData reads data that comes next, if some of it does.
+func (c *conn) appendData(s *Segment) {
+	known := c.received - s.Seq
+	if s.Seq > c.received || known > uint64(len(s.Data)) || c.eof {
 		return
 	}
 	c.in = append(c.in, s.Data[known:]...)
-	c.got = s.Seq + uint64(len(s.Data))
+	c.received = s.Seq + uint64(len(s.Data))
 	if s.Fin {
 		c.eof = true
-		c.got++
+		c.received++
 	}
 }
 
@@ -208,12 +208,12 @@ func (c *conn) fail(reason errno) {
 
 // done tells whether nobody needs the connection any more.
 func (c *conn) done() bool {
-	return c.closed && (c.status != ok || !c.owed())
+	return c.closed && (c.status != ok || !c.hasUnacked())
 }
 
-// hand gives what was written to the other side, on the same machine.
-func (c *conn) hand() {
-	m := c.mate
+// deliverLocal gives what was written to the other side, on the same machine.
+func (c *conn) deliverLocal() {
+	m := c.localPeer
 	if m.closed && len(c.out) > 0 {
 		c.fail(eReset)
 		return
@@ -225,13 +225,13 @@ func (c *conn) hand() {
 	}
 	c.out = nil
 	if c.fin {
-		m.eof, c.finished = true, true
+		m.eof, c.finAcked = true, true
 	}
 }
 
 // readable implements descriptor.
 func (c *conn) readable() bool {
-	return len(c.in) > 0 || c.eof || c.deaf || c.status != ok && c.status != eInProgress
+	return len(c.in) > 0 || c.eof || c.readShutdown || c.status != ok && c.status != eInProgress
 }
 
 // writable implements descriptor.
@@ -247,14 +247,14 @@ func (c *conn) read(buf []byte) (int, errno) {
 		if c.in = c.in[count:]; len(c.in) == 0 {
 			c.in = nil
 		}
-		full := c.got-c.taken >= window
-		c.taken += uint64(count)
-		c.owes = c.owes || full // the other side waits for room
+		full := c.received-c.consumed >= window
+		c.consumed += uint64(count)
+		c.needsAck = c.needsAck || full // the other side waits for room
 		return count, ok
-	case c.eof || c.deaf || c.told:
+	case c.eof || c.readShutdown || c.errReported:
 		return 0, ok
 	case c.status != ok && c.status != eInProgress:
-		c.told = true
+		c.errReported = true
 		return 0, c.status
 	}
 	return 0, eAgain
@@ -263,10 +263,10 @@ func (c *conn) read(buf []byte) (int, errno) {
 // write implements descriptor.
 func (c *conn) write(buf []byte) (int, errno) {
 	switch {
-	case c.fin || c.told:
+	case c.fin || c.errReported:
 		return 0, ePipe
 	case c.status != ok && c.status != eInProgress:
-		c.told = true
+		c.errReported = true
 		return 0, c.status
 	case !c.writable():
 		return 0, eAgain
@@ -284,7 +284,7 @@ func (c *conn) close() {
 		c.fail(eReset)
 		return
 	}
-	if len(c.in) > 0 || c.abrupt {
+	if len(c.in) > 0 || c.resetOnClose {
 		c.abort()
 		return
 	}
@@ -293,9 +293,9 @@ func (c *conn) close() {
 
 // abort resets the connection. What was written before is under way.
 func (c *conn) abort() {
-	if c.mate != nil {
-		c.hand()
-		c.mate.fail(eReset)
+	if c.localPeer != nil {
+		c.deliverLocal()
+		c.localPeer.fail(eReset)
 	} else {
 		c.sendData()
 		c.send(Segment{Kind: Reset})

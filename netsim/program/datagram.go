@@ -19,7 +19,7 @@ const (
 
 // datagrams is a descriptor with all that comes by UDP, for whatever port. The process sorts it.
 type datagrams struct {
-	silence
+	idleDescriptor
 	waiting [][]byte // each begins with the address and port of the sender, and where it goes to
 	size    int
 }

@@ -9,57 +9,57 @@ import (
 	"unicode"
 )
 
-// deed is something that a process did to a file, for whoever wants to know what led to a failure.
-type deed struct {
-	file        *inode
-	what, rest  string // before and after the name of the file
-	bytes, many int    // that it wrote, and how often
+// fileEvent is something that a process did to a file, for whoever wants to know what led to a failure.
+type fileEvent struct {
+	file          *inode
+	what, rest    string // before and after the name of the file
+	bytes, writes int    // that it wrote, and how often
 }
 
-// did notes a deed. It is told when the next one comes.
-func (n *Node) did(what string, i *inode, rest string) {
+// traceFile notes a deed. It is told when the next one comes.
+func (n *Node) traceFile(what string, i *inode, rest string) {
 	if !n.out.Heard() {
 		return
 	}
-	last := n.deed.file
-	n.tellDeed()
+	last := n.lastEvent.file
+	n.flushEvent()
 	name := i.path()
-	if i.in == nil {
+	if i.parent == nil {
 		name = "/"
 	}
 	if last == i {
 		name = "it"
 	}
-	n.deed = deed{file: i, what: what + " " + name, rest: rest}
+	n.lastEvent = fileEvent{file: i, what: what + " " + name, rest: rest}
 }
 
-// wrote notes that a process wrote to a file. It does that often.
-func (n *Node) wrote(i *inode, bytes int) {
-	if n.deed.many == 0 || n.deed.file != i {
-		n.did("wrote", i, "")
+// traceWrite notes that a process wrote to a file. It does that often.
+func (n *Node) traceWrite(i *inode, bytes int) {
+	if n.lastEvent.writes == 0 || n.lastEvent.file != i {
+		n.traceFile("wrote", i, "")
 	}
-	n.deed.bytes += bytes
-	n.deed.many++
+	n.lastEvent.bytes += bytes
+	n.lastEvent.writes++
 }
 
-// tellDeed tells the last deed.
-func (n *Node) tellDeed() {
-	d := n.deed
+// flushEvent tells the last deed.
+func (n *Node) flushEvent() {
+	d := n.lastEvent
 	if d.what == "" {
 		return
 	}
-	if n.deed = (deed{file: d.file}); d.many > 0 {
-		d.rest = "(" + bytesOf(d.bytes) + ")"
-		if d.many > 1 {
-			d.rest = fmt.Sprintf("(%s, %d times)", bytesOf(d.bytes), d.many)
+	if n.lastEvent = (fileEvent{file: d.file}); d.writes > 0 {
+		d.rest = "(" + formatBytes(d.bytes) + ")"
+		if d.writes > 1 {
+			d.rest = fmt.Sprintf("(%s, %d times)", formatBytes(d.bytes), d.writes)
 		}
 	}
 	if d.rest != "" {
 		d.rest = " " + d.rest
 	}
-	if n.asks != "" {
-		n.out.Tell(n.asks)
-		n.asks = ""
+	if n.currentRequest != "" {
+		n.out.Tell(n.currentRequest)
+		n.currentRequest = ""
 	}
 	n.out.Tell(d.what + d.rest)
 }
@@ -72,9 +72,9 @@ func printable(text string) string {
 	return text
 }
 
-// told tells what is about no file.
-func (n *Node) told(what string) {
-	n.tellDeed()
-	n.deed = deed{}
+// traceText tells what is about no file.
+func (n *Node) traceText(what string) {
+	n.flushEvent()
+	n.lastEvent = fileEvent{}
 	n.out.Tell(what)
 }

@@ -13,41 +13,41 @@ type descriptor interface {
 	close()
 }
 
-// silence is a descriptor that nothing ever comes from.
-type silence struct{}
+// idleDescriptor is a descriptor that nothing ever comes from.
+type idleDescriptor struct{}
 
-func (silence) read([]byte) (int, errno)      { return 0, eAgain }
-func (silence) write(buf []byte) (int, errno) { return len(buf), ok }
-func (silence) readable() bool                { return false }
-func (silence) writable() bool                { return true }
-func (silence) close()                        {}
+func (idleDescriptor) read([]byte) (int, errno)      { return 0, eAgain }
+func (idleDescriptor) write(buf []byte) (int, errno) { return len(buf), ok }
+func (idleDescriptor) readable() bool                { return false }
+func (idleDescriptor) writable() bool                { return true }
+func (idleDescriptor) close()                        {}
 
-// empty is /dev/null: it ends where it begins, and takes everything.
-type empty struct{ silence }
+// devNull is /dev/null: it ends where it begins, and takes everything.
+type devNull struct{ idleDescriptor }
 
-func (empty) read([]byte) (int, errno) { return 0, ok }
-func (empty) readable() bool           { return true }
+func (devNull) read([]byte) (int, errno) { return 0, ok }
+func (devNull) readable() bool           { return true }
 
-// entropy is /dev/urandom.
-type entropy struct {
-	empty
+// devRandom is /dev/urandom.
+type devRandom struct {
+	devNull
 	process *process
 }
 
-func (e entropy) read(buf []byte) (int, errno) {
+func (e devRandom) read(buf []byte) (int, errno) {
 	_, _ = e.process.random.Read(buf) // it never fails
 	return len(buf), ok
 }
 
-// syncing is a sync under way: it has a byte to read when the disk has all of it.
-type syncing struct {
-	silence
+// pendingSync is a sync under way: it has a byte to read when the disk has all of it.
+type pendingSync struct {
+	idleDescriptor
 	durable func() bool
 }
 
-func (s *syncing) readable() bool { return s.durable() }
+func (s *pendingSync) readable() bool { return s.durable() }
 
-func (s *syncing) read(buf []byte) (int, errno) {
+func (s *pendingSync) read(buf []byte) (int, errno) {
 	if !s.durable() {
 		return 0, eAgain
 	}

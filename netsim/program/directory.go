@@ -37,12 +37,12 @@ func (i *inode) contains(directory *inode) bool {
 
 // listed is a directory in the order in which Linux lists it: that of no name, but the same each time
 // while nothing changes there.
-func (i *inode) listed(key netsim.Seed) []place {
-	list := make([]place, 0, len(i.entries))
+func (i *inode) listed(key netsim.Seed) []location {
+	list := make([]location, 0, len(i.entries))
 	for _, name := range i.names() {
-		list = append(list, place{name: name, inode: i.entries[name]})
+		list = append(list, location{name: name, inode: i.entries[name]})
 	}
-	slices.SortStableFunc(list, func(a, b place) int { return cmp.Compare(key.Draw(a.name), key.Draw(b.name)) })
+	slices.SortStableFunc(list, func(a, b location) int { return cmp.Compare(key.Draw(a.name), key.Draw(b.name)) })
 	return list
 }
 

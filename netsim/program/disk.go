@@ -38,56 +38,56 @@ type disk struct {
 	last   uint64 // the highest number of an inode
 	// journal has the changes of names and lengths that are not in the log yet, the first one with the
 	// number logged. The oldest one was made at the time since.
-	journal []change
-	logged  int
-	since   netsim.Time
-	now     netsim.Time
-	platter platter
-	written []*inode // files with data that the log does not have, the oldest first
+	journal    []journalEntry
+	logged     int
+	since      netsim.Time
+	now        netsim.Time
+	mediaWrite mediaWrite
+	dirtyFiles []*inode // files with data that the log does not have, the oldest first
 }
 
-// platter is what becomes of a part of a file that is written to the disk: where it gets to, and how
+// mediaWrite is what becomes of a part of a file that is written to the disk: where it gets to, and how
 // it is there. No data: it does not get there.
-type platter func(i *inode, at int, data []byte) (number uint64, to int, written []byte)
+type mediaWrite func(i *inode, at int, data []byte) (number uint64, to int, written []byte)
 
-// change is one of names, or of the length of a file.
-type change struct {
+// journalEntry is one of names, or of the length of a file.
+type journalEntry struct {
 	record []byte
 	// directories are those whose names change, the second one zero if there is only one. A change of
 	// a length has none.
 	directories [2]*inode
 	file        *inode
-	outside     bool   // it is about neither names nor what is in the file
+	attrsOnly   bool   // it is about neither names nor what is in the file
 	what        string // "the removal of log", for who asks what is lost
 }
 
 // inode is a file or a directory.
 type inode struct {
 	attributes
-	number   uint64
-	entries  map[string]*inode // of a directory; nil: it is a file
-	target   string            // of a symbolic link
-	device   descriptor        // what to open in its place; nil: it is a file
-	links    int               // how many names it has
-	in       *inode            // where the last one of them is
-	name     string            // that one
-	noted    int               // the number of the last change in the journal that is about it
-	modified int64             // when the file, or what is in the directory, changed last, by the clock of the machine
-	changed  int64             // likewise, its mode and its names included
-	length   int
-	data     []byte // the rest of length reads as zeros: programs ask for much room in advance
-	given    *given // whose data it has: not its own
+	number    uint64
+	entries   map[string]*inode // of a directory; nil: it is a file
+	target    string            // of a symbolic link
+	device    descriptor        // what to open in its place; nil: it is a file
+	links     int               // how many names it has
+	parent    *inode            // where the last one of them is
+	name      string            // that one
+	lastEntry int               // the number of the last change in the journal that is about it
+	modified  int64             // when the file, or what is in the directory, changed last, by the clock of the machine
+	changed   int64             // likewise, its mode and its names included
+	length    int
+	data      []byte    // the rest of length reads as zeros: programs ask for much room in advance
+	source    *treeFile // whose data it has: not its own
 	// size is the length that the log gives the file, with the journal, and dirty what was written since.
-	size  int
-	dirty pages
-	anew  bool        // it was emptied, and nobody has closed it since
-	grown int         // the length up to which it grew without a new page: the journal has it before the data is written
-	grew  netsim.Time // since when it is larger than size
-	since netsim.Time // when the first of it was written
+	size       int
+	dirty      pages
+	truncated  bool        // it was emptied, and nobody has closed it since
+	grownSize  int         // the length up to which it grew without a new page: the journal has it before the data is written
+	grownAt    netsim.Time // since when it is larger than size
+	dirtySince netsim.Time // when the first of it was written
 
-	locks []*openFile // who has locked it
-	alone bool        // as the only one
-	parts []part      // that are locked
+	locks      []*openFile // who has locked it
+	exclusive  bool        // as the only one
+	rangeLocks []rangeLock // that are locked
 }
 
 // pageSize is what is written at once, or not at all.
@@ -108,9 +108,9 @@ func (i *inode) dir() bool { return i.entries != nil }
 
 // newDisk is what a log says of a disk.
 func newDisk(kind Disk, tree *Tree, records [][]byte) *disk {
-	root := &inode{attributes: attributes{mode: everybody &^ usualMask}, entries: map[string]*inode{}}
-	d := &disk{kind: kind, root: root, inodes: map[uint64]*inode{0: root}, platter: rightly}
-	d.plant(tree)
+	root := &inode{attributes: attributes{mode: modeAll &^ defaultUmask}, entries: map[string]*inode{}}
+	d := &disk{kind: kind, root: root, inodes: map[uint64]*inode{0: root}, mediaWrite: exactWrite}
+	d.addTree(tree)
 	for _, record := range records {
 		d.apply(record)
 	}
@@ -126,15 +126,15 @@ func (d *disk) keepTimes(before *disk) {
 	}
 }
 
-// note puts a change into the journal.
-func (d *disk) note(c change) {
+// addToJournal puts a change into the journal.
+func (d *disk) addToJournal(c journalEntry) {
 	if len(d.journal) == 0 {
 		d.since = d.now
 	}
 	d.journal = append(d.journal, c)
 	for _, i := range []*inode{c.directories[0], c.directories[1], c.file} {
 		if i != nil {
-			i.noted = d.logged + len(d.journal)
+			i.lastEntry = d.logged + len(d.journal)
 		}
 	}
 }
@@ -142,43 +142,43 @@ func (d *disk) note(c change) {
 // create makes a file or a directory.
 func (d *disk) create(in *inode, name string, dir bool, mode uint32) *inode {
 	if dir {
-		return d.make(place{in: in, name: name}, typeDirectory, mode, "")
+		return d.make(location{parent: in, name: name}, typeDirectory, mode, "")
 	}
-	return d.make(place{in: in, name: name}, typeFile, mode, "")
+	return d.make(location{parent: in, name: name}, typeFile, mode, "")
 }
 
 // symlink makes a file that leads to a path.
-func (d *disk) symlink(at place, target string) *inode {
-	return d.make(at, typeLink, everybody, target)
+func (d *disk) symlink(at location, target string) *inode {
+	return d.make(at, typeLink, modeAll, target)
 }
 
-func (d *disk) make(at place, kind byte, mode uint32, target string) *inode {
+func (d *disk) make(at location, kind byte, mode uint32, target string) *inode {
 	number := d.last + 1
-	record := encodeCreate(at.in.number, at.name, number, kind, mode, target)
+	record := encodeCreate(at.parent.number, at.name, number, kind, mode, target)
 	d.apply(record)
 	made := d.inodes[number]
-	d.note(change{record: record, directories: [2]*inode{at.in}, file: made, what: "the new " + made.word() + " " + made.path()})
+	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: made, what: "the new " + made.kindName() + " " + made.path()})
 	return made
 }
 
 // link gives a file one more name.
-func (d *disk) link(i *inode, at place) {
-	record := encodeLink(at.in.number, at.name, i.number)
+func (d *disk) link(i *inode, at location) {
+	record := encodeLink(at.parent.number, at.name, i.number)
 	d.apply(record)
-	d.note(change{record: record, directories: [2]*inode{at.in}, file: nil, what: "the new name " + at.path()})
+	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: nil, what: "the new name " + at.path()})
 }
 
 // path is where a file is, or was last, for people.
 func (i *inode) path() string {
 	path := i.name
-	for in := i.in; in != nil && in.in != nil; in = in.in {
+	for in := i.parent; in != nil && in.parent != nil; in = in.parent {
 		path = in.name + "/" + path
 	}
 	return printable(path)
 }
 
-// word says what an inode is.
-func (i *inode) word() string {
+// kindName says what an inode is.
+func (i *inode) kindName() string {
 	switch {
 	case i.dir():
 		return "directory"
@@ -189,40 +189,40 @@ func (i *inode) word() string {
 }
 
 // remove takes a name away, and rename gives another one.
-func (d *disk) remove(at place) {
-	record := encodeRemove(at.in.number, at.name)
-	d.note(change{record: record, directories: [2]*inode{at.in}, file: at.inode, what: "the removal of " + at.inode.path()})
+func (d *disk) remove(at location) {
+	record := encodeRemove(at.parent.number, at.name)
+	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: at.inode, what: "the removal of " + at.inode.path()})
 	d.apply(record)
 }
 
-func (d *disk) rename(from, to place) {
-	record := encodeRename(from.in.number, from.name, to.in.number, to.name)
+func (d *disk) rename(from, to location) {
+	record := encodeRename(from.parent.number, from.name, to.parent.number, to.name)
 	d.apply(record)
 	if to.inode != nil {
 		record = d.withData(record, from.inode)
 	}
-	d.note(change{record: record, directories: [2]*inode{from.in, to.in}, file: from.inode, what: "the new name of " + from.inode.path()})
+	d.addToJournal(journalEntry{record: record, directories: [2]*inode{from.parent, to.parent}, file: from.inode, what: "the new name of " + from.inode.path()})
 }
 
 // write puts data into a file, which grows if it has to.
 func (d *disk) write(i *inode, data []byte, at int) {
 	if len(i.dirty) == 0 {
-		i.since = d.now
-		if !slices.Contains(d.written, i) { // it may have been cut since
-			d.written = append(d.written, i)
+		i.dirtySince = d.now
+		if !slices.Contains(d.dirtyFiles, i) { // it may have been cut since
+			d.dirtyFiles = append(d.dirtyFiles, i)
 		}
 	}
 	i.write(data, at)
 	if end := at + len(data); end <= (i.size+pageSize-1)/pageSize*pageSize {
-		if i.grown <= i.size {
-			i.grew = d.now
+		if i.grownSize <= i.size {
+			i.grownAt = d.now
 		}
-		i.grown = max(i.grown, end)
+		i.grownSize = max(i.grownSize, end)
 	}
 }
 
 func (i *inode) write(data []byte, at int) {
-	i.own()
+	i.copyOnWrite()
 	end := at + len(data)
 	if end > i.length {
 		i.dirty.add(i.length, end)
@@ -242,10 +242,10 @@ func (d *disk) resize(i *inode, size int) {
 	if size == i.length {
 		return
 	}
-	i.anew = size == 0
-	d.note(change{record: encodeResize(i.number, size), directories: [2]*inode{}, file: i, what: "the new length of " + i.path()})
+	i.truncated = size == 0
+	d.addToJournal(journalEntry{record: encodeResize(i.number, size), directories: [2]*inode{}, file: i, what: "the new length of " + i.path()})
 	i.resize(size)
-	i.size, i.grown = size, size
+	i.size, i.grownSize = size, size
 }
 
 func (i *inode) resize(size int) {
@@ -258,8 +258,8 @@ func (i *inode) resize(size int) {
 	i.dirty = i.dirty[:at]
 }
 
-// part is what a file has between two places of it.
-func (i *inode) part(from, to int) []byte {
+// slice is what a file has between two places of it.
+func (i *inode) slice(from, to int) []byte {
 	if to <= len(i.data) {
 		return i.data[from:to]
 	}

@@ -23,8 +23,8 @@ func TestPowerLossKeepsWhatWasSynced(t *testing.T) {
 	}
 	met := map[string]bool{}
 	for seed := range netsim.Seed(30) {
-		r := play(t, scene{seed: seed, nodes: "one files", faults: "at 1s for 1s crash one", end: 3 * netsim.Second})
-		said := r.said("one")
+		r := runTester(t, testWorld{seed: seed, nodes: "one files", faults: "at 1s for 1s crash one", end: 3 * netsim.Second})
+		said := r.printed("one")
 		list := []string{"half 9 -rw-r--r--", "renamed 4 -rw-r--r--", "renamed durably 4 -rw-r--r--", "synced 4 -rw-r--r--", "unsynced 4 -rw-r--r--"}
 		if r.err != nil || len(said) != 20 || !slices.Equal(said[5:10], list) {
 			t.Fatalf("seed %d: %v\n%q", seed, r.err, said)
@@ -48,8 +48,8 @@ func TestPowerLossKeepsWhatWasSynced(t *testing.T) {
 
 // TestEndInOrderKeepsEverything: synced or not.
 func TestEndInOrderKeepsEverything(t *testing.T) {
-	r := play(t, scene{nodes: "one files", faults: "at 1s for 1s stop one", end: 3 * netsim.Second})
-	said := r.said("one")
+	r := runTester(t, testWorld{nodes: "one files", faults: "at 1s for 1s stop one", end: 3 * netsim.Second})
+	said := r.printed("one")
 	want := []string{`synced: "kept"`, `half: "kept lost"`, `unsynced: "lost"`, `renamed durably: "kept"`, `renamed: "kept"`}
 	if r.err != nil || len(said) < 15 || !slices.Equal(said[10:15], want) {
 		t.Errorf("%v\n%q\nwant %q", r.err, said, want)
@@ -57,12 +57,12 @@ func TestEndInOrderKeepsEverything(t *testing.T) {
 }
 
 func TestSyncHoldsUpOneGoroutine(t *testing.T) {
-	wantSaid(t, play(t, scene{nodes: "one syncs"}), "one", "meanwhile", "synced")
+	wantOutput(t, runTester(t, testWorld{nodes: "one syncs"}), "one", "meanwhile", "synced")
 }
 
 func TestFullDisk(t *testing.T) {
-	r := play(t, scene{nodes: "one journal", faults: "at 1s for 2s fill-disk one", end: 5 * netsim.Second})
-	wantSaid(t, r, "one", "write /journal: no space left on device", "write /journal: no space left on device")
+	r := runTester(t, testWorld{nodes: "one journal", faults: "at 1s for 2s fill-disk one", end: 5 * netsim.Second})
+	wantOutput(t, r, "one", "write /journal: no space left on device", "write /journal: no space left on device")
 }
 
 // content is all that a disk holds, by path.
@@ -70,7 +70,7 @@ func (d *disk) content() []byte {
 	var b bytes.Buffer
 	var walk func(path string, i *inode)
 	walk = func(path string, i *inode) {
-		fmt.Fprintf(&b, "%s %d %x\n", path, i.number, i.part(0, i.length))
+		fmt.Fprintf(&b, "%s %d %x\n", path, i.number, i.slice(0, i.length))
 		for _, name := range i.names() {
 			walk(path+"/"+name, i.entries[name])
 		}
@@ -87,7 +87,7 @@ func TestLogIsTheDisk(t *testing.T) {
 		d := newDisk(kind, nil, nil)
 		var log [][]byte
 		for range 60 {
-			log = append(log, anything(d, &draw)...)
+			log = append(log, randomDiskOp(d, &draw)...)
 		}
 		for _, name := range d.root.names() {
 			log = append(log, d.sync(d.root.entries[name])...)
@@ -97,10 +97,10 @@ func TestLogIsTheDisk(t *testing.T) {
 			t.Fatalf("%s, seed %d: the log makes\n%.300s\nof\n%.300s", kind, seed, got, want)
 		}
 		written := bytes.Repeat([]byte("unsynced"), 2000)
-		d.write(d.create(d.root, "new", false, readable), written, 0)
-		remains, _ := d.remains(seed.Stream("remains"))
+		d.write(d.create(d.root, "new", false, modeFile), written, 0)
+		remains, _ := d.crashRecords(seed.Stream("remains"))
 		left := newDisk(kind, nil, append(log, remains...))
-		if i := left.root.entries["new"]; i != nil && !bytes.HasPrefix(written, i.part(0, i.length)) {
+		if i := left.root.entries["new"]; i != nil && !bytes.HasPrefix(written, i.slice(0, i.length)) {
 			t.Fatalf("%s, seed %d: %d bytes remain that nobody wrote", kind, seed, i.length)
 		}
 	}
@@ -141,7 +141,7 @@ func TestPromises(t *testing.T) {
 		gone, empty := 0, 0
 		for seed := range netsim.Seed(50) {
 			d := newDisk(c.kind, nil, nil)
-			i := d.create(d.root, "new", false, readable)
+			i := d.create(d.root, "new", false, modeFile)
 			d.write(i, []byte("text"), 0)
 			var log [][]byte
 			switch c.what {
@@ -150,12 +150,12 @@ func TestPromises(t *testing.T) {
 			case directory:
 				log = append(d.sync(i), d.sync(d.root)...)
 			default:
-				for at := d.due(); at > 0 && (c.what == late || at <= commits); at = d.due() {
+				for at := d.due(); at > 0 && (c.what == late || at <= commitInterval); at = d.due() {
 					d.now = at
 					log = append(log, d.writeback()...)
 				}
 			}
-			remains, _ := d.remains(seed.Stream("remains"))
+			remains, _ := d.crashRecords(seed.Stream("remains"))
 			if left := newDisk(c.kind, nil, append(log, remains...)).root.entries["new"]; left == nil {
 				gone++
 			} else if left.length == 0 {
@@ -171,7 +171,7 @@ func TestPromises(t *testing.T) {
 // TestKernelWaits: a file that goes on growing has its length written every 5 s, not with each write.
 func TestKernelWaits(t *testing.T) {
 	d := newDisk(Ext4, nil, nil)
-	i := d.create(d.root, "log", false, readable)
+	i := d.create(d.root, "log", false, modeFile)
 	d.write(i, []byte("synced"), 0)
 	d.sync(i)
 	writes := 0
@@ -187,13 +187,13 @@ func TestKernelWaits(t *testing.T) {
 	}
 }
 
-// anything does something to a disk, and returns what it has the log get.
-func anything(d *disk, draw *netsim.Stream) [][]byte {
+// randomDiskOp does something to a disk, and returns what it has the log get.
+func randomDiskOp(d *disk, draw *netsim.Stream) [][]byte {
 	name, to := string('a'+rune(draw.Below(6))), string('a'+rune(draw.Below(6)))
-	at := place{d.root, name, d.root.entries[name]}
+	at := location{d.root, name, d.root.entries[name]}
 	switch kind := draw.Below(10); {
 	case at.inode == nil:
-		d.create(d.root, name, false, readable)
+		d.create(d.root, name, false, modeFile)
 	case kind < 5:
 		d.write(at.inode, bytes.Repeat([]byte{byte(1 + draw.Below(255))}, int(draw.Below(10_000))), int(draw.Below(20_000)))
 	case kind < 6:
@@ -201,7 +201,7 @@ func anything(d *disk, draw *netsim.Stream) [][]byte {
 	case kind < 7:
 		d.remove(at)
 	case kind < 8 && to != name:
-		d.rename(at, place{d.root, to, d.root.entries[to]})
+		d.rename(at, location{d.root, to, d.root.entries[to]})
 	default:
 		return d.sync(at.inode)
 	}
@@ -209,7 +209,7 @@ func anything(d *disk, draw *netsim.Stream) [][]byte {
 }
 
 func TestLikeUnix(t *testing.T) {
-	wantSaid(t, play(t, scene{nodes: "one unix"}), "one",
+	wantOutput(t, runTester(t, testWorld{nodes: "one unix"}), "one",
 		"0 <nil>",
 		"rename segments segments/a/b: no such file or directory rename segments segments/a: invalid argument",
 		"write f: bad file descriptor truncate f: invalid argument",
@@ -224,17 +224,17 @@ func TestLikeUnix(t *testing.T) {
 // TestMappedFile: what a process wrote to the memory of a file outlives the process, and a loss of power if it was synced.
 func TestMappedFile(t *testing.T) {
 	const first = `"synced" "written" "with a file" <nil>`
-	wantSaid(t, play(t, scene{nodes: "one mapped", faults: "at 5s for 1s crash one"}), "one", first, `"synced" is left, <nil>`)
-	wantSaid(t, play(t, scene{nodes: "one leaves", restart: 15 * netsim.Second}), "one", first, `"writte" is left, <nil>`)
+	wantOutput(t, runTester(t, testWorld{nodes: "one mapped", faults: "at 5s for 1s crash one"}), "one", first, `"synced" is left, <nil>`)
+	wantOutput(t, runTester(t, testWorld{nodes: "one leaves", restart: 15 * netsim.Second}), "one", first, `"writte" is left, <nil>`)
 }
 
 // TestDeeds: a run tells what a program did with its files, what a loss of power took of that, and
 // the last words of a process.
 func TestDeeds(t *testing.T) {
-	told := func(s scene) string { return strings.Join(play(t, s).trace, "\n") }
+	told := func(s testWorld) string { return strings.Join(runTester(t, s).trace, "\n") }
 	lost := ""
 	for seed := netsim.Seed(0); lost == "" && seed < 20; seed++ {
-		all := told(scene{seed: seed, nodes: "one files", faults: "at 1s for 1s crash one", end: 3 * netsim.Second})
+		all := told(testWorld{seed: seed, nodes: "one files", faults: "at 1s for 1s crash one", end: 3 * netsim.Second})
 		if !strings.Contains(all, "one wrote data/tmp (4 bytes)\n") || !strings.Contains(all, "one renamed it to data/renamed\n") {
 			t.Fatalf("nobody tells of the files in\n%s", all)
 		}
@@ -243,7 +243,7 @@ func TestDeeds(t *testing.T) {
 	if want := "the new name of data/renamed (directory never synced)"; !strings.Contains(lost, want) {
 		t.Errorf("%q is not lost in\n%s", want, lost)
 	}
-	if all := told(scene{nodes: "one exit", restart: 8 * netsim.Second}); !strings.Contains(all, `one ended with exit status 3 after the words "bye"`) {
+	if all := told(testWorld{nodes: "one exit", restart: 8 * netsim.Second}); !strings.Contains(all, `one ended with exit status 3 after the words "bye"`) {
 		t.Errorf("no last words in\n%s", all)
 	}
 }

@@ -13,20 +13,20 @@ import (
 
 // openFile is a file or a directory that a process has open.
 type openFile struct {
-	node   *Node
-	inode  *inode
-	at     int  // where the next read or write goes
-	add    bool // writes go to the end
-	synced bool // each write is synced, as with O_SYNC
-	reads  bool // it was opened for that
-	writes bool // likewise
-	fails  bool // its next write, of which a part was written
+	node          *Node
+	inode         *inode
+	offset        int  // where the next read or write goes
+	appends       bool // writes go to the end
+	synced        bool // each write is synced, as with O_SYNC
+	reads         bool // it was opened for that
+	writes        bool // likewise
+	failNextWrite bool // its next write, of which a part was written
 
-	listing []place // of a directory that is being read: what comes and goes meanwhile does not move the others
+	listing []location // of a directory that is being read: what comes and goes meanwhile does not move the others
 }
 
-// largest is how far a file can be written: it is all in memory.
-const largest = 1 << 30
+// maxFileSize is how far a file can be written: it is all in memory.
+const maxFileSize = 1 << 30
 
 // readable implements descriptor.
 func (f *openFile) readable() bool { return true }
@@ -37,13 +37,13 @@ func (f *openFile) writable() bool { return true }
 // close implements descriptor.
 func (f *openFile) close() {
 	f.unlock()
-	f.node.disk.closed(f.inode)
+	f.node.disk.flushOnClose(f.inode)
 }
 
 // read implements descriptor.
 func (f *openFile) read(buf []byte) (int, errno) {
-	count, err := f.readAt(buf, f.at)
-	f.at += count
+	count, err := f.readAt(buf, f.offset)
+	f.offset += count
 	return count, err
 }
 
@@ -57,27 +57,27 @@ func (f *openFile) readAt(buf []byte, at int) (int, errno) {
 		return 0, ok
 	}
 	if f.node.out.DiskFails(netsim.FailFiles) {
-		f.node.did("could not read", f.inode, "")
+		f.node.traceFile("could not read", f.inode, "")
 		return 0, eIO
 	}
-	f.node.take(f.inode)
-	return copy(buf, f.inode.part(at, min(at+len(buf), f.inode.length))), ok
+	f.node.flushMappings(f.inode)
+	return copy(buf, f.inode.slice(at, min(at+len(buf), f.inode.length))), ok
 }
 
 // write implements descriptor.
 func (f *openFile) write(buf []byte) (int, errno) {
-	if f.add {
-		f.at = f.inode.length
+	if f.appends {
+		f.offset = f.inode.length
 	}
-	count, err := f.writeAt(buf, f.at)
-	f.at += count
+	count, err := f.writeAt(buf, f.offset)
+	f.offset += count
 	return count, err
 }
 
 // writeAt writes elsewhere than where the next write goes, but for files that only grow: there
 // Linux takes no notice of the place.
 func (f *openFile) writeAt(buf []byte, at int) (int, errno) {
-	if f.add {
+	if f.appends {
 		at = f.inode.length
 	}
 	switch {
@@ -85,36 +85,36 @@ func (f *openFile) writeAt(buf []byte, at int) (int, errno) {
 		return 0, eBadf
 	case len(buf) == 0:
 		return 0, ok
-	case at+len(buf) > largest:
+	case at+len(buf) > maxFileSize:
 		return 0, eTooLarge
 	}
-	room := f.node.room(f.inode, at, len(buf))
+	room := f.node.writableBytes(f.inode, at, len(buf))
 	switch {
-	case f.fails:
-		f.fails = false
-		f.node.did("could not write to", f.inode, "")
+	case f.failNextWrite:
+		f.failNextWrite = false
+		f.node.traceFile("could not write to", f.inode, "")
 		return 0, eIO
 	case room == 0:
-		f.node.did("had no room for", f.inode, "")
+		f.node.traceFile("had no room for", f.inode, "")
 		return 0, eNoSpace
 	case f.node.out.DiskFails(netsim.FailFiles):
-		if room = int(f.node.draws.Below(uint64(len(buf)))); room == 0 {
-			f.node.did("could not write to", f.inode, "")
+		if room = int(f.node.faultRand.Below(uint64(len(buf)))); room == 0 {
+			f.node.traceFile("could not write to", f.inode, "")
 			return 0, eIO
 		}
-		f.fails = true // the caller hears of it when it writes the rest
+		f.failNextWrite = true // the caller hears of it when it writes the rest
 	}
 	f.node.disk.write(f.inode, buf[:room], at)
 	f.node.process.touch(f.inode)
-	f.node.show(f.inode, at, at+room)
-	f.node.wrote(f.inode, room)
+	f.node.refreshMappings(f.inode, at, at+room)
+	f.node.traceWrite(f.inode, room)
 	return room, ok
 }
 
-// room is how much of a write the disk has room for. What is there can always be overwritten. Of the
+// writableBytes is how much of a write the disk has room for. What is there can always be overwritten. Of the
 // first write that a full disk has no room for it takes a part, as Linux does: the caller hears of
 // that when it writes the rest.
-func (n *Node) room(i *inode, at, length int) int {
+func (n *Node) writableBytes(i *inode, at, length int) int {
 	if !n.out.DiskFull() {
 		n.full = false
 		return length
@@ -124,29 +124,29 @@ func (n *Node) room(i *inode, at, length int) int {
 		return there
 	}
 	n.full = true
-	return there + int(n.draws.Below(uint64(length-there)))
+	return there + int(n.faultRand.Below(uint64(length-there)))
 }
 
-// place is what a path names: what is there, in which directory, under which name.
-type place struct {
-	in    *inode // nil: it is the root
-	name  string
-	inode *inode // nil: nothing is there
+// location is what a path names: what is there, in which directory, under which name.
+type location struct {
+	parent *inode // nil: it is the root
+	name   string
+	inode  *inode // nil: nothing is there
 }
 
 // path is what a place is called from the root.
-func (at place) path() string { return (&inode{in: at.in, name: at.name}).path() }
+func (at location) path() string { return (&inode{parent: at.parent, name: at.name}).path() }
 
 // find follows a path, relative to an open directory, and a link at its end if that is asked for. Go cleans its
 // paths before.
-func (p *process) find(m api.Memory, directory, path, length uint64, links bool) (place, errno) {
+func (p *process) find(m api.Memory, directory, path, length uint64, links bool) (location, errno) {
 	f := p.file(directory)
 	if f == nil || !f.inode.dir() {
-		return place{}, eBadf
+		return location{}, eBadf
 	}
-	whole := text(m, path, length)
+	whole := readString(m, path, length)
 	if strings.Contains(whole, "\x00") {
-		return place{}, eInval
+		return location{}, eInval
 	}
 	at, err := p.follow(f.inode, whole, links, 0)
 	if at.inode == nil {
@@ -157,47 +157,47 @@ func (p *process) find(m api.Memory, directory, path, length uint64, links bool)
 	return at, err
 }
 
-// mostLinks is how many links a path may lead through, one in the other.
-const mostLinks = 40
+// maxSymlinkDepth is how many links a path may lead through, one in the other.
+const maxSymlinkDepth = 40
 
-func (p *process) follow(from *inode, path string, links bool, depth int) (place, errno) {
-	if depth > mostLinks {
-		return place{}, eLoop
+func (p *process) follow(from *inode, path string, links bool, depth int) (location, errno) {
+	if depth > maxSymlinkDepth {
+		return location{}, eLoop
 	}
 	ends := strings.HasSuffix(path, "/") // it has to be a directory
 	parts := strings.FieldsFunc(path, func(c rune) bool { return c == '/' })
-	at := place{inode: from}
+	at := location{inode: from}
 	for i, part := range parts {
 		switch {
 		case part == ".":
 			continue
 		case at.inode == nil:
-			return place{}, eNoEnt
+			return location{}, eNoEnt
 		case !at.inode.dir():
-			return place{}, eNotDir
+			return location{}, eNotDir
 		case len(part) > 255:
-			return place{}, eLongName
+			return location{}, eLongName
 		case part == "..": // only in a link: Go has cleaned the path
-			at = place{inode: cmp.Or(at.inode.in, p.node.disk.root)}
+			at = location{inode: cmp.Or(at.inode.parent, p.node.disk.root)}
 			continue
 		case (part == tempName || part == homeName) && at.inode == p.node.disk.root && at.inode.entries[part] == nil:
-			p.touch(p.node.disk.create(at.inode, part, true, map[string]uint32{tempName: temporary, homeName: private}[part]))
+			p.touch(p.node.disk.create(at.inode, part, true, map[string]uint32{tempName: modeTempDir, homeName: modeHomeDir}[part]))
 		}
-		at = place{at.inode, part, at.inode.entries[part]}
+		at = location{at.inode, part, at.inode.entries[part]}
 		if at.inode == nil || at.inode.target == "" || i == len(parts)-1 && !links && !ends {
 			continue
 		}
-		begin := at.in
+		begin := at.parent
 		if at.inode.target[0] == '/' {
 			begin = p.node.disk.root
 		}
 		var err errno
 		if at, err = p.follow(begin, at.inode.target, true, depth+1); err != ok {
-			return place{}, err
+			return location{}, err
 		}
 	}
 	if ends && at.inode != nil && !at.inode.dir() {
-		return place{}, eNotDir
+		return location{}, eNotDir
 	}
 	return at, ok
 }

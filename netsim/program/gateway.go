@@ -46,12 +46,12 @@ type Gateway struct {
 	open    func(random uint64) (Session, error)
 	random  uint64
 	session Session // nil before the first connection
-	lines   []*line
+	conns   []*proxiedConn
 	waits   bool
 }
 
-// line is a simulated connection and the real one that it is handed on to.
-type line struct {
+// proxiedConn is a simulated connection and the real one that it is handed on to.
+type proxiedConn struct {
 	conn *conn
 	link Link
 }
@@ -67,9 +67,9 @@ const OutsideRule = "real server"
 
 // NewGateway switches such a machine on. It calls open once in a run.
 func NewGateway(boot netsim.Boot[Message], open func(random uint64) (Session, error)) *Gateway {
-	g := &Gateway{machine: Node{id: boot.ID, names: boot.Names, draws: netsim.Seed(boot.Random).Stream("breaks")}, open: open, random: boot.Random}
+	g := &Gateway{machine: Node{id: boot.ID, names: boot.Names, faultRand: netsim.Seed(boot.Random).Stream("breaks")}, open: open, random: boot.Random}
 	g.machine.stack = &stack{node: &g.machine}
-	g.machine.stack.everyPort = &listener{stack: g.machine.stack}
+	g.machine.stack.anyPort = &listener{stack: g.machine.stack}
 	if before, ok := boot.Crashed.(*Gateway); ok {
 		g.session, before.session = before.session, nil
 	}
@@ -97,7 +97,7 @@ func (g *Gateway) Wake(now netsim.Clock, out *netsim.Outbox[Message]) {
 // Stop implements netsim.Stopper: a server that shuts down closes its connections.
 func (g *Gateway) Stop(now netsim.Clock, out *netsim.Outbox[Message]) {
 	g.machine.now, g.machine.out = now, out
-	for _, l := range g.lines {
+	for _, l := range g.conns {
 		l.conn.close()
 	}
 	g.machine.stack.flush(now.Mono)
@@ -106,10 +106,10 @@ func (g *Gateway) Stop(now netsim.Clock, out *netsim.Outbox[Message]) {
 
 // End implements netsim.Ender.
 func (g *Gateway) End() {
-	for _, l := range g.lines {
+	for _, l := range g.conns {
 		l.link.Close()
 	}
-	g.lines = nil
+	g.conns = nil
 }
 
 // Release implements netsim.Releaser.
@@ -129,7 +129,7 @@ func (g *Gateway) run(asks bool) {
 	s, now := g.machine.stack, g.machine.now
 	asks = g.accept() || asks
 	for more := true; more; more = s.flush(now.Mono) {
-		for asks = g.hand() || asks; asks; asks = g.answer() {
+		for asks = g.forwardRequests() || asks; asks; asks = g.forwardResponses() {
 			var err error
 			g.waits, err = g.session.Settle()
 			g.must(err)
@@ -144,7 +144,7 @@ func (g *Gateway) run(asks bool) {
 
 // accept dials the server for each new connection, and tells whether there was one.
 func (g *Gateway) accept() (some bool) {
-	arrived := g.machine.stack.everyPort
+	arrived := g.machine.stack.anyPort
 	for _, c := range arrived.queue {
 		var err error
 		if g.session == nil {
@@ -153,8 +153,8 @@ func (g *Gateway) accept() (some bool) {
 		}
 		link, err := g.session.Dial()
 		g.must(err)
-		c.keep = [...]int{keepOn: 1, keepIdle: 2, keepInterval: 1, keepCount: 9} // the locks of a client without power do not stay for hours
-		g.lines, some = append(g.lines, &line{c, link}), true
+		c.keepAlive = [...]int{keepAliveOn: 1, keepIdle: 2, keepInterval: 1, keepCount: 9} // the locks of a client without power do not stay for hours
+		g.conns, some = append(g.conns, &proxiedConn{c, link}), true
 	}
 	arrived.queue = nil
 	if g.session != nil {
@@ -163,13 +163,13 @@ func (g *Gateway) accept() (some bool) {
 	return some
 }
 
-// hand sends the server what clients have sent, and tells whether it has heard of anything.
-func (g *Gateway) hand() (some bool) {
-	g.lines = slices.DeleteFunc(g.lines, func(l *line) bool {
+// forwardRequests sends the server what clients have sent, and tells whether it has heard of anything.
+func (g *Gateway) forwardRequests() (some bool) {
+	g.conns = slices.DeleteFunc(g.conns, func(l *proxiedConn) bool {
 		if data := make([]byte, len(l.conn.in)); len(data) > 0 {
 			some = true
 			if g.machine.out.Breaks() {
-				g.cut(l, nil, "a connection broke before the server had the request")
+				g.breakConn(l, nil, "a connection broke before the server had the request")
 				return true
 			}
 			l.conn.read(data)
@@ -187,16 +187,16 @@ func (g *Gateway) hand() (some bool) {
 	return some
 }
 
-// answer sends clients what the server has said, and tells whether a connection has ended.
-func (g *Gateway) answer() (ended bool) {
-	g.lines = slices.DeleteFunc(g.lines, func(l *line) bool {
+// forwardResponses sends clients what the server has said, and tells whether a connection has ended.
+func (g *Gateway) forwardResponses() (ended bool) {
+	g.conns = slices.DeleteFunc(g.conns, func(l *proxiedConn) bool {
 		r := l.link.Take()
 		if r.Committed && g.machine.out.Breaks() {
-			g.cut(l, r.Steps, "the connection broke before the answer")
+			g.breakConn(l, r.Steps, "the connection broke before the answer")
 			ended = true
 			return true
 		}
-		g.tell(r.Steps)
+		g.trace(r.Steps)
 		if l.conn.status == ok {
 			l.conn.out = append(l.conn.out, r.Data...)
 		}
@@ -211,15 +211,15 @@ func (g *Gateway) answer() (ended bool) {
 	return ended
 }
 
-// cut breaks a connection: the client reads its end, or a reset.
-func (g *Gateway) cut(l *line, steps []string, how string) {
-	g.tell(append(steps, how))
-	l.conn.in, l.conn.abrupt = nil, g.machine.draws.Below(2) == 0
+// breakConn breaks a connection: the client reads its end, or a reset.
+func (g *Gateway) breakConn(l *proxiedConn, steps []string, how string) {
+	g.trace(append(steps, how))
+	l.conn.in, l.conn.resetOnClose = nil, g.machine.faultRand.Below(2) == 0
 	l.conn.close()
 	l.link.Close()
 }
 
-func (g *Gateway) tell(steps []string) {
+func (g *Gateway) trace(steps []string) {
 	if len(steps) > 0 && g.machine.out.Heard() {
 		g.machine.out.Tell(printable(strings.Join(steps, " → ")) + "\n")
 	}

@@ -19,13 +19,13 @@ const (
 	homeName   = "root"
 )
 
-// usual is what every process has in its environment, unless it is given something else.
-var usual = []string{"HOME=/" + homeName, "PATH=/usr/bin:/bin", "USER=root"}
+// defaultEnv is what every process has in its environment, unless it is given something else.
+var defaultEnv = []string{"HOME=/" + homeName, "PATH=/usr/bin:/bin", "USER=root"}
 
 // environment is that of a process.
 func (p *process) environment() []string {
 	all := slices.Clone(p.node.program.Env)
-	for _, entry := range usual {
+	for _, entry := range defaultEnv {
 		name, _, _ := strings.Cut(entry, "=")
 		if !slices.ContainsFunc(all, func(other string) bool { return strings.HasPrefix(other, name+"=") }) {
 			all = append(all, entry)
@@ -34,32 +34,32 @@ func (p *process) environment() []string {
 	return all
 }
 
-// given is what every machine has at a path where its disk has nothing.
-func (p *process) given(path string) *inode {
+// builtinFile is what every machine has at a path where its disk has nothing.
+func (p *process) builtinFile(path string) *inode {
 	switch path {
 	case hostsPath:
-		return fixed(p.node.hosts())
+		return staticFile(p.node.hosts())
 	case lookupPath:
 		if len(p.node.program.Forward) > 0 {
-			return fixed("hosts: files dns\n")
+			return staticFile("hosts: files dns\n")
 		}
-		return fixed("hosts: files\n") // nobody else knows addresses
+		return staticFile("hosts: files\n") // nobody else knows addresses
 	case serverPath:
-		return fixed("nameserver 10.255.255.254\n")
+		return staticFile("nameserver 10.255.255.254\n")
 	case nullPath:
-		return &inode{attributes: attributes{mode: device}, device: empty{}}
+		return &inode{attributes: attributes{mode: modeDevice}, device: devNull{}}
 	case randomPath:
-		return &inode{attributes: attributes{mode: device}, device: entropy{process: p}}
+		return &inode{attributes: attributes{mode: modeDevice}, device: devRandom{process: p}}
 	}
 	if data, ok := p.node.program.Files[path]; ok {
-		return fixed(data)
+		return staticFile(data)
 	}
 	return nil
 }
 
-// fixed is a file that is on no disk.
-func fixed(text string) *inode {
-	return &inode{attributes: attributes{mode: readable}, data: []byte(text), length: len(text)}
+// staticFile is a file that is on no disk.
+func staticFile(text string) *inode {
+	return &inode{attributes: attributes{mode: modeFile}, data: []byte(text), length: len(text)}
 }
 
 // hosts is the text of /etc/hosts, where Go's resolver finds the nodes.

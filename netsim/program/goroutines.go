@@ -15,10 +15,10 @@ func (n *Node) Stacks() string {
 	if p == nil || p.over {
 		return ""
 	}
-	n.output.aside, p.asked = &strings.Builder{}, true
+	n.output.capture, p.dumpStacks = &strings.Builder{}, true
 	p.next() // it waits in poll, if it can answer
-	text := n.output.aside.String()
-	n.output.aside, p.asked = nil, false
+	text := n.output.capture.String()
+	n.output.capture, p.dumpStacks = nil, false
 	return text
 }
 
@@ -26,7 +26,7 @@ func (n *Node) Stacks() string {
 // that is over.
 func (n *Node) Goroutines() (all []string) {
 	for one := range strings.SplitSeq(n.Stacks(), "\n\n") {
-		if line := waits(one); line != "" {
+		if line := describeGoroutine(one); line != "" {
 			all = append(all, line)
 		}
 	}
@@ -34,20 +34,20 @@ func (n *Node) Goroutines() (all []string) {
 }
 
 var (
-	waiting = regexp.MustCompile(`^\s*(goroutine \d+) .*\[([^\],]+)`)
-	frame   = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(\S+:\d+)`)
-	// means are the packages by which others wait.
-	means = regexp.MustCompile(`^(internal/|runtime\.|sync\.|time\.|syscall\.)`)
+	goroutineHeader = regexp.MustCompile(`^\s*(goroutine \d+) .*\[([^\],]+)`)
+	stackFrame      = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(\S+:\d+)`)
+	// runtimeFrame are the packages by which others wait.
+	runtimeFrame = regexp.MustCompile(`^(internal/|runtime\.|sync\.|time\.|syscall\.)`)
 )
 
-// waits makes a line of a goroutine in the words of Go; "" if it waits for the network.
-func waits(text string) string {
-	is := waiting.FindStringSubmatch(text)
+// describeGoroutine makes a line of a goroutine in the words of Go; "" if it waits for the network.
+func describeGoroutine(text string) string {
+	is := goroutineHeader.FindStringSubmatch(text)
 	if is == nil || is[2] == "IO wait" {
 		return ""
 	}
-	for _, f := range frame.FindAllStringSubmatch(text, -1) {
-		if !means.MatchString(f[1]) {
+	for _, f := range stackFrame.FindAllStringSubmatch(text, -1) {
+		if !runtimeFrame.MatchString(f[1]) {
 			return fmt.Sprintf("%s waits in %s (%s): %s", is[1], f[1], path.Base(f[2]), is[2])
 		}
 	}

@@ -13,14 +13,14 @@ import (
 func (n *Node) Inside() (all []string) {
 	for _, number := range slices.Sorted(maps.Keys(n.disk.inodes)) {
 		if i := n.disk.inodes[number]; !i.dir() && i.links > 0 {
-			all = append(all, fmt.Sprintf("file %s, %s", i.path(), bytesOf(i.length)))
+			all = append(all, fmt.Sprintf("file %s, %s", i.path(), formatBytes(i.length)))
 		}
 	}
 	for i := range n.disk.journal {
 		c := &n.disk.journal[i]
-		all = append(all, fmt.Sprintf("not durable: %s (%s)", c.what, c.unsynced()))
+		all = append(all, fmt.Sprintf("not durable: %s (%s)", c.what, c.missingSync()))
 	}
-	for _, i := range n.disk.changed() {
+	for _, i := range n.disk.dirtyInodes() {
 		all = append(all, fmt.Sprintf("not durable: what was written to %s (never synced)", i.path()))
 	}
 	for _, r := range n.syncing {

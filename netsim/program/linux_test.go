@@ -28,17 +28,17 @@ var differences string
 // has to be in differences.txt, and nothing else may.
 func TestAsOnLinux(t *testing.T) {
 	p := built(t, "./testdata/linux")
-	native := natively(t, "./testdata/linux")
+	native := buildNative(t, "./testdata/linux")
 	known := parseDifferences(t, differences)
 	for _, role := range roles {
 		t.Run(role, func(t *testing.T) {
 			linux := byName(t, native(t.TempDir(), role))
 			for seed := range netsim.Seed(3) {
-				r := playOf(t, p, scene{seed: seed, nodes: "one " + role})
+				r := runProgram(t, p, testWorld{seed: seed, nodes: "one " + role})
 				if r.err != nil {
 					t.Fatalf("in a world: %v", r.err)
 				}
-				if compare(t, linux, byName(t, r.said("one")), known[role]); t.Failed() {
+				if compare(t, linux, byName(t, r.printed("one")), known[role]); t.Failed() {
 					break // the other seeds say the same
 				}
 			}
@@ -51,7 +51,7 @@ func TestNoRaces(t *testing.T) {
 	p := built(t, "./testdata/linux", "-race")
 	for _, role := range roles {
 		for seed := range netsim.Seed(3) {
-			if r := playOf(t, p, scene{seed: seed, nodes: "one " + role}); r.err != nil {
+			if r := runProgram(t, p, testWorld{seed: seed, nodes: "one " + role}); r.err != nil {
 				t.Errorf("%s: %v", role, r.err)
 				break
 			}
@@ -59,8 +59,8 @@ func TestNoRaces(t *testing.T) {
 	}
 }
 
-// natively compiles a program, and returns what runs it in a directory and has the lines that it prints.
-func natively(t *testing.T, pkg string) func(dir string, args ...string) []string {
+// buildNative compiles a program, and returns what runs it in a directory and has the lines that it prints.
+func buildNative(t *testing.T, pkg string) func(dir string, args ...string) []string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "native")
 	if out, err := exec.Command("go", "build", "-o", name, pkg).CombinedOutput(); err != nil {
@@ -141,11 +141,11 @@ func compare(t *testing.T, linux, world, known map[string]string) {
 
 // TestProcessNumbers runs a daemon three times, as a supervisor does.
 func TestProcessNumbers(t *testing.T) {
-	r := play(t, scene{nodes: "one pid", restart: 8 * netsim.Second})
-	native, dir := natively(t, "./testdata/tester"), t.TempDir()
+	r := runTester(t, testWorld{nodes: "one pid", restart: 8 * netsim.Second})
+	native, dir := buildNative(t, "./testdata/tester"), t.TempDir()
 	var want []string
 	for range 3 {
 		want = append(want, native(dir, "pid")...)
 	}
-	wantSaid(t, r, "one", want...)
+	wantOutput(t, r, "one", want...)
 }

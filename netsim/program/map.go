@@ -19,24 +19,24 @@ type mapping struct {
 	from, to int    // in the file
 }
 
-// show copies a part of the file into memory.
-func (m *mapping) show(from, to int) {
+// refresh copies a part of the file into memory.
+func (m *mapping) refresh(from, to int) {
 	if from, to = max(from, m.from), min(to, m.to, m.inode.length); from < to {
-		m.memory.Write(m.at+uint32(from-m.from), m.inode.part(from, to))
+		m.memory.Write(m.at+uint32(from-m.from), m.inode.slice(from, to))
 	}
 }
 
-// take puts into the file what differs from it in memory, and nothing else: another mapping may have other bytes to put there.
-func (m *mapping) take(n *Node) {
+// flush puts into the file what differs from it in memory, and nothing else: another mapping may have other bytes to put there.
+func (m *mapping) flush(n *Node) {
 	end := min(m.to, m.inode.length)
 	for from := m.from; from < end; from += pageSize {
 		to := min(from+pageSize, end)
 		page, _ := m.memory.Read(m.at+uint32(from-m.from), uint32(to-from))
-		if m.inode.has(page, from) {
+		if m.inode.equalAt(page, from) {
 			continue
 		}
 		n.process.touch(m.inode)
-		before := slices.Clone(m.inode.part(from, to))
+		before := slices.Clone(m.inode.slice(from, to))
 		for at := 0; at < len(page); at++ {
 			begin := at
 			for at < len(page) && page[at] != before[at] {
@@ -44,31 +44,31 @@ func (m *mapping) take(n *Node) {
 			}
 			if at > begin {
 				n.disk.write(m.inode, page[begin:at], from+begin)
-				n.show(m.inode, from+begin, from+at)
+				n.refreshMappings(m.inode, from+begin, from+at)
 			}
 		}
 	}
 }
 
-// has tells whether a file has this at a place.
-func (i *inode) has(page []byte, at int) bool {
+// equalAt tells whether a file has this at a place.
+func (i *inode) equalAt(page []byte, at int) bool {
 	known := i.data[min(at, len(i.data)):min(at+len(page), len(i.data))]
 	return bytes.Equal(page[:len(known)], known) && bytes.Equal(page[len(known):], zeros[:len(page)-len(known)])
 }
 
 var zeros [pageSize]byte
 
-// take has a file, or each file for nil, take what a process wrote to its memory.
-func (n *Node) take(i *inode) {
+// flushMappings has a file, or each file for nil, take what a process wrote to its memory.
+func (n *Node) flushMappings(i *inode) {
 	for k := range n.mappings {
 		if m := &n.mappings[k]; m.writes && (i == nil || m.inode == i) {
-			m.take(n)
+			m.flush(n)
 		}
 	}
 }
 
-// cut has the memory beyond the end of a file be as it is where a file has nothing.
-func (n *Node) cut(i *inode) {
+// truncateMappings has the memory beyond the end of a file be as it is where a file has nothing.
+func (n *Node) truncateMappings(i *inode) {
 	for k := range n.mappings {
 		if m := &n.mappings[k]; m.inode == i && i.length < m.to {
 			from := max(i.length, m.from)
@@ -77,11 +77,11 @@ func (n *Node) cut(i *inode) {
 	}
 }
 
-// show has all mappings of a file show what was written there.
-func (n *Node) show(i *inode, from, to int) {
+// refreshMappings has all mappings of a file show what was written there.
+func (n *Node) refreshMappings(i *inode, from, to int) {
 	for k := range n.mappings {
 		if m := &n.mappings[k]; m.inode == i {
-			m.show(from, to)
+			m.refresh(from, to)
 		}
 	}
 }
@@ -98,8 +98,8 @@ var mapCalls = []call{
 			return eAccess
 		}
 		m := mapping{inode: f.inode, memory: memory, at: uint32(a[1]), from: int(a[3]), to: int(a[3] + a[2]), writes: writes}
-		p.node.take(f.inode)
-		m.show(m.from, m.to)
+		p.node.flushMappings(f.inode)
+		m.refresh(m.from, m.to)
 		if a[4] != copies {
 			p.node.mappings = append(p.node.mappings, m)
 		}
@@ -114,7 +114,7 @@ var mapCalls = []call{
 		return eInval
 	}},
 	{"unmap", "i", func(p *process, _ api.Memory, a []uint64) errno {
-		p.node.take(nil)
+		p.node.flushMappings(nil)
 		p.node.mappings = slices.DeleteFunc(p.node.mappings, func(m mapping) bool { return m.at == uint32(a[0]) })
 		return ok
 	}},

@@ -42,5 +42,5 @@ func TestMemoryIsFresh(t *testing.T) {
 
 // TestNothingIsLeft has a process fill its variables and its heap, and then those that follow it look there.
 func TestNothingIsLeft(t *testing.T) {
-	wantSaid(t, play(t, scene{nodes: "one marks", restart: 8 * netsim.Second}), "one", "0 0", "0 0", "0 0")
+	wantOutput(t, runTester(t, testWorld{nodes: "one marks", restart: 8 * netsim.Second}), "one", "0 0", "0 0", "0 0")
 }

@@ -61,14 +61,14 @@ func (m Message) String() string {
 		}
 	}
 	body := strings.TrimSpace(m.Body)
-	if len(body) > shown {
-		body = fmt.Sprintf("%s… (%d bytes)", strings.ToValidUTF8(body[:shown], ""), len(m.Body))
+	if len(body) > maxBodyShown {
+		body = fmt.Sprintf("%s… (%d bytes)", strings.ToValidUTF8(body[:maxBodyShown], ""), len(m.Body))
 	}
 	return strings.TrimSpace(text + " " + body)
 }
 
-// shown is how many bytes of a body a story tells.
-const shown = 200
+// maxBodyShown is how many bytes of a body a story tells.
+const maxBodyShown = 200
 
 // Get is the value of a header; "" if it is not there.
 func (m Message) Get(name string) string {

@@ -28,22 +28,22 @@ const loadsPerFunction = 4
 
 // module is compiled code, and all that its processes share.
 type module struct {
-	source  *rewrite.Module
-	runtime wazero.Runtime
-	image   *image
-	needed  *needed
-	writes  atomic.Bool  // some process has opened a file for that
-	credit  atomic.Int64 // loads until the next core
-	spent   atomic.Int64 // on machine code, in nanoseconds of this computer
-	renews  sync.Mutex   // is held by who makes it
+	source      *rewrite.Module
+	runtime     wazero.Runtime
+	image       *image
+	needed      *needed
+	writes      atomic.Bool  // some process has opened a file for that
+	credit      atomic.Int64 // loads until the next core
+	spent       atomic.Int64 // on machine code, in nanoseconds of this computer
+	recompiling sync.Mutex   // is held by who makes it
 
 	mutex sync.RWMutex // for what follows; whoever reads may instantiate
 	core  wazero.CompiledModule
-	parts []lateCode // by function
+	parts []lazyCode // by function
 }
 
-// lateCode is the machine code of a part.
-type lateCode struct {
+// lazyCode is the machine code of a part.
+type lazyCode struct {
 	once sync.Once
 	code wazero.CompiledModule
 	err  error
@@ -66,14 +66,14 @@ func newModule(wasm []byte, needed *needed) (*module, error) {
 	if err := exportCalls(ctx, m.runtime); err != nil {
 		return nil, fmt.Errorf("program: %w", err)
 	}
-	if err := m.renew(); err != nil {
+	if err := m.recompileCore(); err != nil {
 		return nil, fmt.Errorf("program: this cannot be run: %w; is it made by netsim/program/build?", err)
 	}
 	return m, nil
 }
 
-// renew compiles a core with all functions that were needed until now, and drops the parts. Processes keep the code that they run.
-func (m *module) renew() error {
+// recompileCore compiles a core with all functions that were needed until now, and drops the parts. Processes keep the code that they run.
+func (m *module) recompileCore() error {
 	defer m.spend(time.Now())
 	wasm, functions, err := m.source.Core(func(f int) bool { return m.needed.has(m.source.Key(f)) })
 	if err != nil {
@@ -94,7 +94,7 @@ func (m *module) renew() error {
 			_ = code.Close(ctx)
 		}
 	}
-	m.core, m.parts = core, make([]lateCode, m.source.Functions())
+	m.core, m.parts = core, make([]lazyCode, m.source.Functions())
 	m.credit.Store(int64(functions) * loadsPerFunction)
 	return nil
 }
@@ -103,12 +103,12 @@ func (m *module) spend(since time.Time) { m.spent.Add(int64(time.Since(since))) 
 
 // instantiate makes the core of a process.
 func (m *module) instantiate(ctx context.Context) (api.Module, error) {
-	if m.renews.TryLock() {
+	if m.recompiling.TryLock() {
 		var err error
 		if m.credit.Load() < 0 {
-			err = m.renew()
+			err = m.recompileCore()
 		}
-		if m.renews.Unlock(); err != nil {
+		if m.recompiling.Unlock(); err != nil {
 			return nil, err
 		}
 	}

@@ -17,8 +17,8 @@ import (
 // TestAnyCoreGivesTheSameRun plays one scene with parts alone, while the core is renewed, after other
 // scenes, and with the core that the file of needed functions gives to the next program.
 func TestAnyCoreGivesTheSameRun(t *testing.T) {
-	s := scene{seed: 7, nodes: "server count, a ask", faults: "at 300ms for 200ms crash server", end: netsim.Second}
-	want := play(t, s)
+	s := testWorld{seed: 7, nodes: "server count, a ask", faults: "at 300ms for 200ms crash server", end: netsim.Second}
+	want := runTester(t, s)
 	wasm, err := compile.Program(t.Context(), "./testdata/tester")
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func TestAnyCoreGivesTheSameRun(t *testing.T) {
 	}
 	loads := func(p *Program) int64 { // of parts, in one run
 		before := p.module.credit.Load()
-		if got := playOf(t, p, s); got.digest != want.digest || !slices.Equal(got.trace, want.trace) {
+		if got := runProgram(t, p, s); got.digest != want.digest || !slices.Equal(got.trace, want.trace) {
 			t.Errorf("the digest is %x, want %x; %v", got.digest, want.digest, got.err)
 		}
 		return before - p.module.credit.Load()
@@ -48,7 +48,7 @@ func TestAnyCoreGivesTheSameRun(t *testing.T) {
 	var runs sync.WaitGroup
 	for range 3 {
 		runs.Go(func() {
-			playOf(t, p, scene{nodes: "one order"})
+			runProgram(t, p, testWorld{nodes: "one order"})
 			loads(p)
 		})
 	}
@@ -82,19 +82,19 @@ func TestDeepRecursion(t *testing.T) {
 	}
 	m.credit.Store(1 << 40)
 	p := &Program{module: m}
-	wantSaid(t, playOf(t, p, scene{nodes: "one 4000000"}), "one", "4000000")
-	first := playOf(t, p, scene{nodes: "one -1"})
-	if err := m.renew(); err != nil {
+	wantOutput(t, runProgram(t, p, testWorld{nodes: "one 4000000"}), "one", "4000000")
+	first := runProgram(t, p, testWorld{nodes: "one -1"})
+	if err := m.recompileCore(); err != nil {
 		t.Fatal(err)
 	}
-	second := playOf(t, p, scene{nodes: "one -1"})
+	second := runProgram(t, p, testWorld{nodes: "one -1"})
 	if first.err == nil || !strings.Contains(first.err.Error(), "stack overflow: a function") || first.digest != second.digest {
 		t.Errorf("without an end: %v; the digests are %x and %x", first.err, first.digest, second.digest)
 	}
 }
 
 func TestNeededFileBeginsAnew(t *testing.T) {
-	for name, size := range map[string]int{"torn": 12, "too large": mostNeeded + 8} {
+	for name, size := range map[string]int{"torn": 12, "too large": maxNeededSize + 8} {
 		file := filepath.Join(t.TempDir(), "needed")
 		if err := os.WriteFile(file, make([]byte, size), 0o600); err != nil {
 			t.Fatal(err)

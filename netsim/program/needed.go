@@ -10,8 +10,8 @@ import (
 	"sync"
 )
 
-// mostNeeded is the size at which the file of needed functions begins anew, in bytes.
-const mostNeeded = 4 << 20
+// maxNeededSize is the size at which the file of needed functions begins anew, in bytes.
+const maxNeededSize = 4 << 20
 
 // needed is the set of functions that processes have called, by their keys. It only says what to
 // compile early, so a file that is lost or damaged costs time and changes no run.
@@ -34,7 +34,7 @@ var neededByAll = sync.OnceValue(func() *needed {
 func readNeeded(name string) *needed {
 	n, flags := &needed{keys: map[uint64]bool{}}, os.O_WRONLY|os.O_APPEND|os.O_CREATE
 	keys, _ := os.ReadFile(name)
-	if len(keys) > mostNeeded || len(keys)%8 != 0 {
+	if len(keys) > maxNeededSize || len(keys)%8 != 0 {
 		keys, flags = nil, flags|os.O_TRUNC
 	}
 	for key := range slices.Chunk(keys, 8) {

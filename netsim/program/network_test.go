@@ -13,8 +13,8 @@ import (
 const timedOut = `Get "http://server:8080/count": context deadline exceeded (Client.Timeout exceeded while awaiting headers)`
 
 func TestServerAndClient(t *testing.T) {
-	r := play(t, scene{nodes: "server count, client ask", faults: "at 5s for 2s partition server | client\nat 10s for 3s crash server"})
-	said := r.said("client")
+	r := runTester(t, testWorld{nodes: "server count, client ask", faults: "at 5s for 2s partition server | client\nat 10s for 3s crash server"})
+	said := r.printed("client")
 	late := 0
 	for _, line := range said {
 		if line == timedOut {
@@ -34,20 +34,20 @@ func TestServerAndClient(t *testing.T) {
 // reorders; then the process ends, on a machine that goes on.
 func TestConnectionsAreWhole(t *testing.T) {
 	for seed := range netsim.Seed(3) {
-		r := play(t, scene{seed: seed, nodes: "server give, client take", faults: `
+		r := runTester(t, testWorld{seed: seed, nodes: "server give, client take", faults: `
 			at 0s for 4s loss 1/10 server -> client
 			at 0s for 4s loss 1/10 client -> server
 			at 0s for 4s duplicate 1/5 server -> client
 			at 0s for 4s reorder 10ms server -> client`})
-		wantSaid(t, r, "client", "whole: true <nil>", "then: 0 <nil>", "again: dial tcp 10.0.0.1:9000: connect: connection refused")
+		wantOutput(t, r, "client", "whole: true <nil>", "then: 0 <nil>", "again: dial tcp 10.0.0.1:9000: connect: connection refused")
 	}
 }
 
 // TestPowerLossIsSilence: the client learns of it when Go asks after 15 s whether the
 // server is still there, and another server answers.
 func TestPowerLossIsSilence(t *testing.T) {
-	r := play(t, scene{nodes: "server give, client take", faults: "at 2s for 10s crash server"})
-	said := r.said("client")
+	r := runTester(t, testWorld{nodes: "server give, client take", faults: "at 2s for 10s crash server"})
+	said := r.printed("client")
 	if r.err != nil || len(said) != 3 || !strings.HasPrefix(said[1], "then: 0 read tcp 10.0.0.2:") || !strings.HasSuffix(said[1], "connection reset by peer") || said[2] != "again: <nil>" {
 		t.Errorf("the client said %q; %v", said, r.err)
 	}
@@ -58,13 +58,13 @@ func TestPowerLossIsSilence(t *testing.T) {
 
 // TestKeepAlive: who asks for nothing else hears of a dead server after 2.5 minutes, and who asks for nothing never.
 func TestKeepAlive(t *testing.T) {
-	r := play(t, scene{nodes: "server hold, client rest", faults: "at 100ms for 999s crash server", end: 999 * netsim.Second})
-	wantSaid(t, r, "client", "true 4s true", "true 2m30s true")
+	r := runTester(t, testWorld{nodes: "server hold, client rest", faults: "at 100ms for 999s crash server", end: 999 * netsim.Second})
+	wantOutput(t, r, "client", "true 4s true", "true 2m30s true")
 }
 
 func TestNobodyAnswers(t *testing.T) {
-	r := play(t, scene{nodes: "server give, client dial", faults: "at 0s for 200s partition server | client", end: 200 * netsim.Second})
-	wantSaid(t, r, "client", "2m11s dial tcp 10.0.0.1:9000: connect: connection timed out")
+	r := runTester(t, testWorld{nodes: "server give, client dial", faults: "at 0s for 200s partition server | client", end: 200 * netsim.Second})
+	wantOutput(t, r, "client", "2m11s dial tcp 10.0.0.1:9000: connect: connection timed out")
 	dials := 0
 	for _, line := range r.trace {
 		if strings.Contains(line, "lost tcp") {
@@ -77,26 +77,26 @@ func TestNobodyAnswers(t *testing.T) {
 }
 
 func TestSockets(t *testing.T) {
-	wantSaid(t, play(t, scene{nodes: "one sockets"}), "one", "[127.0.0.1/8 10.0.0.1/8] <nil>", "dial tcp: lookup nobody: no such host", "hello true false", "hello true false", " false true")
+	wantOutput(t, runTester(t, testWorld{nodes: "one sockets"}), "one", "[127.0.0.1/8 10.0.0.1/8] <nil>", "dial tcp: lookup nobody: no such host", "hello true false", "hello true false", " false true")
 }
 
 // TestDatagrams: some get lost between machines, and none inside of one.
 func TestDatagrams(t *testing.T) {
-	wantSaid(t, play(t, scene{nodes: "server echo, client call, stranger shout"}), "client", "server 200 true 10.0.0.2:32768", "localhost 200 true 127.0.0.1:32769")
-	wantSaid(t, play(t, scene{nodes: "server echo, client call", faults: "at 0s for 20s loss 1/10 server -> client"}), "client", "server 175 true 10.0.0.2:32768", "localhost 200 true 127.0.0.1:32769")
-	wantSaid(t, play(t, scene{nodes: "server near, client call"}), "client", "server 0 true 10.0.0.2:32768", "localhost 200 true 127.0.0.1:32769")
+	wantOutput(t, runTester(t, testWorld{nodes: "server echo, client call, stranger shout"}), "client", "server 200 true 10.0.0.2:32768", "localhost 200 true 127.0.0.1:32769")
+	wantOutput(t, runTester(t, testWorld{nodes: "server echo, client call", faults: "at 0s for 20s loss 1/10 server -> client"}), "client", "server 175 true 10.0.0.2:32768", "localhost 200 true 127.0.0.1:32769")
+	wantOutput(t, runTester(t, testWorld{nodes: "server near, client call"}), "client", "server 0 true 10.0.0.2:32768", "localhost 200 true 127.0.0.1:32769")
 }
 
 // TestLoopback has a server at 127.0.0.1, which only its own machine reaches, and there only at that address.
 func TestLoopback(t *testing.T) {
-	r := play(t, scene{nodes: "server self, other dial"})
-	wantSaid(t, r, "server", "127.0.0.1:9000", "127.0.0.1: <nil>", "127.0.0.1: <nil>", `Get "http://server:9000": dial tcp 10.0.0.1:9000: connect: connection refused`)
-	wantSaid(t, r, "other", "0s dial tcp 10.0.0.1:9000: connect: connection refused")
+	r := runTester(t, testWorld{nodes: "server self, other dial"})
+	wantOutput(t, r, "server", "127.0.0.1:9000", "127.0.0.1: <nil>", "127.0.0.1: <nil>", `Get "http://server:9000": dial tcp 10.0.0.1:9000: connect: connection refused`)
+	wantOutput(t, r, "other", "0s dial tcp 10.0.0.1:9000: connect: connection refused")
 }
 
 // TestAddresses: listeners have one port at two addresses. What only a DNS server knows is unknown at once.
 func TestAddresses(t *testing.T) {
-	wantSaid(t, play(t, scene{nodes: "server addresses"}), "server",
+	wantOutput(t, runTester(t, testWorld{nodes: "server addresses"}), "server",
 		"10.0.0.1:9100", "127.0.0.1:9100", "listen tcp :9100: bind: address already in use", "[::]:9200", "listen tcp 127.0.0.1:9200: bind: address already in use",
 		"10.0.0.1:9100 <nil>", "127.0.0.1:9100 <nil>", "[::]:9200 <nil>",
 		"lookup _store._tcp.example.invalid on 10.255.255.254:53: no such host", "lookup example.invalid on 10.255.255.254:53: no such host 0s")

@@ -10,20 +10,20 @@ import (
 // output is what a process prints. Each line goes into the trace, with its virtual
 // time; the last ones are kept for whoever asks why it ended.
 type output struct {
-	silence
-	node  *Node
-	line  []byte
-	lines []string
-	cause []string         // a panic of Go, or another end of a process, and the lines after it
-	aside *strings.Builder // gets all instead, while Goroutines asks
+	idleDescriptor
+	node    *Node
+	line    []byte
+	lines   []string
+	cause   []string         // a panic of Go, or another end of a process, and the lines after it
+	capture *strings.Builder // gets all instead, while Goroutines asks
 }
 
-// kept is how many lines are: a panic of Go and its first goroutines.
-const kept = 60
+// keptLines is how many lines are: a panic of Go and its first goroutines.
+const keptLines = 60
 
 func (o *output) write(buf []byte) (int, errno) {
-	if o.aside != nil {
-		n, _ := o.aside.Write(buf) // it never fails
+	if o.capture != nil {
+		n, _ := o.capture.Write(buf) // it never fails
 		return n, ok
 	}
 	o.line = append(o.line, buf...)
@@ -39,11 +39,11 @@ func (o *output) write(buf []byte) (int, errno) {
 		switch {
 		case bytes.HasPrefix(line, []byte("panic: ")), bytes.HasPrefix(line, []byte("fatal error: ")):
 			o.cause = []string{string(line)}
-		case o.cause != nil && len(o.cause) < kept:
+		case o.cause != nil && len(o.cause) < keptLines:
 			o.cause = append(o.cause, string(line))
 		}
-		if o.lines = append(o.lines, string(line)); len(o.lines) > 2*kept {
-			o.lines = append([]string(nil), o.lines[kept:]...)
+		if o.lines = append(o.lines, string(line)); len(o.lines) > 2*keptLines {
+			o.lines = append([]string(nil), o.lines[keptLines:]...)
 		}
 		o.line = rest
 	}

@@ -20,33 +20,33 @@ import (
 // without a wait that others should have their turn.
 
 const (
-	// patience is how many points a process passes before others have their turn: in a loop that waits for one of
+	// preemptAfter is how many points a process passes before others have their turn: in a loop that waits for one of
 	// them, or in a long computation. It takes some tenths of a second. Who did that once is given less.
-	patience, lessPatience = 1 << 26, 1 << 20
-	// turn is how many it passes then until the next turn of others.
-	turn = 1 << 16
+	preemptAfter, preemptAgainAfter = 1 << 26, 1 << 20
+	// timeSlice is how many it passes then until the next turn of others.
+	timeSlice = 1 << 16
 )
 
 // points are those that a process passes.
 type points struct {
-	memory api.Memory
-	at     uint32      // where the runtime counts down; zero: it never has
-	given  uint32      // from what
-	asked  uint64      // the last answer of since
-	worked uint64      // points since the process waited
-	most   uint64      // that it may pass then
-	held   netsim.Time // how long the last interruption was to last
-	path   *Path       // gets all of them; nil: nobody asks
+	memory    api.Memory
+	at        uint32      // where the runtime counts down; zero: it never has
+	budget    uint32      // from what
+	lastCount uint64      // the last answer of since
+	worked    uint64      // points since the process waited
+	limit     uint64      // that it may pass then
+	held      netsim.Time // how long the last interruption was to last
+	path      *Path       // gets all of them; nil: nobody asks
 }
 
-// who has the runtime say who passes a point.
-const who = math.MaxInt64
+// identifyVisitor has the runtime say who passes a point.
+const identifyVisitor = math.MaxInt64
 
 // begin is for a process that goes on: faults may have begun meanwhile.
 func (c *points) begin(out *netsim.Outbox[Message]) {
 	if c.at != 0 {
 		next, _ := out.Pass(0)
-		c.give(next)
+		c.setBudget(next)
 	}
 }
 
@@ -54,9 +54,9 @@ func (c *points) begin(out *netsim.Outbox[Message]) {
 func (c *points) end(out *netsim.Outbox[Message]) {
 	if c.at != 0 {
 		left, _ := c.memory.ReadUint32Le(c.at)
-		out.Pass(c.given - left)
-		c.worked += uint64(c.given - left)
-		c.given = left
+		out.Pass(c.budget - left)
+		c.worked += uint64(c.budget - left)
+		c.budget = left
 	}
 }
 
@@ -66,51 +66,51 @@ func (c *points) since() uint64 {
 		return 0
 	}
 	left, _ := c.memory.ReadUint32Le(c.at)
-	passed := c.worked + uint64(c.given-left)
-	before := c.asked
-	c.asked = passed
+	passed := c.worked + uint64(c.budget-left)
+	before := c.lastCount
+	c.lastCount = passed
 	return passed - min(before, passed)
 }
 
-// give sets how many points come before the next call.
-func (c *points) give(next uint32) {
-	c.given = min(next, turn)
+// setBudget sets how many points come before the next call.
+func (c *points) setBudget(next uint32) {
+	c.budget = min(next, timeSlice)
 	switch {
 	case !c.path.full():
-		c.given = 1
-	case c.worked < c.most:
-		c.given = uint32(min(uint64(next), c.most-c.worked))
+		c.budget = 1
+	case c.worked < c.limit:
+		c.budget = uint32(min(uint64(next), c.limit-c.worked))
 	}
-	c.memory.WriteUint32Le(c.at, c.given)
+	c.memory.WriteUint32Le(c.at, c.budget)
 }
 
-// reach is for a process that has passed as many points as were given. It returns for how many nanoseconds its
+// budgetExhausted is for a process that has passed as many points as were given. It returns for how many nanoseconds its
 // goroutine is held back; less than zero is until others had their turn.
-func (p *process) reach(m api.Memory, at uint32) int64 {
+func (p *process) budgetExhausted(m api.Memory, at uint32) int64 {
 	c := &p.points
 	if c.at == 0 {
-		*c = points{memory: m, at: at, given: 1, most: patience, path: p.node.program.Path}
+		*c = points{memory: m, at: at, budget: 1, limit: preemptAfter, path: p.node.program.Path}
 	}
-	c.worked += uint64(c.given)
+	c.worked += uint64(c.budget)
 	if c.path != nil {
-		c.path.Points += c.given
+		c.path.Points += c.budget
 	}
-	if enough := p.node.program.Enough; enough != nil && c.given > 1 && enough() {
-		panic(sys.NewExitError(spins))
+	if enough := p.node.program.Enough; enough != nil && c.budget > 1 && enough() {
+		panic(sys.NewExitError(exitSpinning))
 	}
-	next, until := p.node.out.Pass(c.given)
-	c.give(next)
+	next, until := p.node.out.Pass(c.budget)
+	c.setBudget(next)
 	switch {
 	case until > p.clock:
 		c.held = until - p.node.now.Mono
 		return int64(until - p.clock)
-	case c.worked < c.most && !c.path.full():
-		return who
-	case c.worked < c.most:
+	case c.worked < c.limit && !c.path.full():
+		return identifyVisitor
+	case c.worked < c.limit:
 		return 0
 	}
-	c.most = lessPatience
-	p.spend(lookTime)
+	c.limit = preemptAgainAfter
+	p.spend(maxClockReadTime)
 	return math.MinInt64
 }
 
@@ -119,7 +119,7 @@ func (p *process) interrupted(goroutine uint64, function, file string, line uint
 	if p.node.program.Path != nil {
 		p.node.program.Path.Held = append(p.node.program.Path.Held, Held{p.clock, p.points.held, goroutine, Place{function, file, int(line)}})
 	}
-	p.node.told(fmt.Sprintf("interrupted goroutine %d for %s in %s (%s:%d)", goroutine, p.points.held, function, path.Base(file), line))
+	p.node.traceText(fmt.Sprintf("interrupted goroutine %d for %s in %s (%s:%d)", goroutine, p.points.held, function, path.Base(file), line))
 }
 
 // exportPoints offers the calls for that. They take no time and leave no trail: without interruptions, a run is the
@@ -127,11 +127,11 @@ func (p *process) interrupted(goroutine uint64, function, file string, line uint
 func exportPoints(builder wazero.HostModuleBuilder) {
 	const i32, i64 = api.ValueTypeI32, api.ValueTypeI64
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
-		a[0] = uint64(ctx.Value(processKey{}).(*process).reach(mod.Memory(), uint32(a[0])))
+		a[0] = uint64(ctx.Value(processKey{}).(*process).budgetExhausted(mod.Memory(), uint32(a[0])))
 	}), []api.ValueType{i32}, []api.ValueType{i64}).Export("points")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
 		m := mod.Memory()
-		ctx.Value(processKey{}).(*process).interrupted(a[0], text(m, a[1], a[2]), text(m, a[3], a[4]), uint32(a[5]))
+		ctx.Value(processKey{}).(*process).interrupted(a[0], readString(m, a[1], a[2]), readString(m, a[3], a[4]), uint32(a[5]))
 	}), []api.ValueType{i64, i32, i32, i32, i32, i32}, nil).Export("interrupted")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, a []uint64) {
 		a[0] = 0
@@ -140,7 +140,7 @@ func exportPoints(builder wazero.HostModuleBuilder) {
 		}
 	}), nil, []api.ValueType{i32}).Export("shuffles")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, _ []uint64) {
-		ctx.Value(processKey{}).(*process).looked = true
+		ctx.Value(processKey{}).(*process).userReadClock = true
 	}), nil, nil).Export("looked")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, a []uint64) {
 		p := ctx.Value(processKey{}).(*process)
@@ -148,6 +148,6 @@ func exportPoints(builder wazero.HostModuleBuilder) {
 	}), []api.ValueType{i64, i64}, []api.ValueType{i32}).Export("visit")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
 		m := mod.Memory()
-		ctx.Value(processKey{}).(*process).points.path.Places[a[0]] = Place{text(m, a[1], a[2]), text(m, a[3], a[4]), int(uint32(a[5]))}
+		ctx.Value(processKey{}).(*process).points.path.Places[a[0]] = Place{readString(m, a[1], a[2]), readString(m, a[3], a[4]), int(uint32(a[5]))}
 	}), []api.ValueType{i64, i32, i32, i32, i32, i32}, nil).Export("place")
 }

@@ -12,17 +12,17 @@ import (
 
 // TestLoopWithoutWaits waits for another goroutine.
 func TestLoopWithoutWaits(t *testing.T) {
-	wantSaid(t, play(t, scene{nodes: "one loop", end: 3 * netsim.Second}), "one", "over after 1s")
+	wantOutput(t, runTester(t, testWorld{nodes: "one loop", end: 3 * netsim.Second}), "one", "over after 1s")
 }
 
 // TestInterruptions has them in processes that go on, that crash meanwhile, and that start again.
 func TestInterruptions(t *testing.T) {
-	s := scene{nodes: "server count, a ask, b ask", end: 6 * netsim.Second, faults: `at 0s for 100ms interrupt 50 server
+	s := testWorld{nodes: "server count, a ask, b ask", end: 6 * netsim.Second, faults: `at 0s for 100ms interrupt 50 server
 		at 1s for 1s interrupt 3 a,b
 		at 2500ms for 2s interrupt 1 server
 		at 3s for 1s crash server
 		at 3500ms for 10ms interrupt 1 server`}
-	first, again := play(t, s), play(t, s)
+	first, again := runTester(t, s), runTester(t, s)
 	if first.err != nil || first.digest != again.digest {
 		t.Errorf("%v; digests %x and %x", first.err, first.digest, again.digest)
 	}

@@ -15,8 +15,8 @@ const (
 
 	forClock, forRead, forWrite = 0, 1, 2
 
-	// redraw beside the number of events asks the runtime to draw from another seed.
-	redraw = 1 << 31
+	// reseedFlag beside the number of events asks the runtime to draw from another seed.
+	reseedFlag = 1 << 31
 )
 
 // poll is where the Go runtime waits when no goroutine can run, and where it looks for
@@ -43,7 +43,7 @@ func poll(p *process, m api.Memory, a []uint64) errno {
 			if kind == forClock && p.clock < deadline {
 				continue
 			}
-			if number, _ := m.ReadUint32Le(s + 16); kind != forClock && !p.canDo(number, kind) {
+			if number, _ := m.ReadUint32Le(s + 16); kind != forClock && !p.isReady(number, kind) {
 				continue
 			}
 			user, _ := m.ReadUint64Le(s)
@@ -54,22 +54,22 @@ func poll(p *process, m api.Memory, a []uint64) errno {
 			m.WriteUint64Le(e+24, 0)
 			found++
 		}
-		return found > 0 || p.asked
+		return found > 0 || p.dumpStacks
 	})
-	if p.asked {
-		p.asked = false
+	if p.dumpStacks {
+		p.dumpStacks = false
 		return eIntr // which is how the runtime is asked
 	}
-	if p.redraws {
-		p.redraws = false
-		found |= redraw
+	if p.reseed {
+		p.reseed = false
+		found |= reseedFlag
 	}
 	m.WriteUint32Le(uint32(a[3]), found)
 	return ok
 }
 
-// canDo tells whether a descriptor is ready for what is waited for.
-func (p *process) canDo(number uint32, kind byte) bool {
+// isReady tells whether a descriptor is ready for what is waited for.
+func (p *process) isReady(number uint32, kind byte) bool {
 	d := p.descriptor(uint64(number))
 	switch {
 	case d == nil:

@@ -16,7 +16,7 @@ import (
 // leaves has to be among what those leave, and where a sync came last it has to be all that they leave.
 func TestPowerLossAsOnExt4(t *testing.T) {
 	p := built(t, "./testdata/power")
-	native := natively(t, "./testdata/power")
+	native := buildNative(t, "./testdata/power")
 	for _, step := range native(t.TempDir(), "steps", "natively") {
 		disk := newExt4(t)
 		native(disk.live, step, "natively")
@@ -26,11 +26,11 @@ func TestPowerLossAsOnExt4(t *testing.T) {
 
 		left := map[string]int{}
 		for seed := range netsim.Seed(20) {
-			r := playOf(t, p, scene{seed: seed, nodes: "one " + step, faults: "at 1s for 1s crash one", end: 3 * netsim.Second})
-			if r.err != nil || len(r.said("one")) != 1 {
+			r := runProgram(t, p, testWorld{seed: seed, nodes: "one " + step, faults: "at 1s for 1s crash one", end: 3 * netsim.Second})
+			if r.err != nil || len(r.printed("one")) != 1 {
 				t.Fatalf("%s: %v\n%q", step, r.err, r.trace)
 			}
-			left[r.said("one")[0]]++
+			left[r.printed("one")[0]]++
 		}
 		if left[want] == 0 || strings.HasSuffix(step, " synced") && len(left) > 1 {
 			t.Errorf("%s: ext4 leaves\n\t%s\nand worlds\n\t%v", step, want, left)

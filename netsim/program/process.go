@@ -20,40 +20,40 @@ import (
 const (
 	// callTime is what a call to the host takes.
 	callTime = 100 * netsim.Nanosecond
-	// lookTime is the most that one look at the clock takes: each takes a hundredth more than the
+	// maxClockReadTime is the most that one look at the clock takes: each takes a hundredth more than the
 	// one before it, until the process does something else. So who waits that way gets on.
-	lookTime = 10 * netsim.Millisecond
+	maxClockReadTime = 10 * netsim.Millisecond
 	// In tests, who works can read the clock often: so many looks take no more than the first one, and none does
 	// with more points than these before it.
-	fewLooks  = 100_000
-	fewPoints = 8
-	// ahead is how far the clock of a process may be before the world while it works.
-	ahead = netsim.Millisecond
-	// spins is the exit status of a process that has run out of fuel. Nobody else takes it.
-	spins = 0x5350494e
+	cheapClockReads = 100_000
+	busyLoopPoints  = 8
+	// maxAhead is how far the clock of a process may be before the world while it works.
+	maxAhead = netsim.Millisecond
+	// exitSpinning is the exit status of a process that has run out of fuel. Nobody else takes it.
+	exitSpinning = 0x5350494e
 )
 
 // process is one run of a program. It is a coroutine: it runs while the node handles an
 // event, until all its goroutines wait, and stands still until the next one.
 type process struct {
-	node   *Node
-	number int // no other one of its machine has it
-	began  netsim.Time
-	clock  netsim.Time
-	step   netsim.Time // what the last look took, or what a call does
-	table  []descriptor
-	random *rand.ChaCha8
-	trail  netsim.Seed // a hash of all calls to the host
-	mode   uint32      // of the file that it makes next
-	umask  uint32      // what is taken away from that
-	points points
-	parts  []api.Module    // that it has loaded
-	races  *races.Detector // nil: it tells nothing
-	asked  bool            // to say what its goroutines do
-	looks  int             // at the time, since the last other call
-	looked bool            // at the time, and not only its runtime did
-	// redraws: it is to hear, when it waits, that all it draws is another one.
-	redraws bool
+	node          *Node
+	pid           int // no other one of its machine has it
+	began         netsim.Time
+	clock         netsim.Time
+	step          netsim.Time // what the last look took, or what a call does
+	table         []descriptor
+	random        *rand.ChaCha8
+	callHash      netsim.Seed // a hash of all calls to the host
+	mode          uint32      // of the file that it makes next
+	umask         uint32      // what is taken away from that
+	points        points
+	parts         []api.Module    // that it has loaded
+	races         *races.Detector // nil: it tells nothing
+	dumpStacks    bool            // to say what its goroutines do
+	clockReads    int             // at the time, since the last other call
+	userReadClock bool            // at the time, and not only its runtime did
+	// reseed: it is to hear, when it waits, that all it draws is another one.
+	reseed bool
 
 	next  func() (struct{}, bool)
 	stop  func()
@@ -64,20 +64,20 @@ type process struct {
 	ready func() bool
 	until netsim.Time
 
-	over   bool
-	code   uint32   // the exit status, when it is over
-	err    error    // why it ended without one
-	broken *Failure // a rule that it broke
-	lacks  string   // the last call that it made and that no simulated machine has
+	over            bool
+	code            uint32   // the exit status, when it is over
+	err             error    // why it ended without one
+	violation       *Failure // a rule that it broke
+	unsupportedCall string   // the last call that it made and that no simulated machine has
 }
 
 type processKey struct{}
 
 // newProcess makes a process that begins with the first call of resume.
 func newProcess(n *Node) *process {
-	n.started++
-	p := &process{node: n, number: n.started, began: n.now.Mono, step: callTime, umask: usualMask, random: n.randomness()}
-	p.table = []descriptor{empty{}, &n.output, &n.output, &openFile{node: n, inode: n.disk.root, reads: true}}
+	n.lastPID++
+	p := &process{node: n, pid: n.lastPID, began: n.now.Mono, step: callTime, umask: defaultUmask, random: n.newRand()}
+	p.table = []descriptor{devNull{}, &n.output, &n.output, &openFile{node: n, inode: n.disk.root, reads: true}}
 	p.next, p.stop = iter.Pull(func(yield func(struct{}) bool) {
 		p.yield = yield
 		p.run(n.program.module)
@@ -86,8 +86,8 @@ func newProcess(n *Node) *process {
 	return p
 }
 
-// randomness is what a process draws from.
-func (n *Node) randomness() *rand.ChaCha8 {
+// newRand is what a process draws from.
+func (n *Node) newRand() *rand.ChaCha8 {
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], n.random.Uint64())
 	return rand.NewChaCha8(seed)
@@ -108,7 +108,7 @@ func (p *process) run(m *module) {
 		_, err = core.ExportedFunction(rewrite.Start).Call(ctx)
 		switch core.ExportedGlobal(rewrite.Fuel).Get() {
 		case 0:
-			err = sys.NewExitError(spins)
+			err = sys.NewExitError(exitSpinning)
 		case rewrite.Overflow:
 			err = errors.New("stack overflow")
 		}
@@ -138,22 +138,22 @@ func (p *process) wait(until netsim.Time, ready func() bool) {
 	p.ready = nil
 }
 
-// pass lets a call take its time.
-func (p *process) pass(looks, grows bool) {
-	if p.node.output.aside != nil {
+// chargeCall lets a call take its time.
+func (p *process) chargeCall(looks, grows bool) {
+	if p.node.output.capture != nil {
 		return
 	}
 	took := callTime
 	switch {
 	case !looks:
-		p.step, p.looks = callTime, 0
-	case grows && (p.looked || !p.node.program.Shuffles):
-		p.looked = false
-		if p.node.program.Shuffles && p.points.since() > fewPoints {
-			p.step, p.looks = callTime, 0
+		p.step, p.clockReads = callTime, 0
+	case grows && (p.userReadClock || !p.node.program.Shuffles):
+		p.userReadClock = false
+		if p.node.program.Shuffles && p.points.since() > busyLoopPoints {
+			p.step, p.clockReads = callTime, 0
 		}
-		if p.looks++; p.looks > fewLooks || !p.node.program.Shuffles {
-			p.step = min(p.step+p.step/100, lookTime)
+		if p.clockReads++; p.clockReads > cheapClockReads || !p.node.program.Shuffles {
+			p.step = min(p.step+p.step/100, maxClockReadTime)
 		}
 		took = p.step
 	default: // the wall clock, which time.Now reads beside the other one
@@ -163,13 +163,13 @@ func (p *process) pass(looks, grows bool) {
 
 // spend lets time pass for the process alone, until it is too far ahead.
 func (p *process) spend(took netsim.Time) {
-	if p.clock += took; p.clock > p.node.now.Mono+ahead {
+	if p.clock += took; p.clock > p.node.now.Mono+maxAhead {
 		p.wait(p.clock, func() bool { return p.node.now.Mono >= p.clock })
 	}
 }
 
-// due tells whether the process can go on at this time of the world.
-func (p *process) due() bool {
+// runnable tells whether the process can go on at this time of the world.
+func (p *process) runnable() bool {
 	return !p.over && (p.ready == nil || p.ready())
 }
 

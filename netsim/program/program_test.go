@@ -42,8 +42,8 @@ func built(t testing.TB, pkg string, flags ...string) *Program {
 	return programs[key]
 }
 
-// scene is a world of testers: "server count" is a node of that name with that role.
-type scene struct {
+// testWorld is a world of testers: "server count" is a node of that name with that role.
+type testWorld struct {
 	seed    netsim.Seed
 	nodes   string // separated by commas
 	faults  string
@@ -53,20 +53,20 @@ type scene struct {
 	over    func(w *netsim.World[Message]) // sees the world at the end; nil: nobody does
 }
 
-// played is a scene that is over.
-type played struct {
+// testResult is a scene that is over.
+type testResult struct {
 	digest uint64
 	err    error
 	trace  []string
 }
 
-func play(t testing.TB, s scene) *played {
+func runTester(t testing.TB, s testWorld) *testResult {
 	t.Helper()
-	return playOf(t, built(t, "./testdata/tester"), s)
+	return runProgram(t, built(t, "./testdata/tester"), s)
 }
 
-// playOf plays a scene with another program.
-func playOf(t testing.TB, p *Program, s scene) *played {
+// runProgram plays a scene with another program.
+func runProgram(t testing.TB, p *Program, s testWorld) *testResult {
 	t.Helper()
 	var names []string
 	var programs []*Program
@@ -83,7 +83,7 @@ func playOf(t testing.TB, p *Program, s scene) *played {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &played{}
+	r := &testResult{}
 	w, err := netsim.New(netsim.Config[Message]{
 		Seed: s.seed, Branches: s.branch, Names: names, End: cmp.Or(s.end, 20*netsim.Second), Schedule: faults,
 		Network:  netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond, Max: 5 * netsim.Millisecond}},
@@ -105,8 +105,8 @@ func playOf(t testing.TB, p *Program, s scene) *played {
 	return r
 }
 
-// said are the lines that a node printed.
-func (r *played) said(name string) (lines []string) {
+// printed are the lines that a node printed.
+func (r *testResult) printed(name string) (lines []string) {
 	for _, line := range r.trace {
 		if _, text, found := strings.Cut(line, " "+name+" | "); found {
 			lines = append(lines, text)
@@ -115,9 +115,9 @@ func (r *played) said(name string) (lines []string) {
 	return lines
 }
 
-func wantSaid(t *testing.T, r *played, name string, want ...string) {
+func wantOutput(t *testing.T, r *testResult, name string, want ...string) {
 	t.Helper()
-	if said := r.said(name); r.err != nil || !slices.Equal(said, want) {
+	if said := r.printed(name); r.err != nil || !slices.Equal(said, want) {
 		t.Errorf("%s said\n%q, want\n%q; %v\n%s", name, said, want, r.err, strings.Join(r.trace[:min(100, len(r.trace))], "\n"))
 	}
 }
@@ -127,10 +127,10 @@ func wantSaid(t *testing.T, r *played, name string, want ...string) {
 func TestOneSeedOneRun(t *testing.T) {
 	digests := map[uint64]bool{}
 	for seed := range netsim.Seed(3) {
-		s := scene{seed: seed, nodes: "server count, a ask, b ask", faults: "at 1s for 1s crash server\nat 3s for 1s partition server | a", end: 6 * netsim.Second}
-		first := play(t, s)
+		s := testWorld{seed: seed, nodes: "server count, a ask, b ask", faults: "at 1s for 1s crash server\nat 3s for 1s partition server | a", end: 6 * netsim.Second}
+		first := runTester(t, s)
 		for range 2 {
-			if again := play(t, s); again.digest != first.digest || !slices.Equal(again.trace, first.trace) {
+			if again := runTester(t, s); again.digest != first.digest || !slices.Equal(again.trace, first.trace) {
 				t.Fatalf("seed %d gives the digests %x and %x", seed, first.digest, again.digest)
 			}
 		}
@@ -144,7 +144,7 @@ func TestOneSeedOneRun(t *testing.T) {
 func TestSeedDecidesTheOrderOfGoroutines(t *testing.T) {
 	orders := map[string]bool{}
 	for seed := range netsim.Seed(10) {
-		orders[strings.Join(play(t, scene{seed: seed, nodes: "one order"}).said("one"), " ")] = true
+		orders[strings.Join(runTester(t, testWorld{seed: seed, nodes: "one order"}).printed("one"), " ")] = true
 	}
 	if len(orders) < 5 {
 		t.Errorf("10 seeds gave the orders %v", orders)
@@ -155,14 +155,14 @@ func TestSeedDecidesTheOrderOfGoroutines(t *testing.T) {
 func TestBranchOfAProcess(t *testing.T) {
 	orders := map[string]bool{}
 	for seed := range netsim.Seed(10) {
-		s := scene{seed: 1, nodes: "one later", branch: []netsim.Branch{{At: 500 * netsim.Millisecond, Seed: seed}}}
-		first, again := play(t, s), play(t, s)
+		s := testWorld{seed: 1, nodes: "one later", branch: []netsim.Branch{{At: 500 * netsim.Millisecond, Seed: seed}}}
+		first, again := runTester(t, s), runTester(t, s)
 		if first.digest != again.digest || !slices.Equal(first.trace, again.trace) {
 			t.Errorf("branch %d gives two runs", seed)
 		}
-		orders[strings.Join(first.said("one"), " ")] = true
+		orders[strings.Join(first.printed("one"), " ")] = true
 		s.branch[0].At = 2 * netsim.Second
-		if late := play(t, s); !slices.Equal(late.said("one"), play(t, scene{seed: 1, nodes: "one later"}).said("one")) {
+		if late := runTester(t, s); !slices.Equal(late.printed("one"), runTester(t, testWorld{seed: 1, nodes: "one later"}).printed("one")) {
 			t.Errorf("branch %d changes what was before it", seed)
 		}
 	}
@@ -173,7 +173,7 @@ func TestBranchOfAProcess(t *testing.T) {
 
 func TestInside(t *testing.T) {
 	var inside []string
-	play(t, scene{nodes: "one keeps", end: 500 * netsim.Millisecond, over: func(w *netsim.World[Message]) { inside = w.Node(0).(*Node).Inside() }})
+	runTester(t, testWorld{nodes: "one keeps", end: 500 * netsim.Millisecond, over: func(w *netsim.World[Message]) { inside = w.Node(0).(*Node).Inside() }})
 	text := strings.Join(inside, "\n")
 	for _, want := range []string{
 		"file kept, 3 bytes\n", "file new, 4 bytes\n",
@@ -191,31 +191,31 @@ func TestInside(t *testing.T) {
 
 // BenchmarkStart is a process that begins and ends.
 func BenchmarkStart(b *testing.B) {
-	benchmark(b, scene{nodes: "one order"})
+	benchmark(b, testWorld{nodes: "one order"})
 }
 
 // BenchmarkRequests are 300 of them, to one server by two clients.
 func BenchmarkRequests(b *testing.B) {
-	benchmark(b, scene{nodes: "server count, a ask, b ask", end: 16 * netsim.Second})
+	benchmark(b, testWorld{nodes: "server count, a ask, b ask", end: 16 * netsim.Second})
 }
 
 // BenchmarkInterrupted are the same requests with some 36 interruptions.
 func BenchmarkInterrupted(b *testing.B) {
 	faults := netsim.Swarm{Targets: netsim.FirstNodes(3), Kinds: []netsim.FaultKind{netsim.Interrupt}, Count: 36, End: 15 * netsim.Second, Longest: netsim.Second / 10}.Draw(1)
-	benchmark(b, scene{nodes: "server count, a ask, b ask", faults: faults.Format([]string{"server", "a", "b"}), end: 16 * netsim.Second})
+	benchmark(b, testWorld{nodes: "server count, a ask, b ask", faults: faults.Format([]string{"server", "a", "b"}), end: 16 * netsim.Second})
 }
 
-func benchmark(b *testing.B, s scene) {
-	play(b, s) // compiles the program
+func benchmark(b *testing.B, s testWorld) {
+	runTester(b, s) // compiles the program
 	for b.Loop() {
-		play(b, s)
+		runTester(b, s)
 	}
 }
 
 func TestProcess(t *testing.T) {
-	wantSaid(t, play(t, scene{nodes: "one signals"}), "one", "waits")
-	wantSaid(t, play(t, scene{nodes: "one spin", end: 90 * netsim.Second}), "one", "heard after 1s")
-	wantSaid(t, play(t, scene{nodes: "one exit", restart: 8 * netsim.Second}), "one", "bye", "bye", "bye")
+	wantOutput(t, runTester(t, testWorld{nodes: "one signals"}), "one", "waits")
+	wantOutput(t, runTester(t, testWorld{nodes: "one spin", end: 90 * netsim.Second}), "one", "heard after 1s")
+	wantOutput(t, runTester(t, testWorld{nodes: "one exit", restart: 8 * netsim.Second}), "one", "bye", "bye", "bye")
 	for role, want := range map[string][2]string{
 		"exit":    {"exit status 3", "one ended with exit status 3; Program.Restart would start it again\nbye"},
 		"panic":   {"exit status 2", "one ended with exit status 2; Program.Restart would start it again\npanic: oh\n\ngoroutine 1 [running]:\nmain.main"},
@@ -224,23 +224,23 @@ func TestProcess(t *testing.T) {
 		"pipe":    {"unsupported", "one ended with exit status 1, perhaps for want of something that simulated machines lack: that is no fault of the program\npipe: function not implemented"},
 		"forever": {"spins", "one computes for ever"},
 	} {
-		r := play(t, scene{nodes: "one " + role})
+		r := runTester(t, testWorld{nodes: "one " + role})
 		var f Failure
 		if !errors.As(r.err, &f) || f.Rule() != want[0] || !strings.HasPrefix(f.Error(), want[1]) {
 			t.Errorf("%s: rule %q, %q", role, f.Rule(), f.Error())
 		}
 	}
-	if said := play(t, scene{nodes: "one calls"}).said("one"); said[0] != "true 100 true true" {
+	if said := runTester(t, testWorld{nodes: "one calls"}).printed("one"); said[0] != "true 100 true true" {
 		t.Errorf("calls of Linux: %q", said)
 	}
-	if r := play(t, scene{nodes: "one rule"}); !slices.Contains(r.trace, "0.000s one probe late") {
+	if r := runTester(t, testWorld{nodes: "one rule"}); !slices.Contains(r.trace, "0.000s one probe late") {
 		t.Error("a situation that a program reports is no probe")
 	}
 }
 
 // TestMachine has what programs expect to find, and files that keep their times.
 func TestMachine(t *testing.T) {
-	wantSaid(t, play(t, scene{nodes: "one machine", faults: "at 5s for 5s crash one", end: 12 * netsim.Second}), "one",
+	wantOutput(t, runTester(t, testWorld{nodes: "one machine", faults: "at 5s for 5s crash one", end: 12 * netsim.Second}), "one",
 		"a new file is 0s old", "it can be 1h0m0s old", "0 0 05:30", "its file is 10s old")
 }
 

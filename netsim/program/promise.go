@@ -30,8 +30,8 @@ import (
 
 // How long the kernel waits before it writes by itself: commit of ext4(5), vm.dirty_expire_centisecs.
 const (
-	commits = 5 * netsim.Second
-	expires = 30 * netsim.Second
+	commitInterval = 5 * netsim.Second
+	dirtyExpiry    = 30 * netsim.Second
 )
 
 // due is when the kernel writes something by itself; zero: there is nothing.
@@ -40,12 +40,12 @@ func (d *disk) due() (at netsim.Time) {
 		return 0
 	}
 	if len(d.journal) > 0 {
-		at = d.since + commits
+		at = d.since + commitInterval
 	}
-	for _, i := range d.changed() {
-		at = earlier(at, i.since+expires)
-		if i.grown > i.size {
-			at = earlier(at, i.grew+commits)
+	for _, i := range d.dirtyInodes() {
+		at = earlier(at, i.dirtySince+dirtyExpiry)
+		if i.grownSize > i.size {
+			at = earlier(at, i.grownAt+commitInterval)
 		}
 	}
 	return at
@@ -53,23 +53,23 @@ func (d *disk) due() (at netsim.Time) {
 
 // writeback returns the records of what the kernel writes by itself now.
 func (d *disk) writeback() (records [][]byte) {
-	for _, i := range d.changed() {
-		if d.now >= i.since+expires {
+	for _, i := range d.dirtyInodes() {
+		if d.now >= i.dirtySince+dirtyExpiry {
 			records = append(records, d.sync(i)...)
 		}
 	}
 	return append(records, d.commit(nil)...)
 }
 
-// changed lists the files with data that the log does not have.
-func (d *disk) changed() []*inode {
-	d.written = slices.DeleteFunc(d.written, func(i *inode) bool { return len(i.dirty) == 0 || i.links == 0 })
-	return slices.Clone(d.written)
+// dirtyInodes lists the files with data that the log does not have.
+func (d *disk) dirtyInodes() []*inode {
+	d.dirtyFiles = slices.DeleteFunc(d.dirtyFiles, func(i *inode) bool { return len(i.dirty) == 0 || i.links == 0 })
+	return slices.Clone(d.dirtyFiles)
 }
 
 // sync returns the records that make a file or a directory durable.
 func (d *disk) sync(i *inode) [][]byte {
-	clean := len(i.dirty) == 0 && i.noted <= d.logged
+	clean := len(i.dirty) == 0 && i.lastEntry <= d.logged
 	switch {
 	case d.kind == POSIX && i.dir():
 		return d.commitNames(i)
@@ -78,11 +78,11 @@ func (d *disk) sync(i *inode) [][]byte {
 	case clean:
 		return nil
 	}
-	records, appended := d.flush(i, all)
+	records, appended := d.flush(i, allPages)
 	return append(records, d.commit(appended)...)
 }
 
-func all(int) bool { return true }
+func allPages(int) bool { return true }
 
 // commit writes the journal and what comes with it, at once.
 func (d *disk) commit(with [][]byte) [][]byte {
@@ -93,10 +93,10 @@ func (d *disk) commit(with [][]byte) [][]byte {
 	d.logged += len(d.journal)
 	d.journal = nil
 	records = append(records, with...)
-	for _, i := range d.changed() {
-		if i.grown > i.size {
-			records = append(records, encodeResize(i.number, i.grown))
-			i.size = i.grown
+	for _, i := range d.dirtyInodes() {
+		if i.grownSize > i.size {
+			records = append(records, encodeResize(i.number, i.grownSize))
+			i.size = i.grownSize
 		}
 	}
 	return grouped(records)
@@ -105,7 +105,7 @@ func (d *disk) commit(with [][]byte) [][]byte {
 // flush returns what was written to a file, as far as it is kept: pages that are overwritten, each by
 // itself, and those that belong to what the journal says of the file.
 func (d *disk) flush(i *inode, keep func(page int) bool) (overwritten, appended [][]byte) {
-	fresh := i.noted > d.logged
+	fresh := i.lastEntry > d.logged
 	end := i.size
 	for _, page := range i.dirty {
 		from, to := page*pageSize, min((page+1)*pageSize, i.length)
@@ -113,7 +113,7 @@ func (d *disk) flush(i *inode, keep func(page int) bool) (overwritten, appended 
 			continue
 		}
 		record := []byte(nil)
-		if number, at, data := d.platter(i, from, i.part(from, to)); data != nil {
+		if number, at, data := d.mediaWrite(i, from, i.slice(from, to)); data != nil {
 			record = encodeWrite(number, at, data)
 		}
 		switch {
@@ -138,18 +138,18 @@ func (d *disk) withData(record []byte, i *inode) []byte {
 	if d.kind != Ext4 || len(i.dirty) == 0 {
 		return record
 	}
-	overwritten, appended := d.flush(i, all)
+	overwritten, appended := d.flush(i, allPages)
 	return grouped(slices.Concat([][]byte{record}, overwritten, appended))[0]
 }
 
-// closed is for a file that somebody closes: if it was written anew, its data comes with the change that emptied it.
-func (d *disk) closed(i *inode) {
-	if !i.anew {
+// flushOnClose is for a file that somebody closes: if it was written anew, its data comes with the change that emptied it.
+func (d *disk) flushOnClose(i *inode) {
+	if !i.truncated {
 		return
 	}
-	i.anew = false
+	i.truncated = false
 	for k := len(d.journal) - 1; k >= 0; k-- {
-		if c := &d.journal[k]; c.file == i && c.directories[0] == nil && !c.outside {
+		if c := &d.journal[k]; c.file == i && c.directories[0] == nil && !c.attrsOnly {
 			c.record = d.withData(c.record, i)
 			return
 		}
@@ -159,8 +159,8 @@ func (d *disk) closed(i *inode) {
 // commitFile is a sync of a file where names are another matter: its length and what is in it.
 func (d *disk) commitFile(i *inode) [][]byte {
 	var lengths [][]byte
-	d.take(func(c *change) bool { return c.file == i && c.directories[0] == nil }, &lengths)
-	overwritten, appended := d.flush(i, all)
+	d.takeFromJournal(func(c *journalEntry) bool { return c.file == i && c.directories[0] == nil }, &lengths)
+	overwritten, appended := d.flush(i, allPages)
 	return append(grouped(lengths), append(overwritten, appended...)...)
 }
 
@@ -169,17 +169,17 @@ func (d *disk) commitNames(directory *inode) [][]byte {
 	about := map[*inode]bool{directory: true}
 	chosen := make([]bool, len(d.journal))
 	for k := len(d.journal) - 1; k >= 0; k-- {
-		chosen[k] = d.journal[k].follows(about)
+		chosen[k] = d.journal[k].neededFor(about)
 	}
 	var records [][]byte
 	k := -1
-	d.take(func(*change) bool { k++; return chosen[k] }, &records)
+	d.takeFromJournal(func(*journalEntry) bool { k++; return chosen[k] }, &records)
 	return grouped(records)
 }
 
-// follows tells whether a change of names is about one of these directories. Then all earlier ones of
+// neededFor tells whether a change of names is about one of these directories. Then all earlier ones of
 // its directories are needed for it.
-func (c *change) follows(about map[*inode]bool) bool {
+func (c *journalEntry) neededFor(about map[*inode]bool) bool {
 	if c.directories[0] == nil || !about[c.directories[0]] && !about[c.directories[1]] {
 		return false
 	}
@@ -191,9 +191,9 @@ func (c *change) follows(about map[*inode]bool) bool {
 	return true
 }
 
-// take moves those changes out of the journal that are chosen.
-func (d *disk) take(chosen func(c *change) bool, records *[][]byte) {
-	var left []change
+// takeFromJournal moves those changes out of the journal that are chosen.
+func (d *disk) takeFromJournal(chosen func(c *journalEntry) bool, records *[][]byte) {
+	var left []journalEntry
 	for k := range d.journal {
 		if chosen(&d.journal[k]) {
 			*records = append(*records, d.journal[k].record)
@@ -204,20 +204,20 @@ func (d *disk) take(chosen func(c *change) bool, records *[][]byte) {
 	d.journal = left
 }
 
-// everything returns what was never synced, all of it: the process ended in order, and the
+// flushAll returns what was never synced, all of it: the process ended in order, and the
 // kernel has the time to write. The disk is of no use after that.
-func (d *disk) everything() [][]byte {
+func (d *disk) flushAll() [][]byte {
 	var records [][]byte
-	for _, i := range d.changed() {
-		overwritten, appended := d.flush(i, all)
+	for _, i := range d.dirtyInodes() {
+		overwritten, appended := d.flush(i, allPages)
 		records = append(append(records, overwritten...), appended...)
 	}
 	return append(d.commit(nil), records...)
 }
 
-// remains returns what was never synced and is on the platter all the same, when the power is lost, and
+// crashRecords returns what was never synced and is on the platter all the same, when the power is lost, and
 // says what is not. Half of the time the kernel has written nothing. The disk is of no use after that.
-func (d *disk) remains(draw netsim.Stream) (records [][]byte, lost []string) {
+func (d *disk) crashRecords(draw netsim.Stream) (records [][]byte, lost []string) {
 	nothing := draw.Below(2) == 0
 	kept := d.journalKept(&draw, nothing)
 	gone := map[*inode]bool{} // new files without a name
@@ -226,10 +226,10 @@ func (d *disk) remains(draw netsim.Stream) (records [][]byte, lost []string) {
 			records = append(records, c.record)
 			continue
 		}
-		lost = append(lost, c.what+" ("+c.unsynced()+")")
-		gone[c.file] = gone[c.file] || !c.outside
+		lost = append(lost, c.what+" ("+c.missingSync()+")")
+		gone[c.file] = gone[c.file] || !c.attrsOnly
 	}
-	for _, i := range d.changed() {
+	for _, i := range d.dirtyInodes() {
 		what := fmt.Sprintf("what was written to %s (never synced)", i.path())
 		if nothing || d.kind == Ext4 && gone[i] || draw.Below(3) == 0 {
 			if !gone[i] {
@@ -237,7 +237,7 @@ func (d *disk) remains(draw netsim.Stream) (records [][]byte, lost []string) {
 			}
 			continue
 		}
-		left, whole := d.left(i, &draw)
+		left, whole := d.survivingData(i, &draw)
 		if records = append(records, left...); !whole {
 			lost = append(lost, "a part of "+what)
 		}
@@ -245,8 +245,8 @@ func (d *disk) remains(draw netsim.Stream) (records [][]byte, lost []string) {
 	return records, lost
 }
 
-// unsynced says which sync a change has waited for.
-func (c *change) unsynced() string {
+// missingSync says which sync a change has waited for.
+func (c *journalEntry) missingSync() string {
 	if c.directories[0] == nil {
 		return "never synced"
 	}
@@ -272,16 +272,16 @@ func (d *disk) journalKept(draw *netsim.Stream, nothing bool) []bool {
 		if draw.Below(3) == 0 {
 			about[c.directories[0]], lengths[c.file] = true, true
 		}
-		kept[k] = c.directories[0] == nil && lengths[c.file] || c.follows(about)
+		kept[k] = c.directories[0] == nil && lengths[c.file] || c.neededFor(about)
 	}
 	return kept
 }
 
-// left is what remains of the data of a file: some of the pages that were overwritten, and of what was
+// survivingData is what remains of the data of a file: some of the pages that were overwritten, and of what was
 // added a first part. whole: all of it.
-func (d *disk) left(i *inode, draw *netsim.Stream) (records [][]byte, whole bool) {
-	if i.grown > i.size && draw.Below(2) == 0 { // without the data
-		return [][]byte{encodeResize(i.number, i.grown)}, false
+func (d *disk) survivingData(i *inode, draw *netsim.Stream) (records [][]byte, whole bool) {
+	if i.grownSize > i.size && draw.Below(2) == 0 { // without the data
+		return [][]byte{encodeResize(i.number, i.grownSize)}, false
 	}
 	old, ends := i.size/pageSize, false
 	whole = true

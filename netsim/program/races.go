@@ -12,8 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
 )
 
-// judge judges what a process tells, and writes down a race for it to print. It returns how long that is.
-func (p *process) judge(m api.Memory, events, count, race, room uint32) uint32 {
+// detectRaces judges what a process tells, and writes down a race for it to print. It returns how long that is.
+func (p *process) detectRaces(m api.Memory, events, count, race, room uint32) uint32 {
 	if p.races == nil {
 		p.races = &races.Detector{}
 	}
@@ -36,6 +36,6 @@ func exportRaces(builder wazero.HostModuleBuilder) {
 	const i32 = api.ValueTypeI32
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
 		p := ctx.Value(processKey{}).(*process)
-		a[0] = uint64(p.judge(mod.Memory(), uint32(a[0]), uint32(a[1]), uint32(a[2]), uint32(a[3])))
+		a[0] = uint64(p.detectRaces(mod.Memory(), uint32(a[0]), uint32(a[1]), uint32(a[2]), uint32(a[3])))
 	}), []api.ValueType{i32, i32, i32, i32}, []api.ValueType{i32}).Export(rewrite.Races)
 }

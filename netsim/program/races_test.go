@@ -12,11 +12,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
-// raced runs a test of testdata/races with the race detector, and returns what it printed.
-func raced(t *testing.T, tests *Program, name string, seed netsim.Seed, faults string) []string {
+// runRaceTest runs a test of testdata/races with the race detector, and returns what it printed.
+func runRaceTest(t *testing.T, tests *Program, name string, seed netsim.Seed, faults string) []string {
 	t.Helper()
 	p := tests.With("-test.run=^"+name+"$", "-test.v", "-test.parallel=8")
-	return playOf(t, p, scene{seed: seed, nodes: "one", faults: faults, end: 60 * netsim.Second}).said("one")
+	return runProgram(t, p, testWorld{seed: seed, nodes: "one", faults: faults, end: 60 * netsim.Second}).printed("one")
 }
 
 const warning = "WARNING: DATA RACE"
@@ -35,7 +35,7 @@ func TestRacesOfPatterns(t *testing.T) {
 		t.Fatal(err)
 	}
 	var racy []string
-	for _, name := range playOf(t, tests.With("-test.list=."), scene{nodes: "one"}).said("one") {
+	for _, name := range runProgram(t, tests.With("-test.list=."), testWorld{nodes: "one"}).printed("one") {
 		if strings.HasPrefix(name, "Test") && !strings.HasPrefix(name, "TestRight") {
 			racy = append(racy, name)
 		}
@@ -43,7 +43,7 @@ func TestRacesOfPatterns(t *testing.T) {
 	missed := 0
 	for _, name := range racy {
 		seed := netsim.Seed(0)
-		for seed < 20 && !slices.Contains(raced(t, tests, name, seed, ""), warning) {
+		for seed < 20 && !slices.Contains(runRaceTest(t, tests, name, seed, ""), warning) {
 			seed++
 		}
 		if seed == 20 {
@@ -55,7 +55,7 @@ func TestRacesOfPatterns(t *testing.T) {
 		t.Errorf("%d of %d races are missed", missed, len(racy))
 	}
 	for seed := range netsim.Seed(15) {
-		said := raced(t, tests, "TestRight.*", seed, "")
+		said := runRaceTest(t, tests, "TestRight.*", seed, "")
 		if slices.Contains(said, warning) || !slices.Contains(said, "PASS") {
 			t.Fatalf("seed %d:\n%s", seed, strings.Join(said, "\n"))
 		}
@@ -65,12 +65,12 @@ func TestRacesOfPatterns(t *testing.T) {
 // TestRaceEndsAProgram: one that nobody tests ends with its first race, and the same seed has the same one.
 func TestRaceEndsAProgram(t *testing.T) {
 	p := built(t, "./testdata/tester", "-race")
-	first := playOf(t, p, scene{seed: 3, nodes: "one loop"}).err
+	first := runProgram(t, p, testWorld{seed: 3, nodes: "one loop"}).err
 	var f Failure
 	if !errors.As(first, &f) || f.Rule() != "race" || strings.Count(f.Error(), "testdata/tester/main.go:") < 3 {
 		t.Fatalf("rule %q, %v", f.Rule(), first)
 	}
-	if again := playOf(t, p, scene{seed: 3, nodes: "one loop"}).err; again.Error() != first.Error() {
+	if again := runProgram(t, p, testWorld{seed: 3, nodes: "one loop"}).err; again.Error() != first.Error() {
 		t.Errorf("the same seed has another report:\n%v\n%v", first, again)
 	}
 }

@@ -156,7 +156,7 @@ func (d *disk) put(i, in *inode, name string) {
 	d.drop(in, name)
 	in.entries[name] = i
 	i.links++
-	i.in, i.name = in, name
+	i.parent, i.name = in, name
 }
 
 // drop takes a name away. Who has the file open keeps it.

@@ -18,19 +18,19 @@ import (
 // exchange is a request that came as one message: the machine opens a connection to its
 // own process for it, and sends the answer back as one message.
 type exchange struct {
-	client  netsim.NodeID
-	request Message
-	conn    *conn
-	body    []byte   // what came back so far
-	answer  *Message // nil until it is there
+	client   netsim.NodeID
+	request  Message
+	conn     *conn
+	body     []byte   // what came back so far
+	response *Message // nil until it is there
 }
 
-// ask begins an exchange. A request that came before gets the same answer again.
-func (n *Node) ask(client netsim.NodeID, m Message) {
-	for _, e := range n.asked {
+// handleRequest begins an exchange. A request that came before gets the same answer again.
+func (n *Node) handleRequest(client netsim.NodeID, m Message) {
+	for _, e := range n.exchanges {
 		if e.client == client && e.request.ID == m.ID {
-			if e.answer != nil {
-				n.out.Send(client, *e.answer, 0)
+			if e.response != nil {
+				n.out.Send(client, *e.response, 0)
 			}
 			return
 		}
@@ -44,7 +44,7 @@ func (n *Node) ask(client netsim.NodeID, m Message) {
 	if n.stack.listener(to) == nil { // it may listen for its own machine only
 		to.ip = loopback
 	}
-	e.conn = n.stack.dialHere(address{firstIP + uint32(client), n.stack.freePort()}, to)
+	e.conn = n.stack.dialLocal(address{firstIP + uint32(client), n.stack.freePort()}, to)
 	if e.conn.status != ok {
 		return // nobody listens; the client learns it by waiting
 	}
@@ -54,10 +54,10 @@ func (n *Node) ask(client netsim.NodeID, m Message) {
 	}
 	e.conn.out = fmt.Appendf(nil, "%s /%s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\nContent-Length: %d\r\n%s\r\n%s",
 		m.method(), trimSlash(m.Path), host, len(m.Body), headerLines(m.Header), m.Body)
-	n.asked = append(n.asked, e)
-	n.asks = ""
-	if len(n.asked) == 1 || !slices.ContainsFunc(n.asked[:len(n.asked)-1], func(e *exchange) bool { return e.conn != nil }) {
-		n.asks = printable(m.method() + " /" + trimSlash(m.Path))
+	n.exchanges = append(n.exchanges, e)
+	n.currentRequest = ""
+	if len(n.exchanges) == 1 || !slices.ContainsFunc(n.exchanges[:len(n.exchanges)-1], func(e *exchange) bool { return e.conn != nil }) {
+		n.currentRequest = printable(m.method() + " /" + trimSlash(m.Path))
 	}
 }
 
@@ -82,9 +82,9 @@ func trimSlash(path string) string {
 	return path
 }
 
-// answer sends the answers that have come.
-func (n *Node) answer() {
-	for _, e := range n.asked {
+// sendResponses sends the answers that have come.
+func (n *Node) sendResponses() {
+	for _, e := range n.exchanges {
 		c := e.conn
 		if c == nil {
 			continue
@@ -95,8 +95,8 @@ func (n *Node) answer() {
 			continue
 		}
 		c.closed, c.fin, e.conn = true, true, nil
-		n.tellDeed()
-		n.asks = ""
+		n.flushEvent()
+		n.currentRequest = ""
 		answers := bufio.NewReader(bytes.NewReader(e.body))
 		response, err := http.ReadResponse(answers, &http.Request{Method: e.request.method()})
 		for err == nil && response.StatusCode < http.StatusOK && response.StatusCode != http.StatusSwitchingProtocols { // another one follows
@@ -112,9 +112,9 @@ func (n *Node) answer() {
 		var header strings.Builder
 		_ = response.Header.Write(&header) // in order; a builder never fails
 		e.body = nil
-		e.answer = &Message{
+		e.response = &Message{
 			ID: e.request.ID, Status: response.StatusCode, Header: strings.ReplaceAll(header.String(), "\r\n", "\n"), Body: string(body),
 		}
-		n.out.Send(e.client, *e.answer, 0)
+		n.out.Send(e.client, *e.response, 0)
 	}
 }

@@ -10,16 +10,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// asker is a state machine that asks a program, each time one request more, and the first
+// testClient is a state machine that asks a program, each time one request more, and the first
 // ones again.
-type asker struct {
+type testClient struct {
 	asked int
 	heard []string
 }
 
-func (a *asker) Start(_ netsim.Clock, out *netsim.Outbox[Message]) { out.WakeAt(netsim.Second) }
+func (a *testClient) Start(_ netsim.Clock, out *netsim.Outbox[Message]) { out.WakeAt(netsim.Second) }
 
-func (a *asker) Wake(now netsim.Clock, out *netsim.Outbox[Message]) {
+func (a *testClient) Wake(now netsim.Clock, out *netsim.Outbox[Message]) {
 	a.asked++
 	for id := range a.asked {
 		out.Send(0, Message{ID: id + 1, Path: "/count", Header: "Name: Ada\nhost: elsewhere\r\n"}, 0)
@@ -29,13 +29,13 @@ func (a *asker) Wake(now netsim.Clock, out *netsim.Outbox[Message]) {
 	}
 }
 
-func (a *asker) Receive(_ netsim.Clock, _ netsim.NodeID, m Message, _ *netsim.Outbox[Message]) {
+func (a *testClient) Receive(_ netsim.Clock, _ netsim.NodeID, m Message, _ *netsim.Outbox[Message]) {
 	a.heard = append(a.heard, fmt.Sprintf("%d: %s, %s", m.ID, m, m.Get("greeting")))
 }
 
 func TestStateMachineAsksProgram(t *testing.T) {
 	p := built(t, "./testdata/tester")
-	a := &asker{}
+	a := &testClient{}
 	w, err := netsim.New(netsim.Config[Message]{
 		Names: []string{"server", "asker"}, End: 10 * netsim.Second,
 		Boot: func(b netsim.Boot[Message]) netsim.Node[Message] {

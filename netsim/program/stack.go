@@ -14,7 +14,7 @@ type stack struct {
 	node      *Node
 	listeners map[address]*listener
 	conns     []*conn   // in the order of their beginning
-	everyPort *listener // of a Gateway
+	anyPort   *listener // of a Gateway
 	missed    []int     // ports that the process has dialed, and that nobody has
 	dialed    uint64
 	lastPort  uint16
@@ -89,28 +89,28 @@ func (s *stack) dial(to address) (*conn, errno) {
 	peer := netsim.NodeID(to.ip - firstIP)
 	switch {
 	case to.ip>>24 == 127:
-		return s.dialHere(address{loopback, s.freePort()}, to), ok
+		return s.dialLocal(address{loopback, s.freePort()}, to), ok
 	case peer == s.node.id:
-		return s.dialHere(address{to.ip, s.freePort()}, to), ok
+		return s.dialLocal(address{to.ip, s.freePort()}, to), ok
 	case to.ip < firstIP || int(peer) >= len(s.node.names):
 		return nil, eHost
 	}
 	s.dialed++
 	c := &conn{stack: s, peer: peer, number: s.dialed, dialer: true, status: eInProgress,
-		local: address{s.ip(), s.freePort()}, remote: to, allowed: window, wait: firstDial}
+		local: address{s.ip(), s.freePort()}, remote: to, sendLimit: window, backoff: initialSynRTO}
 	s.conns = append(s.conns, c)
 	return c, ok
 }
 
-// dialHere connects to a port of the same machine, for who has an address.
-func (s *stack) dialHere(from, to address) *conn {
+// dialLocal connects to a port of the same machine, for who has an address.
+func (s *stack) dialLocal(from, to address) *conn {
 	here := &conn{stack: s, local: from, remote: to, status: eRefused}
 	l := s.listener(to)
 	if l == nil {
 		return here
 	}
-	there := &conn{stack: s, local: to, remote: from, mate: here}
-	here.mate, here.status = there, ok
+	there := &conn{stack: s, local: to, remote: from, localPeer: here}
+	here.localPeer, here.status = there, ok
 	l.queue = append(l.queue, there)
 	s.conns = append(s.conns, here, there)
 	return here
@@ -123,16 +123,16 @@ func (s *stack) receive(from netsim.NodeID, segment *Segment) {
 		return
 	}
 	for _, c := range s.conns {
-		if c.mate == nil && c.peer == from && c.number == segment.Conn && c.dialer != segment.Dialer {
+		if c.localPeer == nil && c.peer == from && c.number == segment.Conn && c.dialer != segment.Dialer {
 			c.receive(segment)
 			return
 		}
 	}
-	l := cmp.Or(s.listener(address{s.ip(), segment.To}), s.everyPort)
+	l := cmp.Or(s.listener(address{s.ip(), segment.To}), s.anyPort)
 	switch {
 	case segment.Kind == Dial && l != nil:
 		c := &conn{stack: s, peer: from, number: segment.Conn, local: address{s.ip(), segment.To},
-			remote: address{firstIP + uint32(from), segment.From}, allowed: window, wait: firstRetry}
+			remote: address{firstIP + uint32(from), segment.From}, sendLimit: window, backoff: initialRTO}
 		s.conns = append(s.conns, c)
 		l.queue = append(l.queue, c)
 		c.send(Segment{Kind: Accept})
@@ -143,11 +143,11 @@ func (s *stack) receive(from netsim.NodeID, segment *Segment) {
 	}
 }
 
-// hand passes on what was written to connections that stay on this machine.
-func (s *stack) hand() {
+// deliverLocal passes on what was written to connections that stay on this machine.
+func (s *stack) deliverLocal() {
 	for _, c := range s.conns {
-		if c.mate != nil {
-			c.hand()
+		if c.localPeer != nil {
+			c.deliverLocal()
 		}
 	}
 }
@@ -157,7 +157,7 @@ func (s *stack) hand() {
 func (s *stack) flush(now netsim.Time) (broke bool) {
 	live := s.conns[:0]
 	for _, c := range s.conns {
-		if c.mate == nil && !c.flush(now) {
+		if c.localPeer == nil && !c.flush(now) {
 			broke = true
 		}
 		if !c.done() {

@@ -18,8 +18,8 @@ import (
 // BenchmarkFirstStart is the wait for a program that no cache has, after another one of its module has run: go build,
 // machine code, and a first run with some requests. The program has one more function, which moves the others and the data.
 func BenchmarkFirstStart(b *testing.B) {
-	s := scene{nodes: "server count, a ask, b ask", end: netsim.Second}
-	play(b, s)
+	s := testWorld{nodes: "server count, a ask, b ask", end: netsim.Second}
+	runTester(b, s)
 	added, err := filepath.Abs("testdata/tester/added.go")
 	if err != nil {
 		b.Fatal(err)
@@ -39,8 +39,8 @@ func BenchmarkFirstStart(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if r := playOf(b, p, s); r.err != nil || len(r.said("a")) < 5 {
-			b.Fatal(r.err, r.said("a"))
+		if r := runProgram(b, p, s); r.err != nil || len(r.printed("a")) < 5 {
+			b.Fatal(r.err, r.printed("a"))
 		}
 	}
 }

@@ -28,11 +28,11 @@ func TestFaultsFindBugs(t *testing.T) {
 		t.Run(c.bug+" "+c.faults, func(t *testing.T) {
 			found := 0
 			for seed := range netsim.Seed(20) {
-				s := scene{seed: seed, nodes: "one", faults: c.faults + crashes, end: 10 * netsim.Second}
-				if wrong := forgets(playOf(t, p.With(c.store, "none"), s)); wrong != "" {
+				s := testWorld{seed: seed, nodes: "one", faults: c.faults + crashes, end: 10 * netsim.Second}
+				if wrong := checkRecovery(runProgram(t, p.With(c.store, "none"), s)); wrong != "" {
 					t.Fatalf("seed %d, without a bug: %s", seed, wrong)
 				}
-				if found == 0 && forgets(playOf(t, p.With(c.store, c.bug), s)) != "" {
+				if found == 0 && checkRecovery(runProgram(t, p.With(c.store, c.bug), s)) != "" {
 					found = int(seed) + 1
 				}
 			}
@@ -51,7 +51,7 @@ func TestCrashesAtSyncs(t *testing.T) {
 	for _, atSyncs := range []netsim.Ratio{{Num: 0, Den: 1}, Message{}.CrashAtSyncs()} {
 		for seed := range netsim.Seed(40) {
 			crashes := netsim.Swarm{Targets: 1, Count: 3, Kinds: []netsim.FaultKind{netsim.Crash}, End: 8 * netsim.Second, Longest: netsim.Second, AtSyncs: atSyncs}
-			if forgets(playOf(t, p, scene{seed: seed, nodes: "one", faults: crashes.Draw(seed).Format([]string{"one"}), end: 10 * netsim.Second})) != "" {
+			if checkRecovery(runProgram(t, p, testWorld{seed: seed, nodes: "one", faults: crashes.Draw(seed).Format([]string{"one"}), end: 10 * netsim.Second})) != "" {
 				found[atSyncs]++
 			}
 		}
@@ -62,17 +62,17 @@ func TestCrashesAtSyncs(t *testing.T) {
 	}
 }
 
-// forgets says what a store does not find at its start, or finds and never had.
-func forgets(r *played) string {
+// checkRecovery says what a store does not find at its start, or finds and never had.
+func checkRecovery(r *testResult) string {
 	if r.err != nil {
 		return r.err.Error()
 	}
 	kept, begun := map[string]int{}, map[string]int{}
-	for _, line := range r.said("one") {
+	for _, line := range r.printed("one") {
 		var does, what string
 		var value int
 		if _, err := fmt.Sscan(line, &does, &what, &value); err != nil {
-			return strings.Join(r.said("one"), "\n")
+			return strings.Join(r.printed("one"), "\n")
 		}
 		switch does {
 		case "begins":

@@ -15,12 +15,12 @@ import (
 // Tree is a folder of this computer that machines have on their disks from the start, as the root of their files. It is
 // read when a program asks for it. What programs change there, they change on their own disk.
 type Tree struct {
-	files []*given // a folder comes before what is in it
+	files []*treeFile // a folder comes before what is in it
 	alias string
 }
 
-// given is a file of a tree.
-type given struct {
+// treeFile is a file of a tree.
+type treeFile struct {
 	host, name string
 	in         int // the index of its folder; -1: it is the root
 	kind       byte
@@ -34,8 +34,8 @@ type given struct {
 	err  error
 }
 
-// mostGiven is how many files a tree has at most: each machine has a copy of their names.
-const mostGiven = 20_000
+// maxTreeFiles is how many files a tree has at most: each machine has a copy of their names.
+const maxTreeFiles = 20_000
 
 // ReadTree reads the names of a folder, but for hidden folders and those that nobody's tests need: vendored modules, and those of npm. A path
 // that begins with the alias, wherever it is looked for, is one of this tree: programs that are compiled with -trimpath know
@@ -47,14 +47,14 @@ func ReadTree(folder, alias string) (*Tree, error) {
 		if host == folder {
 			return err
 		}
-		if err != nil || e.IsDir() && (e.Name() == ".git" || e.Name() == "node_modules" || vendors(host)) {
+		if err != nil || e.IsDir() && (e.Name() == ".git" || e.Name() == "node_modules" || isVendorDir(host)) {
 			return fs.SkipDir // what nobody may read, no test needs
 		}
 		info, err := e.Info()
-		if err != nil || len(t.files) == mostGiven {
+		if err != nil || len(t.files) == maxTreeFiles {
 			return err
 		}
-		g := &given{host: host, name: e.Name(), in: folders[filepath.Dir(host)], kind: typeFile, mode: uint32(info.Mode().Perm()), size: int(info.Size()), modified: info.ModTime().UnixNano()}
+		g := &treeFile{host: host, name: e.Name(), in: folders[filepath.Dir(host)], kind: typeFile, mode: uint32(info.Mode().Perm()), size: int(info.Size()), modified: info.ModTime().UnixNano()}
 		switch {
 		case e.IsDir():
 			folders[host], g.kind, g.size = len(t.files), typeDirectory, 0
@@ -72,8 +72,8 @@ func ReadTree(folder, alias string) (*Tree, error) {
 	return t, err
 }
 
-// vendors tells whether a folder is the copy of other modules that go mod vendor makes.
-func vendors(folder string) bool {
+// isVendorDir tells whether a folder is the copy of other modules that go mod vendor makes.
+func isVendorDir(folder string) bool {
 	if filepath.Base(folder) != "vendor" {
 		return false
 	}
@@ -87,8 +87,8 @@ func (t *Tree) With(files map[string]string) *Tree {
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		in, names := -1, strings.Split(path, "/")
 		for k, name := range names {
-			g := &given{name: name, in: in, kind: typeDirectory, mode: 0o755}
-			at := slices.IndexFunc(other.files, func(old *given) bool { return old.in == in && old.name == name })
+			g := &treeFile{name: name, in: in, kind: typeDirectory, mode: 0o755}
+			at := slices.IndexFunc(other.files, func(old *treeFile) bool { return old.in == in && old.name == name })
 			if k == len(names)-1 {
 				g.kind, g.mode, g.size = typeFile, 0o644, len(files[path])
 				g.once.Do(func() { g.data = []byte(files[path]) })
@@ -105,8 +105,8 @@ func (t *Tree) With(files map[string]string) *Tree {
 	return other
 }
 
-// plant puts a tree on an empty disk.
-func (d *disk) plant(t *Tree) {
+// addTree puts a tree on an empty disk.
+func (d *disk) addTree(t *Tree) {
 	if t == nil {
 		return
 	}
@@ -122,7 +122,7 @@ func (d *disk) plant(t *Tree) {
 		case typeDirectory:
 			i.entries = map[string]*inode{}
 		case typeFile:
-			i.given = g
+			i.source = g
 		}
 		d.put(i, in, g.name)
 		planted[k] = i
@@ -130,7 +130,7 @@ func (d *disk) plant(t *Tree) {
 }
 
 // read is the content of the file, which nobody may change.
-func (g *given) read() ([]byte, errno) {
+func (g *treeFile) read() ([]byte, errno) {
 	g.once.Do(func() { g.data, g.err = os.ReadFile(g.host) })
 	if g.err != nil {
 		return nil, eIO
@@ -140,19 +140,19 @@ func (g *given) read() ([]byte, errno) {
 
 // fetch reads the file, unless that has been done, or it has none.
 func (i *inode) fetch() errno {
-	if i.given == nil || i.data != nil {
+	if i.source == nil || i.data != nil {
 		return ok
 	}
-	data, err := i.given.read()
+	data, err := i.source.read()
 	i.data = data[:min(len(data), i.length)] // somebody may write to it now
 	return err
 }
 
-// own gives the file data of its own, which can be changed.
-func (i *inode) own() {
-	if i.given != nil {
+// copyOnWrite gives the file data of its own, which can be changed.
+func (i *inode) copyOnWrite() {
+	if i.source != nil {
 		_ = i.fetch() // whoever opened the file has heard of an error
-		i.data, i.given = slices.Clone(i.data), nil
+		i.data, i.source = slices.Clone(i.data), nil
 	}
 }
 

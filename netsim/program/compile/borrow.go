@@ -13,19 +13,19 @@ import (
 	"strings"
 )
 
-// borrower writes the names that a package has there and not here.
-type borrower struct {
-	here, there, syscalls *source
+// stubWriter writes the names that a package has there and not here.
+type stubWriter struct {
+	wasm, linux, syscalls *source
 	text                  bytes.Buffer
 }
 
-func (b *borrower) declaration(d ast.Decl) {
+func (b *stubWriter) declaration(d ast.Decl) {
 	switch d := d.(type) {
 	case *ast.FuncDecl:
 		switch {
 		case d.Recv != nil:
 			b.method(d)
-		case d.Name.IsExported() && d.Type.TypeParams == nil && b.here.names[d.Name.Name] == nil:
+		case d.Name.IsExported() && d.Type.TypeParams == nil && b.wasm.names[d.Name.Name] == nil:
 			b.function(d)
 		}
 	case *ast.GenDecl:
@@ -33,15 +33,15 @@ func (b *borrower) declaration(d ast.Decl) {
 			switch s := s.(type) {
 			case *ast.TypeSpec:
 				switch name := s.Name.Name; {
-				case b.here.names[name] != nil:
+				case b.wasm.names[name] != nil:
 				case b.shared(name):
 					b.write("type %s = syscall.%s\n", name, name)
 				default:
-					b.write("type %s\n", b.print(b.there, s))
+					b.write("type %s\n", b.print(b.linux, s))
 				}
 			case *ast.ValueSpec:
-				if d.Tok == token.CONST && len(s.Values) == 1 && b.here.names[s.Names[0].Name] == nil {
-					b.constant(s.Names[0].Name, b.print(b.there, s.Values[0]))
+				if d.Tok == token.CONST && len(s.Values) == 1 && b.wasm.names[s.Names[0].Name] == nil {
+					b.constant(s.Names[0].Name, b.print(b.linux, s.Values[0]))
 				}
 			}
 		}
@@ -49,13 +49,13 @@ func (b *borrower) declaration(d ast.Decl) {
 }
 
 // shared tells whether package syscall has the same type.
-func (b *borrower) shared(name string) bool {
-	if b.syscalls == nil || !ast.IsExported(name) || b.here.names[name] != nil {
+func (b *stubWriter) shared(name string) bool {
+	if b.syscalls == nil || !ast.IsExported(name) || b.wasm.names[name] != nil {
 		return false
 	}
 	known, found := b.syscalls.names[name].(*ast.TypeSpec)
-	own, isType := b.there.names[name].(*ast.TypeSpec)
-	return found && isType && (own.Assign != 0 || layout(b.print(b.syscalls, known)) == layout(b.print(b.there, own)))
+	own, isType := b.linux.names[name].(*ast.TypeSpec)
+	return found && isType && (own.Assign != 0 || layout(b.print(b.syscalls, known)) == layout(b.print(b.linux, own)))
 }
 
 var padding = regexp.MustCompile(`\b(Pad_cgo_\d+|_)\s+\[\d+\]u?(byte|int8)\b`)
@@ -67,14 +67,14 @@ func layout(source string) string {
 
 // constant writes one that is a number or a text, an error, or a signal. The numbers of errors and signals
 // are not those of Linux.
-func (b *borrower) constant(name, value string) {
+func (b *stubWriter) constant(name, value string) {
 	kind, number, converted := strings.Cut(strings.TrimPrefix(value, "syscall."), "(")
 	switch {
 	case !converted && !strings.Contains(value, "iota"):
 		b.write("const %s = %s\n", name, value)
 	case kind != "Errno" && kind != "Signal":
 	case b.syscalls == nil:
-		if same := b.same(value); same != "" {
+		if same := b.knownAlias(value); same != "" {
 			value = same
 		} else {
 			value = fmt.Sprintf("%s(100+%s", kind, number) // no error has it
@@ -85,14 +85,14 @@ func (b *borrower) constant(name, value string) {
 	}
 }
 
-// same is another name for an error or a signal on Linux, which is known here.
-func (b *borrower) same(value string) (first string) {
-	for name, node := range b.there.names {
+// knownAlias is another name for an error or a signal on Linux, which is known here.
+func (b *stubWriter) knownAlias(value string) (first string) {
+	for name, node := range b.linux.names {
 		s, ok := node.(*ast.ValueSpec)
-		if !ok || b.here.names[name] == nil || len(s.Values) != 1 || first != "" && first < name {
+		if !ok || b.wasm.names[name] == nil || len(s.Values) != 1 || first != "" && first < name {
 			continue
 		}
-		if b.print(b.there, s.Values[0]) == value {
+		if b.print(b.linux, s.Values[0]) == value {
 			first = name
 		}
 	}
@@ -100,27 +100,27 @@ func (b *borrower) same(value string) (first string) {
 }
 
 // method writes one of a type that is written, so that the type fits the interfaces of the package. It fails as a function does.
-func (b *borrower) method(d *ast.FuncDecl) {
-	receiver := b.print(b.there, d.Recv.List[0].Type)
+func (b *stubWriter) method(d *ast.FuncDecl) {
+	receiver := b.print(b.linux, d.Recv.List[0].Type)
 	name := strings.TrimPrefix(receiver, "*")
-	if _, isType := b.there.names[name].(*ast.TypeSpec); !isType || b.here.names[name] != nil || b.shared(name) {
+	if _, isType := b.linux.names[name].(*ast.TypeSpec); !isType || b.wasm.names[name] != nil || b.shared(name) {
 		return
 	}
 	b.write("func (%s) %s", receiver, d.Name.Name)
-	b.fails(d.Name.Name, b.types(b.there, d.Type.Params), b.types(b.there, d.Type.Results))
+	b.writeFailingStub(d.Name.Name, b.types(b.linux, d.Type.Params), b.types(b.linux, d.Type.Results))
 }
 
 // function writes one that is in package syscall, too, or that fails: with an error if it returns one, else
 // it ends the program.
-func (b *borrower) function(d *ast.FuncDecl) {
+func (b *stubWriter) function(d *ast.FuncDecl) {
 	name := d.Name.Name
-	parameters, results := b.types(b.there, d.Type.Params), b.types(b.there, d.Type.Results)
+	parameters, results := b.types(b.linux, d.Type.Params), b.types(b.linux, d.Type.Results)
 	b.write("func %s", name)
 	if !b.delegates(name, parameters, results) {
-		b.fails(name, parameters, results)
+		b.writeFailingStub(name, parameters, results)
 		return
 	}
-	declared, passed := numbered(parameters)
+	declared, passed := namedParams(parameters)
 	back := "return "
 	if len(results) == 0 {
 		back = ""
@@ -128,8 +128,8 @@ func (b *borrower) function(d *ast.FuncDecl) {
 	b.write("(%s) (%s) { %ssyscall.%s(%s) }\n", declared, strings.Join(results, ", "), back, name, passed)
 }
 
-// numbered are parameters with names, and these names.
-func numbered(parameters []string) (declared, passed string) {
+// namedParams are parameters with names, and these names.
+func namedParams(parameters []string) (declared, passed string) {
 	for i, t := range parameters {
 		declared += fmt.Sprintf("p%d %s, ", i, t)
 		passed += fmt.Sprintf("p%d, ", i)
@@ -137,9 +137,9 @@ func numbered(parameters []string) (declared, passed string) {
 	return strings.TrimSuffix(declared, ", "), strings.TrimSuffix(passed, ", ")
 }
 
-// fails writes parameters, results and body of a function that is not there.
-func (b *borrower) fails(name string, parameters, results []string) {
-	declared, _ := numbered(parameters)
+// writeFailingStub writes parameters, results and body of a function that is not there.
+func (b *stubWriter) writeFailingStub(name string, parameters, results []string) {
+	declared, _ := namedParams(parameters)
 	last := len(results) - 1
 	lacks := "WorldLacks"
 	if b.syscalls != nil {
@@ -156,7 +156,7 @@ func (b *borrower) fails(name string, parameters, results []string) {
 }
 
 // delegates tells whether package syscall has the same function.
-func (b *borrower) delegates(name string, parameters, results []string) bool {
+func (b *stubWriter) delegates(name string, parameters, results []string) bool {
 	if b.syscalls == nil {
 		return false
 	}
@@ -170,7 +170,7 @@ func (b *borrower) delegates(name string, parameters, results []string) bool {
 	}
 	for _, t := range types {
 		t = strings.TrimLeft(t, "*[]")
-		if strings.HasPrefix(t, "...") || b.there.names[t] != nil && !b.shared(t) {
+		if strings.HasPrefix(t, "...") || b.linux.names[t] != nil && !b.shared(t) {
 			return false
 		}
 	}
@@ -178,7 +178,7 @@ func (b *borrower) delegates(name string, parameters, results []string) bool {
 }
 
 // types are those of parameters or results.
-func (b *borrower) types(of *source, fields *ast.FieldList) (types []string) {
+func (b *stubWriter) types(of *source, fields *ast.FieldList) (types []string) {
 	if fields != nil {
 		for _, f := range fields.List {
 			t := strings.TrimPrefix(b.print(of, f.Type), "syscall.")
@@ -188,9 +188,11 @@ func (b *borrower) types(of *source, fields *ast.FieldList) (types []string) {
 	return types
 }
 
-func (b *borrower) write(format string, arguments ...any) { fmt.Fprintf(&b.text, format, arguments...) }
+func (b *stubWriter) write(format string, arguments ...any) {
+	fmt.Fprintf(&b.text, format, arguments...)
+}
 
-func (b *borrower) print(of *source, node ast.Node) string {
+func (b *stubWriter) print(of *source, node ast.Node) string {
 	var text bytes.Buffer
 	_ = printer.Fprint(&text, of.files, node) // it was parsed
 	return text.String()

@@ -21,7 +21,7 @@ import (
 // A package of another module that does not compile is built as for Linux, if that helps: most of them know
 // no WebAssembly, and need nothing but a file that says so.
 func Build(ctx context.Context, arguments ...string) (string, error) {
-	return construct(ctx, "build", arguments)
+	return runBuild(ctx, "build", arguments)
 }
 
 // Command is the first go build that Build would run with these arguments. Build also mends what does not compile.
@@ -30,68 +30,68 @@ func Command(ctx context.Context, arguments ...string) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := b.survey(ctx); err != nil {
+	if err := b.loadPackages(ctx); err != nil {
 		return nil, err
 	}
 	return b.command(ctx, "build")
 }
 
-// prepared is what a build begins with.
-type prepared struct {
+// builder is what a build begins with.
+type builder struct {
 	g           *goroot
 	cache       string
-	known       string              // the file of ported
+	portedFile  string              // the file of ported
 	ported      map[string][]string // packages by their module
 	interrupted []string            // other modules
-	given       []string            // arguments for the go command
+	args        []string            // arguments for the go command
 	native      []string            // those for a go build for this machine
-	packages    []listed
+	packages    []listedPackage
 	points      string // their overlay
 }
 
-func prepare(ctx context.Context, name string, arguments []string) (*prepared, error) {
-	dirs, arguments := split("C", arguments)
+func prepare(ctx context.Context, name string, arguments []string) (*builder, error) {
+	dirs, arguments := cutFlag("C", arguments)
 	if len(dirs) > 1 {
 		return nil, errors.New("compile: -C is given more than once")
 	}
-	g, err := find(ctx, strings.Join(dirs, ""))
+	g, err := findGoroot(ctx, strings.Join(dirs, ""))
 	if err != nil {
 		return nil, err
 	}
-	if files, _ := split("modfile", arguments); len(files) > 0 {
+	if files, _ := cutFlag("modfile", arguments); len(files) > 0 {
 		g.modfile = absolute(g.dir, files[len(files)-1])
 	}
-	cache := cacheFolder()
-	if err := errors.Join(os.MkdirAll(cache, 0o755), g.leaveModules(cache), g.read(ctx)); err != nil {
+	cache := cacheDir()
+	if err := errors.Join(os.MkdirAll(cache, 0o755), g.linkOutOfModCache(cache), g.read(ctx)); err != nil {
 		return nil, err
 	}
-	race, arguments := raced(arguments)
+	race, arguments := cutRaceFlag(arguments)
 	if race {
 		if g.compiler, err = g.raceCompiler(ctx, cache); err != nil {
 			return nil, err
 		}
 	}
-	_, native := split("interrupt", arguments)
+	_, native := cutFlag("interrupt", arguments)
 	arguments, err = g.readOverlays(cache, arguments)
 	if err != nil {
 		return nil, err
 	}
-	b := &prepared{g: g, cache: cache, known: g.known(cache), ported: map[string][]string{}, native: native}
-	if text, err := os.ReadFile(b.known); err == nil && json.Unmarshal(text, &b.ported) != nil {
+	b := &builder{g: g, cache: cache, portedFile: g.portedFile(cache), ported: map[string][]string{}, native: native}
+	if text, err := os.ReadFile(b.portedFile); err == nil && json.Unmarshal(text, &b.ported) != nil {
 		b.ported = map[string][]string{}
 	}
-	b.interrupted, b.given = split("interrupt", arguments)
+	b.interrupted, b.args = cutFlag("interrupt", arguments)
 	g.tests, g.ported = name == "test", map[string]string{}
 	return b, nil
 }
 
-func construct(ctx context.Context, name string, arguments []string) (string, error) {
+func runBuild(ctx context.Context, name string, arguments []string) (string, error) {
 	b, err := prepare(ctx, name, arguments)
 	if err != nil {
 		return "", err
 	}
 	for {
-		if err := b.survey(ctx); err != nil {
+		if err := b.loadPackages(ctx); err != nil {
 			return "", err
 		}
 		cmd, err := b.command(ctx, name)
@@ -101,73 +101,73 @@ func construct(ctx context.Context, name string, arguments []string) (string, er
 		out, failed := cmd.CombinedOutput()
 		if failed == nil {
 			text, err := json.Marshal(b.ported)
-			return string(out), errors.Join(err, writeWhole(b.known, text))
+			return string(out), errors.Join(err, writeAtomic(b.portedFile, text))
 		}
 		if ctx.Err() != nil {
 			return "", fmt.Errorf("compile: %w", ctx.Err())
 		}
-		said := b.g.original(string(out), b.points)
-		list := b.g.look(b.g.obstacles(said), b.packages)
+		goOutput := b.g.restorePositions(string(out), b.points)
+		list := b.g.annotateFailures(b.g.failedPackages(goOutput), b.packages)
 		if more, err := b.port(list); err != nil {
 			return "", err
 		} else if !more {
-			return "", cmp.Or(titled(said), b.natively(ctx, list, said), explain(list, said, failed))
+			return "", cmp.Or(environmentError(goOutput), b.nativeBuildError(ctx, list, goOutput), explain(list, goOutput, failed))
 		}
 	}
 }
 
-func (b *prepared) command(ctx context.Context, name string) (*exec.Cmd, error) {
-	return b.g.command(ctx, name, b.cache, b.ported, append([]string{"-overlay", b.points, "-tags", strings.Join(lighter(b.packages), ",")}, b.given...))
+func (b *builder) command(ctx context.Context, name string) (*exec.Cmd, error) {
+	return b.g.command(ctx, name, b.cache, b.ported, append([]string{"-overlay", b.points, "-tags", strings.Join(sizeTags(b.packages), ",")}, b.args...))
 }
 
-// survey lists the packages of the program, and writes their points. It lists again after each change that needs no compiler
+// loadPackages lists the packages of the program, and writes their points. It lists again after each change that needs no compiler
 // to be found: a module that needs a copy, or a package that has no file for this system.
-func (b *prepared) survey(ctx context.Context) (err error) {
+func (b *builder) loadPackages(ctx context.Context) (err error) {
 	for more := true; more; {
-		if b.packages, err = b.g.list(ctx, b.cache, b.ported, b.given); err != nil {
+		if b.packages, err = b.g.list(ctx, b.cache, b.ported, b.args); err != nil {
 			return err
 		}
-		more = b.g.learn(b.packages, b.ported)
+		more = b.g.recordModules(b.packages, b.ported)
 		if len(b.g.copies) == 0 && slices.ContainsFunc(b.packages, missing) { // with copies the go command would search the proxy for it
-			if err := b.natively(ctx, nil, ""); err != nil {
+			if err := b.nativeBuildError(ctx, nil, ""); err != nil {
 				return err
 			}
 		}
 		if more {
 			continue
 		}
-		var empty []obstacle
+		var empty []failedPackage
 		for i := range b.packages {
 			if p := &b.packages[i]; p.Error != nil {
-				empty = append(empty, b.g.obstacles(p.ImportPath+": "+p.Error.Err)...)
+				empty = append(empty, b.g.failedPackages(p.ImportPath+": "+p.Error.Err)...)
 			}
 		}
 		if more, err = b.port(empty); err != nil {
 			return err
 		}
 	}
-	b.points, err = b.g.points(b.cache, b.packages, b.interrupted, b.given)
+	b.points, err = b.g.points(b.cache, b.packages, b.interrupted, b.args)
 	return err
 }
 
 // port has packages be built as for Linux. It is false if all of them are.
-func (b *prepared) port(list []obstacle) (more bool, err error) {
+func (b *builder) port(list []failedPackage) (more bool, err error) {
 	for _, o := range list {
-		if o.module == sysPath && o.folder == "unix" { // it has all of Linux that can be compiled
+		if o.module == sysPath && o.dir == "unix" { // it has all of Linux that can be compiled
 			continue
 		}
 		if o.module != "" {
-			if !slices.Contains(b.ported[o.module], o.folder) {
-				b.ported[o.module], more = append(b.ported[o.module], o.folder), true
+			if !slices.Contains(b.ported[o.module], o.dir) {
+				b.ported[o.module], more = append(b.ported[o.module], o.dir), true
 				slices.Sort(b.ported[o.module])
 			}
 			continue
 		}
-		i := slices.IndexFunc(b.packages, func(p listed) bool { return p.ImportPath == strings.TrimSuffix(o.path, "_test") })
+		i := slices.IndexFunc(b.packages, func(p listedPackage) bool { return p.ImportPath == strings.TrimSuffix(o.path, "_test") })
 		if i < 0 || b.packages[i].Standard {
 			continue
 		}
-		changed, err := b.g.portOwn(b.cache, b.packages[i].Dir)
+		changed, err := b.g.portMain(b.cache, b.packages[i].Dir)
 		if err != nil {
 			return false, err
 		}
@@ -176,8 +176,8 @@ func (b *prepared) port(list []obstacle) (more bool, err error) {
 	return more, nil
 }
 
-// known is where the packages are written down that have to be built as for Linux in this module.
-func (g *goroot) known(cache string) string {
+// portedFile is where the packages are written down that have to be built as for Linux in this module.
+func (g *goroot) portedFile(cache string) string {
 	text, _ := os.ReadFile(g.Mod) // without one there are no other modules
 	return filepath.Join(cache, "ported-"+digest(g.Version, g.Mod, g.work, string(text))+".json")
 }

@@ -20,51 +20,51 @@ import (
 // Tag is the build tag of programs that are compiled for a simulation.
 const Tag = "netsim"
 
-// zones has Go put the time zones into the program: a simulated machine has no files of them.
-const zones = "timetzdata"
+// tzdataTag has Go put the time zones into the program: a simulated machine has no files of them.
+const tzdataTag = "timetzdata"
 
 // Program compiles a package and returns its WebAssembly. The package and the flags
 // are those of go build, which runs in the current directory, or in that of a flag -C.
 func Program(ctx context.Context, pkg string, flags ...string) ([]byte, error) {
-	return compiled(ctx, "build", pkg, flags)
+	return compileCached(ctx, "build", pkg, flags)
 }
 
 // Tests compiles the tests of a package, as go test -c does, and returns their WebAssembly. The flags are those of go build.
 func Tests(ctx context.Context, pkg string, flags ...string) ([]byte, error) {
-	return compiled(ctx, "test", pkg, flags)
+	return compileCached(ctx, "test", pkg, flags)
 }
 
-// compiled gives go build the program of the last time as its output file. If nothing has changed, go build does not link.
-func compiled(ctx context.Context, name, pkg string, flags []string) ([]byte, error) {
+// compileCached gives go build the program of the last time as its output file. If nothing has changed, go build does not link.
+func compileCached(ctx context.Context, name, pkg string, flags []string) ([]byte, error) {
 	dir, err := os.MkdirTemp("", "netsim-")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	here, _ := os.Getwd() // without it more programs share a file
-	wasm, kept := filepath.Join(dir, "program.wasm"), filepath.Join(cacheFolder(), "programs", digest(here, name, pkg, flags)+".wasm")
+	wasm, kept := filepath.Join(dir, "program.wasm"), filepath.Join(cacheDir(), "programs", digest(here, name, pkg, flags)+".wasm")
 	last, err := os.ReadFile(kept)
 	if err == nil {
 		if err := os.WriteFile(wasm, last, 0o600); err != nil {
 			return nil, err
 		}
 	}
-	said, err := construct(ctx, name, append(append([]string{"-o", wasm}, flags...), pkg))
+	goOutput, err := runBuild(ctx, name, append(append([]string{"-o", wasm}, flags...), pkg))
 	if err != nil {
 		return nil, err
 	}
-	if strings.Contains(said, "[no test files]") { // the output file is as it was
+	if strings.Contains(goOutput, "[no test files]") { // the output file is as it was
 		return nil, fmt.Errorf("compile: %s has no tests", pkg)
 	}
 	program, err := os.ReadFile(wasm)
 	if err == nil && !bytes.Equal(program, last) {
-		keep(kept, program)
+		cacheProgram(kept, program)
 	}
 	return program, err
 }
 
-// keep writes a program for the next build, and removes those of other weeks. A failure costs that build a link.
-func keep(name string, program []byte) {
+// cacheProgram writes a program for the next build, and removes those of other weeks. A failure costs that build a link.
+func cacheProgram(name string, program []byte) {
 	dir := filepath.Dir(name)
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
@@ -73,12 +73,12 @@ func keep(name string, program []byte) {
 		}
 	}
 	if os.MkdirAll(dir, 0o755) == nil {
-		_ = writeWhole(name, program)
+		_ = writeAtomic(name, program)
 	}
 }
 
-// cacheFolder holds all that builds write.
-func cacheFolder() string {
+// cacheDir holds all that builds write.
+func cacheDir() string {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = os.TempDir()
@@ -107,8 +107,8 @@ func (g *goroot) tool(ctx context.Context, arguments ...string) *exec.Cmd {
 // command is one of the go command, such as build, with the overlay and with the arguments of go build.
 func (g *goroot) command(ctx context.Context, name, cache string, ported map[string][]string, arguments []string) (*exec.Cmd, error) {
 	var err error
-	if g.library == "" {
-		if g.library, err = g.write(cache); err != nil {
+	if g.stdOverlay == "" {
+		if g.stdOverlay, err = g.write(cache); err != nil {
 			return nil, err
 		}
 	}
@@ -117,16 +117,16 @@ func (g *goroot) command(ctx context.Context, name, cache string, ported map[str
 		return nil, err
 	}
 	if modules != nil {
-		_, arguments = split("mod", arguments)
-		_, arguments = split("modfile", arguments)
+		_, arguments = cutFlag("mod", arguments)
+		_, arguments = cutFlag("modfile", arguments)
 	}
-	tags, arguments := split("tags", append(modules, arguments...))
-	others, arguments := split("overlay", arguments)
-	overlay, err := join(cache, append(others, g.library))
+	tags, arguments := cutFlag("tags", append(modules, arguments...))
+	others, arguments := cutFlag("overlay", arguments)
+	overlay, err := mergeOverlays(cache, append(others, g.stdOverlay))
 	if err != nil {
 		return nil, err
 	}
-	tags = append(strings.Fields(strings.Join(tags, " ")), Tag, zones)
+	tags = append(strings.Fields(strings.Join(tags, " ")), Tag, tzdataTag)
 	flags := []string{name, "-overlay", overlay, "-trimpath", "-pgo=off"} // with a profile no compiled package is shared
 	switch {
 	case name == "test":
@@ -147,9 +147,9 @@ func (g *goroot) command(ctx context.Context, name, cache string, ported map[str
 	return cmd, nil
 }
 
-// split takes a flag out of the arguments of go build: of several, only the last one would
+// cutFlag takes a flag out of the arguments of go build: of several, only the last one would
 // count. It returns all values, and the other arguments.
-func split(flag string, arguments []string) (values, others []string) {
+func cutFlag(flag string, arguments []string) (values, others []string) {
 	for i := 0; i < len(arguments); i++ {
 		name, value, given := strings.Cut(strings.TrimLeft(arguments[i], "-"), "=")
 		if !strings.HasPrefix(arguments[i], "-") || name != flag {
@@ -165,9 +165,9 @@ func split(flag string, arguments []string) (values, others []string) {
 	return values, others
 }
 
-// find asks the go command of PATH where its standard library is: the one of the
+// findGoroot asks the go command of PATH where its standard library is: the one of the
 // toolchain that builds the module in a directory. "" is the current one.
-func find(ctx context.Context, dir string) (*goroot, error) {
+func findGoroot(ctx context.Context, dir string) (*goroot, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
@@ -187,16 +187,16 @@ func find(ctx context.Context, dir string) (*goroot, error) {
 		env.GOWORK = ""
 	}
 	version, _, _ := strings.Cut(env.GOVERSION, " ") // experiments follow
-	return &goroot{Root: env.GOROOT, Version: version, Mod: env.GOMOD, work: env.GOWORK, dir: dir, modules: env.GOMODCACHE}, nil
+	return &goroot{Root: env.GOROOT, Version: version, Mod: env.GOMOD, work: env.GOWORK, dir: dir, modCache: env.GOMODCACHE}, nil
 }
 
 // output is what a go command prints. Its error has the words of the go command.
 func output(cmd *exec.Cmd) ([]byte, error) {
-	var said strings.Builder
-	cmd.Stderr = &said
+	var goOutput strings.Builder
+	cmd.Stderr = &goOutput
 	out, err := cmd.Output()
 	if err != nil {
-		return out, cmp.Or(titled(said.String()), fmt.Errorf("compile: go %s: %w\n%s", cmd.Args[1], err, strings.TrimSpace(said.String())))
+		return out, cmp.Or(environmentError(goOutput.String()), fmt.Errorf("compile: go %s: %w\n%s", cmd.Args[1], err, strings.TrimSpace(goOutput.String())))
 	}
 	return out, nil
 }

@@ -15,7 +15,7 @@ import (
 
 // TestInstalledGo is what a new version of Go fails first.
 func TestInstalledGo(t *testing.T) {
-	installed, err := find(context.Background(), "")
+	installed, err := findGoroot(context.Background(), "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestFlagsOfUsers(t *testing.T) {
 		{"-tags a,b ./cmd", "a,b", "./cmd"},
 		{"-v --tags=a ./tags -tags b", "a b", "-v ./tags"},
 	} {
-		tags, others := split("tags", strings.Fields(test.arguments))
+		tags, others := cutFlag("tags", strings.Fields(test.arguments))
 		if !slices.Equal(tags, strings.Fields(test.tags)) || !slices.Equal(others, strings.Fields(test.others)) {
 			t.Errorf("%s: tags %q, others %q", test.arguments, tags, others)
 		}
@@ -100,14 +100,14 @@ func TestJoinedOverlays(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	joined, err := join(dir, lists[:2])
+	joined, err := mergeOverlays(dir, lists[:2])
 	if err != nil {
 		t.Fatal(err)
 	}
 	if text, err := os.ReadFile(joined); err != nil || strings.Join(strings.Fields(string(text)), "") != `{"Replace":{"/a.go":"1","/b.go":""}}` {
 		t.Errorf("%s %v", text, err)
 	}
-	if _, err := join(dir, lists); err == nil || !strings.Contains(err.Error(), lists[2]+" replaces /a.go") {
+	if _, err := mergeOverlays(dir, lists); err == nil || !strings.Contains(err.Error(), lists[2]+" replaces /a.go") {
 		t.Errorf("a file that is replaced twice: %v", err)
 	}
 }
@@ -163,8 +163,8 @@ func TestSecondBuild(t *testing.T) {
 
 func TestLighter(t *testing.T) {
 	codec := []string{"fmt", "github.com/ugorji/go/codec"}
-	gin, other := listed{ImportPath: "github.com/gin-gonic/gin/render", Imports: codec}, listed{ImportPath: "other", Imports: codec}
-	if lighter([]listed{gin}) == nil || lighter([]listed{gin, other}) != nil || lighter([]listed{other, gin}) != nil || lighter([]listed{{ImportPath: "other"}}) != nil {
+	gin, other := listedPackage{ImportPath: "github.com/gin-gonic/gin/render", Imports: codec}, listedPackage{ImportPath: "other", Imports: codec}
+	if sizeTags([]listedPackage{gin}) == nil || sizeTags([]listedPackage{gin, other}) != nil || sizeTags([]listedPackage{other, gin}) != nil || sizeTags([]listedPackage{{ImportPath: "other"}}) != nil {
 		t.Error("the tags are for programs in which only Gin imports the library")
 	}
 }

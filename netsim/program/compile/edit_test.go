@@ -164,14 +164,14 @@ func TestChangesHaveDistinctDescriptions(t *testing.T) {
 
 func TestChangesOfModule(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"shop.go": sample})
-	h := helped{changes: because("it works", "shop.go", declaration("small").value().replace("5"), declaration("large").value().replace("6"))}
+	h := modulePatch{changes: because("it works", "shop.go", declaration("small").value().replace("5"), declaration("large").value().replace("6"))}
 	files, err := h.content(dir)
 	if err != nil || !strings.Contains(string(files["shop.go"]), "small = 5\n\tlarge = 6") {
 		t.Errorf("two changes of one file: error %v, got:\n%s", err, files["shop.go"])
 	}
 	h.changes = because("it works", "shop.go", declaration("medium").remove())
-	if _, err := h.content(dir); !errors.Is(err, errUnfit) {
-		t.Errorf("a change for another version: got error %v, want %v", err, errUnfit)
+	if _, err := h.content(dir); !errors.Is(err, errPatchMismatch) {
+		t.Errorf("a change for another version: got error %v, want %v", err, errPatchMismatch)
 	}
 }
 

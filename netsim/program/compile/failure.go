@@ -14,31 +14,31 @@ import (
 	"strings"
 )
 
-// obstacle is a package that does not compile.
-type obstacle struct {
-	path, why      string
-	module, folder string // "": it is of the module that is built
-	importer       string // "": not known
+// failedPackage is a package that does not compile.
+type failedPackage struct {
+	path, why   string
+	module, dir string // "": it is of the module that is built
+	importer    string // "": not known
 }
 
 var (
-	header   = regexp.MustCompile(`^# (\S+)`)
-	mistake  = regexp.MustCompile(`^(\S.*?\.(?:go|s)):\d+(?::\d+)?: (.*)`)
-	excluded = regexp.MustCompile(`(\S+): build constraints exclude all Go files in (.+)$`)
-	position = regexp.MustCompile(`(?m)(?:^[^\t\n:]*?|\S*)((?:points|ported)-[0-9a-f]+\.go):(\d+)(?::(\d+))?`)
+	header    = regexp.MustCompile(`^# (\S+)`)
+	errorLine = regexp.MustCompile(`^(\S.*?\.(?:go|s)):\d+(?::\d+)?: (.*)`)
+	excluded  = regexp.MustCompile(`(\S+): build constraints exclude all Go files in (.+)$`)
+	position  = regexp.MustCompile(`(?m)(?:^[^\t\n:]*?|\S*)((?:points|ported)-[0-9a-f]+\.go):(\d+)(?::(\d+))?`)
 )
 
-// original has what go build says be about the files of the module, and not about those that take their place.
-func (g *goroot) original(said, overlay string) string {
+// restorePositions has what go build says be about the files of the module, and not about those that take their place.
+func (g *goroot) restorePositions(goOutput, overlay string) string {
 	replaced, err := replacements(g.dir, []string{overlay})
 	if err != nil {
-		return said
+		return goOutput
 	}
 	names := map[string]string{}
 	for name, by := range replaced {
 		names[filepath.Base(by)] = name
 	}
-	return position.ReplaceAllStringFunc(said, func(at string) string {
+	return position.ReplaceAllStringFunc(goOutput, func(at string) string {
 		m := position.FindStringSubmatch(at)
 		name, found := names[m[1]]
 		if !found {
@@ -71,28 +71,28 @@ func columnWithoutPoints(file, line, column string) int {
 	return len(strings.NewReplacer(point, "", pointImport, "").Replace(lines[l-1][:c-1])) + 1
 }
 
-// obstacles are the packages that go build names, the first complaint of each.
-func (g *goroot) obstacles(output string) (list []obstacle) {
+// failedPackages are the packages that go build names, the first complaint of each.
+func (g *goroot) failedPackages(output string) (list []failedPackage) {
 	path := ""
 	for line := range strings.Lines(output) {
 		line = strings.TrimRight(line, "\r\n")
 		if m := header.FindStringSubmatch(line); m != nil {
 			path = m[1]
-		} else if m := mistake.FindStringSubmatch(line); m != nil && path != "" {
-			o := obstacle{path: path, why: m[2]}
-			o.module, o.folder = g.place(filepath.Dir(m[1]))
+		} else if m := errorLine.FindStringSubmatch(line); m != nil && path != "" {
+			o := failedPackage{path: path, why: m[2]}
+			o.module, o.dir = g.locateDir(filepath.Dir(m[1]))
 			list, path = append(list, o), ""
 		} else if m := excluded.FindStringSubmatch(line); m != nil {
-			o := obstacle{path: m[1], why: "it has nothing for this system"}
-			o.module, o.folder = g.place(m[2])
+			o := failedPackage{path: m[1], why: "it has nothing for this system"}
+			o.module, o.dir = g.locateDir(m[2])
 			list = append(list, o)
 		}
 	}
 	return list
 }
 
-// look adds who imports the packages, and those that lack what another one asks of them.
-func (g *goroot) look(list []obstacle, packages []listed) []obstacle {
+// annotateFailures adds who imports the packages, and those that lack what another one asks of them.
+func (g *goroot) annotateFailures(list []failedPackage, packages []listedPackage) []failedPackage {
 	for k := range packages {
 		p := &packages[k]
 		for i := range list {
@@ -100,16 +100,16 @@ func (g *goroot) look(list []obstacle, packages []listed) []obstacle {
 				list[i].importer = p.ImportPath
 			}
 			if !p.Standard && strings.HasPrefix(list[i].why, "undefined: "+p.Name+".") {
-				module, folder := g.place(p.Dir)
-				list = append(list, obstacle{path: p.ImportPath, why: list[i].why, module: module, folder: folder})
+				module, folder := g.locateDir(p.Dir)
+				list = append(list, failedPackage{path: p.ImportPath, why: list[i].why, module: module, dir: folder})
 			}
 		}
 	}
 	return list
 }
 
-// titles are for errors of the go command that are not the program's.
-var titles = []struct {
+// environmentErrors are for errors of the go command that are not the program's.
+var environmentErrors = []struct {
 	line  *regexp.Regexp
 	title string
 }{
@@ -120,10 +120,10 @@ var titles = []struct {
 	},
 }
 
-// titled is the error for the first such line in what the go command has said; nil if there is none.
-func titled(said string) error {
-	for _, t := range titles {
-		if line := t.line.FindString(said); line != "" {
+// environmentError is the error for the first such line in what the go command has said; nil if there is none.
+func environmentError(goOutput string) error {
+	for _, t := range environmentErrors {
+		if line := t.line.FindString(goOutput); line != "" {
 			return fmt.Errorf("compile: %s: %s", t.title, strings.TrimPrefix(strings.TrimSpace(line), "go: "))
 		}
 	}
@@ -131,21 +131,21 @@ func titled(said string) error {
 }
 
 var (
-	unembedded = regexp.MustCompile(`pattern (?:all:)?(\S+): (no matching files found|cannot embed directory \S+ contains no embeddable files)`)
+	embedError = regexp.MustCompile(`pattern (?:all:)?(\S+): (no matching files found|cannot embed directory \S+ contains no embeddable files)`)
 	downloads  = regexp.MustCompile(`(?m)^go: downloading .*\n`)
 )
 
-// natively is the error of go build for this machine; nil if that builds what failed. It compiles only the packages that are in
+// nativeBuildError is the error of go build for this machine; nil if that builds what failed. It compiles only the packages that are in
 // the way, if it knows them. A package that has no files for this machine is no such error: it is for other systems, or for cgo.
-func (b *prepared) natively(ctx context.Context, list []obstacle, said string) error {
-	if strings.Contains(said, oneMain) || strings.Contains(said, "# "+bundlePath) {
+func (b *builder) nativeBuildError(ctx context.Context, list []failedPackage, goOutput string) error {
+	if strings.Contains(goOutput, oneMain) || strings.Contains(goOutput, "# "+bundlePath) {
 		return nil
 	}
-	_, arguments := split("o", b.native)
-	if len(list) > 0 && !b.g.tests && !unembedded.MatchString(said) && list[0].path != "command-line-arguments" {
+	_, arguments := cutFlag("o", b.native)
+	if len(list) > 0 && !b.g.tests && !embedError.MatchString(goOutput) && list[0].path != "command-line-arguments" {
 		arguments = nil
 		for _, flag := range []string{"tags", "overlay", "mod", "modfile"} {
-			values, _ := split(flag, b.native)
+			values, _ := cutFlag(flag, b.native)
 			for _, value := range values {
 				arguments = append(arguments, "-"+flag+"="+value)
 			}
@@ -160,7 +160,7 @@ func (b *prepared) natively(ctx context.Context, list []obstacle, said string) e
 	}
 	out, err := b.g.tool(ctx, append(command, arguments...)...).CombinedOutput()
 	words := strings.TrimSpace(downloads.ReplaceAllString(string(out), ""))
-	m := unembedded.FindStringSubmatch(words)
+	m := embedError.FindStringSubmatch(words)
 	if err == nil || ctx.Err() != nil || m == nil && strings.Contains(words, noFiles) && !slices.ContainsFunc(b.packages, missing) {
 		return nil
 	}
@@ -170,11 +170,11 @@ func (b *prepared) natively(ctx context.Context, list []obstacle, said string) e
 	if i := slices.IndexFunc(b.packages, b.g.ungenerated); i >= 0 {
 		words += "\n" + b.packages[i].ImportPath + " is a missing folder of this module: it may have to be generated first"
 	}
-	return cmp.Or(titled(words), fmt.Errorf("compile: it does not build, and go %s fails as well:\n%s", command[0], words))
+	return cmp.Or(environmentError(words), fmt.Errorf("compile: it does not build, and go %s fails as well:\n%s", command[0], words))
 }
 
 // ungenerated tells whether a package is missing in a module that is built.
-func (g *goroot) ungenerated(p listed) bool {
+func (g *goroot) ungenerated(p listedPackage) bool {
 	for _, m := range g.used {
 		if m.Main && missing(p) && strings.HasPrefix(p.ImportPath, m.Path+"/") {
 			return true
@@ -185,14 +185,14 @@ func (g *goroot) ungenerated(p listed) bool {
 
 // explain is the error of a build that failed: one line about the first package of another module that is in
 // the way, or all that go says.
-func explain(list []obstacle, output string, failed error) error {
+func explain(list []failedPackage, output string, failed error) error {
 	for _, o := range list {
 		if o.module != "" {
 			importer := ""
 			if o.importer != "" {
 				importer = ", which " + o.importer + " imports,"
 			}
-			const advice = "do without it in a file with //go:build " + Tag + ", or mend it in " + ownFolder
+			const advice = "do without it in a file with //go:build " + Tag + ", or mend it in " + userFilesDir
 			return fmt.Errorf("compile: %s%s does not build for a simulated machine: %s; %s/%s", o.path, importer, o.why, advice, o.path)
 		}
 	}

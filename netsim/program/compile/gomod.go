@@ -17,9 +17,9 @@ import (
 	"strings"
 )
 
-// ownFolder holds files that users add to modules, beside their go.mod: _netsim/github.com/some/lib/dir/file.go
+// userFilesDir holds files that users add to modules, beside their go.mod: _netsim/github.com/some/lib/dir/file.go
 // is a file of github.com/some/lib, or takes the place of one. Go ignores folders with such a name.
-const ownFolder = "_netsim"
+const userFilesDir = "_netsim"
 
 // gomod is what a go.mod says, as go mod edit -json prints it.
 type gomod struct {
@@ -32,17 +32,17 @@ type moduleVersion struct{ Path, Version string }
 
 // read reads the go.mod of the build, and what lies beside it. Outside of a module there is none.
 func (g *goroot) read(ctx context.Context) error {
-	g.own, g.used, g.renamed = map[string]map[string][]byte{}, map[string]*module{}, map[string]string{}
+	g.userFiles, g.used, g.renamed = map[string]map[string][]byte{}, map[string]*module{}, map[string]string{}
 	g.unreachable = map[moduleVersion]error{}
 	if info, err := os.Stat(g.Mod); err == nil && info.Mode().IsRegular() {
-		if err := decode(g.tool(ctx, "mod", "edit", "-json", cmp.Or(g.modfile, g.Mod)), &g.says); err != nil {
+		if err := decode(g.tool(ctx, "mod", "edit", "-json", cmp.Or(g.modfile, g.Mod)), &g.modInfo); err != nil {
 			return err
 		}
-		if err := g.readOwn(filepath.Join(filepath.Dir(g.Mod), ownFolder)); err != nil {
+		if err := g.readUserFiles(filepath.Join(filepath.Dir(g.Mod), userFilesDir)); err != nil {
 			return err
 		}
 	}
-	for _, r := range g.says.Replace {
+	for _, r := range g.modInfo.Replace {
 		if r.New.Version != "" {
 			g.renamed[r.New.Path] = r.Old.Path
 		}
@@ -52,12 +52,12 @@ func (g *goroot) read(ctx context.Context) error {
 	}
 	var work gomod
 	err := decode(g.tool(ctx, "work", "edit", "-json", g.work), &work)
-	g.says.Replace = work.Replace
+	g.modInfo.Replace = work.Replace
 	return err
 }
 
-// readOwn reads the files that users add, by module.
-func (g *goroot) readOwn(root string) error {
+// readUserFiles reads the files that users add, by module.
+func (g *goroot) readUserFiles(root string) error {
 	if _, err := os.Stat(root); err != nil {
 		return nil //nolint:nilerr // nearly nobody has any
 	}
@@ -71,26 +71,26 @@ func (g *goroot) readOwn(root string) error {
 		}
 		below = filepath.ToSlash(below)
 		module := ""
-		for _, r := range g.says.Require {
+		for _, r := range g.modInfo.Require {
 			if strings.HasPrefix(below, r.Path+"/") && len(r.Path) > len(module) {
 				module = r.Path
 			}
 		}
 		if module == "" {
-			return fmt.Errorf("compile: %s/%s is for no module that go.mod requires", ownFolder, below)
+			return fmt.Errorf("compile: %s/%s is for no module that go.mod requires", userFilesDir, below)
 		}
-		if g.own[module] == nil {
-			g.own[module] = map[string][]byte{}
+		if g.userFiles[module] == nil {
+			g.userFiles[module] = map[string][]byte{}
 		}
-		g.own[module][strings.TrimPrefix(below, module+"/")], err = os.ReadFile(name)
+		g.userFiles[module][strings.TrimPrefix(below, module+"/")], err = os.ReadFile(name)
 		return err
 	})
 }
 
 // readOverlays takes the files of other modules out of the overlays in the arguments, for Go replaces none in its module
-// cache. They are added like those of ownFolder.
+// cache. They are added like those of userFilesDir.
 func (g *goroot) readOverlays(cache string, arguments []string) ([]string, error) {
-	lists, others := split("overlay", arguments)
+	lists, others := cutFlag("overlay", arguments)
 	if len(lists) == 0 {
 		return arguments, nil
 	}
@@ -99,7 +99,7 @@ func (g *goroot) readOverlays(cache string, arguments []string) ([]string, error
 		return nil, err
 	}
 	for name, by := range replace {
-		if _, cached := within(g.modules, name); !cached {
+		if _, cached := within(g.modCache, name); !cached {
 			continue
 		}
 		text, err := os.ReadFile(by)
@@ -115,14 +115,14 @@ func (g *goroot) readOverlays(cache string, arguments []string) ([]string, error
 
 // add has a file of another module be another one in the copy of that module; false: it is no such file.
 func (g *goroot) add(name string, text []byte) bool {
-	module, folder := g.place(filepath.Dir(name))
+	module, folder := g.locateDir(filepath.Dir(name))
 	if module == "" {
 		return false
 	}
-	if g.own[module] == nil {
-		g.own[module] = map[string][]byte{}
+	if g.userFiles[module] == nil {
+		g.userFiles[module] = map[string][]byte{}
 	}
-	g.own[module][path.Join(folder, filepath.Base(name))] = text
+	g.userFiles[module][path.Join(folder, filepath.Base(name))] = text
 	return true
 }
 
@@ -143,7 +143,7 @@ func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[strin
 		folders[module] = dir
 	}
 	var edits []string
-	for _, r := range g.says.Replace {
+	for _, r := range g.modInfo.Replace {
 		if folders[r.Old.Path] != "" && r.Old.Version != "" { // one for a version would win
 			edits = append(edits, "-dropreplace="+r.Old.Path+"@"+r.Old.Version)
 		}
@@ -153,16 +153,16 @@ func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[strin
 	}
 	flags := []string{"-mod=readonly"}
 	if g.work != "" { // a workspace takes no -modfile
-		files[g.work], err = g.edited(ctx, cache, "work", g.work, edits)
+		files[g.work], err = g.editedCopy(ctx, cache, "work", g.work, edits)
 	} else {
 		for _, module := range slices.Sorted(maps.Keys(required)) {
 			edits = append(edits, "-require="+module+"@"+required[module])
 		}
-		if g.says.Go == "" { // the go command would write its own version, and change the language with that
+		if g.modInfo.Go == "" { // the go command would write its own version, and change the language with that
 			edits = append(edits, "-go=1.16")
 		}
 		flags = []string{"-mod=mod", "-modfile", ""}
-		flags[2], err = g.edited(ctx, cache, "mod", cmp.Or(g.modfile, g.Mod), edits)
+		flags[2], err = g.editedCopy(ctx, cache, "mod", cmp.Or(g.modfile, g.Mod), edits)
 	}
 	if err != nil {
 		return nil, err
@@ -171,8 +171,8 @@ func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[strin
 	return append(flags, "-overlay", overlay), err
 }
 
-// edited writes a go.mod with its go.sum, or a go.work, below dir, unless it is there. The kind is mod or work.
-func (g *goroot) edited(ctx context.Context, dir, kind, name string, edits []string) (string, error) {
+// editedCopy writes a go.mod with its go.sum, or a go.work, below dir, unless it is there. The kind is mod or work.
+func (g *goroot) editedCopy(ctx context.Context, dir, kind, name string, edits []string) (string, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return "", err
@@ -187,7 +187,7 @@ func (g *goroot) edited(ctx context.Context, dir, kind, name string, edits []str
 		return own, nil
 	}
 	fresh := fmt.Sprintf("%s.%x", own, rand.Uint64()) // another build may do the same now
-	if err := errors.Join(writeWhole(fresh, text), writeWhole(base+".sum", sums)); err != nil {
+	if err := errors.Join(writeAtomic(fresh, text), writeAtomic(base+".sum", sums)); err != nil {
 		return "", err
 	}
 	if _, err := output(g.tool(ctx, slices.Concat([]string{kind, "edit"}, edits, []string{fresh})...)); err != nil {

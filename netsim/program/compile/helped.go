@@ -10,24 +10,24 @@ import (
 // A helped module does not compile for WebAssembly as it is, or does something else there. Go
 // refuses to replace files in its module cache, so a copy with some more files, or with other
 // lines, takes its place in the build.
-type helped struct {
-	path    string
-	files   map[string]string // of modules, by where they go
-	changes []change          // of files below the module
-	only    string            // versions without this file need no help; "": all need it
-	linux   string            // a package that gets the names it has on Linux; "": none
-	ported  []string          // packages that are built as for Linux
-	plain   bool              // it does without its assembly, and the Go files of the same names, which are for callers there
-	own     map[string][]byte // files that users add
-	pinned  string            // the version that takes the place of older ones; "": none
-	parts   []helped          // files and changes that are left out where they do not fit
+type modulePatch struct {
+	path       string
+	files      map[string]string // of modules, by where they go
+	changes    []change          // of files below the module
+	requires   string            // versions without this file need no help; "": all need it
+	linux      string            // a package that gets the names it has on Linux; "": none
+	ported     []string          // packages that are built as for Linux
+	noAssembly bool              // it does without its assembly, and the Go files of the same names, which are for callers there
+	userFiles  map[string][]byte // files that users add
+	pinned     string            // the version that takes the place of older ones; "": none
+	parts      []modulePatch     // files and changes that are left out where they do not fit
 }
 
 // CheapHashes is an environment variable of a simulated process. If it is not empty, golang.org/x/crypto makes new bcrypt hashes
 // with the lowest cost, and derives each Argon2 key only once. Stored hashes verify as before.
 const CheapHashes = "NETSIM_CHEAP_HASHES"
 
-var helpedModules = []helped{
+var modulePatches = []modulePatch{
 	{
 		path: "github.com/cockroachdb/pebble/v2",
 		files: map[string]string{
@@ -42,14 +42,14 @@ var helpedModules = []helped{
 		linux:  "unix",
 	},
 	{
-		path:  "go.etcd.io/bbolt",
-		files: map[string]string{"internal/common/world_wasm.go": "modules/bbolt.go.txt"},
-		only:  "internal/common",
+		path:     "go.etcd.io/bbolt",
+		files:    map[string]string{"internal/common/world_wasm.go": "modules/bbolt.go.txt"},
+		requires: "internal/common",
 	},
 	{
-		path:  "go.etcd.io/bbolt",
-		files: map[string]string{"world_wasm.go": "modules/bbolt-1.3.go.txt"},
-		only:  "bolt_386.go",
+		path:     "go.etcd.io/bbolt",
+		files:    map[string]string{"world_wasm.go": "modules/bbolt-1.3.go.txt"},
+		requires: "bolt_386.go",
 	},
 	{
 		path:    "github.com/coreos/go-systemd/v22",
@@ -57,8 +57,8 @@ var helpedModules = []helped{
 		changes: because("the package does not write to a journal", "journal/journal_unix.go", treatAs("wasip1", "windows")),
 	},
 	{
-		path: "github.com/gofrs/flock",
-		only: "flock_others.go",
+		path:     "github.com/gofrs/flock",
+		requires: "flock_others.go",
 		changes: slices.Concat(
 			because("files can be locked", "flock_unix.go", treatAs("wasip1", "openbsd")),
 			because("files can be locked", "flock_others.go", treatAs("wasip1", "unix"))),
@@ -69,7 +69,7 @@ var helpedModules = []helped{
 	{
 		path:  "github.com/dgraph-io/badger/v4",
 		files: map[string]string{"y/world_wasip1.go": "modules/badger.go.txt"},
-		parts: []helped{{changes: because("the value log, which is mapped at twice its size, fits into a process", "options.go",
+		parts: []modulePatch{{changes: because("the value log, which is mapped at twice its size, fits into a process", "options.go",
 			function("DefaultOptions").element("ValueLogFileSize").replace("1 << 24"))}},
 	},
 	{
@@ -85,7 +85,7 @@ var helpedModules = []helped{
 		changes: because("it works without routes, as on other systems that have none", "route_info_default.go", treatAs("wasip1", "js")),
 	},
 	// They compile, and use connections of their pools that the server has closed.
-	checksPool("github.com/go-sql-driver/mysql", "conncheck.go"),
+	poolCheckPatch("github.com/go-sql-driver/mysql", "conncheck.go"),
 	{
 		path:   "github.com/go-sql-driver/mysql",
 		ported: []string{"."},
@@ -93,11 +93,11 @@ var helpedModules = []helped{
 			function("connCheck").ifOn("syscall.ENOTSOCK").require(),
 			function("connCheck").definition("n").using("syscall.Recvfrom").replace("n, err := 0, error(syscall.ENOTSOCK)")),
 	},
-	checksPool("github.com/redis/go-redis/v9", "internal/pool/conn_check.go"),
+	poolCheckPatch("github.com/redis/go-redis/v9", "internal/pool/conn_check.go"),
 	// It compiles. Its password hashes take most of the time of a run.
 	{
 		path: "golang.org/x/crypto",
-		parts: []helped{{
+		parts: []modulePatch{{
 			files: map[string]string{"bcrypt/world.go": "modules/bcrypt.go.txt"},
 			changes: because("new hashes have the lowest cost", "bcrypt/bcrypt.go",
 				function("GenerateFromPassword").call("newFromPassword").argument(1).wrap("worldCost(", ")")),
@@ -111,11 +111,11 @@ var helpedModules = []helped{
 	{path: "modernc.org/sqlite", ported: []string{"lib"}},
 	{path: "modernc.org/memory", ported: []string{"."}},
 	{
-		path:    "modernc.org/libc",
-		files:   map[string]string{"world/world.go": "modules/libc.go.txt"},
-		ported:  []string{"."},
-		plain:   true,
-		changes: because(linuxErrors, "syscall_musl.go", importOf("golang.org/x/sys/unix").replace(`unix "modernc.org/libc/world"`)),
+		path:       "modernc.org/libc",
+		files:      map[string]string{"world/world.go": "modules/libc.go.txt"},
+		ported:     []string{"."},
+		noAssembly: true,
+		changes:    because(linuxErrors, "syscall_musl.go", importOf("golang.org/x/sys/unix").replace(`unix "modernc.org/libc/world"`)),
 	},
 	{
 		path:    "modernc.org/libc",
@@ -156,8 +156,8 @@ var helpedModules = []helped{
 			because(ownSync, "vfs/os_linux.go", function("osSync").call("unix.Fdatasync").replace("file.Sync()"))),
 	},
 	// Its older versions have another vfs. They work with the build tag sqlite3_dotlk.
-	syncsDirectories("isUnix"),
-	syncsDirectories("canSyncDirs"),
+	dirSyncPatch("isUnix"),
+	dirSyncPatch("canSyncDirs"),
 }
 
 // Purposes that several changes share.
@@ -167,17 +167,17 @@ const (
 	privateIndex = "SQLite keeps the index of its write-ahead log in the process, since WebAssembly has no shared mappings"
 )
 
-// syncsDirectories fits the versions of github.com/ncruces/go-sqlite3 in which this constant turns on the sync of directories.
-func syncsDirectories(constant string) helped {
-	return helped{
+// dirSyncPatch fits the versions of github.com/ncruces/go-sqlite3 in which this constant turns on the sync of directories.
+func dirSyncPatch(constant string) modulePatch {
+	return modulePatch{
 		path:    "github.com/ncruces/go-sqlite3",
 		changes: because("SQLite syncs directories, as it does on Unix", "vfs/os_std.go", declaration(constant).value().replace("true")),
 	}
 }
 
-// checksPool has a client check an idle connection before it uses it, as on Linux. It fits the versions that read for that: a
+// poolCheckPatch has a client check an idle connection before it uses it, as on Linux. It fits the versions that read for that: a
 // simulated socket has no MSG_PEEK.
-func checksPool(module, file string) helped {
+func poolCheckPatch(module, file string) modulePatch {
 	reads := function("connCheck").definition("n").call("syscall.Read").require()
-	return helped{path: module, ported: []string{path.Dir(file)}, changes: because("the connection check works", file, reads)}
+	return modulePatch{path: module, ported: []string{path.Dir(file)}, changes: because("the connection check works", file, reads)}
 }

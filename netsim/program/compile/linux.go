@@ -28,19 +28,19 @@ type source struct {
 	names map[string]ast.Node
 }
 
-// linuxNames makes that file for the package in a directory, where some files are others, or new. What
+// linuxStubs makes that file for the package in a directory, where some files are others, or new. What
 // package syscall has, too, is taken from there; nil for that package itself. The source is all that there
 // is then.
-func linuxNames(dir string, others map[string][]byte, syscalls *source) ([]byte, *source, error) {
-	here, err := declared(dir, others, "wasip1", "wasm")
+func linuxStubs(dir string, others map[string][]byte, syscalls *source) ([]byte, *source, error) {
+	here, err := parsePackage(dir, others, "wasip1", "wasm")
 	if err != nil {
 		return nil, nil, err
 	}
-	there, err := declared(dir, nil, "linux", "amd64")
+	there, err := parsePackage(dir, nil, "linux", "amd64")
 	if err != nil {
 		return nil, nil, err
 	}
-	b := borrower{here: here, there: there, syscalls: syscalls}
+	b := stubWriter{wasm: here, linux: there, syscalls: syscalls}
 	for _, f := range there.all {
 		for _, d := range f.Decls {
 			b.declaration(d)
@@ -66,8 +66,8 @@ func linuxNames(dir string, others map[string][]byte, syscalls *source) ([]byte,
 	return made, here, err
 }
 
-// declared reads the package in a directory as it is on a system.
-func declared(dir string, others map[string][]byte, system, arch string) (*source, error) {
+// parsePackage reads the package in a directory as it is on a system.
+func parsePackage(dir string, others map[string][]byte, system, arch string) (*source, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err

@@ -15,8 +15,8 @@ import (
 	"strings"
 )
 
-// listed is a package, as go list -json prints it.
-type listed struct {
+// listedPackage is a package, as go list -json prints it.
+type listedPackage struct {
 	ImportPath, Name, Dir string
 	Standard              bool
 	GoFiles, Imports      []string
@@ -25,7 +25,7 @@ type listed struct {
 }
 
 // missing tells whether the go command has not found a package.
-func missing(p listed) bool { return p.Error != nil && p.Dir == "" }
+func missing(p listedPackage) bool { return p.Error != nil && p.Dir == "" }
 
 // module is one of the build, as go list -json prints it.
 type module struct {
@@ -38,8 +38,8 @@ type module struct {
 func (m *module) forked() bool { return m.Replace != nil && m.Replace.Path != m.Path }
 
 // list returns the packages of the program. It leaves errors to go build, but for those that have a title of their own.
-func (g *goroot) list(ctx context.Context, cache string, ported map[string][]string, arguments []string) ([]listed, error) {
-	_, arguments = split("o", arguments)
+func (g *goroot) list(ctx context.Context, cache string, ported map[string][]string, arguments []string) ([]listedPackage, error) {
+	_, arguments = cutFlag("o", arguments)
 	flags := []string{"-e", "-deps", "-json=ImportPath,Name,Dir,Standard,GoFiles,Imports,Module,Error"}
 	if len(g.ported) > 0 {
 		overlay, err := writeOverlay(cache, "ported", g.ported)
@@ -52,25 +52,25 @@ func (g *goroot) list(ctx context.Context, cache string, ported map[string][]str
 	if err != nil {
 		return nil, err
 	}
-	var said strings.Builder
-	cmd.Stderr = &said
+	var goOutput strings.Builder
+	cmd.Stderr = &goOutput
 	out, _ := cmd.Output()
-	var packages []listed
+	var packages []listedPackage
 	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
-		var p listed
+		var p listedPackage
 		if err := d.Decode(&p); err != nil {
 			return nil, cmp.Or(ctx.Err(), fmt.Errorf("compile: go list: %w", err))
 		}
 		if p.Error != nil {
-			fmt.Fprintln(&said, p.Error.Err)
+			fmt.Fprintln(&goOutput, p.Error.Err)
 		}
 		packages = append(packages, p)
 	}
-	return packages, titled(said.String())
+	return packages, environmentError(goOutput.String())
 }
 
-// learn notes the modules of packages. It tells whether a new one may need a copy.
-func (g *goroot) learn(packages []listed, ported map[string][]string) (more bool) {
+// recordModules notes the modules of packages. It tells whether a new one may need a copy.
+func (g *goroot) recordModules(packages []listedPackage, ported map[string][]string) (more bool) {
 	for i := range packages {
 		p := &packages[i]
 		m := p.Module
@@ -88,14 +88,14 @@ func (g *goroot) learn(packages []listed, ported map[string][]string) (more bool
 			m.Replace = nil // it is that of unvendor
 		}
 		g.used[m.Path] = m
-		more = more || !m.Main && len(g.helps(m.Path, ported)) > 0
+		more = more || !m.Main && len(g.patchesFor(m.Path, ported)) > 0
 	}
 	return more
 }
 
-// lighter are build tags that leave out code without changing what a program does. The MessagePack library of Gin has 100,000
+// sizeTags are build tags that leave out code without changing what a program does. The MessagePack library of Gin has 100,000
 // generated lines that only make it faster. Code that is generated for that library calls them, so Gin has to be its only importer.
-func lighter(packages []listed) (tags []string) {
+func sizeTags(packages []listedPackage) (tags []string) {
 	for i := range packages {
 		if p := &packages[i]; slices.Contains(p.Imports, "github.com/ugorji/go/codec") {
 			if !strings.HasPrefix(p.ImportPath, "github.com/gin-gonic/gin/") {
@@ -107,8 +107,8 @@ func lighter(packages []listed) (tags []string) {
 	return tags
 }
 
-// place says which module a directory belongs to, and where it is there. It is "" for a module that is built.
-func (g *goroot) place(dir string) (module, folder string) {
+// locateDir says which module a directory belongs to, and where it is there. It is "" for a module that is built.
+func (g *goroot) locateDir(dir string) (module, folder string) {
 	dir = absolute(g.dir, dir)
 	roots := map[string]string{}
 	maps.Copy(roots, g.copies)
@@ -125,15 +125,15 @@ func (g *goroot) place(dir string) (module, folder string) {
 			return module, folder
 		}
 	}
-	below, cached := within(g.modules, dir)
+	below, cached := within(g.modCache, dir)
 	if !cached {
 		return "", ""
 	}
 	module, rest, _ := strings.Cut(below, "@")
 	_, folder, _ = strings.Cut(rest, "/")
-	module = capital.ReplaceAllStringFunc(module, func(s string) string { return strings.ToUpper(s[1:]) })
+	module = escapedUpper.ReplaceAllStringFunc(module, func(s string) string { return strings.ToUpper(s[1:]) })
 	return cmp.Or(g.renamed[module], module), cmp.Or(folder, ".")
 }
 
-// capital is a capital letter in the module cache.
-var capital = regexp.MustCompile("![a-z]")
+// escapedUpper is a capital letter in the module cache.
+var escapedUpper = regexp.MustCompile("![a-z]")

@@ -26,22 +26,22 @@ var modules embed.FS
 // addedPackage is a folder that no module has.
 const addedPackage = "world"
 
-// errUnfit is for a help that is for other versions of its module.
-var errUnfit = errors.New("this version is built otherwise")
+// errPatchMismatch is for a help that is for other versions of its module.
+var errPatchMismatch = errors.New("this version is built otherwise")
 
-// helps are those for a module, of which the first that fits is the one. The last one only ports packages and adds files of the user.
-func (g *goroot) helps(path string, ported map[string][]string) (all []helped) {
-	for i := range helpedModules {
-		if helpedModules[i].path == path {
-			all = append(all, helpedModules[i])
+// patchesFor are those for a module, of which the first that fits is the one. The last one only ports packages and adds files of the user.
+func (g *goroot) patchesFor(path string, ported map[string][]string) (all []modulePatch) {
+	for i := range modulePatches {
+		if modulePatches[i].path == path {
+			all = append(all, modulePatches[i])
 		}
 	}
-	if len(ported[path]) > 0 || len(g.own[path]) > 0 {
-		all = append(all, helped{path: path})
+	if len(ported[path]) > 0 || len(g.userFiles[path]) > 0 {
+		all = append(all, modulePatch{path: path})
 	}
 	for i := range all {
 		all[i].ported = slices.Compact(slices.Sorted(slices.Values(slices.Concat(all[i].ported, ported[path]))))
-		all[i].own = g.own[path]
+		all[i].userFiles = g.userFiles[path]
 	}
 	return all
 }
@@ -62,13 +62,13 @@ func (g *goroot) copyModules(ctx context.Context, cache string, ported map[strin
 		if m.Main || path == bundlePath {
 			continue
 		}
-		for _, h := range g.helps(path, ported) {
+		for _, h := range g.patchesFor(path, ported) {
 			from, err := g.pin(ctx, &h, m)
 			if err != nil {
 				return nil, err
 			}
 			dir, err := h.copy(cache, g, from)
-			if errors.Is(err, errUnfit) {
+			if errors.Is(err, errPatchMismatch) {
 				continue
 			}
 			if err != nil {
@@ -84,14 +84,14 @@ func (g *goroot) copyModules(ctx context.Context, cache string, ported map[strin
 }
 
 // content is what the copy of a module in a folder has beside the files that are there, or in their place.
-func (h *helped) content(from string) (added map[string][]byte, err error) {
-	if _, err := os.Stat(filepath.Join(from, h.only)); err != nil {
-		return nil, errUnfit
+func (h *modulePatch) content(from string) (added map[string][]byte, err error) {
+	if _, err := os.Stat(filepath.Join(from, h.requires)); err != nil {
+		return nil, errPatchMismatch
 	}
 	added = map[string][]byte{}
 	for name, file := range h.files {
 		if _, err := os.Stat(filepath.Join(from, filepath.Dir(name))); err != nil && filepath.Dir(name) != addedPackage {
-			return nil, errUnfit
+			return nil, errPatchMismatch
 		}
 		text, err := modules.ReadFile(file)
 		if err != nil {
@@ -100,20 +100,20 @@ func (h *helped) content(from string) (added map[string][]byte, err error) {
 		if h.path == sqlite3Path {
 			text = importBundled(text)
 		}
-		added[name] = inLanguage(text, addedLanguage)
+		added[name] = withLanguageVersion(text, addedLanguage)
 	}
 	if err := changeModule(added, from, h.changes); err != nil {
-		return nil, fmt.Errorf("%w: %w", errUnfit, err)
+		return nil, fmt.Errorf("%w: %w", errPatchMismatch, err)
 	}
 	for i := range h.parts {
 		part, err := h.parts[i].content(from)
-		if err != nil && !errors.Is(err, errUnfit) {
+		if err != nil && !errors.Is(err, errPatchMismatch) {
 			return nil, err
 		}
 		maps.Copy(added, part)
 	}
-	if len(added)+len(h.ported)+len(h.own) == 0 {
-		return nil, errUnfit
+	if len(added)+len(h.ported)+len(h.userFiles) == 0 {
+		return nil, errPatchMismatch
 	}
 	return added, nil
 }
@@ -134,7 +134,7 @@ func changeModule(files map[string][]byte, dir string, changes []change) (err er
 }
 
 // copy makes the copy of a module below dir, unless it is there.
-func (h *helped) copy(dir string, g *goroot, m *origin) (string, error) {
+func (h *modulePatch) copy(dir string, g *goroot, m *origin) (string, error) {
 	added, err := h.content(m.Dir)
 	if err != nil {
 		return "", err
@@ -147,19 +147,19 @@ func (h *helped) copy(dir string, g *goroot, m *origin) (string, error) {
 		mod = append(mod, "\nrequire "+bundlePath+" v0.0.0\n"...)
 	}
 	hash := fnv.New64a()
-	if _, cached := within(g.modules, m.Dir); !cached {
-		stamp(hash, m.Dir) // somebody works on it
+	if _, cached := within(g.modCache, m.Dir); !cached {
+		writeFingerprint(hash, m.Dir) // somebody works on it
 	}
-	for _, files := range []map[string][]byte{added, h.own} {
+	for _, files := range []map[string][]byte{added, h.userFiles} {
 		for _, name := range slices.Sorted(maps.Keys(files)) {
 			fmt.Fprint(hash, name, string(files[name]))
 		}
 	}
 	if h.linux != "" {
-		fmt.Fprint(hash, g.library)
+		fmt.Fprint(hash, g.stdOverlay)
 	}
-	fmt.Fprint(hash, m.Dir, string(mod), h.ported, h.plain, portVersion)
-	name := fmt.Sprintf("%s-%s-%x", flat(h.path), m.Version, hash.Sum64()) // go work edit takes no folder with an @
+	fmt.Fprint(hash, m.Dir, string(mod), h.ported, h.noAssembly, portVersion)
+	name := fmt.Sprintf("%s-%s-%x", flattenPath(h.path), m.Version, hash.Sum64()) // go work edit takes no folder with an @
 	return makeOnce(filepath.Join(dir, name), func(to string) error {
 		others, err := g.nested(m.module)
 		if err != nil {
@@ -169,7 +169,7 @@ func (h *helped) copy(dir string, g *goroot, m *origin) (string, error) {
 			return err
 		}
 		if m.mod != nil {
-			if err := rewrite(to, func(text []byte) []byte { return inLanguage(text, m.GoVersion) }); err != nil {
+			if err := rewrite(to, func(text []byte) []byte { return withLanguageVersion(text, m.GoVersion) }); err != nil {
 				return err
 			}
 		}
@@ -189,12 +189,12 @@ func (g *goroot) modOf(m *module) []byte {
 }
 
 // write writes the files of a module, with the help, into a new folder. It leaves out the folders that are named.
-func (h *helped) write(to string, g *goroot, from string, added map[string][]byte, without ...string) error {
-	if err := copyFolder(to, from, without); err != nil {
+func (h *modulePatch) write(to string, g *goroot, from string, added map[string][]byte, without ...string) error {
+	if err := copyDir(to, from, without); err != nil {
 		return err
 	}
-	if h.plain {
-		if err := leaveAssembly(to); err != nil {
+	if h.noAssembly {
+		if err := removeAssembly(to); err != nil {
 			return err
 		}
 	}
@@ -203,13 +203,13 @@ func (h *helped) write(to string, g *goroot, from string, added map[string][]byt
 		for name, text := range added {
 			own[filepath.Join(from, name)] = text
 		}
-		names, _, err := linuxNames(filepath.Join(from, h.linux), own, g.syscalls)
+		names, _, err := linuxStubs(filepath.Join(from, h.linux), own, g.syscalls)
 		if err != nil {
 			return err
 		}
-		added[h.linux+"/world_wasip1.go"] = inLanguage(names, addedLanguage)
+		added[h.linux+"/world_wasip1.go"] = withLanguageVersion(names, addedLanguage)
 	}
-	maps.Copy(added, h.own)
+	maps.Copy(added, h.userFiles)
 	for name, text := range added {
 		name = filepath.Join(to, filepath.FromSlash(name))
 		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, text, 0o644)); err != nil {
@@ -244,12 +244,12 @@ func makeOnce(dir string, fill func(dir string) error) (string, error) {
 	return dir, nil
 }
 
-// unbuilt are the ends of Go files that no build for a simulated machine takes. They are most of a module that is made of C.
-var unbuilt = regexp.MustCompile(`_(test|(aix|darwin|dragonfly|freebsd|illumos|netbsd|openbsd|plan9|solaris|windows|zos)(_amd64)?|` +
+// unusedFile are the ends of Go files that no build for a simulated machine takes. They are most of a module that is made of C.
+var unusedFile = regexp.MustCompile(`_(test|(aix|darwin|dragonfly|freebsd|illumos|netbsd|openbsd|plan9|solaris|windows|zos)(_amd64)?|` +
 	`386|arm|arm64|loong64|mips|mipsle|mips64|mips64le|ppc64|ppc64le|riscv64|s390x)\.go$`)
 
-// copyFolder copies a module without those files, and without some folders. A link to a file becomes a file.
-func copyFolder(to, from string, without []string) error {
+// copyDir copies a module without those files, and without some folders. A link to a file becomes a file.
+func copyDir(to, from string, without []string) error {
 	files := os.DirFS(from)
 	return fs.WalkDir(files, ".", func(name string, e fs.DirEntry, err error) error {
 		target := filepath.Join(to, filepath.FromSlash(name))
@@ -260,7 +260,7 @@ func copyFolder(to, from string, without []string) error {
 			return fs.SkipDir
 		case e.IsDir():
 			return os.MkdirAll(target, 0o755)
-		case unbuilt.MatchString(name):
+		case unusedFile.MatchString(name):
 			return nil
 		}
 		if info, err := fs.Stat(files, name); err != nil || !info.Mode().IsRegular() {
@@ -274,8 +274,8 @@ func copyFolder(to, from string, without []string) error {
 	})
 }
 
-// stamp writes what changes when a file of a folder does.
-func stamp(w io.Writer, dir string) {
+// writeFingerprint writes what changes when a file of a folder does.
+func writeFingerprint(w io.Writer, dir string) {
 	_ = filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return nil //nolint:nilerr // the copy fails there, and says why

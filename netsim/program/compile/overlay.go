@@ -41,19 +41,19 @@ type goroot struct {
 	dir                string // where the go command runs
 	modfile            string // what -modfile puts in the place of Mod; "": it is not given
 	work               string // its go.work; "": none
-	modules            string // where it keeps modules
+	modCache           string // where it keeps modules
 	tests              bool   // it builds the tests of a package
 	compiler           string // what runs its tools for -race; "": it is not given
-	library            string // the overlay of the standard library; "": it is not written yet
+	stdOverlay         string // the overlay of the standard library; "": it is not written yet
 	syscalls           *source
 
-	says    gomod
-	vendor  string                       // the folder of vendored modules; "": the build takes none from there
-	used    map[string]*module           // modules that the program has packages of, as go build finds them
-	copies  map[string]string            // modules that the build has copies of, by where those are
-	ported  map[string]string            // files of the module that is built, by those that they replace, where it is built as for Linux; "": none
-	own     map[string]map[string][]byte // files that users add, by module
-	renamed map[string]string            // modules that go.mod replaces by others, by those
+	modInfo   gomod
+	vendor    string                       // the folder of vendored modules; "": the build takes none from there
+	used      map[string]*module           // modules that the program has packages of, as go build finds them
+	copies    map[string]string            // modules that the build has copies of, by where those are
+	ported    map[string]string            // files of the module that is built, by those that they replace, where it is built as for Linux; "": none
+	userFiles map[string]map[string][]byte // files that users add, by module
+	renamed   map[string]string            // modules that go.mod replaces by others, by those
 
 	unreachable map[moduleVersion]error // modules that could not be downloaded
 }
@@ -77,9 +77,9 @@ func (g *goroot) source(below string) string {
 	return filepath.Join(g.Root, "src", filepath.FromSlash(below))
 }
 
-// leaveModules gives a Go that was downloaded as a module another name, in dir: no file of a module can be replaced.
-func (g *goroot) leaveModules(dir string) error {
-	if _, downloaded := within(g.modules, g.Root); !downloaded {
+// linkOutOfModCache gives a Go that was downloaded as a module another name, in dir: no file of a module can be replaced.
+func (g *goroot) linkOutOfModCache(dir string) error {
+	if _, downloaded := within(g.modCache, g.Root); !downloaded {
 		return nil
 	}
 	link := filepath.Join(dir, "goroot-"+g.Version)
@@ -112,7 +112,7 @@ func (g *goroot) overlay() (map[string][]byte, error) {
 			return nil, err
 		}
 	}
-	names, syscalls, err := linuxNames(g.source("syscall"), files, nil)
+	names, syscalls, err := linuxStubs(g.source("syscall"), files, nil)
 	if err != nil {
 		return nil, fmt.Errorf("compile: package syscall of %s: %w", g.Version, err)
 	}
@@ -168,8 +168,8 @@ func (g *goroot) write(dir string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		replace[name] = filepath.Join(dir, filepath.FromSlash(flat(below)))
-		if err := writeWhole(replace[name], source); err != nil {
+		replace[name] = filepath.Join(dir, filepath.FromSlash(flattenPath(below)))
+		if err := writeAtomic(replace[name], source); err != nil {
 			return "", err
 		}
 	}
@@ -177,11 +177,11 @@ func (g *goroot) write(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return list, writeWhole(list, text)
+	return list, writeAtomic(list, text)
 }
 
-// join makes one overlay of several, which must not replace the same file.
-func join(dir string, lists []string) (string, error) {
+// mergeOverlays makes one overlay of several, which must not replace the same file.
+func mergeOverlays(dir string, lists []string) (string, error) {
 	if len(lists) == 1 {
 		return lists[0], nil
 	}
@@ -229,19 +229,19 @@ func replacements(dir string, lists []string) (map[string]string, error) {
 	return replace, nil
 }
 
-// flat makes one name of a path: net/fd.go is net-fd.go.
-func flat(path string) string { return strings.ReplaceAll(filepath.ToSlash(path), "/", "-") }
+// flattenPath makes one name of a path: net/fd.go is net-fd.go.
+func flattenPath(path string) string { return strings.ReplaceAll(filepath.ToSlash(path), "/", "-") }
 
 // writeOnce writes a file that is named after its contents.
 func writeOnce(name string, data []byte) error {
 	if _, err := os.Stat(name); err == nil {
 		return nil
 	}
-	return writeWhole(name, data)
+	return writeAtomic(name, data)
 }
 
-// writeWhole writes a file at once, for another build may read it now.
-func writeWhole(name string, data []byte) error {
+// writeAtomic writes a file at once, for another build may read it now.
+func writeAtomic(name string, data []byte) error {
 	f, err := os.CreateTemp(filepath.Dir(name), "new-*")
 	if err != nil {
 		return err

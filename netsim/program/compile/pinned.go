@@ -33,8 +33,8 @@ const (
 	// bundlePath is a module that exists only in a build. It has the bundled modules as folders.
 	bundlePath = "netsim.invalid/bundled"
 
-	// harmless is the last language version that a module can have without raising that of its importers.
-	harmless = "1.20"
+	// safeLanguage is the last language version that a module can have without raising that of its importers.
+	safeLanguage = "1.20"
 
 	// addedLanguage is the language version of the files in modules/.
 	addedLanguage = "1.26"
@@ -70,7 +70,7 @@ var languageLine = regexp.MustCompile(`(?m)^(go|toolchain)[ \t]+(\S+).*$`)
 
 // pin returns the pinned version of a module in the place of an older one. A fork stays, and so does a module whose pinned version
 // cannot be downloaded.
-func (g *goroot) pin(ctx context.Context, h *helped, m *module) (*origin, error) {
+func (g *goroot) pin(ctx context.Context, h *modulePatch, m *module) (*origin, error) {
 	if h.pinned == "" || m.forked() || newer(cmp.Or(m.Replace, m).Version, h.pinned) {
 		return &origin{module: m}, nil
 	}
@@ -79,7 +79,7 @@ func (g *goroot) pin(ctx context.Context, h *helped, m *module) (*origin, error)
 		return &origin{module: m}, nil
 	}
 	mod := bytes.TrimSpace(languageLine.ReplaceAll(g.modOf(m), nil)) // what it requires counts for the versions of other modules
-	return &origin{module: pinned, mod: append(mod, "\n\ngo "+harmless+"\n"...)}, err
+	return &origin{module: pinned, mod: append(mod, "\n\ngo "+safeLanguage+"\n"...)}, err
 }
 
 // newer compares two versions of a module. One that ends in +incompatible is from before the module had a go.mod.
@@ -94,9 +94,9 @@ func newer(a, b string) bool {
 
 // download has the go command put a module into its cache, unless it is there. Its path has no capital letter.
 func (g *goroot) download(ctx context.Context, v moduleVersion) (*module, error) {
-	m := &module{Path: v.Path, Version: v.Version, Dir: filepath.Join(g.modules, filepath.FromSlash(v.Path)+"@"+v.Version)}
+	m := &module{Path: v.Path, Version: v.Version, Dir: filepath.Join(g.modCache, filepath.FromSlash(v.Path)+"@"+v.Version)}
 	_, missing := os.Stat(m.Dir)
-	_, whole := os.Stat(filepath.Join(g.modules, "cache", "download", filepath.FromSlash(v.Path), "@v", v.Version+".partial"))
+	_, whole := os.Stat(filepath.Join(g.modCache, "cache", "download", filepath.FromSlash(v.Path), "@v", v.Version+".partial"))
 	if missing != nil || whole == nil {
 		if err := g.unreachable[v]; err != nil {
 			return nil, err
@@ -119,8 +119,8 @@ func (g *goroot) download(ctx context.Context, v moduleVersion) (*module, error)
 func (g *goroot) bundle(ctx context.Context, cache string) (string, error) {
 	parts := []any{bundled, bundledChanges, portVersion}
 	for _, v := range bundled {
-		for _, h := range g.helps(v.Path, nil) {
-			parts = append(parts, h.changes, h.ported, h.plain)
+		for _, h := range g.patchesFor(v.Path, nil) {
+			parts = append(parts, h.changes, h.ported, h.noAssembly)
 			for _, name := range slices.Sorted(maps.Keys(h.files)) {
 				text, _ := modules.ReadFile(h.files[name]) // content fails without it
 				parts = append(parts, name, string(text))
@@ -137,15 +137,15 @@ func (g *goroot) bundle(ctx context.Context, cache string) (string, error) {
 				return fmt.Errorf("compile: %s, which takes the place of %s: %w", v.Path, sqlite3Path, err)
 			}
 		}
-		return os.WriteFile(filepath.Join(dir, "go.mod"), append(bareMod(bundlePath, harmless), "\nrequire "+sysPath+" "+sysVersion+"\n"...), 0o644)
+		return os.WriteFile(filepath.Join(dir, "go.mod"), append(bareMod(bundlePath, safeLanguage), "\nrequire "+sysPath+" "+sysVersion+"\n"...), 0o644)
 	})
 }
 
 // writeBundled writes a module as a folder of the bundle.
 func (g *goroot) writeBundled(to string, m *module) error {
-	h, added := helped{path: m.Path}, map[string][]byte{}
-	for _, help := range g.helps(m.Path, nil) {
-		help.own = nil // those are for the version of the program
+	h, added := modulePatch{path: m.Path}, map[string][]byte{}
+	for _, help := range g.patchesFor(m.Path, nil) {
+		help.userFiles = nil // those are for the version of the program
 		if content, err := help.content(m.Dir); err == nil {
 			h, added = help, content
 			break
@@ -157,7 +157,7 @@ func (g *goroot) writeBundled(to string, m *module) error {
 	if err := errors.Join(h.write(to, g, m.Dir, added, "testdata", "include"), os.RemoveAll(filepath.Join(to, "go.mod"))); err != nil {
 		return err
 	}
-	return rewrite(to, func(text []byte) []byte { return inLanguage(importBundled(text), m.GoVersion) })
+	return rewrite(to, func(text []byte) []byte { return withLanguageVersion(importBundled(text), m.GoVersion) })
 }
 
 // importBundled has a Go file import the bundled modules from the bundle.
@@ -177,8 +177,8 @@ func importBundled(text []byte) []byte {
 	return text
 }
 
-// inLanguage has a Go file be compiled in a language version, whatever the go.mod of its module says. It is at least 1.21.
-func inLanguage(text []byte, language string) []byte {
+// withLanguageVersion has a Go file be compiled in a language version, whatever the go.mod of its module says. It is at least 1.21.
+func withLanguageVersion(text []byte, language string) []byte {
 	tag := version.Lang("go" + language)
 	if version.Compare(tag, "go1.21") < 0 {
 		tag = "go1.21"

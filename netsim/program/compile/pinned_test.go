@@ -112,7 +112,7 @@ func TestInLanguage(t *testing.T) {
 		{"// +build a b\n\npackage p\n", "", "//go:build (a || b) && go1.21\n\n// +build a b\n\npackage p\n"},
 		{"package p\n\n//go:build a\n", "1.12", "//go:build go1.21\n\npackage p\n\n//go:build a\n"},
 	} {
-		if got := string(inLanguage([]byte(test.text), test.language)); got != test.want {
+		if got := string(withLanguageVersion([]byte(test.text), test.language)); got != test.want {
 			t.Errorf("%q in %q is %q", test.text, test.language, got)
 		}
 	}

@@ -28,8 +28,8 @@ const (
 
 // points writes an overlay below dir with the points of all files of the module that is built and of the others that are named, but
 // for those files that the arguments replace.
-func (g *goroot) points(dir string, packages []listed, others, arguments []string) (string, error) {
-	overlays, _ := split("overlay", arguments)
+func (g *goroot) points(dir string, packages []listedPackage, others, arguments []string) (string, error) {
+	overlays, _ := cutFlag("overlay", arguments)
 	given, err := replacements(g.dir, overlays)
 	if err != nil {
 		return "", err
@@ -57,7 +57,7 @@ func (g *goroot) points(dir string, packages []listed, others, arguments []strin
 			if err != nil {
 				return "", err
 			}
-			changed := pointed(source)
+			changed := insertPoints(source)
 			if changed == nil || other && g.add(name, changed) { // Go replaces no file in its module cache
 				continue
 			}
@@ -75,8 +75,8 @@ func (g *goroot) points(dir string, packages []listed, others, arguments []strin
 	return writeOverlay(dir, "points", replace)
 }
 
-// pointed is a file with its points; nil if it gets none, has them already, or is no Go.
-func pointed(source []byte) []byte {
+// insertPoints is a file with its points; nil if it gets none, has them already, or is no Go.
+func insertPoints(source []byte) []byte {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, "", source, parser.SkipObjectResolution|parser.ParseComments)
 	if err != nil || ast.IsGenerated(file) || bytes.HasPrefix(source[set.Position(file.Name.End()).Offset:], []byte(pointImport)) {
@@ -88,9 +88,9 @@ func pointed(source []byte) []byte {
 		var list []ast.Stmt
 		switch n := n.(type) {
 		case *ast.FuncDecl:
-			return !bound(n) && !looks(n.Body)
+			return !isNosplit(n) && !isTrivial(n.Body)
 		case *ast.FuncLit:
-			return !looks(n.Body)
+			return !isTrivial(n.Body)
 		case *ast.ForStmt:
 			if len(n.Body.List) == 0 {
 				at(n.Body.Rbrace)
@@ -124,9 +124,9 @@ func pointed(source []byte) []byte {
 	return append(changed, source[begin:]...)
 }
 
-// looks tells whether a function only returns something and calls nobody. To hold it back is to hold back its caller,
+// isTrivial tells whether a function only returns something and calls nobody. To hold it back is to hold back its caller,
 // and without a point it can become a part of that one.
-func looks(body *ast.BlockStmt) bool {
+func isTrivial(body *ast.BlockStmt) bool {
 	if body == nil || len(body.List) != 1 {
 		return false
 	}
@@ -140,7 +140,7 @@ func looks(body *ast.BlockStmt) bool {
 	return returns && !calls
 }
 
-// bound tells whether a function must not be interrupted.
-func bound(f *ast.FuncDecl) bool {
+// isNosplit tells whether a function must not be interrupted.
+func isNosplit(f *ast.FuncDecl) bool {
 	return f.Doc != nil && slices.ContainsFunc(f.Doc.List, func(c *ast.Comment) bool { return strings.HasPrefix(c.Text, "//go:nosplit") })
 }

@@ -19,7 +19,7 @@ const portVersion = 3
 // buildLine is a line that says for which builds a file is, and system what it calls those that differ here.
 var buildLine = regexp.MustCompile(`(?m)^//(go:build| ?\+build) .*$`)
 
-var system = regexp.MustCompile(`\b(linux|unix|amd64|wasip1|wasm)\b`)
+var platformTag = regexp.MustCompile(`\b(linux|unix|amd64|wasip1|wasm)\b`)
 
 // port has a package consist of the files that it has on Linux.
 func port(dir string) error {
@@ -67,7 +67,7 @@ func asOnLinux(dir string, tests bool) (map[string][]byte, error) {
 				return nil, err
 			}
 			text = buildLine.ReplaceAllFunc(text, func(line []byte) []byte {
-				return system.ReplaceAllFunc(line, func(tag []byte) []byte { return []byte(calls[string(tag)]) })
+				return platformTag.ReplaceAllFunc(line, func(tag []byte) []byte { return []byte(calls[string(tag)]) })
 			})
 			// The end of its name is no system any more.
 			end := ".go"
@@ -80,8 +80,8 @@ func asOnLinux(dir string, tests bool) (map[string][]byte, error) {
 	return files, nil
 }
 
-// portOwn has a package of the module that is built consist of the files that it has on Linux. It is false if that is how it is.
-func (g *goroot) portOwn(cache, dir string) (bool, error) {
+// portMain has a package of the module that is built consist of the files that it has on Linux. It is false if that is how it is.
+func (g *goroot) portMain(cache, dir string) (bool, error) {
 	files, err := asOnLinux(dir, g.tests)
 	if err != nil {
 		return false, nil //nolint:nilerr // go build says what is wrong
@@ -102,8 +102,8 @@ func (g *goroot) portOwn(cache, dir string) (bool, error) {
 	return more, nil
 }
 
-// leaveAssembly removes the assembly of a package, and the Go files that declare its functions.
-func leaveAssembly(dir string) error {
+// removeAssembly removes the assembly of a package, and the Go files that declare its functions.
+func removeAssembly(dir string) error {
 	assembly, err := filepath.Glob(filepath.Join(dir, "*.s"))
 	if err != nil {
 		return err

@@ -43,12 +43,12 @@ func TestPort(t *testing.T) {
 		if err := port(dir); err != nil {
 			t.Fatal(err)
 		}
-		if got := filesHere(t, dir); !slices.Equal(got, want) {
+		if got := wasmFiles(t, dir); !slices.Equal(got, want) {
 			t.Errorf("beside %s: %q, want %q", assembly, got, want)
 		}
 		want[slices.Index(want, "locks_world.go")] = "files_world.go"
 		slices.Sort(want)
-		if got := filesHere(t, dir, "files"); !slices.Equal(got, want) {
+		if got := wasmFiles(t, dir, "files"); !slices.Equal(got, want) {
 			t.Errorf("beside %s, with a tag: %q, want %q", assembly, got, want)
 		}
 	}
@@ -62,7 +62,7 @@ func TestPortOwn(t *testing.T) {
 		path    string
 		changed bool
 	}{{filepath.Join(dir, "none"), false}, {dir, true}, {dir, false}} {
-		if changed, err := g.portOwn(t.TempDir(), test.path); changed != test.changed || err != nil {
+		if changed, err := g.portMain(t.TempDir(), test.path); changed != test.changed || err != nil {
 			t.Errorf("%s: %t, %v", test.path, changed, err)
 		}
 	}
@@ -91,14 +91,14 @@ type Inet struct{}
 
 func (i *Inet) address() (int, error) { return 4, nil }
 `})
-	made, _, err := linuxNames(dir, nil, nil)
+	made, _, err := linuxStubs(dir, nil, nil)
 	if err != nil || !strings.Contains(string(made), `func (*Inet) address() (r0 int, r1 error) { r1 = WorldLacks("address"); return }`) {
 		t.Errorf("%v\n%s", err, made)
 	}
 }
 
-// filesHere are those of which a package in a directory consists for a simulated machine.
-func filesHere(t *testing.T, dir string, tags ...string) []string {
+// wasmFiles are those of which a package in a directory consists for a simulated machine.
+func wasmFiles(t *testing.T, dir string, tags ...string) []string {
 	t.Helper()
 	here := build.Default
 	here.GOOS, here.GOARCH, here.CgoEnabled, here.BuildTags = "wasip1", "wasm", false, tags
@@ -111,18 +111,18 @@ func filesHere(t *testing.T, dir string, tags ...string) []string {
 
 // TestObstacle is told once, in one line.
 func TestObstacle(t *testing.T) {
-	g := goroot{modules: "/mod", copies: map[string]string{"/copy": "example.com/copied"}}
+	g := goroot{modCache: "/mod", copies: map[string]string{"/copy": "example.com/copied"}}
 	output := `# example.com/Some/lib/sub
 /mod/example.com/!some/lib@v1.0.0/sub/a.go:1:2: undefined: tty.Open
 /mod/example.com/!some/lib@v1.0.0/sub/a.go:2:2: undefined: tty.Close
 # example.com/copied
 /copy/b.go:1:1: undefined: x
 `
-	list := g.look(g.obstacles(output), []listed{
+	list := g.annotateFailures(g.failedPackages(output), []listedPackage{
 		{Name: "main", ImportPath: "me", Dir: "/me", Imports: []string{"fmt", "example.com/Some/lib/sub"}},
 		{Name: "tty", ImportPath: "example.com/go-tty", Dir: "/mod/example.com/go-tty@v1.0.0"},
 	})
-	want := []obstacle{
+	want := []failedPackage{
 		{"example.com/Some/lib/sub", "undefined: tty.Open", "example.com/Some/lib", "sub", "me"},
 		{"example.com/copied", "undefined: x", "example.com/copied", ".", ""},
 		{"example.com/go-tty", "undefined: tty.Open", "example.com/go-tty", ".", ""},

@@ -36,8 +36,8 @@ var raceChanges = slices.Concat(
 		function("MmapPtr").ifOn("MAP_ANON").before("runtime.WorldIgnore(at, length)")),
 )
 
-// raced tells whether -race is given, and returns the other arguments.
-func raced(arguments []string) (race bool, others []string) {
+// cutRaceFlag tells whether -race is given, and returns the other arguments.
+func cutRaceFlag(arguments []string) (race bool, others []string) {
 	for _, a := range arguments {
 		switch name, value, given := strings.Cut(strings.TrimLeft(a, "-"), "="); {
 		case name != "race" || !strings.HasPrefix(a, "-"):
@@ -52,7 +52,7 @@ func raced(arguments []string) (race bool, others []string) {
 // raceFlags are those of the go command, and the other arguments. Flags for the compiler that users give are beside -race.
 func (g *goroot) raceFlags(arguments []string) (flags, others []string) {
 	flags = []string{"-toolexec", "'" + g.compiler + "'", "-gcflags=all=-race"}
-	given, others := split("gcflags", arguments)
+	given, others := cutFlag("gcflags", arguments)
 	for _, f := range given {
 		flags = append(flags, "-gcflags="+f+" -race")
 	}

@@ -11,7 +11,7 @@ import (
 
 // TestInstalledGoRaces is what a new version of Go fails first.
 func TestInstalledGoRaces(t *testing.T) {
-	installed, err := find(context.Background(), "")
+	installed, err := findGoroot(context.Background(), "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +36,7 @@ func TestRaceFlags(t *testing.T) {
 		{"-v --race=true .", "-v .", true},
 		{"-race -race=false .", ".", false},
 	} {
-		race, others := raced(strings.Fields(test.arguments))
+		race, others := cutRaceFlag(strings.Fields(test.arguments))
 		if race != test.race || !slices.Equal(others, strings.Fields(test.others)) {
 			t.Errorf("%s: %t, others %q", test.arguments, race, others)
 		}

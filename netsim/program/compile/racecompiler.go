@@ -132,7 +132,7 @@ func (g *goroot) raceCompiler(ctx context.Context, cache string) (string, error)
 	}
 	for of, source := range files {
 		replace[of] = filepath.Join(dir, filepath.Base(of))
-		if err := writeWhole(replace[of], source); err != nil {
+		if err := writeAtomic(replace[of], source); err != nil {
 			return "", err
 		}
 	}
@@ -145,8 +145,8 @@ func (g *goroot) raceCompiler(ctx context.Context, cache string) (string, error)
 	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), "build", "-overlay", overlay, "-o", fresh, "-pgo=off", "-ldflags=-s -w", "cmd/compile")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH, "CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off", "GOTOOLCHAIN=local", "GOROOT="+g.Root)
-	if said, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("compile: a compiler for -race cannot be built from %s: %w\n%s", g.Root, err, said)
+	if goOutput, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("compile: a compiler for -race cannot be built from %s: %w\n%s", g.Root, err, goOutput)
 	}
 	return name, os.Rename(fresh, name)
 }

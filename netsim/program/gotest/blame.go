@@ -31,10 +31,10 @@ type Wait struct {
 func (x *Search) blame() {
 	f := x.found
 	f.Outcome, f.Late = x.play(f.Run, 0), nil
-	held, failed := x.path.Held, x.words.complained
+	held, failed := x.path.Held, x.output.failedAt
 	for _, h := range held {
 		late := Late{For: h.For, Function: bareName(h.Function), Place: x.suite.place(h.Place)}
-		for _, g := range goroutines(x.look(f.Run, h.At+h.For/2)) {
+		for _, g := range parseGoroutines(x.stacksAt(f.Run, h.At+h.For/2)) {
 			if g.number == h.Goroutine && !strings.HasPrefix(g.started.File, "testing/") && !strings.HasPrefix(g.started.File, "sync/") {
 				late.Started = x.suite.place(g.started)
 			}
@@ -44,8 +44,8 @@ func (x *Search) blame() {
 	if len(held) == 0 || failed <= held[0].At {
 		return
 	}
-	for _, g := range goroutines(x.look(f.Run, failed-1)) {
-		if at := g.own(x.suite.Package.Module); g.tests() && at != nil && g.number != held[0].Goroutine {
+	for _, g := range parseGoroutines(x.stacksAt(f.Run, failed-1)) {
+		if at := g.frameIn(x.suite.Package.Module); g.runsTest() && at != nil && g.number != held[0].Goroutine {
 			f.Waits = &Wait{For: g.state, Place: x.suite.place(*at)}
 			return
 		}
@@ -73,8 +73,8 @@ var (
 	frames = regexp.MustCompile(`(?m)^(created by )?(\S+?)(?:\([^()]*(?:\(.*\))?[^()]*\))?(?: in goroutine \d+)?\n\t(\S+):(\d+)`)
 )
 
-// goroutines reads stacks as Go prints them.
-func goroutines(text string) (all []goroutine) {
+// parseGoroutines reads stacks as Go prints them.
+func parseGoroutines(text string) (all []goroutine) {
 	for one := range strings.SplitSeq(text, "\n\n") {
 		is := header.FindStringSubmatch(one)
 		if is == nil {
@@ -95,8 +95,8 @@ func goroutines(text string) (all []goroutine) {
 	return all
 }
 
-// own is where the goroutine is in the code of a module; nil: nowhere.
-func (g *goroutine) own(module string) *program.Place {
+// frameIn is where the goroutine is in the code of a module; nil: nowhere.
+func (g *goroutine) frameIn(module string) *program.Place {
 	for i := range g.frames {
 		if strings.HasPrefix(g.frames[i].File, module+"/") {
 			return &g.frames[i]
@@ -105,8 +105,8 @@ func (g *goroutine) own(module string) *program.Place {
 	return nil
 }
 
-// tests tells whether it runs a test, and not only waits for a part of it.
-func (g *goroutine) tests() bool {
+// runsTest tells whether it runs a test, and not only waits for a part of it.
+func (g *goroutine) runsTest() bool {
 	has := func(name string) bool {
 		return slices.ContainsFunc(g.frames, func(f program.Place) bool { return f.Function == name })
 	}

@@ -8,12 +8,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// usual is when runs begin: a moment that nothing depends on. It is a Tuesday.
-var usual = time.Date(2026, time.March, 17, 10, 22, 33, 450_000_000, time.UTC)
+// defaultStart is when runs begin: a moment that nothing depends on. It is a Tuesday.
+var defaultStart = time.Date(2026, time.March, 17, 10, 22, 33, 450_000_000, time.UTC)
 
-// moments are others, at which tests of dates fail that pass on most days.
-var moments = []time.Time{
-	usual.Add(540 * time.Millisecond),                                     // a second ends soon
+// edgeDates are others, at which tests of dates fail that pass on most days.
+var edgeDates = []time.Time{
+	defaultStart.Add(540 * time.Millisecond),                              // a second ends soon
 	time.Date(2026, time.March, 17, 23, 59, 59, 990_000_000, time.UTC),    // midnight comes
 	time.Date(2026, time.May, 31, 9, 0, 0, 0, time.UTC),                   // the next month has no such day
 	time.Date(2026, time.October, 25, 0, 30, 0, 0, time.UTC),              // clocks change in Europe
@@ -22,13 +22,13 @@ var moments = []time.Time{
 }
 
 // SecondEnds tells whether all that is special of the moment at which a run begins is that a second ends soon.
-func (run *Run) SecondEnds() bool { return run.Clock.Equal(moments[0]) }
+func (run *Run) SecondEnds() bool { return run.Clock.Equal(edgeDates[0]) }
 
-// dates runs the test at these moments.
-func (x *Search) dates() {
-	for _, at := range moments {
+// tryDates runs the test at these moments.
+func (x *Search) tryDates() {
+	for _, at := range edgeDates {
 		run := Run{Seed: 1, Clock: at}
-		if o := x.try(run, 0); o.broken() {
+		if o := x.try(run, 0); o.failed() {
 			x.found, x.over = &Finding{Run: run, Outcome: o}, true
 			return
 		}
@@ -39,7 +39,7 @@ func (x *Search) dates() {
 func (run *Run) clock(limit netsim.Time) netsim.Fault {
 	at := run.Clock
 	if at.IsZero() {
-		at = usual
+		at = defaultStart
 	}
 	return netsim.Fault{Kind: netsim.Skew, For: limit, Amount: netsim.Time(at.UnixNano() - netsim.DefaultEpoch), Nodes: netsim.Nodes(0)}
 }

@@ -94,7 +94,7 @@ func TestSearch(t *testing.T) {
 				t.Errorf("%s: %v late is enough, want %v", name, f.Least, w.least)
 			}
 			for range 3 {
-				if again, err := suite.Run(only(name, ""), f.Run); err != nil || !again.same(&f.Outcome) || again.Digest != f.Outcome.Digest {
+				if again, err := suite.Run(runPattern(name, ""), f.Run); err != nil || !again.same(&f.Outcome) || again.Digest != f.Outcome.Digest {
 					t.Errorf("%s: the same run is another one: %+v, %v", name, again, err)
 				}
 			}
@@ -131,7 +131,7 @@ func TestOrders(t *testing.T) {
 }
 
 func TestWords(t *testing.T) {
-	var w words
+	var w testOutput
 	for i, line := range strings.Split(`=== RUN   TestA
 === RUN   TestA/b
     a_test.go:1: only a remark
@@ -146,13 +146,13 @@ func TestWords(t *testing.T) {
 === RUN   TestP
 === PAUSE TestP`, "\n") {
 		if strings.HasPrefix(line, "===") || strings.HasPrefix(line, "---") {
-			line = mark + line
+			line = framingByte + line
 		}
 		w.read(netsim.Time(i), line)
 	}
 	f := w.failed()
-	if f == nil || f.Name != "TestA/b" || f.message() != "a_test.go:2: wrong:\n    more" || w.complained != 5 {
-		t.Errorf("%+v at %v", f, w.complained)
+	if f == nil || f.Name != "TestA/b" || f.message() != "a_test.go:2: wrong:\n    more" || w.failedAt != 5 {
+		t.Errorf("%+v at %v", f, w.failedAt)
 	}
 	if name := w.running(); name != "TestA/c" || !w.tests[3].Parallel {
 		t.Errorf("%s runs, %+v", name, w.tests)
@@ -160,7 +160,7 @@ func TestWords(t *testing.T) {
 }
 
 func TestGoroutines(t *testing.T) {
-	all := goroutines(`goroutine 7 gp=0x1 m=nil [chan receive, 2 minutes]:
+	all := parseGoroutines(`goroutine 7 gp=0x1 m=nil [chan receive, 2 minutes]:
 runtime.gopark(0x1, 0x2)
 	runtime/proc.go:460 +0x3
 example.com/a/b.(*T[...]).Run(0x5, {0x1, 0x2})
@@ -175,7 +175,7 @@ time.Sleep(0x5)
 	if len(all) != 2 || all[0].number != 7 || all[0].state != "chan receive" || all[0].started.Line != 9 || all[1].state != "sleep" {
 		t.Fatalf("%+v", all)
 	}
-	if at := all[0].own("example.com/a"); at == nil || at.Line != 12 || bareName(at.Function) != "(*T[...]).Run" || all[1].own("example.com/a") != nil {
+	if at := all[0].frameIn("example.com/a"); at == nil || at.Line != 12 || bareName(at.Function) != "(*T[...]).Run" || all[1].frameIn("example.com/a") != nil {
 		t.Errorf("%+v", at)
 	}
 }

@@ -4,16 +4,16 @@ package gotest
 
 import "github.com/sequitur-kv/sequitur/netsim"
 
-// late is how much a goroutine is late in the run.
-func (run *Run) late() (most netsim.Time) {
+// maxDelay is how much a goroutine is late in the run.
+func (run *Run) maxDelay() (most netsim.Time) {
 	for _, h := range run.Holds {
 		most = max(most, h.For)
 	}
 	return most
 }
 
-// least finds the shortest delay with which a run fails in the same way, within a sixteenth.
-func (x *Search) least(run Run, failed Outcome) *Finding {
+// minimizeDelay finds the shortest delay with which a run fails in the same way, within a sixteenth.
+func (x *Search) minimizeDelay(run Run, failed Outcome) *Finding {
 	fails := func(late netsim.Time) bool {
 		other := Run{Seed: run.Seed, Clock: run.Clock}
 		if late > 0 {

@@ -39,7 +39,7 @@ func (s *Suite) Orders(ctx context.Context, names []string) (map[string]*Finding
 			}
 			test, _, _ := strings.Cut(o.Test, "/")
 			at := slices.Index(order, test)
-			if !o.broken() || at < 0 {
+			if !o.failed() || at < 0 {
 				break
 			}
 			if found[test] == nil {
@@ -49,7 +49,7 @@ func (s *Suite) Orders(ctx context.Context, names []string) (map[string]*Finding
 				} else if !alone.same(&o) { // those that come later have a part in it
 					f.Order.After, f.Order.Beside = slices.Delete(slices.Clone(order), at, at+1), true
 				}
-				if err := s.fewest(ctx, test, f); err != nil {
+				if err := s.minimizeOrder(ctx, test, f); err != nil {
 					return nil, err
 				}
 				f.Order.Shuffle = shuffleFor(all, f.Order.all(test, f.Order.After))
@@ -67,7 +67,7 @@ func (s *Suite) inOrder(ctx context.Context, tests []string) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	r.until, _ = ctx.Deadline()
+	r.searchDeadline, _ = ctx.Deadline()
 	return r.play(Run{Seed: 1}, 0), nil
 }
 
@@ -79,8 +79,8 @@ func (o *Order) all(test string, others []string) []string {
 	return append(slices.Clone(others), test)
 }
 
-// fewest looks for those of the other tests that are enough for one to fail: a half at first, then all but one.
-func (s *Suite) fewest(ctx context.Context, test string, f *Finding) error {
+// minimizeOrder looks for those of the other tests that are enough for one to fail: a half at first, then all but one.
+func (s *Suite) minimizeOrder(ctx context.Context, test string, f *Finding) error {
 	for size := (len(f.Order.After) + 1) / 2; size > 0 && len(f.Order.After) > 1; {
 		fewer := false
 		for from := 0; from < len(f.Order.After) && !fewer && ctx.Err() == nil; from += size {

@@ -46,12 +46,12 @@ type Finding struct {
 }
 
 const (
-	// mostPoints are noted of a run: a search cannot try more anyway.
-	mostPoints = 200_000
+	// maxPoints are noted of a run: a search cannot try more anyway.
+	maxPoints = 200_000
 	// rounds are as many as have all lengths of delays twice.
 	rounds = 10
-	// slice is how long a search goes on before others have their turn.
-	slice = 300 * time.Millisecond
+	// timeSlice is how long a search goes on before others have their turn.
+	timeSlice = 300 * time.Millisecond
 )
 
 // Search runs a test again and again, each time with another goroutine that is late, and looks for the failure that needs the
@@ -66,13 +66,13 @@ type Search struct {
 	first   *Outcome
 	found   *Finding
 
-	round   uint64 // from 1
-	run     Run    // of this round, with nobody late
-	late    netsim.Time
-	pending []uint32 // the points of this round at which somebody is still to be late
-	before  *Finding // what was found before this round
-	vain    int      // how many rounds have found nothing better
-	over    bool
+	round       uint64 // from 1
+	run         Run    // of this round, with nobody late
+	delay       netsim.Time
+	pending     []uint32 // the points of this round at which somebody is still to be late
+	before      *Finding // what was found before this round
+	staleRounds int      // how many rounds have found nothing better
+	over        bool
 }
 
 // visitor is a goroutine at a place.
@@ -83,17 +83,17 @@ type visitor struct {
 
 // Search makes the search of one test, and of those of its subtests that a pattern names.
 func (s *Suite) Search(test, pattern string, options Options) (*Search, error) {
-	r, err := s.runner(only(test, pattern))
+	r, err := s.runner(runPattern(test, pattern))
 	if err != nil {
 		return nil, err
 	}
-	return &Search{runner: r, test: test, options: options, random: rand.New(rand.NewPCG(1, 2)), tried: map[visitor]int{}, late: options.Latest}, nil
+	return &Search{runner: r, test: test, options: options, random: rand.New(rand.NewPCG(1, 2)), tried: map[visitor]int{}, delay: options.Latest}, nil
 }
 
 // Step goes on for a moment, and tells whether there is more to try.
 func (x *Search) Step(ctx context.Context) bool {
-	x.until, _ = ctx.Deadline()
-	for begin := time.Now(); !x.over && time.Since(begin) < slice; {
+	x.searchDeadline, _ = ctx.Deadline()
+	for begin := time.Now(); !x.over && time.Since(begin) < timeSlice; {
 		switch {
 		case ctx.Err() != nil:
 			return false
@@ -102,9 +102,9 @@ func (x *Search) Step(ctx context.Context) bool {
 		case x.first == nil:
 			x.begin()
 		case len(x.pending) == 0:
-			x.next()
+			x.nextRound()
 		default:
-			x.hold()
+			x.delayNext()
 		}
 	}
 	return !x.over
@@ -116,7 +116,7 @@ func (x *Search) Result() Result {
 	if x.first != nil {
 		r.First, r.Verdict = *x.first, x.first.Verdict
 	}
-	if x.until = (time.Time{}); x.found != nil {
+	if x.searchDeadline = (time.Time{}); x.found != nil {
 		x.blame()
 		r.Verdict, r.Finding = x.found.Outcome.Verdict, x.found
 	}
@@ -132,12 +132,12 @@ func (x *Search) try(run Run, points int) Outcome {
 func (x *Search) begin() {
 	begin := x.now()
 	first := x.try(Run{Seed: 1}, 0)
-	if first.Verdict == Unable && !x.until.IsZero() && time.Now().After(x.until) && x.now().Sub(begin) < longest {
+	if first.Verdict == Unable && !x.searchDeadline.IsZero() && time.Now().After(x.searchDeadline) && x.now().Sub(begin) < runTimeout {
 		x.over = true // there was no time for it
 		return
 	}
 	x.first = &first
-	if x.now().Sub(begin) > longest { // who only computes is late nowhere
+	if x.now().Sub(begin) > runTimeout { // who only computes is late nowhere
 		x.over = true
 		return
 	}
@@ -146,15 +146,15 @@ func (x *Search) begin() {
 	}
 	if first.Verdict == Passes {
 		if again := x.options.Again; again != nil {
-			if o := x.try(*again, 0); o.broken() {
-				x.found, x.over = &Finding{Run: *again, Outcome: o, Least: again.late()}, true
+			if o := x.try(*again, 0); o.failed() {
+				x.found, x.over = &Finding{Run: *again, Outcome: o, Least: again.maxDelay()}, true
 				return
 			}
 		}
-		x.dates()
+		x.tryDates()
 		return
 	}
-	if x.over = true; first.broken() && x.canPass() {
+	if x.over = true; first.failed() && x.canPass() {
 		x.found = &Finding{Run: Run{Seed: 1}, Outcome: first}
 	}
 }
@@ -163,14 +163,14 @@ func (x *Search) begin() {
 // natively work at the same time.
 func (x *Search) canPass() bool {
 	begin := time.Now()
-	goes := func() bool { return time.Since(begin) < 2*longest }
+	goes := func() bool { return time.Since(begin) < 2*runTimeout }
 	for seed := uint64(2); seed < 12 && goes(); seed++ {
 		if o := x.try(Run{Seed: seed}, 0); o.Verdict == Passes {
 			return true
 		}
 	}
-	x.try(Run{Seed: 1}, mostPoints)
-	points := x.choose()
+	x.try(Run{Seed: 1}, maxPoints)
+	points := x.choosePoints()
 	const few = 100
 	for _, point := range points[max(0, len(points)-few):] {
 		if !goes() {
@@ -183,29 +183,29 @@ func (x *Search) canPass() bool {
 	return false
 }
 
-// next begins a round: another order of goroutines, other visits of the same places, and another delay, since a short one can
+// nextRound begins a round: another order of goroutines, other visits of the same places, and another delay, since a short one can
 // meet what a longer one leaves behind.
-func (x *Search) next() {
-	if x.vain++; x.found != x.before {
-		x.vain = 0
+func (x *Search) nextRound() {
+	if x.staleRounds++; x.found != x.before {
+		x.staleRounds = 0
 	}
-	if x.round == rounds || x.found != nil && x.vain == 2 && !x.wantsRace() {
+	if x.round == rounds || x.found != nil && x.staleRounds == 2 && !x.wantsRace() {
 		x.over = true // nothing that was tried since needs less by half
 		return
 	}
 	x.before = x.found
 	x.run = Run{Seed: 1 + x.round}
 	if x.found == nil || x.wantsRace() {
-		x.late = x.options.Latest >> (3 * (x.round % 5))
+		x.delay = x.options.Latest >> (3 * (x.round % 5))
 	}
 	x.round++
-	if o := x.try(x.run, mostPoints); o.broken() {
+	if o := x.try(x.run, maxPoints); o.failed() {
 		x.found = &Finding{Run: x.run, Outcome: o}
 		if x.over = !x.wantsRace(); x.over {
 			return
 		}
 	}
-	x.pending = x.choose()
+	x.pending = x.choosePoints()
 }
 
 // wantsRace tells whether a race is still worth more than what was found.
@@ -213,33 +213,33 @@ func (x *Search) wantsRace() bool {
 	return x.options.Races && (x.found == nil || !x.found.Outcome.Race)
 }
 
-// hold has the next goroutine be late.
-func (x *Search) hold() {
+// delayNext has the next goroutine be late.
+func (x *Search) delayNext() {
 	run := x.run
-	run.Holds = []Hold{{Point: x.pending[0], For: x.late}}
+	run.Holds = []Hold{{Point: x.pending[0], For: x.delay}}
 	x.pending = x.pending[1:]
 	begin := time.Now()
 	o := x.try(run, 0)
-	if !o.broken() {
-		if time.Since(begin) > slice && x.late > netsim.Millisecond { // a ticker goes on all the while
-			x.late /= 4
+	if !o.failed() {
+		if time.Since(begin) > timeSlice && x.delay > netsim.Millisecond { // a ticker goes on all the while
+			x.delay /= 4
 		}
 		return
 	}
 	if x.found != nil && x.wantsRace() && !o.Race {
 		return
 	}
-	x.found = x.least(run, o)
+	x.found = x.minimizeDelay(run, o)
 	if x.wantsRace() {
 		return
 	}
-	x.late = x.found.Least / 2 // is there something that happens more often?
-	x.over = x.late < netsim.Microsecond
+	x.delay = x.found.Least / 2 // is there something that happens more often?
+	x.over = x.delay < netsim.Microsecond
 }
 
-// choose returns a point for each goroutine and place of the last run, in the order of time: the first visit at first, then the
+// choosePoints returns a point for each goroutine and place of the last run, in the order of time: the first visit at first, then the
 // last one, then any.
-func (x *Search) choose() (points []uint32) {
+func (x *Search) choosePoints() (points []uint32) {
 	visits := map[visitor][]uint32{}
 	var order []visitor
 	for _, v := range x.path.Visits {

@@ -33,8 +33,8 @@ type Suite struct {
 	program *program.Program
 }
 
-// patience is the default of Suite.Limit, and the most: nearly that of go test.
-const patience = 590 * netsim.Second
+// defaultLimit is the default of Suite.Limit, and the most: nearly that of go test.
+const defaultLimit = 590 * netsim.Second
 
 // Build compiles the tests of a package. The flags are those of go build.
 func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
@@ -51,7 +51,7 @@ func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
 	}
 	made.Shuffles = true
 	made.Env = []string{"PWD=/" + p.Rel(), "TMPDIR=/tmp"}
-	return &Suite{Package: p, Limit: patience, program: made}, nil
+	return &Suite{Package: p, Limit: defaultLimit, program: made}, nil
 }
 
 // Hold is a goroutine that is held back: whichever comes to a point of the program, counted from 1, and for how long.
@@ -69,34 +69,34 @@ type Run struct {
 
 // runner runs some tests of a suite, one run after the other.
 type runner struct {
-	suite  *Suite
-	plan   lab.Plan[program.Message]
-	system lab.Runner
-	draw   func(seed uint64) lab.Case
-	words  words
-	path   program.Path
-	node   *machine
-	ends   time.Time // of the run, at the latest, by now
-	until  time.Time // of all runs; zero: there is no such time
-	first  bool      // nothing has run yet
+	suite          *Suite
+	plan           lab.Plan[program.Message]
+	system         lab.Runner
+	draw           func(seed uint64) lab.Case
+	output         testOutput
+	path           program.Path
+	node           *testNode
+	deadline       time.Time // of the run, at the latest, by now
+	searchDeadline time.Time // of all runs; zero: there is no such time
+	first          bool      // nothing has run yet
 }
 
 // How long a run may take on this computer: the first one of a test, and all others. What needs more computes all the time.
 const (
-	longestFirst = 30 * time.Second
-	longest      = 5 * time.Second
+	firstRunTimeout = 30 * time.Second
+	runTimeout      = 5 * time.Second
 )
 
-var errLong = errors.New("it takes too long here")
+var errTimeout = errors.New("it takes too long here")
 
-// machine is the node of a run. When the run is over, or stops in between, it says where its goroutines are.
-type machine struct {
+// testNode is the node of a run. When the run is over, or stops in between, it says where its goroutines are.
+type testNode struct {
 	*program.Node
 	stacks string
 }
 
 // Inside implements lab.Insider.
-func (m *machine) Inside() []string {
+func (m *testNode) Inside() []string {
 	m.stacks = m.Stacks()
 	return nil
 }
@@ -110,17 +110,17 @@ func (s *Suite) runner(pattern string, environment ...string) (*runner, error) {
 	}
 	tests := s.program.With(append(args, s.Args...)...)
 	tests.Env = append(slices.Clone(tests.Env), environment...)
-	tests.Prints, tests.Path, tests.Enough = r.words.read, &r.path, r.late
-	boot := func(b netsim.Boot[program.Message]) *machine {
-		r.node = &machine{Node: tests.Boot(b)}
+	tests.Prints, tests.Path, tests.Enough = r.output.read, &r.path, r.timedOut
+	boot := func(b netsim.Boot[program.Message]) *testNode {
+		r.node = &testNode{Node: tests.Boot(b)}
 		return r.node
 	}
 	r.plan = lab.Plan[program.Message]{
 		Name: "test", Nodes: lab.Nodes("t", 1, boot), Faults: netsim.Swarm{Kinds: []netsim.FaultKind{}},
 		Heals: s.Limit, Ends: s.Limit + netsim.Second,
 		Always: func(w *netsim.World[program.Message]) error {
-			if w.Events()%256 == 0 && r.late() {
-				return errLong
+			if w.Events()%256 == 0 && r.timedOut() {
+				return errTimeout
 			}
 			return nil
 		},
@@ -143,18 +143,18 @@ func (s *Suite) runner(pattern string, environment ...string) (*runner, error) {
 // now is a clock that stands still while machine code is made.
 func (r *runner) now() time.Time { return time.Now().Add(-r.suite.program.Compiling()) }
 
-// late tells whether the run takes too long.
-func (r *runner) late() bool {
+// timedOut tells whether the run takes too long.
+func (r *runner) timedOut() bool {
 	select {
 	case <-r.suite.Done:
 		return true
 	default:
-		return r.now().After(r.ends)
+		return r.now().After(r.deadline)
 	}
 }
 
-// scene is a run as the laboratory knows it.
-func (r *runner) scene(run *Run) lab.Case {
+// labCase is a run as the laboratory knows it.
+func (r *runner) labCase(run *Run) lab.Case {
 	c := r.draw(run.Seed)
 	c.Faults = netsim.Schedule{run.clock(r.suite.Limit)}
 	for _, h := range run.Holds {
@@ -165,23 +165,23 @@ func (r *runner) scene(run *Run) lab.Case {
 
 // play runs the tests once. It notes so many points of the way.
 func (r *runner) play(run Run, points int) Outcome {
-	r.words, r.path = words{}, program.Path{Most: points}
-	scene := r.scene(&run)
-	if r.ends = r.now().Add(longest); r.first {
-		r.ends, r.first = r.now().Add(longestFirst), false
+	r.output, r.path = testOutput{}, program.Path{Most: points}
+	scene := r.labCase(&run)
+	if r.deadline = r.now().Add(runTimeout); r.first {
+		r.deadline, r.first = r.now().Add(firstRunTimeout), false
 	}
-	if until := r.until.Add(-r.suite.program.Compiling()); !r.until.IsZero() && until.Before(r.ends) {
-		r.ends = until
+	if until := r.searchDeadline.Add(-r.suite.program.Compiling()); !r.searchDeadline.IsZero() && until.Before(r.deadline) {
+		r.deadline = until
 	}
 	result := r.system.Replay(&scene, lab.Options{})
 	return r.outcome(&result)
 }
 
-// look runs the tests up to a moment, and returns the stacks of all goroutines.
-func (r *runner) look(run Run, at netsim.Time) string {
-	r.words, r.path = words{}, program.Path{}
-	scene := r.scene(&run)
-	r.ends = r.now().Add(longestFirst)
+// stacksAt runs the tests up to a moment, and returns the stacks of all goroutines.
+func (r *runner) stacksAt(run Run, at netsim.Time) string {
+	r.output, r.path = testOutput{}, program.Path{}
+	scene := r.labCase(&run)
+	r.deadline = r.now().Add(firstRunTimeout)
 	r.system.Replay(&scene, lab.Options{Look: &lab.Look{At: at}})
 	return r.node.stacks
 }
@@ -211,8 +211,8 @@ type Outcome struct {
 	Tests   []TestResult `json:"-"`
 }
 
-// broken tells whether a test failed that can pass.
-func (o *Outcome) broken() bool { return o.Verdict == Fails || o.Verdict == Hangs }
+// failed tells whether a test failed that can pass.
+func (o *Outcome) failed() bool { return o.Verdict == Fails || o.Verdict == Hangs }
 
 // same tells whether two runs fail alike: the same test, at the same place.
 func (o *Outcome) same(other *Outcome) bool {
@@ -237,50 +237,50 @@ func (o *Outcome) place() string {
 }
 
 func (r *runner) outcome(result *lab.Result) Outcome {
-	o := Outcome{Verdict: Passes, Took: r.words.last, Digest: result.Digest, Tests: r.words.tests}
-	failed := r.words.failed()
+	o := Outcome{Verdict: Passes, Took: r.output.last, Digest: result.Digest, Tests: r.output.tests}
+	failed := r.output.failed()
 	if failed != nil {
-		o.Verdict, o.Test, o.Message = Fails, failed.Name, r.words.why(failed)
+		o.Verdict, o.Test, o.Message = Fails, failed.Name, r.output.failureMessage(failed)
 	}
-	if len(r.words.race) > 0 {
-		o.Verdict, o.Race, o.Message = Fails, true, strings.Join(r.words.race, "\n")
+	if len(r.output.race) > 0 {
+		o.Verdict, o.Race, o.Message = Fails, true, strings.Join(r.output.race, "\n")
 		return o
 	}
 	f := result.Failure
 	if f == nil {
 		return o
 	}
-	if lacks.MatchString(o.Message) {
+	if unsupportedError.MatchString(o.Message) {
 		o.Verdict = Unable
 		return o
 	}
 	_, said, _ := strings.Cut(f.Explanation, "\n")
 	switch rule := f.Rule(); {
-	case r.late() && (rule == "always" || rule == "spins"):
-		o.Verdict, o.Message = Unable, errLong.Error()
+	case r.timedOut() && (rule == "always" || rule == "spins"):
+		o.Verdict, o.Message = Unable, errTimeout.Error()
 	case rule == "unsupported":
-		o.Verdict, o.Message = Unable, lacking(said)
+		o.Verdict, o.Message = Unable, unsupportedLine(said)
 	case rule == "eventually", strings.Contains(said, "all goroutines are asleep"):
-		o.Verdict, o.Test, o.Message = Hangs, r.words.running(), "it waits for what never comes:"
+		o.Verdict, o.Test, o.Message = Hangs, r.output.running(), "it waits for what never comes:"
 		stacks := r.node.stacks
 		if stacks == "" {
-			stacks = strings.Join(r.words.end, "\n")
+			stacks = strings.Join(r.output.panicLines, "\n")
 		}
-		for _, g := range goroutines(stacks) {
-			if at := g.own(r.suite.Package.Module); at != nil && len(o.Waiting) < 8 {
+		for _, g := range parseGoroutines(stacks) {
+			if at := g.frameIn(r.suite.Package.Module); at != nil && len(o.Waiting) < 8 {
 				o.Waiting = append(o.Waiting, fmt.Sprintf("%-22s %s: %s", r.suite.place(*at), bareName(at.Function), g.state))
 			}
 		}
-	case len(r.words.end) > 0 && strings.HasPrefix(r.words.end[0], "fatal error: out of memory"):
+	case len(r.output.panicLines) > 0 && strings.HasPrefix(r.output.panicLines[0], "fatal error: out of memory"):
 		o.Verdict, o.Message = Unable, "it needs more memory than 1 GiB, which is all that a simulated machine has"
-	case len(r.words.end) > 0:
-		o.Verdict, o.Test, o.Message = Fails, max(o.Test, r.words.running()), r.panics()
+	case len(r.output.panicLines) > 0:
+		o.Verdict, o.Test, o.Message = Fails, max(o.Test, r.output.running()), r.panicMessage()
 		o.Over = o.Test == ""
 	case failed == nil:
-		o.Verdict, o.Test, o.Message = Fails, r.words.running(), "it ends the process"
-		o.Over = o.Test == "" && len(r.words.tests) > 0
+		o.Verdict, o.Test, o.Message = Fails, r.output.running(), "it ends the process"
+		o.Over = o.Test == "" && len(r.output.tests) > 0
 		for line := range strings.Lines(said) {
-			if !strings.HasPrefix(line, mark) {
+			if !strings.HasPrefix(line, framingByte) {
 				o.Message += "\n" + strings.TrimSpace(line)
 			}
 		}
@@ -288,24 +288,24 @@ func (r *runner) outcome(result *lab.Result) Outcome {
 	return o
 }
 
-// panics is what a panic says, and where in the module it happened.
-func (r *runner) panics() string {
-	text := strings.TrimSuffix(r.words.end[0], " [recovered, repanicked]")
-	for _, g := range goroutines(strings.Join(r.words.end, "\n")) {
-		if at := g.own(r.suite.Package.Module); at != nil && g.state == "running" {
+// panicMessage is what a panic says, and where in the module it happened.
+func (r *runner) panicMessage() string {
+	text := strings.TrimSuffix(r.output.panicLines[0], " [recovered, repanicked]")
+	for _, g := range parseGoroutines(strings.Join(r.output.panicLines, "\n")) {
+		if at := g.frameIn(r.suite.Package.Module); at != nil && g.state == "running" {
 			return fmt.Sprintf("%s: %s\n%s", r.suite.place(*at), text, bareName(at.Function))
 		}
 	}
 	return text
 }
 
-// lacks is how errors of the standard library begin that are about what a simulated machine does not have.
-var lacks = regexp.MustCompile(`not implemented on wasip1|function not implemented|executable file not found|operation not supported|unsupported operation`)
+// unsupportedError is how errors of the standard library begin that are about what a simulated machine does not have.
+var unsupportedError = regexp.MustCompile(`not implemented on wasip1|function not implemented|executable file not found|operation not supported|unsupported operation`)
 
-// lacking is the line of an output that says what was not there.
-func lacking(said string) string {
+// unsupportedLine is the line of an output that says what was not there.
+func unsupportedLine(said string) string {
 	for line := range strings.Lines(said) {
-		if lacks.MatchString(line) {
+		if unsupportedError.MatchString(line) {
 			return strings.TrimSpace(line)
 		}
 	}
@@ -322,8 +322,8 @@ func (s *Suite) Run(pattern string, run Run) (Outcome, error) {
 	return r.play(run, 0), nil
 }
 
-// only is a pattern for one test, and below it for what a longer pattern names.
-func only(test, pattern string) string {
+// runPattern is a pattern for one test, and below it for what a longer pattern names.
+func runPattern(test, pattern string) string {
 	_, below, more := strings.Cut(pattern, "/")
 	if more {
 		below = "/" + below
@@ -342,7 +342,7 @@ func (s *Suite) Tests(pattern string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.ends = r.now().Add(longestFirst)
+	r.deadline = r.now().Add(firstRunTimeout)
 	list := s.program.With(append([]string{"-test.list=."}, s.Args...)...)
 	var names []string
 	list.Prints = func(_ netsim.Time, line string) {

@@ -11,81 +11,81 @@ import (
 
 // TestResult is what a test binary says of a test.
 type TestResult struct {
-	Name     string
-	Result   string // PASS, FAIL or SKIP; "": it has not ended
-	Parallel bool
-	lines    []string
-	why      int // how many of them it had said when it failed
+	Name           string
+	Result         string // PASS, FAIL or SKIP; "": it has not ended
+	Parallel       bool
+	lines          []string
+	linesAtFailure int // how many of them it had said when it failed
 }
 
-// words are the output of a test binary, by tests.
-type words struct {
-	tests   []TestResult
-	current int      // index of the test that prints, from 1; 0: none
-	end     []string // a panic and what follows, or another last word
-	race    []string // the first report of a data race
-	races   int      // how many lines have been read that begin or end one
-	last    netsim.Time
-	// complained is when a test first said that it fails.
-	complained netsim.Time
+// testOutput are the output of a test binary, by tests.
+type testOutput struct {
+	tests      []TestResult
+	current    int      // index of the test that prints, from 1; 0: none
+	panicLines []string // a panic and what follows, or another last word
+	race       []string // the first report of a data race
+	raceLines  int      // how many lines have been read that begin or end one
+	last       netsim.Time
+	// failedAt is when a test first said that it fails.
+	failedAt netsim.Time
 }
 
 // raceLine is before and after the report of a data race.
 const raceLine = "=================="
 
-// mark begins the lines of the testing package with -test.v=test2json.
-const mark = "\x16"
+// framingByte begins the lines of the testing package with -test.v=test2json.
+const framingByte = "\x16"
 
 var (
-	change = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME|FAIL) +(.*)$`)
-	ended  = regexp.MustCompile(`^ *--- (PASS|FAIL|SKIP): (.+) \([0-9.]+s\)$`)
+	statusLine = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME|FAIL) +(.*)$`)
+	resultLine = regexp.MustCompile(`^ *--- (PASS|FAIL|SKIP): (.+) \([0-9.]+s\)$`)
 )
 
-func (w *words) read(at netsim.Time, line string) {
+func (w *testOutput) read(at netsim.Time, line string) {
 	w.last = at
-	if before, rest, marked := strings.Cut(line, mark); marked {
+	if before, rest, marked := strings.Cut(line, framingByte); marked {
 		if before != "" {
-			w.note(before)
+			w.appendLine(before)
 		}
 		line = rest
-		if m := change.FindStringSubmatch(line); m != nil {
+		if m := statusLine.FindStringSubmatch(line); m != nil {
 			w.current = w.find(m[2])
 			switch t := &w.tests[max(w.current, 1)-1]; m[1] {
 			case "PAUSE":
 				t.Parallel = true
 			case "FAIL":
-				t.why = len(t.lines)
-				if w.complained == 0 {
-					w.complained = at
+				t.linesAtFailure = len(t.lines)
+				if w.failedAt == 0 {
+					w.failedAt = at
 				}
 			}
 			return
 		}
-		if m := ended.FindStringSubmatch(line); m != nil {
+		if m := resultLine.FindStringSubmatch(line); m != nil {
 			w.current = w.find(m[2])
 			w.tests[w.current-1].Result = m[1]
 			return
 		}
 	}
 	if line == raceLine {
-		w.races++
+		w.raceLines++
 		return
 	}
-	if w.races%2 == 1 {
-		if w.races == 1 {
+	if w.raceLines%2 == 1 {
+		if w.raceLines == 1 {
 			w.race = append(w.race, line)
 		}
 		return
 	}
-	if w.end != nil || strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") {
-		w.end = append(w.end, line)
+	if w.panicLines != nil || strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") {
+		w.panicLines = append(w.panicLines, line)
 		return
 	}
-	w.note(line)
+	w.appendLine(line)
 }
 
-// note adds a line to what the current test says.
-func (w *words) note(line string) {
+// appendLine adds a line to what the current test says.
+func (w *testOutput) appendLine(line string) {
 	if w.current > 0 {
 		t := &w.tests[w.current-1]
 		t.lines = append(t.lines, line)
@@ -93,7 +93,7 @@ func (w *words) note(line string) {
 }
 
 // find is the place of a test in the list, from 1. "" is none.
-func (w *words) find(name string) int {
+func (w *testOutput) find(name string) int {
 	if name == "" {
 		return 0
 	}
@@ -107,7 +107,7 @@ func (w *words) find(name string) int {
 }
 
 // failed is the innermost test that failed first; nil: none has.
-func (w *words) failed() (innermost *TestResult) {
+func (w *testOutput) failed() (innermost *TestResult) {
 	for i := range w.tests {
 		if t := &w.tests[i]; t.Result == "FAIL" && (innermost == nil || strings.HasPrefix(t.Name, innermost.Name+"/")) {
 			innermost = t
@@ -117,7 +117,7 @@ func (w *words) failed() (innermost *TestResult) {
 }
 
 // running is the innermost test that has not ended.
-func (w *words) running() (name string) {
+func (w *testOutput) running() (name string) {
 	for i := range w.tests {
 		if t := &w.tests[i]; t.Result == "" && (name == "" || strings.HasPrefix(t.Name, name+"/")) {
 			name = t.Name
@@ -126,8 +126,8 @@ func (w *words) running() (name string) {
 	return name
 }
 
-// why is what the test says of its failure; if that is nothing, what another one says: a test can fail by the T of its parent.
-func (w *words) why(t *TestResult) string {
+// failureMessage is what the test says of its failure; if that is nothing, what another one says: a test can fail by the T of its parent.
+func (w *testOutput) failureMessage(t *TestResult) string {
 	if text := t.message(); text != "" {
 		return text
 	}
@@ -139,18 +139,18 @@ func (w *words) why(t *TestResult) string {
 	return strings.TrimSpace(strings.Join(t.lines, "\n"))
 }
 
-var logged = regexp.MustCompile(`^ +\S+\.go:\d+: `)
+var logLine = regexp.MustCompile(`^ +\S+\.go:\d+: `)
 
 // message is what the test had logged last when it failed, from the place on.
 func (t *TestResult) message() string {
 	from := 0
-	for i, line := range t.lines[:t.why] {
-		if logged.MatchString(line) {
+	for i, line := range t.lines[:t.linesAtFailure] {
+		if logLine.MatchString(line) {
 			from = i
 		}
 	}
-	lines := make([]string, 0, t.why-from)
-	for _, line := range t.lines[from:t.why] {
+	lines := make([]string, 0, t.linesAtFailure-from)
+	for _, line := range t.lines[from:t.linesAtFailure] {
 		lines = append(lines, strings.TrimPrefix(line, "    "))
 	}
 	return strings.TrimSpace(strings.Join(lines, "\n"))

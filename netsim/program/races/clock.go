@@ -24,8 +24,8 @@ func (c *clock) join(other clock) {
 // who knows it knows all the rest.
 type sync struct {
 	known clock
-	who   uint16
-	when  uint32 // zero: several did
+	slot  uint16
+	epoch uint32 // zero: several did
 }
 
 // thread is a goroutine, or who works in the place of one.
@@ -37,24 +37,24 @@ type thread struct {
 	known   clock  // known[slot] is its own time, which grows with each release
 	number  uint64
 	created uint32 // a stack
-	over    bool
+	ended   bool
 	frames  []frame
 }
 
 // slot is a place in clocks. It has one goroutine at a time.
 type slot struct{ all []*thread }
 
-// waits is how many goroutines may be over before a new one takes the slot of one that it knows nothing of. It is taken
+// maxEndedSlots is how many goroutines may be over before a new one takes the slot of one that it knows nothing of. It is taken
 // to know that one then, so races between the two are missed.
-const waits = 256
+const maxEndedSlots = 256
 
-// most is how many goroutines there can be at a time.
-const most = 1 << 16
+// maxGoroutines is how many goroutines there can be at a time.
+const maxGoroutines = 1 << 16
 
 func (t *thread) knows(who uint16, when uint32) bool { return t.known.at(who) >= when }
 
 func (t *thread) acquire(s *sync) {
-	if s != nil && (s.when == 0 || !t.knows(s.who, s.when)) {
+	if s != nil && (s.epoch == 0 || !t.knows(s.slot, s.epoch)) {
 		t.known.join(s.known)
 	}
 }
@@ -66,17 +66,17 @@ func (t *thread) release(s *sync) {
 
 // tick is for a place where all is known that the goroutine knows, and nothing else.
 func (t *thread) tick(s *sync) {
-	s.who, s.when = t.slot, t.known[t.slot]
+	s.slot, s.epoch = t.slot, t.known[t.slot]
 	t.known[t.slot]++
 }
 
 func (t *thread) merge(s *sync) {
-	if len(s.known) == 0 || s.when != 0 && t.knows(s.who, s.when) {
+	if len(s.known) == 0 || s.epoch != 0 && t.knows(s.slot, s.epoch) {
 		t.release(s)
 		return
 	}
 	s.known.join(t.known)
-	s.when = 0
+	s.epoch = 0
 	t.known[t.slot]++
 }
 
@@ -90,12 +90,12 @@ func (t *thread) exchange(s *sync) {
 // start lets a goroutine begin. It knows what the one that works now does.
 func (d *Detector) start(context uint32, place uint64) {
 	t := &thread{context: context}
-	if d.now != nil {
-		t.known = append(t.known, d.now.known...)
-		t.created = d.stacks.add(d.now.stack(&d.stacks), place)
-		d.now.known[d.now.slot]++
+	if d.current != nil {
+		t.known = append(t.known, d.current.known...)
+		t.created = d.stacks.add(d.current.stack(&d.stacks), place)
+		d.current.known[d.current.slot]++
 	}
-	if !d.settle(t) {
+	if !d.assignSlot(t) {
 		return
 	}
 	if d.threads == nil {
@@ -104,8 +104,8 @@ func (d *Detector) start(context uint32, place uint64) {
 	d.threads[context] = t
 }
 
-// settle gives a goroutine a slot: that of one that is over, as it knows, or a new one.
-func (d *Detector) settle(t *thread) bool {
+// assignSlot gives a goroutine a slot: that of one that is over, as it knows, or a new one.
+func (d *Detector) assignSlot(t *thread) bool {
 	found := -1
 	for i, s := range d.ended {
 		if last := d.slots[s].last(); last.touched < last.known[s] && t.knows(s, last.known[s]-1) {
@@ -113,7 +113,7 @@ func (d *Detector) settle(t *thread) bool {
 			break
 		}
 	}
-	if found < 0 && len(d.ended) >= waits {
+	if found < 0 && len(d.ended) >= maxEndedSlots {
 		found = 0
 	}
 	switch {
@@ -123,8 +123,8 @@ func (d *Detector) settle(t *thread) bool {
 		last := d.slots[t.slot].last()
 		t.known.join(last.known)
 		last.known = nil
-	case len(d.slots) == most:
-		*d = Detector{blind: true}
+	case len(d.slots) == maxGoroutines:
+		*d = Detector{disabled: true}
 		return false
 	default:
 		t.slot = uint16(len(d.slots))
@@ -150,18 +150,18 @@ func (s *slot) at(time uint32) *thread {
 }
 
 func (d *Detector) end(t *thread) {
-	t.over, t.frames = true, nil
+	t.ended, t.frames = true, nil
 	d.ended = append(d.ended, t.slot)
 	delete(d.threads, t.context)
-	d.now = nil
+	d.current = nil
 }
 
-// meet has a goroutine know all that anybody does, as finalizers do.
-func (d *Detector) meet(t *thread) {
+// acquireAll has a goroutine know all that anybody does, as finalizers do.
+func (d *Detector) acquireAll(t *thread) {
 	for i := range d.slots {
 		if other := d.slots[i].last(); other != t {
 			t.known.join(other.known)
-			if !other.over {
+			if !other.ended {
 				other.known[other.slot]++
 			}
 		}

@@ -31,38 +31,38 @@ const (
 // An event has 16 bytes: an address of 32 bits, a length of 27 and what it is in 5, then a place in the program.
 const (
 	EventSize            = 16
-	lengthBits, whatBits = 27, 5
+	lengthBits, kindBits = 27, 5
 )
 
 // Append appends an event as a process writes it.
 func Append(events []byte, what int, at, length uint32, place uint64) []byte {
-	first := uint64(at) | uint64(length)<<32 | uint64(what)<<(64-whatBits)
+	first := uint64(at) | uint64(length)<<32 | uint64(what)<<(64-kindBits)
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(events, first), place)
 }
 
 // Detector judges one process. The zero value is for one that begins.
 type Detector struct {
-	memory  memory
-	stacks  stacks
-	threads map[uint32]*thread // that are not over, by their contexts
-	slots   []slot             // of clocks
-	ended   []uint16           // slots whose goroutine is over, the first one first
-	now     *thread            // who works; nil for nobody who counts
-	blind   bool               // there were too many goroutines at a time
+	memory   memory
+	stacks   stacks
+	threads  map[uint32]*thread // that are not over, by their contexts
+	slots    []slot             // of clocks
+	ended    []uint16           // slots whose goroutine is over, the first one first
+	current  *thread            // who works; nil for nobody who counts
+	disabled bool               // there were too many goroutines at a time
 
-	told  map[[2]uint64]bool // pairs of places in the program
-	found []Report
+	reported map[[2]uint64]bool // pairs of places in the program
+	found    []Report
 }
 
 // Take judges events.
 func (d *Detector) Take(events []byte) {
-	for ; len(events) >= EventSize && !d.blind; events = events[EventSize:] {
+	for ; len(events) >= EventSize && !d.disabled; events = events[EventSize:] {
 		first, place := binary.LittleEndian.Uint64(events), binary.LittleEndian.Uint64(events[8:])
 		at, length := uint32(first), uint32(first>>32)&(1<<lengthBits-1)
-		switch what := int(first >> (64 - whatBits)); what {
+		switch what := int(first >> (64 - kindBits)); what {
 		case Run:
-			if d.now = d.threads[at]; d.now != nil {
-				d.now.number = max(d.now.number, place)
+			if d.current = d.threads[at]; d.current != nil {
+				d.current.number = max(d.current.number, place)
 			}
 		case Forget:
 			d.memory.forget(at, length)
@@ -71,15 +71,15 @@ func (d *Detector) Take(events []byte) {
 		case Start:
 			d.start(at, place)
 		default:
-			if d.now != nil {
-				d.now.take(d, what, at, length, place)
+			if d.current != nil {
+				d.current.handle(d, what, at, length, place)
 			}
 		}
 	}
 }
 
-// take is for what a goroutine does.
-func (t *thread) take(d *Detector, what int, at, length uint32, place uint64) {
+// handle is for what a goroutine does.
+func (t *thread) handle(d *Detector, what int, at, length uint32, place uint64) {
 	switch what {
 	case Enter:
 		t.leave(at)
@@ -87,17 +87,17 @@ func (t *thread) take(d *Detector, what int, at, length uint32, place uint64) {
 	case Leave:
 		t.leave(at)
 	case Read:
-		d.touch(t, at, length, 0, place)
+		d.recordAccess(t, at, length, 0, place)
 	case Write:
-		d.touch(t, at, length, writes, place)
+		d.recordAccess(t, at, length, writes, place)
 	case Load:
-		d.touch(t, at, length, atomic, place)
+		d.recordAccess(t, at, length, atomic, place)
 		t.acquire(d.memory.sync(at, false))
 	case Store:
-		d.touch(t, at, length, writes|atomic, place)
+		d.recordAccess(t, at, length, writes|atomic, place)
 		t.release(d.memory.sync(at, true))
 	case Swap:
-		d.touch(t, at, length, writes|atomic, place)
+		d.recordAccess(t, at, length, writes|atomic, place)
 		s := d.memory.sync(at, true)
 		t.acquire(s)
 		t.release(s)
@@ -112,19 +112,19 @@ func (t *thread) take(d *Detector, what int, at, length uint32, place uint64) {
 	case End:
 		d.end(t)
 	case All:
-		d.meet(t)
+		d.acquireAll(t)
 	}
 }
 
-// touch is for an access to memory.
-func (d *Detector) touch(t *thread, at, length uint32, kind uint8, place uint64) {
-	a := access{who: t.slot, when: t.known[t.slot], kind: kind}
-	t.touched = a.when
+// recordAccess is for an access to memory.
+func (d *Detector) recordAccess(t *thread, at, length uint32, kind uint8, place uint64) {
+	a := access{slot: t.slot, epoch: t.known[t.slot], kind: kind}
+	t.touched = a.epoch
 	for length > 0 {
 		first := at % wordSize
 		part := min(wordSize-first, length)
 		a.bytes = uint8(1<<part-1) << first
-		if word := d.memory.word(at); word != nil && (word.when != a.when || word.who != a.who || !word.hides(&a)) {
+		if word := d.memory.word(at); word != nil && (word.epoch != a.epoch || word.slot != a.slot || !word.subsumes(&a)) {
 			if a.stack == 0 {
 				a.stack = d.stacks.add(t.stack(&d.stacks), place)
 			}

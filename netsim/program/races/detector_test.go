@@ -122,10 +122,10 @@ func TestReportSaysWho(t *testing.T) {
 // Goroutines that nobody waits for take the slots of others at last.
 func TestSlotsAreFew(t *testing.T) {
 	var s script
-	for range 20 * waits {
+	for range 20 * maxEndedSlots {
 		s.play("a starts b, b writes x, b gets x:8, b ends")
 	}
-	if n := len(s.detector.slots); n > waits+2 {
+	if n := len(s.detector.slots); n > maxEndedSlots+2 {
 		t.Errorf("%d slots", n)
 	}
 	if found := s.races(); len(found) > 0 {
@@ -135,11 +135,11 @@ func TestSlotsAreFew(t *testing.T) {
 
 func TestMemoryIsBounded(t *testing.T) {
 	var m memory
-	for i := range uint32(mostPages + 10) {
+	for i := range uint32(maxPages + 10) {
 		word := m.word(i * pageSize)
-		m.add(word, &access{when: 1, bytes: 1, kind: writes}, nil)
+		m.add(word, &access{epoch: 1, bytes: 1, kind: writes}, nil)
 	}
-	if first, last := m.page(0), m.page((mostPages+9)*pageSize); first.history != nil || last.history == nil || len(m.order) != mostPages {
+	if first, last := m.page(0), m.page((maxPages+9)*pageSize); first.history != nil || last.history == nil || len(m.order) != maxPages {
 		t.Error("the oldest page still has its history")
 	}
 }
@@ -147,12 +147,12 @@ func TestMemoryIsBounded(t *testing.T) {
 func TestReadersAreBounded(t *testing.T) {
 	var m memory
 	for who := range uint16(100) {
-		m.add(m.word(0), &access{when: 1, who: who, bytes: 1}, nil)
+		m.add(m.word(0), &access{epoch: 1, slot: who, bytes: 1}, nil)
 	}
-	if len(m.spares) != mostOfWord {
+	if len(m.spares) != maxPerWord {
 		t.Errorf("%d are kept", len(m.spares))
 	}
-	if m.forget(0, 8); m.word(0).when != 0 || m.free == 0 {
+	if m.forget(0, 8); m.word(0).epoch != 0 || m.free == 0 {
 		t.Error("they are not forgotten")
 	}
 }

@@ -6,9 +6,9 @@ const (
 	wordSize = 8
 	pageSize = 4096
 	// most pages have a history at a time: the one that got it first loses it first. They take 256 MiB.
-	mostPages = 1 << 15
-	// mostSpares is how many accesses are kept beside the first one of each word, and mostOfWord how many of one word.
-	mostSpares, mostOfWord = 1 << 22, 8
+	maxPages = 1 << 15
+	// maxSpares is how many accesses are kept beside the first one of each word, and maxPerWord how many of one word.
+	maxSpares, maxPerWord = 1 << 22, 8
 )
 
 // The kinds of accesses. One that does not write reads.
@@ -16,16 +16,16 @@ const writes, atomic = 1, 2
 
 // access is one to a word of memory.
 type access struct {
-	when  uint32 // the time of the goroutine; zero: there was none
+	epoch uint32 // the time of the goroutine; zero: there was none
 	stack uint32
 	next  uint32 // where in the spares another one of this word is; zero: nowhere
-	who   uint16
+	slot  uint16
 	bytes uint8 // a bit for each
 	kind  uint8
 }
 
-// hides tells whether whoever races with another access, which came before this one, races with this one, too.
-func (a *access) hides(other *access) bool {
+// subsumes tells whether whoever races with another access, which came before this one, races with this one, too.
+func (a *access) subsumes(other *access) bool {
 	return other.bytes&^a.bytes == 0 && other.kind&writes <= a.kind&writes && other.kind&atomic >= a.kind&atomic
 }
 
@@ -79,14 +79,14 @@ func (m *memory) word(at uint32) *access {
 		if p.ignored {
 			return nil
 		}
-		m.begin(p, at/pageSize)
+		m.allocHistory(p, at/pageSize)
 	}
 	return &p.history[at%pageSize/wordSize]
 }
 
-// begin gives a page a history: a new one, or that of the page that got its own first.
-func (m *memory) begin(p *page, number uint32) {
-	if len(m.order) < mostPages {
+// allocHistory gives a page a history: a new one, or that of the page that got its own first.
+func (m *memory) allocHistory(p *page, number uint32) {
+	if len(m.order) < maxPages {
 		p.history, m.order = new(history), append(m.order, number)
 		return
 	}
@@ -94,7 +94,7 @@ func (m *memory) begin(p *page, number uint32) {
 	m.clear(old.history[:])
 	p.history, old.history = old.history, nil
 	m.order[m.oldest] = number
-	m.oldest = (m.oldest + 1) % mostPages
+	m.oldest = (m.oldest + 1) % maxPages
 }
 
 // add notes an access to a word. It returns the one that races with it, if there is any: one of others that the
@@ -103,13 +103,13 @@ func (m *memory) add(word, a *access, known clock) (race *access) {
 	var free *access
 	last, count := uint32(0), 0 // zero is the word itself
 	for c := word; ; c = &m.spares[last] {
-		unknown := c.who != a.who && known.at(c.who) < c.when
+		unknown := c.slot != a.slot && known.at(c.slot) < c.epoch
 		if unknown && race == nil && a.conflicts(c) {
 			before := *c
 			race = &before
 		}
-		if c.when == 0 || a.hides(c) && (!unknown || a.conflicts(c)) {
-			if c.when = 0; free == nil {
+		if c.epoch == 0 || a.subsumes(c) && (!unknown || a.conflicts(c)) {
+			if c.epoch = 0; free == nil {
 				free = c
 			}
 		}
@@ -118,7 +118,7 @@ func (m *memory) add(word, a *access, known clock) (race *access) {
 		}
 		last = c.next
 	}
-	if free == nil && count < mostOfWord {
+	if free == nil && count < maxPerWord {
 		if at := m.spare(); at != 0 {
 			if free = &m.spares[at]; last == 0 {
 				word.next = at
@@ -129,7 +129,7 @@ func (m *memory) add(word, a *access, known clock) (race *access) {
 	}
 	if free == nil { // one is forgotten, another one each time
 		free = word
-		for range int(a.when) % count {
+		for range int(a.epoch) % count {
 			free = &m.spares[free.next]
 		}
 	}
@@ -149,7 +149,7 @@ func (m *memory) spare() uint32 {
 	if len(m.spares) == 0 {
 		m.spares = make([]access, 1, 1024) // none has the place zero
 	}
-	if len(m.spares) == mostSpares {
+	if len(m.spares) == maxSpares {
 		return 0
 	}
 	m.spares = append(m.spares, access{})

@@ -19,7 +19,7 @@ type Access struct {
 func (r *Report) Words(room int) []uint64 {
 	words, most := []uint64{uint64(r.Address)}, (room-11)/4
 	for _, a := range []Access{r.Now, r.Before} {
-		words = append(words, number(a.Writes)|number(a.Atomic)<<1, a.Goroutine, number(a.Over))
+		words = append(words, boolToUint(a.Writes)|boolToUint(a.Atomic)<<1, a.Goroutine, boolToUint(a.Over))
 		for _, places := range [][]uint64{a.Stack, a.Created} {
 			places = places[:min(len(places), most)]
 			words = append(append(words, uint64(len(places))), places...)
@@ -28,7 +28,7 @@ func (r *Report) Words(room int) []uint64 {
 	return words
 }
 
-func number(is bool) uint64 {
+func boolToUint(is bool) uint64 {
 	if is {
 		return 1
 	}
@@ -48,20 +48,20 @@ func (d *Detector) Next() (r Report, found bool) {
 func (d *Detector) report(at uint32, now, before *access) {
 	places := [2]uint64{d.stacks.all[now.stack].place, d.stacks.all[before.stack].place}
 	memory := [2]uint64{uint64(at / wordSize)}
-	if d.told[places] || d.told[memory] {
+	if d.reported[places] || d.reported[memory] {
 		return
 	}
-	if d.told == nil {
-		d.told = map[[2]uint64]bool{}
+	if d.reported == nil {
+		d.reported = map[[2]uint64]bool{}
 	}
-	d.told[places], d.told[memory] = true, true
+	d.reported[places], d.reported[memory] = true, true
 	d.found = append(d.found, Report{Address: at, Now: d.access(now), Before: d.access(before)})
 }
 
 func (d *Detector) access(a *access) Access {
-	t := d.slots[a.who].at(a.when)
+	t := d.slots[a.slot].at(a.epoch)
 	return Access{
 		Writes: a.kind&writes != 0, Atomic: a.kind&atomic != 0, Stack: d.stacks.places(a.stack),
-		Goroutine: t.number, Over: t.over, Created: d.stacks.places(t.created),
+		Goroutine: t.number, Over: t.ended, Created: d.stacks.places(t.created),
 	}
 }

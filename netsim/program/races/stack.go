@@ -1,7 +1,7 @@
 package races
 
-// mostStacks is how many are kept. Those that come later are not known.
-const mostStacks = 1 << 22
+// maxStacks is how many are kept. Those that come later are not known.
+const maxStacks = 1 << 22
 
 // frame is a call that has not returned.
 type frame struct {
@@ -53,7 +53,7 @@ func (s *stacks) add(from uint32, place uint64) uint32 {
 	}
 	i := s.find(from, place)
 	if s.table[i] == 0 {
-		if len(s.all) >= mostStacks {
+		if len(s.all) >= maxStacks {
 			return 0
 		}
 		s.table[i] = uint32(len(s.all))

@@ -8,8 +8,8 @@ package rewrite
 const (
 	// stride is how much deeper a goroutine's stack gets between two unwindings, in bytes.
 	stride = 256 << 10
-	// deepest is how deep it may get, in bytes.
-	deepest = 200 << 20
+	// maxStackDepth is how deep it may get, in bytes.
+	maxStackDepth = 200 << 20
 	// Overflow is the value of Fuel after a stack has got deeper.
 	Overflow = 1<<63 - 1
 	// stackTop is the offset of stack.hi in Go's runtime.g.
@@ -35,8 +35,8 @@ func (m *Module) tooDeep() []instruction {
 	return []instruction{{opGlobalGet, globalSP}, {opConst32, m.heap()}, {opSub32, 0}, {opGlobalGet, m.window()}, {opLess32, 0}}
 }
 
-// splits tells whether a function begins with the check for morestack. Its callers are ready to unwind then.
-func splits(g *graph) bool {
+// checksStack tells whether a function begins with the check for morestack. Its callers are ready to unwind then.
+func checksStack(g *graph) bool {
 	_, checks := cutPrefix(g.segments[0].code, []instruction{{opGet, localSP}, {opGlobalGet, globalG}})
 	return checks
 }
@@ -45,7 +45,7 @@ func splits(g *graph) bool {
 func (m *Module) unwind() []instruction {
 	const slot = 0
 	return []instruction{
-		{opGlobalGet, globalG}, {opWrap, 0}, {opLoad32, stackTop}, {opGlobalGet, globalSP}, {opSub32, 0}, {opConst32, deepest}, {opGreater32, 0},
+		{opGlobalGet, globalG}, {opWrap, 0}, {opLoad32, stackTop}, {opGlobalGet, globalSP}, {opSub32, 0}, {opConst32, maxStackDepth}, {opGreater32, 0},
 		{opIf, typeNone}, {opConst64, Overflow}, {opGlobalSet, m.fuel()}, {opUnreachable, 0}, {opEnd, 0},
 		{opGlobalGet, globalSP}, {opConst32, 8}, {opSub32, 0}, {opGet, slot}, {opExtend, 0}, {opConst64, 16}, {opShift64, 0}, {opStore64, 0},
 		{opConst32, 1}, {opEnd, 0},

@@ -8,7 +8,7 @@ import (
 // writer writes the segments of a function with branches in the place of jumps.
 type writer struct {
 	*translator
-	places []*place
+	places []*region
 	code   []instruction
 	depth  int // the labels that are open; each is known by the depth that it made
 }
@@ -23,7 +23,7 @@ func (t *translator) structured(slot int, counts, unwinds bool) []instruction {
 	w := &writer{translator: t, places: places, code: make([]instruction, 0, size+size/4)}
 	resumed := []instruction{{opGet, localPC}, {opConst32, int64(t.g.segments[0].last)}, {opGreater32, 0}}
 	w.write(instruction{opGlobalGet, globalSP})
-	if whole.doors != nil && t.body != t.entry {
+	if whole.entries != nil && t.body != t.entry {
 		w.write(instruction{opConst32, t.body}, instruction{opConst32, t.entry})
 		w.write(resumed...)
 		w.write(instruction{op: opSelect})
@@ -43,10 +43,10 @@ func (t *translator) structured(slot int, counts, unwinds bool) []instruction {
 	}
 	whole.repeat = w.depth
 	w.inside(whole, func() {
-		if whole.doors != nil {
+		if whole.entries != nil {
 			w.write(resumed...)
 			w.openIf()
-			w.pass(whole.doors)
+			w.dispatch(whole.entries)
 			w.jump(instruction{opJump, toTrap})
 			w.end()
 		}
@@ -95,7 +95,7 @@ func (w *writer) count() {
 }
 
 // inside writes a head, and the places behind it. A block ends before each.
-func (w *writer) inside(p *place, head func()) {
+func (w *writer) inside(p *region, head func()) {
 	for _, inner := range slices.Backward(p.inner) {
 		inner.label = w.open(opBlock)
 	}
@@ -106,7 +106,7 @@ func (w *writer) inside(p *place, head func()) {
 	}
 }
 
-func (w *writer) place(p *place) {
+func (w *writer) place(p *region) {
 	if !p.loop {
 		w.segment(p)
 		return
@@ -114,10 +114,10 @@ func (w *writer) place(p *place) {
 	p.repeat = w.open(opLoop)
 	w.count()
 	w.inside(p, func() {
-		if p.doors != nil {
+		if p.entries != nil {
 			w.write(instruction{opGet, localPC})
 			w.openIf()
-			w.pass(p.doors)
+			w.dispatch(p.entries)
 			w.end()
 		}
 		w.segment(p)
@@ -127,7 +127,7 @@ func (w *writer) place(p *place) {
 	p.repeat = 0
 }
 
-func (w *writer) segment(p *place) {
+func (w *writer) segment(p *region) {
 	// Where ways meet, only wazero's first look at a local finds the value that was probed.
 	w.write(instruction{opGet, w.frame}, instruction{opSet, w.frame})
 	if w.statics > 1 {
@@ -174,7 +174,7 @@ func (w *writer) jump(i instruction) {
 		label = cmp.Or(to.repeat, entered.label)
 		if entered != to {
 			w.write(instruction{opConst32, int64(w.g.segments[i.a].first)}, instruction{opSet, localPC})
-		} else if to.doors != nil {
+		} else if to.entries != nil {
 			w.write(instruction{opConst32, 0}, instruction{opSet, localPC})
 		}
 	}
@@ -182,20 +182,20 @@ func (w *writer) jump(i instruction) {
 }
 
 // entered is the place itself, or the outermost loop around it that is not open.
-func (p *place) entered() *place {
+func (p *region) entered() *region {
 	for p.outer.repeat == 0 {
 		p = p.outer
 	}
 	return p
 }
 
-// pass branches through the door that the pc names, if one does.
-func (w *writer) pass(doors []door) {
-	slices.SortFunc(doors, func(a, b door) int { return a.pc - b.pc })
+// dispatch branches through the door that the pc names, if one does.
+func (w *writer) dispatch(doors []loopEntry) {
+	slices.SortFunc(doors, func(a, b loopEntry) int { return a.pc - b.pc })
 	w.search(slices.Compact(doors))
 }
 
-func (w *writer) search(doors []door) {
+func (w *writer) search(doors []loopEntry) {
 	if half := len(doors) / 2; half > 2 {
 		w.write(instruction{opGet, localPC}, instruction{opConst32, int64(doors[half].pc)}, instruction{op: opLess32})
 		w.open(opIf)

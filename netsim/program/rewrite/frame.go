@@ -6,9 +6,9 @@ import "slices"
 // returns leaves it where it was (plain.go sees to that). So all addresses on the stack are
 // constant offsets from one local, the frame, and the global is written only for callees and callers.
 
-// largestFrame is the size above which a function keeps its code: the bottom of such a frame may
+// maxFrameSize is the size above which a function keeps its code: the bottom of such a frame may
 // be outside of the memory until morestack has run.
-const largestFrame = 1 << 15
+const maxFrameSize = 1 << 15
 
 // translator improves the code of the segments of a function.
 type translator struct {
@@ -22,7 +22,7 @@ type translator struct {
 
 	frame, zero int64    // locals; zero is the base of variables with a fixed address
 	temporary   [2]int64 // locals, for a copy
-	back        int64    // the local with the return address for toPanic
+	returnAddr  int64    // the local with the return address for toPanic
 	halves      map[int64]int64
 	statics     int // segments that use zero
 
@@ -57,11 +57,11 @@ func (f *function) local(kind byte) int64 {
 // translate improves all segments. Nil: the function does more with the stack pointer than the compiler would.
 func (m *Module) translate(f *function, g *graph) *translator {
 	size := m.frameSize(g.segments[0].code)
-	if size < 0 || size > largestFrame || len(f.locals) >= 64 {
+	if size < 0 || size > maxFrameSize || len(f.locals) >= 64 {
 		return nil
 	}
 	t := &translator{m: m, f: f, g: g, entry: size + 8, body: 8, halves: map[int64]int64{}}
-	t.frame, t.zero, t.back = localSP, f.local(typeI32), f.local(typeI64)
+	t.frame, t.zero, t.returnAddr = localSP, f.local(typeI32), f.local(typeI64)
 	t.temporary = [2]int64{f.local(typeI32), f.local(typeI32)}
 	for s := range g.segments {
 		if t.sp = t.body; s == 0 {
@@ -80,7 +80,7 @@ func (m *Module) translate(f *function, g *graph) *translator {
 func (m *Module) frameSize(code []instruction) (size int64) {
 	for n, i := range code {
 		switch {
-		case m.ofGo(i) && code[n+1].op != opReturn:
+		case m.callsGo(i) && code[n+1].op != opReturn:
 			size -= 8
 		case i.op == opSub32 && n >= 2 && code[n-1].op == opConst32 && code[n-2] == (instruction{opGet, localSP}):
 			if _, moves := cutPrefix(code[n+1:], writeSP); moves {
@@ -189,7 +189,7 @@ func (t *translator) call(i instruction, tail bool) {
 	for range s.results {
 		t.stack = append(t.stack, -1)
 	}
-	if t.m.ofGo(i) && !tail {
+	if t.m.callsGo(i) && !tail {
 		t.sp += 8 // it has taken its return address
 	}
 }
@@ -272,7 +272,7 @@ func (t *translator) sharePanic(at int) {
 	}
 	back, call := body[n], body[len(body)-2]
 	shared := []instruction{
-		{opGet, t.frame}, {opGet, t.back}, {opStore64, 0}, {opConst32, 0}, {opFrame32, 0}, {opGlobalSet, globalSP}, call, {opReturn, 0},
+		{opGet, t.frame}, {opGet, t.returnAddr}, {opStore64, 0}, {opConst32, 0}, {opFrame32, 0}, {opGlobalSet, globalSP}, call, {opReturn, 0},
 	}
 	body[n] = shared[n]
 	if body[n+1] == (instruction{opGet, t.frame}) {
@@ -280,7 +280,7 @@ func (t *translator) sharePanic(at int) {
 	}
 	if slices.Equal(body, shared) && (t.g.panics == nil || slices.Equal(t.g.panics, shared)) {
 		t.g.panics = shared
-		t.out = append(t.out[:at], back, instruction{opSet, t.back}, instruction{opJump, toPanic})
+		t.out = append(t.out[:at], back, instruction{opSet, t.returnAddr}, instruction{opJump, toPanic})
 	}
 }
 

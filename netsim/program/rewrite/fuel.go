@@ -12,8 +12,8 @@ const (
 	Fuel = "fuel"
 	// Races is the one call of the host that does not begin anew: a loop alone can have much to tell of races.
 	Races = "races"
-	// loops is how many a process may make without a call: some ten seconds of real time.
-	loops = 1 << 32
+	// fullFuel is how many a process may make without a call: some ten seconds of real time.
+	fullFuel = 1 << 32
 )
 
 func (m *Module) fuel() int64 { return int64(len(m.globals)) }
@@ -24,13 +24,13 @@ func (m *Module) burn() []instruction {
 }
 
 func (m *Module) refill() []instruction {
-	return []instruction{{opConst64, loops}, {opGlobalSet, m.fuel()}}
+	return []instruction{{opConst64, fullFuel}, {opGlobalSet, m.fuel()}}
 }
 
 // mayRecur tells whether a function counts when it begins. Each cycle of calls has one that is
 // indirect, or that goes to a function whose number is not lower.
 func (m *Module) mayRecur(number int, f *function) bool {
 	return slices.ContainsFunc(f.code, func(i instruction) bool {
-		return i.op == opCallIndirect || i.op == opCall && int(i.a)-len(m.imports) >= number && m.ofGo(i) && m.returns(i)
+		return i.op == opCallIndirect || i.op == opCall && int(i.a)-len(m.imports) >= number && m.callsGo(i) && m.returns(i)
 	})
 }

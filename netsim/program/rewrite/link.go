@@ -31,14 +31,14 @@ const (
 	typeFunction = 0x70
 )
 
-// improved is the code of a function, which still calls others by their indexes in the module.
-func (m *Module) improved(number int) *function {
+// optimized is the code of a function, which still calls others by their indexes in the module.
+func (m *Module) optimized(number int) *function {
 	d := &m.functions[number]
 	f := decode(d.body)
 	counts := m.mayRecur(number, f)
 	if d.kind == goType {
 		if g := m.cut(f); g != nil {
-			unwinds := counts && splits(g)
+			unwinds := counts && checksStack(g)
 			if t := m.translate(f, g); t != nil {
 				f.code = t.structured(m.firstSlot+number, counts, unwinds)
 				return f
@@ -122,7 +122,7 @@ func (m *Module) Core(wanted func(function int) bool) (wasm []byte, functions in
 		kinds, bodies = append(kinds, appendNumber(nil, len(m.types)+h)), append(bodies, f.encode())
 		exports = append(exports, export(helpers[h].name, kindFunction, len(m.imports)+1+h))
 	}
-	own, err := inParallel(numbers, func(f int) []byte { return m.linked(m.improved(f), index) })
+	own, err := inParallel(numbers, func(f int) []byte { return m.linked(m.optimized(f), index) })
 	for _, f := range numbers {
 		kinds, elements = append(kinds, appendNumber(nil, m.functions[f].kind)), append(elements, m.element(f, indexes[f]))
 	}
@@ -152,7 +152,7 @@ func inParallel(numbers []int, body func(int) []byte) ([][]byte, error) {
 	bodies, errs := make([][]byte, len(numbers)), make([]error, runtime.GOMAXPROCS(0))
 	for w := range errs {
 		workers.Go(func() {
-			defer malformed(&errs[w])
+			defer recoverMalformed(&errs[w])
 			for n := int(next.Add(1)) - 1; n < len(numbers); n = int(next.Add(1)) - 1 {
 				bodies[n] = body(numbers[n])
 			}
@@ -172,8 +172,8 @@ func (m *Module) Function(slot uint32) (int, error) {
 
 // Part returns a module with one function. To instantiate it puts the function into the table of a core.
 func (m *Module) Part(number int) (wasm []byte, err error) {
-	defer malformed(&err)
-	f, self := m.improved(number), instruction{opCall, int64(len(m.imports) + number)}
+	defer recoverMalformed(&err)
+	f, self := m.optimized(number), instruction{opCall, int64(len(m.imports) + number)}
 	calls := []instruction{{opHelper, helperFar}}
 	for _, i := range f.code {
 		if (i.op == opHelper || i.op == opCall && int(i.a) < len(m.imports)) && !slices.Contains(calls, i) {
@@ -221,7 +221,7 @@ func (m *Module) header() []byte {
 
 // allGlobals has fuel and window behind those of Go.
 func (m *Module) allGlobals() []global {
-	return append(slices.Clip(m.globals), global{typeI64, loops}, global{kind: typeI32})
+	return append(slices.Clip(m.globals), global{typeI64, fullFuel}, global{kind: typeI32})
 }
 
 func (m *Module) globalName(i int) string {

@@ -6,38 +6,38 @@ import "slices"
 // into nested loops, the strongly connected components of the jumps, and all other jumps go forward.
 // A loop is entered at its head only. A jump into its middle sets the pc, and the head passes it on.
 
-// place is a segment, or a loop with that segment as its head.
-type place struct {
+// region is a segment, or a loop with that segment as its head.
+type region struct {
 	segment int
-	outer   *place // the loop that has it; nil for the function itself
+	outer   *region // the loop that has it; nil for the function itself
 	loop    bool
-	inner   []*place // what follows the head, in the order of the jumps
-	doors   []door   // where the head passes on to
+	inner   []*region   // what follows the head, in the order of the jumps
+	entries []loopEntry // where the head passes on to
 
 	label  int // of the block that ends before it, while that is open
 	repeat int // of the loop, while that is open; 0: it is not
 }
 
-// door is a way into the middle of a loop or of the function.
-type door struct {
+// loopEntry is a way into the middle of a loop or of the function.
+type loopEntry struct {
 	pc int
-	to *place
+	to *region
 }
 
 // sorter finds the components by Tarjan's algorithm, and again inside of each without its head.
 type sorter struct {
 	next   [][]int
-	places []*place // of each segment; nil: it is never reached
-	within []*place // the loop in which each segment is being sorted
-	index  []int    // in stack, from 1; 0: not seen; -1: it has its component
+	places []*region // of each segment; nil: it is never reached
+	within []*region // the loop in which each segment is being sorted
+	index  []int     // in stack, from 1; 0: not seen; -1: it has its component
 	stack  []int
 }
 
 // sorted returns the function as a place without a head, and the places of its segments.
-func sorted(g *graph) (whole *place, places []*place) {
+func sorted(g *graph) (whole *region, places []*region) {
 	n := len(g.segments)
-	whole = &place{}
-	s := sorter{next: make([][]int, n), places: make([]*place, n), within: slices.Repeat([]*place{whole}, n), index: make([]int, n)}
+	whole = &region{}
+	s := sorter{next: make([][]int, n), places: make([]*region, n), within: slices.Repeat([]*region{whole}, n), index: make([]int, n)}
 	roots := []int{0}
 	for from := range g.segments {
 		for _, i := range g.segments[from].code {
@@ -64,7 +64,7 @@ func sorted(g *graph) (whole *place, places []*place) {
 	return whole, s.places
 }
 
-func (s *sorter) sort(outer *place, roots []int) {
+func (s *sorter) sort(outer *region, roots []int) {
 	for _, root := range roots {
 		if s.within[root] == outer && s.index[root] == 0 {
 			s.visit(outer, root)
@@ -74,7 +74,7 @@ func (s *sorter) sort(outer *place, roots []int) {
 }
 
 // visit returns the lowest index in the stack that a segment leads to.
-func (s *sorter) visit(outer *place, at int) int {
+func (s *sorter) visit(outer *region, at int) int {
 	s.stack = append(s.stack, at)
 	s.index[at] = len(s.stack)
 	low := len(s.stack)
@@ -91,7 +91,7 @@ func (s *sorter) visit(outer *place, at int) int {
 		return low
 	}
 	members := s.stack[low:] // without the head
-	p := &place{segment: at, outer: outer, loop: len(members) > 0 || slices.Contains(s.next[at], at)}
+	p := &region{segment: at, outer: outer, loop: len(members) > 0 || slices.Contains(s.next[at], at)}
 	for _, member := range members {
 		s.within[member], s.index[member] = p, 0
 	}
@@ -102,13 +102,13 @@ func (s *sorter) visit(outer *place, at int) int {
 }
 
 // enter gives a door to each loop around a place that a jump to it comes into. From nil, it comes into the function.
-func (p *place) enter(from *place, pc int) {
+func (p *region) enter(from *region, pc int) {
 	for loop := p.outer; loop != nil && !loop.has(from); loop = loop.outer {
-		loop.doors = append(loop.doors, door{pc, p})
+		loop.entries = append(loop.entries, loopEntry{pc, p})
 	}
 }
 
-func (p *place) has(other *place) bool {
+func (p *region) has(other *region) bool {
 	for other != nil && other != p {
 		other = other.outer
 	}

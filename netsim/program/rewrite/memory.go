@@ -88,7 +88,7 @@ func (t *translator) access(i instruction) {
 }
 
 // Copies and zeros up to these sizes become loads and stores. A copy is in eight registers at once.
-const longestCopy, longestZero = 128, 256
+const maxInlineCopy, maxInlineZero = 128, 256
 
 // bulk translates memory.copy and memory.fill. wazero calls Go's memmove for the first, and once per
 // doubling for the second. A function with such a call saves eight more registers at each entry.
@@ -96,7 +96,7 @@ func (t *translator) bulk(op operation) {
 	size := *t.latest(0)
 	zeros := op == opFill && *t.operand(1) == instruction{opConst32, 0}
 	switch fixed := size.op == opConst32 && size.a > 0; {
-	case fixed && zeros && size.a <= longestZero:
+	case fixed && zeros && size.a <= maxInlineZero:
 		t.retract()
 		t.operand(0).op = opNop
 		t.pop(1)
@@ -104,7 +104,7 @@ func (t *translator) bulk(op operation) {
 		for offset := range chunks(size.a) {
 			t.emit(instruction{opGet, to}, chunkOf(size.a).zero, instruction{chunkOf(size.a).store, at + offset})
 		}
-	case fixed && op == opCopy && size.a <= longestCopy:
+	case fixed && op == opCopy && size.a <= maxInlineCopy:
 		t.retract()
 		from, fromAt := t.address(1)
 		to, at := t.address(0)

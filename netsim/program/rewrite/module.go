@@ -73,7 +73,7 @@ type defined struct {
 
 // Parse reads the sections of a module, which it goes on using. It does not look into the functions.
 func Parse(wasm []byte) (m *Module, err error) {
-	defer malformed(&err)
+	defer recoverMalformed(&err)
 	r, m := reader{wasm}, &Module{start: -1}
 	if string(r.take(len(magic))) != magic {
 		return nil, ErrModule
@@ -89,8 +89,8 @@ func Parse(wasm []byte) (m *Module, err error) {
 	return m, nil
 }
 
-// malformed makes an error of the panic of a reader.
-func malformed(err *error) {
+// recoverMalformed makes an error of the panic of a reader.
+func recoverMalformed(err *error) {
 	if recover() != nil {
 		*err = ErrModule
 	}
@@ -135,7 +135,7 @@ func (m *Module) section(id byte, r *reader) {
 		case sectionCode:
 			m.functions[i].body = r.sized()
 		case sectionData:
-			m.piece(r)
+			m.dataSegment(r)
 		default:
 			return
 		}
@@ -151,8 +151,8 @@ func constant(r *reader) int64 {
 	return value
 }
 
-// piece puts a piece of data where it belongs.
-func (m *Module) piece(r *reader) {
+// dataSegment puts a piece of data where it belongs.
+func (m *Module) dataSegment(r *reader) {
 	r.byte()
 	place, piece := constant(r), r.sized()
 	end := place + int64(len(piece))
@@ -203,8 +203,8 @@ func (m *Module) signature(callee int64) (kind int, s signature) {
 	return kind, m.types[kind]
 }
 
-// ofGo tells whether an instruction calls a function with Go's calling convention.
-func (m *Module) ofGo(i instruction) bool {
+// callsGo tells whether an instruction calls a function with Go's calling convention.
+func (m *Module) callsGo(i instruction) bool {
 	f := int(i.a) - len(m.imports)
 	return i.op == opCallIndirect && i.a == goType || i.op == opCall && f >= 0 && m.functions[f].kind == goType
 }

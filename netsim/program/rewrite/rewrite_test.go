@@ -55,7 +55,7 @@ func TestRepetitionsCount(t *testing.T) {
 				continue
 			}
 			counts := 0
-			for _, i := range m.improved(f).code {
+			for _, i := range m.optimized(f).code {
 				if i == (instruction{opGlobalSet, m.fuel()}) {
 					counts++
 				}

@@ -158,7 +158,7 @@ func (c *cutter) jump(s int, out []instruction, i instruction, depth int) ([]ins
 			return nil, false
 		}
 		out, to = out[:n-2], c.table[min(int(out[n-2].a), len(c.table)-1)]
-	case !c.unwinds || op != opJumpIf || n == 0 || !c.m.ofGo(out[n-1]) || outer > 1 || outer == 1 && !c.loops:
+	case !c.unwinds || op != opJumpIf || n == 0 || !c.m.callsGo(out[n-1]) || outer > 1 || outer == 1 && !c.loops:
 		return nil, false
 	case depth > 0 || !c.m.returns(out[n-1]): // a call in an if has no segment behind it: morestack, sigpanic
 		return append(out, instruction{op: opNoReturn}), true

@@ -33,7 +33,7 @@ func TestPowerLoss(t *testing.T) {
 		t.Run(s.Name, func(t *testing.T) {
 			server, client := programs(t, s)
 			for seed := uint64(1); seed <= *seeds; seed++ {
-				said := cut(t, s.Name, server, client, seed)
+				said := runWithCrashes(t, s.Name, server, client, seed)
 				if !strings.HasPrefix(said, "kept ") {
 					t.Fatalf("seed %d: %s", seed, said)
 				}
@@ -41,7 +41,7 @@ func TestPowerLoss(t *testing.T) {
 			}
 			server.Env = []string{"NO_SYNC=1"}
 			for seed := uint64(1); seed <= 10; seed++ {
-				if said := cut(t, s.Name, server, client, seed); strings.HasPrefix(said, "wrong: ") && strings.Contains(said, "is lost") {
+				if said := runWithCrashes(t, s.Name, server, client, seed); strings.HasPrefix(said, "wrong: ") && strings.Contains(said, "is lost") {
 					t.Logf("without syncs, seed %d: %.100s", seed, said)
 					return
 				}
@@ -70,8 +70,8 @@ func programs(t *testing.T, s Server) (server, client *program.Program) {
 	return server, client
 }
 
-// cut runs a seed, and returns the verdict of the client, or else what went wrong.
-func cut(t *testing.T, name string, server, client *program.Program, seed uint64) string {
+// runWithCrashes runs a seed, and returns the verdict of the client, or else what went wrong.
+func runWithCrashes(t *testing.T, name string, server, client *program.Program, seed uint64) string {
 	t.Helper()
 	var lines []string
 	client.Prints = func(_ netsim.Time, line string) { lines = append(lines, line) }

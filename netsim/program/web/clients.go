@@ -12,7 +12,9 @@ import (
 )
 
 // Clients are so many clients that ask these requests: every second one writes, if any does.
-func (r Requests) Clients(count int) lab.Clients[program.Message] { return r.clients(count, each) }
+func (r Requests) Clients(count int) lab.Clients[program.Message] {
+	return r.clients(count, valuesPerClient)
+}
 
 // clients write some times from the request with a number on, and then only read.
 func (r Requests) clients(count, audit int) lab.Clients[program.Message] {
@@ -41,37 +43,37 @@ func (r Requests) clients(count, audit int) lab.Clients[program.Message] {
 			case len(others) == 0 || len(writes) > 0 && draw.Below(2) == 0:
 				from = writes
 			}
-			return r.ask(from[draw.Below(uint64(len(from)))], int(client+1)*each+number%each)
+			return r.newMessage(from[draw.Below(uint64(len(from)))], int(client+1)*valuesPerClient+number%valuesPerClient)
 		},
 		Fill:    r.fill,
-		Answers: answers,
+		Answers: isResponse,
 	}
 }
 
 // lastWrites show whether a service still takes any after a rest.
 const lastWrites = 4
 
-// answers takes any answer, also that the service cannot do it: a story then says so.
-func answers(request, message program.Message) bool {
+// isResponse takes any answer, also that the service cannot do it: a story then says so.
+func isResponse(request, message program.Message) bool {
 	return message.ID == request.ID && message.Status != 0
 }
 
 // fill is the message that a client sends in place of a drawn one, by what it has been answered.
 func (r Requests) fill(m program.Message, earlier []lab.Call) program.Message {
-	if again, ok := r.again(earlier); ok {
+	if again, ok := r.retry(earlier); ok {
 		return again
 	}
-	known := r.told(earlier)
+	known := r.collectResponses(earlier)
 	if drawn := r.Of(m); drawn != nil {
-		if i := r.instead(drawn, known, earlier); i >= 0 {
-			m = r.ask(i, (m.ID-1)/len(r))
+		if i := r.substitute(drawn, known, earlier); i >= 0 {
+			m = r.newMessage(i, (m.ID-1)/len(r))
 		}
 	}
 	return known.Fill(m)
 }
 
-// told is what the answers to calls have said.
-func (r Requests) told(calls []lab.Call) *Told {
+// collectResponses is what the answers to calls have said.
+func (r Requests) collectResponses(calls []lab.Call) *Told {
 	known := &Told{}
 	for i := range calls {
 		r.note(known, &calls[i])
@@ -89,9 +91,9 @@ func (r Requests) note(known *Told, c *lab.Call) {
 	known.Note(request, value, answer)
 }
 
-// again is the last request once more, if the service knows repetitions: while its outcome is unknown, and now and
+// retry is the last request once more, if the service knows repetitions: while its outcome is unknown, and now and
 // then after its answer. So is a read whose error may say that there is nothing.
-func (r Requests) again(earlier []lab.Call) (program.Message, bool) {
+func (r Requests) retry(earlier []lab.Call) (program.Message, bool) {
 	const most = 5 // repetitions
 	if len(earlier) == 0 {
 		return program.Message{}, false
@@ -102,8 +104,8 @@ func (r Requests) again(earlier []lab.Call) (program.Message, bool) {
 	if request == nil || !request.Repeats && request.Absent < http.StatusInternalServerError {
 		return m, false
 	}
-	answer, times := answerTo(last), r.repetition(&m)
-	m.ID += apart * len(r)
+	answer, times := responseOf(last), r.repetition(&m)
+	m.ID += retryStride * len(r)
 	if !request.Repeats {
 		return m, times == 0 && request.absent(answer)
 	}
@@ -111,21 +113,21 @@ func (r Requests) again(earlier []lab.Call) (program.Message, bool) {
 	return m, unknown && times < most || times == 0 && value%4 == 0
 }
 
-// apart is the distance between the numbers of a request and of its repetition.
-const apart = 100 * each
+// retryStride is the distance between the numbers of a request and of its repetition.
+const retryStride = 100 * valuesPerClient
 
 // repetition counts how often a message was asked before.
-func (r Requests) repetition(m *program.Message) int { return (m.ID - 1) / len(r) / apart }
+func (r Requests) repetition(m *program.Message) int { return (m.ID - 1) / len(r) / retryStride }
 
-// instead is the request that has to come in place of a drawn one; -1: none.
-func (r Requests) instead(drawn *Request, known *Told, earlier []lab.Call) int {
+// substitute is the request that has to come in place of a drawn one; -1: none.
+func (r Requests) substitute(drawn *Request, known *Told, earlier []lab.Call) int {
 	chosen := -1
 	if drawn.Most > 0 && drawn.Most <= r.count(drawn, earlier) {
 		if chosen = slices.IndexFunc(r, func(read Request) bool { return read.Reads() && read.About() == drawn.About() }); chosen >= 0 {
 			drawn = &r[chosen]
 		}
 	}
-	if next := r.opening(drawn, known, earlier); next >= 0 {
+	if next := r.nextLogin(drawn, known, earlier); next >= 0 {
 		return next
 	}
 	for range r { // a maker may need one itself
@@ -139,13 +141,13 @@ func (r Requests) instead(drawn *Request, known *Told, earlier []lab.Call) int {
 	return chosen
 }
 
-// opening is the next request that opens a session, if a request needs one; else -1.
-func (r Requests) opening(drawn *Request, known *Told, earlier []lab.Call) int {
+// nextLogin is the next request that opens a session, if a request needs one; else -1.
+func (r Requests) nextLogin(drawn *Request, known *Told, earlier []lab.Call) int {
 	var last *Request
 	denied := false
 	if len(earlier) > 0 {
 		c := &earlier[len(earlier)-1]
-		last, denied = r.Of(c.Request.(program.Message)), answerTo(c).Status == http.StatusUnauthorized
+		last, denied = r.Of(c.Request.(program.Message)), responseOf(c).Status == http.StatusUnauthorized
 	}
 	first, passed := -1, false
 	for i := range r {
@@ -192,4 +194,4 @@ func (a Audit) Clients(count int) lab.Clients[program.Message] {
 }
 
 // Judge is that of Requests. What is missing before the rest is a WrongAnswer.
-func (a Audit) Judge(h *lab.History) *lab.Failure { return a.Requests.judge(h, h.Healed+a.Rest/2) }
+func (a Audit) Judge(h *lab.History) *lab.Failure { return a.Requests.check(h, h.Healed+a.Rest/2) }

@@ -69,10 +69,10 @@ type Request struct {
 type Requests []Request
 
 const (
-	word   = "$value"
-	figure = "$number"
-	newID  = "$newid"
-	client = "$client"
+	valueVar  = "$value"
+	numberVar = "$number"
+	newIDVar  = "$newid"
+	clientVar = "$client"
 )
 
 func (r *Request) has(name string) bool {
@@ -81,7 +81,7 @@ func (r *Request) has(name string) bool {
 
 // Writes tells whether the request writes a value, or removes what is there.
 func (r *Request) Writes() bool {
-	return !r.Opens && (r.Method == http.MethodDelete || r.has(word) || r.has(figure))
+	return !r.Opens && (r.Method == http.MethodDelete || r.has(valueVar) || r.has(numberVar))
 }
 
 // Reads tells whether the request asks for what is there.
@@ -100,14 +100,14 @@ func (r *Request) About() string {
 func (r *Request) With(value int) program.Message { return r.message(0, value) }
 
 func (r *Request) message(id, value int) program.Message {
-	values := strings.NewReplacer(word, text(value), figure, strconv.Itoa(value))
+	values := strings.NewReplacer(valueVar, valueText(value), numberVar, strconv.Itoa(value))
 	fill := func(form string) string {
-		return told.ReplaceAllStringFunc(values.Replace(form), func(name string) string {
+		return placeholder.ReplaceAllStringFunc(values.Replace(form), func(name string) string {
 			switch name {
-			case newID:
+			case newIDVar:
 				return uuid(value)
-			case client:
-				return strconv.Itoa(value / each)
+			case clientVar:
+				return strconv.Itoa(value / valuesPerClient)
 			}
 			return name
 		})
@@ -115,20 +115,22 @@ func (r *Request) message(id, value int) program.Message {
 	return program.Message{ID: id, Method: r.Method, Path: fill(r.Path), Header: fill(r.Header), Body: fill(r.Body)}
 }
 
-// text is a value in the place of a word.
-func text(value int) string { return "v" + strconv.Itoa(value) }
+// valueText is a value in the place of a word.
+func valueText(value int) string { return "v" + strconv.Itoa(value) }
 
 func uuid(value int) string { return fmt.Sprintf("5e900000-0000-4000-8000-%012d", value) }
 
-// each is how many requests a client may ask, each with a value of its own.
-const each = 10_000
+// valuesPerClient is how many requests a client may ask, each with a value of its own.
+const valuesPerClient = 10_000
 
-// ask is one of the requests with a value. The number of the message tells both.
-func (r Requests) ask(i, value int) program.Message { return r[i].message(value*len(r)+i+1, value) }
+// newMessage is one of the requests with a value. The number of the message tells both.
+func (r Requests) newMessage(i, value int) program.Message {
+	return r[i].message(value*len(r)+i+1, value)
+}
 
 var (
-	words   = regexp.MustCompile(`v(\d{5,})\b`)
-	figures = regexp.MustCompile(`\b(\d{5,})\b`)
+	valuePattern  = regexp.MustCompile(`v(\d{5,})\b`)
+	numberPattern = regexp.MustCompile(`\b(\d{5,})\b`)
 )
 
 // Of is the request of which Clients have made a message; nil if there is none.
@@ -144,19 +146,19 @@ func (r Requests) of(m *program.Message) (request *Request, value int) {
 	}
 	number := (m.ID - 1) / len(r)
 	request = &r[(m.ID-1)%len(r)]
-	find := words
+	find := valuePattern
 	switch {
 	case cmp.Or(request.Method, http.MethodGet) != cmp.Or(m.Method, http.MethodGet):
 		return nil, 0 // of another list: somebody has changed it
 	case request.Opens:
 		return request, 0
-	case request.has(word):
-	case request.has(figure):
-		find = figures
+	case request.has(valueVar):
+	case request.has(numberVar):
+		find = numberPattern
 	default:
 		return request, 0
 	}
-	matches := func(n int) bool { return n%each == number%each }
+	matches := func(n int) bool { return n%valuesPerClient == number%valuesPerClient }
 	for _, found := range find.FindAllStringSubmatch(m.Body+" "+m.Path+" "+m.Header, -1) {
 		if n, err := strconv.Atoi(found[1]); err == nil && matches(n) {
 			return request, n

@@ -15,21 +15,21 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// seen is what a client did to a key, or found there.
-type seen struct {
+// observation is what a client did to a key, or found there.
+type observation struct {
 	lab.Access
-	call    *lab.Call
-	answer  program.Message
-	request *Request
-	value   int      // that it writes
-	adds    bool     // some write adds to the key
-	loose   bool     // the key is no register: a write adds, is late or expires, or a read takes
-	values  []string // that the answer to a read contains, of those written to the key
+	call        *lab.Call
+	response    program.Message
+	request     *Request
+	value       int      // that it writes
+	adds        bool     // some write adds to the key
+	notRegister bool     // the key is no register: a write adds, is late or expires, or a read takes
+	values      []string // that the answer to a read contains, of those written to the key
 }
 
-// see says what each call did, by the time at which it was over. A write whose key nobody knows has none.
-func (r Requests) see(h *lab.History) []seen {
-	var all []seen
+// observe says what each call did, by the time at which it was over. A write whose key nobody knows has none.
+func (r Requests) observe(h *lab.History) []observation {
+	var all []observation
 	known := &Told{}
 	for i := range h.Calls {
 		c := &h.Calls[i]
@@ -38,16 +38,16 @@ func (r Requests) see(h *lab.History) []seen {
 		}
 		m := c.Request.(program.Message)
 		if request, value := r.of(&m); request != nil && (request.Writes() || request.Reads()) {
-			s := seen{call: c, answer: answerTo(c), request: request, value: value}
+			s := observation{call: c, response: responseOf(c), request: request, value: value}
 			s.Access = lab.Access{
-				Key: r.key(request, c, known), Write: request.Writes(), Unknown: !request.tells(s.answer),
+				Key: r.key(request, c, known), Write: request.Writes(), Unknown: !request.conclusive(s.response),
 				Client: c.Client, Operation: c.Operation, Node: c.Node, Invoked: c.Invoked, Returned: c.Returned,
 			}
-			if s.answer.Status >= http.StatusInternalServerError && request.absent(s.answer) {
+			if s.response.Status >= http.StatusInternalServerError && request.absent(s.response) {
 				s.Unknown = r.repetition(&m) == 0 || !recovered(h, c)
 			}
 			if value != 0 {
-				s.Value = text(value)
+				s.Value = valueText(value)
 			}
 			all = append(all, s)
 		}
@@ -56,14 +56,14 @@ func (r Requests) see(h *lab.History) []seen {
 	for i := range all {
 		all[i].compare(all)
 	}
-	slices.SortStableFunc(all, func(a, b seen) int { return cmp.Compare(a.Returned, b.Returned) })
+	slices.SortStableFunc(all, func(a, b observation) int { return cmp.Compare(a.Returned, b.Returned) })
 	return all
 }
 
 // recovered tells whether the service had carried out a request, well after the faults, before a call began.
 func recovered(h *lab.History, c *lab.Call) bool {
 	return slices.ContainsFunc(h.Calls, func(other lab.Call) bool {
-		return other.Invoked > h.Healed+grace(h) && other.Returned <= c.Invoked && answerTo(&other).Status/100 == 2
+		return other.Invoked > h.Healed+grace(h) && other.Returned <= c.Invoked && responseOf(&other).Status/100 == 2
 	})
 }
 
@@ -72,14 +72,14 @@ func (r Requests) key(request *Request, c *lab.Call, known *Told) string {
 	m := c.Request.(program.Message)
 	itself := &Told{}
 	r.note(itself, c)
-	key := told.ReplaceAllStringFunc(request.About(), func(name string) string {
-		if request.has(name) && !own(name) { // else its answer says what it has made
-			return known.fill(name, backIn(&m, request), strings.TrimSpace)
+	key := placeholder.ReplaceAllStringFunc(request.About(), func(name string) string {
+		if request.has(name) && !isBuiltin(name) { // else its answer says what it has made
+			return known.fill(name, lookBackFor(&m, request), strings.TrimSpace)
 		}
 		return itself.fill(name, 0, strings.TrimSpace)
 	})
 	switch {
-	case refers(key):
+	case hasReference(key):
 		return ""
 	case request.Private:
 		return fmt.Sprintf("%s of c%d", key, c.Client+1)
@@ -87,17 +87,17 @@ func (r Requests) key(request *Request, c *lab.Call, known *Told) string {
 	return key
 }
 
-// backIn is how many answers Told.Fill has gone back for the path of a request.
-func backIn(m *program.Message, request *Request) int {
-	if len(told.FindAllString(request.With(each).Path, 2)) > 1 {
+// lookBackFor is how many answers Told.Fill has gone back for the path of a request.
+func lookBackFor(m *program.Message, request *Request) int {
+	if len(placeholder.FindAllString(request.With(valuesPerClient).Path, 2)) > 1 {
 		return 0
 	}
-	return back(m)
+	return lookBack(m)
 }
 
 // compare notes what the other calls do to its key, and which of their values a read shows.
-func (s *seen) compare(all []seen) {
-	answer := s.answer
+func (s *observation) compare(all []observation) {
+	answer := s.response
 	if s.request.Proves {
 		answer.Body = s.call.Request.(program.Message).Body
 	}
@@ -107,7 +107,7 @@ func (s *seen) compare(all []seen) {
 			continue
 		}
 		s.adds = s.adds || other.request.Adds
-		s.loose = s.loose || s.adds || other.request.Late > 0 || other.request.Lasts > 0 || other.request.Takes || other.request.Repeats
+		s.notRegister = s.notRegister || s.adds || other.request.Late > 0 || other.request.Lasts > 0 || other.request.Takes || other.request.Repeats
 		if !s.Write && other.value != 0 && answer.Status < http.StatusBadRequest && !slices.Contains(s.values, other.Value) &&
 			other.request.Shown(answer, other.value) {
 			s.values = append(s.values, other.Value)
@@ -118,8 +118,8 @@ func (s *seen) compare(all []seen) {
 	}
 }
 
-// tells whether the status of an answer says what happened. That there is nothing says it of a read and of a removal.
-func (r *Request) tells(answer program.Message) bool {
+// conclusive whether the status of an answer says what happened. That there is nothing says it of a read and of a removal.
+func (r *Request) conclusive(answer program.Message) bool {
 	status := answer.Status
 	gone := status == http.StatusNotFound || status == http.StatusGone || r.absent(answer)
 	reads := r.Reads() || r.Method == http.MethodDelete
@@ -136,7 +136,7 @@ func (r *Request) Shown(answer program.Message, value int) bool {
 }
 
 func (r *Request) within(body string, value int) bool {
-	numbers, words := r.has(figure), r.has(word)
+	numbers, words := r.has(numberVar), r.has(valueVar)
 	return find(body, value, func(before byte) bool {
 		letter := before|0x20 >= 'a' && before|0x20 <= 'z'
 		return words && before|0x20 == 'v' || numbers && !letter && before != '.'
@@ -145,7 +145,7 @@ func (r *Request) within(body string, value int) bool {
 
 // find looks for the digits of a value, with no digit beside them, and after a byte that fits.
 func find(body string, value int, fits func(before byte) bool) bool {
-	number := text(value)[1:]
+	number := valueText(value)[1:]
 	for at := 0; ; at += len(number) {
 		next := strings.Index(body[at:], number)
 		if next < 0 {

@@ -15,18 +15,18 @@ import (
 // grace is how long a service gets after the last fault.
 func grace(h *lab.History) netsim.Time { return (h.End - h.Healed) / 4 }
 
-// silent is the failure of a service that, a while after the last fault, answers nobody any more, or no write, or one of its reads.
-func (r Requests) silent(h *lab.History) *lab.Failure {
+// checkRecovery is the failure of a service that, a while after the last fault, answers nobody any more, or no write, or one of its reads.
+func (r Requests) checkRecovery(h *lab.History) *lab.Failure {
 	const few, several = 3, 6
-	if f := r.unanswered(h, "requests", few, nil); f != nil {
+	if f := r.checkResponding(h, "requests", few, nil); f != nil {
 		return f
 	}
-	if f := r.unanswered(h, "writes", several, (*Request).Writes); f != nil {
+	if f := r.checkResponding(h, "writes", several, (*Request).Writes); f != nil {
 		return f
 	}
 	for i := range r {
 		if read := &r[i]; read.Reads() {
-			if f := r.unanswered(h, "requests "+read.String(), several, func(other *Request) bool { return other == read }); f != nil {
+			if f := r.checkResponding(h, "requests "+read.String(), several, func(other *Request) bool { return other == read }); f != nil {
 				return f
 			}
 		}
@@ -34,8 +34,8 @@ func (r Requests) silent(h *lab.History) *lab.Failure {
 	return nil
 }
 
-// unanswered is the failure of so many calls that all fail. Those of a kind have to have been carried out before.
-func (r Requests) unanswered(h *lab.History, what string, enough int, kind func(*Request) bool) *lab.Failure {
+// checkResponding is the failure of so many calls that all fail. Those of a kind have to have been carried out before.
+func (r Requests) checkResponding(h *lab.History, what string, enough int, kind func(*Request) bool) *lab.Failure {
 	logsIn := slices.ContainsFunc(r, func(other Request) bool { return other.Opens })
 	asked, worked, last := 0, kind == nil, 0
 	var first netsim.Time
@@ -45,7 +45,7 @@ func (r Requests) unanswered(h *lab.History, what string, enough int, kind func(
 		if kind != nil && (request == nil || !kind(request)) {
 			continue
 		}
-		answer := answerTo(c)
+		answer := responseOf(c)
 		status := answer.Status
 		if c.Invoked < h.Healed+grace(h) {
 			worked = worked || status != 0 && status < http.StatusBadRequest

@@ -69,8 +69,8 @@ func (r *Request) absent(answer program.Message) bool {
 	return answer.Status != 0 && answer.Status == r.Absent && (r.Says == "" || r.Says == Wording(answer.Body))
 }
 
-// answerTo is the answer of a call, with its Status; none has the status 0.
-func answerTo(c *lab.Call) program.Message {
+// responseOf is the answer of a call, with its Status; none has the status 0.
+func responseOf(c *lab.Call) program.Message {
 	answer, _ := c.Answer.(program.Message)
 	answer.Status = Status(answer)
 	return answer

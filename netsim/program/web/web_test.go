@@ -22,7 +22,7 @@ var service = Requests{
 // call is a call from one second to the next.
 func call(at int, request, value, status int, body string) lab.Call {
 	c := lab.Call{
-		Operation: at, Node: "s1", Request: service[request].message(value%each*len(service)+request+1, value),
+		Operation: at, Node: "s1", Request: service[request].message(value%valuesPerClient*len(service)+request+1, value),
 		Invoked: netsim.Time(at) * netsim.Second, Returned: netsim.Time(at)*netsim.Second + netsim.Second/2,
 	}
 	if status != 0 {
@@ -69,10 +69,10 @@ func TestValues(t *testing.T) {
 			if request == nil || request.message(m.ID, value) != m {
 				t.Fatalf("%v is not known again", m)
 			}
-			if value != 0 && written[text(value)] {
+			if value != 0 && written[valueText(value)] {
 				t.Errorf("%v is written twice", value)
 			}
-			written[text(value)] = true
+			written[valueText(value)] = true
 		}
 	}
 }
@@ -105,7 +105,7 @@ func TestTraits(t *testing.T) {
 	const add, list = 3, 4
 	repeated := func(c lab.Call) lab.Call {
 		m := c.Request.(program.Message)
-		m.ID += apart * len(service)
+		m.ID += retryStride * len(service)
 		c.Request = m
 		return c
 	}
@@ -168,7 +168,7 @@ func TestFirstThings(t *testing.T) {
 		{"POST /signup 3", 409, ""}, {"POST /login", 200, `{"token":"t"}`}, {"POST /notes (Authorization: t) v30002", 0, ""},
 		{"POST /notes (Authorization: t) v30002", 201, `{"id":7}`}, {"GET /notes/7 (Authorization: t)", 401, ""}, {"POST /signup 3", 409, ""},
 	} {
-		m := r.fill(r.ask(3, 3*each+i), calls)
+		m := r.fill(r.newMessage(3, 3*valuesPerClient+i), calls)
 		if m.String() != step.want || slices.ContainsFunc(calls, func(c lab.Call) bool { return c.Request.(program.Message).ID == m.ID }) {
 			t.Fatalf("request %d is %s, with the number %d", i, m, m.ID)
 		}
@@ -209,7 +209,7 @@ func TestSameID(t *testing.T) {
 		h := lab.History{Clients: []string{"c1"}, Healed: 10 * netsim.Second, End: 20 * netsim.Second}
 		for at, i := range asks {
 			h.Calls = append(h.Calls, lab.Call{
-				Operation: at + 1, Request: notes.fill(notes.ask(i, 10000+at), h.Calls), Answer: program.Message{Status: 200, Body: `{"id":1}`},
+				Operation: at + 1, Request: notes.fill(notes.newMessage(i, 10000+at), h.Calls), Answer: program.Message{Status: 200, Body: `{"id":1}`},
 				Invoked: netsim.Time(2*at) * netsim.Second, Returned: netsim.Time(2*at+1) * netsim.Second,
 			})
 		}
